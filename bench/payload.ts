@@ -85,6 +85,14 @@ export class Payload {
   }
 }
 
+/** The index of the key that lies in `bytes` from `start` on. */
+export function indexOfKey(bytes: Uint8Array, start: number): number {
+  let index = 0;
+  for (let at = start + KEY_PREFIX.length; at < start + KEY_BYTES; at++)
+    index = index * 16 + bytes[at]! - (bytes[at]! < DIGIT_A ? DIGIT_ZERO : DIGIT_A);
+  return index;
+}
+
 function withIndex(key: Uint8Array, index: number): Uint8Array {
   let rest = index;
   for (let at = KEY_BYTES - 1; at >= KEY_PREFIX.length; at--) {

@@ -1,6 +1,7 @@
 /** `npm run bench -- compare redis`: the same load on our nodes and on Redis, in turns. See {@link comparisonHelp}. */
 import { Cluster } from '../cluster.js';
 import type { CommandHost, CommandReport } from '../command.js';
+import { FloorGroup } from './floor-group.js';
 import { comparisonHelp, parseComparisonOptions } from './options.js';
 import { REPLICAS, RedisGroup } from './redis-group.js';
 import { formatRedisComparison } from './report.js';
@@ -13,7 +14,7 @@ const NODES = REPLICAS + 1;
 const REPLICAS_AWAITED = 1;
 
 export async function compareWithRedis(args: readonly string[], host: CommandHost): Promise<CommandReport> {
-  const { help, settings, dataParent, json } = parseComparisonOptions(args);
+  const { help, settings, withFloor, dataParent, json } = parseComparisonOptions(args);
   if (help) return { text: comparisonHelp(), isComplete: true };
   const { shell } = host;
   const version = redisVersion();
@@ -23,10 +24,12 @@ export async function compareWithRedis(args: readonly string[], host: CommandHos
     shell.say(`starting ${NODES} nodes`);
     const options = { size: NODES, fsync: 'everysec', storage: 'log', dataParent } as const;
     const cluster = await Cluster.start(options, shell, (created) => host.track(created));
+    const floor = withFloor ? new FloorGroup() : undefined;
     try {
       const contestants = {
         quoral: { addresses: cluster.addresses, pids: cluster.pids, replicasAwaited: 0 },
         redis: { addresses: [redis.primary], pids: redis.pids, replicasAwaited: REPLICAS_AWAITED },
+        floor: await floor?.start(NODES, settings.valueBytes, shell),
       };
       const contest = new Contest(contestants, settings, shell);
       shell.say(`writing ${settings.keys} keys to both`);
@@ -44,6 +47,7 @@ export async function compareWithRedis(args: readonly string[], host: CommandHos
       const text = formatRedisComparison(result);
       return { text, result, json, isComplete: allRun && isComplete(result.loads) };
     } finally {
+      floor?.stop();
       if (cluster.problem !== undefined) shell.say(cluster.problem);
       await cluster.stop();
     }

@@ -16,6 +16,8 @@ export interface ComparisonSettings {
 export interface ComparisonOptions {
   readonly help: boolean;
   readonly settings: ComparisonSettings;
+  /** Whether single gets are put on processes that only pass messages, too. */
+  readonly withFloor: boolean;
   readonly dataParent: string;
   readonly json: string | undefined;
 }
@@ -31,6 +33,10 @@ const SPECS: OptionSpecs = {
     group: 'servers',
     value: 'DIR',
     help: 'where to keep the data while it runs; the temporary directory',
+  },
+  floor: {
+    group: 'servers',
+    help: 'also single gets on three processes of Node that only pass the messages',
   },
   json: SHARED_SPECS.json,
   help: SHARED_SPECS.help,
@@ -71,6 +77,7 @@ export function parseComparisonOptions(args: readonly string[]): ComparisonOptio
       warmupS: given.number('warmup', 0),
       seed: given.integer('seed', 0, Number.MAX_SAFE_INTEGER - 1),
     },
+    withFloor: given.isSet('floor'),
     dataParent: given.text('data') ?? tmpdir(),
     json: given.text('json'),
   };

@@ -1,7 +1,9 @@
 /** The report of a comparison with Redis as text. */
 import { environmentLine, errorCount } from '../report.js';
 import { duration, grouped, textTable } from '../text-table.js';
+import type { Turn } from '../turn.js';
 import {
+  floorRounds,
   type LoadResult,
   type Metric,
   type RedisComparison,
@@ -30,7 +32,7 @@ export function formatRedisComparison(result: RedisComparison): string {
     environmentLine(result.environment),
     `Quoral: three nodes. Redis ${result.redisVersion}: a primary with two replicas. ${data}`,
     `${rounds} × ${durationS} s of each load on each, in turns, after a round that does not count`,
-    ...result.loads.flatMap((load) => ['', ...formatLoad(load)]),
+    ...result.loads.flatMap((load) => ['', ...formatLoad(load), ...formatFloor(load)]),
     '',
     'Medians over the rounds. Ratio: Quoral / Redis within each round, its median and its range. Server CPU: user + system',
     'of all three processes. Both are asked by the Redis protocol, by the same code.',
@@ -41,14 +43,29 @@ export function formatRedisComparison(result: RedisComparison): string {
   return `${lines.join('\n')}\n`;
 }
 
-function formatLoad({ load, rounds }: LoadResult): string[] {
+function formatFloor(result: LoadResult): string[] {
+  const rounds = floorRounds(result.rounds);
+  if (rounds.length === 0) return [];
+  const table = formatLoad({ ...result, rounds }, { ...TITLES, quoral: 'Floor' });
+  return [
+    '',
+    ...table,
+    '  Floor: three processes of Node that pass the messages of a get, and do nothing else',
+  ];
+}
+
+function formatLoad({ load, rounds }: LoadResult, titles = TITLES): string[] {
   const rows = METRICS.map(([name, metric, format]) => {
     const summary = summarize(rounds, metric);
     const values = SERVERS.map((server) => shown(summary[server], format));
     return [`  ${name}`, ...values, ...ratioCells(summary)];
   });
-  const head = [load.name, ...SERVERS.map((server) => TITLES[server]), 'ratio', 'range'];
-  return [...textTable([head, ...rows]), ...SERVERS.flatMap((server) => warnings(server, rounds))];
+  const head = [load.name, ...SERVERS.map((server) => titles[server]), 'ratio', 'range'];
+  const turnsOf = (server: ServerName) => rounds.map((round) => round[server]);
+  return [
+    ...textTable([head, ...rows]),
+    ...SERVERS.flatMap((server) => warnings(titles[server], turnsOf(server))),
+  ];
 }
 
 function shown(value: number | null, format: (value: number) => string): string {
@@ -60,8 +77,7 @@ function ratioCells({ ratio }: Summary): string[] {
   return [ratio.median.toFixed(2), `${ratio.min.toFixed(2)}–${ratio.max.toFixed(2)}`];
 }
 
-function warnings(server: ServerName, rounds: LoadResult['rounds']): string[] {
-  const turns = rounds.map((round) => round[server]);
+function warnings(title: string, turns: readonly Turn[]): string[] {
   const lines: string[] = [];
   const errors = turns.reduce((sum, turn) => sum + errorCount(turn.errors), 0);
   const codes = [...new Set(turns.flatMap((turn) => Object.keys(turn.errors)))].sort();
@@ -73,5 +89,5 @@ function warnings(server: ServerName, rounds: LoadResult['rounds']): string[] {
       'the generator used its whole thread: it may have been the bottleneck; CPU per operation still holds',
     );
   }
-  return lines.map((line) => `  ! ${TITLES[server]}: ${line}`);
+  return lines.map((line) => `  ! ${title}: ${line}`);
 }

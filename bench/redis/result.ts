@@ -21,7 +21,10 @@ export interface Load {
 export type Metric = 'operationsPerSecond' | 'p50Us' | 'p99Us' | 'serverCpuUs';
 
 /** Both, one right after the other. */
-export type Round = Readonly<Record<ServerName, Turn>>;
+export interface Round extends Readonly<Record<ServerName, Turn>> {
+  /** Right after them, where it was asked for: see `floor-node.ts`. */
+  readonly floor?: Turn;
+}
 
 export interface LoadResult {
   readonly load: Load;
@@ -54,9 +57,14 @@ export function summarize(rounds: readonly Round[], metric: Metric): Summary {
   };
 }
 
+/** The rounds that have a turn of the floor, with that one in the place of Quoral's. */
+export function floorRounds(rounds: readonly Round[]): Round[] {
+  return rounds.flatMap(({ floor, redis }) => (floor === undefined ? [] : [{ quoral: floor, redis }]));
+}
+
 /** Every turn went to its end. */
 export function isComplete(loads: readonly LoadResult[]): boolean {
-  const turns = loads.flatMap(({ rounds }) => rounds.flatMap(({ quoral, redis }) => [quoral, redis]));
+  const turns = loads.flatMap(({ rounds }) => rounds.flatMap((round): Turn[] => Object.values(round)));
   return turns.every((turn) => turn.operationsPerSecond > 0 && turn.connectionsLost === 0);
 }
 

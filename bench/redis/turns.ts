@@ -35,23 +35,24 @@ export interface Contestant {
   readonly replicasAwaited: number;
 }
 
+export interface Contestants extends Readonly<Record<ServerName, Contestant>> {
+  /** It knows single gets only. */
+  readonly floor: Contestant | undefined;
+}
+
 /** Who goes first changes from round to round: what one leaves behind, as work or as heat, the other finds. */
 export function orderOf(round: number): readonly [ServerName, ServerName] {
   return round % 2 === 0 ? ['quoral', 'redis'] : ['redis', 'quoral'];
 }
 
 export class Contest {
-  readonly #contestants: Readonly<Record<ServerName, Contestant>>;
+  readonly #contestants: Contestants;
   readonly #settings: ComparisonSettings;
   readonly #shell: Shell;
   readonly #flusher: Flusher;
   readonly #payload: Payload;
 
-  constructor(
-    contestants: Readonly<Record<ServerName, Contestant>>,
-    settings: ComparisonSettings,
-    shell: Shell,
-  ) {
+  constructor(contestants: Contestants, settings: ComparisonSettings, shell: Shell) {
     this.#contestants = contestants;
     this.#settings = settings;
     this.#shell = shell;
@@ -61,7 +62,7 @@ export class Contest {
 
   /** Writes all keys to one of the two, and insists on an answer for each. */
   load(server: ServerName): Promise<void> {
-    const open = () => this.#connect(server, PRELOAD_CONNECTIONS, PRELOAD_PIPELINE);
+    const open = () => this.#connect(this.#contestants[server], PRELOAD_CONNECTIONS, PRELOAD_PIPELINE);
     return preloadOver(open, this.#settings.keys, this.#shell.clock);
   }
 
@@ -80,22 +81,26 @@ export class Contest {
   }
 
   async #round(load: Load, round: number): Promise<Round> {
-    const turns: Partial<Record<ServerName, Turn>> = {};
-    for (const server of orderOf(round)) turns[server] = await this.#turn(server, load, round);
+    const turns: Partial<Record<keyof Round, Turn>> = {};
+    for (const server of orderOf(round))
+      turns[server] = await this.#turn(this.#contestants[server], load, round);
+    const { floor } = this.#contestants;
+    if (floor !== undefined && load.workload === 'get' && load.pipeline === 1)
+      turns.floor = await this.#turn(floor, load, round);
     return turns as Round;
   }
 
-  async #turn(server: ServerName, load: Load, round: number): Promise<Turn> {
+  async #turn(server: Contestant, load: Load, round: number): Promise<Turn> {
     const connections = await this.#connect(server, load.connections, load.pipeline);
     const { seed } = this.#settings;
     const keys = WORKLOADS[load.workload].keys ?? this.#settings.keys;
     const choice = { workload: load.workload, distribution: 'uniform', keys, seed: seed + round } as const;
-    const serverUs = (): number | undefined => processGroupCpuUs(this.#contestants[server].pids);
+    const serverUs = (): number | undefined => processGroupCpuUs(server.pids);
     return measureTurn({ connections, choice, serverUs, times: this.#settings, shell: this.#shell });
   }
 
-  #connect(server: ServerName, count: number, pipeline: number): Promise<PipelineConnection[]> {
-    const { addresses, replicasAwaited } = this.#contestants[server];
+  #connect(server: Contestant, count: number, pipeline: number): Promise<PipelineConnection[]> {
+    const { addresses, replicasAwaited } = server;
     const { clock, network } = this.#shell;
     const shared = { clock, network, flusher: this.#flusher, payload: this.#payload };
     return openEach(

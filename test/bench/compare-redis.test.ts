@@ -77,7 +77,7 @@ function isRunning(pid: number): boolean {
 
 testWith(t, ['redis-server'], 'both are measured under each load, without an error', async (t) => {
   const options = ['--rounds', '1', '--duration', inLong('1', '0.3'), '--warmup', '0', '--json', '-'];
-  const run = await Run.start(t, options);
+  const run = await Run.start(t, [...options, '--floor']);
   t.equal(await run.exited, 0, run.stderr);
   const result: RedisComparison = JSON.parse(run.stdout);
   t.same(
@@ -92,6 +92,7 @@ testWith(t, ['redis-server'], 'both are measured under each load, without an err
       t.ok(turn.operationsPerSecond > 0 && turn.p50Us > 0 && turn.p99Us >= turn.p50Us, load.name);
     }
   }
+  t.same(run.stderr.match(/^\S+ \S+(?= +Floor +Redis)/gm), ['get 50×1'], 'the floor has single gets only');
   t.match(run.stderr, /get 50×1 +Quoral +Redis +ratio/, 'the text is beside the JSON');
   t.same(await readdir(run.data), [], 'no data is left');
 });

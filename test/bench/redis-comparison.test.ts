@@ -30,12 +30,14 @@ t.test('every option arrives, and has a fallback', async (t) => {
   t.match(parse('redis'), {
     help: false,
     settings: { rounds: 5, keys: 100_000, valueBytes: 100, durationS: 2, warmupS: 0.5, seed: 1 },
+    withFloor: false,
     json: undefined,
   });
   const args =
-    'redis --rounds 3 --keys 7 --value-size 8 --duration 0.5 --warmup 0 --seed 9 --data /there --json -';
+    'redis --rounds 3 --keys 7 --value-size 8 --duration 0.5 --warmup 0 --seed 9 --data /there --floor --json -';
   t.same(parse(args), {
     help: false,
+    withFloor: true,
     settings: { rounds: 3, keys: 7, valueBytes: 8, durationS: 0.5, warmupS: 0, seed: 9 },
     dataParent: '/there',
     json: '-',
@@ -59,7 +61,17 @@ t.test('what cannot be is refused, with what may be', async (t) => {
 t.test('the help is there with and without the name, and names every option', async (t) => {
   t.equal(parse('--help').help, true);
   t.equal(parse('redis --help').help, true);
-  for (const name of ['rounds', 'duration', 'warmup', 'keys', 'value-size', 'seed', 'data', 'json']) {
+  for (const name of [
+    'rounds',
+    'duration',
+    'warmup',
+    'keys',
+    'value-size',
+    'seed',
+    'data',
+    'floor',
+    'json',
+  ]) {
     t.match(comparisonHelp(), `--${name} `);
   }
 });
