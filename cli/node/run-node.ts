@@ -2,7 +2,7 @@
  * Runs one node until it is asked to stop or fails. Standard output carries one line, when it serves; logs and errors go
  * to standard error.
  */
-import { KvError, messageOf } from '../../src/base/errors.js';
+import { type KvError, messageOf } from '../../src/base/errors.js';
 import type { Clock, Timer } from '../../src/ports/clock.js';
 import { systemCode } from '../output/error-view.js';
 import { type Output, writeLine } from '../output/output.js';
@@ -150,10 +150,15 @@ export function startProblem(options: NodeOptions, error: unknown): string {
   return `${options.name} cannot start: ${describe(error)}`;
 }
 
+/** By its name: the server is bundled by itself, with a class of its own. */
+function isKvError(error: unknown): error is KvError {
+  return error instanceof Error && error.name === 'KvError';
+}
+
 function describe(error: unknown): string {
-  return error instanceof KvError ? `${error.code}: ${error.message}` : messageOf(error);
+  return isKvError(error) ? `${error.code}: ${error.message}` : messageOf(error);
 }
 
 function exitCodeAfter(error: unknown): number {
-  return error instanceof KvError && error.code === 'REMOVED' ? EXIT_REMOVED : EXIT_FAILED;
+  return isKvError(error) && error.code === 'REMOVED' ? EXIT_REMOVED : EXIT_FAILED;
 }

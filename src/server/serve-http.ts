@@ -1,6 +1,8 @@
 /** The HTTP port of a node, which is there before the node and goes after it. */
+import { HttpGateway } from '../gateway/http/gateway.js';
 import type { RedisHost } from '../gateway/redis/host.js';
 import { freeBytes } from '../os/disk-space.js';
+import { listenHttp } from '../os/node-http.js';
 import { splitAddress } from '../os/tcp-network.js';
 import type { Log } from '../ports/log.js';
 import type { StorageChoice } from './open-engine.js';
@@ -42,10 +44,6 @@ export async function serveHttp(
   host: () => RedisHost | undefined,
 ): Promise<HttpPort | undefined> {
   if (http === '') return undefined;
-  const [{ HttpGateway }, { listenHttp }] = await Promise.all([
-    import('../gateway/http/gateway.js'),
-    import('../os/node-http.js'),
-  ]);
   const disk = storage === 'memory' ? {} : { diskFreeBytes: () => freeBytes(data) };
   const gateway = new HttpGateway({
     host,
