@@ -89,18 +89,19 @@ export function copyBetween(
 ): void {
   if (length > LOOP_BYTES_MAX) return copyMany(target, at, source, from, length);
   let i = 0;
-  // Four words at once: this is most of the work, and half as fast word by word.
+  // Four words at once: this is most of the work, and half as fast word by word. In the order of the machine none is swapped.
   for (; i + 16 <= length; i += 16) {
-    const a = source.getInt32(from + i);
-    const b = source.getInt32(from + i + 4);
-    const c = source.getInt32(from + i + 8);
-    const d = source.getInt32(from + i + 12);
-    target.setInt32(at + i, a);
-    target.setInt32(at + i + 4, b);
-    target.setInt32(at + i + 8, c);
-    target.setInt32(at + i + 12, d);
+    const a = source.getInt32(from + i, IS_LITTLE_ENDIAN);
+    const b = source.getInt32(from + i + 4, IS_LITTLE_ENDIAN);
+    const c = source.getInt32(from + i + 8, IS_LITTLE_ENDIAN);
+    const d = source.getInt32(from + i + 12, IS_LITTLE_ENDIAN);
+    target.setInt32(at + i, a, IS_LITTLE_ENDIAN);
+    target.setInt32(at + i + 4, b, IS_LITTLE_ENDIAN);
+    target.setInt32(at + i + 8, c, IS_LITTLE_ENDIAN);
+    target.setInt32(at + i + 12, d, IS_LITTLE_ENDIAN);
   }
-  for (; i + 4 <= length; i += 4) target.setInt32(at + i, source.getInt32(from + i));
+  for (; i + 4 <= length; i += 4)
+    target.setInt32(at + i, source.getInt32(from + i, IS_LITTLE_ENDIAN), IS_LITTLE_ENDIAN);
   for (; i < length; i++) target.setUint8(at + i, source.getUint8(from + i));
 }
 

@@ -43,8 +43,8 @@ const REFERENCED = 2;
 /** Only the first bytes of the record are here. */
 const HEAD = 4;
 const LENGTH_MASK = ~7;
-/** A usual key ends, and its record's version lies, in the cache line after the one that the entry starts in. */
-const TOUCH_WORDS_ON = 15;
+/** Of a line of the processor's cache. */
+const LINE_WORDS = 16;
 
 /** Entries that are touched together. */
 export const TOUCHED_MAX = 128;
@@ -154,7 +154,8 @@ export class RecordCache {
     for (let i = from; i < to; i++) this.#touched[i - from] = this.#index.guess(hashes[i]!);
     for (let i = 0; i < to - from; i++) {
       const word = this.#touched[i]! * 2;
-      sum ^= words[word + HASH_HI]! ^ words[word + TOUCH_WORDS_ON]!;
+      // Key, version and a short value lie in three lines.
+      sum ^= words[word]! ^ words[word + LINE_WORDS]! ^ words[word + 2 * LINE_WORDS]!;
     }
     this.touchedSum = sum;
   }

@@ -46,6 +46,10 @@ export const PAGE_WORDS = PAGE_SLOTS * ROW_WORDS;
 /** A leaf's number is the six bits of the key's hash below those of the slot. */
 const LEAF_SHIFT = 14;
 
+/** A change of a leaf: the upper half of the key's hash, and the two words to XOR it with. */
+const CHANGE_WORDS = 3;
+const CHANGES_MAX = 64;
+
 const NOT_BUILT = 0;
 const BUILDING = 1;
 const BUILT = 2;
@@ -83,6 +87,9 @@ export class SlotTrees {
   /** Slots whose groups and root are behind their leaves. */
   readonly #isBehind = new Uint8Array(SLOT_COUNT);
   readonly #lowestExpiryMs = new Float64Array(SLOT_COUNT).fill(Infinity);
+  /** Changes of leaves that are made together, so that the processor waits for memory once and not for each write. */
+  readonly #changes = new Uint32Array(CHANGES_MAX * CHANGE_WORDS);
+  #changesEnd = 0;
   #builtCount = 0;
   /** Keys written in slots that are being built, by slot and then by the 52 bits of the hash that the slot leaves. */
   readonly #noted = new Map<number, Map<number, Noted>>();
@@ -146,6 +153,7 @@ export class SlotTrees {
 
   /** The leaves of one group of a slot, 8 bytes each. */
   leaves(slot: number, group: number): Uint8Array {
+    this.#applyChanges();
     return this.#copy(slot, LEAVES_AT + group * LEAVES_PER_GROUP * 2, LEAVES_PER_GROUP);
   }
 
@@ -202,6 +210,7 @@ export class SlotTrees {
 
   /** Begins anew: until {@link finishBuilding}, what is written in the slot is noted. */
   beginBuilding(slot: number): void {
+    this.#applyChanges();
     this.forget(slot);
     this.#states[slot] = BUILDING;
     this.#page(slot)?.fill(0, rowOf(slot), rowOf(slot) + ROW_WORDS);
@@ -248,6 +257,7 @@ export class SlotTrees {
   /** Takes over a page of a checkpoint. `words` is not copied. */
   restorePage(page: number, words: Uint32Array, lowestExpiryMs: Float64Array): void {
     assert(words.length === PAGE_WORDS && lowestExpiryMs.length === PAGE_SLOTS, 'a page of another size');
+    this.#applyChanges();
     this.#pages[page] = words;
     this.#lowestExpiryMs.set(lowestExpiryMs, page * PAGE_SLOTS);
   }
@@ -289,10 +299,7 @@ export class SlotTrees {
     }
     const words = this.#page(slot) ?? this.#newPage(slot);
     const row = rowOf(slot);
-    const leafAt = row + LEAVES_AT + leafOf(hashHi) * 2;
-    this.#isBehind[slot] = 1;
-    words[leafAt]! ^= a;
-    words[leafAt + 1]! ^= b;
+    this.#changeLeaf(hashHi, a, b);
     if (oldFlags !== newFlags) {
       if (oldFlags !== NO_RECORD) count(words, row, oldFlags, -1);
       if (newFlags !== NO_RECORD) count(words, row, newFlags, 1);
@@ -300,8 +307,34 @@ export class SlotTrees {
     if ((newFlags & FLAG_EXPIRY) !== 0) this.#noteExpiry(slot, newView, newStart);
   }
 
+  #changeLeaf(hashHi: number, a: number, b: number): void {
+    const changes = this.#changes;
+    const at = this.#changesEnd;
+    changes[at] = hashHi;
+    changes[at + 1] = a;
+    changes[at + 2] = b;
+    this.#changesEnd = at + CHANGE_WORDS;
+    if (this.#changesEnd === changes.length) this.#applyChanges();
+  }
+
+  /** Before anybody reads or replaces leaves. */
+  #applyChanges(): void {
+    const changes = this.#changes;
+    for (let at = 0; at < this.#changesEnd; at += CHANGE_WORDS) {
+      const hashHi = changes[at]!;
+      const slot = slotOf(hashHi);
+      const words = this.#page(slot)!;
+      const leafAt = rowOf(slot) + LEAVES_AT + leafOf(hashHi) * 2;
+      this.#isBehind[slot] = 1;
+      words[leafAt]! ^= changes[at + 1]!;
+      words[leafAt + 1]! ^= changes[at + 2]!;
+    }
+    this.#changesEnd = 0;
+  }
+
   /** Makes groups and root of a slot anew from its leaves. */
   #catchUp(slot: number): void {
+    this.#applyChanges();
     if (this.#isBehind[slot] === 0) return;
     this.#isBehind[slot] = 0;
     const words = this.#page(slot);

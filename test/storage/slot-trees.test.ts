@@ -7,6 +7,7 @@ import {
   LEAVES_PER_GROUP,
   leafOf,
   PAGE_SLOTS,
+  PAGE_WORDS,
   SlotTrees,
 } from '../../src/storage/slot-trees.js';
 import { encodeRecord } from '../../src/version/record.js';
@@ -70,6 +71,23 @@ function treeOf(items: readonly Item[]): SlotTrees {
   for (const each of items) put(trees, each);
   return trees;
 }
+
+t.test('whatever comes first after a write finds it in its leaf', async (t) => {
+  const written = { hashHi: SLOT << 20, hashLo: 1, time: 2, node: 3 };
+  const uses: Readonly<Record<string, (trees: SlotTrees) => unknown>> = {
+    leaves: (trees) => trees.leaves(SLOT, 0),
+    groups: (trees) => trees.groups(SLOT),
+    digest: (trees) => trees.digest([SLOT]),
+    checkpoint: (trees) => trees.pageWords(0)!.join(),
+    building: (trees) => trees.beginBuilding(SLOT),
+    restoring: (trees) => trees.restorePage(0, new Uint32Array(PAGE_WORDS), new Float64Array(PAGE_SLOTS)),
+  };
+  for (const [name, use] of Object.entries(uses)) {
+    const [fresh, read] = [treeOf([written]), treeOf([written])];
+    shape(read);
+    t.same([use(fresh), shape(fresh)], [use(read), shape(read)], name);
+  }
+});
 
 t.test('the order of writes does not matter', async () => {
   fc.assert(
