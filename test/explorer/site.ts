@@ -157,7 +157,8 @@ export class Site {
    * only then: if it ended before, it would ask the others for everything once more.
    */
   get isWell(): boolean {
-    const isSynced = (this.node?.gauges()?.slotsWithoutVote ?? 0) === 0 && !this.disk.get(UNSYNCED_KEY);
+    const isSynced =
+      (this.node?.gauges()?.slotsWithoutVote ?? 0) === 0 && (this.#notedVoteless()?.count ?? 0) === 0;
     return this.disk.failure === undefined && isSynced;
   }
 
@@ -172,11 +173,19 @@ export class Site {
   votesOn(slot: number): boolean {
     if (this.hasVote) return true;
     const left = this.isServing ? this.node?.gauges()?.slotsWithoutVote : undefined;
-    const note = this.disk.get(UNSYNCED_KEY);
-    const voteless = new VotelessSlots();
-    if (note === undefined || !voteless.restore(note.subarray(1, 1 + SLOT_COUNT / 8))) return false;
+    const voteless = this.#notedVoteless();
+    if (voteless === undefined) return false;
     // The note may be on its way to the log. Until then it does not say what the node knows.
     return voteless.count === left && !voteless.has(slot);
+  }
+
+  /** The slots without a vote as its log has them. The note stays when there are none any more. */
+  #notedVoteless(): VotelessSlots | undefined {
+    const note = this.disk.get(UNSYNCED_KEY);
+    const voteless = new VotelessSlots();
+    return note !== undefined && voteless.restore(note.subarray(1, 1 + SLOT_COUNT / 8))
+      ? voteless
+      : undefined;
   }
 
   /** The time that a batch takes is for the exploration to choose. */
