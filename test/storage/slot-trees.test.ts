@@ -89,6 +89,16 @@ t.test('whatever comes first after a write finds it in its leaf', async (t) => {
   }
 });
 
+t.test('no write is missed, however many come before somebody looks', async (t) => {
+  const [unseen, seen] = [emptyTrees(), emptyTrees()];
+  for (const each of fc.sample(item, { numRuns: 1000, seed: 1 })) {
+    put(unseen, each);
+    put(seen, each);
+    seen.rootHi(SLOT);
+  }
+  t.equal(shape(unseen), shape(seen));
+});
+
 t.test('the order of writes does not matter', async () => {
   fc.assert(
     fc.property(content, fc.infiniteStream(fc.nat()), (items, ranks) => {
