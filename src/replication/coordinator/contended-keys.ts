@@ -2,6 +2,7 @@
  * Keys that other nodes were changing by atomic operations, too, when this one wanted to, again and again. For a while it leaves them to the
  * first live replica, where all operations on a key wait in one queue and take place together. One that is only met now and then costs less here.
  */
+import { RecencyMap } from '../../base/recency-map.js';
 import type { Clock } from '../../ports/clock.js';
 import { type KeyRef, keyNumber } from '../key-ref.js';
 
@@ -23,7 +24,7 @@ interface Meetings {
 export class ContendedKeys {
   readonly #clock: Clock;
   /** By 53 bits of the key's hash, in the order in which another node was met last. */
-  readonly #met = new Map<number, Meetings>();
+  readonly #met = new RecencyMap<number, Meetings>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -43,8 +44,7 @@ export class ContendedKeys {
     const id = keyNumber(key.hashHi, key.hashLo);
     const last = this.#met.get(id);
     const count = last !== undefined && now - last.atMs < AGAIN_MS ? last.count + 1 : 1;
-    this.#met.delete(id);
-    if (this.#met.size >= KEYS_MAX) return;
+    if (last === undefined && this.#met.size >= KEYS_MAX) return;
     const untilMs = count >= MEETINGS ? now + CONTENDED_MS : (last?.untilMs ?? 0);
     this.#met.set(id, { atMs: now, count, untilMs });
   }

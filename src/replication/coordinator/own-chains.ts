@@ -5,6 +5,7 @@
  * it, what it was computed from was the newest there was, as if they had been asked before; if they hold something higher, it is refused
  * like any write. What is remembered is in memory only, and one version is followed once: no two records have the same version.
  */
+import { RecencyMap } from '../../base/recency-map.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Version } from '../../version/version.js';
 import { isInChain, isSameChain, nextInChain } from '../../version/version.js';
@@ -32,7 +33,7 @@ export class OwnChains {
   node: number | undefined;
   readonly #clock: Clock;
   /** By 53 bits of the key's hash. Two keys of one number only make each other's operations take longer: their versions differ. */
-  readonly #ends = new Map<number, ChainEnd>();
+  readonly #ends = new RecencyMap<number, ChainEnd | undefined>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -73,7 +74,6 @@ export class OwnChains {
    */
   remember(key: KeyRef, version: Version, epoch: number, base: ChainEnd | undefined): void {
     if (this.node === undefined) return;
-    if (this.#ends.size >= KEYS_MAX) this.#ends.delete(this.#ends.keys().next().value!);
     const now = this.#clock.monotonicMs();
     const sinceMs = base?.version.time === version.time ? base.sinceMs : now;
     this.#ends.set(keyNumber(key.hashHi, key.hashLo), {
@@ -82,6 +82,7 @@ export class OwnChains {
       epoch,
       aloneSinceMs: base?.aloneSinceMs ?? now,
     });
+    if (this.#ends.size > KEYS_MAX) this.#ends.delete(this.#ends.oldest!.key);
   }
 
   /**
@@ -92,7 +93,8 @@ export class OwnChains {
     const id = keyNumber(key.hashHi, key.hashLo);
     const end = this.#ends.get(id);
     if (end === undefined) return undefined;
-    this.#ends.delete(id);
+    // Not deleted: the key is about to be set again.
+    this.#ends.set(id, undefined);
     return end.version.time === time && end.version.node === node ? end : undefined;
   }
 }

@@ -15,6 +15,7 @@
  */
 import { readU64, viewOf, wholeOf, writeU64 } from '../../base/bytes.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
+import { RecencyMap } from '../../base/recency-map.js';
 import type { Clock } from '../../ports/clock.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import type { KeyHasher } from '../../ring/hash.js';
@@ -48,7 +49,7 @@ export class KeyPromises {
   readonly #committer: GroupCommitter;
   readonly #entriesMax: number;
   /** By 53 bits of the key's hash, in the order in which they were made. */
-  readonly #entries = new Map<number, KeyPromise>();
+  readonly #entries = new RecencyMap<number, KeyPromise>();
   readonly #value = wholeOf(new Uint8Array(VERSION_BYTES));
   /** By slot that was taken over, until when a request may come across what its owners before have promised. */
   readonly #unknownUntilMs = new Map<Slot, number>();
@@ -249,7 +250,6 @@ export class KeyPromises {
     const storedAs = known?.hashHi === key.hashHi ? known.storedAs : promiseKey(key.hashHi, key.key());
     const seq = this.#store(storedAs, time, node);
     if (seq === 0) return 0;
-    this.#entries.delete(id);
     const promise = new KeyPromise(key.hashHi, key.hashLo, storedAs, time, node, now);
     promise.since = isOpen ? known.since : this.#since(slotOf(key.hashHi));
     promise.untilMs = now + REQUEST_TIMEOUT_MS_MAX;
@@ -306,12 +306,13 @@ export class KeyPromises {
   /** Forgets those that were over long ago, and some more when there are too many. */
   forgetOver(): void {
     const now = this.#clock.monotonicMs();
-    for (const [id, { isOver, untilMs, storedAs }] of this.#entries) {
+    for (let entry = this.#entries.oldest; entry !== undefined; entry = entry.newer) {
+      const { isOver, untilMs, storedAs } = entry.value;
       const isFull = this.#entries.size >= this.#entriesMax;
       if (untilMs > now && !isFull) return;
       if (!isOver) continue;
       if (untilMs > now) this.#forgottenUntilMs = now + REQUEST_TIMEOUT_MS_MAX;
-      this.#entries.delete(id);
+      this.#entries.delete(entry.key);
       this.#committer.delete(storedAs);
     }
   }

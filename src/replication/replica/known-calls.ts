@@ -6,6 +6,7 @@
  * since when it has heard of all calls. Who takes a slot over hears from the owners before what they know.
  */
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
+import { RecencyMap } from '../../base/recency-map.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Slot } from '../../ring/slot.js';
 import type { Version } from '../../version/version.js';
@@ -55,7 +56,7 @@ interface Tried extends Pick<TriedCalls, 'slot' | 'ballot' | 'replicas'> {
 export class KnownCalls {
   readonly #clock: Clock;
   /** By id, the one that was heard of last at the end. */
-  readonly #calls = new Map<string, KnownCall>();
+  readonly #calls = new RecencyMap<string, KnownCall>();
   /** The ids that were tried under a ballot. */
   readonly #ballots = new Map<string, Tried>();
   #answerBytes = 0;
@@ -107,7 +108,6 @@ export class KnownCalls {
     const id = callId(call);
     const known = this.#calls.get(id) ?? { tries: [], untilMs: 0 };
     known.untilMs = this.#clock.monotonicMs() + REQUEST_TIMEOUT_MS_MAX;
-    this.#calls.delete(id);
     this.#calls.set(id, known);
     let same = known.tries.find((each) => isSame(each, ballot));
     if (same === undefined) {
@@ -167,7 +167,8 @@ export class KnownCalls {
   /** Forgets what nobody can ask about any more. */
   forgetOld(): void {
     const now = this.#clock.monotonicMs();
-    for (const [id, { untilMs, tries }] of this.#calls) {
+    for (let entry = this.#calls.oldest; entry !== undefined; entry = entry.newer) {
+      const { untilMs, tries } = entry.value;
       const isFull = this.#calls.size >= ENTRIES_MAX || this.#answerBytes >= ANSWERS_BYTES_MAX;
       if (untilMs > now && !isFull) return;
       // It was heard of last when its time began, and what came later is still known.
@@ -176,7 +177,7 @@ export class KnownCalls {
         this.#ballots.delete(textOf(each));
         this.#answerBytes -= bytesOf(each.answer);
       }
-      this.#calls.delete(id);
+      this.#calls.delete(entry.key);
     }
   }
 }

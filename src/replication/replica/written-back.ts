@@ -11,6 +11,7 @@
  * place, nor that it has.
  */
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
+import { RecencyMap } from '../../base/recency-map.js';
 import type { Clock } from '../../ports/clock.js';
 import { EXPIRED_BIT } from '../../version/version.js';
 
@@ -21,7 +22,7 @@ export class WrittenBack {
   readonly #clock: Clock;
   readonly #entriesMax: number;
   /** Version of a key → when it may be forgotten (monotonic), in the order of arrival. */
-  readonly #entries = new Map<string, number>();
+  readonly #entries = new RecencyMap<string, number>();
   #unsureUntilMs: number;
 
   /**
@@ -50,7 +51,6 @@ export class WrittenBack {
       this.#unsureUntilMs = now + REQUEST_TIMEOUT_MS_MAX;
       return;
     }
-    this.#entries.delete(id); // Refreshed: it goes to the end of the order.
     this.#entries.set(id, now + REQUEST_TIMEOUT_MS_MAX);
   }
 
@@ -83,10 +83,8 @@ export class WrittenBack {
   }
 
   #forgetBefore(now: number): void {
-    for (const [id, until] of this.#entries) {
-      if (until > now) return;
-      this.#entries.delete(id);
-    }
+    for (let entry = this.#entries.oldest; entry !== undefined && entry.value <= now; entry = entry.newer)
+      this.#entries.delete(entry.key);
   }
 }
 
