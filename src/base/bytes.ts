@@ -17,6 +17,25 @@ export function toBytes(value: BytesLike): Uint8Array {
   return typeof value === 'string' ? encoder.encode(value) : value;
 }
 
+/** The way through a Buffer costs more for so few. It also moves a small array out of the heap, by asking for its `buffer`. */
+const LATIN1_LOOP_BYTES_MAX = 48;
+
+/** One character for each byte: for the keys of maps, and to keep a few bytes in a fraction of the memory of an array. */
+export function latin1(bytes: Uint8Array, start = 0, length = bytes.length - start): string {
+  if (length > LATIN1_LOOP_BYTES_MAX)
+    return Buffer.from(bytes.buffer, bytes.byteOffset + start, length).toString('latin1');
+  const codes = new Array<number>(length);
+  for (let i = 0; i < length; i++) codes[i] = bytes[start + i]!;
+  return String.fromCharCode.apply(undefined, codes);
+}
+
+/** The bytes that {@link latin1} has made this text of. */
+export function latin1Bytes(text: string): Uint8Array {
+  const bytes = new Uint8Array(text.length);
+  for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);
+  return bytes;
+}
+
 /** Lexicographic order of unsigned bytes: negative, zero or positive. */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const length = Math.min(a.length, b.length);

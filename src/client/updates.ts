@@ -4,7 +4,7 @@
  * Calls of one client for one key do not compete with each other. Those that have come while others are under way take place together:
  * each function is given what the one before it has made, and the result is stored at once.
  */
-import { copyBytes, toBytes } from '../base/bytes.js';
+import { copyBytes, latin1, toBytes } from '../base/bytes.js';
 import type { Clock, Timer } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
 import type { Version } from '../version/version.js';
@@ -60,7 +60,7 @@ export class Updates {
         clock.setTimer(call.timeoutMs, () => update.onDeadline()),
       );
       if (call.signal !== undefined) this.#aborts.add(call.signal, update);
-      const id = Buffer.from(key).toString('latin1');
+      const id = latin1(key);
       const waiting = this.#waiting.get(id);
       if (waiting !== undefined) {
         waiting.push(update);

@@ -6,7 +6,7 @@
  * So a call must not come late: its repetition would be forgotten by then. The receiver gives out stamps by its own clock, and takes nothing
  * that does not bear a recent one.
  */
-import { copyBytes } from '../base/bytes.js';
+import { copyBytes, latin1 } from '../base/bytes.js';
 import { definite, type ErrorCode, indefinite, KvError, messageOf } from '../base/errors.js';
 import { REQUEST_TIMEOUT_MS_DEFAULT, REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
 import type { Clock } from '../ports/clock.js';
@@ -92,7 +92,7 @@ export class Handover {
     if (!canBeHandedOver(change) || budgetMs < BUDGET_MS_MIN) return undefined;
     this.#waiting++;
     return new Promise((resolve, reject) => {
-      const name = Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1');
+      const name = latin1(key);
       const deadlineMs = this.#host.clock.monotonicMs() + budgetMs;
       const waiting = { change, deadlineMs, resolve, reject, hasBegun: false };
       this.#open.add(waiting);

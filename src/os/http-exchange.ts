@@ -1,5 +1,6 @@
 /** One request to Node's HTTP server, and its answer. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { latin1 } from '../base/bytes.js';
 import { definite, type KvError } from '../base/errors.js';
 import type { HttpAnswer, HttpRequest } from '../ports/http.js';
 import type { Backlog } from './backlog.js';
@@ -128,7 +129,7 @@ export class HttpExchange implements HttpRequest {
     if (status !== NO_CONTENT && status !== NOT_MODIFIED) fields.push('Content-Length', String(body.length));
     response.writeHead(status, fields);
     // As text of one byte a character it leaves in one piece with the head, which costs the system less than two.
-    if (body.length <= SMALL_BYTES) response.end(latin1Of(body), 'latin1');
+    if (body.length <= SMALL_BYTES) response.end(latin1(body), 'latin1');
     else response.end(body);
     const unread = response.writableLength;
     if (unread > 0) this.#bounds.unreadAnswers.hold(this, unread);
@@ -168,10 +169,6 @@ function drained(response: ServerResponse): Promise<void> {
     response.on('drain', done);
     response.on('close', done);
   });
-}
-
-function latin1Of(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
 }
 
 function cutOff(): KvError {

@@ -1,3 +1,5 @@
+import { latin1 } from '../base/bytes.js';
+
 /** A number for a key, of 53 bits of its hash: exact, and cheaper in a map than text. Different keys may share one. */
 export function keyNumber(hashHi: number, hashLo: number): number {
   return (hashHi & 0x1fffff) * 4294967296 + (hashLo >>> 0);
@@ -17,6 +19,11 @@ export class KeyRef {
     this.length = length;
     this.hashHi = hashHi;
     this.hashLo = hashLo;
+  }
+
+  /** The key as text, for maps. */
+  id(): string {
+    return latin1(this.bytes, this.start, this.length);
   }
 
   /** A view of the key. */

@@ -5,6 +5,8 @@ import {
   copyBetween,
   copyBytes,
   equalBytes,
+  latin1,
+  latin1Bytes,
   readU64,
   toBytes,
   viewOf,
@@ -107,5 +109,20 @@ t.test('a range is copied whole, and nothing beside it', async () => {
       return equalBytes(target, expected);
     }),
     { numRuns: 5000 },
+  );
+});
+
+t.test('bytes become one character each, and the same bytes again', async () => {
+  fc.assert(
+    fc.property(fc.uint8Array({ maxLength: 100, size: 'max' }), fc.nat(9), (range, start) => {
+      const within = Uint8Array.from([7, ...new Uint8Array(start), ...range, 1]).subarray(1);
+      const text = Buffer.from(range).toString('latin1');
+      return (
+        latin1(range) === text &&
+        latin1(within, start, range.length) === text &&
+        equalBytes(latin1Bytes(text), range)
+      );
+    }),
+    { numRuns: 1000 },
   );
 });

@@ -1,5 +1,5 @@
 /** The atomic operations that clients can ask for. What is said of a value that does not fit is what Redis says. */
-import { copyBytes } from '../../base/bytes.js';
+import { copyBytes, latin1, latin1Bytes } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../base/limits.js';
 import type { FoundKey, KeyState } from '../../replication/coordinator/atomic-operation.js';
@@ -23,7 +23,6 @@ const INTEGER = /^(?:0|-?[1-9]\d{0,18})$/;
 const INT64_MAX = 2n ** 63n - 1n;
 const INT64_MIN = -(2n ** 63n);
 const ABSENT: KeyState = { value: undefined, expiryMs: 0 };
-const encoder = new TextEncoder();
 
 /**
  * Stores a value. Answers whether the condition held.
@@ -60,27 +59,27 @@ export function withBefore<T>(change: Change<T>): Change<{ before: HeldValue | u
 /** Adds to an integer of 64 bits; an absent one is 0. */
 export function increment(by: bigint): Change<bigint> {
   return (found) => {
-    const before = found.value === undefined ? '0' : Buffer.from(found.value).toString('latin1');
+    const before = found.value === undefined ? '0' : latin1(found.value);
     const value = INTEGER.test(before) ? BigInt(before) : undefined;
     if (value === undefined || !isInt64(value))
       throw definite('BAD_REQUEST', 'value is not an integer or out of range');
     const sum = value + by;
     if (!isInt64(sum)) throw definite('BAD_REQUEST', 'increment or decrement would overflow');
-    return { next: { value: encoder.encode(String(sum)), expiryMs: found.expiryMs }, answer: sum };
+    return { next: { value: latin1Bytes(String(sum)), expiryMs: found.expiryMs }, answer: sum };
   };
 }
 
 /** Adds to a decimal number; an absent one is 0. Answers with the sum as it is stored. */
 export function incrementDecimal(by: string): Change<string> {
   return (found) => {
-    const before = found.value === undefined ? '0' : Buffer.from(found.value).toString('latin1');
+    const before = found.value === undefined ? '0' : latin1(found.value);
     const [value, step] = [parseDecimal(before), parseDecimal(by)];
     if (value === undefined || step === undefined)
       throw definite('BAD_REQUEST', 'value is not a valid float');
     if (value === 'infinite' || step === 'infinite')
       throw definite('BAD_REQUEST', 'increment would produce NaN or Infinity');
     const sum = formatDecimal(addDecimals(value, step));
-    return { next: { value: encoder.encode(sum), expiryMs: found.expiryMs }, answer: sum };
+    return { next: { value: latin1Bytes(sum), expiryMs: found.expiryMs }, answer: sum };
   };
 }
 

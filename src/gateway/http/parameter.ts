@@ -1,4 +1,6 @@
 /** Parameters of requests, in the query or among the headers: what they may be, and what they are when nobody says. */
+
+import { latin1 } from '../../base/bytes.js';
 import { durationMs } from '../../base/duration.js';
 import { EXPIRY_MS_MAX, REQUEST_TIMEOUT_MS_DEFAULT, REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import { fromBase64 } from '../../base/text-bytes.js';
@@ -140,7 +142,7 @@ function quorum(name: string, description: string): Parameter<number> {
 
 /** For what must be ASCII to be allowed: any other byte stays a character that nothing here takes. */
 export function asciiOf(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
+  return latin1(bytes);
 }
 
 /** Bytes in either kind of base64, with padding or without; undefined: it is none. */

@@ -38,12 +38,12 @@ export class AtomicQueues {
   }
 
   isBusy(key: KeyRef): boolean {
-    return this.#queues.has(idOf(key));
+    return this.#queues.has(key.id());
   }
 
   /** Runs an operation when those before it have ended. The bytes of `key` are copied. */
   add(key: KeyRef, operation: AtomicOperation, budgetMs: number): void {
-    const id = idOf(key);
+    const id = key.id();
     const entry = { operation, deadlineMs: this.#clock.monotonicMs() + budgetMs };
     const known = this.#queues.get(id);
     if (known !== undefined) {
@@ -113,8 +113,4 @@ function batchLength(waiting: readonly WaitingOperation[]): number {
     if (wantsVersion === true || i + 1 === BATCH_MAX) return i + 1;
   }
   return waiting.length;
-}
-
-function idOf({ bytes, start, length }: KeyRef): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset + start, length).toString('latin1');
 }

@@ -26,7 +26,7 @@ export class DamagedKeys {
 
   /** The highest time that the damaged record of this key can have. */
   boundOf(key: KeyRef): number {
-    const id = idOf(key);
+    const id = key.id();
     const known = this.#bounds.get(id);
     if (known !== undefined) return known;
     if (this.#bounds.size < KEYS_MAX) this.#bounds.set(id, this.#accepted.time);
@@ -35,10 +35,6 @@ export class DamagedKeys {
 
   /** Something is stored for the key again. */
   delete(key: KeyRef): void {
-    this.#bounds.delete(idOf(key));
+    this.#bounds.delete(key.id());
   }
-}
-
-function idOf(key: KeyRef): string {
-  return Buffer.from(key.bytes.buffer, key.bytes.byteOffset + key.start, key.length).toString('latin1');
 }

@@ -77,7 +77,7 @@ export class CorruptRecovery implements Responder {
    * @param bound above all that the damaged record can have been.
    */
   onFound(found: KeyRef, bound: number): void {
-    const id = Buffer.from(found.key()).toString('latin1');
+    const id = found.id();
     if (this.#coordinator === undefined || this.#keys.has(id)) return;
     const nowMs = this.#clock.monotonicMs();
     let known = this.#found.get(id);

@@ -7,6 +7,8 @@
  *
  *     u32 magic "QKNT" · words in all · notes × (u32 key length · value length · key · value, each filled to words) · u32 sum
  */
+
+import { latin1 } from '../../base/bytes.js';
 import type { Directory, FileCallback, StoredFile } from '../../ports/directory.js';
 import { sumOf } from './frame.js';
 import { filled, readFileWords, syncFile, writeWords } from './words.js';
@@ -41,7 +43,7 @@ export class Notes {
 
   /** The value of a note, with bytes of its own; undefined when there is no copy. */
   get(key: Uint8Array): Uint8Array | undefined {
-    return this.#notes.get(Buffer.from(key).toString('latin1'))?.slice();
+    return this.#notes.get(latin1(key))?.slice();
   }
 
   write(changes: readonly NoteChange[], sync: boolean, done: FileCallback): void {

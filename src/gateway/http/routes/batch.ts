@@ -1,4 +1,6 @@
 /** `POST /v1/kv/batch`: many operations in one request, each with an outcome of its own. */
+
+import { latin1 } from '../../../base/bytes.js';
 import { VALUE_BYTES_MAX } from '../../../base/limits.js';
 import type { HttpAnswer } from '../../../ports/http.js';
 import { versionText } from '../../../version/version-text.js';
@@ -51,7 +53,7 @@ async function* outcomesOf(
     /** By key: what comes later sees what came before. */
     const last = new Map<string, Promise<unknown>>();
     const outcomes = items.slice(at, at + PARALLEL).map((item) => {
-      const id = Buffer.from(item.key).toString('latin1');
+      const id = latin1(item.key);
       const outcome = (last.get(id) ?? Promise.resolve()).then(() => run(item, host, store)).catch(problemOf);
       last.set(id, outcome);
       return outcome;

@@ -1,4 +1,6 @@
 /** CONFIG: the parameters of the node, and setting those that can change while it runs. */
+
+import { latin1 } from '../../../base/bytes.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { type Call, OK } from '../call.js';
 import type { Command, CommandFlag } from '../command.js';
@@ -135,7 +137,7 @@ function changesFrom(host: RedisHost, args: RequestArguments): Change[] | string
     }
     const value = args.copy(i + 1);
     // To be told what is so already changes nothing: many scripts set what they do not want, to be sure.
-    const isSame = Buffer.from(value).toString('latin1').toLowerCase() === parameter.read(host);
+    const isSame = latin1(value).toLowerCase() === parameter.read(host);
     if (parameter.change === undefined && !isSame) return failed(parameter, "can't set immutable config");
     if (changes.some((change) => change.parameter === parameter))
       return failed(parameter, 'duplicate parameter');

@@ -1,4 +1,6 @@
 /** Commands on keys whatever they hold: whether they are there, until when, how many, and deleting them. */
+
+import { latin1 } from '../../../base/bytes.js';
 import { indefinite, KvError } from '../../../base/errors.js';
 import { RECORD_FLAGS_OFFSET, valueOffset } from '../../../version/record.js';
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
@@ -178,19 +180,14 @@ async function countThere(call: Call, keys: readonly Uint8Array[]): Promise<Repl
   await allOf(distinct(keys), async (key) => {
     const isThere = await store.has(key);
     call.host.statistics.onLookUp(!isThere);
-    if (isThere) there.add(textOf(key));
+    if (isThere) there.add(latin1(key));
   });
-  const count = keys.filter((key) => there.has(textOf(key))).length;
+  const count = keys.filter((key) => there.has(latin1(key))).length;
   return (reply) => reply.integer(count);
 }
 
 function distinct(keys: readonly Uint8Array[]): Uint8Array[] {
-  return [...new Map(keys.map((key) => [textOf(key), key])).values()];
-}
-
-/** One character for each byte. */
-function textOf(key: Uint8Array): string {
-  return Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1');
+  return [...new Map(keys.map((key) => [latin1(key), key])).values()];
 }
 
 /** Up to so many bytes Redis keeps a value in one piece with its key's entry. */
