@@ -345,3 +345,36 @@ t.test(
     t.ok(promises.wasMadeLately(HASH_HI, 1), 'nobody knows any more');
   },
 );
+
+for (const [when, entriesMax] of [
+  ['there is room', 10_000],
+  ['it is full', 300],
+] as const) {
+  t.test(`promises that were left open are not looked at for each new one, when ${when}`, async (t) => {
+    const [left, made] = [100, 1000];
+    const rig = await replicaRig();
+    const promises = new KeyPromises(rig.clock, rig.committer, entriesMax);
+    const key = keyRef('k');
+    let looks = 0;
+    const get = (): boolean => {
+      looks++;
+      return false;
+    };
+    for (key.hashLo = 0; key.hashLo < left; key.hashLo++) {
+      promises.make(key, 20, 2);
+      Object.defineProperty(promises.barOf(key.hashHi, key.hashLo, 0, 0), 'isOver', { get });
+    }
+    rig.clock.advance(REQUEST_TIMEOUT_MS_MAX + 1);
+    let refused = 0;
+    for (; key.hashLo < left + made; key.hashLo++) {
+      if (promises.make(key, 20, 2) === 0) refused++;
+      promises.onTaken(key.hashHi, key.hashLo, 20, 2);
+    }
+    t.ok(looks <= 2 * made, `${looks} looks`);
+    t.equal(refused, 0);
+    t.ok(promises.size <= entriesMax);
+    rig.clock.advance(REQUEST_TIMEOUT_MS_MAX + 1);
+    promises.forgetOver();
+    t.equal(promises.size, left, 'the open ones stay');
+  });
+}

@@ -58,6 +58,11 @@ export class KeyPromises {
   readonly #silent = new Set<number>();
   /** Some that are over were forgotten early. */
   #forgottenUntilMs = 0;
+  /**
+   * Open ones that the last look for old ones had to pass: thousands when a busy coordinator has gone. As many promises are made before the next
+   * look, and there is room for them, so that each pays for one.
+   */
+  #passed = 0;
 
   constructor(clock: Clock, committer: GroupCommitter, entriesMax = ENTRIES_MAX) {
     this.#clock = clock;
@@ -240,7 +245,8 @@ export class KeyPromises {
    */
   make(key: KeyRef, time: number, node: number): number {
     const now = this.#clock.monotonicMs();
-    this.forgetOver();
+    if (this.#passed > 0 && this.#entries.size < this.#entriesMax) this.#passed--;
+    else this.forgetOver();
     const id = keyNumber(key.hashHi, key.hashLo);
     const known = this.#entries.get(id);
     const isOpen = known !== undefined && !known.isOver;
@@ -306,11 +312,16 @@ export class KeyPromises {
   /** Forgets those that were over long ago, and some more when there are too many. */
   forgetOver(): void {
     const now = this.#clock.monotonicMs();
+    const wasFull = this.#entries.size >= this.#entriesMax;
+    this.#passed = 0;
     for (let entry = this.#entries.oldest; entry !== undefined; entry = entry.newer) {
       const { isOver, untilMs, storedAs } = entry.value;
-      const isFull = this.#entries.size >= this.#entriesMax;
+      const isFull = wasFull && this.#entries.size + this.#passed >= this.#entriesMax;
       if (untilMs > now && !isFull) return;
-      if (!isOver) continue;
+      if (!isOver) {
+        this.#passed++;
+        continue;
+      }
       if (untilMs > now) this.#forgottenUntilMs = now + REQUEST_TIMEOUT_MS_MAX;
       this.#entries.delete(entry.key);
       this.#committer.delete(storedAs);
