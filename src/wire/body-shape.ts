@@ -3,7 +3,7 @@
  * {@link VALUES_MAX} values, with no array, map or string longer than the bytes that are there. The codec allocates
  * what a length field claims, so without this a few hostile bytes could ask for gigabytes.
  */
-import { viewOf } from '../base/bytes.js';
+import { u32At } from '../base/bytes.js';
 
 /** Deepest nesting of arrays and maps in a body; ours use five. */
 export const DEPTH_MAX = 16;
@@ -47,47 +47,47 @@ const COUNTED: Readonly<Record<number, readonly [field: number, kind: 'bytes' | 
 
 /** Whether `bytes` are one well-formed value within the bounds. Extension types are not used and refused. */
 export function isBoundedBody(bytes: Uint8Array): boolean {
-  const walk: Walk = { view: viewOf(bytes), valuesLeft: VALUES_MAX };
+  const walk: Walk = { bytes, valuesLeft: VALUES_MAX };
   return skipValue(walk, 0, 0) === bytes.length;
 }
 
 interface Walk {
-  readonly view: DataView;
+  readonly bytes: Uint8Array;
   valuesLeft: number;
 }
 
 /** The offset after the value at `at`, or −1 when it is not acceptable. */
 function skipValue(walk: Walk, at: number, depth: number): number {
-  const { view } = walk;
-  if (at < 0 || at >= view.byteLength || walk.valuesLeft-- === 0) return -1;
-  const type = view.getUint8(at);
+  const { bytes } = walk;
+  if (at < 0 || at >= bytes.length || walk.valuesLeft-- === 0) return -1;
+  const type = bytes[at]!;
   if (type <= 0x7f || type >= 0xe0) return at + 1; // fixint
   if (type <= 0x8f) return skipValues(walk, at + 1, (type & 0x0f) * 2, depth + 1);
   if (type <= 0x9f) return skipValues(walk, at + 1, type & 0x0f, depth + 1);
-  if (type <= 0xbf) return within(view, at + 1 + (type & 0x1f));
+  if (type <= 0xbf) return within(bytes, at + 1 + (type & 0x1f));
   const fixed = FIXED[type];
-  if (fixed !== undefined) return within(view, at + 1 + fixed);
+  if (fixed !== undefined) return within(bytes, at + 1 + fixed);
   const counted = COUNTED[type];
-  if (counted === undefined || at + 1 + counted[0] > view.byteLength) return -1;
-  const count = readCount(view, at + 1, counted[0]);
+  if (counted === undefined || at + 1 + counted[0] > bytes.length) return -1;
+  const count = readCount(bytes, at + 1, counted[0]);
   const after = at + 1 + counted[0];
-  if (counted[1] === 'bytes') return within(view, after + count);
+  if (counted[1] === 'bytes') return within(bytes, after + count);
   return skipValues(walk, after, counted[1] === 'map' ? count * 2 : count, depth + 1);
 }
 
 function skipValues(walk: Walk, from: number, count: number, depth: number): number {
   // Every value takes a byte at least, so a count beyond the bytes that are left is a lie.
-  if (depth > DEPTH_MAX || count > walk.view.byteLength - from) return -1;
+  if (depth > DEPTH_MAX || count > walk.bytes.length - from) return -1;
   let at = from;
   for (let i = 0; i < count && at >= 0; i++) at = skipValue(walk, at, depth);
   return at;
 }
 
-function readCount(view: DataView, at: number, bytes: number): number {
-  if (bytes === 1) return view.getUint8(at);
-  return bytes === 2 ? view.getUint16(at) : view.getUint32(at);
+function readCount(bytes: Uint8Array, at: number, size: number): number {
+  if (size === 1) return bytes[at]!;
+  return size === 2 ? (bytes[at]! << 8) | bytes[at + 1]! : u32At(bytes, at);
 }
 
-function within(view: DataView, at: number): number {
-  return at <= view.byteLength ? at : -1;
+function within(bytes: Uint8Array, at: number): number {
+  return at <= bytes.length ? at : -1;
 }
