@@ -148,6 +148,14 @@ export function u32At(bytes: Uint8Array, offset: number): number {
   );
 }
 
+/** Writes what {@link u32At} reads. */
+export function setU32At(bytes: Uint8Array, offset: number, value: number): void {
+  bytes[offset] = value >>> 24;
+  bytes[offset + 1] = value >>> 16;
+  bytes[offset + 2] = value >>> 8;
+  bytes[offset + 3] = value;
+}
+
 /** Reads a u64 below 2^53; see {@link u32At}. */
 export function u64At(bytes: Uint8Array, offset: number): number {
   return u32At(bytes, offset) * TWO_32 + u32At(bytes, offset + 4);

@@ -2,6 +2,8 @@
  * What lets nodes recognise an atomic operation that they are sent again: it takes place once, whichever of them gets it, and is answered
  * the same.
  */
+
+import { setU32At } from '../base/bytes.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
 import type { Random } from '../ports/random.js';
 
@@ -19,7 +21,6 @@ const ID_BYTES = 16;
 
 export function newCall(random: Random, nowMs: number): Call {
   const id = new Uint8Array(ID_BYTES);
-  const view = new DataView(id.buffer);
-  for (let at = 0; at < ID_BYTES; at += 4) view.setUint32(at, random.u32());
+  for (let at = 0; at < ID_BYTES; at += 4) setU32At(id, at, random.u32());
   return { id, sinceMs: nowMs };
 }

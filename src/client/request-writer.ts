@@ -31,7 +31,7 @@ export function writeRequest(outbox: Outbox, request: Request, leftMs: number): 
         outbox,
         CHANGE,
         request.id,
-        { ...request.body, ...attemptOf(request), budget: budgetMs },
+        { budget: budgetMs, ...request.body, ...attemptOf(request) },
         request.key,
       );
       break;

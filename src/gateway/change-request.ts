@@ -1,4 +1,6 @@
 /** CHANGE: an atomic operation as clients that speak frames ask for it. Each is an entry of {@link OPERATIONS}. */
+
+import { setU32At } from '../base/bytes.js';
 import { crc32 } from '../base/crc32.js';
 import { definite } from '../base/errors.js';
 import {
@@ -123,7 +125,7 @@ export async function answerChange(
   const call = callOf(body, key, sent);
   const told = telling(planned, body);
   const { answer: fields, version } = await store.change(key, told, planned.wantsVersion, call);
-  return { ...fields, version: [version.time, version.node] };
+  return { version: [version.time, version.node], ...fields };
 }
 
 /** What a CHANGE asks for, as a function. @throws KvError when that makes no sense. */
@@ -155,7 +157,7 @@ function answeringWithBefore(change: Change<unknown>, say: Planned['answer']): C
     const { next, answer: told } = whole(found, nowMs);
     const { before, answer } = told;
     const held = before === undefined ? null : { value: before.value, expiry: before.expiryMs };
-    return { next, answer: { ...say(answer as never), before: held } };
+    return { next, answer: { before: held, ...say(answer as never) } };
   };
 }
 
@@ -179,17 +181,17 @@ function callOf(body: Body, key: Uint8Array, sent: FirstSent): Repeatable<Body> 
 export function repeatable<T extends object>(
   id: Uint8Array,
   asked: readonly unknown[],
-  sent: FirstSent,
+  { sentMs, isRepeated }: FirstSent,
   keptBytesMax: number,
 ): Repeatable<T> {
   const bytes = new Uint8Array(CALL_BYTES);
   bytes.set(id);
-  new DataView(bytes.buffer).setUint32(CALL_ID_BYTES, crc32(encodeBody(asked)));
+  setU32At(bytes, CALL_ID_BYTES, crc32(encodeBody(asked)));
   const encode = (answer: T): Uint8Array | undefined => {
     const kept = encodeBody(answer);
     return kept.length <= keptBytesMax ? kept : undefined;
   };
-  return { bytes, ...sent, encode, decode: (kept) => (decodeBody(kept) ?? {}) as T };
+  return { bytes, sentMs, isRepeated, encode, decode: (kept) => (decodeBody(kept) ?? {}) as T };
 }
 
 function bytesOf(body: Body): Uint8Array {

@@ -268,7 +268,7 @@ export class Handover {
     const call = repeatable<Answers>(id, [key, changes], { sentMs, isRepeated }, KEPT_BYTES_MAX);
     const { answer, version } = await store.change(key, together(changes, this.#host.clock), false, call);
     const pair = [version.time, version.node];
-    return { answers: answer.answers.map((each) => ({ ...(each as Body), version: pair })) };
+    return { answers: answer.answers.map((each) => ({ version: pair, ...(each as Body) })) };
   }
 }
 
@@ -292,7 +292,7 @@ function together(changes: readonly Body[], clock: Clock): Change<Answers> {
         const done = changeOf(change, clock.wallMs())(state, nowMs);
         if (done.next !== undefined) {
           next = done.next;
-          state = { ...next, version: found.version };
+          state = { value: next.value, expiryMs: next.expiryMs, version: found.version };
         }
         return done.answer;
       } catch (error) {

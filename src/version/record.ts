@@ -7,7 +7,7 @@
  * The CRC-32 covers everything after it, seeded with the low half of the key's hash. It is computed once, by the
  * coordinator, and travels with the record to the replicas' disks.
  */
-import { readU64, u32At, viewOf, writeU64 } from '../base/bytes.js';
+import { readU64, setU32At, u32At, viewOf, writeU64 } from '../base/bytes.js';
 import { crc32 } from '../base/crc32.js';
 import { EXPIRY_MS_MAX } from '../base/limits.js';
 import { EXPIRED_BIT, VERSION_TIME_MAX, type Version } from './version.js';
@@ -72,11 +72,7 @@ export function encodeRecord(fields: RecordFields, hashLo: number): Uint8Array {
 
 /** Computes the CRC of a complete record and puts it in its place. The record is all of `bytes` unless told. */
 export function sealRecord(bytes: Uint8Array, hashLo: number, start = 0, length = bytes.length): void {
-  const crc = crc32(bytes, hashLo, start + RECORD_TIME_OFFSET, start + length);
-  bytes[start] = crc >>> 24;
-  bytes[start + 1] = crc >>> 16;
-  bytes[start + 2] = crc >>> 8;
-  bytes[start + 3] = crc;
+  setU32At(bytes, start, crc32(bytes, hashLo, start + RECORD_TIME_OFFSET, start + length));
 }
 
 /**

@@ -46,6 +46,12 @@ export function compareVersions(aTime: number, aNode: number, bTime: number, bNo
   return aTime === bTime ? aNode - bNode : aTime - bTime;
 }
 
+/** A version as the key of a map: its bits, 16 to a character. Digits take four times as long. */
+export function versionId(time: number, node: number): string {
+  const high = time / 2 ** 32;
+  return String.fromCharCode(time, time >>> 16, high, high >>> 16, node, node >>> 16);
+}
+
 /** Packs milliseconds since 1970 and a counter below {@link COUNTER_LIMIT}. Times before 2020 pack as 2020. */
 export function packTime(wallMs: number, counter = 0): number {
   return Math.max(0, Math.floor(wallMs) - VERSION_EPOCH_MS) * COUNTER_LIMIT + counter;

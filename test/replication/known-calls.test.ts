@@ -119,3 +119,13 @@ t.test('answers that are kept are bounded, and it says what it has forgotten for
   for (let i = 1; i <= 500; i++) note(i);
   t.equal(calls.size, 500, 'what came to nothing does not count');
 });
+
+t.test('what is noted is a copy, with every byte as it was', async (t) => {
+  const calls = new KnownCalls(new VirtualClock(), false);
+  const answer = Uint8Array.from({ length: 256 }, (_, i) => i);
+  const tried = { slot: SLOT, ballot: FIRST, calls: [call(0xd8, 0xff)], answers: [answer], replicas: 3 };
+  const reused = structuredClone(tried);
+  calls.note(reused);
+  for (const bytes of [...reused.calls, ...reused.answers]) bytes.fill(0);
+  t.same([...calls.triedIn(new Set([SLOT]))], [tried]);
+});

@@ -16,6 +16,7 @@ import {
   VERSION_EPOCH_MS,
   VERSION_TIME_MAX,
   type Version,
+  versionId,
   versionNode,
 } from '../../src/version/version.js';
 
@@ -130,4 +131,12 @@ t.test('versions read well', async (t) => {
   t.equal(formatVersion({ time: 1, node: 0x10 }), '2020-01-01T00:00:00.000Z+1@00000010');
   t.equal(formatVersion(NO_VERSION), 'none');
   t.match(formatVersion({ time: VERSION_TIME_MAX, node: 0 }), /^2089-/);
+});
+
+t.test('each bit of a version counts for its id', async (t) => {
+  const [time, node] = [2 ** 53 - 1, 2 ** 32 - 1];
+  const ids = new Set([versionId(time, node)]);
+  for (let bit = 0; bit < 53; bit++) ids.add(versionId(time - 2 ** bit, node));
+  for (let bit = 0; bit < 32; bit++) ids.add(versionId(time, node - 2 ** bit));
+  t.equal(ids.size, 1 + 53 + 32);
 });

@@ -45,7 +45,8 @@ export class AtomicBatch implements Responder {
     let changed: KeyState | undefined;
     for (const { operation } of this.#waiting) {
       try {
-        const before = changed === undefined ? found : { ...changed, version: next };
+        const before =
+          changed === undefined ? found : { value: changed.value, expiryMs: changed.expiryMs, version: next };
         changed = operation.change(before, nowMs) ?? changed;
       } catch (error) {
         if (!(error instanceof KvError)) throw error;
@@ -57,8 +58,8 @@ export class AtomicBatch implements Responder {
 
   /** Answers those whose time is over. @param isDefinite nothing has been proposed: they have not happened, and will not. */
   expire(nowMs: number, isDefinite: boolean): void {
+    if (this.#waiting.every(({ deadlineMs }) => deadlineMs > nowMs)) return;
     const overdue = this.#waiting.filter(({ deadlineMs }) => deadlineMs <= nowMs);
-    if (overdue.length === 0) return;
     this.#waiting = this.#waiting.filter(({ deadlineMs }) => deadlineMs > nowMs);
     for (const { operation } of overdue) operation.onError('QUORUM_TIMEOUT', OVERDUE, isDefinite);
   }

@@ -196,6 +196,7 @@ export class CallCheck {
   }
 
   #judgeOne(call: number, places: readonly number[], heard: readonly Word[]): Verdict | undefined {
+    if (heard.every((word) => (word.tries[call]?.length ?? 0) === 0)) return { kind: 'run' };
     const tries = heard.flatMap((word) => word.tries[call] ?? []);
     if (tries.some(({ isOther }) => isOther)) return { kind: 'other' };
     const ballots = new Map<string, Try>();

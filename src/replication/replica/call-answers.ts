@@ -4,7 +4,7 @@ import { isSlot, SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import type { Version } from '../../version/version.js';
 import { arrayField, type Body, bytesField, integerField } from '../../wire/body.js';
 import { KeyRef } from '../key-ref.js';
-import { isCall, keptAnswers, type Try } from './known-calls.js';
+import { isCall, type Try, toldAnswers } from './known-calls.js';
 import type { Replica } from './replica.js';
 import { countOf } from './told-calls.js';
 
@@ -17,7 +17,7 @@ export async function onCallNote(replica: Replica, body: Body): Promise<Body> {
     replica.calls.note({ slot, ballot, calls, replicas });
     return knownOf(replica, slot, ballot, calls);
   }
-  replica.calls.note({ slot, ballot, calls, answers: keptAnswers(answers), replicas });
+  replica.calls.note({ slot, ballot, calls, answers: toldAnswers(answers), replicas });
   return {};
 }
 

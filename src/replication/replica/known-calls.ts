@@ -5,11 +5,13 @@
  * It knows of each try before it promises anything for it, and of the answer before the record. Both are in memory only: so it says
  * since when it has heard of all calls. Who takes a slot over hears from the owners before what they know.
  */
+
+import { latin1, latin1Bytes } from '../../base/bytes.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import { RecencyMap } from '../../base/recency-map.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Slot } from '../../ring/slot.js';
-import type { Version } from '../../version/version.js';
+import { type Version, versionId } from '../../version/version.js';
 
 /** What a client calls an operation by: its id, and a checksum of what it asks for. */
 export const CALL_ID_BYTES = 16;
@@ -27,13 +29,14 @@ export interface Try extends Version {
   readonly replicas: number;
 }
 
+/** There is one for each call of the last seconds, so bytes are kept as text. */
 interface KnownTry extends Version {
   readonly sum: string;
-  answer: Uint8Array | undefined;
+  answer: string | undefined;
 }
 
 interface KnownCall {
-  readonly tries: KnownTry[];
+  tries: KnownTry[];
   untilMs: number;
 }
 
@@ -97,26 +100,28 @@ export class KnownCalls {
     this.#slotSinceMs.set(slot, sinceMs);
   }
 
-  /** These calls are tried under a ballot. `answers`: in their order, once they are known. */
+  /** These calls are tried under a ballot. `answers`: in their order, once they are known; they are copied. */
   note({ slot, ballot, calls, answers, replicas }: NotedCalls): void {
     this.forgetOld();
-    for (const [i, call] of calls.entries()) this.#noteOne(ballot, call, answers?.[i]);
-    this.#ballots.set(textOf(ballot), { slot, ballot, ids: calls.map(callId), replicas });
+    const ids = calls.map(callId);
+    for (let i = 0; i < ids.length; i++) this.#noteOne(ballot, ids[i]!, calls[i]!, answers?.[i]);
+    this.#ballots.set(textOf(ballot), { slot, ballot, ids, replicas });
   }
 
-  #noteOne(ballot: Version, call: Uint8Array, answer: Uint8Array | undefined): void {
-    const id = callId(call);
+  #noteOne(ballot: Version, id: string, call: Uint8Array, answer: Uint8Array | undefined): void {
     const known = this.#calls.get(id) ?? { tries: [], untilMs: 0 };
     known.untilMs = this.#clock.monotonicMs() + REQUEST_TIMEOUT_MS_MAX;
     this.#calls.set(id, known);
     let same = known.tries.find((each) => isSame(each, ballot));
     if (same === undefined) {
-      same = { ...ballot, sum: sumOf(call), answer: undefined };
-      known.tries.push(same);
+      same = { time: ballot.time, node: ballot.node, sum: sumOf(call), answer: undefined };
+      // Most calls are tried once, and a push makes room for 17.
+      if (known.tries.length === 0) known.tries = [same];
+      else known.tries.push(same);
     }
     if (answer === undefined) return;
-    this.#answerBytes += bytesOf(answer) - bytesOf(same.answer);
-    same.answer = answer;
+    this.#answerBytes += answer.length - bytesOf(same.answer);
+    same.answer = latin1(answer);
   }
 
   /** All that is known of some slots, for whoever takes them over. */
@@ -127,8 +132,8 @@ export class KnownCalls {
       for (const id of ids) {
         const known = this.#calls.get(id)?.tries.find((each) => isSame(each, ballot));
         if (known === undefined) continue;
-        calls.push(Buffer.from(id + known.sum, 'latin1'));
-        answers.push(known.answer);
+        calls.push(latin1Bytes(id + known.sum));
+        answers.push(answerOf(known.answer));
       }
       if (calls.length > 0) yield { slot, ballot, calls, answers, replicas };
     }
@@ -138,18 +143,20 @@ export class KnownCalls {
   triesOf(call: Uint8Array, ballot: Version): readonly Try[] {
     const known = this.#calls.get(callId(call));
     if (known === undefined) return [];
-    const sum = sumOf(call);
     return known.tries
       .filter((each) => !isSame(each, ballot))
-      .map(({ time, node, answer, sum: other }) => ({
-        ...{ time, node, answer, isOther: other !== sum },
-        replicas: this.#ballots.get(textOf({ time, node }))?.replicas ?? 0,
+      .map(({ time, node, answer, sum }) => ({
+        time,
+        node,
+        answer: answerOf(answer),
+        isOther: sum !== sumOf(call),
+        replicas: this.#ballots.get(versionId(time, node))?.replicas ?? 0,
       }));
   }
 
   /** Whether calls with an id were tried under this ballot: then somebody may ask what became of it. */
   isBallot(time: number, node: number): boolean {
-    return this.#ballots.size > 0 && this.#ballots.has(textOf({ time, node }));
+    return this.#ballots.size > 0 && this.#ballots.has(versionId(time, node));
   }
 
   /** Nothing was proposed under this ballot, nor will be. */
@@ -187,29 +194,31 @@ function isSame(a: Version, b: Version): boolean {
 }
 
 function textOf({ time, node }: Version): string {
-  return `${time}:${node}`;
+  return versionId(time, node);
 }
 
-function bytesOf(answer: Uint8Array | undefined): number {
+function answerOf(kept: string | undefined): Uint8Array | undefined {
+  return kept === undefined ? undefined : latin1Bytes(kept);
+}
+
+function bytesOf(answer: string | undefined): number {
   return answer?.length ?? 0;
 }
 
 /** The id alone, as text. */
 export function callId(call: Uint8Array): string {
-  return Buffer.from(call.buffer, call.byteOffset, CALL_ID_BYTES).toString('latin1');
+  return latin1(call, 0, CALL_ID_BYTES);
 }
 
 function sumOf(call: Uint8Array): string {
-  return Buffer.from(call.buffer, call.byteOffset + CALL_ID_BYTES, CALL_BYTES - CALL_ID_BYTES).toString(
-    'latin1',
-  );
+  return latin1(call, CALL_ID_BYTES);
 }
 
 export function isCall(value: unknown): value is Uint8Array {
   return value instanceof Uint8Array && value.length === CALL_BYTES;
 }
 
-/** Copies of answers as they came in a message: the memory under them is reused. */
-export function keptAnswers(answers: readonly unknown[]): (Uint8Array | undefined)[] {
-  return answers.map((answer) => (answer instanceof Uint8Array ? answer.slice() : undefined));
+/** Answers as they came in a message: what is not bytes is not known. */
+export function toldAnswers(answers: readonly unknown[]): (Uint8Array | undefined)[] {
+  return answers.map((answer) => (answer instanceof Uint8Array ? answer : undefined));
 }

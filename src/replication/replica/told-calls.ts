@@ -6,7 +6,7 @@ import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import { REPLICAS_MAX } from '../../membership/cluster-config.js';
 import { isSlot, type Slot } from '../../ring/slot.js';
 import { arrayField, type Body, integerField } from '../../wire/body.js';
-import { CALL_BYTES, isCall, type KnownCalls, keptAnswers, type TriedCalls } from './known-calls.js';
+import { CALL_BYTES, isCall, type KnownCalls, type TriedCalls, toldAnswers } from './known-calls.js';
 
 export interface ToldCalls {
   /** Milliseconds; 0: not of all. */
@@ -46,7 +46,7 @@ function triedCalls(told: unknown): TriedCalls | undefined {
   if (!isSlot(slot as number) || !Number.isSafeInteger(time) || !Number.isSafeInteger(node)) return undefined;
   if (!Array.isArray(calls) || !calls.every(isCall) || !Array.isArray(answers)) return undefined;
   const ballot = { time: time as number, node: node as number };
-  return { slot: slot as Slot, ballot, calls, answers: keptAnswers(answers), replicas: countOf(replicas) };
+  return { slot: slot as Slot, ballot, calls, answers: toldAnswers(answers), replicas: countOf(replicas) };
 }
 
 /** A number of replicas; 0 when there is none. */

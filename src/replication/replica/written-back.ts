@@ -13,7 +13,7 @@
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import { RecencyMap } from '../../base/recency-map.js';
 import type { Clock } from '../../ports/clock.js';
-import { EXPIRED_BIT } from '../../version/version.js';
+import { EXPIRED_BIT, versionId } from '../../version/version.js';
 
 const ENTRIES_MAX_DEFAULT = 100_000;
 const COUNTED_ON = '+';
@@ -89,5 +89,5 @@ export class WrittenBack {
 }
 
 function entryId(hashHi: number, hashLo: number, time: number, node: number): string {
-  return `${hashHi}:${hashLo}:${time}:${node}`;
+  return String.fromCharCode(hashHi, hashHi >>> 16, hashLo, hashLo >>> 16) + versionId(time, node);
 }
