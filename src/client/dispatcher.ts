@@ -39,6 +39,8 @@ import { WaitQueue } from './wait-queue.js';
 
 /** A node that has sent nothing for this long while a request waits is suspect: what may be sent again goes elsewhere, writes avoid it. */
 export const SILENCE_MS = 500;
+/** What an atomic operation may take of a node that has only just started, on a busy machine. */
+const CHANGE_MS = 2;
 
 /** Who keeps the ring up to date. */
 export interface RingObserver {
@@ -306,7 +308,9 @@ export class Dispatcher implements NodeListener {
     const canMove =
       request.isRepeatable && request.pinned === undefined && request.failures < this.#settings.retries;
     if (!canMove) return;
-    if (this.#pool.hasBetter(request, connection.node)) this.#moveOn(request, connection, nowMs);
+    const moveAtMs = movesAt(request, silentSinceMs + SILENCE_MS, connection.inFlight - 1);
+    if (nowMs < moveAtMs) this.#wakeAt(request, moveAtMs, nowMs);
+    else if (this.#pool.hasBetter(request, connection.node)) this.#moveOn(request, connection, nowMs);
     else this.#pool.reach(request, nowMs);
   }
 
@@ -386,4 +390,14 @@ export class Dispatcher implements NodeListener {
     }
     this.#isAdmitting = false;
   }
+}
+
+/**
+ * When a request leaves a node that is suspect since `suspectMs`, where so many `others` wait, too. A node that was given many atomic operations at
+ * once may only be busy, and gets time to answer the ping: sent again they would meet their first tries, and all be too late. Half of what time
+ * is left stays for the next node.
+ */
+function movesAt({ type, deadlineMs }: Request, suspectMs: number, others: number): number {
+  if (type !== CHANGE) return suspectMs;
+  return suspectMs + Math.min(others * CHANGE_MS, SILENCE_MS, (deadlineMs - suspectMs) / 2);
 }

@@ -1,7 +1,7 @@
 import t from 'tap';
 import type { KvError } from '../../src/base/errors.js';
 import { SILENCE_MS } from '../../src/client/dispatcher.js';
-import { GET, SET } from '../../src/wire/message-type.js';
+import { CHANGE, GET, SET } from '../../src/wire/message-type.js';
 import { type Received, ScriptedCluster } from './scripted-cluster.js';
 
 /** Three nodes, all connected, and a key with its owners in order. */
@@ -181,6 +181,40 @@ t.test(
     t.same(first!.keys(GET), [key], 'it is the primary again');
   },
 );
+
+t.test('when atomic operations leave a node that says nothing', async (t) => {
+  const table = [
+    { count: 1, timeoutMs: 2000, leaveMs: SILENCE_MS },
+    { count: 101, timeoutMs: 2000, leaveMs: SILENCE_MS + 200 },
+    { count: 1000, timeoutMs: 2000, leaveMs: 2 * SILENCE_MS },
+    { count: 1000, timeoutMs: 700, leaveMs: SILENCE_MS + 100 },
+  ];
+  for (const { count, timeoutMs, leaveMs } of table) {
+    const { cluster, sentAgain } = await burstAtPausedNode(count, timeoutMs);
+    await cluster.pass(leaveMs - 10);
+    t.equal(sentAgain(), 0, `${count} with ${timeoutMs} ms: none before ${leaveMs} ms`);
+    await cluster.pass(20);
+    t.equal(sentAgain(), count, 'then all');
+  }
+});
+
+t.test('many atomic operations stay with a node that was only busy', async (t) => {
+  const { cluster, paused, sentAgain } = await burstAtPausedNode(300, 2000);
+  await cluster.pass(SILENCE_MS + 300);
+  paused.resume();
+  await cluster.pass(SILENCE_MS + 300);
+  t.same([paused.keys(CHANGE).length, sentAgain()], [300, 0]);
+});
+
+/** Increments that nobody answers: only where they are sent counts. */
+async function burstAtPausedNode(count: number, timeoutMs: number) {
+  const { cluster, kv, key, owners } = await warmed();
+  for (const owner of owners) owner.script = ({ type }) => type === CHANGE;
+  const paused = owners[0]!;
+  paused.isPaused = true;
+  void Promise.allSettled(Array.from({ length: count }, () => kv.increment(key, 1, { timeoutMs })));
+  return { cluster, paused, sentAgain: () => owners.slice(1).flatMap((owner) => owner.keys(CHANGE)).length };
+}
 
 t.test('a node that stays silent loses its connection', async (t) => {
   const { cluster, kv, key, owners } = await warmed();
