@@ -82,13 +82,13 @@ for (const [title, tries, taken, expected] of [
     'done 45',
   ],
   [
-    'it was tried again, and whoever did so knew that the first try was over',
+    'a retry was only proposed, and the first attempt was committed afterwards',
     [
       [40, 4, ANSWER, false, 1],
       [...LATER, ANSWER, false, 1],
     ],
     [40],
-    'run',
+    'done 40',
   ],
   [
     'it was to be tried again, but nothing was proposed',

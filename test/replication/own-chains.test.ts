@@ -1,13 +1,7 @@
 /** What an atomic operation may follow in one round trip. */
 import t from 'tap';
 import { type ChainEnd, OwnChains } from '../../src/replication/coordinator/own-chains.js';
-import {
-  CHAIN_LENGTH,
-  chainNode,
-  NO_VERSION,
-  numberedNode,
-  type Version,
-} from '../../src/version/version.js';
+import { CHAIN_LENGTH, chainNode, numberedNode, type Version } from '../../src/version/version.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 import { keyRef } from './replica-rig.js';
 
@@ -40,18 +34,6 @@ t.test('a chain ends after so many operations, or so long', async (t) => {
   t.ok(own.endOf(KEY, EPOCH));
   clock.advance(10_000);
   t.equal(own.endOf(KEY, EPOCH), undefined, 'it counts from the beginning');
-});
-
-t.test('it knows since when nobody else has changed a key, over several chains', async (t) => {
-  const { clock, chains: own } = chains();
-  const [second, foreign, third] = [20, 30, 40].map((time) => ({ ...FIRST, time }));
-  own.remember(KEY, FIRST, EPOCH, own.leave(KEY, NO_VERSION));
-  const { aloneSinceMs } = own.endOf(KEY, EPOCH)!;
-  clock.advance(5);
-  own.remember(KEY, second!, EPOCH, own.leave(KEY, FIRST));
-  t.match(own.endOf(KEY, EPOCH), { aloneSinceMs, sinceMs: aloneSinceMs + 5 });
-  own.remember(KEY, third!, EPOCH, own.leave(KEY, foreign!));
-  t.match(own.endOf(KEY, EPOCH), { aloneSinceMs: aloneSinceMs + 5 });
 });
 
 t.test('nothing is followed that other replicas have, nor where a member has no number', async (t) => {

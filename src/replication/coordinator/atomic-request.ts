@@ -205,7 +205,8 @@ export class AtomicRequest extends PromiseRequest {
     const live = this.countLive();
     if (live < this.needed) return this.#failUnavailable(live);
     this.#callers = this.#batch.calls();
-    if (this.#attempts++ === 0 && this.#follow()) return;
+    // Read repair can spread a fast-path record to replicas that never heard of its request ids.
+    if (this.#attempts++ === 0 && this.#callers.length === 0 && this.#follow()) return;
     const time = this.context.hybridClock.issue(this.highestTime);
     if (time === 0) return this.fail('CLOCK_NOT_READY', CLOCK_AHEAD, true);
     this.ballot = { time, node: this.context.chains.node ?? this.context.versionNode };
@@ -237,8 +238,6 @@ export class AtomicRequest extends PromiseRequest {
     const found = foundIn(held, end.version);
     if (!chains.allows(found)) return false;
     const next = chains.after(end);
-    const calls = this.#callers.map(({ call }) => call!);
-    if (!this.#calls.areNew(calls, this.key, next, this.owners, end.aloneSinceMs)) return false;
     const changed = this.#batch.run(found, next, clock.wallMs());
     if (changed === undefined) return false;
     this.ballot = next;

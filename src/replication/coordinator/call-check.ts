@@ -11,7 +11,7 @@
  * That holds as long as replicas remember. So one counts only if it has heard of all calls since this one was sent first: a client may
  * have sent it to others while it waited here, even if it came here first.
  */
-import { CALL_MS_MAX, REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import { majority } from '../../membership/cluster-config.js';
 import { slotOf } from '../../ring/slot.js';
 import type { Version } from '../../version/version.js';
@@ -118,33 +118,6 @@ export class CallCheck {
       );
   }
 
-  /**
-   * Whether these calls can be tried without asking the replicas: nobody else has tried them, nor has this node. A client may send a call
-   * to others before its first try comes here; but not for longer than a call takes.
-   * @param aloneSinceMs since when nobody else has changed the key by such an operation (monotonic).
-   */
-  areNew(
-    calls: readonly ClientCall[],
-    key: KeyRef,
-    ballot: Version,
-    owners: readonly ReplicaPeer[],
-    aloneSinceMs: number,
-  ): boolean {
-    if (calls.length === 0) return true;
-    const known = this.#replica.calls;
-    const knownForMs = Math.min(known.knownForMs(slotOf(key.hashHi)), known.nowMs - aloneSinceMs);
-    if (knownForMs < CALL_MS_MAX) return false;
-    if (calls.some(({ isRepeated, bytes }) => isRepeated || known.triesOf(bytes, ballot).length > 0))
-      return false;
-    this.begin(
-      calls.map(({ bytes }) => bytes),
-      key,
-      ballot,
-      owners,
-    );
-    return true;
-  }
-
   /** What will be answered, told to the replicas right before they get the record. */
   tellAnswers(answers: readonly (Uint8Array | undefined)[]): void {
     if (!this.hasCalls) return;
@@ -181,6 +154,8 @@ export class CallCheck {
       const firstMs = sentMs - (isRepeated ? LATE_MS_MAX : 0);
       return heard.filter(({ knownSinceMs }) => knownSinceMs <= firstMs).length >= enough;
     };
+    // An earlier attempt that no replica has heard of may still arrive. It must find this one recorded.
+    if (calls.some(({ isRepeated }) => isRepeated)) this.hasOthers = true;
     const verdicts: Verdict[] = [];
     let isWaiting = false;
     for (const [i, call] of calls.entries()) {
@@ -203,7 +178,7 @@ export class CallCheck {
     for (const each of tries) if (!this.#dead.has(textOf(each))) ballots.set(textOf(each), each);
     if (ballots.size > 0) this.hasOthers = true;
     let [isAsked, isOpen] = [false, false];
-    // The last one first: who proposes something for it knows that nothing has become of those before.
+    // Newest first. An attempt that was only proposed proves nothing about earlier ones: they may have been committed since.
     for (const [text, version] of [...ballots].sort(([, a], [, b]) => (isAbove(a, b) ? -1 : 1))) {
       if (isAbove(version, this.#ballot)) {
         isOpen = true;
@@ -227,7 +202,6 @@ export class CallCheck {
         else isOpen = true;
         break;
       }
-      if (answer !== undefined && answer.length > 0) break;
     }
     if (isAsked) return undefined;
     return { kind: isOpen ? 'open' : 'run' };

@@ -22,8 +22,6 @@ export interface ChainEnd {
   readonly version: Version;
   /** When its chain began (monotonic). */
   readonly sinceMs: number;
-  /** Since when no other node has changed the key by an atomic operation. */
-  readonly aloneSinceMs: number;
   /** Of the slot's owners; see `Placement.since`. */
   readonly epoch: number;
 }
@@ -76,12 +74,7 @@ export class OwnChains {
     if (this.node === undefined) return;
     const now = this.#clock.monotonicMs();
     const sinceMs = base?.version.time === version.time ? base.sinceMs : now;
-    this.#ends.set(keyNumber(key.hashHi, key.hashLo), {
-      version,
-      sinceMs,
-      epoch,
-      aloneSinceMs: base?.aloneSinceMs ?? now,
-    });
+    this.#ends.set(keyNumber(key.hashHi, key.hashLo), { version, sinceMs, epoch });
     if (this.#ends.size > KEYS_MAX) this.#ends.delete(this.#ends.oldest!.key);
   }
 

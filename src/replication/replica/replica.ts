@@ -371,10 +371,15 @@ export class Replica {
     store.put(key.hashHi, key.hashLo, key.bytes, key.start, key.length, record);
   }
 
-  /** What was queued may be lost, and with it what is remembered of it. */
-  onStorageFailed(): void {
+  /** Stops vouching for which versions and request ids this replica has never seen. */
+  forgetHistory(): void {
     this.calls.forget();
     this.#writtenBack.forgetAll();
+  }
+
+  /** What was queued may be lost, and with it what is remembered of it. */
+  onStorageFailed(): void {
+    this.forgetHistory();
     this.#accepted.onStorageFailed();
     this.#trees.forgetAll();
   }

@@ -202,7 +202,7 @@ const firstTryBelieved: PlantedBug = {
   name: 'an increment that comes late is taken for new, though it was sent again meanwhile',
   run: playing(firstTryComesLast),
   seedsMax: 1,
-  plant: () => patch(CallCheck.prototype, { areNew: () => true }),
+  plant: () => patch(KnownCalls.prototype, { triesOf: () => [] }),
 };
 
 const allIsKnown: PlantedBug = {

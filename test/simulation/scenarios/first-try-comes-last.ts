@@ -4,13 +4,11 @@ import type { Scenario, World } from '../scenario.js';
 
 const FIRST = Uint8Array.from({ length: 16 }, (_, i) => i);
 const LATER = FIRST.toReversed();
-/** For so long a first try may be on its way. */
-const CALL_MS = 5000;
 
 export const firstTryComesLast: Scenario = {
   name: 'first-try-comes-last',
   story:
-    'A client has sent an increment to a, and again to b, which was faster. When the first one arrives, a has counted on meanwhile and could go on without asking; but it asks, and finds the other. Once a has been alone for longer than a call lasts, those with ids take one round trip, too.',
+    'A client sends an increment with a legacy id to a, then to b, which is faster. When the first attempt arrives, a could take the fast path, but it asks the replicas and finds the other attempt.',
   async run(world) {
     await world.formed();
     world.equal(await count(world, 'a'), '1 in 2 rounds', 'an increment at a');
@@ -18,8 +16,7 @@ export const firstTryComesLast: Scenario = {
     world.equal(await count(world, 'a'), '3 in 2 rounds', 'an increment at a');
     world.equal(await count(world, 'a', { id: FIRST }), '2 in 1 rounds', 'the first try, at a');
     world.equal(await count(world, 'a'), '4 in 1 rounds', 'an increment at a');
-    await world.quiet(CALL_MS);
-    world.equal(await count(world, 'a', { id: LATER }), '5 in 1 rounds', 'one with another id');
+    world.equal(await count(world, 'a', { id: LATER }), '5 in 2 rounds', 'one with another id');
     world.equal(await count(world, 'a', { id: LATER, age: 10 }), '5 in 1 rounds', 'sent again');
     world.equal(await count(world, 'c', { id: LATER, age: 20 }), '5 in 1 rounds', 'and to c');
     world.equal(await world.get('b', 'n'), '5', 'the number');
