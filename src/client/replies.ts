@@ -2,17 +2,12 @@
  * Reads the replies to each kind of request. Undefined means that the reply is malformed or of another request's type;
  * results are copies, and `null` always means that the key is absent.
  */
+
 import { readU64 } from '../base/bytes.js';
 import { EXPIRY_MS_MAX } from '../base/limits.js';
-import {
-  FLAG_EXPIRY,
-  RECORD_EXPIRY_OFFSET,
-  RECORD_HEADER_BYTES,
-  RECORD_TIME_OFFSET,
-} from '../version/record.js';
+import { isClientValueShape, RECORD_CRC_BYTES, recordExpiryMs, valueStart } from '../version/record.js';
 import { VERSION_BYTES, VERSION_TIME_MAX, type Version } from '../version/version.js';
 import { type Body, frameBody } from '../wire/body.js';
-import { VALUE_BODY_BYTES_MIN } from '../wire/client-messages.js';
 import type { Frame } from '../wire/frame.js';
 import { ABSENT, DONE, FLAG_EXISTED, FLAG_NO_VALUE, RESULT, VALUE } from '../wire/message-type.js';
 
@@ -25,30 +20,27 @@ export interface Entry {
   readonly expiresAtMs: number | null;
 }
 
-// A VALUE is a record without its CRC.
+/** In a version. */
 const NODE_OFFSET = 8;
-const FLAGS_OFFSET = RECORD_HEADER_BYTES - RECORD_TIME_OFFSET - 1;
-const EXPIRY_OFFSET = RECORD_EXPIRY_OFFSET - RECORD_TIME_OFFSET;
-const EXPIRY_BYTES = 8;
 
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
 export function readText(frame: Frame): string | null | undefined {
   if (frame.type === ABSENT) return null;
-  const from = valueStart(frame, 0);
+  const from = valueOffset(frame, 0);
   if (from < 0) return undefined;
   return decoder.decode(frame.bytes.subarray(from, frame.bodyStart + frame.bodyLength));
 }
 
 export function readBytes(frame: Frame): Uint8Array | null | undefined {
   if (frame.type === ABSENT) return null;
-  const from = valueStart(frame, 0);
+  const from = valueOffset(frame, 0);
   return from < 0 ? undefined : frame.bytes.slice(from, frame.bodyStart + frame.bodyLength);
 }
 
 export function readEntry(frame: Frame): Entry | null | undefined {
   if (frame.type === ABSENT) return null;
-  const from = valueStart(frame, 0);
+  const from = valueOffset(frame, 0);
   if (from < 0) return undefined;
   const version = versionAt(frame.view, frame.bodyStart);
   const expiryMs = expiryOf(frame);
@@ -60,13 +52,13 @@ export function readEntry(frame: Frame): Entry | null | undefined {
 /** For a GET without value: whether there is one. */
 export function readPresence(frame: Frame): boolean | undefined {
   if (frame.type === ABSENT) return false;
-  return valueStart(frame, FLAG_NO_VALUE) < 0 ? undefined : true;
+  return valueOffset(frame, FLAG_NO_VALUE) < 0 ? undefined : true;
 }
 
 /** For a GET without value: the expiry in ms since 1970, 0 for none, null for an absent key. */
 export function readExpiry(frame: Frame): number | null | undefined {
   if (frame.type === ABSENT) return null;
-  return valueStart(frame, FLAG_NO_VALUE) < 0 ? undefined : expiryOf(frame);
+  return valueOffset(frame, FLAG_NO_VALUE) < 0 ? undefined : expiryOf(frame);
 }
 
 /** For a SET: the version that was written. */
@@ -85,19 +77,20 @@ export function readResult(frame: Frame): Body | undefined {
 }
 
 /** Where the value of a VALUE begins; −1 when it is not one, or not with the `flags` that were asked for. */
-function valueStart(frame: Frame, flags: number): number {
-  if (frame.type !== VALUE || frame.bodyLength < VALUE_BODY_BYTES_MIN) return -1;
-  if ((frame.flags & FLAG_NO_VALUE) !== flags) return -1;
-  const recordFlags = frame.view.getUint8(frame.bodyStart + FLAGS_OFFSET);
-  if (recordFlags === 0) return frame.bodyStart + EXPIRY_OFFSET;
-  // Anything but an expiry, a tombstone above all, is no value.
-  const isWhole = recordFlags === FLAG_EXPIRY && frame.bodyLength >= EXPIRY_OFFSET + EXPIRY_BYTES;
-  return isWhole ? frame.bodyStart + EXPIRY_OFFSET + EXPIRY_BYTES : -1;
+function valueOffset(frame: Frame, flags: number): number {
+  if (frame.type !== VALUE || (frame.flags & FLAG_NO_VALUE) !== flags) return -1;
+  const start = recordStart(frame);
+  const isValue = isClientValueShape(frame.bytes, start, RECORD_CRC_BYTES + frame.bodyLength);
+  return isValue ? valueStart(frame.bytes, start) : -1;
+}
+
+/** The body of a VALUE is a record without its CRC. */
+function recordStart(frame: Frame): number {
+  return frame.bodyStart - RECORD_CRC_BYTES;
 }
 
 function expiryOf(frame: Frame): number | undefined {
-  if (frame.view.getUint8(frame.bodyStart + FLAGS_OFFSET) !== FLAG_EXPIRY) return 0;
-  const expiryMs = readU64(frame.view, frame.bodyStart + EXPIRY_OFFSET);
+  const expiryMs = recordExpiryMs(frame.bytes, recordStart(frame));
   return expiryMs <= EXPIRY_MS_MAX ? expiryMs : undefined;
 }
 

@@ -2,19 +2,14 @@
  * Keys by promises, for what takes several steps or several keys: the coordinator with the quorums of one client. Redis' GET
  * and SET do not come this way.
  */
-import { copyBytes, readU64, viewOf } from '../base/bytes.js';
+
+import { copyBytes } from '../base/bytes.js';
 import { type ErrorCode, KvError } from '../base/errors.js';
 import { KEY_BYTES_MAX, keyLengthError } from '../base/limits.js';
 import { KeyRef } from '../replication/key-ref.js';
 import type { Origin } from '../replication/origin.js';
 import type { Responder } from '../replication/peer.js';
-import {
-  FLAG_EXPIRY,
-  FLAG_TOMBSTONE,
-  RECORD_EXPIRY_OFFSET,
-  RECORD_FLAGS_OFFSET,
-  valueOffset,
-} from '../version/record.js';
+import { isAbsent, recordExpiryMs, recordValue } from '../version/record.js';
 import { type Change, type Changed, ChangeEnd, type Repeatable } from './atomic/change.js';
 import type { StoreHost } from './store-host.js';
 
@@ -131,19 +126,7 @@ export class KeyStore {
 /** The value of a settled record, copied; undefined when the key is absent. */
 export function storedValue(bytes: Uint8Array, start: number, length: number): StoredValue | undefined {
   if (isAbsent(bytes, start, length)) return undefined;
-  const from = start + valueOffset(bytes[start + RECORD_FLAGS_OFFSET]!);
-  return { value: copyBytes(bytes.subarray(from, start + length)), expiryMs: expiryOf(bytes, start) };
-}
-
-/** Whether a settled record says that its key is absent. */
-export function isAbsent(bytes: Uint8Array, start: number, length: number): boolean {
-  return length === 0 || (bytes[start + RECORD_FLAGS_OFFSET]! & FLAG_TOMBSTONE) !== 0;
-}
-
-/** When a settled record expires, in milliseconds since 1970; 0: never. */
-export function expiryOf(bytes: Uint8Array, start: number): number {
-  if ((bytes[start + RECORD_FLAGS_OFFSET]! & FLAG_EXPIRY) === 0) return 0;
-  return readU64(viewOf(bytes), start + RECORD_EXPIRY_OFFSET);
+  return { value: copyBytes(recordValue(bytes, start, length)), expiryMs: recordExpiryMs(bytes, start) };
 }
 
 /**

@@ -14,9 +14,10 @@
  *
  *     u32 length of all of it | flags · u32 hash hi · u32 hash lo · u32 key length · f64 seq · u32 record length · key · record
  */
-import { type BytesWithin, copyBetween, copyRange, readU64 } from '../base/bytes.js';
+
+import { type BytesWithin, copyBetween, copyRange } from '../base/bytes.js';
 import { assert } from '../base/errors.js';
-import { RECORD_HEADER_BYTES_MAX, RECORD_NODE_OFFSET, RECORD_TIME_OFFSET } from '../version/record.js';
+import { RECORD_HEADER_BYTES_MAX, recordNode, recordTime } from '../version/record.js';
 import { HashIndex } from './hash-index.js';
 
 export interface RecordCacheOptions {
@@ -136,11 +137,8 @@ export class RecordCache {
     if (this.#words[(handle >>> 2) + HASH_HI] !== hashHi >>> 0 || this.recordLength(handle) === 0)
       return false;
     const start = this.recordStart(handle);
-    const { view } = this;
-    return (
-      view.getUint32(start + RECORD_NODE_OFFSET) === node &&
-      readU64(view, start + RECORD_TIME_OFFSET) === time
-    );
+    const { bytes } = this;
+    return recordNode(bytes, start) === node && recordTime(bytes, start) === time;
   }
 
   /**

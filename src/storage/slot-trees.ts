@@ -11,16 +11,15 @@
  * never changes (`../wire/FORMAT.md` has the worked example).
  */
 
-import { readU64 } from '../base/bytes.js';
 import { assert } from '../base/errors.js';
 import { SLOT_COUNT, slotOf } from '../ring/slot.js';
 import {
-  FLAG_EXPIRY,
-  FLAG_TOMBSTONE,
-  RECORD_EXPIRY_OFFSET,
-  RECORD_FLAGS_OFFSET,
-  RECORD_NODE_OFFSET,
-  RECORD_TIME_OFFSET,
+  hasExpiry,
+  headerOf,
+  isTombstone,
+  recordExpiryMs,
+  recordNode,
+  recordTime,
 } from '../version/record.js';
 
 /** Leaves of a slot's tree, and groups of leaves. */
@@ -57,15 +56,12 @@ const BUILT = 2;
 const SEED_A = 0x9747b28c | 0;
 const SEED_B = 0x5bd1e995;
 
-/** In the place of the flags of a record that there is not; none of the flags that are looked for. */
-const NO_RECORD = 0x100;
-
 /** What is newest of a key that was written while its slot is being built. Version and flags as in its record. */
 interface Noted {
   readonly hashHi: number;
   readonly hashLo: number;
   /** Undefined: the key is gone. */
-  readonly header: DataView | undefined;
+  readonly header: Uint8Array | undefined;
 }
 
 /** What a slot holds, by its tree. */
@@ -113,25 +109,25 @@ export class SlotTrees {
   }
 
   /**
-   * A record takes the place of another; each is given by where it begins in a view, and −1 stands for none. Called
+   * A record takes the place of another; each is given by where it begins in a buffer, and −1 stands for none. Called
    * where a record is queued, so it allocates nothing (but the page of a slot that is used for the first time, and notes
    * while a slot is being built).
    */
   replace(
     hashHi: number,
     hashLo: number,
-    oldView: DataView,
+    oldBytes: Uint8Array,
     oldStart: number,
-    newView: DataView,
+    newBytes: Uint8Array,
     newStart: number,
   ): void {
     const slot = slotOf(hashHi);
     const state = this.#states[slot];
     if (state !== BUILT) {
-      if (state === BUILDING) this.#note(slot, hashHi, hashLo, newView, newStart);
+      if (state === BUILDING) this.#note(slot, hashHi, hashLo, newBytes, newStart);
       return;
     }
-    this.#swap(slot, hashHi, hashLo, oldView, oldStart, newView, newStart);
+    this.#swap(slot, hashHi, hashLo, oldBytes, oldStart, newBytes, newStart);
   }
 
   /** The root of a slot, in two halves; 0 and 0 when it is empty. */
@@ -222,11 +218,11 @@ export class SlotTrees {
   }
 
   /** A stored record of a slot that is being built. It counts unless its key has been written since. */
-  add(hashHi: number, hashLo: number, view: DataView, start: number): void {
+  add(hashHi: number, hashLo: number, bytes: Uint8Array, start: number): void {
     const slot = slotOf(hashHi);
     if (this.#states[slot] !== BUILDING) return; // It was forgotten meanwhile: what is added is of no use.
     if (this.#noted.get(slot)?.has(idOf(hashHi, hashLo)) === true) return;
-    this.#swap(slot, hashHi, hashLo, view, -1, view, start);
+    this.#swap(slot, hashHi, hashLo, bytes, -1, bytes, start);
   }
 
   /**
@@ -273,38 +269,32 @@ export class SlotTrees {
     slot: number,
     hashHi: number,
     hashLo: number,
-    oldView: DataView,
+    oldBytes: Uint8Array,
     oldStart: number,
-    newView: DataView,
+    newBytes: Uint8Array,
     newStart: number,
   ): void {
     let a = 0;
     let b = 0;
-    let oldFlags = NO_RECORD;
-    let newFlags = NO_RECORD;
+    const words = this.#page(slot) ?? this.#newPage(slot);
+    const row = rowOf(slot);
     // The key's part of the hash is that of both.
     const keyA = absorb(absorb(SEED_A, hashHi | 0), hashLo | 0);
     const keyB = soak(soak(SEED_B, hashHi | 0), hashLo | 0);
     if (oldStart >= 0) {
-      this.#mixRecord(keyA, keyB, oldView, oldStart);
+      this.#mixRecord(keyA, keyB, oldBytes, oldStart);
       a = this.#hashA;
       b = this.#hashB;
-      oldFlags = oldView.getUint8(oldStart + RECORD_FLAGS_OFFSET);
+      count(words, row, oldBytes, oldStart, -1);
     }
     if (newStart >= 0) {
-      this.#mixRecord(keyA, keyB, newView, newStart);
+      this.#mixRecord(keyA, keyB, newBytes, newStart);
       a ^= this.#hashA;
       b ^= this.#hashB;
-      newFlags = newView.getUint8(newStart + RECORD_FLAGS_OFFSET);
+      count(words, row, newBytes, newStart, 1);
+      if (hasExpiry(newBytes, newStart)) this.#noteExpiry(slot, newBytes, newStart);
     }
-    const words = this.#page(slot) ?? this.#newPage(slot);
-    const row = rowOf(slot);
     this.#changeLeaf(hashHi, a, b);
-    if (oldFlags !== newFlags) {
-      if (oldFlags !== NO_RECORD) count(words, row, oldFlags, -1);
-      if (newFlags !== NO_RECORD) count(words, row, newFlags, 1);
-    }
-    if ((newFlags & FLAG_EXPIRY) !== 0) this.#noteExpiry(slot, newView, newStart);
   }
 
   #changeLeaf(hashHi: number, a: number, b: number): void {
@@ -359,25 +349,26 @@ export class SlotTrees {
     words[row + 1] = rootB;
   }
 
-  #noteExpiry(slot: number, view: DataView, start: number): void {
-    const expiryMs = readU64(view, start + RECORD_EXPIRY_OFFSET);
+  #noteExpiry(slot: number, bytes: Uint8Array, start: number): void {
+    const expiryMs = recordExpiryMs(bytes, start);
     if (expiryMs < this.#lowestExpiryMs[slot]!) this.#lowestExpiryMs[slot] = expiryMs;
   }
 
-  #mixRecord(keyA: number, keyB: number, view: DataView, start: number): void {
-    const w2 = view.getInt32(start + RECORD_TIME_OFFSET);
-    const w3 = view.getInt32(start + RECORD_TIME_OFFSET + 4);
-    const w4 = view.getInt32(start + RECORD_NODE_OFFSET);
+  #mixRecord(keyA: number, keyB: number, bytes: Uint8Array, start: number): void {
+    const time = recordTime(bytes, start);
+    const w2 = (time / 2 ** 32) | 0;
+    const w3 = time | 0;
+    const w4 = recordNode(bytes, start) | 0;
     this.#finish(absorb(absorb(absorb(keyA, w2), w3), w4), soak(soak(soak(keyB, w2), w3), w4));
   }
 
-  #note(slot: number, hashHi: number, hashLo: number, view: DataView, start: number): void {
+  #note(slot: number, hashHi: number, hashLo: number, bytes: Uint8Array, start: number): void {
     let keys = this.#noted.get(slot);
     if (keys === undefined) {
       keys = new Map();
       this.#noted.set(slot, keys);
     }
-    const header = start < 0 ? undefined : copyHeader(view, start);
+    const header = start < 0 ? undefined : headerOf(bytes, start);
     keys.set(idOf(hashHi, hashLo), { hashHi, hashLo, header });
   }
 
@@ -437,18 +428,11 @@ function idOf(hashHi: number, hashLo: number): number {
   return (hashHi & 0xfffff) * 4294967296 + hashLo;
 }
 
-/** Counts a record with these flags in (1) or out (−1). */
-function count(words: Uint32Array, row: number, flags: number, change: 1 | -1): void {
+/** Counts a record in (1) or out (−1). */
+function count(words: Uint32Array, row: number, bytes: Uint8Array, start: number, change: 1 | -1): void {
   words[row + RECORDS_AT]! += change;
-  if (flags & FLAG_TOMBSTONE) words[row + TOMBSTONES_AT]! += change;
-  if (flags & FLAG_EXPIRY) words[row + EXPIRING_AT]! += change;
-}
-
-function copyHeader(view: DataView, start: number): DataView {
-  const isExpiring = (view.getUint8(start + RECORD_FLAGS_OFFSET) & FLAG_EXPIRY) !== 0;
-  const length = RECORD_EXPIRY_OFFSET + (isExpiring ? 8 : 0);
-  const from = view.byteOffset + start;
-  return new DataView(view.buffer.slice(from, from + length) as ArrayBuffer);
+  if (isTombstone(bytes, start)) words[row + TOMBSTONES_AT]! += change;
+  if (hasExpiry(bytes, start)) words[row + EXPIRING_AT]! += change;
 }
 
 function absorb(h: number, word: number): number {

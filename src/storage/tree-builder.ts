@@ -10,7 +10,6 @@
  * It holds back: at most {@link RECORDS_PER_SECOND} on the average, so about a fifth of a core.
  */
 
-import { viewOf } from '../base/bytes.js';
 import { messageOf } from '../base/errors.js';
 import type { Clock, Timer } from '../ports/clock.js';
 import type { Log } from '../ports/log.js';
@@ -150,7 +149,7 @@ export class TreeBuilder {
     if (!trees.isBuilding(slot)) return;
     hasher.hash(keyOfEngineKey(engineKey));
     const { hi, lo } = hasher;
-    if (checkRecord(record, lo)) return trees.add(hi, lo, viewOf(record), 0);
+    if (checkRecord(record, lo)) return trees.add(hi, lo, record, 0);
     trees.forget(slot);
     this.#resting.set(slot, clock.monotonicMs() + RETRY_MS);
     onCorrupt(engineKey, record);

@@ -1,34 +1,38 @@
 /**
- * A record: what one version says about a key. One layout serves storage, replica messages and the cache, so that
- * bytes are copied, not re-encoded:
+ * A record is one version of a key. Storage, replica messages and the cache share one layout, so records are copied and never re-encoded:
  *
  *     u32 crc · u64 time · u32 node · u8 flags · [u64 expiry, milliseconds since 1970] · value
  *
- * The CRC-32 covers everything after it, seeded with the low half of the key's hash. It is computed once, by the
- * coordinator, and travels with the record to the replicas' disks.
+ * This module is the only one that knows the offsets and flags. Accessors take the buffer and the offset of the record in it, and
+ * allocate nothing unless they return an object.
+ *
+ * The CRC-32 covers everything after it, seeded with the low half of the key's hash. The coordinator computes it once, and it travels
+ * with the record to the replicas' disks.
  */
-import { readU64, setU32At, u32At, viewOf, writeU64 } from '../base/bytes.js';
+import { type BytesWithin, copyRange, setU32At, u32At, u64At, wholeOf, writeU64 } from '../base/bytes.js';
 import { crc32 } from '../base/crc32.js';
 import { EXPIRY_MS_MAX } from '../base/limits.js';
 import { EXPIRED_BIT, VERSION_TIME_MAX, type Version } from './version.js';
 
-export const RECORD_TIME_OFFSET = 4;
-export const RECORD_NODE_OFFSET = 12;
-export const RECORD_FLAGS_OFFSET = 16;
-export const RECORD_EXPIRY_OFFSET = 17;
+const TIME_OFFSET = 4;
+const NODE_OFFSET = 12;
+const FLAGS_OFFSET = 16;
+const EXPIRY_OFFSET = 17;
 
-/** Bytes before the value of a record without expiry; also the size of a tombstone. */
+export const RECORD_CRC_BYTES = TIME_OFFSET;
+/** Size of the header without an expiry. No record is shorter. */
 export const RECORD_HEADER_BYTES = 17;
-/** Bytes before the value of a record with expiry. */
+/** Size of the header with an expiry. */
 export const RECORD_HEADER_BYTES_MAX = 25;
 
-/** The record says that the key was deleted, or has expired. It has no value. */
-export const FLAG_TOMBSTONE = 1;
-/** The record has an expiry field. */
-export const FLAG_EXPIRY = 2;
+/** The key was deleted or has expired. The record has no value. */
+const FLAG_TOMBSTONE = 1;
+const FLAG_EXPIRY = 2;
 const FLAGS_KNOWN = FLAG_TOMBSTONE | FLAG_EXPIRY;
 
-/** A record taken apart, for everything that is not the request path. `value` is a view into the record. */
+const NO_BYTES = new Uint8Array(0);
+
+/** A record as an object, for code outside the request path. `value` is a view into the record. */
 export interface DecodedRecord {
   readonly version: Version;
   readonly tombstone: boolean;
@@ -37,7 +41,7 @@ export interface DecodedRecord {
   readonly value: Uint8Array;
 }
 
-/** What a new record is made of. `expiryMs` 0 means none. */
+/** The fields of a new record. `expiryMs` 0 means none. */
 export interface RecordFields {
   readonly time: number;
   readonly node: number;
@@ -46,84 +50,154 @@ export interface RecordFields {
   readonly value: Uint8Array;
 }
 
-/** Bytes that a record with these fields takes. */
+// Reading. Except for `valueStart` and `recordValue`, these need only the first RECORD_HEADER_BYTES_MAX bytes.
+
+export function recordTime(bytes: Uint8Array, start = 0): number {
+  return u64At(bytes, start + TIME_OFFSET);
+}
+
+export function recordNode(bytes: Uint8Array, start = 0): number {
+  return u32At(bytes, start + NODE_OFFSET);
+}
+
+export function recordVersion(bytes: Uint8Array, start = 0): Version {
+  return { time: recordTime(bytes, start), node: recordNode(bytes, start) };
+}
+
+/** The stored CRC. */
+export function recordChecksum(bytes: Uint8Array, start = 0): number {
+  return u32At(bytes, start);
+}
+
+export function isTombstone(bytes: Uint8Array, start = 0): boolean {
+  return (bytes[start + FLAGS_OFFSET]! & FLAG_TOMBSTONE) !== 0;
+}
+
+/** Whether the result of a read means that the key is absent: no record (`length` 0), or a tombstone. */
+export function isAbsent(bytes: Uint8Array, start: number, length: number): boolean {
+  return length === 0 || isTombstone(bytes, start);
+}
+
+export function hasExpiry(bytes: Uint8Array, start = 0): boolean {
+  return (bytes[start + FLAGS_OFFSET]! & FLAG_EXPIRY) !== 0;
+}
+
+/** Milliseconds since 1970, or 0 if the record does not expire. */
+export function recordExpiryMs(bytes: Uint8Array, start = 0): number {
+  return hasExpiry(bytes, start) ? u64At(bytes, start + EXPIRY_OFFSET) : 0;
+}
+
+/** Whether the record has a value whose expiry `nowMs` has reached. */
+export function isExpired(bytes: Uint8Array, start: number, nowMs: number): boolean {
+  return hasExpiry(bytes, start) && !isTombstone(bytes, start) && recordExpiryMs(bytes, start) <= nowMs;
+}
+
+/** Size of this record's header, including the CRC and the expiry. */
+export function headerBytes(bytes: Uint8Array, start = 0): number {
+  return hasExpiry(bytes, start) ? RECORD_HEADER_BYTES_MAX : RECORD_HEADER_BYTES;
+}
+
+/** Offset of the value in `bytes`. The value extends to the end of the record. */
+export function valueStart(bytes: Uint8Array, start = 0): number {
+  return start + headerBytes(bytes, start);
+}
+
+/** A view of the value. */
+export function recordValue(bytes: Uint8Array, start: number, length: number): Uint8Array {
+  return bytes.subarray(valueStart(bytes, start), start + length);
+}
+
+/** The bytes must have the shape of a record. */
+export function decodeRecord(record: Uint8Array): DecodedRecord {
+  return {
+    version: recordVersion(record),
+    tombstone: isTombstone(record),
+    expiryMs: recordExpiryMs(record),
+    value: record.subarray(valueStart(record)),
+  };
+}
+
+/** A copy of the header, which has the shape of a record with an empty value. Its CRC does not match. */
+export function headerOf(bytes: Uint8Array, start = 0): Uint8Array {
+  const header = new Uint8Array(headerBytes(bytes, start));
+  copyClientHeader(header, RECORD_CRC_BYTES, bytes, start);
+  return header;
+}
+
+/** Copies the header as clients receive it, without the CRC, to `target` at `at`. */
+export function copyClientHeader(target: Uint8Array, at: number, bytes: Uint8Array, start: number): void {
+  copyRange(target, at, bytes, start + RECORD_CRC_BYTES, headerBytes(bytes, start) - RECORD_CRC_BYTES);
+}
+
+// Validating.
+
+/** Whether the CRC matches, for the key whose hash has this low half. False for anything too short to be a record. */
+export function checkRecord(bytes: Uint8Array, hashLo: number, start = 0, length = bytes.length): boolean {
+  if (length < RECORD_HEADER_BYTES) return false;
+  return crc32(bytes, hashLo, start + TIME_OFFSET, start + length) === recordChecksum(bytes, start);
+}
+
+/** Whether bytes from a peer have the shape of a record: known flags, fields in range, no value on a tombstone. Ignores the CRC. */
+export function isRecordShape(bytes: Uint8Array, start = 0, length = bytes.length): boolean {
+  if (length < RECORD_HEADER_BYTES || (bytes[start + FLAGS_OFFSET]! & ~FLAGS_KNOWN) !== 0) return false;
+  const valueLength = start + length - valueStart(bytes, start);
+  if (valueLength < 0 || (valueLength > 0 && isTombstone(bytes, start))) return false;
+  const time = recordTime(bytes, start);
+  return time !== 0 && time <= VERSION_TIME_MAX && recordExpiryMs(bytes, start) <= EXPIRY_MS_MAX;
+}
+
+/** Whether bytes from a node have the shape of a value as clients receive it. `start` is where the omitted CRC would be. */
+export function isClientValueShape(bytes: Uint8Array, start: number, length: number): boolean {
+  if (length < RECORD_HEADER_BYTES || (bytes[start + FLAGS_OFFSET]! & ~FLAG_EXPIRY) !== 0) return false;
+  return length >= headerBytes(bytes, start);
+}
+
+// Writing.
+
+/** Size of a record with these fields. */
 export function recordBytes(valueBytes: number, expiryMs: number): number {
   return (expiryMs === 0 ? RECORD_HEADER_BYTES : RECORD_HEADER_BYTES_MAX) + valueBytes;
 }
 
-/** Where the value of a record with these flags begins. */
-export function valueOffset(flags: number): number {
-  return flags & FLAG_EXPIRY ? RECORD_HEADER_BYTES_MAX : RECORD_HEADER_BYTES;
+/**
+ * Writes everything before the value, except for the version and the CRC.
+ * @returns the offset at which the caller writes the value.
+ */
+export function writeHeader(
+  { bytes, view, start }: BytesWithin,
+  tombstone: boolean,
+  expiryMs: number,
+): number {
+  bytes[start + FLAGS_OFFSET] = (tombstone ? FLAG_TOMBSTONE : 0) | (expiryMs === 0 ? 0 : FLAG_EXPIRY);
+  if (expiryMs !== 0) writeU64(view, start + EXPIRY_OFFSET, expiryMs);
+  return valueStart(bytes, start);
+}
+
+/** Gives an otherwise complete record its version and its CRC. */
+export function sealRecordAs(record: BytesWithin, time: number, node: number, hashLo: number): void {
+  const { bytes, view, start, length } = record;
+  writeU64(view, start + TIME_OFFSET, time);
+  view.setUint32(start + NODE_OFFSET, node);
+  sealRecord(bytes, hashLo, start, length);
+}
+
+/** Computes and stores the CRC of a complete record. */
+export function sealRecord(bytes: Uint8Array, hashLo: number, start = 0, length = bytes.length): void {
+  setU32At(bytes, start, crc32(bytes, hashLo, start + TIME_OFFSET, start + length));
 }
 
 /** A new, sealed record. */
 export function encodeRecord(fields: RecordFields, hashLo: number): Uint8Array {
-  const bytes = new Uint8Array(recordBytes(fields.value.length, fields.expiryMs));
-  const view = viewOf(bytes);
-  const flags = (fields.tombstone ? FLAG_TOMBSTONE : 0) | (fields.expiryMs === 0 ? 0 : FLAG_EXPIRY);
-  writeU64(view, RECORD_TIME_OFFSET, fields.time);
-  view.setUint32(RECORD_NODE_OFFSET, fields.node);
-  view.setUint8(RECORD_FLAGS_OFFSET, flags);
-  if (fields.expiryMs !== 0) writeU64(view, RECORD_EXPIRY_OFFSET, fields.expiryMs);
-  bytes.set(fields.value, valueOffset(flags));
-  sealRecord(bytes, hashLo);
-  return bytes;
-}
-
-/** Computes the CRC of a complete record and puts it in its place. The record is all of `bytes` unless told. */
-export function sealRecord(bytes: Uint8Array, hashLo: number, start = 0, length = bytes.length): void {
-  setU32At(bytes, start, crc32(bytes, hashLo, start + RECORD_TIME_OFFSET, start + length));
-}
-
-/**
- * Whether the CRC matches, for the key whose hash has this low half. Also false for what is too short to be a record, which is all of
- * `bytes` unless told.
- */
-export function checkRecord(bytes: Uint8Array, hashLo: number, start = 0, length = bytes.length): boolean {
-  if (length < RECORD_HEADER_BYTES) return false;
-  return crc32(bytes, hashLo, start + RECORD_TIME_OFFSET, start + length) === u32At(bytes, start);
-}
-
-/**
- * Whether bytes from a peer have the shape of a record: known flags, fields in range, no value on a tombstone.
- * Does not check the CRC.
- */
-export function isRecordShape(view: DataView, offset: number, length: number): boolean {
-  if (length < RECORD_HEADER_BYTES) return false;
-  const flags = view.getUint8(offset + RECORD_FLAGS_OFFSET);
-  if ((flags & ~FLAGS_KNOWN) !== 0 || length < valueOffset(flags)) return false;
-  if (flags & FLAG_TOMBSTONE && length !== valueOffset(flags)) return false;
-  const time = readU64(view, offset + RECORD_TIME_OFFSET);
-  if (time === 0 || time > VERSION_TIME_MAX) return false;
-  return (flags & FLAG_EXPIRY) === 0 || readU64(view, offset + RECORD_EXPIRY_OFFSET) <= EXPIRY_MS_MAX;
-}
-
-/** Takes a record apart. The bytes must have the shape of one. */
-export function decodeRecord(record: Uint8Array): DecodedRecord {
-  const view = viewOf(record);
-  const flags = view.getUint8(RECORD_FLAGS_OFFSET);
-  return {
-    version: { time: readU64(view, RECORD_TIME_OFFSET), node: view.getUint32(RECORD_NODE_OFFSET) },
-    tombstone: (flags & FLAG_TOMBSTONE) !== 0,
-    expiryMs: flags & FLAG_EXPIRY ? readU64(view, RECORD_EXPIRY_OFFSET) : 0,
-    value: record.subarray(valueOffset(flags)),
-  };
-}
-
-/** Whether the record at `offset` has an expiry that `nowMs` has reached. Tombstones have none. */
-export function isExpired(view: DataView, offset: number, nowMs: number): boolean {
-  const flags = view.getUint8(offset + RECORD_FLAGS_OFFSET);
-  return flags === FLAG_EXPIRY && readU64(view, offset + RECORD_EXPIRY_OFFSET) <= nowMs;
+  const record = wholeOf(new Uint8Array(recordBytes(fields.value.length, fields.expiryMs)));
+  record.bytes.set(fields.value, writeHeader(record, fields.tombstone, fields.expiryMs));
+  sealRecordAs(record, fields.time, fields.node, hashLo);
+  return record.bytes;
 }
 
 /** The expired form of a record: the tombstone that every replica derives from it in the same way. */
 export function expiredForm(time: number, node: number, hashLo: number): Uint8Array {
-  const fields = {
-    time,
-    node: (node | EXPIRED_BIT) >>> 0,
-    tombstone: true,
-    expiryMs: 0,
-    value: new Uint8Array(0),
-  };
-  return encodeRecord(fields, hashLo);
+  return encodeRecord(
+    { time, node: (node | EXPIRED_BIT) >>> 0, tombstone: true, expiryMs: 0, value: NO_BYTES },
+    hashLo,
+  );
 }

@@ -4,8 +4,9 @@
  * Writers are for both sides' request paths: positional numbers, no objects. Readers return the body's fields as
  * numbers from a {@link Frame} whose body the caller has found to be at least as long as the message's fixed part.
  */
+
 import { copyRange, readU64, writeU64 } from '../base/bytes.js';
-import { RECORD_FLAGS_OFFSET, RECORD_TIME_OFFSET, valueOffset } from '../version/record.js';
+import { copyClientHeader, headerBytes, RECORD_CRC_BYTES, valueStart } from '../version/record.js';
 import { VERSION_BYTES } from '../version/version.js';
 import type { Frame } from './frame.js';
 import {
@@ -102,10 +103,12 @@ export function writeValue(
   length: number,
   noValue: boolean,
 ): void {
-  const end = noValue ? valueOffset(record[from + RECORD_FLAGS_OFFSET]!) : length;
-  const bytes = end - RECORD_TIME_OFFSET;
-  const at = outbox.begin(VALUE, noValue ? FLAG_NO_VALUE : 0, id, 0, bytes);
-  copyRange(outbox.bytes, at, record, from + RECORD_TIME_OFFSET, bytes);
+  const head = headerBytes(record, from) - RECORD_CRC_BYTES;
+  const valueFrom = valueStart(record, from);
+  const valueLength = noValue ? 0 : from + length - valueFrom;
+  const at = outbox.begin(VALUE, noValue ? FLAG_NO_VALUE : 0, id, 0, head + valueLength);
+  copyClientHeader(outbox.bytes, at, record, from);
+  copyRange(outbox.bytes, at + head, record, valueFrom, valueLength);
 }
 
 export function writeAbsent(outbox: Outbox, id: number): void {

@@ -153,7 +153,7 @@ function must(fact: boolean, what: string): void {
 
 /** Everything that could be done with a frame, by whoever takes its body for something. */
 function useFrame(frame: Frame): void {
-  const { bytes, view, bodyStart, bodyLength } = frame;
+  const { bytes, bodyStart, bodyLength } = frame;
   must(bodyStart + bodyLength <= bytes.length, 'a frame reaches beyond its memory');
   must(frame.key().length === frame.keyLength && frame.body().length === bodyLength, 'a window is cut off');
   typeName(frame.type);
@@ -161,7 +161,7 @@ function useFrame(frame: Frame): void {
   if (bodyLength >= SET_BODY_BYTES) must(readExpiryField(frame) >= 0, 'SET');
   useReplicaFields(frame);
   for (const before of [0, REPLY_PREFIX_BYTES, REPLICA_PREFIX_BYTES]) {
-    if (bodyLength >= before) useRecord(bytes, view, bodyStart + before, bodyLength - before);
+    if (bodyLength >= before) useRecord(bytes, bodyStart + before, bodyLength - before);
   }
   must(readError(frame).code.length >= 0, 'ERROR');
   useBody(frame.body());
@@ -177,13 +177,13 @@ function useReplicaFields(frame: Frame): void {
   if (bodyLength >= 20) must(readReplyTimeField(frame) + readReplyNodeField(frame) >= 0, 'STALE');
 }
 
-function useRecord(bytes: Uint8Array, view: DataView, start: number, length: number): void {
-  if (!isRecordShape(view, start, length)) return;
+function useRecord(bytes: Uint8Array, start: number, length: number): void {
+  if (!isRecordShape(bytes, start, length)) return;
   const record = decodeRecord(bytes.slice(start, start + length));
   must(record.version.time > 0 && record.version.time <= VERSION_TIME_MAX, 'a record without a time');
   must(!record.tombstone || record.value.length === 0, 'a tombstone with a value');
   must(record.value.length <= length, 'a value longer than its record');
-  isExpired(view, start, record.expiryMs);
+  isExpired(bytes, start, record.expiryMs);
 }
 
 function useBody(bytes: Uint8Array): void {
@@ -266,10 +266,9 @@ t.test('the rounds reach both outcomes of everything that matters', async (t) =>
     new FrameDecoder(log, FRAME_BYTES_MAX).push(stream);
     for (const { body } of log.frames) {
       const map = decodeBody(body);
-      const view = new DataView(body.buffer);
       if (map !== undefined) seen.bodies++;
       if (map !== undefined && parseConfig(mapField(map, 'config')) !== undefined) seen.configs++;
-      if (body.length > 8 && isRecordShape(view, 8, body.length - 8)) seen.records++;
+      if (body.length > 8 && isRecordShape(body, 8, body.length - 8)) seen.records++;
     }
   }
   for (const [what, count] of Object.entries(seen)) t.ok(count >= 10, `${what}: ${count}`);

@@ -1,8 +1,3 @@
-/**
- * Whether all replicas of a cluster hold the same: first asked of the nodes themselves, then, when they have stopped, read
- * from their directories.
- */
-import { viewOf } from '../../src/base/bytes.js';
 import type { RingView } from '../../src/client/index.js';
 import { SystemClock } from '../../src/os/system-clock.js';
 import type { Log } from '../../src/ports/log.js';
@@ -11,7 +6,7 @@ import { loadKeyHasher } from '../../src/ring/hash.js';
 import { buildRing, type Ring } from '../../src/ring/ring.js';
 import { openEngine } from '../../src/server/open-engine.js';
 import { hintRange, keyOfEngineKey, slotOfEngineKey, slotRange } from '../../src/storage/keyspace.js';
-import { checkRecord, FLAG_TOMBSTONE, RECORD_FLAGS_OFFSET } from '../../src/version/record.js';
+import { checkRecord, isTombstone } from '../../src/version/record.js';
 import { IS_LONG } from '../support/long.js';
 import type { RealCluster } from '../support/real-cluster.js';
 import { until } from './program.js';
@@ -109,7 +104,7 @@ export async function compareData(cluster: RealCluster, config: RingView): Promi
   let halfCollected = 0;
   for (const [id, holders] of records) {
     const [first] = holders.values();
-    const isDeleted = (viewOf(first!).getUint8(RECORD_FLAGS_OFFSET) & FLAG_TOMBSTONE) !== 0;
+    const isDeleted = isTombstone(first!);
     if (isDeleted) tombstones++;
     const problem = problemOf(id, holders, ring);
     if (problem === 'missing' && isDeleted) halfCollected++;

@@ -1,6 +1,5 @@
 /** What the store answers from: the cache, the queue beside it, the engine, and nothing when the record is corrupt. */
 import t from 'tap';
-import { readU64 } from '../../src/base/bytes.js';
 import {
   COLD,
   COMMITTED,
@@ -9,7 +8,7 @@ import {
   QUEUED,
   type RecordStore,
 } from '../../src/storage/record-store.js';
-import { decodeRecord, encodeRecord, RECORD_TIME_OFFSET } from '../../src/version/record.js';
+import { decodeRecord, encodeRecord, recordTime } from '../../src/version/record.js';
 import { RecordRef } from '../../src/version/record-ref.js';
 import { HASH_HI, HASH_LO, keyRef, type ReplicaRig, replicaRig } from '../replication/replica-rig.js';
 
@@ -89,7 +88,7 @@ t.test('the version of a long record is known without reading it, until it is fo
   const { bytes, length } = keyRef('k0');
   const findVersion = () => store.findVersion(HASH_HI, HASH_LO, bytes, 0, length);
   t.same([findVersion(), asked], [COMMITTED, 0]);
-  t.equal(readU64(store.view, store.start + RECORD_TIME_OFFSET), 10);
+  t.equal(recordTime(store.bytes, store.start), 10);
   t.same([find(store, 'k0'), asked], ['corrupt', 1]);
   t.same([findVersion(), asked], [CORRUPT, 2], 'or nothing could be put in its place');
 });

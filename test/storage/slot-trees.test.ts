@@ -1,6 +1,5 @@
 import fc from 'fast-check';
 import t from 'tap';
-import { viewOf } from '../../src/base/bytes.js';
 import { SLOT_COUNT } from '../../src/ring/slot.js';
 import {
   GROUP_COUNT,
@@ -12,7 +11,7 @@ import {
 } from '../../src/storage/slot-trees.js';
 import { encodeRecord } from '../../src/version/record.js';
 
-const NONE = new DataView(new ArrayBuffer(0));
+const NONE = new Uint8Array(0);
 const SLOT = 5;
 const EXPIRY_MS = 1_800_000_000_000;
 
@@ -37,9 +36,9 @@ const content = fc.uniqueArray(item, {
   maxLength: 40,
 });
 
-function recordView(fields: Pick<Item, 'time' | 'node'>, tombstone = false, expiryMs = 0): DataView {
+function recordOf(fields: Pick<Item, 'time' | 'node'>, tombstone = false, expiryMs = 0): Uint8Array {
   const value = tombstone ? new Uint8Array(0) : Uint8Array.of(1, 2, 3);
-  return viewOf(encodeRecord({ ...fields, tombstone, expiryMs, value }, 0));
+  return encodeRecord({ ...fields, tombstone, expiryMs, value }, 0);
 }
 
 function emptyTrees(): SlotTrees {
@@ -48,12 +47,12 @@ function emptyTrees(): SlotTrees {
   return trees;
 }
 
-function put(trees: SlotTrees, of: Item, old?: DataView, view = recordView(of)): void {
-  trees.replace(of.hashHi, of.hashLo, old ?? NONE, old === undefined ? -1 : 0, view, 0);
+function put(trees: SlotTrees, of: Item, old?: Uint8Array, record = recordOf(of)): void {
+  trees.replace(of.hashHi, of.hashLo, old ?? NONE, old === undefined ? -1 : 0, record, 0);
 }
 
 function remove(trees: SlotTrees, of: Item): void {
-  trees.replace(of.hashHi, of.hashLo, recordView(of), 0, NONE, -1);
+  trees.replace(of.hashHi, of.hashLo, recordOf(of), 0, NONE, -1);
 }
 
 /** All levels of one slot, in hex. */
@@ -199,8 +198,8 @@ t.test('counts follow flags, and the lowest expiry is a bound', async (t) => {
   const trees = emptyTrees();
   const a: Item = { hashHi: (SLOT << 20) >>> 0, hashLo: 1, time: 1, node: 2 };
   const b: Item = { ...a, hashLo: 2 };
-  const expiring = recordView(a, false, EXPIRY_MS);
-  const tombstone = recordView({ ...a, time: 2 }, true);
+  const expiring = recordOf(a, false, EXPIRY_MS);
+  const tombstone = recordOf({ ...a, time: 2 }, true);
   put(trees, b);
   put(trees, a, undefined, expiring);
   t.same(trees.counts(SLOT), { records: 2, tombstones: 0, expiring: 1, lowestExpiryMs: EXPIRY_MS });
@@ -234,8 +233,8 @@ t.test('while a slot is being built, what is written counts once, and forgetting
   t.equal(trees.builtCount, 0);
   t.notOk(trees.finishBuilding(SLOT), 'it was never begun');
   trees.beginBuilding(SLOT);
-  put(trees, newer, recordView(a));
-  trees.add(a.hashHi, a.hashLo, recordView(a), 0);
+  put(trees, newer, recordOf(a));
+  trees.add(a.hashHi, a.hashLo, recordOf(a), 0);
   t.ok(trees.finishBuilding(SLOT));
   t.equal(shape(trees), shape(treeOf([newer])));
   t.equal(trees.builtCount, 1);
@@ -243,13 +242,13 @@ t.test('while a slot is being built, what is written counts once, and forgetting
   trees.beginBuilding(SLOT);
   t.equal(trees.builtCount, 0);
   trees.forget(SLOT);
-  trees.add(a.hashHi, a.hashLo, recordView(a), 0);
+  trees.add(a.hashHi, a.hashLo, recordOf(a), 0);
   t.notOk(trees.finishBuilding(SLOT));
   t.notOk(trees.isBuilt(SLOT));
 
   trees.beginBuilding(SLOT);
-  trees.replace(a.hashHi, a.hashLo, recordView(a), 0, NONE, -1);
-  trees.add(a.hashHi, a.hashLo, recordView(a), 0);
+  trees.replace(a.hashHi, a.hashLo, recordOf(a), 0, NONE, -1);
+  trees.add(a.hashHi, a.hashLo, recordOf(a), 0);
   t.ok(trees.finishBuilding(SLOT));
   t.equal(shape(trees), shape(emptyTrees()), 'a key that went while it was being built');
 });

@@ -1,6 +1,5 @@
 import fc from 'fast-check';
 import t from 'tap';
-import { viewOf } from '../../src/base/bytes.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import type { StorageEngine } from '../../src/ports/storage-engine.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
@@ -19,7 +18,7 @@ import { VirtualDisk } from '../support/virtual-disk.js';
 import { RecordedLog } from './fixtures/recorded-log.js';
 
 const hasher = await loadKeyHasher();
-const NONE = new DataView(new ArrayBuffer(0));
+const NONE = new Uint8Array(0);
 
 /** A store with trees that are kept as the replica keeps them, and a builder, on a disk that outlives them. */
 class Rig {
@@ -71,7 +70,7 @@ class Rig {
     const record = encodeRecord({ ...fields, value: tombstone ? new Uint8Array(0) : key }, lo);
     const state = this.store.find(hi, lo, key, 0, key.length);
     const oldStart = state === MISSING ? -1 : this.store.start;
-    this.trees.replace(hi, lo, this.store.view, oldStart, viewOf(record), 0);
+    this.trees.replace(hi, lo, this.store.bytes, oldStart, record, 0);
     this.store.put(hi, lo, key, 0, key.length, new RecordRef().setWhole(record));
   }
 
@@ -90,7 +89,7 @@ class Rig {
       const key = Buffer.from(id, 'latin1');
       if (key[0] === 0xff) continue;
       hasher.hash(key.subarray(2));
-      trees.replace(hasher.hi, hasher.lo, NONE, -1, viewOf(record), 0);
+      trees.replace(hasher.hi, hasher.lo, NONE, -1, record, 0);
     }
     return trees;
   }

@@ -7,17 +7,13 @@ import {
   decodeRecord,
   encodeRecord,
   expiredForm,
-  FLAG_EXPIRY,
-  FLAG_TOMBSTONE,
   isExpired,
   isRecordShape,
-  RECORD_FLAGS_OFFSET,
   RECORD_HEADER_BYTES,
   RECORD_HEADER_BYTES_MAX,
   type RecordFields,
   recordBytes,
   sealRecord,
-  valueOffset,
 } from '../../src/version/record.js';
 import { compareVersions, EXPIRED_BIT, VERSION_TIME_MAX, versionNode } from '../../src/version/version.js';
 
@@ -37,7 +33,7 @@ const fields = (): fc.Arbitrary<RecordFields> =>
     })
     .map((made) => (made.tombstone ? { ...made, value: EMPTY } : made));
 
-const hasShape = (record: Uint8Array) => isRecordShape(viewOf(record), 0, record.length);
+const hasShape = (record: Uint8Array) => isRecordShape(record, 0, record.length);
 
 t.test('the layout, byte by byte', async (t) => {
   const value = Uint8Array.of(0xaa, 0xbb);
@@ -79,7 +75,7 @@ t.test('the value is a view into the record', async (t) => {
   );
   const { value } = decodeRecord(record);
   t.equal(value.buffer, record.buffer);
-  t.equal(value.byteOffset, valueOffset(FLAG_EXPIRY));
+  t.equal(value.byteOffset, 25);
 });
 
 t.test('a flipped bit anywhere is found', async (t) => {
@@ -175,11 +171,11 @@ t.test('the shape is judged within the window only', async () => {
       const bytes = new Uint8Array(before + record.length + after).fill(0xff);
       bytes.set(record, before);
       const isLive = !made.tombstone;
-      const whole = isRecordShape(viewOf(bytes), before, record.length);
+      const whole = isRecordShape(bytes, before, record.length);
       // One byte more is a longer value of a live record, but no tombstone has any.
-      const longer = after === 0 || isRecordShape(viewOf(bytes), before, record.length + 1) === isLive;
+      const longer = after === 0 || isRecordShape(bytes, before, record.length + 1) === isLive;
       const header = made.expiryMs === 0 ? RECORD_HEADER_BYTES : RECORD_HEADER_BYTES_MAX;
-      return whole && longer && !isRecordShape(viewOf(bytes), before, header - 1);
+      return whole && longer && !isRecordShape(bytes, before, header - 1);
     }),
   );
 });
@@ -198,7 +194,7 @@ t.test('random bytes are judged without a throw', async () => {
 /** The rules in another form, so that neither hides a mistake of the other. */
 function isExpectedShape(bytes: Uint8Array): boolean {
   const view = viewOf(bytes);
-  const flags = bytes[RECORD_FLAGS_OFFSET]!;
+  const flags = bytes[16]!;
   const at = view.getBigUint64(4);
   if (flags > 3 || at < 1n || at > BigInt(VERSION_TIME_MAX)) return false;
   const header = flags >= 2 ? 25 : 17;
@@ -208,22 +204,22 @@ function isExpectedShape(bytes: Uint8Array): boolean {
 
 t.test('expiry is reached at its millisecond', async (t) => {
   const record = encodeRecord({ time: 1, node: 2, tombstone: false, expiryMs: 1000, value: EMPTY }, 0);
-  const at = (nowMs: number) => isExpired(viewOf(record), 0, nowMs);
+  const at = (nowMs: number) => isExpired(record, 0, nowMs);
   t.notOk(at(999));
   t.ok(at(1000));
   t.ok(at(1001));
   const forever = encodeRecord({ time: 1, node: 2, tombstone: false, expiryMs: 0, value: EMPTY }, 0);
-  t.notOk(isExpired(viewOf(forever), 0, Number.MAX_SAFE_INTEGER));
+  t.notOk(isExpired(forever, 0, Number.MAX_SAFE_INTEGER));
   const tombstone = encodeRecord({ time: 1, node: 2, tombstone: true, expiryMs: 1000, value: EMPTY }, 0);
-  t.notOk(isExpired(viewOf(tombstone), 0, 2000), 'a tombstone has ended already');
+  t.notOk(isExpired(tombstone, 0, 2000), 'a tombstone has ended already');
 });
 
 t.test('expiry is read at the given offset', async (t) => {
   const record = encodeRecord({ time: 1, node: 2, tombstone: false, expiryMs: 1000, value: EMPTY }, 0);
   const bytes = new Uint8Array(record.length + 5);
   bytes.set(record, 5);
-  t.ok(isExpired(viewOf(bytes), 5, 1000));
-  t.notOk(isExpired(viewOf(bytes), 5, 999));
+  t.ok(isExpired(bytes, 5, 1000));
+  t.notOk(isExpired(bytes, 5, 999));
 });
 
 t.test('the expired form is the same wherever it is made, and comes right after its record', async () => {
@@ -233,8 +229,7 @@ t.test('the expired form is the same wherever it is made, and comes right after 
       const record = expiredForm(at, node, hashLo);
       const again = expiredForm(at, (node | EXPIRED_BIT) >>> 0, hashLo);
       const { version, tombstone, expiryMs, value } = decodeRecord(record);
-      const isTombstone =
-        tombstone && expiryMs === 0 && value.length === 0 && record[RECORD_FLAGS_OFFSET] === FLAG_TOMBSTONE;
+      const isTombstone = tombstone && expiryMs === 0 && value.length === 0 && record[16] === 1;
       const other = versionNode(otherHash);
       const toRecord = Math.sign(compareVersions(otherTime, other, at, node));
       const toExpired = Math.sign(compareVersions(otherTime, other, version.time, version.node));

@@ -1,8 +1,3 @@
-/**
- * The messages that FORMAT.md shows, made with the writers that the programs use. The document has one block for each,
- * under the same title; its first word is the type's name.
- */
-import { viewOf } from '../../src/base/bytes.js';
 import { ABILITIES } from '../../src/node/links/abilities.js';
 import {
   packGroups,
@@ -166,7 +161,7 @@ const ROOT = Uint8Array.from(Buffer.from('6c1a8a0c35ff41d6', 'hex'));
 /** Hash trees of a replica that has the one record of the examples. */
 const TREES = new SlotTrees();
 TREES.declareBuilt(SLOT);
-TREES.replace(HASH_HI, HASH_LO, viewOf(RECORD), -1, viewOf(RECORD), 0);
+TREES.replace(HASH_HI, HASH_LO, RECORD, -1, RECORD, 0);
 const REPLICA_SCAN = {
   from: Uint8Array.of(0x02, 0x68),
   prefix: text('user:'),

@@ -2,7 +2,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { viewOf } from '../../src/base/bytes.js';
 import * as limits from '../../src/base/limits.js';
 import { parseConfig, parseMember } from '../../src/membership/cluster-config.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
@@ -262,7 +261,7 @@ t.test('the hash in the examples is that of their key, and the records check und
   for (const example of records) {
     const from = example.fields.findIndex((field) => field.name === 'crc');
     const record = concat(example.fields.slice(from).map((field) => field.bytes));
-    t.ok(isRecordShape(viewOf(record), 0, record.length), example.title);
+    t.ok(isRecordShape(record), example.title);
     t.ok(checkRecord(record, HASH_LO), example.title);
   }
 });

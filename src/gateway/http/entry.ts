@@ -1,8 +1,9 @@
 /** What a key holds, read and told in JSON. */
+
 import { jsonBytes } from '../../base/text-bytes.js';
-import { type DecodedRecord, decodeRecord } from '../../version/record.js';
+import { type DecodedRecord, decodeRecord, isAbsent } from '../../version/record.js';
 import { versionText } from '../../version/version-text.js';
-import { isAbsent, type KeyStore } from '../key-store.js';
+import type { KeyStore } from '../key-store.js';
 import { HttpError } from './problem.js';
 
 /** @throws HttpError when the key is absent; KvError. */

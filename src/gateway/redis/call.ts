@@ -4,14 +4,15 @@
  * Reused by its session, so that a GET or a SET allocates nothing here. Commands that take several steps run as a promise
  * of their reply instead ({@link Call.answerWith}).
  */
+
 import type { ErrorCode } from '../../base/errors.js';
 import { KeyRef } from '../../replication/key-ref.js';
 import { FROM_REDIS } from '../../replication/origin.js';
 import type { Responder } from '../../replication/peer.js';
+import { isAbsent } from '../../version/record.js';
 import type { Body } from '../../wire/body.js';
 import type { ReplyWriter } from '../../wire/resp/reply-writer.js';
 import { type Change, ChangeEnd } from '../atomic/change.js';
-import { isAbsent } from '../key-store.js';
 import type { Command } from './command.js';
 import { errorText, errorTextOf } from './errors.js';
 import type { RedisHost } from './host.js';

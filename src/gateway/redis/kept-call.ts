@@ -1,18 +1,12 @@
 /** Commands of a transaction: their replies are kept until all have one. */
-import { copyBytes, viewOf, writeU64 } from '../../base/bytes.js';
+
+import { copyBytes, wholeOf } from '../../base/bytes.js';
 import { definite, KvError } from '../../base/errors.js';
 import type { FoundKey, KeyState } from '../../replication/coordinator/atomic-operation.js';
-import {
-  FLAG_EXPIRY,
-  RECORD_EXPIRY_OFFSET,
-  RECORD_FLAGS_OFFSET,
-  recordBytes,
-  valueOffset,
-} from '../../version/record.js';
+import { isAbsent, recordBytes, writeHeader } from '../../version/record.js';
 import { HeldBytes } from '../../wire/resp/held-bytes.js';
 import { ReplyWriter } from '../../wire/resp/reply-writer.js';
 import type { Change } from '../atomic/change.js';
-import { isAbsent } from '../key-store.js';
 import { Call, type RecordReply } from './call.js';
 import { hasOneKey } from './command.js';
 import { errorText } from './errors.js';
@@ -134,10 +128,7 @@ export class OneKeyCall extends KeptCall {
 /** As reads give it, but for what no command looks at: version and checksum. */
 function recordOf({ value, expiryMs }: KeyState): Uint8Array {
   if (value === undefined) return NO_RECORD;
-  const flags = expiryMs === 0 ? 0 : FLAG_EXPIRY;
-  const record = new Uint8Array(recordBytes(value.length, expiryMs));
-  record[RECORD_FLAGS_OFFSET] = flags;
-  if (expiryMs !== 0) writeU64(viewOf(record), RECORD_EXPIRY_OFFSET, expiryMs);
-  record.set(value, valueOffset(flags));
-  return record;
+  const record = wholeOf(new Uint8Array(recordBytes(value.length, expiryMs)));
+  record.bytes.set(value, writeHeader(record, false, expiryMs));
+  return record.bytes;
 }

@@ -2,12 +2,13 @@
  * The dispatch of everything that a peer sends on an established link: requests go to this node's replica, replies to
  * its coordinator, the rest to the node. Malformed ones are answered or dropped; they never reach further.
  */
+
 import { definite, KvError, messageOf } from '../../base/errors.js';
 import { KEY_BYTES_MAX } from '../../base/limits.js';
 import { KeyRef } from '../../replication/key-ref.js';
 import { Reply } from '../../replication/reply.js';
 import { slotOf } from '../../ring/slot.js';
-import { checkRecord, isRecordShape, RECORD_HEADER_BYTES } from '../../version/record.js';
+import { checkRecord, isRecordShape } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
 import { decodeBody, writeBody } from '../../wire/body.js';
 import {
@@ -147,8 +148,7 @@ function onCompared(link: PeerLink, context: LinkContext, frame: Frame): void {
 function onReplicaApply(link: PeerLink, context: LinkContext, frame: Frame): void {
   const start = frame.bodyStart + REPLICA_PREFIX_BYTES;
   const length = frame.bodyLength - REPLICA_PREFIX_BYTES;
-  if (length < RECORD_HEADER_BYTES || !isRecordShape(frame.view, start, length))
-    return refuseShape(link, frame);
+  if (!isRecordShape(frame.bytes, start, length)) return refuseShape(link, frame);
   if (!takesRequest(link, context, frame)) return;
   if (!isSound(context, frame, start, length)) {
     context.coordinator.counters.damagedRecords++;
@@ -168,7 +168,7 @@ function onReplicaPromise(link: PeerLink, context: LinkContext, frame: Frame): v
   const start = frame.bodyStart + REPLICA_PROMISE_BYTES;
   const length = frame.bodyLength - REPLICA_PROMISE_BYTES;
   const hasBase = length > 0;
-  if (length < 0 || (hasBase && !isRecordShape(frame.view, start, length))) return refuseShape(link, frame);
+  if (length < 0 || (hasBase && !isRecordShape(frame.bytes, start, length))) return refuseShape(link, frame);
   if (!takesRequest(link, context, frame)) return;
   const ballotTime = readBallotTimeField(frame);
   const ballotNode = readBallotNodeField(frame);

@@ -1,9 +1,10 @@
 /** A replica's replies as frames between nodes: what one node writes, and what the other reads of it. */
+
 import { unreachable } from '../../base/errors.js';
 import { ReplicaClient } from '../../replication/replica/replica-client.js';
 import type { Reply } from '../../replication/reply.js';
 import type { HybridClock } from '../../version/hybrid-clock.js';
-import { isRecordShape, RECORD_HEADER_BYTES } from '../../version/record.js';
+import { isRecordShape } from '../../version/record.js';
 import { VERSION_BYTES } from '../../version/version.js';
 import { writeError } from '../../wire/error-message.js';
 import type { Frame } from '../../wire/frame.js';
@@ -97,7 +98,7 @@ export function readReply(frame: Frame, reply: Reply): boolean {
     default: {
       const start = frame.bodyStart + REPLY_PREFIX_BYTES;
       if (bytes < 0) return false;
-      if (bytes < RECORD_HEADER_BYTES || !isRecordShape(frame.view, start, bytes))
+      if (!isRecordShape(frame.bytes, start, bytes))
         reply.refused('PROTOCOL', 'the record it sent is malformed');
       else reply.found(frame.bytes, frame.view, start, bytes);
       return true;

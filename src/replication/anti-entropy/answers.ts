@@ -5,6 +5,7 @@
  * An answer about trees rests on records that may only be queued, so it waits until they are in the log. Nothing is
  * taken on trust: every byte string is checked, and every record against its checksum.
  */
+
 import { equalBytes } from '../../base/bytes.js';
 import { definite, type KvError } from '../../base/errors.js';
 import type { Slot } from '../../ring/slot.js';

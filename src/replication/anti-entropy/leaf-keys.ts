@@ -1,11 +1,12 @@
 /** Lists what a replica holds in some leaves of its hash trees: keys with their versions, in the order of storage. */
-import { compareBytes, u32At, u64At } from '../../base/bytes.js';
+
+import { compareBytes } from '../../base/bytes.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import type { Slot } from '../../ring/slot.js';
 import { keyOfEngineKey, slotOfEngineKey, slotRange } from '../../storage/keyspace.js';
 import type { RecordStore } from '../../storage/record-store.js';
 import { leafOf } from '../../storage/slot-trees.js';
-import { checkRecord, RECORD_NODE_OFFSET, RECORD_TIME_OFFSET } from '../../version/record.js';
+import { checkRecord, recordNode, recordTime } from '../../version/record.js';
 import { after, type RecordCheck } from '../replica/scan-range.js';
 import type { KeyedRecord, KeyVersion, SlotLeaves } from './packed.js';
 
@@ -114,8 +115,8 @@ class Listing implements LeafKeys {
     }
     this.keys.push({
       engineKey,
-      time: u64At(record, RECORD_TIME_OFFSET),
-      node: u32At(record, RECORD_NODE_OFFSET),
+      time: recordTime(record),
+      node: recordNode(record),
     });
     this.#bytes += engineKey.length;
     if (this.#request.withRecords !== true) return;

@@ -3,12 +3,11 @@
  * event loop so that requests are not held up.
  */
 
-import { readU64, viewOf } from '../../base/bytes.js';
 import type { Clock } from '../../ports/clock.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { keyOfEngineKey } from '../../storage/keyspace.js';
 import type { HybridClock } from '../../version/hybrid-clock.js';
-import { isRecordShape, RECORD_TIME_OFFSET } from '../../version/record.js';
+import { isRecordShape, recordTime } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
 import { KeyRef } from '../key-ref.js';
 import { Outcomes } from '../replica/outcomes.js';
@@ -37,10 +36,7 @@ export class RecordApplier {
 
   /** Whether this is a sound record of this key, which lies in this slot. */
   isValid({ engineKey, record }: KeyedRecord): boolean {
-    return (
-      hasArrivedWhole(this.#options.hasher, engineKey, record) &&
-      isRecordShape(viewOf(record), 0, record.length)
-    );
+    return hasArrivedWhole(this.#options.hasher, engineKey, record) && isRecordShape(record);
   }
 
   /**
@@ -70,7 +66,7 @@ export class RecordApplier {
     const { hybridClock, replica } = this.#options;
     this.#record.setWhole(record);
     this.#refer(keyOfEngineKey(engineKey));
-    hybridClock.observe(readU64(this.#record.view, RECORD_TIME_OFFSET));
+    hybridClock.observe(recordTime(this.#record.bytes));
     replica.apply(this.#key, this.#record, true, client, id, true);
   }
 

@@ -1,4 +1,5 @@
 /** Moves the records that an exchange has found to differ: asks the peer for some, and sends it others. */
+
 import type { KeyHasher } from '../../ring/hash.js';
 import type { Slot } from '../../ring/slot.js';
 import { keyOfEngineKey, slotOfEngineKey } from '../../storage/keyspace.js';

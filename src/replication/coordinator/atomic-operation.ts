@@ -1,13 +1,7 @@
 /** What an atomic operation is, as the coordinator sees it: a function of what a key holds, and somebody to tell the outcome. */
-import { readU64 } from '../../base/bytes.js';
+
 import type { ErrorCode } from '../../base/errors.js';
-import {
-  FLAG_EXPIRY,
-  FLAG_TOMBSTONE,
-  RECORD_EXPIRY_OFFSET,
-  RECORD_FLAGS_OFFSET,
-  valueOffset,
-} from '../../version/record.js';
+import { isTombstone, recordExpiryMs, recordValue } from '../../version/record.js';
 import type { RecordBytes } from '../../version/record-ref.js';
 import type { Version } from '../../version/version.js';
 
@@ -53,9 +47,7 @@ export interface AtomicOperation {
 }
 
 /** What a settled record says. @param version time 0: there is none, whatever the bytes are. */
-export function foundIn({ bytes, view, start, length }: RecordBytes, version: Version): FoundKey {
-  const flags = version.time === 0 ? FLAG_TOMBSTONE : view.getUint8(start + RECORD_FLAGS_OFFSET);
-  if (flags & FLAG_TOMBSTONE) return { value: undefined, expiryMs: 0, version };
-  const expiryMs = flags & FLAG_EXPIRY ? readU64(view, start + RECORD_EXPIRY_OFFSET) : 0;
-  return { value: bytes.subarray(start + valueOffset(flags), start + length), expiryMs, version };
+export function foundIn({ bytes, start, length }: RecordBytes, version: Version): FoundKey {
+  if (version.time === 0 || isTombstone(bytes, start)) return { value: undefined, expiryMs: 0, version };
+  return { value: recordValue(bytes, start, length), expiryMs: recordExpiryMs(bytes, start), version };
 }

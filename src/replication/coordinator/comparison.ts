@@ -2,9 +2,9 @@
  * Reads that one other replica is asked about in one message: this node has their records, and they are answered if that one holds the very
  * same versions. All others go on by themselves, as reads of the usual kind ({@link ReadRequest}), in what is left of their time.
  */
-import { readU64 } from '../../base/bytes.js';
+
 import type { Clock } from '../../ports/clock.js';
-import { isExpired, RECORD_NODE_OFFSET, RECORD_TIME_OFFSET } from '../../version/record.js';
+import { isExpired, recordNode, recordTime } from '../../version/record.js';
 import type { RecordBytes } from '../../version/record-ref.js';
 import { COMPARED_MAX, isComparedShape, isSame, NamedVersions } from '../../wire/comparison-messages.js';
 import type { Frame } from '../../wire/frame.js';
@@ -110,7 +110,7 @@ export class Comparison implements InFlight {
     this.#isLooking = true;
     named.count = from;
     for (let i = from; i < count; i++) {
-      if (!held.find(this.#keyOf(i)) || isExpired(record.view, record.start, this.#clock.wallMs()))
+      if (!held.find(this.#keyOf(i)) || isExpired(record.bytes, record.start, this.#clock.wallMs()))
         this.#leave(i, false);
       else this.#keep(i, record);
     }
@@ -118,11 +118,11 @@ export class Comparison implements InFlight {
     this.#isLooking = false;
   }
 
-  #keep(from: number, { view, start, length }: RecordBytes): void {
+  #keep(from: number, { bytes, start, length }: RecordBytes): void {
     const { named } = this;
     const to = named.count++;
-    named.time[to] = readU64(view, start + RECORD_TIME_OFFSET);
-    named.node[to] = view.getUint32(start + RECORD_NODE_OFFSET);
+    named.time[to] = recordTime(bytes, start);
+    named.node[to] = recordNode(bytes, start);
     this.recordBytes += length;
     if (from === to) return;
     this.#keys.copyWithin(to * SHORT_KEY_BYTES, from * SHORT_KEY_BYTES, (from + 1) * SHORT_KEY_BYTES);
@@ -158,7 +158,7 @@ export class Comparison implements InFlight {
         isAgreed &&
         nowMs < this.#startMs[i]! + this.#budgetMs[i]! &&
         held.findVersion(named.hashHi[i]!, named.hashLo[i]!, named.time[i]!, named.node[i]!) &&
-        !isExpired(record.view, record.start, wallMs);
+        !isExpired(record.bytes, record.start, wallMs);
       if (!isAnswer) {
         this.#leave(i, !isAgreed);
         continue;

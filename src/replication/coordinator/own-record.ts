@@ -1,17 +1,8 @@
 /** A request's own copy of a record, in a buffer that it keeps for the next one. */
-import { copyRange, viewOf, writeU64 } from '../../base/bytes.js';
+
+import { copyRange, viewOf } from '../../base/bytes.js';
 import { giveMemory, takeMemory } from '../../base/spare-memory.js';
-import {
-  FLAG_EXPIRY,
-  FLAG_TOMBSTONE,
-  RECORD_EXPIRY_OFFSET,
-  RECORD_FLAGS_OFFSET,
-  RECORD_NODE_OFFSET,
-  RECORD_TIME_OFFSET,
-  recordBytes,
-  sealRecord,
-  valueOffset,
-} from '../../version/record.js';
+import { recordBytes, sealRecordAs, writeHeader } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
 
 const BYTES_FIRST = 256;
@@ -34,21 +25,15 @@ export class OwnRecord extends RecordRef {
   }
 
   /** A new record, but for its version. @param value undefined: a tombstone. @param expiryMs since 1970; 0 for none. */
-  build(value: Uint8Array | undefined, valueStart: number, valueLength: number, expiryMs: number): void {
+  build(value: Uint8Array | undefined, from: number, valueLength: number, expiryMs: number): void {
     this.reserve(recordBytes(valueLength, expiryMs));
-    const { bytes, view, start } = this;
-    const flags = (value === undefined ? FLAG_TOMBSTONE : 0) | (expiryMs === 0 ? 0 : FLAG_EXPIRY);
-    view.setUint8(start + RECORD_FLAGS_OFFSET, flags);
-    if (expiryMs !== 0) writeU64(view, start + RECORD_EXPIRY_OFFSET, expiryMs);
-    if (value !== undefined) copyRange(bytes, start + valueOffset(flags), value, valueStart, valueLength);
+    const at = writeHeader(this, value === undefined, expiryMs);
+    if (value !== undefined) copyRange(this.bytes, at, value, from, valueLength);
   }
 
   /** Gives it its version, and the checksum of a key whose hash has this low half. */
   sealAs(time: number, node: number, hashLo: number): void {
-    const { bytes, view, start, length } = this;
-    writeU64(view, start + RECORD_TIME_OFFSET, time);
-    view.setUint32(start + RECORD_NODE_OFFSET, node);
-    sealRecord(bytes, hashLo, start, length);
+    sealRecordAs(this, time, node, hashLo);
   }
 
   /** The record is not needed any more. */

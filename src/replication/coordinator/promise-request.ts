@@ -2,10 +2,10 @@
  * The first half of an atomic operation: the replicas of its key are asked to promise that they take nothing below its ballot, and to
  * say what they hold. {@link PromiseQuorum} decides; this asks, and brings the newest record to those that lack it.
  */
-import { readU64 } from '../../base/bytes.js';
+
 import { type ErrorCode, unreachable } from '../../base/errors.js';
 import { majority } from '../../membership/cluster-config.js';
-import { expiredForm, isExpired, RECORD_NODE_OFFSET, RECORD_TIME_OFFSET } from '../../version/record.js';
+import { expiredForm, isExpired, recordVersion } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
 import { EXPIRED_BIT, NO_VERSION, type Version } from '../../version/version.js';
 import { writePromiseRelease, writeReplicaPromise } from '../../wire/replica-messages.js';
@@ -100,7 +100,7 @@ export abstract class PromiseRequest extends Request {
       this.context.counters.damagedRecords++;
       return false;
     }
-    if (this.#hold(replica, versionOf(record))) this.#keepBase(record);
+    if (this.#hold(replica, recordVersion(record.bytes, record.start))) this.#keepBase(record);
     return true;
   }
 
@@ -165,7 +165,7 @@ export abstract class PromiseRequest extends Request {
   /** What has expired is a tombstone from now on, which has to be settled like any version. */
   #expireBase(): void {
     const { time, node } = this.promises.base;
-    if (time === 0 || !isExpired(this.base.view, this.base.start, this.context.clock.wallMs())) return;
+    if (time === 0 || !isExpired(this.base.bytes, this.base.start, this.context.clock.wallMs())) return;
     this.#keepBase(new RecordRef().setWhole(expiredForm(time, node, this.key.hashLo)));
     this.promises.expire({ time, node: (node | EXPIRED_BIT) >>> 0 });
   }
@@ -207,11 +207,4 @@ export abstract class PromiseRequest extends Request {
     for (let i = 0; i < this.state.length; i++) if (this.state[i] === state) count++;
     return count;
   }
-}
-
-function versionOf({ view, start }: RecordRef): Version {
-  return {
-    time: readU64(view, start + RECORD_TIME_OFFSET),
-    node: view.getUint32(start + RECORD_NODE_OFFSET),
-  };
 }

@@ -2,17 +2,10 @@
  * One read in flight: asks as many replicas as must agree, its own first, writes the newest record back where they
  * differ, and asks a further replica when one is slow or fails. {@link ReadQuorum} decides; this acts.
  */
-import { readU64 } from '../../base/bytes.js';
+
 import { assert, unreachable } from '../../base/errors.js';
 import { majority, quorumOf } from '../../membership/cluster-config.js';
-import {
-  expiredForm,
-  FLAG_TOMBSTONE,
-  isExpired,
-  RECORD_FLAGS_OFFSET,
-  RECORD_NODE_OFFSET,
-  RECORD_TIME_OFFSET,
-} from '../../version/record.js';
+import { expiredForm, isExpired, isTombstone, recordNode, recordTime } from '../../version/record.js';
 import type { RecordRef } from '../../version/record-ref.js';
 import { compareVersions, EXPIRED_BIT } from '../../version/version.js';
 import { FLAG_WITHOUT_VOTE } from '../../wire/message-type.js';
@@ -156,8 +149,8 @@ export class ReadRequest extends Request {
       this.context.counters.damagedRecords++;
       return this.#onFailed(replica, 'the record that it sent fails its checksum');
     }
-    const time = readU64(record.view, record.start + RECORD_TIME_OFFSET);
-    const node = record.view.getUint32(record.start + RECORD_NODE_OFFSET);
+    const time = recordTime(record.bytes, record.start);
+    const node = recordNode(record.bytes, record.start);
     const { newestTime, newestNode } = this.#quorum;
     // The same version may have been heard of without its record.
     if (compareVersions(time, node, newestTime, newestNode) >= 0) {
@@ -378,16 +371,16 @@ export class ReadRequest extends Request {
   #isNewestExpired(): boolean {
     return (
       this.#quorum.newestTime > 0 &&
-      isExpired(this.#record.view, this.#record.start, this.context.clock.wallMs())
+      isExpired(this.#record.bytes, this.#record.start, this.context.clock.wallMs())
     );
   }
 
   #recordTime(): number {
-    return readU64(this.#record.view, this.#record.start + RECORD_TIME_OFFSET);
+    return recordTime(this.#record.bytes, this.#record.start);
   }
 
   #recordNode(): number {
-    return this.#record.view.getUint32(this.#record.start + RECORD_NODE_OFFSET);
+    return recordNode(this.#record.bytes, this.#record.start);
   }
 
   /** The record has expired: from now on it is its tombstone that has to be settled, like any version. */
@@ -409,7 +402,7 @@ export class ReadRequest extends Request {
     }
     const { bytes, start, length } = this.#record;
     const isNowhere = this.#quorum.newestTime === 0;
-    this.countAnswer(isNowhere || (bytes[start + RECORD_FLAGS_OFFSET]! & FLAG_TOMBSTONE) !== 0);
+    this.countAnswer(isNowhere || isTombstone(bytes, start));
     this.responder!.onRead(this.token, bytes, start, isNowhere ? 0 : length);
     this.finish();
   }

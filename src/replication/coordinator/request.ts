@@ -4,6 +4,7 @@
  * A request is a small state machine, driven by replies and by the sweep; it lives in a slot of the request table and is
  * reused. No promise, closure or timer belongs to it.
  */
+
 import type { ErrorCode, KvError } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Random } from '../../ports/random.js';

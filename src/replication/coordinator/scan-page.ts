@@ -7,18 +7,14 @@
  * are never left is named apart from the others, if whoever asks can do with that. Where a replica is missing as well, it may come back: then
  * the page fails as for any other slot.
  */
-import { compareBytes, viewOf } from '../../base/bytes.js';
+
+import { compareBytes } from '../../base/bytes.js';
 import { definite, type KvError, messageOf } from '../../base/errors.js';
 import { quorumOf } from '../../membership/cluster-config.js';
 import type { Clock } from '../../ports/clock.js';
 import { SLOT_COUNT } from '../../ring/slot.js';
 import { idOfEngineKey, keyOfEngineKey, SLOT_BYTES, slotOfEngineKey } from '../../storage/keyspace.js';
-import {
-  type DecodedRecord,
-  decodeRecord,
-  isRecordShape,
-  RECORD_HEADER_BYTES,
-} from '../../version/record.js';
+import { type DecodedRecord, decodeRecord, isRecordShape } from '../../version/record.js';
 import { compareVersions } from '../../version/version.js';
 import type { Body } from '../../wire/body.js';
 import type { Placement, ReplicaPeer } from '../peer.js';
@@ -237,8 +233,7 @@ export function checkScanRange({ entries, upTo, voteless = [], damaged = [] }: B
   const checked = entries.map((entry): [Uint8Array, Uint8Array] => {
     const [key, record] = Array.isArray(entry) ? (entry as unknown[]) : [];
     if (!isEngineKey(key) || !(record instanceof Uint8Array)) throw malformed();
-    if (record.length < RECORD_HEADER_BYTES || !isRecordShape(viewOf(record), 0, record.length))
-      throw malformed();
+    if (!isRecordShape(record)) throw malformed();
     return [key, record];
   });
   return { entries: checked, upTo, voteless, damaged };

@@ -9,7 +9,7 @@
 import { quorumOf } from '../../membership/cluster-config.js';
 import type { Clock } from '../../ports/clock.js';
 import { slotOf } from '../../ring/slot.js';
-import { FLAG_TOMBSTONE, RECORD_FLAGS_OFFSET } from '../../version/record.js';
+import { isTombstone } from '../../version/record.js';
 import { writeReplicaCompare } from '../../wire/comparison-messages.js';
 import type { Frame } from '../../wire/frame.js';
 import type { Flusher } from '../../wire/outbox.js';
@@ -137,7 +137,7 @@ export class SharedReads implements ReadEnds {
     const elapsedMs = nowMs - startMs;
     this.#options.onAnswered(elapsedMs);
     const { meter } = this.#context;
-    const isAbsent = (bytes[start + RECORD_FLAGS_OFFSET]! & FLAG_TOMBSTONE) !== 0;
+    const isAbsent = isTombstone(bytes, start);
     meter.onAnswer(meter.operations.get, responder, key, isAbsent, elapsedMs, nowMs - sentMs);
     responder.onRead(token, bytes, start, length);
   }

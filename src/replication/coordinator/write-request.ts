@@ -3,10 +3,11 @@
  * accepted it. {@link WriteQuorum} decides; this acts. When a replica of the key is down, or the version had to be
  * changed too often, it first asks a majority which versions they hold.
  */
+
 import { type ErrorCode, unreachable } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import { majority, quorumOf } from '../../membership/cluster-config.js';
-import { FLAG_TOMBSTONE, RECORD_FLAGS_OFFSET } from '../../version/record.js';
+import { isTombstone } from '../../version/record.js';
 import { FLAG_FOR_WRITE } from '../../wire/message-type.js';
 import { writeReplicaApply, writeReplicaRead } from '../../wire/replica-messages.js';
 import type { KeyRef } from '../key-ref.js';
@@ -443,8 +444,8 @@ export class WriteRequest extends Request {
 
   protected override get operation(): OperationCounts {
     const { operations } = this.context.meter;
-    const { view, start } = this.#record;
-    return view.getUint8(start + RECORD_FLAGS_OFFSET) & FLAG_TOMBSTONE ? operations.delete : operations.set;
+    const { bytes, start } = this.#record;
+    return isTombstone(bytes, start) ? operations.delete : operations.set;
   }
 
   protected override finish(): void {

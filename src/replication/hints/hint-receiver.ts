@@ -2,6 +2,7 @@
  * The target's side of hinted handoff: grants credit to the holders (`hint-credit.ts`), and applies the records that
  * they send. It answers for each record whether it is needed no longer: the replica has it, or something higher, in its log.
  */
+
 import { definite, type KvError } from '../../base/errors.js';
 import { KEY_BYTES_MAX } from '../../base/limits.js';
 import type { KeyHasher } from '../../ring/hash.js';
@@ -78,7 +79,7 @@ export class HintReceiver {
     const ref = new RecordRef().setWhole(record);
     // A record that does not check is the sender's to look at: it keeps the hint.
     const isSound = position.length > SLOT_BYTES && slotOfEngineKey(position) === slotOf(hi);
-    if (!isSound || !isRecordShape(ref.view, 0, record.length) || !checkRecord(record, lo))
+    if (!isSound || !isRecordShape(ref.bytes, 0, record.length) || !checkRecord(record, lo))
       return outcomes.settle(index, false);
     this.#key.set(key, 0, key.length, hi, lo);
     replica.apply(this.#key, ref, true, outcomes, index);

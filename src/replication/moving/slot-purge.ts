@@ -3,7 +3,6 @@
  * a slot again meanwhile keeps what is there; what of it was deleted in between is found out when it syncs.
  */
 
-import { u32At, u64At } from '../../base/bytes.js';
 import { messageOf } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
@@ -13,7 +12,7 @@ import type { GroupCommitter } from '../../storage/group-committer.js';
 import { keyOfEngineKey, slotRange } from '../../storage/keyspace.js';
 import type { RecordStore } from '../../storage/record-store.js';
 import type { SlotTrees } from '../../storage/slot-trees.js';
-import { RECORD_NODE_OFFSET, RECORD_TIME_OFFSET } from '../../version/record.js';
+import { recordNode, recordTime } from '../../version/record.js';
 import type { Coordinator } from '../coordinator/coordinator.js';
 import { KeyRef } from '../key-ref.js';
 import { hasSelf, type Placement } from '../peer.js';
@@ -124,8 +123,6 @@ export class SlotPurge {
     const { hasher, replica } = this.#options;
     hasher.hash(key);
     this.#key.set(key, 0, key.length, hasher.hi, hasher.lo);
-    return (
-      replica.dropDead(this.#key, u64At(record, RECORD_TIME_OFFSET), u32At(record, RECORD_NODE_OFFSET)) > 0
-    );
+    return replica.dropDead(this.#key, recordTime(record), recordNode(record)) > 0;
   }
 }

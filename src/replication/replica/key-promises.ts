@@ -13,6 +13,7 @@
  * that one who cannot be reached knows nothing of. So it is *silent* on such a key: only atomic operations count it, until one has
  * written the key anew.
  */
+
 import { readU64, viewOf, wholeOf, writeU64 } from '../../base/bytes.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import { RecencyMap } from '../../base/recency-map.js';
@@ -22,7 +23,7 @@ import type { KeyHasher } from '../../ring/hash.js';
 import { type Slot, slotOf } from '../../ring/slot.js';
 import type { GroupCommitter } from '../../storage/group-committer.js';
 import { keyOfEngineKey, PROMISE_RANGE, promiseKey, recordKeyOfPromise } from '../../storage/keyspace.js';
-import { checkRecord, RECORD_NODE_OFFSET, RECORD_TIME_OFFSET } from '../../version/record.js';
+import { checkRecord, recordNode, recordTime } from '../../version/record.js';
 import { compareVersions, VERSION_BYTES, type Version } from '../../version/version.js';
 import { KeyRef, keyNumber } from '../key-ref.js';
 import { isReplicaOf, type Placement } from '../peer.js';
@@ -351,8 +352,5 @@ function holds(
     // It is damaged: whoever comes by it will see to that.
   }
   if (record === undefined || !checkRecord(record, hashLo)) return false;
-  const view = viewOf(record);
-  return (
-    compareVersions(readU64(view, RECORD_TIME_OFFSET), view.getUint32(RECORD_NODE_OFFSET), time, node) >= 0
-  );
+  return compareVersions(recordTime(record), recordNode(record), time, node) >= 0;
 }

@@ -9,7 +9,7 @@
  * it can have been takes its place (`damaged-keys.ts`). A replica that has lost its data takes what it is sent, but has no vote on slots that it
  * has not synced: reads are refused, and writes answered UNSURE.
  */
-import { readU64, u32At, u64At } from '../../base/bytes.js';
+
 import type { ErrorCode } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
 import { slotOf } from '../../ring/slot.js';
@@ -25,13 +25,7 @@ import {
 } from '../../storage/record-store.js';
 import type { SlotFloors } from '../../storage/slot-floors.js';
 import type { SlotTrees } from '../../storage/slot-trees.js';
-import {
-  FLAG_TOMBSTONE,
-  isExpired,
-  RECORD_FLAGS_OFFSET,
-  RECORD_NODE_OFFSET,
-  RECORD_TIME_OFFSET,
-} from '../../version/record.js';
+import { hasExpiry, isExpired, isTombstone, recordNode, recordTime } from '../../version/record.js';
 import { type RecordBytes, RecordRef } from '../../version/record-ref.js';
 import { compareVersions, EXPIRED_BIT, type Version } from '../../version/version.js';
 import type { KeyRef } from '../key-ref.js';
@@ -218,12 +212,16 @@ export class Replica {
    * @returns false when it was deleted long ago.
    */
   #takeBase(key: KeyRef, ballotTime: number, ballotNode: number, base: RecordRef): boolean {
-    const time = readU64(base.view, base.start + RECORD_TIME_OFFSET);
-    const node = base.view.getUint32(base.start + RECORD_NODE_OFFSET);
+    const time = recordTime(base.bytes, base.start);
+    const node = recordNode(base.bytes, base.start);
     if (compareVersions(time, node, this.#heldTime, this.#heldNode) <= 0) return true;
-    const isTombstone = (base.view.getUint8(base.start + RECORD_FLAGS_OFFSET) & FLAG_TOMBSTONE) !== 0;
     const { hashHi, hashLo } = key;
-    if (!isTombstone && this.#heldTime === 0 && time <= this.#floors.collected(slotOf(hashHi))) return false;
+    if (
+      !isTombstone(base.bytes, base.start) &&
+      this.#heldTime === 0 &&
+      time <= this.#floors.collected(slotOf(hashHi))
+    )
+      return false;
     const isLate = this.#promises.isBelowOpen(key, ballotTime, ballotNode, time, node);
     if (isLate || this.#put(key, base) === 0) this.#writtenBack.countOn(hashHi, hashLo, time, node);
     else {
@@ -275,10 +273,10 @@ export class Replica {
   ): void {
     if (this.#committer.isFailed) return this.#refuse(client, id, 'STORAGE_FAILED', STORAGE_MESSAGE);
     const state = this.#find(key);
-    const { view, start } = record;
-    const time = readU64(view, start + RECORD_TIME_OFFSET);
+    const { bytes, start } = record;
+    const time = recordTime(bytes, start);
     if (state === CORRUPT && time <= this.#damaged.boundOf(key)) return this.#refuseCorrupt(key, client, id);
-    const node = view.getUint32(start + RECORD_NODE_OFFSET);
+    const node = recordNode(bytes, start);
     const order = compareVersions(time, node, this.#heldTime, this.#heldNode);
     if (order === 0)
       return this.#afterCommit(state, client, id, this.#known(repair || !this.#hasNoVote(key)));
@@ -287,8 +285,7 @@ export class Replica {
     if (time <= this.#floors.promised(slot)) {
       // It was under way for very long. Whether somebody has brought it here before cannot be said any more.
       if (!repair) return client.onReply(id, this.#reply.plain('lost'));
-      const isTombstone = (view.getUint8(start + RECORD_FLAGS_OFFSET) & FLAG_TOMBSTONE) !== 0;
-      if (state === MISSING && !isTombstone && time <= this.#floors.collected(slot))
+      if (state === MISSING && !isTombstone(bytes, start) && time <= this.#floors.collected(slot))
         return this.#refuse(client, id, 'STORAGE_FAILED', COLLECTED_MESSAGE);
     }
     if (this.#promises.size > 0) {
@@ -319,8 +316,7 @@ export class Replica {
    */
   restore(key: KeyRef, record: Uint8Array | undefined, isFromAll = false): void {
     if (this.#committer.isFailed || this.#find(key) !== CORRUPT) return;
-    const [time, node] =
-      record === undefined ? [0, 0] : [u64At(record, RECORD_TIME_OFFSET), u32At(record, RECORD_NODE_OFFSET)];
+    const [time, node] = record === undefined ? [0, 0] : [recordTime(record), recordNode(record)];
     // Then it is found again, and what the others hold is above the promise.
     if (!isFromAll && this.#promises.isBelowOpen(key, 0, 0, time, node)) return this.#onAbandoned(key);
     // The tree of its slot was forgotten when the record was found corrupt: nobody knows what it stood for.
@@ -340,17 +336,16 @@ export class Replica {
    */
   dropTombstone(key: KeyRef, time: number, node: number): number {
     if (time > this.#floors.collected(slotOf(key.hashHi)) || this.#find(key) !== COMMITTED) return 0;
-    const { view, start } = this.#store;
-    const isTombstone = (view.getUint8(start + RECORD_FLAGS_OFFSET) & FLAG_TOMBSTONE) !== 0;
-    return isTombstone ? this.dropDead(key, time, node) : 0;
+    const { bytes, start } = this.#store;
+    return isTombstone(bytes, start) ? this.dropDead(key, time, node) : 0;
   }
 
   /** Takes out the record of a key, if it is still the one of this version, which was deleted where nothing has been lost. */
   dropDead(key: KeyRef, time: number, node: number): number {
     if (this.#find(key) !== COMMITTED) return 0;
     if (compareVersions(time, node, this.#heldTime, this.#heldNode) !== 0) return 0;
-    const { view, start } = this.#store;
-    this.#trees.replace(key.hashHi, key.hashLo, view, start, view, -1);
+    const { bytes, start } = this.#store;
+    this.#trees.replace(key.hashHi, key.hashLo, bytes, start, bytes, -1);
     const seq = this.#store.remove(key.hashHi, key.hashLo, key.bytes, key.start, key.length);
     if (seq === 0) this.#trees.forget(slotOf(key.hashHi));
     return seq;
@@ -401,19 +396,19 @@ export class Replica {
   #hold(state: FindState): void {
     const store = this.#store;
     const isHeld = state !== MISSING && state !== CORRUPT;
-    this.#heldTime = isHeld ? readU64(store.view, store.start + RECORD_TIME_OFFSET) : 0;
-    this.#heldNode = isHeld ? store.view.getUint32(store.start + RECORD_NODE_OFFSET) : 0;
+    this.#heldTime = isHeld ? recordTime(store.bytes, store.start) : 0;
+    this.#heldNode = isHeld ? recordNode(store.bytes, store.start) : 0;
   }
 
   /** Queues a record in the place of what the last look-up has found. */
   #put(key: KeyRef, record: RecordRef): number {
-    const { view, start } = record;
+    const { bytes, start } = record;
     const store = this.#store;
     // Before the record is put: what the look-up found is overwritten by it.
     const heldStart = this.#heldTime === 0 ? -1 : store.start;
-    this.#accepted.raise(readU64(view, start + RECORD_TIME_OFFSET));
+    this.#accepted.raise(recordTime(bytes, start));
     if (this.#damaged.size > 0) this.#damaged.delete(key);
-    this.#trees.replace(key.hashHi, key.hashLo, store.view, heldStart, view, start);
+    this.#trees.replace(key.hashHi, key.hashLo, store.bytes, heldStart, bytes, start);
     const seq = store.put(key.hashHi, key.hashLo, key.bytes, key.start, key.length, record);
     if (seq === 0) this.#trees.forget(slotOf(key.hashHi));
     return seq;
@@ -421,10 +416,9 @@ export class Replica {
 
   /** Whether the record just found has a value: neither tombstone nor expired. */
   #isLive(): boolean {
-    const { view, start } = this.#store;
-    const flags = view.getUint8(start + RECORD_FLAGS_OFFSET);
-    if (flags & FLAG_TOMBSTONE) return false;
-    return flags === 0 || !isExpired(view, start, this.#clock.wallMs());
+    const { bytes, start } = this.#store;
+    if (isTombstone(bytes, start)) return false;
+    return !hasExpiry(bytes, start) || !isExpired(bytes, start, this.#clock.wallMs());
   }
 
   #answerBarred(key: KeyRef, promise: KeyPromise, client: ReplicaClient, id: number): void {

@@ -1,10 +1,11 @@
 /** The replica's side of a scan: a bounded run of its records in the order of slots and keys. */
+
 import { compareBytes } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
 import type { EngineIterator } from '../../ports/storage-engine.js';
 import { keyOfEngineKey } from '../../storage/keyspace.js';
 import type { RecordStore } from '../../storage/record-store.js';
-import { RECORD_HEADER_BYTES_MAX } from '../../version/record.js';
+import { headerOf } from '../../version/record.js';
 
 export interface ScanRangeRequest {
   /** Engine key (slot and key) of the first record that is wanted. */
@@ -77,7 +78,7 @@ async function readRun(
         if (bytes > request.bytesMax) return { entries, damaged, upTo: after(key) };
         continue;
       }
-      const shown = request.values ? record : record.subarray(0, RECORD_HEADER_BYTES_MAX);
+      const shown = request.values ? record : headerOf(record);
       bytes += key.length + shown.length;
       // One record may be as large as a frame: then it comes alone.
       if (bytes > request.bytesMax && entries.length > 0) return { entries, damaged, upTo: key };

@@ -4,12 +4,13 @@
  * fault of this program: so the first owner of a slot compares the checksums of what it reads there with those that the others have under
  * the same versions, and has such a key written again.
  */
-import { compareBytes, equalBytes } from '../../base/bytes.js';
+
+import { compareBytes } from '../../base/bytes.js';
 import { KvError } from '../../base/errors.js';
 import type { Log } from '../../ports/log.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { idOfEngineKey, keyOfEngineKey, slotOfEngineKey } from '../../storage/keyspace.js';
-import { RECORD_FLAGS_OFFSET, RECORD_TIME_OFFSET } from '../../version/record.js';
+import { recordChecksum, recordNode, recordTime } from '../../version/record.js';
 import type { Coordinator } from '../coordinator/coordinator.js';
 import { KeyRef } from '../key-ref.js';
 import type { RemotePeer } from '../peer.js';
@@ -94,7 +95,6 @@ export class VersionAudit {
 
 /** Whether two records have one version and different checksums. */
 function isTwin(one: Uint8Array, other: Uint8Array): boolean {
-  const version = (record: Uint8Array) => record.subarray(RECORD_TIME_OFFSET, RECORD_FLAGS_OFFSET);
-  const checksum = (record: Uint8Array) => record.subarray(0, RECORD_TIME_OFFSET);
-  return equalBytes(version(one), version(other)) && !equalBytes(checksum(one), checksum(other));
+  const isSameVersion = recordTime(one) === recordTime(other) && recordNode(one) === recordNode(other);
+  return isSameVersion && recordChecksum(one) !== recordChecksum(other);
 }

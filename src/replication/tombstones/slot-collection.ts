@@ -9,7 +9,8 @@
  * Only what was in that digest goes. A tombstone of an old version may still arrive after it: a record's expired form, which
  * one reader has settled, or what a repair brings. The others do not hold that yet, so it stays for a later round.
  */
-import { equalBytes, u32At, u64At, viewOf } from '../../base/bytes.js';
+
+import { equalBytes } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
 import type { EngineIterator } from '../../ports/storage-engine.js';
 import type { KeyHasher } from '../../ring/hash.js';
@@ -19,12 +20,7 @@ import { keyOfEngineKey, slotRange } from '../../storage/keyspace.js';
 import type { RecordStore } from '../../storage/record-store.js';
 import type { SlotFloors } from '../../storage/slot-floors.js';
 import { SlotTrees } from '../../storage/slot-trees.js';
-import {
-  FLAG_TOMBSTONE,
-  RECORD_FLAGS_OFFSET,
-  RECORD_NODE_OFFSET,
-  RECORD_TIME_OFFSET,
-} from '../../version/record.js';
+import { isTombstone, recordNode, recordTime } from '../../version/record.js';
 import { KeyRef } from '../key-ref.js';
 import type { Replica } from '../replica/replica.js';
 import type { RecordCheck } from '../replica/scan-range.js';
@@ -136,15 +132,14 @@ export class SlotCollection {
     let nextTime = Infinity;
     tree.beginBuilding(slot);
     const isComplete = await this.forEachRecord(slot, (key, record) => {
-      const time = u64At(record, RECORD_TIME_OFFSET);
-      const isTombstone = (record[RECORD_FLAGS_OFFSET]! & FLAG_TOMBSTONE) !== 0;
+      const time = recordTime(record);
       if (time > horizon) {
-        if (isTombstone) nextTime = Math.min(nextTime, time);
+        if (isTombstone(record)) nextTime = Math.min(nextTime, time);
         return true;
       }
       hasher.hash(key);
-      tree.add(hasher.hi, hasher.lo, viewOf(record), 0);
-      if (isTombstone) tombstones.push({ key, time, node: u32At(record, RECORD_NODE_OFFSET) });
+      tree.add(hasher.hi, hasher.lo, record, 0);
+      if (isTombstone(record)) tombstones.push({ key, time, node: recordNode(record) });
       return true;
     });
     tree.finishBuilding(slot);

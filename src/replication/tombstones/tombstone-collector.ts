@@ -13,7 +13,8 @@
  * Records that have expired are made tombstones first, by a read from all replicas that are there, which settles that they have expired.
  * A majority is enough for that, so values give their space back while a replica is down.
  */
-import { equalBytes, viewOf } from '../../base/bytes.js';
+
+import { equalBytes } from '../../base/bytes.js';
 import { definite, messageOf } from '../../base/errors.js';
 import { majority } from '../../membership/cluster-config.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
@@ -235,7 +236,7 @@ export class TombstoneCollector {
     const due = this.#commonWallMs(slot) - EXPIRY_MARGIN_MS;
     const keys: Uint8Array[] = [];
     await this.#slots.forEachRecord(slot, (key, record) => {
-      if (isExpired(viewOf(record), 0, due)) keys.push(key);
+      if (isExpired(record, 0, due)) keys.push(key);
       return keys.length < EXPIRED_PER_LOOK;
     });
     if (keys.length === EXPIRED_PER_LOOK) this.#expiryLookedMs[slot] = -Infinity;

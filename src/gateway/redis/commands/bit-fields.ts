@@ -1,6 +1,7 @@
 /** BITFIELD: integers of any width within a value. */
+
 import { VALUE_BYTES_MAX } from '../../../base/limits.js';
-import { RECORD_FLAGS_OFFSET, valueOffset } from '../../../version/record.js';
+import { isAbsent, recordValue } from '../../../version/record.js';
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import {
@@ -10,7 +11,6 @@ import {
   type Overflow,
   readFields,
 } from '../../atomic/bit-fields.js';
-import { isAbsent } from '../../key-store.js';
 import { parseInteger, wideIntegerAt, wordAt } from '../arguments.js';
 import { type ArgumentDoc, type Command, tokenDoc } from '../command.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
@@ -69,9 +69,7 @@ export const BIT_FIELD_COMMANDS: readonly Command[] = [
       if (operations.some(({ kind }) => kind !== 'get'))
         return call.change(changeFields(operations), replyAll);
       call.read((reply, bytes, start, length) => {
-        const value = isAbsent(bytes, start, length)
-          ? EMPTY
-          : bytes.subarray(start + valueOffset(bytes[start + RECORD_FLAGS_OFFSET]!), start + length);
+        const value = isAbsent(bytes, start, length) ? EMPTY : recordValue(bytes, start, length);
         replyAll(reply, readFields(value, operations));
       });
     },

@@ -1,9 +1,10 @@
 /** Commands on the bits of a value, counted from the highest one of the first byte. */
+
 import { VALUE_BYTES_MAX } from '../../../base/limits.js';
-import { RECORD_FLAGS_OFFSET, valueOffset } from '../../../version/record.js';
+import { isAbsent, valueStart } from '../../../version/record.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { setBit } from '../../atomic/changes.js';
-import { isAbsent, KeyStore } from '../../key-store.js';
+import { KeyStore } from '../../key-store.js';
 import { integerAt, wordAt } from '../arguments.js';
 import type { Call, Reply } from '../call.js';
 import { type ArgumentDoc, type Command, type CommandFlag, tokenDoc } from '../command.js';
@@ -35,7 +36,7 @@ export const BIT_COMMANDS: readonly Command[] = [
       if (offset === undefined) return call.fail(BAD_OFFSET);
       call.read((reply, bytes, start, length) => {
         if (isAbsent(bytes, start, length)) return reply.integer(0);
-        const at = start + valueOffset(bytes[start + RECORD_FLAGS_OFFSET]!) + Math.floor(offset / 8);
+        const at = valueStart(bytes, start) + Math.floor(offset / 8);
         reply.integer(at < start + length ? (bytes[at]! >>> (7 - (offset % 8))) & 1 : 0);
       });
     },
@@ -90,7 +91,7 @@ async function bitCount(call: Call, args: RequestArguments): Promise<Reply> {
   const count = await new KeyStore(call).read(args.copy(1), (bytes, start, length) => {
     call.host.statistics.onLookUp(isAbsent(bytes, start, length));
     if (isAbsent(bytes, start, length)) return 0;
-    const from = start + valueOffset(bytes[start + RECORD_FLAGS_OFFSET]!);
+    const from = valueStart(bytes, start);
     return bitsWithin(range, bytes.subarray(from, start + length));
   });
   if (typeof count === 'string') throw new ReplyError(count);

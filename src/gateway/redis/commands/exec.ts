@@ -2,9 +2,9 @@
  * EXEC. Commands that are all on one key take place together, as one atomic operation. Those that only read may be on several keys:
  * each reads for itself. Anything else is refused before anything has happened.
  */
-import { readU64, viewOf } from '../../../base/bytes.js';
+
 import { definite } from '../../../base/errors.js';
-import { RECORD_NODE_OFFSET, RECORD_TIME_OFFSET } from '../../../version/record.js';
+import { recordVersion } from '../../../version/record.js';
 import { compareVersions, NO_VERSION, type Version } from '../../../version/version.js';
 import type { Change } from '../../atomic/change.js';
 import { allOf, KeyStore } from '../../key-store.js';
@@ -105,14 +105,9 @@ async function areUnchanged(call: Call, watched: WatchedKeys): Promise<boolean> 
 export function versionOf({ host, origin }: Call, key: string): Promise<Version> {
   // Not with the quorums that the connection has chosen: with those, a change could stay unseen.
   const store = new KeyStore({ host, origin, session: { r: 0, w: 0 } });
-  return store.read(bytesOf(key), (bytes, start, length) => {
-    if (length === 0) return NO_VERSION;
-    const view = viewOf(bytes);
-    return {
-      time: readU64(view, start + RECORD_TIME_OFFSET),
-      node: view.getUint32(start + RECORD_NODE_OFFSET),
-    };
-  });
+  return store.read(bytesOf(key), (bytes, start, length) =>
+    length === 0 ? NO_VERSION : recordVersion(bytes, start),
+  );
 }
 
 function isSame(watched: Version | undefined, now: Version): boolean {

@@ -2,11 +2,11 @@
 
 import { latin1 } from '../../../base/bytes.js';
 import { indefinite, KvError } from '../../../base/errors.js';
-import { RECORD_FLAGS_OFFSET, valueOffset } from '../../../version/record.js';
+import { isAbsent, recordExpiryMs, valueStart } from '../../../version/record.js';
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { remove } from '../../atomic/changes.js';
-import { allOf, expiryOf, isAbsent, KeyStore, writeAll } from '../../key-store.js';
+import { allOf, KeyStore, writeAll } from '../../key-store.js';
 import { copiesAt, parseInteger, wordAt } from '../arguments.js';
 import { type Call, OK, type Reply } from '../call.js';
 import { type Command, type CommandFlag, keyPlaces } from '../command.js';
@@ -140,7 +140,7 @@ function timeCommand(name: string, since: string, summary: string, unitMs: numbe
     begin: (call) =>
       call.read((reply, bytes, start, length) => {
         if (isAbsent(bytes, start, length)) return reply.integer(NO_KEY);
-        const expiryMs = expiryOf(bytes, start);
+        const expiryMs = recordExpiryMs(bytes, start);
         if (expiryMs === 0) return reply.integer(NO_EXPIRY);
         const ms = isLeft ? Math.max(0, expiryMs - call.host.clock.wallMs()) : expiryMs;
         // Rounded to the nearest second, as in Redis.
@@ -195,7 +195,7 @@ const EMBEDDED_BYTES_MAX = 44;
 
 function replyEncoding(reply: ReplyWriter, bytes: Uint8Array, start: number, length: number): void {
   if (isAbsent(bytes, start, length)) return reply.nil();
-  const at = start + valueOffset(bytes[start + RECORD_FLAGS_OFFSET]!);
+  const at = valueStart(bytes, start);
   const size = start + length - at;
   if (parseInteger(bytes, at, size) !== undefined) return reply.text('int');
   reply.text(size <= EMBEDDED_BYTES_MAX ? 'embstr' : 'raw');

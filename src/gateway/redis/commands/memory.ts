@@ -1,7 +1,8 @@
 /** MEMORY: what a key takes up. */
+
 import { SLOT_BYTES } from '../../../storage/keyspace.js';
+import { isAbsent } from '../../../version/record.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { isAbsent } from '../../key-store.js';
 import { integerAt, wordAt } from '../arguments.js';
 import type { Call } from '../call.js';
 import type { Command } from '../command.js';

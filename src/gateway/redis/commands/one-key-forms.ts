@@ -1,8 +1,9 @@
 /** Commands that take several steps, for when all their keys are one whose value is at hand: then they take one. */
+
 import { definite } from '../../../base/errors.js';
+import { isAbsent } from '../../../version/record.js';
 import type { Change } from '../../atomic/change.js';
 import { remove } from '../../atomic/changes.js';
-import { isAbsent } from '../../key-store.js';
 import { type Command, keyPlaces } from '../command.js';
 import { wrongArguments } from '../errors.js';
 import { bitsWithin, rangeOf } from './bits.js';

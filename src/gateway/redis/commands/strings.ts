@@ -1,8 +1,8 @@
 /** Commands that read string values, or parts of them, and those on many values. */
-import { RECORD_FLAGS_OFFSET, valueOffset } from '../../../version/record.js';
+import { isAbsent, valueStart } from '../../../version/record.js';
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { allOf, isAbsent, KeyStore, writeAll } from '../../key-store.js';
+import { allOf, KeyStore, writeAll } from '../../key-store.js';
 import { copiesAt, integerAt } from '../arguments.js';
 import { type Call, OK, type Reply } from '../call.js';
 import { type ArgumentDoc, type Command, keyPlaces } from '../command.js';
@@ -82,7 +82,7 @@ export const STRING_COMMANDS: readonly Command[] = [
 /** The value of a record, or nil. */
 export function replyValue(reply: ReplyWriter, bytes: Uint8Array, start: number, length: number): void {
   if (isAbsent(bytes, start, length)) return reply.nil();
-  const before = valueOffset(bytes[start + RECORD_FLAGS_OFFSET]!);
+  const before = valueStart(bytes, start) - start;
   reply.bulk(bytes, start + before, length - before);
 }
 
@@ -121,7 +121,7 @@ async function mset(call: Call, args: RequestArguments): Promise<Reply> {
 
 function replyLength(reply: ReplyWriter, bytes: Uint8Array, start: number, length: number): void {
   if (isAbsent(bytes, start, length)) return reply.integer(0);
-  reply.integer(length - valueOffset(bytes[start + RECORD_FLAGS_OFFSET]!));
+  reply.integer(start + length - valueStart(bytes, start));
 }
 
 function rangeCommand(name: string, since: string, summary: string): Command {
@@ -146,7 +146,7 @@ function getRange(call: Call, args: RequestArguments): void {
   if (first === undefined || last === undefined) return call.fail(NOT_AN_INTEGER);
   call.read((reply, bytes, start, length) => {
     if (isAbsent(bytes, start, length)) return reply.bulk(bytes, start, 0);
-    const at = start + valueOffset(bytes[start + RECORD_FLAGS_OFFSET]!);
+    const at = valueStart(bytes, start);
     const [from, to] = rangeWithin(first, last, start + length - at);
     reply.bulk(bytes, at + from, to - from);
   });
