@@ -2,19 +2,25 @@
 import { KvError } from '../../src/base/errors.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { type KvClient, openClient } from '../../src/client/kv-client.js';
+import type { ConnectOptions } from '../../src/client/options.js';
+import type { Network } from '../../src/ports/network.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import type { Cluster } from '../support/cluster.js';
 
 /** A client on a host of its own, which knows all nodes. */
-export async function connected(cluster: Cluster, host = 'library'): Promise<KvClient> {
+export async function connected(
+  cluster: Cluster,
+  host = 'library',
+  { network = cluster.network.host(host), ...options }: ConnectOptions & { readonly network?: Network } = {},
+): Promise<KvClient> {
   const ports = {
     clock: cluster.clock,
-    network: cluster.network.host(host),
+    network,
     random: new SeededRandom(cluster.random.u32()),
     hasher: await loadKeyHasher(),
   };
   const addresses = cluster.names.map((name) => `${name}:7400`);
-  return cluster.until(openClient(ports, addresses));
+  return cluster.until(openClient(ports, addresses, options));
 }
 
 /** What an operation resolves with, or its error in few words. */
