@@ -8,7 +8,7 @@ import type { DevOptions, DevWorld } from './dev/dev-cluster.js';
 import { type IsPortFree, PORT_MAX } from './dev/ports.js';
 import type { Programs } from './dev/programs.js';
 import { readConfigFile } from './node/config-file.js';
-import { OPTION_SPECS, type OptionKey, resolveNodeOptions } from './node/node-options.js';
+import { OPTION_SPECS, type OptionKey, type OptionSpec, resolveNodeOptions } from './node/node-options.js';
 import { type NodeProcess, runNode } from './node/run-node.js';
 import type { NodeOptions, Serve } from './node/server.js';
 import { viewError, writeError } from './output/error-view.js';
@@ -30,7 +30,7 @@ export interface DaemonWorld {
   readonly askMembers: AskMembers;
 }
 
-type NodeFlags = Partial<Record<OptionKey, string>> & {
+type NodeFlags = Partial<Record<OptionKey, string | true>> & {
   readonly config?: string;
   readonly exitWithParent?: true;
 };
@@ -43,12 +43,13 @@ interface DevFlags {
   readonly fsync?: string;
   readonly storage?: string;
   readonly replicas?: string;
+  readonly holdFeatureLevel?: true;
 }
 
 const EXIT_FAILED = 1;
 const NODES_DEFAULT = 5;
 /** Options of a node that `kvd dev` passes on. */
-const PASSED_ON = ['replicas', 'fsync', 'storage'] as const;
+const PASSED_ON = ['replicas', 'fsync', 'storage', 'holdFeatureLevel'] as const;
 
 const EPILOGUE = `
 Each option can also be given as an environment variable (--read-quorum as QUORAL_READ_QUORUM) and in the
@@ -93,10 +94,11 @@ export async function runKvd(args: readonly string[], world: DaemonWorld): Promi
 }
 
 function addNodeCommand(program: Command, start: (flags: NodeFlags) => Promise<void>): void {
-  for (const { flag, placeholder, description, fallback } of OPTION_SPECS) {
-    const isSaid = fallback === undefined || fallback === '' || Array.isArray(fallback);
+  for (const spec of OPTION_SPECS) {
+    const { description, fallback } = spec;
+    const isSaid = fallback === undefined || fallback === '' || fallback === false || Array.isArray(fallback);
     const suffix = isSaid ? '' : ` (default: ${fallback})`;
-    program.option(`${flag} <${placeholder}>`, `${description}${suffix}`);
+    program.option(syntaxOf(spec), `${description}${suffix}`);
   }
   program.option('--config <file>', 'JSON file with any of these options');
   program.addOption(new Option(EXIT_WITH_PARENT_FLAG).hideHelp());
@@ -124,8 +126,8 @@ function addDevCommand(
     .option('--data <dir>', 'directory of their data', './data')
     .option('--verbose', 'show everything that nodes log');
   for (const key of PASSED_ON) {
-    const { flag, placeholder, description } = specOf(key);
-    dev.option(`${flag} <${placeholder}>`, description);
+    const spec = specOf(key);
+    dev.option(syntaxOf(spec), spec.description);
   }
   // The options of a single node are no help here.
   dev.configureHelp({ showGlobalOptions: false });
@@ -159,7 +161,8 @@ function devOptions(flags: DevFlags, nodes: number): DevOptions {
   // Here, and not in five children at once, is the place to say what is wrong with them.
   const commandLine = { name: 'n1', ...Object.fromEntries(given.map(({ key, value }) => [key, value])) };
   resolveNodeOptions({ commandLine, environment: {} });
-  return { nodes, basePort, data, verbose, nodeOptions: given.flatMap(({ flag, value }) => [flag, value]) };
+  const nodeOptions = given.flatMap(({ flag, value }) => (value === true ? [flag] : [flag, value]));
+  return { nodes, basePort, data, verbose, nodeOptions };
 }
 
 async function startNode(flags: NodeFlags, world: DaemonWorld): Promise<number> {
@@ -190,6 +193,10 @@ function methodsOf(process: NodeProcess): NodeProcess {
 
 async function devWorld({ process, programs, ...world }: DaemonWorld): Promise<DevWorld> {
   return { ...world, signals: process, programs: await programs() };
+}
+
+function syntaxOf({ flag, placeholder }: OptionSpec): string {
+  return placeholder === undefined ? flag : `${flag} <${placeholder}>`;
 }
 
 function specOf(key: OptionKey): (typeof OPTION_SPECS)[number] {

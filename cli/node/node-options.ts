@@ -20,7 +20,8 @@ export interface OptionSpec<K extends OptionKey = OptionKey> {
   /** Its name on the command line. */
   readonly flag: string;
   readonly variable: string;
-  readonly placeholder: string;
+  /** Names its value in the help; undefined for a switch, which takes no value on the command line. */
+  readonly placeholder: string | undefined;
   readonly description: string;
   /** What it is when nobody says; undefined when somebody must, or it follows from another one. */
   readonly fallback: NodeOptions[K] | undefined;
@@ -147,6 +148,13 @@ const fields: { [K in OptionKey]: Omit<OptionSpec<K>, 'key' | 'flag' | 'variable
     allowed: '0, or a whole number from 60 to 31536000',
     parse: (given) => wholeNumberOf(given, 0, 0) ?? wholeNumberOf(given, 60, 31_536_000),
   },
+  holdFeatureLevel: {
+    placeholder: undefined,
+    description: 'keep the cluster at its current feature level, so that an upgrade can be rolled back',
+    fallback: false,
+    allowed: 'true or false',
+    parse: booleanOf,
+  },
   cacheMb: {
     placeholder: 'n',
     description: 'memory for hot records, in MiB',
@@ -173,8 +181,8 @@ export const OPTION_SPECS: readonly OptionSpec[] = OPTION_KEYS.map((key) => {
 });
 
 export interface OptionSources {
-  /** By key, as typed; undefined when not given. */
-  readonly commandLine: Readonly<Partial<Record<OptionKey, string>>>;
+  /** By key, as typed; true for a switch; undefined when not given. */
+  readonly commandLine: Readonly<Partial<Record<OptionKey, string | true>>>;
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** The parsed file, with its path for messages. */
   readonly file?: { readonly path: string; readonly content: unknown } | undefined;
@@ -261,6 +269,11 @@ function numberOf(given: unknown, min: number, max: number): number | undefined 
 function wholeNumberOf(given: unknown, min: number, max: number): number | undefined {
   const number = numberOf(given, min, max);
   return Number.isInteger(number) ? number : undefined;
+}
+
+function booleanOf(given: unknown): boolean | undefined {
+  if (given === true || given === 'true') return true;
+  return given === false || given === 'false' ? false : undefined;
 }
 
 function oneOf<T extends string>(given: unknown, allowed: readonly T[]): T | undefined {

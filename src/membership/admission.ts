@@ -13,6 +13,7 @@ import { type AskedChange, askedChange, imaginedJoin } from './asked-changes.js'
 import { join, replaceLost } from './changes.js';
 import { type ClusterConfig, type Member, memberNamed, parseConfig, parseMember } from './cluster-config.js';
 import type { ClusterState } from './cluster-state.js';
+import { featureLevelOf, parseSupport, supportProblem } from './feature-level.js';
 
 export interface AdmissionOptions {
   readonly name: string;
@@ -46,6 +47,8 @@ export class Admission {
     if (state.config === undefined) throw changing('this node is itself still joining');
     const member = parseMember(mapField(body, 'member'));
     if (member === undefined) throw definite('BAD_REQUEST', 'a malformed JOIN: its member is not valid');
+    const { featureLevelMax } = parseSupport(body);
+    requireLevel(state.config, member, featureLevelMax);
     const known = memberNamed(state.config, member.name);
     // Whose place it wants. Its question may be late, and that place another one's by the time that it is decided.
     const replaces = stringField(body, 'replaces') ?? known?.identity ?? '';
@@ -55,7 +58,11 @@ export class Admission {
       this.#lost.set(known.name, known.identity);
     }
     if (known?.address !== member.address) await this.#requireReachable(member);
-    const admit = (config: ClusterConfig): ClusterConfig => admitted(config, member, replaces);
+    const admit = (config: ClusterConfig): ClusterConfig => {
+      // The level may have risen since the check above.
+      requireLevel(config, member, featureLevelMax);
+      return admitted(config, member, replaces);
+    };
     return { config: await agreement.change(admit, this.#gone(state.config)) };
   }
 
@@ -152,6 +159,12 @@ export class Admission {
     );
     return isAnswered ? 'live' : members.connection(name) === 'down' ? 'down' : 'silent';
   }
+}
+
+/** @throws KvError `JOIN_REFUSED` when the joining node does not support the cluster's feature level. */
+function requireLevel(config: ClusterConfig, { name }: Member, featureLevelMax: number): void {
+  const problem = supportProblem(name, featureLevelMax, featureLevelOf(config));
+  if (problem !== undefined) throw definite('JOIN_REFUSED', problem);
 }
 
 function admitted(config: ClusterConfig, member: Member, replaces: string): ClusterConfig {

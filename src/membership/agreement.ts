@@ -23,6 +23,7 @@ import {
 } from './ballot.js';
 import { type ClusterConfig, type Member, majority, memberNamed, parseConfig } from './cluster-config.js';
 import type { ClusterState } from './cluster-state.js';
+import { featureLevelOf } from './feature-level.js';
 
 /** What the agreement needs of the links to the other members. */
 export interface MemberCalls {
@@ -270,6 +271,8 @@ export class Agreement {
       const { state } = this.#options;
       const config = parseConfig(mapField(body, 'config'));
       if (config?.epoch !== epoch + 1) throw definite('BAD_REQUEST', 'a malformed CONFIG_ACCEPT');
+      if (featureLevelOf(config) < featureLevelOf(state.config))
+        throw definite('BAD_REQUEST', 'the proposed configuration lowers the feature level');
       if (!this.mayAccept(ballot)) return { agreed: false, promised: state.vote?.promised };
       await state.cast(ballot, { ballot, config });
       return { agreed: true };

@@ -1,6 +1,7 @@
 /** What operators and nodes ask of the cluster: each makes the next configuration, or throws why it cannot be. Pure functions. */
 import { definite } from '../base/errors.js';
 import { type ClusterConfig, type Member, memberNamed } from './cluster-config.js';
+import { featureLevelOf } from './feature-level.js';
 import {
   isSameLayout,
   isSameShare,
@@ -130,6 +131,20 @@ export function pause(config: ClusterConfig, isPaused: boolean): ClusterConfig {
 /** @param copyRate bytes per second, for each member that copies; undefined: as fast as it goes. */
 export function throttle(config: ClusterConfig, copyRate: number | undefined): ClusterConfig {
   return config.copyRate === copyRate ? config : successor(config, { copyRate });
+}
+
+/**
+ * The cluster enters a higher feature level. Nothing changes unless the identity of every member is among the `guarded` ones. Slots keep
+ * their `since` epochs, so no request is fenced.
+ */
+export function raiseLevel(
+  config: ClusterConfig,
+  featureLevel: number,
+  guarded: readonly (string | undefined)[],
+): ClusterConfig {
+  if (featureLevel <= featureLevelOf(config)) return config;
+  const areAllGuarded = config.members.every(({ identity }) => guarded.includes(identity));
+  return areAllGuarded ? successor(config, { featureLevel }) : config;
 }
 
 /** What was asked for and has not been done is not wanted any more: members keep, or get back, the shares that they had. */

@@ -6,6 +6,7 @@
  */
 import { KEY_BYTES_MAX } from '../base/limits.js';
 import { arrayField, type Body, integerField, mapField, stringField } from '../wire/body.js';
+import { levelField } from './feature-level.js';
 import { parseShare, REPLICAS_MAX, type Share } from './layout.js';
 import { type Move, parseMove, parseSince } from './move.js';
 
@@ -64,6 +65,8 @@ export interface ClusterConfig {
   readonly copyRate?: number;
   /** The highest {@link Member.number} that was ever given. */
   readonly numbers?: number;
+  /** Which stored formats and peer messages the members may use; none: the base level. See `feature-level.ts`. */
+  readonly featureLevel?: number;
 }
 
 /** Numbers of members stay far below the hashes of names that members of 0.1.0 have in their place. */
@@ -144,8 +147,11 @@ export function parseConfig(body: Body | undefined): ClusterConfig | undefined {
   const since = parseSince(body);
   if ((body.move !== undefined && move === undefined) || (body.since !== undefined && since === undefined))
     return undefined;
+  const featureLevel = levelField(body, 'featureLevel');
+  if (body.featureLevel !== undefined && featureLevel === undefined) return undefined;
   return {
     ...config,
+    ...optional('featureLevel', featureLevel),
     ...optional('replicasGoal', integerField(body, 'replicasGoal', 1, REPLICAS_MAX)),
     ...optional('numbers', integerField(body, 'numbers', 0, NUMBER_MAX)),
     ...optional('isPaused', body.isPaused === true ? true : undefined),

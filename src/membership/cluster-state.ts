@@ -2,25 +2,20 @@
  * The cluster configuration as one node knows it: durable, and only ever replaced by one of a higher epoch. Beside it stands what this
  * node has promised and accepted as a keeper while the next one is agreed on (`agreement.ts`); that survives a restart, too.
  */
-import { definite, type KvError } from '../base/errors.js';
+import { definite } from '../base/errors.js';
 import type { Log } from '../ports/log.js';
-import { type Body, decodeBody, encodeBody, mapField, stringField } from '../wire/body.js';
+import { mapField } from '../wire/body.js';
 import { type Ballot, parseVote, type Vote } from './ballot.js';
 import { type ClusterConfig, type Member, memberNamed, parseConfig } from './cluster-config.js';
-
-/** Where the state is kept: two small values in the node's own storage. */
-export interface StateStorage {
-  read(name: 'identity' | 'cluster'): Uint8Array | undefined;
-  /** Durably (synced) before `done`. */
-  write(name: 'identity' | 'cluster', value: Uint8Array, done: (error: Error | undefined) => void): void;
-}
-
-/** Who this node is: made once, when its data directory is. */
-export interface Identity {
-  readonly name: string;
-  /** Random; tells this data directory from any other of the same name. */
-  readonly id: string;
-}
+import { BASE_LEVEL, FEATURE_LEVEL_MAX, featureLevelOf, supportProblem } from './feature-level.js';
+import {
+  type Identity,
+  readGuard,
+  readState,
+  type StateStorage,
+  storeIdentity,
+  writeState,
+} from './identity.js';
 
 export class ClusterState {
   readonly identity: Identity;
@@ -30,6 +25,9 @@ export class ClusterState {
   /** The newest configuration that was given to the storage. Whatever is stored later must not go behind it. */
   #newest: ClusterConfig | undefined;
   #vote: Vote | undefined;
+  #guardedLevel: number;
+  /** The highest guard that was given to the storage. A later write of the identity must not lower it. */
+  #newestGuard: number;
   readonly #onChange: () => void;
 
   /** @param onChange called after the configuration has changed. */
@@ -38,10 +36,13 @@ export class ClusterState {
     this.#storage = storage;
     this.#log = log;
     this.#onChange = onChange;
-    const stored = readBody(storage.read('cluster'));
-    this.#config = parseConfig(stored === undefined ? undefined : mapField(stored, 'config'));
+    const stored = readState(storage, 'cluster');
+    this.#config = parseConfig(mapField(stored, 'config'));
+    requireSupported(identity.name, this.#config);
     this.#newest = this.#config;
-    this.#vote = stored === undefined ? undefined : parseVote(mapField(stored, 'vote'));
+    this.#vote = parseVote(mapField(stored, 'vote'));
+    this.#guardedLevel = readGuard(storage);
+    this.#newestGuard = this.#guardedLevel;
   }
 
   /** Undefined until the node has founded or joined a cluster. */
@@ -51,6 +52,11 @@ export class ClusterState {
 
   get epoch(): number {
     return this.#config?.epoch ?? 0;
+  }
+
+  /** The feature level that a version must support to open this storage. */
+  get guardedLevel(): number {
+    return this.#guardedLevel;
   }
 
   /** This node as the members know it; undefined: it is none of them. */
@@ -65,6 +71,7 @@ export class ClusterState {
 
   /** Promises or accepts. Durable when it resolves; what is asked meanwhile finds it already. */
   async cast(promised: Ballot, accepted: Vote['accepted']): Promise<void> {
+    requireSupported(this.identity.name, accepted?.config);
     this.#vote = { epoch: this.epoch + 1, promised, ...(accepted === undefined ? {} : { accepted }) };
     await this.#store();
   }
@@ -73,6 +80,7 @@ export class ClusterState {
   async adopt(config: ClusterConfig): Promise<boolean> {
     if (this.#config !== undefined && config.clusterId !== this.#config.clusterId) return false;
     if (config.epoch <= (this.#newest?.epoch ?? 0)) return false;
+    requireSupported(this.identity.name, config);
     this.#newest = config;
     try {
       await this.#store();
@@ -91,60 +99,43 @@ export class ClusterState {
     return true;
   }
 
-  /** Forgets the cluster, as if the node had never been in one; its identity stays. */
+  /** Forgets the cluster, as if the node had never been in one; its identity stays. Only for a node without records: the guard is removed. */
   async leave(): Promise<void> {
     this.#newest = undefined;
     this.#config = undefined;
     this.#vote = undefined;
     await this.#store();
+    this.#guardedLevel = BASE_LEVEL;
+    this.#newestGuard = BASE_LEVEL;
+    await storeIdentity(this.#storage, this.identity, BASE_LEVEL);
   }
 
   /** What was stored may be gone from under the running node, which still knows it. */
   async storeAgain(): Promise<void> {
-    this.#storage.write('identity', encodeBody(this.identity), () => {});
-    await this.#store();
+    await Promise.all([storeIdentity(this.#storage, this.identity, this.#newestGuard), this.#store()]);
   }
 
-  #store(): Promise<void> {
-    const value = encodeBody({ config: this.#newest, vote: this.#vote });
-    return new Promise((resolve, reject) => {
-      this.#storage.write('cluster', value, (error) =>
-        error === undefined ? resolve() : reject(failed(error)),
-      );
-    });
+  /** Keeps versions that do not support `level` from opening this storage. Durable when it resolves. */
+  async guard(level: number): Promise<void> {
+    if (level <= this.#guardedLevel) return;
+    this.#newestGuard = Math.max(this.#newestGuard, level);
+    await storeIdentity(this.#storage, this.identity, this.#newestGuard);
+    this.#guardedLevel = Math.max(this.#guardedLevel, level);
+  }
+
+  /** The guard comes first: an older version would read the configuration without its level. */
+  async #store(): Promise<void> {
+    while (this.#levelToStore() > this.#guardedLevel) await this.guard(this.#levelToStore());
+    await writeState(this.#storage, 'cluster', { config: this.#newest, vote: this.#vote });
+  }
+
+  #levelToStore(): number {
+    return Math.max(featureLevelOf(this.#newest), featureLevelOf(this.#vote?.accepted?.config));
   }
 }
 
-/**
- * The identity in storage, or a new one that is durable when this resolves.
- * @throws KvError `NOT_A_MEMBER` when the storage belongs to a node of another name.
- */
-export async function loadIdentity(
-  storage: StateStorage,
-  name: string,
-  newId: () => string,
-): Promise<{ identity: Identity; isNew: boolean }> {
-  const stored = readBody(storage.read('identity'));
-  const storedName = stored === undefined ? undefined : stringField(stored, 'name');
-  const storedId = stored === undefined ? undefined : stringField(stored, 'id');
-  if (storedName !== undefined && storedId !== undefined) {
-    if (storedName === name) return { identity: { name, id: storedId }, isNew: false };
-    const message = `this data directory belongs to node ${storedName}, not ${name}: give its name or another directory`;
-    throw definite('NOT_A_MEMBER', message);
-  }
-  const identity = { name, id: newId() };
-  await new Promise<void>((resolve, reject) => {
-    storage.write('identity', encodeBody(identity), (error) =>
-      error === undefined ? resolve() : reject(failed(error)),
-    );
-  });
-  return { identity, isNew: true };
-}
-
-function readBody(bytes: Uint8Array | undefined): Body | undefined {
-  return bytes === undefined ? undefined : decodeBody(bytes);
-}
-
-function failed(error: Error): KvError {
-  return definite('STORAGE_FAILED', `cannot store the cluster's state: ${error.message}`, error);
+/** @throws KvError `PROTOCOL` for a configuration at a feature level that this version does not support. */
+function requireSupported(name: string, config: ClusterConfig | undefined): void {
+  const problem = supportProblem(name, FEATURE_LEVEL_MAX, featureLevelOf(config));
+  if (problem !== undefined) throw definite('PROTOCOL', problem);
 }

@@ -3,10 +3,12 @@ import { definite, KvError, messageOf } from '../base/errors.js';
 import type { Body } from '../wire/body.js';
 import { mapField } from '../wire/body.js';
 import { type ClusterConfig, type Member, memberNamed, parseConfig } from './cluster-config.js';
+import type { LevelSupport } from './feature-level.js';
 
 export interface JoiningOptions {
   readonly seeds: readonly string[];
   readonly member: Member;
+  readonly support: LevelSupport;
   /** Sends JOIN to an address and resolves with the RESULT. */
   readonly ask: (address: string, body: Body) => Promise<Body>;
   readonly pause: (milliseconds: number) => Promise<void>;
@@ -25,7 +27,10 @@ export async function join(options: JoiningOptions): Promise<ClusterConfig> {
   for (let attempt = 0; !options.isStopped(); attempt++) {
     const address = options.seeds[attempt % options.seeds.length]!;
     try {
-      const answer = await options.ask(address, { member: options.member as unknown as Body });
+      const answer = await options.ask(address, {
+        member: options.member as unknown as Body,
+        ...options.support,
+      });
       const config = parseConfig(mapField(answer, 'config'));
       if (config !== undefined && memberNamed(config, options.member.name) !== undefined) return config;
       options.onRetry(address, 'its answer is not a configuration with this node in it');

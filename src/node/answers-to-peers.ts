@@ -17,6 +17,7 @@ import {
   HINT,
   HINTS_OFFER,
   JOIN,
+  LEVEL_PREPARE,
   MOVE_PROGRESS,
   PROBE,
   PROBE_REQUEST,
@@ -54,6 +55,7 @@ export function answersToPeers(answering: Answering): PeerAnswers {
     [CONFIG_PREPARE]: (_link, body) => agreement.onPrepare(body),
     [CONFIG_ACCEPT]: (_link, body) => agreement.onAccept(body),
     [MOVE_PROGRESS]: async (_link, body) => answering.moving.onProgress(body),
+    [LEVEL_PREPARE]: (_link, body) => answering.levelUpgrade.onPrepare(body),
 
     [PROBE]: (link, body) => detector.onProbe(link.name, body),
     [PROBE_REQUEST]: (link, body) => detector.onProbeRequest(link.name, body),

@@ -1,6 +1,7 @@
 /** What a new node says of itself, and the cluster that it makes when there is none to join. */
 import type { ClusterConfig, Member } from '../membership/cluster-config.js';
-import type { Identity } from '../membership/cluster-state.js';
+import { BASE_LEVEL, ownSupport, willingLevel } from '../membership/feature-level.js';
+import type { Identity } from '../membership/identity.js';
 import type { NodeOptions } from './options.js';
 
 /** @param address where others reach it. */
@@ -11,5 +12,7 @@ export function ownMember({ weight, zone }: NodeOptions, { name, id }: Identity,
 export function newCluster(options: NodeOptions, founder: Member, clusterId: string): ClusterConfig {
   const { replicas, readQuorum, writeQuorum } = options;
   const members = [{ ...founder, number: 1 }];
-  return { clusterId, epoch: 1, replicas, readQuorum, writeQuorum, members, numbers: 1 };
+  const config = { clusterId, epoch: 1, replicas, readQuorum, writeQuorum, members, numbers: 1 };
+  const featureLevel = willingLevel(BASE_LEVEL, ownSupport(options));
+  return featureLevel === BASE_LEVEL ? config : { ...config, featureLevel };
 }

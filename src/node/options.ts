@@ -30,6 +30,10 @@ export interface NodeOptions {
   readonly tombstoneGraceMs: number;
   /** A member that has been dead for so many milliseconds is removed; 0 (unless told): never. */
   readonly autoRemoveAfterMs?: number;
+  /** Keeps the cluster at its current feature level, so that the nodes can be rolled back; false by default. */
+  readonly holdFeatureLevel?: boolean;
+  /** The highest feature level that the node supports; `FEATURE_LEVEL_MAX` by default. Tests lower it to model an older version. */
+  readonly featureLevelMax?: number;
   /** Most hints for replicas that are down; 1,000,000 unless told. What is over that is left to anti-entropy. */
   readonly hintsMax?: number;
   /** Most requests that it coordinates at a time; 100,000 unless told. Past them it answers BUSY. */

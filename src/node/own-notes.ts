@@ -1,6 +1,6 @@
 /** What a node notes of itself in its own storage, apart from records: who it is, how far its clock may be, its trees. */
 import { readU64, viewOf, writeU64 } from '../base/bytes.js';
-import type { StateStorage } from '../membership/cluster-state.js';
+import type { StateStorage } from '../membership/identity.js';
 import type { StorageEngine } from '../ports/storage-engine.js';
 import type { GroupCommitter } from '../storage/group-committer.js';
 import { CLUSTER_KEY, IDENTITY_KEY } from '../storage/keyspace.js';

@@ -1,5 +1,5 @@
 /** What a node has on its disk, opened and looked through when it starts: the rest of it is built upon that. */
-import { type Identity, loadIdentity, type StateStorage } from '../membership/cluster-state.js';
+import { type Identity, loadIdentity, type StateStorage } from '../membership/identity.js';
 import { AcceptedBound } from '../replication/replica/accepted-bound.js';
 import { KeyPromises } from '../replication/replica/key-promises.js';
 import { KnownCalls } from '../replication/replica/known-calls.js';
@@ -46,7 +46,12 @@ export async function openStorage(
   const { fsync } = options;
   const committer = new GroupCommitter({ engine, clock, fsync, log, onStateChange });
   const notes = metaStorage(engine, committer);
-  const { identity, isNew } = await loadIdentity(notes, options.name, () => randomId(random));
+  const { identity, isNew } = await loadIdentity(
+    notes,
+    options.name,
+    () => randomId(random),
+    options.featureLevelMax,
+  );
   const floors = new SlotFloors(committer);
   const damaged = await floors.load(engine);
   const history = await beginRun({ engine, committer, bootId, fsync, runId: randomId(random), damaged });

@@ -1,5 +1,6 @@
 /** Where the replicas of each slot are, as the coordinator wants to know it: from the configuration and the links to the members. */
 import type { ClusterConfig } from '../membership/cluster-config.js';
+import { BASE_LEVEL, featureLevelOf } from '../membership/feature-level.js';
 import type { SlotOwners } from '../membership/slot-owners.js';
 import type { Placement, ReplicaPeer } from '../replication/peer.js';
 import { SLOT_COUNT } from '../ring/slot.js';
@@ -9,6 +10,7 @@ const NOBODY: readonly ReplicaPeer[] = [];
 /** Before the node is a member: no slot has a replica, and every request is refused. */
 export const NOWHERE: Placement = {
   epoch: 0,
+  featureLevel: BASE_LEVEL,
   readQuorum: 1,
   writeQuorum: 1,
   owners: () => NOBODY,
@@ -42,6 +44,7 @@ export function placementOf(
   }
   return {
     epoch: config.epoch,
+    featureLevel: featureLevelOf(config),
     readQuorum: config.readQuorum,
     writeQuorum: config.writeQuorum,
     owners: (slot) => bySlot[slot]!,

@@ -58,6 +58,11 @@ export function isMoving(placement: Placement, slot: number): boolean {
 /** Where each slot's replicas are, under one epoch of the cluster configuration. */
 export interface Placement {
   readonly epoch: number;
+  /**
+   * Which formats and messages this node may produce (`membership/feature-level.ts`). A rise fences no request, so a peer that learns
+   * of it first may already send those of a higher level: accept them whatever this says.
+   */
+  readonly featureLevel: number;
   /** R and W of requests that name none; 0: a majority of the replicas that the key has. */
   readonly readQuorum: number;
   readonly writeQuorum: number;

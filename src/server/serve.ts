@@ -40,6 +40,8 @@ export interface ServerOptions {
   readonly tombstoneGrace: number;
   /** Seconds after which a dead member is removed; 0: never. */
   readonly autoRemoveAfter: number;
+  /** Keeps the cluster at its current feature level, so that the nodes can be rolled back. */
+  readonly holdFeatureLevel: boolean;
   /** Memory for hot records, in MiB. */
   readonly cacheMb: number;
   readonly logLevel: LogLevel;

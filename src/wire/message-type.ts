@@ -39,6 +39,7 @@ export const RELEASE = 0x44;
 export const CONFIG_PREPARE = 0x49;
 export const CONFIG_ACCEPT = 0x4a;
 export const MOVE_PROGRESS = 0x4b;
+export const LEVEL_PREPARE = 0x4c;
 
 // The failure detector, between peers.
 export const PROBE = 0x45;
@@ -85,6 +86,7 @@ export type PeerRequestType =
   | typeof CONFIG_PREPARE
   | typeof CONFIG_ACCEPT
   | typeof MOVE_PROGRESS
+  | typeof LEVEL_PREPARE
   | typeof PROBE
   | typeof PROBE_REQUEST
   | typeof GOSSIP
@@ -170,6 +172,7 @@ const NAMES: Readonly<Record<number, string>> = {
   [CONFIG_PREPARE]: 'CONFIG_PREPARE',
   [CONFIG_ACCEPT]: 'CONFIG_ACCEPT',
   [MOVE_PROGRESS]: 'MOVE_PROGRESS',
+  [LEVEL_PREPARE]: 'LEVEL_PREPARE',
   [PROBE]: 'PROBE',
   [PROBE_REQUEST]: 'PROBE_REQUEST',
   [GOSSIP]: 'GOSSIP',

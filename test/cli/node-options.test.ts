@@ -32,6 +32,7 @@ test('defaults', async (t) => {
     advertise: '',
     tombstoneGrace: 60,
     autoRemoveAfter: 0,
+    holdFeatureLevel: false,
     cacheMb: 64,
     logLevel: 'info',
   });
@@ -63,6 +64,7 @@ const samples: Record<OptionKey, { typed: [string, string, unknown]; parsed: [un
     storage: { typed: ['memory', 'level', 'log'], parsed: ['memory', 'level', 'log'] },
     tombstoneGrace: { typed: ['15', '60', 3600], parsed: [15, 60, 3600] },
     autoRemoveAfter: { typed: ['0', '60', 3600], parsed: [0, 60, 3600] },
+    holdFeatureLevel: { typed: ['true', 'false', true], parsed: [true, false, true] },
     cacheMb: { typed: ['0', '1', 2], parsed: [0, 1, 2] },
     logLevel: { typed: ['debug', 'warn', 'error'], parsed: ['debug', 'warn', 'error'] },
   };

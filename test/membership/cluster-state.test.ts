@@ -1,7 +1,8 @@
 /** What a node keeps of the cluster: only ever newer, on disk never behind what came first, frozen across restarts. */
 import t from 'tap';
 import type { ClusterConfig } from '../../src/membership/cluster-config.js';
-import { ClusterState, loadIdentity, type StateStorage } from '../../src/membership/cluster-state.js';
+import { ClusterState } from '../../src/membership/cluster-state.js';
+import { loadIdentity, type StateStorage } from '../../src/membership/identity.js';
 import { RecordedLog } from '../storage/fixtures/recorded-log.js';
 import { codeOf } from '../support/code-of.js';
 

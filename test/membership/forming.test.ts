@@ -1,5 +1,6 @@
 /** How clusters form: one node, more nodes, many at the same moment, and who is not let in. */
 import t from 'tap';
+import { ownSupport } from '../../src/membership/feature-level.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import { versionNode } from '../../src/version/version.js';
 import type { Body } from '../../src/wire/body.js';
@@ -116,7 +117,7 @@ t.test('a question that comes late takes the place of nobody who was let in sinc
   const { epoch } = await cluster.status('a');
   const member = { name: 'c', identity: 'of an earlier life', address: 'c:7400', weight: 1, zone: '' };
   const ask = async (body: Body): Promise<string> =>
-    brief(await cluster.until(cluster.client('a').call(JOIN, body)));
+    brief(await cluster.until(cluster.client('a').call(JOIN, { ...body, ...ownSupport({}) })));
   t.equal(await ask({ member, replaces: 'whoever was there before' }), 'CONFIG_CHANGING!');
   t.equal((await cluster.status('a')).epoch, epoch);
   // The same question in time.

@@ -1,6 +1,7 @@
 /** The failure detector as a node runs it: what the status says, what peers may say, and what requests make of it. */
 import t from 'tap';
 import { FailureDetector } from '../../src/membership/failure-detector.js';
+import { ownSupport } from '../../src/membership/feature-level.js';
 import type { MemberRecord } from '../../src/membership/member-table.js';
 import { decodeBody, encodeBody } from '../../src/wire/body.js';
 import { FrameDecoder } from '../../src/wire/frame-decoder.js';
@@ -115,7 +116,15 @@ async function impostor(cluster: Cluster): Promise<FrameClient> {
   const { id } = decodeBody(identityKey[1])!;
   const { clusterId } = await cluster.status('a');
   const client = cluster.client('a');
-  const hello = { protocol: 1, role: 'peer', name: 'c', identity: id, clusterId, epoch: 3 };
+  const hello = {
+    protocol: 1,
+    role: 'peer',
+    name: 'c',
+    identity: id,
+    clusterId,
+    epoch: 3,
+    ...ownSupport({}),
+  };
   await cluster.until(
     client.sendRaw(rawFrame({ type: type.HELLO, flags: 0, id: 1, key: NOTHING, body: encodeBody(hello) })),
   );

@@ -1,5 +1,7 @@
 /** A coordinator over replicas that say what the test has them say. */
+
 import { SeededRandom } from '../../src/base/seeded-random.js';
+import { FEATURE_LEVEL_MAX } from '../../src/membership/feature-level.js';
 import { Coordinator } from '../../src/replication/coordinator/coordinator.js';
 import type { Hints } from '../../src/replication/hints/hints.js';
 import type { Placement, ReplicaPeer } from '../../src/replication/peer.js';
@@ -38,6 +40,7 @@ export function coordinating(replicas: number, isSettling = false): CoordinatorR
   const placement: Placement = {
     ...{ epoch: 1, readQuorum: 0, writeQuorum: 0 },
     ...{ owners: () => peers, since: () => 1, coming: () => [], givenUp: new Set() },
+    featureLevel: FEATURE_LEVEL_MAX,
     former: () => (isSettling ? peers : undefined),
   };
   const coordinator = new Coordinator({

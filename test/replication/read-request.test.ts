@@ -1,5 +1,7 @@
 /** Whom a replica asks that has lost its own record of a key, over replicas that say what the test has them say. */
+
 import t from 'tap';
+import { FEATURE_LEVEL_MAX } from '../../src/membership/feature-level.js';
 import { FROM_FRAME } from '../../src/replication/origin.js';
 import type { Responder } from '../../src/replication/peer.js';
 import { Reply } from '../../src/replication/reply.js';
@@ -18,6 +20,7 @@ function recovering({ isGivenUp = false } = {}) {
     ...placement,
     owners: () => [self, other],
     former: () => [self, before],
+    featureLevel: FEATURE_LEVEL_MAX,
     givenUp: new Set(isGivenUp ? [before] : []),
   });
   let answer = '';

@@ -1,4 +1,5 @@
 /** Somebody who speaks like a member, frame by frame. */
+import { ownSupport } from '../../src/membership/feature-level.js';
 import { decodeBody, encodeBody } from '../../src/wire/body.js';
 import { HELLO } from '../../src/wire/message-type.js';
 import type { Cluster } from './cluster.js';
@@ -11,7 +12,7 @@ export async function impostor(cluster: Cluster): Promise<FrameClient> {
   const { id } = decodeBody(identityKey[1])!;
   const { clusterId, epoch } = await cluster.status('a');
   const client = cluster.client('a');
-  const hello = { protocol: 1, role: 'peer', name: 'c', identity: id, clusterId, epoch };
+  const hello = { protocol: 1, role: 'peer', name: 'c', identity: id, clusterId, epoch, ...ownSupport({}) };
   await cluster.until(
     client.sendRaw(
       rawFrame({ type: HELLO, flags: 0, id: 1, key: new Uint8Array(0), body: encodeBody(hello) }),

@@ -238,6 +238,8 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
     ...{ epoch: 5, copied: 65535, voted: 65534 },
     ...{ records: 41_700, voteless: 0, isEmpty: false },
   }),
+  LEVEL_PREPARE: map(type.LEVEL_PREPARE, { level: 2 }),
+  'RESULT (to LEVEL_PREPARE)': map(type.RESULT, { identity: '93ab' }),
   PROBE: map(type.PROBE, { incarnation: 4, claims: [IS_SUSPECT] }),
   'RESULT (to PROBE)': map(type.RESULT, { incarnation: 10, claims: [] }),
   PROBE_REQUEST: map(type.PROBE_REQUEST, { target: 'n2', timeoutMs: 400, claims: [] }),

@@ -62,6 +62,7 @@ const GIVEN_OUT: Readonly<Record<string, number>> = {
   CONFIG_PREPARE: 0x49,
   CONFIG_ACCEPT: 0x4a,
   MOVE_PROGRESS: 0x4b,
+  LEVEL_PREPARE: 0x4c,
   HINTS_OFFER: 0x60,
   TREE_DIGEST: 0x61,
   TREE_LEAVES: 0x62,

@@ -3,6 +3,12 @@
 import { definite } from '../../base/errors.js';
 import { addressProblem, type Member, memberNamed } from '../../membership/cluster-config.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
+import {
+  featureLevelOf,
+  type LevelSupport,
+  parseSupport,
+  supportProblem,
+} from '../../membership/feature-level.js';
 import { type Body, integerField, stringField } from '../../wire/body.js';
 import { PROTOCOL_VERSION } from '../../wire/message-type.js';
 import { type LogMoment, momentOf } from '../log-history.js';
@@ -11,6 +17,8 @@ import { ABILITIES } from './abilities.js';
 
 export interface HandshakeOptions {
   readonly state: ClusterState;
+  /** Of this node. */
+  readonly support: LevelSupport;
 }
 
 export class Handshake {
@@ -20,6 +28,11 @@ export class Handshake {
 
   constructor(options: HandshakeOptions) {
     this.#options = options;
+  }
+
+  /** The feature levels that this node advertises to its peers. */
+  get support(): LevelSupport {
+    return this.#options.support;
   }
 
   /** How this node introduces itself to a peer. */
@@ -41,6 +54,7 @@ export class Handshake {
       epoch: state.epoch,
       address,
       features: ABILITIES,
+      ...this.support,
       to: to.name,
       toIdentity: to.identity,
       ...httpClaim(httpAddress),
@@ -111,7 +125,13 @@ export class Handshake {
       return `${member.address} speaks another protocol`;
     if (stringField(body, 'node') !== member.name) return `${member.address} is not ${member.name}`;
     if (stringField(body, 'identity') !== member.identity) return lostIdentity(member.name);
-    return undefined;
+    return this.levelProblem(member, body);
+  }
+
+  /** Why the member that sent this HELLO or WELCOME cannot take part at the cluster's feature level, or undefined if it can. */
+  levelProblem({ name }: Member, greeting: Body): string | undefined {
+    const { config } = this.#options.state;
+    return supportProblem(name, parseSupport(greeting).featureLevelMax, featureLevelOf(config));
   }
 }
 

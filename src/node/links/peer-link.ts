@@ -6,6 +6,7 @@
  */
 import { definite, type KvError } from '../../base/errors.js';
 import { addressProblem, type Member } from '../../membership/cluster-config.js';
+import { type LevelSupport, parseSupport } from '../../membership/feature-level.js';
 import {
   HEARTBEATS_AN_ANSWER,
   judge,
@@ -75,6 +76,8 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   client: LinkClient | undefined;
   latencyMs = 1;
   canCompare = false;
+  /** The feature levels that the peer advertised in its last greeting. */
+  levelSupport: LevelSupport | undefined;
   unsureUntilMs = 0;
   /** Round-trip time of the last heartbeat that was answered; −1 until known. */
   rttMs = -1;
@@ -268,6 +271,7 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   #greeted(greeting: Body): void {
     this.#context.onGreeting(this.member, greeting);
     this.canCompare = hasAbility(greeting, COMPARES);
+    this.levelSupport = parseSupport(greeting);
     this.greetedEpoch = integerField(greeting, 'epoch', 0, 0xffffffff) ?? 0;
     const http = stringField(greeting, 'http') ?? '';
     this.httpAddress = addressProblem(http) === undefined ? http : '';

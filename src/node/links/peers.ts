@@ -1,6 +1,7 @@
 /** The links to the other members, kept in step with the cluster configuration. */
 import type { MemberCalls } from '../../membership/agreement.js';
 import type { ClusterConfig } from '../../membership/cluster-config.js';
+import type { LevelSupport } from '../../membership/feature-level.js';
 import type { Body } from '../../wire/body.js';
 import type { LinkContext } from './link-context.js';
 import { PeerLink } from './peer-link.js';
@@ -58,6 +59,12 @@ export class Peers implements MemberCalls {
     const link = this.#links.get(name);
     if (link === undefined || !link.isUp) return 'down';
     return link.isLive ? 'live' : 'silent';
+  }
+
+  /** The feature levels that a member advertises; undefined while it is not live, because it may come back as another version. */
+  levelSupport(name: string): LevelSupport | undefined {
+    const link = this.#links.get(name);
+    return link?.isLive === true ? link.levelSupport : undefined;
   }
 
   /** The node stops: no peer is asked anything off the request path any more, and what was asked counts as unanswered. */

@@ -148,8 +148,16 @@ export class ClientRequests {
       links.onNotAMember(link);
       return session.channel.refuse(frame.id, definite('NOT_A_MEMBER', 'another node has taken its place'));
     }
+    const tooOld = handshake.levelProblem(link.member, hello);
+    // Not NOT_A_MEMBER: an older version would then fetch the configuration, and store it without its level.
+    if (tooOld !== undefined) return session.channel.refuse(frame.id, definite('PROTOCOL', tooOld));
     const { httpAddress = '' } = this.#options.options;
-    const welcome = { ...this.#welcome(), ...httpClaim(httpAddress), ...handshake.remembered(link.member) };
+    const welcome = {
+      ...this.#welcome(),
+      ...handshake.support,
+      ...httpClaim(httpAddress),
+      ...handshake.remembered(link.member),
+    };
     writeBody(session.channel.outbox, WELCOME, frame.id, welcome);
     link.accept(session.channel, hello);
   }

@@ -40,6 +40,7 @@ export function statusOf(input: StatusInput): Body {
           writeQuorum: effectiveWriteQuorum(config),
           effectiveReplicas: effectiveReplicas(config),
           underReplicated: effectiveReplicas(config) < config.replicas,
+          featureLevel: upkeep.levelUpgrade.status(config),
           move: upkeep.moving.status(),
           members: config.members.map((member, index) => memberStatus(input, member, index)),
         };

@@ -2,6 +2,7 @@
  * What a node does without being asked, beside serving requests. Each piece is made here from the parts of the node, and told of
  * what happens to it.
  */
+import { LevelUpgrade } from '../../membership/level-upgrade.js';
 import type { AntiEntropyAnswers } from '../../replication/anti-entropy/answers.js';
 import type { AntiEntropy } from '../../replication/anti-entropy/schedule.js';
 import type { HintReceiver } from '../../replication/hints/hint-receiver.js';
@@ -36,6 +37,7 @@ export interface AllUpkeep {
   readonly collector: TombstoneCollector;
   readonly hintReceiver: HintReceiver;
   readonly moving: Moving;
+  readonly levelUpgrade: LevelUpgrade;
   /** What this node takes over from others; to be told of a placement before it takes effect. */
   readonly intake: SlotIntake;
   /** In the order of starting. */
@@ -85,6 +87,13 @@ export function allUpkeep(
   const detection = new FailureDetection(parts, ports, name);
   const handoff = hintedHandoff(parts, ports);
   const moving = new Moving(parts, ports, name, antiEntropy);
+  const levelUpgrade = new LevelUpgrade({
+    ...parts,
+    log,
+    members: peers,
+    support: parts.handshake.support,
+    supportOf: (member) => peers.levelSupport(member),
+  });
   return {
     detection,
     antiEntropy,
@@ -95,6 +104,7 @@ export function allUpkeep(
     collector,
     hintReceiver: handoff.receiver,
     moving,
+    levelUpgrade,
     intake: moving.intake,
     pieces: [
       detection,
@@ -105,6 +115,7 @@ export function allUpkeep(
       collector,
       handoff,
       moving,
+      levelUpgrade,
       promisesLeft(parts),
       new OwnAddress({ ...parts, log, address }),
       new AutoRemoval({ ...parts, name, log, afterMs, view: (member) => detection.view(member) }),

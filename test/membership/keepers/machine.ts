@@ -3,7 +3,9 @@ import { type KvError, messageOf } from '../../../src/base/errors.js';
 import { Admission } from '../../../src/membership/admission.js';
 import { Agreement, type MemberCalls } from '../../../src/membership/agreement.js';
 import { type ClusterConfig, type Member, memberNamed } from '../../../src/membership/cluster-config.js';
-import { ClusterState, type StateStorage } from '../../../src/membership/cluster-state.js';
+import { ClusterState } from '../../../src/membership/cluster-state.js';
+import { ownSupport } from '../../../src/membership/feature-level.js';
+import type { StateStorage } from '../../../src/membership/identity.js';
 import { Handshake } from '../../../src/node/links/handshake.js';
 import type { Clock } from '../../../src/ports/clock.js';
 import { type Body, decodeBody, encodeBody, mapField } from '../../../src/wire/body.js';
@@ -96,7 +98,12 @@ export class Machine {
       requireCopies: () => {},
       requireVotes: async () => {},
     });
-    this.program = { state, agreement, admission, handshake: new Handshake({ state }) };
+    this.program = {
+      state,
+      agreement,
+      admission,
+      handshake: new Handshake({ state, support: ownSupport({}) }),
+    };
   }
 
   /** What has not been written yet never is. */

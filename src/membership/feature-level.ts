@@ -1,0 +1,85 @@
+/**
+ * The cluster feature level: one number in the configuration that says which stored formats and peer messages the members may use.
+ * It never falls. This file holds the levels and the pure decisions about them; `level-upgrade.ts` raises the level.
+ */
+import { type Body, integerField } from '../wire/body.js';
+
+/** What every release supports, and the level of a configuration that names none. */
+export const BASE_LEVEL = 1;
+/** Records may carry retry receipts. */
+export const RECEIPTS_LEVEL = 2;
+/** The highest level that this version supports. */
+export const FEATURE_LEVEL_MAX = RECEIPTS_LEVEL;
+/** The highest number that is valid as a level, in any version. */
+const LEVEL_NUMBER_MAX = 0xffff;
+
+/** What a node says about levels in JOIN, HELLO and WELCOME. */
+export interface LevelSupport {
+  /** The highest level that its software supports. */
+  readonly featureLevelMax: number;
+  /** It was started with `--hold-feature-level`, and agrees to no higher level than the cluster has. */
+  readonly holdFeatureLevel: boolean;
+}
+
+/** A member as one node sees it; `support` is undefined while that node cannot reach it. */
+export interface MemberSupport {
+  readonly name: string;
+  readonly support: LevelSupport | undefined;
+}
+
+/** A member that keeps the cluster from the next level. */
+export interface LevelBlocker {
+  readonly name: string;
+  readonly reason: 'older-version' | 'held' | 'unreachable';
+}
+
+/** The level of a configuration; {@link BASE_LEVEL} without one. */
+export function featureLevelOf(config: { readonly featureLevel?: number } | undefined): number {
+  return config?.featureLevel ?? BASE_LEVEL;
+}
+
+/** The level in a field of a message or of stored metadata; undefined when the field is absent or invalid. */
+export function levelField(body: Body, name: string): number | undefined {
+  return integerField(body, name, BASE_LEVEL, LEVEL_NUMBER_MAX);
+}
+
+/** The support that a node with these options advertises. */
+export function ownSupport(options: Partial<LevelSupport>): LevelSupport {
+  const { featureLevelMax = FEATURE_LEVEL_MAX, holdFeatureLevel = false } = options;
+  return { featureLevelMax, holdFeatureLevel };
+}
+
+/** The support advertised in a JOIN, HELLO or WELCOME. Versions that predate feature levels advertise none. */
+export function parseSupport(body: Body): LevelSupport {
+  return {
+    featureLevelMax: levelField(body, 'featureLevelMax') ?? BASE_LEVEL,
+    holdFeatureLevel: body.holdFeatureLevel === true,
+  };
+}
+
+/** The highest level that a node agrees to enter from the `current` one. */
+export function willingLevel(current: number, support: LevelSupport | undefined): number {
+  if (support === undefined || support.holdFeatureLevel) return current;
+  return Math.max(current, support.featureLevelMax);
+}
+
+/** The highest level that all members agree to enter; `current` when any of them blocks the next one. */
+export function reachableLevel(current: number, members: readonly MemberSupport[]): number {
+  return Math.min(...members.map(({ support }) => willingLevel(current, support)));
+}
+
+/** The members that keep the cluster at the `current` level, and why. */
+export function levelBlockers(current: number, members: readonly MemberSupport[]): LevelBlocker[] {
+  return members.flatMap(({ name, support }): LevelBlocker[] => {
+    if (support === undefined) return [{ name, reason: 'unreachable' }];
+    if (support.featureLevelMax <= current) return [{ name, reason: 'older-version' }];
+    return support.holdFeatureLevel ? [{ name, reason: 'held' }] : [];
+  });
+}
+
+/** Why the node `name` cannot take part in a cluster at `level`, or undefined if it can. */
+export function supportProblem(name: string, featureLevelMax: number, level: number): string | undefined {
+  if (featureLevelMax >= level) return undefined;
+  const cause = `the cluster is at feature level ${level}, but ${name} supports only level ${featureLevelMax}`;
+  return `${cause}: upgrade kvd on ${name}`;
+}

@@ -1,0 +1,140 @@
+/**
+ * Raises the cluster's feature level once every member is willing, in two phases:
+ *
+ * 1. Each member durably guards its storage (`identity.ts`) and answers with its identity. From then on no older version can run as
+ *    that member.
+ * 2. The members agree on a configuration with the new level, provided that each member of the configuration before it has answered.
+ *
+ * So an older version is never a member at the new level, nor a proposer or an acceptor of the configuration that introduces it. The
+ * first phase is idempotent: after a crash any member starts over.
+ */
+import { definite, messageOf } from '../base/errors.js';
+import type { Log } from '../ports/log.js';
+import { type Body, stringField } from '../wire/body.js';
+import { LEVEL_PREPARE } from '../wire/message-type.js';
+import type { Agreement, MemberCalls } from './agreement.js';
+import { raiseLevel } from './changes.js';
+import type { ClusterConfig } from './cluster-config.js';
+import type { ClusterState } from './cluster-state.js';
+import {
+  featureLevelOf,
+  type LevelSupport,
+  levelBlockers,
+  levelField,
+  type MemberSupport,
+  reachableLevel,
+  willingLevel,
+} from './feature-level.js';
+
+export interface LevelUpgradeOptions {
+  readonly state: ClusterState;
+  readonly agreement: Agreement;
+  readonly members: MemberCalls;
+  readonly log: Log;
+  /** Of this node. */
+  readonly support: LevelSupport;
+  /** What another member advertised on its current link; undefined while that link is not live. */
+  readonly supportOf: (name: string) => LevelSupport | undefined;
+}
+
+const PREPARE_TIMEOUT_MS = 2000;
+/** The pause after an attempt, and how long each member leaves the attempt to the member before it in the configuration. */
+const TURN_MS = 1000;
+
+export class LevelUpgrade {
+  readonly #options: LevelUpgradeOptions;
+  #attempt: Promise<void> | undefined;
+  /** When this node makes its next attempt; undefined while the level cannot rise. */
+  #dueMs: number | undefined;
+  #loggedLevel: number | undefined;
+
+  constructor(options: LevelUpgradeOptions) {
+    this.#options = options;
+  }
+
+  onTick(nowMs: number): void {
+    const { state, support } = this.#options;
+    const { config, identity } = state;
+    const current = featureLevelOf(config);
+    if (config === undefined || this.#attempt !== undefined || willingLevel(current, support) === current)
+      return;
+    const rank = config.members.findIndex((member) => member.identity === identity.id);
+    const level = reachableLevel(current, this.#members(config));
+    if (rank < 0 || level === current) {
+      this.#dueMs = undefined;
+      return;
+    }
+    this.#dueMs ??= nowMs + rank * TURN_MS;
+    if (nowMs < this.#dueMs) return;
+    this.#dueMs = nowMs + TURN_MS;
+    this.#attempt = this.#raise(config, level).finally(() => {
+      this.#attempt = undefined;
+    });
+  }
+
+  onClusterChange(): void {
+    const { state, support, log } = this.#options;
+    const level = featureLevelOf(state.config);
+    if (level === this.#loggedLevel) return;
+    this.#loggedLevel = level;
+    const fields = { level, supported: support.featureLevelMax };
+    log.info('cluster feature level', fields);
+    if (!support.holdFeatureLevel) return;
+    if (level >= support.featureLevelMax)
+      log.warn('--hold-feature-level has no effect: the cluster is already at this feature level', fields);
+    else if (state.guardedLevel > level)
+      log.warn('--hold-feature-level came too late: older versions cannot open this data directory', fields);
+  }
+
+  async stop(): Promise<void> {
+    await this.#attempt;
+  }
+
+  /** LEVEL_PREPARE: this node guards its storage at the level. @throws KvError `BAD_REQUEST` when it is not willing to enter it. */
+  async onPrepare(body: Body): Promise<Body> {
+    const { state, support } = this.#options;
+    const level = levelField(body, 'level');
+    if (level === undefined) throw definite('BAD_REQUEST', 'a malformed LEVEL_PREPARE');
+    if (level > willingLevel(featureLevelOf(state.config), support))
+      throw definite('BAD_REQUEST', `${state.identity.name} does not agree to feature level ${level}`);
+    await state.guard(level);
+    return { identity: state.identity.id };
+  }
+
+  /** For the status. `heldBackBy` is empty when this node supports no higher level. */
+  status(config: ClusterConfig): Body {
+    const { state, support } = this.#options;
+    const current = featureLevelOf(config);
+    const supported = support.featureLevelMax;
+    const heldBackBy = current < supported ? levelBlockers(current, this.#members(config)) : [];
+    return { current, supported, stored: state.guardedLevel, hold: support.holdFeatureLevel, heldBackBy };
+  }
+
+  #members({ members }: ClusterConfig): MemberSupport[] {
+    const { state, support, supportOf } = this.#options;
+    return members.map(({ name }) => ({
+      name,
+      support: name === state.identity.name ? support : supportOf(name),
+    }));
+  }
+
+  async #raise(config: ClusterConfig, level: number): Promise<void> {
+    const { state, agreement, log } = this.#options;
+    try {
+      const guarded = await Promise.all(config.members.map(({ name }) => this.#prepare(name, level)));
+      // Not on top of another change in the same proposal: that change may remove a member that has no guard and still votes.
+      await agreement.change((base) => (base === state.config ? raiseLevel(base, level, guarded) : base));
+    } catch (error) {
+      log.info('the feature level could not be raised yet', { level, error: messageOf(error) });
+    }
+  }
+
+  /** @returns the identity of the data directory that is now guarded. */
+  async #prepare(name: string, level: number): Promise<string | undefined> {
+    const { state, members } = this.#options;
+    const answer = await (name === state.identity.name
+      ? this.onPrepare({ level })
+      : members.call(name, LEVEL_PREPARE, { level }, PREPARE_TIMEOUT_MS));
+    return stringField(answer, 'identity');
+  }
+}
