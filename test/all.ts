@@ -36,6 +36,7 @@ const TOGETHER = [
   'clients/suite',
   'clients',
   'gateway',
+  'legacy-retries',
   'membership',
   'node',
   'os',

@@ -63,8 +63,8 @@ t.test('imports that go up, aside or outside are found', async (t) => {
   const wrong: [path: string, specifier: string, message: RegExp][] = [
     ['src/base/bytes.ts', '../ports/clock.js', /floor 0.*floor 1/],
     ['src/wire/frame.ts', '../membership/cluster-config.js', /floor 2.*floor 3/],
-    ['src/replication/replica.ts', '../node/node.js', /floor 4.*floor 6/],
-    ['src/gateway/session.ts', '../node/node.js', /floor 5.*floor 6/],
+    ['src/replication/replica.ts', '../node/node.js', /floor 4.*floor 7/],
+    ['src/gateway/session.ts', '../node/node.js', /floor 5.*floor 7/],
     ['src/version/record.ts', '../wire/frame.js', /sibling/],
     ['src/wire/frame.ts', '../ring/hash.js', /sibling/],
     ['src/ring/hash.ts', '../version/version.js', /sibling/],
@@ -108,7 +108,7 @@ t.test('every form of import counts', async (t) => {
     `import {\n  x,\n} from '../node/node.js';`,
     `import{x}from'../node/node.js';`,
   ];
-  for (const form of forms) t.match(found('src/base/x.ts', form), [/floor 0.*floor 6/], form);
+  for (const form of forms) t.match(found('src/base/x.ts', form), [/floor 0.*floor 7/], form);
   const none = [
     `// import { x } from '../node/node.js';`,
     `/* import '../node/node.js'; */`,

@@ -3,7 +3,6 @@ import type { BytesLike } from '../base/bytes.js';
 import { definite } from '../base/errors.js';
 import { VERSION_TIME_MAX, type Version } from '../version/version.js';
 import { arrayField, type Body, bytesField, integerField, mapField, stringField } from '../wire/body.js';
-import type { Frame } from '../wire/frame.js';
 import { CHANGE } from '../wire/message-type.js';
 import { bodyRequest, keyBytes, valueBytes } from './operations.js';
 import { checkNames } from './option-names.js';
@@ -15,7 +14,7 @@ import {
   type ReplaceOptions,
 } from './options.js';
 import { readResult } from './replies.js';
-import type { ReplyReader, Request } from './request.js';
+import type { AnswerReader, Request } from './request.js';
 
 /** When a value is stored or deleted: always, or only if the key is absent, present, or still what it was at a version. */
 export type Condition = 'always' | 'absent' | 'present' | Version;
@@ -44,7 +43,7 @@ export function replaceRequest(
   target: ChangeTarget & { readonly options: ReplaceOptions },
   value: BytesLike,
   condition: Condition,
-  readReply: ReplyReader<unknown>,
+  readAnswer: AnswerReader<unknown>,
   wantsBefore = false,
 ): Request {
   const { options } = target;
@@ -55,19 +54,19 @@ export function replaceRequest(
   const bytes = valueBytes(value, keyBytes(target.key));
   const fields = { op: 'set', value: bytes, ...conditionFields(condition), ...expiry };
   const kept = keepExpiry === true ? { keepExpiry } : {};
-  return changeRequest(target, { ...fields, ...kept, ...beforeFields(wantsBefore) }, readReply);
+  return changeRequest(target, { ...fields, ...kept, ...beforeFields(wantsBefore) }, readAnswer);
 }
 
 /** Deletes a key. */
 export function removeRequest(
   target: ChangeTarget,
   condition: Condition,
-  readReply: ReplyReader<unknown>,
+  readAnswer: AnswerReader<unknown>,
   wantsBefore = false,
 ): Request {
   checkNames(target.options, 'remove');
   const fields = { op: 'delete', ...conditionFields(condition), ...beforeFields(wantsBefore) };
-  return changeRequest(target, fields, readReply);
+  return changeRequest(target, fields, readAnswer);
 }
 
 /** Adds to an integer. */
@@ -116,33 +115,31 @@ export function conditionOf(version: Version | null): Condition {
 // The answers. Undefined: malformed.
 
 /** For a replace: the version that was written, or null when the condition did not hold. */
-export function readStored(frame: Frame): Version | null | undefined {
-  const body = readResult(frame);
-  if (body?.done === false) return null;
-  return body?.done === true ? versionIn(body) : undefined;
+export function readStored(body: Body): Version | null | undefined {
+  if (body.done === false) return null;
+  return body.done === true ? versionIn(body) : undefined;
 }
 
 /** Whether anything was changed. */
-export function readDone(frame: Frame): boolean | undefined {
-  const done = readResult(frame)?.done;
+export function readDone(body: Body): boolean | undefined {
+  const done = body.done;
   return typeof done === 'boolean' ? done : undefined;
 }
 
 /** The value before the operation, copied; null when the key was absent. */
-export function readBefore(frame: Frame): Uint8Array | null | undefined {
-  const body = readResult(frame);
-  if (body?.before === null) return null;
-  return body === undefined ? undefined : bytesField(mapField(body, 'before') ?? {}, 'value');
+export function readBefore(body: Body): Uint8Array | null | undefined {
+  if (body.before === null) return null;
+  return bytesField(mapField(body, 'before') ?? {}, 'value');
 }
 
 /** As text: it may have 64 bits. */
-function readSum(frame: Frame): string | undefined {
-  const value = stringField(readResult(frame) ?? {}, 'value');
+function readSum(body: Body): string | undefined {
+  const value = stringField(body, 'value');
   return value !== undefined && /^-?\d{1,19}$/.test(value) ? value : undefined;
 }
 
-function readLength(frame: Frame): number | undefined {
-  return integerField(readResult(frame) ?? {}, 'length', 0, LENGTH_MAX);
+function readLength(body: Body): number | undefined {
+  return integerField(body, 'length', 0, LENGTH_MAX);
 }
 
 function versionIn(body: Body): Version | undefined {
@@ -154,9 +151,14 @@ function isWithin(value: unknown, max: number): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0 && (value as number) <= max;
 }
 
-function changeRequest(target: ChangeTarget, body: Body, readReply: ReplyReader<unknown>): Request {
+function changeRequest(target: ChangeTarget, body: Body, readAnswer: AnswerReader<unknown>): Request {
   const { key, options, timeoutMs } = target;
-  const request = bodyRequest({ type: CHANGE, key: keyBytes(key), body, readReply }, options, timeoutMs);
+  const request = bodyRequest(
+    { type: CHANGE, key: keyBytes(key), body, readReply: readResult },
+    options,
+    timeoutMs,
+  );
+  request.readAnswer = readAnswer;
   request.value = bytesField(body, 'value') ?? request.value;
   return request;
 }

@@ -7,21 +7,23 @@
  *
  * On the way of a request that succeeds there are its promise, its record and its bytes: no timer, no closure.
  */
+import { readU64 } from '../base/bytes.js';
 import { assert, definite, type KvError } from '../base/errors.js';
 import type { Clock } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
-import { frameBody } from '../wire/body.js';
+import { type Body, frameBody } from '../wire/body.js';
 import type { Frame } from '../wire/frame.js';
-import { CHANGE, ERROR, typeName } from '../wire/message-type.js';
+import { CHANGE, DONE, ERROR, RESULT, typeName } from '../wire/message-type.js';
 import { AbortWatch } from './abort-watch.js';
 import { Alarm } from './alarm.js';
-import { CALL_MS_MAX, newCall } from './call.js';
+import { ChangeIds, lastAttemptMs } from './change-ids.js';
 import type { ClientNode, NodeListener } from './client-node.js';
 import {
   abortedError,
   answeredError,
   closedError,
   lostError,
+  noReceiptError,
   rejectWithCallerStack,
   showRequest,
   timeoutError,
@@ -63,6 +65,7 @@ export class Dispatcher implements NodeListener {
   readonly #table = new RequestTable();
   readonly #waiting = new WaitQueue();
   readonly #alarm: Alarm;
+  readonly #ids: ChangeIds;
   readonly #aborts = new AbortWatch<Request>((request) => this.#finish(request, abortedError(request)));
   #pool!: NodePool;
   #ring!: RingObserver;
@@ -79,6 +82,7 @@ export class Dispatcher implements NodeListener {
     this.#clock = options.clock;
     this.#random = options.random;
     this.#settings = options.settings;
+    this.#ids = new ChangeIds(options.clock, options.random);
     this.#alarm = new Alarm(options.clock, () => this.#sweep());
   }
 
@@ -158,8 +162,30 @@ export class Dispatcher implements NodeListener {
       return;
     }
     const result = request.readReply(frame);
-    if (result === undefined) this.#onMalformed(request, connection, frame.type);
-    else this.#succeed(request, result);
+    if (result === undefined) return this.#onMalformed(request, connection, frame.type);
+    if (request.type === CHANGE) return this.#onChangeReply(request, connection, result as Body);
+    if (frame.type === DONE)
+      this.#ids.onOverwritten(request, connection, readU64(frame.view, frame.bodyStart));
+    this.#succeed(request, result);
+  }
+
+  #onChangeReply(request: Request, connection: NodeConnection, reply: Body): void {
+    if (reply.refused === true && request.requestId !== undefined)
+      return this.#onRefused(request, connection, reply);
+    const result = request.readAnswer!(reply);
+    if (result === undefined) return this.#onMalformed(request, connection, RESULT);
+    this.#ids.onReply(request, connection, reply);
+    this.#succeed(request, result);
+  }
+
+  /** The attempt did not run. If it was the only one, the operation starts over at once, on the connection whose clock is now known. */
+  #onRefused(request: Request, connection: NodeConnection, reply: Body): void {
+    this.#ids.onReply(request, connection, reply);
+    if (request.isInDoubt) return this.#finish(request, noReceiptError(request, connection.label));
+    request.refusals++;
+    this.#table.renew(request);
+    connection.inFlight--;
+    this.#send(request, connection, this.#clock.monotonicMs());
   }
 
   onConnectionLost(_node: ClientNode, connection: NodeConnection, error: KvError): void {
@@ -222,11 +248,10 @@ export class Dispatcher implements NodeListener {
     this.#setState(request, 'sent');
     request.connection = connection;
     request.sentAtMs = nowMs;
-    // What certainly did not happen begins anew, under another id.
-    if (request.type === CHANGE && this.#settings.retries > 0 && !request.isInDoubt)
-      request.call = newCall(this.#random, nowMs);
+    const hasId = request.type === CHANGE && this.#settings.retries > 0;
+    const idFields = hasId ? this.#ids.attempt(request, connection, nowMs) : undefined;
     connection.inFlight++;
-    writeRequest(connection.outbox, request, request.deadlineMs - nowMs);
+    writeRequest(connection.outbox, request, request.deadlineMs - nowMs, idFields);
     this.#wakeAt(request, nowMs + SILENCE_MS, nowMs);
   }
 
@@ -256,7 +281,7 @@ export class Dispatcher implements NodeListener {
       failures,
       retries: this.#settings.retries,
     });
-    if (!isWorthIt || request.isOnce || nowMs + delayMs >= this.#lastTryMs(request)) {
+    if (!isWorthIt || request.isOnce || nowMs + delayMs >= lastAttemptMs(request)) {
       this.#finish(request, error);
       return;
     }
@@ -264,11 +289,6 @@ export class Dispatcher implements NodeListener {
     this.#detach(request);
     this.#setState(request, 'paused');
     this.#wakeAt(request, nowMs + delayMs, nowMs);
-  }
-
-  /** Until when it may be sent again. */
-  #lastTryMs({ isInDoubt, call, deadlineMs }: Request): number {
-    return isInDoubt && call !== undefined ? Math.min(deadlineMs, call.sinceMs + CALL_MS_MAX) : deadlineMs;
   }
 
   // Time.
@@ -346,6 +366,7 @@ export class Dispatcher implements NodeListener {
   #release(request: Request): void {
     this.#detach(request);
     this.#setState(request, 'done');
+    if (request.type === CHANGE) this.#ids.close(request);
     if (request.signal !== undefined) this.#aborts.remove(request.signal, request);
     if (!request.background) this.#unfinished--;
     if (request.index < 0) return;

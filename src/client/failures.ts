@@ -1,5 +1,5 @@
 /** The errors that the library itself makes, and the words that name the key and the node in all of them. */
-import { definite, KvError, messageOf } from '../base/errors.js';
+import { definite, indefinite, KvError, messageOf } from '../base/errors.js';
 import { type Body, stringField } from '../wire/body.js';
 import { CHANGE, typeName } from '../wire/message-type.js';
 import type { Request } from './request.js';
@@ -61,6 +61,12 @@ export function lostError(request: Request, node: string, cause: KvError): KvErr
   // The last word of a node that stops: it has not begun what it has not answered.
   if (cause.code === 'BUSY') return definite(code, message, cause);
   return new KvError(code, `${message}${doubt(request)}`, { definite: request.isRead, cause });
+}
+
+/** A retry was refused, so the outcome of the earlier attempts cannot be learned. */
+export function noReceiptError(request: Request, node: string): KvError {
+  const cause = 'its reply was lost, and the key no longer has a receipt with that reply';
+  return indefinite('QUORUM_CONTESTED', `${showRequest(request)} may have been done: ${cause} [at ${node}]`);
 }
 
 /** No connection could be opened for a request. */

@@ -7,6 +7,7 @@
  * connection. One that stays silent is pinged; it is called suspect until it says anything, and given up when it does
  * not, because TCP itself takes a quarter of an hour to notice a machine that is gone.
  */
+
 import { definite, type KvError } from '../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
 import type { Clock, Timer } from '../ports/clock.js';
@@ -16,8 +17,10 @@ import type { Frame } from '../wire/frame.js';
 import { FrameDecoder, type FrameHandler } from '../wire/frame-decoder.js';
 import { ERROR, HELLO, PING, PONG, PROTOCOL_VERSION, typeName, WELCOME } from '../wire/message-type.js';
 import { type Flusher, Outbox } from '../wire/outbox.js';
+import { parseClock } from '../wire/request-id.js';
 import type { ClientNode } from './client-node.js';
 import { networkReason, parseError } from './failures.js';
+import { NodeClock } from './node-clock.js';
 
 /** How long a suspect may stay silent before its connection is given up: longer than any request can wait for it. */
 export const SILENCE_MS_MAX = REQUEST_TIMEOUT_MS_MAX;
@@ -51,6 +54,8 @@ export class NodeConnection implements ConnectionHandler, FrameHandler {
   inFlight = 0;
   /** When bytes last came, by the monotonic clock. */
   lastReceivedMs = 0;
+  /** Undefined until the node has said that it accepts request ids. */
+  nodeClock: NodeClock | undefined;
   #state: 'connecting' | 'greeting' | 'up' | 'ended' = 'connecting';
   #isSuspect = false;
   readonly #io: ConnectionIo;
@@ -170,7 +175,8 @@ export class NodeConnection implements ConnectionHandler, FrameHandler {
   }
 
   #onGreeting(frame: Frame): void {
-    const welcome = frame.type === WELCOME ? parseWelcome(frameBody(frame)) : undefined;
+    const body = frame.type === WELCOME ? frameBody(frame) : undefined;
+    const welcome = parseWelcome(body);
     if (welcome === undefined) {
       this.fail(this.#malformed(frame.type));
       return;
@@ -180,6 +186,8 @@ export class NodeConnection implements ConnectionHandler, FrameHandler {
       this.fail(problem);
       return;
     }
+    const reading = parseClock(body!);
+    this.nodeClock = reading && new NodeClock(reading, this.lastReceivedMs);
     this.label = `${welcome.node} (${this.address})`;
     this.#clearTimer();
     this.#state = 'up';

@@ -8,8 +8,12 @@ import type { Request } from './request.js';
 /** Filled anew for every SET, so that none of them makes an object. */
 const setFields = { w: 0, budgetMs: 0, expiry: 0, absolute: false };
 
-/** Writes `request` under its current id. `leftMs` is what remains of its time: the node gives up when it is over. */
-export function writeRequest(outbox: Outbox, request: Request, leftMs: number): void {
+/**
+ * Writes `request` under its current id.
+ * @param leftMs what remains of its time: the node gives up when it is over.
+ * @param idFields identify this attempt of a CHANGE.
+ */
+export function writeRequest(outbox: Outbox, request: Request, leftMs: number, idFields?: Body): void {
   // 0 would mean the node's default.
   const budgetMs = Math.max(1, Math.floor(leftMs));
   switch (request.type) {
@@ -27,13 +31,7 @@ export function writeRequest(outbox: Outbox, request: Request, leftMs: number): 
       writeDelete(outbox, request.id, request.key, request.quorum, budgetMs);
       break;
     case CHANGE:
-      writeBody(
-        outbox,
-        CHANGE,
-        request.id,
-        { budget: budgetMs, ...request.body, ...attemptOf(request) },
-        request.key,
-      );
+      writeBody(outbox, CHANGE, request.id, { budget: budgetMs, ...request.body, ...idFields }, request.key);
       break;
     default:
       writeBody(
@@ -44,11 +42,4 @@ export function writeRequest(outbox: Outbox, request: Request, leftMs: number): 
         request.key.length > 0 ? request.key : undefined,
       );
   }
-}
-
-/** The fields by which a node knows what it is sent again. */
-function attemptOf({ call, isInDoubt, sentAtMs }: Request): Body {
-  if (call === undefined) return {};
-  // 0 would mean that this is the first attempt.
-  return isInDoubt ? { id: call.id, age: Math.max(1, Math.ceil(sentAtMs - call.sinceMs)) } : { id: call.id };
 }

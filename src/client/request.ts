@@ -7,18 +7,23 @@
  *                         ▼  │               paused:  until `dueMs`, before it is sent (again)
  *                    parked, paused          sent:    a node has it
  */
+
 import type { KvError } from '../base/errors.js';
 import type { Body } from '../wire/body.js';
 import type { Frame } from '../wire/frame.js';
 import { CHANGE, CHANGE_CLUSTER, DELETE, SET } from '../wire/message-type.js';
-import type { Call } from './call.js';
+import type { OpenRequest } from '../wire/request-issuer.js';
 import type { ClientNode } from './client-node.js';
+import type { LegacyId } from './legacy-id.js';
 import type { NodeConnection } from './node-connection.js';
 
 export type RequestState = 'new' | 'waiting' | 'parked' | 'paused' | 'sent' | 'done';
 
 /** The result in a reply; undefined when the reply is not one to this request, or malformed. Copies what it keeps. */
 export type ReplyReader<T> = (frame: Frame) => T | undefined;
+
+/** The result in the reply to a CHANGE; undefined when the reply is malformed. */
+export type AnswerReader<T> = (reply: Body) => T | undefined;
 
 /** Who is told the outcome of a request that has no promise of its own. */
 export interface RequestSink {
@@ -51,8 +56,13 @@ export class Request {
   body: Body | undefined = undefined;
   /** The only node that may answer. */
   pinned: ClientNode | undefined = undefined;
-  /** CHANGE: what nodes recognise it by; undefined when it must not be sent again. */
-  call: Call | undefined = undefined;
+  /** CHANGE: the id by which nodes recognise a retry. With neither, an attempt with an unknown outcome is the last. */
+  requestId: OpenRequest | undefined = undefined;
+  legacyId: LegacyId | undefined = undefined;
+  /** CHANGE: how often its request id was refused. */
+  refusals = 0;
+  /** CHANGE: reads the result from the map that `readReply` returns. */
+  readAnswer: AnswerReader<unknown> | undefined = undefined;
   /** An attempt that failed may have done it, or may still. */
   isInDoubt = false;
   /** Sent once only: what it starts goes on when the answer is lost, and a second one would be refused. */
@@ -105,7 +115,7 @@ export class Request {
 
   /** It may be sent again whatever became of it. */
   get isRepeatable(): boolean {
-    return this.isRead || this.call !== undefined;
+    return this.isRead || this.requestId !== undefined || this.legacyId !== undefined;
   }
 
   /** What it counts against the bound of bytes in flight. */

@@ -1,30 +1,13 @@
 /** CHANGE: an atomic operation as clients that speak frames ask for it. Each is an entry of {@link OPERATIONS}. */
 
-import { setU32At } from '../base/bytes.js';
-import { crc32 } from '../base/crc32.js';
 import { definite } from '../base/errors.js';
-import {
-  CALL_MS_MAX,
-  EXPIRY_MS_MAX,
-  REQUEST_TIMEOUT_MS_DEFAULT,
-  REQUEST_TIMEOUT_MS_MAX,
-  VALUE_BYTES_MAX,
-} from '../base/limits.js';
+import { EXPIRY_MS_MAX, REQUEST_TIMEOUT_MS_MAX, VALUE_BYTES_MAX } from '../base/limits.js';
 import type { Clock } from '../ports/clock.js';
-import type { ClientCall } from '../replication/coordinator/atomic-operation.js';
 import { FROM_FRAME } from '../replication/origin.js';
-import { CALL_BYTES, CALL_ID_BYTES } from '../replication/replica/known-calls.js';
 import type { Version } from '../version/version.js';
-import {
-  arrayField,
-  type Body,
-  bytesField,
-  decodeBody,
-  encodeBody,
-  integerField,
-  stringField,
-} from '../wire/body.js';
-import type { Change, Repeatable } from './atomic/change.js';
+import { arrayField, type Body, bytesField, integerField, stringField } from '../wire/body.js';
+import { clockField, parseRequestId } from '../wire/request-id.js';
+import { type Change, type Changed, RequestRefused, type RetryIdentity } from './atomic/change.js';
 import {
   append,
   type Condition,
@@ -54,9 +37,8 @@ interface Planned {
 }
 
 const EXPIRY_CONDITIONS: readonly string[] = ['NX', 'XX', 'GT', 'LT'];
-/** Answers up to this size are kept for clients that ask again. */
-const KEPT_BYTES_MAX = 1024;
-const TOO_OLD = `a call can be sent again for ${CALL_MS_MAX} ms only`;
+/** Answers up to this size are kept for retries. */
+export const ANSWER_BYTES_MAX = 1024;
 const INT64 = /^-?\d{1,19}$/;
 
 const OPERATIONS: Readonly<Record<string, (body: Body, nowMs: number) => Planned>> = {
@@ -101,31 +83,62 @@ const OPERATIONS: Readonly<Record<string, (body: Body, nowMs: number) => Planned
   persist: () => ({ change: persist(), answer: (done: boolean) => ({ done }) }),
 };
 
-/**
- * Carries a CHANGE out.
- * @param cameMs when it came here, or began to wait to be read (monotonic).
- * @throws KvError
- */
-export async function answerChange(
+/** Executes a CHANGE that has a request id, or no id at all. @throws KvError */
+export async function answerChange(body: Body, key: Uint8Array, host: ChangeHost): Promise<Body> {
+  const request = parseRequestId(body);
+  const identity = request && { request, answerBytesMax: ANSWER_BYTES_MAX };
+  try {
+    return await executeChange(body, key, host, { budgetMs: budgetOf(body), identity });
+  } catch (error) {
+    return refusalOf(error, host);
+  }
+}
+
+/** How a change is executed. */
+export interface Execution {
+  /** 0 for the default. */
+  readonly budgetMs: number;
+  readonly identity: RetryIdentity | undefined;
+}
+
+/** @throws KvError */
+export async function executeChange(
   body: Body,
   key: Uint8Array,
   host: ChangeHost,
-  cameMs: number,
+  { budgetMs, identity }: Execution,
 ): Promise<Body> {
-  const plan = operationOf(body);
-  const given = integerField(body, 'budget', 0, REQUEST_TIMEOUT_MS_MAX) ?? 0;
-  const ageMs = integerField(body, 'age', 0, Number.MAX_SAFE_INTEGER) ?? 0;
-  const leftMs = CALL_MS_MAX - ageMs;
-  if (body.id !== undefined && leftMs <= 0) throw definite('BAD_REQUEST', TOO_OLD);
-  const budgetMs =
-    body.id === undefined ? given : Math.min(given === 0 ? REQUEST_TIMEOUT_MS_DEFAULT : given, leftMs);
+  const planned = operationOf(body)(body, host.clock.wallMs());
   const store = new KeyStore({ host, origin: FROM_FRAME, session: { r: 0, w: 0, budgetMs } });
-  const planned = plan(body, host.clock.wallMs());
-  const sent = { sentMs: cameMs - ageMs, isRepeated: ageMs > 0 };
-  const call = callOf(body, key, sent);
-  const told = telling(planned, body);
-  const { answer: fields, version } = await store.change(key, told, planned.wantsVersion, call);
-  return { version: [version.time, version.node], ...fields };
+  return replyOf(await store.change(key, telling(planned, body), planned.wantsVersion, identity), identity);
+}
+
+/** The `budget` of a CHANGE in milliseconds; 0 for the default. */
+export function budgetOf(body: Body): number {
+  return integerField(body, 'budget', 0, REQUEST_TIMEOUT_MS_MAX) ?? 0;
+}
+
+/** The reply to a change that has taken effect. */
+export function replyOf(
+  { answer, version, isFast }: Changed<Body>,
+  identity: RetryIdentity | undefined,
+): Body {
+  const pair = [version.time, version.node];
+  return isFast && identity?.request !== undefined
+    ? { version: pair, fast: true, ...answer }
+    : { version: pair, ...answer };
+}
+
+/** The reply to a refused request id. Rethrows any other error. */
+export function refusalOf(error: unknown, { coordinator }: ChangeHost): Body {
+  if (!(error instanceof RequestRefused)) throw error;
+  return { refused: true, ...stampClockField(coordinator) };
+}
+
+/** The `clock` field of a reply; empty while the node accepts no request ids. */
+export function stampClockField(coordinator: ChangeHost['coordinator']): Body {
+  const reading = coordinator.stampClock();
+  return reading === undefined ? {} : { clock: clockField(reading) };
 }
 
 /** What a CHANGE asks for, as a function. @throws KvError when that makes no sense. */
@@ -159,39 +172,6 @@ function answeringWithBefore(change: Change<unknown>, say: Planned['answer']): C
     const held = before === undefined ? null : { value: before.value, expiry: before.expiryMs };
     return { next, answer: { before: held, ...say(answer as never) } };
   };
-}
-
-/** When a call was made first, and whether this is not that time. */
-type FirstSent = Pick<ClientCall, 'sentMs' | 'isRepeated'>;
-
-/** What the client calls it. */
-function callOf(body: Body, key: Uint8Array, sent: FirstSent): Repeatable<Body> | undefined {
-  if (body.id === undefined) return undefined;
-  const id = bytesField(body, 'id');
-  if (id?.length !== CALL_ID_BYTES) throw definite('BAD_REQUEST', `an id has ${CALL_ID_BYTES} bytes`);
-  const { id: _id, age: _age, budget: _budget, ...asked } = body;
-  return repeatable(id, [key, asked], sent, KEPT_BYTES_MAX);
-}
-
-/**
- * A call that can be made again, and takes place once.
- * @param asked what it asks for: another checksum shows that its id was given to something else.
- * @param keptBytesMax longer answers are not kept for whoever asks again.
- */
-export function repeatable<T extends object>(
-  id: Uint8Array,
-  asked: readonly unknown[],
-  { sentMs, isRepeated }: FirstSent,
-  keptBytesMax: number,
-): Repeatable<T> {
-  const bytes = new Uint8Array(CALL_BYTES);
-  bytes.set(id);
-  setU32At(bytes, CALL_ID_BYTES, crc32(encodeBody(asked)));
-  const encode = (answer: T): Uint8Array | undefined => {
-    const kept = encodeBody(answer);
-    return kept.length <= keptBytesMax ? kept : undefined;
-  };
-  return { bytes, sentMs, isRepeated, encode, decode: (kept) => (decodeBody(kept) ?? {}) as T };
 }
 
 function bytesOf(body: Body): Uint8Array {

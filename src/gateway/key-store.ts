@@ -10,7 +10,7 @@ import { KeyRef } from '../replication/key-ref.js';
 import type { Origin } from '../replication/origin.js';
 import type { Responder } from '../replication/peer.js';
 import { isAbsent, recordExpiryMs, recordValue } from '../version/record.js';
-import { type Change, type Changed, ChangeEnd, type Repeatable } from './atomic/change.js';
+import { type Change, type Changed, ChangeEnd, type RetryIdentity } from './atomic/change.js';
 import type { StoreHost } from './store-host.js';
 
 export interface StoredValue {
@@ -88,19 +88,19 @@ export class KeyStore {
   /**
    * Changes a key by what it holds, as one step.
    * @param wantsVersion whether the version in the answer matters: it costs others who wait for the key a step of their own.
-   * @param call when the client may send it again.
+   * @param identity given if the client may retry it.
    * @throws KvError
    */
   change<T>(
     key: Uint8Array,
     change: Change<T>,
     wantsVersion = false,
-    call?: Repeatable<T>,
+    identity?: RetryIdentity,
   ): Promise<Changed<T>> {
     return new Promise((resolve, reject) => {
       const { coordinator } = this.#host;
       const counting = { meter: coordinator.meter, origin: this.#origin };
-      const end = new ChangeEnd(change, wantsVersion, resolve, reject, counting, call);
+      const end = new ChangeEnd(change, wantsVersion, resolve, reject, counting, identity);
       coordinator.change(this.#ref(key), end, this.#budgetMs);
     });
   }

@@ -1,6 +1,5 @@
 /** Who answers which request of a peer. */
-import type { Handover } from '../gateway/handover.js';
-import { onCallFate, onCallNote } from '../replication/replica/call-answers.js';
+
 import {
   BARRIER,
   CALL_FATE,
@@ -32,16 +31,17 @@ import {
 } from '../wire/message-type.js';
 import type { PeerAnswers } from './links/peer-answers.js';
 import type { NodeParts } from './node-parts.js';
+import type { AtomicRequests } from './serving/atomic-requests.js';
 import type { KeyCounts } from './serving/key-counts.js';
 import type { ReplicaScan } from './serving/replica-scan.js';
 import type { AllUpkeep } from './upkeep/all-upkeep.js';
 
 export interface Answering
-  extends Pick<NodeParts, 'admission' | 'agreement' | 'handshake' | 'replica' | 'state'>,
+  extends Pick<NodeParts, 'admission' | 'agreement' | 'handshake' | 'legacy' | 'state'>,
     AllUpkeep {
   readonly counts: KeyCounts;
   readonly scan: ReplicaScan;
-  readonly handover: Handover;
+  readonly atomic: AtomicRequests;
 }
 
 export function answersToPeers(answering: Answering): PeerAnswers {
@@ -73,9 +73,9 @@ export function answersToPeers(answering: Answering): PeerAnswers {
     [COLLECT_PROMISE]: (_link, body) => collector.onPromise(body),
     [COLLECT]: (_link, body) => collector.onCollect(body),
 
-    [CALL_NOTE]: (_link, body) => onCallNote(answering.replica, body),
-    [CALL_FATE]: (_link, body) => onCallFate(answering.replica, body),
-    [CHANGES]: (_link, body) => answering.handover.onChanges(body),
+    [CALL_NOTE]: (_link, body) => answering.legacy.onCallNote(body),
+    [CALL_FATE]: (_link, body) => answering.legacy.onCallFate(body),
+    [CHANGES]: (_link, body) => answering.atomic.onChanges(body),
     [REMEMBER]: async (link, body) => answering.handshake.onRemember(link.member, body),
     [COUNT_KEYS]: (_link, body) => answering.counts.onCount(body),
     [REPLICA_SCAN]: (_link, body) => answering.scan.onScan(body),

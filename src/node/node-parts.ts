@@ -1,4 +1,5 @@
 /** The parts of a node and its surroundings, as its pieces see them. `node.ts` puts them together. */
+import type { LegacyRetries } from '../legacy-retries/legacy-retries.js';
 import type { Admission } from '../membership/admission.js';
 import type { Agreement } from '../membership/agreement.js';
 import type { ClusterState } from '../membership/cluster-state.js';
@@ -59,6 +60,7 @@ export interface NodeParts {
   readonly promises: KeyPromises;
   readonly trees: SlotTrees;
   readonly replica: Replica;
+  readonly legacy: LegacyRetries;
   readonly heldVersions: HeldVersions;
   readonly hints: Hints;
   readonly self: SelfPeer;

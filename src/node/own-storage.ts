@@ -2,7 +2,6 @@
 import { type Identity, loadIdentity, type StateStorage } from '../membership/identity.js';
 import { AcceptedBound } from '../replication/replica/accepted-bound.js';
 import { KeyPromises } from '../replication/replica/key-promises.js';
-import { KnownCalls } from '../replication/replica/known-calls.js';
 import { GroupCommitter } from '../storage/group-committer.js';
 import { ACCEPTED_KEY, CLOCK_KEY } from '../storage/keyspace.js';
 import { RecordCache } from '../storage/record-cache.js';
@@ -31,7 +30,6 @@ export interface OwnStorage {
   readonly accepted: AcceptedBound;
   readonly history: LogHistory;
   readonly promises: KeyPromises;
-  readonly calls: KnownCalls;
   readonly trees: SlotTrees;
 }
 
@@ -71,7 +69,6 @@ export async function openStorage(
   );
   const promises = new KeyPromises(clock, committer);
   await promises.load(engine, hasher);
-  const calls = new KnownCalls(clock, !isNew);
-  const parts = { committer, notes, identity, isNew, hybridClock, store, calls };
+  const parts = { committer, notes, identity, isNew, hybridClock, store };
   return { ...parts, floors, accepted, history, promises, trees };
 }

@@ -38,6 +38,8 @@ export class Reply {
   existed = false;
   /** Of `record`. */
   readonly record = new RecordRef();
+  /** Of `same`, `version` and `record` in reply to a promise request: the slot's tombstone GC watermark. Otherwise 0. */
+  watermark = 0;
   /** Of `refused`. */
   code: ErrorCode = 'INTERNAL';
   message = '';
@@ -49,12 +51,14 @@ export class Reply {
 
   plain(kind: 'same' | 'unsure' | 'lost'): this {
     this.kind = kind;
+    this.watermark = 0;
     this.isPassed = false;
     return this;
   }
 
   named(kind: 'version' | 'stale' | 'barred', time: number, node: number): this {
     this.kind = kind;
+    this.watermark = 0;
     this.isPassed = false;
     this.time = time;
     this.node = node;
@@ -67,20 +71,28 @@ export class Reply {
     return this;
   }
 
+  withWatermark(watermark: number): this {
+    this.watermark = watermark;
+    return this;
+  }
+
   found(bytes: Uint8Array, view: DataView, start: number, length: number): this {
     this.kind = 'record';
+    this.watermark = 0;
     this.record.set(bytes, view, start, length);
     return this;
   }
 
   applied(existed: boolean): this {
     this.kind = 'applied';
+    this.watermark = 0;
     this.existed = existed;
     return this;
   }
 
   refused(code: ErrorCode, message: string): this {
     this.kind = 'refused';
+    this.watermark = 0;
     this.code = code;
     this.message = message;
     return this;
@@ -94,6 +106,7 @@ export class Reply {
     copy.node = this.node;
     copy.isPassed = this.isPassed;
     copy.existed = this.existed;
+    copy.watermark = this.watermark;
     copy.code = this.code;
     copy.message = this.message;
     if (this.kind === 'record') {

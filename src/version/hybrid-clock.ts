@@ -27,6 +27,17 @@ const LEAP = CLOCK_LEAP_MS * COUNTER_LIMIT;
 /** What is stored from later than this is not replaced: there would be no times left for anything else. */
 const REPLACED_MAX = TIME_MAX - LEAP;
 
+/** How far a client's stamp may move the clock ahead of the wall clock, in packed time (5 s). */
+const STAMP_AHEAD_MAX = 5000 * COUNTER_LIMIT;
+
+/** Both components of the clock at one moment, as packed times. */
+export interface ClockReading {
+  /** The wall clock, as far as this clock follows it. */
+  readonly physical: number;
+  /** At least every time issued or observed. */
+  readonly logical: number;
+}
+
 export interface HybridClockOptions {
   readonly clock: Clock;
   /** The wall time that most members agree on, if they do. Asked only when the own one is more than a day ahead. */
@@ -67,6 +78,18 @@ export class HybridClock {
     const wall = packTime(this.#clock.wallMs());
     if (wall > this.#time) this.#time = wall <= this.#time + LEAP ? wall : this.#leapTowards(wall);
     return this.#time;
+  }
+
+  read(): ClockReading {
+    const logical = this.current();
+    return { physical: Math.min(packTime(this.#clock.wallMs()), logical), logical };
+  }
+
+  /** Whether a time may be issued above this stamp. The bound is on the wall clock, so that repeated stamps cannot add up. */
+  admitsStamp(stamp: number): boolean {
+    return (
+      stamp <= this.#time + 1 || stamp <= Math.max(this.read().physical + STAMP_AHEAD_MAX, this.#time + 1)
+    );
   }
 
   #leapTowards(wall: number): number {

@@ -1,7 +1,7 @@
 /**
  * A record is one version of a key. Storage, replica messages and the cache share one layout, so records are copied and never re-encoded:
  *
- *     u32 crc · u64 time · u32 node · u8 flags · [u64 expiry, milliseconds since 1970] · value
+ *     u32 crc · u64 time · u32 node · u8 flags · [u64 expiry, milliseconds since 1970] · [u16 length · receipts] · value
  *
  * This module is the only one that knows the offsets and flags. Accessors take the buffer and the offset of the record in it, and
  * allocate nothing unless they return an object.
@@ -9,7 +9,16 @@
  * The CRC-32 covers everything after it, seeded with the low half of the key's hash. The coordinator computes it once, and it travels
  * with the record to the replicas' disks.
  */
-import { type BytesWithin, copyRange, setU32At, u32At, u64At, wholeOf, writeU64 } from '../base/bytes.js';
+import {
+  type BytesWithin,
+  copyBetween,
+  copyRange,
+  setU32At,
+  u32At,
+  u64At,
+  wholeOf,
+  writeU64,
+} from '../base/bytes.js';
 import { crc32 } from '../base/crc32.js';
 import { EXPIRY_MS_MAX } from '../base/limits.js';
 import { EXPIRED_BIT, VERSION_TIME_MAX, type Version } from './version.js';
@@ -28,7 +37,10 @@ export const RECORD_HEADER_BYTES_MAX = 25;
 /** The key was deleted or has expired. The record has no value. */
 const FLAG_TOMBSTONE = 1;
 const FLAG_EXPIRY = 2;
-const FLAGS_KNOWN = FLAG_TOMBSTONE | FLAG_EXPIRY;
+/** Retry receipts follow the header (`replication/receipts/`). Written from feature level 2 on. Clients never see them. */
+const FLAG_RECEIPTS = 0x20;
+const FLAGS_KNOWN = FLAG_TOMBSTONE | FLAG_EXPIRY | FLAG_RECEIPTS;
+const RECEIPTS_LENGTH_BYTES = 2;
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -50,7 +62,7 @@ export interface RecordFields {
   readonly value: Uint8Array;
 }
 
-// Reading. Except for `valueStart` and `recordValue`, these need only the first RECORD_HEADER_BYTES_MAX bytes.
+// Reading. Only the accessors of receipts and values look past the first RECORD_HEADER_BYTES_MAX bytes.
 
 export function recordTime(bytes: Uint8Array, start = 0): number {
   return u64At(bytes, start + TIME_OFFSET);
@@ -97,9 +109,16 @@ export function headerBytes(bytes: Uint8Array, start = 0): number {
   return hasExpiry(bytes, start) ? RECORD_HEADER_BYTES_MAX : RECORD_HEADER_BYTES;
 }
 
+/** Offset of the receipts in `bytes`, or −1 if the record has none. They extend to {@link valueStart}. */
+export function receiptsStart(bytes: Uint8Array, start = 0): number {
+  if ((bytes[start + FLAGS_OFFSET]! & FLAG_RECEIPTS) === 0) return -1;
+  return start + headerBytes(bytes, start) + RECEIPTS_LENGTH_BYTES;
+}
+
 /** Offset of the value in `bytes`. The value extends to the end of the record. */
 export function valueStart(bytes: Uint8Array, start = 0): number {
-  return start + headerBytes(bytes, start);
+  const at = receiptsStart(bytes, start);
+  return at < 0 ? start + headerBytes(bytes, start) : at + ((bytes[at - 2]! << 8) | bytes[at - 1]!);
 }
 
 /** A view of the value. */
@@ -117,16 +136,17 @@ export function decodeRecord(record: Uint8Array): DecodedRecord {
   };
 }
 
-/** A copy of the header, which has the shape of a record with an empty value. Its CRC does not match. */
+/** A copy of the header, which has the shape of a record with no receipts and an empty value. Its CRC does not match. */
 export function headerOf(bytes: Uint8Array, start = 0): Uint8Array {
   const header = new Uint8Array(headerBytes(bytes, start));
   copyClientHeader(header, RECORD_CRC_BYTES, bytes, start);
   return header;
 }
 
-/** Copies the header as clients receive it, without the CRC, to `target` at `at`. */
+/** Copies the header as clients receive it, without the CRC and the receipts flag, to `target` at `at`. */
 export function copyClientHeader(target: Uint8Array, at: number, bytes: Uint8Array, start: number): void {
   copyRange(target, at, bytes, start + RECORD_CRC_BYTES, headerBytes(bytes, start) - RECORD_CRC_BYTES);
+  target[at + FLAGS_OFFSET - RECORD_CRC_BYTES]! &= ~FLAG_RECEIPTS;
 }
 
 // Validating.
@@ -155,8 +175,9 @@ export function isClientValueShape(bytes: Uint8Array, start: number, length: num
 // Writing.
 
 /** Size of a record with these fields. */
-export function recordBytes(valueBytes: number, expiryMs: number): number {
-  return (expiryMs === 0 ? RECORD_HEADER_BYTES : RECORD_HEADER_BYTES_MAX) + valueBytes;
+export function recordBytes(valueBytes: number, expiryMs: number, receipts?: BytesWithin): number {
+  const header = expiryMs === 0 ? RECORD_HEADER_BYTES : RECORD_HEADER_BYTES_MAX;
+  return header + (receipts === undefined ? 0 : RECEIPTS_LENGTH_BYTES + receipts.length) + valueBytes;
 }
 
 /**
@@ -167,9 +188,16 @@ export function writeHeader(
   { bytes, view, start }: BytesWithin,
   tombstone: boolean,
   expiryMs: number,
+  receipts?: BytesWithin,
 ): number {
-  bytes[start + FLAGS_OFFSET] = (tombstone ? FLAG_TOMBSTONE : 0) | (expiryMs === 0 ? 0 : FLAG_EXPIRY);
+  const flags = (tombstone ? FLAG_TOMBSTONE : 0) | (expiryMs === 0 ? 0 : FLAG_EXPIRY);
+  bytes[start + FLAGS_OFFSET] = flags | (receipts === undefined ? 0 : FLAG_RECEIPTS);
   if (expiryMs !== 0) writeU64(view, start + EXPIRY_OFFSET, expiryMs);
+  if (receipts !== undefined) {
+    const at = receiptsStart(bytes, start);
+    view.setUint16(at - RECEIPTS_LENGTH_BYTES, receipts.length);
+    copyBetween(view, at, receipts.view, receipts.start, receipts.length);
+  }
   return valueStart(bytes, start);
 }
 

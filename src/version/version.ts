@@ -74,6 +74,8 @@ export function numberedNode(number: number): number {
 
 /** Versions in one chain. */
 export const CHAIN_LENGTH = 64;
+/** A chain is not continued for longer than this: replicas refuse versions that are much older than their tombstones. */
+export const CHAIN_MS_MAX = 20_000;
 const CHAIN_BIT = 0x40000000;
 const CHAIN_END = 0x80000000;
 const LAST_IN_CHAIN = (CHAIN_LENGTH - 1) * 2;

@@ -134,6 +134,8 @@ export const FLAG_REPAIR = 1;
 export const FLAG_MISSED = 0xfe;
 /** REPLICA_PROMISE: the promise is given up; no answer is wanted. */
 export const FLAG_RELEASE = 1;
+/** READ_SAME, READ_VERSION, READ_RECORD: the body ends with a tombstone GC watermark. Only in reply to REPLICA_PROMISE. */
+export const FLAG_WATERMARK = 4;
 /** STALE, UNSURE: an atomic operation may have passed the write by. */
 export const FLAG_PASSED = 1;
 /** STALE: nothing higher is held, but promised; the replica may still get the version that it was sent. */

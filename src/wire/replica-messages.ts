@@ -15,6 +15,7 @@ import {
   FLAG_RELEASE,
   FLAG_REPAIR,
   FLAG_VERSION_ONLY,
+  FLAG_WATERMARK,
   PING,
   PONG,
   READ_RECORD,
@@ -36,6 +37,7 @@ export const REPLICA_READ_BYTES = REPLICA_PREFIX_BYTES + VERSION_BYTES;
 export const REPLICA_PROMISE_BYTES = REPLICA_READ_BYTES + VERSION_BYTES;
 /** Replies: u64 clock. */
 export const REPLY_PREFIX_BYTES = 8;
+export const WATERMARK_BYTES = 8;
 /** PING and PONG: u64 clock · u32 epoch · u64 wall time in ms. */
 export const PING_BYTES = 20;
 
@@ -222,8 +224,9 @@ export function readReplyNodeField(frame: Frame): number {
   return frame.view.getUint32(frame.bodyStart + REPLY_PREFIX_BYTES + 8);
 }
 
-export function writeReadSame(outbox: Outbox, id: number, clock: number): void {
-  writeClockReply(outbox, READ_SAME, 0, id, clock);
+/** @param watermark a tombstone GC watermark to append; 0 for none. Likewise below. */
+export function writeReadSame(outbox: Outbox, id: number, clock: number, watermark = 0): void {
+  beginHeldReply(outbox, READ_SAME, id, clock, 0, watermark);
 }
 
 export function writeReadVersion(
@@ -232,14 +235,45 @@ export function writeReadVersion(
   clock: number,
   time: number,
   node: number,
+  watermark = 0,
 ): void {
-  writeVersionReply(outbox, READ_VERSION, id, clock, time, node);
+  const at = beginHeldReply(outbox, READ_VERSION, id, clock, VERSION_BYTES, watermark);
+  writeU64(outbox.view, at, time);
+  outbox.view.setUint32(at + 8, node);
 }
 
-export function writeReadRecord(outbox: Outbox, id: number, clock: number, record: RecordRef): void {
-  const at = beginReply(outbox, READ_RECORD, 0, id, record.length);
+export function writeReadRecord(
+  outbox: Outbox,
+  id: number,
+  clock: number,
+  record: RecordRef,
+  watermark = 0,
+): void {
+  const at = beginHeldReply(outbox, READ_RECORD, id, clock, record.length, watermark);
+  copyBetween(outbox.view, at, record.view, record.start, record.length);
+}
+
+/** Writes the clock and the watermark. @returns the offset of the `bytes` between them. */
+function beginHeldReply(
+  outbox: Outbox,
+  type: number,
+  id: number,
+  clock: number,
+  bytes: number,
+  watermark: number,
+): number {
+  const at =
+    watermark === 0
+      ? beginReply(outbox, type, 0, id, bytes)
+      : beginReply(outbox, type, FLAG_WATERMARK, id, bytes + WATERMARK_BYTES);
   writeU64(outbox.view, at, clock);
-  copyBetween(outbox.view, at + REPLY_PREFIX_BYTES, record.view, record.start, record.length);
+  if (watermark !== 0) writeU64(outbox.view, at + REPLY_PREFIX_BYTES + bytes, watermark);
+  return at + REPLY_PREFIX_BYTES;
+}
+
+/** The watermark at the end of a reply that has FLAG_WATERMARK. */
+export function readWatermarkField(frame: Frame): number {
+  return readU64(frame.view, frame.bodyStart + frame.bodyLength - WATERMARK_BYTES);
 }
 
 export function writeApplied(outbox: Outbox, id: number, clock: number, flags: number): void {
@@ -254,7 +288,10 @@ export function writeStale(
   node: number,
   flags = 0,
 ): void {
-  writeVersionReply(outbox, STALE, id, clock, time, node, flags);
+  const at = beginReply(outbox, STALE, flags, id, VERSION_BYTES);
+  writeU64(outbox.view, at, clock);
+  writeU64(outbox.view, at + REPLY_PREFIX_BYTES, time);
+  outbox.view.setUint32(at + REPLY_PREFIX_BYTES + 8, node);
 }
 
 export function writeUnsure(outbox: Outbox, id: number, clock: number, flags = 0): void {
@@ -269,21 +306,6 @@ function writeClockReply(outbox: Outbox, type: number, flags: number, id: number
 
 function beginReply(outbox: Outbox, type: number, flags: number, id: number, bodyBytes: number): number {
   return outbox.begin(type, flags, id, 0, REPLY_PREFIX_BYTES + bodyBytes);
-}
-
-function writeVersionReply(
-  outbox: Outbox,
-  type: number,
-  id: number,
-  clock: number,
-  time: number,
-  node: number,
-  flags = 0,
-): void {
-  const at = beginReply(outbox, type, flags, id, VERSION_BYTES);
-  writeU64(outbox.view, at, clock);
-  writeU64(outbox.view, at + REPLY_PREFIX_BYTES, time);
-  outbox.view.setUint32(at + REPLY_PREFIX_BYTES + 8, node);
 }
 
 /** A heartbeat, and the answer to one: how far the sender's clocks and configuration are. */

@@ -3,7 +3,7 @@
  * what its answer means for the history of its key. To explore another one, add it to {@link REQUESTS}.
  */
 import type { SeededRandom } from '../../src/base/seeded-random.js';
-import { CALL_ID_BYTES } from '../../src/replication/replica/known-calls.js';
+import { CALL_ID_BYTES } from '../../src/legacy-retries/known-calls.js';
 import type { Version } from '../../src/version/version.js';
 import { type Body, mapField, writeBody } from '../../src/wire/body.js';
 import { writeDelete, writeGet, writeSet } from '../../src/wire/client-messages.js';

@@ -1,8 +1,12 @@
 /** Atomic operations that one node carries out for another, over a coordinator that has one key. */
+
 import t from 'tap';
 import { definite, indefinite, type KvError } from '../../src/base/errors.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
-import { Handover } from '../../src/gateway/handover.js';
+import type { Handover } from '../../src/gateway/handover.js';
+import { LegacyRetries } from '../../src/legacy-retries/legacy-retries.js';
+import { BASE_LEVEL, RECEIPTS_LEVEL } from '../../src/membership/feature-level.js';
+import { AtomicRequests } from '../../src/node/serving/atomic-requests.js';
 import type { AtomicOperation, KeyState } from '../../src/replication/coordinator/atomic-operation.js';
 import type { Coordinator } from '../../src/replication/coordinator/coordinator.js';
 import { RequestMeter } from '../../src/replication/coordinator/request-meter.js';
@@ -10,23 +14,29 @@ import type { KeyRef } from '../../src/replication/key-ref.js';
 import type { RemotePeer } from '../../src/replication/peer.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import type { Body } from '../../src/wire/body.js';
+import { parseRequestId } from '../../src/wire/request-id.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 
 const KEY = new TextEncoder().encode('n');
 const ID = new Uint8Array(16);
 const COUNT = { op: 'increment' };
+const NO_REPLY = indefinite('TIMEOUT', 'no reply');
 const VERSION = { time: 7, node: 2 };
 
 interface Node {
   readonly clock: VirtualClock;
   readonly handover: Handover;
-  /** Those that this node has carried out itself. */
+  readonly requests: AtomicRequests;
+  /** The operations that this node has executed itself. */
   readonly operations: AtomicOperation[];
   value(): string;
 }
 
-/** @param better what another node says to a call; undefined: none is better. */
-async function node(better?: (body: Body) => Promise<Body>): Promise<Node> {
+/** @param better how the forwarding target replies; undefined: there is no target. */
+async function node(
+  better?: (body: Body) => Promise<Body>,
+  { featureLevel = RECEIPTS_LEVEL, isRefusing = false } = {},
+): Promise<Node> {
   const clock = new VirtualClock();
   const operations: AtomicOperation[] = [];
   let held: KeyState = { value: undefined, expiryMs: 0 };
@@ -34,83 +44,124 @@ async function node(better?: (body: Body) => Promise<Body>): Promise<Node> {
   const coordinator = {
     hasContendedKeys: better !== undefined,
     betterPlaceOf: () => place,
+    placement: { featureLevel },
+    stampClock: () => ({ physical: 0, logical: 99_999 }),
     meter: new RequestMeter(clock),
     change(_key: KeyRef, operation: AtomicOperation) {
       operations.push(operation);
+      if (isRefusing) return operation.onRefused!();
       held = operation.change({ ...held, version: VERSION }, clock.wallMs()) ?? held;
-      operation.onDone(VERSION);
+      operation.onDone(VERSION, true);
     },
   } as unknown as Coordinator;
-  const hasher = await loadKeyHasher();
-  const handover = new Handover({ clock, random: new SeededRandom(1), hasher, coordinator });
-  return { clock, handover, operations, value: () => new TextDecoder().decode(held.value) };
+  const host = { clock, hasher: await loadKeyHasher(), coordinator };
+  const requests = new AtomicRequests(
+    host,
+    new SeededRandom(1),
+    new LegacyRetries(clock, false, () => 'never'),
+  );
+  const { handover } = requests;
+  return { clock, handover, requests, operations, value: () => new TextDecoder().decode(held.value) };
 }
 
-t.test('only a call that was sent a moment ago is carried out', async (t) => {
-  const { clock, handover, value } = await node();
-  const ask = (stamp: unknown) => handover.onChanges({ key: KEY, id: ID, changes: [COUNT], stamp });
+const failing =
+  (error: KvError, bodies: Body[] = []) =>
+  async (body: Body) => {
+    bodies.push(body);
+    throw error;
+  };
+
+t.test('a batch with a legacy id runs only with a recent ticket', async (t) => {
+  const { clock, requests, value } = await node();
+  const ask = (stamp: unknown) => requests.onChanges({ key: KEY, id: ID, changes: [COUNT], stamp });
   const first = await ask(null);
-  t.same(Object.keys(first), ['stamp'], 'the first one gets a stamp');
+  t.strictSame(Object.keys(first), ['stamp'], 'the first one gets a ticket');
   const second = await ask(first.stamp);
   t.match(second, { answers: [{ value: '1', version: [7, 2] }] });
   clock.advance(2999);
   t.match(await ask(second.stamp), { answers: [{ value: '2' }] });
   clock.advance(1);
-  t.same(Object.keys(await ask(second.stamp)), ['stamp'], 'too old');
+  t.strictSame(Object.keys(await ask(second.stamp)), ['stamp'], 'too old');
   const [run, atMs] = second.stamp as [number, number];
-  t.same(Object.keys(await ask([run + 1, atMs + 3000])), ['stamp'], 'of another run of the node');
+  t.strictSame(Object.keys(await ask([run + 1, atMs + 3000])), ['stamp'], 'from another process');
   t.equal(value(), '2');
-  await t.rejects(handover.onChanges({ key: KEY, id: ID, changes: [null] }), { code: 'BAD_REQUEST' });
+  await t.rejects(requests.onChanges({ key: KEY, id: ID, changes: [null] }), { code: 'BAD_REQUEST' });
 });
 
 t.test('each change has an answer of its own, or an error', async (t) => {
-  const { handover, value } = await node();
-  const { stamp } = await handover.onChanges({ key: KEY, id: ID, changes: [COUNT] });
+  const { requests, value } = await node();
   const changes = [COUNT, { op: 'append', value: Uint8Array.of(120) }, COUNT, { op: 'unheard of' }];
-  const { answers } = await handover.onChanges({ key: KEY, id: ID, changes, stamp });
+  const { answers } = await requests.onChanges({ key: KEY, changes, request: [9, 1, 1, 5, false] });
   t.match(answers, [{ value: '1' }, { length: 2 }, { code: 'BAD_REQUEST' }, { code: 'BAD_REQUEST' }]);
   t.equal(value(), '1x');
 });
 
-t.test('what waits for a key goes to the other node together', async (t) => {
-  const calls: Body[] = [];
-  const { handover, operations } = await node(async (body) => {
-    calls.push(body);
-    return { stamp: 5, answers: (body.changes as Body[]).map(({ op }) => ({ value: op })) };
-  });
-  const answers = await Promise.all([1, 2, 3].map(() => handover.carryOut(KEY, COUNT)));
-  t.same(
-    answers,
-    [1, 2, 3].map(() => ({ value: 'increment' })),
-  );
-  t.same(
-    calls.map(({ changes, stamp }) => [(changes as Body[]).length, stamp]),
-    [
-      [1, null],
-      [2, 5],
-    ],
-  );
-  t.same(operations, []);
-});
-
 t.test(
-  'without an answer it carries them out itself, under the same id if they may have taken place',
+  'waiting operations are forwarded together, stamped for the fast path when the target offers it',
   async (t) => {
-    const ids: unknown[] = [];
-    const failing = (error: KvError) => async (body: Body) => {
-      ids.push(body.id);
-      throw error;
-    };
-    const refused = await node(failing(definite('UNKNOWN_TYPE', 'no such type')));
-    t.match(await refused.handover.carryOut(KEY, COUNT), { value: '1' });
-    t.equal(refused.operations[0]!.call!.isRepeated, false);
-    const silent = await node(failing(indefinite('TIMEOUT', 'no answer')));
-    t.match(await silent.handover.carryOut(KEY, COUNT), { value: '1' });
-    const { bytes, sentMs, isRepeated } = silent.operations[0]!.call!;
-    t.same([sentMs, isRepeated], [silent.clock.monotonicMs(), true]);
-    t.same(bytes.slice(0, 16), ids[1]);
+    const bodies: Body[] = [];
+    const { handover, operations } = await node(async (body) => {
+      bodies.push(body);
+      return {
+        version: [500, 2],
+        fast: true,
+        answers: (body.changes as Body[]).map(({ op }) => ({ value: op })),
+      };
+    });
+    const answers = await Promise.all([1, 2, 3].map(() => handover.carryOut(KEY, COUNT)));
+    t.strictSame(
+      answers,
+      [1, 2, 3].map(() => ({ value: 'increment' })),
+    );
+    const sent = bodies.map((body) => ({ size: (body.changes as Body[]).length, ...parseRequestId(body) }));
+    t.match(sent, [
+      { size: 1, sequence: 1, acknowledged: 1, stamp: 100_000, isRetry: false },
+      { size: 2, sequence: 2, acknowledged: 2, stamp: 500, isRetry: false },
+    ]);
+    t.strictSame(operations, []);
   },
 );
+
+for (const featureLevel of [BASE_LEVEL, RECEIPTS_LEVEL])
+  t.test(`level ${featureLevel}: after a definite failure the batch runs here without an id`, async (t) => {
+    const { handover, operations } = await node(failing(definite('UNKNOWN_TYPE', 'no such type')), {
+      featureLevel,
+    });
+    t.match(await handover.carryOut(KEY, COUNT), { value: '1' });
+    t.strictSame([operations[0]!.request, operations[0]!.legacyId], [undefined, undefined]);
+  });
+
+t.test('without a reply the batch is retried here under the same request id', async (t) => {
+  const bodies: Body[] = [];
+  const { handover, operations } = await node(failing(NO_REPLY, bodies));
+  t.match(await handover.carryOut(KEY, COUNT), { value: '1' });
+  t.strictSame(operations[0]!.request, { ...parseRequestId(bodies[0]!), isRetry: true });
+});
+
+t.test('at level 1 it is retried under the same legacy id', async (t) => {
+  const bodies: Body[] = [];
+  const { clock, handover, operations } = await node(failing(NO_REPLY, bodies), { featureLevel: BASE_LEVEL });
+  t.match(await handover.carryOut(KEY, COUNT), { value: '1' });
+  const { bytes, sentMs, isRepeated } = operations[0]!.legacyId!;
+  t.strictSame([sentMs, isRepeated, bytes.slice(0, 16)], [clock.monotonicMs(), true, bodies[0]!.id]);
+});
+
+t.test('a refused retry is reported as an unknown outcome', async (t) => {
+  const { handover } = await node(failing(NO_REPLY), { isRefusing: true });
+  const error = await handover.carryOut(KEY, COUNT)!.catch((each) => each);
+  t.strictSame([error.code, error.definite], ['QUORUM_CONTESTED', false]);
+});
+
+t.test('after two refusals the batch is sent without an id, and is then never retried', async (t) => {
+  const sequences: unknown[] = [];
+  const { handover, operations } = await node(async (body) => {
+    sequences.push(parseRequestId(body)?.sequence);
+    if (body.request === undefined) throw NO_REPLY;
+    return { refused: true };
+  });
+  t.equal(await handover.carryOut(KEY, COUNT)!.catch((error) => error), NO_REPLY);
+  t.strictSame([sequences, operations], [[1, 2, undefined], []]);
+});
 
 t.test('where no other node is better, it does nothing', async (t) => {
   const { handover } = await node();

@@ -41,8 +41,8 @@ t.test('who waits behind one that has more time is answered in his own', async (
   pass(100);
   t.same(said.splice(0), ['fourth: QUORUM_TIMEOUT true']);
   t.equal(queues.waiting, 1);
-  batches[0]!.onWritten(0, 1, 1);
-  batches[1]!.onWritten(0, 2, 1);
+  batches[0]!.succeed({ time: 1, node: 1 }, false);
+  batches[1]!.succeed({ time: 2, node: 1 }, false);
   t.same(said, ['first is done', 'third is done']);
   t.equal(batches.length, 2);
 });

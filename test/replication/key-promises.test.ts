@@ -1,15 +1,17 @@
 /** What a replica that has promised something to an atomic operation takes, and what it says. */
+
 import t from 'tap';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
+import { CALL_BYTES } from '../../src/legacy-retries/known-calls.js';
 import { NOWHERE } from '../../src/node/placement.js';
 import type { KeyRef } from '../../src/replication/key-ref.js';
 import type { Placement, ReplicaPeer } from '../../src/replication/peer.js';
 import { KeyPromises } from '../../src/replication/replica/key-promises.js';
-import { CALL_BYTES } from '../../src/replication/replica/known-calls.js';
 import { type KeyHasher, loadKeyHasher } from '../../src/ring/hash.js';
 import { slotOf } from '../../src/ring/slot.js';
 import { encodeRecord } from '../../src/version/record.js';
 import { RecordRef } from '../../src/version/record-ref.js';
+import { legacyReplica } from '../legacy-retries/legacy-replica.js';
 import { HASH_HI, HASH_LO, keyRef, type ReplicaRig, replicaRig } from './replica-rig.js';
 
 function record(time: number, value: string, hashLo = HASH_LO): RecordRef {
@@ -98,7 +100,7 @@ t.test('and whoever is sent the same call again hears that it has', async (t) =>
   const rig = await replicaRig();
   const fate = () => rig.replica.fateOf(rig.key('k'), 20, 2);
   await promised(rig, 20);
-  rig.replica.calls.note({
+  legacyReplica(rig).calls.note({
     slot: slotOf(HASH_HI),
     ballot: { time: 20, node: 2 },
     calls: [new Uint8Array(CALL_BYTES)],

@@ -1,11 +1,11 @@
 /** A replica with everything under it, on a virtual clock and disk, and a client that writes down what it is told. */
 
 import { SeededRandom } from '../../src/base/seeded-random.js';
+import { TransferableCalls } from '../../src/legacy-retries/legacy-retries.js';
 import type { StorageEngine } from '../../src/ports/storage-engine.js';
 import { KeyRef } from '../../src/replication/key-ref.js';
 import { AcceptedBound } from '../../src/replication/replica/accepted-bound.js';
 import { KeyPromises } from '../../src/replication/replica/key-promises.js';
-import { KnownCalls } from '../../src/replication/replica/known-calls.js';
 import { Replica } from '../../src/replication/replica/replica.js';
 import { ReplicaClient } from '../../src/replication/replica/replica-client.js';
 import { VotelessSlots } from '../../src/replication/replica/voteless-slots.js';
@@ -121,7 +121,7 @@ export async function replicaRig(
     accepted: new AcceptedBound(0, () => {}),
     trees,
     promises,
-    calls: new KnownCalls(clock, false),
+    legacyTable: new TransferableCalls(clock, false),
     onCorrupt,
     onAbandoned: (key) => void abandonedKeys.push(new TextDecoder().decode(key.key())),
   });

@@ -25,8 +25,9 @@ const FLOORS: Readonly<Record<string, number>> = {
   storage: 3,
   replication: 4,
   gateway: 5,
-  node: 6,
-  server: 7,
+  'legacy-retries': 6,
+  node: 7,
+  server: 8,
 };
 
 /** The one pair of folders on a floor that may meet: messages carry versions and records. */

@@ -1,14 +1,13 @@
 /** Atomic operations as functions: from what a key holds to what it is to hold, and to what is answered. */
+
 import { type ErrorCode, KvError } from '../../base/errors.js';
-import type {
-  AtomicOperation,
-  ClientCall,
-  FoundKey,
-  KeyState,
-} from '../../replication/coordinator/atomic-operation.js';
+import type { AtomicOperation, FoundKey, KeyState } from '../../replication/coordinator/atomic-operation.js';
 import type { RequestMeter } from '../../replication/coordinator/request-meter.js';
+import type { LegacyId } from '../../replication/legacy-hooks.js';
 import type { Origin } from '../../replication/origin.js';
 import type { Version } from '../../version/version.js';
+import { decodeBody, encodeBody } from '../../wire/body.js';
+import type { RequestId } from '../../wire/request-id.js';
 
 export interface Outcome<T> {
   /** Undefined: the key stays as it is. */
@@ -26,13 +25,23 @@ export interface Changed<T> {
   readonly answer: T;
   /** Of what the key holds since. */
   readonly version: Version;
+  /** The next operation on the key can take the fast path. */
+  readonly isFast: boolean;
 }
 
-/** A change that its client may send again: it takes place once, and is answered the same. */
-export interface Repeatable<T> extends ClientCall {
-  /** Undefined when it is too much to be kept. */
-  readonly encode: (answer: T) => Uint8Array | undefined;
-  readonly decode: (bytes: Uint8Array) => T;
+/** Makes a change safe to retry. Its answer must be a MessagePack map. */
+export interface RetryIdentity {
+  readonly request?: RequestId;
+  readonly legacyId?: LegacyId;
+  /** A larger answer is not kept, so a retry cannot learn it. */
+  readonly answerBytesMax: number;
+}
+
+/** The attempt did not run, because the key's record cannot say what became of other attempts with its request id. */
+export class RequestRefused extends KvError {
+  constructor() {
+    super('QUORUM_CONTESTED', 'the key has no receipt for this request', { definite: true });
+  }
 }
 
 /** Where it is counted. */
@@ -44,7 +53,9 @@ export interface Counting {
 /** Resolves a promise with the outcome of a change. */
 export class ChangeEnd<T> implements AtomicOperation {
   readonly wantsVersion: boolean;
-  readonly call: Repeatable<T> | undefined;
+  readonly request: RequestId | undefined;
+  readonly legacyId: LegacyId | undefined;
+  readonly #answerBytesMax: number;
   readonly #change: Change<T>;
   readonly #resolve: (changed: Changed<T>) => void;
   readonly #reject: (error: KvError) => void;
@@ -58,11 +69,13 @@ export class ChangeEnd<T> implements AtomicOperation {
     resolve: (changed: Changed<T>) => void,
     reject: (error: KvError) => void,
     counting: Counting,
-    call?: Repeatable<T>,
+    identity?: RetryIdentity,
   ) {
     this.#counting = counting;
     this.#startMs = counting.meter.nowMs();
-    this.call = call;
+    this.request = identity?.request;
+    this.legacyId = identity?.legacyId;
+    this.#answerBytesMax = identity?.answerBytesMax ?? 0;
     this.#change = change;
     this.wantsVersion = wantsVersion;
     this.#resolve = resolve;
@@ -76,17 +89,23 @@ export class ChangeEnd<T> implements AtomicOperation {
   }
 
   answerBytes(): Uint8Array | undefined {
-    return this.call?.encode(this.#answer as T);
+    const bytes = encodeBody(this.#answer);
+    return bytes.length <= this.#answerBytesMax ? bytes : undefined;
   }
 
   onRepeated(answer: Uint8Array, version: Version): void {
     this.#count();
-    this.#resolve({ answer: this.call!.decode(answer), version });
+    this.#resolve({ answer: (decodeBody(answer) ?? {}) as T, version, isFast: false });
   }
 
-  onDone(version: Version): void {
+  /** Not counted: the sender starts over, or reports the error itself. */
+  onRefused(): void {
+    this.#reject(new RequestRefused());
+  }
+
+  onDone(version: Version, isFast: boolean): void {
     this.#count();
-    this.#resolve({ answer: this.#answer as T, version });
+    this.#resolve({ answer: this.#answer as T, version, isFast });
   }
 
   onError(code: ErrorCode, message: string, isDefinite: boolean): void {

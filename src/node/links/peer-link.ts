@@ -6,7 +6,7 @@
  */
 import { definite, type KvError } from '../../base/errors.js';
 import { addressProblem, type Member } from '../../membership/cluster-config.js';
-import { type LevelSupport, parseSupport } from '../../membership/feature-level.js';
+import { type LevelSupport, parseSupport, RECEIPTS_LEVEL } from '../../membership/feature-level.js';
 import {
   HEARTBEATS_AN_ANSWER,
   judge,
@@ -281,7 +281,8 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
     this.#isServing = true;
     this.#liveliness = 'alive';
     this.lastProblem = '';
-    this.client = new LinkClient(channel.outbox, this.#context.hybridClock);
+    const supportsReceipts = this.levelSupport!.featureLevelMax >= RECEIPTS_LEVEL;
+    this.client = new LinkClient(channel.outbox, this.#context.hybridClock, supportsReceipts);
     this.#context.log.info('peer connected', { peer: this.name, address: this.address });
     this.#pings = 0;
     this.#sendPing(this.#context.clock.monotonicMs());

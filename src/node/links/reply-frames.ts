@@ -5,7 +5,7 @@ import { ReplicaClient } from '../../replication/replica/replica-client.js';
 import type { Reply } from '../../replication/reply.js';
 import type { HybridClock } from '../../version/hybrid-clock.js';
 import { isRecordShape } from '../../version/record.js';
-import { VERSION_BYTES } from '../../version/version.js';
+import { VERSION_BYTES, VERSION_TIME_MAX } from '../../version/version.js';
 import { writeError } from '../../wire/error-message.js';
 import type { Frame } from '../../wire/frame.js';
 import {
@@ -13,6 +13,7 @@ import {
   FLAG_BARRED,
   FLAG_EXISTED,
   FLAG_PASSED,
+  FLAG_WATERMARK,
   READ_SAME,
   READ_VERSION,
   STALE,
@@ -23,6 +24,8 @@ import {
   REPLY_PREFIX_BYTES,
   readReplyNodeField,
   readReplyTimeField,
+  readWatermarkField,
+  WATERMARK_BYTES,
   writeApplied,
   writeReadRecord,
   writeReadSame,
@@ -35,9 +38,12 @@ import {
 export class LinkClient extends ReplicaClient {
   readonly #outbox: Outbox;
   readonly #clock: HybridClock;
+  readonly #sendsWatermarks: boolean;
 
-  constructor(outbox: Outbox, clock: HybridClock) {
+  /** @param sendsWatermarks the peer supports receipts, and so understands watermarks in promise replies. */
+  constructor(outbox: Outbox, clock: HybridClock, sendsWatermarks: boolean) {
     super();
+    this.#sendsWatermarks = sendsWatermarks;
     this.#outbox = outbox;
     this.#clock = clock;
   }
@@ -45,13 +51,14 @@ export class LinkClient extends ReplicaClient {
   override onReply(id: number, reply: Reply): void {
     const outbox = this.#outbox;
     const clock = this.#clock.current();
+    const watermark = this.#sendsWatermarks ? reply.watermark : 0;
     switch (reply.kind) {
       case 'same':
-        return writeReadSame(outbox, id, clock);
+        return writeReadSame(outbox, id, clock, watermark);
       case 'version':
-        return writeReadVersion(outbox, id, clock, reply.time, reply.node);
+        return writeReadVersion(outbox, id, clock, reply.time, reply.node, watermark);
       case 'record':
-        return writeReadRecord(outbox, id, clock, reply.record);
+        return writeReadRecord(outbox, id, clock, reply.record, watermark);
       case 'applied':
         return writeApplied(outbox, id, clock, reply.existed ? FLAG_EXISTED : 0);
       case 'stale':
@@ -79,6 +86,13 @@ export class LinkClient extends ReplicaClient {
 /** Reads what a peer has answered, errors aside. @returns false when the frame is malformed: it counts as none, and the request goes on. */
 export function readReply(frame: Frame, reply: Reply): boolean {
   const bytes = frame.bodyLength - REPLY_PREFIX_BYTES;
+  if ((frame.flags & FLAG_WATERMARK) === 0) return readBody(frame, bytes, reply);
+  if (!readBody(frame, bytes - WATERMARK_BYTES, reply)) return false;
+  return reply.withWatermark(readWatermarkField(frame)).watermark <= VERSION_TIME_MAX;
+}
+
+/** @param bytes the size of the body after the clock and before any watermark. */
+function readBody(frame: Frame, bytes: number, reply: Reply): boolean {
   switch (frame.type) {
     case READ_SAME:
       reply.plain('same');

@@ -2,12 +2,12 @@
  * What a node answers to clients beside reading and writing keys: HELLO, SCAN, RING, OWNERS, STATUS, REPAIR, LOG_LEVEL
  * and CHANGE_CLUSTER, and JOIN from a node that is no member yet. A HELLO of a peer turns the connection into a link.
  */
+
 import { copyBytes } from '../../base/bytes.js';
 import { definite, KvError, messageOf } from '../../base/errors.js';
 import { FRAME_BYTES_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../base/limits.js';
-import { answerChange } from '../../gateway/change-request.js';
+import { stampClockField } from '../../gateway/change-request.js';
 import type { ClientSession } from '../../gateway/client-session.js';
-import type { Handover } from '../../gateway/handover.js';
 import { REPLICAS_MAX } from '../../membership/cluster-config.js';
 import { SLOT_BYTES } from '../../storage/keyspace.js';
 import { type Body, bytesField, decodeBody, integerField, writeBody } from '../../wire/body.js';
@@ -33,13 +33,14 @@ import { ABILITIES } from '../links/abilities.js';
 import { httpClaim } from '../links/handshake.js';
 import type { NodeParts } from '../node-parts.js';
 import type { NodeOptions } from '../options.js';
+import type { AtomicRequests } from './atomic-requests.js';
 import type { ClusterReads } from './cluster-reads.js';
 import type { Operating } from './operating.js';
 
 export interface ClientRequestsOptions {
   readonly options: NodeOptions;
   readonly parts: NodeParts;
-  readonly handover: Handover;
+  readonly atomic: AtomicRequests;
   readonly reads: ClusterReads;
   readonly operating: Operating;
   readonly status: () => Body;
@@ -108,11 +109,7 @@ export class ClientRequests {
   }
 
   #change({ sentMs }: ClientSession, frame: Frame, key: Uint8Array): Promise<Body> {
-    const { handover, parts } = this.#options;
-    return this.#withBody(
-      frame,
-      (body) => handover.carryOut(key, body) ?? answerChange(body, key, parts.links, sentMs),
-    );
+    return this.#withBody(frame, (body) => this.#options.atomic.onChange(body, key, sentMs));
   }
 
   #withBody(frame: Frame, answer: (body: Body) => Promise<Body>): Promise<Body> {
@@ -128,8 +125,9 @@ export class ClientRequests {
     if (integerField(body, 'protocol', 1, 255) !== PROTOCOL_VERSION) {
       return session.refuse(frame, 'PROTOCOL', `this node speaks protocol ${PROTOCOL_VERSION}`);
     }
-    if (body.role !== 'peer') return writeBody(session.channel.outbox, WELCOME, frame.id, this.#welcome());
-    this.#onPeer(session, frame, body);
+    if (body.role === 'peer') return this.#onPeer(session, frame, body);
+    const welcome = { ...this.#welcome(), ...stampClockField(this.#options.parts.coordinator) };
+    writeBody(session.channel.outbox, WELCOME, frame.id, welcome);
   }
 
   #onPeer(session: ClientSession, frame: Frame, hello: Body): void {

@@ -1,9 +1,9 @@
 /** The connections that others open to this node: clients of both protocols, and peers. */
+
 import { Histogram } from '../../base/histogram.js';
 import type { ClientSessionOptions } from '../../gateway/client-session.js';
 import { ClientTurns } from '../../gateway/client-turns.js';
 import { ConnectionLimit } from '../../gateway/connection-limit.js';
-import type { Handover } from '../../gateway/handover.js';
 import { InboundConnection } from '../../gateway/inbound-connection.js';
 import { Clients } from '../../gateway/redis/clients.js';
 import { COMMANDS } from '../../gateway/redis/commands/all.js';
@@ -21,6 +21,7 @@ import type { NodeParts, NodePorts } from '../node-parts.js';
 import type { NodeOptions } from '../options.js';
 import { randomId } from '../random-id.js';
 import type { AllUpkeep } from '../upkeep/all-upkeep.js';
+import type { AtomicRequests } from './atomic-requests.js';
 import { ClientRequests } from './client-requests.js';
 import { ClusterReads } from './cluster-reads.js';
 import { gaugesOf } from './gauges.js';
@@ -44,7 +45,7 @@ export interface InboundOptions {
   readonly upkeep: AllUpkeep;
   readonly counts: KeyCounts;
   readonly scan: ReplicaScan;
-  readonly handover: Handover;
+  readonly atomic: AtomicRequests;
   readonly flusher: Flusher;
   readonly address: () => string;
   /** A member of another cluster takes this node for one of its own; this is the address of that member. */
@@ -194,11 +195,11 @@ export class Inbound {
   }
 
   #sessionOptions(): ClientSessionOptions {
-    const { options, ports, parts, handover, onCalledHome } = this.#options;
+    const { options, ports, parts, atomic, onCalledHome } = this.#options;
     const requests = new ClientRequests({
       options,
       parts,
-      handover,
+      atomic,
       reads: this.#reads,
       operating: this.#operating,
       status: () => this.#status(),
@@ -214,7 +215,7 @@ export class Inbound {
   }
 
   #redisHost(): RedisHost {
-    const { options, ports, parts, counts, handover, address, onStopRequested } = this.#options;
+    const { options, ports, parts, counts, atomic, address, onStopRequested } = this.#options;
     const { clock, random, log, hasher, usage } = ports;
     const { name, software, fsync, storage, cacheBytes } = options;
     let runId: string | undefined;
@@ -226,7 +227,7 @@ export class Inbound {
       hasher,
       usage,
       coordinator: parts.coordinator,
-      handover,
+      handover: atomic.handover,
       clients: new Clients(),
       connectionLimit: this.#limit,
       statistics: new Statistics(),

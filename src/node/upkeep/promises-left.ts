@@ -15,7 +15,7 @@ export function promisesLeft({ promises, coordinator, replica }: NodeParts): Upk
       nextMs = nowMs + EVERY_MS;
       for (const key of promises.left()) coordinator.settle(key);
       promises.forgetOver();
-      replica.calls.forgetOld();
+      replica.legacyTable.forgetOld();
     },
   };
 }

@@ -1,11 +1,15 @@
 /**
- * Atomic operations on one key that take place together: in turn, and with one record. Each has its own deadline, and an answer
- * of its own.
+ * Atomic operations on one key that take effect together: applied in order, and written as one record. Each has its own deadline and its
+ * own reply. Operations with request ids are checked against the record's receipts, and leave receipts of their own.
  */
-import { type ErrorCode, KvError } from '../../base/errors.js';
+import { assert, type ErrorCode, KvError } from '../../base/errors.js';
 import type { Version } from '../../version/version.js';
+import { decodeBody, encodeBody } from '../../wire/body.js';
+import type { RequestId } from '../../wire/request-id.js';
 import { FROM_NODE } from '../origin.js';
 import type { Responder } from '../peer.js';
+import { FAILED, REPLIED, REPLY_DROPPED, type Receipt } from '../receipts/receipt-codec.js';
+import type { ReceiptTable } from '../receipts/receipt-table.js';
 import type { AtomicOperation, FoundKey, KeyState } from './atomic-operation.js';
 
 export interface WaitingOperation {
@@ -14,18 +18,32 @@ export interface WaitingOperation {
   readonly deadlineMs: number;
 }
 
-const NOTHING = new Uint8Array(0);
+/** What one run of the batch works on. */
+export interface Step {
+  /** The base record's state. */
+  readonly found: FoundKey;
+  /** The base record's receipts; undefined below the feature level that has them. */
+  readonly receipts: ReceiptTable | undefined;
+  /** The version of the record that the run writes, if it writes one. */
+  readonly next: Version;
+  readonly nowMs: number;
+}
+
+/** How an operation is answered in place of `onDone`. */
+type OtherReply = (operation: AtomicOperation) => void;
+
+const NO_BYTES = new Uint8Array(0);
 export const OVERDUE = 'the atomic operation did not end in time';
 
 export class AtomicBatch implements Responder {
   readonly origin = FROM_NODE;
-  /** Those that have not been answered. */
+  /** The operations that have not been answered. */
   #waiting: readonly WaitingOperation[];
-  /** What the last run has refused. */
-  readonly #refused = new Map<AtomicOperation, KvError>();
+  /** Operations that the last run failed, refused, or found a receipt for. */
+  readonly #otherReplies = new Map<AtomicOperation, OtherReply>();
   readonly #onEnd: () => void;
 
-  /** @param onEnd called when all have been answered. */
+  /** @param onEnd called when all operations have been answered. */
   constructor(waiting: readonly WaitingOperation[], onEnd: () => void) {
     this.#waiting = waiting;
     this.#onEnd = onEnd;
@@ -35,28 +53,59 @@ export class AtomicBatch implements Responder {
     return this.#waiting.length === 0;
   }
 
+  /** The record must be written at or above this time, so that whatever replaces it has a horizon that covers these requests. */
+  highestStamp(): number {
+    let stamp = 0;
+    for (const { operation } of this.#waiting) stamp = Math.max(stamp, operation.request?.stamp ?? 0);
+    return stamp;
+  }
+
   /**
-   * Applies the operations one after the other.
-   * @param next the version that the key has once something has changed.
-   * @returns what the key is to hold; undefined: nothing has changed.
+   * Applies the operations in order. No reply is sent before the base, or the record written from it, is committed.
+   * @returns the state to write; undefined if neither the value nor the receipts have changed.
    */
-  run(found: FoundKey, next: Version, nowMs: number): KeyState | undefined {
-    this.#refused.clear();
+  run(step: Step): KeyState | undefined {
+    this.#otherReplies.clear();
     let changed: KeyState | undefined;
+    let found = step.found;
     for (const { operation } of this.#waiting) {
-      try {
-        const before =
-          changed === undefined ? found : { value: changed.value, expiryMs: changed.expiryMs, version: next };
-        changed = operation.change(before, nowMs) ?? changed;
-      } catch (error) {
-        if (!(error instanceof KvError)) throw error;
-        this.#refused.set(operation, error);
+      const { request } = operation;
+      if (request !== undefined && !this.#mayRun(operation, request, step)) continue;
+      const result = attempt(operation, found, step.nowMs);
+      const isFailure = result instanceof KvError;
+      if (isFailure)
+        this.#otherReplies.set(operation, () => operation.onError(result.code, result.message, true));
+      else if (result !== undefined) {
+        changed = result;
+        found = { value: result.value, expiryMs: result.expiryMs, version: step.next };
       }
+      if (request === undefined || !this.needsReceipt(request, !isFailure && result !== undefined)) continue;
+      step.receipts!.add(
+        request,
+        receiptOf(operation, isFailure ? result : undefined, step.next),
+        step.nowMs,
+      );
+      changed ??= found;
     }
     return changed;
   }
 
-  /** Answers those whose time is over. @param isDefinite nothing has been proposed: they have not happened, and will not. */
+  /** A retry leaves a receipt even if it changes nothing: its first attempt may still arrive, and must not run then. */
+  needsReceipt({ isRetry }: RequestId, hasChanged: boolean): boolean {
+    return hasChanged || isRetry;
+  }
+
+  #mayRun(operation: AtomicOperation, request: RequestId, { receipts }: Step): boolean {
+    assert(receipts !== undefined, 'request ids are accepted only at a feature level with receipts');
+    const receipt = receipts.find(request);
+    if (receipt !== undefined) this.#otherReplies.set(operation, replay(receipt));
+    else if (receipts.isAcknowledged(request) || receipts.isBehindHorizon(request))
+      this.#otherReplies.set(operation, refuse);
+    else return true;
+    return false;
+  }
+
+  /** Fails the operations whose deadline has passed. @param isDefinite nothing that was proposed can take effect. */
   expire(nowMs: number, isDefinite: boolean): void {
     if (this.#waiting.every(({ deadlineMs }) => deadlineMs > nowMs)) return;
     const overdue = this.#waiting.filter(({ deadlineMs }) => deadlineMs <= nowMs);
@@ -64,51 +113,87 @@ export class AtomicBatch implements Responder {
     for (const { operation } of overdue) operation.onError('QUORUM_TIMEOUT', OVERDUE, isDefinite);
   }
 
-  /** Those that clients have given ids to. */
-  calls(): readonly AtomicOperation[] {
-    return this.#waiting.map(({ operation }) => operation).filter(({ call }) => call !== undefined);
+  /** The unanswered operations. */
+  get waiting(): readonly WaitingOperation[] {
+    return this.#waiting;
   }
 
-  /** Answers one of them, if it still waits. */
-  answer(operation: AtomicOperation, tell: () => void): void {
-    const left = this.#waiting.filter((each) => each.operation !== operation);
-    if (left.length === this.#waiting.length) return;
-    this.#waiting = left;
-    tell();
+  /** Whether the last run executed this operation without an error. */
+  hasExecuted(operation: AtomicOperation): boolean {
+    return !this.#otherReplies.has(operation);
   }
 
-  /** What these are answered by the last run, to be kept; empty: it was refused, or has had its answer before. */
-  answersOf(operations: readonly AtomicOperation[]): readonly (Uint8Array | undefined)[] {
-    const waiting = new Set(this.#waiting.map(({ operation }) => operation));
-    return operations.map((operation) =>
-      waiting.has(operation) && !this.#refused.has(operation) ? operation.answerBytes?.() : NOTHING,
-    );
+  /** Takes an operation out, for the caller to answer. @returns false if it has been answered already. */
+  remove(operation: AtomicOperation): boolean {
+    const before = this.#waiting.length;
+    this.#waiting = this.#waiting.filter((each) => each.operation !== operation);
+    return this.#waiting.length < before;
   }
 
-  /** Nobody waits any more. */
+  /** Ends a batch that has no operations left. */
   end(): void {
     this.#answer(() => {});
   }
 
-  onRead(): void {}
-
-  onWritten(_token: number, time: number, node: number): void {
-    const version = { time, node };
+  /** The last run is committed. */
+  succeed(version: Version, isFast: boolean): void {
     this.#answer((operation) => {
-      const error = this.#refused.get(operation);
-      if (error === undefined) operation.onDone(version);
-      else operation.onError(error.code, error.message, true);
+      const reply = this.#otherReplies.get(operation);
+      if (reply === undefined) operation.onDone(version, isFast);
+      else reply(operation);
     });
   }
+
+  onRead(): void {}
+
+  onWritten(): void {}
 
   onError(_token: number, code: ErrorCode, message: string, isDefinite: boolean): void {
     this.#answer((operation) => operation.onError(code, message, isDefinite));
   }
 
-  #answer(tell: (operation: AtomicOperation) => void): void {
+  #answer(reply: (operation: AtomicOperation) => void): void {
     const waiting = this.#waiting;
     this.#waiting = [];
-    for (const { operation } of waiting) tell(operation);
+    for (const { operation } of waiting) reply(operation);
     this.#onEnd();
   }
+}
+
+function attempt(operation: AtomicOperation, found: FoundKey, nowMs: number): KeyState | KvError | undefined {
+  try {
+    return operation.change(found, nowMs);
+  } catch (error) {
+    if (error instanceof KvError) return error;
+    throw error;
+  }
+}
+
+function receiptOf(operation: AtomicOperation, error: KvError | undefined, { time, node }: Version): Receipt {
+  const reply =
+    error === undefined ? operation.answerBytes!() : encodeBody({ code: error.code, message: error.message });
+  const outcome = reply === undefined ? REPLY_DROPPED : error === undefined ? REPLIED : FAILED;
+  const bytes = reply ?? NO_BYTES;
+  return {
+    sequence: operation.request!.sequence,
+    time,
+    node,
+    outcome,
+    bytes,
+    start: 0,
+    length: bytes.length,
+  };
+}
+
+/** The reply is copied, because the base record's bytes are reused before the batch is answered. */
+function replay({ outcome, bytes, start, length, time, node }: Receipt): OtherReply {
+  const reply = new Uint8Array(bytes.subarray(start, start + length));
+  if (outcome === REPLIED) return (operation) => operation.onRepeated!(reply, { time, node });
+  const { code, message } = (outcome === FAILED ? decodeBody(reply) : undefined) ?? {};
+  if (typeof code !== 'string' || typeof message !== 'string') return refuse;
+  return (operation) => operation.onError(code as ErrorCode, message, true);
+}
+
+function refuse(operation: AtomicOperation): void {
+  operation.onRefused!();
 }

@@ -4,6 +4,8 @@ import type { ErrorCode } from '../../base/errors.js';
 import { isTombstone, recordExpiryMs, recordValue } from '../../version/record.js';
 import type { RecordBytes } from '../../version/record-ref.js';
 import type { Version } from '../../version/version.js';
+import type { RequestId } from '../../wire/request-id.js';
+import type { LegacyId } from '../legacy-hooks.js';
 
 /** What a key holds, or is to hold. */
 export interface KeyState {
@@ -18,22 +20,16 @@ export interface FoundKey extends KeyState {
   readonly version: Version;
 }
 
-/** The id that a client has given to an operation: it may send it again, and it takes place once. */
-export interface ClientCall {
-  /** The id, and a checksum of what is asked for. */
-  readonly bytes: Uint8Array;
-  /** When the client sent it first, by this node's monotonic clock; if it did so here: when it came. */
-  readonly sentMs: number;
-  /** Other nodes may have got it before. */
-  readonly isRepeated: boolean;
-}
-
 export interface AtomicOperation {
-  readonly call?: ClientCall | undefined;
-  /** What the last call of {@link change} has answered, to be kept for when it is asked for again; undefined: it is too much. */
+  /** Makes it safe to retry. An operation with either kind of id implements the three methods below. */
+  readonly request?: RequestId | undefined;
+  readonly legacyId?: LegacyId | undefined;
+  /** The reply of the last call of {@link change}, to keep for a retry; undefined if it is too large. */
   answerBytes?(): Uint8Array | undefined;
-  /** It has taken place before, with this answer. */
+  /** Another attempt has taken effect, with this reply. */
   onRepeated?(answer: Uint8Array, version: Version): void;
+  /** This attempt did not run, and the record cannot say what became of other attempts. */
+  onRefused?(): void;
   /** It is told its version, which must say what it has left: so nothing joins it in one record after it. */
   readonly wantsVersion?: boolean;
   /**
@@ -41,8 +37,12 @@ export interface AtomicOperation {
    * @throws KvError that is answered to this operation alone; the key stays as it is.
    */
   change(found: FoundKey, nowMs: number): KeyState | undefined;
-  /** The last call of {@link change} has taken place. @param version of what the key holds since. */
-  onDone(version: Version): void;
+  /**
+   * The last call of {@link change} has taken effect.
+   * @param version of the key's record now.
+   * @param isFast the next operation on the key can take the fast path.
+   */
+  onDone(version: Version, isFast: boolean): void;
   onError(code: ErrorCode, message: string, isDefinite: boolean): void;
 }
 

@@ -5,7 +5,6 @@
 import { copyBytes } from '../../base/bytes.js';
 import type { Clock } from '../../ports/clock.js';
 import { KeyRef } from '../key-ref.js';
-import { callId } from '../replica/known-calls.js';
 import { AtomicBatch, OVERDUE, type WaitingOperation } from './atomic-batch.js';
 import type { AtomicOperation } from './atomic-operation.js';
 
@@ -100,15 +99,14 @@ export class AtomicQueues {
   }
 }
 
-/** How many of the first can take place together. One that was sent twice is to find out that it has taken place. */
+/** How many operations from the head of the queue form the next batch. Two attempts with one legacy id cannot share one. */
 function batchLength(waiting: readonly WaitingOperation[]): number {
   const ids = new Set<string>();
   for (const [i, { operation }] of waiting.entries()) {
-    const { call, wantsVersion } = operation;
-    if (call !== undefined) {
-      const id = callId(call.bytes);
-      if (ids.has(id)) return i;
-      ids.add(id);
+    const { legacyId, wantsVersion } = operation;
+    if (legacyId !== undefined) {
+      if (ids.has(legacyId.text)) return i;
+      ids.add(legacyId.text);
     }
     if (wantsVersion === true || i + 1 === BATCH_MAX) return i + 1;
   }

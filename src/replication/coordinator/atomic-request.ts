@@ -7,16 +7,20 @@
  * So of a version that something was computed from, too few replicas ever say that they do not know it: what {@link WriteQuorum} says of
  * writes holds here, too. What it calls dead never took place, and the operations run again.
  */
-import { type ErrorCode, unreachable } from '../../base/errors.js';
+
+import { assert, type ErrorCode, unreachable } from '../../base/errors.js';
 import { quorumOf } from '../../membership/cluster-config.js';
-import { COUNTER_LIMIT, NO_VERSION, type Version } from '../../version/version.js';
+import { RECEIPTS_LEVEL } from '../../membership/feature-level.js';
+import type { RecordBytes } from '../../version/record-ref.js';
+import { COUNTER_LIMIT, compareVersions, NO_VERSION, type Version } from '../../version/version.js';
 import { writeReplicaApply } from '../../wire/replica-messages.js';
 import type { KeyRef } from '../key-ref.js';
+import type { LegacyCheck } from '../legacy-hooks.js';
 import { isMoving } from '../peer.js';
+import { ReceiptTable } from '../receipts/receipt-table.js';
 import type { Reply } from '../reply.js';
-import type { AtomicBatch } from './atomic-batch.js';
-import { type AtomicOperation, foundIn, type KeyState } from './atomic-operation.js';
-import { CallCheck, type Verdict } from './call-check.js';
+import type { AtomicBatch, Step } from './atomic-batch.js';
+import { foundIn, type KeyState } from './atomic-operation.js';
 import type { ChainEnd } from './own-chains.js';
 import { OwnRecord } from './own-record.js';
 import { ANSWERED, IDLE, LATER, PromiseRequest } from './promise-request.js';
@@ -51,11 +55,13 @@ export class AtomicRequest extends PromiseRequest {
   readonly #record = new OwnRecord();
   /** What the result that is being written is computed from, if this node had left it. */
   #left: ChainEnd | undefined;
-  /** Operations with ids, and whether they have taken place before. */
-  #callers: readonly AtomicOperation[] = [];
-  readonly #calls = new CallCheck(this.context.replica, () => {
+  /** Whether the state that is being written allows the fast path. */
+  #allowsFastPath = false;
+  /** Undefined unless the batch has operations with legacy ids. */
+  #legacy: LegacyCheck | undefined;
+  readonly #onLegacyReply = () => {
     if (this.isActive && this.#phase === 'asking') this.proceed();
-  });
+  };
 
   start(key: KeyRef, batch: AtomicBatch, budgetMs: number): void {
     this.prepare(key, budgetMs, batch, 0);
@@ -66,7 +72,7 @@ export class AtomicRequest extends PromiseRequest {
     this.#pausedUntilMs = 0;
     this.#mayHaveBeenSeen = false;
     this.#hasMetOthers = false;
-    this.#calls.reset();
+    this.#legacy = this.context.legacyCheck?.(batch, this.#onLegacyReply);
     this.#beginAnew();
   }
 
@@ -86,6 +92,7 @@ export class AtomicRequest extends PromiseRequest {
     if (this.state[replica] !== SENT) return;
     const quorum = this.#quorum;
     this.state[replica] = ANSWERED;
+    assert(quorum.outstanding > 0, 'a replica that was sent the proposal is counted as outstanding');
     quorum.outstanding--;
     switch (reply.kind) {
       case 'applied':
@@ -173,7 +180,7 @@ export class AtomicRequest extends PromiseRequest {
 
   #moveOn(): void {
     if (this.#phase === 'asking') this.releaseMoved();
-    this.#calls.onDead();
+    this.#legacy?.onDead();
     this.context.renew(this);
     this.place();
     this.#beginAnew();
@@ -204,20 +211,14 @@ export class AtomicRequest extends PromiseRequest {
   #begin(): void {
     const live = this.countLive();
     if (live < this.needed) return this.#failUnavailable(live);
-    this.#callers = this.#batch.calls();
-    // Read repair can spread a fast-path record to replicas that never heard of its request ids.
-    if (this.#attempts++ === 0 && this.#callers.length === 0 && this.#follow()) return;
-    const time = this.context.hybridClock.issue(this.highestTime);
+    // Read repair can spread a fast-path record to replicas that never heard of its legacy ids.
+    if (this.#attempts++ === 0 && this.#legacy === undefined && this.#follow()) return;
+    const time = this.context.hybridClock.issue(Math.max(this.highestTime, this.#batch.highestStamp()));
     if (time === 0) return this.fail('CLOCK_NOT_READY', CLOCK_AHEAD, true);
     this.ballot = { time, node: this.context.chains.node ?? this.context.versionNode };
     this.#phase = 'asking';
     this.context.counters.atomicRounds++;
-    this.#calls.begin(
-      this.#callers.map(({ call }) => call!.bytes),
-      this.key,
-      this.ballot,
-      this.owners,
-    );
+    this.#legacy?.onBallot(this.key, this.ballot, this.owners);
     this.ask(NO_VERSION);
   }
 
@@ -228,25 +229,33 @@ export class AtomicRequest extends PromiseRequest {
    * @returns false when it has to ask first; nothing has been sent then.
    */
   #follow(): boolean {
-    const { chains, replica, clock, placement } = this.context;
+    const { chains, replica, placement } = this.context;
     const end = chains.endOf(this.key, this.epoch);
     if (end === undefined || isMoving(placement, this.slot)) return false;
+    if (end.version.time < this.#batch.highestStamp()) return false;
     if (this.owners.some(({ isLive, unsureUntilMs }) => !isLive || unsureUntilMs > this.startMs))
       return false;
     const held = replica.heldAt(this.key, end.version);
     if (held === undefined) return false;
-    const found = foundIn(held, end.version);
-    if (!chains.allows(found)) return false;
-    const next = chains.after(end);
-    const changed = this.#batch.run(found, next, clock.wallMs());
+    const step = this.#stepOn(held, end.version, chains.after(end));
+    if (!chains.allows(step.found)) return false;
+    const changed = this.#batch.run(step);
     if (changed === undefined) return false;
-    this.ballot = next;
-    this.#propose(changed, end.version);
+    this.ballot = step.next;
+    this.#propose(changed, step);
     return true;
   }
 
+  /** Below the feature level with receipts, the next record has none, which is always safe. */
+  #stepOn(base: RecordBytes, version: Version, next: Version): Step {
+    const { placement, clock } = this.context;
+    const hasReceipts = placement.featureLevel >= RECEIPTS_LEVEL;
+    const receipts = hasReceipts ? ReceiptTable.of(base, version, this.promises.watermark) : undefined;
+    return { found: foundIn(base, version), receipts, next, nowMs: clock.wallMs() };
+  }
+
   protected override askOne(replica: number): void {
-    this.#calls.hear(replica);
+    this.#legacy?.beforePrepare(replica);
     super.askOne(replica);
   }
 
@@ -260,21 +269,6 @@ export class AtomicRequest extends PromiseRequest {
     this.#tryAgain();
   }
 
-  /** Answers what has taken place before. @returns false when more has to be heard of that. */
-  #judgeCalls(): boolean {
-    if (this.#callers.length === 0) return true;
-    const verdicts = this.#calls.judge(
-      (place) => this.hasPromised(place),
-      !this.isWaitedFor,
-      this.#callers.map(({ call }) => call!),
-    );
-    if (verdicts === undefined) return false;
-    for (const [i, operation] of this.#callers.entries())
-      if (verdicts[i]!.kind !== 'run')
-        this.#batch.answer(operation, () => tell(operation, verdicts[i]!, this.#isDefinite));
-    return true;
-  }
-
   protected override onPromised(): void {
     // Two nodes may issue one time. Who is given the times of two holders of a lock must see from them alone which came later.
     if (this.promises.base.time === this.ballot.time) {
@@ -282,18 +276,18 @@ export class AtomicRequest extends PromiseRequest {
       this.release();
       return this.#tryAgain();
     }
-    if (!this.#judgeCalls()) return;
+    if (this.#legacy?.resolve((i) => this.hasPromised(i), !this.isWaitedFor, this.#isDefinite) === false)
+      return;
     if (this.#batch.isEmpty) return this.#abandon();
     this.#noteOthers();
-    const found = foundIn(this.base, this.promises.base);
-    const changed =
-      this.#batch.run(found, this.ballot, this.context.clock.wallMs()) ??
-      (this.#isFoundSettled ? undefined : found);
+    const step = this.#stepOn(this.base, this.promises.base, this.ballot);
+    // Receipts and refusals, like any reply that changes nothing, are sent only from a committed base.
+    const changed = this.#batch.run(step) ?? (this.#isFoundSettled ? undefined : step.found);
     if (changed === undefined) {
       this.release();
-      return this.#succeed(this.promises.base);
+      return this.#succeed(this.promises.base, false);
     }
-    this.#propose(changed, this.promises.base);
+    this.#propose(changed, step);
   }
 
   /**
@@ -301,7 +295,7 @@ export class AtomicRequest extends PromiseRequest {
    * an operation that knew nothing of it is with one that cannot be reached; see `key-promises.ts`.
    */
   get #isFoundSettled(): boolean {
-    return this.promises.isSettled && !this.#calls.hasOthers && !this.isSettling;
+    return this.promises.isSettled && this.#legacy?.mustWrite !== true && !this.isSettling;
   }
 
   /** Another node has changed the key by an atomic operation a moment ago. */
@@ -317,10 +311,22 @@ export class AtomicRequest extends PromiseRequest {
     this.#hasMetOthers = true;
   }
 
-  #propose({ value, expiryMs }: KeyState, base: Version): void {
-    this.#record.build(value, 0, value?.length ?? 0, value === undefined ? 0 : expiryMs);
-    this.#record.sealAs(this.ballot.time, this.ballot.node, this.key.hashLo);
-    if (this.#callers.length > 0) this.#calls.tellAnswers(this.#batch.answersOf(this.#callers));
+  #propose(state: KeyState, { found, receipts, nowMs }: Step): void {
+    const { time, node } = this.ballot;
+    const base = found.version;
+    assert(compareVersions(time, node, base.time, base.node) > 0, 'a proposal is above its base');
+    const { value } = state;
+    receipts?.evict(nowMs);
+    this.#record.build(
+      value,
+      0,
+      value?.length ?? 0,
+      value === undefined ? 0 : state.expiryMs,
+      receipts?.encode(),
+    );
+    this.#record.sealAs(time, node, this.key.hashLo);
+    this.#legacy?.beforePropose();
+    this.#allowsFastPath = this.context.chains.allows(state);
     this.#left = this.context.chains.leave(this.key, base);
     this.#send();
   }
@@ -371,7 +377,7 @@ export class AtomicRequest extends PromiseRequest {
     if (decision === DONE) {
       if (this.#crossesAtMs === 0)
         this.context.chains.remember(this.key, this.ballot, this.epoch, this.#left);
-      return this.#succeed(this.ballot);
+      return this.#succeed(this.ballot, this.#allowsFastPath);
     }
     if (decision === WAIT || this.#crossesAtMs !== 0) return;
     if (decision === RESEND) return this.#tryAgain();
@@ -388,7 +394,7 @@ export class AtomicRequest extends PromiseRequest {
     const { context } = this;
     context.counters.resends++;
     if (this.#phase === 'sending' && !this.#quorum.isNowhere) this.#mayHaveBeenSeen = true;
-    this.#calls.onDead();
+    this.#legacy?.onDead();
     this.#phase = 'new';
     context.hybridClock.observe(this.highestTime);
     if (this.#attempts <= HASTY_ATTEMPTS) return this.#begin();
@@ -400,10 +406,10 @@ export class AtomicRequest extends PromiseRequest {
     this.#pausedUntilMs = this.context.clock.monotonicMs() + milliseconds;
   }
 
-  #succeed({ time, node }: Version): void {
+  #succeed(version: Version, isFast: boolean): void {
     const { clock, meter } = this.context;
     meter.operations.atomic.quorumWaits.record(clock.monotonicMs() - this.startMs);
-    this.responder!.onWritten(this.token, time, node, true);
+    this.#batch.succeed(version, isFast);
     this.finish();
   }
 
@@ -424,19 +430,11 @@ export class AtomicRequest extends PromiseRequest {
   protected override finish(): void {
     this.#record.release();
     this.base.release();
-    this.#calls.reset();
+    this.#legacy?.close();
+    this.#legacy = undefined;
     super.finish();
   }
 }
 
-function tell(operation: AtomicOperation, verdict: Verdict, isDefinite: boolean): void {
-  if (verdict.kind === 'done') operation.onRepeated!(verdict.answer, verdict.version);
-  else if (verdict.kind === 'other')
-    operation.onError('BAD_REQUEST', 'the id of this call was given to another one', true);
-  else if (verdict.kind === 'late') operation.onError('QUORUM_UNAVAILABLE', FORGOTTEN, isDefinite);
-  else operation.onError('QUORUM_CONTESTED', 'nobody can say yet whether this call has taken place', false);
-}
-
-const FORGOTTEN = 'most replicas of the key have restarted since this call came; try again';
 const CLOCK_AHEAD =
   'the clock of this node has run ahead of its durable bound; try again, or ask another node';

@@ -6,12 +6,14 @@
  * ({@link LoadLimit}), and ends what is over its deadline; everything between is in {@link ReadRequest}, {@link WriteRequest} and
  * {@link AtomicRequest}.
  */
+
 import { definite, type KvError, stopping } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_DEFAULT, REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
+import { RECEIPTS_LEVEL } from '../../membership/feature-level.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { Random } from '../../ports/random.js';
 import { slotOf } from '../../ring/slot.js';
-import type { HybridClock } from '../../version/hybrid-clock.js';
+import type { ClockReading, HybridClock } from '../../version/hybrid-clock.js';
 import { chainNode } from '../../version/version.js';
 import type { Frame } from '../../wire/frame.js';
 import type { Flusher } from '../../wire/outbox.js';
@@ -31,7 +33,14 @@ import { LoadLimit } from './load-limit.js';
 import { LocalClient } from './local-client.js';
 import { OwnChains } from './own-chains.js';
 import { type ReadPurpose, ReadRequest } from './read-request.js';
-import { type Request, type RequestContext, type RequestCounters, refuse } from './request.js';
+import {
+  type LegacyCheckFactory,
+  type Request,
+  type RequestContext,
+  type RequestCounters,
+  refuse,
+} from './request.js';
+import { admitRequestId } from './request-admission.js';
 import { type OperationCounts, RequestMeter } from './request-meter.js';
 import { type InFlight, RequestTable } from './request-table.js';
 import { SharedReads } from './shared-reads.js';
@@ -61,6 +70,7 @@ export interface CoordinatorOptions {
   /** The node field of the versions that it issues, unless {@link Coordinator.setPlacement} says another. */
   readonly versionNode: number;
   readonly placement: Placement;
+  readonly legacyCheck?: LegacyCheckFactory;
   /** Most requests in flight. */
   readonly requestsMax?: number | undefined;
 }
@@ -124,6 +134,7 @@ export class Coordinator {
       versionNode: options.versionNode,
       chains: new OwnChains(options.clock),
       contended: new ContendedKeys(options.clock),
+      legacyCheck: options.legacyCheck,
       counters: this.counters,
       meter: this.meter,
       prefix: { clock: 0, epoch: 0, hashHi: 0, hashLo: 0 },
@@ -267,8 +278,15 @@ export class Coordinator {
   change(key: KeyRef, operation: AtomicOperation, budgetMs: number): void {
     this.hotKeys.note(key);
     const problem = this.#problemWith(key, 0);
-    if (problem === undefined) return this.#atomicQueues.add(key, operation, boundedBudget(budgetMs));
-    operation.onError(problem.code, problem.message, true);
+    if (problem !== undefined) return operation.onError(problem.code, problem.message, true);
+    if (admitRequestId(operation, this.#context))
+      this.#atomicQueues.add(key, operation, boundedBudget(budgetMs));
+  }
+
+  /** The clock from which stamps are chosen; undefined while the feature level does not allow request ids. */
+  stampClock(): ClockReading | undefined {
+    const { placement, hybridClock } = this.#context;
+    return placement.featureLevel >= RECEIPTS_LEVEL ? hybridClock.read() : undefined;
   }
 
   /** Whether {@link betterPlaceOf} need be asked at all. */

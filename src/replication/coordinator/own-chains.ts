@@ -8,14 +8,12 @@
 import { RecencyMap } from '../../base/recency-map.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Version } from '../../version/version.js';
-import { isInChain, isSameChain, nextInChain } from '../../version/version.js';
+import { CHAIN_MS_MAX, isInChain, isSameChain, nextInChain } from '../../version/version.js';
 import { type KeyRef, keyNumber } from '../key-ref.js';
 import type { KeyState } from './atomic-operation.js';
 
 /** Keys that are remembered; the one that was changed longest ago is forgotten first. */
 const KEYS_MAX = 100_000;
-/** A version is not followed for longer: replicas refuse what is much older than their tombstones. */
-const CHAIN_MS_MAX = 20_000;
 
 /** A settled version of this node's own. */
 export interface ChainEnd {

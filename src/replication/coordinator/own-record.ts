@@ -1,6 +1,6 @@
 /** A request's own copy of a record, in a buffer that it keeps for the next one. */
 
-import { copyRange, viewOf } from '../../base/bytes.js';
+import { type BytesWithin, copyRange, viewOf } from '../../base/bytes.js';
 import { giveMemory, takeMemory } from '../../base/spare-memory.js';
 import { recordBytes, sealRecordAs, writeHeader } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
@@ -25,9 +25,15 @@ export class OwnRecord extends RecordRef {
   }
 
   /** A new record, but for its version. @param value undefined: a tombstone. @param expiryMs since 1970; 0 for none. */
-  build(value: Uint8Array | undefined, from: number, valueLength: number, expiryMs: number): void {
-    this.reserve(recordBytes(valueLength, expiryMs));
-    const at = writeHeader(this, value === undefined, expiryMs);
+  build(
+    value: Uint8Array | undefined,
+    from: number,
+    valueLength: number,
+    expiryMs: number,
+    receipts?: BytesWithin,
+  ): void {
+    this.reserve(recordBytes(valueLength, expiryMs, receipts));
+    const at = writeHeader(this, value === undefined, expiryMs, receipts);
     if (value !== undefined) copyRange(this.bytes, at, value, from, valueLength);
   }
 

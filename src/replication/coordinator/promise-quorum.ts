@@ -24,10 +24,13 @@ export class PromiseQuorum {
   base: Version = NO_VERSION;
   /** What the replicas were asked to take, and to compare with. */
   brought: Version = NO_VERSION;
+  /** The highest tombstone GC watermark among the replicas that have promised. */
+  watermark = 0;
 
   /** Starts over for a key with so many replicas. */
   reset(replicas: number, needed: number): void {
     this.#needed = needed;
+    this.watermark = 0;
     this.askAnew(replicas, NO_VERSION);
   }
 
@@ -45,6 +48,10 @@ export class PromiseQuorum {
     if (!isAbove(version, this.base)) return false;
     this.base = version;
     return true;
+  }
+
+  hearWatermark(watermark: number): void {
+    this.watermark = Math.max(this.watermark, watermark);
   }
 
   /** The base has expired: it is its tombstone that everything is computed from now. */

@@ -50,6 +50,7 @@ export abstract class PromiseRequest extends Request {
 
   protected takePromise(replica: number, reply: Reply): void {
     if (this.state[replica] !== ASKED) return;
+    this.promises.hearWatermark(reply.watermark);
     switch (reply.kind) {
       case 'same':
         this.#hold(replica, this.promises.brought);

@@ -15,11 +15,13 @@ import type { RecordRef } from '../../version/record-ref.js';
 import type { ReplicaPrefix } from '../../wire/replica-messages.js';
 import type { Hints } from '../hints/hints.js';
 import { KeyRef } from '../key-ref.js';
+import type { LegacyCheck } from '../legacy-hooks.js';
 import { FROM_NODE } from '../origin.js';
 import type { Placement, ReplicaPeer, Responder } from '../peer.js';
 import type { Replica } from '../replica/replica.js';
 import type { ReplicaClient } from '../replica/replica-client.js';
 import type { Reply } from '../reply.js';
+import type { AtomicBatch } from './atomic-batch.js';
 import type { ContendedKeys } from './contended-keys.js';
 import type { OwnChains } from './own-chains.js';
 import type { OperationCounts, RequestMeter } from './request-meter.js';
@@ -50,6 +52,9 @@ export interface RequestCounters {
   damagedRecords: number;
 }
 
+/** Makes the check of a batch's legacy ids, or returns undefined if it has none. @param onReply called when the check has news. */
+export type LegacyCheckFactory = (batch: AtomicBatch, onReply: () => void) => LegacyCheck | undefined;
+
 /** What every request of one coordinator shares. */
 export interface RequestContext {
   readonly clock: Clock;
@@ -63,6 +68,7 @@ export interface RequestContext {
   versionNode: number;
   readonly chains: OwnChains;
   readonly contended: ContendedKeys;
+  readonly legacyCheck: LegacyCheckFactory | undefined;
   readonly counters: RequestCounters;
   readonly meter: RequestMeter;
   /** Reused for every message that is sent. */

@@ -53,7 +53,7 @@ export interface SlotIntakeOptions {
   readonly committer: GroupCommitter;
   readonly floors: SlotFloors;
   readonly promises: KeyPromises;
-  readonly replica: Pick<Replica, 'calls'>;
+  readonly replica: Pick<Replica, 'legacyTable'>;
   readonly coordinator: Pick<Coordinator, 'settle'>;
   readonly trees: SlotTrees;
   readonly state: ClusterState;
@@ -158,7 +158,7 @@ export class SlotIntake {
     for (const slot of [...gained, ...this.#coming]) {
       if (this.#stays(slot)) continue;
       incoming.add(slot);
-      replica.calls.takeOver(slot, Number.POSITIVE_INFINITY);
+      replica.legacyTable.takeOver(slot, Number.POSITIVE_INFINITY);
     }
   }
 
@@ -279,14 +279,13 @@ export class SlotIntake {
   }
 
   async #hear(peer: RemotePeer, all: readonly Slot[]): Promise<boolean> {
-    const { clock, state, floors, compare, replica } = this.#options;
+    const { state, floors, compare, replica } = this.#options;
     const placement = this.#placement!;
     const isFirst = !this.#comparedAnew.has(peer.name);
     const slots = isFirst ? all : all.slice(0, HEARD_TOGETHER);
     const said = await askWords(peer, state.epoch, slots, { calls: true });
-    const { wordOn, hasUntoldPromises, promisesOn, deadUpTo: dead, calls: told } = said;
-    const callsSinceMs = clock.monotonicMs() - told.knownForMs;
-    for (const tried of told.tried) replica.calls.note(tried);
+    const { wordOn, hasUntoldPromises, promisesOn, deadUpTo: dead, reply } = said;
+    const callsSinceMs = replica.legacyTable.import(reply);
     const deadUpTo = new Map([...dead].filter(([slot]) => !this.#stays(slot)));
     this.#comparedAnew.add(peer.name);
     // What was collected while it was this node's before does not say what is deleted now.
@@ -355,7 +354,7 @@ export class SlotIntake {
       this.#forgetWords(slot);
       if (!taken.has(slot)) continue;
       incoming.delete(slot);
-      replica.calls.takeOver(slot, callsSinceMs);
+      replica.legacyTable.takeOver(slot, callsSinceMs);
     }
     this.#hasVotesToNote = true;
   }

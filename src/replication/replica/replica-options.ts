@@ -1,13 +1,14 @@
 /** What a replica is made of. */
+
 import type { Clock } from '../../ports/clock.js';
 import type { GroupCommitter } from '../../storage/group-committer.js';
 import type { RecordStore } from '../../storage/record-store.js';
 import type { SlotFloors } from '../../storage/slot-floors.js';
 import type { SlotTrees } from '../../storage/slot-trees.js';
 import type { KeyRef } from '../key-ref.js';
+import type { LegacyTable } from '../legacy-hooks.js';
 import type { AcceptedBound } from './accepted-bound.js';
 import type { KeyPromises } from './key-promises.js';
-import type { KnownCalls } from './known-calls.js';
 import type { VotelessSlots } from './voteless-slots.js';
 import type { WrittenBack } from './written-back.js';
 
@@ -17,7 +18,7 @@ export interface ReplicaOptions {
   readonly committer: GroupCommitter;
   readonly writtenBack: WrittenBack;
   readonly promises: KeyPromises;
-  readonly calls: KnownCalls;
+  readonly legacyTable: LegacyTable;
   readonly unsynced: VotelessSlots;
   /** Slots that it takes over from others. */
   readonly incoming: VotelessSlots;

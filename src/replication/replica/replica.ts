@@ -29,6 +29,7 @@ import { hasExpiry, isExpired, isTombstone, recordNode, recordTime } from '../..
 import { type RecordBytes, RecordRef } from '../../version/record-ref.js';
 import { compareVersions, EXPIRED_BIT, type Version } from '../../version/version.js';
 import type { KeyRef } from '../key-ref.js';
+import type { LegacyTable } from '../legacy-hooks.js';
 import { Reply } from '../reply.js';
 import type { AcceptedBound } from './accepted-bound.js';
 import { AnswersAfterCommit } from './answers-after-commit.js';
@@ -36,7 +37,6 @@ import { ColdReads } from './cold-reads.js';
 import { DamagedKeys } from './damaged-keys.js';
 import type { KeyPromise } from './key-promise.js';
 import type { KeyPromises } from './key-promises.js';
-import type { KnownCalls } from './known-calls.js';
 import type { ReplicaClient } from './replica-client.js';
 import type { ReplicaOptions } from './replica-options.js';
 import { lacksVote, type VotelessSlots } from './voteless-slots.js';
@@ -53,7 +53,7 @@ const CORRUPT_MESSAGE = 'the stored record of this replica fails its checksum';
 export type Fate = 'taken' | 'never' | 'unsure';
 
 export class Replica {
-  readonly calls: KnownCalls;
+  readonly legacyTable: LegacyTable;
   readonly #clock: Clock;
   readonly #store: RecordStore;
   readonly #coldReads: ColdReads;
@@ -75,7 +75,7 @@ export class Replica {
   #heldNode = 0;
 
   constructor(options: ReplicaOptions) {
-    this.calls = options.calls;
+    this.legacyTable = options.legacyTable;
     this.#clock = options.clock;
     this.#store = options.store;
     this.#coldReads = new ColdReads(options.clock, options.store);
@@ -203,7 +203,7 @@ export class Replica {
     if (seq === 0) return this.#refuse(client, id, 'BUSY', PROMISES_MESSAGE);
     // The record is in the same batch, or in one before.
     this.#findWhole(key);
-    this.#afterCommits.add(seq, client, id, this.#whatIsHeld(haveTime, haveNode, false));
+    this.#afterCommits.add(seq, client, id, this.#whatIsHeld(haveTime, haveNode, false).withWatermark(floor));
   }
 
   /**
@@ -254,7 +254,7 @@ export class Replica {
   /** The atomic operation with this ballot has proposed nothing, and will not. */
   releasePromise(key: KeyRef, ballotTime: number, ballotNode: number): void {
     this.#promises.release(key, ballotTime, ballotNode);
-    this.calls.release({ time: ballotTime, node: ballotNode });
+    this.legacyTable.release({ time: ballotTime, node: ballotNode });
   }
 
   /**
@@ -303,7 +303,7 @@ export class Replica {
     if (seq === 0) return this.#refuse(client, id, 'STORAGE_FAILED', STORAGE_MESSAGE);
     // Of a slot that is taken over nobody asks whether a version was brought: all writes to it are careful.
     const isBrought = repair && !this.#incoming.has(slot);
-    if (isBrought || this.calls.isBallot(time, node))
+    if (isBrought || this.legacyTable.isBallot(time, node))
       this.#writtenBack.remember(key.hashHi, key.hashLo, time, node);
     if (!repair && this.#hasNoVote(key)) this.#afterCommits.add(seq, client, id, this.#known(false));
     else this.#committer.wait(seq, client, id, existed);
@@ -368,7 +368,7 @@ export class Replica {
 
   /** Stops vouching for which versions and request ids this replica has never seen. */
   forgetHistory(): void {
-    this.calls.forget();
+    this.legacyTable.forget();
     this.#writtenBack.forgetAll();
   }
 
@@ -445,7 +445,7 @@ export class Replica {
     if (!repair && this.#writtenBack.isCountedOn(hashHi, hashLo, time, node)) reply = this.#known(false);
     else if (isPassed && !this.#hasNoVote(key) && this.#promises.isLast(hashHi, hashLo, time, node)) {
       // Whoever is sent the same call again asks what became of it.
-      if (this.calls.isBallot(time, node)) this.#writtenBack.remember(hashHi, hashLo, time, node);
+      if (this.legacyTable.isBallot(time, node)) this.#writtenBack.remember(hashHi, hashLo, time, node);
       reply = this.#known(true);
     } else if (!repair && (this.#writtenBack.isUnsure || this.#hasNoVote(key)))
       reply = this.#known(!this.#hasNoVote(key) && this.#hasAccepted(key, time, node));

@@ -20,7 +20,6 @@ import { UNSYNCED_KEY } from '../../storage/keyspace.js';
 import { type Body, requireEpochReached } from '../../wire/body.js';
 import type { RemotePeer } from '../peer.js';
 import type { Replica } from '../replica/replica.js';
-import { tellCalls } from '../replica/told-calls.js';
 import { tellPromises } from '../replica/told-promises.js';
 import { slotsField } from '../slots-field.js';
 import { ForgottenSlots, type ForgottenSlotsOptions } from './forgotten-slots.js';
@@ -38,7 +37,7 @@ const LOSSES: Readonly<Record<Loss, string>> = {
 export interface ReplicaSyncOptions extends ForgottenSlotsOptions {
   /** This node's. */
   readonly name: string;
-  readonly replica: Pick<Replica, 'calls'>;
+  readonly replica: Pick<Replica, 'legacyTable'>;
   readonly clock: Clock;
   readonly engine: StorageEngine;
   readonly log: Log;
@@ -235,6 +234,6 @@ export class ReplicaSync {
     const { promises, coordinator } = this.#options;
     for (const key of promises.abandonedIn(new Set(word.promising))) coordinator.settle(key);
     if (body.calls !== true) return word;
-    return { ...word, ...tellCalls(this.#options.replica.calls, slots), ...tellPromises(promises, slots) };
+    return { ...word, ...this.#options.replica.legacyTable.export(slots), ...tellPromises(promises, slots) };
   }
 }

@@ -4,7 +4,6 @@ import { arrayField, type Body, countsField } from '../../wire/body.js';
 import { BARRIER } from '../../wire/message-type.js';
 import type { RemotePeer } from '../peer.js';
 import type { OldPromise } from '../replica/key-promises.js';
-import { type ToldCalls, toldCalls } from '../replica/told-calls.js';
 import { toldPromises } from '../replica/told-promises.js';
 import { slotsField } from '../slots-field.js';
 import type { SyncWord } from './sync-quorum.js';
@@ -31,8 +30,8 @@ export interface SyncWords {
   promisesOn(slot: Slot): readonly OldPromise[];
   /** By slot, up to which time what the peer has nothing for was deleted. */
   readonly deadUpTo: ReadonlyMap<Slot, number>;
-  /** If that was asked for. */
-  readonly calls: ToldCalls;
+  /** The reply as it arrived. */
+  readonly reply: Body;
 }
 
 /**
@@ -64,6 +63,6 @@ function wordsOf(answer: Body): SyncWords {
     hasUntoldPromises: (slot) => promises === undefined && promisingBefore.has(slot),
     promisesOn: (slot) => promises?.get(slot) ?? [],
     deadUpTo: new Map(slots.map((slot, i) => [slot, weak.has(slot) ? 0 : (collected[i] ?? 0)])),
-    calls: toldCalls(answer),
+    reply: answer,
   };
 }

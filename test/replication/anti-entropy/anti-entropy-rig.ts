@@ -1,6 +1,7 @@
 /** Two replicas that exchange directly: every question is encoded, decoded and answered as over a link. */
 import { KvError } from '../../../src/base/errors.js';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
+import { TransferableCalls } from '../../../src/legacy-retries/legacy-retries.js';
 import { AntiEntropyAnswers } from '../../../src/replication/anti-entropy/answers.js';
 import {
   type ExchangeOptions,
@@ -14,7 +15,6 @@ import { PACE } from '../../../src/replication/anti-entropy/schedule.js';
 import { KeyRef } from '../../../src/replication/key-ref.js';
 import { AcceptedBound } from '../../../src/replication/replica/accepted-bound.js';
 import { KeyPromises } from '../../../src/replication/replica/key-promises.js';
-import { KnownCalls } from '../../../src/replication/replica/known-calls.js';
 import { Replica } from '../../../src/replication/replica/replica.js';
 import { VotelessSlots } from '../../../src/replication/replica/voteless-slots.js';
 import { WrittenBack } from '../../../src/replication/replica/written-back.js';
@@ -98,7 +98,7 @@ export class Side implements ExchangePeer {
       writtenBack,
       accepted,
       promises,
-      calls: new KnownCalls(clock, false),
+      legacyTable: new TransferableCalls(clock, false),
       onCorrupt,
       onAbandoned() {},
     });

@@ -1,10 +1,10 @@
 /** Rules of atomic operations, one left out at a time. */
 import { REQUEST_TIMEOUT_MS_MAX } from '../../../src/base/limits.js';
-import { CallCheck } from '../../../src/replication/coordinator/call-check.js';
+import { CallCheck } from '../../../src/legacy-retries/call-check.js';
+import { KnownCalls } from '../../../src/legacy-retries/known-calls.js';
 import { OwnChains } from '../../../src/replication/coordinator/own-chains.js';
 import { BRING, COMPUTE, PromiseQuorum } from '../../../src/replication/coordinator/promise-quorum.js';
 import { KeyPromises } from '../../../src/replication/replica/key-promises.js';
-import { KnownCalls } from '../../../src/replication/replica/known-calls.js';
 import { Replica } from '../../../src/replication/replica/replica.js';
 import { WrittenBack } from '../../../src/replication/replica/written-back.js';
 import { Reply } from '../../../src/replication/reply.js';

@@ -1,13 +1,13 @@
-/** What a replica knows of the calls that clients may send again. */
 import t from 'tap';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
-import { onCallFate, onCallNote } from '../../src/replication/replica/call-answers.js';
-import { CALL_BYTES, CALL_ID_BYTES, KnownCalls } from '../../src/replication/replica/known-calls.js';
+import { onCallFate, onCallNote } from '../../src/legacy-retries/call-answers.js';
+import { CALL_BYTES, CALL_ID_BYTES, KnownCalls } from '../../src/legacy-retries/known-calls.js';
 import type { Slot } from '../../src/ring/slot.js';
 import { encodeRecord } from '../../src/version/record.js';
 import { RecordRef } from '../../src/version/record-ref.js';
+import { HASH_HI, HASH_LO, replicaRig } from '../replication/replica-rig.js';
 import { VirtualClock } from '../support/virtual-clock.js';
-import { HASH_HI, HASH_LO, replicaRig } from './replica-rig.js';
+import { legacyReplica } from './legacy-replica.js';
 
 const FIRST = { time: 10, node: 2 };
 const SLOT = 5 as Slot;
@@ -65,15 +65,16 @@ t.test('it says for how long it has heard of all calls', async (t) => {
 });
 
 t.test('a replica says of a version whether it has ever accepted it', async (t) => {
-  const { replica, key, client, settle } = await replicaRig();
+  const rig = await replicaRig();
+  const { replica, key, client, settle } = rig;
   const fateOf = async (time: number) =>
     (
-      await onCallFate(replica, {
+      await onCallFate(legacyReplica(rig), {
         ...{ ballot: [99, 2], calls: [call(1)], slot: SLOT, version: [time, 2] },
         ...{ key: Uint8Array.of(107), hash: [HASH_HI, HASH_LO] },
       })
     ).fate;
-  await onCallNote(replica, { ballot: [10, 2], calls: [call(1)], slot: SLOT });
+  await onCallNote(legacyReplica(rig), { ballot: [10, 2], calls: [call(1)], slot: SLOT });
   for (const time of [10, 20, 30]) {
     const record = encodeRecord(
       { time, node: 2, tombstone: true, expiryMs: 0, value: new Uint8Array(0) },
@@ -88,7 +89,7 @@ t.test('a replica says of a version whether it has ever accepted it', async (t) 
 });
 
 t.test('malformed questions are refused', async (t) => {
-  const { replica } = await replicaRig();
+  const rig = await replicaRig();
   const ballot = [10, 2];
   for (const body of [
     {},
@@ -97,8 +98,10 @@ t.test('malformed questions are refused', async (t) => {
     { ballot, calls: [] },
     { ballot, calls: [Uint8Array.of(1)], slot: SLOT },
   ])
-    await t.rejects(onCallNote(replica, body), { code: 'BAD_REQUEST' }, JSON.stringify(body));
-  await t.rejects(onCallFate(replica, { ballot, calls: [call(1)], slot: SLOT }), { code: 'BAD_REQUEST' });
+    await t.rejects(onCallNote(legacyReplica(rig), body), { code: 'BAD_REQUEST' }, JSON.stringify(body));
+  await t.rejects(onCallFate(legacyReplica(rig), { ballot, calls: [call(1)], slot: SLOT }), {
+    code: 'BAD_REQUEST',
+  });
 });
 
 t.test('answers that are kept are bounded, and it says what it has forgotten for them', async (t) => {

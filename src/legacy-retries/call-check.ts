@@ -11,18 +11,26 @@
  * That holds as long as replicas remember. So one counts only if it has heard of all calls since this one was sent first: a client may
  * have sent it to others while it waited here, even if it came here first.
  */
-import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import { majority } from '../../membership/cluster-config.js';
-import { slotOf } from '../../ring/slot.js';
-import type { Version } from '../../version/version.js';
-import { arrayField, type Body, integerField, writeBody } from '../../wire/body.js';
-import { CALL_FATE, CALL_NOTE } from '../../wire/message-type.js';
-import type { KeyRef } from '../key-ref.js';
-import type { RemotePeer, ReplicaPeer } from '../peer.js';
-import type { KnownCalls, Try } from '../replica/known-calls.js';
-import type { Fate, Replica } from '../replica/replica.js';
-import { countOf } from '../replica/told-calls.js';
-import type { ClientCall } from './atomic-operation.js';
+
+import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
+import { majority } from '../membership/cluster-config.js';
+import type { KeyRef } from '../replication/key-ref.js';
+import type { LegacyId } from '../replication/legacy-hooks.js';
+import type { RemotePeer, ReplicaPeer } from '../replication/peer.js';
+import type { Fate, Replica } from '../replication/replica/replica.js';
+import { slotOf } from '../ring/slot.js';
+import { type Version, versionId } from '../version/version.js';
+import { arrayField, type Body, integerField, writeBody } from '../wire/body.js';
+import { CALL_FATE, CALL_NOTE } from '../wire/message-type.js';
+import type { KnownCalls, Try } from './known-calls.js';
+import { countOf } from './told-calls.js';
+
+/** The local replica. */
+export interface LegacyReplica extends Pick<Replica, 'fateOf'> {
+  readonly calls: KnownCalls;
+}
+
+type SentCall = Pick<LegacyId, 'sentMs' | 'isRepeated'>;
 
 /** What is to become of a call. */
 export type Verdict =
@@ -50,7 +58,7 @@ const NO_ANSWER = 0;
 const LATE_MS_MAX = 2000;
 
 export class CallCheck {
-  readonly #replica: Replica;
+  readonly #replica: LegacyReplica;
   readonly #onHeard: () => void;
   #calls: readonly Uint8Array[] = [];
   #key!: KeyRef;
@@ -64,7 +72,7 @@ export class CallCheck {
   readonly #dead = new Set<string>();
 
   /** @param onHeard called when there is something new. */
-  constructor(replica: Replica, onHeard: () => void) {
+  constructor(replica: LegacyReplica, onHeard: () => void) {
     this.#replica = replica;
     this.#onHeard = onHeard;
   }
@@ -143,14 +151,14 @@ export class CallCheck {
   judge(
     promised: (place: number) => boolean,
     isLast: boolean,
-    calls: readonly ClientCall[],
+    calls: readonly SentCall[],
   ): readonly Verdict[] | undefined {
     const places = this.#owners.map((_, place) => place).filter(promised);
     const words = places.map((place) => this.#words[place]);
     if (words.includes(undefined)) return undefined;
     const heard = words as readonly Word[];
     const enough = this.#owners.length - majority(this.#owners.length) + 1;
-    const isSure = ({ sentMs, isRepeated }: ClientCall): boolean => {
+    const isSure = ({ sentMs, isRepeated }: SentCall): boolean => {
       const firstMs = sentMs - (isRepeated ? LATE_MS_MAX : 0);
       return heard.filter(({ knownSinceMs }) => knownSinceMs <= firstMs).length >= enough;
     };
@@ -290,5 +298,5 @@ function pairOf({ time, node }: Version): readonly [number, number] {
 }
 
 function textOf({ time, node }: Version): string {
-  return `${time}:${node}`;
+  return versionId(time, node);
 }

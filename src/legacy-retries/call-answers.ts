@@ -1,15 +1,16 @@
-/** What a replica answers to the coordinators of others about calls that clients repeat; see `replication/coordinator/call-check.ts`. */
-import { definite } from '../../base/errors.js';
-import { isSlot, SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import type { Version } from '../../version/version.js';
-import { arrayField, type Body, bytesField, integerField } from '../../wire/body.js';
-import { KeyRef } from '../key-ref.js';
+/** What a replica answers to the coordinators of others about calls that clients repeat; see `call-check.ts`. */
+
+import { definite } from '../base/errors.js';
+import { KeyRef } from '../replication/key-ref.js';
+import { isSlot, SLOT_COUNT, type Slot } from '../ring/slot.js';
+import type { Version } from '../version/version.js';
+import { arrayField, type Body, bytesField, integerField } from '../wire/body.js';
+import type { LegacyReplica } from './call-check.js';
 import { isCall, type Try, toldAnswers } from './known-calls.js';
-import type { Replica } from './replica.js';
 import { countOf } from './told-calls.js';
 
 /** CALL_NOTE: calls are about to be tried under a ballot, or what they will be answered, which itself is not answered. */
-export async function onCallNote(replica: Replica, body: Body): Promise<Body> {
+export async function onCallNote(replica: LegacyReplica, body: Body): Promise<Body> {
   const { ballot, calls, slot } = namedIn(body);
   const replicas = countOf(body.replicas);
   const answers = arrayField(body, 'answers');
@@ -22,7 +23,7 @@ export async function onCallNote(replica: Replica, body: Body): Promise<Body> {
 }
 
 /** CALL_FATE: what has become of a version under which calls were tried. */
-export async function onCallFate(replica: Replica, body: Body): Promise<Body> {
+export async function onCallFate(replica: LegacyReplica, body: Body): Promise<Body> {
   const { ballot, calls, slot } = namedIn(body);
   const [key, version, hash] = [bytesField(body, 'key'), versionOf(body, 'version'), versionOf(body, 'hash')];
   if (key === undefined || version === undefined || hash === undefined) throw malformed();
@@ -31,7 +32,7 @@ export async function onCallFate(replica: Replica, body: Body): Promise<Body> {
   return { ...knownOf(replica, slot, ballot, calls), fate: replica.fateOf(ref, version.time, version.node) };
 }
 
-function knownOf(replica: Replica, slot: Slot, ballot: Version, calls: readonly Uint8Array[]): Body {
+function knownOf(replica: LegacyReplica, slot: Slot, ballot: Version, calls: readonly Uint8Array[]): Body {
   const asList = ({ time, node, answer, isOther, replicas }: Try): unknown[] => [
     ...[time, node, answer ?? null, isOther, replicas],
   ];

@@ -2,10 +2,10 @@
  * What an owner of slots tells those who take them over of the calls that clients may send again: which were tried there, and since when it
  * knows of all of them. Otherwise such a call could take place once with the owners before, and once with those of now.
  */
-import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import { REPLICAS_MAX } from '../../membership/cluster-config.js';
-import { isSlot, type Slot } from '../../ring/slot.js';
-import { arrayField, type Body, integerField } from '../../wire/body.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
+import { REPLICAS_MAX } from '../membership/cluster-config.js';
+import { isSlot, type Slot } from '../ring/slot.js';
+import { arrayField, type Body, integerField } from '../wire/body.js';
 import { CALL_BYTES, isCall, type KnownCalls, type TriedCalls, toldAnswers } from './known-calls.js';
 
 export interface ToldCalls {

@@ -1,7 +1,7 @@
 /** What the owners before tell a new one of calls that clients may send again. */
 import t from 'tap';
-import { CALL_BYTES, KnownCalls } from '../../src/replication/replica/known-calls.js';
-import { tellCalls, toldCalls } from '../../src/replication/replica/told-calls.js';
+import { CALL_BYTES, KnownCalls } from '../../src/legacy-retries/known-calls.js';
+import { tellCalls, toldCalls } from '../../src/legacy-retries/told-calls.js';
 import type { Slot } from '../../src/ring/slot.js';
 import { decodeBody, encodeBody } from '../../src/wire/body.js';
 import { VirtualClock } from '../support/virtual-clock.js';

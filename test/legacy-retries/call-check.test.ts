@@ -1,11 +1,13 @@
 /** Whether a call is tried, by what the replicas that have promised something know of it. */
+
 import t from 'tap';
-import { CallCheck } from '../../src/replication/coordinator/call-check.js';
+import { CallCheck } from '../../src/legacy-retries/call-check.js';
+import { CALL_BYTES } from '../../src/legacy-retries/known-calls.js';
 import type { ReplicaPeer } from '../../src/replication/peer.js';
-import { CALL_BYTES } from '../../src/replication/replica/known-calls.js';
 import type { Body } from '../../src/wire/body.js';
 import { CALL_NOTE } from '../../src/wire/message-type.js';
-import { type ReplicaRig, replicaRig } from './replica-rig.js';
+import { type ReplicaRig, replicaRig } from '../replication/replica-rig.js';
+import { legacyReplica } from './legacy-replica.js';
 
 const BALLOT = { time: 50, node: 2 };
 const EARLIER = [40, 4, null, false];
@@ -36,7 +38,7 @@ function asked(rig: ReplicaRig, says: readonly Says[][]): Asked {
         },
       }) as unknown as ReplicaPeer,
   );
-  const check = new CallCheck(rig.replica, () => {});
+  const check = new CallCheck(legacyReplica(rig), () => {});
   check.begin([CALL], rig.key('k'), BALLOT, owners);
   for (const place of owners.keys()) check.hear(place);
   const verdict = (isRepeated = false): string | undefined => {
@@ -107,7 +109,7 @@ for (const [title, tries, taken, expected] of [
       type === CALL_NOTE
         ? said
         : { ...said, fate: (taken as readonly number[]).includes(version[0]) ? 'taken' : 'never' };
-    const check = new CallCheck(rig.replica, () => {});
+    const check = new CallCheck(legacyReplica(rig), () => {});
     check.begin([CALL], rig.key('k'), BALLOT, [
       { isSelf: false, isLive: true, call } as unknown as ReplicaPeer,
     ]);

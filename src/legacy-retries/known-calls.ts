@@ -1,17 +1,17 @@
 /**
  * Which atomic operations this replica knows to have been tried, by the ids that clients give them, and under which ballots. So one that is
- * sent again, perhaps to another coordinator, takes place once; see `replication/coordinator/call-check.ts`.
+ * sent again, perhaps to another coordinator, takes place once; see `call-check.ts`.
  *
  * It knows of each try before it promises anything for it, and of the answer before the record. Both are in memory only: so it says
  * since when it has heard of all calls. Who takes a slot over hears from the owners before what they know.
  */
 
-import { latin1, latin1Bytes } from '../../base/bytes.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import { RecencyMap } from '../../base/recency-map.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Slot } from '../../ring/slot.js';
-import { type Version, versionId } from '../../version/version.js';
+import { latin1, latin1Bytes } from '../base/bytes.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
+import { RecencyMap } from '../base/recency-map.js';
+import type { Clock } from '../ports/clock.js';
+import type { Slot } from '../ring/slot.js';
+import { type Version, versionId } from '../version/version.js';
 
 /** What a client calls an operation by: its id, and a checksum of what it asks for. */
 export const CALL_ID_BYTES = 16;

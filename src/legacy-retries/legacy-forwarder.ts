@@ -1,0 +1,108 @@
+/**
+ * Both ends of CHANGES at feature level 1, with legacy ids.
+ *
+ * A batch must not arrive after the replicas have forgotten its retry. So the receiver hands out tickets (the `stamp` field) from its own
+ * clock, and executes only batches that carry a recent one.
+ */
+import { setU32At } from '../base/bytes.js';
+import { KvError } from '../base/errors.js';
+import type { RetryIdentity } from '../gateway/atomic/change.js';
+import type { ChangeHost } from '../gateway/change-request.js';
+import {
+  executeBatch,
+  FORWARD_TIMEOUT_MS,
+  type ForwardedBatch,
+  type Forwarder,
+  forwardingTarget,
+  parseBatch,
+} from '../gateway/forwarded-batch.js';
+import type { Random } from '../ports/random.js';
+import type { RemotePeer } from '../replication/peer.js';
+import { arrayField, type Body } from '../wire/body.js';
+import { CHANGES } from '../wire/message-type.js';
+import { CALL_ID_BYTES } from './known-calls.js';
+import { idField, legacyIdOf } from './legacy-id.js';
+
+const ANSWERS_BYTES_MAX = 65_536;
+/** The sender uses a ticket for this long, and the receiver accepts it for longer. */
+const TICKET_USED_MS = 1000;
+const TICKET_ACCEPTED_MS = 3000;
+
+export class LegacyForwarder implements Forwarder {
+  readonly #host: ChangeHost;
+  readonly #random: Random;
+  /** The latest ticket of each peer, and when it was requested (monotonic). */
+  readonly #tickets = new WeakMap<RemotePeer, { readonly ticket: unknown; readonly atMs: number }>();
+  /** Distinguishes the tickets of this process from those of earlier ones. */
+  #run = 0;
+
+  constructor(host: ChangeHost, random: Random) {
+    this.#host = host;
+    this.#random = random;
+  }
+
+  async forward(batch: ForwardedBatch): Promise<readonly unknown[] | undefined> {
+    const id = new Uint8Array(CALL_ID_BYTES);
+    for (let i = 0; i < CALL_ID_BYTES; i += 4) setU32At(id, i, this.#random.u32());
+    const sentMs = this.#host.clock.monotonicMs();
+    try {
+      return await this.#send(batch, id);
+    } catch (error) {
+      if (error instanceof KvError && error.definite) return undefined;
+      return batch.retryHere(identityOf(id, batch, sentMs, true));
+    }
+  }
+
+  async #send(
+    { key, changes, timeoutMs }: ForwardedBatch,
+    id: Uint8Array,
+  ): Promise<readonly unknown[] | undefined> {
+    const { clock } = this.#host;
+    // The first exchange may only fetch a ticket.
+    for (let exchange = 0; exchange < 2; exchange++) {
+      const target = forwardingTarget(this.#host, key);
+      if (target === undefined) return undefined;
+      const atMs = clock.monotonicMs();
+      const known = this.#tickets.get(target);
+      const stamp = known !== undefined && atMs - known.atMs < TICKET_USED_MS ? known.ticket : null;
+      const reply = await target.call(CHANGES, { key, id, changes, stamp }, timeoutMs);
+      this.#tickets.set(target, { ticket: reply.stamp, atMs });
+      const answers = arrayField(reply, 'answers');
+      if (answers?.length === changes.length) return answers;
+    }
+    return undefined;
+  }
+
+  /** Executes a batch that another node has forwarded, if its ticket is recent. */
+  async onChanges(body: Body): Promise<Body> {
+    const [batch, id] = [parseBatch(body), idField(body)];
+    if (!this.#isRecent(body.stamp)) return { stamp: this.#ticket() };
+    const identity = identityOf(id, batch, this.#host.clock.monotonicMs(), false);
+    const { answers } = await executeBatch(this.#host, batch.key, batch.changes, {
+      budgetMs: FORWARD_TIMEOUT_MS,
+      identity,
+    });
+    return { stamp: this.#ticket(), answers };
+  }
+
+  #ticket(): readonly [number, number] {
+    if (this.#run === 0) this.#run = this.#random.u32() || 1;
+    return [this.#run, Math.floor(this.#host.clock.monotonicMs())];
+  }
+
+  #isRecent(ticket: unknown): boolean {
+    if (!Array.isArray(ticket)) return false;
+    const [run, atMs] = ticket as unknown[];
+    if (run !== this.#run || typeof atMs !== 'number') return false;
+    return this.#host.clock.monotonicMs() - atMs < TICKET_ACCEPTED_MS;
+  }
+}
+
+function identityOf(
+  id: Uint8Array,
+  { key, changes }: Pick<ForwardedBatch, 'key' | 'changes'>,
+  sentMs: number,
+  isRepeated: boolean,
+): RetryIdentity {
+  return { legacyId: legacyIdOf(id, [key, changes], sentMs, isRepeated), answerBytesMax: ANSWERS_BYTES_MAX };
+}

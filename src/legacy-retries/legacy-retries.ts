@@ -1,0 +1,62 @@
+/**
+ * Deduplication of retries by legacy ids, in replica memory. Released client libraries use it at any feature level, and all senders use
+ * it at level 1. It assumes that no attempt is delayed by more than a few seconds; `replication/receipts/` does not.
+ *
+ * This class is the folder's only entry, and only `node/` uses it. `replication/legacy-hooks.ts` lists where it plugs in.
+ */
+import type { ChangeHost } from '../gateway/change-request.js';
+import type { Clock } from '../ports/clock.js';
+import type { Random } from '../ports/random.js';
+import type { LegacyCheckFactory } from '../replication/coordinator/request.js';
+import type { LegacyTable } from '../replication/legacy-hooks.js';
+import type { Replica } from '../replication/replica/replica.js';
+import type { Slot } from '../ring/slot.js';
+import type { Body } from '../wire/body.js';
+import { legacyCheckOn } from './batch-check.js';
+import { onCallFate, onCallNote } from './call-answers.js';
+import type { LegacyReplica } from './call-check.js';
+import { KnownCalls } from './known-calls.js';
+import { LegacyForwarder } from './legacy-forwarder.js';
+import { answerLegacyChange } from './legacy-id.js';
+import { tellCalls, toldCalls } from './told-calls.js';
+
+/** {@link KnownCalls} with its transfer to new owners of a slot. */
+export class TransferableCalls extends KnownCalls implements LegacyTable {
+  export(slots: readonly Slot[]): Body {
+    return tellCalls(this, slots);
+  }
+
+  import(reply: Body): number {
+    const { knownForMs, tried } = toldCalls(reply);
+    for (const each of tried) this.note(each);
+    return this.nowMs - knownForMs;
+  }
+}
+
+export class LegacyRetries {
+  readonly table: TransferableCalls;
+  readonly check: LegacyCheckFactory;
+  readonly #replica: LegacyReplica;
+
+  /** @param hasPast an earlier process on this data directory may have seen requests. */
+  constructor(clock: Clock, hasPast: boolean, fateOf: Replica['fateOf']) {
+    this.table = new TransferableCalls(clock, hasPast);
+    this.#replica = { calls: this.table, fateOf };
+    this.check = legacyCheckOn(this.#replica);
+  }
+
+  forwarder(host: ChangeHost, random: Random): LegacyForwarder {
+    return new LegacyForwarder(host, random);
+  }
+
+  /** CHANGE with an `id`. */
+  readonly answerChange = answerLegacyChange;
+
+  onCallNote(body: Body): Promise<Body> {
+    return onCallNote(this.#replica, body);
+  }
+
+  onCallFate(body: Body): Promise<Body> {
+    return onCallFate(this.#replica, body);
+  }
+}
