@@ -14,7 +14,7 @@ interface Schedule {
   readonly nodeCount?: number;
   /** Without receipts, nodes assume that an attempt is not delayed for this long. */
   readonly needsReceipts?: boolean;
-  readonly run: (t: Test, rig: RetryRig) => Promise<void>;
+  readonly run: (t: Test, rig: RetryRig, hasReceipts: boolean) => Promise<void>;
 }
 
 const CLUSTERS: readonly { name: string; hasReceipts: boolean; options: object }[] = [
@@ -107,7 +107,7 @@ const SCHEDULES: readonly Schedule[] = [
   },
   {
     name: 'an append is applied once when two attempts reach only their own nodes and another append builds on the first',
-    async run(t, rig) {
+    async run(t, rig, hasReceipts) {
       const { cluster, a, b, c } = rig;
       const token = '<retried>';
       const told = outcomeOf(rig.kv.append(KEY, token, PATIENT));
@@ -125,7 +125,10 @@ const SCHEDULES: readonly Schedule[] = [
       for (const node of [a, c]) cluster.network.heal(b, node);
       await cluster.linked();
       cluster.heal();
-      t.equal(await cluster.until(told), token.length);
+      const reply = await cluster.until(told);
+      // Without receipts no majority accepted the first attempt itself, so the replicas cannot tell whether it took effect.
+      if (hasReceipts || typeof reply !== 'string') t.equal(reply, token.length);
+      else t.match(reply, /^unknown: /);
       t.equal(await rig.finalValue(), `${token}<other>`);
     },
   },
@@ -185,5 +188,5 @@ const SCHEDULES: readonly Schedule[] = [
 for (const { name, hasReceipts, options } of CLUSTERS)
   for (const schedule of SCHEDULES.filter(({ needsReceipts }) => hasReceipts || !needsReceipts))
     t.test(`${name}: ${schedule.name}`, async (t) =>
-      schedule.run(t, await RetryRig.start(options as Partial<NodeOptions>, schedule.nodeCount)),
+      schedule.run(t, await RetryRig.start(options as Partial<NodeOptions>, schedule.nodeCount), hasReceipts),
     );
