@@ -8,7 +8,7 @@
  *
  * States: new → (open) opening → ready → closed.
  */
-import { randomBytes } from 'node:crypto';
+
 import { readU64 } from '../src/base/bytes.js';
 import type { KvError } from '../src/base/errors.js';
 import { indefinite } from '../src/base/errors.js';
@@ -31,6 +31,7 @@ import {
 } from '../src/wire/message-type.js';
 import { type Flusher, Outbox } from '../src/wire/outbox.js';
 import type { Payload } from './payload.js';
+import { RequestIds } from './request-ids.js';
 import { INCREMENT, INCREMENT_ONCE, type Kind, READ, SWAP, WRITE } from './workload.js';
 
 /** The first message of every connection. */
@@ -80,6 +81,7 @@ export class LoadConnection implements DrivenConnection, ConnectionHandler, Fram
   readonly #clock: Clock;
   readonly #payload: Payload;
   readonly #setFields: SetFields;
+  readonly #ids: RequestIds;
   readonly #decoder = new FrameDecoder(this);
   #connection: Connection | undefined;
   #outbox: Outbox | undefined;
@@ -101,6 +103,7 @@ export class LoadConnection implements DrivenConnection, ConnectionHandler, Fram
     this.address = address;
     this.#settings = settings;
     this.#clock = settings.clock;
+    this.#ids = new RequestIds(settings.clock);
     this.#payload = settings.payload;
     this.#setFields = { w: settings.w, budgetMs: 0, expiry: 0, absolute: false };
     this.#kinds = new Uint8Array(settings.pipeline);
@@ -146,10 +149,14 @@ export class LoadConnection implements DrivenConnection, ConnectionHandler, Fram
     if (kind === READ || kind === SWAP) writeGet(this.#outbox!, slot + 1, payload.key(key), r, 0, false);
     else if (kind === WRITE)
       writeSet(this.#outbox!, slot + 1, payload.key(key), payload.value(key), this.#setFields);
-    else {
-      const body = kind === INCREMENT ? INCREMENT_BODY : { ...INCREMENT_BODY, id: randomBytes(16) };
-      writeBody(this.#outbox!, CHANGE, slot + 1, body, payload.counter(key));
-    }
+    else this.#increment(slot);
+  }
+
+  #increment(slot: number): void {
+    const key = this.#payload.counter(this.#keys[slot]!);
+    const body =
+      this.#kinds[slot] === INCREMENT ? INCREMENT_BODY : { ...INCREMENT_BODY, ...this.#ids.open(slot, key) };
+    writeBody(this.#outbox!, CHANGE, slot + 1, body, key);
   }
 
   close(): void {
@@ -179,6 +186,7 @@ export class LoadConnection implements DrivenConnection, ConnectionHandler, Fram
     }
     const kind = this.#kinds[slot] as Kind;
     if (kind === SWAP && this.#swap(frame, slot)) return;
+    if (kind === INCREMENT_ONCE && this.#ids.close(slot, frameBody(frame))) return this.#increment(slot);
     const problem = this.#problemOf(frame, kind, this.#keys[slot]!);
     this.#release(slot);
     if (problem === undefined) this.owner?.onSuccess(this, kind, this.#starts[slot]!, this.#nowMs);
@@ -204,6 +212,7 @@ export class LoadConnection implements DrivenConnection, ConnectionHandler, Fram
 
   #onHandshake(frame: Frame): void {
     if (frame.type === WELCOME) {
+      this.#ids.readClock(frameBody(frame) ?? {});
       this.#ready = true;
       this.#opening?.resolve();
       this.#opening = undefined;
