@@ -1,21 +1,28 @@
+import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import t from 'tap';
-import { viewOf } from '../../src/base/bytes.js';
+import { viewOf, wholeOf } from '../../src/base/bytes.js';
 import { EXPIRY_MS_MAX } from '../../src/base/limits.js';
+import { OwnRecord } from '../../src/replication/coordinator/own-record.js';
 import {
   checkRecord,
   decodeRecord,
   encodeRecord,
   expiredForm,
+  headerOf,
   isExpired,
   isRecordShape,
   RECORD_HEADER_BYTES,
   RECORD_HEADER_BYTES_MAX,
   type RecordFields,
+  receiptsStart,
   recordBytes,
   sealRecord,
+  valueStart,
 } from '../../src/version/record.js';
 import { compareVersions, EXPIRED_BIT, VERSION_TIME_MAX, versionNode } from '../../src/version/version.js';
+import { writeValue } from '../../src/wire/client-messages.js';
+import { written } from '../support/wire.js';
 
 const EMPTY = new Uint8Array(0);
 const u32 = () => fc.integer({ min: 0, max: 0xffffffff });
@@ -155,6 +162,11 @@ t.test('the shape of a record', async (t) => {
     ['an expiry cut short', false, `${version} 02 00000000000000`],
     ['an expiry past the largest', false, `${version} 02 0000040000000001`],
     ['an expiry past 2^53', false, `${version} 02 ffffffffffffffff`],
+    ['receipts and a value', true, `${version} 20 0002 bbbb aa`],
+    ['a tombstone with receipts', true, `${version} 21 0002 bbbb`],
+    ['a tombstone with receipts and a value', false, `${version} 21 0001 bb aa`],
+    ['receipts cut short', false, `${version} 20 0003 bbbb`],
+    ['the length of the receipts cut short', false, `${version} 22 0000000000000005 00`],
     ['an unknown flag', false, `${version} 04`],
     ['all flags', false, `${version} ff 0000000000000005`],
     ['no version', false, '0000000000000000 00000002 00'],
@@ -194,10 +206,11 @@ t.test('random bytes are judged without a throw', async () => {
 /** The rules in another form, so that neither hides a mistake of the other. */
 function isExpectedShape(bytes: Uint8Array): boolean {
   const view = viewOf(bytes);
-  const flags = bytes[16]!;
+  const flags = bytes[16]! & ~0x20;
   const at = view.getBigUint64(4);
   if (flags > 3 || at < 1n || at > BigInt(VERSION_TIME_MAX)) return false;
-  const header = flags >= 2 ? 25 : 17;
+  let header = flags >= 2 ? 25 : 17;
+  if (flags !== bytes[16]) header += 2 + (bytes.length < header + 2 ? 0 : view.getUint16(header));
   if (bytes.length < header || (flags % 2 === 1 && bytes.length > header)) return false;
   return flags < 2 || view.getBigUint64(17) <= BigInt(EXPIRY_MS_MAX);
 }
@@ -241,6 +254,32 @@ t.test('the expired form is the same wherever it is made, and comes right after 
         compareVersions(at, node, version.time, version.node) < 0 &&
         (toRecord === 0 || toRecord === toExpired)
       );
+    }),
+  );
+});
+
+t.test('receipts change nothing that a reader of the record sees', async () => {
+  fc.assert(
+    fc.property(fields(), fc.uint8Array({ maxLength: 400 }), (made, receipts) => {
+      const plain = encodeRecord(made, 7);
+      const own = new OwnRecord();
+      own.build(
+        made.tombstone ? undefined : made.value,
+        0,
+        made.value.length,
+        made.expiryMs,
+        wholeOf(receipts),
+      );
+      own.sealAs(made.time, made.node, 7);
+      const record = own.bytes.slice(0, own.length);
+      assert.ok(hasShape(record) && checkRecord(record, 7));
+      assert.deepEqual(record.subarray(receiptsStart(record), valueStart(record)), receipts);
+      assert.deepEqual(decodeRecord(record), decodeRecord(plain));
+      assert.deepEqual(headerOf(record), headerOf(plain));
+      assert.equal(isExpired(record, 0, EXPIRY_MS_MAX), isExpired(plain, 0, EXPIRY_MS_MAX));
+      const sent = (bytes: Uint8Array) =>
+        written((outbox) => writeValue(outbox, 1, bytes, 0, bytes.length, false));
+      assert.deepEqual(sent(record), sent(plain));
     }),
   );
 });
