@@ -17,7 +17,7 @@ export const REQUEST_TIMEOUT_MS_DEFAULT = 2000;
 export const REQUEST_TIMEOUT_MS_MAX = 10_000;
 
 /**
- * How long a call with an id may take, with all its tries, in milliseconds. The replicas remember it for twice as long, so that a try may
+ * How long a request with a legacy id may take, with all its tries, in milliseconds. The replicas remember it for twice as long, so that a try may
  * also be late by as much on its way to a node.
  */
 export const CALL_MS_MAX = REQUEST_TIMEOUT_MS_MAX / 2;

@@ -56,8 +56,8 @@ const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 const strictDecoder = new TextDecoder('utf-8', { ignoreBOM: true, fatal: true });
 
 /**
- * The atomic part of a client. Each operation takes place once at most, although it is sent again when its answer is lost: nodes know it
- * by an id, for 5 s. When an error is not `definite`, nobody could tell in time whether it happened, and calling it again could do it twice.
+ * The atomic operations of a client. Each takes effect at most once, although the library retries it when a reply is lost. An error that is
+ * not `definite` means that it may have happened, so calling it again could apply it twice.
  */
 export class AtomicClient {
   readonly #dispatcher: Dispatcher;
