@@ -134,6 +134,11 @@ function inSyncCell(status: StatusMap): string {
   return formatShare(Math.floor((Math.max(0, synced) / replicated) * 1000) / 1000);
 }
 
+const BLOCKER_REASONS: ReadonlyMap<unknown, string> = new Map([
+  ['older-version', 'older version'],
+  ['held', '--hold-feature-level'],
+]);
+
 type Fact = readonly [name: string, fact: string];
 
 function factsOf(view: StatusView): Fact[] {
@@ -144,10 +149,21 @@ function factsOf(view: StatusView): Fact[] {
   return [
     ['cluster', `${text(status.clusterId)}, epoch ${text(status.epoch)}, ${members}`],
     ['replicas', `${count(status.effectiveReplicas ?? status.replicas)}; ${quorums}`],
+    ...levelFacts(mapOf(status.featureLevel)),
     upFact(status),
     ...healingFacts(view),
     ...(verbose ? loadFacts(status) : []),
   ];
+}
+
+/** Nothing for a node that predates feature levels. */
+function levelFacts({ current, supported, heldBackBy }: StatusMap): Fact[] {
+  if (!isNumber(current)) return [];
+  const blockers = byName(listOf(heldBackBy)).map(
+    ({ name, reason }) => `${text(name)} (${BLOCKER_REASONS.get(reason) ?? text(reason)})`,
+  );
+  const blocked = blockers.length === 0 ? '' : `; held back by ${blockers.join(', ')}`;
+  return [['features', `level ${current} of ${text(supported)}${blocked}`]];
 }
 
 function upFact(status: StatusMap): Fact {

@@ -95,6 +95,11 @@ test('one line for whatever there is to say', async (t) => {
   const hints = { hints: 7, targets: [{ target: 'n3', hints: 7, draining: false, unsyncedSlots: 0 }] };
   const overflowed = [{ target: 'n3', hints: 9, draining: true, unsyncedSlots: 12 }];
   const round = { ...ROUND, keysFetched: 3, keysSent: 2, bytes: 5120, tookMs: 40 };
+  const heldBackBy = [
+    { name: 'n3', reason: 'unreachable' },
+    { name: 'n1', reason: 'held' },
+    { name: 'n2', reason: 'older-version' },
+  ];
   const cases: [name: string, status: StatusMap, lines: readonly string[]][] = [
     [
       'a member is dead',
@@ -103,6 +108,18 @@ test('one line for whatever there is to say', async (t) => {
         '! n3 is faulty (connection refused)',
         'slots     4,096 kept here, all in sync with the replicas that live',
         'hints     7 for n3',
+      ],
+    ],
+    [
+      'the feature level is the highest one',
+      healthy('n1', { featureLevel: { current: 2, supported: 2, heldBackBy: [] } }),
+      ['features  level 2 of 2'],
+    ],
+    [
+      'members hold the feature level back',
+      healthy('n1', { featureLevel: { current: 1, supported: 2, heldBackBy } }),
+      [
+        'features  level 1 of 2; held back by n1 (--hold-feature-level), n2 (older version), n3 (unreachable)',
       ],
     ],
     [

@@ -1,8 +1,10 @@
 /** What a node keeps of the cluster: only ever newer, on disk never behind what came first, frozen across restarts. */
 import t from 'tap';
-import type { ClusterConfig } from '../../src/membership/cluster-config.js';
+import { type ClusterConfig, nameProblem } from '../../src/membership/cluster-config.js';
 import { ClusterState } from '../../src/membership/cluster-state.js';
-import { loadIdentity, type StateStorage } from '../../src/membership/identity.js';
+import { FEATURE_LEVEL_MAX } from '../../src/membership/feature-level.js';
+import { loadIdentity, readGuard, type StateStorage, storeIdentity } from '../../src/membership/identity.js';
+import { decodeBody, encodeBody } from '../../src/wire/body.js';
 import { RecordedLog } from '../storage/fixtures/recorded-log.js';
 import { codeOf } from '../support/code-of.js';
 
@@ -113,4 +115,81 @@ t.test('an identity is made once, and belongs to one name', async (t) => {
     isNew: false,
   });
   t.equal(await codeOf(loadIdentity(storage, 'b', () => 'third')), 'NOT_A_MEMBER');
+});
+
+const RAISED = { ...config(4), featureLevel: 2 };
+const STORES_LEVEL: Record<string, (state: ClusterState) => Promise<unknown>> = {
+  configuration: (state) => state.adopt(RAISED),
+  vote: (state) => state.cast(BALLOT, { ballot: BALLOT, config: RAISED }),
+};
+
+for (const [what, store] of Object.entries(STORES_LEVEL)) {
+  t.test(`the guard is durable before a ${what} at a higher level is written`, async (t) => {
+    const { storage, state } = await stateAt(3);
+    const before = storage.read('cluster');
+    const storing = store(state);
+    await storage.finish();
+    t.equal(readGuard(storage), 2);
+    t.equal(storage.read('cluster'), before);
+    await storage.finish();
+    await storing;
+    t.not(storage.read('cluster'), before);
+  });
+}
+
+t.test(
+  'storing the state again after damage keeps the guard, even one that is still in flight',
+  async (t) => {
+    const { storage, state } = await stateAt(3);
+    const work = Promise.all([state.guard(2), state.storeAgain()]);
+    await storage.finish();
+    await work;
+    t.equal(readGuard(storage), 2);
+    storage.stored.clear();
+    const again = state.storeAgain();
+    await storage.finish();
+    await again;
+    t.equal(readGuard(storage), 2);
+  },
+);
+
+t.test('a guard that could not be stored does not count', async (t) => {
+  const { storage, state } = await stateAt(3);
+  storage.failure = new Error('no space');
+  const failing = codeOf(state.guard(2));
+  await storage.finish();
+  t.equal(await failing, 'STORAGE_FAILED');
+  t.equal(state.guardedLevel, 1);
+});
+
+t.test('the stored name is valid for older versions at level 1 only', async (t) => {
+  const storage = new SlowStorage();
+  const identity = { name: 'a', id: 'i' };
+  const storedAt = async (level: number) => {
+    await Promise.all([storeIdentity(storage, identity, level), storage.finish()]);
+    return decodeBody(storage.read('identity')!)!;
+  };
+  t.strictSame(await storedAt(1), identity);
+  t.match(nameProblem(String((await storedAt(2)).name)), /upgrade kvd/);
+  t.strictSame(await loadIdentity(storage, 'a', () => 'new'), { identity, isNew: false });
+  await t.rejects(
+    loadIdentity(storage, 'b', () => 'new'),
+    /belongs to node a, not b/,
+  );
+});
+
+t.test('a directory, configuration or vote above the supported level is refused', async (t) => {
+  const { storage, state } = await stateAt(3);
+  const featureLevel = FEATURE_LEVEL_MAX + 1;
+  const future = { ...config(4), featureLevel };
+  await t.rejects(state.adopt(future), /upgrade kvd on a/);
+  await t.rejects(state.cast(BALLOT, { ballot: BALLOT, config: future }), /upgrade kvd on a/);
+  t.strictSame([state.epoch, state.vote], [3, undefined]);
+  storage.stored.set('cluster', encodeBody({ config: future }));
+  t.throws(() => stateOn(storage), /upgrade kvd on a/);
+  await Promise.all([storeIdentity(storage, state.identity, featureLevel), storage.finish()]);
+  await t.rejects(
+    loadIdentity(storage, 'a', () => 'new'),
+    /newer version of kvd/,
+  );
 });

@@ -5,7 +5,7 @@ import { featureLevelOf } from '../../src/membership/feature-level.js';
 import type { NodeOptions } from '../../src/node/options.js';
 import { CLUSTER_KEY, IDENTITY_KEY } from '../../src/storage/keyspace.js';
 import { type Body, decodeBody, mapField } from '../../src/wire/body.js';
-import { HELLO, LEVEL_PREPARE } from '../../src/wire/message-type.js';
+import { CONFIG_ACCEPT, HELLO, LEVEL_PREPARE } from '../../src/wire/message-type.js';
 import { Cluster, type ClusterOptions } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';
 import { impostor } from '../support/impostor.js';
@@ -250,6 +250,19 @@ t.test('a founder that lost its disk and returns to a cluster at level 1 can be 
   await restartAs(cluster, 'a', { join: [] });
   await cluster.eventually(() => storedConfig(cluster, 'a')?.members.length === 3);
   t.strictSame([levels(cluster), guarded(cluster)], [[1, 1, 1], []]);
+});
+
+t.test('an acceptor refuses a configuration that drops the level', async (t) => {
+  const cluster = await Cluster.formed();
+  cluster.crash('c');
+  const base = storedConfig(cluster, 'a')!;
+  const peer = await impostor(cluster);
+  const accept = async (featureLevel: number | undefined) => {
+    const config = { ...base, epoch: base.epoch + 1, featureLevel };
+    return cluster.until(peer.call(CONFIG_ACCEPT, { base, ballot: { round: 99, by: 'c' }, config }));
+  };
+  t.equal(brief(await accept(undefined)), 'BAD_REQUEST!');
+  t.strictSame(await accept(2), { kind: 'result', body: { agreed: true } });
 });
 
 t.test('the level survives every kind of configuration change', async (t) => {

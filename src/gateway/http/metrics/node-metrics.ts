@@ -2,7 +2,7 @@
 import { quorumOf } from '../../../membership/cluster-config.js';
 import type { Placement, ReplicaPeer } from '../../../replication/peer.js';
 import { ALL_SLOTS } from '../../../ring/slot.js';
-import { type Body, stringField } from '../../../wire/body.js';
+import { type Body, mapField, stringField } from '../../../wire/body.js';
 import type { StoreHost } from '../../store-host.js';
 import { listAt, numberAt } from '../status-fields.js';
 import { type Metric, type MetricSource, type Sample, samplesOf, seconds } from './metric.js';
@@ -59,6 +59,30 @@ export const NODE_METRICS: readonly Metric[] = [
     type: 'gauge',
     help: 'Number of the cluster configuration; the same on all members, or it is on its way.',
     read: ({ status }) => numberAt(status, 'epoch'),
+  },
+  {
+    name: 'feature_level',
+    type: 'gauge',
+    help: 'The feature level of the cluster.',
+    read: ({ status }) => numberAt(status, 'featureLevel', 'current'),
+  },
+  {
+    name: 'feature_level_supported',
+    type: 'gauge',
+    help: 'The highest feature level that this node supports.',
+    read: ({ status }) => numberAt(status, 'featureLevel', 'supported'),
+  },
+  {
+    name: 'feature_level_held_back',
+    type: 'gauge',
+    labels: ['member', 'reason'],
+    help: '1 for each member that keeps the feature level from rising: older-version, held or unreachable.',
+    read: ({ status }) =>
+      samplesOf(
+        listAt(mapField(status, 'featureLevel'), 'heldBackBy'),
+        ({ name, reason }) => ({ member: String(name), reason: String(reason) }),
+        () => 1,
+      ),
   },
   {
     name: 'cluster_under_replicated',

@@ -48,7 +48,7 @@ export const OPERATING_ROUTES: readonly Route[] = [
       'How this node is, and what it thinks of the others; as `kvcli --json status`. With `all`, a list of what each member says of itself.',
     parameters: [ALL],
     answers: {
-      200: 'Its status, or with `all` a list; in it, who did not answer has the state `no answer`.',
+      200: 'Its status, or with `all` a list; in it, who did not answer has the state `no answer`. `featureLevel` has the `current` level of the cluster, the highest one `supported` by the node, and `heldBackBy`: the `name` and `reason` of each member that keeps it from rising.',
     },
     result: { anyOf: [OBJECT, listOf(OBJECT)] },
     run: async (call) => jsonAnswer(call.take(ALL) ? await call.host.statuses() : call.host.status()),
