@@ -77,7 +77,7 @@ export class LevelUpgrade {
     const level = featureLevelOf(state.config);
     if (level === this.#loggedLevel) return;
     this.#loggedLevel = level;
-    const fields = { level, supported: support.featureLevelMax };
+    const fields = { featureLevel: level, supported: support.featureLevelMax };
     log.info('cluster feature level', fields);
     if (!support.holdFeatureLevel) return;
     if (level >= support.featureLevelMax)
@@ -125,7 +125,7 @@ export class LevelUpgrade {
       // Not on top of another change in the same proposal: that change may remove a member that has no guard and still votes.
       await agreement.change((base) => (base === state.config ? raiseLevel(base, level, guarded) : base));
     } catch (error) {
-      log.info('the feature level could not be raised yet', { level, error: messageOf(error) });
+      log.info('the feature level could not be raised yet', { featureLevel: level, error: messageOf(error) });
     }
   }
 

@@ -292,6 +292,14 @@ test('a node that waits for others says that one must found the cluster, a child
   }
 });
 
+test('--hold-feature-level takes no value', async (t) => {
+  const { exitCode, process, served } = kvd(['--hold-feature-level', '--name', 'n1']);
+  await turns();
+  t.equal(served[0]?.holdFeatureLevel, true);
+  process.send('SIGTERM');
+  t.equal(await exitCode, 0);
+});
+
 test('options before dev hold for it, or are refused', async (t) => {
   const refused = kvd(['--name', 'n1', 'dev']);
   t.equal(await refused.exitCode, 1);

@@ -279,6 +279,6 @@ t.test('the level survives every kind of configuration change', async (t) => {
   const logged = cluster.log.filter((line) => line.includes('cluster feature level'));
   t.strictSame(
     logged,
-    cluster.names.map((name) => `${name} info cluster feature level {"level":2,"supported":2}`),
+    cluster.names.map((name) => `${name} info cluster feature level {"featureLevel":2,"supported":2}`),
   );
 });

@@ -158,3 +158,16 @@ t.test('the page has them all', async (t) => {
   const [, listed] = /<!-- metrics: [^>]*-->\n([\s\S]*?)\n?<!-- end of metrics -->/.exec(page) ?? [];
   t.equal(listed, ['| Metric | Type | Labels | |', '|---|---|---|---|', ...rows].join('\n'));
 });
+
+t.test('the feature level is shown with the members that hold it back', async (t) => {
+  const rig = await HttpRig.formed({ optionsOf: (name) => ({ holdFeatureLevel: name === 'a' }) });
+  const { text } = await rig.askNode('b', 'GET /metrics');
+  t.strictSame(
+    text.split('\n').filter((line) => line.startsWith('quoral_feature_level')),
+    [
+      'quoral_feature_level 1',
+      'quoral_feature_level_supported 2',
+      'quoral_feature_level_held_back{member="a",reason="held"} 1',
+    ],
+  );
+});
