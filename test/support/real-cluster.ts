@@ -138,9 +138,14 @@ export class RealCluster {
     this.directory = directory;
   }
 
+  /** An empty cluster outside a test. The caller must call {@link stop}. */
+  static async create(): Promise<RealCluster> {
+    return new RealCluster(await mkdtemp(join(tmpdir(), 'quoral-')));
+  }
+
   /** A place for nodes, without any yet. */
   static async empty(t: Test): Promise<RealCluster> {
-    const cluster = new RealCluster(await mkdtemp(join(tmpdir(), 'quoral-')));
+    const cluster = await RealCluster.create();
     t.teardown(async () => {
       if (!t.passing()) process.stderr.write(`${cluster.logs()}\n`);
       await cluster.stop();

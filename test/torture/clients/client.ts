@@ -1,0 +1,23 @@
+/** What the workloads need from a client of any protocol. */
+import type { Outcome } from '../history.js';
+import type { Command, Reply } from '../model.js';
+
+export interface Client {
+  supports(kind: Command['kind']): boolean;
+  /** Resolves for every error that a fault can cause. Rejects only for a reply that the protocol does not allow. */
+  send(key: string, command: Command): Promise<Outcome>;
+  close(): Promise<void>;
+}
+
+/** How long Redis and HTTP clients wait for a reply: longer than a node's own budget of 2 s. */
+export const REPLY_TIMEOUT_MS = 3000;
+
+export function ok(reply: Reply): Outcome {
+  return { status: 'ok', reply };
+}
+
+/** The outcome of an error. A node rejects an increment of text as a bad request, which the model treats as a reply. */
+export function errorOutcome({ kind }: Command, error: string, isDefinite: boolean): Outcome {
+  if (kind === 'increment' && isDefinite && /not an integer/.test(error)) return ok(false);
+  return { status: isDefinite ? 'failed' : 'unknown', error };
+}

@@ -1,0 +1,66 @@
+/** The record of every operation: what a client asked, when, and what it was told. */
+import type { Command, Reply } from './model.js';
+
+export type Outcome =
+  /** `fencingToken`: of a lock that was granted. */
+  | { readonly status: 'ok'; readonly reply: Reply; readonly fencingToken?: number }
+  /** `failed`: a definite error, so the operation must never take effect. `unknown`: it may take effect once, at any later time. */
+  | { readonly status: 'failed' | 'unknown'; readonly error: string };
+
+export interface Operation {
+  readonly client: string;
+  readonly command: Command;
+  readonly outcome: Outcome;
+  readonly startMs: number;
+  readonly endMs: number;
+}
+
+const VALUE_CHARS_SHOWN = 48;
+
+export class History {
+  readonly byKey = new Map<string, Operation[]>();
+  readonly #originMs = performance.now();
+
+  nowMs(): number {
+    return performance.now() - this.#originMs;
+  }
+
+  get operations(): Operation[] {
+    return [...this.byKey.values()].flat();
+  }
+
+  /** Runs `send`, and records it as one operation on `key`. */
+  async record(
+    client: string,
+    key: string,
+    command: Command,
+    send: () => Promise<Outcome>,
+  ): Promise<Outcome> {
+    const startMs = this.nowMs();
+    const outcome = await send();
+    const operation = { client, command, outcome, startMs, endMs: this.nowMs() };
+    const operations = this.byKey.get(key);
+    if (operations === undefined) this.byKey.set(key, [operation]);
+    else operations.push(operation);
+    return outcome;
+  }
+}
+
+/** One line, as `1.204-1.209 redis-3 append("+7;") -> 12`. Times are in seconds. */
+export function formatOperation({ client, command, outcome, startMs, endMs }: Operation): string {
+  const { kind, ...args } = command;
+  const result = outcome.status === 'ok' ? formatValue(outcome.reply) : `${outcome.status}: ${outcome.error}`;
+  const call = `${kind}(${Object.values<string>(args).map(formatValue).join(', ')})`;
+  return `${formatTime(startMs)}-${formatTime(endMs)} ${client} ${call} -> ${result}`;
+}
+
+export function formatTime(ms: number): string {
+  return (ms / 1000).toFixed(3);
+}
+
+export function formatValue(value: Reply): string {
+  if (typeof value !== 'string') return String(value);
+  const text = value.replace(/\.{8,}/g, '…');
+  if (text.length <= VALUE_CHARS_SHOWN) return `"${text}"`;
+  return `"…${text.slice(-VALUE_CHARS_SHOWN)}" (${value.length} bytes)`;
+}

@@ -1,0 +1,103 @@
+/** Runs the workers of some workloads against a cluster, and records what they see. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { SeededRandom } from '../../src/base/seeded-random.js';
+import type { ProxiedCluster } from '../support/proxied-cluster.js';
+import type { Client } from './clients/client.js';
+import { HttpClient } from './clients/http.js';
+import { type Library, LibraryClient } from './clients/library.js';
+import { RedisClient } from './clients/redis.js';
+import type { History } from './history.js';
+import { Worker } from './worker.js';
+import { isLockKey, type Protocol, type Workload } from './workloads.js';
+
+export interface LoadOptions {
+  readonly cluster: ProxiedCluster;
+  readonly library: Library;
+  readonly history: History;
+  readonly seed: number;
+}
+
+const FINAL_READ_ATTEMPTS = 3;
+
+export class Load {
+  readonly #options: LoadOptions;
+  readonly #random: SeededRandom;
+  readonly #workers: Worker[] = [];
+  readonly #loops: Promise<void>[] = [];
+  readonly #errors: unknown[] = [];
+  #isStopping = false;
+
+  constructor(options: LoadOptions) {
+    this.#options = options;
+    this.#random = new SeededRandom(options.seed);
+  }
+
+  async start(workloads: readonly Workload[]): Promise<void> {
+    const assignments: [Workload, Worker][] = [];
+    for (const workload of workloads) {
+      await workload.preload?.(await this.#addWorker('library'));
+      for (const protocol of workload.workers) assignments.push([workload, await this.#addWorker(protocol)]);
+    }
+    for (const [workload, worker] of assignments)
+      this.#loops.push(this.#loop(workload, worker).catch((error) => void this.#errors.push(error)));
+  }
+
+  /** Waits for the steps in flight. @throws the first error that ended a worker. */
+  async stop(): Promise<void> {
+    this.#isStopping = true;
+    await Promise.all(this.#loops);
+    if (this.#errors.length > 0) throw this.#errors[0];
+  }
+
+  /** Reads every key once more, which exposes lost writes and late attempts on keys that are no longer in use. */
+  async readAllKeys(): Promise<void> {
+    const { byKey } = this.#options.history;
+    const reader = await this.#addWorker('library');
+    let unread = [...byKey.keys()];
+    for (let attempt = 0; attempt < FINAL_READ_ATTEMPTS; attempt++) {
+      // The library chooses the value of a lock, so a lock is probed by taking it.
+      await reader.sendToAll(unread, (key) =>
+        isLockKey(key) ? { kind: 'lock', value: reader.uniqueValue() } : { kind: 'get' },
+      );
+      unread = unread.filter((key) => byKey.get(key)!.at(-1)!.outcome.status !== 'ok');
+    }
+    if (unread.length > 0) throw new Error(`${unread.length} keys cannot be read, such as ${unread[0]}`);
+  }
+
+  async close(): Promise<void> {
+    this.#isStopping = true;
+    await Promise.all(this.#workers.map(({ client }) => client.close()));
+  }
+
+  async #loop(workload: Workload, worker: Worker): Promise<void> {
+    while (!this.#isStopping) {
+      await workload.step(worker);
+      await sleep(workload.intervalMs - (performance.now() % workload.intervalMs));
+    }
+  }
+
+  async #addWorker(protocol: Protocol): Promise<Worker> {
+    const client = await this.#connect(protocol, new SeededRandom(this.#random.u32()));
+    const { history } = this.#options;
+    const worker = new Worker({
+      id: this.#workers.length,
+      protocol,
+      client,
+      history,
+      seed: this.#random.u32(),
+    });
+    this.#workers.push(worker);
+    return worker;
+  }
+
+  async #connect(protocol: Protocol, random: SeededRandom): Promise<Client> {
+    const { cluster, library } = this.#options;
+    const anyNode = () => cluster.endpoints[random.below(cluster.endpoints.length)]!;
+    if (protocol === 'redis') return new RedisClient(() => anyNode().address);
+    if (protocol === 'http') return new HttpClient(() => anyNode().httpAddress);
+    return LibraryClient.connect(
+      library,
+      cluster.endpoints.map(({ address }) => address),
+    );
+  }
+}

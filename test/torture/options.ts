@@ -1,0 +1,71 @@
+/** The command line of `npm run torture`. */
+import { randomInt } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
+import { projectRoot } from '../support/project-root.js';
+
+export const USAGE = `Usage: npm run torture -- [options]
+
+  --seed N               fixes the fault schedule and the workload (default: random)
+  --seconds N            how long new faults are started (default: 60)
+  --build DIR            runs the nodes of another built checkout
+  --client-build DIR     uses the client library of another built checkout
+  --read-quorum N        passed to the nodes
+  --write-quorum N       passed to the nodes
+  --hold-feature-level   passed to the nodes`;
+
+export interface Options {
+  readonly seed: number;
+  readonly seconds: number;
+  /** Roots of built checkouts. */
+  readonly build: string;
+  readonly clientBuild: string;
+  readonly nodeOptions: readonly string[];
+  readonly repeatCommand: string;
+}
+
+/** @returns undefined for `--help`. @throws Error for an invalid command line. */
+export function parseOptions(args: string[]): Options | undefined {
+  const text = { type: 'string' } as const;
+  const flag = { type: 'boolean' } as const;
+  const { values } = parseArgs({
+    args,
+    options: {
+      seed: text,
+      seconds: text,
+      build: text,
+      'client-build': text,
+      'read-quorum': text,
+      'write-quorum': text,
+      'hold-feature-level': flag,
+      help: flag,
+    },
+  });
+  if (values.help === true) return undefined;
+  const seed = wholeNumber('seed', values.seed ?? String(randomInt(2 ** 30)));
+  const nodeOptions = (['read-quorum', 'write-quorum'] as const).flatMap((name) =>
+    values[name] === undefined ? [] : [`--${name}`, String(wholeNumber(name, values[name]))],
+  );
+  if (values['hold-feature-level'] === true) nodeOptions.push('--hold-feature-level');
+  const seedWords = values.seed === undefined ? ['--seed', seed] : [];
+  return {
+    seed,
+    seconds: wholeNumber('seconds', values.seconds ?? '60'),
+    build: builtCheckout(values.build),
+    clientBuild: builtCheckout(values['client-build']),
+    nodeOptions,
+    repeatCommand: ['npm run torture --', ...seedWords, ...args].join(' '),
+  };
+}
+
+function wholeNumber(name: string, text: string): number {
+  if (!/^\d{1,15}$/.test(text)) throw new Error(`--${name} must be a whole number, not "${text}"`);
+  return Number(text);
+}
+
+function builtCheckout(directory = projectRoot()): string {
+  if (!existsSync(join(directory, 'dist/cli/kvd.js')))
+    throw new Error(`${directory} is not a built checkout`);
+  return resolve(directory);
+}

@@ -1,0 +1,52 @@
+/** Checks a finished run and formats the result. */
+import { checkAvailability } from './availability.js';
+import { formatOperation, type Operation } from './history.js';
+import type { Options } from './options.js';
+import type { Run } from './run.js';
+import { checkKey, type Violation } from './safety.js';
+
+/** A broken build violates most keys, and diagnosing each one is slow. */
+const VIOLATIONS_MAX = 10;
+
+export interface Report {
+  readonly isOk: boolean;
+  /** The last one begins with `ok   torture seed N:` or `FAIL torture seed N:`. */
+  readonly lines: readonly string[];
+}
+
+export function reportOf(run: Run, { seed, repeatCommand }: Options): Report {
+  const { history, episodes, period, abortReason } = run;
+  const { operations, byKey } = history;
+  const violations: (Violation & { key: string })[] = [];
+  for (const [key, ofKey] of byKey) {
+    const violation = checkKey(ofKey);
+    if (violation !== undefined && violations.push({ ...violation, key }) === VIOLATIONS_MAX) break;
+  }
+  const availability =
+    abortReason === undefined
+      ? checkAvailability(operations, episodes, period)
+      : { summary: 'aborted', problems: [abortReason] };
+  const summary = `${operations.length} operations on ${byKey.size} keys, ${episodes.length} faults; ${availability.summary}`;
+  const problems = [...violations.map(({ key, reason }) => `${key}: ${reason}`), ...availability.problems];
+  if (problems.length === 0) return { isOk: true, lines: [`ok   torture seed ${seed}: ${summary}`] };
+  const [first] = violations;
+  const lines = [
+    ...(first === undefined
+      ? []
+      : [`History of ${first.key}:`, ...historyLines(byKey.get(first.key)!, first)]),
+    ...problems,
+    summary,
+    `To repeat the schedule: ${repeatCommand}`,
+    `FAIL torture seed ${seed}: ${problems[0]!.split('\n')[0]}`,
+  ];
+  return { isOk: false, lines };
+}
+
+/** All operations that started before the violation was complete. Those that it names are marked. */
+function historyLines(history: readonly Operation[], { operations }: Violation): string[] {
+  const untilMs = operations.length === 0 ? Infinity : Math.max(...operations.map(({ endMs }) => endMs));
+  return history
+    .filter(({ startMs }) => startMs <= untilMs)
+    .sort((a, b) => a.startMs - b.startMs)
+    .map((operation) => `${operations.includes(operation) ? '>' : ' '} ${formatOperation(operation)}`);
+}

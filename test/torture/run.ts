@@ -1,0 +1,89 @@
+/** One run: starts the cluster and the load, injects faults until the time is up, and collects the history. */
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { messageOf } from '../../src/base/errors.js';
+import { SeededRandom } from '../../src/base/seeded-random.js';
+import { expectLoad, type ProgramName } from '../process/program.js';
+import { ProxiedCluster } from '../support/proxied-cluster.js';
+import type { Episode } from './availability.js';
+import { loadLibrary } from './clients/library.js';
+import { faultSchedule, NODES_AT_START } from './faults.js';
+import { formatTime, History } from './history.js';
+import { Load } from './load.js';
+import type { Options } from './options.js';
+import { CACHE_MB, createWorkloads } from './workloads.js';
+
+/** After the nodes are healthy, the time for delayed traffic to drain and for clients to reconnect. It counts as part of the episode. */
+const DRAIN_MS = 500;
+const CALM_MS = 700;
+
+export class Run {
+  readonly history = new History();
+  readonly episodes: Episode[] = [];
+  /** When the workloads ran. */
+  readonly period = { startMs: 0, endMs: 0 };
+  /** Why the run could not be completed: a node crashed, or the cluster did not recover. */
+  abortReason: string | undefined;
+  readonly #options: Options;
+  #cluster: ProxiedCluster | undefined;
+  #load: Load | undefined;
+
+  constructor(options: Options) {
+    this.#options = options;
+  }
+
+  /** The history is complete afterwards, even if the run was aborted. */
+  async execute(): Promise<void> {
+    try {
+      await this.#execute();
+    } catch (error) {
+      this.abortReason = messageOf(error);
+      console.log(this.#cluster?.real.logs() ?? '');
+      // A worker's own error cannot add to the reason above.
+      await this.#load?.stop().catch(() => {});
+    }
+    await this.close();
+  }
+
+  /** Kills the nodes and removes their directories. */
+  async close(): Promise<void> {
+    await Promise.all([this.#load?.close(), this.#cluster?.close()]);
+  }
+
+  async #execute(): Promise<void> {
+    const { seed, build, clientBuild, nodeOptions } = this.#options;
+    expectLoad();
+    const program = join(build, 'dist/cli/kvd.js') as ProgramName;
+    const cluster = await ProxiedCluster.create({
+      program,
+      options: ['--cache-mb', `${CACHE_MB}`, ...nodeOptions],
+    });
+    this.#cluster = cluster;
+    await cluster.form(NODES_AT_START);
+    const random = new SeededRandom(seed);
+    const library = await loadLibrary(clientBuild);
+    this.#load = new Load({ cluster, library, history: this.history, seed: random.u32() });
+    await this.#load.start(createWorkloads());
+    this.period.startMs = this.history.nowMs();
+    await this.#injectFaults(cluster, random);
+    this.period.endMs = this.history.nowMs();
+    await this.#load.stop();
+    await this.#load.readAllKeys();
+    await cluster.healthy();
+  }
+
+  async #injectFaults(cluster: ProxiedCluster, random: SeededRandom): Promise<void> {
+    const schedule = faultSchedule(random);
+    await sleep(2 * CALM_MS);
+    do {
+      const { description, inject } = schedule.next().value;
+      const startMs = this.history.nowMs();
+      console.log(`${formatTime(startMs).padStart(9)} ${description}`);
+      await inject(cluster);
+      await cluster.healthy();
+      await sleep(DRAIN_MS);
+      this.episodes.push({ description, startMs, endMs: this.history.nowMs() });
+      await sleep(CALM_MS);
+    } while (this.history.nowMs() < this.period.startMs + this.#options.seconds * 1000);
+  }
+}

@@ -1,0 +1,58 @@
+/** One sequential client of a run: what a workload uses to make values, send commands and have them recorded. */
+import { SeededRandom } from '../../src/base/seeded-random.js';
+import { pickWeighted } from '../simulation/weighted.js';
+import { markOf } from '../support/appends.js';
+import type { Client } from './clients/client.js';
+import type { History, Outcome } from './history.js';
+import type { Command } from './model.js';
+
+/** Relative frequencies of commands. */
+export type Mix = Partial<Record<Exclude<Command['kind'], 'lock' | 'release'>, number>>;
+
+const BATCH_KEYS = 50;
+
+export class Worker {
+  readonly name: string;
+  readonly client: Client;
+  readonly history: History;
+  readonly random: SeededRandom;
+  readonly #id: number;
+  #values = 0;
+
+  constructor(fields: { id: number; protocol: string; client: Client; history: History; seed: number }) {
+    this.name = `${fields.protocol}-${fields.id}`;
+    this.client = fields.client;
+    this.history = fields.history;
+    this.random = new SeededRandom(fields.seed);
+    this.#id = fields.id;
+  }
+
+  /** A token that no other operation of the run writes. */
+  uniqueValue(): string {
+    return markOf(`${this.#id}.${(this.#values++).toString(36).padStart(3, '0')}`);
+  }
+
+  send(key: string, command: Command): Promise<Outcome> {
+    return this.history.record(this.name, key, command, () => this.client.send(key, command));
+  }
+
+  /** Sends one command to each key, several at a time. Only the library client can do that. */
+  async sendToAll(keys: readonly string[], command: (key: string) => Command): Promise<void> {
+    for (let i = 0; i < keys.length; i += BATCH_KEYS)
+      await Promise.all(keys.slice(i, i + BATCH_KEYS).map((key) => this.send(key, command(key))));
+  }
+
+  /** Sends one of the commands in `mix` that the client supports. */
+  async sendOneOf(key: string, mix: Mix, value = this.uniqueValue()): Promise<Outcome> {
+    const choices = Object.entries(mix)
+      .map(([kind, weight]) => ({ kind: kind as keyof Mix, weight }))
+      .filter(({ kind }) => this.client.supports(kind));
+    const { kind } = pickWeighted(choices, this.random);
+    if (kind === 'get' || kind === 'delete' || kind === 'getAndDelete' || kind === 'increment')
+      return this.send(key, { kind });
+    if (kind !== 'compareAndSet') return this.send(key, { kind, value });
+    const read = await this.send(key, { kind: 'get' });
+    if (read.status !== 'ok' || typeof read.reply !== 'string') return read;
+    return this.send(key, { kind, expected: read.reply, value });
+  }
+}
