@@ -1,50 +1,133 @@
-/**
- * A cluster under load whose nodes are stopped and started again one by one, as when each gets a new version, and that grows meanwhile.
- * `QUORAL_OTHER_BUILD` names a built checkout of the version that the nodes have at first; unless told it is this one.
- */
+/** Rolling upgrades from the last release to this build, and back, under load. */
 import { join } from 'node:path';
-import t from 'tap';
+import t, { type Test } from 'tap';
+import { projectRoot } from '../support/project-root.js';
+import { type Launch, ProxiedCluster } from '../support/proxied-cluster.js';
 import { RealCluster } from '../support/real-cluster.js';
-import type { ProgramName } from './program.js';
+import { testWithRelease } from '../support/released-build.js';
+import { CounterLoad } from './counter-load.js';
+import { expectLoad, type ProgramName, until } from './program.js';
 import { stopAndCompare, untilInSync } from './replica-data.js';
 import { Writers } from './writers.js';
 
-const { QUORAL_OTHER_BUILD: OTHER } = process.env;
-const BEFORE = OTHER === undefined ? 'kvd' : (join(OTHER, 'dist/cli/kvd.js') as ProgramName);
+const NAMES = ['n1', 'n2', 'n3'];
+const CURRENT: Launch = { program: 'kvd', options: [] };
+const HOLDING: Launch = { program: 'kvd', options: ['--hold-feature-level'] };
 
-t.test('no request fails, and nothing is lost', async (t) => {
-  t.comment(`first version: ${BEFORE}`);
-  const cluster = await RealCluster.start(t, 3, [], BEFORE);
-  const client = await cluster.client();
-  const writers = new Writers({
-    client,
-    writers: 8,
-    keysEach: 30,
-    deleteEvery: 7,
-    prefix: 'load',
-    pauseMs: 10,
-  });
-  await writers.progress(10);
-  const failures: unknown[] = [];
-  for (const name of ['n1', 'n2', 'n3']) {
-    const { address, data } = cluster.node(name);
-    const before = writers.failures.length;
-    await cluster.node(name).end('SIGTERM');
-    await (await cluster.add({ name, address, data })).up();
-    await cluster.agree();
+expectLoad();
+
+await testWithRelease(
+  t,
+  'an upgrade counts every increment once and raises the feature level',
+  async (t, release) => {
+    const { cluster, load } = await startUnderLoad(t, release);
+    await restartEach(cluster, load, CURRENT, ['n1', 'n2']);
+    t.strictSame(await levelsOf(cluster, ['n1', 'n2']), [1, 1], 'the level stays while a released node runs');
+    await restartEach(cluster, load, CURRENT, ['n3']);
+    await until('the level is 2', async () => (await levelsOf(cluster, NAMES)).every((level) => level === 2));
+    await load.progress();
+    await load.progress();
+    await load.verify(t);
+
+    await cluster.stop('n1', 'SIGTERM');
+    const downgraded = await cluster.prepare('n1', launchOf(release));
+    downgraded.start();
+    t.equal((await downgraded.program.ended()).code, 1, 'the release refuses the data directory');
+    t.match(downgraded.program.stderr, /feature level/, 'and its message names the feature level');
+    await cluster.start('n1', CURRENT);
+    t.strictSame(await levelsOf(cluster, ['n1']), [2], 'this build still opens the directory');
+  },
+);
+
+await testWithRelease(
+  t,
+  'a rollback under --hold-feature-level counts every increment once',
+  async (t, release) => {
+    const { cluster, load } = await startUnderLoad(t, release);
+    await restartEach(cluster, load, HOLDING, NAMES);
+    await load.progress();
+    t.strictSame(await levelsOf(cluster, NAMES), [1, 1, 1], 'the level is held');
+    await restartEach(cluster, load, launchOf(release), NAMES);
+    await load.verify(t);
+  },
+);
+
+await testWithRelease(
+  t,
+  'a released node joins during an upgrade, and no plain write is lost',
+  async (t, release) => {
+    const { program } = launchOf(release);
+    const cluster = await RealCluster.start(t, 3, [], program);
+    const client = await cluster.client();
+    const writers = new Writers({
+      client,
+      writers: 8,
+      keysEach: 30,
+      deleteEvery: 7,
+      prefix: 'load',
+      pauseMs: 10,
+    });
     await writers.progress(10);
-    // A node of before may have left in doubt what it was asked last.
-    failures.push(
-      ...(OTHER === undefined ? writers.failures.slice(before) : writers.unexplained(before, address)),
+    for (const name of NAMES) {
+      const { address, data } = cluster.node(name);
+      await cluster.node(name).end('SIGTERM');
+      await (await cluster.add({ name, address, data })).up();
+      await cluster.agree();
+      await writers.progress(10);
+      if (name !== 'n1') continue;
+      await (await cluster.add({ name: 'n4', join: [address], program })).up();
+      await cluster.agree();
+    }
+    await writers.stop();
+    t.strictSame(
+      [writers.wrong, writers.failedReads, writers.failures],
+      [[], [], []],
+      `${writers.rounds} rounds`,
     );
-    // There are two versions now: what both must do together is more than to store.
-    if (name !== 'n1') continue;
-    await (await cluster.add({ name: 'n4', join: [address], program: BEFORE })).up();
-    await cluster.agree();
+    await untilInSync(cluster);
+    const data = await stopAndCompare(cluster, await client.ring());
+    t.strictSame([data.problems, data.hints], [[], 0], `all replicas agree on ${data.keys} keys`);
+  },
+);
+
+function launchOf(release: string): Launch {
+  return { program: join(release, 'dist/cli/kvd.js') as ProgramName, options: [] };
+}
+
+async function startUnderLoad(
+  t: Test,
+  release: string,
+): Promise<{ cluster: ProxiedCluster; load: CounterLoad }> {
+  const cluster = await ProxiedCluster.create(launchOf(release));
+  t.teardown(async () => {
+    if (!t.passing()) process.stderr.write(`${cluster.real.logs()}\n`);
+    await cluster.close();
+  });
+  await cluster.form(NAMES.length);
+  const load = await CounterLoad.start(t, cluster, [
+    { name: 'this library', protocol: 'library', build: projectRoot() },
+    { name: 'the released library', protocol: 'library', build: release },
+    { name: 'Redis INCR through all nodes', protocol: 'redis', build: projectRoot() },
+  ]);
+  await load.progress();
+  return { cluster, load };
+}
+
+async function restartEach(
+  cluster: ProxiedCluster,
+  load: CounterLoad,
+  launch: Launch,
+  names: readonly string[],
+): Promise<void> {
+  for (const name of names) {
+    await cluster.stop(name, 'SIGTERM');
+    await cluster.start(name, launch);
+    await cluster.healthy();
+    await load.progress();
   }
-  await writers.stop();
-  t.same([writers.wrong, writers.failedReads, failures], [[], [], []], `${writers.rounds} rounds`);
-  await untilInSync(cluster);
-  const data = await stopAndCompare(cluster, await client.ring());
-  t.same([data.problems, data.hints], [[], 0], `every replica holds the same, of ${data.keys} keys`);
-});
+}
+
+async function levelsOf(cluster: ProxiedCluster, names: readonly string[]): Promise<number[]> {
+  const views = await Promise.all(names.map((name) => cluster.real.status(name)));
+  return views.map(({ featureLevel }) => (featureLevel as { current: number }).current);
+}

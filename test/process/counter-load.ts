@@ -1,0 +1,106 @@
+/**
+ * Increments from several client libraries and from Redis clients, while the proxy keeps dropping replies to the libraries, which
+ * must retry. Redis clients cannot retry, so their replies are not dropped.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Test } from 'tap';
+import { LIBRARY } from '../support/fault-proxy.js';
+import type { ProxiedCluster } from '../support/proxied-cluster.js';
+import { loadLibrary } from '../torture/clients/library.js';
+import { formatOperation, History } from '../torture/history.js';
+import { Load } from '../torture/load.js';
+import { checkKey } from '../torture/safety.js';
+import { hotKey, type Protocol } from '../torture/workloads.js';
+import { until } from './program.js';
+
+/** Clients whose error rate is judged together. */
+export interface ClientGroup {
+  readonly name: string;
+  readonly protocol: Protocol;
+  /** The root of the checkout whose library is used. */
+  readonly build: string;
+}
+
+const ERROR_RATE_MAX = 0.001;
+const WORKERS_PER_KEY = 4;
+const KEYS_PER_GROUP = 2;
+/** Per group and stage. A test has at least five stages, so that the bound on the error rate is more than one error. */
+const STAGE_INCREMENTS = 600;
+const DROP_MS = 40;
+const BETWEEN_DROPS_MS = 300;
+
+export class CounterLoad {
+  readonly #cluster: ProxiedCluster;
+  readonly #groups: { readonly name: string; readonly history: History; readonly load: Load }[] = [];
+  #dropping: Promise<void> | undefined;
+  #isStopping = false;
+
+  private constructor(cluster: ProxiedCluster) {
+    this.#cluster = cluster;
+  }
+
+  static async start(t: Test, cluster: ProxiedCluster, groups: readonly ClientGroup[]): Promise<CounterLoad> {
+    const counters = new CounterLoad(cluster);
+    t.teardown(() => counters.#close());
+    for (const group of groups) await counters.#startGroup(group);
+    counters.#dropping = counters.#dropReplies();
+    return counters;
+  }
+
+  /** Waits until every group has sent more increments, and more replies have been dropped. */
+  async progress(): Promise<void> {
+    const { proxy } = this.#cluster;
+    const dropped = proxy.droppedChunks;
+    const goals = this.#groups.map(({ history }) => history.count + STAGE_INCREMENTS);
+    await until('the increments go on', () =>
+      this.#groups.every(({ history }, i) => history.count >= goals[i]!),
+    );
+    await until('a reply is dropped', () => proxy.droppedChunks > dropped);
+  }
+
+  /** Stops the load and asserts that every sum and final value is exact, and that few increments failed. */
+  async verify(t: Test): Promise<void> {
+    this.#isStopping = true;
+    await Promise.all([this.#dropping, ...this.#groups.map(({ load }) => load.stop())]);
+    t.comment(`replies were dropped ${this.#cluster.proxy.droppedChunks} times`);
+    for (const { name, history, load } of this.#groups) {
+      const increments = history.operations;
+      await load.readAllKeys();
+      const violations = [...history.byKey].flatMap(([key, operations]) => {
+        const violation = checkKey(operations);
+        return violation === undefined ? [] : [`${key}: ${violation.reason}`];
+      });
+      t.strictSame(violations, [], `${name}: no increment is counted twice or lost`);
+      const errors = increments.filter(({ outcome }) => outcome.status !== 'ok').map(formatOperation);
+      const rate = `${name}: ${errors.length} of ${increments.length} increments failed`;
+      t.ok(errors.length < ERROR_RATE_MAX * increments.length, rate, { errors });
+    }
+  }
+
+  async #startGroup({ name, protocol, build }: ClientGroup): Promise<void> {
+    const seed = this.#groups.length;
+    const history = new History();
+    const load = new Load({ cluster: this.#cluster, library: await loadLibrary(build), history, seed });
+    this.#groups.push({ name, history, load });
+    const workers = Array.from({ length: WORKERS_PER_KEY }, () => protocol);
+    const workloads = Array.from({ length: KEYS_PER_GROUP }, (_, i) =>
+      hotKey(`counter-${seed}-${i}`, workers, (worker, key) => worker.send(key, { kind: 'increment' })),
+    );
+    await load.start(workloads);
+  }
+
+  async #dropReplies(): Promise<void> {
+    const { names, proxy } = this.#cluster;
+    for (let i = 0; !this.#isStopping; i++) {
+      const heal = proxy.drop((from, to) => from === names[i % names.length] && to === LIBRARY);
+      await sleep(DROP_MS);
+      heal();
+      await sleep(BETWEEN_DROPS_MS);
+    }
+  }
+
+  async #close(): Promise<void> {
+    this.#isStopping = true;
+    await Promise.all(this.#groups.map(({ load }) => load.close()));
+  }
+}

@@ -1,0 +1,86 @@
+/** The last release, built from git history, for tests of compatibility. The build is cached in `node_modules/.cache`. */
+import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { mkdir, mkdtemp, readFile, rename, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import type { Test } from 'tap';
+import { projectRoot } from './project-root.js';
+
+/** In full, because `git fetch` accepts no abbreviation. */
+const RELEASED_COMMIT = 'a7669d5cae0fd068ff7b2a33c6540edda47c8ee2';
+const FETCH_MS_MAX = 60_000;
+
+const exec = promisify(execFile);
+
+/**
+ * Runs a test with the root of the built release. If the commit is unavailable, as in a tarball, the test is skipped with that
+ * reason, or fails under `QUORAL_CLIENT_TOOLS=required`.
+ */
+export async function testWithRelease(
+  t: Test,
+  name: string,
+  body: (t: Test, release: string) => Promise<void>,
+): Promise<void> {
+  const release = await releasedBuild();
+  const reason = `commit ${RELEASED_COMMIT} is not in the git history and cannot be fetched`;
+  if (release !== undefined) await t.test(name, (t) => body(t, release));
+  else if (process.env.QUORAL_CLIENT_TOOLS === 'required') t.fail(`${name}: ${reason}`);
+  else await t.test(name, { skip: reason }, async () => {});
+}
+
+/** @returns undefined if the commit is unavailable. @throws Error if the build fails. */
+async function releasedBuild(): Promise<string | undefined> {
+  const cache = join(projectRoot(), 'node_modules/.cache');
+  const release = join(cache, `quoral-${RELEASED_COMMIT}`);
+  if (existsSync(release)) return release;
+  if (!(await obtainCommit())) return undefined;
+  await mkdir(cache, { recursive: true });
+  const draft = await mkdtemp(`${release}-`);
+  try {
+    await build(draft);
+    // The rename publishes a complete build, unless another test process was faster.
+    await rename(draft, release).catch((error) => {
+      if (!existsSync(release)) throw error;
+    });
+  } finally {
+    await rm(draft, { recursive: true, force: true });
+  }
+  return release;
+}
+
+async function obtainCommit(): Promise<boolean> {
+  const options = {
+    cwd: projectRoot(),
+    timeout: FETCH_MS_MAX,
+    env: { ...process.env, GIT_TERMINAL_PROMPT: '0' },
+  };
+  const succeeds = (...args: string[]) =>
+    exec('git', args, options).then(
+      () => true,
+      () => false,
+    );
+  return (await succeeds('cat-file', '-e', RELEASED_COMMIT)) || succeeds('fetch', 'origin', RELEASED_COMMIT);
+}
+
+async function build(directory: string): Promise<void> {
+  const archive = join(directory, 'source.tar');
+  await exec('git', ['archive', '--output', archive, RELEASED_COMMIT], { cwd: projectRoot() });
+  await exec('tar', ['-xf', archive], { cwd: directory });
+  await rm(archive);
+  // Node and npm search parent directories, so the release finds this checkout's packages unless it installs its own.
+  if (!(await hasSamePackages(directory))) await exec('npm', ['ci'], { cwd: directory });
+  await exec('npm', ['run', 'build'], { cwd: directory });
+}
+
+/** Whether this checkout locks every package of the release at the same version. */
+async function hasSamePackages(release: string): Promise<boolean> {
+  const [theirs, ours] = await Promise.all([lockedPackages(release), lockedPackages(projectRoot())]);
+  return Object.entries(theirs).every(
+    ([path, { version }]) => path === '' || ours[path]?.version === version,
+  );
+}
+
+async function lockedPackages(root: string): Promise<Record<string, { readonly version?: string }>> {
+  return JSON.parse(await readFile(join(root, 'package-lock.json'), 'utf8')).packages;
+}
