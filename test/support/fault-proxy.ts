@@ -11,8 +11,13 @@ import { HEADER_BYTES, LENGTH_BYTES, TYPE_OFFSET } from '../../src/wire/frame.js
 import { HELLO } from '../../src/wire/message-type.js';
 import { HOST } from '../process/ports.js';
 
-/** The name of every endpoint that is not a member. */
-export const CLIENT = 'client';
+/** The names of endpoints that are not members: a client of the native protocol, and one of Redis or HTTP. */
+export const LIBRARY = '(library)';
+const OTHER_CLIENT = '(other client)';
+
+export function isClient(name: string): boolean {
+  return name === LIBRARY || name === OTHER_CLIENT;
+}
 
 /** Selects directions of traffic by the names of sender and receiver. */
 export type Route = (from: string, to: string) => boolean;
@@ -24,8 +29,8 @@ export type Heal = () => void;
 const LINGER_MS = 100;
 
 export class FaultProxy {
-  /** Bytes that {@link drop} has discarded. */
-  droppedBytes = 0;
+  /** Socket reads that {@link drop} has discarded. */
+  droppedChunks = 0;
   readonly #servers: Server[] = [];
   readonly #sockets = new Set<Socket>();
   readonly #streams = new Set<Stream>();
@@ -58,7 +63,7 @@ export class FaultProxy {
   /** Discards the traffic of current connections. Healing resets them. */
   drop(route: Route): Heal {
     const streams = this.#select(route);
-    for (const stream of streams) stream.divert((bytes) => (this.droppedBytes += bytes.length));
+    for (const stream of streams) stream.divert(() => this.droppedChunks++);
     return () => {
       for (const stream of streams) stream.reset();
     };
@@ -187,10 +192,10 @@ class Stream {
 /** The name of the endpoint that opened a connection with these bytes; undefined while more bytes are needed. */
 function diallerOf(head: Buffer): string | undefined {
   // Redis and HTTP requests begin with a printable character.
-  if (head[0] !== 0) return CLIENT;
+  if (head[0] !== 0) return OTHER_CLIENT;
   if (head.length < HEADER_BYTES) return undefined;
   const end = LENGTH_BYTES + head.readUInt32BE(0);
   if (head.length < end) return undefined;
   const hello = head[TYPE_OFFSET] === HELLO ? decodeBody(head.subarray(HEADER_BYTES, end)) : undefined;
-  return hello?.role === 'peer' ? String(hello.name) : CLIENT;
+  return hello?.role === 'peer' ? String(hello.name) : LIBRARY;
 }

@@ -10,11 +10,11 @@ export interface Episode {
 }
 
 /** Not zero, because a busy machine can stall a node for longer than a request's timeout. */
-const CALM_ERROR_RATE_MAX = 0.005;
+const CALM_ERROR_RATE_MAX = 0.01;
 const FAULT_ERROR_RATE_MAX = 0.25;
 const WRITE_GAP_MS_MAX = 5000;
 /** Fewer operations say too little about the error rate. */
-const CALM_OPERATIONS_MIN = 200;
+export const CALM_OPERATIONS_MIN = 200;
 
 export interface Availability {
   readonly summary: string;

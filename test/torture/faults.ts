@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '../../src/ports/random.js';
-import { CLIENT, type Heal, type Route } from '../support/fault-proxy.js';
+import { type Heal, isClient, type Route } from '../support/fault-proxy.js';
 import type { ProxiedCluster } from '../support/proxied-cluster.js';
 
 export interface Fault {
@@ -28,15 +28,15 @@ export const NODES_AT_START = 4;
 const requestsTo =
   (node: string): Route =>
   (from, to) =>
-    from === CLIENT && to === node;
+    isClient(from) && to === node;
 const repliesOf =
   (node: string): Route =>
   (from, to) =>
-    from === node && to === CLIENT;
+    from === node && isClient(to);
 const toPeersOf =
   (node: string): Route =>
   (from, to) =>
-    from === node && to !== CLIENT;
+    from === node && !isClient(to);
 
 /** One round of the schedule, in random order. */
 const ROUND = [
@@ -93,7 +93,7 @@ function delayToPeers({ node, other, pick }: Draw): Fault {
 /** Successive attempts of a request each reach only their own coordinator. */
 function delayAllPeers({ pick }: Draw): Fault {
   const ms = pick(300, 600, 1100);
-  const route: Route = (from, to) => from !== CLIENT && to !== CLIENT;
+  const route: Route = (from, to) => !isClient(from) && !isClient(to);
   return {
     description: `delay all peer traffic by ${ms} ms`,
     inject: ({ proxy }) => healAfter(1200, proxy.delay(route, ms)),

@@ -19,6 +19,8 @@ const VALUE_CHARS_SHOWN = 48;
 
 export class History {
   readonly byKey = new Map<string, Operation[]>();
+  /** Operations that have ended. */
+  count = 0;
   readonly #originMs = performance.now();
 
   nowMs(): number {
@@ -42,6 +44,7 @@ export class History {
     const operations = this.byKey.get(key);
     if (operations === undefined) this.byKey.set(key, [operation]);
     else operations.push(operation);
+    this.count++;
     return outcome;
   }
 }

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { messageOf } from '../../src/base/errors.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
-import { expectLoad, type ProgramName } from '../process/program.js';
+import { expectLoad, type ProgramName, until } from '../process/program.js';
 import { ProxiedCluster } from '../support/proxied-cluster.js';
-import type { Episode } from './availability.js';
+import { CALM_OPERATIONS_MIN, type Episode } from './availability.js';
 import { loadLibrary } from './clients/library.js';
 import { faultSchedule, NODES_AT_START } from './faults.js';
 import { formatTime, History } from './history.js';
@@ -74,7 +74,7 @@ export class Run {
 
   async #injectFaults(cluster: ProxiedCluster, random: SeededRandom): Promise<void> {
     const schedule = faultSchedule(random);
-    await sleep(2 * CALM_MS);
+    await this.#runWithoutFaults();
     do {
       const { description, inject } = schedule.next().value;
       const startMs = this.history.nowMs();
@@ -83,7 +83,13 @@ export class Run {
       await cluster.healthy();
       await sleep(DRAIN_MS);
       this.episodes.push({ description, startMs, endMs: this.history.nowMs() });
-      await sleep(CALM_MS);
+      await this.#runWithoutFaults();
     } while (this.history.nowMs() < this.period.startMs + this.#options.seconds * 1000);
+  }
+
+  async #runWithoutFaults(): Promise<void> {
+    const count = this.history.count + CALM_OPERATIONS_MIN;
+    await sleep(CALM_MS);
+    await until('the load makes progress', () => this.history.count >= count);
   }
 }

@@ -62,7 +62,7 @@ export function isLockKey(key: string): boolean {
 }
 
 /** All workers use one key. It is replaced regularly, because long histories and unknown outcomes make the search expensive. */
-function hotKey(
+export function hotKey(
   name: string,
   workers: readonly Protocol[],
   step: (worker: Worker, key: string) => Promise<Outcome>,
