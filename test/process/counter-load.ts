@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Test } from 'tap';
 import { LIBRARY } from '../support/fault-proxy.js';
 import type { ProxiedCluster } from '../support/proxied-cluster.js';
+import { PATIENT } from '../support/real-cluster.js';
 import { loadLibrary } from '../torture/clients/library.js';
 import { formatOperation, History } from '../torture/history.js';
 import { Load } from '../torture/load.js';
@@ -27,7 +28,8 @@ const KEYS_PER_GROUP = 2;
 /** Per group and stage. A test has at least five stages, so that the bound on the error rate is more than one error. */
 const STAGE_INCREMENTS = 600;
 const DROP_MS = 40;
-const BETWEEN_DROPS_MS = 300;
+/** Drops are paced by progress, not by time: on a slow machine they would otherwise hit every attempt of one increment. */
+const INCREMENTS_BETWEEN_DROPS = 80;
 
 export class CounterLoad {
   readonly #cluster: ProxiedCluster;
@@ -51,10 +53,7 @@ export class CounterLoad {
   async progress(): Promise<void> {
     const { proxy } = this.#cluster;
     const dropped = proxy.droppedChunks;
-    const goals = this.#groups.map(({ history }) => history.count + STAGE_INCREMENTS);
-    await until('the increments go on', () =>
-      this.#groups.every(({ history }, i) => history.count >= goals[i]!),
-    );
+    await until('the increments go on', this.#goal(STAGE_INCREMENTS));
     await until('a reply is dropped', () => proxy.droppedChunks > dropped);
   }
 
@@ -73,14 +72,15 @@ export class CounterLoad {
       t.strictSame(violations, [], `${name}: no increment is counted twice or lost`);
       const errors = increments.filter(({ outcome }) => outcome.status !== 'ok').map(formatOperation);
       const rate = `${name}: ${errors.length} of ${increments.length} increments failed`;
-      t.ok(errors.length < ERROR_RATE_MAX * increments.length, rate, { errors });
+      t.ok(errors.length < ERROR_RATE_MAX * increments.length, rate, { errors: errors.slice(0, 20) });
     }
   }
 
   async #startGroup({ name, protocol, build }: ClientGroup): Promise<void> {
     const seed = this.#groups.length;
     const history = new History();
-    const load = new Load({ cluster: this.#cluster, library: await loadLibrary(build), history, seed });
+    const library = await loadLibrary(build);
+    const load = new Load({ cluster: this.#cluster, library, libraryOptions: PATIENT, history, seed });
     this.#groups.push({ name, history, load });
     const workers = Array.from({ length: WORKERS_PER_KEY }, () => protocol);
     const workloads = Array.from({ length: KEYS_PER_GROUP }, (_, i) =>
@@ -95,8 +95,15 @@ export class CounterLoad {
       const heal = proxy.drop((from, to) => from === names[i % names.length] && to === LIBRARY);
       await sleep(DROP_MS);
       heal();
-      await sleep(BETWEEN_DROPS_MS);
+      const hasAdvanced = this.#goal(INCREMENTS_BETWEEN_DROPS);
+      while (!hasAdvanced() && !this.#isStopping) await sleep(DROP_MS);
     }
+  }
+
+  /** A condition that holds once every group has completed so many more increments. */
+  #goal(increments: number): () => boolean {
+    const goals = this.#groups.map(({ history }) => history.count + increments);
+    return () => this.#groups.every(({ history }, i) => history.count >= goals[i]!);
   }
 
   async #close(): Promise<void> {

@@ -1,6 +1,7 @@
 /** Runs the workers of some workloads against a cluster, and records what they see. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SeededRandom } from '../../src/base/seeded-random.js';
+import type { ConnectOptions } from '../../src/client/index.js';
 import type { ProxiedCluster } from '../support/proxied-cluster.js';
 import type { Client } from './clients/client.js';
 import { HttpClient } from './clients/http.js';
@@ -13,6 +14,7 @@ import { isLockKey, type Protocol, type Workload } from './workloads.js';
 export interface LoadOptions {
   readonly cluster: ProxiedCluster;
   readonly library: Library;
+  readonly libraryOptions?: ConnectOptions;
   readonly history: History;
   readonly seed: number;
 }
@@ -91,13 +93,14 @@ export class Load {
   }
 
   async #connect(protocol: Protocol, random: SeededRandom): Promise<Client> {
-    const { cluster, library } = this.#options;
+    const { cluster, library, libraryOptions } = this.#options;
     const anyNode = () => cluster.endpoints[random.below(cluster.endpoints.length)]!;
     if (protocol === 'redis') return new RedisClient(() => anyNode().address);
     if (protocol === 'http') return new HttpClient(() => anyNode().httpAddress);
     return LibraryClient.connect(
       library,
       cluster.endpoints.map(({ address }) => address),
+      libraryOptions,
     );
   }
 }
