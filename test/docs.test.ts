@@ -34,6 +34,6 @@ t.test('paths of files and links to pages exist', async (t) => {
     for (const [, link] of text.matchAll(/\]\((?!https?:|#)([^)#\s]+)[^)]*\)/g))
       if (!existsSync(join(ROOT, dirname(page), link!))) lost.push(`${page}: ${link}`);
   }
-  t.same(lost, []);
+  t.strictSame(lost, []);
   t.ok(pages().length > 10);
 });

@@ -56,7 +56,7 @@ t.test('imports that go down are fine', async (t) => {
     ['src/storage/level-engine.ts', 'classic-level'],
   ];
   for (const [path, specifier] of fine)
-    t.same(found(path, importOf(specifier)), [], `${path} ← ${specifier}`);
+    t.strictSame(found(path, importOf(specifier)), [], `${path} ← ${specifier}`);
 });
 
 t.test('imports that go up, aside or outside are found', async (t) => {
@@ -91,7 +91,7 @@ t.test('imports that go up, aside or outside are found', async (t) => {
   for (const [path, specifier, message] of wrong) {
     const messages = found(path, importOf(specifier));
     t.equal(messages.length, 1, `${path} ← ${specifier}`);
-    t.match(messages[0], message);
+    t.matchStrict(messages[0], message);
   }
 });
 
@@ -108,7 +108,7 @@ t.test('every form of import counts', async (t) => {
     `import {\n  x,\n} from '../node/node.js';`,
     `import{x}from'../node/node.js';`,
   ];
-  for (const form of forms) t.match(found('src/base/x.ts', form), [/floor 0.*floor 7/], form);
+  for (const form of forms) t.matchStrict(found('src/base/x.ts', form), [/floor 0.*floor 7/], form);
   const none = [
     `// import { x } from '../node/node.js';`,
     `/* import '../node/node.js'; */`,
@@ -116,7 +116,7 @@ t.test('every form of import counts', async (t) => {
     `const text = \`import '../node/node.js'\`;`,
     `const bytes = Buffer.from('../node/node.js');`,
   ];
-  for (const form of none) t.same(found('src/base/x.ts', form), [], form);
+  for (const form of none) t.strictSame(found('src/base/x.ts', form), [], form);
 });
 
 t.test('globals that only src/os/ may use are found elsewhere', async (t) => {
@@ -141,11 +141,11 @@ t.test('globals that only src/os/ may use are found elsewhere', async (t) => {
   ];
   for (const line of banned) {
     t.equal(found('src/wire/x.ts', line).length, 1, line);
-    t.same(found('src/os/x.ts', line), [], `${line} in os`);
-    t.same(found('cli/x.ts', line), [], `${line} in cli`);
-    t.same(found('test/x.ts', line), [], `${line} in test`);
+    t.strictSame(found('src/os/x.ts', line), [], `${line} in os`);
+    t.strictSame(found('cli/x.ts', line), [], `${line} in cli`);
+    t.strictSame(found('test/x.ts', line), [], `${line} in test`);
   }
-  t.same(found('src/server/x.ts', `process.on('SIGTERM', f);`), [], 'server knows signals');
+  t.strictSame(found('src/server/x.ts', `process.on('SIGTERM', f);`), [], 'server knows signals');
   t.equal(found('src/server/x.ts', 'console.log(1);').length, 1);
   t.equal(found('src/server/x.ts', 'setTimeout(f, 1);').length, 1);
 });
@@ -163,7 +163,7 @@ t.test('what only looks like a banned global is fine', async (t) => {
     'const options = { setTimeout: f };',
     'const updated = toDate(x);',
   ];
-  for (const line of fine) t.same(found('src/wire/x.ts', line), [], line);
+  for (const line of fine) t.strictSame(found('src/wire/x.ts', line), [], line);
 });
 
 t.test('habits', async (t) => {
@@ -181,7 +181,7 @@ t.test('habits', async (t) => {
   ];
   for (const [line, message] of bad) {
     for (const path of ['src/wire/x.ts', 'cli/x.ts', 'bench/x.ts', 'test/x.test.ts']) {
-      t.match(found(path, line)[0], message, `${path}: ${line}`);
+      t.matchStrict(found(path, line)[0], message, `${path}: ${line}`);
     }
   }
   const fine = [
@@ -195,7 +195,7 @@ t.test('habits', async (t) => {
     'import t from "tap";',
   ];
   for (const line of fine)
-    t.same(
+    t.strictSame(
       found('src/wire/x.ts', line).filter((message) => !/tap/.test(message)),
       [],
       line,
@@ -213,7 +213,7 @@ t.test('tests that are left out', async (t) => {
   ];
   for (const line of bad) {
     t.equal(found('test/x.test.ts', line).length, 1, line);
-    t.same(found('test/support/x.ts', line), [], 'only in tests');
+    t.strictSame(found('test/support/x.ts', line), [], 'only in tests');
   }
   for (const line of [
     `t.test('skip: none', f);`,
@@ -221,18 +221,18 @@ t.test('tests that are left out', async (t) => {
     '// t.skip would be bad',
     `f({ versionOnly: true });`,
   ]) {
-    t.same(found('test/x.test.ts', line), [], line);
+    t.strictSame(found('test/x.test.ts', line), [], line);
   }
 });
 
 t.test('long files', async (t) => {
-  t.same(checkFile('src/wire/x.ts', 'x;\n'.repeat(500)), []);
-  t.match(checkFile('src/wire/x.ts', 'x;\n'.repeat(501)), [{ line: 501, message: /501 lines/ }]);
+  t.strictSame(checkFile('src/wire/x.ts', 'x;\n'.repeat(500)), []);
+  t.matchStrict(checkFile('src/wire/x.ts', 'x;\n'.repeat(501)), [{ line: 501, message: /501 lines/ }]);
 });
 
 t.test('findings name the line', async (t) => {
   const text = `/*\n${' * any words\n'.repeat(3)} */\nconst a = \`\n\${1}\n\`;\nlet b: any;\n`;
-  t.match(checkFile('src/wire/x.ts', text), [{ path: 'src/wire/x.ts', line: 9 }]);
+  t.matchStrict(checkFile('src/wire/x.ts', text), [{ path: 'src/wire/x.ts', line: 9 }]);
   t.equal(lineAt('a\nb\nc', 4), 3);
 });
 
@@ -248,14 +248,16 @@ t.test('dependencies', async (t) => {
   const check = (...files: SourceFile[]) => checkDependencies(files, manifest);
   const one = file('cli/a.ts', 'commander', 'node:fs', './b.js');
   const two = file('src/wire/body.ts', '@msgpack/msgpack/deep', '@msgpack/msgpack');
-  t.same(check(one, two), []);
-  t.match(check(one, two, file('cli/b.ts', './x.js', 'commander')), [
+  t.strictSame(check(one, two), []);
+  t.matchStrict(check(one, two, file('cli/b.ts', './x.js', 'commander')), [
     { path: 'cli/b.ts', line: 2, message: /imported by cli\/a.ts already/ },
   ]);
-  t.match(check(one), [{ path: 'package.json', message: /msgpack is imported by no/ }]);
-  t.match(check(one, two, file('bench/a.ts', 'left-pad')), [{ message: /left-pad is not a runtime/ }]);
-  t.match(check(one, two, file('cli/c.ts', 'tap')), [{ path: 'cli/c.ts', message: /tap is not a runtime/ }]);
-  t.same(check(one, two, file('bench/a.ts', 'tap')), [], 'the benchmark is not published');
+  t.matchStrict(check(one), [{ path: 'package.json', message: /msgpack is imported by no/ }]);
+  t.matchStrict(check(one, two, file('bench/a.ts', 'left-pad')), [{ message: /left-pad is not a runtime/ }]);
+  t.matchStrict(check(one, two, file('cli/c.ts', 'tap')), [
+    { path: 'cli/c.ts', message: /tap is not a runtime/ },
+  ]);
+  t.strictSame(check(one, two, file('bench/a.ts', 'tap')), [], 'the benchmark is not published');
   t.equal(check(one, two, file('bench/a.ts', 'tap'), file('bench/b.ts', 'tap')).length, 1);
   const typeOnly = { path: 'cli/c.ts', text: `import type { Command } from 'commander';` };
   t.equal(check(one, two, typeOnly).length, 1);
@@ -267,7 +269,7 @@ t.test('folders that import each other are found, also by way of others', async 
     path,
     text: specifiers.map(importOf).join('\n'),
   });
-  t.same(
+  t.strictSame(
     check(
       file('src/node/node.ts', './links/link.js', './options.js'),
       file('src/node/links/link.ts', '../options.js', './frames.js'),
@@ -276,10 +278,13 @@ t.test('folders that import each other are found, also by way of others', async 
     ),
     [],
   );
-  t.same(check(file('src/node/parts.ts', './links/link.js'), file('src/node/links/link.ts', '../parts.js')), [
-    'src/node/parts.ts:1 src/node/parts.ts and src/node/links import each other',
-    'src/node/links/link.ts:1 src/node/links and src/node/parts.ts import each other',
-  ]);
+  t.strictSame(
+    check(file('src/node/parts.ts', './links/link.js'), file('src/node/links/link.ts', '../parts.js')),
+    [
+      'src/node/parts.ts:1 src/node/parts.ts and src/node/links import each other',
+      'src/node/links/link.ts:1 src/node/links and src/node/parts.ts import each other',
+    ],
+  );
   const [a, b, c] = ['a/a', 'b/b', 'c/c'].map((name) => `src/${name}.ts`) as [string, string, string];
   t.equal(check(file(a, '../b/b.js'), file(b, '../c/c.js'), file(c, '../a/a.js')).length, 3);
 });
@@ -310,15 +315,15 @@ t.test('what is code, and what is not', async (t) => {
 t.test('the sources are tidy', async (t) => {
   const files = sourcesUnder('src', 'cli', 'bench', 'test');
   t.ok(files.length > 50, `${files.length} files`);
-  t.same(shown(files.flatMap(({ path, text }) => checkFile(path, text))), []);
+  t.strictSame(shown(files.flatMap(({ path, text }) => checkFile(path, text))), []);
 });
 
 t.test('no folders import each other', async (t) => {
-  t.same(shown(checkCircles(sourcesUnder('src'))), []);
+  t.strictSame(shown(checkCircles(sourcesUnder('src'))), []);
 });
 
 t.test('each dependency is imported by exactly one file', async (t) => {
   const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
   const files = sourcesUnder('src', 'cli', 'bench');
-  t.same(shown(checkDependencies(files, manifest)), []);
+  t.strictSame(shown(checkDependencies(files, manifest)), []);
 });

@@ -18,7 +18,7 @@ const bytes = () => fc.uint8Array({ maxLength: 40 });
 t.test('text becomes UTF-8 and bytes stay the same array', async (t) => {
   const given = Uint8Array.of(1, 2);
   t.equal(toBytes(given), given);
-  t.same([...toBytes('aé€😀')], [0x61, 0xc3, 0xa9, 0xe2, 0x82, 0xac, 0xf0, 0x9f, 0x98, 0x80]);
+  t.strictSame([...toBytes('aé€😀')], [0x61, 0xc3, 0xa9, 0xe2, 0x82, 0xac, 0xf0, 0x9f, 0x98, 0x80]);
 });
 
 t.test('bytes compare as unsigned, a prefix first', async (t) => {
@@ -53,7 +53,7 @@ t.test('a copy does not follow its source', async (t) => {
   const source = Uint8Array.of(9, 1, 2, 9).subarray(1, 3);
   const copy = copyBytes(source);
   source.fill(0);
-  t.same([...copy], [1, 2]);
+  t.strictSame([...copy], [1, 2]);
   t.equal(copy.buffer.byteLength, 2);
 });
 

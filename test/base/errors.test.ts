@@ -5,9 +5,9 @@ t.test('an error carries its code, its definiteness and its cause', async (t) =>
   const cause = new Error('disk');
   const error = new KvError('STORAGE_FAILED', 'closed', { definite: true, cause });
   t.ok(error instanceof Error);
-  t.match(error, { name: 'KvError', code: 'STORAGE_FAILED', message: 'closed', definite: true });
+  t.matchStrict(error, { name: 'KvError', code: 'STORAGE_FAILED', message: 'closed', definite: true });
   t.equal(error.cause, cause);
-  t.match(String(error), 'KvError: closed');
+  t.matchStrict(String(error), 'KvError: closed');
 });
 
 t.test('without a cause there is no cause property', async (t) => {
@@ -16,8 +16,12 @@ t.test('without a cause there is no cause property', async (t) => {
 
 t.test('definite and indefinite say which they are', async (t) => {
   const cause = new Error('x');
-  t.match(definite('BUSY', 'later', cause), { code: 'BUSY', message: 'later', definite: true, cause });
-  t.match(indefinite('QUORUM_TIMEOUT', 'late', cause), { code: 'QUORUM_TIMEOUT', definite: false, cause });
+  t.matchStrict(definite('BUSY', 'later', cause), { code: 'BUSY', message: 'later', definite: true, cause });
+  t.matchStrict(indefinite('QUORUM_TIMEOUT', 'late', cause), {
+    code: 'QUORUM_TIMEOUT',
+    definite: false,
+    cause,
+  });
 });
 
 t.test('an assertion throws only when it does not hold', async (t) => {

@@ -37,9 +37,9 @@ t.test('no bound is more than a quarter above the times in its cell', async (t) 
 t.test('it counts and adds up, and tells a part of its cells', async (t) => {
   const histogram = new Histogram();
   for (const ms of [1, 2, 3, 1000, 1e6]) histogram.record(ms);
-  t.same([histogram.count, histogram.sumMs], [5, 1_001_006]);
+  t.strictSame([histogram.count, histogram.sumMs], [5, 1_001_006]);
   const rows = histogram.cumulative(2, 4);
-  t.same(rows, [
+  t.strictSame(rows, [
     [2.048, 2],
     [2.56, 2],
     [3.072, 3],

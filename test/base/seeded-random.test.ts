@@ -13,7 +13,7 @@ const GOLDEN: [seed: number, outputs: number[]][] = [
 for (const [seed, outputs] of GOLDEN) {
   t.test(`seed ${seed} gives its known sequence`, async (t) => {
     const random = new SeededRandom(seed);
-    t.same(
+    t.strictSame(
       outputs.map(() => random.u32()),
       outputs,
     );

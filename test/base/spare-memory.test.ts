@@ -22,7 +22,7 @@ t.test('nobody gets less than was asked for, nor very much more', async (t) => {
 t.test('small arrays are made anew, and not too much is kept', async (t) => {
   const small = takeMemory(100);
   giveMemory(small);
-  t.same([small.length, takeMemory(100) === small], [100, false]);
+  t.strictSame([small.length, takeMemory(100) === small], [100, false]);
   const many = Array.from({ length: 40 }, () => takeMemory(1024 * KIB));
   for (const memory of many) giveMemory(memory);
   const again = Array.from({ length: 40 }, () => takeMemory(1024 * KIB));

@@ -80,21 +80,25 @@ testWith(t, ['redis-server'], 'both are measured under each load, without an err
   const run = await Run.start(t, [...options, '--floor']);
   t.equal(await run.exited, 0, run.stderr);
   const result: RedisComparison = JSON.parse(run.stdout);
-  t.same(
+  t.strictSame(
     result.loads.map(({ load }) => load.name),
     LOADS,
   );
   for (const { load, rounds } of result.loads) {
     t.equal(rounds.length, 1, load.name);
     for (const turn of Object.values(rounds[0]!)) {
-      t.match(turn, { errors: {}, connectionsLost: 0 }, load.name);
-      t.same(Object.keys(turn.errors), [], load.name);
+      t.matchStrict(turn, { errors: {}, connectionsLost: 0 }, load.name);
+      t.strictSame(Object.keys(turn.errors), [], load.name);
       t.ok(turn.operationsPerSecond > 0 && turn.p50Us > 0 && turn.p99Us >= turn.p50Us, load.name);
     }
   }
-  t.same(run.stderr.match(/^\S+ \S+(?= +Floor +Redis)/gm), ['get 50×1'], 'the floor has single gets only');
-  t.match(run.stderr, /get 50×1 +Quoral +Redis +ratio/, 'the text is beside the JSON');
-  t.same(await readdir(run.data), [], 'no data is left');
+  t.strictSame(
+    run.stderr.match(/^\S+ \S+(?= +Floor +Redis)/gm),
+    ['get 50×1'],
+    'the floor has single gets only',
+  );
+  t.matchStrict(run.stderr, /get 50×1 +Quoral +Redis +ratio/, 'the text is beside the JSON');
+  t.strictSame(await readdir(run.data), [], 'no data is left');
 });
 
 /** Ends before their time, of which each starts six servers. */
@@ -115,7 +119,7 @@ if (IS_LONG) {
       run.signal(signal);
       t.equal(await run.exited, code, signal);
       await until(`nothing is left after ${signal}`, () => !pids.some(isRunning));
-      if (signal === 'SIGINT') t.same(await readdir(run.data), [], 'no data is left');
+      if (signal === 'SIGINT') t.strictSame(await readdir(run.data), [], 'no data is left');
     }
   });
 
@@ -126,15 +130,18 @@ if (IS_LONG) {
     const pids = await run.children();
     process.kill(pids[0]!, 'SIGKILL');
     t.equal(await run.exited, 1);
-    t.match(run.stderr, /redis-server at 127\.0\.0\.1:\d+ has ended/);
+    t.matchStrict(run.stderr, /redis-server at 127\.0\.0\.1:\d+ has ended/);
     t.notOk(pids.some(isRunning));
-    t.same(await readdir(run.data), []);
+    t.strictSame(await readdir(run.data), []);
   });
 }
 
 t.test('without redis-server one sentence names the package', async (t) => {
   const run = await Run.start(t, [], { PATH: '/nowhere' });
   t.equal(await run.exited, 1);
-  t.match(run.stderr, /^bench: redis-server cannot be run here: install the package redis-server [^\n]*\n$/);
-  t.same(await readdir(run.data), []);
+  t.matchStrict(
+    run.stderr,
+    /^bench: redis-server cannot be run here: install the package redis-server [^\n]*\n$/,
+  );
+  t.strictSame(await readdir(run.data), []);
 });

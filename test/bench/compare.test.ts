@@ -41,7 +41,7 @@ t.test('runs of the same name stand beside each other with their ratios', async 
 });
 
 t.test('a saved result is read back as it was', async (t) => {
-  t.same(parseResult(JSON.stringify(RESULT), 'x.json'), RESULT);
+  t.strictSame(parseResult(JSON.stringify(RESULT), 'x.json'), RESULT);
 });
 
 t.test('what is not a result of this version is refused by name', async (t) => {
@@ -53,6 +53,6 @@ t.test('what is not a result of this version is refused by name', async (t) => {
 
 t.test('rounds are compared where a run has them', async (t) => {
   const counting = { ...RESULT, runs: [{ ...CLOSED_RUN, rounds: 1.5 }] };
-  t.match(formatComparison(RESULT, counting), /\n {2}rounds\/op +unknown +1\.50\n/);
-  t.match(formatComparison(counting, counting), /\n {2}rounds\/op +1\.50 +1\.50 +1\.00×\n/);
+  t.matchStrict(formatComparison(RESULT, counting), /\n {2}rounds\/op +unknown +1\.50\n/);
+  t.matchStrict(formatComparison(counting, counting), /\n {2}rounds\/op +1\.50 +1\.50 +1\.00×\n/);
 });

@@ -33,7 +33,7 @@ t.test('a request has its answer, and leaves no timer behind', async (t) => {
   const control = new Control();
   control.node.status = () => ({ answer: 42 });
   const connection = await control.open();
-  t.same(await control.after(5, connection.request(STATUS)), { answer: 42 });
+  t.strictSame(await control.after(5, connection.request(STATUS)), { answer: 42 });
   t.equal(control.clock.pendingTimers, 0);
 });
 
@@ -49,7 +49,7 @@ t.test('silence is a timeout, and the late answer is dropped', async (t) => {
   control.node.stallUntilMs = control.clock.monotonicMs() + 15_000;
   await t.rejects(control.after(11_000, connection.request(STATUS)), { code: 'TIMEOUT', message: /STATUS/ });
   await control.clock.advanceAsync(10_000);
-  t.same(await control.after(5, connection.request(STATUS)), {});
+  t.strictSame(await control.after(5, connection.request(STATUS)), {});
 });
 
 t.test('a lost connection fails what waits and what comes', async (t) => {
@@ -76,7 +76,7 @@ t.test('a node that is not there or does not welcome us cannot be opened', async
 t.test('a ring without members is not one', async (t) => {
   const control = new Control();
   const connection = await control.open();
-  t.same(await control.after(5, fetchRing(connection)), {
+  t.strictSame(await control.after(5, fetchRing(connection)), {
     members: [{ name: 'n1', address: 'node:1' }],
     live: ['n1'],
   });

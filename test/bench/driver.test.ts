@@ -91,7 +91,7 @@ class Bench {
 t.test('a closed loop reads what was written, whatever the pieces', async (t) => {
   const bench = await Bench.start({ workload: 'a', connections: 6, pipeline: 8, nodes: 3 });
   await bench.runFor(200);
-  t.same(bench.errors, {});
+  t.strictSame(bench.errors, {});
   const { operations, reads, writes } = bench.measurement;
   // Forty-eight in flight, about 1.1 ms each.
   t.ok(operations > 6000 && operations < 10_000, `${operations} operations`);
@@ -124,19 +124,19 @@ t.test('a connection takes only requests that belong to it', async (t) => {
   await bench.clock.advanceAsync(100);
   driver.stop();
   await bench.clock.advanceAsync(100);
-  t.same([...sent].sort(), Array.from({ length: KEYS }, (_, key) => `${key} by ${key % 2}`).sort());
-  t.same(bench.errors, {});
+  t.strictSame([...sent].sort(), Array.from({ length: KEYS }, (_, key) => `${key} by ${key % 2}`).sort());
+  t.strictSame(bench.errors, {});
 });
 
 t.test('connections are spread evenly, and none has more in flight than its pipeline', async (t) => {
   const bench = await Bench.start({ connections: 7, pipeline: 5, nodes: 3 });
   await bench.runFor(50);
-  t.same(
+  t.strictSame(
     bench.nodes.map((node) => node.links.length),
     [3, 2, 2],
   );
   const most = bench.nodes.flatMap((node) => node.links.map((link) => link.waitingMost));
-  t.same(new Set(most), new Set([5]));
+  t.strictSame(new Set(most), new Set([5]));
 });
 
 t.test('a source that ends is sent completely', async (t) => {
@@ -172,7 +172,7 @@ t.test('a stall counts in the open loop for all requests that were due in it', a
     await bench.clock.advanceAsync(200);
     bench.nodes[0]!.stallUntilMs = bench.clock.monotonicMs() + 500;
     await bench.runFor(800);
-    t.same(bench.errors, {});
+    t.strictSame(bench.errors, {});
     return bench.measurement.reads;
   };
   // 1000 a second for a second, half of it stalled. The backlog grows to 500 in 500 ms and shrinks in about 185 ms
@@ -226,7 +226,7 @@ t.test('whatever is not the right answer is an error and not an operation', asyn
     });
     await bench.runFor(100);
     const failures = Math.floor(gets / 4);
-    t.same(bench.errors, { [code]: failures }, code);
+    t.strictSame(bench.errors, { [code]: failures }, code);
     t.equal(bench.measurement.reads.count, gets - failures, `${code}: latencies`);
     t.ok(failures > 10);
   }
@@ -239,7 +239,7 @@ t.test('increments, and swaps that begin anew when somebody was faster', async (
       if (frame.type !== CHANGE) return false;
       const key = String(Buffer.from(frame.key()));
       sums.set(key, (sums.get(key) ?? 0) + 1);
-      t.same(frameBody(frame), { op: 'increment' });
+      t.strictSame(frameBody(frame), { op: 'increment' });
       // The hundredth answer is no sum.
       const isWrong = nodes[0]!.requests === 100;
       writeBody(outbox, RESULT, frame.id, { value: isWrong ? 'many' : String(sums.get(key)) });
@@ -247,7 +247,7 @@ t.test('increments, and swaps that begin anew when somebody was faster', async (
     };
   });
   await incremented.runFor(100);
-  t.same(incremented.errors, { WRONG_VALUE: 1 });
+  t.strictSame(incremented.errors, { WRONG_VALUE: 1 });
   const { writes } = incremented.measurement;
   t.equal(
     writes.count + 1,
@@ -259,13 +259,13 @@ t.test('increments, and swaps that begin anew when somebody was faster', async (
   const swapped = await Bench.start({ workload: 'cas', pipeline: 4 }, ({ nodes }) => {
     nodes[0]!.script = (frame, outbox) => {
       if (frame.type !== CHANGE) return false;
-      t.match(frameBody(frame), { op: 'set', if: [1, 2], value: { length: VALUE_BYTES } });
+      t.matchStrict(frameBody(frame), { op: 'set', if: [1, 2], value: { length: VALUE_BYTES } });
       writeBody(outbox, RESULT, frame.id, { done: ++swaps % 2 === 0 });
       return true;
     };
   });
   await swapped.runFor(100);
-  t.same(swapped.errors, {});
+  t.strictSame(swapped.errors, {});
   t.ok(swaps > 50);
   t.equal(swapped.measurement.writes.count, Math.floor(swaps / 2), 'each is two attempts');
 });
@@ -277,9 +277,9 @@ t.test('a lost connection fails what was in flight, and the others go on', async
   await bench.clock.advanceAsync(1);
   const before = bench.measurement.operations;
   await bench.runFor(20);
-  t.same(bench.errors, { CONNECTION_LOST: 4 });
+  t.strictSame(bench.errors, { CONNECTION_LOST: 4 });
   t.ok(bench.measurement.operations > before + 50);
-  t.same(
+  t.strictSame(
     bench.connections.map((connection) => connection.isOpen),
     [false, true],
   );
@@ -294,7 +294,7 @@ t.test('what is never answered keeps the driver from being idle', async (t) => {
   await bench.clock.advanceAsync(6000);
   t.equal(await idle, false);
   bench.measurement.unanswered(bench.driver!.inFlight);
-  t.same(bench.errors, { TIMEOUT: 3 });
+  t.strictSame(bench.errors, { TIMEOUT: 3 });
 });
 
 t.test('an open loop passes by connections that are full', async (t) => {
@@ -332,7 +332,7 @@ t.test('an answer that nobody asked for ends the connection', async (t) => {
   });
   await bench.runFor(50);
   t.equal(bench.connections[0]!.isOpen, false);
-  t.same(bench.errors, { CONNECTION_LOST: 2 });
+  t.strictSame(bench.errors, { CONNECTION_LOST: 2 });
 });
 
 t.test('a node that cannot be reached or does not welcome us is named', async (t) => {

@@ -22,14 +22,14 @@ const struck = (count: number) => {
 };
 
 t.test('every fault has its node, and the founder none', async (t) => {
-  t.same(struck(5), ['n5', 'n4', 'n3', 'n2']);
-  t.same(struck(4), ['n4', 'n3', 'n2', 'n2']);
-  t.same(struck(3), ['n3', 'n2', 'n2', 'n2'], 'with few nodes some are struck twice');
+  t.strictSame(struck(5), ['n5', 'n4', 'n3', 'n2']);
+  t.strictSame(struck(4), ['n4', 'n3', 'n2', 'n2']);
+  t.strictSame(struck(3), ['n3', 'n2', 'n2', 'n2'], 'with few nodes some are struck twice');
 });
 
 t.test('the phases begin and end with a quiet one', async (t) => {
   const script = faultScript(victimsOf(nodes(5)), undefined);
-  t.same(
+  t.strictSame(
     script.map(({ name }) => name),
     [
       'quiet',
@@ -42,7 +42,7 @@ t.test('the phases begin and end with a quiet one', async (t) => {
     ],
     'without a disk of its own, none is filled',
   );
-  t.same(
+  t.strictSame(
     script.filter(({ leavesFault }) => leavesFault).map(({ name }) => name),
     ['n5 killed'],
     'only the killed node stays away into the next phase',

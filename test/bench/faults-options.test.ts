@@ -3,14 +3,14 @@ import { faultsHelp, parseFaultsOptions } from '../../bench/faults/options.js';
 
 t.test('without options: five nodes, 100,000 keys, half gets', async (t) => {
   const { help, settings, json } = parseFaultsOptions([]);
-  t.match(settings, { nodes: 5, keys: 100_000, getShare: 0.5, durationS: 15, fsync: 'everysec' });
-  t.same([help, json], [false, undefined]);
+  t.matchStrict(settings, { nodes: 5, keys: 100_000, getShare: 0.5, durationS: 15, fsync: 'everysec' });
+  t.strictSame([help, json], [false, undefined]);
 });
 
 t.test('every option arrives', async (t) => {
   const args = '--nodes 3 --keys 10 --rate 7.5 --gets 95 --duration 4 --value-size 8 --fsync always --seed 2';
   const options = parseFaultsOptions(`${args} --json - --data /somewhere`.split(' '));
-  t.same(options, {
+  t.strictSame(options, {
     help: false,
     settings: {
       nodes: 3,
@@ -43,5 +43,5 @@ t.test('what cannot be is refused, with what may be', async (t) => {
 
 t.test('the help names every option', async (t) => {
   const help = faultsHelp();
-  for (const name of ['nodes', 'rate', 'gets', 'keys', 'duration', 'json']) t.match(help, `--${name} `);
+  for (const name of ['nodes', 'rate', 'gets', 'keys', 'duration', 'json']) t.matchStrict(help, `--${name} `);
 });

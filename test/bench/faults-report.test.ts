@@ -58,7 +58,7 @@ t.test('a row for each phase, then what happened in it', async (t) => {
     lines[1],
     '5 nodes, fsync everysec; 3,000 operations a second (50 % gets) over 100,000 keys, values of 100 B',
   );
-  t.same(lines.slice(3, 14), [
+  t.strictSame(lines.slice(3, 14), [
     'phase       seconds   ops/s       p50       p99     p99.9        max   sent late   failed   in doubt   server µs/op   load',
     'quiet          15.0   2,998   1.23 ms   4.57 ms   9.88 ms   23.46 ms     1.10 ms        0          0           98.8    1.3',
     'n5 killed      15.0   2,998   1.23 ms   4.57 ms   9.88 ms   23.46 ms     1.10 ms        3      1,234              -    1.3',
@@ -75,12 +75,12 @@ t.test('a row for each phase, then what happened in it', async (t) => {
 
 t.test('what happened between the phases has a row when there was time', async (t) => {
   const between = { ...RESULT_OF_FAULTS.between, seconds: 4 };
-  t.match(formatFaults({ ...RESULT_OF_FAULTS, between }), /\nbetween the phases {2,}4\.0 /);
+  t.matchStrict(formatFaults({ ...RESULT_OF_FAULTS, between }), /\nbetween the phases {2,}4\.0 /);
 });
 
 t.test('wrong answers are pointed at', async (t) => {
   const failedByCode = { ABSENT: { count: 2, longestMs: 1 }, WRONG_VALUE: { count: 1, longestMs: 1 } };
   const text = formatFaults({ ...RESULT_OF_FAULTS, phases: [{ ...QUIET, failedByCode }] });
-  t.match(text, /! 3 reads brought nothing, or not what was written/);
+  t.matchStrict(text, /! 3 reads brought nothing, or not what was written/);
   t.notMatch(formatFaults(RESULT_OF_FAULTS), /reads brought/);
 });

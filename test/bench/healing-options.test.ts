@@ -5,7 +5,7 @@ const settings = (args: string) =>
   parseHealingOptions(args.split(' ').filter((word) => word !== '')).settings;
 
 t.test('without options: a million keys, of which 1 % will differ', async (t) => {
-  t.match(settings(''), { keys: 1_000_000, hints: 100_000, differing: 10_000, valueBytes: 100 });
+  t.matchStrict(settings(''), { keys: 1_000_000, hints: 100_000, differing: 10_000, valueBytes: 100 });
 });
 
 t.test(
@@ -29,5 +29,5 @@ t.test('what cannot be is refused, with what may be', async (t) => {
 
 t.test('the help names every option', async (t) => {
   const help = healingHelp();
-  for (const name of ['keys', 'hints', 'differ', 'quiet', 'json']) t.match(help, `--${name} `);
+  for (const name of ['keys', 'hints', 'differ', 'quiet', 'json']) t.matchStrict(help, `--${name} `);
 });

@@ -45,7 +45,7 @@ t.test('equal is what has moved enough, and has found no difference with any pee
     [true, sampleOf(6, [4, 8, 0], clean(6, 'n1'))],
   ];
   for (const [done, sample] of steps) t.equal(progress.onSample(sample), done, `at ${sample.atMs}`);
-  t.same([progress.first?.atMs, progress.last.atMs], [2, 3]);
+  t.strictSame([progress.first?.atMs, progress.last.atMs], [2, 3]);
 });
 
 t.test('a node that is equal from the start has not healed', async (t) => {
@@ -56,7 +56,7 @@ t.test('a node that is equal from the start has not healed', async (t) => {
 });
 
 t.test('what a quiet cluster would have used is taken off', async (t) => {
-  t.same(cpuResult(5_000_000, 4, 0.25), {
+  t.strictSame(cpuResult(5_000_000, 4, 0.25), {
     seconds: 4,
     grossUs: 5_000_000,
     quietUs: 1_000_000,

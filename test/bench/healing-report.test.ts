@@ -75,7 +75,7 @@ const RESULT_OF_HEALING: HealingResult = {
 
 t.test('the quiet cluster first, then what each repair took beside it', async (t) => {
   const lines = formatHealing(RESULT_OF_HEALING).split('\n');
-  t.same(lines.slice(1, -3), [
+  t.strictSame(lines.slice(1, -3), [
     'three nodes, storage log, fsync everysec; 2,000,000 keys, values of 100 B',
     'written in 33.3 s, CPU 25.0 µs per write',
     '',
@@ -131,14 +131,14 @@ t.test('what was not done in time, or is not known, is said', async (t) => {
     trees: { ...trees, builtAfterS: null, upCpuUs: null },
     deletes: { ...deletes, collectedAfterS: null, tombstonesLeft: [5, 1200, Number.NaN] },
   });
-  t.match(text, /all sent after +! 500 left at the limit/);
-  t.match(text, /equal after +! not at the limit +nothing was moved/);
-  t.match(text, /then found +! 3 slots/);
-  t.match(text, /all built after +! not at the limit/);
-  t.match(text, /forgotten by all after +! 5 \+ 1,200 \+ unknown left at the limit/);
-  t.match(text, /CPU +unknown/);
+  t.matchStrict(text, /all sent after +! 500 left at the limit/);
+  t.matchStrict(text, /equal after +! not at the limit +nothing was moved/);
+  t.matchStrict(text, /then found +! 3 slots/);
+  t.matchStrict(text, /all built after +! not at the limit/);
+  t.matchStrict(text, /forgotten by all after +! 5 \+ 1,200 \+ unknown left at the limit/);
+  t.matchStrict(text, /CPU +unknown/);
   const unverified = { ...antiEntropy, slotsDifferingAfter: null, problems: ['the repair failed: gone'] };
-  t.match(
+  t.matchStrict(
     formatHealing({ ...RESULT_OF_HEALING, antiEntropy: unverified }),
     /then found +unknown +the repair failed: gone/,
   );

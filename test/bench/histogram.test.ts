@@ -44,8 +44,16 @@ t.test('what cannot be is counted at the bounds', async (t) => {
 });
 
 t.test('an empty histogram has a summary', async (t) => {
-  t.same(new LatencyHistogram().summary(), { count: 0, mean: 0, p50: 0, p95: 0, p99: 0, p99_9: 0, max: 0 });
-  t.same(new LatencyHistogram().buckets(), []);
+  t.strictSame(new LatencyHistogram().summary(), {
+    count: 0,
+    mean: 0,
+    p50: 0,
+    p95: 0,
+    p99: 0,
+    p99_9: 0,
+    max: 0,
+  });
+  t.strictSame(new LatencyHistogram().buckets(), []);
 });
 
 t.test('adding keeps every latency', async (t) => {
@@ -60,7 +68,7 @@ t.test('adding keeps every latency', async (t) => {
 t.test('buckets go 1, 2, 5 and leave no gap', async (t) => {
   const histogram = new LatencyHistogram();
   for (const ms of [0.0015, 0.002, 0.0021, 0.03, 0.03, 0.051]) histogram.record(ms);
-  t.same(histogram.buckets(), [
+  t.strictSame(histogram.buckets(), [
     { upToUs: 2, count: 2 },
     { upToUs: 5, count: 1 },
     { upToUs: 10, count: 0 },

@@ -36,17 +36,18 @@ const result: HttpBenchResult = {
 
 t.test('the report has medians, what a scrape takes, and what nodes take by themselves', async (t) => {
   const text = formatHttpBench(result);
-  t.match(text, /get, http .* 60\.0 +0\n/);
-  t.match(text, /get, frames .* 31\.0 +0\n/);
-  t.match(text, '/metrics: 30,733 bytes, 1.10 ms of CPU for each of 500 scrapes');
-  t.match(text, 'without requests: 12.3 ms a second');
+  t.matchStrict(text, /get, http .* 60\.0 +0\n/);
+  t.matchStrict(text, /get, frames .* 31\.0 +0\n/);
+  t.matchStrict(text, '/metrics: 30,733 bytes, 1.10 ms of CPU for each of 500 scrapes');
+  t.matchStrict(text, 'without requests: 12.3 ms a second');
   t.equal(isComplete(result.loads), true);
   const lost = [{ ...TURN, connectionsLost: 1 }];
   t.equal(isComplete([{ workload: 'set', turns: { http: lost, frames: turns(1) } }]), false);
 });
 
 t.test('the help names every option, and wrong ones are refused', async (t) => {
-  for (const name of ['nodes', 'rounds', 'idle', 'scrapes', 'json']) t.match(httpBenchHelp(), `--${name} `);
+  for (const name of ['nodes', 'rounds', 'idle', 'scrapes', 'json'])
+    t.matchStrict(httpBenchHelp(), `--${name} `);
   t.throws(() => parseHttpBenchOptions(['--nodes', '0']), { code: 'BAD_REQUEST', message: /--nodes/ });
 });
 
@@ -77,7 +78,13 @@ t.test('a connection counts only the right answer, however it is cut', async (t)
   ask(WRITE, 4, 'HTTP/1.1 204 No Content\r\n\r\n');
   connection.send(WRITE, 3, 0);
   connection.onClose();
-  t.same(outcomes, [`done ${READ}`, '6 WRONG_VALUE', '5 HTTP_404', `done ${WRITE}`, '3 CONNECTION_LOST']);
-  t.match(sent[0], /^GET \/v1\/kv\/key:000000000007 HTTP\/1\.1\r\nHost: 127\.0\.0\.1:1\r\n\r\n$/);
-  t.match(sent[3], /^PUT [\s\S]*Content-Length: 8\r\n\r\n[\s\S]{8}$/);
+  t.strictSame(outcomes, [
+    `done ${READ}`,
+    '6 WRONG_VALUE',
+    '5 HTTP_404',
+    `done ${WRITE}`,
+    '3 CONNECTION_LOST',
+  ]);
+  t.matchStrict(sent[0], /^GET \/v1\/kv\/key:000000000007 HTTP\/1\.1\r\nHost: 127\.0\.0\.1:1\r\n\r\n$/);
+  t.matchStrict(sent[3], /^PUT [\s\S]*Content-Length: 8\r\n\r\n[\s\S]{8}$/);
 });

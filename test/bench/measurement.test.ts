@@ -33,5 +33,5 @@ t.test('before the window nothing counts but errors, by themselves', async (t) =
   measurement.failure('BUSY', 0, 11);
   t.equal(measurement.operations + measurement.reads.count + measurement.sendDelays.count, 0);
   t.equal(measurement.warmupErrors, 1);
-  t.same([...measurement.errors], [['BUSY', 2]]);
+  t.strictSame([...measurement.errors], [['BUSY', 2]]);
 });

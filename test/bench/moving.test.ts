@@ -33,10 +33,10 @@ const JOIN: MoveResult = {
 
 t.test('options: small unless told, and what cannot be is refused', async (t) => {
   const { settings } = parseMovingOptions([]);
-  t.match(settings, { nodes: 3, keys: 20_000, rate: 2000, durationS: 5, fsync: 'everysec' });
-  t.match(parseMovingOptions(['--nodes', '5', '--keys', '7']).settings, { nodes: 5, keys: 7 });
+  t.matchStrict(settings, { nodes: 3, keys: 20_000, rate: 2000, durationS: 5, fsync: 'everysec' });
+  t.matchStrict(parseMovingOptions(['--nodes', '5', '--keys', '7']).settings, { nodes: 5, keys: 7 });
   t.throws(() => parseMovingOptions(['--nodes', '2']), { message: /--nodes is a whole number from 3 to 20/ });
-  for (const name of ['nodes', 'rate', 'keys', 'duration', 'json']) t.match(movingHelp(), `--${name} `);
+  for (const name of ['nodes', 'rate', 'keys', 'duration', 'json']) t.matchStrict(movingHelp(), `--${name} `);
 });
 
 t.test('each move with what it cost, beside what it had to', async (t) => {
@@ -51,9 +51,9 @@ t.test('each move with what it cost, beside what it had to', async (t) => {
     phases: [BEFORE],
     moves,
   });
-  t.match(text, /\nbefore +5\.0 +2,000 +1\.23 ms +4\.57 ms /);
-  t.match(text, /\nn4 joins +2\.0 s +3,030 +1\.01 +2\.5 +1\.25 +1\.3 +0\.5 s +215 s\n/);
-  t.match(text, /\nn2 leaves .* - +-\n/);
+  t.matchStrict(text, /\nbefore +5\.0 +2,000 +1\.23 ms +4\.57 ms /);
+  t.matchStrict(text, /\nn4 joins +2\.0 s +3,030 +1\.01 +2\.5 +1\.25 +1\.3 +0\.5 s +215 s\n/);
+  t.matchStrict(text, /\nn2 leaves .* - +-\n/);
 });
 
 t.test('the ideal is keys, headers and values of the slots that move', async (t) => {

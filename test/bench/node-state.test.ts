@@ -19,7 +19,7 @@ const STATUS = {
 };
 
 t.test('what matters of a status', async (t) => {
-  t.same(parseState(STATUS), {
+  t.strictSame(parseState(STATUS), {
     state: 'serving',
     live: 2,
     hints: 7,
@@ -44,14 +44,16 @@ t.test('what matters of a status', async (t) => {
 
 t.test('what is missing counts as nothing', async (t) => {
   const state = parseState({});
-  t.match(state, {
+  t.matchStrict(state, {
     state: '',
     live: 0,
     hints: 0,
     moving: { isUnfinished: false },
     antiEntropy: { rounds: 0, lastPeer: '' },
   });
-  t.match(parseState({ antiEntropy: { lastRound: null, totals: 5 } }), { antiEntropy: { lastRoundAt: 0 } });
+  t.matchStrict(parseState({ antiEntropy: { lastRound: null, totals: 5 } }), {
+    antiEntropy: { lastRoundAt: 0 },
+  });
 });
 
 t.test('a cluster is whole when all serve, see each other and keep no hints', async (t) => {

@@ -66,7 +66,7 @@ t.test('operations leave at their rate, whatever becomes of those before', async
   const { clock, client, tally } = loadOn(0.5, 60_000);
   await clock.advanceAsync(1000);
   t.equal(client.asked, RATE + 1, 'nothing waits for an answer');
-  t.same([tally.operations, tally.underWay], [0, RATE + 1]);
+  t.strictSame([tally.operations, tally.underWay], [0, RATE + 1]);
 });
 
 t.test(

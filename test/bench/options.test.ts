@@ -7,10 +7,10 @@ const names = (args: string[]) => parseOptions(args).runs.map((run) => runName(r
 
 t.test('without options: gets, then sets, in a closed loop on a new cluster', async (t) => {
   const options = parseOptions([]);
-  t.same(names([]), ['get 50×1', 'set 50×1']);
+  t.strictSame(names([]), ['get 50×1', 'set 50×1']);
   t.equal(options.nodes, undefined);
-  t.match(options.cluster, { size: 3, fsync: 'everysec', storage: 'log' });
-  t.match(options.runs[0], {
+  t.matchStrict(options.cluster, { size: 3, fsync: 'everysec', storage: 'log' });
+  t.matchStrict(options.runs[0], {
     keys: 100_000,
     valueBytes: 100,
     distribution: 'uniform',
@@ -21,18 +21,18 @@ t.test('without options: gets, then sets, in a closed loop on a new cluster', as
 
 t.test('the distribution follows the workload unless it is given', async (t) => {
   const distributions = (args: string[]) => parseOptions(args).runs.map((run) => run.distribution);
-  t.same(distributions(['--workload', 'get,a,c']), ['uniform', 'zipfian', 'zipfian']);
-  t.same(distributions(['--workload', 'get,a', '--distribution', 'zipfian']), ['zipfian', 'zipfian']);
-  t.same(distributions(['--workload', 'a', '--distribution', 'uniform']), ['uniform']);
+  t.strictSame(distributions(['--workload', 'get,a,c']), ['uniform', 'zipfian', 'zipfian']);
+  t.strictSame(distributions(['--workload', 'get,a', '--distribution', 'zipfian']), ['zipfian', 'zipfian']);
+  t.strictSame(distributions(['--workload', 'a', '--distribution', 'uniform']), ['uniform']);
 });
 
 t.test('a hot key is one key, of more connections unless told', async (t) => {
   const runs = (args: string[]) => parseOptions(['--workload', 'incr,hot-incr', ...args]).runs;
-  t.match(runs([]), [
+  t.matchStrict(runs([]), [
     { keys: 100_000, connections: 50 },
     { keys: 1, connections: 200 },
   ]);
-  t.match(runs(['--keys', '9', '--connections', '8']), [
+  t.matchStrict(runs(['--keys', '9', '--connections', '8']), [
     { keys: 9, connections: 8 },
     { keys: 1, connections: 8 },
   ]);
@@ -43,8 +43,8 @@ t.test('every option arrives', async (t) => {
     '--nodes 10.0.0.1:1,[::1]:2 --workload b --keys 5 --value-size 7 --connections 8 --pipeline 9 --rate 2.5';
   const more = '--duration 0.5 --warmup 0 --r 1 --w 3 --seed 4 --json - --compare old.json --no-preload';
   const options = parseOptions(`${args} ${more}`.split(' '));
-  t.same(options.nodes, ['10.0.0.1:1', '[::1]:2']);
-  t.match(options.runs, [
+  t.strictSame(options.nodes, ['10.0.0.1:1', '[::1]:2']);
+  t.matchStrict(options.runs, [
     {
       workload: 'b',
       keys: 5,
@@ -59,11 +59,11 @@ t.test('every option arrives', async (t) => {
       seed: 4,
     },
   ]);
-  t.match(options, { preload: false, json: '-', compare: 'old.json' });
+  t.matchStrict(options, { preload: false, json: '-', compare: 'old.json' });
 });
 
 t.test('the matrix is the standard set', async (t) => {
-  t.same(names(['--matrix']), ['get 50×1', 'set 50×1', 'get 16×16', 'set 16×16']);
+  t.strictSame(names(['--matrix']), ['get 50×1', 'set 50×1', 'get 16×16', 'set 16×16']);
   const sync = matrixSyncRun(parseOptions(['--matrix']).runs[0]!);
   t.equal(runName(sync, { ...OWN, fsync: 'always' }), 'set 256×1 fsync=always');
 });
@@ -93,7 +93,7 @@ t.test('a wrong option is refused by name', async (t) => {
 t.test('the help names every option and fits a terminal', async (t) => {
   const help = helpText();
   for (const name of ['nodes', 'matrix', 'rate', 'json', 'compare', 'fsync', 'warmup', 'data']) {
-    t.match(help, `--${name}`);
+    t.matchStrict(help, `--${name}`);
   }
   t.ok(Math.max(...help.split('\n').map((line) => line.length)) <= 100);
 });

@@ -8,7 +8,7 @@ const settings = (args: string) =>
   parseOverloadOptions(args.split(' ').filter((word) => word !== '')).settings;
 
 t.test('without options: 500 connections ask for three times what can be done', async (t) => {
-  t.match(settings(''), { connections: 500, factor: 3, getShare: 0.5 });
+  t.matchStrict(settings(''), { connections: 500, factor: 3, getShare: 0.5 });
   t.equal(settings('--gets 80').getShare, 0.8);
 });
 
@@ -19,7 +19,7 @@ t.test('what cannot be is refused, with what may be', async (t) => {
 
 t.test('the help names every option', async (t) => {
   for (const name of ['factor', 'connections', 'gets', 'duration', 'json'])
-    t.match(overloadHelp(), `--${name} `);
+    t.matchStrict(overloadHelp(), `--${name} `);
 });
 
 t.test('an answer is useful in time only, and a refusal is no failure', async (t) => {
@@ -28,7 +28,7 @@ t.test('an answer is useful in time only, and a refusal is no failure', async (t
   tally.success(READ, 1000, 3500);
   for (const code of ['BUSY', 'BUSY', 'QUORUM_TIMEOUT']) tally.failure(code, 0, 1100);
   t.equal(tally.useful, 1);
-  t.match(phaseResult(tally, 1, 4), { late: 1, busy: 2, failed: { QUORUM_TIMEOUT: 1, NO_ANSWER: 4 } });
+  t.matchStrict(phaseResult(tally, 1, 4), { late: 1, busy: 2, failed: { QUORUM_TIMEOUT: 1, NO_ANSWER: 4 } });
 });
 
 t.test('it is calm from the first second on in which all was fast', async (t) => {

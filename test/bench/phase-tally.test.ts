@@ -32,23 +32,28 @@ t.test('operations that succeed are counted, the others are told apart', async (
     tally.failure(code, isDefinite, afterMs);
   }
   tally.begin(1);
-  t.same(tally.failed, { TIMEOUT: { count: 1, longestMs: 1990 } });
-  t.same(tally.inDoubt, {
+  t.strictSame(tally.failed, { TIMEOUT: { count: 1, longestMs: 1990 } });
+  t.strictSame(tally.inDoubt, {
     TIMEOUT: { count: 2, longestMs: 2010 },
     CONNECTION_LOST: { count: 1, longestMs: 3 },
   });
   t.equal(failureCount(tally.inDoubt), 3);
-  t.same([tally.operations, tally.underWay], [10, 1]);
+  t.strictSame([tally.operations, tally.underWay], [10, 1]);
 });
 
 t.test('a phase has its rate and its CPU per operation that succeeded', async (t) => {
   const tally = tallyOf(100, 4);
   tally.begin(1);
   const result = phaseResult(evidence(tally, 5000));
-  t.match(result, { operations: 100, operationsPerSecond: 50, serverUsPerOperation: 50, unanswered: 1 });
-  t.match(result, { failed: 0, inDoubt: 0, loadAverage: 1.5, notes: ['a note'] });
+  t.matchStrict(result, {
+    operations: 100,
+    operationsPerSecond: 50,
+    serverUsPerOperation: 50,
+    unanswered: 1,
+  });
+  t.matchStrict(result, { failed: 0, inDoubt: 0, loadAverage: 1.5, notes: ['a note'] });
   t.equal(result.latencyUs.p99, 4000);
-  t.match(result.sentLateUs, { count: 101, p99: 1000 });
+  t.matchStrict(result.sentLateUs, { count: 101, p99: 1000 });
 });
 
 t.test('what is not known stays unknown', async (t) => {

@@ -91,9 +91,9 @@ const OK = '+OK\r\n';
 t.test('commands leave as a Redis client sends them', async (t) => {
   const bench = await Bench.start(sets(1), 1, 1);
   const set = `*3\r\n$3\r\nSET\r\n$16\r\nkey:000000000001\r\n${bulk(1)}`;
-  t.same(bench.received, [`${set}*3\r\n$4\r\nWAIT\r\n$1\r\n1\r\n$4\r\n2000\r\n`]);
+  t.strictSame(bench.received, [`${set}*3\r\n$4\r\nWAIT\r\n$1\r\n1\r\n$4\r\n2000\r\n`]);
   const reading = await Bench.start(gets(1), 1, 1);
-  t.same(reading.received, ['*2\r\n$3\r\nGET\r\n$16\r\nkey:000000000001\r\n']);
+  t.strictSame(reading.received, ['*2\r\n$3\r\nGET\r\n$16\r\nkey:000000000001\r\n']);
 });
 
 t.test('a pipeline leaves in one write, and the next when the last reply is there', async (t) => {
@@ -101,13 +101,13 @@ t.test('a pipeline leaves in one write, and the next when the last reply is ther
   t.equal(bench.commands, 'SET 1, SET 2, SET 3, WAIT 1');
   t.equal(bench.received.length, 1);
   await bench.reply(OK, OK, OK);
-  t.match(bench.outcome, { operations: 0 }, 'no replica is known to have them');
+  t.matchStrict(bench.outcome, { operations: 0 }, 'no replica is known to have them');
   t.equal(bench.received.length, 1);
   await bench.reply(':1\r\n');
-  t.match(bench.outcome, { operations: 3, errors: {} });
+  t.matchStrict(bench.outcome, { operations: 3, errors: {} });
   t.equal(bench.commands, 'SET 1, SET 2, SET 3, WAIT 1, SET 4, SET 5, WAIT 1', 'and one that is not full');
   await bench.reply(OK, OK, ':2\r\n');
-  t.match(bench.outcome, { operations: 5, errors: {} });
+  t.matchStrict(bench.outcome, { operations: 5, errors: {} });
   t.equal(bench.driver!.inFlight, 0);
 });
 
@@ -119,7 +119,7 @@ t.test('nobody waits for replicas after reads, or where a reply speaks for them'
   const writing = await Bench.start(sets(4), 2);
   await writing.reply(OK, OK);
   t.equal(writing.commands, 'SET 1, SET 2, SET 3, SET 4');
-  t.match([reading.outcome, writing.outcome], [{ operations: 2 }, { operations: 2 }]);
+  t.matchStrict([reading.outcome, writing.outcome], [{ operations: 2 }, { operations: 2 }]);
 });
 
 t.test('whatever is not the right reply is an error and not an operation', async (t) => {
@@ -135,14 +135,14 @@ t.test('whatever is not the right reply is an error and not an operation', async
   for (const [source, replies, errors] of cases) {
     const bench = await Bench.start(source, 2, 1);
     await bench.reply(...replies);
-    t.same(bench.outcome, { operations: 1, errors }, replies.join(''));
+    t.strictSame(bench.outcome, { operations: 1, errors }, replies.join(''));
   }
 });
 
 t.test('writes that too few replicas have are errors, all of the pipeline', async (t) => {
   const bench = await Bench.start(sets(3), 3, 2);
   await bench.reply(OK, '-OOM full\r\n', OK, ':1\r\n');
-  t.same(bench.outcome, { operations: 0, errors: { NOT_REPLICATED: 2, OOM: 1 } });
+  t.strictSame(bench.outcome, { operations: 0, errors: { NOT_REPLICATED: 2, OOM: 1 } });
 });
 
 t.test('a lost connection fails what was in flight', async (t) => {
@@ -153,7 +153,7 @@ t.test('a lost connection fails what was in flight', async (t) => {
   for (const [name, lose] of cases) {
     const bench = await Bench.start(sets(4), 2, 1);
     await lose(bench);
-    t.match(bench.outcome, { errors: { CONNECTION_LOST: 2 } }, name);
+    t.matchStrict(bench.outcome, { errors: { CONNECTION_LOST: 2 } }, name);
     t.equal(bench.connection.isOpen, false, name);
     t.equal(bench.driver!.inFlight, 0, name);
   }
@@ -165,7 +165,7 @@ t.test('a reply that answers nothing ends the connection', async (t) => {
   t.equal(bench.connection.isOpen, true);
   await bench.reply(OK);
   t.equal(bench.connection.isOpen, false);
-  t.match(bench.outcome, { operations: 2 });
+  t.matchStrict(bench.outcome, { operations: 2 });
 });
 
 t.test('a server that is not there is named', async (t) => {

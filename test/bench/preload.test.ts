@@ -71,7 +71,7 @@ t.test('a key that is refused to the end fails the preload', async (t) => {
     writeBody(outbox, ERROR, frame.id, { code: 'STORAGE_FAILED', message: '…', definite: true });
     return true;
   });
-  t.match(error, { message: /4 of 1000 keys were refused \(STORAGE_FAILED\)/ });
+  t.matchStrict(error, { message: /4 of 1000 keys were refused \(STORAGE_FAILED\)/ });
 });
 
 t.test('nodes that hang up or fall silent fail the preload', async (t) => {
@@ -80,8 +80,8 @@ t.test('nodes that hang up or fall silent fail the preload', async (t) => {
     if (frame.type === SET && ++sets > 100) link.hangUp();
     return false;
   });
-  t.match(hungUp.error, { code: 'CONNECTION_LOST' });
+  t.matchStrict(hungUp.error, { code: 'CONNECTION_LOST' });
   let answered = 0;
   const silent = await preloadOver((frame) => frame.type === SET && ++answered > 100);
-  t.match(silent.error, { code: 'TIMEOUT' });
+  t.matchStrict(silent.error, { code: 'TIMEOUT' });
 });

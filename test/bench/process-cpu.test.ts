@@ -4,7 +4,7 @@ import { parseStat, processCpuUs, processGroupCpuUs, serverCpuUs } from '../../b
 const STAT = '42 (a (odd) name) S 1 42 42 0 -1 4194560 100 200 0 0 11 22 33 44 20 0 11 0 5 6 7';
 
 t.test('the times are found behind any name', async (t) => {
-  t.same(parseStat(STAT), { own: 33, endedChildren: 77 });
+  t.strictSame(parseStat(STAT), { own: 33, endedChildren: 77 });
 });
 
 t.test('what is no such line is unknown', async (t) => {

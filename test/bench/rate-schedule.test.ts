@@ -3,7 +3,7 @@ import { RateSchedule } from '../../bench/rate-schedule.js';
 
 t.test('operations are meant to start at equal distances', async (t) => {
   const schedule = new RateSchedule(4, 100);
-  t.same([schedule.take(), schedule.take(), schedule.take()], [100, 350, 600]);
+  t.strictSame([schedule.take(), schedule.take(), schedule.take()], [100, 350, 600]);
   t.equal(schedule.nextMs, 850);
 });
 

@@ -27,7 +27,7 @@ function round(factor: number, ours: Partial<Turn> = {}): Round {
 const parse = (args: string) => parseComparisonOptions(args.split(' '));
 
 t.test('every option arrives, and has a fallback', async (t) => {
-  t.match(parse('redis'), {
+  t.matchStrict(parse('redis'), {
     help: false,
     settings: { rounds: 5, keys: 100_000, valueBytes: 100, durationS: 2, warmupS: 0.5, seed: 1 },
     withFloor: false,
@@ -35,7 +35,7 @@ t.test('every option arrives, and has a fallback', async (t) => {
   });
   const args =
     'redis --rounds 3 --keys 7 --value-size 8 --duration 0.5 --warmup 0 --seed 9 --data /there --floor --json -';
-  t.same(parse(args), {
+  t.strictSame(parse(args), {
     help: false,
     withFloor: true,
     settings: { rounds: 3, keys: 7, valueBytes: 8, durationS: 0.5, warmupS: 0, seed: 9 },
@@ -72,16 +72,16 @@ t.test('the help is there with and without the name, and names every option', as
     'floor',
     'json',
   ]) {
-    t.match(comparisonHelp(), `--${name} `);
+    t.matchStrict(comparisonHelp(), `--${name} `);
   }
 });
 
 t.test('both begin equally often', async (t) => {
-  t.same(
+  t.strictSame(
     [1, 2, 3, 4].map((number) => orderOf(number)[0]),
     ['redis', 'quoral', 'redis', 'quoral'],
   );
-  for (const number of [1, 2]) t.same([...orderOf(number)].sort(), ['quoral', 'redis']);
+  for (const number of [1, 2]) t.strictSame([...orderOf(number)].sort(), ['quoral', 'redis']);
 });
 
 t.test('the ratio is that within each round, not that of the medians', async (t) => {
@@ -101,12 +101,12 @@ t.test('the ratio is that within each round, not that of the medians', async (t)
       { quoral: 10_005, redis: 20_010, ratio: { median: 0.5, min: 0.5, max: 0.5 } },
     ],
   ];
-  for (const [rounds, expected] of cases) t.match(summarize(rounds, 'operationsPerSecond'), expected);
+  for (const [rounds, expected] of cases) t.matchStrict(summarize(rounds, 'operationsPerSecond'), expected);
 });
 
 t.test('what one round does not say is unknown', async (t) => {
   const rounds = [round(1), round(1, { serverCpuUs: null })];
-  t.same(summarize(rounds, 'serverCpuUs'), { quoral: null, redis: 10, ratio: null });
+  t.strictSame(summarize(rounds, 'serverCpuUs'), { quoral: null, redis: 10, ratio: null });
 });
 
 t.test('a turn without operations, or with lost connections, is not complete', async (t) => {
@@ -136,7 +136,7 @@ t.test('the report has both beside each other, and says what went wrong', async 
     ],
   };
   const text = formatRedisComparison(result);
-  t.match(
+  t.matchStrict(
     text,
     `
 get 50×1          Quoral     Redis   ratio       range
@@ -146,9 +146,9 @@ get 50×1          Quoral     Redis   ratio       range
   server µs/op      30.0      10.0    3.00   3.00–3.00
 `,
   );
-  t.match(text, /server µs\/op +unknown +10\.0\n/);
-  t.match(text, '  ! Quoral: 3 errors, which are no operations: BUSY, QUORUM_TIMEOUT\n');
-  t.match(text, '  ! Quoral: connections lost: 1\n');
-  t.match(text, /! Quoral: the generator used its whole thread/);
+  t.matchStrict(text, /server µs\/op +unknown +10\.0\n/);
+  t.matchStrict(text, '  ! Quoral: 3 errors, which are no operations: BUSY, QUORUM_TIMEOUT\n');
+  t.matchStrict(text, '  ! Quoral: connections lost: 1\n');
+  t.matchStrict(text, /! Quoral: the generator used its whole thread/);
   t.notMatch(text, /! Redis/);
 });

@@ -36,16 +36,16 @@ const BYTES = STREAM.map(([bytes]) => bytes).join('');
 const EXPECTED = STREAM.map(([, expected]) => expected);
 
 t.test('replies are cut out of a stream, wherever its pieces end', async (t) => {
-  t.same(cut([BYTES]), EXPECTED);
-  t.same(cut([...BYTES]), EXPECTED, 'byte by byte');
+  t.strictSame(cut([BYTES]), EXPECTED);
+  t.strictSame(cut([...BYTES]), EXPECTED, 'byte by byte');
   for (let at = 1; at < BYTES.length; at++) {
-    t.same(cut([BYTES.slice(0, at), BYTES.slice(at)]), EXPECTED, `in two at ${at}`);
+    t.strictSame(cut([BYTES.slice(0, at), BYTES.slice(at)]), EXPECTED, `in two at ${at}`);
   }
 });
 
 t.test('a long string is there until the next reply is asked for', async (t) => {
   const reply = `$${LONG.length}\r\n${LONG}\r\n`;
-  t.same(cut([reply, reply.slice(0, 9), `${reply.slice(9)}+OK\r\n`]), [
+  t.strictSame(cut([reply, reply.slice(0, 9), `${reply.slice(9)}+OK\r\n`]), [
     [BULK, LONG],
     [BULK, LONG],
     [STATUS, 'OK'],

@@ -45,7 +45,7 @@ t.test('the report of a closed and an open loop', async (t) => {
 
 t.test('a generator that is the bottleneck is said to be, in a closed loop', async (t) => {
   const text = (run: typeof CLOSED_RUN) => formatRun(run).join('\n');
-  t.match(text({ ...CLOSED_RUN, generatorCores: 0.97 }), '! the generator used its whole thread');
+  t.matchStrict(text({ ...CLOSED_RUN, generatorCores: 0.97 }), '! the generator used its whole thread');
   t.notMatch(text(CLOSED_RUN), '! the generator');
   t.notMatch(text({ ...OPEN_RUN, generatorCores: 0.97 }), '! the generator', 'an open loop polls');
 });
@@ -54,7 +54,7 @@ t.test('a little that is overdue is chance', async (t) => {
   const overdue = (count: number) =>
     formatRun({ ...OPEN_RUN, openLoop: { ...OPEN_RUN.openLoop!, overdue: count } }).join('\n');
   t.notMatch(overdue(2000), 'due and not sent');
-  t.match(overdue(2001), 'due and not sent');
+  t.matchStrict(overdue(2001), 'due and not sent');
 });
 
 t.test('durations and counts are readable', async (t) => {
@@ -78,7 +78,7 @@ t.test('durations and counts are readable', async (t) => {
 });
 
 t.test('a table aligns names left and numbers right', async (t) => {
-  t.same(
+  t.strictSame(
     textTable([
       ['name', 'n'],
       ['a', '100'],

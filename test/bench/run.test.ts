@@ -68,7 +68,7 @@ t.test('a run reports throughput, latencies and the CPU of all nodes', async (t)
   });
   t.equal(result.name, 'a 6×1 fsync=always');
   t.equal(result.seconds, 1);
-  t.same(result.errors, {});
+  t.strictSame(result.errors, {});
   t.equal(result.operations, result.operationsPerSecond);
   t.equal(result.latencyUs.count, result.readLatencyUs!.count + result.writeLatencyUs!.count);
   const busyUs = (0.2 * (1 + 2 + 3) + 0.1 * 3) * 1e6;
@@ -78,7 +78,7 @@ t.test('a run reports throughput, latencies and the CPU of all nodes', async (t)
     `${result.serverCpu!.us} for ${expected}`,
   );
   t.ok(Math.abs(result.serverCpu!.systemUs - 3e5 / result.operationsPerSecond) < 0.1);
-  t.same(
+  t.strictSame(
     result.nodes.map(({ name, cores, rssBytes }) => [name, cores?.toFixed(2), rssBytes]),
     [
       ['n1', '0.30', 1000],
@@ -97,7 +97,7 @@ t.test('a node that gives no CPU time makes the total unknown, not wrong', async
     nodes[0]!.status = () => ({ cpu: { userUs: 1, systemUs: 1 } });
   });
   t.equal(result.serverCpu, null);
-  t.same(
+  t.strictSame(
     result.nodes.map((node) => node.rssBytes),
     [null, null, null],
   );

@@ -33,8 +33,8 @@ t.test('what is changed by what it holds', async (t) => {
     const source = new Workload({ workload, distribution: 'uniform', keys: 10, seed: 1 });
     return source.advance() && source.kind;
   };
-  t.same([kindOf('incr'), kindOf('hot-incr'), kindOf('cas')], [INCREMENT, INCREMENT, SWAP]);
-  t.same(
+  t.strictSame([kindOf('incr'), kindOf('hot-incr'), kindOf('cas')], [INCREMENT, INCREMENT, SWAP]);
+  t.strictSame(
     [needsKeys('incr'), needsKeys('hot-incr'), needsKeys('cas'), needsKeys('set')],
     [false, false, true, true],
   );
@@ -45,7 +45,7 @@ t.test('the keys do not depend on the mix', async (t) => {
     const source = new Workload({ workload, distribution: 'zipfian', keys: 1000, seed: 5 });
     return Array.from({ length: 50 }, () => source.advance() && source.key);
   };
-  t.same(keys('a'), keys('set'));
+  t.strictSame(keys('a'), keys('set'));
 });
 
 t.test('reads and writes go to the same keys', async (t) => {
@@ -63,6 +63,6 @@ t.test('writing each key ends after the last', async (t) => {
   const source = new WriteEach(3, (position) => position * 10);
   const keys: number[] = [];
   while (source.advance()) keys.push(source.key);
-  t.same(keys, [0, 10, 20]);
+  t.strictSame(keys, [0, 10, 20]);
   t.equal(source.advance(), false);
 });

@@ -17,7 +17,7 @@ const SCATTERED: readonly [item: number, of1000: number, of100000: number, of429
 t.test('items lie where YCSB puts them', async (t) => {
   for (const [item, ...expected] of SCATTERED) {
     const found = [1000, 100_000, 4_294_967_295].map((records) => scatter(item, records));
-    t.same(found, expected, `item ${item}`);
+    t.strictSame(found, expected, `item ${item}`);
   }
   t.equal(scatter(7, 1), 0);
 });

@@ -22,7 +22,7 @@ t.test('equal seeds draw equal keys, other seeds others', async (t) => {
       const chooser = new Chooser(new SeededRandom(seed), 1000);
       return Array.from({ length: 100 }, () => chooser.next());
     };
-    t.same(draw(7), draw(7), Chooser.name);
+    t.strictSame(draw(7), draw(7), Chooser.name);
     t.notSame(draw(7), draw(8), Chooser.name);
   }
 });
@@ -75,7 +75,7 @@ t.test('keys are as popular as those of YCSB, and the same ones', async (t) => {
   for (const { records, popular, heads } of cases) {
     const counts = frequencies(new ScrambledZipfianKeys(new SeededRandom(3), records), records, draws);
     const keys = [...counts.keys()].sort((a, b) => counts[b]! - counts[a]!);
-    t.same(keys.slice(0, 2), popular, `${records} records`);
+    t.strictSame(keys.slice(0, 2), popular, `${records} records`);
     for (const [head, share] of Object.entries(heads)) {
       const drawn = keys.slice(0, Number(head)).reduce((sum, key) => sum + counts[key]!, 0) / draws;
       t.ok(isClose(drawn, share, 0.03), `first ${head} of ${records}: ${drawn} of ${share}`);

@@ -64,10 +64,14 @@ test('what is answered, as text and as JSON, and the exit code', async (t) => {
   ];
   for (const [args, exitCode, text, json] of cases) {
     const shown = await kvcli(args, { client: withKeys({ n: '7', word: 'Ada' }) });
-    t.same([shown.exitCode, shown.output.text, shown.output.notes], [exitCode, text, []], args.join(' '));
+    t.strictSame(
+      [shown.exitCode, shown.output.text, shown.output.notes],
+      [exitCode, text, []],
+      args.join(' '),
+    );
     const told = await kvcli([...args, '--json'], { client: withKeys({ n: '7', word: 'Ada' }) });
     t.equal(told.exitCode, exitCode);
-    t.match(told.output.json, [json], args.join(' '));
+    t.matchStrict(told.output.json, [json], args.join(' '));
   }
 });
 
@@ -86,7 +90,7 @@ test('--if-version changes nothing that was written after it was read', async (t
       return entry;
     };
     const run = await kvcli([...args, '--if-version', '1-2'], { client });
-    t.same([run.exitCode, run.output.text], [1, 'not done: the key has another version\n'], args[0]!);
+    t.strictSame([run.exitCode, run.output.text], [1, 'not done: the key has another version\n'], args[0]!);
     t.equal(String(client.peek('n')!.value), '100');
   }
 });
@@ -106,7 +110,7 @@ test('times as people type them, and values from standard input', async (t) => {
   t.equal((await kvcli(['persist', 'k'], { client })).exitCode, 0);
   t.equal(client.peek('k')!.expiresAtMs, null);
   await kvcli(['append', 'k', '-'], { client, input: Uint8Array.of(0, 255) });
-  t.same([...client.peek('k')!.value], [118, 0, 255]);
+  t.strictSame([...client.peek('k')!.value], [118, 0, 255]);
   t.equal((await kvcli(['getdel', 'k', '--hex'], { client })).output.text, '7600ff\n');
   await kvcli(['setnx', 'k', 'v', '--ttl', '10m'], { client });
   t.equal(leftMs(), 600_000);
@@ -135,12 +139,14 @@ test('bad input is refused before anything is sent', async (t) => {
   for (const [args, note] of cases) {
     const { exitCode, output, client } = await kvcli(args, { client: withKeys({ n: '7' }) });
     t.equal(exitCode, 2, args.join(' '));
-    t.match(output.notes, [note]);
-    t.same(client.calls, []);
+    t.matchStrict(output.notes, [note]);
+    t.strictSame(client.calls, []);
   }
   const word = await kvcli(['incr', 'w'], { client: withKeys({ w: 'Ada' }) });
   t.equal(word.exitCode, 2);
-  t.same(word.output.notes, ['kvcli: BAD_REQUEST: value is not an integer or out of range (did not happen)']);
+  t.strictSame(word.output.notes, [
+    'kvcli: BAD_REQUEST: value is not an integer or out of range (did not happen)',
+  ]);
 });
 
 test('whoever does not know whether it happened is told to look first', async (t) => {
@@ -151,18 +157,18 @@ test('whoever does not know whether it happened is told to look first', async (t
     ['append', 'n', '1'],
     ['set', 'n', '1', '--if-version', '2-2'],
   ])
-    t.same((await kvcli(args, { client })).output.notes, [
+    t.strictSame((await kvcli(args, { client })).output.notes, [
       'kvcli: CONNECTION_LOST: it went away (may have happened); read the key before you try again: it could be done twice',
     ]);
   client.writeFault = () => ({ error: definite('BUSY', 'too much'), isApplied: false });
-  t.match((await kvcli(['incr', 'n'], { client })).output.notes, [
+  t.matchStrict((await kvcli(['incr', 'n'], { client })).output.notes, [
     /\(did not happen\); try again in a moment/,
   ]);
 });
 
 test('--version of kvcli itself, and words of Redis, stay what they were', async (t) => {
-  t.match((await kvcli(['--version'])).output.text, /^\d+\.\d+\.\d+\n$/);
-  t.match((await kvcli(['set', 'k', 'v', '--version'])).output.text, /^\d+\.\d+\.\d+\n$/);
+  t.matchStrict((await kvcli(['--version'])).output.text, /^\d+\.\d+\.\d+\n$/);
+  t.matchStrict((await kvcli(['set', 'k', 'v', '--version'])).output.text, /^\d+\.\d+\.\d+\n$/);
   const client = withKeys({ k: 'v' });
   t.equal((await kvcli(['GET', '--version', 'k'], { client })).output.text, '1-2\nv');
   client.put('--version', 'dashes');
@@ -173,7 +179,7 @@ test('--version of kvcli itself, and words of Redis, stay what they were', async
   );
   const network = new FakeRedis(() => ':1\r\n');
   await kvcli(['expire', 'k', '60', 'NX'], { client, network });
-  t.same(network.commands.at(-1), ['expire', 'k', '60', 'NX']);
+  t.strictSame(network.commands.at(-1), ['expire', 'k', '60', 'NX']);
 });
 
 test('on real nodes', async (t) => {
@@ -182,21 +188,25 @@ test('on real nodes', async (t) => {
     const { exitCode, text, notes } = await kvcliOn(cluster, 'b', ...args);
     return [exitCode, text, notes.join()];
   };
-  t.same(await run('incr', 'n', '41'), [0, '41\n', '']);
-  t.same(await run('append', 'n', 'x'), [0, '3\n', '']);
-  t.match(await run('incr', 'n'), [
+  t.strictSame(await run('incr', 'n', '41'), [0, '41\n', '']);
+  t.strictSame(await run('append', 'n', 'x'), [0, '3\n', '']);
+  t.matchStrict(await run('incr', 'n'), [
     2,
     '',
     /^kvcli: BAD_REQUEST: value is not an integer .*\(did not happen\)$/,
   ]);
   const [version] = String((await run('get', 'n', '--version'))[1]).split('\n');
-  t.same(await run('cas', 'n', version!, '9223372036854775807'), [0, 'stored\n', '']);
-  t.match(await run('incr', 'n'), [2, '', /^kvcli: BAD_REQUEST: increment or decrement would overflow /]);
-  t.same(await run('cas', 'n', version!, '1'), [1, 'not stored: the key has another version\n', '']);
-  t.same(await run('setnx', 'n', '1'), [1, 'not stored: the key has a value\n', '']);
-  t.same(await run('expire', 'n', '1h'), [0, 'done\n', '']);
-  t.match(await run('ttl', 'n'), [0, /^expires in (1h 0m|59m 59s), at /, '']);
-  t.same(await run('persist', 'n'), [0, 'done\n', '']);
-  t.same(await run('getdel', 'n'), [0, '9223372036854775807', '']);
-  t.same(await run('get', 'n'), [1, '', '']);
+  t.strictSame(await run('cas', 'n', version!, '9223372036854775807'), [0, 'stored\n', '']);
+  t.matchStrict(await run('incr', 'n'), [
+    2,
+    '',
+    /^kvcli: BAD_REQUEST: increment or decrement would overflow /,
+  ]);
+  t.strictSame(await run('cas', 'n', version!, '1'), [1, 'not stored: the key has another version\n', '']);
+  t.strictSame(await run('setnx', 'n', '1'), [1, 'not stored: the key has a value\n', '']);
+  t.strictSame(await run('expire', 'n', '1h'), [0, 'done\n', '']);
+  t.matchStrict(await run('ttl', 'n'), [0, /^expires in (1h 0m|59m 59s), at /, '']);
+  t.strictSame(await run('persist', 'n'), [0, 'done\n', '']);
+  t.strictSame(await run('getdel', 'n'), [0, '9223372036854775807', '']);
+  t.strictSame(await run('get', 'n'), [1, '', '']);
 });

@@ -23,13 +23,16 @@ t.test('plan shows what would move, and nothing happens', async (t) => {
   const cluster = await filled(['a', 'b', 'c', 'd']);
   const { exitCode, text } = await kvcli(cluster, 'a', 'cluster', 'plan', 'leave', 'b');
   t.equal(exitCode, 0);
-  t.match(text, /^NAME +CHANGE +SHARE +AFTER +COPIES +BYTES\na +- +2\d\.\d % +33\.3 % +[\d,]+ slots +-\n/);
-  t.match(text, /\nb +leaves +2\d\.\d % +0\.0 % +- +-\n/);
-  t.match(text, /\n\n3,\d\d\d replicas of slots to copy\n$/);
+  t.matchStrict(
+    text,
+    /^NAME +CHANGE +SHARE +AFTER +COPIES +BYTES\na +- +2\d\.\d % +33\.3 % +[\d,]+ slots +-\n/,
+  );
+  t.matchStrict(text, /\nb +leaves +2\d\.\d % +0\.0 % +- +-\n/);
+  t.matchStrict(text, /\n\n3,\d\d\d replicas of slots to copy\n$/);
   const join = await kvcli(cluster, 'a', 'cluster', 'plan', 'join', 'e', '--weight', '2', '--json');
   const [{ plan }] = join.json() as [{ plan: { members: { name: string; slots: number; after: object }[] } }];
   const e = plan.members.at(-1)!;
-  t.match(e, { name: 'e', before: null, after: { weight: 2 } });
+  t.matchStrict(e, { name: 'e', before: null, after: { weight: 2 } });
   t.ok(e.slots > 3000, `${e.slots} slots`);
   t.equal((await cluster.status('a')).move, null);
   t.equal(await members(cluster, 'a'), 'a1 b1 c1 d1');
@@ -39,7 +42,7 @@ t.test('leave waits until the member has gone, and says how far it is', async (t
   const cluster = await filled(['a', 'b', 'c', 'd']);
   const { exitCode, text } = await kvcli(cluster, 'a', 'cluster', 'leave', 'b', '--wait');
   t.equal(exitCode, 0);
-  t.match(text, /replicas of slots to copy\ndone in [\d.]+ m?s\n$/);
+  t.matchStrict(text, /replicas of slots to copy\ndone in [\d.]+ m?s\n$/);
   t.equal(await members(cluster, 'a'), 'a1 c1 d1');
   t.equal((await kvcli(cluster, 'a', 'cluster', 'moves')).text, 'nothing moves\n');
 });
@@ -50,13 +53,16 @@ t.test('without --wait it ends at once; status, members, ring and moves tell of 
   await cluster.run(9000);
   const { text, exitCode } = await kvcli(cluster, 'a', 'cluster', 'leave', 'b');
   t.equal(exitCode, 0);
-  t.match(text, /\nagreed; "kvcli cluster moves" shows how far it is/);
+  t.matchStrict(text, /\nagreed; "kvcli cluster moves" shows how far it is/);
   await cluster.run(500);
   const moves = await kvcli(cluster, 'c', 'cluster', 'moves');
-  t.match(moves.text, /^b leaves\n0 of 16 parts moved.*; waits for d, which does not answer\n$/);
-  t.match((await kvcli(cluster, 'a', 'status')).text, /\nmoves +0 of 16 parts moved.* waits for d, which/);
-  t.match((await kvcli(cluster, 'a', 'members')).text, /BECOMES\n.*\nb .* leaves\n/);
-  t.match((await kvcli(cluster, 'a', 'ring')).text, /BECOMES\n.*\nb .* leaves\n/);
+  t.matchStrict(moves.text, /^b leaves\n0 of 16 parts moved.*; waits for d, which does not answer\n$/);
+  t.matchStrict(
+    (await kvcli(cluster, 'a', 'status')).text,
+    /\nmoves +0 of 16 parts moved.* waits for d, which/,
+  );
+  t.matchStrict((await kvcli(cluster, 'a', 'members')).text, /BECOMES\n.*\nb .* leaves\n/);
+  t.matchStrict((await kvcli(cluster, 'a', 'ring')).text, /BECOMES\n.*\nb .* leaves\n/);
   t.equal((await kvcli(cluster, 'c', 'cluster', 'abort', '--wait')).exitCode, 0);
   t.notMatch((await kvcli(cluster, 'a', 'members')).text, 'BECOMES');
   t.equal(await members(cluster, 'a'), 'a1 b1 c1 d1');
@@ -69,9 +75,9 @@ t.test('whoever stops watching a move does not stop the move', async (t) => {
   const args = ['-h', 'a:7400', 'cluster', 'leave', 'b', '--wait'];
   const { exitCode, notes } = await interruptible(cluster, interrupt.signal, ...args);
   t.equal(exitCode, 2);
-  t.match(notes, [/interrupted; the cluster goes on by itself/]);
+  t.matchStrict(notes, [/interrupted; the cluster goes on by itself/]);
   t.equal(await members(cluster, 'a'), 'a1 b1 c1 d1');
-  t.match((await kvcli(cluster, 'c', 'cluster', 'moves', '--wait')).text, /^done in /);
+  t.matchStrict((await kvcli(cluster, 'c', 'cluster', 'moves', '--wait')).text, /^done in /);
   t.equal(await members(cluster, 'a'), 'a1 c1 d1');
 });
 
@@ -80,15 +86,18 @@ t.test('weight, zone, replicas and replace', async (t) => {
   cluster.add('e', { weight: 0 });
   await cluster.until(cluster.start('e'));
   const weight = await kvcli(cluster, 'a', 'cluster', 'weight', 'a', '2.5', '--wait');
-  t.match(weight.text, /\na +weight 1 → 2\.5 /);
-  t.match((await kvcli(cluster, 'a', 'cluster', 'zone', 'a', 'east', '--wait')).text, / zone - → east /);
-  t.match(
+  t.matchStrict(weight.text, /\na +weight 1 → 2\.5 /);
+  t.matchStrict(
+    (await kvcli(cluster, 'a', 'cluster', 'zone', 'a', 'east', '--wait')).text,
+    / zone - → east /,
+  );
+  t.matchStrict(
     (await kvcli(cluster, 'a', 'cluster', 'replicas', '2', '--wait')).text,
     /\n3 → 2 replicas of each key; /,
   );
-  t.match((await kvcli(cluster, 'a', 'cluster', 'replace', 'b', 'e', '--wait')).text, /\ndone in /);
+  t.matchStrict((await kvcli(cluster, 'a', 'cluster', 'replace', 'b', 'e', '--wait')).text, /\ndone in /);
   t.equal(await members(cluster, 'a'), 'a2.5 c1 e1');
-  t.match(await cluster.status('c'), { replicas: 2, members: [{ name: 'a', zone: 'east' }] });
+  t.matchStrict(await cluster.status('c'), { replicas: 2, members: [{ name: 'a', zone: 'east' }] });
 });
 
 t.test('a move is paused, held back, and goes on', async (t) => {
@@ -99,14 +108,14 @@ t.test('a move is paused, held back, and goes on', async (t) => {
   await cluster.run(5000);
   const waiting =
     /^b leaves\n0 of 16 parts moved, [\d,]{5} slots to copy; waits for an operator to say "kvcli cluster resume"\n$/;
-  t.match((await kvcli(cluster, 'a', 'cluster', 'moves')).text, waiting);
+  t.matchStrict((await kvcli(cluster, 'a', 'cluster', 'moves')).text, waiting);
   const throttled = await kvcli(cluster, 'a', 'cluster', 'throttle', '1kB/s');
   t.equal(throttled.text, 'each member that is to own more copies up to 1000 B a second\n');
   t.equal((await kvcli(cluster, 'd', 'cluster', 'resume')).text, 'data moves on\n');
   await cluster.run(1000);
   t.equal(await members(cluster, 'a'), 'a1 b1 c1 d1', 'still on its way');
   await kvcli(cluster, 'a', 'cluster', 'throttle', 'off');
-  t.match((await kvcli(cluster, 'c', 'cluster', 'moves', '--wait')).text, /^done in /);
+  t.matchStrict((await kvcli(cluster, 'c', 'cluster', 'moves', '--wait')).text, /^done in /);
   t.equal(await members(cluster, 'a'), 'a1 c1 d1');
 });
 
@@ -121,12 +130,12 @@ t.test('a move says how far it is in slots and bytes, how fast it goes, and how 
     };
   await cluster.run(1500);
   const [early, { text }] = [await look(), await kvcli(cluster, 'c', 'cluster', 'moves')];
-  t.same(early.wishes, ['b leaves']);
+  t.strictSame(early.wishes, ['b leaves']);
   const { slots, slotsLeft, bytesCopied, bytesLeft, bytesPerSecond, etaMs } = early.moves;
   t.ok(slots! > 3000 && slotsLeft! > 0 && slotsLeft! < slots!, `${slotsLeft} of ${slots} slots are left`);
   t.ok(bytesCopied! > 0 && bytesLeft! > 0, `${bytesCopied} B are copied, ${bytesLeft} B left`);
   t.ok(bytesPerSecond! > 0 && etaMs! > 0, `${bytesPerSecond} B/s, ${etaMs} ms left`);
-  t.match(
+  t.matchStrict(
     text,
     /^b leaves\n0 of 16 parts moved, \d+ slots \([\d.]+ K?i?B\) to copy, [\d.]+ K?i?B\/s, [\d.]+ m?s left/,
   );
@@ -134,12 +143,12 @@ t.test('a move says how far it is in slots and bytes, how fast it goes, and how 
   await kvcli(cluster, 'c', 'cluster', 'moves', '--wait');
   const tookMs = cluster.clock.monotonicMs() - startedMs;
   t.ok(tookMs > etaMs! / 3 && tookMs < etaMs! * 3, `${etaMs} ms were left, and it took ${tookMs}`);
-  t.same(await look(), { moves: null, wishes: [] });
+  t.strictSame(await look(), { moves: null, wishes: [] });
 });
 
 t.test('dead members are found, and given up', async (t) => {
   const cluster = await filled(['a', 'b', 'c', 'd']);
-  t.match((await kvcli(cluster, 'a', 'cluster', 'remove', '--dead')).notes, [/no member is dead/]);
+  t.matchStrict((await kvcli(cluster, 'a', 'cluster', 'remove', '--dead')).notes, [/no member is dead/]);
   cluster.crash('d');
   await cluster.run(9000);
   const removed = await kvcli(cluster, 'a', 'cluster', 'remove', '--dead', '--wait');
@@ -179,7 +188,7 @@ t.test('what cannot be is refused, with what to do, and nothing happens', async 
   for (const [words, note] of refused) {
     const { exitCode, notes } = await kvcli(cluster, 'a', 'cluster', ...words.split(' '));
     t.equal(exitCode, 2, words);
-    t.match(notes, [note], words);
+    t.matchStrict(notes, [note], words);
   }
   t.equal((await cluster.status('a')).epoch, epoch);
 });
@@ -188,8 +197,8 @@ t.test('fewer members than replicas only when it is meant', async (t) => {
   const cluster = await filled(['a', 'b', 'c']);
   const { exitCode, notes } = await kvcli(cluster, 'a', 'cluster', 'leave', 'c');
   t.equal(exitCode, 2);
-  t.match(notes, [/only 2 members would keep data, for 3 replicas of each key: .*\(--force\)/]);
-  t.match((await kvcli(cluster, 'a', 'cluster', 'weight', 'c', '0')).notes, [/only 2 members/]);
+  t.matchStrict(notes, [/only 2 members would keep data, for 3 replicas of each key: .*\(--force\)/]);
+  t.matchStrict((await kvcli(cluster, 'a', 'cluster', 'weight', 'c', '0')).notes, [/only 2 members/]);
   t.equal((await kvcli(cluster, 'a', 'cluster', 'leave', 'c', '--force', '--wait')).exitCode, 0);
   t.equal(await members(cluster, 'a'), 'a1 b1');
 });

@@ -33,23 +33,23 @@ async function start(name: string, env: NodeJS.ProcessEnv = process.env): Promis
 test('a child: its lines, its environment, its end at SIGTERM', async (t) => {
   const env = { ...process.env, QUORAL_JOIN: 'x:1', QUORAL_CACHE_MB: '5' };
   const { child, output, logs } = await start('plain', env);
-  t.same(output, ['kvd: plain serves on nowhere']);
+  t.strictSame(output, ['kvd: plain serves on nowhere']);
   child.kill('SIGTERM');
-  t.same(await child.exited, { code: 0, signal: null });
-  t.same(logs, ['no join 5'], 'whom it joins is ours to say, its cache is not');
+  t.strictSame(await child.exited, { code: 0, signal: null });
+  t.strictSame(logs, ['no join 5'], 'whom it joins is ours to say, its cache is not');
 });
 
 test('a child that does not obey is killed', async (t) => {
   const { child } = await start('stubborn');
   child.kill('SIGTERM');
   child.kill('SIGKILL');
-  t.same(await child.exited, { code: null, signal: 'SIGKILL' });
+  t.strictSame(await child.exited, { code: null, signal: 'SIGKILL' });
   child.kill('SIGKILL');
 });
 
 test('the last words of a child come before its end', async (t) => {
   const { child, logs } = await start('dying');
-  t.same(await child.exited, { code: 3, signal: null });
+  t.strictSame(await child.exited, { code: 3, signal: null });
   t.equal(logs.at(-1), 'the very last');
 });
 

@@ -94,7 +94,7 @@ n10   127.0.0.1:7402  unreachable      -  33.3 %  no answer      -        -
 `,
   );
   const json = (await kvcli(['status', '--json'], { client: cluster() })).output.json;
-  t.match(json, [
+  t.matchStrict(json, [
     {
       ...STATUS,
       others: [
@@ -125,10 +125,10 @@ test('status --verbose shows everything', async (t) => {
 test('status asks the next of the nodes that were named when the first is away', async (t) => {
   const client = cluster();
   const { output } = await kvcli(['-h', '127.0.0.1:7402,127.0.0.1:7400', 'status'], { client });
-  t.match(output.text, /^n1 at/);
+  t.matchStrict(output.text, /^n1 at/);
   const none = await kvcli(['-h', '127.0.0.1:7402', 'status'], { client });
   t.equal(none.exitCode, 2);
-  t.match(none.output.notes, [/CONNECT_FAILED: no node answers at 127.0.0.1:7402/]);
+  t.matchStrict(none.output.notes, [/CONNECT_FAILED: no node answers at 127.0.0.1:7402/]);
 });
 
 test('status --all asks every member, and fails when one does not answer', async (t) => {
@@ -142,7 +142,7 @@ n2    127.0.0.1:7401  joining    2h 1m      -       -         -  84.1 MiB
 n10   127.0.0.1:7402  no answer      -      -       -         -         -
 `,
   );
-  t.same(output.notes, [
+  t.strictSame(output.notes, [
     'n10: cannot connect to 127.0.0.1:7402: connection refused',
     'n1, n2: 2 corrupt records found on its disk',
     'n1, n2: under-replicated: keys have 3 of 5 replicas; add nodes',
@@ -150,12 +150,12 @@ n10   127.0.0.1:7402  no answer      -      -       -         -         -
   ]);
   const json = (await kvcli(['status', '--all', '--json'], { client: cluster() })).output.json;
   t.equal(json.length, 3);
-  t.match(json[2], { name: 'n10', state: 'no answer', problem: /refused/ });
+  t.matchStrict(json[2], { name: 'n10', state: 'no answer', problem: /refused/ });
 });
 
 test('members', async (t) => {
   const { output } = await kvcli(['members'], { client: cluster() });
-  t.match(output.text, /^NAME {2}ADDRESS {9}STATE/);
+  t.matchStrict(output.text, /^NAME {2}ADDRESS {9}STATE/);
   t.equal(output.text.split('\n').length, 5);
   t.equal((await kvcli(['members', '--json'], { client: cluster() })).output.json.length, 3);
 });
@@ -177,7 +177,9 @@ n10   127.0.0.1:7402  no    west       1  4,096  33.3 %
 `,
   );
   const json = (await kvcli(['ring', '--json'], { client: cluster() })).output.json;
-  t.match(json, [{ epoch: 4, members: [{ name: 'n1', slots: 2048, live: true }, { live: false }, {}] }]);
+  t.matchStrict(json, [
+    { epoch: 4, members: [{ name: 'n1', slots: 2048, live: true }, { live: false }, {}] },
+  ]);
 });
 
 test('owners', async (t) => {
@@ -194,7 +196,7 @@ n1    127.0.0.1:7400  no
 `,
   );
   const json = (await kvcli(['owners', 'user:7', '--json'], { client: cluster() })).output.json;
-  t.match(json, [{ key: 'user:7', slot: 1234, owners: [{ name: 'n2', live: true }, { name: 'n1' }] }]);
+  t.matchStrict(json, [{ key: 'user:7', slot: 1234, owners: [{ name: 'n2', live: true }, { name: 'n1' }] }]);
 });
 
 test('colour does not shift columns', async (t) => {
@@ -224,8 +226,8 @@ test('a table that is too wide leaves out what matters least, and never the rest
     renderTable(columns, rows, { colour: colour(true), width })
       .split('\n')[0]!
       .match(/[A-Z]{3,}/g);
-  t.same(titlesIn(36), ['NAME', 'INC', 'ZONE', 'STATE']);
-  t.same(titlesIn(35), ['NAME', 'ZONE', 'STATE']);
-  t.same(titlesIn(30), ['NAME', 'STATE']);
-  t.same(titlesIn(5), ['NAME', 'STATE']);
+  t.strictSame(titlesIn(36), ['NAME', 'INC', 'ZONE', 'STATE']);
+  t.strictSame(titlesIn(35), ['NAME', 'ZONE', 'STATE']);
+  t.strictSame(titlesIn(30), ['NAME', 'STATE']);
+  t.strictSame(titlesIn(5), ['NAME', 'STATE']);
 });

@@ -122,7 +122,7 @@ async function devUp(options: Partial<DevOptions> = {}): Promise<Dev> {
 test('a first node without data joins those that have some', async (t) => {
   const { children } = dev({}, (child) => child.serve(), ['n2', 'n3']);
   await turns();
-  t.same(
+  t.strictSame(
     children.map((child) => [child.name, child.args[child.args.indexOf('--join') + 1]]),
     [
       ['n2', '--name'],
@@ -139,12 +139,12 @@ test('who has left the cluster is not joined', async (t) => {
     await turns();
     return children.map(({ name, args }) => [name, /--join (\S+)/.exec(args.join(' '))?.[1]]);
   };
-  t.same(await joins(['n1', 'n2']), [
+  t.strictSame(await joins(['n1', 'n2']), [
     ['n1', undefined],
     ['n2', '127.0.0.1:7400'],
     ['n3', '127.0.0.1:7401'],
   ]);
-  t.same(await joins(['n1']), [
+  t.strictSame(await joins(['n1']), [
     ['n1', undefined],
     ['n2', undefined],
     ['n3', '127.0.0.1:7401'],
@@ -153,7 +153,7 @@ test('who has left the cluster is not joined', async (t) => {
 
 test('the first node, and the others, which join it; then what to try', async (t) => {
   const { exitCode, children, output, process, clock } = await devUp({ nodeOptions: ['--fsync', 'always'] });
-  t.same(
+  t.strictSame(
     children.map(({ args }) => args.join(' ')),
     [
       '--name n1 --listen 127.0.0.1:7400 --data data/n1 --http 127.0.0.1:8400 --fsync always',
@@ -183,17 +183,17 @@ Ctrl-C stops all nodes; their data stays.
   );
   process.send('SIGINT');
   t.equal(await exitCode, 0);
-  t.same(
+  t.strictSame(
     children.map(({ signals }) => signals),
     [['SIGTERM'], ['SIGTERM'], ['SIGTERM']],
   );
-  t.same(output.notes, []);
+  t.strictSame(output.notes, []);
   t.equal(clock.pending, 0, 'nothing keeps the process');
 });
 
 test('other ports are named in the commands', async (t) => {
   const { exitCode, output, process } = await devUp({ basePort: 7500, nodes: 1 });
-  t.match(output.text, / {2}kvcli -h 127\.0\.0\.1:7500 dev add\n\nCtrl-C/);
+  t.matchStrict(output.text, / {2}kvcli -h 127\.0\.0\.1:7500 dev add\n\nCtrl-C/);
   process.send('SIGTERM');
   t.equal(await exitCode, 0);
 });
@@ -219,7 +219,7 @@ test('children that do not stop are killed after four seconds', async (t) => {
   process.send('SIGTERM');
   t.equal(await exitCode, 0);
   t.equal(clock.nowMs - startMs, 4000);
-  t.same(
+  t.strictSame(
     children.map(({ signals }) => signals),
     [['SIGTERM'], ['SIGTERM', 'SIGKILL'], ['SIGTERM']],
   );
@@ -229,14 +229,14 @@ test('a node that dies is told, with the command that starts it again', async (t
   const { exitCode, children, output, process } = await devUp({ data: './my data' });
   children[0]!.end({ signal: 'SIGKILL' });
   await turns();
-  t.same(output.notes, [
+  t.strictSame(output.notes, [
     'n1 │ (pid 1000) was killed by SIGKILL',
     `start it again with:\n  node /opt/kvd.js --name n1 --listen 127.0.0.1:7400 --data '${resolve('my data/n1')}' --join 127.0.0.1:7401 --http 127.0.0.1:8400`,
   ]);
   t.equal(children.length, 3, 'it is not started again');
   process.send('SIGINT');
   t.equal(await exitCode, 0);
-  t.same(children[0]!.signals, [], 'its pid may belong to somebody else by now');
+  t.strictSame(children[0]!.signals, [], 'its pid may belong to somebody else by now');
 });
 
 test('when the last node has died, so does the cluster', async (t) => {
@@ -256,10 +256,13 @@ test('a node that dies while they start ends it all', async (t) => {
   const startMs = clock.nowMs;
   t.equal(await exitCode, 1);
   t.ok(clock.nowMs - startMs < 60_000, 'n3 is not waited for');
-  t.match(output.notes, [/^n2 │ kvd: 127\.0\.0\.1:7401 is taken/, 'n2 │ (pid 1001) ended with exit code 1']);
+  t.matchStrict(output.notes, [
+    /^n2 │ kvd: 127\.0\.0\.1:7401 is taken/,
+    'n2 │ (pid 1001) ended with exit code 1',
+  ]);
   t.equal(output.notes.length, 2);
   t.equal(output.text, '');
-  t.same([children[0]!.signals, children[1]!.signals], [['SIGTERM'], []]);
+  t.strictSame([children[0]!.signals, children[1]!.signals], [['SIGTERM'], []]);
 });
 
 test('a node that does not come up is named after a minute', async (t) => {
@@ -268,7 +271,7 @@ test('a node that does not come up is named after a minute', async (t) => {
   });
   const startMs = clock.nowMs;
   t.equal(await exitCode, 1);
-  t.same(output.notes, ['kvd dev: n3 did not come up within 60 s']);
+  t.strictSame(output.notes, ['kvd dev: n3 did not come up within 60 s']);
   t.equal(clock.nowMs - startMs, 60_000);
 });
 
@@ -277,7 +280,7 @@ test('Ctrl-C while they start stops what has been started', async (t) => {
   await new Promise((resolve) => setImmediate(resolve));
   process.send('SIGINT');
   t.equal(await exitCode, 0);
-  t.same(
+  t.strictSame(
     children.map(({ signals }) => signals),
     [['SIGTERM'], ['SIGTERM'], ['SIGTERM']],
   );
@@ -301,7 +304,7 @@ test('a taken port is named, with ports that are free', async (t) => {
     });
   t.equal(await run(async (_, port) => port !== 7402 && port !== 7500), 1);
   t.equal(await run(async () => false), 1);
-  t.same(output.notes, [
+  t.strictSame(output.notes, [
     'kvd dev: port 7402 on 127.0.0.1 is taken by another program; stop that one, or use other ports: --base-port 7600 --data ./data-7600',
     'kvd dev: port 7400 on 127.0.0.1 is taken by another program; stop that one, or use other ports: --base-port PORT --data ./data-PORT',
   ]);
@@ -319,7 +322,9 @@ test('nodes do without HTTP where a port for it is taken, or there is none', asy
       async (_, p) => p !== 8401,
     );
     await turns();
-    t.same(output.notes, [`kvd dev: port ${port} on 127.0.0.1 is not free, so the nodes do not speak HTTP`]);
+    t.strictSame(output.notes, [
+      `kvd dev: port ${port} on 127.0.0.1 is not free, so the nodes do not speak HTTP`,
+    ]);
     t.notMatch(output.text, /curl/);
     t.equal(children.length, 3);
     for (const { args } of children) t.notOk(args.includes('--http'));
@@ -347,8 +352,8 @@ test('members of an earlier run that are not started are named, and nobody who h
     const { exitCode, output, process } = dev({}, undefined, existing, undefined, askMembers);
     await turns();
     t.equal(output.notes.length, notes.length, output.notes.join());
-    t.match(output.notes, notes);
-    t.match(output.text, /3 nodes serve/);
+    t.matchStrict(output.notes, notes);
+    t.matchStrict(output.text, /3 nodes serve/);
     process.send('SIGINT');
     t.equal(await exitCode, 0);
   }
@@ -367,7 +372,7 @@ test('log lines: warnings always, changes of state once the cluster is up, all w
   };
   const quiet = dev({}, logging);
   await turns();
-  t.same(quiet.output.notes, ['n1 │ WARN unreachable peer=n2', 'n1 │ Error: crash']);
+  t.strictSame(quiet.output.notes, ['n1 │ WARN unreachable peer=n2', 'n1 │ Error: crash']);
   quiet.children[1]!.log(info);
   t.equal(quiet.output.notes.length, 2, 'that they have found each other is no news');
   quiet.clock.nowMs += 2000;
@@ -383,33 +388,33 @@ test('log lines: warnings always, changes of state once the cluster is up, all w
 });
 
 test('log lines that are no log lines are shown as they are', async (t) => {
-  t.match(readLogLine('{"level":"error","msg":"x","err":{"code":5}}'), {
+  t.matchStrict(readLogLine('{"level":"error","msg":"x","err":{"code":5}}'), {
     text: 'ERROR x err={"code":5}',
     isImportant: true,
   });
-  t.match(readLogLine('{broken'), { text: '{broken', isImportant: true });
-  t.match(readLogLine('{"msg":"no level"}'), { text: '{"msg":"no level"}', isImportant: true });
+  t.matchStrict(readLogLine('{broken'), { text: '{broken', isImportant: true });
+  t.matchStrict(readLogLine('{"msg":"no level"}'), { text: '{"msg":"no level"}', isImportant: true });
   t.equal(readLogLine('{"level":"odd","msg":"x"}').text, 'ODD x');
 });
 
 test('words for shells, and ends of processes', async (t) => {
-  t.same(['a-b=/c:1', '', "it's", 'a b'].map(shellWord), ['a-b=/c:1', "''", "'it'\\''s'", "'a b'"]);
+  t.strictSame(['a-b=/c:1', '', "it's", 'a b'].map(shellWord), ['a-b=/c:1', "''", "'it'\\''s'", "'a b'"]);
   t.equal(describeExit({ code: 3, signal: null }), 'ended with exit code 3');
   t.equal(describeExit({ code: null, signal: null, problem: 'ENOENT' }), 'could not be started: ENOENT');
 });
 
 test('another node joins when it is asked for, and is stopped with the others', async (t) => {
   const { add, exitCode, children, process } = await devUp();
-  t.same(await add(), { name: 'n4', address: '127.0.0.1:7403', pid: 1003, data: 'data/n4' });
-  t.match(children[3]!.args.join(' '), /--name n4 .*--join 127\.0\.0\.1:7400 --http 127\.0\.0\.1:8403/);
-  t.match(await add(), { name: 'n5' });
+  t.strictSame(await add(), { name: 'n4', address: '127.0.0.1:7403', pid: 1003, data: 'data/n4' });
+  t.matchStrict(children[3]!.args.join(' '), /--name n4 .*--join 127\.0\.0\.1:7400 --http 127\.0\.0\.1:8403/);
+  t.matchStrict(await add(), { name: 'n5' });
   process.send('SIGINT');
   t.equal(await exitCode, 0);
-  t.same(
+  t.strictSame(
     children.map(({ signals }) => signals.length),
     [1, 1, 1, 1, 1],
   );
-  t.match(await add(), { problem: 'the cluster is stopping' });
+  t.matchStrict(await add(), { problem: 'the cluster is stopping' });
 });
 
 test('a new node that fails, or has no port, is told to who asked for it', async (t) => {
@@ -417,16 +422,16 @@ test('a new node that fails, or has no port, is told to who asked for it', async
   const onSpawn = (child: FakeChild) => (child.name === 'n4' ? child.end({ code: 1 }) : child.serve());
   const { add, output } = dev({}, onSpawn, [], isPortFree);
   await turns();
-  t.match(await add(), { problem: /n4 did not come up/ });
-  t.match(output.notes, [/n4 │ \(pid 1003\) ended with exit code 1/, /start it again/]);
-  t.match(await add(), { problem: /port 7404 .* is not free/ });
+  t.matchStrict(await add(), { problem: /n4 did not come up/ });
+  t.matchStrict(output.notes, [/n4 │ \(pid 1003\) ended with exit code 1/, /start it again/]);
+  t.matchStrict(await add(), { problem: /port 7404 .* is not free/ });
 });
 
 test('a node that was removed is told as such, then and at the next start', async (t) => {
   const { children, output, exitCode } = await devUp();
   children[1]!.end({ code: 3 });
   await turns();
-  t.match(output.notes, [/^n2 │ has left the cluster; without data\/n2 it would join anew$/]);
+  t.matchStrict(output.notes, [/^n2 │ has left the cluster; without data\/n2 it would join anew$/]);
   children[0]!.end({ code: 1 });
   children[2]!.end({ code: 1 });
   t.equal(await exitCode, 1);
@@ -434,7 +439,7 @@ test('a node that was removed is told as such, then and at the next start', asyn
   const onSpawn = (child: FakeChild) => (child.name === 'n1' ? child.end({ code: 3 }) : child.serve());
   const again = dev({}, onSpawn, ['n1', 'n2', 'n3']);
   await turns();
-  t.match(again.output.text, /\n2 nodes serve\. Try/);
+  t.matchStrict(again.output.text, /\n2 nodes serve\. Try/);
   t.notMatch(again.output.text, /^n1/m);
-  t.match(again.children.map(({ args }) => args.join(' ')).at(-1), '--name n3 ');
+  t.matchStrict(again.children.map(({ args }) => args.join(' ')).at(-1), '--name n3 ');
 });

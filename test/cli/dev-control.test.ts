@@ -10,7 +10,7 @@ t.test('a node is asked for, one at a time or several', async (t) => {
   t.equal(await askToAdd(PORT), undefined, 'nobody is there');
   const server = await listenForAdd(PORT, async () => NODE);
   t.teardown(() => server.close());
-  t.same(await Promise.all([askToAdd(PORT), askToAdd(PORT)]), [NODE, NODE]);
+  t.strictSame(await Promise.all([askToAdd(PORT), askToAdd(PORT)]), [NODE, NODE]);
 });
 
 t.test('what an earlier one has left behind is in nobody’s way', async (t) => {
@@ -18,16 +18,16 @@ t.test('what an earlier one has left behind is in nobody’s way', async (t) => 
   t.teardown(() => first.close());
   const second = await listenForAdd(PORT + 1, async () => ({ problem: 'the second' }));
   t.teardown(() => second.close());
-  t.same(await askToAdd(PORT + 1), { problem: 'the second' });
+  t.strictSame(await askToAdd(PORT + 1), { problem: 'the second' });
 });
 
 t.test('a kvd dev that stands still is not waited for without end', async (t) => {
   const silent = await listenForAdd(PORT + 2, () => new Promise(() => {}));
   t.teardown(() => silent.close());
   const problem = 'kvd dev does not answer; is its terminal stopped?';
-  t.same(await askToAdd(PORT + 2, { timeoutMs: 100 }), { problem });
+  t.strictSame(await askToAdd(PORT + 2, { timeoutMs: 100 }), { problem });
   const interrupt = new AbortController();
   setTimeout(() => interrupt.abort(), 100);
   const interrupted = { problem: 'interrupted; kvd dev may start a node all the same' };
-  t.same(await askToAdd(PORT + 2, { signal: interrupt.signal }), interrupted);
+  t.strictSame(await askToAdd(PORT + 2, { signal: interrupt.signal }), interrupted);
 });

@@ -21,25 +21,25 @@ test('commands in upper case are kvcli’s own, and those that only Redis has go
     const network = new FakeRedis(() => '+OK\r\n');
     const { exitCode, output } = await kvcli(args, { client, network });
     t.equal(exitCode, 0, `${args.join(' ')} ${output.notes}`);
-    t.same(network.commands.slice(1), asked === undefined ? [] : [asked]);
+    t.strictSame(network.commands.slice(1), asked === undefined ? [] : [asked]);
     t.equal(output.text, answer);
   }
 });
 
 test('a habit that means something else here is told', async (t) => {
   const { output } = await kvcli(['scan', 'user:*']);
-  t.same(output.notes, ["kvcli: scan takes how keys begin; for patterns: kvcli redis KEYS 'user:*'"]);
+  t.strictSame(output.notes, ["kvcli: scan takes how keys begin; for patterns: kvcli redis KEYS 'user:*'"]);
   const unknown = await kvcli(['hset', 'k', 'f', 'v']);
   t.equal(unknown.exitCode, 2);
-  t.match(unknown.output.notes, [/^kvcli: unknown command 'hset'/]);
-  t.match((await kvcli([], { input: '?\nquit' })).output.text, /^Usage: kvcli /);
+  t.matchStrict(unknown.output.notes, [/^kvcli: unknown command 'hset'/]);
+  t.matchStrict((await kvcli([], { input: '?\nquit' })).output.text, /^Usage: kvcli /);
 });
 
 test('-p names a port, of this machine or of -h', async (t) => {
-  t.same((await kvcli(['get', 'k', '-p', '7401'])).hosts, ['127.0.0.1:7401']);
-  t.same((await kvcli(['-h', 'a', '-p', '7401', 'get', 'k'])).hosts, ['a:7401']);
-  t.same((await kvcli(['-h', '::1', '-p', '7401', 'get', 'k'])).hosts, ['[::1]:7401']);
-  t.same((await kvcli(['-p', '7401', '--json'], { input: 'get k' })).hosts, ['127.0.0.1:7401']);
+  t.strictSame((await kvcli(['get', 'k', '-p', '7401'])).hosts, ['127.0.0.1:7401']);
+  t.strictSame((await kvcli(['-h', 'a', '-p', '7401', 'get', 'k'])).hosts, ['a:7401']);
+  t.strictSame((await kvcli(['-h', '::1', '-p', '7401', 'get', 'k'])).hosts, ['[::1]:7401']);
+  t.strictSame((await kvcli(['-p', '7401', '--json'], { input: 'get k' })).hosts, ['127.0.0.1:7401']);
 });
 
 test('an argument that is no UTF-8 is refused with the way that works', async (t) => {
@@ -51,10 +51,10 @@ test('an argument that is no UTF-8 is refused with the way that works', async (t
   ]) {
     const { exitCode, output, client } = await kvcli(args);
     t.equal(exitCode, 2);
-    t.match(output.notes, [
+    t.matchStrict(output.notes, [
       /^kvcli: the argument "Zo\ufffd" has bytes that are no UTF-8; .*--hex.*--hex-keys$/,
     ]);
-    t.same(client.calls, []);
+    t.strictSame(client.calls, []);
   }
 });
 
@@ -65,7 +65,7 @@ test('piped commands are bytes', async (t) => {
   t.equal((await kvcli([], { client, network, input })).exitCode, 0);
   t.equal(Buffer.from(client.peek('latin')!.value).toString('hex'), '5a6feb');
   t.equal(client.peek(Buffer.from('Zo\xeb \xc3\xa9', 'latin1'))?.value.length, 1);
-  t.same(network.commands.at(-1)?.[2]?.length, 3);
+  t.strictSame(network.commands.at(-1)?.[2]?.length, 3);
   const ofWindows = Buffer.from('\ufeffset k é\r\n', 'utf16le');
   t.equal(String((await kvcli([], { input: ofWindows })).client.peek('k')?.value), 'é');
 });
@@ -87,9 +87,9 @@ test('shells are told what can follow', async (t) => {
   ];
   for (const [line, ...hits] of cases) {
     const { output } = await kvcli(['completion', '--line', line]);
-    t.same(output.text.split('\n').slice(0, -1), hits, line);
+    t.strictSame(output.text.split('\n').slice(0, -1), hits, line);
   }
   for (const shell of ['bash', 'zsh', 'fish'])
-    t.match((await kvcli(['completion', shell])).output.text, /kvcli completion --line/);
+    t.matchStrict((await kvcli(['completion', shell])).output.text, /kvcli completion --line/);
   t.equal((await kvcli(['completion'])).exitCode, 2);
 });

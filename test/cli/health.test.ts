@@ -42,10 +42,10 @@ test('health: all serve, or who does not', async (t) => {
   ];
   for (const [states, args, exitCode, text] of cases) {
     const result = await kvcli(['health', ...args], { client: cluster(states) });
-    t.same([result.exitCode, result.output.text], [exitCode, text]);
+    t.strictSame([result.exitCode, result.output.text], [exitCode, text]);
   }
   const { output } = await kvcli(['health', '--json'], { client: cluster(['serving', undefined]) });
-  t.same(output.json, [
+  t.strictSame(output.json, [
     { healthy: false, members: 2, serving: 1, others: [{ name: 'n2', state: 'no answer' }] },
   ]);
 });
@@ -56,12 +56,12 @@ test('health --wait: until all serve, also when no node answers at first', async
     if (client.clock.monotonicMs() >= 3000) setStatus(client, 1, { state: 'serving' });
   };
   const served = await kvcli(['health', '--wait'], { client });
-  t.same([served.exitCode, served.output.text], [0, '3 of 3 members serve\n']);
+  t.strictSame([served.exitCode, served.output.text], [0, '3 of 3 members serve\n']);
   t.equal(client.clock.monotonicMs(), 3000);
   const nobody = { client: cluster(), connectError: definite('CONNECT_FAILED', 'cannot connect') };
   const failed = await kvcli(['health', '--wait', '2s'], nobody);
   t.equal(failed.exitCode, 2);
-  t.match(failed.output.notes, [/^kvcli: CONNECT_FAILED: no node answers at 127\.0\.0\.1:7400/]);
+  t.matchStrict(failed.output.notes, [/^kvcli: CONNECT_FAILED: no node answers at 127\.0\.0\.1:7400/]);
   t.equal(nobody.client.clock.monotonicMs(), 2000);
 });
 
@@ -126,9 +126,9 @@ test('--output csv: rows for a spreadsheet, records as an export has them', asyn
   }
   const { output } = await kvcli(['scan', '--values', '--output', 'csv'], { client });
   const imported = await kvcli(['import', '-'], { input: output.text });
-  t.same([imported.client.peek('a'), imported.client.peek('b')], [client.peek('a'), client.peek('b')]);
-  t.same((await kvcli(['exists', 'a', '--output', 'json'], { client })).output.json, [
+  t.strictSame([imported.client.peek('a'), imported.client.peek('b')], [client.peek('a'), client.peek('b')]);
+  t.strictSame((await kvcli(['exists', 'a', '--output', 'json'], { client })).output.json, [
     { key: 'a', exists: true },
   ]);
-  t.match((await kvcli(['--json', 'ring', '--output', 'csv'])).output.notes, [/exclude each other/]);
+  t.matchStrict((await kvcli(['--json', 'ring', '--output', 'csv'])).output.notes, [/exclude each other/]);
 });

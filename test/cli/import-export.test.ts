@@ -43,12 +43,12 @@ test('export and import bring every byte and every expiry to another cluster', a
   const source = filled(1000);
   const exported = await kvcli(['export', `${dir}/all.ndjson`], { client: source });
   t.equal(exported.exitCode, 0);
-  t.match(exported.output.text, /^exported 1,003 records, [\d.]+ KiB, in /);
-  t.same(readdirSync(dir), ['all.ndjson'], 'no temporary file is left');
+  t.matchStrict(exported.output.text, /^exported 1,003 records, [\d.]+ KiB, in /);
+  t.strictSame(readdirSync(dir), ['all.ndjson'], 'no temporary file is left');
   const imported = await kvcli(['import', `${dir}/all.ndjson`]);
   t.equal(imported.exitCode, 0);
-  t.match(imported.output.text, /^stored 1,003 records in .*; none failed\n$/);
-  t.same(await contents(imported.client), await contents(source));
+  t.matchStrict(imported.output.text, /^stored 1,003 records in .*; none failed\n$/);
+  t.strictSame(await contents(imported.client), await contents(source));
   t.equal(imported.client.size, 1003);
 });
 
@@ -57,14 +57,14 @@ test('export to standard output carries data only; the count goes to standard er
   t.equal(exitCode, 0);
   t.equal(output.json.length, 11);
   t.ok(output.json.every((record) => (record as { key: string }).key.startsWith('key:1')));
-  t.match(output.notes, [/^exported 11 records, /]);
+  t.matchStrict(output.notes, [/^exported 11 records, /]);
 });
 
 test('import reads standard input, and its summary as JSON', async (t) => {
   const input = '\ufeff{"key":"a","value":"1"}\r\n\n{"key":"b","value":"2"}';
   const { output, client, exitCode } = await kvcli(['import', '-', '--json'], { input });
   t.equal(exitCode, 0);
-  t.match(output.json, [
+  t.matchStrict(output.json, [
     { lines: 3, stored: 2, expired: 0, failed: 0, resent: 0, stopped: null, failures: [] },
   ]);
   t.equal(Buffer.from(client.peek('a')!.value).toString(), '1');
@@ -78,8 +78,8 @@ test('malformed lines are reported by number and do not stop the rest', async (t
   const { output, client, exitCode } = await kvcli(args);
   t.equal(exitCode, 2);
   t.equal(client.size, 2);
-  t.match(output.notes, [/^line 2: not JSON: /, /^line 4: neither "value" and "valueBase64"/]);
-  t.match(output.text, /^stored 2 records in .*; 2 failed\n$/);
+  t.matchStrict(output.notes, [/^line 2: not JSON: /, /^line 4: neither "value" and "valueBase64"/]);
+  t.matchStrict(output.text, /^stored 2 records in .*; 2 failed\n$/);
   t.equal(readFileSync(`${dir}/rejects.ndjson`, 'utf8'), 'nonsense\n{"key":"c"}\n');
 });
 
@@ -88,7 +88,7 @@ test('the file that is imported cannot take the rejected lines, not by a link ei
   for (const name of ['in.ndjson', 'link']) {
     const { output, exitCode } = await kvcli(['import', `${dir}/in.ndjson`, '--rejects', `${dir}/${name}`]);
     t.equal(exitCode, 2);
-    t.match(output.notes[0], /is the file that is imported/);
+    t.matchStrict(output.notes[0], /is the file that is imported/);
   }
   t.equal(readFileSync(`${dir}/in.ndjson`, 'utf8'), 'nonsense\n');
 });
@@ -99,7 +99,7 @@ test('--strict stops at the first line that cannot be stored', async (t) => {
   t.equal(exitCode, 2);
   t.ok(client.peek('a'));
   t.notOk(client.peek('b'));
-  t.match(output.notes.at(-1), /^kvcli: import stopped at line 2, because of --strict$/);
+  t.matchStrict(output.notes.at(-1), /^kvcli: import stopped at line 2, because of --strict$/);
 });
 
 test('a record is sent again after definite and indefinite errors, with its absolute expiry', async (t) => {
@@ -113,9 +113,9 @@ test('a record is sent again after definite and indefinite errors, with its abso
   const input = `{"key":"lost","value":"1","expiresAt":${LATER}}\n{"key":"busy","value":"2"}\n`;
   const { output, exitCode } = await kvcli(['import', '-'], { client, input });
   t.equal(exitCode, 0);
-  t.match(output.text, /^stored 2 records in .*; 6 sent again; none failed\n$/);
+  t.matchStrict(output.text, /^stored 2 records in .*; 6 sent again; none failed\n$/);
   const sent = client.calls.filter(({ key }) => key === 'lost').map(({ options }) => options.expiresAtMs);
-  t.same(sent, [LATER, LATER, LATER]);
+  t.strictSame(sent, [LATER, LATER, LATER]);
   t.equal(client.peek('lost')?.expiresAtMs, LATER);
 });
 
@@ -132,7 +132,7 @@ test('attempts are bounded, and errors that would come again are not tried again
   t.equal(client.calls.filter(({ key }) => key === 'never').length, 3);
   t.equal(client.calls.filter(({ key }) => key === 'bad').length, 1);
   t.ok(client.peek('good'));
-  t.same([...output.notes].sort(), [
+  t.strictSame([...output.notes].sort(), [
     'line 1: QUORUM_TIMEOUT: 1 of 2 acks (may have happened)',
     'line 2: BAD_REQUEST: no (did not happen)',
   ]);
@@ -164,7 +164,7 @@ test('records that have expired are counted, not stored', async (t) => {
   });
   t.equal(exitCode, 0);
   t.equal(client.calls.length, 0);
-  t.match(output.text, /^stored 0 records in .*; 1 had expired; none failed\n$/);
+  t.matchStrict(output.text, /^stored 0 records in .*; 1 had expired; none failed\n$/);
 });
 
 test('import gives up when the cluster is away', async (t) => {
@@ -174,7 +174,7 @@ test('import gives up when the cluster is away', async (t) => {
   const { output, exitCode } = await kvcli(['import', '-', '--json', '--attempts', '1'], { client, input });
   t.equal(exitCode, 2);
   const [summary] = output.json as { lines: number; failed: number; stopped: string; failures: unknown[] }[];
-  t.match(summary?.stopped, /^gave up: 1,000 records in a row/);
+  t.matchStrict(summary?.stopped, /^gave up: 1,000 records in a row/);
   t.ok(summary!.failed >= 1000 && summary!.failed < 1500, `failed: ${summary!.failed}`);
   t.equal(summary!.failures.length, 100);
 });
@@ -187,7 +187,7 @@ test('import does not give up while some records can be stored', async (t) => {
   const input = Array.from({ length: 2000 }, (_, i) => `{"key":"k${i}","value":"v"}\n`).join('');
   const { output, exitCode } = await kvcli(['import', '-', '--json'], { client, input });
   t.equal(exitCode, 2);
-  t.match(output.json, [{ lines: 2000, stored: 200, failed: 1800, stopped: null }]);
+  t.matchStrict(output.json, [{ lines: 2000, stored: 200, failed: 1800, stopped: null }]);
 });
 
 test('an interrupted import ends in good order and says where', async (t) => {
@@ -206,19 +206,21 @@ test('an interrupted import ends in good order and says where', async (t) => {
   t.equal(exitCode, 2);
   t.equal(client.inFlight, 0);
   t.ok(client.size > 5 && client.size < 30, `stored ${client.size}`);
-  t.match(output.notes.at(-1), /^kvcli: import interrupted before line \d+$/);
+  t.matchStrict(output.notes.at(-1), /^kvcli: import interrupted before line \d+$/);
 });
 
 test('files that cannot be used are named', async (t) => {
   const dir = t.testdir({ 'in.ndjson': '' });
   const missing = await kvcli(['import', `${dir}/none.ndjson`]);
   t.equal(missing.exitCode, 2);
-  t.match(missing.output.notes, [/^kvcli: cannot read .*none\.ndjson: there is no such file or directory$/]);
+  t.matchStrict(missing.output.notes, [
+    /^kvcli: cannot read .*none\.ndjson: there is no such file or directory$/,
+  ]);
   const directory = await kvcli(['import', dir]);
-  t.match(directory.output.notes, [/it is a directory/]);
+  t.matchStrict(directory.output.notes, [/it is a directory/]);
   const nowhere = await kvcli(['export', `${dir}/no/where.ndjson`]);
   t.equal(nowhere.exitCode, 2);
-  t.match(nowhere.output.notes, [
+  t.matchStrict(nowhere.output.notes, [
     /^kvcli: cannot write .*where\.ndjson: there is no such file or directory$/,
   ]);
   t.equal((await kvcli(['import', `${dir}/in.ndjson`])).exitCode, 0, 'an empty file is fine');
@@ -230,8 +232,8 @@ test('a failed export leaves the older file as it was, and nothing beside it', a
   client.readError = indefinite('QUORUM_TIMEOUT', 'no answer');
   const { output, exitCode } = await kvcli(['export', `${dir}/out.ndjson`], { client });
   t.equal(exitCode, 2);
-  t.match(output.notes, [/^kvcli: QUORUM_TIMEOUT: no answer; /]);
-  t.same(readdirSync(dir), ['out.ndjson']);
+  t.matchStrict(output.notes, [/^kvcli: QUORUM_TIMEOUT: no answer; /]);
+  t.strictSame(readdirSync(dir), ['out.ndjson']);
   t.equal(readFileSync(`${dir}/out.ndjson`, 'utf8'), 'older');
 });
 
@@ -240,7 +242,7 @@ test('export follows a symbolic link', async (t) => {
   symlinkSync('real.ndjson', `${dir}/link.ndjson`);
   await kvcli(['export', `${dir}/link.ndjson`], { client: filled(1) });
   t.ok(lstatSync(`${dir}/link.ndjson`).isSymbolicLink());
-  t.match(readFileSync(`${dir}/real.ndjson`, 'utf8'), /"key":"key:0"/);
+  t.matchStrict(readFileSync(`${dir}/real.ndjson`, 'utf8'), /"key":"key:0"/);
 });
 
 test('export writes into what is no regular file, and does not replace it', async (t) => {
@@ -253,7 +255,7 @@ test('export writes into what is no regular file, and does not replace it', asyn
   t.equal((await kvcli(['export', path], { client: filled(1) })).exitCode, 0);
   t.ok(lstatSync(path).isFIFO());
   const read = Buffer.alloc(4096);
-  t.match(read.toString('utf8', 0, readSync(pipe, read)), /"key":"key:0"/);
+  t.matchStrict(read.toString('utf8', 0, readSync(pipe, read)), /"key":"key:0"/);
 });
 
 test('an interrupted export leaves no file', async (t) => {
@@ -270,8 +272,8 @@ test('an interrupted export leaves no file', async (t) => {
   const args = ['export', `${dir}/out.ndjson`];
   const { exitCode, output } = await kvcli(args, { client, signal: interrupt.signal });
   t.equal(exitCode, 2);
-  t.same(output.notes, ['kvcli: export interrupted after 1 record']);
-  t.same(readdirSync(dir), []);
+  t.strictSame(output.notes, ['kvcli: export interrupted after 1 record']);
+  t.strictSame(readdirSync(dir), []);
 });
 
 test('export ends quietly when nobody reads any more', async (t) => {
@@ -279,7 +281,7 @@ test('export ends quietly when nobody reads any more', async (t) => {
   output.writesMax = 0;
   const { exitCode } = await kvcli(['export'], { client: filled(3), output });
   t.equal(exitCode, 0);
-  t.same(output.notes, []);
+  t.strictSame(output.notes, []);
 });
 
 test('what get --json prints can be imported', async (t) => {
@@ -288,9 +290,9 @@ test('what get --json prints can be imported', async (t) => {
   const { output } = await kvcli(['get', 'key:0', '--json'], { client });
   writeFileSync(`${dir}/one.ndjson`, output.text);
   const imported = await kvcli(['import', `${dir}/one.ndjson`]);
-  t.same(imported.client.peek('key:0'), client.peek('key:0'));
+  t.strictSame(imported.client.peek('key:0'), client.peek('key:0'));
 });
 
 test('the pause between attempts doubles up to two seconds', async (t) => {
-  t.same([1, 2, 3, 4, 5, 6, 50].map(backoffMs), [100, 200, 400, 800, 1600, 2000, 2000]);
+  t.strictSame([1, 2, 3, 4, 5, 6, 50].map(backoffMs), [100, 200, 400, 800, 1600, 2000, 2000]);
 });

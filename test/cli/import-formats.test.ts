@@ -69,9 +69,9 @@ test('files that are read, whatever they are', async (t) => {
   ];
   for (const [what, input, expected, ...args] of cases) {
     const result = await kvcli(['import', '-', '--json', ...args], { input });
-    t.same(await contents(result), expected, what);
+    t.strictSame(await contents(result), expected, what);
     t.equal(result.exitCode, 0, what);
-    t.match(result.output.json, [{ stored: Object.keys(expected).length, failed: 0, stopped: null }]);
+    t.matchStrict(result.output.json, [{ stored: Object.keys(expected).length, failed: 0, stopped: null }]);
   }
 });
 
@@ -102,9 +102,9 @@ test('files that come here in another way are named with it, and nothing is stor
   for (const [input, message] of cases) {
     const { exitCode, output, client } = await kvcli(['import', '-'], { input });
     t.equal(exitCode, 2, String(message));
-    t.match(output.notes, [message]);
+    t.matchStrict(output.notes, [message]);
     t.equal(output.text, '');
-    t.same(client.calls, []);
+    t.strictSame(client.calls, []);
   }
 });
 
@@ -139,9 +139,9 @@ test('records that are none are told by their place, and the others are stored',
   ];
   for (const [input, ...notes] of cases) {
     const result = await kvcli(['import', '-'], { input });
-    t.same(await contents(result), ADA, String(notes[0]));
+    t.strictSame(await contents(result), ADA, String(notes[0]));
     t.equal(result.exitCode, 2);
-    t.match(result.output.notes, notes);
+    t.matchStrict(result.output.notes, notes);
     t.equal(result.output.notes.length, notes.length);
   }
 });
@@ -150,7 +150,7 @@ test('an empty file is said to be empty', async (t) => {
   for (const input of ['', ' \r\n', gzipSync(''), 'key,value\n', '[]']) {
     const { exitCode, output } = await kvcli(['import', '-'], { input });
     t.equal(exitCode, 0);
-    t.same(output.notes, ['kvcli: standard input: there is nothing in it']);
+    t.strictSame(output.notes, ['kvcli: standard input: there is nothing in it']);
   }
 });
 
@@ -164,7 +164,7 @@ test('what was rejected can be imported again once it is mended', async (t) => {
     const dir = t.testdir({ 'old.txt': 'older', 'empty.txt': '' });
     const refused = await kvcli(['import', '-', '--rejects', `${dir}/old.txt`], { input });
     t.equal(refused.exitCode, 2);
-    t.match(refused.output.notes, [/old\.txt has something in it: .* --force$/]);
+    t.matchStrict(refused.output.notes, [/old\.txt has something in it: .* --force$/]);
     t.equal(readFileSync(`${dir}/old.txt`, 'utf8'), 'older');
     for (const args of [['old.txt', '--force'], ['empty.txt'], ['new.txt']]) {
       await kvcli(['import', '-', '--rejects', `${dir}/${args[0]}`, ...args.slice(1)], { input });
@@ -215,5 +215,5 @@ test('an export to CSV is safe in a spreadsheet, and comes back as it was', asyn
       found.push([Buffer.from(key).toString('hex'), Buffer.from(value!).toString('hex'), expiresAtMs]);
     return found.sort();
   };
-  t.same(await all(imported.client), await all(client));
+  t.strictSame(await all(imported.client), await all(client));
 });

@@ -80,11 +80,11 @@ test('a node: one line when it serves, a graceful stop at SIGTERM and SIGINT', a
     });
     await turns();
     t.equal(output.text, 'kvd: n1 serves on 127.0.0.1:7400\n');
-    t.match(served, [{ name: 'n1', fsync: 'always', zone: 'east', storage: 'auto' }]);
+    t.matchStrict(served, [{ name: 'n1', fsync: 'always', zone: 'east', storage: 'auto' }]);
     process.send(signal);
     t.equal(await exitCode, 0);
     t.equal(node.stops, 1);
-    t.same([output.notes, process.exits], [[], []]);
+    t.strictSame([output.notes, process.exits], [[], []]);
   }
 });
 
@@ -93,7 +93,7 @@ test('signals that mean nothing here end nothing', async (t) => {
   await turns();
   for (const signal of ['SIGHUP', 'SIGUSR1', 'SIGUSR2'] as const) t.ok(process.send(signal), signal);
   await turns();
-  t.same([node.stops, process.exits], [0, []]);
+  t.strictSame([node.stops, process.exits], [0, []]);
   process.send('SIGTERM');
   t.equal(await exitCode, 0);
 });
@@ -108,10 +108,10 @@ test('a second signal ends it at once, but not the echo of the first', async (t)
   process.send('SIGINT');
   clock.nowMs += 400;
   process.send('SIGINT');
-  t.same(process.exits, []);
+  t.strictSame(process.exits, []);
   clock.nowMs += 100;
   process.send('SIGINT');
-  t.same(process.exits, [130]);
+  t.strictSame(process.exits, [130]);
   release();
   t.equal(await exitCode, 0);
 });
@@ -120,7 +120,7 @@ test('a signal before it serves ends it at once', async (t) => {
   const { process } = kvd(['--name', 'n1'], { serve: () => new Promise(() => {}) });
   await turns();
   process.send('SIGTERM');
-  t.same(process.exits, [143]);
+  t.strictSame(process.exits, [143]);
 });
 
 test('a node that fails is told, with exit code 1; one that ends by itself is done', async (t) => {
@@ -128,7 +128,7 @@ test('a node that fails is told, with exit code 1; one that ends by itself is do
   await turns();
   failing.node.end(definite('STORAGE_FAILED', 'no space left on device'));
   t.equal(await failing.exitCode, 1);
-  t.same(failing.output.notes, ['kvd: n1 stopped: STORAGE_FAILED: no space left on device']);
+  t.strictSame(failing.output.notes, ['kvd: n1 stopped: STORAGE_FAILED: no space left on device']);
   const ending = kvd(['--name', 'n1']);
   await turns();
   ending.node.end();
@@ -141,7 +141,7 @@ test('a node that is a member no more says so, with an exit code of its own', as
   await turns();
   running.node.end(removed);
   t.equal(await running.exitCode, 3);
-  t.same(running.output.notes, ['kvd: n1 stopped: REMOVED: this node was removed from its cluster']);
+  t.strictSame(running.output.notes, ['kvd: n1 stopped: REMOVED: this node was removed from its cluster']);
   const again = kvd(['--name', 'n1'], { serve: () => Promise.reject(removed) });
   t.equal(await again.exitCode, 3);
 });
@@ -166,7 +166,7 @@ test('what keeps a node from starting is one clear line', async (t) => {
   for (const [error, line] of cases) {
     const { exitCode, output } = kvd(['--name', 'n1'], { serve: () => Promise.reject(error) });
     t.equal(await exitCode, 1);
-    t.same(output.notes, [line]);
+    t.strictSame(output.notes, [line]);
     t.equal(output.text, '');
   }
 });
@@ -193,7 +193,7 @@ test('a child that does not stop ends anyway, four seconds after its parent', as
   const startMs = clock.nowMs;
   process.loseParent();
   await turns();
-  t.same(process.exits, [1]);
+  t.strictSame(process.exits, [1]);
   t.equal(clock.nowMs - startMs, 4000);
 });
 
@@ -222,7 +222,7 @@ test('the file comes from --config or QUORAL_CONFIG', async (t) => {
     'a',
   );
   t.equal((await run([], { QUORAL_CONFIG: `${dir}/b.json` })).served[0]?.name, 'b');
-  t.match((await run(['--config', `${dir}/c.json`])).output.notes, [
+  t.matchStrict((await run(['--config', `${dir}/c.json`])).output.notes, [
     /^kvd: unknown key "nmae" in .*c\.json; allowed are name/,
   ]);
 });
@@ -251,8 +251,8 @@ test('usage errors: one line, exit code 1, nothing started', async (t) => {
     const { exitCode, output, served } = kvd(args);
     t.equal(await exitCode, 1, args.join(' '));
     t.equal(output.notes.length, 1);
-    t.match(output.notes[0], message);
-    t.same([output.text, served], ['', []]);
+    t.matchStrict(output.notes[0], message);
+    t.strictSame([output.text, served], ['', []]);
   }
 });
 
@@ -283,7 +283,7 @@ test('a node that waits for others says that one must found the cluster, a child
         }),
     });
     await turns(100);
-    t.match(output.notes, note === undefined ? [] : [note]);
+    t.matchStrict(output.notes, note === undefined ? [] : [note]);
     t.equal(output.notes.length, note === undefined ? 0 : 1, 'once');
     joined(node);
     await turns();
@@ -303,13 +303,13 @@ test('--hold-feature-level takes no value', async (t) => {
 test('options before dev hold for it, or are refused', async (t) => {
   const refused = kvd(['--name', 'n1', 'dev']);
   t.equal(await refused.exitCode, 1);
-  t.match(refused.output.notes, [/^kvd: --name is for a single node, and "kvd dev" runs several$/]);
+  t.matchStrict(refused.output.notes, [/^kvd: --name is for a single node, and "kvd dev" runs several$/]);
   const wrong = kvd(['--fsync', 'often', 'dev']);
   t.equal(await wrong.exitCode, 1);
-  t.match(wrong.output.notes, [/^kvd: --fsync is "often"/]);
+  t.matchStrict(wrong.output.notes, [/^kvd: --fsync is "often"/]);
   const taken = kvd(['--data', 'elsewhere', 'dev', '--nodes', '1']);
   t.equal(await taken.exitCode, 1);
-  t.match(taken.output.notes, [/--data elsewhere-/]);
+  t.matchStrict(taken.output.notes, [/--data elsewhere-/]);
   const help = kvd(['dev', '--help']);
   t.equal(await help.exitCode, 0);
   t.notMatch(help.output.text, /--listen|--join/);

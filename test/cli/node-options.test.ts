@@ -15,7 +15,7 @@ function resolve(sources: Partial<OptionSources> & { content?: unknown }) {
 }
 
 test('defaults', async (t) => {
-  t.same(resolve({}), {
+  t.strictSame(resolve({}), {
     name: 'n1',
     listen: '127.0.0.1:7400',
     http: '',
@@ -40,9 +40,9 @@ test('defaults', async (t) => {
 
 test('flags and variables are named after the option', async (t) => {
   const names = Object.fromEntries(OPTION_SPECS.map(({ key, flag, variable }) => [key, [flag, variable]]));
-  t.same(names.readQuorum, ['--read-quorum', 'QUORAL_READ_QUORUM']);
-  t.same(names.cacheMb, ['--cache-mb', 'QUORAL_CACHE_MB']);
-  t.same(names.name, ['--name', 'QUORAL_NAME']);
+  t.strictSame(names.readQuorum, ['--read-quorum', 'QUORAL_READ_QUORUM']);
+  t.strictSame(names.cacheMb, ['--cache-mb', 'QUORAL_CACHE_MB']);
+  t.strictSame(names.name, ['--name', 'QUORAL_NAME']);
 });
 
 // Each option with a different, valid value for each source, as typed and as it comes out.
@@ -76,13 +76,17 @@ for (const { key, variable } of OPTION_SPECS) {
     const environment = { [variable]: typed[1] };
     const name = key === 'name' ? {} : { name: 'n1' };
     const commandLine = { ...name, [key]: typed[0] };
-    t.same(resolveNodeOptions({ commandLine, environment, file })[key], parsed[0], 'command line');
+    t.strictSame(resolveNodeOptions({ commandLine, environment, file })[key], parsed[0], 'command line');
     if (key !== 'name') {
-      t.same(resolveNodeOptions({ commandLine: name, environment, file })[key], parsed[1], 'environment');
+      t.strictSame(
+        resolveNodeOptions({ commandLine: name, environment, file })[key],
+        parsed[1],
+        'environment',
+      );
     }
-    t.same(resolveNodeOptions({ commandLine: name, environment: {}, file })[key], parsed[2], 'file');
+    t.strictSame(resolveNodeOptions({ commandLine: name, environment: {}, file })[key], parsed[2], 'file');
     // An empty variable is none: that is how a shell unsets one for a program.
-    t.same(
+    t.strictSame(
       resolveNodeOptions({ commandLine: name, environment: { [variable]: '' }, file })[key],
       parsed[2],
       'empty',
@@ -137,7 +141,10 @@ function escapePattern(text: string): string {
 
 test('a config file that is missing or no JSON is named', async (t) => {
   const dir = t.testdir({ 'good.json': '{"name":"n9"}', 'bad.json': '{name}' });
-  t.same(await readConfigFile(`${dir}/good.json`), { path: `${dir}/good.json`, content: { name: 'n9' } });
+  t.strictSame(await readConfigFile(`${dir}/good.json`), {
+    path: `${dir}/good.json`,
+    content: { name: 'n9' },
+  });
   await t.rejects(readConfigFile(`${dir}/none.json`), /cannot read .*none\.json: there is no such file/);
   await t.rejects(readConfigFile(`${dir}/bad.json`), /bad\.json is not JSON: /);
   await t.rejects(readConfigFile(dir), /it is a directory/);
@@ -153,7 +160,7 @@ test('a config file may be saved as Windows saves it', async (t) => {
   ];
   for (const [name, bytes] of saved) {
     writeFileSync(`${dir}/${name}`, bytes);
-    t.same((await readConfigFile(`${dir}/${name}`)).content, { name: 'n1', zone: 'Zoë' }, name);
+    t.strictSame((await readConfigFile(`${dir}/${name}`)).content, { name: 'n1', zone: 'Zoë' }, name);
   }
   writeFileSync(`${dir}/latin1.json`, Buffer.from('{"zone":"Zoë"}', 'latin1'));
   await t.rejects(readConfigFile(`${dir}/latin1.json`), { message: /it is not UTF-8 throughout$/ });

@@ -35,11 +35,11 @@ t.test('repair heals what is missing at once, and says what it moved', async (t)
   t.equal(missing(cluster, 'c', keys).length, 40);
   const { exitCode, text } = await kvcli(cluster, 'c', 'repair');
   t.equal(exitCode, 0, text);
-  t.match(text, /^c: repaired: 4,096 slots compared with a, b in /);
-  t.match(text, / 40 keys fetched, 0 sent, .* for each key\)\n$/);
-  t.same(missing(cluster, 'c', keys), []);
+  t.matchStrict(text, /^c: repaired: 4,096 slots compared with a, b in /);
+  t.matchStrict(text, / 40 keys fetched, 0 sent, .* for each key\)\n$/);
+  t.strictSame(missing(cluster, 'c', keys), []);
   const again = (await kvcli(cluster, 'c', 'repair', '--json')).json()[0];
-  t.match(again, { node: 'c', keysFetched: 0, keysSent: 0, slotsFailed: 0, missing: [], problems: [] });
+  t.matchStrict(again, { node: 'c', keysFetched: 0, keysSent: 0, slotsFailed: 0, missing: [], problems: [] });
 });
 
 t.test('repair of one slot; a second one is refused; a peer that is down is named', async (t) => {
@@ -47,29 +47,29 @@ t.test('repair of one slot; a second one is refused; a peer that is down is name
   await writeAll(cluster, keysOf(50));
   const slot = await kvcli(cluster, 'b', 'repair', '--slot', '615', '--json');
   t.equal(slot.exitCode, 0);
-  t.match(slot.json()[0], { slots: 1, peers: ['a', 'c'] });
+  t.matchStrict(slot.json()[0], { slots: 1, peers: ['a', 'c'] });
   const [first, second] = await Promise.all([kvcli(cluster, 'b', 'repair'), kvcli(cluster, 'b', 'repair')]);
-  t.same([first.exitCode, second.exitCode].sort(), [0, 2]);
-  t.match([...first.notes, ...second.notes], [/BUSY: b repairs already/]);
+  t.strictSame([first.exitCode, second.exitCode].sort(), [0, 2]);
+  t.matchStrict([...first.notes, ...second.notes], [/BUSY: b repairs already/]);
   cluster.crash('c');
   await cluster.run(10_000);
   const part = await kvcli(cluster, 'b', 'repair');
   t.equal(part.exitCode, 2);
-  t.match(part.text, /repaired in part: 4,096 slots compared with a in .*\n.*\n {2}! c is down/);
+  t.matchStrict(part.text, /repaired in part: 4,096 slots compared with a in .*\n.*\n {2}! c is down/);
 });
 
 t.test('status shows a dead node, the hints for it, and all well again', async (t) => {
   const cluster = await Cluster.formed();
   const before = await kvcli(cluster, 'a', 'status');
-  t.match(before.text, /^a at a:7400 is serving\ncluster /, before.text);
+  t.matchStrict(before.text, /^a at a:7400 is serving\ncluster /, before.text);
   cluster.crash('c');
   await cluster.run(10_000);
   await writeAll(cluster, keysOf(30));
   const { exitCode, text } = await kvcli(cluster, 'a', 'status');
   t.equal(exitCode, 0);
-  t.match(text, /\n! c is faulty/);
-  t.match(text, /\nhints +30 for c\n/);
-  t.match(text, /\nc .* faulty .* no answer /);
+  t.matchStrict(text, /\n! c is faulty/);
+  t.matchStrict(text, /\nhints +30 for c\n/);
+  t.matchStrict(text, /\nc .* faulty .* no answer /);
   const all = await kvcli(cluster, 'a', 'status', '--all');
   t.equal(all.exitCode, 2);
   await cluster.restart('c');
@@ -84,11 +84,11 @@ t.test('a node that is still joining has a status and a log level, and refuses t
   await cluster.run(500);
   const { exitCode, text } = await kvcli(cluster, 'b', 'status');
   t.equal(exitCode, 0);
-  t.match(text, /^b at b:7400 is joining\n! it is in no cluster yet/);
+  t.matchStrict(text, /^b at b:7400 is joining\n! it is in no cluster yet/);
   t.equal((await kvcli(cluster, 'b', 'log-level', 'warn')).text, 'b  warn\n');
   const repair = await kvcli(cluster, 'b', 'repair');
   t.equal(repair.exitCode, 2);
-  t.match(repair.notes, [/NOT_A_MEMBER/]);
+  t.matchStrict(repair.notes, [/NOT_A_MEMBER/]);
   await cluster.until(cluster.start('a'));
   await cluster.until(starting);
 });
@@ -104,12 +104,12 @@ t.test('a node that has lost its disk says that it is syncing, until it is not',
     const [status] = (await kvcli(cluster, 'c', 'status', '--json')).json();
     const state = String(status?.state);
     seen.add(state);
-    if (state === 'syncing') t.match(status?.sync, { slots: 4096 });
+    if (state === 'syncing') t.matchStrict(status?.sync, { slots: 4096 });
     return state === 'serving';
   });
   await cluster.until(starting);
   t.ok(seen.has('syncing'), [...seen].join());
-  t.same(missing(cluster, 'c', keysOf(300)), []);
+  t.strictSame(missing(cluster, 'c', keysOf(300)), []);
 });
 
 t.test('the log level of running nodes is shown and set', async (t) => {
@@ -122,14 +122,14 @@ t.test('the log level of running nodes is shown and set', async (t) => {
 t.test('commands of Redis, which any node answers', async (t) => {
   const cluster = await Cluster.formed();
   const set = await kvcli(cluster, 'a', 'redis', 'SET', 'k', 'héllo');
-  t.same([set.exitCode, set.text], [0, 'OK\n']);
+  t.strictSame([set.exitCode, set.text], [0, 'OK\n']);
   t.equal((await kvcli(cluster, 'b', 'redis', 'GET', 'k')).text, 'héllo\n');
   t.equal((await kvcli(cluster, 'b', 'redis', 'GET', 'none')).exitCode, 1);
   const status = await kvcli(cluster, 'c', '--json', 'redis', '--resp3', 'QUORAL', 'STATUS');
-  t.match(status.json(), [{ name: 'c', state: 'serving' }]);
+  t.matchStrict(status.json(), [{ name: 'c', state: 'serving' }]);
   const unanswered = await kvcli(cluster, 'c', 'redis', 'CLIENT', 'REPLY', 'OFF');
   t.equal(unanswered.exitCode, 2);
-  t.match(unanswered.notes, [/^kvcli: TIMEOUT: no reply in 2,000 ms \(may have happened\)/]);
+  t.matchStrict(unanswered.notes, [/^kvcli: TIMEOUT: no reply in 2,000 ms \(may have happened\)/]);
 });
 
 t.test('repair of a key that most replicas cannot read: only who accepts the loss goes on', async (t) => {
@@ -146,21 +146,21 @@ t.test('repair of a key that most replicas cannot read: only who accepts the los
   await cluster.linked();
   const refused = await kvcli(cluster, 'a', 'repair', '--key', 'key-0');
   t.equal(refused.exitCode, 2);
-  t.match(refused.notes.join(), /damaged at too many replicas.*--accept-loss/);
+  t.matchStrict(refused.notes.join(), /damaged at too many replicas.*--accept-loss/);
   const outcomes = new Map<string, unknown>();
   for (const key of keys)
     outcomes.set(
       key,
       (await kvcli(cluster, 'a', 'repair', '--key', key, '--accept-loss', '--json')).json()[0],
     );
-  t.match(Object.fromEntries(outcomes), {
+  t.matchStrict(Object.fromEntries(outcomes), {
     'key-0': { outcome: 'written again' },
     'key-1': { outcome: 'deleted' },
     'key-2': { outcome: 'readable' },
   });
   t.equal((await kvcli(cluster, 'b', 'get', 'key-0')).text, 'v');
   t.equal((await kvcli(cluster, 'b', 'get', 'key-1')).exitCode, 1);
-  t.same(
+  t.strictSame(
     (await kvcli(cluster, 'b', 'repair', '--key', 'none')).text,
     '"none" can be read: its replicas have been brought in step\n',
   );
@@ -178,10 +178,10 @@ t.test('repair of a key waits for replicas that may have what is missing', async
   await cluster.until(cluster.start('b'));
   await cluster.linked();
   const repaired = () => kvcli(cluster, 'a', 'repair', '--key', 'k', '--accept-loss');
-  t.match((await repaired()).notes, [/c may have it, and is down: start it first \(did not happen\)/]);
+  t.matchStrict((await repaired()).notes, [/c may have it, and is down: start it first \(did not happen\)/]);
   cluster.loseDisk('c');
   await cluster.until(cluster.start('c'));
-  t.match((await repaired()).notes, [/c may have it, and does not serve yet: wait for it/]);
+  t.matchStrict((await repaired()).notes, [/c may have it, and does not serve yet: wait for it/]);
   await cluster.eventually(async () => (await repaired()).exitCode === 0);
   t.equal((await kvcli(cluster, 'b', 'get', 'k')).text, 'v');
 });

@@ -93,7 +93,7 @@ test('members --watch: a line for each change, until Ctrl-C', async (t) => {
     nothing,
   ]);
   t.equal(exitCode, 0);
-  t.same(output.text.split('\n').filter(Boolean), [
+  t.strictSame(output.text.split('\n').filter(Boolean), [
     '2030-01-01T00:00:00.000Z  n1 is alive, says n1',
     '2030-01-01T00:00:00.000Z  n2 is alive, says n1',
     '2030-01-01T00:00:00.000Z  n3 is alive, says n1',
@@ -122,7 +122,7 @@ test('members --watch goes on with another node when the one it asks goes away',
   const { output, exitCode } = await watch(nodes, steps, ['0.5']);
   t.equal(exitCode, 0);
   const lines = output.text.split('\n').filter(Boolean);
-  t.same(
+  t.strictSame(
     lines.slice(3).map((line) => line.slice(26)),
     [
       'n1 is faulty (was alive), says n2',
@@ -130,7 +130,7 @@ test('members --watch goes on with another node when the one it asks goes away',
       'n1 is faulty (was alive), says n2',
     ],
   );
-  t.match(output.notes, [
+  t.matchStrict(output.notes, [
     /^127\.0\.0\.1:7400 does not answer any more: .*refused/,
     '127.0.0.1:7401 is asked from now on',
     /^127\.0\.0\.1:7401 does not answer any more/,
@@ -148,7 +148,7 @@ test('members --watch --json: one object for each change', async (t) => {
     ['--json'],
   );
   t.equal(output.json.length, 4);
-  t.same(output.json[3], {
+  t.strictSame(output.json[3], {
     at: '2030-01-01T00:00:01.000Z',
     name: 'n2',
     state: 'suspect',
@@ -168,15 +168,15 @@ test('members --watch on a terminal is painted again in its place', async (t) =>
   const { client } = nodes;
   const { output } = await kvcli(['members', '--watch'], { client, signal: ended.signal, isTerminal: true });
   const [first, second] = output.text.split('\u001b[5A\r\u001b[J');
-  t.match(first, /^as n1 sees them at 00:00:00 UTC; Ctrl-C ends\nNAME .*\nn1 .*\nn2 .*\nn3 .*\n$/);
-  t.match(second, /^as n1 sees them at 00:00:01 UTC/);
+  t.matchStrict(first, /^as n1 sees them at 00:00:00 UTC; Ctrl-C ends\nNAME .*\nn1 .*\nn2 .*\nn3 .*\n$/);
+  t.matchStrict(second, /^as n1 sees them at 00:00:01 UTC/);
 });
 
 test('members --watch: what is no time', async (t) => {
   for (const time of ['0', 'soon', '10ms']) {
     const { exitCode, output } = await kvcli(['members', '--watch', time]);
     t.equal(exitCode, 2, time);
-    t.match(output.notes, [/--watch/]);
+    t.matchStrict(output.notes, [/--watch/]);
   }
 });
 
@@ -195,12 +195,15 @@ test('repair: a summary, and 0 only when everything was compared', async (t) => 
   client.repairOf.set(addressOf('n1'), summary(partly));
   const part = await kvcli(['repair', '--slot', '7'], { client });
   t.equal(part.exitCode, 2);
-  t.match(part.output.text, /^n1: repaired in part: /);
-  t.match(part.output.text, /! n3 is down, and was not compared with: start it, then repair again\n/);
-  t.match(part.output.text, /! n2: no answer\n {2}! 2 slots could not be brought in step: repair again\n$/);
-  t.same(client.repairs.at(-1), { node: addressOf('n1'), slot: 7 });
+  t.matchStrict(part.output.text, /^n1: repaired in part: /);
+  t.matchStrict(part.output.text, /! n3 is down, and was not compared with: start it, then repair again\n/);
+  t.matchStrict(
+    part.output.text,
+    /! n2: no answer\n {2}! 2 slots could not be brought in step: repair again\n$/,
+  );
+  t.strictSame(client.repairs.at(-1), { node: addressOf('n1'), slot: 7 });
   const json = await kvcli(['repair', '--json'], { client });
-  t.match(json.output.json, [{ node: 'n1', ...partly }]);
+  t.matchStrict(json.output.json, [{ node: 'n1', ...partly }]);
   t.equal(json.exitCode, 2);
 });
 
@@ -219,7 +222,7 @@ test('repair: errors', async (t) => {
   client.repairOf.set(addressOf('n1'), definite('BUSY', 'n1 repairs already'));
   const busy = await kvcli(['repair'], { client });
   t.equal(busy.exitCode, 2);
-  t.match(busy.output.notes, [/BUSY: n1 repairs already/]);
+  t.matchStrict(busy.output.notes, [/BUSY: n1 repairs already/]);
   t.equal((await kvcli(['repair', '--slot', '4096'], { client })).exitCode, 2);
 });
 
@@ -229,16 +232,16 @@ test('repair --all: every member in turn, and those that keep the slot', async (
   nodes.down('n2');
   const { output, exitCode } = await kvcli(['repair', '--all'], { client });
   t.equal(exitCode, 2);
-  t.same(
+  t.strictSame(
     client.repairs.map(({ node }) => node),
     NAMES.map(addressOf),
   );
-  t.match(output.text, /^n1: repaired: .*\n.*\nn3: repaired: /);
-  t.same(output.notes, ['n2: cannot connect to 127.0.0.1:7401']);
+  t.matchStrict(output.text, /^n1: repaired: .*\n.*\nn3: repaired: /);
+  t.strictSame(output.notes, ['n2: cannot connect to 127.0.0.1:7401']);
   client.repairOf.set(addressOf('n2'), definite('BAD_REQUEST', 'n2 keeps no replica of slot 7'));
   const slot = await kvcli(['repair', '--all', '--slot', '7'], { client });
   t.equal(slot.exitCode, 0);
-  t.same(slot.output.notes, []);
+  t.strictSame(slot.output.notes, []);
 });
 
 test('log-level: of one node, or of all', async (t) => {
@@ -250,12 +253,12 @@ test('log-level: of one node, or of all', async (t) => {
   nodes.down('n2');
   const all = await kvcli(['log-level', 'warn', '--all', '--json'], { client });
   t.equal(all.exitCode, 2);
-  t.same(all.output.json, [
+  t.strictSame(all.output.json, [
     { node: 'n1', level: 'warn' },
     { node: 'n3', level: 'warn' },
   ]);
-  t.match(JSON.parse(all.output.notes[0]!), { node: 'n2', error: { code: 'CONNECT_FAILED' } });
+  t.matchStrict(JSON.parse(all.output.notes[0]!), { node: 'n2', error: { code: 'CONNECT_FAILED' } });
   const wrong = await kvcli(['log-level', 'loud'], { client });
   t.equal(wrong.exitCode, 2);
-  t.match(wrong.output.notes, [/a log level is one of debug, info, warn, error, not "loud"/]);
+  t.matchStrict(wrong.output.notes, [/a log level is one of debug, info, warn, error, not "loud"/]);
 });

@@ -28,7 +28,7 @@ t.test('a reader that has seen enough is none', async (t) => {
     ['-c', `{ "${process.execPath}" "${KVCLI}" --help; echo "exit $?" >&2; } 2>&1 >/dev/null | head -1`],
     { stdio: 'pipe' },
   );
-  t.same([status, String(stdout)], [0, 'exit 0\n']);
+  t.strictSame([status, String(stdout)], [0, 'exit 0\n']);
 });
 
 t.test('a terminal of unknown size has room for a table', async (t) => {
@@ -53,7 +53,7 @@ t.test('notes that nobody reads are not kept without end', async (t) => {
   output.note('the last one');
   await new Promise((resolve) => setImmediate(resolve));
   const [said, last] = notes.trim().split('\n').slice(-2);
-  t.match(said, /^\d+ lines were left out: nobody has read them$/);
+  t.matchStrict(said, /^\d+ lines were left out: nobody has read them$/);
   t.equal(Number.parseInt(said!, 10) + notes.split('\n').length - 3, 5000);
   t.equal(last, 'the last one');
 });

@@ -20,7 +20,8 @@ test('kvcli is called by its name where a shell finds this one, else by its path
     [`${dir}/project/node_modules/.bin`, byPath],
     [undefined, byPath],
   ];
-  for (const [path, expected] of cases) t.same(await programsIn(`${dir}/ours`, path), expected, String(path));
+  for (const [path, expected] of cases)
+    t.strictSame(await programsIn(`${dir}/ours`, path), expected, String(path));
   const { alias, kvd } = await programsIn(`${dir}/of npm`);
   t.equal(alias, `alias kvcli='node '\\''${dir}/of npm/kvcli.js'\\'''`);
   t.equal(kvd, `node '${dir}/of npm/kvd.js'`);

@@ -33,14 +33,14 @@ test('a line is split as a shell splits it', async (t) => {
   ];
   for (const [line, words, unclosed] of cases) {
     const tokens = tokenize(line);
-    t.same(
+    t.strictSame(
       tokens.words.map((word) => word.text),
       words,
       JSON.stringify(line),
     );
     t.equal(tokens.unclosed, unclosed, JSON.stringify(line));
   }
-  t.same(tokenize('ab  "c"').words, [
+  t.strictSame(tokenize('ab  "c"').words, [
     { text: 'ab', start: 0, isQuoted: false },
     { text: 'c', start: 4, isQuoted: true },
   ]);
@@ -80,7 +80,7 @@ test('completion', async (t) => {
     ['set k "--t"', [], 'set k "--t"'],
   ];
   for (const [line, hits, fragment] of cases)
-    t.same(complete(line, GRAMMAR), [hits, fragment], JSON.stringify(line));
+    t.strictSame(complete(line, GRAMMAR), [hits, fragment], JSON.stringify(line));
 });
 
 const program = buildProgram({ place: 'prompt', write: () => {}, run: async () => {} });
@@ -99,7 +99,7 @@ test('completion knows the commands of an operator', async (t) => {
     ['log-level --al', ['--all '], '--al'],
   ];
   for (const [line, hits, fragment] of cases)
-    t.same(complete(line, grammar), [hits, fragment], JSON.stringify(line));
+    t.strictSame(complete(line, grammar), [hits, fragment], JSON.stringify(line));
 });
 
 test('completion knows the commands of Redis, in any case', async (t) => {
@@ -124,8 +124,8 @@ test('completion knows the commands of Redis, in any case', async (t) => {
   ];
   for (const [line, hits, fragment] of cases) {
     const [found, replaced] = complete(line, redis);
-    if (Array.isArray(hits)) t.same(found, hits, JSON.stringify(line));
-    else t.match([...found].sort().join(), hits, JSON.stringify(line));
+    if (Array.isArray(hits)) t.strictSame(found, hits, JSON.stringify(line));
+    else t.matchStrict([...found].sort().join(), hits, JSON.stringify(line));
     t.equal(replaced, fragment);
   }
 });
@@ -134,7 +134,7 @@ test('history: kept privately, cut to size, without secrets and repetitions', as
   const path = `${t.testdir({})}/history`;
   const problems: string[] = [];
   const history = new History(path, (problem) => problems.push(problem));
-  t.same(await history.load(), []);
+  t.strictSame(await history.load(), []);
   for (const line of ['get a', 'get a', ' set password x', '', 'get b', 'get a']) await history.add(line);
   t.equal(readFileSync(path, 'utf8'), 'get a\nget b\nget a\n');
   t.equal(statSync(path).mode & 0o777, 0o600);
@@ -143,16 +143,16 @@ test('history: kept privately, cut to size, without secrets and repetitions', as
   t.equal(lines.length, HISTORY_LINES_MAX);
   t.equal(lines.at(-1), `get ${HISTORY_LINES_MAX - 1}`);
   t.equal(readFileSync(path, 'utf8').split('\n').length, HISTORY_LINES_MAX + 1, 'the file is cut as well');
-  t.same(problems, []);
+  t.strictSame(problems, []);
 });
 
 test('a history that cannot be used is told once, and harms nothing', async (t) => {
   const problems: string[] = [];
   const history = new History(t.testdir({}), (problem) => problems.push(problem));
-  t.same(await history.load(), []);
+  t.strictSame(await history.load(), []);
   await history.add('a');
   await history.add('b');
-  t.match(problems, [/^the history is not kept: EISDIR/]);
+  t.matchStrict(problems, [/^the history is not kept: EISDIR/]);
 });
 
 test('piped lines are commands; the exit code is that of the worst', async (t) => {
@@ -161,8 +161,8 @@ test('piped lines are commands; the exit code is that of the worst', async (t) =
   const { output, exitCode } = await kvcli([], { client, input });
   t.equal(exitCode, 0);
   t.equal(output.text, 'two words\n\n', 'each answer ends with a line, and an absent key is an empty one');
-  t.same(output.notes, []);
-  t.same(
+  t.strictSame(output.notes, []);
+  t.strictSame(
     client.calls.map(({ key }) => key),
     ['k', 'k', 'none'],
   );
@@ -175,7 +175,7 @@ test('errors do not end the prompt', async (t) => {
   const input = `gte k\nset 'k\nset b 1\nset a -\nset a 1 -h x:1\nset a 1\n`;
   const { output, exitCode } = await kvcli([], { client, input });
   t.equal(exitCode, 2);
-  t.match(output.notes, [
+  t.matchStrict(output.notes, [
     /^kvcli: unknown command 'gte' \(Did you mean get\?\); see "help"$/,
     /^kvcli: the quote ' is not closed$/,
     /^kvcli: BUSY: busy \(did not happen\)/,
@@ -191,8 +191,8 @@ test('options of the shell hold for every line, and -h stays with the prompt', a
     client,
     input: 'get k\nget k -r 1\n',
   });
-  t.same(hosts, ['a:1']);
-  t.same(
+  t.strictSame(hosts, ['a:1']);
+  t.strictSame(
     client.calls.map(({ options }) => options.r),
     [2, 1],
   );
@@ -245,7 +245,7 @@ test('a terminal: prompts with the node, completes, leaves at Ctrl-D', async (t)
   await until(() => shown().includes('status '));
   input.write('--all\r');
   await until(() => shown().includes('n2> '));
-  t.same(ran, [['status', '--all']]);
+  t.strictSame(ran, [['status', '--all']]);
   input.write('\x04');
   await ended;
 });
@@ -261,7 +261,7 @@ test('a terminal: a word in another case is replaced by the one that is meant', 
   await until(() => shown().includes('KILL'));
   input.write('x\r');
   await until(() => ran.length === 1);
-  t.same(ran, [['redis', 'CLIENT', 'KILL', 'x']]);
+  t.strictSame(ran, [['redis', 'CLIENT', 'KILL', 'x']]);
   input.write('\x04');
   await ended;
 });
@@ -276,7 +276,7 @@ test('Ctrl-C clears the line, or interrupts the command that runs', async (t) =>
   await until(() => shown().includes('Ctrl-D leaves'));
   input.write('scan\r');
   await until(() => ran.length === 1);
-  t.same(ran, [['scan']], 'nothing is left of the cleared line');
+  t.strictSame(ran, [['scan']], 'nothing is left of the cleared line');
   input.write('\x03');
   await until(() => shown().includes('n2> '));
   t.equal(signals[0]!.aborted, true);

@@ -80,8 +80,8 @@ t.test('the table itself', async (t) => {
   for (const [words, syntax] of cases) {
     const hint = hintOf(words.split(' '), commands);
     if (typeof syntax === 'string') t.equal(hint?.syntax, syntax);
-    else t.match(hint?.syntax, syntax);
-    t.match(hint?.summary, /\.$/);
+    else t.matchStrict(hint?.syntax, syntax);
+    t.matchStrict(hint?.summary, /\.$/);
   }
   t.equal(hintOf(['nothing'], commands), undefined);
   t.equal(hintOf([], commands), undefined);
@@ -95,7 +95,7 @@ t.test('every command has a syntax that is balanced, and begins with its name', 
   ]);
   t.ok(all.length > commands.length);
   for (const syntax of all) {
-    t.match(syntax, /^[A-Z-]+( |$)/);
+    t.matchStrict(syntax, /^[A-Z-]+( |$)/);
     t.notMatch(syntax, /undefined|\[\]|<>| {2}/);
     for (const pair of ['[]', '<>']) {
       const [opened, closed] = [...pair].map((sign) => syntax.split(sign).length);
@@ -107,7 +107,7 @@ t.test('every command has a syntax that is balanced, and begins with its name', 
 t.test('the names in lines, of which none is too long', async (t) => {
   const commands = await redisCommands();
   const text = namesText(commands);
-  t.same(text.trim().split(/\s+/), commands.map(({ name }) => name.toUpperCase()).sort());
-  for (const line of text.split('\n')) t.match(line, /^ {2}\S.{0,76}$/);
+  t.strictSame(text.trim().split(/\s+/), commands.map(({ name }) => name.toUpperCase()).sort());
+  for (const line of text.split('\n')) t.matchStrict(line, /^ {2}\S.{0,76}$/);
   t.equal(namesText([]), '');
 });

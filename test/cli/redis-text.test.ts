@@ -86,11 +86,11 @@ t.test('ten items and more stand in a column', async (t) => {
 t.test('bytes that are no text: escaped, as they are, and as base64', async (t) => {
   const binary = reply('$3\r\n\0\xff"\r\n');
   t.equal(replyText(binary), '"\\x00\\xff\\""');
-  t.same([...replyBytes(binary)], [0, 255, 0x22, 0x0a]);
-  t.same(replyJson(binary), { valueBase64: 'AP8i' });
-  t.same(replyJson(reply('*1\r\n$1\r\n\xff\r\n')), [{ valueBase64: '/w==' }]);
-  t.same(replyJson(reply('%1\r\n$1\r\n\xff\r\n:1\r\n')), [[{ valueBase64: '/w==' }, 1]]);
-  t.same(Object.entries(replyJson(reply('%1\r\n+__proto__\r\n:1\r\n')) as object), [['__proto__', 1]]);
+  t.strictSame([...replyBytes(binary)], [0, 255, 0x22, 0x0a]);
+  t.strictSame(replyJson(binary), { valueBase64: 'AP8i' });
+  t.strictSame(replyJson(reply('*1\r\n$1\r\n\xff\r\n')), [{ valueBase64: '/w==' }]);
+  t.strictSame(replyJson(reply('%1\r\n$1\r\n\xff\r\n:1\r\n')), [[{ valueBase64: '/w==' }, 1]]);
+  t.strictSame(Object.entries(replyJson(reply('%1\r\n+__proto__\r\n:1\r\n')) as object), [['__proto__', 1]]);
 });
 
 t.test('nothing that could harm reaches a terminal', async (t) => {

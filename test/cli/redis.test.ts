@@ -61,7 +61,7 @@ t.test('the words are sent as they are', async (t) => {
   ];
   for (const [args, asked] of cases) {
     const result = await run(OK, args);
-    t.same(result.asked, [asked], args.join(' '));
+    t.strictSame(result.asked, [asked], args.join(' '));
     t.equal(result.exitCode, 0, `${args.join(' ')} ${result.notes}`);
     t.equal(result.network.open, 0, 'the connection is closed');
   }
@@ -82,14 +82,14 @@ t.test('at a terminal, redirected, as JSON; exit codes', async (t) => {
     const shown = await run(script, ['redis', name], { isTerminal: true });
     const piped = await run(script, ['redis', name]);
     const asJson = await run(script, ['redis', '--json', name]);
-    t.same([shown.exitCode, piped.exitCode, asJson.exitCode], [exitCode, exitCode, exitCode], name);
-    t.same([shown.text, piped.text, asJson.text], [terminal, raw, json], name);
+    t.strictSame([shown.exitCode, piped.exitCode, asJson.exitCode], [exitCode, exitCode, exitCode], name);
+    t.strictSame([shown.text, piped.text, asJson.text], [terminal, raw, json], name);
     if (exitCode !== 2) continue;
-    t.same(shown.notes, ['(error) ERR no']);
-    t.same(JSON.parse(asJson.notes[0]!), { error: { code: 'ERR', message: 'no', definite: true } });
+    t.strictSame(shown.notes, ['(error) ERR no']);
+    t.strictSame(JSON.parse(asJson.notes[0]!), { error: { code: 'ERR', message: 'no', definite: true } });
   }
   const binary = await run(() => '$3\r\n\0\xff\n\r\n', ['redis', 'GET', 'k']);
-  t.same([...binary.bytes], [0, 255, 10, 10]);
+  t.strictSame([...binary.bytes], [0, 255, 10, 10]);
 });
 
 t.test('text in lines is shown so', async (t) => {
@@ -105,38 +105,40 @@ t.test('an error that leaves open what happened says so', async (t) => {
   const { notes, exitCode } = await run(script, ['redis', '--json', 'SET', 'k', 'v']);
   t.equal(exitCode, 2);
   const { error } = JSON.parse(notes[0]!) as { error: { code: string; definite: boolean } };
-  t.same([error.code, error.definite], ['QUORUM_TIMEOUT', false]);
+  t.strictSame([error.code, error.definite], ['QUORUM_TIMEOUT', false]);
 });
 
 t.test('wrong arguments: how the command is written', async (t) => {
   const script: Script = (words) => `-ERR wrong number of arguments for '${words[0]}' command\r\n`;
   const set = await run(script, ['redis', 'set', 'k']);
   t.equal(set.exitCode, 2);
-  t.match(set.notes, [
+  t.matchStrict(set.notes, [
     /^\(error\) ERR wrong number/,
     /^SET key value \[NX \| XX\] \[GET\] \[EX seconds \| .*\]\n {4}Sets a key/,
   ]);
   const kill = await run(script, ['redis', 'client', 'kill']);
-  t.match(kill.notes[1], /^CLIENT KILL </);
+  t.matchStrict(kill.notes[1], /^CLIENT KILL </);
   const json = await run(script, ['redis', '--json', 'GET']);
-  t.match(JSON.parse(json.notes[0]!), { error: { code: 'ERR', advice: 'GET key: The value of a key.' } });
+  t.matchStrict(JSON.parse(json.notes[0]!), {
+    error: { code: 'ERR', advice: 'GET key: The value of a key.' },
+  });
   t.equal((await run(script, ['redis', 'NOT-HERE'])).notes.length, 1, 'the node may know more commands');
   t.equal((await run(() => '-ERR syntax error\r\n', ['redis', 'SET'])).notes.length, 1);
 });
 
 t.test('help, without asking a node', async (t) => {
   const general = await run(OK, ['redis', '--help']);
-  t.match(
+  t.matchStrict(
     general.text,
     /^Usage: kvcli redis [\s\S]*Commands of Redis:\n {2}APPEND ASKING AUTH BITCOUNT BITFIELD CLIENT /,
   );
   const one = await run(OK, ['redis', '--help', 'get']);
   t.equal(one.text, 'GET key\n    The value of a key.\n');
-  t.match((await run(OK, ['help', 'redis'])).text, /^Usage: kvcli redis /);
+  t.matchStrict((await run(OK, ['help', 'redis'])).text, /^Usage: kvcli redis /);
   const none = await run(OK, ['redis', '--help', 'nope']);
-  t.match(none.notes, [/^kvcli: this kvcli knows no command nope of Redis; the node may; see /]);
-  t.same([general.exitCode, one.exitCode, none.exitCode], [0, 0, 2]);
-  for (const { network } of [general, one, none]) t.same(network.hosts, []);
+  t.matchStrict(none.notes, [/^kvcli: this kvcli knows no command nope of Redis; the node may; see /]);
+  t.strictSame([general.exitCode, one.exitCode, none.exitCode], [0, 0, 2]);
+  for (const { network } of [general, one, none]) t.strictSame(network.hosts, []);
 });
 
 t.test('what cannot be meant is refused before anything is sent', async (t) => {
@@ -150,27 +152,27 @@ t.test('what cannot be meant is refused before anything is sent', async (t) => {
   for (const [args, problem] of cases) {
     const { exitCode, notes, network } = await run(OK, args);
     t.equal(exitCode, 2);
-    t.match(notes, [problem]);
-    t.same(network.hosts, []);
+    t.matchStrict(notes, [problem]);
+    t.strictSame(network.hosts, []);
   }
 });
 
 t.test('version 3, and quorums, are agreed on before the command', async (t) => {
-  t.same((await run(OK, ['redis', '--resp3', 'GET', 'k'])).network.commands, [
+  t.strictSame((await run(OK, ['redis', '--resp3', 'GET', 'k'])).network.commands, [
     ['HELLO', '3'],
     ['GET', 'k'],
   ]);
   const both = await run(OK, ['-r', '1', 'redis', 'GET', 'k']);
-  t.same(both.network.commands, [['PING'], ['QUORAL', 'LEVEL', '1', '0'], ['GET', 'k']]);
+  t.strictSame(both.network.commands, [['PING'], ['QUORAL', 'LEVEL', '1', '0'], ['GET', 'k']]);
   const refused = await run(
     ([name]) => (name === 'QUORAL' ? '-ERR no\r\n' : '+OK\r\n'),
     ['redis', '-w', '3', 'GET'],
   );
-  t.same([refused.exitCode, refused.notes, refused.asked.length], [2, ['(error) ERR no'], 1]);
+  t.strictSame([refused.exitCode, refused.notes, refused.asked.length], [2, ['(error) ERR no'], 1]);
   const network = new FakeRedis(() => '-NOPROTO unsupported\r\n');
   network.greets = false;
   const old = await run(OK, ['redis', '--resp3', 'GET', 'k'], { network });
-  t.same([old.exitCode, old.notes, old.asked], [2, ['(error) NOPROTO unsupported'], []]);
+  t.strictSame([old.exitCode, old.notes, old.asked], [2, ['(error) NOPROTO unsupported'], []]);
 });
 
 t.test('the first host that answers', async (t) => {
@@ -179,20 +181,20 @@ t.test('the first host that answers', async (t) => {
   network.silent.add('b:1');
   const { exitCode } = await run(OK, ['-h', 'a:1,b:1,c:1,d:1', 'redis', 'PING'], { network });
   t.equal(exitCode, 0);
-  t.same(network.hosts, ['a:1', 'b:1', 'c:1']);
+  t.strictSame(network.hosts, ['a:1', 'b:1', 'c:1']);
 });
 
 t.test('no host that answers: nothing happened', async (t) => {
   const refusing = new FakeRedis(OK);
   refusing.refusing.add('a:1');
   const refused = await run(OK, ['-h', 'a:1', 'redis', 'SET', 'k', 'v'], { network: refusing });
-  t.match(refused.notes, [
+  t.matchStrict(refused.notes, [
     /^kvcli: CONNECT_FAILED: no node answers at a:1: connection refused \(did not happen\); start one/,
   ]);
   const silent = new FakeRedis(OK);
   silent.silent.add('a:1');
   const unconnected = await run(OK, ['-h', 'a:1', 'redis', '--timeout', '1500', 'PING'], { network: silent });
-  t.match(unconnected.notes, [
+  t.matchStrict(unconnected.notes, [
     /^kvcli: TIMEOUT: a:1: cannot connect to a:1 in 1,500 ms \(did not happen\); give it/,
   ]);
   for (const [answer, problem] of [
@@ -207,8 +209,8 @@ t.test('no host that answers: nothing happened', async (t) => {
     network.greets = false;
     const { exitCode, notes } = await run(OK, ['-h', 'a:1', 'redis', 'SET', 'k', 'v'], { network });
     t.equal(exitCode, 2);
-    t.match(notes, [problem]);
-    t.same(network.commands, [['PING']]);
+    t.matchStrict(notes, [problem]);
+    t.strictSame(network.commands, [['PING']]);
     t.equal(network.open, 0);
   }
 });
@@ -230,19 +232,19 @@ t.test('a command that is not answered ends, and says that it may have happened'
   for (const [answer, problem] of cases) {
     const { exitCode, notes, network, text } = await run(() => answer, ['redis', '--timeout', '700', 'X']);
     t.equal(exitCode, 2);
-    t.match(notes, [problem]);
+    t.matchStrict(notes, [problem]);
     t.equal(network.open, 0);
     t.equal(text, answer?.startsWith('>') ? 'a\n' : '', 'what was pushed is shown');
   }
   const default2s = await run(() => '', ['redis', 'CLIENT', 'REPLY', 'OFF']);
-  t.match(default2s.notes, [/no reply in 2,000 ms/]);
+  t.matchStrict(default2s.notes, [/no reply in 2,000 ms/]);
 });
 
 t.test('a node that keeps sending: its first reply, and what it pushed before', async (t) => {
   const monitor = await run(() => '+OK\r\n+1\r\n+2\r\n', ['redis', 'MONITOR']);
-  t.same([monitor.exitCode, monitor.text], [0, 'OK\n']);
+  t.strictSame([monitor.exitCode, monitor.text], [0, 'OK\n']);
   const subscribed = await run(() => '>1\r\n+a\r\n>1\r\n+b\r\n:1\r\n', ['redis', '--resp3', 'X']);
-  t.same([subscribed.exitCode, subscribed.text], [0, 'a\nb\n1\n']);
+  t.strictSame([subscribed.exitCode, subscribed.text], [0, 'a\nb\n1\n']);
 });
 
 t.test('interrupted', async (t) => {
@@ -253,11 +255,11 @@ t.test('interrupted', async (t) => {
   };
   const { exitCode, notes, network } = await run(script, ['redis', 'X'], { signal: interrupt.signal });
   t.equal(exitCode, 2);
-  t.match(notes, [/^kvcli: ABORTED: interrupted before the node answered \(may have happened\)/]);
+  t.matchStrict(notes, [/^kvcli: ABORTED: interrupted before the node answered \(may have happened\)/]);
   t.equal(network.open, 0);
   const before = await run(OK, ['-h', 'a:1,b:1', 'redis', 'X'], { signal: AbortSignal.abort() });
-  t.match(before.notes, [/ABORTED: .* \(did not happen\)/]);
-  t.same(before.network.commands, []);
+  t.matchStrict(before.notes, [/ABORTED: .* \(did not happen\)/]);
+  t.strictSame(before.network.commands, []);
 });
 
 t.test('no timer is left, and a large reply comes whole', async (t) => {
@@ -276,6 +278,6 @@ t.test('at the prompt: each line a connection; no option of kvcli after the comm
   const { exitCode, output } = await kvcli(['--timeout', '500'], { network, input });
   t.equal(exitCode, 2);
   t.equal(output.text, 'v\n"v"\n');
-  t.same(output.notes, ['(error) ERR no']);
+  t.strictSame(output.notes, ['(error) ERR no']);
   t.equal(network.hosts.length, 3);
 });

@@ -214,16 +214,16 @@ test('the other members: their own word, and no warning twice', async (t) => {
   });
   const n3 = { name: 'n3', address: '10.0.0.3:7400', problem: 'connection refused' };
   const text = shown(healthy('n1', { members }), [report(n2), n3]);
-  t.same(
+  t.strictSame(
     text.split('\n').filter((line) => line.startsWith('!')),
     ['! n3 is faulty (refused)', '! n2: 3 corrupt records found on its disk'],
   );
-  t.match(text, /\nn2 .* serving +4 +99\.9 %\n/, 'rounded down: 100 % means all');
-  t.match(text, /\nn3 .* faulty .* no answer +- +-\n/);
+  t.matchStrict(text, /\nn2 .* serving +4 +99\.9 %\n/, 'rounded down: 100 % means all');
+  t.matchStrict(text, /\nn3 .* faulty .* no answer +- +-\n/);
   const unsuspected = [report(healthy()), report(healthy('n2')), n3];
-  t.same(warningLines(unsuspected), ['n3 does not answer: connection refused']);
+  t.strictSame(warningLines(unsuspected), ['n3 does not answer: connection refused']);
   const noticed = [report(healthy()), report(n2), report({ ...n2, name: 'n4' })];
-  t.same(warningLines(noticed).slice(-1), ['n2, n4: n3 is faulty (timeout)']);
+  t.strictSame(warningLines(noticed).slice(-1), ['n2, n4: n3 is faulty (timeout)']);
 });
 
 test('everything is shown when asked for', async (t) => {
@@ -247,10 +247,10 @@ test('a status of another version is shown as far as it goes', async (t) => {
     uptimeMs: Number.NaN,
   };
   const text = shown(odd, [], true);
-  t.match(text, /^5 at - is -\n/);
-  t.match(text, /\nup {11}-, software -\n/);
-  t.match(text, /\nx {5}- {8}- {6}/);
-  t.match(shown({}), /^- at - is -\n/);
+  t.matchStrict(text, /^5 at - is -\n/);
+  t.matchStrict(text, /\nup {11}-, software -\n/);
+  t.matchStrict(text, /\nx {5}- {8}- {6}/);
+  t.matchStrict(shown({}), /^- at - is -\n/);
 });
 
 test('a block is painted again in its place, whatever it takes on the terminal', async (t) => {

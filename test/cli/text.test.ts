@@ -53,10 +53,10 @@ test('durations are shown in the units that matter', async (t) => {
 });
 
 test('quantities', async (t) => {
-  t.same([0, 999, 1000, 1234567].map(formatCount), ['0', '999', '1,000', '1,234,567']);
-  t.same([512, 2048, 88_187_085].map(formatBytes), ['512 B', '2.0 KiB', '84.1 MiB']);
+  t.strictSame([0, 999, 1000, 1234567].map(formatCount), ['0', '999', '1,000', '1,234,567']);
+  t.strictSame([512, 2048, 88_187_085].map(formatBytes), ['512 B', '2.0 KiB', '84.1 MiB']);
   t.equal(formatShare(0.2037), '20.4 %');
-  t.same([plural(1, 'node'), plural(2, 'node')], ['1 node', '2 nodes']);
+  t.strictSame([plural(1, 'node'), plural(2, 'node')], ['1 node', '2 nodes']);
 });
 
 test('bytes shown as text: different bytes never look the same, and nothing moves the cursor', async (t) => {
@@ -86,9 +86,9 @@ test('what is safe on a terminal', async (t) => {
 });
 
 test('arguments in hex and base64', async (t) => {
-  t.same([...decodeArgument('00ff', 'hex', 'value')], [0, 255]);
-  t.same([...decodeArgument('/wA=', 'base64', 'value')], [255, 0]);
-  t.same([...decodeArgument('ü', 'text', 'value')], [0xc3, 0xbc]);
+  t.strictSame([...decodeArgument('00ff', 'hex', 'value')], [0, 255]);
+  t.strictSame([...decodeArgument('/wA=', 'base64', 'value')], [255, 0]);
+  t.strictSame([...decodeArgument('ü', 'text', 'value')], [0xc3, 0xbc]);
   t.throws(() => decodeArgument('0', 'hex', 'value'), /the value is not hexadecimal/);
   t.throws(() => decodeArgument('zz', 'hex', 'key'), /the key is not hexadecimal/);
   t.throws(() => decodeArgument('/w', 'base64', 'value'), /the value is not base64: \/w/);
@@ -96,21 +96,21 @@ test('arguments in hex and base64', async (t) => {
 
 test('text and base64 that cannot be bytes are told from those that can', async (t) => {
   t.equal(utf8Of('\ud800'), undefined);
-  t.same(utf8Of('😀'), Uint8Array.of(0xf0, 0x9f, 0x98, 0x80));
+  t.strictSame(utf8Of('😀'), Uint8Array.of(0xf0, 0x9f, 0x98, 0x80));
   t.equal(textOf(Uint8Array.of(0xc3)), undefined);
-  t.same(fromBase64('aGk='), Buffer.from('hi'));
+  t.strictSame(fromBase64('aGk='), Buffer.from('hi'));
   for (const wrong of ['aGk', 'aGl=', 'a Gk=', '-_==', '=']) t.equal(fromBase64(wrong), undefined, wrong);
-  t.same(jsonBytes('key', Buffer.from('k')), { key: 'k' });
-  t.same(jsonBytes('key', Uint8Array.of(255)), { keyBase64: '/w==' });
+  t.strictSame(jsonBytes('key', Buffer.from('k')), { key: 'k' });
+  t.strictSame(jsonBytes('key', Uint8Array.of(255)), { keyBase64: '/w==' });
   t.equal(shortKey(Buffer.alloc(500, 'x')).length, 62);
 });
 
 test('hosts: -h, else the environment, else this machine; port 7400 unless given', async (t) => {
-  t.same(hostsFrom(undefined, undefined), ['127.0.0.1:7400']);
-  t.same(hostsFrom(undefined, ''), ['127.0.0.1:7400']);
-  t.same(hostsFrom(undefined, 'a:1, b:2'), ['a:1', 'b:2']);
-  t.same(hostsFrom('c', 'a:1'), ['c:7400']);
-  t.same(hostsFrom('[::1],[::1]:7401', undefined), ['[::1]:7400', '[::1]:7401']);
+  t.strictSame(hostsFrom(undefined, undefined), ['127.0.0.1:7400']);
+  t.strictSame(hostsFrom(undefined, ''), ['127.0.0.1:7400']);
+  t.strictSame(hostsFrom(undefined, 'a:1, b:2'), ['a:1', 'b:2']);
+  t.strictSame(hostsFrom('c', 'a:1'), ['c:7400']);
+  t.strictSame(hostsFrom('[::1],[::1]:7401', undefined), ['[::1]:7400', '[::1]:7401']);
   t.throws(
     () => hostsFrom('a:b', undefined),
     new UsageError('-h: an address is HOST:PORT, as in 127.0.0.1:7400, not "a:b"'),
@@ -131,12 +131,16 @@ test('colour: terminals only, NO_COLOR above all', async (t) => {
 
 test('pace: rate and ETA are averages from the start', async (t) => {
   const half = { elapsedMs: 10_000, doneBytes: 500, totalBytes: 1000, records: 50 };
-  t.same(pace(half), { perSecond: 5, percent: 50, etaMs: 10_000 });
-  t.same(pace({ ...half, totalBytes: undefined }), { perSecond: 5, percent: undefined, etaMs: undefined });
-  t.same(pace({ ...half, elapsedMs: 0, doneBytes: 0, records: 0 }), {
+  t.strictSame(pace(half), { perSecond: 5, percent: 50, etaMs: 10_000 });
+  t.strictSame(pace({ ...half, totalBytes: undefined }), {
+    perSecond: 5,
+    percent: undefined,
+    etaMs: undefined,
+  });
+  t.strictSame(pace({ ...half, elapsedMs: 0, doneBytes: 0, records: 0 }), {
     perSecond: 0,
     percent: 0,
     etaMs: undefined,
   });
-  t.same(pace({ ...half, doneBytes: 2000 }), { perSecond: 5, percent: 100, etaMs: 0 });
+  t.strictSame(pace({ ...half, doneBytes: 2000 }), { perSecond: 5, percent: 100, etaMs: 0 });
 });

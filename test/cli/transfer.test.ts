@@ -108,7 +108,7 @@ test('lines come out whole wherever the stream is cut', async (t) => {
   ];
   for (let a = 0; a <= bytes.length; a += 1) {
     for (let b = a; b <= bytes.length; b += 1) {
-      t.same(await collect(readLines(chunked(bytes, a, b), 100)), expected, `cut at ${a} and ${b}`);
+      t.strictSame(await collect(readLines(chunked(bytes, a, b), 100)), expected, `cut at ${a} and ${b}`);
     }
   }
 });
@@ -117,14 +117,14 @@ test('a line that is too long is passed over, and the next ones are read', async
   const bytes = Buffer.from('123456\n12345\n1234567');
   for (let cut = 0; cut <= bytes.length; cut += 1) {
     const lines = await collect(readLines(chunked(bytes, cut), 5));
-    t.same(
+    t.strictSame(
       lines.map(([, text]) => text),
       [undefined, '12345', undefined],
       `cut at ${cut}`,
     );
   }
-  t.same(await collect(readLines(chunked(Buffer.alloc(0)), 5)), []);
-  t.same(await collect(readLines(chunked(Buffer.from('a\n')), 5)), [[1, 'a']]);
+  t.strictSame(await collect(readLines(chunked(Buffer.alloc(0)), 5)), []);
+  t.strictSame(await collect(readLines(chunked(Buffer.from('a\n')), 5)), [[1, 'a']]);
 });
 
 test('what is in flight is bounded by count and by bytes', async (t) => {
@@ -170,5 +170,5 @@ test('tasks of one key run one after the other, in order', async (t) => {
     order.push('other');
   });
   await inFlight.idle();
-  t.same(order, ['begin 0', 'other', 'end 0', 'begin 1', 'end 1', 'begin 2', 'end 2']);
+  t.strictSame(order, ['begin 0', 'other', 'end 0', 'begin 1', 'end 1', 'begin 2', 'end 2']);
 });

@@ -18,47 +18,47 @@ t.test('what a node is sent', async (t) => {
     const asked = cluster.run(promise);
     await cluster.pass(2);
     const [request] = node!.received;
-    t.match(request, { type: CHANGE, key: 'k' });
+    t.matchStrict(request, { type: CHANGE, key: 'k' });
     request!.result(answer);
     return [bodyOf(request!), await asked];
   };
   node!.script = () => true;
   const budget = 1500;
-  t.same(await ask(kv.increment('k'), { value: '7' }), [{ op: 'increment', by: '1', budget }, 7]);
-  t.same(await ask(kv.increment('k', -(2n ** 63n)), { value: '7' }), [
+  t.strictSame(await ask(kv.increment('k'), { value: '7' }), [{ op: 'increment', by: '1', budget }, 7]);
+  t.strictSame(await ask(kv.increment('k', -(2n ** 63n)), { value: '7' }), [
     { op: 'increment', by: '-9223372036854775808', budget },
     7n,
   ]);
-  t.same(await ask(kv.append('k', 'v', { timeoutMs: 700.9 }), { length: 9 }), [
+  t.strictSame(await ask(kv.append('k', 'v', { timeoutMs: 700.9 }), { length: 9 }), [
     { op: 'append', value, budget: 700 },
     9,
   ]);
-  t.same(await ask(kv.setIfAbsent('k', 'v', { ttlMs: 258 })), [
+  t.strictSame(await ask(kv.setIfAbsent('k', 'v', { ttlMs: 258 })), [
     { op: 'set', value, if: 'absent', ttl: 258, budget },
     version,
   ]);
-  t.same(await ask(kv.setIfPresent('k', 'v', { keepExpiry: true }), { done: false, version: onWire }), [
+  t.strictSame(await ask(kv.setIfPresent('k', 'v', { keepExpiry: true }), { done: false, version: onWire }), [
     { op: 'set', value, if: 'present', keepExpiry: true, budget },
     null,
   ]);
-  t.same(await ask(kv.compareAndSet('k', version, 'v', { expiresAtMs: 2 ** 40 })), [
+  t.strictSame(await ask(kv.compareAndSet('k', version, 'v', { expiresAtMs: 2 ** 40 })), [
     { op: 'set', value, if: onWire, expiry: 2 ** 40, budget },
     version,
   ]);
-  t.same(await ask(kv.compareAndDelete('k', version)), [{ op: 'delete', if: onWire, budget }, true]);
-  t.same(await ask(kv.getAndSet('k', 'v'), { ...done, before: { value, expiry: 0 } }), [
+  t.strictSame(await ask(kv.compareAndDelete('k', version)), [{ op: 'delete', if: onWire, budget }, true]);
+  t.strictSame(await ask(kv.getAndSet('k', 'v'), { ...done, before: { value, expiry: 0 } }), [
     { op: 'set', value, get: true, budget },
     'v',
   ]);
-  t.same(await ask(kv.getAndDelete('k'), { ...done, before: null }), [
+  t.strictSame(await ask(kv.getAndDelete('k'), { ...done, before: null }), [
     { op: 'delete', get: true, budget },
     null,
   ]);
-  t.same(await ask(kv.expire('k', { ttlMs: 5, if: 'GT' })), [
+  t.strictSame(await ask(kv.expire('k', { ttlMs: 5, if: 'GT' })), [
     { op: 'expire', ttl: 5, if: 'GT', budget },
     true,
   ]);
-  t.same(await ask(kv.persist('k')), [{ op: 'persist', budget }, true]);
+  t.strictSame(await ask(kv.persist('k')), [{ op: 'persist', budget }, true]);
 });
 
 /** Has the nodes answer in turn, whichever is asked. */
@@ -89,7 +89,7 @@ t.test('what certainly did not happen begins anew, with the time that is left', 
   const ids = attempts().map(({ id }) => Buffer.from(id as Uint8Array).toString('hex'));
   t.equal(new Set(ids).size, 3);
   t.ok(ids.every((id) => /^[\da-f]{32}$/.test(id)));
-  t.same(
+  t.strictSame(
     attempts().map(({ age }) => age),
     [undefined, undefined, undefined],
   );
@@ -109,7 +109,7 @@ t.test('what may have happened is sent again as what it is', async (t) => {
   t.equal(first!.age, undefined);
   let before = 0;
   for (const { id, age } of others) {
-    t.same(id, first!.id);
+    t.strictSame(id, first!.id);
     t.ok(Number.isInteger(age) && Number(age) > before, `${age}`);
     before = Number(age);
   }
@@ -122,7 +122,7 @@ t.test('a node that is silent is not waited for', async (t) => {
   );
   t.equal(await cluster.run(kv.append('k', 'v')), 1);
   const [first, second] = attempts();
-  t.same(second!.id, first!.id);
+  t.strictSame(second!.id, first!.id);
   t.ok(Number(second!.age) >= 500);
 });
 
@@ -130,15 +130,15 @@ t.test('a later error does not hide that an attempt may have done it', async (t)
   const lost = (request: Received) => request.node.drop();
   const refused = await answering(lost, (request) => request.error('BAD_REQUEST', true));
   const error = await refused.cluster.failure<KvError>(refused.kv.increment('k'));
-  t.match(error, { code: 'BAD_REQUEST', definite: false });
-  t.match(error.message, /; an attempt before may have been done$/);
+  t.matchStrict(error, { code: 'BAD_REQUEST', definite: false });
+  t.matchStrict(error.message, /; an attempt before may have been done$/);
   const late = await answering(lost, (request) => request.error('CONFIG_CHANGING', true));
   late.cluster.nodes.forEach((node) => {
     const { script } = node;
     node.script = (request) => (late.attempts().length < 3 ? script!(request) : true);
   });
   const timeout = await late.cluster.failure<KvError>(late.kv.increment('k', 1, { timeoutMs: 1200 }));
-  t.match(timeout, { code: 'TIMEOUT', definite: false });
+  t.matchStrict(timeout, { code: 'TIMEOUT', definite: false });
 });
 
 t.test('with retries: 0 it is sent once, and without an id', async (t) => {
@@ -149,9 +149,9 @@ t.test('with retries: 0 it is sent once, and without an id', async (t) => {
     return true;
   };
   const error = await cluster.failure<KvError>(kv.increment('k'));
-  t.match(error, { code: 'CONNECTION_LOST', definite: false });
-  t.match(error.message, /while INCREMENT "k" was at n\d.*; it may have been done$/);
-  t.same(cluster.received.map(bodyOf), [{ op: 'increment', by: '1', budget: 2000 }]);
+  t.matchStrict(error, { code: 'CONNECTION_LOST', definite: false });
+  t.matchStrict(error.message, /while INCREMENT "k" was at n\d.*; it may have been done$/);
+  t.strictSame(cluster.received.map(bodyOf), [{ op: 'increment', by: '1', budget: 2000 }]);
 });
 
 t.test('nodes are not asked longer than they remember', async (t) => {
@@ -160,7 +160,7 @@ t.test('nodes are not asked longer than they remember', async (t) => {
   );
   const startMs = cluster.clock.monotonicMs();
   const error = await cluster.failure<KvError>(kv.increment('k', 1, { timeoutMs: 10_000 }));
-  t.match(error, { code: 'QUORUM_CONTESTED', definite: false });
+  t.matchStrict(error, { code: 'QUORUM_CONTESTED', definite: false });
   const tookMs = cluster.clock.monotonicMs() - startMs;
   t.ok(tookMs > 4500 && tookMs < 5100, `${tookMs} ms`);
   t.ok(attempts().every(({ age }) => Number(age ?? 0) < 5000));

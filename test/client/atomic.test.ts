@@ -34,16 +34,16 @@ t.test('values are stored if a key is absent, present, or what it was', async (t
   const kv = await connected(cluster);
   const see = <T>(promise: Promise<T>) => cluster.until(promise);
   t.equal(await see(kv.setIfPresent('k', 'a')), null);
-  t.same(await see(kv.getWithVersion('k')), { value: null, version: null });
+  t.strictSame(await see(kv.getWithVersion('k')), { value: null, version: null });
   const first = await see(kv.setIfAbsent('k', 'b'));
-  t.same(await see(kv.getWithVersion('k')), { value: 'b', version: first });
+  t.strictSame(await see(kv.getWithVersion('k')), { value: 'b', version: first });
   t.equal(await see(kv.setIfAbsent('k', 'c')), null);
   const second = await see(kv.setIfPresent('k', 'd'));
-  t.same(await see(kv.getWithVersion('k')), { value: 'd', version: second });
+  t.strictSame(await see(kv.getWithVersion('k')), { value: 'd', version: second });
   t.equal(await see(kv.compareAndSet('k', first, 'e')), null);
   t.equal(await see(kv.compareAndSet('k', null, 'e')), null);
   const third = await see(kv.compareAndSet('k', second, 'f'));
-  t.same(await see(kv.getWithVersion('k')), { value: 'f', version: third });
+  t.strictSame(await see(kv.getWithVersion('k')), { value: 'f', version: third });
   const plain = await see(kv.set('k', 'g'));
   t.equal(await see(kv.compareAndSet('k', third, 'h')), null, 'a plain write counts');
   t.equal(await see(kv.compareAndDelete('k', third!)), false);
@@ -60,13 +60,13 @@ t.test('append, and what was there before', async (t) => {
   t.equal(await see(kv.append('k', '')), 7);
   t.equal(await see(kv.append('k', Uint8Array.of(0xff))), 8);
   const bytes = Buffer.from([...toBytes('Grüße'), 0xff]);
-  t.same(await see(kv.getAndSetBuffer('k', 'new')), bytes);
+  t.strictSame(await see(kv.getAndSetBuffer('k', 'new')), bytes);
   t.equal(await see(kv.getAndSet('k', 'newer')), 'new');
   t.equal(await see(kv.getAndSet('other', 'x')), null);
   t.equal(await see(kv.getAndDelete('k')), 'newer');
   t.equal(await see(kv.getAndDelete('k')), null);
   await see(kv.set('k', Uint8Array.of(0, 0xff)));
-  t.same(await see(kv.getAndDeleteBuffer('k')), Buffer.from([0, 0xff]));
+  t.strictSame(await see(kv.getAndDeleteBuffer('k')), Buffer.from([0, 0xff]));
   t.equal(await see(kv.exists('k')), false);
 });
 
@@ -131,6 +131,6 @@ t.test('wrong arguments are refused before anything is sent', async (t) => {
     return counts.map((count) => count.atomics);
   };
   const before = await atomics();
-  for (const [ask, message] of table) t.match(await outcome(cluster, ask()), message);
-  t.same(await atomics(), before);
+  for (const [ask, message] of table) t.matchStrict(await outcome(cluster, ask()), message);
+  t.strictSame(await atomics(), before);
 });

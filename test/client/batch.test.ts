@@ -13,7 +13,7 @@ t.test('many keys are read in their order, pipelined', async (t) => {
   await cluster.warm(kv);
   for (const key of ['a', 'b', 'd']) cluster.stored.set(key, Buffer.from(`value of ${key}`));
   const startMs = cluster.clock.monotonicMs();
-  t.same(await cluster.run(kv.getMany(['d', 'c', 'b', 'a', 'a'])), [
+  t.strictSame(await cluster.run(kv.getMany(['d', 'c', 'b', 'a', 'a'])), [
     'value of d',
     null,
     'value of b',
@@ -21,8 +21,8 @@ t.test('many keys are read in their order, pipelined', async (t) => {
     'value of a',
   ]);
   t.ok(cluster.clock.monotonicMs() - startMs <= 4, 'in one round trip');
-  t.same(await cluster.run(kv.getManyBuffers(new Set(['a', 'x']))), [Buffer.from('value of a'), null]);
-  t.same(await cluster.run(kv.getMany([])), []);
+  t.strictSame(await cluster.run(kv.getManyBuffers(new Set(['a', 'x']))), [Buffer.from('value of a'), null]);
+  t.strictSame(await cluster.run(kv.getMany([])), []);
 });
 
 t.test('many entries are written, from any iterable', async (t) => {
@@ -94,12 +94,15 @@ t.test('a batch that fails in part names the keys and counts the others', async 
   const entries: [string, string][] = ['a', 'b', 'c', 'x'.repeat(9000), 'd', 'e'].map((key) => [key, 'v']);
   const error = await cluster.failure<KvBatchError>(kv.setMany(entries));
   t.ok(error instanceof KvBatchError);
-  t.match(error, { code: 'TOO_LARGE', definite: false, succeeded: 3 });
-  t.same(names(error.failures), [' TOO_LARGE', 'b QUORUM_TIMEOUT', 'd BAD_REQUEST']);
-  t.match(error.message, /^3 of 6 keys failed, see failures: "" \(TOO_LARGE\), "b" \(QUORUM_TIMEOUT\), "d"/);
-  t.same([...cluster.stored.keys()], ['a', 'c', 'e']);
+  t.matchStrict(error, { code: 'TOO_LARGE', definite: false, succeeded: 3 });
+  t.strictSame(names(error.failures), [' TOO_LARGE', 'b QUORUM_TIMEOUT', 'd BAD_REQUEST']);
+  t.matchStrict(
+    error.message,
+    /^3 of 6 keys failed, see failures: "" \(TOO_LARGE\), "b" \(QUORUM_TIMEOUT\), "d"/,
+  );
+  t.strictSame([...cluster.stored.keys()], ['a', 'c', 'e']);
   const read = await cluster.failure<KvBatchError>(kv.getMany(['a', 'd']));
-  t.match(read, { code: 'BAD_REQUEST', definite: true, succeeded: 1 });
+  t.matchStrict(read, { code: 'BAD_REQUEST', definite: true, succeeded: 1 });
 });
 
 t.test('a batch gives up after a thousand failures', async (t) => {
@@ -116,7 +119,7 @@ t.test('a batch gives up after a thousand failures', async (t) => {
   const error = await cluster.failure<KvBatchError>(kv.setMany(endless()));
   t.ok(error.failures.length >= 1000 && error.failures.length <= 1100, `${error.failures.length}`);
   t.ok(read <= 1101);
-  t.match(error.message, /and \d+ more; the first one: says the script/);
+  t.matchStrict(error.message, /and \d+ more; the first one: says the script/);
 });
 
 t.test('an abort ends a batch', async (t) => {
@@ -132,7 +135,7 @@ t.test('an abort ends a batch', async (t) => {
   );
   await cluster.pass(5);
   controller.abort();
-  t.match(await end, { code: 'ABORTED', definite: false, succeeded: 0 });
+  t.matchStrict(await end, { code: 'ABORTED', definite: false, succeeded: 0 });
   t.equal(cluster.nodes[0]!.keys(SET).length, 10);
 });
 
@@ -143,7 +146,7 @@ t.test('a source that throws ends the batch with its error, after what was start
     yield ['a', 'v'];
     throw new Error('end of tape');
   }
-  t.match(await cluster.failure(kv.setMany(broken())), { message: 'end of tape' });
+  t.matchStrict(await cluster.failure(kv.setMany(broken())), { message: 'end of tape' });
   t.ok(cluster.stored.has('a'));
 });
 
@@ -183,11 +186,11 @@ t.test('a scan brings every page', async (t) => {
       }
     })(),
   );
-  t.same(
+  t.strictSame(
     seen,
     Array.from({ length: 10 }, (_, i) => [`key ${i}`, `${i}`, i % 4 === 0 ? 1767225660000 : null]),
   );
-  t.same(bodies, [
+  t.strictSame(bodies, [
     { limit: 4, values: true, r: 1, takesUnreadable: true },
     { limit: 4, values: true, r: 1, takesUnreadable: true, cursor: new Uint8Array([4]) },
     { limit: 4, values: true, r: 1, takesUnreadable: true, cursor: new Uint8Array([8]) },
@@ -213,8 +216,8 @@ t.test('a scan that could not read some keys gives the others, and then says so'
       for await (const { keyText } of kv.scan()) seen.push(keyText);
     })(),
   );
-  t.same(seen, ['a', 'c']);
-  t.match(error, { code: 'QUORUM_UNAVAILABLE', message: /everything is listed but "b"/ });
+  t.strictSame(seen, ['a', 'c']);
+  t.matchStrict(error, { code: 'QUORUM_UNAVAILABLE', message: /everything is listed but "b"/ });
 });
 
 t.test('a scan with a prefix, without values', async (t) => {
@@ -228,7 +231,7 @@ t.test('a scan with a prefix, without values', async (t) => {
       for await (const { key, value } of kv.scan({ prefix: 'a' })) seen.push([text(key), value]);
     })(),
   );
-  t.same(seen, [
+  t.strictSame(seen, [
     ['a1', undefined],
     ['a2', undefined],
   ]);
@@ -280,8 +283,8 @@ t.test('a scan that fails says so', async (t) => {
     return true;
   };
   const error = await cluster.failure(kv.scan().next());
-  t.match(error, { code: 'QUORUM_UNAVAILABLE' });
-  t.match(error.message, /\[SCAN at n1/);
+  t.matchStrict(error, { code: 'QUORUM_UNAVAILABLE' });
+  t.matchStrict(error.message, /\[SCAN at n1/);
   t.equal(cluster.nodes[0]!.keys(GET).length, 0);
 });
 
@@ -315,9 +318,11 @@ t.test('a source that stands still holds up neither an abort nor a close', async
   await cluster.pass(100);
   abort.abort();
   const said = { succeeded: 1, failures: [{ key: new Uint8Array(0) }] };
-  t.match(await cluster.run(first), { code: 'ABORTED', ...said });
-  t.match(await cluster.run(failureOf(kv.setMany(stalled(), { signal: abort.signal }))), { code: 'ABORTED' });
+  t.matchStrict(await cluster.run(first), { code: 'ABORTED', ...said });
+  t.matchStrict(await cluster.run(failureOf(kv.setMany(stalled(), { signal: abort.signal }))), {
+    code: 'ABORTED',
+  });
   await cluster.run(kv.close());
-  t.match(await cluster.run(second), { code: 'CLOSED', ...said });
+  t.matchStrict(await cluster.run(second), { code: 'CLOSED', ...said });
   t.equal(returned, 3, 'the sources are told');
 });

@@ -26,14 +26,14 @@ t.test('closing waits for what is under way, also for what waits for its turn', 
   kv.set('b', 'v').then(() => done.push('b'));
   kv.close().then(() => done.push('closed'));
   await cluster.pass(10);
-  t.same(done, []);
+  t.strictSame(done, []);
   t.equal(open(cluster), 3);
   held[0]!.done();
   await cluster.pass(10);
-  t.same(done, ['a']);
+  t.strictSame(done, ['a']);
   held[1]!.done();
   await cluster.pass(10);
-  t.same(done, ['a', 'b', 'closed']);
+  t.strictSame(done, ['a', 'b', 'closed']);
   t.equal(open(cluster), 0);
   t.equal(cluster.clock.pendingTimers, 0);
 });
@@ -55,10 +55,10 @@ t.test('everything after close is refused, definitely', async (t) => {
     () => kv.owners('k'),
   ];
   for (const call of calls)
-    t.match(await cluster.failure<KvError>(call()), { code: 'CLOSED', definite: true });
+    t.matchStrict(await cluster.failure<KvError>(call()), { code: 'CLOSED', definite: true });
   await cluster.run(closing);
   for (const call of calls)
-    t.match(await cluster.failure<KvError>(call()), { code: 'CLOSED', definite: true });
+    t.matchStrict(await cluster.failure<KvError>(call()), { code: 'CLOSED', definite: true });
   t.equal(cluster.received.length, 0);
 });
 
@@ -68,7 +68,7 @@ t.test('closing takes no longer than the deadlines of what is under way', async 
   const startMs = cluster.clock.monotonicMs();
   await cluster.run(kv.close());
   t.ok(cluster.clock.monotonicMs() - startMs <= 702);
-  t.match(await write, { code: 'TIMEOUT' });
+  t.matchStrict(await write, { code: 'TIMEOUT' });
 });
 
 t.test('closing an idle client takes no time, nor does one that cannot be reached', async (t) => {
@@ -88,7 +88,7 @@ t.test('a batch that is closed under way finishes what it has started', async (t
   const closing = kv.close();
   for (const request of held) request.done();
   const error = await end;
-  t.match(error, { code: 'CLOSED', definite: true, succeeded: 10 });
+  t.matchStrict(error, { code: 'CLOSED', definite: true, succeeded: 10 });
   await cluster.run(closing);
 });
 
@@ -114,7 +114,7 @@ t.test('a connection that is still being opened does not keep the program', asyn
   const [key] = await cluster.keysOf(silent!, 1);
   t.equal(await cluster.run(kv.get(key!)), null, 'another node answers');
   await cluster.run(kv.close());
-  t.same(
+  t.strictSame(
     silent!.unanswered.map((signal) => signal?.aborted),
     [true],
   );

@@ -24,8 +24,8 @@ t.test('a request ends at its deadline, and says whether it may have happened', 
   const ends = table.map(async ([promise, timeoutMs, definite, message]) => {
     const error = await cluster.failure<KvError>(promise);
     const tookMs = cluster.clock.monotonicMs() - startMs;
-    t.match(error, { code: 'TIMEOUT', definite });
-    t.match(error.message, message);
+    t.matchStrict(error, { code: 'TIMEOUT', definite });
+    t.matchStrict(error.message, message);
     t.ok(tookMs >= timeoutMs && tookMs <= timeoutMs + 2, `after ${tookMs} of ${timeoutMs} ms`);
   });
   await Promise.all(ends);
@@ -49,8 +49,8 @@ t.test('a deadline between two attempts reports the last failure', async (t) => 
     return true;
   };
   const error = await cluster.failure<KvError>(kv.set('k', 'v', { timeoutMs: 100 }));
-  t.match(error, { code: 'BUSY', definite: true });
-  t.match(error.message, /too much to do/);
+  t.matchStrict(error, { code: 'BUSY', definite: true });
+  t.matchStrict(error.message, /too much to do/);
 });
 
 t.test('a deadline while no node is connected is definite', async (t) => {
@@ -60,8 +60,8 @@ t.test('a deadline while no node is connected is definite', async (t) => {
   cluster.nodes[0]!.drop();
   await cluster.pass(5);
   const error = await cluster.failure<KvError>(kv.set('k', 'v', { timeoutMs: 500 }));
-  t.match(error, { code: 'TIMEOUT', definite: true });
-  t.match(error.message, /waiting for a connection/);
+  t.matchStrict(error, { code: 'TIMEOUT', definite: true });
+  t.matchStrict(error.message, /waiting for a connection/);
 });
 
 t.test('the budget of a second attempt is what is left of the time', async (t) => {
@@ -91,7 +91,7 @@ t.test('a signal ends what waits for it', async (t) => {
   await cluster.pass(5);
   controller.abort(new Error('enough'));
   const errors = await Promise.all(ends);
-  t.same(
+  t.strictSame(
     errors.map((error) => [error.code, error.definite, (error.cause as Error).message]),
     [
       ['ABORTED', false, 'enough'],
@@ -99,13 +99,13 @@ t.test('a signal ends what waits for it', async (t) => {
       ['ABORTED', true, 'enough'],
     ],
   );
-  t.same([node.keys(SET), node.keys(GET)], [['sent'], ['read']]);
+  t.strictSame([node.keys(SET), node.keys(GET)], [['sent'], ['read']]);
   const tooLate = await cluster.failure<KvError>(kv.set('late', 'v', { signal }));
-  t.match(tooLate, { code: 'ABORTED', definite: true });
-  t.match(tooLate.message, /before it was sent/);
+  t.matchStrict(tooLate, { code: 'ABORTED', definite: true });
+  t.matchStrict(tooLate.message, /before it was sent/);
   node.script = undefined;
   await cluster.run(kv.set('next', 'v'));
-  t.same(node.keys(SET), ['sent', 'next'], 'the places are free again');
+  t.strictSame(node.keys(SET), ['sent', 'next'], 'the places are free again');
 });
 
 t.test('one signal serves many requests with one listener, which is taken off at the end', async (t) => {
@@ -132,7 +132,7 @@ t.test('one signal serves many requests with one listener, which is taken off at
   node.script = hold;
   const second = cluster.failure<KvError>(kv.get('k', { signal }));
   controller.abort();
-  t.match(await second, { code: 'ABORTED' }, 'the signal serves again');
+  t.matchStrict(await second, { code: 'ABORTED' }, 'the signal serves again');
 });
 
 t.test('aborting between two attempts is definite', async (t) => {
@@ -147,6 +147,6 @@ t.test('aborting between two attempts is definite', async (t) => {
   await cluster.pass(3);
   controller.abort();
   const error = await end;
-  t.match(error, { code: 'ABORTED', definite: true });
-  t.match(error.message, /between two attempts; before that: says the script/);
+  t.matchStrict(error, { code: 'ABORTED', definite: true });
+  t.matchStrict(error.message, /between two attempts; before that: says the script/);
 });

@@ -43,8 +43,8 @@ t.test('the package entry works over real sockets', async (t) => {
   address = listener.address;
   const kv = await connect(address);
   const keys = Array.from({ length: 2000 }, (_, i) => `key ${i} ${'x'.repeat(i % 100)}`);
-  t.same(await kv.getMany(keys), keys);
-  t.same(await kv.getBuffer('bytes'), toBytes('bytes'));
+  t.strictSame(await kv.getMany(keys), keys);
+  t.strictSame(await kv.getBuffer('bytes'), toBytes('bytes'));
   await t.rejects(kv.set('k', 'v'), { code: 'CONNECTION_LOST', definite: false });
   t.equal(await kv.get('again'), 'again', 'it connects anew');
   await kv.close();
@@ -59,6 +59,6 @@ t.test('nobody there', async (t) => {
   await listener.close();
   const error = await connect(address, { retries: 0 }).catch((reason: unknown) => reason);
   t.ok(error instanceof KvError);
-  t.match(error, { code: 'CONNECT_FAILED', definite: true });
-  t.match((error as KvError).message, /ECONNREFUSED/);
+  t.matchStrict(error, { code: 'CONNECT_FAILED', definite: true });
+  t.matchStrict((error as KvError).message, /ECONNREFUSED/);
 });

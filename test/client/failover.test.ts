@@ -50,8 +50,8 @@ t.test('which answers are retried, and where', async (t) => {
       t.equal(owners[1]!.received.length, 1, `${name} goes to the next owner`);
     } else {
       const error = await cluster.failure<KvError>(promise);
-      t.match(error, { code, definite }, `${name} is reported`);
-      t.match(error.message, new RegExp(`says the script .*"user:7" at ${owners[0]!.name}`));
+      t.matchStrict(error, { code, definite }, `${name} is reported`);
+      t.matchStrict(error.message, new RegExp(`says the script .*"user:7" at ${owners[0]!.name}`));
       t.equal(owners[1]!.received.length + owners[2]!.received.length, 0);
     }
   }
@@ -66,12 +66,15 @@ t.test('retries are bounded by their number, except what passes by itself', asyn
       return true;
     };
   }
-  t.match(await cluster.failure(kv.set(key, 'v')), { code });
+  t.matchStrict(await cluster.failure(kv.set(key, 'v')), { code });
   t.equal(cluster.received.length, 2);
   cluster.forget();
   code = 'BUSY';
   const startMs = cluster.clock.monotonicMs();
-  t.match(await cluster.failure(kv.set(key, 'v', { timeoutMs: 1000 })), { code: 'BUSY', definite: true });
+  t.matchStrict(await cluster.failure(kv.set(key, 'v', { timeoutMs: 1000 })), {
+    code: 'BUSY',
+    definite: true,
+  });
   const tookMs = cluster.clock.monotonicMs() - startMs;
   t.ok(tookMs > 500 && tookMs <= 1001, `gave up after ${tookMs} ms`);
   t.ok(cluster.received.length > 4, `${cluster.received.length} attempts`);
@@ -83,7 +86,7 @@ t.test('retries: 0 never resends', async (t) => {
     request.error('BUSY', true);
     return true;
   };
-  t.match(await cluster.failure(kv.get(key)), { code: 'BUSY' });
+  t.matchStrict(await cluster.failure(kv.get(key)), { code: 'BUSY' });
   t.equal(cluster.received.length, 1);
 });
 
@@ -97,10 +100,13 @@ t.test('a lost connection: reads go on elsewhere, writes in flight are indefinit
   owners[0]!.crash();
   t.equal(await cluster.run(read), 'v');
   const error = await write;
-  t.match(error, { code: 'CONNECTION_LOST', definite: false });
-  t.match(error.message, /read ECONNRESET .*SET "user:7" was at n\d .*it may have been done: read the key/);
-  t.same(owners[1]!.keys(SET), [], 'the write is not sent again');
-  t.same(owners[1]!.keys(GET), [key]);
+  t.matchStrict(error, { code: 'CONNECTION_LOST', definite: false });
+  t.matchStrict(
+    error.message,
+    /read ECONNRESET .*SET "user:7" was at n\d .*it may have been done: read the key/,
+  );
+  t.strictSame(owners[1]!.keys(SET), [], 'the write is not sent again');
+  t.strictSame(owners[1]!.keys(GET), [key]);
 });
 
 t.test('a write that no connection could be opened for did not happen', async (t) => {
@@ -110,8 +116,8 @@ t.test('a write that no connection could be opened for did not happen', async (t
   await cluster.pass(5);
   const startMs = cluster.clock.monotonicMs();
   const error = await cluster.failure<KvError>(kv.set('k', 'v'));
-  t.match(error, { code: 'CONNECT_FAILED', definite: true });
-  t.match(error.message, /no node can be reached for SET "k".*ECONNREFUSED/);
+  t.matchStrict(error, { code: 'CONNECT_FAILED', definite: true });
+  t.matchStrict(error.message, /no node can be reached for SET "k".*ECONNREFUSED/);
   t.ok(cluster.clock.monotonicMs() - startMs < 1000, 'it does not wait for the deadline');
 });
 
@@ -171,14 +177,14 @@ t.test(
     const tookMs = cluster.clock.monotonicMs() - startMs;
     t.ok(tookMs >= SILENCE_MS && tookMs < SILENCE_MS + 50, `the read took ${tookMs} ms`);
     await cluster.run(kv.set(key, 'x'));
-    t.same(second!.keys(SET), [key], 'a new write goes elsewhere at once');
-    t.match(await write, { code: 'TIMEOUT', definite: false });
+    t.strictSame(second!.keys(SET), [key], 'a new write goes elsewhere at once');
+    t.matchStrict(await write, { code: 'TIMEOUT', definite: false });
     first!.resume();
     await cluster.pass(5);
     t.equal(first!.pings, 1, 'it was asked for a sign of life once');
     cluster.forget();
     await cluster.run(kv.get(key));
-    t.same(first!.keys(GET), [key], 'it is the primary again');
+    t.strictSame(first!.keys(GET), [key], 'it is the primary again');
   },
 );
 
@@ -203,7 +209,7 @@ t.test('many atomic operations stay with a node that was only busy', async (t) =
   await cluster.pass(SILENCE_MS + 300);
   paused.resume();
   await cluster.pass(SILENCE_MS + 300);
-  t.same([paused.keys(CHANGE).length, sentAgain()], [300, 0]);
+  t.strictSame([paused.keys(CHANGE).length, sentAgain()], [300, 0]);
 });
 
 /** Increments that nobody answers: only where they are sent counts. */

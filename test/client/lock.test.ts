@@ -75,7 +75,10 @@ t.test('an answer that was lost is looked up', async (t) => {
   const lock = await cluster.run(kv.lock('l', { ttlMs: 5000 }));
   t.equal(lock!.token, 77_777);
   isStored = false;
-  t.match(await cluster.failure(kv.lock('l', { ttlMs: 5000 })), { code: 'CONNECTION_LOST', definite: false });
+  t.matchStrict(await cluster.failure(kv.lock('l', { ttlMs: 5000 })), {
+    code: 'CONNECTION_LOST',
+    definite: false,
+  });
 });
 
 t.test('waiting ends with its signal, and wrong options are refused', async (t) => {

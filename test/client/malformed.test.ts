@@ -144,9 +144,9 @@ t.test('a reply that makes no sense costs the node its connection, and leaves no
     await cluster.pass(3);
     const isWrite = WRITES.includes(ask);
     const error = await cluster.failure<KvError>(asks[ask]());
-    t.match(error, { code: 'PROTOCOL', definite: !isWrite }, name);
-    t.match(error.message, /n1 \(10\.0\.0\.1:7400\) .*makes no sense/, name);
-    t.match(await other, { code: 'PROTOCOL', definite: false }, `${name}: a write beside it`);
+    t.matchStrict(error, { code: 'PROTOCOL', definite: !isWrite }, name);
+    t.matchStrict(error.message, /n1 \(10\.0\.0\.1:7400\) .*makes no sense/, name);
+    t.matchStrict(await other, { code: 'PROTOCOL', definite: false }, `${name}: a write beside it`);
     await cluster.pass(2);
     t.equal(node.openLinks.length, 0, name);
     node.script = undefined;
@@ -228,7 +228,7 @@ t.test('a stream that is none of frames ends the connection', async (t) => {
     };
     const error = await cluster.failure<KvError>(kv.set('k', 'v'));
     t.equal(error.definite, false);
-    t.match(error.code, /PROTOCOL|CONNECTION_LOST/);
+    t.matchStrict(error.code, /PROTOCOL|CONNECTION_LOST/);
   }
 });
 
@@ -251,8 +251,8 @@ t.test('greetings that are none', async (t) => {
     const cluster = new ScriptedCluster({ nodes: 1 });
     cluster.nodes[0]!.greeting = greeting;
     const error = await cluster.failure<KvError>(cluster.open());
-    t.match(error, { code: 'CONNECT_FAILED', definite: true }, name);
-    t.match(error.message, message, name);
+    t.matchStrict(error, { code: 'CONNECT_FAILED', definite: true }, name);
+    t.matchStrict(error.message, message, name);
     await cluster.pass(2);
     t.equal(cluster.nodes[0]!.openLinks.length, 0, name);
   }
@@ -268,8 +268,8 @@ t.test('an ERROR about the connection fails what is on it', async (t) => {
     return true;
   };
   const error = await cluster.failure<KvError>(kv.set('k', 'v'));
-  t.match(error, { code: 'PROTOCOL', definite: false });
-  t.match(error.message, /out of step/);
+  t.matchStrict(error, { code: 'PROTOCOL', definite: false });
+  t.matchStrict(error.message, /out of step/);
 });
 
 t.test('but the last word of a node that stops sends it elsewhere', async (t) => {
@@ -283,7 +283,7 @@ t.test('but the last word of a node that stops sends it elsewhere', async (t) =>
     return true;
   };
   await cluster.run(kv.set('k', 'v'));
-  t.same([first!.received.length, second!.received.length], [1, 1]);
+  t.strictSame([first!.received.length, second!.received.length], [1, 1]);
 });
 
 t.test('a ring that is none is a malformed reply', async (t) => {
@@ -305,7 +305,7 @@ t.test('a ring that is none is a malformed reply', async (t) => {
       return true;
     };
     const error = await cluster.failure<KvError>(cluster.open({ retries: 0 }));
-    t.match(error, { code: 'PROTOCOL', definite: true });
+    t.matchStrict(error, { code: 'PROTOCOL', definite: true });
   }
 });
 

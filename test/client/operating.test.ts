@@ -28,15 +28,15 @@ t.test('a repair and a log level are asked of the node that was named', async (t
       request.result({ level: decodeBody(request.frame.body)?.level ?? 'info' });
     return true;
   };
-  t.same(await cluster.run(kv.repair('n2', { slot: 7 })), { ...RESULT, peers: ['n2'] });
-  t.same(decodeBody(node.received[0]!.frame.body), { slot: 7 });
+  t.strictSame(await cluster.run(kv.repair('n2', { slot: 7 })), { ...RESULT, peers: ['n2'] });
+  t.strictSame(decodeBody(node.received[0]!.frame.body), { slot: 7 });
   await cluster.run(kv.repair(node.address));
-  t.same(decodeBody(node.received[1]!.frame.body), {});
+  t.strictSame(decodeBody(node.received[1]!.frame.body), {});
   t.equal(await cluster.run(kv.logLevel('n2')), 'info');
   t.equal(await cluster.run(kv.logLevel('n2', { level: 'warn' })), 'warn');
   t.equal(cluster.received.length, 4);
   for (const ask of [() => kv.repair('nobody'), () => kv.logLevel('nobody')])
-    t.match(await cluster.failure<KvError>(ask()), { code: 'BAD_REQUEST', definite: true });
+    t.matchStrict(await cluster.failure<KvError>(ask()), { code: 'BAD_REQUEST', definite: true });
 });
 
 t.test('a repair may take longer than any other request, and its answer still counts', async (t) => {
@@ -51,7 +51,7 @@ t.test('a repair may take longer than any other request, and its answer still co
   await cluster.pass(60_000);
   t.equal(cluster.received.length, 1);
   answer();
-  t.match(await cluster.run(running), { keysFetched: 2 });
+  t.matchStrict(await cluster.run(running), { keysFetched: 2 });
 });
 
 t.test('a repair that is refused, lost or aborted is not sent again', async (t) => {
@@ -62,20 +62,20 @@ t.test('a repair that is refused, lost or aborted is not sent again', async (t) 
     request.error('BUSY', true);
     return true;
   };
-  t.match(await cluster.failure<KvError>(kv.repair('n1')), { code: 'BUSY' });
+  t.matchStrict(await cluster.failure<KvError>(kv.repair('n1')), { code: 'BUSY' });
   t.equal(cluster.received.length, 1);
   node.script = () => {
     node.drop();
     return true;
   };
-  t.match(await cluster.failure<KvError>(kv.repair('n1')), { code: 'CONNECTION_LOST' });
+  t.matchStrict(await cluster.failure<KvError>(kv.repair('n1')), { code: 'CONNECTION_LOST' });
   t.equal(cluster.received.length, 2);
   node.script = () => true;
   const abort = new AbortController();
   const aborted = cluster.failure<KvError>(kv.repair('n1', { signal: abort.signal }));
   await cluster.pass(1000);
   abort.abort();
-  t.match(await aborted, { code: 'ABORTED' });
+  t.matchStrict(await aborted, { code: 'ABORTED' });
   t.equal(cluster.received.length, 3);
 });
 
@@ -90,12 +90,12 @@ t.test('a node that is still joining can be connected to when that is asked for'
     if (request.type === STATUS) request.result({ state: 'joining' });
     return true;
   };
-  t.match(await cluster.failure<KvError>(cluster.connect()), { code: 'NOT_A_MEMBER' });
+  t.matchStrict(await cluster.failure<KvError>(cluster.connect()), { code: 'NOT_A_MEMBER' });
   const kv = await cluster.connect({ allowJoining: true });
-  t.same(await cluster.run(kv.status(node.address)), { state: 'joining' });
-  t.match(await cluster.failure<KvError>(kv.ring()), { code: 'NOT_A_MEMBER' });
+  t.strictSame(await cluster.run(kv.status(node.address)), { state: 'joining' });
+  t.matchStrict(await cluster.failure<KvError>(kv.ring()), { code: 'NOT_A_MEMBER' });
   node.crash();
-  t.match(await cluster.failure<KvError>(cluster.connect({ allowJoining: true })), {
+  t.matchStrict(await cluster.failure<KvError>(cluster.connect({ allowJoining: true })), {
     code: 'CONNECT_FAILED',
   });
 });

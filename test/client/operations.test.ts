@@ -9,7 +9,7 @@ t.test('set, get, exists and delete', async (t) => {
   const kv = await cluster.connect();
   t.equal(await cluster.run(kv.get('a')), null);
   t.equal(await cluster.run(kv.exists('a')), false);
-  t.same(await cluster.run(kv.set('a', 'Grüße')), { time: 8192, node: 6 });
+  t.strictSame(await cluster.run(kv.set('a', 'Grüße')), { time: 8192, node: 6 });
   t.equal(await cluster.run(kv.get('a')), 'Grüße');
   t.equal(await cluster.run(kv.exists('a')), true);
   t.equal(await cluster.run(kv.delete('a')), true);
@@ -21,7 +21,7 @@ t.test('keys and values are bytes as well', async (t) => {
   const kv = await cluster.connect();
   const value = new Uint8Array(100_000).map((_, i) => (i * 7) & 0xff);
   await cluster.run(kv.set(new Uint8Array([0xff, 0]), value));
-  t.same(await cluster.run(kv.getBuffer(new Uint8Array([0xff, 0]))), value);
+  t.strictSame(await cluster.run(kv.getBuffer(new Uint8Array([0xff, 0]))), value);
   t.equal(await cluster.run(kv.getBuffer('b')), null);
   await cluster.run(kv.set('empty', ''));
   t.equal(await cluster.run(kv.get('empty')), '');
@@ -40,17 +40,21 @@ t.test('what a node is sent', async (t) => {
     return [type, frame.flags, [...frame.body]];
   };
   const at = (ms: number) => [ms >> 8, ms & 0xff];
-  t.same(await ask(kv.get('k')), [GET, 0, [0, 0, ...at(1500)]]);
-  t.same(await ask(kv.get('k', { r: 3, timeoutMs: 700.9 })), [GET, 0, [3, 0, ...at(700)]]);
-  t.same(await ask(kv.exists('k', { r: 1 })), [GET, 1, [1, 0, ...at(1500)]]);
-  t.same(await ask(kv.delete('k', { w: 2 })), [DELETE, 0, [2, 0, ...at(1500)]]);
-  t.same(await ask(kv.set('k', 'v', { w: 1 })), [SET, 0, [1, 0, ...at(1500), 0, 0, 0, 0, 0, 0, 0, 0, 118]]);
-  t.same(await ask(kv.set('k', 'v', { ttlMs: 258 })), [
+  t.strictSame(await ask(kv.get('k')), [GET, 0, [0, 0, ...at(1500)]]);
+  t.strictSame(await ask(kv.get('k', { r: 3, timeoutMs: 700.9 })), [GET, 0, [3, 0, ...at(700)]]);
+  t.strictSame(await ask(kv.exists('k', { r: 1 })), [GET, 1, [1, 0, ...at(1500)]]);
+  t.strictSame(await ask(kv.delete('k', { w: 2 })), [DELETE, 0, [2, 0, ...at(1500)]]);
+  t.strictSame(await ask(kv.set('k', 'v', { w: 1 })), [
+    SET,
+    0,
+    [1, 0, ...at(1500), 0, 0, 0, 0, 0, 0, 0, 0, 118],
+  ]);
+  t.strictSame(await ask(kv.set('k', 'v', { ttlMs: 258 })), [
     SET,
     0,
     [0, 0, ...at(1500), 0, 0, 0, 0, 0, 0, 1, 2, 118],
   ]);
-  t.same(await ask(kv.set('k', '', { expiresAtMs: 2 ** 40 })), [
+  t.strictSame(await ask(kv.set('k', '', { expiresAtMs: 2 ** 40 })), [
     SET,
     1,
     [0, 0, ...at(1500), 0, 0, 1, 0, 0, 0, 0, 0],
@@ -67,10 +71,14 @@ t.test('entries and times to live', async (t) => {
     return true;
   };
   const version = { time: 2 ** 52 + 5, node: 0xfffffffe };
-  t.same(await cluster.run(kv.getEntry('k')), { value: Buffer.from('v'), version, expiresAtMs: null });
+  t.strictSame(await cluster.run(kv.getEntry('k')), { value: Buffer.from('v'), version, expiresAtMs: null });
   t.equal(await cluster.run(kv.ttl('k')), Number.POSITIVE_INFINITY);
   expiryMs = cluster.clock.wallMs() + 1000;
-  t.same(await cluster.run(kv.getEntry('k')), { value: Buffer.from('v'), version, expiresAtMs: expiryMs });
+  t.strictSame(await cluster.run(kv.getEntry('k')), {
+    value: Buffer.from('v'),
+    version,
+    expiresAtMs: expiryMs,
+  });
   const before = cluster.clock.wallMs();
   const ttlMs = (await cluster.run(kv.ttl('k')))!;
   t.ok(ttlMs >= expiryMs - cluster.clock.wallMs() && ttlMs <= expiryMs - before, `${ttlMs}`);
@@ -103,10 +111,10 @@ t.test('wrong arguments are refused before anything is sent', async (t) => {
   ];
   for (const [ask, code, message] of table) {
     const error = await cluster.failure<KvError>(ask());
-    t.match(error, { code, definite: true }, error.message);
-    t.match(error.message, message);
+    t.matchStrict(error, { code, definite: true }, error.message);
+    t.matchStrict(error.message, message);
   }
-  t.same(
+  t.strictSame(
     cluster.received.map((request) => request.key),
     ['a'],
   );
@@ -127,15 +135,15 @@ t.test('the operator views', async (t) => {
     };
   });
   const ring = await cluster.run(kv.ring());
-  t.match(ring, { clusterId: 'c', epoch: 1, replicas: 3, live: ['n1', 'n3'], self: 'n1' });
-  t.same(
+  t.matchStrict(ring, { clusterId: 'c', epoch: 1, replicas: 3, live: ['n1', 'n3'], self: 'n1' });
+  t.strictSame(
     ring.members.map((member) => member.name),
     ['n1', 'n2', 'n3'],
   );
-  t.same(await cluster.run(kv.status('n2')), { node: 'n2', ready: true });
-  t.same(await cluster.run(kv.status(cluster.nodes[2]!.address)), { node: 'n3', ready: true });
-  t.match(await cluster.run(kv.status()), { ready: true });
-  t.same(await cluster.run(kv.owners('k')), {
+  t.strictSame(await cluster.run(kv.status('n2')), { node: 'n2', ready: true });
+  t.strictSame(await cluster.run(kv.status(cluster.nodes[2]!.address)), { node: 'n3', ready: true });
+  t.matchStrict(await cluster.run(kv.status()), { ready: true });
+  t.strictSame(await cluster.run(kv.owners('k')), {
     slot: 615,
     hash: '26',
     owners: [{ name: 'n2', address: 'a:1', live: false }],
@@ -151,8 +159,8 @@ t.test(
     cluster.nodes[1]!.crash();
     await cluster.pass(2);
     const error = await cluster.failure<KvError>(kv.status('n2'));
-    t.match(error, { code: 'CONNECT_FAILED', definite: true });
-    t.match(error.message, /10\.0\.0\.2:7400/);
+    t.matchStrict(error, { code: 'CONNECT_FAILED', definite: true });
+    t.matchStrict(error.message, /10\.0\.0\.2:7400/);
   },
 );
 
@@ -167,8 +175,8 @@ t.test('the stack of an error shows who called', async (t) => {
     await kv.get('k');
   }
   const error = await cluster.failure(somebodyWhoCalls());
-  t.match(error.stack, /^KvError: says the script \[GET "k" at n1 \(10\.0\.0\.1:7400\)\]/);
-  t.match(error.stack, /somebodyWhoCalls/);
+  t.matchStrict(error.stack, /^KvError: says the script \[GET "k" at n1 \(10\.0\.0\.1:7400\)\]/);
+  t.matchStrict(error.stack, /somebodyWhoCalls/);
 });
 
 t.test('an option that is none is refused, with the one that was meant', async (t) => {
@@ -191,7 +199,7 @@ t.test('an option that is none is refused, with the one that was meant', async (
     [() => cluster.connect(wrong({ retry: 1 })), 'there are timeoutMs, connectTimeoutMs,'],
   ] as const) {
     const text = await refusal(ask());
-    t.match(text, /^BAD_REQUEST: /);
+    t.matchStrict(text, /^BAD_REQUEST: /);
     t.ok(text.includes(message), text);
   }
   t.equal(await refusal(kv.set('k', 'v', { ttlMs: undefined })).then((text) => text.slice(0, 3)), '[ob');
@@ -228,7 +236,7 @@ t.test('an option of others is refused where it would say what is stored, or whe
     t.equal(code, 'BAD_REQUEST');
     t.ok(message.includes(`no option "${name}" here`), message);
   }
-  t.same(
+  t.strictSame(
     cluster.nodes.flatMap(({ received }) => received),
     [],
     'nothing was sent',

@@ -22,7 +22,7 @@ function outcome(make: () => unknown): unknown {
 }
 
 t.test('settings have defaults', async (t) => {
-  t.same(resolveSettings({}), {
+  t.strictSame(resolveSettings({}), {
     timeoutMs: 2000,
     connectTimeoutMs: 3000,
     inFlightMax: 1024,
@@ -61,15 +61,15 @@ t.test('values at the ends of their ranges are taken', async (t) => {
     { timeoutMs: 1, inFlightMax: 1, retries: 0, connectionsPerNode: 1 },
     { timeoutMs: 10_000, inFlightMax: 60_000, retries: 10, connectionsPerNode: 16 },
   ]) {
-    t.match(resolveSettings(options), options);
+    t.matchStrict(resolveSettings(options), options);
   }
 });
 
 t.test('addresses', async (t) => {
-  t.same(resolveAddresses('localhost:7400'), ['localhost:7400']);
-  t.same(resolveAddresses(['a:1', '[::1]:2', 'a:1']), ['a:1', '[::1]:2']);
+  t.strictSame(resolveAddresses('localhost:7400'), ['localhost:7400']);
+  t.strictSame(resolveAddresses(['a:1', '[::1]:2', 'a:1']), ['a:1', '[::1]:2']);
   for (const bad of [[], 'localhost', 'a:b', '', ['a:1', 'b'], null, 7400]) {
-    t.match(
+    t.matchStrict(
       outcome(() => resolveAddresses(bad as string)),
       /^BAD_REQUEST: /,
       JSON.stringify(bad),
@@ -89,7 +89,7 @@ t.test('quorums, page sizes and times of single operations', async (t) => {
     'BAD_REQUEST: w must be a whole number from 1 to 7, not 8',
   );
   t.equal(pageSizeOr(undefined), 256);
-  t.match(
+  t.matchStrict(
     outcome(() => pageSizeOr(10_001)),
     /^BAD_REQUEST: pageSize/,
   );
@@ -114,7 +114,7 @@ t.test('expiries', async (t) => {
     [{ ttlMs: 1, expiresAtMs: 1 }, 'BAD_REQUEST: give ttlMs or expiresAtMs, not both'],
   ];
   for (const [options, expected] of table)
-    t.same(
+    t.strictSame(
       outcome(() => expiryOf(options)),
       expected,
     );

@@ -57,7 +57,7 @@ t.test('walking it survives removals and additions', async (t) => {
     if (each === all[0]) table.remove(all[1]!);
     table.remove(each);
   });
-  t.same(seen, [all[0], all[2]]);
+  t.strictSame(seen, [all[0], all[2]]);
   t.equal(table.size, 0);
   t.equal(table.find(0), undefined);
 });

@@ -10,7 +10,7 @@ const asked = (cluster: ScriptedCluster) => cluster.nodes.reduce((sum, node) => 
 t.test('every key goes to its primary, once that is connected', async (t) => {
   const cluster = new ScriptedCluster({ nodes: 5 });
   const kv = await cluster.connect();
-  t.same(
+  t.strictSame(
     cluster.nodes.map((node) => node.openLinks.length),
     [1, 0, 0, 0, 0],
     'only the given node is connected to at first',
@@ -20,7 +20,7 @@ t.test('every key goes to its primary, once that is connected', async (t) => {
     cluster.forget();
     await cluster.run<unknown>(i % 2 === 0 ? kv.get(`key ${i}`) : kv.set(`key ${i}`, 'v'));
     const [primary] = await cluster.ownersOf(`key ${i}`);
-    t.same(
+    t.strictSame(
       cluster.received.map((request) => request.node.name),
       [primary!.name],
     );
@@ -33,10 +33,10 @@ t.test('the first request for a node does not wait for its connection', async (t
   const [seed, , far] = cluster.nodes;
   const [key] = await cluster.keysOf(far!, 1);
   await cluster.run(kv.get(key!));
-  t.same(seed!.keys(GET), [key]);
+  t.strictSame(seed!.keys(GET), [key]);
   await cluster.pass(3);
   await cluster.run(kv.get(key!));
-  t.same(far!.keys(GET), [key]);
+  t.strictSame(far!.keys(GET), [key]);
 });
 
 t.test('connect takes any of the addresses', async (t) => {
@@ -56,12 +56,12 @@ t.test('connect fails in time when nobody answers', async (t) => {
   second!.listens = 'silent';
   let startMs = cluster.clock.monotonicMs();
   const refused = await cluster.failure<KvError>(cluster.open());
-  t.match(refused, { code: 'CONNECT_FAILED', definite: true });
-  t.match(refused.message, /cannot connect to 10\.0\.0\.1:7400: connect ECONNREFUSED/);
+  t.matchStrict(refused, { code: 'CONNECT_FAILED', definite: true });
+  t.matchStrict(refused.message, /cannot connect to 10\.0\.0\.1:7400: connect ECONNREFUSED/);
   t.ok(cluster.clock.monotonicMs() - startMs < 500);
   startMs = cluster.clock.monotonicMs();
   const silent = await cluster.failure<KvError>(cluster.open({ connectTimeoutMs: 900 }, [second!.address]));
-  t.match(silent.code, /TIMEOUT|CONNECT_FAILED/);
+  t.matchStrict(silent.code, /TIMEOUT|CONNECT_FAILED/);
   const tookMs = cluster.clock.monotonicMs() - startMs;
   t.ok(tookMs >= 900 && tookMs < 1000, `${tookMs} ms`);
 });
@@ -237,7 +237,7 @@ t.test('a node of another cluster is refused', async (t) => {
   const none = new Uint8Array(0);
   stranger!.greeting = rawFrame({ type: WELCOME, flags: 0, id: 0, key: none, body: encodeBody(welcome) });
   const error = await cluster.failure<KvError>(kv.status('n2'));
-  t.match(error.message, /n2 \(10\.0\.0\.2:7400\) belongs to another cluster/);
+  t.matchStrict(error.message, /n2 \(10\.0\.0\.2:7400\) belongs to another cluster/);
   await cluster.pass(3);
   t.equal(stranger!.openLinks.length, 0);
   t.equal(stranger!.received.length, 0);

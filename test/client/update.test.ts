@@ -12,7 +12,7 @@ t.test('update: nothing is lost between clients that change the same value', asy
   const words = Array.from({ length: 30 }, (_, i) => `w${i}`);
   await cluster.until(Promise.all(words.map((word, i) => add(clients[i % 3]!, word))));
   const list = await cluster.until(clients[0]!.get('list'));
-  t.same(list!.split(' ').toSorted(), words.toSorted());
+  t.strictSame(list!.split(' ').toSorted(), words.toSorted());
 });
 
 t.test('update: what the function may return, and what becomes of its errors', async (t) => {
@@ -33,7 +33,10 @@ t.test('update: what the function may return, and what becomes of its errors', a
     ),
     { message: 'mine' },
   );
-  t.match(await see(kv.update('k', () => 7 as never)), /^BAD_REQUEST: the value of "k" must be a string/);
+  t.matchStrict(
+    await see(kv.update('k', () => 7 as never)),
+    /^BAD_REQUEST: the value of "k" must be a string/,
+  );
   t.equal(await see(kv.update('k', () => null)), null);
   t.equal(await see(kv.exists('k')), false);
   await see(kv.set('k', Uint8Array.of(0xff)));
@@ -41,8 +44,11 @@ t.test('update: what the function may return, and what becomes of its errors', a
     await see(kv.update('k', (value) => value)),
     'BAD_REQUEST: the value of "k" is no UTF-8: use updateBuffer',
   );
-  t.same(await see(kv.updateBuffer('k', (value) => Buffer.from([...value!, 1]))), Buffer.from([0xff, 1]));
-  t.same(await see(kv.getBuffer('k')), Buffer.from([0xff, 1]));
+  t.strictSame(
+    await see(kv.updateBuffer('k', (value) => Buffer.from([...value!, 1]))),
+    Buffer.from([0xff, 1]),
+  );
+  t.strictSame(await see(kv.getBuffer('k')), Buffer.from([0xff, 1]));
 });
 
 t.test('update gives up in time, and nothing has happened then', async (t) => {
@@ -58,7 +64,7 @@ t.test('update gives up in time, and nothing has happened then', async (t) => {
     { timeoutMs: 300 },
   );
   const error = String(await outcome(cluster, beaten));
-  t.match(error, /^TIMEOUT: "k" was not updated within 300 ms: others were faster \d+ times$/);
+  t.matchStrict(error, /^TIMEOUT: "k" was not updated within 300 ms: others were faster \d+ times$/);
   t.ok(calls > 3, `${calls} attempts`);
   t.equal(await outcome(cluster, kv.get('k')), `another ${calls}`);
   const slow = () =>
@@ -81,7 +87,7 @@ t.test('calls of one client take place together, each as if it were alone', asyn
   const before = await rounds();
   const add = () => kv.update('n', (text) => String(Number(text ?? 0) + 1));
   const sums = (await see(Promise.all(Array.from({ length: 500 }, add)))) as string[];
-  t.same(
+  t.strictSame(
     sums.map(Number),
     Array.from({ length: 500 }, (_, i) => i + 1),
   );
@@ -101,7 +107,7 @@ t.test('calls of one client take place together, each as if it were alone', asyn
       kv.update('gone', () => null),
     ]),
   );
-  t.same(
+  t.strictSame(
     ended.map((end) => (end.status === 'fulfilled' ? end.value : String(end.reason.message).slice(0, 22))),
     ['a', undefined, 'mine', 'the value of "w" must ', 'ab', 'x', null],
   );
@@ -126,7 +132,7 @@ t.test('a function that hangs, or is given up, has no part in it and holds nobod
     see(kv.update('k', add('c'))),
   ]);
   cluster.clock.setTimer(400, () => controller.abort());
-  t.same(await ended, [
+  t.strictSame(await ended, [
     'TIMEOUT: "k" was not updated within 50 ms: its function, or one before it, took too long',
     'TIMEOUT: "k" was not updated within 200 ms: its function, or one before it, took too long',
     'b',
@@ -134,7 +140,7 @@ t.test('a function that hangs, or is given up, has no part in it and holds nobod
     'bc',
   ]);
   t.equal(await see(kv.get('k')), 'bc');
-  t.match(await see(kv.update('k', add('d'), { signal })), /^ABORTED: /);
+  t.matchStrict(await see(kv.update('k', add('d'), { signal })), /^ABORTED: /);
   t.equal(await see(kv.get('k')), 'bc');
 });
 
@@ -152,6 +158,6 @@ t.test('when nobody knows whether it was stored, all of them say so', async (t) 
     see(kv.update('k', change, { timeoutMs: 500 })),
     see(kv.update('k', change, { timeoutMs: 500 })),
   ]);
-  t.match(one, /^TIMEOUT\?: .*it may /);
-  t.match(other, /^TIMEOUT\?: .*it may /);
+  t.matchStrict(one, /^TIMEOUT\?: .*it may /);
+  t.matchStrict(other, /^TIMEOUT\?: .*it may /);
 });

@@ -176,7 +176,7 @@ t.test('what nodes answer otherwise on purpose is never sent', async (t) => {
 t.test('a round is a function of its seed and number', async (t) => {
   for (let number = 0; number < 20; number++) {
     const round = makeRound(SEED, number);
-    t.same(round, makeRound(SEED, number));
+    t.strictSame(round, makeRound(SEED, number));
     const stream = Buffer.concat(round.sent.map(({ bytes }) => bytes));
     t.ok(Buffer.concat(round.chunks).equals(stream), 'the chunks are what is sent');
   }
@@ -188,7 +188,7 @@ testWith(t, ['redis-server'], 'Redis against Redis shows no difference, until on
   const [one, two] = await Promise.all([startRedis(t), startRedis(t)]);
   const options = { seed: SEED, rounds: ROUNDS, redis: one.addresses, quoral: two.addresses };
   const plain = await runRounds(options);
-  t.same(plain.report, []);
+  t.strictSame(plain.report, []);
   t.equal(plain.rounds, ROUNDS);
   const exchange = exchangeWith(two.addresses);
   const altered = await runRounds({
@@ -198,8 +198,8 @@ testWith(t, ['redis-server'], 'Redis against Redis shows no difference, until on
       return round.number === 3 ? withFirstChanged(outcome) : outcome;
     },
   });
-  t.match(altered.differences, [{ round: 3, at: 0 }]);
-  t.match(altered.report[0], /QUORAL_DIFFERENTIAL_SEED=7, round 3, .*quoral: "\+altered/s);
+  t.matchStrict(altered.differences, [{ round: 3, at: 0 }]);
+  t.matchStrict(altered.report[0], /QUORAL_DIFFERENTIAL_SEED=7, round 3, .*quoral: "\+altered/s);
 });
 
 function asSent(command: string | readonly string[]): Sent {

@@ -45,7 +45,7 @@ t.test('ioredis', async (t) => {
         t.equal(await client.get('a'), '1');
         t.equal(await client.get('nothing'), null);
         t.equal(await client.mset({ b: '2', c: '3' }), 'OK');
-        t.same(await client.mget('a', 'nothing', 'b', 'a'), ['1', null, '2', '1']);
+        t.strictSame(await client.mget('a', 'nothing', 'b', 'a'), ['1', null, '2', '1']);
         t.equal(await client.exists('a', 'a', 'nothing', 'b'), 3);
         t.equal(await client.strlen('a'), 1);
         t.equal(await client.set('text', 'Hello World'), 'OK');
@@ -53,7 +53,7 @@ t.test('ioredis', async (t) => {
         t.equal(await client.type('text'), 'string');
         t.equal(await client.type('nothing'), 'none');
         t.equal(await client.touch('a', 'nothing'), 1);
-        t.same((await client.keys('?')).sort(), ['a', 'b', 'c']);
+        t.strictSame((await client.keys('?')).sort(), ['a', 'b', 'c']);
         // Exact a moment after the last write.
         await until('DBSIZE is 4', async () => (await client.dbsize()) === 4);
         t.equal(await client.del('a', 'nothing'), 1);
@@ -71,8 +71,8 @@ t.test('ioredis', async (t) => {
           await client.set(key, value);
           t.ok((await client.getBuffer(key))?.equals(value), `${length} bytes`);
         }
-        t.same(await client.keysBuffer('*'), [key]);
-        t.same(await client.mgetBuffer(key, 'nothing').then((values) => values.map((v) => v?.length)), [
+        t.strictSame(await client.keysBuffer('*'), [key]);
+        t.strictSame(await client.mgetBuffer(key, 'nothing').then((values) => values.map((v) => v?.length)), [
           MIB,
           undefined,
         ]);
@@ -101,12 +101,12 @@ t.test('ioredis', async (t) => {
         pipeline.call('NOTHING').get('pipe:7');
         const results = (await pipeline.exec())!;
         t.equal(results.length, 1002);
-        t.same(
+        t.strictSame(
           results.slice(0, 1000).map(([, value]) => value),
           Array.from({ length: 500 }, (_, i) => ['OK', `${i}`]).flat(),
         );
-        t.match(results[1000], [{ message: /unknown command 'NOTHING'/ }]);
-        t.same(results[1001], [null, '7']);
+        t.matchStrict(results[1000], [{ message: /unknown command 'NOTHING'/ }]);
+        t.strictSame(results[1001], [null, '7']);
       });
 
       await t.test('a transaction on one key', async (t) => {
@@ -119,23 +119,23 @@ t.test('ioredis', async (t) => {
           .incr('n')
           .get('n')
           .exec();
-        t.same(results!.slice(0, 3), [
+        t.strictSame(results!.slice(0, 3), [
           [null, 'OK'],
           [null, 6],
           [null, 2],
         ]);
-        t.match(results![3], [{ message: /value is not an integer/ }]);
-        t.same(results![4], [null, '6x']);
+        t.matchStrict(results![3], [{ message: /value is not an integer/ }]);
+        t.strictSame(results![4], [null, '6x']);
         await client.watch('n');
         await client.set('n', '1');
         t.equal(await client.multi().incr('n').exec(), null, 'it has changed since it was watched');
         await client.watch('n');
-        t.same(await client.multi().incr('n').expire('n', 100).exec(), [
+        t.strictSame(await client.multi().incr('n').expire('n', 100).exec(), [
           [null, 2],
           [null, 1],
         ]);
         await client.set('other', 'x');
-        t.same(await client.multi().get('n').get('other').exec(), [
+        t.strictSame(await client.multi().get('n').get('other').exec(), [
           [null, '2'],
           [null, 'x'],
         ]);
@@ -147,7 +147,7 @@ t.test('ioredis', async (t) => {
         const client = await open(t, { protocol, enableAutoPipelining: true });
         const ids = Array.from({ length: 1000 }, (_, i) => i);
         t.ok((await Promise.all(ids.map((i) => client.set(`auto:${i}`, i)))).every((ok) => ok === 'OK'));
-        t.same(
+        t.strictSame(
           await Promise.all(ids.map((i) => client.get(`auto:${i}`))),
           ids.map((i) => `${i}`),
         );
@@ -161,7 +161,11 @@ t.test('ioredis', async (t) => {
           const found = new Set<string>();
           for await (const page of client.scanStream({ match: 'even:*', count, type: 'string' }))
             for (const key of page as string[]) found.add(key);
-          t.same([...found].sort(), names.filter((name) => name.startsWith('even')).sort(), `COUNT ${count}`);
+          t.strictSame(
+            [...found].sort(),
+            names.filter((name) => name.startsWith('even')).sort(),
+            `COUNT ${count}`,
+          );
         }
       });
 
@@ -178,9 +182,9 @@ t.test('ioredis', async (t) => {
         const client = await open(t, { protocol, connectionName: 'tests', keyPrefix: 'mine:' });
         t.equal(await client.client('GETNAME'), 'tests');
         t.type(await client.client('ID'), 'number');
-        t.match(await client.info(), /redis_version:\d+\.\d+/);
+        t.matchStrict(await client.info(), /redis_version:\d+\.\d+/);
         await client.set('a', '1');
-        t.same(await client.keys('*'), ['mine:a']);
+        t.strictSame(await client.keys('*'), ['mine:a']);
         t.equal(await client.get('a'), '1');
         t.equal((await client.time()).length, 2);
         t.type(await client.command('COUNT'), 'number');
@@ -193,7 +197,7 @@ t.test('ioredis', async (t) => {
           await servers.stop(0);
           await servers.restart(0);
         });
-        t.same([writes.failures, await writes.wrong()], [[], []]);
+        t.strictSame([writes.failures, await writes.wrong()], [[], []]);
       });
 
       await t.test('it comes back when its server does', async (t) => {
@@ -206,7 +210,7 @@ t.test('ioredis', async (t) => {
           await servers.kill(0);
           await servers.restart(0);
         });
-        t.same(await writes.wrong(), [], 'nothing that was acknowledged is lost');
+        t.strictSame(await writes.wrong(), [], 'nothing that was acknowledged is lost');
       });
     });
   }
@@ -229,11 +233,11 @@ t.test('ioredis', async (t) => {
     await writes.progress(20);
     t.equal(at > 0, true, 'with the first node gone');
     await writes.stop();
-    t.same(await writes.wrong(), [], 'nothing that was acknowledged is lost');
+    t.strictSame(await writes.wrong(), [], 'nothing that was acknowledged is lost');
     await servers.restart(0);
     const first = new Redis(hostAndPort(addresses[0]!));
     t.teardown(() => first.disconnect());
-    t.same(await writes.wrong(first), [], 'nor for who asks the node that came back');
+    t.strictSame(await writes.wrong(first), [], 'nor for who asks the node that came back');
   }
 });
 

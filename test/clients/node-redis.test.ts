@@ -37,7 +37,7 @@ t.test('node-redis', async (t) => {
         t.equal(await client.get('a'), '1');
         t.equal(await client.get('nothing'), null);
         t.equal(await client.mSet({ b: '2', c: '3' }), 'OK');
-        t.same(await client.mGet(['a', 'nothing', 'b', 'a']), ['1', null, '2', '1']);
+        t.strictSame(await client.mGet(['a', 'nothing', 'b', 'a']), ['1', null, '2', '1']);
         t.equal(await client.exists(['a', 'a', 'nothing', 'b']), 3);
         t.equal(await client.strLen('a'), 1);
         t.equal(await client.set('text', 'Hello World'), 'OK');
@@ -45,7 +45,7 @@ t.test('node-redis', async (t) => {
         t.equal(await client.type('text'), 'string');
         t.equal(await client.type('nothing'), 'none');
         t.equal(await client.touch(['a', 'nothing']), 1);
-        t.same((await client.keys('?')).sort(), ['a', 'b', 'c']);
+        t.strictSame((await client.keys('?')).sort(), ['a', 'b', 'c']);
         // Exact a moment after the last write.
         await until('DBSIZE is 4', async () => (await client.dbSize()) === 4);
         t.equal(await client.del(['a', 'nothing']), 1);
@@ -64,8 +64,8 @@ t.test('node-redis', async (t) => {
           await binary.set(key, value);
           t.ok((await binary.get(key))?.equals(value), `${length} bytes`);
         }
-        t.same(await binary.keys('*'), [key]);
-        t.same(
+        t.strictSame(await binary.keys('*'), [key]);
+        t.strictSame(
           (await binary.mGet([key, 'nothing'])).map((value) => value?.length),
           [MIB, undefined],
         );
@@ -91,7 +91,7 @@ t.test('node-redis', async (t) => {
         const client = await open(t, resp);
         const ids = Array.from({ length: 1000 }, (_, i) => i);
         const both = ids.map(async (i) => [await client.set(`auto:${i}`, i), await client.get(`auto:${i}`)]);
-        t.same(
+        t.strictSame(
           await Promise.all(both),
           ids.map((i) => ['OK', `${i}`]),
         );
@@ -100,7 +100,7 @@ t.test('node-redis', async (t) => {
           client.sendCommand(['NOTHING']),
           client.get('auto:2'),
         ]);
-        t.same(
+        t.strictSame(
           mixed.map(({ status }) => status),
           ['fulfilled', 'rejected', 'fulfilled'],
         );
@@ -108,7 +108,7 @@ t.test('node-redis', async (t) => {
 
       await t.test('a transaction on one key', async (t) => {
         const client = await open(t, resp);
-        t.same(await client.multi().set('n', '5').incr('n').append('n', 'x').get('n').exec(), [
+        t.strictSame(await client.multi().set('n', '5').incr('n').append('n', 'x').get('n').exec(), [
           'OK',
           6,
           2,
@@ -122,9 +122,9 @@ t.test('node-redis', async (t) => {
           'it has changed since it was watched',
         );
         await client.watch('n');
-        t.same(await client.multi().incr('n').expire('n', 100).exec(), [2, 1]);
+        t.strictSame(await client.multi().incr('n').expire('n', 100).exec(), [2, 1]);
         await client.set('other', 'x');
-        t.same(await client.multi().get('n').get('other').exec(), ['2', 'x']);
+        t.strictSame(await client.multi().get('n').get('other').exec(), ['2', 'x']);
         if (!IS_AGAINST_REDIS)
           await t.rejects(client.multi().set('n', '3').set('other', 'y').exec(), /on one and the same key/);
       });
@@ -137,7 +137,11 @@ t.test('node-redis', async (t) => {
           const found = new Set<string>();
           for await (const keys of client.scanIterator({ MATCH: 'even:*', COUNT, TYPE: 'string' }))
             for (const key of keys) found.add(key);
-          t.same([...found].sort(), names.filter((name) => name.startsWith('even')).sort(), `COUNT ${COUNT}`);
+          t.strictSame(
+            [...found].sort(),
+            names.filter((name) => name.startsWith('even')).sort(),
+            `COUNT ${COUNT}`,
+          );
         }
       });
 
@@ -157,12 +161,12 @@ t.test('node-redis', async (t) => {
         const client = await open(t, resp, 'someone');
         t.equal(await client.clientGetName(), 'someone');
         t.type(await client.clientId(), 'number');
-        t.match(await client.clientInfo(), { name: 'someone' });
-        t.match(await client.info(), /redis_version:\d+\.\d+/);
+        t.matchStrict(await client.clientInfo(), { name: 'someone' });
+        t.matchStrict(await client.info(), /redis_version:\d+\.\d+/);
         t.equal((await client.hello(resp)).proto, resp);
         t.type(await client.commandCount(), 'number');
-        t.match(await client.configGet('maxmemory'), { maxmemory: /^\d+$/ });
-        t.match(await client.commandInfo(['get']), [{ name: 'get', arity: 2 }]);
+        t.matchStrict(await client.configGet('maxmemory'), { maxmemory: /^\d+$/ });
+        t.matchStrict(await client.commandInfo(['get']), [{ name: 'get', arity: 2 }]);
         const time = await client.time();
         t.ok(time.length === 2);
       });
@@ -173,7 +177,7 @@ t.test('node-redis', async (t) => {
           await servers.kill(0);
           await servers.restart(0);
         });
-        t.same(await writes.wrong(), [], 'nothing that was acknowledged is lost');
+        t.strictSame(await writes.wrong(), [], 'nothing that was acknowledged is lost');
       });
     });
   }
@@ -193,13 +197,13 @@ t.test('node-redis', async (t) => {
     writes.useStore(other);
     await writes.progress(20);
     await writes.stop();
-    t.same(await writes.wrong(), [], 'nothing that was acknowledged is lost');
+    t.strictSame(await writes.wrong(), [], 'nothing that was acknowledged is lost');
     await servers.restart(0);
     const first = createClient({ url: `redis://${addresses[0]}` });
     first.on('error', () => {});
     await first.connect();
     t.teardown(() => first.destroy());
-    t.same(await writes.wrong(first), [], 'nor for who asks the node that came back');
+    t.strictSame(await writes.wrong(first), [], 'nor for who asks the node that came back');
   }
 });
 

@@ -42,23 +42,23 @@ t.test('popular libraries', async (t) => {
     const cache = new Keyv({ store, namespace: 'keyv' });
     await cache.set('a', { text: 'é', list: [1, null] });
     await cache.set('b', 'short', 300);
-    t.same(await cache.get('a'), { text: 'é', list: [1, null] });
-    t.same(await cache.get(['a', 'none']), [{ text: 'é', list: [1, null] }, undefined]);
-    t.same([await cache.has('a'), await cache.has('none')], [true, false]);
+    t.strictSame(await cache.get('a'), { text: 'é', list: [1, null] });
+    t.strictSame(await cache.get(['a', 'none']), [{ text: 'é', list: [1, null] }, undefined]);
+    t.strictSame([await cache.has('a'), await cache.has('none')], [true, false]);
     await until('what lives for a moment is gone', async () => (await cache.get('b')) === undefined);
     t.equal(await cache.delete('a'), true);
     t.equal(await cache.get('a'), undefined);
     for (const name of ['c', 'd']) await cache.set(name, name);
     await cache.clear();
-    t.same(await cache.get(['c', 'd']), [undefined, undefined]);
-    t.same(errors, []);
+    t.strictSame(await cache.get(['c', 'd']), [undefined, undefined]);
+    t.strictSame(errors, []);
     await cache.setMany([
       { key: 'e', value: 1 },
       { key: 'f', value: 2 },
     ]);
     if (IS_AGAINST_REDIS) return;
-    t.match(errors, [/^EXECABORT .* on one and the same key/]);
-    t.same(await cache.get(['e', 'f']), [undefined, undefined], 'it has written none of them');
+    t.matchStrict(errors, [/^EXECABORT .* on one and the same key/]);
+    t.strictSame(await cache.get(['e', 'f']), [undefined, undefined], 'it has written none of them');
   });
 
   await t.test('cache-manager', async (t) => {
@@ -66,7 +66,7 @@ t.test('popular libraries', async (t) => {
     const cache = createCache({ stores: [new Keyv({ store, namespace: 'cache' })] });
     let made = 0;
     const make = async () => ++made;
-    t.same([await cache.wrap('a', make, 60_000), await cache.wrap('a', make, 60_000)], [1, 1]);
+    t.strictSame([await cache.wrap('a', make, 60_000), await cache.wrap('a', make, 60_000)], [1, 1]);
     t.equal(await cache.get('a'), 1);
     const ttl = await cache.ttl('a');
     t.ok(ttl !== undefined && ttl > Date.now(), `it expires at ${ttl}`);
@@ -74,7 +74,7 @@ t.test('popular libraries', async (t) => {
     t.equal(await cache.wrap('a', make), 2);
     await cache.clear();
     t.notOk(await cache.get('a'));
-    t.same(errors, []);
+    t.strictSame(errors, []);
   });
 
   await t.test('express-session with connect-redis, on two servers', async (t) => {
@@ -84,7 +84,7 @@ t.test('popular libraries', async (t) => {
     const visits = [await first.text()];
     for (const url of [urls[1]!, urls[0]!, `${urls[1]}/end`, urls[0]!])
       visits.push(await (await fetch(url, { headers: { cookie } })).text());
-    t.same(visits, ['1', '2', '3', 'bye', '1']);
+    t.strictSame(visits, ['1', '2', '3', 'bye', '1']);
   });
 
   await t.test('rate-limiter-flexible without scripts', async (t) => {
@@ -101,9 +101,9 @@ t.test('popular libraries', async (t) => {
     // One after the other: it says of itself that it does not count exactly otherwise.
     for (let i = 0; i < 3; i++)
       left.push((await limits[i % limits.length]!.consume('somebody')).remainingPoints);
-    t.same(left, [2, 1, 0]);
+    t.strictSame(left, [2, 1, 0]);
     const refused = await limits[0]!.consume('somebody').catch((reason: unknown) => ({ reason }));
-    t.match(refused, { reason: { remainingPoints: 0, consumedPoints: 4 } });
+    t.matchStrict(refused, { reason: { remainingPoints: 0, consumedPoints: 4 } });
     const { consumedPoints, msBeforeNext } = (await limits[0]!.get('somebody')) as RateLimiterRes;
     t.equal(consumedPoints, 4);
     t.ok(msBeforeNext > 0 && msBeforeNext <= 60_000, `${msBeforeNext} ms are left`);

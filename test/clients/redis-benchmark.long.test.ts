@@ -27,11 +27,11 @@ testWith(t, ['redis-benchmark'], 'redis-benchmark', async (t) => {
       t.equal(run.code, 0);
       t.notMatch(run.stdout + run.stderr, /error|ERR|WARN/i);
       const lines = run.stdout.trimEnd().split('\n').slice(1);
-      t.same(
+      t.strictSame(
         lines.map((line) => line.split(',')[0]),
         TESTS.map((name) => `"${name}"`),
       );
-      for (const line of lines) t.match(line, /^"[^"]+","[\d.]+"(,"[\d.]+"){6}$/);
+      for (const line of lines) t.matchStrict(line, /^"[^"]+","[\d.]+"(,"[\d.]+"){6}$/);
       for (let i = 0; i < KEYS; i++) {
         const key = `key:${String(i).padStart(12, '0')}`;
         t.equal(show(await client.command('STRLEN', key)), ':20', key);
@@ -44,7 +44,7 @@ testWith(t, ['redis-benchmark'], 'redis-benchmark', async (t) => {
       const run = await benchmark(t, '-t', 'set,get', '-n', '2000', '-c', '10', ...words);
       t.equal(run.code, 0, words.join(' '));
       t.notMatch(run.stdout + run.stderr, /error|ERR|WARN/i);
-      t.match(run.stdout, /SET: [\d.]+ requests per second|2000 requests completed/);
+      t.matchStrict(run.stdout, /SET: [\d.]+ requests per second|2000 requests completed/);
     }
   });
 });

@@ -58,7 +58,7 @@ testWith(t, ['redis-cli'], 'redis-cli', async (t) => {
     const value = Buffer.from(Array.from({ length: 256 }, (_, i) => i));
     t.equal((await cli(t, ['-x', 'SET', 'stdin'], value)).stdout, 'OK\n');
     const client = await RespClient.open(t, addresses[0]!);
-    t.same(await client.command('GET', 'stdin'), { kind: 'bulk', bytes: value });
+    t.strictSame(await client.command('GET', 'stdin'), { kind: 'bulk', bytes: value });
   });
 
   await t.test('errors are printed, and -e makes them the exit code', async (t) => {
@@ -70,17 +70,20 @@ testWith(t, ['redis-cli'], 'redis-cli', async (t) => {
       [['CONFIG', 'NOTHING'], /^ERR unknown subcommand 'NOTHING'. Try CONFIG HELP./],
     ];
     for (const [args, printed] of cases) {
-      t.match(await says(t, ...args), printed);
+      t.matchStrict(await says(t, ...args), printed);
       const { code, stderr } = await cli(t, ['-e', ...args]);
       t.equal(code, 1, `-e ${args.join(' ')}`);
-      t.match(stderr, printed);
+      t.matchStrict(stderr, printed);
     }
-    t.match((await cli(t, ['-n', '3', 'PING'])).stderr, /SELECT 3 failed: ERR DB index is out of range/);
-    t.match(
+    t.matchStrict(
+      (await cli(t, ['-n', '3', 'PING'])).stderr,
+      /SELECT 3 failed: ERR DB index is out of range/,
+    );
+    t.matchStrict(
       (await cli(t, ['-a', 'secret', 'PING'])).stderr,
       /AUTH failed: ERR AUTH <password> called without/,
     );
-    t.match((await cli(t, ['--user', 'u', '--pass', 'p', 'PING'])).stderr, /AUTH failed: WRONGPASS /);
+    t.matchStrict((await cli(t, ['--user', 'u', '--pass', 'p', 'PING'])).stderr, /AUTH failed: WRONGPASS /);
   });
 
   await t.test('the prompt reads commands from standard input', async (t) => {
@@ -113,26 +116,29 @@ testWith(t, ['redis-cli'], 'redis-cli', async (t) => {
       'PONG',
     ];
     const printed = stdout.split('\n');
-    t.same(printed.slice(0, wanted.length), wanted);
-    t.match(stdout, /\n1# "server" => "\w+"\n2# "version" => "[^"]+"\n3# "proto" => \(integer\) 3\n/);
-    t.match(stdout, /\n\(nil\)\nOK\n"me"\n\(empty hash\)\n$/);
+    t.strictSame(printed.slice(0, wanted.length), wanted);
+    t.matchStrict(stdout, /\n1# "server" => "\w+"\n2# "version" => "[^"]+"\n3# "proto" => \(integer\) 3\n/);
+    t.matchStrict(stdout, /\n\(nil\)\nOK\n"me"\n\(empty hash\)\n$/);
   });
 
   await t.test('the prompt in RESP3', async (t) => {
     const input = 'SET three 3\nGET three\nGET nothing\nHELLO\nCONFIG GET maxmemory\nSTRLEN three\n';
     const { code, stdout } = await cli(t, ['-3', '--no-raw'], input);
     t.equal(code, 0);
-    t.match(stdout, /^OK\n"3"\n\(nil\)\n1# "server" => "\w+"\n/);
-    t.match(stdout, /"mode" => "standalone"\n6# "role" => "master"\n7# "modules" => \(empty array\)\n/);
-    t.match(stdout, /\n1# "maxmemory" => "\d+"\n\(integer\) 1\n$/);
-    t.match(await says(t, '-3', 'HELLO'), /^server \w+\nversion .+\nproto 3\nid \d+\nmode standalone\n/);
+    t.matchStrict(stdout, /^OK\n"3"\n\(nil\)\n1# "server" => "\w+"\n/);
+    t.matchStrict(stdout, /"mode" => "standalone"\n6# "role" => "master"\n7# "modules" => \(empty array\)\n/);
+    t.matchStrict(stdout, /\n1# "maxmemory" => "\d+"\n\(integer\) 1\n$/);
+    t.matchStrict(
+      await says(t, '-3', 'HELLO'),
+      /^server \w+\nversion .+\nproto 3\nid \d+\nmode standalone\n/,
+    );
   });
 
   await t.test('the prompt helps with what the server says of its commands', async (t) => {
     const { stdout } = await cli(t, ['--no-raw'], 'help get\nPING\n');
-    t.match(stdout, /GET.*key/);
-    t.match(stdout, /summary:.*\w/);
-    t.match(stdout, /\nPONG\n/);
+    t.matchStrict(stdout, /GET.*key/);
+    t.matchStrict(stdout, /summary:.*\w/);
+    t.matchStrict(stdout, /\nPONG\n/);
   });
 
   await t.test('--pipe loads what it reads', async (t) => {
@@ -142,12 +148,12 @@ testWith(t, ['redis-cli'], 'redis-cli', async (t) => {
     );
     const { code, stdout } = await cli(t, ['--pipe'], Buffer.concat(commands));
     t.equal(code, 0);
-    t.match(stdout, new RegExp(`errors: 0, replies: ${PIPED_KEYS}`));
+    t.matchStrict(stdout, new RegExp(`errors: 0, replies: ${PIPED_KEYS}`));
     t.equal(show(await client.command('GET', `pipe:${PIPED_KEYS - 1}`)), `"${PIPED_KEYS - 1}"`);
     const keys = (await says(t, '--scan', '--pattern', 'pipe:*')).split('\n');
     t.equal(new Set(keys).size, PIPED_KEYS, 'and --scan finds all of it');
     const wrong = await cli(t, ['--pipe'], 'SET a\r\nSET pipe:1 x\r\n');
-    t.match(wrong.stdout, /errors: 1, replies: 2/);
+    t.matchStrict(wrong.stdout, /errors: 1, replies: 2/);
     t.equal(wrong.code, 1, 'errors are counted');
   });
 
@@ -155,7 +161,7 @@ testWith(t, ['redis-cli'], 'redis-cli', async (t) => {
     const client = await emptied(t);
     for (let i = 0; i < 300; i++) await client.command('SET', `${i % 3 === 0 ? 'scan' : 'other'}:${i}`, 'x');
     const keys = (await says(t, '--scan', '--pattern', 'scan:*')).split('\n').sort();
-    t.same(keys, Array.from({ length: 100 }, (_, i) => `scan:${3 * i}`).sort());
+    t.strictSame(keys, Array.from({ length: 100 }, (_, i) => `scan:${3 * i}`).sort());
     t.equal((await says(t, '--scan')).split('\n').length, 300);
     t.equal(await says(t, '--scan', '--pattern', 'nothing*'), '');
   });
@@ -165,13 +171,13 @@ testWith(t, ['redis-cli'], 'redis-cli', async (t) => {
     for (let i = 1; i <= 150; i++) await client.command('SET', `big:${i}`, 'x'.repeat(i));
     const big = await cli(t, ['--bigkeys']);
     t.equal(big.code, 0);
-    t.match(big.stdout, /Sampled 150 keys in the keyspace!/);
-    t.match(big.stdout, /Biggest string found '"big:150"' has 150 bytes/);
-    t.match(big.stdout, /150 strings with 11325 bytes \(100.00% of keys/);
+    t.matchStrict(big.stdout, /Sampled 150 keys in the keyspace!/);
+    t.matchStrict(big.stdout, /Biggest string found '"big:150"' has 150 bytes/);
+    t.matchStrict(big.stdout, /150 strings with 11325 bytes \(100.00% of keys/);
     const memory = await cli(t, ['--memkeys']);
     t.equal(memory.code, 0);
-    t.match(memory.stdout, /Sampled 150 keys in the keyspace!/);
-    t.match(memory.stdout, /Biggest string found '"big:1\d\d"' has \d+ bytes/);
+    t.matchStrict(memory.stdout, /Sampled 150 keys in the keyspace!/);
+    t.matchStrict(memory.stdout, /Biggest string found '"big:1\d\d"' has \d+ bytes/);
   });
 
   await testWith(t, ['stdbuf'], '--stat shows a line again and again', async (t) => {
@@ -179,19 +185,19 @@ testWith(t, ['redis-cli'], 'redis-cli', async (t) => {
     for (let i = 0; i < 3; i++) await client.command('SET', `stat:${i}`, 'x');
     const stat = new Tool(t, 'redis-cli', [...place(addresses[0]!), '--stat', '-i', '0.1']);
     await stat.says(/(\n\d+ +[\d.]+[BKMG] +\d+ +\d+ +\d+ \([+-]\d+\) +\d+ *){3}\n/);
-    t.match(stat.stdout, /\n3 {2,}/, 'with the number of keys');
+    t.matchStrict(stat.stdout, /\n3 {2,}/, 'with the number of keys');
     await stat.end('SIGINT');
   });
 
   await t.test('--latency measures', async (t) => {
     const { code, stdout } = await cli(t, ['--raw', '--latency', '-i', '0.2']);
     t.equal(code, 0);
-    t.match(stdout, /^\d+ \d+ [\d.]+ \d+\n/);
+    t.matchStrict(stdout, /^\d+ \d+ [\d.]+ \d+\n/);
   });
 
   await t.test('commands that a cluster client would try are refused as by a single server', async (t) => {
-    t.match(await says(t, 'CLUSTER', 'INFO'), /^ERR This instance has cluster support disabled/);
-    t.match(await says(t, 'READONLY'), /^ERR This instance has cluster support disabled/);
+    t.matchStrict(await says(t, 'CLUSTER', 'INFO'), /^ERR This instance has cluster support disabled/);
+    t.matchStrict(await says(t, 'READONLY'), /^ERR This instance has cluster support disabled/);
   });
 });
 

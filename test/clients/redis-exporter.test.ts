@@ -35,6 +35,6 @@ testWith(t, [EXPORTER], 'it scrapes a node without errors', async (t) => {
     /^redis_uptime_in_seconds \d/m,
     /^redis_memory_used_rss_bytes [1-9]/m,
   ];
-  for (const line of expected) t.match(text, line);
+  for (const line of expected) t.matchStrict(text, line);
   t.notMatch(exporter.stderr, /level=(error|warning)/);
 });

@@ -10,20 +10,20 @@ t.test('@upstash/redis', async (t) => {
   ) as [Redis, Redis];
 
   t.equal(await first.set('session', { user: 7, name: 'é' }, { ex: 3600 }), 'OK');
-  t.same(await second.get('session'), { user: 7, name: 'é' });
+  t.strictSame(await second.get('session'), { user: 7, name: 'é' });
   const ttl = await second.ttl('session');
   t.ok(ttl > 3000 && ttl <= 3600, `${ttl} s are left`);
   t.equal(await first.get('nothing'), null);
   t.equal(await first.set('session', 'x', { nx: true }), null);
-  t.same(await Promise.all([1, 2, 3].map(() => first.incr('visits'))), [1, 2, 3]);
-  t.same(await second.mget('visits', 'nothing'), [3, null]);
+  t.strictSame(await Promise.all([1, 2, 3].map(() => first.incr('visits'))), [1, 2, 3]);
+  t.strictSame(await second.mget('visits', 'nothing'), [3, null]);
   const replies = await first.pipeline().set('a', 1).incrby('a', 41).get('a').del('a').exec();
-  t.same(replies, ['OK', 42, 42, 1]);
-  t.same(await second.multi().set('m', 1).incr('m').get('m').exec(), ['OK', 2, 2]);
+  t.strictSame(replies, ['OK', 42, 42, 1]);
+  t.strictSame(await second.multi().set('m', 1).incr('m').get('m').exec(), ['OK', 2, 2]);
   await t.rejects(first.multi().set('m', 7).set('visits', 7).exec(), { message: /EXECABORT/ });
   t.equal(await first.del('m'), 1);
   const [, keys] = await second.scan(0, { match: 'vis*', count: 1000 });
-  t.same(keys, ['visits']);
+  t.strictSame(keys, ['visits']);
   await t.rejects(first.lpush('list', 1), { message: /unknown command/ });
 
   await cluster.kill('n3');

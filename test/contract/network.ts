@@ -25,7 +25,7 @@ export function networkContract(t: Test, make: (t: Test) => Promise<NetworkUnder
     far.connection!.write(bytes('answer'));
     far.connection!.end();
     await ends(() => near.closed !== undefined && far.closed !== undefined);
-    t.same([near.text, near.closed, far.closed], ['answer', 'ended', 'ended']);
+    t.strictSame([near.text, near.closed, far.closed], ['answer', 'ended', 'ended']);
   });
 
   t.test('who sends nothing more gets what is written until its owner ends the connection', async (t) => {
@@ -35,11 +35,11 @@ export function networkContract(t: Test, make: (t: Test) => Promise<NetworkUnder
     near.connection!.end();
     await ends(() => far.hasEnded);
     await under.pass(20);
-    t.same([far.text, far.closed], ['question', undefined]);
+    t.strictSame([far.text, far.closed], ['question', undefined]);
     far.connection!.write(bytes('answer'));
     far.connection!.end();
     await ends(() => near.closed !== undefined && far.closed !== undefined);
-    t.same([near.text, near.closed, far.closed], ['answer', 'ended', 'ended']);
+    t.strictSame([near.text, near.closed, far.closed], ['answer', 'ended', 'ended']);
   });
 
   t.test('an attempt that nobody answers is given up in time, and once', async (t) => {
@@ -80,7 +80,7 @@ export function networkContract(t: Test, make: (t: Test) => Promise<NetworkUnder
     const end = new End();
     network.connect(refusing, end, () => t.fail('it is open'));
     await pass(WAIT_MS);
-    t.match(end.closed, /./);
+    t.matchStrict(end.closed, /./);
     t.not(end.closed, 'ended');
   });
 }

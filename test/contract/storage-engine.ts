@@ -48,9 +48,9 @@ function readsAndWrites(test: Define): void {
   test('what was put is read, and the newest put wins', async (t, engine) => {
     t.equal(engine.getSync(bytes('a')), undefined);
     await write(engine, [[bytes('a'), bytes('1')]]);
-    t.same(text(engine.getSync(bytes('a'))), '1');
+    t.strictSame(text(engine.getSync(bytes('a'))), '1');
     await write(engine, [[bytes('a'), bytes('22')]]);
-    t.same(text(engine.getSync(bytes('a'))), '22');
+    t.strictSame(text(engine.getSync(bytes('a'))), '22');
   });
 
   test('what was deleted is absent; deleting what is absent is no error', async (t, engine) => {
@@ -60,15 +60,15 @@ function readsAndWrites(test: Define): void {
       [bytes('never'), undefined],
     ]);
     t.equal(engine.getSync(bytes('a')), undefined);
-    t.same(await engine.getMany([bytes('a'), bytes('never')]), [undefined, undefined]);
-    t.same(await scan(engine, { from: bytes('') }), []);
+    t.strictSame(await engine.getMany([bytes('a'), bytes('never')]), [undefined, undefined]);
+    t.strictSame(await scan(engine, { from: bytes('') }), []);
   });
 
   test('an empty value is a value', async (t, engine) => {
     await write(engine, [[bytes('empty'), bytes('')]]);
     t.equal(engine.getSync(bytes('empty'))?.length, 0);
     t.equal((await engine.getMany([bytes('empty')]))[0]?.length, 0);
-    t.same(await scan(engine, { from: bytes('') }), ['empty=']);
+    t.strictSame(await scan(engine, { from: bytes('') }), ['empty=']);
   });
 
   test('getMany answers in the order of the keys, absent ones and repetitions included', async (t, engine) => {
@@ -77,8 +77,8 @@ function readsAndWrites(test: Define): void {
       [bytes('b'), bytes('2')],
     ]);
     const values = await engine.getMany(['b', 'x', 'a', 'b'].map(bytes));
-    t.same(values.map(text), ['2', undefined, '1', '2']);
-    t.same(await engine.getMany([]), []);
+    t.strictSame(values.map(text), ['2', undefined, '1', '2']);
+    t.strictSame(await engine.getMany([]), []);
   });
 
   test('keys are any bytes, told apart by every one of them', async (t, engine) => {
@@ -88,7 +88,7 @@ function readsAndWrites(test: Define): void {
       keys.map((key, i) => [Uint8Array.from(key), Uint8Array.of(i, 0, 255)]),
     );
     for (const [i, key] of keys.entries()) {
-      t.same([...engine.getSync(Uint8Array.from(key))!], [i, 0, 255], `key ${key}`);
+      t.strictSame([...engine.getSync(Uint8Array.from(key))!], [i, 0, 255], `key ${key}`);
     }
   });
 
@@ -108,7 +108,7 @@ function readsAndWrites(test: Define): void {
       key.fill(0);
       value.fill(0);
     }
-    t.same(await scan(engine, { from: bytes('') }), ['a=1']);
+    t.strictSame(await scan(engine, { from: bytes('') }), ['a=1']);
   });
 }
 
@@ -122,7 +122,7 @@ function batches(test: Define): void {
       [bytes('c'), undefined],
       [bytes('c'), bytes('3')],
     ]);
-    t.same(await scan(engine, { from: bytes('') }), ['a=2', 'c=3']);
+    t.strictSame(await scan(engine, { from: bytes('') }), ['a=2', 'c=3']);
   });
 
   test('the bytes are taken at put: the caller reuses its arrays', async (t, engine) => {
@@ -136,14 +136,14 @@ function batches(test: Define): void {
     key.fill(0);
     value.fill(0);
     await written(batch, false);
-    t.same(await scan(engine, { from: bytes('') }), ['key-1=value-1', 'key-2=value-2']);
+    t.strictSame(await scan(engine, { from: bytes('') }), ['key-1=value-1', 'key-2=value-2']);
   });
 
   test('views into larger arrays are taken as what they show', async (t, engine) => {
     const whole = bytes('xxkeyyyvaluezz');
     await write(engine, [[whole.subarray(2, 5), whole.subarray(7, 12)]]);
-    t.same(text(engine.getSync(whole.subarray(2, 5))), 'value');
-    t.same(text((await engine.getMany([whole.subarray(2, 5)]))[0]), 'value');
+    t.strictSame(text(engine.getSync(whole.subarray(2, 5))), 'value');
+    t.strictSame(text((await engine.getMany([whole.subarray(2, 5)]))[0]), 'value');
   });
 
   test('batches written one after the other are applied in that order', async (t, engine) => {
@@ -154,7 +154,7 @@ function batches(test: Define): void {
       all.push(written(batch, false));
       if (i % 5 === 4) await Promise.all(all);
     }
-    t.same(text(engine.getSync(bytes('a'))), '19');
+    t.strictSame(text(engine.getSync(bytes('a'))), '19');
   });
 
   test('the callback comes once, later than the call, with and without sync', async (t, engine) => {
@@ -170,7 +170,7 @@ function batches(test: Define): void {
         });
         t.equal(calls, 0, 'not from within write');
       });
-      t.same(text(engine.getSync(bytes('a'))), `${sync}`, 'readable by the time of the callback');
+      t.strictSame(text(engine.getSync(bytes('a'))), `${sync}`, 'readable by the time of the callback');
       await new Promise((resolve) => setImmediate(resolve));
       t.equal(calls, 1);
     }
@@ -181,7 +181,7 @@ function batches(test: Define): void {
     batch.put(bytes('a'), bytes('1'));
     batch.abandon();
     await written(engine.batch(), false);
-    t.same(await scan(engine, { from: bytes('') }), []);
+    t.strictSame(await scan(engine, { from: bytes('') }), []);
   });
 }
 
@@ -196,7 +196,7 @@ function iterators(test: Define): void {
       .sort(compareBytes)
       .filter((key, i) => i === 0 || compareBytes(key, keys[i - 1]!) !== 0);
     const found = await entries(engine, { from: new Uint8Array(0) });
-    t.same(
+    t.strictSame(
       found.map(([key]) => hex(key)),
       sorted.map(hex),
     );
@@ -230,7 +230,7 @@ function iterators(test: Define): void {
     const iterator = engine.iterate({ from: bytes('k'), to: bytes('k190') });
     const counts: number[] = [];
     for (const count of [1, 7, 70, 50, 5, 1]) counts.push((await iterator.next(count)).length);
-    t.same(counts, [1, 7, 70, 12, 0, 0]);
+    t.strictSame(counts, [1, 7, 70, 12, 0, 0]);
     await iterator.close();
   });
 
@@ -249,9 +249,9 @@ function iterators(test: Define): void {
     const first = await iterator.next(1);
     await write(engine, [[bytes('c'), bytes('3')]]);
     const rest = await iterator.next(10);
-    t.same([...first, ...rest].map(shown), ['a=1', 'b=1', 'c=1']);
+    t.strictSame([...first, ...rest].map(shown), ['a=1', 'b=1', 'c=1']);
     await iterator.close();
-    t.same(await scan(engine, { from: bytes('') }), ['a=2', 'bb=2', 'c=3']);
+    t.strictSame(await scan(engine, { from: bytes('') }), ['a=2', 'bb=2', 'c=3']);
   });
 
   test('an iterator can be closed early, twice, and then does not read', async (t, engine) => {
@@ -292,7 +292,7 @@ function againstAMap(test: Define): void {
       const [from, to] = [anyKey(), anyKey()].sort() as [string, string];
       const expected = [...model].filter(([key]) => key >= from && key < to).sort();
       const found = await scan(engine, { from: bytes(from), to: bytes(to) });
-      t.same(
+      t.strictSame(
         found,
         expected.map(([key, value]) => `${key}=${value}`),
         `round ${round}, SEED=${seed}`,
@@ -309,10 +309,10 @@ function lifeCycle(test: Define): void {
     for (let i = 0; i < 3; i++) {
       await engine.close();
       await engine.open();
-      t.same(text(engine.getSync(bytes('a'))), '1');
+      t.strictSame(text(engine.getSync(bytes('a'))), '1');
     }
     await write(engine, [[bytes('b'), bytes('2')]], true);
-    t.same(await scan(engine, { from: bytes(''), to: NOTES }), ['a=1', 'b=2']);
+    t.strictSame(await scan(engine, { from: bytes(''), to: NOTES }), ['a=1', 'b=2']);
   });
 
   test('closing twice is no error, nor is closing with an iterator and a batch still open', async (t, engine) => {
@@ -353,7 +353,7 @@ function lifeCycle(test: Define): void {
     await write(engine, [[bytes('b'), bytes('2')]], true);
     await engine.close();
     await restarted.open();
-    t.same(await scan(restarted, { from: bytes(''), to: NOTES }), ['a=1', 'b=2']);
+    t.strictSame(await scan(restarted, { from: bytes(''), to: NOTES }), ['a=1', 'b=2']);
     await restarted.close();
   });
 }

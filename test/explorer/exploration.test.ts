@@ -40,8 +40,8 @@ t.test('a seed takes the same steps again, and a schedule has the same end', asy
   const plan = planOf(7);
   const first = await explore(plan);
   t.ok(first.schedule.length >= 50);
-  t.same(await explore(plan), first);
-  t.same(await replay(plan, first.schedule), first.problems);
+  t.strictSame(await explore(plan), first);
+  t.strictSame(await replay(plan, first.schedule), first.problems);
 });
 
 t.test('a bug is told as a short story', async (t) => {
@@ -52,8 +52,8 @@ t.test('a bug is told as a short story', async (t) => {
     const { schedule, problems } = await explore(plan);
     if (problems.length === 0) continue;
     const text = await failureText(plan, schedule);
-    t.match(text, /client \d at [a-e]: (set|append) k\d+ \+?v\d+/);
-    t.match(text, /a majority is without it/);
+    t.matchStrict(text, /client \d at [a-e]: (set|append) k\d+ \+?v\d+/);
+    t.matchStrict(text, /a majority is without it/);
     t.ok(Number(/(\d+) of \d+ steps/.exec(text)![1]) < 25, text);
     return;
   }
@@ -82,7 +82,10 @@ t.test(
 
 t.test('two disks are not lost when nobody else has what an atomic operation has answered', async (t) => {
   const steps = ['request 2 c k0 append +v28;', 'crash a stored', 'pass 600', 'disk b', 'disk c'];
-  t.same(await replay(planOf(210509174, { engine: 'log', strategy: 'forgotten write-backs' }), steps), []);
+  t.strictSame(
+    await replay(planOf(210509174, { engine: 'log', strategy: 'forgotten write-backs' }), steps),
+    [],
+  );
 });
 
 t.test(
@@ -103,7 +106,7 @@ t.test(
       'onward',
       'request 3 b k1 get',
     ];
-    t.same(
+    t.strictSame(
       await replay(planOf(653799463, { engine: 'level', strategy: 'sent again, then moved' }), steps),
       [],
     );

@@ -19,7 +19,7 @@ const PLAN = planOf(1, {
 /** What client 1 is told after these steps. The replicas of k4 are e, d and b. */
 async function answerAfter(t: Test, steps: readonly string[], question = 'client 1 at c:'): Promise<string> {
   const story: string[] = [];
-  t.same(await replay(PLAN, steps, (line) => story.push(line)), []);
+  t.strictSame(await replay(PLAN, steps, (line) => story.push(line)), []);
   const answer = story.find((line) => line.startsWith(question) && line.includes(' → '));
   return answer?.split(' → ')[1] ?? story.join('\n');
 }
@@ -38,12 +38,12 @@ function stalledFor(ms: number, request: string): string[] {
 
 t.test('a write is not done by replies that come too late', async (t) => {
   t.equal(await answerAfter(t, stalledFor(5000, 'set v1')), 'done');
-  t.match(await answerAfter(t, stalledFor(10_500, 'set v1')), 'QUORUM_TIMEOUT, nobody knows');
+  t.matchStrict(await answerAfter(t, stalledFor(10_500, 'set v1')), 'QUORUM_TIMEOUT, nobody knows');
 });
 
 t.test('nor is a read', async (t) => {
   t.equal(await answerAfter(t, stalledFor(5000, 'get')), 'absent');
-  t.match(await answerAfter(t, stalledFor(10_500, 'get')), 'QUORUM_TIMEOUT, it did not happen');
+  t.matchStrict(await answerAfter(t, stalledFor(10_500, 'get')), 'QUORUM_TIMEOUT, it did not happen');
 });
 
 t.test('nor is a read that a replica has asked about together with others', async (t) => {
@@ -61,5 +61,5 @@ t.test('nor is a read that a replica has asked about together with others', asyn
   ];
   const question = 'client 1 at e: get k4';
   t.equal(await answerAfter(t, stalled(5000), question), 'v1');
-  t.match(await answerAfter(t, stalled(10_500), question), 'QUORUM_TIMEOUT, it did not happen');
+  t.matchStrict(await answerAfter(t, stalled(10_500), question), 'QUORUM_TIMEOUT, it did not happen');
 });

@@ -38,7 +38,7 @@ t.test('every kind of step is taken', async (t) => {
   const counts = STEPS.map(({ name }) => [name, taken.get(name) ?? 0] as const);
   t.comment(counts.map(([name, count]) => `${name} ${count}`).join(', '));
   const missing = counts.filter(([name, count]) => count === 0 && name !== 'point');
-  t.same(missing, []);
+  t.strictSame(missing, []);
 });
 
 t.test('no kind of request is left out by chance, and most succeed', async (t) => {

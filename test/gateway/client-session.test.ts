@@ -39,7 +39,7 @@ t.test('a stranger who says HELLO as a peer is refused', async (t) => {
   ] as const;
   for (const [body, reason] of cases) {
     const answer = await cluster.until(cluster.client('a').call(HELLO, body));
-    t.match(answer, { kind: 'error', code: 'NOT_A_MEMBER', message: reason });
+    t.matchStrict(answer, { kind: 'error', code: 'NOT_A_MEMBER', message: reason });
   }
   await cluster.linked();
 });
@@ -116,12 +116,12 @@ t.test(
     const client = cluster.client('a');
     const writes = Array.from({ length: 100 }, (_, i) => client.set(`k${i}`, 'v'));
     const answers = (await cluster.until(Promise.all(writes))).map(brief);
-    t.same(new Set(answers), new Set(['done']));
+    t.strictSame(new Set(answers), new Set(['done']));
     // Answers take their time, so that all four are there at once.
     for (const name of ['b', 'c']) cluster.network.setDelay('a', name, [40, 40]);
     const others = Array.from({ length: 4 }, () => cluster.client('a'));
     await cluster.until(Promise.all(others.map((other) => other.connect())));
     const told = (await cluster.until(Promise.all(others.map((other) => other.get('k1'))))).map(brief);
-    t.same(told.sort(), ['BUSY!', 'v', 'v', 'v'], 'who has nothing under way is told');
+    t.strictSame(told.sort(), ['BUSY!', 'v', 'v', 'v'], 'who has nothing under way is told');
   },
 );

@@ -50,14 +50,14 @@ t.test(
     t.ok(turns.isOver);
     for (const name of ['a', 'b', 'c']) turns.wait(serve(name));
     loop.turn();
-    t.same(served, [
+    t.strictSame(served, [
       ['a', 0],
       ['b', 12],
     ]);
     t.ok(turns.isOver, 'nobody overtakes who waits');
     loop.turn();
     loop.turn();
-    t.same(served.at(-1), ['c', 24]);
+    t.strictSame(served.at(-1), ['c', 24]);
     loop.turn();
     t.notOk(turns.isOver);
   },

@@ -35,7 +35,7 @@ t.test('when there are as many clients as may be, only members come in', async (
   const late = await connect(15);
   t.equal(await late.run('PING'), '-ERR max number of clients reached');
   const refused = await cluster.until(cluster.client('b').get('k'));
-  t.match(refused, { kind: 'error', code: 'BUSY', definite: true });
+  t.matchStrict(refused, { kind: 'error', code: 'BUSY', definite: true });
   const silent = await connect(16);
   await cluster.eventually(() => silent.isClosed);
 
@@ -43,8 +43,8 @@ t.test('when there are as many clients as may be, only members come in', async (
   const next = await connect(17);
   t.equal(await next.run('PING'), '+PONG', 'in the place of the member');
   await cluster.run(3000);
-  t.match(await first!.run('INFO', 'replication'), /members_alive:2\b/, 'which is back all the same');
-  t.match(await first!.run('INFO', 'stats'), /rejected_connections:2\b/);
+  t.matchStrict(await first!.run('INFO', 'replication'), /members_alive:2\b/, 'which is back all the same');
+  t.matchStrict(await first!.run('INFO', 'stats'), /rejected_connections:2\b/);
   t.equal(cluster.log.filter((line) => line.includes('no more clients')).length, 1, 'the log says so once');
 });
 
@@ -52,7 +52,7 @@ t.test('where members have as many connections as they may, nobody gets one more
   const cluster = await Cluster.formed({ nodes: ['a'], options: { clientsMax: 8 } });
   const clients = await crowd(cluster, 'a', 10);
   await cluster.eventually(() => clients[9]!.isClosed);
-  t.same(clients.map(({ isClosed }) => isClosed).indexOf(true), 9);
+  t.strictSame(clients.map(({ isClosed }) => isClosed).indexOf(true), 9);
 });
 
 t.test('what speaks no protocol of this port is told so at its first byte', async (t) => {
@@ -62,7 +62,7 @@ t.test('what speaks no protocol of this port is told so at its first byte', asyn
     const client = await RespClient.connect(cluster, 'a', `host${byte}`);
     client.send(Uint8Array.of(byte, 1, 2, 3));
     await cluster.eventually(() => client.isClosed);
-    t.match(client.replies, [/^-ERR this port speaks/]);
+    t.matchStrict(client.replies, [/^-ERR this port speaks/]);
   }
 });
 
@@ -110,7 +110,7 @@ t.test('a client of the library that sends nothing more gets what it has asked f
   const answers = [client.get('k'), client.get('none'), client.call(STATUS, {})];
   await cluster.run(0);
   connection.end();
-  t.same((await cluster.until(Promise.all(answers.slice(0, 2))))!.map(brief), ['v', 'absent']);
-  t.match(await cluster.until(answers[2]!), { kind: 'result' });
+  t.strictSame((await cluster.until(Promise.all(answers.slice(0, 2))))!.map(brief), ['v', 'absent']);
+  t.matchStrict(await cluster.until(answers[2]!), { kind: 'result' });
   await cluster.eventually(() => client.connection === undefined);
 });

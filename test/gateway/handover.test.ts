@@ -77,9 +77,9 @@ t.test('a batch with a legacy id runs only with a recent ticket', async (t) => {
   const first = await ask(null);
   t.strictSame(Object.keys(first), ['stamp'], 'the first one gets a ticket');
   const second = await ask(first.stamp);
-  t.match(second, { answers: [{ value: '1', version: [7, 2] }] });
+  t.matchStrict(second, { answers: [{ value: '1', version: [7, 2] }] });
   clock.advance(2999);
-  t.match(await ask(second.stamp), { answers: [{ value: '2' }] });
+  t.matchStrict(await ask(second.stamp), { answers: [{ value: '2' }] });
   clock.advance(1);
   t.strictSame(Object.keys(await ask(second.stamp)), ['stamp'], 'too old');
   const [run, atMs] = second.stamp as [number, number];
@@ -92,7 +92,7 @@ t.test('each change has an answer of its own, or an error', async (t) => {
   const { requests, value } = await node();
   const changes = [COUNT, { op: 'append', value: Uint8Array.of(120) }, COUNT, { op: 'unheard of' }];
   const { answers } = await requests.onChanges({ key: KEY, changes, request: [9, 1, 1, 5, false] });
-  t.match(answers, [{ value: '1' }, { length: 2 }, { code: 'BAD_REQUEST' }, { code: 'BAD_REQUEST' }]);
+  t.matchStrict(answers, [{ value: '1' }, { length: 2 }, { code: 'BAD_REQUEST' }, { code: 'BAD_REQUEST' }]);
   t.equal(value(), '1x');
 });
 
@@ -114,7 +114,7 @@ t.test(
       [1, 2, 3].map(() => ({ value: 'increment' })),
     );
     const sent = bodies.map((body) => ({ size: (body.changes as Body[]).length, ...parseRequestId(body) }));
-    t.match(sent, [
+    t.matchStrict(sent, [
       { size: 1, sequence: 1, acknowledged: 1, stamp: 100_000, isRetry: false },
       { size: 2, sequence: 2, acknowledged: 2, stamp: 500, isRetry: false },
     ]);
@@ -127,21 +127,21 @@ for (const featureLevel of [BASE_LEVEL, RECEIPTS_LEVEL])
     const { handover, operations } = await node(failing(definite('UNKNOWN_TYPE', 'no such type')), {
       featureLevel,
     });
-    t.match(await handover.carryOut(KEY, COUNT), { value: '1' });
+    t.matchStrict(await handover.carryOut(KEY, COUNT), { value: '1' });
     t.strictSame([operations[0]!.request, operations[0]!.legacyId], [undefined, undefined]);
   });
 
 t.test('without a reply the batch is retried here under the same request id', async (t) => {
   const bodies: Body[] = [];
   const { handover, operations } = await node(failing(NO_REPLY, bodies));
-  t.match(await handover.carryOut(KEY, COUNT), { value: '1' });
+  t.matchStrict(await handover.carryOut(KEY, COUNT), { value: '1' });
   t.strictSame(operations[0]!.request, { ...parseRequestId(bodies[0]!), isRetry: true });
 });
 
 t.test('at level 1 it is retried under the same legacy id', async (t) => {
   const bodies: Body[] = [];
   const { clock, handover, operations } = await node(failing(NO_REPLY, bodies), { featureLevel: BASE_LEVEL });
-  t.match(await handover.carryOut(KEY, COUNT), { value: '1' });
+  t.matchStrict(await handover.carryOut(KEY, COUNT), { value: '1' });
   const { bytes, sentMs, isRepeated } = operations[0]!.legacyId!;
   t.strictSame([sentMs, isRepeated, bytes.slice(0, 16)], [clock.monotonicMs(), true, bodies[0]!.id]);
 });
@@ -181,10 +181,10 @@ t.test('each is answered in its own time, though others have more, or nobody ans
   ask('second', 300);
   t.equal(silent.clock.pendingTimers, 1);
   await silent.clock.advanceAsync(290);
-  t.same(said, []);
+  t.strictSame(said, []);
   await silent.clock.advanceAsync(200);
-  t.same(said, ['second: QUORUM_TIMEOUT true'], 'it had not begun');
+  t.strictSame(said, ['second: QUORUM_TIMEOUT true'], 'it had not begun');
   await silent.clock.advanceAsync(5000);
-  t.same(said.slice(1), ['first: QUORUM_TIMEOUT false']);
+  t.strictSame(said.slice(1), ['first: QUORUM_TIMEOUT false']);
   t.equal(silent.clock.pendingTimers, 0);
 });

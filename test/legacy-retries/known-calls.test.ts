@@ -22,8 +22,8 @@ function call(id: number, sum = 0): Uint8Array {
 t.test('a call is known by the ballots under which it was tried, and by its answer', async (t) => {
   const calls = new KnownCalls(new VirtualClock(), false);
   calls.note({ slot: SLOT, ballot: FIRST, calls: [call(1), call(2)], replicas: 3 });
-  t.same(calls.triesOf(call(1), FIRST), [], 'the one that asks knows of itself');
-  t.match(calls.triesOf(call(1), SECOND), [{ ...FIRST, answer: undefined, isOther: false }]);
+  t.strictSame(calls.triesOf(call(1), FIRST), [], 'the one that asks knows of itself');
+  t.matchStrict(calls.triesOf(call(1), SECOND), [{ ...FIRST, answer: undefined, isOther: false }]);
   calls.note({
     slot: SLOT,
     ballot: FIRST,
@@ -31,12 +31,12 @@ t.test('a call is known by the ballots under which it was tried, and by its answ
     answers: [Uint8Array.of(7), undefined],
     replicas: 3,
   });
-  t.same(calls.triesOf(call(1), SECOND)[0]?.answer, Uint8Array.of(7));
+  t.strictSame(calls.triesOf(call(1), SECOND)[0]?.answer, Uint8Array.of(7));
   t.equal(calls.triesOf(call(2), SECOND)[0]?.answer, undefined);
   t.equal(calls.triesOf(call(1, 9), SECOND)[0]?.isOther, true, 'the id of something else');
-  t.same([calls.isBallot(10, 2), calls.isBallot(20, 4)], [true, false]);
+  t.strictSame([calls.isBallot(10, 2), calls.isBallot(20, 4)], [true, false]);
   calls.release(FIRST);
-  t.same([calls.size, calls.isBallot(10, 2)], [0, false], 'nothing came of it');
+  t.strictSame([calls.size, calls.isBallot(10, 2)], [0, false], 'nothing came of it');
 });
 
 t.test('a call is remembered for as long as one can live', async (t) => {
@@ -59,7 +59,7 @@ t.test('it says for how long it has heard of all calls', async (t) => {
   clock.advance(500);
   t.equal(calls.knownForMs(SLOT), 500);
   calls.takeOver(SLOT, clock.monotonicMs());
-  t.same([calls.knownForMs(SLOT), calls.knownForMs(OTHER_SLOT)], [0, 500], 'others had one slot');
+  t.strictSame([calls.knownForMs(SLOT), calls.knownForMs(OTHER_SLOT)], [0, 500], 'others had one slot');
   clock.advance(REQUEST_TIMEOUT_MS_MAX);
   t.equal(calls.knownForMs(SLOT), REQUEST_TIMEOUT_MS_MAX, 'no call lives longer');
 });
@@ -130,5 +130,5 @@ t.test('what is noted is a copy, with every byte as it was', async (t) => {
   const reused = structuredClone(tried);
   calls.note(reused);
   for (const bytes of [...reused.calls, ...reused.answers]) bytes.fill(0);
-  t.same([...calls.triedIn(new Set([SLOT]))], [tried]);
+  t.strictSame([...calls.triedIn(new Set([SLOT]))], [tried]);
 });

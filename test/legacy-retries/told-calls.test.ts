@@ -33,12 +33,12 @@ t.test('a new owner knows what the one before did', async (t) => {
   t.ok(knownForMs > 0);
   const now = new KnownCalls(clock, false);
   for (const each of tried) now.note(each);
-  t.match(now.triesOf(call(1), SECOND), [{ ...FIRST, answer: Uint8Array.of(7), isOther: false }]);
-  t.match(now.triesOf(call(2), SECOND), [{ ...FIRST, answer: undefined, isOther: false }]);
-  t.same(now.triesOf(call(3), FIRST), [], 'nobody has asked for that slot');
+  t.matchStrict(now.triesOf(call(1), SECOND), [{ ...FIRST, answer: Uint8Array.of(7), isOther: false }]);
+  t.matchStrict(now.triesOf(call(2), SECOND), [{ ...FIRST, answer: undefined, isOther: false }]);
+  t.strictSame(now.triesOf(call(3), FIRST), [], 'nobody has asked for that slot');
   t.ok(now.isBallot(FIRST.time, FIRST.node));
   before.release(FIRST);
-  t.same(told(before, [SLOT]).tried, [], 'nothing came of it');
+  t.strictSame(told(before, [SLOT]).tried, [], 'nothing came of it');
 });
 
 t.test('until it has been told, it knows nothing', async (t) => {
@@ -46,11 +46,11 @@ t.test('until it has been told, it knows nothing', async (t) => {
   const known = new KnownCalls(clock, true);
   clock.advance(3000);
   known.takeOver(SLOT, Number.POSITIVE_INFINITY);
-  t.same([known.knownForMs(SLOT), known.knownForMs(OTHER_SLOT)], [0, 3000]);
+  t.strictSame([known.knownForMs(SLOT), known.knownForMs(OTHER_SLOT)], [0, 3000]);
   known.takeOver(SLOT, clock.monotonicMs() - 8000);
   t.equal(known.knownForMs(SLOT), 8000, 'for longer than it has run');
   known.forget();
-  t.same([known.knownForMs(SLOT), known.knownForMs(OTHER_SLOT)], [0, 0], 'what its log has lost');
+  t.strictSame([known.knownForMs(SLOT), known.knownForMs(OTHER_SLOT)], [0, 0], 'what its log has lost');
 });
 
 t.test('who cannot say all says nothing', async (t) => {
@@ -63,7 +63,7 @@ t.test('who cannot say all says nothing', async (t) => {
       answers: [new Uint8Array(64 * 1024)],
       replicas: 3,
     });
-  t.same(told(known, [SLOT]), { knownForMs: 0, tried: [] }, 'too much for a message');
+  t.strictSame(told(known, [SLOT]), { knownForMs: 0, tried: [] }, 'too much for a message');
   const busy = new KnownCalls(new VirtualClock(), false);
   for (let i = 1; i <= 2001; i++) {
     const own = new Uint8Array(CALL_BYTES);
@@ -71,8 +71,8 @@ t.test('who cannot say all says nothing', async (t) => {
     busy.note({ slot: SLOT, ballot: { time: i, node: 2 }, calls: [own], replicas: 3 });
     if (i === 2000) t.equal(told(busy, [SLOT]).tried.length, i);
   }
-  t.same(told(busy, [SLOT]), { knownForMs: 0, tried: [] }, 'too many to encode at once');
-  t.same(toldCalls({}), { knownForMs: 0, tried: [] }, 'an earlier version');
+  t.strictSame(told(busy, [SLOT]), { knownForMs: 0, tried: [] }, 'too many to encode at once');
+  t.strictSame(toldCalls({}), { knownForMs: 0, tried: [] }, 'an earlier version');
   const sound = [SLOT, 10, 2, [call(1)], [null]];
   t.equal(toldCalls({ callsKnownFor: 5, calls: [sound] }).tried.length, 1);
   for (const wrong of [
@@ -81,5 +81,5 @@ t.test('who cannot say all says nothing', async (t) => {
     [SLOT, 'x', 2, [], []],
     [SLOT, 10, 2, [Uint8Array.of(1)], []],
   ])
-    t.same(toldCalls({ callsKnownFor: 5, calls: [sound, wrong] }), { knownForMs: 0, tried: [] });
+    t.strictSame(toldCalls({ callsKnownFor: 5, calls: [sound, wrong] }), { knownForMs: 0, tried: [] });
 });

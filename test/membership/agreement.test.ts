@@ -22,7 +22,7 @@ function worldOf(memberCount: number): {
 const DONE = { said: 'done', isRefused: false };
 
 t.test('of one epoch there is one configuration, and in the end everybody can change it', async (t) => {
-  for (let seed = 1; seed <= RUNS; seed++) t.same(await agree(seed), [], `seed ${seed}`);
+  for (let seed = 1; seed <= RUNS; seed++) t.strictSame(await agree(seed), [], `seed ${seed}`);
 });
 
 t.test('who is asked to leave leaves, also when the answer of a keeper is lost', async (t) => {
@@ -35,7 +35,7 @@ t.test('who is asked to leave leaves, also when the answer of a keeper is lost',
   await world.pass((step) => step !== 'message b a');
   world.lose(a, b);
   await world.pass(ALL);
-  t.same(await leaving, DONE);
+  t.strictSame(await leaving, DONE);
 });
 
 t.test('a change that a keeper may have accepted is not said to be refused', async (t) => {
@@ -52,7 +52,7 @@ t.test('a change that a keeper may have accepted is not said to be refused', asy
     const { said, isRefused } = await changing;
     t.equal(isRefused, !isOffered, said);
     b.start();
-    t.same((await Promise.all([a.change({ change: 'pause' }), world.pass(ALL)]))[0], DONE);
+    t.strictSame((await Promise.all([a.change({ change: 'pause' }), world.pass(ALL)]))[0], DONE);
     t.equal(a.config?.copyRate, isOffered ? 5000 : undefined);
   }
 });
@@ -65,7 +65,7 @@ t.test('what is decided takes effect though the one that proposed it cannot stor
   await world.pass(ALL);
   const { said, isRefused } = await changing;
   t.notOk(isRefused, said);
-  t.same([b.config?.copyRate, c.config?.copyRate], [5000, 5000]);
+  t.strictSame([b.config?.copyRate, c.config?.copyRate], [5000, 5000]);
 });
 
 t.test('when all keepers are gone for good, those that are left go on', async (t) => {
@@ -74,7 +74,7 @@ t.test('when all keepers are gone for good, those that are left go on', async (t
   for (const name of gone) world.loseDisk(machines[name]);
   const removing = machines.d.change({ change: 'remove', names: gone, acceptLoss: true, force: true });
   await world.pass(ALL);
-  t.same(await removing, DONE);
+  t.strictSame(await removing, DONE);
 });
 
 t.test('who comes in the place of one that is gone is a keeper like that one', async (t) => {
@@ -87,11 +87,14 @@ t.test('who comes in the place of one that is gone is a keeper like that one', a
     void machine.join(a);
   }
   await world.pass(ALL);
-  t.same(
+  t.strictSame(
     a.config?.members.map(({ identity }) => identity),
     ['a0', 'b1', 'c0'],
   );
-  t.match(a.program?.agreement.electorate(a.config!, [members[1]!]), { names: ['a', 'b', 'c'], needed: 2 });
+  t.matchStrict(a.program?.agreement.electorate(a.config!, [members[1]!]), {
+    names: ['a', 'b', 'c'],
+    needed: 2,
+  });
 });
 
 t.test('a member that is removed as dead has come back meanwhile, as another node', async (t) => {
@@ -107,7 +110,7 @@ t.test('a member that is removed as dead has come back meanwhile, as another nod
   await world.pass((step) => step !== 'timer a');
   t.ok(c.isIn(a.config));
   await world.pass(ALL);
-  t.same(await removing, {
+  t.strictSame(await removing, {
     said: 'another node has just taken the place of c, and is running',
     isRefused: true,
   });

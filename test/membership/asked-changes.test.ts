@@ -19,8 +19,8 @@ t.test('a field that means nothing in this change is refused', async (t) => {
     'BAD_REQUEST: a change "throttle" has bytesPerSecond, force, not "bytes"',
     'members would copy as fast as they can',
   );
-  t.match(outcome(askedChange, { change: 'leave', name: 'n2', forced: true }), /not "forced"$/);
-  t.match(outcome(imaginedJoin, { change: 'join', name: 'n4', wieght: 2 }), /not "wieght"$/);
+  t.matchStrict(outcome(askedChange, { change: 'leave', name: 'n2', forced: true }), /not "forced"$/);
+  t.matchStrict(outcome(imaginedJoin, { change: 'join', name: 'n4', wieght: 2 }), /not "wieght"$/);
 });
 
 t.test('what there is is taken, and what is not said counts for nothing', async (t) => {

@@ -21,7 +21,7 @@ t.test('one that is dead for long is removed, whoever it was', async (t) => {
   ] as const) {
     cluster.crash(dead);
     await cluster.run(AFTER_MS - 5000);
-    t.match(await membersOf(cluster, 'c'), dead, 'not before its time');
+    t.matchStrict(await membersOf(cluster, 'c'), dead, 'not before its time');
     await cluster.run(30_000);
     t.equal(await membersOf(cluster, 'c'), left);
   }

@@ -31,7 +31,7 @@ function configOf(weights: readonly number[], numbers: Partial<ClusterConfig> = 
 }
 
 t.test('a majority is more than half', async (t) => {
-  t.same([1, 2, 3, 4, 5, 6, 7].map(majority), [1, 2, 2, 3, 3, 4, 4]);
+  t.strictSame([1, 2, 3, 4, 5, 6, 7].map(majority), [1, 2, 2, 3, 3, 4, 4]);
 });
 
 t.test('replicas and quorums are bounded by the members that own data', async (t) => {
@@ -60,7 +60,7 @@ t.test('names', async (t) => {
   for (const name of ['a', 'n1', 'rack-1.node_2', 'A'.repeat(64)])
     t.equal(nameProblem(name), undefined, name);
   for (const name of ['', ' ', 'a b', 'ä', 'a/b', 'a\n', 'A'.repeat(65)]) {
-    t.match(nameProblem(name), JSON.stringify(name).slice(0, 10), name);
+    t.matchStrict(nameProblem(name), JSON.stringify(name).slice(0, 10), name);
   }
 });
 
@@ -81,11 +81,11 @@ t.test('addresses', async (t) => {
     '[]:1',
     'a:1\n',
   ];
-  for (const address of bad) t.match(addressProblem(address), 'HOST:PORT', address);
+  for (const address of bad) t.matchStrict(addressProblem(address), 'HOST:PORT', address);
 });
 
 t.test('a configuration survives the wire', async (t) => {
-  t.same(parseConfig(decodeBody(encodeBody(CONFIG))), CONFIG);
+  t.strictSame(parseConfig(decodeBody(encodeBody(CONFIG))), CONFIG);
 });
 
 t.test('fields that are not known are dropped, so that a later version may add some', async (t) => {
@@ -94,11 +94,11 @@ t.test('fields that are not known are dropped, so that a later version may add s
     more: 1,
     members: CONFIG.members.map((member) => ({ ...member, colour: 'red' })),
   };
-  t.same(parseConfig(decodeBody(encodeBody(later))), CONFIG);
+  t.strictSame(parseConfig(decodeBody(encodeBody(later))), CONFIG);
 });
 
 t.test('a member with something wrong is refused', async (t) => {
-  t.same(parseMember(decodeBody(encodeBody(MEMBER))), MEMBER);
+  t.strictSame(parseMember(decodeBody(encodeBody(MEMBER))), MEMBER);
   const wrong: [string, unknown[]][] = [
     ['name', ['', 'a b', 5, null, undefined]],
     ['address', ['nowhere', '', 7400, undefined]],
@@ -111,7 +111,8 @@ t.test('a member with something wrong is refused', async (t) => {
       t.equal(parseMember({ ...MEMBER, [field]: value }), undefined, `${field} ${value}`);
   }
   t.equal(parseMember(undefined), undefined);
-  for (const weight of [0, 0.25, 100]) t.same(parseMember({ ...MEMBER, weight }), { ...MEMBER, weight });
+  for (const weight of [0, 0.25, 100])
+    t.strictSame(parseMember({ ...MEMBER, weight }), { ...MEMBER, weight });
 });
 
 t.test('a configuration with something wrong is refused', async (t) => {

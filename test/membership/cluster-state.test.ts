@@ -97,7 +97,11 @@ t.test('what a keeper has said survives a restart, and is over with its epoch', 
   await storage.finish();
   await casting;
   const restarted = stateOn(storage);
-  t.same(restarted.vote, { epoch: 4, promised: BALLOT, accepted: { ballot: BALLOT, config: config(4) } });
+  t.strictSame(restarted.vote, {
+    epoch: 4,
+    promised: BALLOT,
+    accepted: { ballot: BALLOT, config: config(4) },
+  });
   const adopting = restarted.adopt(config(4));
   await storage.finish();
   await adopting;
@@ -109,8 +113,8 @@ t.test('an identity is made once, and belongs to one name', async (t) => {
   const storage = new SlowStorage();
   const loading = loadIdentity(storage, 'a', () => 'first');
   await storage.finish();
-  t.same(await loading, { identity: { name: 'a', id: 'first' }, isNew: true });
-  t.same(await loadIdentity(storage, 'a', () => 'second'), {
+  t.strictSame(await loading, { identity: { name: 'a', id: 'first' }, isNew: true });
+  t.strictSame(await loadIdentity(storage, 'a', () => 'second'), {
     identity: { name: 'a', id: 'first' },
     isNew: false,
   });
@@ -170,7 +174,7 @@ t.test('the stored name is valid for older versions at level 1 only', async (t) 
     return decodeBody(storage.read('identity')!)!;
   };
   t.strictSame(await storedAt(1), identity);
-  t.match(nameProblem(String((await storedAt(2)).name)), /upgrade kvd/);
+  t.matchStrict(nameProblem(String((await storedAt(2)).name)), /upgrade kvd/);
   t.strictSame(await loadIdentity(storage, 'a', () => 'new'), { identity, isNew: false });
   await t.rejects(
     loadIdentity(storage, 'b', () => 'new'),

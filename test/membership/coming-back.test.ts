@@ -92,8 +92,8 @@ for (const [what, cut] of Object.entries(CUTS)) {
     const tookMs = await reconciledMs(cluster);
     t.ok(tookMs < 6000, `${tookMs} ms`);
     await cluster.run(40_000);
-    t.same(await accusations(cluster), [], 'and it stays so');
-    t.same(faulty, [], 'nobody is condemned by what the other side says');
+    t.strictSame(await accusations(cluster), [], 'and it stays so');
+    t.strictSame(faulty, [], 'nobody is condemned by what the other side says');
   });
 }
 
@@ -118,8 +118,8 @@ t.test('the side that waits to be called dials itself in the end', async (t) => 
   await cluster.run(8000);
   t.not((await states(cluster, 'b')).a, 'alive');
   await cluster.linked();
-  t.same(await states(cluster, 'a'), { b: 'alive' });
+  t.strictSame(await states(cluster, 'a'), { b: 'alive' });
   cluster.network.reset('a', 'b');
   await cluster.run(15_000);
-  t.same(await states(cluster, 'b'), { a: 'alive' });
+  t.strictSame(await states(cluster, 'b'), { a: 'alive' });
 });

@@ -76,8 +76,8 @@ t.test('one member each second, each once in a round; all is well', async (t) =>
   await rig.clock.advanceAsync(29_000);
   const probed = rig.asked.filter(({ what }) => what.startsWith('PROBE ')).map(({ what }) => what.slice(6));
   for (let i = 0; i + 3 <= 27; i += 3)
-    t.same(probed.slice(i, i + 3).sort(), ['b', 'c', 'd'], `round ${i / 3}`);
-  t.same(rig.changes, []);
+    t.strictSame(probed.slice(i, i + 3).sort(), ['b', 'c', 'd'], `round ${i / 3}`);
+  t.strictSame(rig.changes, []);
   t.equal(rig.detector.health.multiplier, 1);
 });
 
@@ -90,17 +90,17 @@ t.test('no answer: after 500 ms three others are asked, after 1 s it is suspect,
   await rig.clock.advanceAsync(6500);
   const first = rig.asked.find(({ what }) => what === 'PROBE b')!.at;
   const helpers = rig.asked.filter(({ what }) => what.startsWith('PROBE_REQUEST'));
-  t.same(
+  t.strictSame(
     helpers.slice(0, 3).map(({ at }) => Math.round(at - first)),
     [500, 500, 500],
   );
-  t.match(helpers[0]?.body, { target: 'b', timeoutMs: 400 });
+  t.matchStrict(helpers[0]?.body, { target: 'b', timeoutMs: 400 });
   t.equal(new Set(helpers.slice(0, 3).map(({ what }) => what)).size, 3);
-  t.match(rig.changes[0], { name: 'b', state: 'suspect', before: 'alive', by: ['a'] });
+  t.matchStrict(rig.changes[0], { name: 'b', state: 'suspect', before: 'alive', by: ['a'] });
   await rig.clock.advanceAsync(6500);
-  t.match(rig.changes[1], { name: 'b', state: 'faulty', before: 'suspect' });
+  t.matchStrict(rig.changes[1], { name: 'b', state: 'faulty', before: 'suspect' });
   t.equal(rig.changes.length, 2);
-  t.same(rig.healthAtChange, [1, 1], 'the helpers have said that it is not us');
+  t.strictSame(rig.healthAtChange, [1, 1], 'the helpers have said that it is not us');
 });
 
 t.test('an answer through any helper is enough, and so is an error of the member', async (t) => {
@@ -113,7 +113,7 @@ t.test('an answer through any helper is enough, and so is an error of the member
   await rig.clock.advanceAsync(20_000);
   t.ok(rig.count('PROBE_REQUEST d') >= 3);
   t.equal(rig.count('PROBE_REQUEST') % 2, 0, 'never for c');
-  t.same(rig.changes, []);
+  t.strictSame(rig.changes, []);
 });
 
 t.test('silent helpers say that the fault may be ours', async (t) => {
@@ -141,7 +141,7 @@ t.test(
     rig.detector.onLinkUp('b', true);
     await rig.clock.advanceAsync(5000);
     t.ok(rig.count('PUSH_PULL b') > 0);
-    t.same(rig.changes, []);
+    t.strictSame(rig.changes, []);
     rig.down.add('b');
     rig.detector.onLinkDown('b');
     await rig.clock.advanceAsync(499);
@@ -161,14 +161,14 @@ t.test('confirmations shorten a suspicion; whoever hears of one looks for himsel
   const before = rig.count('PROBE b');
   await rig.detector.onGossip('c', { claims: [claim('b', 'suspect', 0, ['c'])] });
   t.equal(rig.count('PROBE b'), before + 1);
-  t.match(
+  t.matchStrict(
     rig.asked.find(({ what }) => what === 'PROBE b')?.body,
     { claims: [{ name: 'b', state: 'suspect' }] },
     'b is told',
   );
   await rig.detector.onGossip('d', { claims: [claim('b', 'suspect', 0, ['d'])] });
   await rig.clock.advanceAsync(501);
-  t.same(rig.detector.record('b')?.claim.by, ['a', 'c', 'd']);
+  t.strictSame(rig.detector.record('b')?.claim.by, ['a', 'c', 'd']);
   t.equal(rig.count('GOSSIP') > 0, true);
   await rig.clock.advanceAsync(1000);
   t.equal(rig.state('b'), 'suspect', 'after 1.5 s');
@@ -180,17 +180,17 @@ t.test('an accusation is refuted with a higher incarnation, at once, and stored'
   const rig = new Rig(['b', 'c']);
   await rig.clock.advanceAsync(10);
   const answer = await rig.detector.onPushPull('b', { claims: [claim('a', 'faulty', 7)] });
-  t.same(rig.stored, [8]);
-  t.match((answer.claims as Body[])[0], { name: 'a', incarnation: 8, state: 'alive' });
+  t.strictSame(rig.stored, [8]);
+  t.matchStrict((answer.claims as Body[])[0], { name: 'a', incarnation: 8, state: 'alive' });
   t.equal(rig.detector.health.multiplier, 2, 'somebody did not hear us');
   await rig.clock.advanceAsync(1);
-  t.match(rig.asked.filter(({ what }) => what.startsWith('GOSSIP')).length, 2);
+  t.matchStrict(rig.asked.filter(({ what }) => what.startsWith('GOSSIP')).length, 2);
   await rig.detector.onGossip('b', { claims: [claim('a', 'suspect', 7, ['c'])] });
-  t.same(rig.stored, [8], 'an older accusation has been answered');
+  t.strictSame(rig.stored, [8], 'an older accusation has been answered');
   await rig.detector.onGossip('b', { claims: [claim('a', 'suspect', 2 ** 30, ['c'])] });
-  t.same([rig.stored, rig.implausible], [[8], ['a by b']]);
+  t.strictSame([rig.stored, rig.implausible], [[8], ['a by b']]);
   await rig.detector.onGossip('b', { claims: [{ ...claim('a', 'faulty', 9), identity: 'another' }] });
-  t.same(rig.stored, [8], 'that was somebody else');
+  t.strictSame(rig.stored, [8], 'that was somebody else');
 });
 
 t.test('refuted in time, a suspicion is over; what a probe finds of before does not count', async (t) => {
@@ -214,7 +214,7 @@ t.test(
     rig.answer = () => 'silence';
     rig.down.add('c');
     await rig.detector.onGossip('d', { claims: [claim('b', 'faulty', 0), claim('c', 'faulty', 0)] });
-    t.same([rig.state('b'), rig.state('c')], ['suspect', 'faulty']);
+    t.strictSame([rig.state('b'), rig.state('c')], ['suspect', 'faulty']);
     await rig.detector.onGossip('d', { claims: [claim('b', 'faulty', 0)] });
     t.equal(rig.state('b'), 'suspect', 'said twice too');
     const other = new Rig(['b', 'c', 'd']);
@@ -239,7 +239,7 @@ t.test('a late timer voids what is under way, and the clocks of suspicions stand
   rig.detector.onLag(lateMs);
   t.equal(rig.detector.health.multiplier, 2);
   await rig.clock.advanceAsync(1050);
-  t.same(
+  t.strictSame(
     rig.detector.record('b')?.claim,
     claim('b', 'suspect', 0, ['c']),
     'the probe that was running says nothing',
@@ -252,15 +252,15 @@ t.test('a relay answers for the member, or says in time that it could not', asyn
   rig.answer = (name, type) => (name === 'c' ? 'silence' : wellOf(type));
   rig.down.add('d');
   const ask = (target: string) => rig.detector.onProbeRequest('b', { target, timeoutMs: 400, claims: [] });
-  t.same(await ask('b'), { isAnswered: true, incarnation: 1 });
-  t.same(await ask('d'), { isAnswered: false });
+  t.strictSame(await ask('b'), { isAnswered: true, incarnation: 1 });
+  t.strictSame(await ask('d'), { isAnswered: false });
   const waiting = ask('c');
   await rig.clock.advanceAsync(401);
-  t.same(await waiting, { isAnswered: false });
+  t.strictSame(await waiting, { isAnswered: false });
   await t.rejects(ask('x'), { code: 'BAD_REQUEST' });
   const open = ask('c');
   rig.detector.stop();
-  t.same(await open, { isAnswered: false }, 'stopping ends it');
+  t.strictSame(await open, { isAnswered: false }, 'stopping ends it');
   t.equal(rig.clock.pendingTimers, 0);
 });
 
@@ -271,14 +271,18 @@ t.test('faulty members are asked again as soon as there is a link; news goes to 
   await rig.clock.advanceAsync(1000);
   const isOfB = ({ claims }: Body) => (claims as Body[]).some(({ name }) => name === 'b');
   const told = rig.asked.filter(({ what, body }) => what.startsWith('GOSSIP') && isOfB(body));
-  t.same([...new Set(told.map(({ what }) => what))].sort(), ['GOSSIP c', 'GOSSIP d', 'GOSSIP e']);
+  t.strictSame([...new Set(told.map(({ what }) => what))].sort(), ['GOSSIP c', 'GOSSIP d', 'GOSSIP e']);
   t.ok(told.length <= 4, `${told.length} times`);
   rig.down.delete('b');
   const before = rig.asked.length;
   await rig.clock.advanceAsync(8000);
   const probes = rig.asked.slice(before).filter(({ what }) => what === 'PROBE b');
   t.ok(probes.length >= 1);
-  t.match(probes[0]?.body, { claims: [{ name: 'b', state: 'faulty' }] }, 'and told, so that it can object');
+  t.matchStrict(
+    probes[0]?.body,
+    { claims: [{ name: 'b', state: 'faulty' }] },
+    'and told, so that it can object',
+  );
   t.equal(rig.state('b'), 'alive', 'it answered with a higher incarnation');
   t.equal(rig.count(typeName(GOSSIP)) < 40, true);
 });

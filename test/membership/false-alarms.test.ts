@@ -41,10 +41,10 @@ for (const pauseMs of [10_000, 2000]) {
       }
       cluster.resume(sleeper);
       await cluster.run(3000);
-      t.same(await accusations(cluster), [], `seed ${seed}: 3 s later`);
+      t.strictSame(await accusations(cluster), [], `seed ${seed}: 3 s later`);
       await cluster.run(10_000);
-      t.same(await accusations(cluster), [], `seed ${seed}: 13 s later`);
-      t.same(
+      t.strictSame(await accusations(cluster), [], `seed ${seed}: 13 s later`);
+      t.strictSame(
         faulty.filter(({ by, of }) => by === sleeper || of !== sleeper),
         [],
         `seed ${seed}: wrongly condemned`,
@@ -64,12 +64,12 @@ t.test('a suspicion that is under way when its holder stands still goes on where
     await cluster.run(8000);
     cluster.resume('a');
     await cluster.run(3000);
-    t.same(
+    t.strictSame(
       faulty.filter(({ by }) => by === 'a'),
       [],
       `seed ${seed}`,
     );
-    t.same(await accusations(cluster), [], `seed ${seed}`);
+    t.strictSame(await accusations(cluster), [], `seed ${seed}`);
   }
 });
 
@@ -85,11 +85,11 @@ t.test('a tenth of the messages late, for a minute: nobody is condemned', async 
       }
       await cluster.run(200);
     }
-    t.same(faulty, [], `seed ${seed}`);
+    t.strictSame(faulty, [], `seed ${seed}`);
     for (const one of NODES)
       for (const other of NODES) if (one < other) cluster.network.setDelay(one, other, undefined);
     await cluster.run(3000);
-    t.same(await accusations(cluster), [], `seed ${seed}`);
+    t.strictSame(await accusations(cluster), [], `seed ${seed}`);
   }
 });
 
@@ -111,10 +111,10 @@ t.test(
         cluster.resume('d');
         await cluster.run(200);
       }
-      t.same(faulty, [], `seed ${seed}`);
+      t.strictSame(faulty, [], `seed ${seed}`);
       for (const name of ['b', 'd']) cluster.machine(name).clock.lagMs = 0;
       await cluster.run(5000);
-      t.same(await accusations(cluster), [], `seed ${seed}`);
+      t.strictSame(await accusations(cluster), [], `seed ${seed}`);
     }
   },
 );

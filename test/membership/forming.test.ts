@@ -20,7 +20,7 @@ t.test('a founder is a cluster of its own', async (t) => {
   const client = cluster.client('a');
   t.equal(brief(await cluster.until(client.set('k', 'v'))), 'done');
   t.equal(brief(await cluster.until(client.get('k'))), 'v');
-  t.match(await cluster.status('a'), {
+  t.matchStrict(await cluster.status('a'), {
     state: 'serving',
     epoch: 1,
     replicas: 3,
@@ -34,15 +34,15 @@ t.test('a founder is a cluster of its own', async (t) => {
 t.test('two nodes: both replicas for everything, one cannot write alone', async (t) => {
   const cluster = await Cluster.formed({ nodes: ['a', 'b'] });
   t.equal(brief(await cluster.until(cluster.client('a').set('k', 'v'))), 'done');
-  t.same(cluster.storedValues('k'), ['v', 'v']);
-  t.match(await cluster.status('b'), {
+  t.strictSame(cluster.storedValues('k'), ['v', 'v']);
+  t.matchStrict(await cluster.status('b'), {
     effectiveReplicas: 2,
     writeQuorum: 2,
     underReplicated: true,
   });
   cluster.crash('b');
   await cluster.run(20);
-  t.match(await cluster.until(cluster.client('a').set('k', 'w')), {
+  t.matchStrict(await cluster.until(cluster.client('a').set('k', 'w')), {
     code: 'QUORUM_UNAVAILABLE',
     definite: true,
   });
@@ -74,7 +74,7 @@ t.test('joins at the same moment, asked of different members, all take effect', 
     await cluster.until(Promise.all(['c', 'd', 'e', 'f'].map((name) => cluster.start(name))));
     await cluster.linked();
     for (const name of cluster.names) {
-      t.same(await members(cluster, name), ['a', 'b', 'c', 'd', 'e', 'f'], `seed ${seed}: ${name}`);
+      t.strictSame(await members(cluster, name), ['a', 'b', 'c', 'd', 'e', 'f'], `seed ${seed}: ${name}`);
       t.equal(
         brief(await cluster.until(cluster.client(name).set(`k-${name}`, 'v'))),
         'done',
@@ -107,7 +107,7 @@ t.test('the answer to a JOIN is lost: asked again, it is the same member', async
   cluster.heal();
   await cluster.until(starting);
   await cluster.linked();
-  for (const name of cluster.names) t.same(await members(cluster, name), ['a', 'b', 'c']);
+  for (const name of cluster.names) t.strictSame(await members(cluster, name), ['a', 'b', 'c']);
 });
 
 t.test('a question that comes late takes the place of nobody who was let in since', async (t) => {
@@ -135,7 +135,7 @@ t.test('a node that crashes while it joins comes back as the same member', async
   await cluster.restart('c');
   await cluster.linked();
   await cluster.settled();
-  t.same(await members(cluster, 'c'), ['a', 'b', 'c']);
+  t.strictSame(await members(cluster, 'c'), ['a', 'b', 'c']);
 });
 
 t.test(
@@ -150,7 +150,7 @@ t.test(
     await cluster.run(100);
     cluster.add('c3', { name: 'c', weight: 2 });
     await cluster.until(cluster.start('c3'));
-    t.same(await members(cluster, 'a'), ['a', 'b', 'c']);
+    t.strictSame(await members(cluster, 'a'), ['a', 'b', 'c']);
     t.equal((await cluster.status('a')).epoch, Number(epoch) + 1, 'one more change');
   },
 );
@@ -197,7 +197,7 @@ t.test('one of two members is down: joining waits for it, and then succeeds', as
   t.ok(cluster.log.some((line) => line.startsWith('c ') && line.includes('waiting to join')));
   await cluster.restart('a');
   await cluster.until(starting);
-  t.same(await members(cluster, 'c'), ['a', 'b', 'c']);
+  t.strictSame(await members(cluster, 'c'), ['a', 'b', 'c']);
 });
 
 t.test(
@@ -211,7 +211,7 @@ t.test(
     await cluster.until(cluster.start('b'));
     await cluster.eventually(async () => (await members(cluster, 'b')).includes('d'));
     await cluster.linked();
-    t.same(await members(cluster, 'b'), ['a', 'b', 'c', 'd']);
+    t.strictSame(await members(cluster, 'b'), ['a', 'b', 'c', 'd']);
   },
 );
 
@@ -223,6 +223,6 @@ t.test('the configuration reaches a member that was down when it changed', async
   await cluster.restart('c');
   await cluster.linked();
   await cluster.settled();
-  t.same(await members(cluster, 'c'), ['a', 'b', 'c', 'd']);
+  t.strictSame(await members(cluster, 'c'), ['a', 'b', 'c', 'd']);
   t.equal(brief(await cluster.until(cluster.client('c').set('k', 'v'))), 'done');
 });

@@ -8,14 +8,14 @@ t.test('news goes out so many times, least told first', async (t) => {
   const queue = new GossipQueue();
   queue.add('a');
   queue.add('b');
-  t.same(queue.take(1, 3), ['a']);
-  t.same(queue.take(1, 3), ['b'], 'the other one has been told less often');
+  t.strictSame(queue.take(1, 3), ['a']);
+  t.strictSame(queue.take(1, 3), ['b'], 'the other one has been told less often');
   queue.add('c');
-  t.same(queue.take(2, 3), ['c', 'a']);
-  t.same(queue.take(9, 3), ['b', 'c', 'a']);
-  t.same(queue.take(9, 3), ['b', 'c']);
+  t.strictSame(queue.take(2, 3), ['c', 'a']);
+  t.strictSame(queue.take(9, 3), ['b', 'c', 'a']);
+  t.strictSame(queue.take(9, 3), ['b', 'c']);
   t.equal(queue.size, 0);
-  t.same(queue.take(9, 3), []);
+  t.strictSame(queue.take(9, 3), []);
 });
 
 t.test('newer news of a member takes the place of what is still to be told of it', async (t) => {
@@ -25,7 +25,7 @@ t.test('newer news of a member takes the place of what is still to be told of it
   queue.take(9, 3);
   queue.add('a');
   t.equal(queue.size, 1);
-  for (let i = 0; i < 3; i++) t.same(queue.take(9, 3), ['a']);
+  for (let i = 0; i < 3; i++) t.strictSame(queue.take(9, 3), ['a']);
   t.equal(queue.size, 0);
   queue.add('a');
   queue.remove('a');
@@ -39,7 +39,7 @@ t.test('a rotation: everybody once before anybody twice, in changing order', asy
   const rounds = new Set<string>();
   for (let round = 0; round < 20; round++) {
     const seen = names.map(() => rotation.next(() => true)!);
-    t.same([...seen].sort(), names);
+    t.strictSame([...seen].sort(), names);
     rounds.add(seen.join(''));
   }
   t.ok(rounds.size > 10, `${rounds.size} orders`);
@@ -63,5 +63,5 @@ t.test('a rotation: the unfit are passed over, newcomers come up, those that lef
   );
   rotation.update(['b', 'd']);
   const seen = Array.from({ length: 12 }, () => rotation.next(() => true)!);
-  t.same([...new Set(seen)].sort(), ['b', 'd']);
+  t.strictSame([...new Set(seen)].sort(), ['b', 'd']);
 });

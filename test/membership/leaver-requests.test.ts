@@ -25,11 +25,11 @@ t.test('requests under way at a member that leaves are carried out', async (t) =
     const written = new Map<string, string>();
     const asking = Promise.all(KEYS.map((key) => ask(cluster.client('b'), key, written)));
     t.equal(await cluster.change('a', 'leave', { name: 'b' }), 'done');
-    t.same((await cluster.until(asking)).flat(), [], `seed ${seed}`);
+    t.strictSame((await cluster.until(asking)).flat(), [], `seed ${seed}`);
     await cluster.eventually(async () => (await cluster.status('b')).state === 'removed');
     const other = cluster.client('c');
     const read = await cluster.until(Promise.all(KEYS.map((key) => other.get(key))));
-    t.same(read.map(brief), [...KEYS.map((key) => written.get(key))], 'and what was done is there');
+    t.strictSame(read.map(brief), [...KEYS.map((key) => written.get(key))], 'and what was done is there');
   }
 });
 
@@ -61,9 +61,9 @@ t.test('requests under way at a node that is disowned are refused, or their outc
   cluster.heal();
   await cluster.eventually(async () => (await cluster.status('b')).state === 'removed');
   const problems = (await cluster.until(asking)).flat();
-  t.same(
+  t.strictSame(
     problems.filter((problem) => !/QUORUM_|NOT_A_MEMBER/.test(problem)),
     [],
   );
-  t.same([...written], [], 'b acknowledges nothing');
+  t.strictSame([...written], [], 'b acknowledges nothing');
 });

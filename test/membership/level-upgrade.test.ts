@@ -226,7 +226,7 @@ t.test('an older version on a backup from before the rise gets no link in either
     identity: id,
     clusterId: storedConfig(cluster, 'a')!.clusterId,
   };
-  t.match(await cluster.until(cluster.client('c').call(HELLO, hello)), {
+  t.matchStrict(await cluster.until(cluster.client('c').call(HELLO, hello)), {
     code: 'PROTOCOL',
     message: /feature level 2.*upgrade kvd on b/,
   });

@@ -49,7 +49,7 @@ t.test('the higher incarnation holds, then the worse state, then both suspicions
     ['suspect 1 a,b,c,e', 'suspect 1 d', 'suspect 1 a,b,c,d'],
   ];
   for (const [held, heard, after] of cases) {
-    t.same(merge(claim(held), claim(heard)), claim(after), `${held}, then ${heard}`);
+    t.strictSame(merge(claim(held), claim(heard)), claim(after), `${held}, then ${heard}`);
   }
 });
 
@@ -72,9 +72,9 @@ const anyClaim = fc
 t.test('merging is commutative, associative and idempotent: the order of news does not matter', async (t) => {
   fc.assert(
     fc.property(anyClaim, anyClaim, anyClaim, (a, b, c) => {
-      t.same(merge(a, b), merge(b, a));
-      t.same(merge(merge(a, b), c), merge(a, merge(b, c)));
-      t.same(merge(merge(a, b), b), merge(a, b));
+      t.strictSame(merge(a, b), merge(b, a));
+      t.strictSame(merge(merge(a, b), c), merge(a, merge(b, c)));
+      t.strictSame(merge(merge(a, b), b), merge(a, b));
       t.equal(merge(a, a), a);
       t.ok(merge(a, b).by.length <= SUSPECTORS_MAX);
     }),
@@ -105,9 +105,9 @@ t.test('a table: claims of strangers and of other identities count for nothing',
   table.update([{ name: 'x', identity: 'i' }], MOMENT);
   t.equal(table.hear({ ...claim('faulty 1'), name: 'y' }, LATER).what, 'nothing');
   t.equal(table.hear({ ...claim('faulty 1'), identity: 'other' }, LATER).what, 'nothing');
-  t.match(table.get('x'), { claim: claim('alive 0'), sinceMs: 1000 });
-  t.same(table.hear(claim('faulty 1'), LATER), { what: 'news', before: 'alive' });
-  t.match(table.get('x'), { claim: claim('faulty 1'), sinceMs: 3000 });
+  t.matchStrict(table.get('x'), { claim: claim('alive 0'), sinceMs: 1000 });
+  t.strictSame(table.hear(claim('faulty 1'), LATER), { what: 'news', before: 'alive' });
+  t.matchStrict(table.get('x'), { claim: claim('faulty 1'), sinceMs: 3000 });
 });
 
 t.test('a table: another identity under the name starts anew, and so does nobody else', async (t) => {
@@ -116,9 +116,9 @@ t.test('a table: another identity under the name starts anew, and so does nobody
   table.update([{ name: 'x', identity: 'i' }, y, { name: 'z', identity: 'k' }], MOMENT);
   table.hear(claim('faulty 5'), MOMENT);
   table.hear({ ...claim('suspect 6 x'), ...y }, MOMENT);
-  t.same(table.update([{ name: 'x', identity: 'new' }, y], LATER), ['x', 'z']);
-  t.match(table.get('x')?.claim, { incarnation: 0, state: 'alive', identity: 'new' });
-  t.match(table.get('y')?.claim, { incarnation: 6, state: 'suspect' });
+  t.strictSame(table.update([{ name: 'x', identity: 'new' }, y], LATER), ['x', 'z']);
+  t.matchStrict(table.get('x')?.claim, { incarnation: 0, state: 'alive', identity: 'new' });
+  t.matchStrict(table.get('y')?.claim, { incarnation: 6, state: 'suspect' });
   t.equal(table.get('z'), undefined);
 });
 
@@ -126,11 +126,19 @@ t.test('a table: since when, and when a suspicion began', async (t) => {
   const table = new MemberTable();
   table.update([{ name: 'x', identity: 'i' }], MOMENT);
   table.hear(claim('suspect 1 a'), MOMENT);
-  t.match(table.get('x'), { sinceMs: 1000, suspectedAtMs: 900 });
+  t.matchStrict(table.get('x'), { sinceMs: 1000, suspectedAtMs: 900 });
   table.hear(claim('suspect 1 b'), LATER);
-  t.match(table.get('x'), { sinceMs: 1000, suspectedAtMs: 900 }, 'a confirmation does not begin it again');
+  t.matchStrict(
+    table.get('x'),
+    { sinceMs: 1000, suspectedAtMs: 900 },
+    'a confirmation does not begin it again',
+  );
   table.hear(claim('suspect 2 b'), LATER);
-  t.match(table.get('x'), { sinceMs: 1000, suspectedAtMs: 2900 }, 'of a new incarnation it is a new one');
+  t.matchStrict(
+    table.get('x'),
+    { sinceMs: 1000, suspectedAtMs: 2900 },
+    'of a new incarnation it is a new one',
+  );
 });
 
 t.test('a table: an implausible incarnation is refused, but a member knows its own', async (t) => {
@@ -144,6 +152,6 @@ t.test('a table: an implausible incarnation is refused, but a member knows its o
   t.equal(table.hearFromItself('x', far, MOMENT).what, 'nothing', 'being there does not refute');
   t.equal(table.hearFromItself('x', far - 1, MOMENT).what, 'nothing');
   t.equal(table.hearFromItself('x', 3, MOMENT).what, 'news', 'far below: what was known cannot be right');
-  t.match(table.get('x')?.claim, { incarnation: 3, state: 'alive' });
+  t.matchStrict(table.get('x')?.claim, { incarnation: 3, state: 'alive' });
   t.equal(table.hearFromItself('x', INCARNATION_MAX + 1, MOMENT).what, 'refused');
 });

@@ -15,9 +15,9 @@ t.test('all members together', async (t) => {
     said('c', { slots: 0, slotsLeft: 0, slotsLater: 100, bytesLeft: null, bytesPerSecond: 0, etaMs: null }),
     { name: 'd', move: undefined },
   ]);
-  t.match(progress, { parts: 16, partsMoved: 3, slots: 1000, slotsLeft: 500, slotsLater: 100 });
-  t.match(progress, { bytesCopied: 5e6, bytesLeft: 6e6, bytesPerSecond: 1e6, etaMs: 6000 });
-  t.match(progress, { waitsFor: 'b to copy its share', problems: [] });
+  t.matchStrict(progress, { parts: 16, partsMoved: 3, slots: 1000, slotsLeft: 500, slotsLater: 100 });
+  t.matchStrict(progress, { bytesCopied: 5e6, bytesLeft: 6e6, bytesPerSecond: 1e6, etaMs: 6000 });
+  t.matchStrict(progress, { waitsFor: 'b to copy its share', problems: [] });
 });
 
 t.test('what nobody knows is null, and what a node of another kind says does no harm', async (t) => {
@@ -27,8 +27,8 @@ t.test('what nobody knows is null, and what a node of another kind says does no 
     bytesPerSecond: 0,
     problem: 'no owner answers',
   });
-  t.match(moveProgress([waiting]), { bytesLeft: null, etaMs: null, problems: ['a: no owner answers'] });
-  t.match(moveProgress([{ name: 'a', move: { slots: 'many' } }]), { parts: 0, slots: 0, bytesLeft: 0 });
+  t.matchStrict(moveProgress([waiting]), { bytesLeft: null, etaMs: null, problems: ['a: no owner answers'] });
+  t.matchStrict(moveProgress([{ name: 'a', move: { slots: 'many' } }]), { parts: 0, slots: 0, bytesLeft: 0 });
   t.equal(moveProgress([{ name: 'a', move: undefined }]), undefined);
 });
 
@@ -41,5 +41,5 @@ t.test('wishes', async (t) => {
     member('d', { weight: 0, goal: { weight: 2, zone: '' } }),
     member('e', { goal: { weight: 1, zone: 'east' } }),
   ];
-  t.same(wishesOf(members), ['b leaves', 'c is removed', 'd gets weight 2', 'e zone east']);
+  t.strictSame(wishesOf(members), ['b leaves', 'c is removed', 'd gets weight 2', 'e zone east']);
 });

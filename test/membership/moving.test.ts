@@ -66,7 +66,7 @@ t.test('nodes join one that holds data, and nobody notices', async (t) => {
     await cluster.until(cluster.start(name));
   }
   await cluster.settled();
-  t.same(await end(), []);
+  t.strictSame(await end(), []);
   t.equal(await membersOf(cluster, 'e'), 'a1 b1 c1 d1 e1');
   await cluster.eventually(() => copies(cluster) === '3');
 });
@@ -80,7 +80,7 @@ t.test('whoever takes a key over is named among its replicas while there are few
   for (const key of KEYS) {
     const answer = await cluster.until(cluster.client('a').call(OWNERS, {}, key));
     const { owners } = (answer.kind === 'result' ? answer.body : {}) as { owners: { name: string }[] };
-    t.same(owners.map(({ name }) => name).toSorted(), ['a', 'b', 'c']);
+    t.strictSame(owners.map(({ name }) => name).toSorted(), ['a', 'b', 'c']);
   }
 });
 
@@ -118,7 +118,7 @@ t.test('no write fails that is under way while its key moves, however slow the d
   await cluster.settled();
   isOver = true;
   await cluster.until(Promise.all(work));
-  t.same([...answers], ['done']);
+  t.strictSame([...answers], ['done']);
 });
 
 t.test('members leave: what they held is with others before they go', async (t) => {
@@ -127,10 +127,10 @@ t.test('members leave: what they held is with others before they go', async (t) 
   t.equal(await cluster.change('a', 'leave', { name: 'b' }), 'done');
   t.equal(await cluster.change('c', 'leave', { name: 'd' }), 'done');
   await cluster.eventually(async () => (await membersOf(cluster, 'a')) === 'a1 c1 e1');
-  t.same(await end(), []);
+  t.strictSame(await end(), []);
   t.equal((await cluster.status('b')).state, 'removed');
-  for (const key of KEYS) t.same(cluster.storedValues(key, ['b', 'd']), ['', '']);
-  t.match(
+  for (const key of KEYS) t.strictSame(cluster.storedValues(key, ['b', 'd']), ['', '']);
+  t.matchStrict(
     await cluster.change('a', 'leave', { name: 'b' }),
     'BAD_REQUEST! there is no member "b"; there are a, c, e',
   );
@@ -138,13 +138,13 @@ t.test('members leave: what they held is with others before they go', async (t) 
 
 t.test('a dead member is given up, and every key has its replicas again', async (t) => {
   const cluster = await filled(['a', 'b', 'c', 'd']);
-  t.match(await cluster.change('a', 'remove', { name: 'b' }), /^BAD_REQUEST! b is running/);
+  t.matchStrict(await cluster.change('a', 'remove', { name: 'b' }), /^BAD_REQUEST! b is running/);
   cluster.crash('b');
   await cluster.run(9000);
   const end = busy(cluster, ['a', 'c']);
   t.equal(await cluster.change('a', 'remove', { name: 'b' }), 'done');
   await cluster.eventually(async () => (await membersOf(cluster, 'a')) === 'a1 c1 d1');
-  t.same(await end(), []);
+  t.strictSame(await end(), []);
   cluster.disk('b').content.clear();
   await cluster.eventually(() => copies(cluster) === '3');
 });
@@ -158,7 +158,7 @@ t.test('who was removed while it was away learns it', async (t) => {
     await cluster.settled();
     await cluster.restart(name);
     await cluster.eventually(async () => (await cluster.status(name)).state === 'removed');
-    t.match(await cluster.until(cluster.client(name).get('key-1')), { code: 'NOT_A_MEMBER' });
+    t.matchStrict(await cluster.until(cluster.client(name).get('key-1')), { code: 'NOT_A_MEMBER' });
   }
 });
 
@@ -167,7 +167,7 @@ t.test('what only dead members may know is given up when told so', async (t) => 
   cluster.crash('b');
   cluster.crash('d');
   await cluster.run(9000);
-  t.match(
+  t.matchStrict(
     await cluster.change('a', 'remove', { name: 'b' }),
     /^QUORUM_UNAVAILABLE! without b the last writes to \d+ of/,
   );
@@ -176,7 +176,7 @@ t.test('what only dead members may know is given up when told so', async (t) => 
   await cluster.eventually(async () => (await membersOf(cluster, 'a')) === 'a1 c1 e1');
   const client = cluster.client('e');
   const read = await cluster.until(Promise.all(KEYS.map((key) => client.get(key))));
-  t.same([...new Set(read.map(brief))], ['v0']);
+  t.strictSame([...new Set(read.map(brief))], ['v0']);
 });
 
 t.test('N is lowered: what two of three have just accepted is with the one that stays', async (t) => {
@@ -184,11 +184,11 @@ t.test('N is lowered: what two of three have just accepted is with the one that 
   cluster.network.setDelayOneWay('b', 'c', [2000, 2000]);
   const client = cluster.client('b');
   const written = await cluster.until(Promise.all(KEYS.map((key) => client.set(key, 'v1'))));
-  t.same(new Set(written.map(brief)), new Set(['done']));
+  t.strictSame(new Set(written.map(brief)), new Set(['done']));
   t.equal(await cluster.change('b', 'replicas', { replicas: 1 }), 'done');
   await cluster.settled();
   const read = await cluster.until(Promise.all(KEYS.map((key) => cluster.client('a').get(key))));
-  t.same(new Set(read.map(brief)), new Set(['v1']));
+  t.strictSame(new Set(read.map(brief)), new Set(['v1']));
 });
 
 t.test('weights, zones and N change', async (t) => {
@@ -202,7 +202,7 @@ t.test('weights, zones and N change', async (t) => {
   t.equal(await cluster.change('b', 'replicas', { replicas: 2 }), 'done');
   await cluster.eventually(async () => (await cluster.status('a')).replicas === 2);
   await cluster.settled();
-  t.same(await end(), []);
+  t.strictSame(await end(), []);
   await cluster.eventually(() => copies(cluster) === '2');
 });
 
@@ -246,12 +246,12 @@ t.test('a change that is aborted is undone', async (t) => {
   await cluster.change('a', 'throttle', { bytesPerSecond: 1000 });
   t.equal(await cluster.change('a', 'leave', { name: 'b' }), 'done');
   await cluster.run(300);
-  t.match((await cluster.status('a')).move, { bytesCopied: Number }, 'it is on the way');
+  t.matchStrict((await cluster.status('a')).move, { bytesCopied: Number }, 'it is on the way');
   t.equal(await cluster.change('c', 'abort'), 'done');
   await cluster.run(50);
   await cluster.settled();
   t.equal(await membersOf(cluster, 'a'), 'a1 b1 c1 d1');
-  t.same(await end(), []);
+  t.strictSame(await end(), []);
 });
 
 t.test(
@@ -276,7 +276,7 @@ t.test(
         read = [...new Set(answers.map(brief))];
         return !read.includes('QUORUM_UNAVAILABLE!');
       });
-      t.same(read, ['v0'], `seed ${seed}`);
+      t.strictSame(read, ['v0'], `seed ${seed}`);
       await cluster.eventually(() => copies(cluster) === '3');
     }
   },

@@ -48,11 +48,14 @@ t.test('members know a node by the name that it gives, not by where it listens',
   tell(cluster, 'b', { advertise: 'database.example:7400' });
   const joining = cluster.start('b');
   await cluster.run(3000);
-  t.match(cluster.log.join('\n'), /a does not reach b at database\.example:7400: .*; --advertise says where/);
+  t.matchStrict(
+    cluster.log.join('\n'),
+    /a does not reach b at database\.example:7400: .*; --advertise says where/,
+  );
   t.equal(await addresses(cluster, 'a'), 'a:7400', 'nobody waits for a member that is not there');
   cluster.network.aliases.set('database.example:7400', 'a:7400');
   await cluster.run(1000);
-  t.match(cluster.log.join('\n'), /a does not reach b at database\.example:7400: a is there/);
+  t.matchStrict(cluster.log.join('\n'), /a does not reach b at database\.example:7400: a is there/);
   cluster.network.aliases.set('database.example:7400', 'b:7400');
   await cluster.until(joining);
   t.equal(await addresses(cluster, 'a'), 'a:7400 database.example:7400');

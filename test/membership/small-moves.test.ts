@@ -81,11 +81,11 @@ for (const [name, config] of cases)
     }
     t.ok(moves > 0 && moves < MOVES_MAX, `it takes ${moves} moves`);
     const wanted = config.members.filter(({ leaving }) => leaving === undefined).map(({ name }) => name);
-    t.same(namesIn(presentLayout(at)), wanted.sort());
+    t.strictSame(namesIn(presentLayout(at)), wanted.sort());
     t.equal(at.replicas, config.replicasGoal ?? config.replicas);
   });
 
 t.test('who is dead goes before those who leave', async (t) => {
   const config = leave(leaving(clusterOf(5), 'n1', 'n2'), 'n4', 'dead');
-  t.same(namesIn(wantedLayout(config)), ['n1', 'n2', 'n3', 'n5']);
+  t.strictSame(namesIn(wantedLayout(config)), ['n1', 'n2', 'n3', 'n5']);
 });

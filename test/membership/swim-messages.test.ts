@@ -11,10 +11,10 @@ const travelled = (body: Body): Body => decodeBody(encodeBody(body))!;
 
 t.test('what is written is read', async (t) => {
   const probe = messages.parseProbe(travelled(messages.probeBody(9, [SUSPECT, ALIVE])));
-  t.same(probe, { incarnation: 9, claims: [SUSPECT, ALIVE] });
+  t.strictSame(probe, { incarnation: 9, claims: [SUSPECT, ALIVE] });
   const request = messages.parseProbeRequest(travelled(messages.probeRequestBody('x', 400, [SUSPECT])));
-  t.same(request, { target: 'x', timeoutMs: 400, claims: [SUSPECT] });
-  t.same(messages.parseClaims(travelled(messages.claimsBody([]))), []);
+  t.strictSame(request, { target: 'x', timeoutMs: 400, claims: [SUSPECT] });
+  t.strictSame(messages.parseClaims(travelled(messages.claimsBody([]))), []);
 });
 
 t.test('every field is checked', async (t) => {
@@ -33,7 +33,7 @@ t.test('every field is checked', async (t) => {
     { ...good, by: ['not a name'] },
     { ...good, by: new Array(65).fill('a') },
   ];
-  t.same(messages.parseClaims({ claims: [good] }), [good]);
+  t.strictSame(messages.parseClaims({ claims: [good] }), [good]);
   for (const claim of wrong) {
     t.throws(() => messages.parseClaims({ claims: [good, claim] }), { code: 'BAD_REQUEST', definite: true });
   }
@@ -55,7 +55,7 @@ t.test('every field is checked', async (t) => {
 });
 
 t.test('only a suspicion has suspectors', async (t) => {
-  t.same(messages.parseClaims({ claims: [{ ...SUSPECT, state: 'faulty' }] }), [
+  t.strictSame(messages.parseClaims({ claims: [{ ...SUSPECT, state: 'faulty' }] }), [
     { ...SUSPECT, state: 'faulty', by: [] },
   ]);
 });

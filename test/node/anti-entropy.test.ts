@@ -70,7 +70,7 @@ t.test(
     await cluster.eventually(() => differing(cluster, keys).length === 0);
     const tookMs = cluster.clock.monotonicMs() - startMs;
     t.ok(tookMs < HEALED_MS, `${tookMs} ms`);
-    t.same(cluster.storedValues('key-7'), ['v', 'v', 'v']);
+    t.strictSame(cluster.storedValues('key-7'), ['v', 'v', 'v']);
   },
 );
 
@@ -93,8 +93,8 @@ t.test('a second round moves nothing, and costs one small question', async (t) =
   t.ok(rounds >= 30, `${rounds} rounds`);
   t.ok(bytes / rounds < 100, `${bytes / rounds} bytes per round`);
   const { slots, lastRound } = await stateOf(cluster, 'a');
-  t.same(slots, { replicated: SLOT_COUNT, inSync: SLOT_COUNT, divergent: 0, unbuilt: 0 });
-  t.match(lastRound, { slots: SLOT_COUNT, slotsDiffering: 0, problem: null });
+  t.strictSame(slots, { replicated: SLOT_COUNT, inSync: SLOT_COUNT, divergent: 0, unbuilt: 0 });
+  t.matchStrict(lastRound, { slots: SLOT_COUNT, slotsDiffering: 0, problem: null });
 });
 
 t.test('tombstones and expired forms travel like any record, and the higher version wins', async (t) => {
@@ -109,14 +109,14 @@ t.test('tombstones and expired forms travel like any record, and the higher vers
   await cluster.run(6000);
   t.equal(brief(await cluster.until(client.get('brief'))), 'absent', 'a reader settles that it has expired');
   await cluster.run(50);
-  t.same(cluster.storedValues('brief'), ['-', '-', 'v']);
-  t.same(cluster.storedValues('gone'), ['-', '-', 'old']);
+  t.strictSame(cluster.storedValues('brief'), ['-', '-', 'v']);
+  t.strictSame(cluster.storedValues('gone'), ['-', '-', 'old']);
   await cluster.restart('c');
   await cluster.run(HEALED_MS);
-  t.same(cluster.storedValues('brief'), ['-', '-', '-']);
-  t.same(cluster.storedValues('gone'), ['-', '-', '-']);
-  t.same(cluster.storedValues('kept'), ['old', 'old', 'old']);
-  t.same(differing(cluster, ['gone', 'kept', 'brief']), []);
+  t.strictSame(cluster.storedValues('brief'), ['-', '-', '-']);
+  t.strictSame(cluster.storedValues('gone'), ['-', '-', '-']);
+  t.strictSame(cluster.storedValues('kept'), ['old', 'old', 'old']);
+  t.strictSame(differing(cluster, ['gone', 'kept', 'brief']), []);
 });
 
 t.test('expired records that nobody has read are equal, and stay so', async (t) => {
@@ -125,7 +125,7 @@ t.test('expired records that nobody has read are equal, and stay so', async (t) 
   const expiryMs = Math.round(cluster.clock.wallMs()) + 1000;
   for (const key of keysOf(20)) await cluster.until(client.set(key, 'v', { expiryMs }));
   await cluster.run(40_000);
-  t.same(differing(cluster, keysOf(20)), []);
+  t.strictSame(differing(cluster, keysOf(20)), []);
   t.equal(await total(cluster, 'slotsDiffering'), 0);
 });
 
@@ -135,12 +135,12 @@ t.test('a stop and a start need no rebuild; a crash does', async (t) => {
   await cluster.stop('c');
   await cluster.restart('c');
   const { trees, slots } = await stateOf(cluster, 'c');
-  t.match(trees, { slotsBuilt: 0, recordsRead: 0 });
+  t.matchStrict(trees, { slotsBuilt: 0, recordsRead: 0 });
   t.equal(slots.unbuilt, 0);
   cluster.crash('b');
   await cluster.restart('b');
   await cluster.eventually(() => isBuiltEverywhere(cluster), 5000);
-  t.match((await stateOf(cluster, 'b')).trees, { slotsBuilt: SLOT_COUNT, recordsRead: 100 });
+  t.matchStrict((await stateOf(cluster, 'b')).trees, { slotsBuilt: SLOT_COUNT, recordsRead: 100 });
   await cluster.run(HEALED_MS);
   t.equal(await total(cluster, 'slotsDiffering'), 0);
 });
@@ -157,7 +157,7 @@ t.test('a crash in the middle of a rebuild', async (t) => {
   }
   await cluster.linked();
   await cluster.run(HEALED_MS);
-  t.same(differing(cluster, keys), []);
+  t.strictSame(differing(cluster, keys), []);
   t.ok(await isBuiltEverywhere(cluster));
 });
 
@@ -170,7 +170,7 @@ t.test('a record that is corrupt at one replica is mended, and its slot takes pa
   for (const key of keys.slice(0, 5)) cluster.disk('b').corrupt(cluster.engineKey(key), 17);
   await cluster.restart('b');
   await cluster.run(HEALED_MS);
-  t.same(differing(cluster, keys), []);
+  t.strictSame(differing(cluster, keys), []);
   t.ok(await isBuiltEverywhere(cluster));
   t.equal(
     (await total(cluster, 'keysFetched')) + (await total(cluster, 'keysSent')),
@@ -187,7 +187,7 @@ t.test('the storage of a node fails and comes back: what it has lost it gets aga
   await cluster.run(500);
   cluster.disk('c').failure = undefined;
   await cluster.run(HEALED_MS);
-  t.same(differing(cluster, keys), []);
+  t.strictSame(differing(cluster, keys), []);
   t.ok(await isBuiltEverywhere(cluster));
 });
 
@@ -205,7 +205,7 @@ t.test(
     await cluster.run(2 * HEALED_MS);
     for (const key of keys) {
       const values = cluster.storedValues(key).filter((value) => value !== '');
-      t.same(values, ['v', 'v', 'v'], key);
+      t.strictSame(values, ['v', 'v', 'v'], key);
     }
     t.equal((await total(cluster, 'keysFetched')) + (await total(cluster, 'keysSent')), lost.length);
   },
@@ -223,7 +223,7 @@ t.test('writes go on during the exchanges, and in the end all is equal', async (
     await cluster.run(250);
   }
   await cluster.run(HEALED_MS);
-  t.same(differing(cluster, keys), []);
+  t.strictSame(differing(cluster, keys), []);
   t.equal((await stateOf(cluster, 'c')).slots.divergent, 0);
 });
 
@@ -239,5 +239,5 @@ t.test('hash trees that lie on a damaged disk are not believed', async (t) => {
   await cluster.until(cluster.start('c'));
   await cluster.run(60_000);
   t.equal((await cluster.status('c')).state, 'serving');
-  t.same(differing(cluster, keys), []);
+  t.strictSame(differing(cluster, keys), []);
 });

@@ -61,6 +61,6 @@ t.test('a connection that comes too late asks nothing and does not stay', async 
   t.equal(await asked, 'TIMEOUT?');
   network.heal();
   await clock.advanceAsync(100);
-  t.same(heard.frames, []);
+  t.strictSame(heard.frames, []);
   t.equal(network.socketCount('asker') + network.socketCount('node'), 0);
 });

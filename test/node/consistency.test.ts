@@ -25,8 +25,8 @@ t.test('a record that one replica has is settled before it is read, and never go
   // The new value reaches a alone.
   cluster.network.cutOneWay('a', 'b');
   cluster.network.cutOneWay('a', 'c');
-  t.match(await cluster.until(a.set('k', 'new', { budgetMs: 300 })), { definite: false });
-  t.same(cluster.storedValues('k'), ['new', 'old', 'old']);
+  t.matchStrict(await cluster.until(a.set('k', 'new', { budgetMs: 300 })), { definite: false });
+  t.strictSame(cluster.storedValues('k'), ['new', 'old', 'old']);
   cluster.crash('a');
   cluster.heal();
   await cluster.restart('a');
@@ -55,7 +55,7 @@ t.test('a write that overtakes a write-back is not taken for settled with it', a
   network.setDelayOneWay('a', 'b', [3, 3]);
   // Acknowledged by c and b; a has not heard of it.
   t.equal(brief(await cluster.until(c.set(key, 'v1'))), 'done');
-  t.same(cluster.storedValues(key, ['a', 'b', 'c']), ['v0', 'v1', 'v1']);
+  t.strictSame(cluster.storedValues(key, ['a', 'b', 'c']), ['v0', 'v1', 'v1']);
   const reading = a.get(key);
   await cluster.run(1.5);
   const writing = d.set(key, 'v2');
@@ -91,7 +91,7 @@ t.test('a wall clock that jumps loses no write', async (t) => {
     if (i % 8 === 3) cluster.skew('b', (i % 16 === 3 ? 1 : -1) * HOUR_MS);
     const answer = await cluster.until(clients[i % 3]!.set('k', `v${i}`));
     if (answer.kind === 'done') last = `v${i}`;
-    else t.match(answer, { code: 'CLOCK_NOT_READY', definite: true });
+    else t.matchStrict(answer, { code: 'CLOCK_NOT_READY', definite: true });
     t.equal(brief(await cluster.until(clients[(i + 2) % 3]!.get('k'))), last);
   }
 });
@@ -105,7 +105,7 @@ t.test('a write under a version that is too low is sent again', async (t) => {
   // Both at once: c's version is an hour ahead of what a has heard of, and arrives first at b.
   cluster.network.setDelay('a', 'b', [30, 30]);
   const [first, second] = await cluster.until(Promise.all([c.set('k', 'c'), a.set('k', 'a')]));
-  t.match([brief(first), brief(second)], ['done', 'done']);
+  t.matchStrict([brief(first), brief(second)], ['done', 'done']);
   const seen = new Set<string>();
   for (const name of cluster.names) seen.add(brief(await cluster.until(cluster.client(name).get('k'))));
   t.equal(seen.size, 1, [...seen].join());
@@ -129,7 +129,7 @@ t.test('expiry: once somebody saw it expired, nobody sees it alive again', async
       else if (isGone) t.fail(`seed ${seed}: ${seen.join()}`);
     }
     t.ok(isGone && seen[0] === 'v');
-    t.same(new Set(cluster.storedValues('k')).has('-'), true);
+    t.strictSame(new Set(cluster.storedValues('k')).has('-'), true);
   }
 });
 
@@ -173,7 +173,7 @@ t.test('a deleted key does not come back through a replica that was away', async
       t.equal(brief(await cluster.until(cluster.client(name).get('k', { quorum }))), 'absent');
   }
   await cluster.run(50);
-  t.same(cluster.storedValues('k'), ['-', '-', '-']);
+  t.strictSame(cluster.storedValues('k'), ['-', '-', '-']);
 });
 
 t.test('a restart never issues a version again, nor one below', async (t) => {

@@ -10,13 +10,13 @@ t.test('create, read, update and delete, through every coordinator', async (t) =
     const client = cluster.client(name);
     const key = `key-${name}`;
     t.equal(brief(await cluster.until(client.get(key))), 'absent');
-    t.match(await cluster.until(client.set(key, 'one')), { kind: 'done', existed: false });
+    t.matchStrict(await cluster.until(client.set(key, 'one')), { kind: 'done', existed: false });
     t.equal(brief(await cluster.until(client.get(key))), 'one');
-    t.match(await cluster.until(client.set(key, 'two')), { kind: 'done', existed: true });
+    t.matchStrict(await cluster.until(client.set(key, 'two')), { kind: 'done', existed: true });
     t.equal(brief(await cluster.until(client.get(key))), 'two');
-    t.match(await cluster.until(client.delete(key)), { kind: 'done', existed: true });
+    t.matchStrict(await cluster.until(client.delete(key)), { kind: 'done', existed: true });
     t.equal(brief(await cluster.until(client.get(key))), 'absent');
-    t.match(await cluster.until(client.delete(key)), { kind: 'done', existed: false });
+    t.matchStrict(await cluster.until(client.delete(key)), { kind: 'done', existed: false });
   }
 });
 
@@ -30,7 +30,7 @@ t.test('five nodes: each key is on exactly three replicas, its owners, and answe
     const answer = await cluster.until(client.call(OWNERS, {}, key));
     const owners = answer.kind === 'result' ? (answer.body.owners as { name: string }[]) : [];
     const holders = cluster.names.filter((name) => cluster.stored(name, key) !== undefined);
-    t.same(holders, owners.map(({ name }) => name).toSorted());
+    t.strictSame(holders, owners.map(({ name }) => name).toSorted());
     const versions = new Set(holders.map((name) => JSON.stringify(cluster.stored(name, key)?.version)));
     t.equal(versions.size, 1, 'one version');
   }
@@ -47,7 +47,7 @@ t.test('W and R of a request are the numbers of replicas that answered for it', 
     t.equal(brief(await cluster.until(client.set('k', 'v', { quorum, budgetMs: 500 }))), 'done');
     t.equal(cluster.storedValues('k').filter((value) => value === 'v').length, quorum);
     if (quorum === 3) continue;
-    t.match(await cluster.until(client.set('k', 'w', { quorum: quorum + 1, budgetMs: 500 })), {
+    t.matchStrict(await cluster.until(client.set('k', 'w', { quorum: quorum + 1, budgetMs: 500 })), {
       code: 'QUORUM_TIMEOUT',
       definite: false,
       message: `${quorum} of ${quorum + 1} acks for "k" in time`,

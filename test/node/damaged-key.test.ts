@@ -32,7 +32,7 @@ t.test('damaged at two of three: it is not read, but it is written', async (t) =
   t.equal(await ask(cluster, 'c', (client) => client.set('k', 'new')), 'done');
   for (const name of cluster.names) t.equal(await ask(cluster, name, (client) => client.get('k')), 'new');
   await cluster.run(50);
-  t.same(cluster.storedValues('k'), ['new', 'new', 'new']);
+  t.strictSame(cluster.storedValues('k'), ['new', 'new', 'new']);
 });
 
 t.test('damaged everywhere: it is deleted', async (t) => {
@@ -77,12 +77,14 @@ t.test('damage to records that nobody asks for is found and mended while the oth
     await cluster.run(6 * 60_000);
     t.ok(cluster.isSound('a', 'cold'), storage);
     t.ok(cluster.isSound('a', 'lost'), storage);
-    t.same(
+    t.strictSame(
       ['cold', 'lost'].flatMap((key) => cluster.storedValues(key, ['a'])),
       ['v', 'v'],
     );
     const found = storage === 'log' ? 2 : 1;
-    t.match(await cluster.status('a'), { storage: { scrub: { passes: 1, percent: null, records: Number } } });
+    t.matchStrict(await cluster.status('a'), {
+      storage: { scrub: { passes: 1, percent: null, records: Number } },
+    });
     const { damaged } = ((await cluster.status('a')).storage as { scrub: { damaged: number } }).scrub;
     t.equal(damaged, found, storage);
   }

@@ -20,8 +20,8 @@ t.test('the status says what is held true of each member, and the log every chan
   const status = await cluster.status('a');
   t.equal(status.health, 1);
   const [self, other] = await membersSeenBy(cluster, 'a');
-  t.match(self, { name: 'a', state: 'self', incarnation: 1, sinceMs: null });
-  t.match(other, { name: 'b', state: 'alive', incarnation: 1, sinceMs: /^\d{4}$/ });
+  t.matchStrict(self, { name: 'a', state: 'self', incarnation: 1, sinceMs: null });
+  t.matchStrict(other, { name: 'b', state: 'alive', incarnation: 1, sinceMs: /^\d{4}$/ });
   cluster.crash('c');
   await cluster.run(20);
   t.equal((await states(cluster, 'a')).c, 'unreachable', 'the link is down, and nobody has judged');
@@ -31,9 +31,9 @@ t.test('the status says what is held true of each member, and the log every chan
   t.equal((await states(cluster, 'a')).c, 'faulty');
   await cluster.restart('c');
   await cluster.linked();
-  t.match(await membersSeenBy(cluster, 'a'), [{}, {}, { name: 'c', state: 'alive', incarnation: 2 }]);
+  t.matchStrict(await membersSeenBy(cluster, 'a'), [{}, {}, { name: 'c', state: 'alive', incarnation: 2 }]);
   const told = cluster.log.filter((line) => line.startsWith('a ') && line.includes('"member":"c"'));
-  t.match(told.map((line) => line.split(' {')[0]).slice(-3), [
+  t.matchStrict(told.map((line) => line.split(' {')[0]).slice(-3), [
     'a info member is suspect',
     'a warn member is faulty',
     'a info member is alive',
@@ -58,14 +58,22 @@ t.test('a coordinator fails at once, definitely, when R or W cannot be met', asy
   cluster.crash(second!);
   for (const whileMs of [20, 1000, 5000]) {
     await cluster.run(whileMs);
-    t.same(await asked(asking.get('k')), ['QUORUM_UNAVAILABLE!', true], `a read, after ${whileMs} ms`);
-    t.same(await asked(asking.set('k', 'w')), ['QUORUM_UNAVAILABLE!', true], `a write, after ${whileMs} ms`);
-    t.same(await asked(asking.get('k', { quorum: 1 })), ['v', true], `${third} alone is enough for R=1`);
+    t.strictSame(await asked(asking.get('k')), ['QUORUM_UNAVAILABLE!', true], `a read, after ${whileMs} ms`);
+    t.strictSame(
+      await asked(asking.set('k', 'w')),
+      ['QUORUM_UNAVAILABLE!', true],
+      `a write, after ${whileMs} ms`,
+    );
+    t.strictSame(
+      await asked(asking.get('k', { quorum: 1 })),
+      ['v', true],
+      `${third} alone is enough for R=1`,
+    );
   }
   await cluster.restart(first!);
   await cluster.linked();
-  t.same(await asked(asking.set('k', 'w')), ['done', true]);
-  t.same(await asked(asking.set('k', 'x', { quorum: 3 })), ['QUORUM_UNAVAILABLE!', true], 'W=3');
+  t.strictSame(await asked(asking.set('k', 'w')), ['done', true]);
+  t.strictSame(await asked(asking.set('k', 'x', { quorum: 3 })), ['QUORUM_UNAVAILABLE!', true], 'W=3');
 });
 
 /** Counts the frames of these types that are written to each host. */
@@ -151,15 +159,15 @@ t.test('an implausible incarnation is refused, and said so once (memberlist #359
     }
   }
   const members = await membersSeenBy(cluster, 'a');
-  t.match(members[0], { name: 'a', incarnation: 1 });
-  t.match(members[1], { name: 'b', incarnation: 1, state: 'alive' });
+  t.matchStrict(members[0], { name: 'a', incarnation: 1 });
+  t.matchStrict(members[1], { name: 'b', incarnation: 1, state: 'alive' });
   const refused = cluster.log.filter((line) => line.includes('implausible'));
   t.equal(refused.length, 2, 'once for each member');
-  t.match(refused[0], /"member":"a","incarnation":1048676,"from":"c"/);
+  t.matchStrict(refused[0], /"member":"a","incarnation":1048676,"from":"c"/);
   const claims = [{ name: 'b', identity: identityOf(cluster, 'b'), incarnation: 2 ** 20, state: 'suspect' }];
   await cluster.until(peer.call(type.GOSSIP, { claims }));
   await cluster.run(500);
-  t.match(
+  t.matchStrict(
     (await membersSeenBy(cluster, 'a'))[1],
     { state: 'alive', incarnation: 2 ** 20 + 1 },
     'what is not, is refuted',
@@ -179,7 +187,7 @@ t.test('what is said of another identity under a name counts for nothing', async
   }));
   await cluster.until(peer.call(type.GOSSIP, { claims }));
   await cluster.until(peer.call(type.PUSH_PULL, { claims }));
-  t.match(await membersSeenBy(cluster, 'a'), [{ incarnation: 1 }, { incarnation: 1, state: 'alive' }]);
+  t.matchStrict(await membersSeenBy(cluster, 'a'), [{ incarnation: 1 }, { incarnation: 1, state: 'alive' }]);
   peer.close();
 });
 
@@ -202,7 +210,7 @@ t.test('malformed messages are answered, and change nothing', async (t) => {
   const probe = await cluster.until(
     peer.call(type.PROBE_REQUEST, { target: 'b', timeoutMs: 400, claims: [] }),
   );
-  t.match(probe, { body: { isAnswered: true, incarnation: 1 } }, 'a well-formed one is');
+  t.matchStrict(probe, { body: { isAnswered: true, incarnation: 1 } }, 'a well-formed one is');
   t.equal((await states(cluster, 'a')).b, 'alive');
   peer.close();
 });
@@ -237,5 +245,5 @@ t.test('five idle nodes: messages and bytes of the failure detector', async (t) 
   t.ok(perSecond(messages) < 12, 'a probe and its answer for each node, and an exchange now and then');
   t.ok(perSecond(bytes) < 1500);
   t.notOk(messages.has('GOSSIP'), 'there is nothing to tell');
-  t.same(await accusations(cluster), []);
+  t.strictSame(await accusations(cluster), []);
 });

@@ -14,9 +14,9 @@ t.test('one replica down: everything works, and writes ask for versions first', 
   cluster.crash('c');
   await cluster.run(20);
   t.equal(brief(await cluster.until(client.get('k'))), 'one');
-  t.match(await cluster.until(client.set('k', 'two')), { kind: 'done', existed: true });
+  t.matchStrict(await cluster.until(client.set('k', 'two')), { kind: 'done', existed: true });
   t.equal((await cluster.requests('a')).carefulWrites, 1);
-  t.same(cluster.storedValues('k', ['a', 'b']), ['two', 'two']);
+  t.strictSame(cluster.storedValues('k', ['a', 'b']), ['two', 'two']);
   await cluster.restart('c');
   await cluster.linked();
   t.equal(brief(await cluster.until(cluster.client('c').get('k'))), 'two');
@@ -34,19 +34,19 @@ t.test('two replicas down: W=2 and R=2 fail at once, definitely; R=1 reads', asy
   const write = await cluster.until(client.set('k', 'two'));
   const read = await cluster.until(client.get('k'));
   t.ok(cluster.clock.monotonicMs() - beforeMs < 20, 'nobody waited for a timeout');
-  t.match(write, {
+  t.matchStrict(write, {
     code: 'QUORUM_UNAVAILABLE',
     definite: true,
     message: '"k" needs 2 of its 3 replicas to write, 1 can answer',
   });
-  t.match(read, {
+  t.matchStrict(read, {
     code: 'QUORUM_UNAVAILABLE',
     definite: true,
     message: '"k" needs 2 replicas, 1 of 3 can answer',
   });
   t.equal(brief(await cluster.until(client.get('k', { quorum: 1 }))), 'one');
   t.equal(brief(await cluster.until(client.set('k', 'w1', { quorum: 1 }))), 'done');
-  t.match(await cluster.until(client.get('k', { quorum: 4 })), {
+  t.matchStrict(await cluster.until(client.get('k', { quorum: 4 })), {
     code: 'QUORUM_UNAVAILABLE',
     definite: true,
   });
@@ -62,7 +62,7 @@ t.test('a link lost in the middle of a write: an indefinite error at once', asyn
   cluster.network.reset('a', 'b');
   cluster.network.reset('a', 'c');
   const beforeMs = cluster.clock.monotonicMs();
-  t.match(await cluster.until(writing), { code: 'QUORUM_UNAVAILABLE', definite: false });
+  t.matchStrict(await cluster.until(writing), { code: 'QUORUM_UNAVAILABLE', definite: false });
   t.ok(cluster.clock.monotonicMs() - beforeMs < 20, 'not at its timeout');
 });
 
@@ -104,8 +104,8 @@ t.test('peers cut off: writes under way time out as indefinite, reads as definit
   const [write, read] = await cluster.until(
     Promise.all([client.set('k', 'x', { budgetMs: 500 }), client.get('k', { budgetMs: 500 })]),
   );
-  t.match(write, { code: 'QUORUM_TIMEOUT', definite: false });
-  t.match(read, { code: 'QUORUM_TIMEOUT', definite: true });
+  t.matchStrict(write, { code: 'QUORUM_TIMEOUT', definite: false });
+  t.matchStrict(read, { code: 'QUORUM_TIMEOUT', definite: true });
   t.ok(cluster.clock.monotonicMs() - beforeMs < 600);
 });
 
@@ -163,9 +163,9 @@ t.test('storage of a node that is alone fails: it says so, definitely or not', a
   const cluster = await Cluster.formed({ nodes: ['a'] });
   const client = cluster.client('a');
   cluster.disk('a').failure = 'no space left on device';
-  t.match(await cluster.until(client.set('k', 'x')), { kind: 'error', definite: false });
-  t.match(await cluster.until(client.set('k', 'x')), { kind: 'error', definite: true });
-  t.match(await cluster.until(client.get('k')), { kind: 'error', definite: true });
+  t.matchStrict(await cluster.until(client.set('k', 'x')), { kind: 'error', definite: false });
+  t.matchStrict(await cluster.until(client.set('k', 'x')), { kind: 'error', definite: true });
+  t.matchStrict(await cluster.until(client.get('k')), { kind: 'error', definite: true });
   cluster.disk('a').failure = undefined;
   await cluster.run(20_000);
   t.equal(brief(await cluster.until(client.set('k', 'y'))), 'done');
@@ -183,7 +183,7 @@ t.test('a corrupt record is never answered, and is fetched from the peers', asyn
   await cluster.linked();
   for (let i = 0; i < 5; i++) t.equal(brief(await cluster.until(cluster.client('a').get('k'))), 'right');
   await cluster.run(MENDED_MS);
-  t.same(cluster.storedValues('k'), ['right', 'right', 'right']);
+  t.strictSame(cluster.storedValues('k'), ['right', 'right', 'right']);
   t.ok(((await cluster.status('a')).storage as { corruptRecords: number }).corruptRecords > 0);
 });
 
@@ -197,7 +197,7 @@ t.test('a corrupt record in a cluster of two is fetched from the other', async (
   await cluster.linked();
   const client = cluster.client('a');
   await cluster.eventually(async () => brief(await cluster.until(client.get('k'))) === 'right', MENDED_MS);
-  t.same(cluster.storedValues('k'), ['right', 'right']);
+  t.strictSame(cluster.storedValues('k'), ['right', 'right']);
 });
 
 t.test('a corrupt record of which the others hold nothing goes', async (t) => {
@@ -212,7 +212,7 @@ t.test('a corrupt record of which the others hold nothing goes', async (t) => {
   await cluster.linked();
   t.equal(brief(await cluster.until(cluster.client('a').get('k'))), 'absent');
   await cluster.run(MENDED_MS);
-  t.same(cluster.storedValues('k'), ['-', '-', '-'], 'tombstones');
+  t.strictSame(cluster.storedValues('k'), ['-', '-', '-'], 'tombstones');
   t.equal(
     brief(await cluster.until(cluster.client('b').get('k', { quorum: 3 }))),
     'absent',
@@ -230,7 +230,7 @@ t.test('a node that stops ends what it has begun, and refuses the rest for sure'
   const stopped = cluster.stop('a', 200);
   const late = client.set('late', 'v');
   for (const answer of await Promise.all(begun)) t.equal(brief(answer), 'done');
-  t.match(await late, { code: 'BUSY', definite: true });
+  t.matchStrict(await late, { code: 'BUSY', definite: true });
   await stopped;
 });
 
@@ -244,7 +244,7 @@ t.test('stopped in good order under load: no request is left, nothing is called 
   await cluster.run(30);
   await cluster.stop('b');
   await cluster.until(Promise.all(asking));
-  t.same(
+  t.strictSame(
     cluster.log.filter((line) => line.includes('cannot be read')),
     [],
   );
@@ -261,7 +261,7 @@ t.test(
     for (const name of cluster.names) cluster.disk(name).corrupt(cluster.engineKey('k'), 19);
     for (const name of cluster.names) await cluster.until(cluster.start(name));
     await cluster.linked();
-    t.match(await cluster.until(cluster.client('a').get('k')), {
+    t.matchStrict(await cluster.until(cluster.client('a').get('k')), {
       code: 'QUORUM_UNAVAILABLE',
       definite: true,
     });
@@ -287,7 +287,7 @@ t.test(
     await cluster.run(1000);
     disk.failure = undefined;
     await cluster.run(5000);
-    t.match(await cluster.status('b'), { state: 'storage-failed' });
+    t.matchStrict(await cluster.status('b'), { state: 'storage-failed' });
     t.equal(cluster.log.filter((line) => line.startsWith('b error the storage is not')).length, 1);
     cluster.crash('c');
     await cluster.until(cluster.start('a'));
@@ -299,7 +299,7 @@ t.test(
     );
     for (const [key, value] of content) disk.content.set(key, value);
     await cluster.run(12_000);
-    t.match(await cluster.status('b'), { state: 'serving' });
+    t.matchStrict(await cluster.status('b'), { state: 'serving' });
     t.equal(brief(await cluster.until(cluster.client('a').get('k'))), 'v');
   },
 );

@@ -53,10 +53,10 @@ t.test('a loss of power is remembered by the start after one that failed', async
   cluster.takePort('c', false);
   await cluster.until(cluster.start('c'));
   await leaveOnlyBAndC(cluster);
-  t.same(await readAll(cluster, 'b'), ['QUORUM_UNAVAILABLE!']);
+  t.strictSame(await readAll(cluster, 'b'), ['QUORUM_UNAVAILABLE!']);
   await cluster.until(cluster.start('a'));
   await cluster.eventually(async () => (await stateOf(cluster, 'c')) === 'serving');
-  t.same(await readAll(cluster, 'c'), ['new']);
+  t.strictSame(await readAll(cluster, 'c'), ['new']);
 });
 
 t.test('a loss of power is remembered by the start after one that was killed at any moment', async (t) => {
@@ -68,7 +68,7 @@ t.test('a loss of power is remembered by the start after one that was killed at 
     cluster.crash('c');
     await cluster.until(cluster.start('c'));
     await leaveOnlyBAndC(cluster);
-    t.same(await readAll(cluster, 'b'), ['QUORUM_UNAVAILABLE!'], `killed after ${afterMs} ms`);
+    t.strictSame(await readAll(cluster, 'b'), ['QUORUM_UNAVAILABLE!'], `killed after ${afterMs} ms`);
   }
 });
 
@@ -94,7 +94,7 @@ t.test(
     machine.options = options;
     await cluster.until(cluster.start('c'));
     await leaveOnlyBAndC(cluster);
-    t.same(await readAll(cluster, 'b'), ['QUORUM_UNAVAILABLE!']);
+    t.strictSame(await readAll(cluster, 'b'), ['QUORUM_UNAVAILABLE!']);
   },
 );
 
@@ -107,10 +107,10 @@ t.test('what is left out of a damaged log when it is opened again costs the vote
   disk.failure = undefined;
   await cluster.eventually(() => cluster.log.some((line) => line.startsWith('c info storage reopened')));
   await leaveOnlyBAndC(cluster);
-  t.same(await readAll(cluster, 'b'), ['QUORUM_UNAVAILABLE!']);
+  t.strictSame(await readAll(cluster, 'b'), ['QUORUM_UNAVAILABLE!']);
   await cluster.until(cluster.start('a'));
   await cluster.eventually(async () => (await stateOf(cluster, 'c')) === 'serving');
-  t.same(await readAll(cluster, 'c'), ['new']);
+  t.strictSame(await readAll(cluster, 'c'), ['new']);
 });
 
 t.test(
@@ -126,10 +126,10 @@ t.test(
       await cluster.run(5000);
       if (isRestarted) await cluster.restart('c');
       await leaveOnlyBAndC(cluster);
-      t.same(await readAll(cluster, 'b'), ['QUORUM_UNAVAILABLE!']);
+      t.strictSame(await readAll(cluster, 'b'), ['QUORUM_UNAVAILABLE!']);
       await cluster.until(cluster.start('a'));
       await cluster.eventually(async () => (await stateOf(cluster, 'c')) === 'serving');
-      t.same(await readAll(cluster, 'c'), ['new']);
+      t.strictSame(await readAll(cluster, 'c'), ['new']);
     }
   },
 );
@@ -146,7 +146,7 @@ t.test('a founder whose log is gone still knows its cluster after a restart', as
   await cluster.run(1000);
   await cluster.stop('a');
   await cluster.until(cluster.start('a'));
-  t.match(await cluster.status('a'), { epoch, state: 'syncing' });
+  t.matchStrict(await cluster.status('a'), { epoch, state: 'syncing' });
   await cluster.eventually(async () => (await stateOf(cluster, 'a')) === 'serving');
 });
 
@@ -161,11 +161,11 @@ t.test('a replica without its disk does not take the word of one without the end
   await cluster.until(cluster.start('c'));
   cluster.crash('a');
   await cluster.run(30_000);
-  t.same(await readAll(cluster, 'b'), ['QUORUM_UNAVAILABLE!']);
+  t.strictSame(await readAll(cluster, 'b'), ['QUORUM_UNAVAILABLE!']);
   await cluster.until(cluster.start('a'));
   for (const name of ['b', 'c'])
     await cluster.eventually(async () => (await stateOf(cluster, name)) === 'serving');
-  t.same(await readAll(cluster, 'c'), ['new']);
+  t.strictSame(await readAll(cluster, 'c'), ['new']);
 });
 
 t.test('a founder that has lost its disk, and then its power, is called home without a vote', async (t) => {
@@ -188,7 +188,7 @@ t.test('a founder that has lost its disk, and then its power, is called home wit
   await cluster.eventually(async () => (await stateOf(cluster, 'a')) === 'serving');
   cluster.crash('c');
   await cluster.run(8000);
-  t.same(await readAll(cluster, 'a'), ['v']);
+  t.strictSame(await readAll(cluster, 'a'), ['v']);
 });
 
 t.test('one damaged record beside a lost disk holds nobody up for ever', async (t) => {
@@ -202,11 +202,11 @@ t.test('one damaged record beside a lost disk holds nobody up for ever', async (
   cluster.disk('c').lose();
   await cluster.until(cluster.start('c'));
   await cluster.run(5000);
-  t.match(await cluster.status('c'), { sync: { problem: /damaged/ } }, 'it says what it waits for');
+  t.matchStrict(await cluster.status('c'), { sync: { problem: /damaged/ } }, 'it says what it waits for');
   await cluster.eventually(async () => (await stateOf(cluster, 'c')) === 'serving');
   cluster.crash('b');
   await cluster.run(3000);
-  t.same(await readAll(cluster, 'a'), ['v'], 'a and c have everything');
+  t.strictSame(await readAll(cluster, 'a'), ['v'], 'a and c have everything');
 });
 
 t.test('two disks lost at the same time: what the third has is all there is', async (t) => {
@@ -221,7 +221,7 @@ t.test('two disks lost at the same time: what the third has is all there is', as
     await cluster.eventually(async () => (await stateOf(cluster, name)) === 'serving');
   cluster.crash('a');
   await cluster.run(8000);
-  t.same(await readAll(cluster, 'b'), ['v']);
+  t.strictSame(await readAll(cluster, 'b'), ['v']);
 });
 
 t.test('what is damaged on the disk and sound in memory is written again', async (t) => {
@@ -244,12 +244,12 @@ t.test('who waits for a node that never comes back is freed by a new one in its 
   await cluster.until(cluster.start('c'));
   cluster.crash('a');
   await cluster.run(30_000);
-  t.match(await cluster.status('c'), { state: 'syncing', sync: { problem: /from a yet/ } });
+  t.matchStrict(await cluster.status('c'), { state: 'syncing', sync: { problem: /from a yet/ } });
   cluster.loseDisk('a');
   await cluster.until(cluster.start('a'));
   for (const name of ['a', 'c'])
     await cluster.eventually(async () => (await stateOf(cluster, name)) === 'serving');
   cluster.crash('b');
   await cluster.run(8000);
-  t.same(await readAll(cluster, 'c'), ['v']);
+  t.strictSame(await readAll(cluster, 'c'), ['v']);
 });

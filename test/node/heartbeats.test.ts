@@ -25,7 +25,7 @@ t.test('one heartbeat of four wants an answer, and only such are answered', asyn
     await cluster.run(HEARTBEAT_INTERVAL_MS);
   }
   const count = (kind: string): number => heard.filter((each) => each === kind).length;
-  t.same([count('question'), count('sign'), count('answer'), count('closed')], [3, 9, 0, 0]);
+  t.strictSame([count('question'), count('sign'), count('answer'), count('closed')], [3, 9, 0, 0]);
   ping(0);
   await cluster.run(100);
   t.equal(count('answer'), 1);

@@ -77,16 +77,16 @@ t.test(
     await cluster.run(20);
     for (const value of ['one', 'two', 'three']) await write(cluster, 'a', keys(100), value);
     await cluster.run(20);
-    t.match(await hintsOf(cluster, 'a'), { hints: 100, targets: [{ target: 'c', hints: 100 }] });
+    t.matchStrict(await hintsOf(cluster, 'a'), { hints: 100, targets: [{ target: 'c', hints: 100 }] });
     t.equal(storedHints(cluster, 'a'), 100);
     t.equal(await hintsInAll(cluster), 100, 'b keeps none');
     await cluster.restart('c');
     await cluster.linked();
     t.equal(cluster.storedValues('key-0', ['c'])[0], 'old key-0');
     await drained(cluster);
-    t.same(differing(cluster, keys(100), ['a', 'b', 'c']), []);
+    t.strictSame(differing(cluster, keys(100), ['a', 'b', 'c']), []);
     t.equal(cluster.storedValues('key-7', ['c'])[0], 'three key-7');
-    t.match(await hintsOf(cluster, 'a'), { replayed: 100, dropped: 0 });
+    t.matchStrict(await hintsOf(cluster, 'a'), { replayed: 100, dropped: 0 });
     await cluster.run(20);
     t.equal(storedHints(cluster, 'a'), 0);
   },
@@ -103,7 +103,7 @@ t.test('a coordinator that is no replica asks the first live one', async (t) => 
   t.equal(await hintsInAll(cluster), 1);
   await cluster.restart(first!);
   await drained(cluster);
-  t.same(differing(cluster, ['k'], [first!, second!, third!]), []);
+  t.strictSame(differing(cluster, ['k'], [first!, second!, third!]), []);
 });
 
 t.test('a hint never counts towards W', async (t) => {
@@ -120,7 +120,7 @@ t.test('a hint never counts towards W', async (t) => {
   await cluster.restart('b');
   await cluster.restart('c');
   await drained(cluster);
-  t.same(cluster.storedValues('k'), ['v', 'v', 'v']);
+  t.strictSame(cluster.storedValues('k'), ['v', 'v', 'v']);
 });
 
 t.test('a replica that is lost while it is sent a write is hinted too', async (t) => {
@@ -139,7 +139,7 @@ t.test('a replica that is lost while it is sent a write is hinted too', async (t
   cluster.heal();
   await cluster.linked();
   await drained(cluster);
-  t.same(cluster.storedValues('k'), ['new', 'new', 'new']);
+  t.strictSame(cluster.storedValues('k'), ['new', 'new', 'new']);
 });
 
 for (const how of ['stops', 'is killed', 'loses power'] as const) {
@@ -158,7 +158,7 @@ for (const how of ['stops', 'is killed', 'loses power'] as const) {
     t.equal((await hintsOf(cluster, 'a')).hints, 60);
     await cluster.restart('c');
     await drained(cluster);
-    t.same(differing(cluster, keys(60), ['a', 'b', 'c']), []);
+    t.strictSame(differing(cluster, keys(60), ['a', 'b', 'c']), []);
   });
 }
 
@@ -177,7 +177,7 @@ t.test('the target crashes while it is sent hints: nothing is lost', async (t) =
   t.ok(hints > 0, `${hints} are left`);
   await cluster.restart('c');
   await drained(cluster);
-  t.same(differing(cluster, keys(1500), ['a', 'b', 'c']), []);
+  t.strictSame(differing(cluster, keys(1500), ['a', 'b', 'c']), []);
 });
 
 t.test('the holder stops while it sends: it does not wait for answers', async (t) => {
@@ -195,7 +195,7 @@ t.test('the holder stops while it sends: it does not wait for answers', async (t
   cluster.network.setDelay('a', 'c', [1, 1]);
   await cluster.restart('a');
   await drained(cluster);
-  t.same(differing(cluster, keys(100), ['a', 'b', 'c']), []);
+  t.strictSame(differing(cluster, keys(100), ['a', 'b', 'c']), []);
 });
 
 t.test('a write while the hint for its key is on its way (scylla #4122)', async (t) => {
@@ -233,7 +233,7 @@ t.test(
     await cluster.restart('a');
     await cluster.restart('c');
     await drained(cluster);
-    t.same([cluster.stored('c', 'k'), cluster.storedValues('l', ['c'])], [undefined, ['new l']]);
+    t.strictSame([cluster.stored('c', 'k'), cluster.storedValues('l', ['c'])], [undefined, ['new l']]);
     t.equal((await hintsOf(cluster, 'a')).replayed, 1);
   },
 );
@@ -249,7 +249,7 @@ t.test('a corrupt record keeps its hint until it has been fetched', async (t) =>
   await cluster.restart('a');
   await cluster.restart('c');
   await drained(cluster);
-  t.same(cluster.storedValues('k'), ['new k', 'new k', 'new k']);
+  t.strictSame(cluster.storedValues('k'), ['new k', 'new k', 'new k']);
   t.ok(cluster.isSound('a', 'k') && cluster.isSound('c', 'k'));
   t.equal((await hintsOf(cluster, 'a')).replayed, 1);
 });
@@ -262,7 +262,7 @@ t.test('hints for an identity that is no member are dropped', async (t) => {
   t.equal(storedHints(cluster, 'a'), 1);
   await cluster.restart('a');
   await cluster.eventually(() => storedHints(cluster, 'a') === 0);
-  t.same((await hintsOf(cluster, 'a')).targets, []);
+  t.strictSame((await hintsOf(cluster, 'a')).targets, []);
 });
 
 t.test('the storage of the holder fails: what it has on its disk is sent afterwards', async (t) => {
@@ -278,7 +278,7 @@ t.test('the storage of the holder fails: what it has on its disk is sent afterwa
   await cluster.run(3000);
   await cluster.restart('c');
   await drained(cluster);
-  t.same(differing(cluster, keys(40), ['a', 'b', 'c']), []);
+  t.strictSame(differing(cluster, keys(40), ['a', 'b', 'c']), []);
 });
 
 t.test('several holders at once: the credit of the target bounds what is on its way', async (t) => {
@@ -344,7 +344,7 @@ t.test('a target that comes and goes is left alone', async (t) => {
   t.equal(sessions, 0);
   await cluster.restart('c');
   await drained(cluster);
-  t.same([sessions, differing(cluster, keys(10), ['a', 'b', 'c'])], [1, []]);
+  t.strictSame([sessions, differing(cluster, keys(10), ['a', 'b', 'c'])], [1, []]);
 });
 
 t.test('hints of small values and of the largest go in messages that a link takes', async (t) => {
@@ -358,9 +358,9 @@ t.test('hints of small values and of the largest go in messages that a link take
   await cluster.linked();
   const before = cluster.log.length;
   await drained(cluster);
-  t.same(
+  t.strictSame(
     cluster.log.slice(before).filter((line) => line.includes('peer is not connected')),
     [],
   );
-  t.match(await hintsOf(cluster, 'a'), { replayed: 10, dropped: 0 });
+  t.matchStrict(await hintsOf(cluster, 'a'), { replayed: 10, dropped: 0 });
 });

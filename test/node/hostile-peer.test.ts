@@ -99,7 +99,7 @@ t.test(
     const errors = new Map(
       seen.frames.filter(({ type }) => type === 3).map(({ id, body }) => [id, decodeBody(body)!.code]),
     );
-    t.same(
+    t.strictSame(
       [...errors],
       [
         [11, 'BAD_REQUEST'],
@@ -145,11 +145,11 @@ t.test('a record or a key that was damaged on the way is neither stored nor answ
   await apply(21, hashLo, 1);
   await apply(22, hashLo ^ 1, 0);
   await cluster.run(20);
-  t.same(Object.fromEntries(errors), { 21: 'PROTOCOL', 22: 'PROTOCOL' });
+  t.strictSame(Object.fromEntries(errors), { 21: 'PROTOCOL', 22: 'PROTOCOL' });
   for (let i = 0; i < 20; i++)
     t.equal(brief(await cluster.until(cluster.client('a').get('k', { quorum: 2 }))), 'v');
   t.ok((await cluster.requests('a')).damagedRecords! > 2, 'reads were answered with damaged records, too');
-  t.same(cluster.storedValues('k', ['a', 'b']), ['v', 'v']);
+  t.strictSame(cluster.storedValues('k', ['a', 'b']), ['v', 'v']);
   peer.close();
 });
 
@@ -181,8 +181,8 @@ t.test('a record or a key that was damaged on the way is not listed', async (t) 
       [key, value].map((each) => new TextDecoder().decode(each)).join('='),
     );
   };
-  t.same(await listed(0, 0, true), ['k=forged'], 'it is believed');
-  t.same(await listed(1, 0, true), ['k=v']);
-  t.same(await listed(0, 1, true), ['k=v']);
-  t.same(await listed(0, 1, false), ['k=']);
+  t.strictSame(await listed(0, 0, true), ['k=forged'], 'it is believed');
+  t.strictSame(await listed(1, 0, true), ['k=v']);
+  t.strictSame(await listed(0, 1, true), ['k=v']);
+  t.strictSame(await listed(0, 1, false), ['k=']);
 });

@@ -14,7 +14,7 @@ const last = ({ run: name, step }: LogHistory) => ({ run: name, step });
 t.test('steps go on from run to run, and all of them are known', async (t) => {
   const first = run('r1', 3);
   const second = run('r2', 2, first);
-  t.same([first.step, second.step], [4, 7]);
+  t.strictSame([first.step, second.step], [4, 7]);
   for (const history of [first, second]) t.ok(second.has(last(history)));
   t.notOk(first.has(last(second)));
 });

@@ -19,10 +19,10 @@ t.test('it refuses early what would be late, and is back to normal soon after', 
   const delay = (delayMs: readonly [number, number] | undefined): void => {
     for (const pair of ['ab', 'ac', 'bc']) cluster.network.setDelay(pair[0]!, pair[1]!, delayMs);
   };
-  t.same(await ask(1000), new Set(['done']));
+  t.strictSame(await ask(1000), new Set(['done']));
   delay([500, 600]);
-  t.same(await ask(5000), new Set(['done', 'BUSY!']));
+  t.strictSame(await ask(5000), new Set(['done', 'BUSY!']));
   delay(undefined);
   await cluster.run(2000);
-  t.same(await ask(1000), new Set(['done']));
+  t.strictSame(await ask(1000), new Set(['done']));
 });

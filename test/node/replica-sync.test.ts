@@ -36,14 +36,14 @@ t.test('a node that lost its disk takes its place again, and has everything befo
   cluster.disk('c').content.clear();
   await cluster.until(cluster.start('c'));
   t.ok((await slotsLeft(cluster, 'c')) > 0, 'it says how far it is');
-  t.same(await readAll(cluster, 'c'), ['v'], 'it asks the others');
+  t.strictSame(await readAll(cluster, 'c'), ['v'], 'it asks the others');
   await cluster.eventually(async () => (await slotsLeft(cluster, 'c')) === 0);
   t.equal(stored(cluster, 'c'), 60);
   cluster.crash('a');
   await cluster.run(3000);
-  t.same(await readAll(cluster, 'c'), ['v'], 'now its word counts');
+  t.strictSame(await readAll(cluster, 'c'), ['v'], 'now its word counts');
   await setAll(cluster, 'c', 'w');
-  t.same(await readAll(cluster, 'b'), ['w']);
+  t.strictSame(await readAll(cluster, 'b'), ['w']);
 });
 
 t.test('until then it makes no majority', async (t) => {
@@ -61,13 +61,13 @@ t.test('until then it makes no majority', async (t) => {
   await cluster.until(cluster.start('b'));
   // b has never had the keys, c has lost them: without a nobody may say that they are absent.
   await cluster.run(8000);
-  t.same(await readAll(cluster, 'b'), ['QUORUM_UNAVAILABLE!']);
+  t.strictSame(await readAll(cluster, 'b'), ['QUORUM_UNAVAILABLE!']);
   await cluster.until(cluster.start('a'));
   await cluster.until(starting);
   await cluster.eventually(async () => (await slotsLeft(cluster, 'c')) === 0);
   cluster.crash('a');
   await cluster.run(8000);
-  t.same(await readAll(cluster, 'b'), ['v'], 'b and c have it now');
+  t.strictSame(await readAll(cluster, 'b'), ['v'], 'b and c have it now');
 });
 
 t.test('a crash in the middle of syncing goes on where it was', async (t) => {
@@ -83,7 +83,7 @@ t.test('a crash in the middle of syncing goes on where it was', async (t) => {
     t.equal(stored(cluster, 'c'), 60, `step ${step}`);
     cluster.crash('b');
     await cluster.run(3000);
-    t.same(await readAll(cluster, 'c'), ['v'], `step ${step}`);
+    t.strictSame(await readAll(cluster, 'c'), ['v'], `step ${step}`);
   }
 });
 
@@ -101,7 +101,7 @@ t.test('writes while it syncs are not missing at the end', async (t) => {
   await cluster.eventually(async () => (await slotsLeft(cluster, 'c')) === 0);
   cluster.crash('a');
   await cluster.run(3000);
-  t.same(await readAll(cluster, 'b'), ['w9']);
+  t.strictSame(await readAll(cluster, 'b'), ['w9']);
 });
 
 t.test('the machine lost its power and took back acknowledged writes: it syncs first', async (t) => {
@@ -121,10 +121,10 @@ t.test('the machine lost its power and took back acknowledged writes: it syncs f
   cluster.crash('a');
   await cluster.until(cluster.start('b'));
   await cluster.run(15_000);
-  t.same(await readAll(cluster, 'b'), ['QUORUM_UNAVAILABLE!'], 'b and c must not agree on what is old');
+  t.strictSame(await readAll(cluster, 'b'), ['QUORUM_UNAVAILABLE!'], 'b and c must not agree on what is old');
   await cluster.until(cluster.start('a'));
   await cluster.eventually(async () => (await slotsLeft(cluster, 'c')) === 0);
-  t.same(await readAll(cluster, 'c'), ['new']);
+  t.strictSame(await readAll(cluster, 'c'), ['new']);
 });
 
 t.test('kill -9 takes nothing back, and nor does fsync=always', async (t) => {
@@ -151,14 +151,14 @@ t.test('when all machines lost their power two of three are enough to go on', as
   for (const name of cluster.names) cluster.losePower(name);
   await Promise.all([cluster.until(cluster.start('a')), cluster.until(cluster.start('c'))]);
   await cluster.run(20_000);
-  t.same(await readAll(cluster, 'a'), ['v']);
+  t.strictSame(await readAll(cluster, 'a'), ['v']);
   await setAll(cluster, 'c', 'w');
   // When the third comes back it hears of everything, and is heard.
   await cluster.until(cluster.start('b'));
   await cluster.eventually(async () => (await slotsLeft(cluster, 'b')) === 0);
   cluster.crash('a');
   await cluster.run(8000);
-  t.same(await readAll(cluster, 'b'), ['w']);
+  t.strictSame(await readAll(cluster, 'b'), ['w']);
 });
 
 t.test('a cluster of one has nobody to ask: it says so, and goes on at once', async (t) => {
@@ -167,7 +167,7 @@ t.test('a cluster of one has nobody to ask: it says so, and goes on at once', as
   await cluster.run(3000);
   cluster.losePower('a');
   await cluster.until(cluster.start('a'));
-  t.same(await readAll(cluster, 'a'), ['v']);
+  t.strictSame(await readAll(cluster, 'a'), ['v']);
   t.equal(cluster.log.filter((line) => line.includes('the last writes of slots without another')).length, 1);
 });
 
@@ -179,7 +179,7 @@ t.test('the founder lost its disk: the next member lets it in', async (t) => {
   await cluster.until(cluster.start('a2'));
   await cluster.eventually(async () => (await slotsLeft(cluster, 'a2')) === 0);
   t.equal(stored(cluster, 'a2'), 60);
-  t.same(await readAll(cluster, 'a2'), ['v']);
+  t.strictSame(await readAll(cluster, 'a2'), ['v']);
 });
 
 t.test('the founder lost its disk and founds a cluster of its own: it is called home', async (t) => {
@@ -192,7 +192,7 @@ t.test('the founder lost its disk and founds a cluster of its own: it is called 
   await cluster.eventually(async () => (await cluster.status('a')).epoch === Number(epoch) + 1);
   await cluster.eventually(async () => (await slotsLeft(cluster, 'a')) === 0);
   t.equal(stored(cluster, 'a'), 60);
-  t.same(await readAll(cluster, 'a'), ['v']);
+  t.strictSame(await readAll(cluster, 'a'), ['v']);
 });
 
 t.test('a founder that holds records of a new cluster by then refuses everything', async (t) => {
@@ -206,7 +206,7 @@ t.test('a founder that holds records of a new cluster by then refuses everything
     cluster.log.some((line) => line.startsWith('a error') && line.includes('refuses')),
   );
   t.equal(brief(await cluster.until(cluster.client('a').get('k'))), 'NOT_A_MEMBER!');
-  t.same(await readAll(cluster, 'b'), ['v'], 'the others go on');
+  t.strictSame(await readAll(cluster, 'b'), ['v'], 'the others go on');
 });
 
 t.test('a node whose place was taken has no say any more', async (t) => {
@@ -218,7 +218,7 @@ t.test('a node whose place was taken has no say any more', async (t) => {
   await cluster.until(cluster.start('c2'));
   cluster.heal();
   await cluster.run(15_000);
-  t.same(await readAll(cluster, 'c2'), ['v']);
+  t.strictSame(await readAll(cluster, 'c2'), ['v']);
   const answer = brief(await cluster.until(cluster.client('c').set('key-1', 'x')));
   t.equal(answer, 'NOT_A_MEMBER!', 'and knows it');
 });

@@ -35,7 +35,7 @@ t.test('the reads of one turn travel together', async (t) => {
   await cluster.run(50);
   const counts = framesOf(cluster);
   const answers = await cluster.until(Promise.all(KEYS.map((key) => client.get(key))));
-  t.same(
+  t.strictSame(
     answers.map(brief),
     KEYS.map((key) => `v of ${key}`),
   );
@@ -88,7 +88,7 @@ t.test('a replica names the versions that it holds, under the configuration that
     await cluster.until(peer.sendRaw(frame));
     await cluster.run(10);
   }
-  t.same(heard, [[false, true, false, false, false, false, true], asked.map(() => false)]);
+  t.strictSame(heard, [[false, true, false, false, false, false, true], asked.map(() => false)]);
   peer.close();
 });
 

@@ -66,7 +66,7 @@ t.test('a node that stops leaves no write of the library in doubt, whenever that
     await cluster.until(cluster.start(name));
     await cluster.linked();
   }
-  t.same([...outcomes], ['done']);
+  t.strictSame([...outcomes], ['done']);
 });
 
 t.test('while it has requests under way, a node that stops does not say that it has none', async (t) => {
@@ -87,9 +87,9 @@ t.test('while it has requests under way, a node that stops does not say that it 
   channel.outbox.begin(PING, 0, 0, 0, 0);
   writeGet(channel.outbox, 6, key, 0, 0, false);
   await cluster.run(50);
-  t.same(heard, ['PONG 0', 'ERROR 6']);
+  t.strictSame(heard, ['PONG 0', 'ERROR 6']);
   await stopping;
-  t.same(heard.slice(2), ['ERROR 5', 'ERROR 0', 'closed']);
+  t.strictSame(heard.slice(2), ['ERROR 5', 'ERROR 0', 'closed']);
 });
 
 t.test('nodes that are stopped and started again do not carry the clock of the cluster away', async (t) => {

@@ -40,12 +40,12 @@ t.test('deleted keys leave no trace on any replica, and can be set again', async
   const cluster = await formed();
   await write(cluster, 'a', 'v');
   await write(cluster, 'b', undefined);
-  t.same(storedCounts(cluster), { a: 40, b: 40, c: 40 }, 'tombstones');
+  t.strictSame(storedCounts(cluster), { a: 40, b: 40, c: 40 }, 'tombstones');
   await cluster.run(A_WHILE_MS);
-  t.same(storedCounts(cluster), { a: 0, b: 0, c: 0 });
-  t.same(await readAll(cluster, 'c'), ['absent']);
+  t.strictSame(storedCounts(cluster), { a: 0, b: 0, c: 0 });
+  t.strictSame(await readAll(cluster, 'c'), ['absent']);
   await write(cluster, 'c', 'w');
-  t.same(await readAll(cluster, 'a'), ['w']);
+  t.strictSame(await readAll(cluster, 'a'), ['w']);
 });
 
 t.test('nothing is collected while a replica is away, however long', async (t) => {
@@ -55,14 +55,14 @@ t.test('nothing is collected while a replica is away, however long', async (t) =
   await cluster.run(1000);
   await write(cluster, 'a', undefined, 2);
   await cluster.run(A_WHILE_MS * 3);
-  t.same(storedCounts(cluster), { a: 40, b: 40, c: 40 });
+  t.strictSame(storedCounts(cluster), { a: 40, b: 40, c: 40 });
   // It comes back with values that are long deleted, and is asked first.
   await cluster.until(cluster.start('c'));
   await cluster.linked();
-  t.same(await readAll(cluster, 'c'), ['absent']);
+  t.strictSame(await readAll(cluster, 'c'), ['absent']);
   await cluster.run(A_WHILE_MS);
-  t.same(storedCounts(cluster), { a: 0, b: 0, c: 0 });
-  t.same(await readAll(cluster, 'c'), ['absent']);
+  t.strictSame(storedCounts(cluster), { a: 0, b: 0, c: 0 });
+  t.strictSame(await readAll(cluster, 'c'), ['absent']);
 });
 
 t.test('a tombstone that is younger than the grace stays', async (t) => {
@@ -70,7 +70,7 @@ t.test('a tombstone that is younger than the grace stays', async (t) => {
   await write(cluster, 'a', 'v');
   await write(cluster, 'a', undefined);
   await cluster.run(A_WHILE_MS - 5000);
-  t.same(storedCounts(cluster), { a: 40, b: 40, c: 40 });
+  t.strictSame(storedCounts(cluster), { a: 40, b: 40, c: 40 });
 });
 
 t.test('a slot is read when something in it is old enough, not before', async (t) => {
@@ -87,9 +87,9 @@ t.test('a slot is read when something in it is old enough, not before', async (t
   });
   await write(cluster, 'a', undefined);
   await cluster.run(A_WHILE_MS - 5000);
-  t.same(reads, []);
+  t.strictSame(reads, []);
   await cluster.run(A_WHILE_MS / 2);
-  t.same(storedCounts(cluster), { a: 0, b: 0, c: 0 });
+  t.strictSame(storedCounts(cluster), { a: 0, b: 0, c: 0 });
   t.equal(reads.length, 3 * new Set(reads).size, 'by each replica once');
 });
 
@@ -103,9 +103,9 @@ t.test('a clock that was hours ahead for a moment keeps no tombstones', async (t
   await cluster.run(1000);
   await write(cluster, 'a', undefined);
   await cluster.run(A_WHILE_MS);
-  t.same(storedCounts(cluster), { a: 0, b: 0, c: 0 });
+  t.strictSame(storedCounts(cluster), { a: 0, b: 0, c: 0 });
   await write(cluster, 'b', 'w');
-  t.same(await readAll(cluster, 'c'), ['w']);
+  t.strictSame(await readAll(cluster, 'c'), ['w']);
 });
 
 t.test('expired keys go without being read', async (t) => {
@@ -113,9 +113,9 @@ t.test('expired keys go without being read', async (t) => {
   const client = cluster.client('a');
   const sets = KEYS.map((key) => client.set(key, 'v', { quorum: 3, ttlMs: 2000 }));
   await cluster.until(Promise.all(sets));
-  t.same(storedCounts(cluster), { a: 40, b: 40, c: 40 });
+  t.strictSame(storedCounts(cluster), { a: 40, b: 40, c: 40 });
   await cluster.run(A_WHILE_MS);
-  t.same(storedCounts(cluster), { a: 0, b: 0, c: 0 });
+  t.strictSame(storedCounts(cluster), { a: 0, b: 0, c: 0 });
 });
 
 t.test(
@@ -127,16 +127,16 @@ t.test(
     await cluster.until(Promise.all(sets));
     cluster.crash('c');
     await cluster.run(A_WHILE_MS);
-    t.same(storedCounts(cluster), { a: 40, b: 40, c: 40 });
+    t.strictSame(storedCounts(cluster), { a: 40, b: 40, c: 40 });
     const longest = (name: string) =>
       Math.max(...KEYS.map((key) => cluster.storedBytes(name, key)?.length ?? 0));
     t.ok(longest('a') < 100, `${longest('a')} bytes at a`);
     t.ok(longest('b') < 100, `${longest('b')} bytes at b`);
     await cluster.until(cluster.start('c'));
     await cluster.linked();
-    t.same(await readAll(cluster, 'c'), ['absent']);
+    t.strictSame(await readAll(cluster, 'c'), ['absent']);
     await cluster.run(A_WHILE_MS);
-    t.same(storedCounts(cluster), { a: 0, b: 0, c: 0 });
+    t.strictSame(storedCounts(cluster), { a: 0, b: 0, c: 0 });
   },
 );
 
@@ -152,8 +152,8 @@ t.test(
       await cluster.run(3000);
       await cluster.until(cluster.start('b'));
       await cluster.run(A_WHILE_MS * 2);
-      t.same(storedCounts(cluster), { a: 0, b: 0, c: 0 }, `step ${step}`);
-      t.same(await readAll(cluster, 'b'), ['absent'], `step ${step}`);
+      t.strictSame(storedCounts(cluster), { a: 0, b: 0, c: 0 }, `step ${step}`);
+      t.strictSame(await readAll(cluster, 'b'), ['absent'], `step ${step}`);
     }
   },
 );
@@ -163,7 +163,7 @@ t.test('five nodes: every slot has a leader of its own', async (t) => {
   await write(cluster, 'a', 'v');
   await write(cluster, 'd', undefined);
   await cluster.run(A_WHILE_MS * 2);
-  t.same(storedCounts(cluster), { a: 0, b: 0, c: 0, d: 0, e: 0 });
+  t.strictSame(storedCounts(cluster), { a: 0, b: 0, c: 0, d: 0, e: 0 });
 });
 
 t.test(
@@ -177,12 +177,16 @@ t.test(
     for (const key of ['k', `${beside}`]) await cluster.until(client.set(key, 'v', { quorum: 3 }));
     await cluster.until(client.delete(`${beside}`, { quorum: 3 }));
     await cluster.run(A_WHILE_MS);
-    t.same(cluster.storedValues(`${beside}`), ['', '', ''], 'a tombstone of the same slot was collected');
+    t.strictSame(
+      cluster.storedValues(`${beside}`),
+      ['', '', ''],
+      'a tombstone of the same slot was collected',
+    );
     cluster.losePower('c');
     cluster.disk('c').content.delete(Buffer.from(cluster.engineKey('k')).toString('latin1'));
     await cluster.until(cluster.start('c'));
     await cluster.run(A_WHILE_MS);
-    t.same(cluster.storedValues('k'), ['v', 'v', 'v']);
+    t.strictSame(cluster.storedValues('k'), ['v', 'v', 'v']);
     t.equal((await cluster.status('c')).state, 'serving');
   },
 );
@@ -201,9 +205,9 @@ t.test(
     content.set(floor, new Uint8Array(0));
     await cluster.until(cluster.start('c'));
     const warning = cluster.log.find((line) => line.startsWith('c warn this node may have lost'));
-    t.match(warning, /"slots":1}/, 'that slot only');
+    t.matchStrict(warning, /"slots":1}/, 'that slot only');
     await cluster.eventually(async () => (await cluster.status('c')).state === 'serving');
     await cluster.run(2000);
-    t.same(content.get(floor), stored);
+    t.strictSame(content.get(floor), stored);
   },
 );

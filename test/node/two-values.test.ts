@@ -29,11 +29,11 @@ t.test('the daily reading finds it, whoever has the other value', async (t) => {
     await cluster.run(6 * 60_000);
     const values = new Set(cluster.storedValues('k'));
     t.equal(values.size, 1, `${name}: ${[...values].join(' ')}`);
-    t.same(cluster.storedValues('sound'), ['v', 'v', 'v']);
+    t.strictSame(cluster.storedValues('sound'), ['v', 'v', 'v']);
     const answers = new Set<string>();
     for (const node of cluster.names)
       answers.add(brief(await cluster.until(cluster.client(node).get('k', { quorum: 1 }))));
-    t.same(answers, values, 'all answer alike');
+    t.strictSame(answers, values, 'all answer alike');
     let found = 0;
     for (const node of cluster.names) {
       const { storage } = (await cluster.status(node)) as { storage: { scrub: { ambiguous: number } } };

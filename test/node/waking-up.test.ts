@@ -15,7 +15,7 @@ for (const pauseMs of [1500, 4000, 7000, 10_000, 10_300, 13_000, 60_000]) {
     await cluster.run(pauseMs);
     cluster.resume('b');
     await cluster.eventually(() => client.replies.length === 11);
-    t.same(client.replies, [...Array(10).fill('"v"'), '+OK']);
+    t.strictSame(client.replies, [...Array(10).fill('"v"'), '+OK']);
   });
 }
 
@@ -29,5 +29,5 @@ t.test('a call that is sent after a long standstill is not taken for one from be
   cluster.resume('b');
   await cluster.until(held);
   const answer = await cluster.until(client.append('k', '+', { id: new Uint8Array(16) }));
-  t.match(answer, { kind: 'value', value: 'v' });
+  t.matchStrict(answer, { kind: 'value', value: 'v' });
 });

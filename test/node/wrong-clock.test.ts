@@ -48,7 +48,7 @@ t.test('a node whose clock is at its end says so, and stops nobody else', async 
   t.equal(await set(cluster, 'c', 'last'), 'done', 'it has one version left');
   t.equal(await set(cluster, 'c', 'k'), 'CLOCK_NOT_READY!');
   t.equal(await get(cluster, 'c', 'k'), 'v', 'it answers reads');
-  t.match(await cluster.status('c'), { clock: { problem: /versions are .* days ahead/ } });
+  t.matchStrict(await cluster.status('c'), { clock: { problem: /versions are .* days ahead/ } });
   t.equal(await set(cluster, 'a', 'last'), 'CLOCK_NOT_READY?', 'nothing is higher');
   t.equal(await set(cluster, 'a', 'k'), 'done', 'and nobody tries');
   await cluster.restart('a');
@@ -87,7 +87,9 @@ t.test('a node that starts in a wrong year ends no record, and writes on when it
   t.equal(await set(cluster, 'c', 'short', 'v', 60_000), 'done');
   t.equal(await get(cluster, 'a', 'short'), 'v');
   t.ok(aheadMs(cluster, 'short') < 60_000, 'versions are of today');
-  t.match(await cluster.status('c'), { clock: { problem: /21960 days ahead of that of most members/ } });
+  t.matchStrict(await cluster.status('c'), {
+    clock: { problem: /21960 days ahead of that of most members/ },
+  });
   cluster.skew('c', 0);
   await cluster.restart('c');
   await cluster.linked();

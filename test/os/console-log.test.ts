@@ -34,9 +34,9 @@ t.test('whoever does not read the log holds nobody up, and is told what was drop
   await once(child, 'close');
   const lines = log.trim().split('\n');
   const { msg, count } = JSON.parse(lines.at(-2)!);
-  t.match(msg, /lines of the log were dropped/);
+  t.matchStrict(msg, /lines of the log were dropped/);
   t.equal(count + lines.length - 2, 5000);
-  t.match(JSON.parse(lines.at(-1)!), {
+  t.matchStrict(JSON.parse(lines.at(-1)!), {
     level: 'info',
     time: /^\d{4}-\d\d-\d\dT[\d:.]+Z$/,
     msg: 'after that',
@@ -48,7 +48,7 @@ t.test('a log whose reader has gone ends nobody', async (t) => {
   child.stderr.destroy();
   t.equal(String((await once(child.stdout, 'data'))[0]), 'goes on\n');
   child.stdin.write('go on');
-  t.same(await once(child, 'close'), [0, null]);
+  t.strictSame(await once(child, 'close'), [0, null]);
 });
 
 t.test('nor does a full disk', async (t) => {
@@ -61,7 +61,7 @@ t.test('nor does a full disk', async (t) => {
   });
   t.equal(String((await once(child.stdout!, 'data'))[0]), 'goes on\n');
   child.stdin!.write('go on');
-  t.same(await once(child, 'close'), [0, null]);
+  t.strictSame(await once(child, 'close'), [0, null]);
 });
 
 t.test('a terminal that was stopped with Ctrl-S stops no program', async (t) => {
@@ -80,5 +80,5 @@ t.test('a terminal that was stopped with Ctrl-S stops no program', async (t) => 
   await until('the program goes on', () => readFileSync(output, 'utf8') === 'goes on\n', 20_000);
   child.stdout.resume();
   child.stdin.write('go on\n');
-  t.same(await once(child, 'close'), [0, null]);
+  t.strictSame(await once(child, 'close'), [0, null]);
 });

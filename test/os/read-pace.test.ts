@@ -30,7 +30,7 @@ t.test('what is not in memory is left to the threads, but for one read in a thou
 
 t.test('a single slow one costs the next one', async (t) => {
   const { read } = paced();
-  t.same([read(0.005), read(4), read(0.005), read(0.005) !== false], [true, 'turn', false, true]);
+  t.strictSame([read(0.005), read(4), read(0.005), read(0.005) !== false], [true, 'turn', false, true]);
 });
 
 t.test('whoever reads much lets others have their turn', async (t) => {

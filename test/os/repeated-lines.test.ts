@@ -4,7 +4,7 @@ import { RepeatedLines } from '../../src/os/repeated-lines.js';
 t.test('ten of a kind are written in ten seconds, and the next one tells how many were not', async (t) => {
   const lines = new RepeatedLines();
   const said = Array.from({ length: 1000 }, (_, i) => lines.next('a client left', i));
-  t.same(said.slice(0, 10), Array(10).fill(0));
+  t.strictSame(said.slice(0, 10), Array(10).fill(0));
   t.ok(said.slice(10).every((leftOut) => leftOut === undefined));
   t.equal(lines.next('a member left', 1000), 0, 'others are written');
   t.equal(lines.next('a client left', 10_000), 990);

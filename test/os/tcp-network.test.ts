@@ -43,7 +43,7 @@ t.test('small messages leave at once, also on connections that we open', async (
     return setNoDelay.call(this, isSet);
   };
   await connected();
-  t.same(asked, [true]);
+  t.strictSame(asked, [true]);
 });
 
 t.test(
@@ -90,7 +90,7 @@ t.test('both sides notice when the other one has vanished', async (t) => {
       setTimeout(() => connection.destroy(), 50),
     );
   });
-  t.same(asked, [60, 60]);
+  t.strictSame(asked, [60, 60]);
 });
 
 t.test('a connection that was ended goes, though the other side neither reads nor ends it', async (t) => {

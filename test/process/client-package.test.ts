@@ -32,7 +32,7 @@ t.test('the library as a package of its own', async (t) => {
   execFileSync('tar', ['xzf', join(DIST, name), '-C', home, '--strip-components=1']);
   const { dependencies } = JSON.parse(readFileSync(join(home, 'package.json'), 'utf8'));
   const external = Object.keys(dependencies);
-  t.same(external, ['@msgpack/msgpack', 'xxhash-wasm']);
+  t.strictSame(external, ['@msgpack/msgpack', 'xxhash-wasm']);
   mkdirSync(join(folder, 'node_modules', '@msgpack'));
   // What npm would fetch is here already; nothing else can be found.
   for (const each of external) symlinkSync(join(MODULES, each), join(folder, 'node_modules', each));
@@ -43,7 +43,7 @@ t.test('the library as a package of its own', async (t) => {
   const address = `${HOST}:${port}`;
   const node = startProgram(t, 'kvd', ['--name', 'n1', '--listen', address, '--storage', 'memory']);
   await node.says(/n1 serves on /);
-  t.match(runLibraryPage(folder, address, 'quoral-client'), /^Ada\n\[ '1', '2', null \]\n/);
+  t.matchStrict(runLibraryPage(folder, address, 'quoral-client'), /^Ada\n\[ '1', '2', null \]\n/);
 
   mkdirSync(join(folder, 'node_modules', '@types'));
   for (const each of ['@types/node', 'undici-types'])
@@ -63,5 +63,5 @@ t.test('the library as a package of its own', async (t) => {
     encoding: 'utf8',
   });
   t.equal(compiled.stdout + compiled.stderr, '');
-  t.same([compiled.status, compiled.signal], [0, null]);
+  t.strictSame([compiled.status, compiled.signal], [0, null]);
 });

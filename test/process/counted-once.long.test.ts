@@ -93,7 +93,7 @@ t.test('every increment takes place once, whoever is killed', async (t) => {
   }
   const all = counters.reduce((sum, { sums }) => sum + sums.length, 0);
   const unknown = counters.reduce((sum, each) => sum + each.unknown, 0);
-  t.same(
+  t.strictSame(
     wrong,
     [],
     `${all} increments, ${repeated} of them after a try of which nobody knew, ${unknown} unknown`,

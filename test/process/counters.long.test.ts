@@ -63,8 +63,8 @@ t.test('no increment is lost, and none counts twice', async (t) => {
   await workers;
   const values = await kv.getMany(ledgers.map(({ key }) => key));
   const problems = ledgers.flatMap((ledger, i) => ledger.problemWith(Number(values[i])) ?? []);
-  t.same(problems, []);
-  t.same(refused, [], 'with two replicas alive, everything can be done');
+  t.strictSame(problems, []);
+  t.strictSame(refused, [], 'with two replicas alive, everything can be done');
   const sum = (field: 'acknowledged' | 'unknown') =>
     ledgers.reduce((total, ledger) => total + ledger[field], 0);
   t.comment(`${sum('acknowledged')} acknowledged, ${sum('unknown')} unknown`);

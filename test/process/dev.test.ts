@@ -26,27 +26,27 @@ t.test('the nodes serve, stop at Ctrl-C, and find their data again, even when on
   const dev = await startDev(t, place);
   const pids = pidsOf(dev, place, t);
   const typed = spawnSync('sh', { cwd: tmpdir(), input: commandsToTry(dev).join('\n'), encoding: 'utf8' });
-  t.match(
+  t.matchStrict(
     typed.stdout,
     /^hello\n?n1 at 127\.0\.0\.1:\d+ /m,
     `as printed, in another folder: ${typed.stderr}`,
   );
   // The node that one of these commands has added leaves again.
-  t.match((await kvcli(['members'])).stdout.toString(), new RegExp(`^${added} .* alive `, 'm'));
+  t.matchStrict((await kvcli(['members'])).stdout.toString(), new RegExp(`^${added} .* alive `, 'm'));
   const removed = await kvcli(['dev', 'remove', '--wait']);
-  t.match(removed.stdout.toString(), new RegExp(`^${added} +leaves (.|\\n)*\\ndone in `, 'm'));
-  t.same(outcome(await kvcli(['set', 'foo', 'bar'])), [0, '', ''], 'set is silent');
-  t.same(outcome(await kvcli(['get', 'foo'])), [0, 'bar', ''], 'get writes the bytes and nothing else');
-  t.same(outcome(await kvcli(['get', 'nobody'])), [1, '', ''], 'an absent key is exit code 1');
+  t.matchStrict(removed.stdout.toString(), new RegExp(`^${added} +leaves (.|\\n)*\\ndone in `, 'm'));
+  t.strictSame(outcome(await kvcli(['set', 'foo', 'bar'])), [0, '', ''], 'set is silent');
+  t.strictSame(outcome(await kvcli(['get', 'foo'])), [0, 'bar', ''], 'get writes the bytes and nothing else');
+  t.strictSame(outcome(await kvcli(['get', 'nobody'])), [1, '', ''], 'an absent key is exit code 1');
   t.equal((await kvcli(['set', 'bytes', '-'], BYTES)).code, 0);
   t.ok((await kvcli(['get', 'bytes'])).stdout.equals(BYTES), 'any bytes come back as they went');
   const refused = await kvcli(['-w', '4', 'set', 'foo', 'never']);
-  t.same([refused.code, refused.stdout.length], [2, 0], 'an error is exit code 2');
-  t.match(refused.stderr, /QUORUM_UNAVAILABLE.*did not happen/);
+  t.strictSame([refused.code, refused.stdout.length], [2, 0], 'an error is exit code 2');
+  t.matchStrict(refused.stderr, /QUORUM_UNAVAILABLE.*did not happen/);
   const [elsewhere] = await freePorts(1);
   const unreachable = await run(t, 'kvcli', ['-h', `${HOST}:${elsewhere}`, 'get', 'foo']);
-  t.same([unreachable.code, unreachable.stdout.length], [2, 0], 'so is a node that is not there');
-  t.match(unreachable.stderr, new RegExp(`${HOST}:${elsewhere}`));
+  t.strictSame([unreachable.code, unreachable.stdout.length], [2, 0], 'so is a node that is not there');
+  t.matchStrict(unreachable.stderr, new RegExp(`${HOST}:${elsewhere}`));
   // It tells its clients for some seconds that it is no member any more.
   await dev.says(new RegExp(`${added} │ has left the cluster`));
   await stopWith(t, dev, [dev.pid]);
@@ -54,7 +54,7 @@ t.test('the nodes serve, stop at Ctrl-C, and find their data again, even when on
 
   const again = await startDev(t, place);
   const newPids = pidsOf(again, place, t);
-  t.same(outcome(await kvcli(['get', 'foo'])), [0, 'bar', ''], 'the data is there');
+  t.strictSame(outcome(await kvcli(['get', 'foo'])), [0, 'bar', ''], 'the data is there');
   t.ok((await kvcli(['get', 'bytes'])).stdout.equals(BYTES));
   // A terminal sends Ctrl-C to everything that runs in it.
   await stopWith(t, again, [again.pid, ...newPids]);
@@ -64,13 +64,17 @@ t.test('the nodes serve, stop at Ctrl-C, and find their data again, even when on
   await rm(join(place.data, 'n1'), { recursive: true });
   const third = await startDev(t, place);
   const lastPids = pidsOf(third, place, t);
-  t.same(outcome(await kvcli(['get', 'foo'])), [0, 'bar', ''], 'without the data of n1 everything is there');
+  t.strictSame(
+    outcome(await kvcli(['get', 'foo'])),
+    [0, 'bar', ''],
+    'without the data of n1 everything is there',
+  );
   t.ok((await kvcli(['get', 'bytes'])).stdout.equals(BYTES));
   t.equal((await kvcli(['health', '--wait'])).code, 0, 'n1 gets its data back');
   const { stdout } = await kvcli(['--json', 'status']);
   t.equal(JSON.parse(stdout.toString()).state, 'serving');
-  t.same(outcome(await kvcli(['set', 'foo', 'new'])), [0, '', '']);
-  t.same(outcome(await kvcli(['get', 'foo'])), [0, 'new', '']);
+  t.strictSame(outcome(await kvcli(['set', 'foo', 'new'])), [0, '', '']);
+  t.strictSame(outcome(await kvcli(['get', 'foo'])), [0, 'new', '']);
   await stopWith(t, third, [third.pid]);
   await nothingIsLeft(t, place, lastPids);
 });
@@ -82,7 +86,7 @@ t.test('who writes from the first moment on gets through, and all nodes come up'
   await until('a write is done', async () => (await kvcli('set', 'early', 'value')).code === 0);
   await dev.says(/^Ctrl-C stops all nodes/m);
   const pids = pidsOf(dev, place, t);
-  t.same(outcome(await kvcli('get', 'early')), [0, 'value', '']);
+  t.strictSame(outcome(await kvcli('get', 'early')), [0, 'value', '']);
   await stopWith(t, dev, [dev.pid]);
   await nothingIsLeft(t, place, pids);
 });
@@ -93,11 +97,11 @@ t.test('a taken port is named, with what to do, and no node is left', async (t) 
   const server = await listen(taken);
   t.teardown(() => close(server));
   const dev = startProgram(t, 'kvd', devArgs(place));
-  t.same(await dev.ended(), { code: 1, signal: null });
+  t.strictSame(await dev.ended(), { code: 1, signal: null });
   t.equal(dev.stdout.length, 0);
   t.equal(dev.said.length, 1, 'one line');
-  t.match(dev.said[0], new RegExp(`port ${taken} .*is taken.*--base-port \\d+ --data \\S`));
-  t.same(await readdir(place.data).catch(() => []), [], 'no node was started');
+  t.matchStrict(dev.said[0], new RegExp(`port ${taken} .*is taken.*--base-port \\d+ --data \\S`));
+  t.strictSame(await readdir(place.data).catch(() => []), [], 'no node was started');
 });
 
 t.test('when the parent is killed with kill −9, the nodes end by themselves', async (t) => {
@@ -105,7 +109,7 @@ t.test('when the parent is killed with kill −9, the nodes end by themselves', 
   const dev = await startDev(t, place);
   const pids = pidsOf(dev, place, t);
   dev.kill('SIGKILL');
-  t.same(await dev.ended(), { code: null, signal: 'SIGKILL' });
+  t.strictSame(await dev.ended(), { code: null, signal: 'SIGKILL' });
   await nothingIsLeft(t, place, pids);
 });
 
@@ -153,7 +157,7 @@ async function stopWith(t: Test, dev: Program, pids: readonly number[]): Promise
   for (const pid of pids) process.kill(pid, 'SIGINT');
   const exit = await dev.exited;
   const stoppedMs = performance.now() - startMs;
-  t.same(exit, { code: 0, signal: null }, 'Ctrl-C is a good end');
+  t.strictSame(exit, { code: 0, signal: null }, 'Ctrl-C is a good end');
   t.ok(stoppedMs < STOP_MS_MAX, `it took ${Math.round(stoppedMs)} ms`);
 }
 

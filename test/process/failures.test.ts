@@ -26,7 +26,11 @@ t.test('three nodes', async (t) => {
       (error: unknown) => error,
     );
     t.type(refused, KvError);
-    t.match(refused, { code: 'QUORUM_UNAVAILABLE', definite: true }, 'a write at W=2 is refused at once');
+    t.matchStrict(
+      refused,
+      { code: 'QUORUM_UNAVAILABLE', definite: true },
+      'a write at W=2 is refused at once',
+    );
     await t.rejects(client.get(KEYS[0]!), { code: 'QUORUM_UNAVAILABLE' }, 'and so is a read at R=2');
     await reads(t, client, 'second', { r: 1 }, 'by the last node at R=1');
 
@@ -67,16 +71,20 @@ t.test('three nodes', async (t) => {
       await writers.progress(50);
       const unexplained = writers.unexplained(before, cluster.node(victim).address);
       const failed = writers.failures.length - before;
-      t.same(
+      t.strictSame(
         unexplained,
         [],
         `${failed} writes that were at ${victim} failed, and may have happened; no others`,
       );
     }
     await Promise.all([writers.stop(), once.stop()]);
-    t.same(writers.wrong, [], `${writers.rounds} rounds of write and read, each read the value it should`);
-    t.same(writers.failedReads, [], 'no read failed');
-    t.same(once.wrong, [], 'nor is any wrong without retries');
+    t.strictSame(
+      writers.wrong,
+      [],
+      `${writers.rounds} rounds of write and read, each read the value it should`,
+    );
+    t.strictSame(writers.failedReads, [], 'no read failed');
+    t.strictSame(once.wrong, [], 'nor is any wrong without retries');
     const definite = once.failures.filter(({ error }) => error.definite).length;
     t.comment(
       `without retries: ${once.failedReads.length} reads and ${definite} writes failed that are safe to repeat, ` +
@@ -111,5 +119,5 @@ async function reads(
 ): Promise<void> {
   const values = await client.getMany(KEYS, options);
   const wrong = KEYS.filter((key, i) => values[i] !== `${generation} ${key}`);
-  t.same(wrong.slice(0, 5), [], `${KEYS.length} keys are read ${circumstances}`);
+  t.strictSame(wrong.slice(0, 5), [], `${KEYS.length} keys are read ${circumstances}`);
 }

@@ -17,7 +17,7 @@ t.jobs = 2;
 
 t.test('a founder serves alone, says that it does, and a second node joins it', { ...TEST }, async (t) => {
   const cluster = await RealCluster.start(t, 1);
-  t.match(await cluster.status('n1'), {
+  t.matchStrict(await cluster.status('n1'), {
     state: 'serving',
     epoch: 1,
     replicas: 3,
@@ -29,12 +29,12 @@ t.test('a founder serves alone, says that it does, and a second node joins it', 
   });
   const status = await run(t, 'kvcli', ['-h', cluster.addresses[0]!, 'status']);
   t.equal(status.code, 0);
-  t.match(`${status.stdout}${status.stderr}`, /under-?\s?replicated/i, 'a person is told as well');
+  t.matchStrict(`${status.stdout}${status.stderr}`, /under-?\s?replicated/i, 'a person is told as well');
 
   await (await cluster.add({ name: 'n2', join: cluster.addresses })).up();
   await cluster.agree();
   const expected = { effectiveReplicas: 2, readQuorum: 2, writeQuorum: 2, underReplicated: true };
-  for (const name of ['n1', 'n2']) t.match(await cluster.status(name), expected, name);
+  for (const name of ['n1', 'n2']) t.matchStrict(await cluster.status(name), expected, name);
   const client = await cluster.client();
   await client.set('key', 'value', { w: 2 });
   t.equal(await client.get('key', { r: 2 }), 'value');
@@ -56,9 +56,9 @@ t.test(
     const views = await Promise.all(cluster.nodes.map(({ name }) => cluster.status(name)));
     const configurations = new Set(views.map(configurationOf));
     t.equal(configurations.size, 1, 'everybody has the same configuration');
-    t.match(views[0], { effectiveReplicas: 3 });
+    t.matchStrict(views[0], { effectiveReplicas: 3 });
     const names = membersOf(views[0]!).map(({ name }) => name);
-    t.same(names.sort(), cluster.nodes.map(({ name }) => name).sort());
+    t.strictSame(names.sort(), cluster.nodes.map(({ name }) => name).sort());
     const client = await cluster.client();
     const entries = Array.from({ length: 500 }, (_, i): [string, string] => [`key:${i}`, `${i}`]);
     await client.setMany(entries, { w: 3 });
@@ -66,7 +66,7 @@ t.test(
       const one = await connect(address, PATIENT);
       t.teardown(() => one.close());
       const values = await one.getMany(entries.map(([key]) => key));
-      t.same(
+      t.strictSame(
         values,
         entries.map(([, value]) => value),
         `asked by ${name}`,
@@ -107,15 +107,18 @@ t.test('members of one cluster', { ...TEST }, async (t) => {
       const seeds = [cluster.addresses[0]!];
 
       const inUse = await refusalOf(t, cluster, { name: 'n3', data, join: seeds });
-      t.match(inUse, 'another process', 'a second process on one directory');
-      t.match(inUse, data, 'is told which');
+      t.matchStrict(inUse, 'another process', 'a second process on one directory');
+      t.matchStrict(inUse, data, 'is told which');
 
       const second = await refusalOf(t, cluster, { name: 'n3', join: seeds });
-      t.match(second, /^kvd: n3 cannot start: JOIN_REFUSED: .*n3 is running, with another data directory/);
+      t.matchStrict(
+        second,
+        /^kvd: n3 cannot start: JOIN_REFUSED: .*n3 is running, with another data directory/,
+      );
 
       await cluster.kill('n3');
       const renamed = await refusalOf(t, cluster, { name: 'n9', address, data, join: seeds });
-      t.match(renamed, /^kvd: n9 cannot start: NOT_A_MEMBER: .*belongs to node n3, not n9/);
+      t.matchStrict(renamed, /^kvd: n9 cannot start: NOT_A_MEMBER: .*belongs to node n3, not n9/);
 
       for (const where of ['at another address', 'where it was']) {
         await cluster.kill('n3');
@@ -144,9 +147,9 @@ t.test('members of one cluster', { ...TEST }, async (t) => {
       const after = await cluster.status('n3');
       t.equal(after.clusterId, before.clusterId);
       t.ok((after.epoch as number) > (before.epoch as number), 'under a later epoch');
-      t.same(membersOf(after).map(placeOf), membersOf(before).map(placeOf), 'in its own place');
+      t.strictSame(membersOf(after).map(placeOf), membersOf(before).map(placeOf), 'in its own place');
       await cluster.kill('n2');
-      t.same(new Set(await client.getMany(KEYS)), new Set(['value']), 'what is read with it is right');
+      t.strictSame(new Set(await client.getMany(KEYS)), new Set(['value']), 'what is read with it is right');
     });
 
     await cluster.restart('n2');
@@ -177,7 +180,7 @@ t.test('members of one cluster', { ...TEST }, async (t) => {
         for (const other of others) other.signal('SIGCONT');
         await cluster.see(['n1', 'n2'], ['n1', 'n2']);
         await client.setMany(KEYS.map((key): [string, string] => [key, 'newer']));
-        t.same(
+        t.strictSame(
           new Set(await client.getMany(KEYS)),
           new Set(['newer']),
           'the two others are a majority without it',
@@ -200,7 +203,7 @@ t.test('members of one cluster', { ...TEST }, async (t) => {
         await until('n3 has synced', async () => (await cluster.status('n3')).state === 'serving');
         await cluster.agree();
         await cluster.kill('n1');
-        t.same(
+        t.strictSame(
           new Set(await client.getMany(KEYS)),
           new Set(['newer']),
           'as told, it is emptied and joins again',
@@ -225,7 +228,7 @@ t.test('members of one cluster', { ...TEST }, async (t) => {
       shares.join(),
     );
     await cluster.kill('n1');
-    t.same(new Set(await client.getMany(KEYS)), new Set(['value']), 'what is read with it is right');
+    t.strictSame(new Set(await client.getMany(KEYS)), new Set(['value']), 'what is read with it is right');
   });
 });
 
@@ -239,7 +242,7 @@ t.test('a node waits for a seed that is not there yet', { ...TEST }, async (t) =
   await (await cluster.add({ name: 'n1', address: seed })).up();
   await waiting.serves();
   await cluster.agree();
-  t.match(await cluster.status('n2'), { state: 'serving' });
+  t.matchStrict(await cluster.status('n2'), { state: 'serving' });
 });
 
 t.test('while it waits for a seed, a node tells its clients so', { ...TEST }, async (t) => {
@@ -251,7 +254,7 @@ t.test('while it waits for a seed, a node tells its clients so', { ...TEST }, as
   for (const words of [['get', 'key'], ['ring'], ['owners', 'key'], ['scan']]) {
     const { code, stderr } = await run(t, 'kvcli', ['-h', waiting.address, '--timeout', '500ms', ...words]);
     t.equal(code, 2, `kvcli ${words.join(' ')}`);
-    t.match(stderr, /NOT_A_MEMBER|joining/, 'says why');
+    t.matchStrict(stderr, /NOT_A_MEMBER|joining/, 'says why');
   }
   t.ok(waiting.isRunning, `it goes on waiting\n${waiting.logs()}`);
 });
@@ -262,7 +265,7 @@ t.test('a taken address is named, in one line', { ...TEST }, async (t) => {
   t.teardown(() => close(server));
   const taken = `${HOST}:${(server.address() as { port: number }).port}`;
   const line = await refusalOf(t, cluster, { name: 'n1', address: taken });
-  t.match(line, new RegExp(`^kvd: ${taken} is taken.*--listen`));
+  t.matchStrict(line, new RegExp(`^kvd: ${taken} is taken.*--listen`));
 });
 
 /** Starts a node that must not come up, and resolves with the one line that it says. */
@@ -270,7 +273,7 @@ async function refusalOf(t: Test, cluster: RealCluster, spec: NodeSpec): Promise
   const node = await cluster.make({ data: join(cluster.directory, `refused-${spec.name}`), ...spec });
   node.start();
   const exit = await node.program.ended();
-  t.same(exit, { code: 1, signal: null }, `${spec.name} does not start`);
+  t.strictSame(exit, { code: 1, signal: null }, `${spec.name} does not start`);
   t.equal(node.program.stdout.length, 0);
   t.equal(node.program.said.length, 1, `it says one line: ${node.program.said.join('\n')}`);
   return node.program.said[0] ?? '';

@@ -70,7 +70,7 @@ async function fillAndRelax(t: Test, storage: string): Promise<void> {
   });
   await t.rejects(client.set('all', 'three', { w: 3 }), { name: 'KvError' }, 'what needs it is refused');
   await writers.progress(20);
-  t.same(await missing(client, batches), [], 'nothing acknowledged is missing');
+  t.strictSame(await missing(client, batches), [], 'nothing acknowledged is missing');
 
   const relaxedMs = performance.now();
   await disk.relax(small);
@@ -83,15 +83,19 @@ async function fillAndRelax(t: Test, storage: string): Promise<void> {
   t.equal(small.isRunning && small.program.pid, pid, 'without a restart');
   await writers.progress(20);
   await writers.stop();
-  t.same([writers.wrong, writers.failedReads], [[], []], 'no read has failed or brought the wrong value');
+  t.strictSame(
+    [writers.wrong, writers.failedReads],
+    [[], []],
+    'no read has failed or brought the wrong value',
+  );
   t.comment(`${writers.failures.length} writes of the load failed: ${writers.failures[0]?.error}`);
   const definite = writers.failures.filter(({ error }) => error.definite);
-  t.same(definite, [], 'none of them definitely: those can be sent again');
+  t.strictSame(definite, [], 'none of them definitely: those can be sent again');
 
   t.comment(`in sync ${(await untilInSync(cluster)).toFixed()} ms after the last write`);
-  t.same(await missing(client, batches), [], 'nothing acknowledged is missing');
+  t.strictSame(await missing(client, batches), [], 'nothing acknowledged is missing');
   const { problems, hints, keys } = await stopAndCompare(cluster, await client.ring());
-  t.same([problems, hints], [[], 0], `every replica holds the same, of ${keys} keys`);
+  t.strictSame([problems, hints], [[], 0], `every replica holds the same, of ${keys} keys`);
 }
 
 function randomText(length: number): string {

@@ -59,8 +59,8 @@ t.test('nodes join, leave and die under load', async (t) => {
     await kvcli('cluster', 'leave', name, '--wait');
     const { program } = cluster.node(name);
     await until(`${name} has ended`, () => program.exit);
-    t.same(program.exit, { code: 3, signal: null }, `${name} ends with a code of its own`);
-    t.match(program.said, [/REMOVED: this node was removed from its cluster/]);
+    t.strictSame(program.exit, { code: 3, signal: null }, `${name} ends with a code of its own`);
+    t.matchStrict(program.said, [/REMOVED: this node was removed from its cluster/]);
   }
   times('some leave');
 
@@ -75,20 +75,20 @@ t.test('nodes join, leave and die under load', async (t) => {
   times('one dies and is removed');
   const gone = [...LEAVING, dead];
   const left = cluster.nodes.map(({ name }) => name).filter((name) => !gone.includes(name));
-  t.same(await membersOf(client), left.sort());
+  t.strictSame(await membersOf(client), left.sort());
 
   for (const each of writers) await each.stop();
-  t.same(
+  t.strictSame(
     writers.map(({ failures }, i) => failures.slice(0, before[i]).map(({ error }) => error.message)),
     [[], [], []],
     'no write failed while members were alive',
   );
-  t.same(unexplained, [], 'and later only those on a connection to the one that was killed');
-  t.same(
+  t.strictSame(unexplained, [], 'and later only those on a connection to the one that was killed');
+  t.strictSame(
     writers.map(({ failedReads }) => failedReads.map(({ message }) => message)),
     [[], [], []],
   );
-  t.same(
+  t.strictSame(
     writers.flatMap(({ wrong }) => wrong),
     [],
     'every read brought what it should',
@@ -97,7 +97,7 @@ t.test('nodes join, leave and die under load', async (t) => {
     KEPT.map(([key]) => key),
     { r: 3 },
   );
-  t.same(
+  t.strictSame(
     kept,
     KEPT.map(([, value]) => value),
     'nothing is lost',
@@ -108,7 +108,7 @@ t.test('nodes join, leave and die under load', async (t) => {
   cluster.forget(...gone);
   await untilInSync(cluster);
   const data = await stopAndCompare(cluster, await client.ring());
-  t.same(data.problems, [], 'every owner of a key holds the same record, and nobody else has any');
+  t.strictSame(data.problems, [], 'every owner of a key holds the same record, and nobody else has any');
 });
 
 async function redis(t: Test, cluster: RealCluster, name: string): Promise<Store> {

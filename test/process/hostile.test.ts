@@ -49,7 +49,7 @@ t.test('hostile clients', async (t) => {
       await attack(t);
       await servesOthers(t, client);
       const now = cluster.nodes.map(({ program, isRunning }) => isRunning && program.pid);
-      t.same(now, lives, 'no node has ended');
+      t.strictSame(now, lives, 'no node has ended');
     });
 
   await attacked('who speaks another protocol is sent away, and nothing runs', async (t) => {
@@ -65,7 +65,7 @@ t.test('hostile clients', async (t) => {
       const raw = await open(t);
       raw.send(bytes);
       await raw.closed();
-      t.match(raw.received.toString(), answer, name);
+      t.matchStrict(raw.received.toString(), answer, name);
     }
     t.equal(await client.get('victim'), null);
   });
@@ -74,7 +74,7 @@ t.test('hostile clients', async (t) => {
     const raw = await open(t);
     raw.send('*1\r\n$7\r\nNOTHING\r\n');
     await until('an answer comes', () => raw.received.includes('\r\n'));
-    t.match(raw.received.toString(), /^-ERR /);
+    t.matchStrict(raw.received.toString(), /^-ERR /);
   });
 
   await attacked('frames that cannot be are refused by name, and the connection is closed', async (t) => {
@@ -89,7 +89,7 @@ t.test('hostile clients', async (t) => {
       const raw = await open(t);
       raw.send(bytes);
       await raw.closed();
-      t.match(raw.refusals, [refusal], name);
+      t.matchStrict(raw.refusals, [refusal], name);
       t.equal(raw.frames.length, 1);
     }
   });
@@ -98,7 +98,7 @@ t.test('hostile clients', async (t) => {
     const raw = await open(t);
     raw.send(Buffer.concat([header(7, GET, 0, 7), header(8, PING, 0, 8)]));
     await raw.closed();
-    t.same(
+    t.strictSame(
       raw.frames.map(({ type, id }) => [type, id]),
       [[ERROR, 0]],
     );
@@ -116,7 +116,7 @@ t.test('hostile clients', async (t) => {
     raw.frame({ type: GET, id: 8, key: Buffer.from('key'), body: GET_BODY });
     await raw.answers(8);
     const refusals = new Map(raw.refusals.map(({ id, code }) => [id, code]));
-    t.same(
+    t.strictSame(
       [1, 2, 3, 4, 5, 6, 7].map((id) => refusals.get(id)),
       ['UNKNOWN_TYPE', 'BAD_REQUEST', 'BAD_REQUEST', 'TOO_LARGE', 'BAD_REQUEST', 'PROTOCOL', 'BAD_REQUEST'],
     );
@@ -130,7 +130,7 @@ t.test('hostile clients', async (t) => {
       raw.frame({ type, id: i + 1, key: Buffer.from('key'), body: encodeBody({ epoch: 3 }) });
     });
     await raw.answers(types.length);
-    t.same(
+    t.strictSame(
       raw.refusals.map(({ code }) => code),
       types.map(() => 'UNKNOWN_TYPE'),
     );
@@ -139,7 +139,11 @@ t.test('hostile clients', async (t) => {
     const hello = { protocol: 1, role: 'peer', name: 'n2', identity: 'made up', clusterId, epoch: 3 };
     peer.frame({ type: HELLO, id: 1, body: encodeBody({ ...hello, software: 'stranger/1' }) });
     await peer.closed();
-    t.match(peer.refusals, [{ id: 1, code: 'NOT_A_MEMBER', definite: true }], 'nor who says to be a member');
+    t.matchStrict(
+      peer.refusals,
+      [{ id: 1, code: 'NOT_A_MEMBER', definite: true }],
+      'nor who says to be a member',
+    );
     await cluster.agree();
   });
 
@@ -158,7 +162,7 @@ t.test('hostile clients', async (t) => {
     await servesOthers(t, client);
     for (const raw of raws.slice(30)) await raw.closed();
     const last = raws.at(-1)!;
-    t.match(
+    t.matchStrict(
       last.refusals,
       [{ id: 0, code: 'PROTOCOL', definite: true }],
       'they are told that nobody waits any more',

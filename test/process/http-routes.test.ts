@@ -9,7 +9,7 @@ const ENDLESS_SECONDS = 1;
 const BOUND_SECONDS = 20;
 
 testWith(t, ['curl'], 'there is an example of each route, and it holds', async (t) => {
-  t.same(routesWithoutExample(), []);
+  t.strictSame(routesWithoutExample(), []);
   const { urls } = await formHttpCluster(t);
   for (const [i, { line, body, status, answer, isEndless = false }] of EXAMPLES.entries()) {
     const [method = '', target = ''] = line.split(' ');
@@ -18,6 +18,6 @@ testWith(t, ['curl'], 'there is an example of each route, and it holds', async (
     if (body !== undefined) words.push('--data-binary', body);
     const { stdout } = await runTool(t, 'curl', [...words, `${urls[i % urls.length]}${target}`]);
     const end = stdout.lastIndexOf('\n');
-    t.match([Number(stdout.slice(end + 1)), stdout.slice(0, end)], [status, answer], line);
+    t.matchStrict([Number(stdout.slice(end + 1)), stdout.slice(0, end)], [status, answer], line);
   }
 });

@@ -145,11 +145,11 @@ t.test('what is no request is answered with what is wrong, and reaches nobody', 
     client.send(bytes);
     await client.gets(new RegExp(`^HTTP/1.1 ${status} [\\s\\S]*\r\n\r\n.*${reason.source}`));
   }
-  t.same(
+  t.strictSame(
     echo.seen.filter((line) => !line.startsWith('PUT')),
     [],
   );
-  t.same(echo.refused, ['CONNECTION_LOST'], 'a body that breaks off is no body');
+  t.strictSame(echo.refused, ['CONNECTION_LOST'], 'a body that breaks off is no body');
 });
 
 t.test('requests of one connection are run in turn, also when all come at once', async (t) => {
@@ -165,10 +165,10 @@ t.test('requests of one connection are run in turn, also when all come at once',
   const other = new RawClient(t, port);
   other.send('GET /other HTTP/1.1\r\nHost: x\r\n\r\n');
   await other.gets(/200 OK/);
-  t.same(echo.seen, ['PUT /held', 'GET /other']);
+  t.strictSame(echo.seen, ['PUT /held', 'GET /other']);
   release();
   await client.gets(/200 OK[\s\S]*200 OK[\s\S]*200 OK/);
-  t.same(echo.seen, ['PUT /held', 'GET /other', 'PUT /b', 'PUT /c']);
+  t.strictSame(echo.seen, ['PUT /held', 'GET /other', 'PUT /b', 'PUT /c']);
 });
 
 t.test('a client that waits for a word is told to send its body, unless nobody wants it', async (t) => {
@@ -189,7 +189,7 @@ t.test('a client that waits for a word is told to send its body, unless nobody w
     await refused.gets(/^HTTP\/1.1 4\d\d [\s\S]*Connection: close/);
     await refused.closed();
   }
-  t.same(echo.refused, ['TOO_LARGE']);
+  t.strictSame(echo.refused, ['TOO_LARGE']);
 });
 
 t.test('a body without a length is cut off at the limit, and the client gets to the answer', async (t) => {
@@ -207,9 +207,9 @@ t.test('a body without a length is cut off at the limit, and the client gets to 
     const response = await fetch(`http://${HOST}:${port}/a`, init);
     return [response.status, await response.text()];
   };
-  t.same(await put(10), [200, '1000000 bytes']);
-  t.same(await put(30), [413, 'TOO_LARGE']);
-  t.same(echo.refused, ['TOO_LARGE']);
+  t.strictSame(await put(10), [200, '1000000 bytes']);
+  t.strictSame(await put(30), [413, 'TOO_LARGE']);
+  t.strictSame(echo.refused, ['TOO_LARGE']);
 });
 
 t.test('an endless answer is made as fast as it is read, and ends with its reader', async (t) => {
@@ -252,9 +252,9 @@ t.test('slow clients are not waited for', async (t) => {
     const client = new RawClient(t, port);
     client.send(bytes);
     await client.closed();
-    t.match(client.received, expected, what);
+    t.matchStrict(client.received, expected, what);
   }
-  t.same(echo.refused, ['CONNECTION_LOST'], 'half a body is none');
+  t.strictSame(echo.refused, ['CONNECTION_LOST'], 'half a body is none');
   const reader = new RawClient(t, port);
   reader.send('GET /endless HTTP/1.1\r\nHost: x\r\n\r\n');
   await reader.gets(/200 OK/);
@@ -286,13 +286,13 @@ t.test('of those who keep too much, the oldest is dropped', async (t) => {
   backlog.hold('a', 40);
   backlog.hold('b', 40);
   backlog.hold('a', 20);
-  t.same([dropped, backlog.bytes], [[], 100]);
+  t.strictSame([dropped, backlog.bytes], [[], 100]);
   backlog.hold('c', 1);
-  t.same([dropped, backlog.bytes], [['a'], 41]);
+  t.strictSame([dropped, backlog.bytes], [['a'], 41]);
   backlog.release('b');
   backlog.release('b');
   backlog.hold('d', 200);
-  t.same([dropped, backlog.bytes], [['a', 'c', 'd'], 0]);
+  t.strictSame([dropped, backlog.bytes], [['a', 'c', 'd'], 0]);
 });
 
 t.test('the end of the server is the end of its connections', async (t) => {
@@ -339,7 +339,7 @@ t.test('a client that sends nothing more gets its answers, and then the end', as
   await new Promise((resolve) => setTimeout(resolve, 50));
   goOn();
   await client.closed();
-  t.match(client.received, /^HTTP\/1.1 200 .*HTTP\/1.1 200 .*next$/s);
+  t.matchStrict(client.received, /^HTTP\/1.1 200 .*HTTP\/1.1 200 .*next$/s);
 });
 
 t.test('the server outlives connections that the system could not take', async (t) => {

@@ -18,9 +18,9 @@ testWith(t, ['curl'], 'curl and fetch on any node, while one dies and one stops'
   t.ok(Buffer.from(await back.arrayBuffer()).equals(Buffer.from(large)));
   const small = Uint8Array.from({ length: 256 }, (_, i) => i);
   t.equal((await fetch(`${third}/v1/kv/small`, { method: 'PUT', body: small })).status, 204);
-  t.same(new Uint8Array(await (await fetch(`${first}/v1/kv/small`)).arrayBuffer()), small);
+  t.strictSame(new Uint8Array(await (await fetch(`${first}/v1/kv/small`)).arrayBuffer()), small);
   t.equal(await curl('-X', 'DELETE', `${second}/v1/kv/greeting`), ' 204');
-  t.match(await curl(`${first}/v1/kv/greeting`), /"KEY_ABSENT".* 404$/s);
+  t.matchStrict(await curl(`${first}/v1/kv/greeting`), /"KEY_ABSENT".* 404$/s);
   t.equal(await curl(`${first}/readyz`), 'ok\n 200');
   const statuses: string[] = [];
   for (const url of urls) {
@@ -29,7 +29,7 @@ testWith(t, ['curl'], 'curl and fetch on any node, while one dies and one stops'
     t.equal(await curl('-L', '-X', 'PUT', '-d', url, target), ' 204');
     t.equal(await curl('-L', target), `${url} 200`);
   }
-  t.same(statuses.sort(), [' 204', ' 307', ' 307'], 'one of them is the first replica');
+  t.strictSame(statuses.sort(), [' 204', ' 307', ' 307'], 'one of them is the first replica');
   t.equal(await curl(`${first}/set?key=a&value=1`), 'ok\n 200');
   t.equal(await curl('-X', 'POST', `${second}/set/a/2`), 'ok\n 200');
   t.equal(await curl(`${third}/get?key=a`), '2 200');
@@ -37,13 +37,13 @@ testWith(t, ['curl'], 'curl and fetch on any node, while one dies and one stops'
   t.equal(await curl('-X', 'GET', '-d', '{"Key":"a"}', `${second}/GET`), '"3"\n 200');
   t.equal(await curl('-X', 'PUT', '-d', '{"Key":"a","Value":"4"}', `${third}/PUT`), 'ok\n 200');
   t.equal(await curl('-X', 'DELETE', `${first}/delete?key=a`), 'ok\n 200');
-  t.match(await curl(`${second}/v1/kv?prefix=gr`), '{"end":true}\n 200');
+  t.matchStrict(await curl(`${second}/v1/kv?prefix=gr`), '{"end":true}\n 200');
   await cluster.kill('n3');
   t.equal(await curl('-X', 'PUT', '-d', 'without n3', `${first}/v1/kv/greeting`), ' 204');
   t.equal(await curl(`${second}/v1/kv/greeting`), 'without n3 200');
   t.equal(await curl(`${second}/readyz`), 'ok\n 200', 'a node is ready, whatever the others do');
   await cluster.node('n1').end('SIGTERM');
-  t.same(cluster.node('n1').program.exit, { code: 0, signal: null });
+  t.strictSame(cluster.node('n1').program.exit, { code: 0, signal: null });
   await until('n2 says that it is alone', async () =>
     /503$/.test(await curl('-T', '/dev/null', `${second}/v1/kv/x`)),
   );
@@ -89,5 +89,5 @@ t.test('a node is killed under load: what was acknowledged is there, what was re
   t.equal(found.length, lines.length);
   const lost = acknowledged.filter((key, i) => found[i].value !== key);
   const done = refused.filter((_, i) => found[acknowledged.length + i].status !== 404);
-  t.same([lost, done], [[], []]);
+  t.strictSame([lost, done], [[], []]);
 });

@@ -55,7 +55,7 @@ t.test('an import that loses a node on its way stores everything', async (t) => 
   const { code } = await importer.ended(TRANSFER_MS_MAX);
   t.equal(code, 0, importer.stderr);
   const summary = JSON.parse(importer.stdout.toString());
-  t.match(summary, { lines: keys.length, stored: keys.length, failed: 0, expired: 0, stopped: null });
+  t.matchStrict(summary, { lines: keys.length, stored: keys.length, failed: 0, expired: 0, stopped: null });
   t.comment(`${summary.elapsedMs} ms, ${summary.resent} sent again`);
 
   const file = join(cluster.directory, 'export.ndjson');
@@ -63,13 +63,13 @@ t.test('an import that loses a node on its way stores everything', async (t) => 
     boundMs: TRANSFER_MS_MAX,
   });
   t.equal(exported.code, 0, exported.stderr);
-  t.match(JSON.parse(exported.stdout.toString()), { records: keys.length });
-  t.same(await differences(records, file), [], 'what is exported is what was imported');
+  t.matchStrict(JSON.parse(exported.stdout.toString()), { records: keys.length });
+  t.strictSame(await differences(records, file), [], 'what is exported is what was imported');
 
   for (let i = 0; i < SPOT_CHECKS; i++) {
     const key = keys[random.below(keys.length)]!;
     const { code, stdout } = await run(t, 'kvcli', ['-h', host, 'get', '--', key]);
-    t.same([code, stdout.toString()], [0, records.get(key)], `kvcli get ${key}`);
+    t.strictSame([code, stdout.toString()], [0, records.get(key)], `kvcli get ${key}`);
   }
 
   await cluster.kill('n2');
@@ -77,7 +77,7 @@ t.test('an import that loses a node on its way stores everything', async (t) => 
   const sample = Array.from({ length: SAMPLE }, () => keys[random.below(keys.length)]!);
   const values = await client.getMany(sample);
   const wrong = sample.filter((key, i) => values[i] !== records.get(key));
-  t.same(wrong, [], `${SAMPLE} keys are read with another node dead (SEED=${seed})`);
+  t.strictSame(wrong, [], `${SAMPLE} keys are read with another node dead (SEED=${seed})`);
 });
 
 /** The data set: a key that tells cities apart, and the record as it is in the package. */

@@ -32,7 +32,7 @@ t.test('a packed tarball has what it needs and nothing else', async (t) => {
   const folder = makeFolder(t);
   const tarball = pack(folder);
   const paths = execFileSync('tar', ['tzf', tarball], { encoding: 'utf8' }).split('\n');
-  t.same(
+  t.strictSame(
     paths.filter((path) => /\.map$|\/test\/|\/bench\//.test(path)),
     [],
   );
@@ -80,7 +80,7 @@ async function serves(
   kvcli('set', 'greeting', 'hello');
   t.equal(kvcli('get', 'greeting'), 'hello');
   if (folder === undefined) return;
-  t.match(runLibraryPage(folder, address), /^Ada\n\[ '1', '2', null \]\n/);
+  t.matchStrict(runLibraryPage(folder, address), /^Ada\n\[ '1', '2', null \]\n/);
 }
 
 function pack(folder: string): string {

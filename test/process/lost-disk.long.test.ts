@@ -32,7 +32,7 @@ t.test('a directory is removed under a running node, which dies and starts again
   const victim = cluster.node('n2');
   await rm(victim.data, { recursive: true, force: true, maxRetries: 5 });
   await cluster.kill('n2');
-  t.same(await namesIn(victim.data), [], 'nothing of it is left');
+  t.strictSame(await namesIn(victim.data), [], 'nothing of it is left');
   await writers.progress(5);
 
   await victim.up([cluster.node('n3').address]);
@@ -51,8 +51,8 @@ t.test('a directory is removed under a running node, which dies and starts again
   await writers.stop();
   // A write that is under way when the configuration changes may end in doubt.
   const inDoubt = writers.unexplained(0, victim.address).filter((text) => !text.includes(CONFIG_CHANGED));
-  t.same(inDoubt, [], 'only writes that were at it, or under way in the change, have failed');
-  t.same([writers.wrong, writers.failedReads], [[], []], 'the load has seen nothing wrong');
+  t.strictSame(inDoubt, [], 'only writes that were at it, or under way in the change, have failed');
+  t.strictSame([writers.wrong, writers.failedReads], [[], []], 'the load has seen nothing wrong');
 
   // Its word counts now: with one of the others gone, every answer needs it.
   await cluster.kill('n1');
@@ -61,7 +61,7 @@ t.test('a directory is removed under a running node, which dies and starts again
   await cluster.agree();
   t.comment(`in sync after ${(await untilInSync(cluster)).toFixed()} ms`);
   const data = await stopAndCompare(cluster, await client.ring());
-  t.same([data.problems, data.hints], [[], 0], `every replica holds the same, of ${data.keys} keys`);
+  t.strictSame([data.problems, data.hints], [[], 0], `every replica holds the same, of ${data.keys} keys`);
 });
 
 t.test('while it syncs, it has no vote', async (t) => {
@@ -110,7 +110,7 @@ t.test('the founder, on an empty directory and without --join, is called home', 
   await cluster.agree();
   await untilInSync(cluster);
   const data = await stopAndCompare(cluster, await client.ring());
-  t.same([data.problems, data.hints], [[], 0], `every replica holds the same, of ${data.keys} keys`);
+  t.strictSame([data.problems, data.hints], [[], 0], `every replica holds the same, of ${data.keys} keys`);
 });
 
 async function emptied({ data }: RealNode): Promise<void> {
@@ -143,7 +143,7 @@ async function watchSync(cluster: RealCluster, name: string) {
 async function reads(t: Test, client: KvClient, generation: string): Promise<void> {
   const values = await client.getMany(KEYS);
   const wrong = KEYS.filter((key, i) => values[i] !== `${generation} ${key}`);
-  t.same(wrong.slice(0, 5), [], `${KEYS.length} keys are read`);
+  t.strictSame(wrong.slice(0, 5), [], `${KEYS.length} keys are read`);
 }
 
 async function outcomeOf(client: KvClient, key: string): Promise<'found' | 'absent' | 'refused'> {

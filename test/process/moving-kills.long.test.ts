@@ -51,22 +51,26 @@ t.test('whoever is killed in the middle of a move, it comes to its end', async (
     unexplained.push(...writers.unexplained(before, victim.address));
   }
   const { members } = await client.ring();
-  t.same(
+  t.strictSame(
     members.map(({ name }) => name).sort(),
     cluster.nodes.map(({ name }) => name).sort(),
     'all have joined and left as asked',
   );
 
   await writers.stop();
-  t.same(writers.wrong, [], `${writers.rounds} rounds of write and read, each read the value it should`);
-  t.same(writers.failedReads, [], 'no read failed');
-  t.same(unexplained, [], 'nor a write, but those on a connection to a node that was killed');
+  t.strictSame(
+    writers.wrong,
+    [],
+    `${writers.rounds} rounds of write and read, each read the value it should`,
+  );
+  t.strictSame(writers.failedReads, [], 'no read failed');
+  t.strictSame(unexplained, [], 'nor a write, but those on a connection to a node that was killed');
   const keys = KEPT.map(([key]) => key);
   const values = KEPT.map(([, value]) => value);
-  t.same(await client.getMany(keys, { r: 3 }), values, 'nothing is lost');
+  t.strictSame(await client.getMany(keys, { r: 3 }), values, 'nothing is lost');
   await untilInSync(cluster);
   const data = await stopAndCompare(cluster, await client.ring());
-  t.same(data.problems, [], 'every owner of a key holds the same record, and nobody else has any');
+  t.strictSame(data.problems, [], 'every owner of a key holds the same record, and nobody else has any');
 });
 
 /** Waits until so many parts have moved as chance will have it. @returns how many, in words. */

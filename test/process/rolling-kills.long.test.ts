@@ -56,9 +56,13 @@ t.test('nodes are killed in turn', async (t) => {
     `ms from a start until the node serves ${spread(servesMs)}, until it is alive for all ${spread(aliveMs)}`,
   );
   await writers.stop();
-  t.same(writers.wrong, [], `${writers.rounds} rounds of write and read, each read the value it should`);
-  t.same(writers.failedReads, [], 'no read failed');
-  t.same(
+  t.strictSame(
+    writers.wrong,
+    [],
+    `${writers.rounds} rounds of write and read, each read the value it should`,
+  );
+  t.strictSame(writers.failedReads, [], 'no read failed');
+  t.strictSame(
     unexplained.slice(0, 5),
     [],
     `${writers.failures.length} writes failed: none but those on a connection to the node that was killed`,
@@ -70,7 +74,7 @@ t.test('nodes are killed in turn', async (t) => {
   t.comment(`tombstones collected since the last starts: ${collected.join(' ')}`);
   const data = await stopAndCompare(cluster, await client.ring());
   t.comment(`${data.keys} keys, ${data.tombstones} of them tombstones, ${data.halfCollected} half collected`);
-  t.same(data.problems, [], 'every owner of a key holds the same record');
+  t.strictSame(data.problems, [], 'every owner of a key holds the same record');
   t.equal(data.hints, 0, 'and no hint is left');
   t.ok(data.keys > (LOAD.writers * LOAD.keysEach) / 2, 'there was something to compare');
 });

@@ -21,7 +21,7 @@ t.test(
     const client = await cluster.client();
     const writers = new Writers({ client, writers: WRITERS, keysEach: 20, prefix: 'paused', pauseMs: 10 });
     await writers.progress(20);
-    t.same(writers.failures, [], 'all is well before');
+    t.strictSame(writers.failures, [], 'all is well before');
     t.comment(`before: ${writers.takeTimes()}`);
 
     const paused = cluster.node('n2');
@@ -41,7 +41,7 @@ t.test(
     await suspicions.until(() => performance.now() - startMs >= PAUSE_MS);
     t.comment(`while it is paused: ${writers.takeTimes()}`);
     const failed = writers.failures.length;
-    t.same(
+    t.strictSame(
       writers.unexplained(0, paused.address),
       [],
       `${failed} writes at the paused node failed, nothing else`,
@@ -53,21 +53,25 @@ t.test(
     t.comment(`alive for all ${(performance.now() - wokenMs).toFixed()} ms after it woke up`);
     const failuresAtReturn = writers.failures.length;
     const unexplained = writers.unexplained(failed, paused.address);
-    t.same(unexplained, [], `${failuresAtReturn - failed} more failed when it woke up`);
+    t.strictSame(unexplained, [], `${failuresAtReturn - failed} more failed when it woke up`);
     await writers.progress(100);
     await suspicions.look();
-    t.same(suspicions.ofHealthy, [], 'nobody has taken a healthy node for faulty');
-    t.same(writers.failures.slice(failuresAtReturn), [], 'all is well after');
+    t.strictSame(suspicions.ofHealthy, [], 'nobody has taken a healthy node for faulty');
+    t.strictSame(writers.failures.slice(failuresAtReturn), [], 'all is well after');
     await writers.stop();
-    t.same(writers.wrong, [], `${writers.rounds} rounds of write and read, each read the value it should`);
-    t.same(writers.failedReads, [], 'no read failed');
+    t.strictSame(
+      writers.wrong,
+      [],
+      `${writers.rounds} rounds of write and read, each read the value it should`,
+    );
+    t.strictSame(writers.failedReads, [], 'no read failed');
 
     t.comment(`in sync ${(await untilInSync(cluster)).toFixed()} ms after the last write`);
     const direct = await connect(paused.address, PATIENT);
     t.teardown(() => direct.close());
     t.equal(typeof (await direct.get('paused:0:0')), 'string', 'it serves');
     const { problems, keys, hints } = await stopAndCompare(cluster, await client.ring());
-    t.same([problems, hints], [[], 0], `every owner holds the same, of ${keys} keys`);
+    t.strictSame([problems, hints], [[], 0], `every owner holds the same, of ${keys} keys`);
   },
 );
 
@@ -91,9 +95,13 @@ t.test('a paused node that wakes up does not answer with what it has missed', as
   paused.signal('SIGCONT');
   await raw.answers(keys.length);
   const answers = raw.frames.filter(({ type }) => type === VALUE).map(({ body }) => valueIn(body));
-  t.same([...new Set(answers)], ['meanwhile'], `${answers.length} of ${keys.length} answers are values`);
+  t.strictSame(
+    [...new Set(answers)],
+    ['meanwhile'],
+    `${answers.length} of ${keys.length} answers are values`,
+  );
   await cluster.agree();
-  t.same([...new Set(await (await cluster.client()).getMany(keys))], ['meanwhile']);
+  t.strictSame([...new Set(await (await cluster.client()).getMany(keys))], ['meanwhile']);
 });
 
 /** The value in the body of a VALUE without an expiry, which begins with time, node and flags. */

@@ -17,7 +17,7 @@ t.test('SIGTERM counts from the first line on: PID 1 gets none that it does not 
   })`;
   const options = `--import=data:text/javascript,${encodeURIComponent(program)}`;
   const { status, signal, stdout } = spawnSync(process.execPath, [options, KVD, '--help']);
-  t.same([status, signal], [143, null]);
+  t.strictSame([status, signal], [143, null]);
   t.equal(stdout.length, 0, 'it has not got as far as its help');
 });
 
@@ -55,7 +55,7 @@ t.test('a node whose log nobody reads ends all the same', async (t) => {
   const args = ['--name', 'n1', '--storage', 'memory', '--listen', `${HOST}:${port}`];
   const node = spawn(process.execPath, [KVD, ...args], { stdio: ['ignore', 'pipe', reader.stdin] });
   t.teardown(() => node.kill('SIGKILL'));
-  t.match(String((await once(node.stdout!, 'data'))[0]), /serves/);
+  t.matchStrict(String((await once(node.stdout!, 'data'))[0]), /serves/);
   node.kill('SIGTERM');
   await until('the node has ended', () => node.exitCode !== null, 20_000);
   t.equal(node.exitCode, 0);

@@ -29,13 +29,13 @@ for (const name of CRASH_ENGINES) {
       const child = start(process.execPath, [writer, path, `${round}`, `${256 * 1024}`, name]);
       const { last } = await killAfter(child, random.below(round % 5 === 0 ? 1500 : 400));
       for (const [key, counter] of last) acknowledged.set(key, counter);
-      t.same(
+      t.strictSame(
         await findLost(name, path, last),
         [],
         `round ${round}: ${last.size} keys acknowledged (SEED=${seed})`,
       );
     }
-    t.same(
+    t.strictSame(
       await findLost(name, path, acknowledged),
       [],
       `all rounds: ${acknowledged.size} keys (SEED=${seed})`,
@@ -66,7 +66,7 @@ for (const name of CRASH_ENGINES) {
     const { last, failures, lastAfterFailure } = await killAfter(child, 1500);
     t.ok(failures > 0, `the storage failed ${failures} times`);
     t.ok(lastAfterFailure.size > 1000, `${lastAfterFailure.size} keys were acknowledged after that`);
-    t.same(await findLost(name, path, last), []);
+    t.strictSame(await findLost(name, path, last), []);
   });
 }
 

@@ -39,7 +39,7 @@ t.test('the data of a killed node moves to the log engine, through more kills', 
   t.comment(`${lives} lives`);
   await moved.up();
   const after = await cluster.client();
-  t.same(await wrong(after), [], `every key is as it was (SEED=${seed})`);
+  t.strictSame(await wrong(after), [], `every key is as it was (SEED=${seed})`);
   t.equal(await engineOf(cluster), 'log');
   await after.set('key:0', 'new');
   await after.close();
@@ -57,7 +57,7 @@ t.test('the data of a killed node moves to the log engine, through more kills', 
   back.start();
   const { code } = await back.program.ended();
   t.equal(code, 1);
-  t.match(back.program.stderr, /was written with --storage log/);
+  t.matchStrict(back.program.stderr, /was written with --storage log/);
 });
 
 async function engineOf(cluster: RealCluster): Promise<unknown> {

@@ -33,7 +33,7 @@ await testWithRelease(
     const downgraded = await cluster.prepare('n1', launchOf(release));
     downgraded.start();
     t.equal((await downgraded.program.ended()).code, 1, 'the release refuses the data directory');
-    t.match(downgraded.program.stderr, /feature level/, 'and its message names the feature level');
+    t.matchStrict(downgraded.program.stderr, /feature level/, 'and its message names the feature level');
     await cluster.start('n1', CURRENT);
     t.strictSame(await levelsOf(cluster, ['n1']), [2], 'this build still opens the directory');
   },

@@ -9,7 +9,7 @@ t.test('the bound is stored before it is reached, and not with every record', as
   t.equal(bound.time, 100, 'what earlier runs may have accepted');
   for (const time of [50, 100, 101, 102, 5000]) bound.raise(time);
   t.equal(bound.time, 5000);
-  t.same(stored, [101 + TEN_SECONDS]);
+  t.strictSame(stored, [101 + TEN_SECONDS]);
   bound.raise(102 + TEN_SECONDS);
   t.equal(stored.length, 2);
 });
@@ -20,5 +20,5 @@ t.test('after a failure of the storage it is stored again', async (t) => {
   bound.raise(7);
   bound.onStorageFailed();
   bound.raise(3);
-  t.same(stored, [7 + TEN_SECONDS, 7 + TEN_SECONDS], 'for the highest of all, not for the last');
+  t.strictSame(stored, [7 + TEN_SECONDS, 7 + TEN_SECONDS], 'for the highest of all, not for the last');
 });

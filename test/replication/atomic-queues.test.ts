@@ -35,14 +35,14 @@ t.test('who waits behind one that has more time is answered in his own', async (
   add('third', 5000);
   add('fourth', 200);
   pass(99);
-  t.same(said, []);
+  t.strictSame(said, []);
   pass(1);
-  t.same(said.splice(0), ['second: QUORUM_TIMEOUT true']);
+  t.strictSame(said.splice(0), ['second: QUORUM_TIMEOUT true']);
   pass(100);
-  t.same(said.splice(0), ['fourth: QUORUM_TIMEOUT true']);
+  t.strictSame(said.splice(0), ['fourth: QUORUM_TIMEOUT true']);
   t.equal(queues.waiting, 1);
   batches[0]!.succeed({ time: 1, node: 1 }, false);
   batches[1]!.succeed({ time: 2, node: 1 }, false);
-  t.same(said, ['first is done', 'third is done']);
+  t.strictSame(said, ['first is done', 'third is done']);
   t.equal(batches.length, 2);
 });

@@ -42,10 +42,10 @@ t.test('what all have refused is not sent again when others have been left their
     answer(rig, REPLICA_PROMISE, () => reply.plain('same'));
     answer(rig, REPLICA_APPLY, () => reply.named('barred', 1, 7));
   }
-  t.same(rig.sent(), [], 'a pause');
+  t.strictSame(rig.sent(), [], 'a pause');
   rig.clock.advance(100);
-  t.same([...new Set(rig.sent().map(({ type }) => type))], [REPLICA_PROMISE], 'then it asks anew');
-  t.same(rig.answers, []);
+  t.strictSame([...new Set(rig.sent().map(({ type }) => type))], [REPLICA_PROMISE], 'then it asks anew');
+  t.strictSame(rig.answers, []);
 });
 
 t.test(
@@ -54,9 +54,9 @@ t.test(
     for (const isSettling of [false, true]) {
       const rig = changing(() => undefined, isSettling);
       answer(rig, REPLICA_PROMISE, () => reply.plain('same'));
-      t.same(rig.answers, isSettling ? [] : ['done']);
+      t.strictSame(rig.answers, isSettling ? [] : ['done']);
       if (isSettling) answer(rig, REPLICA_APPLY, () => reply.applied(false));
-      t.same(rig.answers, ['done']);
+      t.strictSame(rig.answers, ['done']);
     }
   },
 );
@@ -79,7 +79,7 @@ t.test('a version that is built on another one has a later time', async (t) => {
   ask();
   ask();
   t.ok(ballotTimes[1]! > ballotTimes[0]!, `${ballotTimes}`);
-  t.same([...new Set(rig.sent().map(({ type }) => type))], [REPLICA_APPLY]);
+  t.strictSame([...new Set(rig.sent().map(({ type }) => type))], [REPLICA_APPLY]);
 });
 
 t.test('the key of an operation that waits is its own, whatever becomes of the buffer', async (t) => {
@@ -97,8 +97,8 @@ t.test('the key of an operation that waits is its own, whatever becomes of the b
   bytes.fill(0);
   answer(rig, REPLICA_PROMISE, () => reply.plain('same'));
   answer(rig, REPLICA_APPLY, () => reply.applied(false));
-  t.same(answers, ['done']);
-  t.same([...new Set(rig.sent().map((frame) => Buffer.from(frame.key).toString()))], ['k']);
+  t.strictSame(answers, ['done']);
+  t.strictSame([...new Set(rig.sent().map((frame) => Buffer.from(frame.key).toString()))], ['k']);
 });
 
 t.test('who waits for a key is answered in his own time, though the one before him has more', async (t) => {
@@ -113,5 +113,5 @@ t.test('who waits for a key is answered in his own time, though the one before h
   rig.coordinator.change(keyRef('k'), operation('first'), 10_000);
   rig.coordinator.change(keyRef('k'), operation('second'), 200);
   rig.clock.advance(300);
-  t.same(answers, ['second: QUORUM_TIMEOUT true']);
+  t.strictSame(answers, ['second: QUORUM_TIMEOUT true']);
 });

@@ -15,10 +15,10 @@ t.test('says what is left, and how long it takes, from the first slot on', async
   const clock = new VirtualClock();
   const pace = new CopyPace(clock);
   const nothing = { bytesCopied: 0, bytesLeft: null, bytesPerSecond: 0, etaMs: null };
-  t.same(pace.view(100), nothing, 'nobody knows yet');
-  t.same(pace.view(0), { ...nothing, bytesLeft: 0, etaMs: 0 });
+  t.strictSame(pace.view(100), nothing, 'nobody knows yet');
+  t.strictSame(pace.view(0), { ...nothing, bytesLeft: 0, etaMs: 0 });
   copy(clock, pace, 1, 2000);
-  t.match(pace.view(99), { bytesCopied: 2000, bytesLeft: 198_000 });
+  t.matchStrict(pace.view(99), { bytesCopied: 2000, bytesLeft: 198_000 });
   for (const slots of [0, 20, 300]) {
     copy(clock, pace, slots, 2000);
     const { bytesPerSecond, etaMs } = pace.view(50);
@@ -35,7 +35,7 @@ t.test('follows a change of the rate, and a rest', async (t) => {
   const { bytesPerSecond } = pace.view(1);
   t.ok(bytesPerSecond < 4000, `${bytesPerSecond} B/s when it has gone a tenth as fast for half a minute`);
   clock.advance(600_000);
-  t.match(pace.view(1), { bytesPerSecond: 0, etaMs: null }, 'it rests');
+  t.matchStrict(pace.view(1), { bytesPerSecond: 0, etaMs: null }, 'it rests');
   copy(clock, pace, 1, 200);
   t.ok(pace.view(1).bytesPerSecond > 1900, 'the rest does not count when it goes on');
 });
@@ -46,6 +46,6 @@ t.test('another move counts anew, and begins with what is known', async (t) => {
   copy(clock, pace, 10, 500);
   pace.add(0, 70);
   pace.reset();
-  t.match(pace.view(10), { bytesCopied: 0, bytesLeft: 5000 });
-  t.same(pace.total, { slots: 10, bytes: 5070 });
+  t.matchStrict(pace.view(10), { bytesCopied: 0, bytesLeft: 5000 });
+  t.strictSame(pace.total, { slots: 10, bytes: 5070 });
 });

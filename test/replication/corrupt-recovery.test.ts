@@ -54,13 +54,17 @@ t.test('the others are asked when no request is left that counts on what was acc
     recovery.onFound(keyRef('k'), BOUND);
     clock.advance(500);
   }
-  t.same(asked, [], 'a write could still be acknowledged by this replica and one that is asked too early');
+  t.strictSame(
+    asked,
+    [],
+    'a write could still be acknowledged by this replica and one that is asked too early',
+  );
   clock.advance(1000);
   recovery.onFound(keyRef('k'), BOUND);
   recovery.onFound(keyRef('k'), BOUND);
   t.equal(asked.length, 1, 'once');
   recovery.onRead(asked[0]!, new Uint8Array(30), 2, 20);
-  t.same(restored, [['k', 20]]);
+  t.strictSame(restored, [['k', 20]]);
   t.equal(log.lines.length, 1, 'one line, however often it is found');
 });
 
@@ -70,7 +74,7 @@ t.test('it is written again at once, and now and then as long as that has not he
     recovery.onFound(keyRef('k'), BOUND);
     clock.advance(100);
   }
-  t.same(settled, [BOUND, BOUND, BOUND]);
+  t.strictSame(settled, [BOUND, BOUND, BOUND]);
 });
 
 t.test('nothing is put in place of a record that the others do not have', async (t) => {
@@ -79,7 +83,7 @@ t.test('nothing is put in place of a record that the others do not have', async 
   clock.advance(REQUEST_TIMEOUT_MS_MAX * 2);
   recovery.onFound(keyRef('k'), BOUND);
   recovery.onRead(asked[0]!, new Uint8Array(0), 0, 0);
-  t.same(restored, [['k', undefined]]);
+  t.strictSame(restored, [['k', undefined]]);
 });
 
 t.test('when too few have a vote all are asked; then it rests, and is tried again', async (t) => {
@@ -88,12 +92,12 @@ t.test('when too few have a vote all are asked; then it rests, and is tried agai
   clock.advance(REQUEST_TIMEOUT_MS_MAX * 2);
   recovery.onFound(keyRef('k'), BOUND);
   recovery.onError(asked[0]!);
-  t.same(sources, ['enough', 'all']);
+  t.strictSame(sources, ['enough', 'all']);
   recovery.onError(asked[1]!);
   recovery.onFound(keyRef('k'), BOUND);
   t.equal(asked.length, 2);
   clock.advance(1000);
   recovery.onFound(keyRef('k'), BOUND);
-  t.same(sources, ['enough', 'all', 'enough']);
-  t.same(restored, []);
+  t.strictSame(sources, ['enough', 'all', 'enough']);
+  t.strictSame(restored, []);
 });

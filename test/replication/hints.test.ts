@@ -41,7 +41,7 @@ t.test('credit: shared among the holders, never more than the total in all', asy
   t.notOk(credit.use('b', 343), 'more than was granted');
   t.notOk(credit.use('x', 1));
   await clock.advanceAsync(CREDIT_MS + 1);
-  t.same([credit.granted, credit.holders], [0, 0], 'what is not used becomes void');
+  t.strictSame([credit.granted, credit.holders], [0, 0], 'what is not used becomes void');
   t.equal(credit.grant('c', 50_000), CREDIT_TOTAL);
 });
 
@@ -125,10 +125,10 @@ t.test('HINT: an answer for each record; only what is in the log is done', async
   ];
   const { answers } = await target.onHint('a', { epoch: 3, clock, records });
   const expected = [HINT_DONE, HINT_DONE, ...new Array(7).fill(HINT_KEPT)];
-  t.same([...(answers as Uint8Array)], expected);
-  t.same(applied, ['applied', 'stale', 'refused', 'lost'], 'all of them as repairs');
+  t.strictSame([...(answers as Uint8Array)], expected);
+  t.strictSame(applied, ['applied', 'stale', 'refused', 'lost'], 'all of them as repairs');
   t.ok(hybridClock.current() >= clock, 'the clock of the sender was heard');
-  t.same(await target.onHint('a', { epoch: 3, clock, records: [] }), { answers: new Uint8Array(0) });
+  t.strictSame(await target.onHint('a', { epoch: 3, clock, records: [] }), { answers: new Uint8Array(0) });
 });
 
 t.test('HINT and HINTS_OFFER that are refused', async (t) => {
@@ -140,7 +140,7 @@ t.test('HINT and HINTS_OFFER that are refused', async (t) => {
   t.equal(await offer({ epoch: 4, count: 1 }), 'EPOCH_MISMATCH');
   t.equal(await offer({ epoch: 3, count: 0 }), 'BAD_REQUEST');
   t.equal(await offer({ epoch: 3 }), 'BAD_REQUEST');
-  t.same(target.onOffer('a', { epoch: 3, count: 1 }), { credit: 1 });
+  t.strictSame(target.onOffer('a', { epoch: 3, count: 1 }), { credit: 1 });
   t.equal(await hint({ epoch: 4, clock: 1, records }), 'EPOCH_MISMATCH');
   t.equal(await hint({ epoch: 3, records }), 'BAD_REQUEST');
   t.equal(await hint({ epoch: 3, clock: 1 }), 'BAD_REQUEST');
@@ -149,7 +149,7 @@ t.test('HINT and HINTS_OFFER that are refused', async (t) => {
     'BAD_REQUEST',
   );
   t.equal(await hint({ epoch: 3, clock: 1, records: [entry('k'), entry('l')] }), 'BUSY', 'more than granted');
-  t.same(applied, []);
+  t.strictSame(applied, []);
   t.equal(await hint({ epoch: 3, clock: 1, records }), 'none');
   t.equal(await hint({ epoch: 3, clock: 1, records }), 'BUSY', 'used up');
 });

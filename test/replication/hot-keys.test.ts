@@ -29,7 +29,7 @@ t.test('hot keys are found among a hundred thousand others, also when they take 
     else hot.note(i % 8 < 3 ? first : others[random.below(others.length)]!);
   }
   const { keys, requestsPerSecond } = hot.top(3);
-  t.same(namesOf(hot, 2), ['key:1', 'key:2']);
+  t.strictSame(namesOf(hot, 2), ['key:1', 'key:2']);
   const shares = keys.map(({ share }) => share);
   t.ok(Math.abs(shares[0]! - 3 / 8) < 0.02, `${shares[0]}`);
   t.ok(Math.abs(shares[1]! - 1 / 8) < 0.02, `${shares[1]}`);
@@ -47,10 +47,10 @@ t.test('what was hot fades, and after a load every single request counts again',
     hot.note(before);
   }
   clock.advance(60_000);
-  t.same(namesOf(hot, 9), ['key:1']);
+  t.strictSame(namesOf(hot, 9), ['key:1']);
   for (let i = 0; i < 3; i++) hot.note(now);
-  t.same(namesOf(hot, 9), ['key:1', 'x'.repeat(8192)]);
+  t.strictSame(namesOf(hot, 9), ['key:1', 'x'.repeat(8192)]);
   clock.advance(570_000);
   for (let i = 0; i < 3; i++) hot.note(now);
-  t.same(namesOf(hot, 9), ['x'.repeat(8192)]);
+  t.strictSame(namesOf(hot, 9), ['x'.repeat(8192)]);
 });

@@ -116,10 +116,10 @@ t.test('who waits for an abandoned promise is heard', async (t) => {
   const rig = await replicaRig();
   await promised(rig, 20);
   await applied(rig, 15);
-  t.same(rig.abandonedKeys, []);
+  t.strictSame(rig.abandonedKeys, []);
   rig.clock.advance(1000);
   await applied(rig, 15);
-  t.same(rig.abandonedKeys, ['k']);
+  t.strictSame(rig.abandonedKeys, ['k']);
 });
 
 t.test('a damaged record is not put back below an open promise', async (t) => {
@@ -131,7 +131,7 @@ t.test('a damaged record is not put back below an open promise', async (t) => {
   await rig.settle();
   rig.replica.read(rig.key('k'), 0, 0, false, rig.client, 1);
   t.equal(rig.client.take(), '1 refused STORAGE_FAILED');
-  t.same(rig.abandonedKeys, ['k'], 'the operation is brought to its end first');
+  t.strictSame(rig.abandonedKeys, ['k'], 'the operation is brought to its end first');
   rig.replica.restore(rig.key('k'), record(16, 'v16').bytes, true);
   await rig.settle();
   rig.replica.read(rig.key('k'), 0, 0, false, rig.client, 1);
@@ -206,7 +206,7 @@ t.test(
     await write(10);
     rig.promises.takeOver(rig.engine, hasher, { slot, key: key.key(), ballot: { time: 20, node: 2 } });
     rig.promises.onVotes(new Set([slot]));
-    t.same([...rig.promises.silentSlots], [slot]);
+    t.strictSame([...rig.promises.silentSlots], [slot]);
     t.equal(await read(), '1 refused SYNCING', 'what it holds may be wrong');
     t.equal(await write(10), '1 unsure', 'what it holds already');
     t.equal(await write(15), '1 unsure', 'what the promise keeps out may be elsewhere');
@@ -214,7 +214,7 @@ t.test(
     t.equal(await read(), '1 refused SYNCING');
     t.equal(await write(30), '1 applied existed');
     t.equal(await read(), '1 record 30.2 v30');
-    t.same([...rig.promises.silentSlots], []);
+    t.strictSame([...rig.promises.silentSlots], []);
   },
 );
 
@@ -227,7 +227,7 @@ t.test('a promise that is taken over when its record is there changes nothing', 
   const slot = slotOf(key.hashHi);
   rig.promises.takeOver(rig.engine, hasher, { slot, key: key.key(), ballot: { time: 20, node: 2 } });
   rig.promises.onVotes(new Set([slot]));
-  t.same([...rig.promises.silentSlots], []);
+  t.strictSame([...rig.promises.silentSlots], []);
 });
 
 t.test('whoever takes a slot over hears which promises are open there from before', async (t) => {
@@ -236,14 +236,14 @@ t.test('whoever takes a slot over hears which promises are open there from befor
   const [key, slot] = [rig.key('k'), slotOf(HASH_HI)];
   promises.enter(since(1));
   promises.make(key, 20, 2);
-  t.same([promises.openSlots().has(slot), promises.openSlots(true).has(slot)], [true, false]);
+  t.strictSame([promises.openSlots().has(slot), promises.openSlots(true).has(slot)], [true, false]);
   promises.enter(since(2));
   t.ok(promises.openSlots(true).has(slot), 'the owners have changed');
   promises.make(key, 30, 2);
   t.ok(promises.openSlots(true).has(slot), 'another one does not end it');
   promises.onTaken(HASH_HI, HASH_LO, 30, 2);
   promises.make(key, 40, 2);
-  t.same(
+  t.strictSame(
     [promises.openSlots().has(slot), promises.openSlots(true).has(slot)],
     [true, false],
     'a record does',
@@ -288,13 +288,13 @@ t.test('promises that nobody comes by are named once no operation can live any m
   const rig = await replicaRig();
   const promises = new KeyPromises(rig.clock, rig.committer);
   promises.make(rig.key('k'), 20, 2);
-  t.same(promises.left(), []);
+  t.strictSame(promises.left(), []);
   rig.clock.advance(REQUEST_TIMEOUT_MS_MAX + 1);
   const [left] = promises.left();
   t.equal(new TextDecoder().decode(left?.key()), 'k');
-  t.same([left?.hashHi, left?.hashLo], [HASH_HI, HASH_LO]);
+  t.strictSame([left?.hashHi, left?.hashLo], [HASH_HI, HASH_LO]);
   promises.onTaken(HASH_HI, HASH_LO, 20, 2);
-  t.same(promises.left(), []);
+  t.strictSame(promises.left(), []);
 });
 
 t.test('in single slots, promises are named when their coordinators have probably gone', async (t) => {
@@ -302,12 +302,12 @@ t.test('in single slots, promises are named when their coordinators have probabl
   const promises = new KeyPromises(rig.clock, rig.committer);
   promises.make(rig.key('k'), 20, 2);
   const slots = new Set([slotOf(HASH_HI)]);
-  t.same(promises.abandonedIn(slots), []);
+  t.strictSame(promises.abandonedIn(slots), []);
   rig.clock.advance(301);
   t.equal(promises.abandonedIn(slots).length, 1);
-  t.same(promises.abandonedIn(new Set([slotOf(HASH_HI) + 1])), []);
+  t.strictSame(promises.abandonedIn(new Set([slotOf(HASH_HI) + 1])), []);
   promises.onTaken(HASH_HI, HASH_LO, 20, 2);
-  t.same(promises.abandonedIn(slots), []);
+  t.strictSame(promises.abandonedIn(slots), []);
 });
 
 t.test('promises outlive a restart, those that are over for as long as a request can live', async (t) => {

@@ -29,7 +29,7 @@ t.test('a majority that holds the same is computed from at once', async (t) => {
   t.equal(quorum.decide(2), WAIT);
   heard(quorum, undefined, OLD);
   t.equal(quorum.decide(1), COMPUTE);
-  t.same(quorum.base, OLD);
+  t.strictSame(quorum.base, OLD);
   const empty = fresh();
   heard(empty, NO_VERSION, NO_VERSION);
   t.equal(empty.decide(0), COMPUTE, 'a key that nobody has written');
@@ -53,7 +53,7 @@ t.test('what was brought is computed from, also where it could not be taken', as
   quorum.askAnew(3, NEW);
   heard(quorum, OLD, NEW);
   t.equal(quorum.decide(1), COMPUTE);
-  t.same(quorum.base, NEW);
+  t.strictSame(quorum.base, NEW);
   t.notOk(quorum.isSettled, 'but it is no answer yet');
   heard(quorum, undefined, undefined, NEW);
   t.ok(quorum.isSettled);

@@ -95,7 +95,7 @@ t.test(
     quorum.hear(0, 9, 1);
     quorum.hear(1, 7, 1);
     quorum.hear(1, 0, 0);
-    t.same([quorum.newestTime, quorum.decide()], [9, FETCH], 'but for what is newer');
+    t.strictSame([quorum.newestTime, quorum.decide()], [9, FETCH], 'but for what is newer');
   },
 );
 
@@ -108,7 +108,7 @@ t.test('equal times are told apart by the node', async (t) => {
   quorum.reset(3, 2, true);
   quorum.hear(0, 5, 2);
   quorum.hear(1, 5, 4);
-  t.match({ time: quorum.newestTime, node: quorum.newestNode }, { time: 5, node: 4 });
+  t.matchStrict({ time: quorum.newestTime, node: quorum.newestNode }, { time: 5, node: 4 });
   quorum.holdRecord(5, 2);
   t.equal(quorum.decide(), FETCH, 'the record of the other one is not it');
   t.equal(quorum.newestHolder(), 1);
@@ -147,7 +147,7 @@ t.test('a replica that is forgotten counts no more, nor does what only it held',
   quorum.forget(1);
   t.equal(quorum.decide(), WAIT);
   quorum.forget(2);
-  t.match({ time: quorum.newestTime, holder: quorum.newestHolder() }, { time: 0, holder: -1 });
+  t.matchStrict({ time: quorum.newestTime, holder: quorum.newestHolder() }, { time: 0, holder: -1 });
 });
 
 t.test('the expired form that a reader adopts has to be settled like any version', async (t) => {

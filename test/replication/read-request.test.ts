@@ -52,7 +52,7 @@ t.test('all who may hold a key are asked, also those from whom it is being taken
   t.equal(answer(), '');
   coordinator.onReply(before, id, reply.found(held.bytes, held.view, held.start, held.length));
   t.equal(answer(), 'v20');
-  t.same(sent(), [], 'nobody has to take it: a promise could keep it out there');
+  t.strictSame(sent(), [], 'nobody has to take it: a promise could keep it out there');
 });
 
 t.test('but not those whose data was given up', async (t) => {

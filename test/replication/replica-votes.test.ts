@@ -81,7 +81,7 @@ t.test('below what has been collected a missing key stays missing', async (t) =>
   t.equal(await read(rig), '1 same', 'nothing is held, before it is in the log and after');
   await rig.settle();
   t.notOk(isStored(rig));
-  t.same(rig.trees.counts(SLOT).tombstones, 0);
+  t.strictSame(rig.trees.counts(SLOT).tombstones, 0);
   t.equal(
     await applied(rig, record(5, 'zombie'), true),
     '1 refused STORAGE_FAILED',
@@ -140,7 +140,7 @@ t.test('floors are remembered from run to run, and only rise', async (t) => {
   await rig.settle();
   const floors = new SlotFloors(rig.committer);
   await floors.load(rig.engine);
-  t.same([floors.collected(7), floors.promised(7), floors.collected(8)], [1234, 1234, 0]);
+  t.strictSame([floors.collected(7), floors.promised(7), floors.collected(8)], [1234, 1234, 0]);
   floors.collect(7 as Slot, 1000);
   t.equal(floors.collected(7), 1234);
 });
@@ -149,11 +149,11 @@ t.test('the slots that are left are stored as one bit each', async (t) => {
   const slots = new VotelessSlots();
   for (const slot of [0, 9, 9, SLOT_COUNT - 1]) slots.add(slot);
   slots.delete(4);
-  t.same([slots.count, slots.slots()], [3, [0, 9, SLOT_COUNT - 1]]);
+  t.strictSame([slots.count, slots.slots()], [3, [0, 9, SLOT_COUNT - 1]]);
   const again = new VotelessSlots();
   again.add(5);
   t.ok(again.restore(slots.encode()));
-  t.same([again.count, again.slots()], [3, [0, 9, SLOT_COUNT - 1]]);
+  t.strictSame([again.count, again.slots()], [3, [0, 9, SLOT_COUNT - 1]]);
   t.notOk(again.restore(new Uint8Array(3)));
   for (const slot of again.slots()) again.delete(slot);
   t.equal(again.count, 0);

@@ -139,7 +139,7 @@ t.test('a failed log: lost, then refused, then served from what is really stored
   await rig.recover();
   t.ok(rig.replica.isServing);
   rig.replica.read(rig.key('k'), 0, 0, false, rig.client, 5);
-  t.match(rig.client.take(), /^5 record (10\.2 a|20\.2 b)$/);
+  t.matchStrict(rig.client.take(), /^5 record (10\.2 a|20\.2 b)$/);
 });
 
 t.test(

@@ -14,7 +14,7 @@ t.test('only the reply to the request that is timed counts', async (t) => {
   clock.advance(5);
   replies.onReply(1);
   replies.onReply(1);
-  t.same([replies.times.count, replies.times.sumMs], [1, 10]);
+  t.strictSame([replies.times.count, replies.times.sumMs], [1, 10]);
   replies.onSent(0);
   replies.onReply(0);
   t.equal(replies.times.count, 1, 'what has no id has no reply');

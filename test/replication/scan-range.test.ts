@@ -23,5 +23,5 @@ t.test('damaged keys count against the bytes of a page, too', async (t) => {
   const request = { from: keys[0]!, prefix: new Uint8Array(0), ...bounds };
   const { damaged, upTo } = await scanRange(store, request, () => false);
   t.equal(damaged?.length, 9);
-  t.same(upTo?.subarray(0, 3), Uint8Array.of(0, 0, 8));
+  t.strictSame(upTo?.subarray(0, 3), Uint8Array.of(0, 0, 8));
 });

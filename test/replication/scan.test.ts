@@ -54,21 +54,21 @@ t.test('every key once, in pages of any size, through every node', async (t) => 
   await fill(cluster, KEYS);
   for (const limit of [1, 7, 100, 500]) {
     const found = await scan(cluster, cluster.client(cluster.names[limit % 5]!), { limit });
-    t.same(found.toSorted(), KEYS.toSorted(), `pages of ${limit}`);
+    t.strictSame(found.toSorted(), KEYS.toSorted(), `pages of ${limit}`);
   }
   const odd = await scan(cluster, cluster.client('b'), { prefix: 'odd:', values: true });
-  t.same(
+  t.strictSame(
     odd.toSorted(),
     KEYS.filter((key) => key.startsWith('odd'))
       .map((key) => `${key}=v-${key}`)
       .toSorted(),
   );
-  t.same(await scan(cluster, cluster.client('c'), { prefix: 'none' }), []);
+  t.strictSame(await scan(cluster, cluster.client('c'), { prefix: 'none' }), []);
 });
 
 t.test('an empty cluster has no keys', async (t) => {
   const cluster = await Cluster.formed();
-  t.same(await scan(cluster, cluster.client('b')), []);
+  t.strictSame(await scan(cluster, cluster.client('b')), []);
 });
 
 t.test('deleted and expired keys are passed over', async (t) => {
@@ -79,7 +79,7 @@ t.test('deleted and expired keys are passed over', async (t) => {
   await cluster.until(client.set(KEYS[4]!, 'short', { ttlMs: 100 }));
   t.equal((await scan(cluster, client)).length, 9);
   await cluster.run(200);
-  t.same(
+  t.strictSame(
     (await scan(cluster, client)).toSorted(),
     KEYS.slice(0, 10)
       .filter((_, i) => i !== 3 && i !== 4)
@@ -109,8 +109,8 @@ t.test('two replicas down: it says which slot it could not read', async (t) => {
   cluster.crash('c');
   await cluster.run(50);
   const [problem] = await scan(cluster, cluster.client('a'));
-  t.match(problem, /^QUORUM_UNAVAILABLE! a scan needs 2 replicas of every slot; slot \d+ has 1 of 3/);
-  t.same((await scan(cluster, cluster.client('a'), { r: 1 })).toSorted(), KEYS.toSorted());
+  t.matchStrict(problem, /^QUORUM_UNAVAILABLE! a scan needs 2 replicas of every slot; slot \d+ has 1 of 3/);
+  t.strictSame((await scan(cluster, cluster.client('a'), { r: 1 })).toSorted(), KEYS.toSorted());
 });
 
 t.test('while keys come and go: those that stay are seen once, none twice', async (t) => {
@@ -129,7 +129,7 @@ t.test('while keys come and go: those that stay are seen once, none twice', asyn
     };
     const found = await scan(cluster, cluster.client('a'), { limit: 5, between });
     t.equal(new Set(found).size, found.length, `seed ${seed}: none twice`);
-    t.same(found.filter((key) => !key.startsWith('other')).toSorted(), KEYS.toSorted(), `seed ${seed}`);
+    t.strictSame(found.filter((key) => !key.startsWith('other')).toSorted(), KEYS.toSorted(), `seed ${seed}`);
   }
 });
 
@@ -155,7 +155,7 @@ t.test('a corrupt record is not listed as it is, and its key is not missed', asy
   for (const name of cluster.names) await cluster.until(cluster.start(name));
   await cluster.linked();
   const found = await scan(cluster, cluster.client('a'), { values: true });
-  t.same(
+  t.strictSame(
     found.toSorted(),
     KEYS.slice(0, 20)
       .map((key) => `${key}=v-${key}`)
@@ -180,12 +180,16 @@ t.test('a key that most replicas cannot read is named, and the others are listed
     const answer = await ask(name, { limit: 100, takesUnreadable: true });
     if (answer.kind !== 'result') throw new Error(brief(answer));
     const found = (answer.body.entries as [Uint8Array][]).map(([key]) => text(key));
-    t.same(found.toSorted(), keys.slice(3).toSorted(), `through ${name}`);
+    t.strictSame(found.toSorted(), keys.slice(3).toSorted(), `through ${name}`);
     const unreadable = (answer.body.unreadable as Uint8Array[]).map(text);
-    t.same(unreadable.toSorted(), keys.slice(0, 3).toSorted());
+    t.strictSame(unreadable.toSorted(), keys.slice(0, 3).toSorted());
   }
   const answer = await ask('c', { limit: 100 });
-  t.match(answer, { kind: 'error', code: 'QUORUM_UNAVAILABLE', message: /repair --key/ }, 'never in silence');
+  t.matchStrict(
+    answer,
+    { kind: 'error', code: 'QUORUM_UNAVAILABLE', message: /repair --key/ },
+    'never in silence',
+  );
 });
 
 t.test('a key that only one replica cannot read is not left out while another one is down', async (t) => {
@@ -200,10 +204,10 @@ t.test('a key that only one replica cannot read is not left out while another on
   cluster.crash('c');
   await cluster.run(3000);
   const answer = await cluster.until(cluster.client('b').call(SCAN, { limit: 100, takesUnreadable: true }));
-  t.match(answer, { kind: 'error', code: 'QUORUM_UNAVAILABLE', message: /others are missing/ });
+  t.matchStrict(answer, { kind: 'error', code: 'QUORUM_UNAVAILABLE', message: /others are missing/ });
   await cluster.until(cluster.start('c'));
   await cluster.linked();
-  t.same((await scan(cluster, cluster.client('b'))).toSorted(), keys.toSorted());
+  t.strictSame((await scan(cluster, cluster.client('b'))).toSorted(), keys.toSorted());
 });
 
 t.test(
@@ -219,11 +223,11 @@ t.test(
     cluster.crash('c');
     await cluster.until(cluster.start('b'));
     await cluster.linked();
-    t.match(await scan(cluster, cluster.client('b')), [/^QUORUM_UNAVAILABLE!/]);
+    t.matchStrict(await scan(cluster, cluster.client('b')), [/^QUORUM_UNAVAILABLE!/]);
     await cluster.until(cluster.start('c'));
     await cluster.run(30_000);
     cluster.crash('c');
     await cluster.run(3000);
-    t.same(await scan(cluster, cluster.client('b')), ['k'], 'a and b have it from c');
+    t.strictSame(await scan(cluster, cluster.client('b')), ['k'], 'a and b have it from c');
   },
 );

@@ -41,7 +41,7 @@ async function store({ rig }: Part, time: number, node: number, value?: string):
   const record = encodeRecord(fields, KEY.hashLo);
   rig.replica.apply(KEY, new RecordRef().setWhole(record), true, rig.client, 1);
   await rig.settle();
-  t.match(rig.client.take(), /applied/);
+  t.matchStrict(rig.client.take(), /applied/);
 }
 
 /** The version that is held, in words. */

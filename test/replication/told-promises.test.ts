@@ -19,7 +19,7 @@ function told(open: readonly OldPromise[]): ReadonlyMap<Slot, readonly OldPromis
 
 t.test('a new owner hears of each, by slot', async (t) => {
   const [a, b, c] = [promised(SLOT, 1), promised(OTHER_SLOT, 2), promised(SLOT, 3)];
-  t.match(
+  t.matchStrict(
     [...told([a, b, c])!],
     [
       [SLOT, [a, c]],

@@ -138,5 +138,5 @@ t.test('reset forgets the attempt before', async (t) => {
   quorum.accepted = quorum.stale = quorum.unsure = quorum.lost = 2;
   quorum.reset(3, 2, 3, false);
   t.equal(quorum.decide(), WAIT);
-  t.match(quorum, { outstanding: 3, accepted: 0, stale: 0, unsure: 0, lost: 0 });
+  t.matchStrict(quorum, { outstanding: 3, accepted: 0, stale: 0, unsure: 0, lost: 0 });
 });

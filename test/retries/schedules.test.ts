@@ -39,7 +39,7 @@ function conditionBecomesTrue(
       if (values.before !== null) await write(rig, values.before);
       rig.cluster.pause(rig.a);
       t.equal(await rig.told(operation(rig.kv)), null);
-      t.match(await write(rig, values.after), /^(\+OK|:1)$/);
+      t.matchStrict(await write(rig, values.after), /^(\+OK|:1)$/);
       t.equal(await rig.finalValue(), values.after);
     },
   };
@@ -79,7 +79,7 @@ const SCHEDULES: readonly Schedule[] = [
       await rig.redis(b, 'SET', KEY, 'word');
       t.not(await rig.counted(a, 'atomics', () => rig.redis(b, 'INCR', KEY)), 0, 'B forwards to A');
       cluster.pause(a);
-      t.match(await rig.redis(b, 'INCR', KEY), /ERR value is not an integer/);
+      t.matchStrict(await rig.redis(b, 'INCR', KEY), /ERR value is not an integer/);
       t.equal(await rig.redis(b, 'SET', KEY, '10'), '+OK');
       t.equal(await rig.finalValue(), '10');
     },
@@ -128,7 +128,7 @@ const SCHEDULES: readonly Schedule[] = [
       const reply = await cluster.until(told);
       // Without receipts no majority accepted the first attempt itself, so the replicas cannot tell whether it took effect.
       if (hasReceipts || typeof reply !== 'string') t.equal(reply, token.length);
-      else t.match(reply, /^unknown: /);
+      else t.matchStrict(reply, /^unknown: /);
       t.equal(await rig.finalValue(), `${token}<other>`);
     },
   },

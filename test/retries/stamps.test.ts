@@ -38,7 +38,7 @@ t.test('a retry after a plain write reports an unknown outcome, and does not run
   const told = outcomeOf(rig.kv.increment(KEY));
   await rig.cluster.run(100);
   await rig.redis(rig.b, 'SET', KEY, '10');
-  t.match(await rig.cluster.until(told), /^unknown: INCREMENT "key" may have been done/);
+  t.matchStrict(await rig.cluster.until(told), /^unknown: INCREMENT "key" may have been done/);
   t.equal(await rig.finalValue(), '10');
 });
 
@@ -71,8 +71,8 @@ t.test('a stamp far ahead does not move the clock', async (t) => {
     cluster.until(
       cluster.client(a).call(CHANGE, { op: 'increment', request: [1, 1, 1, stamp, isRetry] }, KEY),
     );
-  t.match(await send(false), { kind: 'result', body: { refused: true } });
-  t.match(await send(true), { kind: 'error', code: 'CLOCK_NOT_READY', definite: true });
+  t.matchStrict(await send(false), { kind: 'result', body: { refused: true } });
+  t.matchStrict(await send(true), { kind: 'error', code: 'CLOCK_NOT_READY', definite: true });
   t.ok((await cluster.until(kv.set(KEY, 'v'))).time < stamp);
 });
 
@@ -81,5 +81,5 @@ t.test('request ids are refused below their feature level', async (t) => {
   const reply = await cluster.until(
     cluster.client(a).call(CHANGE, { op: 'increment', request: [1, 1, 1, 1, false] }, KEY),
   );
-  t.match(reply, { kind: 'error', code: 'CONFIG_CHANGING', definite: true });
+  t.matchStrict(reply, { kind: 'error', code: 'CONFIG_CHANGING', definite: true });
 });

@@ -80,11 +80,11 @@ test('hashers do not disturb each other, nor does where the bytes lie', async (t
       one.hash(key);
       const { hi, lo } = one;
       two.hash(other);
-      t.same([one.hi, one.lo], [hi, lo]);
+      t.strictSame([one.hi, one.lo], [hi, lo]);
       const surrounded = new Uint8Array(offset + key.length + 9).fill(0xee);
       surrounded.set(key, offset);
       two.hash(surrounded.subarray(offset, offset + key.length));
-      t.same([two.hi, two.lo], [hi, lo]);
+      t.strictSame([two.hi, two.lo], [hi, lo]);
       t.ok(hi >= 0 && lo >= 0, 'unsigned');
     }),
   );

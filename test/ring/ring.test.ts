@@ -31,7 +31,7 @@ test('the ring does not depend on the order of the members', async (t) => {
   fc.assert(
     fc.property(shuffled, anyReplicas, ([members, others], replicas) => {
       const names = ownerNames(buildRing(members, replicas, hasher), members);
-      t.same(ownerNames(buildRing(others, replicas, hasher), others), names);
+      t.strictSame(ownerNames(buildRing(others, replicas, hasher), others), names);
     }),
     { numRuns: 30 },
   );
@@ -42,7 +42,7 @@ test('not even rounding depends on the order of the members', async (t) => {
   const members = weightedMembers(0.07, 0.13, 0.06, 0.115, 0.045, 0.175, 0.12, 0.309);
   const reversed = members.toReversed();
   const names = ownerNames(buildRing(members, 1, hasher), members);
-  t.same(ownerNames(buildRing(reversed, 1, hasher), reversed), names);
+  t.strictSame(ownerNames(buildRing(reversed, 1, hasher), reversed), names);
 });
 
 test('every slot has N different owners of weight above 0, or all of them', async (t) => {
@@ -78,7 +78,7 @@ test('small clusters', async (t) => {
   for (const { name, weights, replicas, shares } of table) {
     const ring = buildRing(weightedMembers(...weights), 3, hasher);
     t.equal(ring.replicas, replicas, name);
-    t.same(
+    t.strictSame(
       shares.map((_, i) => ring.share(i)),
       shares,
       `${name}: shares`,
@@ -152,7 +152,7 @@ test('a member of weight 0 owns nothing and changes nothing', async (t) => {
   const ring = buildRing(withProxy, 3, hasher);
   t.equal(ring.share(0), 0);
   t.equal(ring.primaryShare(0), 0);
-  t.same(ownerNames(ring, withProxy), ownerNames(buildRing(members, 3, hasher), members));
+  t.strictSame(ownerNames(ring, withProxy), ownerNames(buildRing(members, 3, hasher), members));
 });
 
 test('replicas are in different zones, and every member holds about its fair share', async (t) => {
@@ -232,7 +232,7 @@ test('in any zones whose fair shares allow it every slot is in as many zones as 
 test('the ring of five nodes is what it has always been', async (t) => {
   const members = ['n1', 'n2', 'n3', 'n4', 'n5'].map((name) => ({ name, weight: 1, zone: '' }));
   const table = ownerNames(buildRing(members, 3, hasher), members);
-  t.same(table.slice(0, 3), [
+  t.strictSame(table.slice(0, 3), [
     ['n5', 'n1', 'n4'],
     ['n5', 'n1', 'n4'],
     ['n4', 'n3', 'n5'],

@@ -28,7 +28,7 @@ test('tokens are the hashes of name#i, in the order of the ring', async (t) => {
     }),
   );
   expected.sort((a, b) => (a.position < b.position ? -1 : 1));
-  t.same(
+  t.strictSame(
     Array.from(hi, (high, i) => ({ position: (BigInt(high) << 32n) | BigInt(lo[i]!), index: member[i] })),
     expected,
   );
@@ -44,12 +44,15 @@ test('the low half decides when the high halves are equal, and the name when the
       names.map((name) => ({ name, weight: 1e-9 })),
       collide,
     );
-    t.same(
+    t.strictSame(
       Array.from(member, (index) => names[index]),
       ['x', 'y', 'z'],
     );
   }
   let next = 5n;
   const falling = new KeyHasher(() => next--);
-  t.same(Array.from(buildTokens([{ name: 'x', weight: 4 / TOKENS_PER_WEIGHT }], falling).lo), [2, 3, 4, 5]);
+  t.strictSame(
+    Array.from(buildTokens([{ name: 'x', weight: 4 / TOKENS_PER_WEIGHT }], falling).lo),
+    [2, 3, 4, 5],
+  );
 });

@@ -45,7 +45,7 @@ t.test('a LevelDB whose file CURRENT is gone is not taken for an empty directory
     code: 'STORAGE_FAILED',
     message: /CURRENT .* cannot be read/,
   });
-  t.same(readdirSync(data), before, 'nothing was removed');
+  t.strictSame(readdirSync(data), before, 'nothing was removed');
 });
 
 t.test('an older folder of the log engine beside a LevelDB is refused before anything moves', async (t) => {
@@ -74,9 +74,9 @@ t.test('what an interrupted move could not read is still said when it has gone o
 
   const { engine } = await openEngine({ storage: 'log', data }, clock, SILENT);
   await engine.open();
-  t.same(engine.getSync(KEY), Uint8Array.of(3));
+  t.strictSame(engine.getSync(KEY), Uint8Array.of(3));
   t.ok(engine.hasDroppedWrites);
-  t.same((engine as LogEngine).droppedSlots, new Set([7]));
+  t.strictSame((engine as LogEngine).droppedSlots, new Set([7]));
   await engine.close();
 });
 
@@ -121,9 +121,9 @@ t.test(
       const found = engine.getSync(Uint8Array.of(slot >>> 8, slot, 1));
       return !dropped.has(slot) && (found === undefined || !equalBytes(found, value));
     });
-    t.same(wrong.length, 0, 'everything else is there');
+    t.strictSame(wrong.length, 0, 'everything else is there');
     await put(engine, KEY, Uint8Array.of(4));
-    t.same(engine.getSync(KEY), Uint8Array.of(4));
+    t.strictSame(engine.getSync(KEY), Uint8Array.of(4));
     await engine.close();
   },
 );

@@ -46,10 +46,10 @@ for (const seed of SEEDS) {
   t.test(`seed ${seed} gives one transcript`, async (t) => {
     const [first, second] = [await firstTraceOf(seed), await traceOf(seed)];
     t.ok(first.lines.length > 100, 'a story worth telling');
-    t.same(second, first, 'again in this process');
+    t.strictSame(second, first, 'again in this process');
     for (const stdout of await Promise.all(Array.from({ length: PROCESSES }, () => traceOfProcess(seed)))) {
-      t.same(stdout.slice(0, first.lines.length), first.lines, 'in a process of its own');
-      t.match(stdout[first.lines.length], first.hash.slice(0, 16));
+      t.strictSame(stdout.slice(0, first.lines.length), first.lines, 'in a process of its own');
+      t.matchStrict(stdout[first.lines.length], first.hash.slice(0, 16));
     }
   });
 }

@@ -58,7 +58,7 @@ t.test('one seed gives one run', async (t) => {
     await runWorkload({ seed: 5, durationMs: 2000 }),
     await runWorkload({ seed: 5, durationMs: 2000 }),
   ];
-  t.same(one.events, two.events);
-  t.same([...one.histories], [...two.histories]);
-  t.same(one.cluster.log, two.cluster.log);
+  t.strictSame(one.events, two.events);
+  t.strictSame([...one.histories], [...two.histories]);
+  t.strictSame(one.cluster.log, two.cluster.log);
 });

@@ -26,10 +26,10 @@ t.test('a run that fails says what is wrong, and its command repeats it', async 
   const { seed } = result.options;
   const text = failureText(result, GIVEN);
   const [key] = result.offending.keys();
-  t.match(result.failures.join(), new RegExp(`\\b${key}\\b`), 'a failure names the key');
-  t.match(text, `operations on ${key}:`);
+  t.matchStrict(result.failures.join(), new RegExp(`\\b${key}\\b`), 'a failure names the key');
+  t.matchStrict(text, `operations on ${key}:`);
   const [last] = [...result.offending.get(key!)!].sort((a, b) => b.calledAt - a.calledAt);
-  t.match(text, `${last!.calledAt.toFixed(3)} – `, 'the last operation on it is shown');
+  t.matchStrict(text, `${last!.calledAt.toFixed(3)} – `, 'the last operation on it is shown');
 
   const [, args = ''] = /repeat it with: npm run sim -- (.*)$/m.exec(text) ?? [];
   t.equal(
@@ -37,10 +37,10 @@ t.test('a run that fails says what is wrong, and its command repeats it', async 
     `--seed ${seed} --nodes 3 --clients 8 --faults slow-link,one-way --virtual-seconds 10 --trace`,
   );
   const { given, seeds } = parseCommandLine(args.split(' '));
-  t.same(seeds, { from: seed, to: seed });
+  t.strictSame(seeds, { from: seed, to: seed });
   const again = await simulate(seed, given);
   t.equal(again.transcriptHash, result.transcriptHash);
-  t.same(again.failures, result.failures);
+  t.strictSame(again.failures, result.failures);
 });
 
 t.test('the shortest command', async (t) => {

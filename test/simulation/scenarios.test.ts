@@ -11,7 +11,7 @@ t.test('one file for each scenario, named like it, and none is left out', async 
   const files = readdirSync(join(projectRoot(), 'test/simulation/scenarios'))
     .filter((file) => file.endsWith('.ts') && file !== 'index.ts')
     .map((file) => file.slice(0, -'.ts'.length));
-  t.same([...SCENARIOS.keys()].sort(), files.sort());
+  t.strictSame([...SCENARIOS.keys()].sort(), files.sort());
 });
 
 t.test('what does not come as expected is a failure, with the reason', async (t) => {
@@ -24,7 +24,7 @@ t.test('what does not come as expected is a failure, with the reason', async (t)
     },
   });
   t.equal(broken.failure, 'the read: expected v, found absent');
-  t.match((await play({ name: 'idle', story: '', run: async () => {} })).failure, /expects nothing/);
+  t.matchStrict((await play({ name: 'idle', story: '', run: async () => {} })).failure, /expects nothing/);
   t.equal(await runScenario('no-such-scenario'), undefined);
 });
 

@@ -41,9 +41,9 @@ t.test('no faults: nothing fails', async (t) => {
   // Requests have enough time, no table is full, and nobody asks a node to repair what it does not keep.
   const ample: GivenOptions = { budgetMs: [300, 1800], requestsMax: 100_000, repairEveryMs: 0 };
   const result = await simulate(1, { faults: [], virtualSeconds: 20, ...ample });
-  t.same(result.failures, []);
+  t.strictSame(result.failures, []);
   const failed = [...result.outcomes].filter(([name]) => !name.endsWith(' ok'));
-  t.same(failed, []);
+  t.strictSame(failed, []);
 });
 
 if (FRESH > 0)

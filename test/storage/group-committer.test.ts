@@ -20,10 +20,10 @@ function setUp(fsync: FsyncPolicy = 'never', batchOpsMax = 1000) {
 t.test('grouping', async (t) => {
   t.test('writes of one turn leave together at its end, and nothing leaves before', async (t) => {
     const { clock, engine, put, committer } = setUp();
-    t.same([put('a'), put('b'), committer.delete(bytes('c'))], [1, 1, 1]);
+    t.strictSame([put('a'), put('b'), committer.delete(bytes('c'))], [1, 1, 1]);
     t.equal(engine.written.length, 0);
     clock.runDeferred();
-    t.same(engine.last.operations, ['a=v', 'b=v', '-c']);
+    t.strictSame(engine.last.operations, ['a=v', 'b=v', '-c']);
     t.equal(committer.committedSeq, 0);
     engine.last.complete();
     t.equal(committer.committedSeq, 1);
@@ -33,35 +33,35 @@ t.test('grouping', async (t) => {
     const { clock, engine, put } = setUp();
     put('a');
     clock.runDeferred();
-    t.same([put('b'), put('c')], [2, 2]);
+    t.strictSame([put('b'), put('c')], [2, 2]);
     clock.runDeferred();
     t.equal(engine.written.length, 1, 'one batch is in flight at a time');
     engine.last.complete();
     put('d');
     clock.runDeferred();
-    t.same(engine.last.operations, ['b=v', 'c=v', 'd=v']);
+    t.strictSame(engine.last.operations, ['b=v', 'c=v', 'd=v']);
   });
 
   t.test('a batch holds no more than batchOpsMax, and the rest follows in order', async (t) => {
     const { clock, engine, put, committer, listener, events } = setUp('never', 2);
-    t.same(['a', 'b', 'c', 'd', 'e'].map(put), [1, 1, 2, 2, 3]);
+    t.strictSame(['a', 'b', 'c', 'd', 'e'].map(put), [1, 1, 2, 2, 3]);
     for (const seq of [3, 1, 2]) committer.wait(seq, listener, seq, 0);
     clock.runDeferred();
     for (let i = 0; i < 3; i++) {
       engine.last.complete();
       clock.runDeferred();
     }
-    t.same(
+    t.strictSame(
       engine.written.map((batch) => batch.operations.join(' ')),
       ['a=v b=v', 'c=v d=v', 'e=v'],
     );
-    t.same(events, ['1 0 true', '2 0 true', '3 0 true']);
+    t.strictSame(events, ['1 0 true', '2 0 true', '3 0 true']);
   });
 
   t.test('a batch also ends when its bytes are many', async (t) => {
     const { committer, engine } = setUp();
     const large = new Uint8Array(3 * 1024 * 1024);
-    t.same([committer.put(bytes('a'), large), committer.put(bytes('b'), large)], [1, 1]);
+    t.strictSame([committer.put(bytes('a'), large), committer.put(bytes('b'), large)], [1, 1]);
     t.equal(committer.put(bytes('c'), bytes('v')), 2);
     t.equal(engine.made.length, 2);
   });
@@ -84,12 +84,12 @@ t.test('waiting', async (t) => {
     clock.runDeferred();
     committer.wait(put('c'), listener, 3, 0.5);
     committer.wait(1, listener, 4, 4);
-    t.same(events, []);
+    t.strictSame(events, []);
     engine.last.complete();
-    t.same(events, [`1 ${2 ** 50} true`, '2 -1 true', '4 4 true']);
+    t.strictSame(events, [`1 ${2 ** 50} true`, '2 -1 true', '4 4 true']);
     clock.runDeferred();
     engine.last.complete();
-    t.same(events.slice(3), ['3 0.5 true']);
+    t.strictSame(events.slice(3), ['3 0.5 true']);
   });
 
   t.test('a waiter may put and wait again: it joins the open batch', async (t) => {
@@ -107,8 +107,8 @@ t.test('waiting', async (t) => {
       engine.last.complete();
       clock.runDeferred();
     }
-    t.same(events, ['0 7 true at 1', '1 7 true at 2', '2 7 true at 3', '3 7 true at 4']);
-    t.same(
+    t.strictSame(events, ['0 7 true at 1', '1 7 true at 2', '2 7 true at 3', '3 7 true at 4']);
+    t.strictSame(
       engine.written.map((batch) => batch.operations.join(' ')),
       ['a=v', 'b=v next-0=v', 'next-1=v', 'next-2=v'],
     );
@@ -129,7 +129,7 @@ t.test('waiting', async (t) => {
       engine.last.complete();
       clock.runDeferred();
     }
-    t.same(events, expected);
+    t.strictSame(events, expected);
   });
 
   t.test('waiting for what has committed, or was never given out, is a bug of the caller', async (t) => {
@@ -159,7 +159,7 @@ t.test('syncing', async (t) => {
           engine.last.complete();
           clock.advance(ms);
         }
-        t.same(
+        t.strictSame(
           engine.written.map((batch) => batch.sync),
           syncs,
         );
@@ -173,7 +173,7 @@ t.test('syncing', async (t) => {
     clock.runDeferred();
     engine.last.complete();
     clock.advance(1000);
-    t.same(engine.last.operations, ['!sync=']);
+    t.strictSame(engine.last.operations, ['!sync=']);
     engine.last.complete();
     clock.advance(60_000);
     t.equal(engine.written.length, 2);
@@ -192,7 +192,7 @@ t.test('syncing', async (t) => {
     t.equal(engine.last.sync, false, 'b was on its way already');
     engine.last.complete();
     clock.runDeferred();
-    t.same([engine.last.sync, engine.last.operations], [true, ['c=v', '!sync=']]);
+    t.strictSame([engine.last.sync, engine.last.operations], [true, ['c=v', '!sync=']]);
   });
 
   t.test('everysec: writes after the sync began are synced a second later', async (t) => {
@@ -209,7 +209,7 @@ t.test('syncing', async (t) => {
     clock.advance(999);
     t.equal(engine.written.length, 3);
     clock.advance(1);
-    t.same([engine.written.length, engine.last.sync], [4, true]);
+    t.strictSame([engine.written.length, engine.last.sync], [4, true]);
   });
 
   t.test('putDurable syncs its batch under every policy, and says when it is on disk', async (t) => {
@@ -219,10 +219,10 @@ t.test('syncing', async (t) => {
       put('a');
       committer.putDurable(bytes('bound'), bytes('9'), (error) => results.push(error));
       clock.runDeferred();
-      t.same([engine.last.sync, engine.last.operations], [true, ['a=v', 'bound=9']]);
-      t.same(results, []);
+      t.strictSame([engine.last.sync, engine.last.operations], [true, ['a=v', 'bound=9']]);
+      t.strictSame(results, []);
       engine.last.complete();
-      t.same(results, [undefined]);
+      t.strictSame(results, [undefined]);
       put('b');
       clock.runDeferred();
       t.equal(engine.last.sync, fsync === 'always', 'the next batch is as the policy says');
@@ -238,14 +238,14 @@ t.test('failing', async (t) => {
       for (const [i, key] of ['a', 'b', 'c'].entries()) committer.wait(put(key), listener, i, 0);
       clock.runDeferred();
       engine.last.complete(new Error('no space'));
-      t.same(events, ['failed', '0 0 false', '1 0 false', '2 0 false']);
+      t.strictSame(events, ['failed', '0 0 false', '1 0 false', '2 0 false']);
       t.equal(committer.committedSeq, 0);
       t.ok(committer.isFailed);
-      t.same(
+      t.strictSame(
         engine.made.map((batch) => batch.isAbandoned),
         [false, true, true],
       );
-      t.same(log.lines, ['error storage failed: nothing is acknowledged until it has been reopened']);
+      t.strictSame(log.lines, ['error storage failed: nothing is acknowledged until it has been reopened']);
     },
   );
 
@@ -254,14 +254,14 @@ t.test('failing', async (t) => {
     put('a');
     clock.runDeferred();
     engine.last.complete(new Error('no space'));
-    t.same([put('b'), committer.delete(bytes('b'))], [0, 0]);
+    t.strictSame([put('b'), committer.delete(bytes('b'))], [0, 0]);
     committer.wait(1, listener, 5, 5);
     committer.putDurable(bytes('bound'), bytes('9'), (error) =>
       events.push(`${error?.name} ${error?.message}`),
     );
-    t.same(events, ['failed']);
+    t.strictSame(events, ['failed']);
     clock.runDeferred();
-    t.match(events, ['failed', '5 5 false', /^KvError the storage takes no writes/]);
+    t.matchStrict(events, ['failed', '5 5 false', /^KvError the storage takes no writes/]);
     t.equal(engine.made.length, 1);
   });
 
@@ -280,7 +280,7 @@ t.test('failing', async (t) => {
       clock.runDeferred();
       engine.last.complete(new Error('no space'));
       clock.runDeferred();
-      t.same(events, ['failed', '0 false 0', '1 false 0', '9 false 0']);
+      t.strictSame(events, ['failed', '0 false 0', '1 false 0', '9 false 0']);
     },
   );
 
@@ -292,10 +292,10 @@ t.test('failing', async (t) => {
     engine.last.complete(new Error('no space'));
     engine.calls.length = 0;
     await clock.advanceAsync(249);
-    t.same(engine.calls, []);
+    t.strictSame(engine.calls, []);
     await clock.advanceAsync(1);
-    t.same(engine.calls, ['close', 'open', 'write']);
-    t.same([engine.last.sync, engine.last.operations], [true, ['!sync=']]);
+    t.strictSame(engine.calls, ['close', 'open', 'write']);
+    t.strictSame([engine.last.sync, engine.last.operations], [true, ['!sync=']]);
     t.ok(committer.isFailed, 'not before the probe is on disk');
     t.equal(put('b'), 0);
     engine.last.complete();
@@ -307,8 +307,8 @@ t.test('failing', async (t) => {
     clock.runDeferred();
     engine.last.complete();
     t.equal(committer.committedSeq, 2);
-    t.same(events, ['failed', '1 0 false', 'open', '2 0 true']);
-    t.same(log.lines.slice(1), ['info storage reopened']);
+    t.strictSame(events, ['failed', '1 0 false', 'open', '2 0 true']);
+    t.strictSame(log.lines.slice(1), ['info storage reopened']);
   });
 
   t.test(
@@ -326,8 +326,8 @@ t.test('failing', async (t) => {
         attempts.push(clock.monotonicMs() - startedMs);
       }
       const delays = attempts.map((ms, i) => ms - (attempts[i - 1] ?? 0));
-      t.same(delays, [250, 500, 1000, 2000, 4000, 8000, 10_000, 10_000, 10_000]);
-      t.same(
+      t.strictSame(delays, [250, 500, 1000, 2000, 4000, 8000, 10_000, 10_000, 10_000]);
+      t.strictSame(
         log.lines.filter((line) => !line.startsWith('debug')),
         ['error storage failed: nothing is acknowledged until it has been reopened', 'info storage reopened'],
       );
@@ -351,7 +351,7 @@ t.test('failing', async (t) => {
         await clock.advanceAsync(delayMs);
         t.notOk(committer.isFailed);
       }
-      t.same(delays, [250, 500, 1000, 250, 500]);
+      t.strictSame(delays, [250, 500, 1000, 250, 500]);
     },
   );
 
@@ -379,12 +379,12 @@ t.test('closing', async (t) => {
     await clock.settle();
     engine.last.complete();
     clock.runDeferred();
-    t.same([engine.last.sync, engine.last.operations], [true, ['b=v', '!sync=']]);
+    t.strictSame([engine.last.sync, engine.last.operations], [true, ['b=v', '!sync=']]);
     await clock.settle();
-    t.same(events, ['KvError']);
+    t.strictSame(events, ['KvError']);
     engine.last.complete();
     await closed;
-    t.same(events, ['KvError', '1 0 true', 'closed']);
+    t.strictSame(events, ['KvError', '1 0 true', 'closed']);
     t.equal(clock.pendingTimers, 0);
     await committer.close();
   });
@@ -398,7 +398,7 @@ t.test('closing', async (t) => {
     const closed = committer.close();
     await clock.settle();
     await closed;
-    t.same([engine.last.sync, engine.last.operations], [true, ['!sync=']]);
+    t.strictSame([engine.last.sync, engine.last.operations], [true, ['!sync=']]);
   });
 
   t.test('is immediate when there is nothing to do', async (t) => {
@@ -416,7 +416,7 @@ t.test('closing', async (t) => {
     const closed = committer.close();
     await clock.settle();
     await closed;
-    t.same(
+    t.strictSame(
       engine.written.map((batch) => batch.sync),
       [false],
     );
@@ -429,7 +429,7 @@ t.test('closing', async (t) => {
     await clock.settle();
     engine.last.complete(new Error('no space'));
     await closed;
-    t.same(events, ['failed', '1 0 false']);
+    t.strictSame(events, ['failed', '1 0 false']);
     t.equal(clock.pendingTimers, 0);
   });
 
@@ -441,10 +441,10 @@ t.test('closing', async (t) => {
     await clock.advanceAsync(250);
     const closed = committer.close().then(() => events.push('closed'));
     await clock.settle();
-    t.same(events, ['failed'], 'the probe is on its way');
+    t.strictSame(events, ['failed'], 'the probe is on its way');
     engine.last.complete();
     await closed;
-    t.same(events, ['failed', 'closed']);
+    t.strictSame(events, ['failed', 'closed']);
     t.equal(clock.pendingTimers, 0);
   });
 });

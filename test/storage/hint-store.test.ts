@@ -86,7 +86,7 @@ class Rig {
 
 t.test('one hint for a key and a target, however often it is written', async (t) => {
   const rig = await Rig.made();
-  t.same(rig.add('b', 'k1', 'k1', 'k2', 'k1'), [true, true, true, true]);
+  t.strictSame(rig.add('b', 'k1', 'k1', 'k2', 'k1'), [true, true, true, true]);
   rig.add('c', 'k1');
   t.equal(rig.store.count, 3);
   t.equal(rig.store.find('b')!.hints, 2);
@@ -94,7 +94,7 @@ t.test('one hint for a key and a target, however often it is written', async (t)
   t.equal(rig.store.outstandingFor(slot), 2);
   t.equal(rig.store.outstandingFor(((slot + 1) % 4096) as Slot), 0);
   await rig.settle();
-  t.same([rig.stored('b'), rig.stored('c')], [['k1', 'k2'], ['k1']]);
+  t.strictSame([rig.stored('b'), rig.stored('c')], [['k1', 'k2'], ['k1']]);
 });
 
 t.test('a hint survives the node, and goes when the target has the record', async (t) => {
@@ -108,7 +108,7 @@ t.test('a hint survives the node, and goes when the target has the record', asyn
   t.notOk(rig.send('b', 'k3'), 'there never was one');
   await rig.settle();
   await rig.restart();
-  t.same([rig.store.count, rig.stored('b')], [1, ['k2']]);
+  t.strictSame([rig.store.count, rig.stored('b')], [1, ['k2']]);
 });
 
 t.test('a hint that was not taken stays', async (t) => {
@@ -131,10 +131,10 @@ t.test('a write while its hint is sent leaves a hint behind (scylla #4122)', asy
   rig.store.end(target, key, true);
   t.equal(rig.store.count, 1, 'the newer record has still to be sent');
   await rig.settle();
-  t.same(rig.stored('b'), ['k']);
+  t.strictSame(rig.stored('b'), ['k']);
   t.ok(rig.send('b', 'k'));
   await rig.settle();
-  t.same([rig.store.count, rig.stored('b')], [0, []]);
+  t.strictSame([rig.store.count, rig.stored('b')], [0, []]);
 });
 
 t.test('a session that ends in between leaves nothing that can never be sent', async (t) => {
@@ -148,22 +148,22 @@ t.test('a session that ends in between leaves nothing that can never be sent', a
 
 t.test('too many: dropped, counted, and the slot marked, over a restart too', async (t) => {
   const rig = await Rig.made(3);
-  t.same(rig.add('b', 'k1', 'k2', 'k3'), [true, true, true]);
-  t.same(rig.add('c', 'k4', 'k5', 'k4'), [false, false, false]);
-  t.same(rig.add('b', 'k1'), [true], 'what is hinted already costs nothing more');
+  t.strictSame(rig.add('b', 'k1', 'k2', 'k3'), [true, true, true]);
+  t.strictSame(rig.add('c', 'k4', 'k5', 'k4'), [false, false, false]);
+  t.strictSame(rig.add('b', 'k1'), [true], 'what is hinted already costs nothing more');
   t.equal(rig.store.count, 3);
   const slots = (): Slot[] => [...rig.store.find('c')!.unsynced].sort();
   const marked = [slotOf(keyOf('k4').hashHi), slotOf(keyOf('k5').hashHi)].sort();
-  t.same([rig.store.find('c')!.dropped, slots()], [3, marked]);
+  t.strictSame([rig.store.find('c')!.dropped, slots()], [3, marked]);
   await rig.settle();
   await rig.restart();
-  t.same([rig.store.find('c')!.hints, slots()], [0, marked]);
+  t.strictSame([rig.store.find('c')!.hints, slots()], [0, marked]);
   rig.store.clearUnsynced(rig.store.find('c')!, marked[0]!);
   await rig.settle();
   await rig.restart();
-  t.same(slots(), [marked[1]]);
+  t.strictSame(slots(), [marked[1]]);
   t.ok(rig.send('b', 'k1'));
-  t.same(rig.add('c', 'k4'), [true], 'there is room again');
+  t.strictSame(rig.add('c', 'k4'), [true], 'there is room again');
 });
 
 t.test('a failure of the storage: only what is on the disk counts afterwards', async (t) => {
@@ -176,7 +176,7 @@ t.test('a failure of the storage: only what is on the disk counts afterwards', a
   await rig.settle();
   t.ok(rig.committer.isFailed);
   t.equal(rig.store.outstandingFor(0 as Slot), Number.POSITIVE_INFINITY, 'nobody knows');
-  t.same(rig.add('b', 'k3'), [false]);
+  t.strictSame(rig.add('b', 'k3'), [false]);
   rig.store.end(before, keyOf('k1'), true);
   rig.disk.failure = undefined;
   while (rig.committer.isFailed) await rig.clock.advanceAsync(100);
@@ -198,7 +198,7 @@ t.test('hints that are added while those of an earlier run are loaded', async (t
   store.add('b', keyOf('new'));
   t.notOk(store.isLoaded);
   await loading;
-  t.same([store.isLoaded, store.count], [true, 2501]);
+  t.strictSame([store.isLoaded, store.count], [true, 2501]);
 });
 
 t.test('what an earlier run has left of a target that is none any more is deleted', async (t) => {
@@ -208,7 +208,7 @@ t.test('what an earlier run has left of a target that is none any more is delete
   await rig.settle();
   await rig.store.dropTarget(rig.store.find('gone')!, never);
   await rig.settle();
-  t.same([rig.stored('gone'), rig.stored('b'), rig.store.count], [[], ['k'], 1]);
+  t.strictSame([rig.stored('gone'), rig.stored('b'), rig.store.count], [[], ['k'], 1]);
 });
 
 t.test('whatever is done in whatever order: nothing is lost, nothing comes back', async (t) => {
@@ -253,7 +253,7 @@ t.test('whatever is done in whatever order: nothing is lost, nothing comes back'
     const stored = ['t0', 't1', 't2'].flatMap((target) =>
       rig.stored(target).map((key) => `${target} ${key}`),
     );
-    t.same(stored.sort(), [...model].sort());
+    t.strictSame(stored.sort(), [...model].sort());
   };
   await fc.assert(fc.asyncProperty(fc.array(action, { maxLength: 60, size: 'max' }), run), { numRuns: 150 });
 });
@@ -284,13 +284,13 @@ t.test('the set of hashes is a set', async (t) => {
   t.equal(many.count, 100_000);
   t.ok(many.bytes / many.count <= 22, `${many.bytes / many.count} bytes an entry`);
   for (let i = 0; i < 100_000; i++) many.delete(i, Math.imul(i, 0x9e3779b1));
-  t.same([many.count, many.bytes], [0, 512], 'and gives its memory back');
+  t.strictSame([many.count, many.bytes], [0, 512], 'and gives its memory back');
 });
 
 t.test('the worked example of FORMAT.md', async (t) => {
   const engineKey = hintKey(hintPrefix('93ab'), 615 as Slot, Buffer.from('user:7'), 0, 6);
   t.equal(Buffer.from(engineKey).toString('hex'), 'fffe04393361620267757365723a37');
-  t.match(parseHintKey(engineKey), { identity: '93ab', slot: 615 });
+  t.matchStrict(parseHintKey(engineKey), { identity: '93ab', slot: 615 });
   for (const wrong of ['', 'ff', 'fffe', 'fffe04393361', 'fffe0439336162ff00aa', '0267757365723a37']) {
     t.equal(parseHintKey(Buffer.from(wrong, 'hex')), undefined, wrong);
   }

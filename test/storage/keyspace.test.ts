@@ -59,7 +59,7 @@ t.test('the range of a slot holds its keys and no others; that of all slots, no 
 });
 
 t.test('the metadata keys are what FORMAT.md says', async (t) => {
-  t.same([IDENTITY_KEY, CLUSTER_KEY, CLOCK_KEY, SYNC_KEY].map(hex), [
+  t.strictSame([IDENTITY_KEY, CLUSTER_KEY, CLOCK_KEY, SYNC_KEY].map(hex), [
     'ffff6964656e74697479',
     'ffff636c7573746572',
     'ffff636c6f636b',

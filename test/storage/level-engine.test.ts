@@ -38,7 +38,7 @@ t.test('a path that cannot be a directory is refused with the cause', async (t) 
   const path = join(t.testdir({ file: 'text' }), 'file', 'data');
   const error = await new LevelEngine({ path }).open().catch((error: unknown) => error);
   t.ok(error instanceof KvError);
-  t.match(error, { code: 'STORAGE_FAILED', definite: true });
+  t.matchStrict(error, { code: 'STORAGE_FAILED', definite: true });
   t.ok((error as KvError).cause instanceof Error);
 });
 

@@ -20,7 +20,7 @@ t.test('a batch becomes visible when its callback is called, in the clock’s de
   t.equal(engine.getSync(key), undefined);
   clock.runDeferred();
   t.ok(done);
-  t.same([...engine.getSync(key)!], [2]);
+  t.strictSame([...engine.getSync(key)!], [2]);
 });
 
 t.test('iterators made before and after each change of one slot all keep their own moment', async (t) => {
@@ -38,5 +38,5 @@ t.test('iterators made before and after each change of one slot all keep their o
   }
   const seen = [];
   for (const iterator of iterators) seen.push((await iterator.next(10)).map(([key]) => key[2]));
-  t.same(seen, [[0], [0, 1], [1, 2], [2, 3], [3, 4]]);
+  t.strictSame(seen, [[0], [0, 1], [1, 2], [2, 3], [3, 4]]);
 });

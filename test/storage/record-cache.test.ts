@@ -49,7 +49,7 @@ t.test('finds what was put: record, place, length, sequence number', async (t) =
   t.equal(find(cache, keyOf('a')), -1);
   t.ok(put(cache, keyOf('a'), bytesOf('one'), 2 ** 53 - 1, 0));
   t.ok(put(cache, keyOf('b'), bytesOf(''), 7, 0));
-  t.same(
+  t.strictSame(
     [shown(cache, keyOf('a')), shown(cache, keyOf('b')), shown(cache, keyOf('c'))],
     ['one', '', undefined],
   );
@@ -62,13 +62,13 @@ t.test('keys whose hashes are equal, in half or whole, are told apart', async (t
   const cache = new RecordCache({ bytes: 4096, recordBytesMax: 1000 });
   const keys = [keyOf('a', 1, 5), keyOf('b', 1, 5), keyOf('a', 2, 5), keyOf('a', 1, 6), keyOf('ab', 1, 5)];
   for (const [i, key] of keys.entries()) t.ok(put(cache, key, bytesOf(`${i}`)));
-  t.same(
+  t.strictSame(
     keys.map((key) => shown(cache, key)),
     ['0', '1', '2', '3', '4'],
   );
   remove(cache, keys[1]!);
   remove(cache, keys[1]!);
-  t.same(
+  t.strictSame(
     keys.map((key) => shown(cache, key)),
     ['0', undefined, '2', '3', '4'],
   );
@@ -79,10 +79,10 @@ t.test('a record is replaced, in place when its size is the same', async (t) => 
   put(cache, keyOf('a'), bytesOf('one'), 1);
   const handle = find(cache, keyOf('a'));
   put(cache, keyOf('a'), bytesOf('two'), 2);
-  t.same([shown(cache, keyOf('a')), find(cache, keyOf('a')), cache.seq(handle)], ['two', handle, 2]);
+  t.strictSame([shown(cache, keyOf('a')), find(cache, keyOf('a')), cache.seq(handle)], ['two', handle, 2]);
   put(cache, keyOf('a'), bytesOf('much longer than before'), 3);
   t.not(find(cache, keyOf('a')), handle);
-  t.same([shown(cache, keyOf('a')), cache.count], ['much longer than before', 1]);
+  t.strictSame([shown(cache, keyOf('a')), cache.count], ['much longer than before', 1]);
 });
 
 t.test('of a record that is too long the head stays, in place of what the key had before', async (t) => {
@@ -101,7 +101,7 @@ t.test('of a record that is too long the head stays, in place of what the key ha
 
 t.test('unless told, a record may have 1/64 of the arena and at most 64 KiB', async (t) => {
   const small = new RecordCache({ bytes: 6400 });
-  t.same(
+  t.strictSame(
     [put(small, keyOf('a'), new Uint8Array(100)), put(small, keyOf('b'), new Uint8Array(101))],
     [true, false],
   );
@@ -112,7 +112,7 @@ t.test('unless told, a record may have 1/64 of the arena and at most 64 KiB', as
 
 t.test('without bytes it holds nothing', async (t) => {
   const cache = new RecordCache({ bytes: 0 });
-  t.same([put(cache, keyOf('a'), bytesOf('')), find(cache, keyOf('a')), cache.count], [false, -1, 0]);
+  t.strictSame([put(cache, keyOf('a'), bytesOf('')), find(cache, keyOf('a')), cache.count], [false, -1, 0]);
   remove(cache, keyOf('a'));
   cache.clear();
 });
@@ -128,9 +128,9 @@ t.test('the oldest entries are evicted first, but not those found since they wer
   find(cache, key(0));
   find(cache, key(2));
   fill(10, 13);
-  t.same(held(), [0, 2, 5, 6, 7, 8, 9, 10, 11, 12]);
+  t.strictSame(held(), [0, 2, 5, 6, 7, 8, 9, 10, 11, 12]);
   fill(13, 30);
-  t.same(held(), [20, 21, 22, 23, 24, 25, 26, 27, 28, 29]);
+  t.strictSame(held(), [20, 21, 22, 23, 24, 25, 26, 27, 28, 29]);
 });
 
 t.test('one finding gives one second chance', async (t) => {
@@ -177,7 +177,7 @@ t.test('clear forgets everything, queued or not', async (t) => {
   const cache = new RecordCache({ bytes: 640, recordBytesMax: 100 });
   for (let i = 0; i < 10; i++) put(cache, keyOf(`k${i}`), new Uint8Array(32), i, 0);
   cache.clear();
-  t.same([cache.count, find(cache, keyOf('k3'))], [0, -1]);
+  t.strictSame([cache.count, find(cache, keyOf('k3'))], [0, -1]);
   for (let i = 0; i < 10; i++) t.ok(put(cache, keyOf(`k${i}`), new Uint8Array(32), i, 0));
 });
 

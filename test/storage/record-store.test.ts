@@ -87,10 +87,10 @@ t.test('the version of a long record is known without reading it, until it is fo
   };
   const { bytes, length } = keyRef('k0');
   const findVersion = () => store.findVersion(HASH_HI, HASH_LO, bytes, 0, length);
-  t.same([findVersion(), asked], [COMMITTED, 0]);
+  t.strictSame([findVersion(), asked], [COMMITTED, 0]);
   t.equal(recordTime(store.bytes, store.start), 10);
-  t.same([find(store, 'k0'), asked], ['corrupt', 1]);
-  t.same([findVersion(), asked], [CORRUPT, 2], 'or nothing could be put in its place');
+  t.strictSame([find(store, 'k0'), asked], ['corrupt', 1]);
+  t.strictSame([findVersion(), asked], [CORRUPT, 2], 'or nothing could be put in its place');
 });
 
 t.test('what was queued when the log failed is forgotten', async (t) => {
@@ -102,7 +102,7 @@ t.test('what was queued when the log failed is forgotten', async (t) => {
   await rig.settle();
   t.equal(put(rig.store, 'k', 'c'), 0, 'nothing is taken while it has failed');
   await rig.recover();
-  t.match(find(rig.store, 'k'), /^committed [ab]$/);
+  t.matchStrict(find(rig.store, 'k'), /^committed [ab]$/);
 });
 
 t.test('corrupt and unreadable records', async (t) => {
@@ -112,7 +112,7 @@ t.test('corrupt and unreadable records', async (t) => {
   rig.corrupt('k');
   t.equal(find(rig.store, 'k'), 'corrupt');
   t.equal(rig.store.corruptRecords, 1);
-  t.match(rig.log.lines.at(-1), /^debug a stored record cannot be read/);
+  t.matchStrict(rig.log.lines.at(-1), /^debug a stored record cannot be read/);
   put(rig.store, 'k', 'b');
   t.equal(find(rig.store, 'k'), 'queued b');
   const { key } = { key: keyRef('k') };
@@ -139,17 +139,17 @@ t.test('the engine is asked once for a key that is not there, until it is writte
     asked++;
     return getSync.call(engine, key);
   };
-  t.same(
+  t.strictSame(
     [find(store, 'k'), find(store, 'k'), find(store, 'k', true), asked],
     [...Array(3).fill('missing'), 1],
   );
   t.ok(await store.isEmpty(), 'that a key is not there is no record');
   const { bytes } = keyRef('l');
   await store.warm([{ key: bytes, hashHi: HASH_HI, hashLo: HASH_LO }]);
-  t.same([find(store, 'l'), asked], ['missing', 2]);
+  t.strictSame([find(store, 'l'), asked], ['missing', 2]);
   put(store, 'k', 'a');
   await rig.settle();
-  t.same([find(store, 'k'), asked], ['committed a', 2]);
+  t.strictSame([find(store, 'k'), asked], ['committed a', 2]);
   const ref = keyRef('k');
   store.remove(HASH_HI, HASH_LO, ref.bytes, 0, ref.length);
   t.equal(find(store, 'k'), 'missing');
@@ -228,9 +228,9 @@ t.test('a record that waits for the log is not replaced by what the engine has u
   const warmed = stored(rig, 'k');
   await rig.clock.settle();
   await warmed;
-  t.match(find(rig.store, 'k'), /new$/);
+  t.matchStrict(find(rig.store, 'k'), /new$/);
   await rig.settle();
-  t.match(find(rig.store, 'k'), /new$/);
+  t.matchStrict(find(rig.store, 'k'), /new$/);
 });
 
 t.test(

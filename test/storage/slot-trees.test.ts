@@ -84,7 +84,7 @@ t.test('whatever comes first after a write finds it in its leaf', async (t) => {
   for (const [name, use] of Object.entries(uses)) {
     const [fresh, read] = [treeOf([written]), treeOf([written])];
     shape(read);
-    t.same([use(fresh), shape(fresh)], [use(read), shape(read)], name);
+    t.strictSame([use(fresh), shape(fresh)], [use(read), shape(read)], name);
   }
 });
 
@@ -181,7 +181,7 @@ t.test('a write touches its own slot and leaf only', async (t) => {
     t.equal(isZero, i !== 37 % 8);
   }
   for (const other of [0, SLOT - 1, SLOT + 1, SLOT + PAGE_SLOTS, SLOT_COUNT - 1]) {
-    t.match(shape(trees, other), /^0\.0 [0 ]+$/);
+    t.matchStrict(shape(trees, other), /^0\.0 [0 ]+$/);
     t.equal(trees.counts(other).records, 0);
   }
 });
@@ -202,14 +202,14 @@ t.test('counts follow flags, and the lowest expiry is a bound', async (t) => {
   const tombstone = recordOf({ ...a, time: 2 }, true);
   put(trees, b);
   put(trees, a, undefined, expiring);
-  t.same(trees.counts(SLOT), { records: 2, tombstones: 0, expiring: 1, lowestExpiryMs: EXPIRY_MS });
+  t.strictSame(trees.counts(SLOT), { records: 2, tombstones: 0, expiring: 1, lowestExpiryMs: EXPIRY_MS });
   put(trees, a, expiring, tombstone);
-  t.same(trees.counts(SLOT), { records: 2, tombstones: 1, expiring: 0, lowestExpiryMs: EXPIRY_MS });
+  t.strictSame(trees.counts(SLOT), { records: 2, tombstones: 1, expiring: 0, lowestExpiryMs: EXPIRY_MS });
   trees.replace(a.hashHi, a.hashLo, tombstone, 0, NONE, -1);
-  t.same(trees.counts(SLOT), { records: 1, tombstones: 0, expiring: 0, lowestExpiryMs: EXPIRY_MS });
+  t.strictSame(trees.counts(SLOT), { records: 1, tombstones: 0, expiring: 0, lowestExpiryMs: EXPIRY_MS });
   trees.beginBuilding(SLOT);
   trees.finishBuilding(SLOT);
-  t.same(trees.counts(SLOT), { records: 0, tombstones: 0, expiring: 0, lowestExpiryMs: Infinity });
+  t.strictSame(trees.counts(SLOT), { records: 0, tombstones: 0, expiring: 0, lowestExpiryMs: Infinity });
 });
 
 t.test('a digest tells apart roots, slots and their number', async (t) => {

@@ -138,7 +138,7 @@ t.test('after a crash the trees are built from what is stored', async (t) => {
   t.equal(rig.trees.builtCount, 0);
   await rig.build();
   t.equal(rig.trees.builtCount, SLOT_COUNT);
-  t.same(differing(rig.trees, await rig.expected()), []);
+  t.strictSame(differing(rig.trees, await rig.expected()), []);
   t.equal(rig.builder.recordsRead, 500);
   t.equal(rig.builder.builtSlots, SLOT_COUNT);
   rig.builder.wake();
@@ -161,7 +161,7 @@ t.test('a key that is written while its slot is being read counts once, with wha
   rig.put(fresh);
   while (rig.builder.isBusy) await rig.clock.advanceAsync(10);
   t.equal(rig.trees.builtCount, SLOT_COUNT);
-  t.same(differing(rig.trees, await rig.expected()), []);
+  t.strictSame(differing(rig.trees, await rig.expected()), []);
 });
 
 t.test('writes during a rebuild: the trees are those of the final content', async () => {
@@ -206,7 +206,7 @@ t.test('a slot with a corrupt record has no tree until it is mended', async (t) 
   await rig.build();
   t.equal(rig.trees.builtCount, SLOT_COUNT - 1);
   t.notOk(rig.trees.isBuilt(slot));
-  t.same(rig.corrupt, ['key-3']);
+  t.strictSame(rig.corrupt, ['key-3']);
   t.equal(rig.builder.restingSlots, 1);
   rig.builder.wake();
   t.notOk(rig.builder.isBusy, 'it is not tried again at once');
@@ -215,7 +215,7 @@ t.test('a slot with a corrupt record has no tree until it is mended', async (t) 
   await rig.build();
   t.equal(rig.trees.builtCount, SLOT_COUNT);
   t.equal(rig.builder.restingSlots, 0);
-  t.same(differing(rig.trees, await rig.expected()), []);
+  t.strictSame(differing(rig.trees, await rig.expected()), []);
 });
 
 t.test('the storage fails during a rebuild: it begins anew when the storage is back', async (t) => {
@@ -233,7 +233,7 @@ t.test('the storage fails during a rebuild: it begins anew when the storage is b
   for (let i = 40; i < 60; i++) rig.put(`key-${i}`);
   await rig.build();
   t.equal(rig.trees.builtCount, SLOT_COUNT);
-  t.same(differing(rig.trees, await rig.expected()), []);
+  t.strictSame(differing(rig.trees, await rig.expected()), []);
 });
 
 t.test('a crash in the middle of a rebuild leaves nothing behind', async (t) => {
@@ -247,7 +247,7 @@ t.test('a crash in the middle of a rebuild leaves nothing behind', async (t) => 
   const rig = await Rig.open(before.clock, before.disk);
   t.notOk(await rig.load());
   await rig.build();
-  t.same(differing(rig.trees, await rig.expected()), []);
+  t.strictSame(differing(rig.trees, await rig.expected()), []);
 });
 
 t.test('stopping in the middle of a rebuild keeps what was built', async (t) => {
@@ -264,7 +264,7 @@ t.test('stopping in the middle of a rebuild keeps what was built', async (t) => 
   t.ok(await rig.load());
   t.ok(rig.trees.builtCount >= built && rig.trees.builtCount < SLOT_COUNT);
   await rig.build();
-  t.same(differing(rig.trees, await rig.expected()), []);
+  t.strictSame(differing(rig.trees, await rig.expected()), []);
 });
 
 t.test('a clean stop and a start need no rebuild; the checkpoint serves once', async (t) => {
@@ -275,7 +275,7 @@ t.test('a clean stop and a start need no rebuild; the checkpoint serves once', a
   const second = await Rig.open(first.clock, first.disk);
   t.ok(await second.load());
   t.equal(second.trees.builtCount, SLOT_COUNT);
-  t.same(differing(second.trees, await second.expected()), []);
+  t.strictSame(differing(second.trees, await second.expected()), []);
   second.builder.wake();
   t.notOk(second.builder.isBusy);
   t.notOk(second.disk.content.has(Buffer.from(TREES_KEY).toString('latin1')), 'the marker is gone');
@@ -314,6 +314,6 @@ t.test('a checkpoint that is not whole is not believed', async (t) => {
     t.notOk(await next.load(), name);
     t.equal(next.trees.builtCount, 0, name);
     await next.build();
-    t.same(differing(next.trees, await next.expected()), [], name);
+    t.strictSame(differing(next.trees, await next.expected()), [], name);
   }
 });

@@ -8,26 +8,26 @@ const FOLDER = join(projectRoot(), 'dist/test');
 
 t.test('a file that fails is ended, and its failures are named', async (t) => {
   const run = await runFiles(FOLDER, ['support/fixtures/failing'], { silentMs: 500 });
-  t.match(run, { passed: 0, problem: 'it did not end by itself after a failure' });
-  t.same(run.failures, ['outer > inner > this does not', 'throws > thrown', 'hangs > timeout!']);
+  t.matchStrict(run, { passed: 0, problem: 'it did not end by itself after a failure' });
+  t.strictSame(run.failures, ['outer > inner > this does not', 'throws > thrown', 'hangs > timeout!']);
   t.equal(run.failed, 3);
-  t.match(run.output, 'this holds');
+  t.matchStrict(run.output, 'this holds');
 });
 
 t.test('one that takes too long is ended', async (t) => {
   const run = await runFiles(FOLDER, ['support/fixtures/failing'], { timeoutMs: 500 });
-  t.match(run, { problem: 'it took longer than 0.5 s' });
+  t.matchStrict(run, { problem: 'it took longer than 0.5 s' });
   t.ok(run.failed >= 1);
 });
 
 t.test('one that is not there has failed', async (t) => {
   const run = await runFiles(FOLDER, ['support/fixtures/none']);
-  t.match(run, { failed: 1, problem: 'exit code 1', failures: [] });
+  t.matchStrict(run, { failed: 1, problem: 'exit code 1', failures: [] });
 });
 
 t.test('assertions that hold are counted', async (t) => {
   const run = await runFiles(FOLDER, ['base/errors']);
-  t.match(run, { failed: 0, problem: undefined, failures: [] });
+  t.matchStrict(run, { failed: 0, problem: undefined, failures: [] });
   t.ok(run.passed > 5);
 });
 
@@ -35,9 +35,9 @@ t.test('several files run in one process', async (t) => {
   const run = await runFiles(FOLDER, ['base/errors', 'base/crc32', 'support/fixtures/failing'], {
     silentMs: 500,
   });
-  t.match(run, { name: '3 files of test', failures: { length: 3 } });
+  t.matchStrict(run, { name: '3 files of test', failures: { length: 3 } });
   const [one, other] = [await runFiles(FOLDER, ['base/errors']), await runFiles(FOLDER, ['base/crc32'])];
-  t.match(await runFiles(FOLDER, ['base/errors', 'base/crc32']), {
+  t.matchStrict(await runFiles(FOLDER, ['base/errors', 'base/crc32']), {
     name: '2 files of test/base',
     problem: undefined,
     passed: one.passed + other.passed,

@@ -135,7 +135,7 @@ t.test('what is wrong is told', async (t) => {
   t.equal(told([read('a', 0, 1), write('a', 2, 3)]), 'a was read before anybody wrote it');
   const stale = read('a', 4, 5);
   const violation = findViolation([write('a', 0, 1), read('a', 0, 1), write('b', 2, 3), stale]);
-  t.match(violation?.reason, 'none of these can be the next');
+  t.matchStrict(violation?.reason, 'none of these can be the next');
   t.equal(violation?.operations.at(-1), stale);
 });
 

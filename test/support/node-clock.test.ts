@@ -13,12 +13,12 @@ t.test('while a node is paused nothing happens, and then everything late, in ord
   node.pause();
   node.defer(note('deferred'));
   clock.advance(100);
-  t.same(ran, []);
+  t.strictSame(ran, []);
   node.clearTimer(cleared);
   node.resume();
   t.equal(node.pendingTimers, 2);
   clock.advance(0);
-  t.same(ran, ['deferred@100', 'a@100', 'b@100']);
+  t.strictSame(ran, ['deferred@100', 'a@100', 'b@100']);
   t.equal(node.pendingTimers, 0);
 });
 
@@ -29,7 +29,7 @@ t.test('a slow node is late by the same time everywhere', async (t) => {
   node.lagMs = 30;
   node.setTimer(10, () => ran.push(node.monotonicMs()));
   clock.advance(100);
-  t.same(ran, [40]);
+  t.strictSame(ran, [40]);
 });
 
 t.test('after its end nothing that it had planned happens', async (t) => {

@@ -9,7 +9,7 @@ t.test('timers run in the order of their due times, equal ones in the order of s
   clock.setTimer(10, () => ran.push(`b@${clock.monotonicMs()}`));
   clock.setTimer(31, () => ran.push('late'));
   clock.advance(30);
-  t.same(ran, ['a@10', 'b@10', 'c@20']);
+  t.strictSame(ran, ['a@10', 'b@10', 'c@20']);
   t.equal(clock.monotonicMs(), 30);
   t.equal(clock.wallMs(), VIRTUAL_START_MS + 30);
   t.equal(clock.nextTimerMs, 31);
@@ -24,7 +24,7 @@ t.test('a timer set by a timer runs in the same advance when it comes due in it'
   };
   clock.setTimer(10, again);
   clock.advance(35);
-  t.same(ran, [10, 20, 30]);
+  t.strictSame(ran, [10, 20, 30]);
 });
 
 t.test('a cleared timer does not run', async (t) => {
@@ -44,10 +44,10 @@ t.test('deferred calls wait for the end of the turn, and run before and between 
   });
   clock.setTimer(0, () => clock.defer(() => ran.push('deferred by a timer')));
   clock.setTimer(0, () => ran.push('timer'));
-  t.same(ran, []);
+  t.strictSame(ran, []);
   t.equal(clock.pendingDeferred, 1);
   clock.advance(0);
-  t.same(ran, ['deferred', 'deferred by it', 'deferred by a timer', 'timer']);
+  t.strictSame(ran, ['deferred', 'deferred by it', 'deferred by a timer', 'timer']);
 });
 
 t.test('the wall clock jumps both ways and timers do not notice', async (t) => {
@@ -57,10 +57,10 @@ t.test('the wall clock jumps both ways and timers do not notice', async (t) => {
   clock.jumpWall(-500);
   t.equal(clock.wallMs(), 500);
   clock.advance(9);
-  t.same(ran, []);
+  t.strictSame(ran, []);
   clock.setWall(9000);
   clock.advance(1);
-  t.same(ran, [9001]);
+  t.strictSame(ran, [9001]);
   t.equal(clock.monotonicMs(), 10);
 });
 
@@ -76,7 +76,7 @@ t.test('promises settled by a step run before the next one', async (t) => {
   };
   const told = story();
   await clock.advanceAsync(25);
-  t.same(ran, ['first@10', 'second@20']);
+  t.strictSame(ran, ['first@10', 'second@20']);
   await told;
 });
 

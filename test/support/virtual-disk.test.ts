@@ -17,7 +17,7 @@ async function keysLeft(seed: number, synced: number): Promise<number> {
   }
   disk.losePower();
   const left = [...disk.content.keys()].map((key) => key.charCodeAt(0)).sort((a, b) => a - b);
-  t.same(
+  t.strictSame(
     left,
     left.map((_, i) => i),
     'what is left is a beginning',
@@ -30,7 +30,7 @@ t.test('a loss of power leaves what was synced, and of the rest a part', async (
   const left = await Promise.all(seeds.map((seed) => keysLeft(seed, 4)));
   t.equal(Math.min(...left), 4);
   t.equal(Math.max(...left), 10);
-  t.same(new Set(await Promise.all(seeds.map((seed) => keysLeft(seed, 10)))), new Set([10]));
+  t.strictSame(new Set(await Promise.all(seeds.map((seed) => keysLeft(seed, 10)))), new Set([10]));
 });
 
 t.test('a crash keeps what was acknowledged, and the batch under way as a whole or not at all', async (t) => {
@@ -49,7 +49,7 @@ t.test('a crash keeps what was acknowledged, and the batch under way as a whole 
     disk.crash();
     sizes.add(disk.content.size);
   }
-  t.same([...sizes].sort(), [1, 3]);
+  t.strictSame([...sizes].sort(), [1, 3]);
 });
 
 t.test('a disk that is taken off: read on, no write, then empty, then as it was', async (t) => {
@@ -67,12 +67,12 @@ t.test('a disk that is taken off: read on, no write, then empty, then as it was'
     });
   t.equal(await write(), undefined);
   disk.takeOff('gone');
-  t.same(engine.getSync(key), Uint8Array.of(2), 'what is open can be read');
-  t.match(await write(), { message: 'gone' });
+  t.strictSame(engine.getSync(key), Uint8Array.of(2), 'what is open can be read');
+  t.matchStrict(await write(), { message: 'gone' });
   disk.failure = undefined;
   await engine.close();
   await engine.open();
   t.equal(engine.getSync(key), undefined, 'opened again it is empty');
   disk.putBack();
-  t.same(engine.getSync(key), Uint8Array.of(2), 'and there again');
+  t.strictSame(engine.getSync(key), Uint8Array.of(2), 'and there again');
 });

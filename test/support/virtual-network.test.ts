@@ -69,7 +69,7 @@ t.test('a cut holds what is sent until it is healed', async (t) => {
   near.connection!.write(bytes('held'));
   far.connection!.write(bytes('free'));
   clock.advance(1000);
-  t.match([near.text, far.text], ['free', '']);
+  t.matchStrict([near.text, far.text], ['free', '']);
   network.heal('a', 'b');
   clock.advance(10);
   t.equal(far.text, 'held');
@@ -80,15 +80,18 @@ t.test('an end comes after the bytes, a reset tells the other side', async (t) =
   one.near.connection!.write(bytes('last words'));
   one.near.connection!.end();
   one.clock.advance(10);
-  t.match([one.far.text, one.far.closed, one.near.closed], ['last words', 'ended', 'ended']);
+  t.matchStrict([one.far.text, one.far.closed, one.near.closed], ['last words', 'ended', 'ended']);
   const two = await pair();
   two.near.connection!.destroy();
   two.clock.advance(10);
-  t.match([two.near.closed, two.far.closed], ['ended', 'the connection was reset by the other side']);
+  t.matchStrict([two.near.closed, two.far.closed], ['ended', 'the connection was reset by the other side']);
   const three = await pair();
   three.network.reset('b', 'a');
   three.clock.advance(10);
-  t.match([three.near.closed, three.far.closed], ['the connection was reset', 'the connection was reset']);
+  t.matchStrict(
+    [three.near.closed, three.far.closed],
+    ['the connection was reset', 'the connection was reset'],
+  );
 });
 
 t.test('a host that crashes says nothing more; the others are reset, behind a cut only later', async (t) => {
@@ -96,10 +99,10 @@ t.test('a host that crashes says nothing more; the others are reset, behind a cu
   network.cut('a', 'b');
   network.crashHost('b');
   clock.advance(1000);
-  t.match([near.closed, far.closed], [undefined, undefined]);
+  t.matchStrict([near.closed, far.closed], [undefined, undefined]);
   network.heal();
   clock.advance(10);
-  t.match([near.closed, far.closed], ['the connection was reset by the other side', undefined]);
+  t.matchStrict([near.closed, far.closed], ['the connection was reset by the other side', undefined]);
 });
 
 t.test('a reader that pauses stops the sender, who is told when it may go on', async (t) => {
@@ -112,7 +115,7 @@ t.test('a reader that pauses stops the sender, who is told when it may go on', a
   t.equal(far.text.length, 0);
   far.connection!.resume();
   clock.advance(100);
-  t.match([near.connection!.bufferedBytes, far.text.length, near.drains], [0, 5000, 1]);
+  t.matchStrict([near.connection!.bufferedBytes, far.text.length, near.drains], [0, 5000, 1]);
 });
 
 t.test('connecting: refused, held up by a cut, and addresses that are taken', async (t) => {
@@ -146,8 +149,8 @@ t.test('a torn stream arrives in part, and then both ends are told', async (t) =
   clock.advance(10);
   t.ok(far.text.length > 0 && far.text.length < 13);
   t.ok('a whole frame'.startsWith(far.text));
-  t.match(near.closed, /reset/);
-  t.match(far.closed, /reset/);
+  t.matchStrict(near.closed, /reset/);
+  t.matchStrict(far.closed, /reset/);
 });
 
 t.test('a stream that is torn after its sender has closed ends all the same', async (t) => {
@@ -160,7 +163,7 @@ t.test('a stream that is torn after its sender has closed ends all the same', as
   t.equal(near.closed, 'ended');
   network.tear('a', 'b');
   clock.advance(100);
-  t.match(far.closed, /reset/);
+  t.matchStrict(far.closed, /reset/);
 });
 
 t.test('what arrives at a host that stands still waits, ends as well', async (t) => {
@@ -171,11 +174,11 @@ t.test('what arrives at a host that stands still waits, ends as well', async (t)
   t.equal(far.text, '');
   network.reset('a', 'b');
   clock.advance(10);
-  t.match(near.closed, /reset/);
+  t.matchStrict(near.closed, /reset/);
   t.equal(far.closed, undefined);
   network.resumeHost('b');
   clock.advance(10);
-  t.match(far.closed, /reset/);
+  t.matchStrict(far.closed, /reset/);
 });
 
 t.test('it is a network', async (t) =>

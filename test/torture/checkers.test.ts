@@ -151,7 +151,7 @@ t.test('wrong histories fail with the right reason', async (t) => {
     ],
   ];
   for (const [name, reason, ...history] of cases)
-    t.match(checkKey(history)?.reason ?? 'passed', reason, name);
+    t.matchStrict(checkKey(history)?.reason ?? 'passed', reason, name);
 });
 
 t.test('a search that exceeds its budget is not a pass', async (t) => {
@@ -204,10 +204,10 @@ t.test('availability is judged separately between and during faults', async (t) 
     atMs > 11_000 && atMs < 17_000 ? op(atMs, atMs + 1, 'get', null) : op(atMs, atMs + 1, 'set a');
   t.equal(problemsOf(failing(0, 100)), '', '0.5 % errors between faults');
   t.equal(problemsOf(failing(11_000, 13_000)), '', '20 % errors during faults');
-  t.match(problemsOf(failing(0, 300)), /^error rate above 1 %: 30 of \d+ between faults/);
-  t.match(problemsOf(failing(11_000, 14_000)), /^error rate above 25 %: 300 of \d+ during faults/);
+  t.matchStrict(problemsOf(failing(0, 300)), /^error rate above 1 %: 30 of \d+ between faults/);
+  t.matchStrict(problemsOf(failing(11_000, 14_000)), /^error rate above 25 %: 300 of \d+ during faults/);
   t.equal(problemsOf(onlyReading), 'no write was acknowledged from 11.001 to 17.001');
-  t.match(problemsOf(failing(0, 0), 1000), /^only \d+ operations ran between faults/);
+  t.matchStrict(problemsOf(failing(0, 0), 1000), /^only \d+ operations ran between faults/);
 });
 
 t.test('a seed fixes the fault schedule, and each round has every fault', async (t) => {

@@ -16,14 +16,14 @@ t.test('a fixed seed passes', async (t) => {
   const { code, output, stderr, lastLine } = await torture(t, '--seed 1 --seconds 60');
   if (code !== 0) process.stderr.write(`${output}${stderr}`);
   t.equal(code, 0);
-  t.match(lastLine, /^ok {3}torture seed 1: /, lastLine);
+  t.matchStrict(lastLine, /^ok {3}torture seed 1: /, lastLine);
 });
 
 t.test('R=W=1 is caught', async (t) => {
   const args = '--seed 1 --seconds 10 --read-quorum 1 --write-quorum 1';
   const { code, output, lastLine } = await torture(t, args);
   t.equal(code, 1);
-  t.match(lastLine, /^FAIL torture seed 1: \S+: not linearizable/);
-  t.match(output, /^History of \S+:$/m, 'the history of the key is printed');
+  t.matchStrict(lastLine, /^FAIL torture seed 1: \S+: not linearizable/);
+  t.matchStrict(output, /^History of \S+:$/m, 'the history of the key is printed');
   t.ok(output.includes(`To repeat the schedule: npm run torture -- ${args}\n`), 'and the command');
 });

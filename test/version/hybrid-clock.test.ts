@@ -178,7 +178,7 @@ t.test('a stored bound close to the end is followed by a safe integer', async (t
     storedBound: VERSION_TIME_MAX - 5,
     persist: store.persist,
   });
-  t.same(
+  t.strictSame(
     store.asked.map((request) => request.bound),
     [VERSION_TIME_MAX],
   );

@@ -104,7 +104,7 @@ t.test('a flipped bit anywhere is found', async (t) => {
       if (checkRecord(record, 0xdeadbeef)) missed.push(bit);
       record[bit >> 3]! ^= 1 << (bit & 7);
     }
-    t.same(missed, []);
+    t.strictSame(missed, []);
     t.ok(checkRecord(record, 0xdeadbeef), 'and the record is whole again');
   }
 });

@@ -8,7 +8,7 @@ t.test('every version comes back from its text', async (t) => {
     { time: 775736524800001, node: 0x1a2b3c4e },
     { time: VERSION_TIME_MAX, node: 0xffffffff },
   ];
-  for (const version of versions) t.same(parseVersionText(versionText(version)), version);
+  for (const version of versions) t.strictSame(parseVersionText(versionText(version)), version);
   t.equal(versionText(versions[1]!), '7mz4ftxxc1-1a2b3c4e');
 });
 

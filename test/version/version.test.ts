@@ -130,7 +130,7 @@ t.test('versions read well', async (t) => {
   t.equal(formatVersion({ time, node: 0x1a2b3c4f }), '2026-11-20T21:51:52.123Z+7@1a2b3c4e (expired)');
   t.equal(formatVersion({ time: 1, node: 0x10 }), '2020-01-01T00:00:00.000Z+1@00000010');
   t.equal(formatVersion(NO_VERSION), 'none');
-  t.match(formatVersion({ time: VERSION_TIME_MAX, node: 0 }), /^2089-/);
+  t.matchStrict(formatVersion({ time: VERSION_TIME_MAX, node: 0 }), /^2089-/);
 });
 
 t.test('each bit of a version counts for its id', async (t) => {

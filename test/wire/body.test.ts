@@ -49,7 +49,7 @@ t.test('whatever the encoder writes is accepted, and comes out as it went in', a
       fc.pre(!JSON.stringify(plain(map)).includes('__proto__'));
       const encoded = encodeBody(map);
       const decoded = decodeBody(encoded);
-      return isBoundedBody(encoded) && t.same(plain(decoded), plain(map));
+      return isBoundedBody(encoded) && t.strictSame(plain(decoded), plain(map));
     }),
   );
 });
@@ -71,7 +71,7 @@ t.test('every size of string, bytes, array and map', async (t) => {
 });
 
 t.test('fields that are undefined are left out', async (t) => {
-  t.same(encodeBody({ a: undefined, b: 1 }), hex('81 a1 62 01'));
+  t.strictSame(encodeBody({ a: undefined, b: 1 }), hex('81 a1 62 01'));
 });
 
 t.test('only a map is a body', async (t) => {
@@ -80,7 +80,7 @@ t.test('only a map is a body', async (t) => {
     t.ok(isBoundedBody(hex(given)), given);
     t.equal(decodeBody(hex(given)), undefined, given);
   }
-  t.same({ ...decodeBody(hex('80')) }, {});
+  t.strictSame({ ...decodeBody(hex('80')) }, {});
 });
 
 const HOSTILE: [name: string, bytes: Uint8Array][] = [
@@ -180,14 +180,14 @@ t.test('byte strings are copies, so the receive buffer may be reused', async (t)
   const encoded = encodeBody({ b: Uint8Array.of(1, 2, 3) });
   const decoded = decodeBody(encoded)!;
   encoded.fill(0);
-  t.same([...bytesField(decoded, 'b')!], [1, 2, 3]);
+  t.strictSame([...bytesField(decoded, 'b')!], [1, 2, 3]);
 });
 
 t.test('a body is read within its window', async (t) => {
   const encoded = encodeBody({ a: 1 });
   const memory = new Uint8Array(encoded.length + 10).fill(0xff);
   memory.set(encoded, 5);
-  t.same({ ...decodeBody(memory.subarray(5, 5 + encoded.length)) }, { a: 1 });
+  t.strictSame({ ...decodeBody(memory.subarray(5, 5 + encoded.length)) }, { a: 1 });
 });
 
 t.test('a frame with a body, with and without a key', async (t) => {
@@ -195,8 +195,8 @@ t.test('a frame with a body, with and without a key', async (t) => {
   for (const given of [undefined, key]) {
     const sent = written((outbox) => writeBody(outbox, 0x16, 9, { a: 'x'.repeat(5000) }, given));
     withFrame(sent, (frame) => {
-      t.match(frame, { type: 0x16, flags: 0, id: 9 });
-      t.same([...frame.key()], given === undefined ? [] : [7, 8]);
+      t.matchStrict(frame, { type: 0x16, flags: 0, id: 9 });
+      t.strictSame([...frame.key()], given === undefined ? [] : [7, 8]);
       t.equal(frameBody(frame)?.a, 'x'.repeat(5000));
     });
   }
@@ -206,7 +206,7 @@ t.test('what has been encoded is the caller’s, whatever is encoded next', asyn
   const first = encodeBody({ a: 1 });
   encodeBody({ b: 2 });
   written((outbox) => writeBody(outbox, 1, 1, { c: 3 }));
-  t.same({ ...decodeBody(first) }, { a: 1 });
+  t.strictSame({ ...decodeBody(first) }, { a: 1 });
 });
 
 t.test('fields are given only when they have the right type', async (t) => {
@@ -221,7 +221,7 @@ t.test('fields are given only when they have the right type', async (t) => {
   ];
   for (const [own, read] of readers) {
     for (const name of [...Object.keys(map), 'absent', 'constructor', 'toString']) {
-      t.same(plain(read(name)), name === own ? plain(map[own]) : undefined, `${name} read as ${own}`);
+      t.strictSame(plain(read(name)), name === own ? plain(map[own]) : undefined, `${name} read as ${own}`);
     }
   }
 });
@@ -239,5 +239,5 @@ t.test('a plain MessagePack encoder of another program is understood', async (t)
   const other = new Encoder({ forceIntegerToFloat: true, sortKeys: true });
   const body = decodeBody(other.encode({ n: 7, list: [1, 'a'] }))!;
   t.equal(integerField(body, 'n', 0, 10), 7, 'a float that is whole counts as an integer');
-  t.same(arrayField(body, 'list'), [1, 'a']);
+  t.strictSame(arrayField(body, 'list'), [1, 'a']);
 });

@@ -128,7 +128,7 @@ t.test('VALUE without the value has its fields only, and its flag', async (t) =>
   );
   const sent = written((outbox) => writeValue(outbox, 1, record, 0, record.length, true));
   withFrame(sent, (frame) => {
-    t.match(frame, { type: VALUE, flags: FLAG_NO_VALUE, bodyLength: VALUE_BODY_BYTES_MIN });
+    t.matchStrict(frame, { type: VALUE, flags: FLAG_NO_VALUE, bodyLength: VALUE_BODY_BYTES_MIN });
   });
   const expiring = encodeRecord(
     { time: 5, node: 6, tombstone: false, expiryMs: 9, value: Uint8Array.of(1, 2) },
@@ -137,7 +137,7 @@ t.test('VALUE without the value has its fields only, and its flag', async (t) =>
   const memory = Uint8Array.from([7, 7, 7, ...expiring]);
   withFrame(
     written((outbox) => writeValue(outbox, 1, memory, 3, expiring.length, true)),
-    (frame) => t.same([...frame.body()], [...expiring.subarray(4, 25)], 'the expiry is still there'),
+    (frame) => t.strictSame([...frame.body()], [...expiring.subarray(4, 25)], 'the expiry is still there'),
   );
 });
 
@@ -145,7 +145,7 @@ t.test('ABSENT', async (t) => {
   withFrame(
     written((outbox) => writeAbsent(outbox, 8)),
     (frame) => {
-      t.match(frame, { type: ABSENT, flags: 0, id: 8, keyLength: 0, bodyLength: 0 });
+      t.matchStrict(frame, { type: ABSENT, flags: 0, id: 8, keyLength: 0, bodyLength: 0 });
     },
   );
 });

@@ -22,20 +22,24 @@ t.test('what is said is what is heard', async () => {
 t.test('an error that cannot be read promises nothing', async (t) => {
   for (const body of [{}, { code: 5 }, { message: 'x', definite: true }]) {
     const sent = written((outbox) => writeBody(outbox, ERROR, 1, body));
-    t.match(withFrame(sent, readError), { code: 'PROTOCOL', definite: false }, JSON.stringify(body));
+    t.matchStrict(withFrame(sent, readError), { code: 'PROTOCOL', definite: false }, JSON.stringify(body));
   }
   const empty = written((outbox) => void outbox.begin(ERROR, 0, 1, 0, 0));
-  t.match(withFrame(empty, readError), { code: 'PROTOCOL', definite: false });
+  t.matchStrict(withFrame(empty, readError), { code: 'PROTOCOL', definite: false });
 });
 
 t.test('only true is definite, and a message may be missing', async (t) => {
   for (const definite of [false, 1, 'true', null, undefined]) {
     const sent = written((outbox) => writeBody(outbox, ERROR, 1, { code: 'BUSY', definite }));
-    t.match(withFrame(sent, readError), { code: 'BUSY', message: '', definite: false }, String(definite));
+    t.matchStrict(
+      withFrame(sent, readError),
+      { code: 'BUSY', message: '', definite: false },
+      String(definite),
+    );
   }
 });
 
 t.test('codes of later versions pass', async (t) => {
   const sent = written((outbox) => writeBody(outbox, ERROR, 1, { code: 'BALLOT_LOST', definite: true }));
-  t.match(withFrame(sent, readError), { code: 'BALLOT_LOST', definite: true });
+  t.matchStrict(withFrame(sent, readError), { code: 'BALLOT_LOST', definite: true });
 });

@@ -107,13 +107,13 @@ const rowOf = (example: Example) => TYPES.find((row) => row.Name === typeOf(exam
 
 t.test('no type is ever changed or taken back', async (t) => {
   for (const [name, number] of Object.entries(GIVEN_OUT)) t.equal(CONSTANTS[name], number, name);
-  t.same([...CODE_TYPES].sort(), Object.keys(GIVEN_OUT).sort(), 'add new types to this test');
+  t.strictSame([...CODE_TYPES].sort(), Object.keys(GIVEN_OUT).sort(), 'add new types to this test');
 });
 
 t.test('the table lists exactly the types of the code, in order', async (t) => {
-  t.same(TYPES.map((row) => row.Name).sort(), [...CODE_TYPES].sort());
+  t.strictSame(TYPES.map((row) => row.Name).sort(), [...CODE_TYPES].sort());
   const numbers = TYPES.map((row) => Number(row.Number));
-  t.same(
+  t.strictSame(
     numbers,
     [...numbers].sort((a, b) => a - b),
   );
@@ -143,7 +143,7 @@ t.test('the limits in the document are those of the code', async (t) => {
 
 t.test('every type has an example, and every example is one that the code writes', async (t) => {
   const titles = SHOWN.map((example) => example.title);
-  t.same(titles.sort(), Object.keys(EXAMPLES).sort());
+  t.strictSame(titles.sort(), Object.keys(EXAMPLES).sort());
   t.equal(new Set(titles).size, titles.length);
   for (const name of CODE_TYPES)
     t.ok(
@@ -186,8 +186,8 @@ function checkHeader(t: Test, example: Example): SeenFrame {
     `request-id ${frame.id}`,
   ];
   if (frame.key.length > 0) expected.push(`key ${JSON.stringify(Buffer.from(frame.key).toString())}`);
-  t.same(notes, expected);
-  t.same(
+  t.strictSame(notes, expected);
+  t.strictSame(
     headerFields(example)
       .map((field) => field.bytes.length)
       .slice(0, 5),
@@ -210,16 +210,16 @@ function checkMapBody(t: Test, example: Example, frame: SeenFrame): void {
   const body = decodeBody(frame.body);
   if (body === undefined) throw new Error('the body is not a map');
   const [head, ...entries] = bodyFields(example);
-  t.match(head, { name: 'map', value: `of ${Object.keys(body).length}` });
+  t.matchStrict(head, { name: 'map', value: `of ${Object.keys(body).length}` });
   t.equal(head?.bytes.length, 1);
-  t.same(
+  t.strictSame(
     entries.map((entry) => entry.name),
     Object.keys(body),
   );
   for (const { name, value, bytes } of entries) {
     const entry = decodeBody(Uint8Array.from([0x81, ...bytes]));
     t.equal(value, notation(entry?.[name]), name);
-    t.same(notation(body[name]), value);
+    t.strictSame(notation(body[name]), value);
   }
 }
 
@@ -229,7 +229,7 @@ function checkFixedBody(t: Test, example: Example): void {
   const declared = row.Body === '–' ? [] : parseBodyFields(row.Body!);
   const shown = bodyFields(example);
   const present = declared.filter((field) => !isLeftOut(field, shown));
-  t.same(
+  t.strictSame(
     shown.map((field) => field.name),
     present.map((field) => field.name),
   );
@@ -282,7 +282,7 @@ t.test('the members and configurations in the examples are valid', async (t) => 
 
 t.test('the reader of the document refuses what is not in its form', async (t) => {
   const block = (...lines: string[]) => ['```frame X', ...lines, '```'].join('\n');
-  t.same(parseExamples(block('00 01  a 1', '02', '03  b "x"')), [
+  t.strictSame(parseExamples(block('00 01  a 1', '02', '03  b "x"')), [
     {
       title: 'X',
       line: 1,
@@ -300,7 +300,7 @@ t.test('the reader of the document refuses what is not in its form', async (t) =
   t.throws(() => parseTable('| a | b |\n|---|---|\n| 1 |', 'a'), /1 cells/);
   t.throws(() => parseTable('', 'a'), /no table/);
   t.throws(() => parseBodyFields('a:u24'), /not a field/);
-  t.same(parseBodyFields('[a:u8 b:u64] c:bytes'), [
+  t.strictSame(parseBodyFields('[a:u8 b:u64] c:bytes'), [
     { name: 'a', size: 1, isOptional: true },
     { name: 'b', size: 8, isOptional: true },
     { name: 'c', size: undefined, isOptional: false },

@@ -43,8 +43,8 @@ t.test('frames reach the consumer, also one that takes over', async (t) => {
   const second = new RecordingConsumer();
   channel.consumer = second;
   channel.onData(frameOf(2).subarray(5));
-  t.same(consumer.ids, [1]);
-  t.same(second.ids, [2]);
+  t.strictSame(consumer.ids, [1]);
+  t.strictSame(second.ids, [2]);
 });
 
 t.test('draining and closing reach the consumer; nothing leaves after the end', async (t) => {
@@ -53,7 +53,7 @@ t.test('draining and closing reach the consumer; nothing leaves after the end', 
   channel.outbox.begin(1, 0, 1, 0, 0);
   channel.onClose(new Error('reset'));
   clock.runDeferred();
-  t.same(consumer.events, ['drain', 'closed reset']);
+  t.strictSame(consumer.events, ['drain', 'closed reset']);
   t.equal(connection.writes.length, 0);
   t.notOk(channel.outbox.isOpen);
 });
@@ -63,16 +63,16 @@ t.test('a stream that is refused gets what waited, an ERROR, and the end', async
   channel.onData(frameOf(1));
   channel.outbox.begin(0x20, 0, 5, 0, 0);
   channel.onData(OVERSIZED);
-  t.same(connection.events, ['write', 'end'], 'in this order');
+  t.strictSame(connection.events, ['write', 'end'], 'in this order');
   const sent = connection.copies[0]!;
-  t.same(sent.subarray(0, 12), rawFrame({ type: 0x20, flags: 0, id: 5, key: EMPTY, body: EMPTY }));
+  t.strictSame(sent.subarray(0, 12), rawFrame({ type: 0x20, flags: 0, id: 5, key: EMPTY, body: EMPTY }));
   withFrame(sent.subarray(12), (frame) => {
-    t.match(frame, { type: ERROR, id: 9 });
-    t.match(readError(frame), { code: 'TOO_LARGE', definite: true });
+    t.matchStrict(frame, { type: ERROR, id: 9 });
+    t.matchStrict(readError(frame), { code: 'TOO_LARGE', definite: true });
   });
   channel.onData(frameOf(2));
   clock.runDeferred();
-  t.same(consumer.ids, [1], 'nothing that follows is read');
+  t.strictSame(consumer.ids, [1], 'nothing that follows is read');
 });
 
 t.test(
@@ -82,7 +82,7 @@ t.test(
     channel.refuse(3, definite('PROTOCOL', 'no'));
     channel.outbox.begin(0x20, 0, 5, 0, 0);
     clock.runDeferred();
-    t.same(connection.events, ['write', 'end']);
+    t.strictSame(connection.events, ['write', 'end']);
   },
 );
 

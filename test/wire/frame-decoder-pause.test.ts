@@ -24,10 +24,10 @@ t.test('no frame is handed out while paused, all of them afterwards', async (t) 
   });
   const bytes = stream(5);
   decoder.push(bytes);
-  t.same(seen, [0, 1]);
+  t.strictSame(seen, [0, 1]);
   bytes.fill(0xff); // The memory is reused by the next read.
   decoder.resume();
-  t.same(seen, [0, 1, 2, 3, 4]);
+  t.strictSame(seen, [0, 1, 2, 3, 4]);
 });
 
 t.test('however the stream is cut and whenever it is paused', async () => {

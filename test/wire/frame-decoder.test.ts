@@ -65,14 +65,15 @@ const seenFrame = (): fc.Arbitrary<SeenFrame> =>
   });
 
 t.test('whole in one piece', async (t) => {
-  t.same(decode(MIXED_BYTES, []).frames, MIXED);
+  t.strictSame(decode(MIXED_BYTES, []).frames, MIXED);
 });
 
 t.test('cut in two at every point', async (t) => {
   for (let cut = 0; cut <= MIXED_BYTES.length; cut++) {
     const log = decode(MIXED_BYTES, [cut]);
-    if (JSON.stringify(log.frames) !== JSON.stringify(MIXED)) t.same(log.frames, MIXED, `cut at ${cut}`);
-    if (log.refusals.length > 0) t.same(log.refusals, [], `cut at ${cut}`);
+    if (JSON.stringify(log.frames) !== JSON.stringify(MIXED))
+      t.strictSame(log.frames, MIXED, `cut at ${cut}`);
+    if (log.refusals.length > 0) t.strictSame(log.refusals, [], `cut at ${cut}`);
   }
 });
 
@@ -86,12 +87,12 @@ t.test('cut in three at every pair of points', async (t) => {
       if (JSON.stringify(decode(bytes, [a, b]).frames) !== expected) wrong.push([a, b]);
     }
   }
-  t.same(wrong, []);
+  t.strictSame(wrong, []);
 });
 
 t.test('a byte at a time', async (t) => {
   const cuts = Array.from({ length: MIXED_BYTES.length }, (_, i) => i);
-  t.same(decode(MIXED_BYTES, cuts).frames, MIXED);
+  t.strictSame(decode(MIXED_BYTES, cuts).frames, MIXED);
 });
 
 t.test('any frames, cut anywhere', async () => {
@@ -124,8 +125,8 @@ function allOf(log: { readonly frames: readonly SeenFrame[] }): Uint8Array {
 
 t.test('a frame of exactly the limit passes', async (t) => {
   const frame = frameOf(9, 4, 1000 - 8 - 4);
-  t.same(decode(rawFrame(frame), [], 1000).frames, [frame]);
-  t.same(decode(rawFrame(frame), [500], 1000).frames, [frame]);
+  t.strictSame(decode(rawFrame(frame), [], 1000).frames, [frame]);
+  t.strictSame(decode(rawFrame(frame), [500], 1000).frames, [frame]);
 });
 
 t.test('many small frames in one piece', async (t) => {
@@ -159,7 +160,7 @@ t.test('a frame survives a handler that runs another decoder', async (t) => {
   const decoder = new FrameDecoder({ onFrame, onRefused: () => t.fail('refused') });
   for (const byte of MIXED_BYTES) decoder.push(Uint8Array.of(byte));
   decoder.push(MIXED_BYTES);
-  t.same(log.frames, [...MIXED, ...MIXED]);
+  t.strictSame(log.frames, [...MIXED, ...MIXED]);
 });
 
 interface RefusedCase {
@@ -201,11 +202,11 @@ for (const { name, bytes, code, requestId } of REFUSED) {
         const log = decode(stream, cuts, 1000);
         const isRight =
           log.refusals.length === 1 && log.frames.length === 1 && log.refusals[0]!.requestId === requestId;
-        if (!isRight) t.same(log, { frames: [good], refusals: [{ requestId }] }, `cut at ${cut}`);
+        if (!isRight) t.strictSame(log, { frames: [good], refusals: [{ requestId }] }, `cut at ${cut}`);
       }
     }
     const [refusal] = decode(stream, [], 1000).refusals;
-    t.match(refusal, { requestId, error: { code, definite: true } });
+    t.matchStrict(refusal, { requestId, error: { code, definite: true } });
   });
 }
 

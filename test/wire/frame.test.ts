@@ -11,8 +11,8 @@ t.test('key and body are views into the memory of the frame', async (t) => {
   frame.keyLength = 2;
   frame.bodyStart = 4;
   frame.bodyLength = 3;
-  t.same([...frame.key()], [1, 2]);
-  t.same([...frame.body()], [3, 4, 5]);
+  t.strictSame([...frame.key()], [1, 2]);
+  t.strictSame([...frame.body()], [3, 4, 5]);
   t.equal(frame.body().buffer, frame.bytes.buffer);
 });
 
@@ -33,8 +33,8 @@ t.test('copying a range copies exactly it, short or long', async () => {
 t.test('a prefix of a longer array is copied alone', async (t) => {
   const target = new Uint8Array(80);
   copyRange(target, 1, new Uint8Array(100).fill(7), 0, 60);
-  t.same([...target.subarray(0, 2)], [0, 7]);
-  t.same([...target.subarray(60, 62)], [7, 0]);
+  t.strictSame([...target.subarray(0, 2)], [0, 7]);
+  t.strictSame([...target.subarray(60, 62)], [7, 0]);
 });
 
 t.test('types have names, unknown ones a number', async (t) => {

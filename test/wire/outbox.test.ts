@@ -50,7 +50,7 @@ t.test('what becomes ready in one turn leaves in one write', async (t) => {
   t.equal(outbox.pendingBytes, concat(frames.map(rawFrame)).length);
   clock.runDeferred();
   t.equal(connection.writes.length, 1);
-  t.same(decoded(connection.copies[0]!), frames);
+  t.strictSame(decoded(connection.copies[0]!), frames);
   t.equal(outbox.pendingBytes, 0);
 });
 
@@ -62,7 +62,7 @@ t.test('each turn writes only its own', async (t) => {
   }
   clock.runDeferred();
   t.equal(connection.writes.length, 3);
-  t.same(
+  t.strictSame(
     connection.copies.flatMap(decoded),
     [0, 1, 2].map((id) => frameOf(id, 1, 1)),
   );
@@ -76,13 +76,13 @@ t.test('one flush serves all outboxes that have something', async (t) => {
   for (const i of [0, 2, 0, 2]) send(outboxes[i]!, frameOf(i, 1, 1));
   t.equal(clock.pendingDeferred, 1);
   clock.runDeferred();
-  t.same(
+  t.strictSame(
     connections.map((connection) => connection.writes.length),
     [1, 0, 1, 0],
   );
   send(outboxes[1]!, frameOf(1, 1, 1));
   clock.runDeferred();
-  t.same(
+  t.strictSame(
     connections.map((connection) => connection.writes.length),
     [1, 1, 1, 0],
   );
@@ -102,7 +102,7 @@ t.test('what a write makes ready leaves in the next turn', async (t) => {
   const outbox = new Outbox(new Chatty(), flusher);
   send(outbox, frameOf(1, 0, 0));
   clock.runDeferred();
-  t.same(second.copies.flatMap(decoded), [frameOf(9, 0, 0)]);
+  t.strictSame(second.copies.flatMap(decoded), [frameOf(9, 0, 0)]);
 });
 
 t.test('the buffer grows and keeps what is in it', async (t) => {
@@ -111,7 +111,7 @@ t.test('the buffer grows and keeps what is in it', async (t) => {
   for (const frame of frames) send(outbox, frame);
   clock.runDeferred();
   t.equal(connection.writes.length, 1);
-  t.same(decoded(connection.copies[0]!), frames);
+  t.strictSame(decoded(connection.copies[0]!), frames);
 });
 
 t.test(
@@ -190,7 +190,7 @@ t.test('a buffer that the connection keeps is not touched again', async (t) => {
     clock.runDeferred();
   }
   t.equal(new Set(connection.writes.map((bytes) => bytes.buffer)).size, 3);
-  t.same(connection.writes.flatMap(decoded), frames, 'all three are still as they were written');
+  t.strictSame(connection.writes.flatMap(decoded), frames, 'all three are still as they were written');
   t.equal(outbox.pendingBytes, connection.bufferedBytes, 'and count as pending');
 });
 

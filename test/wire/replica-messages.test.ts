@@ -177,10 +177,10 @@ t.test('the hashes of the requests that come next, whatever lies between them', 
     const hashes = new Int32Array(most);
     return [...hashes.subarray(0, readHashesAhead(view, 0, end, hashes))];
   };
-  t.same(ahead(frames.length, 8), [11, -2, 13]);
-  t.same(ahead(frames.length, 3), [11, -2], 'of so many frames at most');
+  t.strictSame(ahead(frames.length, 8), [11, -2, 13]);
+  t.strictSame(ahead(frames.length, 3), [11, -2], 'of so many frames at most');
   for (let end = 0; end < frames.length; end++)
-    t.same(ahead(end, 8), [11, -2, 13].slice(0, ahead(end, 8).length), 'what is there of them');
+    t.strictSame(ahead(end, 8), [11, -2, 13].slice(0, ahead(end, 8).length), 'what is there of them');
   const noise = new Uint8Array(400).map((_, i) => (i * 151) ^ (i >>> 3));
   for (let from = 0; from < 200; from++)
     readHashesAhead(viewOf(noise), from, noise.length, new Int32Array(32));

@@ -168,7 +168,7 @@ async function shapes(t: Test, server: Server): Promise<void> {
       t.equal(items.length, 10, 'ten fields');
       return [0, 1, 3, 4, 5].map((i) => textOf(items[i]!)).join(' ');
     });
-    t.same(found, SHAPES);
+    t.strictSame(found, SHAPES);
   }
 }
 
@@ -179,9 +179,9 @@ async function lists(t: Test, server: Server): Promise<void> {
     t.equal(new Set(all).size, all.length);
     t.equal(show(await client.command('COMMAND', 'COUNT')), `:${all.length}`);
     t.equal(itemsOf(await client.command('COMMAND', 'INFO')).length, all.length);
-    t.same([...fieldsOf(await client.command('COMMAND', 'DOCS')).keys()].sort(), [...all].sort());
+    t.strictSame([...fieldsOf(await client.command('COMMAND', 'DOCS')).keys()].sort(), [...all].sort());
     const listed = itemsOf(await client.command('COMMAND', 'LIST')).map(textOf);
-    t.same(listed.filter((name) => !name.includes('|')).sort(), [...all].sort());
+    t.strictSame(listed.filter((name) => !name.includes('|')).sort(), [...all].sort());
     const strings = itemsOf(await client.command('COMMAND', 'LIST', 'FILTERBY', 'ACLCAT', 'string'));
     for (const name of ['get', 'set', 'mget', 'mset', 'strlen', 'getrange', 'substr'])
       t.ok(strings.map(textOf).includes(name), name);

@@ -189,20 +189,28 @@ async function described(t: Test, server: Server): Promise<void> {
     await other.command('CLIENT', 'SETNAME', 'other');
     const id = textOf(await mine.command('CLIENT', 'ID'));
     const info = describedAs(textOf(await mine.command('CLIENT', 'INFO')));
-    t.match(info, { id, name: 'mine', laddr: address, flags: 'N', db: '0', user: 'default', multi: '-1' });
-    t.match(info, { cmd: 'client|info', sub: '0', psub: '0', redir: '-1', resp: String(protocol) });
+    t.matchStrict(info, {
+      id,
+      name: 'mine',
+      laddr: address,
+      flags: 'N',
+      db: '0',
+      user: 'default',
+      multi: '-1',
+    });
+    t.matchStrict(info, { cmd: 'client|info', sub: '0', psub: '0', redir: '-1', resp: String(protocol) });
     t.equal(info.addr, addressOf(mine));
     for (const name of ['age', 'idle', 'qbuf', 'qbuf-free', 'obl', 'oll', 'omem', 'tot-mem'])
-      t.match(info[name], /^\d+$/, name);
+      t.matchStrict(info[name], /^\d+$/, name);
     const lines = textOf(await mine.command('CLIENT', 'LIST'))
       .trimEnd()
       .split('\n')
       .map(describedAs);
-    t.match(
+    t.matchStrict(
       lines.find(({ name }) => name === 'mine'),
       { id, cmd: 'client|list' },
     );
-    t.match(
+    t.matchStrict(
       lines.find(({ name }) => name === 'other'),
       { addr: addressOf(other), cmd: 'client|setname' },
     );
@@ -212,7 +220,7 @@ async function described(t: Test, server: Server): Promise<void> {
     );
     const otherId = textOf(await other.command('CLIENT', 'ID'));
     const chosen = textOf(await mine.command('CLIENT', 'LIST', 'ID', otherId, '999999999', id));
-    t.same(
+    t.strictSame(
       chosen
         .trimEnd()
         .split('\n')
@@ -264,7 +272,7 @@ async function killed(t: Test, server: Server): Promise<void> {
   }
   const victims = await Promise.all([1, 2, 3].map(() => RespClient.open(t, address)));
   for (const victim of victims) await victim.command('PING');
-  t.match(show(await mine.command('CLIENT', 'KILL', 'TYPE', 'normal')), /^:[3-9]$/);
+  t.matchStrict(show(await mine.command('CLIENT', 'KILL', 'TYPE', 'normal')), /^:[3-9]$/);
   for (const victim of victims) await victim.closed();
   t.equal(show(await mine.command('PING')), '+PONG', 'the one that asked is spared');
 }
@@ -276,7 +284,7 @@ async function killsItself(t: Test, server: Server): Promise<void> {
   ];
   for (const wordsOf of words) {
     const client = await RespClient.open(t, server.addresses[0]!);
-    t.match(show(await client.command('CLIENT', 'KILL', ...wordsOf(client))), /^(\+OK|:1)$/);
+    t.matchStrict(show(await client.command('CLIENT', 'KILL', ...wordsOf(client))), /^(\+OK|:1)$/);
     await client.closed();
     t.equal(client.unread.length, 0);
   }
@@ -299,9 +307,9 @@ async function repliesUnwanted(t: Test, server: Server): Promise<void> {
     'CLIENT REPLY ON',
     'PING',
   );
-  t.same((await client.replies(2)).map(show), ['+OK', '+PONG'], 'OFF');
+  t.strictSame((await client.replies(2)).map(show), ['+OK', '+PONG'], 'OFF');
   send('PING', 'CLIENT REPLY SKIP', 'SET skipped 2', 'GET skipped', 'CLIENT REPLY SKIP', 'FOO', 'ECHO end');
-  t.same((await client.replies(3)).map(show), ['+PONG', '"2"', '"end"'], 'SKIP');
+  t.strictSame((await client.replies(3)).map(show), ['+PONG', '"2"', '"end"'], 'SKIP');
   t.equal(show(await watcher.command('MGET', 'off', 'skipped')), '["1", "2"]');
   t.equal(client.unread.length, 0);
 }

@@ -188,7 +188,7 @@ async function seenExpired(t: Test, server: Server): Promise<void> {
       if (shown !== '$-1' && shown !== ':0') wrong.push(`short:${i} is ${shown} after it had expired`);
     }
   }
-  t.same(wrong, []);
+  t.strictSame(wrong, []);
 }
 
 async function afterwards(t: Test, server: Server, first: number, words: readonly string[]): Promise<void> {

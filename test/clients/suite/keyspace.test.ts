@@ -177,7 +177,7 @@ async function patterns(t: Test, server: Server): Promise<void> {
   for (const name of NAMES) await clients[0]!.command('SET', name, 'v');
   for (const [i, [pattern, found]] of PATTERNS.entries()) {
     const reply = await clients[i % clients.length]!.command('KEYS', pattern);
-    t.same(itemsOf(reply).map(textOf).sort(), [...found].sort(), `KEYS ${pattern}`);
+    t.strictSame(itemsOf(reply).map(textOf).sort(), [...found].sort(), `KEYS ${pattern}`);
   }
 }
 
@@ -213,7 +213,7 @@ async function randomKeys(t: Test, server: Server): Promise<void> {
   const drawn = new Set<string>();
   for (let i = 0; i < 120; i++) drawn.add(textOf(await clients[i % clients.length]!.command('RANDOMKEY')));
   t.ok(drawn.size > 3, `${drawn.size} of ${names.size}`);
-  t.same(
+  t.strictSame(
     [...drawn].filter((name) => !names.has(name)),
     [],
   );

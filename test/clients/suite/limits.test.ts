@@ -116,7 +116,7 @@ async function tooLarge(t: Test, server: Server): Promise<void> {
     t.equal(show(await client.command('SET', 'k', 'old')), '+OK');
     if (server.isRedis) {
       client.send(`*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$${value.length}\r\n`);
-      t.match(show(await client.reply()), /^-ERR Protocol error: invalid bulk length/);
+      t.matchStrict(show(await client.reply()), /^-ERR Protocol error: invalid bulk length/);
       await client.closed();
       continue;
     }

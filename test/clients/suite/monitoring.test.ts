@@ -170,7 +170,7 @@ async function infoFields(t: Test, server: Server): Promise<void> {
       t.equal(reply.kind, protocol === 3 ? 'verbatim' : 'bulk');
       const fields = linesOf(textOf(reply));
       for (const [name, pattern] of Object.entries(INFO_FIELDS))
-        t.match(fields.get(name) ?? 'missing', pattern, name);
+        t.matchStrict(fields.get(name) ?? 'missing', pattern, name);
       t.equal(fields.get('tcp_port'), address.split(':')[1]);
     }
   }
@@ -180,14 +180,14 @@ async function sections(t: Test, server: Server): Promise<void> {
   const [client] = await openEmptied(t, server);
   const titles = async (...names: readonly string[]): Promise<readonly string[]> =>
     textOf(await client!.command('INFO', ...names)).match(/^# \w+/gm) ?? [];
-  t.same(await titles('server'), ['# Server']);
-  t.same(await titles('CPU', 'Server', 'nothing'), ['# Server', '# CPU']);
-  t.same(await titles('commandstats'), ['# Commandstats']);
+  t.strictSame(await titles('server'), ['# Server']);
+  t.strictSame(await titles('CPU', 'Server', 'nothing'), ['# Server', '# CPU']);
+  t.strictSame(await titles('commandstats'), ['# Commandstats']);
   const [plain, everything] = [await titles(), await titles('everything')];
-  t.same(await titles('default'), plain);
+  t.strictSame(await titles('default'), plain);
   t.notOk(plain.includes('# Commandstats'));
   for (const title of [...plain, '# Commandstats', '# Latencystats']) t.ok(everything.includes(title), title);
-  t.same([...linesOf(textOf(await client!.command('INFO', 'keyspace')))], [], 'no keys, no line');
+  t.strictSame([...linesOf(textOf(await client!.command('INFO', 'keyspace')))], [], 'no keys, no line');
 }
 
 async function counts(t: Test, server: Server): Promise<void> {
@@ -200,19 +200,19 @@ async function counts(t: Test, server: Server): Promise<void> {
   await client!.command('AUTH', 'nobody', 'x');
   await client!.command('CLIENT', 'ID');
   const fields = linesOf(textOf(await client!.command('INFO', 'everything')));
-  t.match(
+  t.matchStrict(
     fields.get('cmdstat_get'),
     /^calls=3,usec=\d+,usec_per_call=[\d.]+,rejected_calls=1,failed_calls=0$/,
   );
-  t.match(
+  t.matchStrict(
     fields.get('cmdstat_set'),
     /^calls=2,usec=\d+,usec_per_call=[\d.]+,rejected_calls=0,failed_calls=1$/,
   );
-  t.match(fields.get('cmdstat_client|id'), /^calls=1,/);
+  t.matchStrict(fields.get('cmdstat_client|id'), /^calls=1,/);
   t.equal(fields.get('errorstat_ERR'), 'count=2');
   t.equal(fields.get('errorstat_WRONGPASS'), 'count=1');
   t.equal(fields.get('total_error_replies'), '3');
-  t.match(fields.get('latency_percentiles_usec_get'), /^p50=[\d.]+,p99=[\d.]+,p99\.9=[\d.]+$/);
+  t.matchStrict(fields.get('latency_percentiles_usec_get'), /^p50=[\d.]+,p99=[\d.]+,p99\.9=[\d.]+$/);
   t.ok(Number(fields.get('total_commands_processed')) >= 7);
   await client!.command('CONFIG', 'RESETSTAT');
   const after = linesOf(textOf(await client!.command('INFO', 'everything')));
@@ -232,13 +232,13 @@ async function slowLog(t: Test, server: Server): Promise<void> {
   await set('slowlog-log-slower-than', -1);
   const entries = itemsOf(await client!.command('SLOWLOG', 'GET', -1)).map(itemsOf);
   const gets = entries.filter((entry) => textOf(itemsOf(entry[3]!)[0]!) === 'get');
-  t.same(
+  t.strictSame(
     gets.map((entry) => show(entry[3]!)),
     [4, 3, 2, 1, 0].map((i) => `["get", "slow:${i}"]`),
     'the newest first',
   );
   for (const [id, unix, elapsed, , address, name] of gets) {
-    t.match(
+    t.matchStrict(
       [id, unix, elapsed].map((reply) => reply!.kind),
       ['integer', 'integer', 'integer'],
     );
@@ -246,7 +246,7 @@ async function slowLog(t: Test, server: Server): Promise<void> {
     t.equal(textOf(name!), 'slow-one');
   }
   const ids = gets.map(([id]) => Number(textOf(id!)));
-  t.same(
+  t.strictSame(
     ids,
     [...ids].sort((a, b) => b - a),
     'ids grow',
@@ -279,13 +279,13 @@ async function latency(t: Test, server: Server): Promise<void> {
   await client!.command('CONFIG', 'SET', 'latency-monitor-threshold', 0);
   const events = itemsOf(await client!.command('LATENCY', 'LATEST')).map(itemsOf);
   const [, unix, last, most] = events.find(([name]) => textOf(name!) === 'command') ?? [];
-  t.match(show(unix!), /^:\d{10}$/);
+  t.matchStrict(show(unix!), /^:\d{10}$/);
   t.ok(Number(textOf(last!)) >= 40 && Number(textOf(most!)) >= 40);
   const history = itemsOf(await client!.command('LATENCY', 'HISTORY', 'command'));
   t.ok(history.length >= 1);
-  t.match(show(history[0]!), /^\[:\d{10}, :\d+\]$/);
-  t.match(textOf(await client!.command('LATENCY', 'GRAPH', 'command')), /^command.*\n/);
-  t.match(textOf(await client!.command('LATENCY', 'DOCTOR')), /command/);
+  t.matchStrict(show(history[0]!), /^\[:\d{10}, :\d+\]$/);
+  t.matchStrict(textOf(await client!.command('LATENCY', 'GRAPH', 'command')), /^command.*\n/);
+  t.matchStrict(textOf(await client!.command('LATENCY', 'DOCTOR')), /command/);
   t.equal(show(await client!.command('LATENCY', 'RESET', 'command')), ':1');
   t.equal(show(await client!.command('LATENCY', 'RESET', 'command', 'nothing')), ':0');
   await client!.command('LATENCY', 'RESET');
@@ -302,7 +302,7 @@ async function histogram(t: Test, server: Server, client: RespClient): Promise<v
     const reply = await mine.command('LATENCY', 'HISTOGRAM', 'SET', 'client', 'get');
     t.equal(reply.kind, protocol === 3 ? 'map' : 'array');
     const found = fieldsOf(reply);
-    t.same([...found.keys()].sort(), ['client|id', 'set']);
+    t.strictSame([...found.keys()].sort(), ['client|id', 'set']);
     const set = fieldsOf(found.get('set')!);
     t.equal(show(set.get('calls')!), ':5');
     const buckets = itemsOf(set.get('histogram_usec')!).map((item) => Number(textOf(item)));

@@ -164,13 +164,13 @@ async function cutAnywhere(t: Test, server: Server): Promise<void> {
     await new Promise(setImmediate);
     client.send(stream.subarray(place));
     const shown = (await client.replies(wanted.length)).map(show);
-    if (shown.join() !== wanted.join()) t.same(shown, wanted, `cut at ${place}`);
+    if (shown.join() !== wanted.join()) t.strictSame(shown, wanted, `cut at ${place}`);
   }
   for (const byte of stream) {
     client.send(Buffer.from([byte]));
     await new Promise(setImmediate);
   }
-  t.same((await client.replies(wanted.length)).map(show), wanted, 'byte by byte');
+  t.strictSame((await client.replies(wanted.length)).map(show), wanted, 'byte by byte');
 }
 
 async function manyPieces(t: Test, server: Server): Promise<void> {
@@ -228,7 +228,7 @@ async function errorsInOrder(t: Test, server: Server): Promise<void> {
   }
   client!.send(Buffer.concat(parts));
   const shown = (await client!.replies(wanted.length)).map(show);
-  t.same(
+  t.strictSame(
     shown.filter((reply, i) => !wanted[i]!.test(reply)),
     [],
   );
@@ -238,7 +238,7 @@ async function quit(t: Test, server: Server): Promise<void> {
   await openEmptied(t, server);
   const client = await RespClient.open(t, server.addresses[0]!);
   client.send('SET q 1\r\nGET q\r\nQUIT\r\nSET q 2\r\n');
-  t.same((await client.replies(3)).map(show), ['+OK', '"1"', '+OK']);
+  t.strictSame((await client.replies(3)).map(show), ['+OK', '"1"', '+OK']);
   await client.closed();
   t.equal(client.unread.length, 0);
   const [other] = await openEach(t, server.addresses);
@@ -251,7 +251,7 @@ async function manyWords(t: Test, server: Server): Promise<void> {
   t.equal(show(await client!.command('SET', 'w:3', 'v')), '+OK');
   t.equal(show(await client!.command('EXISTS', ...keys)), ':1000');
   t.equal(show(await client!.command('DEL', ...keys)), ':1');
-  t.match(show(await client!.command('PING', ...keys)), /^-ERR wrong number of arguments for 'ping'/);
+  t.matchStrict(show(await client!.command('PING', ...keys)), /^-ERR wrong number of arguments for 'ping'/);
 }
 
 /** Whole requests count, the one that was cut off does not, and the server is none the worse. */

@@ -88,8 +88,8 @@ t.test('QUORAL', async (t) => {
         shown.push(show(await client.command('QUORAL', 'OWNERS', 'a key')));
       }
       for (const { name, address } of cluster.nodes)
-        t.match(shown[0], new RegExp(`"${name}".*"${address}"|"${address}".*"${name}"`), name);
-      t.match(shown[0], protocol === 3 ? /^\{/ : /^\[/);
+        t.matchStrict(shown[0], new RegExp(`"${name}".*"${address}"|"${address}".*"${name}"`), name);
+      t.matchStrict(shown[0], protocol === 3 ? /^\{/ : /^\[/);
     }
   });
 
@@ -107,9 +107,9 @@ t.test('QUORAL', async (t) => {
     t.equal(show(await client.command('SET', 'k', 'v')), '+OK');
     await cluster.kill('n2', 'n3');
     await cluster.see(['n1'], ['n1']);
-    t.match(show(await client.command('GET', 'k')), /^-QUORUM_[A-Z]+ /);
-    t.match(show(await client.command('SET', 'k', 'w')), /^-QUORUM_[A-Z]+ /);
-    t.match(show(await client.command('QUORAL', 'GET', 'k', 'R', '1')), /^"[vw]"$/);
+    t.matchStrict(show(await client.command('GET', 'k')), /^-QUORUM_[A-Z]+ /);
+    t.matchStrict(show(await client.command('SET', 'k', 'w')), /^-QUORUM_[A-Z]+ /);
+    t.matchStrict(show(await client.command('QUORAL', 'GET', 'k', 'R', '1')), /^"[vw]"$/);
     t.equal(show(await client.command('QUORAL', 'SET', 'k', 'x', 'W', '1')), '+OK');
     t.equal(show(await client.command('QUORAL', 'LEVEL', '1', '1')), '+OK');
     t.equal(show(await client.command('GET', 'k')), '"x"');

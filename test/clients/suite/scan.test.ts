@@ -89,7 +89,7 @@ async function wholeScans(t: Test, server: Server): Promise<void> {
   for (const [words, finds] of CHOICES) {
     const found = await scanAll(clients, words);
     const wanted = names.filter((name) => finds.test(name));
-    t.same(found.sort(), wanted.sort(), `SCAN ${words.join(' ')}`);
+    t.strictSame(found.sort(), wanted.sort(), `SCAN ${words.join(' ')}`);
   }
 }
 
@@ -108,7 +108,7 @@ async function stayingKeys(t: Test, server: Server): Promise<void> {
     });
     isEachFound(t, server, found, staying);
     t.ok(page > 1, `in ${page} pages`);
-    t.same(
+    t.strictSame(
       found.filter((name) => !/^(stays|comes):/.test(name)),
       [],
       'and nothing that never was',
@@ -152,7 +152,7 @@ function isEachFound(t: Test, { isRedis }: Server, found: readonly string[], nam
   const times = new Map(names.map((name) => [name, 0]));
   for (const name of found) if (times.has(name)) times.set(name, times.get(name)! + 1);
   const wrong = [...times].filter(([, count]) => (isRedis ? count < 1 : count !== 1));
-  t.same(wrong, [], `each of ${names.length} keys is found${isRedis ? '' : ' once'}`);
+  t.strictSame(wrong, [], `each of ${names.length} keys is found${isRedis ? '' : ' once'}`);
 }
 
 /** A scan from the beginning to the end, each page through another client than the one before. */

@@ -51,7 +51,7 @@ async function allAtOnce(t: Test, server: Server): Promise<void> {
   const last = clients[0]!;
   last.send(Buffer.concat(NAMES.map((name) => encodeCommand(['SET', name, 'last']))));
   const shown = (await last.replies(KEYS)).map(show);
-  t.same(
+  t.strictSame(
     shown.filter((reply) => reply !== '+OK'),
     [],
   );

@@ -57,7 +57,7 @@ export async function onEachServer(t: Test, body: (t: Test, server: Server) => P
         await cluster.agree();
       };
       const ended = async (index: number) => {
-        t.same(await cluster.nodes[index]!.program.ended(), { code: 0, signal: null }, 'in good order');
+        t.strictSame(await cluster.nodes[index]!.program.ended(), { code: 0, signal: null }, 'in good order');
       };
       await body(t, { isRedis: false, addresses: cluster.addresses, cluster, restart, ended });
     });
@@ -101,7 +101,7 @@ export function openEach(
 
 export async function openAs(t: Test, address: string, protocol: Protocol): Promise<RespClient> {
   const client = await RespClient.open(t, address);
-  if (protocol === 3) t.match(show(await client.command('HELLO', '3')), /^\{/, 'HELLO 3');
+  if (protocol === 3) t.matchStrict(show(await client.command('HELLO', '3')), /^\{/, 'HELLO 3');
   return client;
 }
 
@@ -132,7 +132,7 @@ export function isReply(t: Test, reply: Reply, expected: Expected, name: string)
   const shown = show(reply);
   const printable = name.replace(/\p{Cc}/gu, '·');
   if (typeof expected === 'string') t.equal(shown, expected, printable);
-  else t.match(shown, expected, printable);
+  else t.matchStrict(shown, expected, printable);
 }
 
 export function wordsOf(command: Command): readonly Word[] {

@@ -22,9 +22,9 @@ t.test('each line is answered in its turn, with what it would have been alone', 
     { op: 'set', key: 'c', value: 'x', ttl: '99999d' },
   ];
   const answer = await rig.ask('POST /v1/kv/batch', { body: `\n${body(...items)}\n\n` });
-  t.match([answer.status, answer.headers['Content-Type']], [200, 'application/x-ndjson']);
+  t.matchStrict([answer.status, answer.headers['Content-Type']], [200, 'application/x-ndjson']);
   const lines = answer.text.split('\n').slice(0, -1);
-  t.match(
+  t.matchStrict(
     lines.map((line) => JSON.parse(line)),
     [
       { status: 204, version: /-/ },
@@ -55,7 +55,7 @@ t.test('more than run at a time are all run', async (t) => {
     .split('\n')
     .slice(0, -1)
     .map((line) => JSON.parse(line).value);
-  t.same(
+  t.strictSame(
     values,
     items.map(({ value }) => value),
   );
@@ -83,10 +83,10 @@ t.test('one line that is wrong is named, and nothing is done', async (t) => {
   const first = body({ op: 'set', key: 'first', value: 'x' });
   for (const [line, detail] of cases) {
     const answer = await rig.ask('POST /v1/kv/batch', { body: `${first}\n${line}` });
-    t.match(answer.json(), { status: 400, code: 'BAD_REQUEST', detail }, line);
+    t.matchStrict(answer.json(), { status: 400, code: 'BAD_REQUEST', detail }, line);
   }
   const latin1 = await rig.ask('POST /v1/kv/batch', { body: Uint8Array.of(0xe9) });
-  t.match(latin1.json(), { status: 400, detail: /not UTF-8/ });
+  t.matchStrict(latin1.json(), { status: 400, detail: /not UTF-8/ });
   t.equal((await rig.ask('GET /v1/kv/first')).status, 404);
-  t.same(rig.defects, []);
+  t.strictSame(rig.defects, []);
 });

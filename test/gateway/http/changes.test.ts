@@ -15,16 +15,16 @@ t.test('a member leaves, after a plan that moves nothing', async (t) => {
   const wish = { change: 'leave', name: 'd' };
   const { epoch } = (await rig.ask('GET /v1/cluster')).json();
   const planned = await ask(rig, wish, '?plan');
-  t.match([planned.status, planned.json()], [200, { ...wish, plan: { slots: Number, replicas: 3 } }]);
+  t.matchStrict([planned.status, planned.json()], [200, { ...wish, plan: { slots: Number, replicas: 3 } }]);
   t.equal((await rig.ask('GET /v1/cluster')).json().epoch, epoch, 'a plan changes nothing');
 
   const agreed = await ask(rig, wish);
-  t.match([agreed.status, agreed.json()], [202, { ...wish, epoch: (epoch as number) + 1, plan: {} }]);
+  t.matchStrict([agreed.status, agreed.json()], [202, { ...wish, epoch: (epoch as number) + 1, plan: {} }]);
   await rig.cluster.eventually(async () => {
     const { members } = (await rig.ask('GET /v1/cluster')).json();
     return (members as { name: string }[]).map(({ name }) => name).join('') === 'abc';
   });
-  t.same((await rig.ask('GET /v1/cluster/moves')).json(), { moves: null, wishes: [] });
+  t.strictSame((await rig.ask('GET /v1/cluster/moves')).json(), { moves: null, wishes: [] });
 });
 
 t.test('any node tells how far all of them are', async (t) => {
@@ -34,7 +34,7 @@ t.test('any node tells how far all of them are', async (t) => {
   await ask(rig, { change: 'leave', name: 'd' });
   await rig.cluster.run(1000);
   const told = (await rig.askNode('b', 'GET /v1/cluster/moves')).json();
-  t.match(told, { wishes: ['d leaves'], moves: { parts: 16, waitsFor: /resume/, bytesLeft: null } });
+  t.matchStrict(told, { wishes: ['d leaves'], moves: { parts: 16, waitsFor: /resume/, bytesLeft: null } });
   const { slotsLeft, slotsLater } = told.moves as { slotsLeft: number; slotsLater: number };
   const { share } = ((await rig.ask('GET /v1/status')).json().members as { share: number }[])[3]!;
   t.equal(slotsLeft + slotsLater, Math.round(share * 3 * 4096), 'as many slots as d has');
@@ -43,8 +43,8 @@ t.test('any node tells how far all of them are', async (t) => {
 t.test('a node that may join can be planned for, but joins by itself', async (t) => {
   const rig = await HttpRig.formed();
   const join = { change: 'join', name: 'd', weight: 2 };
-  t.match((await ask(rig, join, '?plan')).json(), { plan: { members: { length: 4 } } });
-  t.match((await ask(rig, join)).json(), { status: 400, code: 'BAD_REQUEST', definite: true });
+  t.matchStrict((await ask(rig, join, '?plan')).json(), { plan: { members: { length: 4 } } });
+  t.matchStrict((await ask(rig, join)).json(), { status: 400, code: 'BAD_REQUEST', definite: true });
 });
 
 t.test('what is a mistake is refused with what to do, and nothing is done', async (t) => {
@@ -67,7 +67,7 @@ t.test('what is a mistake is refused with what to do, and nothing is done', asyn
   for (const [change, detail] of mistakes) {
     const { status, json } = await ask(rig, change);
     const expected = { code: 'BAD_REQUEST', definite: true, detail };
-    t.match([status, json()], [400, expected], JSON.stringify(change));
+    t.matchStrict([status, json()], [400, expected], JSON.stringify(change));
   }
   t.equal((await rig.ask('GET /v1/cluster')).json().epoch, epoch);
 });
@@ -76,7 +76,7 @@ t.test('nobody can have the last owner of the data go', async (t) => {
   const rig = await HttpRig.formed({ nodes: ['a'] });
   const detail = /no member would keep data/;
   for (const force of [false, true])
-    t.match((await ask(rig, { change: 'weight', name: 'a', weight: 0, force })).json(), {
+    t.matchStrict((await ask(rig, { change: 'weight', name: 'a', weight: 0, force })).json(), {
       status: 400,
       detail,
     });

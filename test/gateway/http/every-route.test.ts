@@ -4,12 +4,12 @@ import { EXAMPLES, routesWithoutExample } from './every-route.js';
 import { HttpRig } from './rig.js';
 
 t.test('there is an example of each route, and it holds', async (t) => {
-  t.same(routesWithoutExample(), []);
+  t.strictSame(routesWithoutExample(), []);
   const rig = await HttpRig.formed();
   for (const [i, { line, body = '', status, answer, isEndless = false }] of EXAMPLES.entries()) {
     const name = rig.cluster.names[i % 3]!;
     const { status: given, text } = await rig.askNode(name, line, { body, isEndless });
-    t.match([given, text], [status, answer], line);
+    t.matchStrict([given, text], [status, answer], line);
   }
-  t.same(rig.defects, []);
+  t.strictSame(rig.defects, []);
 });

@@ -5,23 +5,23 @@ import { answerOf, HttpRig } from './rig.js';
 t.test('a node is ready when it takes requests, whatever the others do', async (t) => {
   const rig = await HttpRig.formed();
   const ready = await rig.ask('GET /readyz');
-  t.same([ready.status, ready.text], [200, 'ok\n']);
+  t.strictSame([ready.status, ready.text], [200, 'ok\n']);
   rig.cluster.crash('b');
   rig.cluster.crash('c');
   await rig.cluster.run(10_000);
   const alone = await rig.ask('GET /readyz?verbose');
-  t.same([alone.status, alone.text], [200, 'process: ok\nmember: ok\nstorage: ok\nclock: ok\nok\n']);
+  t.strictSame([alone.status, alone.text], [200, 'process: ok\nmember: ok\nstorage: ok\nclock: ok\nok\n']);
 });
 
 t.test('it says so first when it stops, and takes nothing more', async (t) => {
   const rig = await HttpRig.formed();
   rig.gateway('a').isStopping = true;
   const ready = await rig.ask('GET /readyz');
-  t.same([ready.status, ready.text], [503, 'process: the node is stopping\n']);
+  t.strictSame([ready.status, ready.text], [503, 'process: the node is stopping\n']);
   t.equal((await rig.ask('GET /livez')).status, 200, 'it is alive, and must not be killed for it');
   const refused = await rig.ask('PUT /v1/kv/k', { body: 'x' });
-  t.match(refused.json(), { status: 503, code: 'BUSY', definite: true, detail: /stopping/ });
-  t.match(refused.headers, { Connection: 'close' }, 'the next request goes elsewhere');
+  t.matchStrict(refused.json(), { status: 503, code: 'BUSY', definite: true, detail: /stopping/ });
+  t.matchStrict(refused.headers, { Connection: 'close' }, 'the next request goes elsewhere');
 });
 
 t.test('before the node has opened its storage, it is alive and not ready', async (t) => {
@@ -30,8 +30,8 @@ t.test('before the node has opened its storage, it is alive and not ready', asyn
   const gateway = new HttpGateway({ host: () => undefined, addresses: [], log });
   t.equal((await answerOf(gateway, 'GET /livez')).status, 200);
   const ready = await answerOf(gateway, 'GET /readyz');
-  t.same([ready.status, ready.text], [503, 'process: the node is starting\n']);
-  t.match((await answerOf(gateway, 'GET /v1/kv/k')).json(), { status: 503, detail: /starting/ });
+  t.strictSame([ready.status, ready.text], [503, 'process: the node is starting\n']);
+  t.matchStrict((await answerOf(gateway, 'GET /v1/kv/k')).json(), { status: 503, detail: /starting/ });
 });
 
 t.test('a node that joins, or has no storage, is not ready', async (t) => {
@@ -41,9 +41,9 @@ t.test('a node that joins, or has no storage, is not ready', async (t) => {
   void cluster.start('d').catch(() => undefined);
   await cluster.run(1000);
   const joining = await rig.askNode('d', 'GET /readyz');
-  t.match([joining.status, joining.text], [503, /^member: it is joining/]);
+  t.matchStrict([joining.status, joining.text], [503, /^member: it is joining/]);
   cluster.disk('a').failure = 'no space left';
   await rig.ask('PUT /v1/kv/k?timeout=100ms', { body: 'x' });
   await cluster.eventually(async () => (await rig.ask('GET /readyz')).status === 503);
-  t.match((await rig.ask('GET /readyz')).text, /^storage: it has failed/);
+  t.matchStrict((await rig.ask('GET /readyz')).text, /^storage: it has failed/);
 });

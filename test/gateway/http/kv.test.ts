@@ -14,11 +14,11 @@ t.test('what one node stores is there on another one, byte by byte, until it is 
   const rig = await HttpRig.formed();
   const bytes = Uint8Array.from({ length: 256 }, (_, i) => i);
   const stored = await rig.askNode('a', 'PUT /v1/kv/k', { body: bytes });
-  t.match([stored.status, stored.text, stored.headers.ETag], [204, '', /^"[0-9a-z]+-[0-9a-f]+"$/]);
+  t.matchStrict([stored.status, stored.text, stored.headers.ETag], [204, '', /^"[0-9a-z]+-[0-9a-f]+"$/]);
   const read = await rig.askNode('b', 'GET /v1/kv/k');
   t.equal(read.status, 200);
   t.ok(read.body.equals(bytes));
-  t.match(read.headers, {
+  t.matchStrict(read.headers, {
     ETag: stored.headers.ETag,
     'Content-Type': 'application/octet-stream',
     'Cache-Control': 'no-cache',
@@ -26,10 +26,10 @@ t.test('what one node stores is there on another one, byte by byte, until it is 
   });
   t.ok(Math.abs(Date.parse(read.headers['Last-Modified']!) - rig.cluster.clock.wallMs()) < 2000);
   const removed = await rig.askNode('c', 'DELETE /v1/kv/k');
-  t.match([removed.status, removed.headers], [204, { 'Quoral-Existed': 'true' }]);
-  t.match((await rig.askNode('c', 'DELETE /v1/kv/k')).headers, { 'Quoral-Existed': 'false' });
-  t.same(outcome(await rig.askNode('a', 'GET /v1/kv/k')), [404, 404, 'KEY_ABSENT', true]);
-  t.same(rig.defects, []);
+  t.matchStrict([removed.status, removed.headers], [204, { 'Quoral-Existed': 'true' }]);
+  t.matchStrict((await rig.askNode('c', 'DELETE /v1/kv/k')).headers, { 'Quoral-Existed': 'false' });
+  t.strictSame(outcome(await rig.askNode('a', 'GET /v1/kv/k')), [404, 404, 'KEY_ABSENT', true]);
+  t.strictSame(rig.defects, []);
 });
 
 t.test('keys are bytes: escapes stand for them, and slashes need none', async (t) => {
@@ -47,7 +47,7 @@ t.test('keys are bytes: escapes stand for them, and slashes need none', async (t
   for (const [target, key] of keys) {
     t.equal((await rig.ask(`PUT ${target}`, { body: target })).status, 204, target);
     const read = await rig.ask(`GET ${target}`, { headers: { accept: 'application/json' } });
-    t.match(read.json(), { ...key, value: target, version: /./ });
+    t.matchStrict(read.json(), { ...key, value: target, version: /./ });
     t.equal(read.headers['Content-Type'], 'application/json');
   }
 });
@@ -77,10 +77,10 @@ t.test('whoever has the value is not sent it again', async (t) => {
   const { ETag = '' } = (await rig.ask('PUT /v1/kv/k', { body: 'x' })).headers;
   for (const known of [ETag, `W/${ETag}`, `"other", ${ETag}`, '*']) {
     const again = await rig.ask('GET /v1/kv/k', { headers: { 'if-none-match': known } });
-    t.match([again.status, again.text, again.headers.ETag], [304, '', ETag]);
+    t.matchStrict([again.status, again.text, again.headers.ETag], [304, '', ETag]);
   }
   const other = await rig.ask('GET /v1/kv/k', { headers: { 'if-none-match': '"other"' } });
-  t.same([other.status, other.text], [200, 'x']);
+  t.strictSame([other.status, other.text], [200, 'x']);
 });
 
 t.test('what cannot be meant is refused with a reason, and changes nothing', async (t) => {
@@ -131,14 +131,14 @@ t.test('what cannot be meant is refused with a reason, and changes nothing', asy
   ];
   for (const [line, headers, status, code, detail] of cases) {
     const answer = await rig.ask(line, { headers, body: 'new' });
-    t.match(answer.json(), { status, code, definite: true, detail }, line.slice(0, 60));
+    t.matchStrict(answer.json(), { status, code, definite: true, detail }, line.slice(0, 60));
     t.equal(answer.status, status);
     t.equal(answer.headers['Content-Type'], 'application/problem+json');
   }
   const large = await rig.ask('PUT /v1/kv/k', { body: new Uint8Array(VALUE_BYTES_MAX + 1) });
-  t.same(outcome(large), [413, 413, 'TOO_LARGE', true]);
+  t.strictSame(outcome(large), [413, 413, 'TOO_LARGE', true]);
   t.equal((await rig.ask('GET /v1/kv/k')).text, 'old');
-  t.same(rig.defects, []);
+  t.strictSame(rig.defects, []);
 });
 
 t.test('a number is counted up and down, and everybody counts', async (t) => {
@@ -148,12 +148,12 @@ t.test('a number is counted up and down, and everybody counts', async (t) => {
     texts.push((await rig.askNode('a', `POST /v1/kv/visits/incr${query}`)).text);
   for (const path of ['/v1/kv//incr', '/v1/kv/incr'])
     texts.push((await rig.askNode('a', `POST ${path}?keyBase64=dmlzaXRz&by=0.5`)).text);
-  t.same(texts, ['1', '42', '40', '40.5', '40.51', '41.01', '41.51']);
+  t.strictSame(texts, ['1', '42', '40', '40.5', '40.51', '41.01', '41.51']);
   await Promise.all(
     ['a', 'b', 'c'].flatMap((node) => [1, 2, 3].map(() => rig.askNode(node, 'POST /v1/kv/n/incr'))),
   );
   t.equal((await rig.ask('GET /v1/kv/n')).text, '9');
-  t.same(rig.defects, []);
+  t.strictSame(rig.defects, []);
 });
 
 t.test('a write with the ETag that was read takes place only if nobody has written since', async (t) => {
@@ -173,22 +173,22 @@ t.test('a write with the ETag that was read takes place only if nobody has writt
   t.equal((await write('DELETE', { 'if-match': made.etag })).status, 412);
   t.equal((await write('DELETE', { 'if-match': changed.etag })).status, 204);
   t.equal((await write('DELETE', { 'if-match': '*' })).status, 412, 'it is gone');
-  t.same(rig.defects, []);
+  t.strictSame(rig.defects, []);
 });
 
 t.test('errors say whether the write may have happened', async (t) => {
   const rig = await HttpRig.formed();
   const { cluster } = rig;
   await rig.ask('PUT /v1/kv/k', { body: 'old' });
-  t.same(outcome(await rig.ask('PUT /v1/kv/k?w=4', { body: 'x' })), [400, 400, 'BAD_REQUEST', true]);
+  t.strictSame(outcome(await rig.ask('PUT /v1/kv/k?w=4', { body: 'x' })), [400, 400, 'BAD_REQUEST', true]);
   // The others are gone, and nobody knows yet.
   cluster.isolate('a');
   const unknown = await rig.ask('PUT /v1/kv/k?timeout=200ms', { body: 'new' });
-  t.same(outcome(unknown), [504, 504, 'QUORUM_TIMEOUT', false]);
+  t.strictSame(outcome(unknown), [504, 504, 'QUORUM_TIMEOUT', false]);
   t.equal(unknown.headers['Retry-After'], undefined, 'it is not safe to repeat');
   await cluster.run(5000);
   const refused = await rig.ask('PUT /v1/kv/k', { body: 'new' });
-  t.same(outcome(refused), [503, 503, 'QUORUM_UNAVAILABLE', true]);
+  t.strictSame(outcome(refused), [503, 503, 'QUORUM_UNAVAILABLE', true]);
   t.equal(refused.headers['Retry-After'], '1');
   const alone = await rig.ask('GET /v1/kv/k?r=1');
   t.equal(alone.status, 200, 'one replica is enough for whoever says so');

@@ -23,14 +23,14 @@ async function filled(count: number): Promise<{ rig: HttpRig; keys: string[] }> 
 t.test('all keys come once, a line each, and the last line says that it is the end', async (t) => {
   const { rig, keys } = await filled(1200);
   const answer = await rig.ask('GET /v1/kv?prefix=user:');
-  t.match([answer.status, answer.headers['Content-Type']], [200, 'application/x-ndjson']);
+  t.matchStrict([answer.status, answer.headers['Content-Type']], [200, 'application/x-ndjson']);
   const lines = linesOf(answer);
-  t.same(lines.pop(), { end: true });
-  t.same(lines.map(({ key }) => key).sort(), keys);
-  t.same(Object.keys(lines[0]!), ['key'], 'without values unless asked for');
+  t.strictSame(lines.pop(), { end: true });
+  t.strictSame(lines.map(({ key }) => key).sort(), keys);
+  t.strictSame(Object.keys(lines[0]!), ['key'], 'without values unless asked for');
   const [other, end] = linesOf(await rig.ask('GET /v1/kv?prefix=other&values'));
-  t.match(other, { keyBase64: 'b3RoZXL/', valueBase64: '/w==', expiresAt: Number });
-  t.same(end, { end: true });
+  t.matchStrict(other, { keyBase64: 'b3RoZXL/', valueBase64: '/w==', expiresAt: Number });
+  t.strictSame(end, { end: true });
 });
 
 t.test('an answer with a limit says where to go on, on any node', async (t) => {
@@ -48,13 +48,13 @@ t.test('an answer with a limit says where to go on, on any node', async (t) => {
         : { entries: linesOf(answer).slice(0, -1), ...linesOf(answer).at(-1) };
       seen.push(...entries.map(({ key }) => key));
       if (end.cursor === undefined) {
-        t.same(end, { end: true });
+        t.strictSame(end, { end: true });
         break;
       }
       t.equal(entries.length, 7);
       cursor = `&cursor=${end.cursor}`;
     }
-    t.same(seen.sort(), keys, accept);
+    t.strictSame(seen.sort(), keys, accept);
   }
 });
 
@@ -89,7 +89,7 @@ t.test('where much was deleted, an answer in JSON says how far it is', async (t)
 t.test('what goes wrong before the first line is an error, later the last line', async (t) => {
   const { rig } = await filled(1200);
   for (const query of ['limit=0', 'limit=x', 'cursor=!', 'cursor=_w', 'values=maybe', 'r=8'])
-    t.match((await rig.ask(`GET /v1/kv?${query}`)).json(), { status: 400, code: 'BAD_REQUEST' }, query);
+    t.matchStrict((await rig.ask(`GET /v1/kv?${query}`)).json(), { status: 400, code: 'BAD_REQUEST' }, query);
   const answer = await rig.cluster.until(
     rig.gateway('a').onRequest({
       method: 'GET',
@@ -102,14 +102,14 @@ t.test('what goes wrong before the first line is an error, later the last line',
   t.equal(answer.status, 200);
   const chunks = (answer.body as AsyncIterable<Uint8Array>)[Symbol.asyncIterator]();
   const first = await rig.cluster.until(chunks.next());
-  t.match(Buffer.from(first.value as Uint8Array).toString(), /^{"key/);
+  t.matchStrict(Buffer.from(first.value as Uint8Array).toString(), /^{"key/);
   rig.cluster.crash('b');
   rig.cluster.crash('c');
   await rig.cluster.run(5000);
   const last = JSON.parse(
     Buffer.from((await rig.cluster.until(chunks.next())).value as Uint8Array).toString(),
   );
-  t.match(last, { error: { code: 'QUORUM_UNAVAILABLE', definite: true }, cursor: String });
+  t.matchStrict(last, { error: { code: 'QUORUM_UNAVAILABLE', definite: true }, cursor: String });
   t.ok((await rig.cluster.until(chunks.next())).done);
-  t.match((await rig.ask('GET /v1/kv')).json(), { status: 503, code: 'QUORUM_UNAVAILABLE' });
+  t.matchStrict((await rig.ask('GET /v1/kv')).json(), { status: 503, code: 'QUORUM_UNAVAILABLE' });
 });

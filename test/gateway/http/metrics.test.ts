@@ -119,7 +119,7 @@ t.test('every metric is told as it is described, in a bounded text', async (t) =
   rig.cluster.crash('e');
   for (let i = 0; i < 20; i++) await rig.ask(`PUT /v1/kv/${i}`, { body: 'x' });
   const { text, headers } = await rig.ask('GET /metrics');
-  t.match(headers['Content-Type'], /^text\/plain; version=0\.0\.4/);
+  t.matchStrict(headers['Content-Type'], /^text\/plain; version=0\.0\.4/);
   t.ok(text.length < SCRAPE_BYTES_MAX, `${text.length} bytes`);
   const told = METRICS.filter((metric) => text.includes(`# TYPE ${fullName(metric)} ${metric.type}\n`));
   t.ok(told.length > 40, `${told.length} metrics`);
@@ -133,7 +133,7 @@ t.test('every metric is told as it is described, in a bounded text', async (t) =
       return named.join() !== labels.join() || !/ -?[\d.e+-]+$/.test(line);
     });
     t.ok(samples.length > 0, metric.name);
-    t.same(wrong, [], `the labels of ${metric.name}`);
+    t.strictSame(wrong, [], `the labels of ${metric.name}`);
     t.equal(metric.type === 'counter', metric.name.endsWith('_total'), metric.name);
   }
 });
@@ -142,7 +142,7 @@ testWith(t, ['promtool'], 'the tool of Prometheus has nothing against it', async
   const rig = await HttpRig.formed();
   await rig.ask('PUT /v1/kv/k', { body: 'x' });
   const { text } = await rig.ask('GET /metrics');
-  t.same(await runTool(t, 'promtool', ['check', 'metrics'], { input: text }), {
+  t.strictSame(await runTool(t, 'promtool', ['check', 'metrics'], { input: text }), {
     code: 0,
     stdout: '',
     stderr: '',

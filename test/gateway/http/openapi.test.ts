@@ -9,7 +9,7 @@ t.test('it has every route, with all its parameters and answers', async (t) => {
   const rig = await HttpRig.formed({ nodes: ['a'] });
   const text = (await rig.ask('GET /v1/openapi.json')).text;
   const document = JSON.parse(text);
-  t.match(document, { openapi: '3.1.0', info: { title: 'Quoral', version: 'test' } });
+  t.matchStrict(document, { openapi: '3.1.0', info: { title: 'Quoral', version: 'test' } });
   const ids: string[] = [];
   for (const route of ROUTES) {
     const { method, path, parameters, answers } = route;
@@ -17,7 +17,7 @@ t.test('it has every route, with all its parameters and answers', async (t) => {
     ids.push(...operations.map(({ operationId }) => operationId));
     const inPath = [...path.matchAll(/\{(\w+)\}/g)].map(([, name]) => name);
     const others = parameters.filter((each) => each !== KEY_BASE64).map(({ name }) => name);
-    t.same(
+    t.strictSame(
       operations.map((operation) => operation.parameters.map(({ name }) => name)),
       [
         [...inPath, ...others],
@@ -26,12 +26,12 @@ t.test('it has every route, with all its parameters and answers', async (t) => {
       `${method} ${path}`,
     );
     const missing = Object.keys(answers).filter((status) => !(status in operations[0]!.responses));
-    t.same(missing, []);
+    t.strictSame(missing, []);
   }
   t.equal(new Set(ids).size, ids.length, 'every operation has a name of its own');
   const references = [...text.matchAll(/"\$ref":"#\/components\/(\w+)\/(\w+)"/g)];
   t.ok(references.length > 0);
-  t.same(
+  t.strictSame(
     references.filter(([, kind, name]) => !(name! in document.components[kind!])),
     [],
   );
@@ -46,5 +46,5 @@ t.test('a number that it rules out is refused, however it is written', async (t)
       for (const text of [String(beyond), beyond.toExponential()])
         if (parse(Buffer.from(text)) !== undefined) accepted.push(`${name}=${text}`);
   }
-  t.same(accepted, []);
+  t.strictSame(accepted, []);
 });

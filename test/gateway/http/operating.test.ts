@@ -6,37 +6,41 @@ import { HttpRig } from './rig.js';
 
 t.test('status, cluster, owners and log level are told in JSON', async (t) => {
   const rig = await HttpRig.formed();
-  t.match((await rig.ask('GET /v1/status')).json(), { name: 'a', state: 'serving', members: { length: 3 } });
+  t.matchStrict((await rig.ask('GET /v1/status')).json(), {
+    name: 'a',
+    state: 'serving',
+    members: { length: 3 },
+  });
   const cluster = (await rig.askNode('b', 'GET /v1/cluster')).json();
-  t.match(cluster, { epoch: Number, self: 'b', live: ['a', 'b', 'c'], members: { length: 3 } });
-  t.match((cluster.members as object[])[0], { name: 'a', live: true, slots: 4096, weight: 1 });
+  t.matchStrict(cluster, { epoch: Number, self: 'b', live: ['a', 'b', 'c'], members: { length: 3 } });
+  t.matchStrict((cluster.members as object[])[0], { name: 'a', live: true, slots: 4096, weight: 1 });
   const owners = (await rig.ask('GET /v1/owners/user%3A7')).json();
-  t.match(owners, { key: 'user:7', slot: Number, hash: /^[0-9a-f]{16}$/, owners: { length: 3 } });
-  t.same((await rig.ask('GET /v1/log-level')).json(), { level: 'debug' });
-  t.same((await rig.ask('PUT /v1/log-level?level=warn')).json(), { level: 'warn' });
-  t.same((await rig.ask('GET /v1/log-level')).json(), { level: 'warn' });
+  t.matchStrict(owners, { key: 'user:7', slot: Number, hash: /^[0-9a-f]{16}$/, owners: { length: 3 } });
+  t.strictSame((await rig.ask('GET /v1/log-level')).json(), { level: 'debug' });
+  t.strictSame((await rig.ask('PUT /v1/log-level?level=warn')).json(), { level: 'warn' });
+  t.strictSame((await rig.ask('GET /v1/log-level')).json(), { level: 'warn' });
   for (const line of ['PUT /v1/log-level', 'PUT /v1/log-level?level=loud', 'POST /v1/repair?slot=4096'])
-    t.match((await rig.ask(line)).json(), { status: 400, code: 'BAD_REQUEST' }, line);
+    t.matchStrict((await rig.ask(line)).json(), { status: 400, code: 'BAD_REQUEST' }, line);
 });
 
 t.test('each member is asked for its status, and one that is away is named within a second', async (t) => {
   const rig = await HttpRig.formed();
   const { cluster } = rig;
   const ask = async () => JSON.parse((await rig.askNode('b', 'GET /v1/status?all')).text) as object[];
-  t.match(
+  t.matchStrict(
     await ask(),
     ['a', 'b', 'c'].map((name) => ({ name, state: 'serving', uptimeMs: Number })),
   );
   cluster.crash('a');
   const startMs = cluster.clock.monotonicMs();
-  t.match(await ask(), [
+  t.matchStrict(await ask(), [
     { name: 'a', address: addressOf('a'), state: 'no answer', problem: String },
     { name: 'b', state: 'serving' },
     { name: 'c', state: 'serving' },
   ]);
   t.ok(cluster.clock.monotonicMs() - startMs <= 1010);
   cluster.isolate('c');
-  t.match(await ask(), [{ state: 'no answer' }, { name: 'b' }, { name: 'c', state: 'no answer' }]);
+  t.matchStrict(await ask(), [{ state: 'no answer' }, { name: 'b' }, { name: 'c', state: 'no answer' }]);
   t.ok(cluster.clock.monotonicMs() - startMs <= 2020);
 });
 
@@ -54,15 +58,15 @@ t.test('slots are told one by one, each by who keeps it', async (t) => {
   const owner = views[slot]!.owners[0]!;
   await cluster.run(1000);
   const there = JSON.parse((await rig.askNode(owner, 'GET /v1/slots')).text)[slot];
-  t.match(there, { slot, state: 'in_sync', keys: 1, tombstones: 0 });
+  t.matchStrict(there, { slot, state: 'in_sync', keys: 1, tombstones: 0 });
 });
 
 t.test('a repair is waited for, or goes on by itself', async (t) => {
   const rig = await HttpRig.formed();
   await rig.ask('PUT /v1/kv/k', { body: 'x' });
   const short = await rig.ask('POST /v1/repair?timeout=1ms');
-  t.match([short.status, short.json()], [202, { node: 'a', repair: { comparisons: 8192 } }]);
-  t.match((await rig.ask('POST /v1/repair')).json(), {
+  t.matchStrict([short.status, short.json()], [202, { node: 'a', repair: { comparisons: 8192 } }]);
+  t.matchStrict((await rig.ask('POST /v1/repair')).json(), {
     status: 503,
     code: 'BUSY',
     detail: /repairs already/,
@@ -72,7 +76,10 @@ t.test('a repair is waited for, or goes on by itself', async (t) => {
     return (antiEntropy as { repair: unknown }).repair === null;
   });
   const whole = await rig.ask('POST /v1/repair?slot=7&timeout=10s');
-  t.match([whole.status, whole.json()], [200, { node: 'a', slots: 1, peers: ['b', 'c'], problems: [] }]);
+  t.matchStrict(
+    [whole.status, whole.json()],
+    [200, { node: 'a', slots: 1, peers: ['b', 'c'], problems: [] }],
+  );
 });
 
 t.test('events tell the cluster at once, and again when somebody comes or goes', async (t) => {
@@ -88,7 +95,7 @@ t.test('events tell the cluster at once, and again when somebody comes or goes',
       readBody: async () => new Uint8Array(0),
     });
   const answer = await listen();
-  t.match([answer.status, answer.headers['Content-Type']], [200, 'text/event-stream']);
+  t.matchStrict([answer.status, answer.headers['Content-Type']], [200, 'text/event-stream']);
   const events = (answer.body as AsyncIterable<Uint8Array>)[Symbol.asyncIterator]();
   const next = async () => {
     const { value } = await cluster.until(events.next());
@@ -96,18 +103,22 @@ t.test('events tell the cluster at once, and again when somebody comes or goes',
     const data = /^event: cluster\ndata: (.*)\n\n$/.exec(text)?.[1];
     return data === undefined ? text : JSON.parse(data).live;
   };
-  t.same(await next(), ['a', 'b', 'c']);
+  t.strictSame(await next(), ['a', 'b', 'c']);
   t.equal(gateway.listeners, 1);
   t.equal(await next(), ':\n\n', 'nothing has happened for a while');
   cluster.crash('c');
-  t.same(await next(), ['a', 'b']);
+  t.strictSame(await next(), ['a', 'b']);
   for (const isBack of [true, false, true]) {
     if (isBack) await cluster.restart('c');
     else cluster.crash('c');
     await cluster.run(5000);
   }
-  t.same(await next(), ['a', 'b', 'c'], 'nothing is kept for whoever does not read: he hears how it is now');
-  t.match(await next(), ':\n\n');
+  t.strictSame(
+    await next(),
+    ['a', 'b', 'c'],
+    'nothing is kept for whoever does not read: he hears how it is now',
+  );
+  t.matchStrict(await next(), ':\n\n');
   gateway.listeners = 1000;
   const refused = await listen();
   t.equal(refused.status, 503);
@@ -125,7 +136,7 @@ t.test('what took long is told, whichever protocol asked for it', async (t) => {
   await rig.cluster.until(client.append('c', 'x', { budgetMs: 200 }));
   await rig.ask('POST /redis', { body: '["CONFIG","SET","slowlog-log-slower-than","0"]' });
   const { entries } = (await rig.ask('GET /v1/slowlog')).json() as { entries: object[] };
-  t.match(entries, [
+  t.matchStrict(entries, [
     { command: 'POST /redis' },
     { command: 'config|set' },
     { command: 'change', key: 'c', clientName: '' },
@@ -149,10 +160,10 @@ t.test('the keys that are asked for most are told, whichever protocol asks', asy
   }
   await rig.ask('GET /v1/kv/%FF');
   const view = (await rig.ask('GET /v1/hotkeys?limit=2')).json();
-  t.match(view, { node: 'a', requestsPerSecond: Number, keys: [{ key: 'warm' }, { key: 'hot' }] });
+  t.matchStrict(view, { node: 'a', requestsPerSecond: Number, keys: [{ key: 'warm' }, { key: 'hot' }] });
   const [warm, hot] = view.keys as { share: number }[];
   t.ok(Math.abs(warm!.share - 30 / 71) < 0.02, `${warm!.share}`);
   t.ok(Math.abs(hot!.share - 20 / 71) < 0.02, `${hot!.share}`);
   const all = (await rig.ask('GET /v1/hotkeys?limit=99')).json().keys as object[];
-  t.match([all.length, all.at(-1)], [23, { keyBase64: '/w==' }]);
+  t.matchStrict([all.length, all.at(-1)], [23, { keyBase64: '/w==' }]);
 });

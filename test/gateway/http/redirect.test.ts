@@ -23,20 +23,23 @@ t.test(
       optionsOf: (name) => ({ httpAddress: `${name}:8400` }),
     });
     const { owners } = (await rig.ask('GET /v1/owners/k%2F1')).json() as { owners: { name: string }[] };
-    t.match(owners[0], { http: `${owners[0]!.name}:8400` });
+    t.matchStrict(owners[0], { http: `${owners[0]!.name}:8400` });
     const [first, second] = owners.map(({ name }) => name) as [string, string];
     const other = NODES.find((name) => name !== first)!;
     const stored = await rig.askNode(other, 'PUT /v1/kv/k%2F1?ttl=1h&redirect=307&w=3', { body: 'unused' });
-    t.match([stored.status, stored.headers.Location], [307, `http://${first}:8400/v1/kv/k%2F1?ttl=1h&w=3`]);
+    t.matchStrict(
+      [stored.status, stored.headers.Location],
+      [307, `http://${first}:8400/v1/kv/k%2F1?ttl=1h&w=3`],
+    );
     t.equal((await rig.ask('GET /v1/kv/k%2F1')).status, 404, 'nothing was stored yet');
     const [name, there] = await follow(rig, 'PUT', stored, 'value');
-    t.same([name, there.status], [first, 204]);
+    t.strictSame([name, there.status], [first, 204]);
     t.equal((await rig.askNode(first, 'GET /v1/kv/k%2F1?redirect=307')).text, 'value', 'it is here');
     const read = await rig.askNode(other, 'GET /get?key=k/1&redirect=308');
     t.equal(read.status, 308);
     t.equal((await follow(rig, 'GET', read))[1].text, 'value');
     t.equal((await rig.ask('GET /get?key=&redirect=307')).status, 400);
-    t.match((await rig.ask('GET /v1/kv/k?redirect=302')).json(), {
+    t.matchStrict((await rig.ask('GET /v1/kv/k?redirect=302')).json(), {
       status: 400,
       detail: /must be 307 or 308/,
     });

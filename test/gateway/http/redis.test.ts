@@ -79,10 +79,10 @@ t.test('commands are answered as those libraries want it', async (t) => {
   for (const [line, body, headers, status, expected] of cases) {
     const answer = await rig.ask(line, { body, headers });
     t.equal(answer.status, status, `${line} ${body}`);
-    t.match(answer.json(), expected as object);
+    t.matchStrict(answer.json(), expected as object);
   }
   t.equal((await rig.ask('GET /redis/set/a/b', { headers: { 'sec-fetch-site': 'cross-site' } })).status, 403);
   const { text } = await rig.ask('POST /redis', { body: '["CLIENT","LIST"]' });
   t.equal(text.match(/id=/g)?.length, 1, 'sessions end with their requests');
-  t.same(rig.defects, []);
+  t.strictSame(rig.defects, []);
 });

@@ -35,7 +35,7 @@ t.test('a path is taken as it came; the route that says most of it wins', async 
   ];
   for (const [method, path, summary, captures] of cases) {
     const match = router.find(method, path);
-    t.same([match.route.summary, match.captures], [summary, captures], `${method} ${path}`);
+    t.strictSame([match.route.summary, match.captures], [summary, captures], `${method} ${path}`);
   }
 });
 
@@ -101,5 +101,5 @@ t.test('random bytes in a target are refused or answered, never a defect', async
     }),
     { seed, numRuns: 500 },
   );
-  t.same(rig.defects, []);
+  t.strictSame(rig.defects, []);
 });

@@ -20,7 +20,7 @@ t.test('what programs for simpler stores do works, and meets at the same keys', 
   ];
   for (const [i, [line, body, status, text]] of steps.entries()) {
     const answer = await rig.askNode(rig.cluster.names[i % 3]!, line, { body });
-    t.same([answer.status, answer.text], [status, text], line);
+    t.strictSame([answer.status, answer.text], [status, text], line);
   }
 });
 
@@ -40,8 +40,8 @@ t.test('what is missing or absent is named', async (t) => {
     ['PUT /put', '{"key":"a","value":"b","ttl":1}', 400, /must be JSON/],
   ];
   for (const [line, body, status, detail] of cases)
-    t.match((await rig.ask(line, { body })).json(), { status, detail }, `${line} ${body}`);
-  t.same(rig.defects, []);
+    t.matchStrict((await rig.ask(line, { body })).json(), { status, detail }, `${line} ${body}`);
+  t.strictSame(rig.defects, []);
 });
 
 t.test('a node that has joined is given its weight as a server is added elsewhere', async (t) => {
@@ -60,8 +60,13 @@ t.test('a node that has joined is given its weight as a server is added elsewher
   };
   await cluster.eventually(async () => (await rig.ask('GET /v1/status')).json().move === null);
   for (let i = 0; i < 50; i++) await rig.ask(`PUT /v1/kv/${i}`, { body: 'x' });
-  t.match(await add({ url: 'http://d:8400/' }), { status: 202, name: 'd', moves: '/v1/cluster/moves' });
-  t.match(await add({ url: 'd:7400', weight: 3 }), { status: 202, name: 'd', weight: 3, epoch: Number });
+  t.matchStrict(await add({ url: 'http://d:8400/' }), { status: 202, name: 'd', moves: '/v1/cluster/moves' });
+  t.matchStrict(await add({ url: 'd:7400', weight: 3 }), {
+    status: 202,
+    name: 'd',
+    weight: 3,
+    epoch: Number,
+  });
   await cluster.eventually(async () => (await weights())[3] === 3);
   const purged = async () => {
     const texts = await Promise.all(['a', 'b', 'c'].map((name) => rig.askNode(name, 'GET /purge')));
@@ -74,6 +79,6 @@ t.test('a node that has joined is given its weight as a server is added elsewher
     [{ url: 'd:7400', wait: 1 }, 400, /must be JSON such as/],
     [{ url: 'd:7400', weight: -1 }, 400, /a weight is 0 to/],
   ];
-  for (const [body, status, detail] of refused) t.match(await add(body), { status, detail });
-  t.same(rig.defects, []);
+  for (const [body, status, detail] of refused) t.matchStrict(await add(body), { status, detail });
+  t.strictSame(rig.defects, []);
 });

@@ -169,7 +169,7 @@ t.test('what everybody changes at once is changed by each once', async (t) => {
   const sums = await cluster.until(
     Promise.all(clients.map((client) => client.lines(...Array.from({ length: 50 }, () => 'INCR n')))),
   );
-  t.same(
+  t.strictSame(
     sums
       .flat()
       .map((reply) => Number(reply.slice(1)))
@@ -178,5 +178,5 @@ t.test('what everybody changes at once is changed by each once', async (t) => {
     'each sum is told once',
   );
   const deleted = await cluster.until(Promise.all(clients.map((client) => client.run('DEL', 'n'))));
-  t.same([...deleted].sort(), [':0', ':0', ':1'], 'one of them has deleted it');
+  t.strictSame([...deleted].sort(), [':0', ':0', ':1'], 'one of them has deleted it');
 });

@@ -21,22 +21,22 @@ t.test('a line has the fields of Redis 7.2 in its order', async (t) => {
   const list = info.replace('client|info', 'client|list').replace('resp=2', 'resp=3');
   t.equal(await client.line('CLIENT LIST'), `=${list.length + 4}\r\ntxt:${list}\r\n`);
   await client.line('CLIENT NO-EVICT off');
-  t.match(await client.text('CLIENT INFO'), / flags=N /);
+  t.matchStrict(await client.text('CLIENT INFO'), / flags=N /);
   await client.line('CLIENT NO-TOUCH ON');
-  t.match(await client.text('CLIENT INFO'), / flags=T /);
+  t.matchStrict(await client.text('CLIENT INFO'), / flags=T /);
 });
 
 t.test('the list is of all, or of those asked for', async (t) => {
   const rig = new Rig();
   const [client, , third] = [rig.connect(), rig.connect(), rig.connect()];
-  t.same(ids(await client.text('CLIENT LIST')), ['1', '2', '3']);
-  t.same(ids(await client.text('CLIENT LIST ID 3 1 99')), ['3', '1']);
-  t.same(ids(await client.text('CLIENT LIST TYPE Normal')), ['1', '2', '3']);
+  t.strictSame(ids(await client.text('CLIENT LIST')), ['1', '2', '3']);
+  t.strictSame(ids(await client.text('CLIENT LIST ID 3 1 99')), ['3', '1']);
+  t.strictSame(ids(await client.text('CLIENT LIST TYPE Normal')), ['1', '2', '3']);
   for (const type of ['master', 'replica', 'slave', 'pubsub']) {
     t.equal(await client.text(`CLIENT LIST TYPE ${type}`), '', type);
   }
   third!.session.onClose();
-  t.same(ids(await client.text('CLIENT LIST')), ['1', '2'], 'without who has gone');
+  t.strictSame(ids(await client.text('CLIENT LIST')), ['1', '2'], 'without who has gone');
   t.equal(await client.line('CLIENT LIST TYPE foo'), "-ERR Unknown client type 'foo'\r\n");
   t.equal(await client.line('CLIENT LIST ID x'), '-ERR Invalid client ID\r\n');
   for (const line of ['ID', 'TYPE', 'TYPE normal x', 'foo', 'foo bar']) {
@@ -68,7 +68,7 @@ t.test('KILL ends those that all its filters hold for', async (t) => {
     clients.push(rig.connect('10.0.0.3:1'));
     t.equal(await clients[0]!.line(`CLIENT KILL ${filter}`), `:${ended.length}\r\n`, filter);
     const over = clients.flatMap(({ isOver }, i) => (isOver ? [i + 1] : []));
-    t.same(over, ended, filter);
+    t.strictSame(over, ended, filter);
   }
 });
 

@@ -42,8 +42,8 @@ t.test('GET takes names and patterns, each parameter once, and answers a map', a
   const client = new Rig().connect();
   t.equal(await client.line('CONFIG GET nothing'), '*0\r\n');
   t.equal(await client.line('CONFIG GET Port PORT port'), '*2\r\n$4\r\nPort\r\n$4\r\n7400\r\n');
-  t.match(await client.line('CONFIG GET SLOW* port'), /^\*6\r\n/);
-  t.match(await client.line('CONFIG GET [pb][oi][rn][td]'), /^\*4\r\n/);
+  t.matchStrict(await client.line('CONFIG GET SLOW* port'), /^\*6\r\n/);
+  t.matchStrict(await client.line('CONFIG GET [pb][oi][rn][td]'), /^\*4\r\n/);
   t.equal(await client.line('CONFIG GET'), "-ERR wrong number of arguments for 'config|get' command\r\n");
   await client.line('HELLO 3');
   t.equal(await client.line('CONFIG GET port'), '%1\r\n$4\r\nport\r\n$4\r\n7400\r\n');
@@ -57,7 +57,10 @@ t.test('what can be set takes effect at once', async (t) => {
     await client.line('CONFIG SET slowlog-log-slower-than -1 SLOWLOG-MAX-LEN 5 latency-monitor-threshold 7'),
     '+OK\r\n',
   );
-  t.same({ ...rig.runtimeConfig }, { slowLogSlowerThanUs: -1, slowLogEntriesMax: 5, latencyThresholdMs: 7 });
+  t.strictSame(
+    { ...rig.runtimeConfig },
+    { slowLogSlowerThanUs: -1, slowLogEntriesMax: 5, latencyThresholdMs: 7 },
+  );
   for (const [name, level] of [
     ['debug', 'debug'],
     ['verbose', 'debug'],
@@ -95,7 +98,7 @@ t.test('what cannot be set is refused in the words of Redis, and nothing is set'
     ],
   ];
   for (const [line, reply] of cases) t.equal(await client.line(`CONFIG SET ${line}`), reply, line);
-  t.same({ ...rig.runtimeConfig }, before);
+  t.strictSame({ ...rig.runtimeConfig }, before);
   t.equal(await client.line('CONFIG SET databases 1'), '+OK\r\n', 'which is so already');
   t.equal(await client.ask('CONFIG', 'SET', 'save', ''), '+OK\r\n');
 });
@@ -106,6 +109,6 @@ t.test('RESETSTAT begins the counts anew; there is no file to rewrite', async (t
   await client.line('PING');
   t.equal(await client.line('CONFIG RESETSTAT'), '+OK\r\n');
   t.equal(rig.clients.received, 0);
-  t.same([...rig.statistics.commands.keys()], ['config|resetstat'], 'it ends after it has begun');
+  t.strictSame([...rig.statistics.commands.keys()], ['config|resetstat'], 'it ends after it has begun');
   t.equal(await client.line('CONFIG REWRITE'), '-ERR The server is running without a config file\r\n');
 });

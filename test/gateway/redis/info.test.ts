@@ -29,13 +29,13 @@ async function fields(client: RigClient, sections = 'everything'): Promise<Map<s
 
 t.test('sections are those asked for, in their own order', async (t) => {
   const client = new Rig().connect();
-  t.same(titles(await client.text('INFO')), DEFAULT);
-  t.same(titles(await client.text('INFO default')), DEFAULT);
+  t.strictSame(titles(await client.text('INFO')), DEFAULT);
+  t.strictSame(titles(await client.text('INFO default')), DEFAULT);
   const all = [...DEFAULT.slice(0, 8), 'Commandstats', 'Errorstats', 'Latencystats', 'Cluster', 'Keyspace'];
-  t.same(titles(await client.text('INFO ALL')), all);
-  t.same(titles(await client.text('INFO everything server')), all);
-  t.same(titles(await client.text('INFO keyspace SERVER keyspace')), ['Server', 'Keyspace']);
-  t.same(titles(await client.text('INFO default commandstats')), [
+  t.strictSame(titles(await client.text('INFO ALL')), all);
+  t.strictSame(titles(await client.text('INFO everything server')), all);
+  t.strictSame(titles(await client.text('INFO keyspace SERVER keyspace')), ['Server', 'Keyspace']);
+  t.strictSame(titles(await client.text('INFO default commandstats')), [
     ...DEFAULT.slice(0, 8),
     'Commandstats',
     ...DEFAULT.slice(8),
@@ -94,7 +94,7 @@ t.test('commands, errors and latencies are counted in lines of their own', async
   rig.statistics.onCommand('client|list', 0, 'rejected');
   rig.statistics.onError('BUSY full');
   const info = await fields(client, 'commandstats errorstats latencystats');
-  t.same(Object.fromEntries(info), {
+  t.strictSame(Object.fromEntries(info), {
     'cmdstat_client|list': 'calls=0,usec=0,usec_per_call=0.00,rejected_calls=1,failed_calls=0',
     cmdstat_get: 'calls=2,usec=102,usec_per_call=51.00,rejected_calls=0,failed_calls=1',
     errorstat_BUSY: 'count=1',
@@ -146,7 +146,7 @@ t.test('a node that is in no cluster yet is loading, and a disk that failed is s
   const client = rig.connect();
   rig.status = { state: 'joining', storage: { state: 'failed' } };
   const info = await fields(client, 'persistence');
-  t.same(
+  t.strictSame(
     ['loading', 'loading_eta_seconds', 'aof_last_write_status'].map((name) => info.get(name)),
     ['1', '1', 'err'],
   );
@@ -160,7 +160,7 @@ t.test('INFO answers when keys cannot be counted, and counts them only where the
     counts++;
     return Promise.reject(new Error('nobody'));
   };
-  t.same(titles(await client.text('INFO')), DEFAULT);
+  t.strictSame(titles(await client.text('INFO')), DEFAULT);
   t.notOk((await fields(client, 'keyspace')).has('db0'));
   t.equal(counts, 2);
   await client.text('INFO server stats');
@@ -194,7 +194,7 @@ t.test('monitoring finds what went over the network, and how fast', async (t) =>
   const info = await fields(client);
   t.equal(info.get('total_net_output_bytes'), String(reply.length + '+PONG\r\n'.length));
   t.equal(info.get('instantaneous_output_kbps'), '9.78');
-  t.match(info.get('instantaneous_input_kbps'), /^0\.0\d$/);
+  t.matchStrict(info.get('instantaneous_input_kbps'), /^0\.0\d$/);
   await client.line('CONFIG RESETSTAT');
   t.equal((await fields(client)).get('total_net_output_bytes'), '5', 'the reply to that');
 });

@@ -27,12 +27,12 @@ t.test('COMMAND INFO has ten fields for each command, and nil for one that is un
       '~2\r\n+@slow\r\n+@connection\r\n~0\r\n~0\r\n~0\r\n',
   );
   const mset = await client.line('COMMAND INFO mset');
-  t.match(mset, /\r\n:1\r\n:-1\r\n:2\r\n/, 'first and last key, and the step');
-  t.match(mset, /\+OW\r\n\+update\r\n/);
-  t.match(mset, /lastkey\r\n:-1\r\n\$7\r\nkeystep\r\n:2\r\n/);
+  t.matchStrict(mset, /\r\n:1\r\n:-1\r\n:2\r\n/, 'first and last key, and the step');
+  t.matchStrict(mset, /\+OW\r\n\+update\r\n/);
+  t.matchStrict(mset, /lastkey\r\n:-1\r\n\$7\r\nkeystep\r\n:2\r\n/);
   const usage = await client.line('COMMAND INFO memory|usage');
-  t.match(usage, /index\r\n:2\r\n/, 'a key behind a subcommand');
-  t.match(usage, /lastkey\r\n:0\r\n/, 'told from the first key on');
+  t.matchStrict(usage, /index\r\n:2\r\n/, 'a key behind a subcommand');
+  t.matchStrict(usage, /lastkey\r\n:0\r\n/, 'told from the first key on');
 });
 
 t.test('a container lists its subcommands in full', async (t) => {
@@ -75,12 +75,12 @@ t.test('COMMAND DOCS is a map of maps, with arguments and subcommands', async (t
         '$14\r\nkey_spec_index\r\n:0\r\n%2\r\n$4\r\nname\r\n$5\r\nvalue\r\n$4\r\ntype\r\n$6\r\nstring\r\n',
     ),
   );
-  t.match(
+  t.matchStrict(
     await client.line('COMMAND DOCS memory'),
     /\$11\r\nsubcommands\r\n%2\r\n\$12\r\nmemory\|usage\r\n%5\r\n/,
   );
-  t.match(await client.line('COMMAND DOCS client|id'), /^%1\r\n\$9\r\nclient\|id\r\n%4\r\n/);
-  t.match(await client.line('COMMAND DOCS'), new RegExp(`^%${COMMANDS.commands.length}\r\n`));
+  t.matchStrict(await client.line('COMMAND DOCS client|id'), /^%1\r\n\$9\r\nclient\|id\r\n%4\r\n/);
+  t.matchStrict(await client.line('COMMAND DOCS'), new RegExp(`^%${COMMANDS.commands.length}\r\n`));
 });
 
 t.test('COMMAND LIST filters', async (t) => {
@@ -89,10 +89,10 @@ t.test('COMMAND LIST filters', async (t) => {
     (await client.line(`COMMAND LIST FILTERBY ${filter}`))
       .split('\r\n')
       .filter((line) => /^[a-z]/.test(line));
-  t.same(await names('PATTERN HEL*'), ['hello']);
-  t.same(await names('PATTERN memory*'), ['memory', 'memory|usage', 'memory|help']);
-  t.same(await names('MODULE foo'), []);
-  t.same(await names('ACLCAT foo'), []);
+  t.strictSame(await names('PATTERN HEL*'), ['hello']);
+  t.strictSame(await names('PATTERN memory*'), ['memory', 'memory|usage', 'memory|help']);
+  t.strictSame(await names('MODULE foo'), []);
+  t.strictSame(await names('ACLCAT foo'), []);
   const dangerous = await names('ACLCAT dangerous');
   for (const name of ['client|kill', 'shutdown', 'flushall', 'keys', 'info'])
     t.ok(dangerous.includes(name), name);
@@ -130,15 +130,19 @@ t.test('categories follow from flags and group', async (t) => {
     order: 'immediate',
     begin: () => {},
   };
-  t.same(categoriesOf(command), ['slow']);
-  t.same(categoriesOf({ ...command, flags: ['fast', 'write'], group: 'string' }), [
+  t.strictSame(categoriesOf(command), ['slow']);
+  t.strictSame(categoriesOf({ ...command, flags: ['fast', 'write'], group: 'string' }), [
     'write',
     'string',
     'fast',
   ]);
-  t.same(categoriesOf({ ...command, flags: ['admin'] }), ['admin', 'slow', 'dangerous']);
-  t.same(categoriesOf({ ...command, flags: ['readonly'], group: 'generic' }), ['keyspace', 'read', 'slow']);
-  t.same(categoriesOf({ ...command, group: 'connection', subcommands: [command] }), ['slow']);
+  t.strictSame(categoriesOf({ ...command, flags: ['admin'] }), ['admin', 'slow', 'dangerous']);
+  t.strictSame(categoriesOf({ ...command, flags: ['readonly'], group: 'generic' }), [
+    'keyspace',
+    'read',
+    'slow',
+  ]);
+  t.strictSame(categoriesOf({ ...command, group: 'connection', subcommands: [command] }), ['slow']);
   t.equal(new Set(CATEGORIES).size, CATEGORIES.length);
 });
 
@@ -147,11 +151,11 @@ t.test('each entry of the table is complete', async (t) => {
   const seen = new Set<string>();
   const check = (command: Command, container = ''): void => {
     const name = `${container}${command.name}`;
-    t.match(command.name, /^[a-z-]+$/, name);
+    t.matchStrict(command.name, /^[a-z-]+$/, name);
     t.notOk(seen.has(name), `${name} is there once`);
     seen.add(name);
-    t.match(command.summary, /^[A-Z].*\.$/, `the summary of ${name} is a sentence`);
-    t.match(command.since, /^\d+\.\d+\.\d+$/, name);
+    t.matchStrict(command.summary, /^[A-Z].*\.$/, `the summary of ${name} is a sentence`);
+    t.matchStrict(command.since, /^\d+\.\d+\.\d+$/, name);
     t.not(command.complexity, '', name);
     t.not(command.arity, 0, name);
     if (container !== '') t.ok(Math.abs(command.arity) >= 2, `${name} counts its container`);

@@ -96,22 +96,22 @@ t.test('values and the times at which they expire', async (t) => {
   for (const [command, reply] of cases) {
     const actual = await client.run(...command.split(' '));
     if (typeof reply === 'string') t.equal(actual, reply, command);
-    else t.match(actual, reply, command);
+    else t.matchStrict(actual, reply, command);
   }
 });
 
 t.test('a key expires, for GET and for those that count', async (t) => {
   const { cluster, client } = await setUp();
-  t.same(await client.lines('SET k v PX 500', 'SET stays v', 'GET k'), ['+OK', '+OK', '"v"']);
+  t.strictSame(await client.lines('SET k v PX 500', 'SET stays v', 'GET k'), ['+OK', '+OK', '"v"']);
   await cluster.run(600);
-  t.same(await client.lines('GET k', 'EXISTS k stays', 'TTL k', 'KEYS *', 'DEL k'), [
+  t.strictSame(await client.lines('GET k', 'EXISTS k stays', 'TTL k', 'KEYS *', 'DEL k'), [
     '$-1',
     ':1',
     ':-2',
     '["stays"]',
     ':0',
   ]);
-  t.match(await client.run('INFO', 'stats'), /expired_keys:1\b/);
+  t.matchStrict(await client.run('INFO', 'stats'), /expired_keys:1\b/);
 });
 
 t.test('SCAN returns every key once, through any nodes, at any COUNT', async (t) => {
@@ -125,21 +125,21 @@ t.test('SCAN returns every key once, through any nodes, at any COUNT', async (t)
   await setAll(cluster, client, keys);
   const sorted = [...keys].sort();
   for (const count of ['1', '10', '97', '1000', '100000']) {
-    t.same((await scanAll(clients, 'COUNT', count)).sort(), sorted, `COUNT ${count}`);
+    t.strictSame((await scanAll(clients, 'COUNT', count)).sort(), sorted, `COUNT ${count}`);
   }
   const users = sorted.filter((key) => key.startsWith('user:'));
-  t.same((await scanAll(clients, 'MATCH', 'user:*')).sort(), users);
-  t.same(
+  t.strictSame((await scanAll(clients, 'MATCH', 'user:*')).sort(), users);
+  t.strictSame(
     (await scanAll(clients, 'MATCH', '*[05]', 'TYPE', 'STRING')).sort(),
     sorted.filter((key) => /[05]$/.test(key)),
   );
-  t.same(await scanAll(clients, 'TYPE', 'hash'), []);
-  t.same((JSON.parse(await client.run('KEYS', 'user:*')) as string[]).sort(), users);
-  t.same((JSON.parse(await client.run('KEYS', 'user:3')) as string[]).sort(), ['user:3']);
+  t.strictSame(await scanAll(clients, 'TYPE', 'hash'), []);
+  t.strictSame((JSON.parse(await client.run('KEYS', 'user:*')) as string[]).sort(), users);
+  t.strictSame((JSON.parse(await client.run('KEYS', 'user:3')) as string[]).sort(), ['user:3']);
   const random = new Set<string>();
   for (let i = 0; i < 20; i++) random.add(await client.run('RANDOMKEY'));
   t.ok(random.size > 5 && [...random].every((key) => keys.includes(JSON.parse(key))));
-  t.same(
+  t.strictSame(
     await client.lines(
       'SCAN x',
       'SCAN 0 COUNT 0',
@@ -172,7 +172,7 @@ t.test('a slot with very many keys is cut, and still every key comes once', asyn
   await setAll(cluster, client, [...keys, 'one', 'two', 'three']);
   const page = await scanPage(client, String(77 * 2 ** 40));
   t.equal(page.keys.length, 1000);
-  t.same((await scanAll([client])).sort(), [...keys, 'one', 'two', 'three'].sort());
+  t.strictSame((await scanAll([client])).sort(), [...keys, 'one', 'two', 'three'].sort());
 });
 
 t.test('FLUSHALL deletes every key', async (t) => {
@@ -184,7 +184,7 @@ t.test('FLUSHALL deletes every key', async (t) => {
   );
   t.equal(await client.run('FLUSHALL', 'NOW'), '-ERR syntax error');
   t.equal(await client.run('FLUSHALL', 'ASYNC'), '+OK');
-  t.same(await client.lines('KEYS *', 'RANDOMKEY', 'EXISTS key-1 key-2'), ['[]', '$-1', ':0']);
+  t.strictSame(await client.lines('KEYS *', 'RANDOMKEY', 'EXISTS key-1 key-2'), ['[]', '$-1', ':0']);
   t.equal(await client.run('FLUSHDB'), '+OK');
 });
 
@@ -200,20 +200,20 @@ t.test(
     }
     for (const name of ['b', 'c']) await cluster.until(cluster.start(name));
     await cluster.linked();
-    t.match(await client.run('GET', 'one'), /^-/);
-    t.same((JSON.parse(await client.run('KEYS', '*')) as string[]).toSorted(), ['one', 'sound', 'two']);
+    t.matchStrict(await client.run('GET', 'one'), /^-/);
+    t.strictSame((JSON.parse(await client.run('KEYS', '*')) as string[]).toSorted(), ['one', 'sound', 'two']);
     t.equal(await client.run('DEL', 'one'), ':1');
     t.equal(await client.run('GET', 'one'), '$-1');
     t.equal(await client.run('FLUSHALL'), '+OK');
-    t.same(await client.lines('KEYS *', 'GET two'), ['[]', '$-1']);
+    t.strictSame(await client.lines('KEYS *', 'GET two'), ['[]', '$-1']);
   },
 );
 
 t.test('QUORAL shows what Redis does not have', async (t) => {
   const { client } = await setUp();
-  t.match(await client.run('QUORAL', 'OWNERS', 'k'), /"slot", :\d+.*"hash".*"owners".*"name", "[abc]"/);
-  t.match(await client.run('QUORAL', 'STATUS'), /"name", "a".*"state", "serving"/);
-  t.same(
+  t.matchStrict(await client.run('QUORAL', 'OWNERS', 'k'), /"slot", :\d+.*"hash".*"owners".*"name", "[abc]"/);
+  t.matchStrict(await client.run('QUORAL', 'STATUS'), /"name", "a".*"state", "serving"/);
+  t.strictSame(
     await client.lines(
       'QUORAL LEVEL',
       'QUORAL LEVEL 1 3',
@@ -229,12 +229,15 @@ t.test('QUORAL shows what Redis does not have', async (t) => {
       '-ERR a quorum is a number of replicas from 1 to 7, or 0 for the default of the cluster',
     ],
   );
-  t.same(await client.lines('QUORAL SET k v EX 100 W 2', 'TTL k', 'QUORAL SET k v W', 'QUORAL GET k 2'), [
-    '+OK',
-    ':100',
-    "-ERR wrong number of arguments for 'quoral|set' command",
-    "-ERR wrong number of arguments for 'quoral|get' command",
-  ]);
+  t.strictSame(
+    await client.lines('QUORAL SET k v EX 100 W 2', 'TTL k', 'QUORAL SET k v W', 'QUORAL GET k 2'),
+    [
+      '+OK',
+      ':100',
+      "-ERR wrong number of arguments for 'quoral|set' command",
+      "-ERR wrong number of arguments for 'quoral|get' command",
+    ],
+  );
 });
 
 function wallMs(cluster: Cluster): number {
@@ -254,9 +257,9 @@ t.test('a command on several keys that has done a part says that it may have hap
   for (const name of ['d', 'e']) cluster.crash(name);
   await cluster.run(20);
   const partly = /^-QUORUM_UNAVAILABLE .*\(1 of 2 keys done\); it may have happened$/;
-  t.match(await client.run('DEL', kept, lost), partly);
+  t.matchStrict(await client.run('DEL', kept, lost), partly);
   t.equal(await client.run('GET', kept), '$-1', 'one key is gone');
-  t.match(await client.run('MSET', kept, 'v', lost, 'v'), partly);
+  t.matchStrict(await client.run('MSET', kept, 'v', lost, 'v'), partly);
   t.equal(await client.run('GET', kept), '"v"', 'one key is set');
   t.notMatch(await client.run('DEL', 'none', lost), /may have happened/, 'nothing was there to delete');
 });

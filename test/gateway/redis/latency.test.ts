@@ -23,7 +23,7 @@ t.test('a bucket holds what is over half its bound, and up to it', async (t) => 
   for (const [ms, boundUs] of cases) {
     const histogram = new LatencyHistogram();
     histogram.record(ms);
-    t.same(histogram.cumulative(), [[boundUs, 1]], `${ms} ms`);
+    t.strictSame(histogram.cumulative(), [[boundUs, 1]], `${ms} ms`);
   }
 });
 
@@ -34,12 +34,12 @@ t.test('counts add up, and percentiles are the bounds of their buckets', async (
   histogram.record(3);
   histogram.record(50);
   t.equal(histogram.total, 100);
-  t.same(histogram.cumulative(), [
+  t.strictSame(histogram.cumulative(), [
     [16, 98],
     [4096, 99],
     [65536, 100],
   ]);
-  t.same(
+  t.strictSame(
     [50, 98, 98.5, 99, 99.9].map((percent) => histogram.percentileUs(percent)),
     [16, 16, 4096, 4096, 65536],
   );
@@ -60,7 +60,7 @@ t.test('a second has one sample, the longest; the worst is remembered', async (t
   monitor.add('command', 20.2, 1500);
   monitor.add('command', 7, 1999);
   monitor.add('command', 3, 2000);
-  t.same(monitor.find('command'), {
+  t.strictSame(monitor.find('command'), {
     name: 'command',
     samples: [
       { unixSeconds: 1, ms: 20 },
@@ -91,15 +91,18 @@ t.test('LATENCY answers in the shapes of Redis', async (t) => {
   t.equal(await client.line('LATENCY HISTORY command'), '*2\r\n*2\r\n:7\r\n:5\r\n*2\r\n:8\r\n:3\r\n');
   const [title, ...bars] = (await client.text('LATENCY GRAPH command')).trimEnd().split('\n');
   t.equal(title, 'command: the last 2, 5 ms at most ever');
-  t.same(
+  t.strictSame(
     bars.map((bar) => bar.replace(/^.* ago /, '')),
     [`${'#'.repeat(40)} 5 ms`, `${'#'.repeat(24).padEnd(40)} 3 ms`],
   );
-  t.match(await client.text('LATENCY DOCTOR'), /^command: 2 samples, 4\.0 ms on average, 5 ms at most\./);
+  t.matchStrict(
+    await client.text('LATENCY DOCTOR'),
+    /^command: 2 samples, 4\.0 ms on average, 5 ms at most\./,
+  );
   t.equal(await client.line('LATENCY RESET command nothing'), ':1\r\n');
   t.equal(await client.line('LATENCY RESET'), ':1\r\n', 'the other one');
   t.equal(await client.line('LATENCY LATEST'), '*0\r\n');
-  t.match(await client.text('LATENCY DOCTOR'), /latency-monitor-threshold/);
+  t.matchStrict(await client.text('LATENCY DOCTOR'), /latency-monitor-threshold/);
 });
 
 t.test('commands over the threshold are samples, fast ones by themselves', async (t) => {
@@ -109,7 +112,7 @@ t.test('commands over the threshold are samples, fast ones by themselves', async
   client.send('DEBUG', 'SLEEP', '0.005');
   await rig.clock.advanceAsync(5);
   await client.line('PING');
-  t.same(
+  t.strictSame(
     rig.latency.events().map(({ name }) => name),
     ['command'],
   );
@@ -136,5 +139,5 @@ t.test('LATENCY HISTOGRAM is of commands that were called, and of all within a c
     await client.line('LATENCY HISTOGRAM client|id'),
     '%1\r\n$9\r\nclient|id\r\n%2\r\n$5\r\ncalls\r\n:1\r\n$14\r\nhistogram_usec\r\n%1\r\n:1\r\n:1\r\n',
   );
-  t.match(await client.line('LATENCY HISTOGRAM client'), /^%2\r\n/);
+  t.matchStrict(await client.line('LATENCY HISTOGRAM client'), /^%2\r\n/);
 });

@@ -15,7 +15,7 @@ t.test('a command is not refused for its own load', async (t) => {
   const client = await RespClient.connect(cluster, 'a');
   t.equal(await client.run('MSET', ...KEYS.flatMap((key) => [key, 'v'])), '+OK');
   t.equal(await client.run('EXISTS', ...KEYS), ':40');
-  t.match(await client.run('MGET', ...KEYS), /^\["v"(, "v"){39}\]$/);
+  t.matchStrict(await client.run('MGET', ...KEYS), /^\["v"(, "v"){39}\]$/);
   t.equal(await client.run('DEL', ...KEYS), ':40');
 });
 

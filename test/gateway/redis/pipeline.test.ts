@@ -56,7 +56,7 @@ t.test('a pipeline is answered as if its commands ran one by one, however it is 
       await cluster.run(random.below(3));
     }
     await cluster.eventually(() => client.replies.length === commands.length);
-    t.same(
+    t.strictSame(
       client.replies,
       commands.map(({ reply }) => reply),
       `seed ${seed}`,
@@ -94,7 +94,7 @@ t.test('an HTTP request closes the connection before anything runs', async (t) =
     const client = await RespClient.connect(cluster, 'a');
     client.send(request);
     await cluster.eventually(() => client.isClosed);
-    t.same(client.replies, [], request.slice(0, 12));
+    t.strictSame(client.replies, [], request.slice(0, 12));
   }
   t.equal(brief(await cluster.until(cluster.client('a').get('k'))), 'absent');
 });
@@ -108,7 +108,7 @@ t.test('after QUIT or a protocol error nothing runs, and what was asked before i
     const client = await RespClient.connect(cluster, 'a');
     client.send(`SET k before\r\n${end}SET k after\r\n`);
     await cluster.eventually(() => client.isClosed);
-    t.same(client.replies, ['+OK', last]);
+    t.strictSame(client.replies, ['+OK', last]);
     t.equal(brief(await cluster.until(cluster.client('a').get('k'))), 'before');
   }
 });
@@ -118,14 +118,17 @@ t.test('unknown commands and wrong arguments are answered in turn, and the conne
   const client = await RespClient.connect(cluster, 'a');
   t.equal(await client.run('SET', '', 'v'), '-ERR a key has 1 to 8192 bytes, this one has 0');
   t.equal(await client.run('GET', 'x'.repeat(8193)), '-ERR a key has 1 to 8192 bytes, this one has 8193');
-  t.same(await client.lines('GET', 'GET a b', 'LPUSH k', 'SET k v NX XX', 'SET k v EX 0', 'SET k v EX abc'), [
-    "-ERR wrong number of arguments for 'get' command",
-    "-ERR wrong number of arguments for 'get' command",
-    "-ERR unknown command 'LPUSH', with args beginning with: 'k' ",
-    '-ERR syntax error',
-    "-ERR invalid expire time in 'set' command",
-    '-ERR value is not an integer or out of range',
-  ]);
+  t.strictSame(
+    await client.lines('GET', 'GET a b', 'LPUSH k', 'SET k v NX XX', 'SET k v EX 0', 'SET k v EX abc'),
+    [
+      "-ERR wrong number of arguments for 'get' command",
+      "-ERR wrong number of arguments for 'get' command",
+      "-ERR unknown command 'LPUSH', with args beginning with: 'k' ",
+      '-ERR syntax error',
+      "-ERR invalid expire time in 'set' command",
+      '-ERR value is not an integer or out of range',
+    ],
+  );
   t.equal(await client.run('GET', 'k'), '$-1', 'none of them did anything');
 });
 
@@ -155,15 +158,15 @@ t.test('without a quorum the error says so, and whether it may have happened', a
   cluster.crash('b');
   cluster.crash('c');
   await cluster.run(20);
-  t.match(await client.run('SET', 'k', 'v'), /^-QUORUM_UNAVAILABLE .*"k"/);
-  t.match(await client.run('GET', 'k'), /^-QUORUM_UNAVAILABLE /);
+  t.matchStrict(await client.run('SET', 'k', 'v'), /^-QUORUM_UNAVAILABLE .*"k"/);
+  t.matchStrict(await client.run('GET', 'k'), /^-QUORUM_UNAVAILABLE /);
   t.equal(await client.run('QUORAL', 'LEVEL', '1', '1'), '+OK');
   t.equal(await client.run('SET', 'k', 'v'), '+OK');
   t.equal(await client.run('GET', 'k'), '"v"');
   t.equal(await client.run('QUORAL', 'LEVEL', '0', '0'), '+OK');
   t.equal(await client.run('QUORAL', 'GET', 'k', 'R', '1'), '"v"');
   t.equal(await client.run('QUORAL', 'SET', 'k', 'w', 'W', '1'), '+OK');
-  t.match(await client.run('QUORAL', 'GET', 'k', 'R', '2'), /^-QUORUM_UNAVAILABLE /);
+  t.matchStrict(await client.run('QUORAL', 'GET', 'k', 'R', '2'), /^-QUORUM_UNAVAILABLE /);
 });
 
 t.test('a pipeline waits for itself: however slow the cluster is, none of it is refused', async (t) => {
@@ -172,5 +175,5 @@ t.test('a pipeline waits for itself: however slow the cluster is, none of it is 
   const commands = Array.from({ length: 3000 }, (_, i) => encodeCommand(['SET', `slow:${i}`, `${i}`]));
   client.send(Buffer.concat(commands));
   await cluster.eventually(() => client.replies.length === commands.length);
-  t.same(new Set(client.replies), new Set(['+OK']));
+  t.strictSame(new Set(client.replies), new Set(['+OK']));
 });

@@ -14,7 +14,7 @@ t.test('DBSIZE is what the cluster counts, or why it cannot', async (t) => {
   const client = rig.connect();
   t.equal(await client.line('DBSIZE'), ':3\r\n');
   rig.countKeys = () => Promise.reject(new Error('nobody is there'));
-  t.match(await client.line('DBSIZE'), /^-INTERNAL nobody is there/);
+  t.matchStrict(await client.line('DBSIZE'), /^-INTERNAL nobody is there/);
 });
 
 t.test('DEBUG SLEEP holds up its own connection only', async (t) => {

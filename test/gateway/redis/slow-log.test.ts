@@ -36,22 +36,22 @@ t.test('the newest are kept, and given first', async (t) => {
   config.slowLogEntriesMax = 3;
   for (const name of ['a', 'b', 'c', 'd', 'e']) log.add(slow(name));
   const shown = (count: number) => log.latest(count).map(({ id, command }) => `${id} ${command}`);
-  t.same(shown(10), ['4 e', '3 d', '2 c']);
-  t.same(shown(2), ['4 e', '3 d']);
-  t.same(shown(0), []);
+  t.strictSame(shown(10), ['4 e', '3 d', '2 c']);
+  t.strictSame(shown(2), ['4 e', '3 d']);
+  t.strictSame(shown(0), []);
   config.slowLogEntriesMax = 1;
   log.add(slow('f'));
-  t.same(shown(10), ['5 f'], 'a limit that is lower takes effect with the next entry');
+  t.strictSame(shown(10), ['5 f'], 'a limit that is lower takes effect with the next entry');
   log.clear();
   log.add(slow('g'));
-  t.same(shown(10), ['6 g'], 'ids are never used again');
+  t.strictSame(shown(10), ['6 g'], 'ids are never used again');
 });
 
 t.test('under overload it takes so many in a second, and goes on with the next', async (t) => {
   const { log } = setUp();
   const taken = (nowMs: number) =>
     Array.from({ length: PER_SECOND_MAX + 5 }, () => log.hasRoom(nowMs)).filter(Boolean).length;
-  t.same(
+  t.strictSame(
     [taken(0), taken(999), taken(1000), taken(9000)],
     [PER_SECOND_MAX, 0, PER_SECOND_MAX, PER_SECOND_MAX],
   );
@@ -74,8 +74,8 @@ t.test('SLOWLOG shows entries in the shape of Redis', async (t) => {
       '*6\r\n:1\r\n:5\r\n:12346\r\n*2\r\n$3\r\nget\r\n$1\r\nk\r\n$3\r\na:1\r\n$0\r\n\r\n' +
       '*6\r\n:0\r\n:5\r\n:12346\r\n*2\r\n$6\r\nclient\r\n$4\r\nlist\r\n$3\r\na:1\r\n$3\r\nbob\r\n',
   );
-  t.match(await client.line('SLOWLOG GET 1'), /^\*1\r\n/);
-  t.match(await client.line('SLOWLOG GET -1'), /^\*2\r\n/);
+  t.matchStrict(await client.line('SLOWLOG GET 1'), /^\*1\r\n/);
+  t.matchStrict(await client.line('SLOWLOG GET -1'), /^\*2\r\n/);
   t.equal(await client.line('SLOWLOG GET 0'), '*0\r\n');
   t.equal(await client.line('SLOWLOG LEN'), ':2\r\n');
   for (const count of ['-2', 'x', '99999999999999999999']) {
@@ -93,8 +93,8 @@ t.test('entries beyond ten are shown when they are asked for', async (t) => {
   const rig = new Rig();
   const client = rig.connect();
   for (let i = 0; i < 20; i++) rig.slowLog.add(slow('get'));
-  t.match(await client.line('SLOWLOG GET'), /^\*10\r\n/);
-  t.match(await client.line('SLOWLOG GET 15'), /^\*15\r\n/);
+  t.matchStrict(await client.line('SLOWLOG GET'), /^\*10\r\n/);
+  t.matchStrict(await client.line('SLOWLOG GET 15'), /^\*15\r\n/);
 });
 
 t.test('a command that waits long enough is in the log', async (t) => {
@@ -104,6 +104,6 @@ t.test('a command that waits long enough is in the log', async (t) => {
   await rig.clock.advanceAsync(20);
   await client.line('PING');
   const [entry, ...others] = rig.slowLog.latest(10);
-  t.match(entry, { command: 'debug', address: '10.0.0.9:1234', elapsedMs: 20 });
-  t.same(others, []);
+  t.matchStrict(entry, { command: 'debug', address: '10.0.0.9:1234', elapsedMs: 20 });
+  t.strictSame(others, []);
 });

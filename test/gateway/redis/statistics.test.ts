@@ -9,7 +9,7 @@ t.test('commands are counted by how they ended', async (t) => {
   statistics.onCommand('get', 0, 'rejected');
   statistics.onCommand('set', 1, 'done');
   const { latency, ...counts } = statistics.commands.get('get')!;
-  t.same(counts, { calls: 2, elapsedMs: 5, failed: 1, rejected: 1 });
+  t.strictSame(counts, { calls: 2, elapsedMs: 5, failed: 1, rejected: 1 });
   t.equal(latency.total, 2, 'what was refused took no time');
   t.equal(statistics.commandsProcessed, 4);
 });
@@ -17,7 +17,7 @@ t.test('commands are counted by how they ended', async (t) => {
 t.test('errors are counted by their code, and not without end', async (t) => {
   const statistics = new Statistics();
   for (const text of ['ERR syntax error', 'ERR other', 'NOPROTO', 'BUSY full']) statistics.onError(text);
-  t.same(Object.fromEntries(statistics.errors), { ERR: 2, NOPROTO: 1, BUSY: 1 });
+  t.strictSame(Object.fromEntries(statistics.errors), { ERR: 2, NOPROTO: 1, BUSY: 1 });
   for (let i = 0; i < 1000; i++) statistics.onError(`X${i} text`);
   statistics.onError('ERR again');
   t.equal(statistics.errors.size, 128);
@@ -40,6 +40,6 @@ t.test('after a reset everything begins at 0', async (t) => {
   statistics.onError('ERR no');
   statistics.inputBytes = 5;
   statistics.reset();
-  t.match(statistics, { commandsProcessed: 0, inputBytes: 0, errorReplies: 0 });
-  t.same([statistics.commands.size, statistics.errors.size], [0, 0]);
+  t.matchStrict(statistics, { commandsProcessed: 0, inputBytes: 0, errorReplies: 0 });
+  t.strictSame([statistics.commands.size, statistics.errors.size], [0, 0]);
 });

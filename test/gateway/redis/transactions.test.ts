@@ -173,7 +173,7 @@ t.test('every command on a key can be in a transaction on that key', async (t) =
     await client.run('MULTI');
     t.equal(await client.run(...words, ...others), '+QUEUED', words.join(' '));
     await client.run('INCR', '1');
-    t.match(await client.run('EXEC'), /^\[(?!.*several steps).*\]$/, words.join(' '));
+    t.matchStrict(await client.run('EXEC'), /^\[(?!.*several steps).*\]$/, words.join(' '));
     await client.run('DEL', '1');
   }
 });
@@ -198,7 +198,7 @@ t.test('nobody comes between the commands of a transaction', async (t) => {
     }
   };
   await cluster.until(Promise.all(clients.map(count)));
-  t.same(
+  t.strictSame(
     firsts.sort((a, b) => a - b),
     Array.from({ length: 150 }, (_, i) => 2 * i + 1),
   );
@@ -278,7 +278,7 @@ t.test('a pipeline goes on after EXEC, and a closed connection leaves nothing', 
   const lines = [...words, 'MULTI', 'INCR k', 'EXEC', 'INCR k', 'GET k'];
   client.send(Buffer.concat(lines.map((line) => encodeCommand(line.split(' ')))));
   await cluster.eventually(() => client.replies.length === lines.length);
-  t.same(client.replies.slice(1), [
+  t.strictSame(client.replies.slice(1), [
     ...['+OK', '+OK', '+OK', '_', '+OK', '+QUEUED', '+QUEUED', '+OK', '+OK', '+QUEUED'],
     ...['[:2]', ':3', '"3"'],
   ]);
@@ -292,13 +292,13 @@ t.test('what CLIENT LIST says of it, and how much it may hold', async (t) => {
   const cluster = await Cluster.formed();
   const client = await RespClient.connect(cluster, cluster.names[0]!);
   const other = await RespClient.connect(cluster, cluster.names[0]!);
-  t.match(await other.run('CLIENT', 'LIST'), /flags=N .* multi=-1 /);
+  t.matchStrict(await other.run('CLIENT', 'LIST'), /flags=N .* multi=-1 /);
   await client.lines('MULTI', 'GET k');
-  t.match(await other.run('CLIENT', 'LIST'), /flags=x .* multi=1 .* multi-mem=[1-9]/);
+  t.matchStrict(await other.run('CLIENT', 'LIST'), /flags=x .* multi=1 .* multi-mem=[1-9]/);
   const value = Buffer.alloc(15 * 1024 * 1024);
   for (let i = 0; i < 4; i++) t.equal(await client.run('SET', 'k', value), '+QUEUED');
-  t.match(await client.run('SET', 'k', value), /^-ERR a transaction is over the limit of \d+ bytes/);
-  t.match(await other.run('CLIENT', 'LIST'), /flags=x .* multi=0 .* multi-mem=0 /);
+  t.matchStrict(await client.run('SET', 'k', value), /^-ERR a transaction is over the limit of \d+ bytes/);
+  t.matchStrict(await other.run('CLIENT', 'LIST'), /flags=x .* multi=0 .* multi-mem=0 /);
   t.equal(await client.run('EXEC'), ABORTED);
   t.equal(await client.run('GET', 'k'), '$-1');
 });

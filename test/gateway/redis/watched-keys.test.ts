@@ -15,11 +15,11 @@ t.test('keys are not watched without end, and EXEC does nothing where one is not
       problem = error.message;
     });
   }
-  t.match(problem, /^ERR the keys that are watched take more than \d+ bytes; send UNWATCH/);
+  t.matchStrict(problem, /^ERR the keys that are watched take more than \d+ bytes; send UNWATCH/);
   await t.rejects(watch(keys));
   const { watched } = transaction.end();
   t.equal(watched.size, keys, 'what is refused then is not kept');
-  t.same([...watched.values()].at(-1), undefined, 'it counts as changed');
+  t.strictSame([...watched.values()].at(-1), undefined, 'it counts as changed');
   await watch(0);
   t.equal(transaction.end().watched.size, 1, 'a new transaction begins anew');
 });

@@ -57,9 +57,9 @@ t.test('equal replicas: one question, and nothing is moved', async (t) => {
   for (const key of keysOf(200)) for (const side of [here, there]) side.put(key, 5);
   await settle();
   const result = await here.exchange(there);
-  t.same(there.asked, ['TREE_DIGEST']);
+  t.strictSame(there.asked, ['TREE_DIGEST']);
   t.ok(result.bytesMoved < 100);
-  t.match(result, { slotsCompared: 4096, slotsDiffering: 0, keysFetched: 0, keysSent: 0 });
+  t.matchStrict(result, { slotsCompared: 4096, slotsDiffering: 0, keysFetched: 0, keysSent: 0 });
   t.equal(result.completed.length, 4096);
 });
 
@@ -70,11 +70,11 @@ t.test('only what differs is moved, and a second exchange moves nothing', async 
   for (const key of keys.slice(0, 20)) there.put(key, 6);
   for (const key of keys.slice(20, 50)) here.put(key, 7);
   await settle();
-  t.match(await here.exchange(there), { keysFetched: 20, keysSent: 30, doubtful: [], failed: [] });
-  t.same(here.times(keys), there.times(keys));
+  t.matchStrict(await here.exchange(there), { keysFetched: 20, keysSent: 30, doubtful: [], failed: [] });
+  t.strictSame(here.times(keys), there.times(keys));
   there.asked = [];
-  t.match(await here.exchange(there), { keysFetched: 0, keysSent: 0, slotsDiffering: 0 });
-  t.same(there.asked, ['TREE_DIGEST']);
+  t.matchStrict(await here.exchange(there), { keysFetched: 0, keysSent: 0, slotsDiffering: 0 });
+  t.strictSame(there.asked, ['TREE_DIGEST']);
 });
 
 t.test('two that help a third at the same time from different ends do not do the same work', async (t) => {
@@ -93,7 +93,7 @@ t.test('two that help a third at the same time from different ends do not do the
   const sent = results!.reduce((sum, { keysSent }) => sum + keysSent, 0);
   t.ok(sent >= 4000 && sent < 4400, `${sent} keys sent`);
   for (const { completed } of results!) t.equal(completed.length, 4096);
-  t.same(behind.times(keys), helpers[0]!.times(keys));
+  t.strictSame(behind.times(keys), helpers[0]!.times(keys));
 });
 
 t.test('one direction only', async (t) => {
@@ -106,9 +106,9 @@ t.test('one direction only', async (t) => {
     there.put('theirs', 5);
     await settle();
     const result = await here.exchange(there, { direction });
-    t.match(result, { keysFetched: fetched, keysSent: sent }, direction);
-    t.same(here.times(['mine', 'theirs']), [5, fetched === 1 ? 5 : 0], direction);
-    t.same(there.times(['mine', 'theirs']), [sent === 1 ? 5 : 0, 5], direction);
+    t.matchStrict(result, { keysFetched: fetched, keysSent: sent }, direction);
+    t.strictSame(here.times(['mine', 'theirs']), [5, fetched === 1 ? 5 : 0], direction);
+    t.strictSame(there.times(['mine', 'theirs']), [sent === 1 ? 5 : 0, 5], direction);
     t.ok(result.completed.includes(slotOfKey('mine')) && result.completed.includes(slotOfKey('theirs')));
   }
 });
@@ -121,11 +121,11 @@ t.test('slots without a tree are skipped, or listed when that is asked for', asy
     const slot = slotOfKey('k');
     (isOurs ? here : there).trees.forget(slot);
     const skipped = await here.exchange(there);
-    t.match(skipped, { slotsUnbuilt: 1, keysFetched: 0 });
+    t.matchStrict(skipped, { slotsUnbuilt: 1, keysFetched: 0 });
     t.notOk(skipped.completed.includes(slot));
     t.equal(skipped.completed.length, 4095);
     const listed = await here.exchange(there, { unbuilt: 'list', direction: 'pull' }, [slot]);
-    t.match(listed, { slotsUnbuilt: 0, keysFetched: 1, completed: [slot] });
+    t.matchStrict(listed, { slotsUnbuilt: 0, keysFetched: 1, completed: [slot] });
   }
 });
 
@@ -137,9 +137,9 @@ t.test('many keys come page by page, on either side', async (t) => {
     await settle();
     await settle();
     const result = await here.exchange(there, {}, ALL_SLOTS, { recordsPerSecond: 1e6, bytesPerSecond: 1e9 });
-    t.match(result, isOurs ? { keysSent: 2600 } : { keysFetched: 2600 });
+    t.matchStrict(result, isOurs ? { keysSent: 2600 } : { keysFetched: 2600 });
     t.equal(result.completed.length, 4096);
-    t.same(here.times(keys), there.times(keys));
+    t.strictSame(here.times(keys), there.times(keys));
   }
 });
 
@@ -151,8 +151,8 @@ t.test('many keys of few slots take several lists, on either side', async (t) =>
     for (const key of keys) (isOurs ? here : there).put(key, 5);
     await settle();
     const result = await here.exchange(there, {}, ALL_SLOTS, { recordsPerSecond: 1e6, bytesPerSecond: 1e9 });
-    t.match(result, isOurs ? { keysSent: keys.length } : { keysFetched: keys.length });
-    t.same(here.times(keys), there.times(keys));
+    t.matchStrict(result, isOurs ? { keysSent: keys.length } : { keysFetched: keys.length });
+    t.strictSame(here.times(keys), there.times(keys));
     t.equal(there.asked.filter((type) => type === 'TREE_KEYS').length, isOurs ? 1 : 2);
   }
 });
@@ -164,7 +164,7 @@ t.test('large records come one by one', async (t) => {
   here.put('ours', 5, large);
   await settle();
   const fast = { recordsPerSecond: 1e6, bytesPerSecond: 1e9 };
-  t.match(await here.exchange(there, {}, ALL_SLOTS, fast), { keysFetched: 4, keysSent: 1 });
+  t.matchStrict(await here.exchange(there, {}, ALL_SLOTS, fast), { keysFetched: 4, keysSent: 1 });
   t.equal(there.asked.filter((type) => type === 'RECORDS').length, 4);
 });
 
@@ -181,7 +181,7 @@ t.test('slots of which there is nothing here are taken whole: no key is asked fo
   const fast = { recordsPerSecond: 1e6, bytesPerSecond: 1e9 };
   const result = await here.exchange(there, { direction: 'pull', takesWhole: true }, ALL_SLOTS, fast);
   t.equal(result.completed.length, 4096);
-  t.same(here.times([...keys, 'gone']), [7, ...there.times([...keys, 'gone']).slice(1)]);
+  t.strictSame(here.times([...keys, 'gone']), [7, ...there.times([...keys, 'gone']).slice(1)]);
   const others = keys.filter((key) => key !== first && slotOfKey(key) === slotOfKey(first!));
   t.equal(there.asked.filter((type) => type === 'RECORDS').length, others.length === 0 ? 0 : 1);
 });
@@ -200,7 +200,7 @@ t.test('whole slots come in pieces that fit into a frame, a large record alone',
   };
   const fast = { recordsPerSecond: 1e6, bytesPerSecond: 1e9 };
   await here.exchange(there, { direction: 'pull', takesWhole: true }, ALL_SLOTS, fast);
-  t.same(here.times(keys), [5, 5, 5, 5, 5]);
+  t.strictSame(here.times(keys), [5, 5, 5, 5, 5]);
   t.ok(longest < 3_000_100, `${longest} B`);
 });
 
@@ -243,8 +243,8 @@ t.test('writes under way differ for an instant only', async (t) => {
   await here.clock.advanceAsync(20);
   there.put('k', 5);
   const result = await exchanging;
-  t.match(result, { slotsDiffering: 0, keysSent: 0 });
-  t.same(there.asked, ['TREE_DIGEST', 'TREE_DIGEST']);
+  t.matchStrict(result, { slotsDiffering: 0, keysSent: 0 });
+  t.strictSame(there.asked, ['TREE_DIGEST', 'TREE_DIGEST']);
 });
 
 t.test('a corrupt record here or there: the slot is not completed, and whoever has it is told', async (t) => {
@@ -261,7 +261,7 @@ t.test('a corrupt record here or there: the slot is not completed, and whoever h
       const result = await here.exchange(there, { direction });
       t.notOk(result.completed.includes(slot), `${direction}, ${damaged.name}`);
       t.ok(result.completed.includes(slotOfKey('newer')));
-      t.same([...new Set(damaged.corrupt)], ['k']);
+      t.strictSame([...new Set(damaged.corrupt)], ['k']);
       t.notOk(damaged.trees.isBuilt(slot), 'it takes part again when it is mended');
       t.equal(result.keysFetched, 0);
     }
@@ -277,9 +277,9 @@ t.test('a record that the peer has nothing for is dead up to the time that is gi
     await settle();
     const result = await here.exchange(there, { direction, deadUpTo });
     await settle();
-    t.same(here.times(['dead', 'new']), [0, 11], direction);
-    t.same(there.times(['dead', 'new']), [0, direction === 'pull' ? 0 : 11], direction);
-    t.same(result.failed, []);
+    t.strictSame(here.times(['dead', 'new']), [0, 11], direction);
+    t.strictSame(there.times(['dead', 'new']), [0, direction === 'pull' ? 0 : 11], direction);
+    t.strictSame(result.failed, []);
   }
 });
 
@@ -291,7 +291,7 @@ t.test('a record whose twin is damaged there is not taken for dead', async (t) =
   there.flip('k');
   await here.exchange(there, { deadUpTo: new Map([[slotOfKey('k'), 10]]) });
   await settle();
-  t.same(here.times(['k']), [5]);
+  t.strictSame(here.times(['k']), [5]);
 });
 
 t.test('a tree that is wrong is noticed: it differs, and no key does', async (t) => {
@@ -302,7 +302,7 @@ t.test('a tree that is wrong is noticed: it differs, and no key does', async (t)
   here.trees.beginBuilding(slot);
   here.trees.finishBuilding(slot);
   const result = await here.exchange(there);
-  t.match(result, { slotsDiffering: 1, keysFetched: 0, keysSent: 0, doubtful: [slot] });
+  t.matchStrict(result, { slotsDiffering: 1, keysFetched: 0, keysSent: 0, doubtful: [slot] });
   t.ok(result.completed.includes(slot), 'the keys were compared all the same');
 });
 
@@ -316,8 +316,8 @@ t.test('nothing is completed on the strength of what is only queued', async (t) 
   await here.clock.advanceAsync(100);
   here.disk.failure = 'no space left on device';
   const result = await exchanging;
-  t.same(result.completed, []);
-  t.match(result.problem, /storage of this node has failed/);
+  t.strictSame(result.completed, []);
+  t.matchStrict(result.problem, /storage of this node has failed/);
 });
 
 t.test('a peer says nothing that rests on what is only queued', async (t) => {
@@ -330,8 +330,8 @@ t.test('a peer says nothing that rests on what is only queued', async (t) => {
   await here.clock.advanceAsync(100);
   there.disk.failure = 'no space left on device';
   const result = await exchanging;
-  t.same(result.completed, []);
-  t.match(result.problem, /storage of this replica has failed/);
+  t.strictSame(result.completed, []);
+  t.matchStrict(result.problem, /storage of this replica has failed/);
 });
 
 t.test('a record that cannot be taken here keeps its slot from being completed', async (t) => {
@@ -342,7 +342,7 @@ t.test('a record that cannot be taken here keeps its slot from being completed',
     (direction === 'pull' ? here : there).floors.collect(slotOfKey('k'), 7);
     const result = await here.exchange(there, { direction });
     t.notOk(result.completed.includes(slotOfKey('k')));
-    t.same(result.failed, [slotOfKey('k')]);
+    t.strictSame(result.failed, [slotOfKey('k')]);
     t.equal(result.completed.length, 4095);
   }
 });
@@ -363,8 +363,8 @@ t.test('a record that is gone, or changed on the way, is not taken', async (t) =
     await settle();
     there.interfere = async (type, answer) => (type === RECORDS ? change(await answer()) : answer());
     const result = await here.exchange(there);
-    t.same(result.failed, [slotOfKey('k')], name);
-    t.same(here.times(['k']), [0], name);
+    t.strictSame(result.failed, [slotOfKey('k')], name);
+    t.strictSame(here.times(['k']), [0], name);
     t.equal(result.keysFetched, 0, name);
   }
 });
@@ -401,7 +401,7 @@ t.test('an answer that makes no sense ends the exchange', async (t) => {
     there.interfere = async (asked, honest) => (asked === type ? answer : honest());
     const takesWhole = name.endsWith('whole records');
     const result = await here.exchange(there, takesWhole ? { direction: 'pull', takesWhole } : {});
-    t.match(result.problem, /malformed answer/, name);
+    t.matchStrict(result.problem, /malformed answer/, name);
     t.notOk(result.completed.includes(slotOfKey('k')), name);
   }
 });
@@ -413,7 +413,7 @@ t.test('pages that never end are not believed', async (t) => {
   const upTo = engineKeyOf('k');
   there.interfere = async (type, honest) =>
     type === TREE_KEYS ? { keys: new Uint8Array(0), upTo, corrupt: packSlots([]) } : honest();
-  t.match((await here.exchange(there)).problem, /malformed answer/);
+  t.matchStrict((await here.exchange(there)).problem, /malformed answer/);
 });
 
 t.test('malformed questions are refused, and so are those of another epoch', async (t) => {
@@ -461,7 +461,7 @@ t.test('malformed questions are refused, and so are those of another epoch', asy
     ],
   ];
   for (const [name, type, body] of bad) t.equal(await there.refusal(type, body), 'BAD_REQUEST', name);
-  t.same(there.times(['k']), [5]);
+  t.strictSame(there.times(['k']), [5]);
 });
 
 t.test('while the storage of a replica has failed, it answers nothing', async (t) => {

@@ -74,7 +74,7 @@ t.test('all slots are one run, four bytes', async (t) => {
     Buffer.from(packSlots([0, 1, 2, 7, 9, 10] as Slot[])).toString('hex'),
     '0000000200070007' + '0009000a',
   );
-  t.same(bitsOf(0b10000101), [0, 2, 7]);
+  t.strictSame(bitsOf(0b10000101), [0, 2, 7]);
 });
 
 t.test('any other bytes are refused or mean what packing them again gives; nothing throws', async () => {

@@ -135,7 +135,7 @@ t.test('what is gone stays away', async (t) => {
   for (let seed = 1; seed <= 200; seed++) {
     const random = new SeededRandom(seed);
     const history = registerHistory(random, { operations: 300, clients: 5, expiries: 0.5 });
-    t.same(findReturned('k', history), [], `nothing is wrong with seed ${seed}`);
+    t.strictSame(findReturned('k', history), [], `nothing is wrong with seed ${seed}`);
     const stale = broken(history, 'stale read', random);
     if (findReturned('k', stale).length > 0) found++;
     t.notOk(isLinearizable(stale));
@@ -184,11 +184,15 @@ t.test('scans', async (t) => {
     ['k1', lived],
     ['other', lived],
   ]);
-  t.match(findScanProblems(scan(['k1', 'k1']), histories), [/has k1 twice/]);
+  t.matchStrict(findScanProblems(scan(['k1', 'k1']), histories), [/has k1 twice/]);
   const deleted = new Map([['k1', [...lived, write('', 2, 3)]]]);
-  t.same(findScanProblems(scan(['k1']), deleted, new Map([['k1', 20]])), [], 'nobody may be able to say');
+  t.strictSame(
+    findScanProblems(scan(['k1']), deleted, new Map([['k1', 20]])),
+    [],
+    'nobody may be able to say',
+  );
   t.equal(findScanProblems(scan(['k1']), deleted, new Map([['k1', 21]])).length, 1, 'it was damaged later');
-  t.match(findScanProblems(scan(['k1', 'other']), histories), [/has other, which was not asked for/]);
+  t.matchStrict(findScanProblems(scan(['k1', 'other']), histories), [/has other, which was not asked for/]);
 });
 
 t.test('replicas', async (t) => {
@@ -225,15 +229,17 @@ t.test('growth', async (t) => {
       limits: { queue: 10, timers: 10 },
       slack: { timers: 2 },
     });
-  t.same(problems({ queue: 0, timers: 1 }, { queue: 10, timers: 9 }, { queue: 0, timers: 3 }), []);
-  t.same(problems({ queue: 0 }, { queue: 11 }, { queue: 0 }), [
+  t.strictSame(problems({ queue: 0, timers: 1 }, { queue: 10, timers: 9 }, { queue: 0, timers: 3 }), []);
+  t.strictSame(problems({ queue: 0 }, { queue: 11 }, { queue: 0 }), [
     'queue of a was 11 at 2000 ms, and the load explains 10',
   ]);
-  t.same(problems({ queue: 0 }, { queue: 5 }, { queue: 1 }), [
+  t.strictSame(problems({ queue: 0 }, { queue: 5 }, { queue: 1 }), [
     'queue of a was 0 before the load, and 1 after it',
   ]);
-  t.same(problems({ timers: 1 }, { timers: 1 }, { timers: 4 }), [
+  t.strictSame(problems({ timers: 1 }, { timers: 1 }, { timers: 4 }), [
     'timers of a was 1 before the load, and 4 after it',
   ]);
-  t.same(problems({ other: 1 }, { other: 1 }, { other: 1 }), ['nobody has said how large other may be']);
+  t.strictSame(problems({ other: 1 }, { other: 1 }, { other: 1 }), [
+    'nobody has said how large other may be',
+  ]);
 });

@@ -31,6 +31,6 @@ for (const bug of BUGS) {
     const seed = await seedThatFinds(bug);
     t.ok(seed > 0, `found by seed ${seed} of ${bug.seedsMax}`);
     remove();
-    t.same(await bug.run(Math.max(1, seed)), [], 'without the bug the same seed is right');
+    t.strictSame(await bug.run(Math.max(1, seed)), [], 'without the bug the same seed is right');
   });
 }

@@ -79,7 +79,7 @@ for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
         wrong.push(`${key} is ${value.slice(0, 12)}, not ${values.at(-1)?.slice(0, 12)}`);
     }
     client.close();
-    t.same(wrong, [], `SEED=${seed}: ${story.join(', ')}`);
+    t.strictSame(wrong, [], `SEED=${seed}: ${story.join(', ')}`);
     t.ok(allowed.size > 10);
   });
 }

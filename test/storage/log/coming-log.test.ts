@@ -89,7 +89,7 @@ t.test('a loss of power costs a tail of the last log, and nothing of those befor
       if (value === undefined || Buffer.compare(value, VALUE) !== 0) lost.push(`SEED ${seed}: ${i}`);
     await again.close();
   }
-  t.same(lost, []);
+  t.strictSame(lost, []);
 });
 
 t.test('there is no moment at which an empty log could be taken for one that is over', async (t) => {
@@ -107,5 +107,5 @@ t.test('there is no moment at which an empty log could be taken for one that is 
   });
   coming.begin();
   t.equal(await coming.activate(), true);
-  t.same([hasEnded, state.files.all().length, log], [false, 1, undefined]);
+  t.strictSame([hasEnded, state.files.all().length, log], [false, 1, undefined]);
 });

@@ -39,7 +39,7 @@ t.test('a damaged manifest is none', async (t) => {
     dropped: new Dropped(),
   };
   const words = encodeManifest(manifest);
-  t.same(decodeManifest(words), manifest);
+  t.strictSame(decodeManifest(words), manifest);
   let taken = 0;
   for (let i = 0; i < ROUNDS; i++) {
     const bad = damaged(words, random);
@@ -55,10 +55,10 @@ t.test('a damaged copy of the notes is none', async (t) => {
     ['\xff\xffclock', new Uint8Array(0)],
   ]);
   const words = encodeNotes(notes);
-  t.same(decodeNotes(words), notes);
+  t.strictSame(decodeNotes(words), notes);
   const longer = new Int32Array(words.length + 9).fill(-1);
   longer.set(words);
-  t.same(decodeNotes(longer), notes, 'what a longer copy has left behind it does not matter');
+  t.strictSame(decodeNotes(longer), notes, 'what a longer copy has left behind it does not matter');
   let taken = 0;
   for (let i = 0; i < ROUNDS; i++) {
     const bad = damaged(words, random);

@@ -79,7 +79,7 @@ for (const end of ['power', 'memory'] as const) {
         }
         const again = makeEngine();
         await again.open();
-        if (!again.hasDroppedWrites) t.same(missing(again, acknowledged), [], `sync ${syncsBefore}`);
+        if (!again.hasDroppedWrites) t.strictSame(missing(again, acknowledged), [], `sync ${syncsBefore}`);
         await again.close();
       }
       t.ok(failed > 40, `${failed} syncs failed`);
@@ -106,7 +106,7 @@ t.test('a sync that fails while the store is being closed leaves it to the next 
     const engine = engineOn();
     await engine.open();
     t.notOk(engine.hasDroppedWrites);
-    t.same(missing(engine, acknowledged), []);
+    t.strictSame(missing(engine, acknowledged), []);
     disk.losePower();
   }
 });

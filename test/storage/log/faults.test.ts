@@ -190,7 +190,7 @@ t.test('a batch that fits no file is refused, and harms nobody', async (t) => {
   const batch = engine.batch();
   batch.put(bytes('long'), new Uint8Array(33 * 1024 * 1024));
   const refused = await new Promise((resolve) => batch.write(false, resolve));
-  t.match(refused, { code: 'STORAGE_FAILED', definite: true, message: /34 MiB is too long .* 32 MiB/ });
+  t.matchStrict(refused, { code: 'STORAGE_FAILED', definite: true, message: /34 MiB is too long .* 32 MiB/ });
   await write(engine, [['key', 'value']]);
   t.equal(Buffer.from(engine.getSync(bytes('key')) ?? []).toString(), 'value');
   await engine.close();
@@ -208,7 +208,7 @@ t.test('what was synced, but failed before it was acknowledged, is not missing a
   };
   const batch = engine.batch();
   batch.put(LOSS_KEY, Buffer.from('all of it'));
-  t.match(await new Promise((resolve) => batch.write(true, resolve)), { code: 'STORAGE_FAILED' });
+  t.matchStrict(await new Promise((resolve) => batch.write(true, resolve)), { code: 'STORAGE_FAILED' });
   disk.failure = undefined;
   await engine.close();
   await engine.open();
@@ -266,7 +266,7 @@ t.test('a stop in good order leaves every file with its index', async (t) => {
   const names = [...disk.files.keys()];
   const data = names.filter((name) => name.endsWith('.data'));
   t.ok(data.length > 1, `${data.length} files`);
-  t.same(
+  t.strictSame(
     data.filter((name) => !names.includes(name.replace('data', 'index'))),
     [],
   );
@@ -288,11 +288,11 @@ t.test('closing waits for what is being read', async (t) => {
   const scanned = iterator.next(2).catch((error: unknown) => error);
   const values = engine.getMany([bytes('a'), bytes('b')]);
   await engine.close();
-  t.same(
+  t.strictSame(
     (await values).map((value) => value?.length),
     [long.length, long.length],
   );
-  t.match(await scanned, { code: 'STORAGE_FAILED' });
+  t.matchStrict(await scanned, { code: 'STORAGE_FAILED' });
   t.notOk(engine.hasDroppedWrites);
 });
 
@@ -302,7 +302,7 @@ t.test('a loss found while the store was open is said by the next opening of the
   await engine.noteDropped([7]);
   await engine.close();
   await engine.open();
-  t.same([engine.hasDroppedWrites, engine.droppedSlots], [true, new Set([7])]);
+  t.strictSame([engine.hasDroppedWrites, engine.droppedSlots], [true, new Set([7])]);
   await engine.close();
   await engine.open();
   t.notOk(engine.hasDroppedWrites, 'and no more than once');
@@ -324,7 +324,7 @@ t.test('a loss is said again as long as nobody has written since it was said', a
   const unused = engineOn(disk);
   await unused.open();
   t.ok(unused.hasDroppedWrites);
-  t.same(unused.getSync(IDENTITY_KEY), Uint8Array.of(1), 'its second copy');
+  t.strictSame(unused.getSync(IDENTITY_KEY), Uint8Array.of(1), 'its second copy');
   await unused.close();
 
   const used = engineOn(disk);
@@ -352,7 +352,7 @@ t.test('the files of a newer release are refused, and left as they are', async (
   }
   const names = [...disk.files.keys()];
   await t.rejects(engineOn(disk).open(), { code: 'STORAGE_FAILED', message: /newer release/ });
-  t.same([...disk.files.keys()], names);
+  t.strictSame([...disk.files.keys()], names);
   t.equal(disk.openFiles, 0);
 });
 

@@ -38,5 +38,5 @@ t.test('operations that outgrow their memory stay as they are', async (t) => {
     const n = i % 7000;
     return group !== n || a !== n + 1 || b !== n + 2 || offset !== i || length !== n + 3;
   });
-  t.same(wrong, []);
+  t.strictSame(wrong, []);
 });

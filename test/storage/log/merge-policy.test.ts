@@ -39,5 +39,5 @@ for (const [name, files, allowed, expected] of [
   ['but only many of them', [whole, { live: 0, size: 1208, deletions: 100 }], 9600, []],
 ] as [string, Given[], number, number[]][])
   t.test(name, async (t) => {
-    t.same(chosen(files, allowed), expected);
+    t.strictSame(chosen(files, allowed), expected);
   });

@@ -57,17 +57,17 @@ const REDIS = [
 
 for (const line of HTTP) {
   t.test(`HTTP: ${line}`, async (t) => {
-    t.same(judged(bytesOf(`${line}\r\n`)), [true]);
-    t.same(judged(multibulk(line.split(' ').map(bytesOf))), [false], 'never as multibulk');
+    t.strictSame(judged(bytesOf(`${line}\r\n`)), [true]);
+    t.strictSame(judged(multibulk(line.split(' ').map(bytesOf))), [false], 'never as multibulk');
   });
 }
 
 for (const line of REDIS) {
-  t.test(`not HTTP: ${line}`, async (t) => t.same(judged(bytesOf(`${line}\r\n`)), [false]));
+  t.test(`not HTTP: ${line}`, async (t) => t.strictSame(judged(bytesOf(`${line}\r\n`)), [false]));
 }
 
 t.test('long words are not looked at', async (t) => {
-  t.same(judged(bytesOf(`${'a'.repeat(60_000)}: x\r\n`)), [false]);
-  t.same(judged(bytesOf(`GET / ${'HTTP/1.1'.repeat(8000)}\r\n`)), [false]);
-  t.same(judged(bytesOf(`GET /${'a'.repeat(60_000)} HTTP/1.1\r\n`)), [true], 'a long path is');
+  t.strictSame(judged(bytesOf(`${'a'.repeat(60_000)}: x\r\n`)), [false]);
+  t.strictSame(judged(bytesOf(`GET / ${'HTTP/1.1'.repeat(8000)}\r\n`)), [false]);
+  t.strictSame(judged(bytesOf(`GET /${'a'.repeat(60_000)} HTTP/1.1\r\n`)), [true], 'a long path is');
 });

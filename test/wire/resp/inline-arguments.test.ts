@@ -53,11 +53,11 @@ const TABLE: readonly [line: string, args: string[] | undefined][] = [
 
 for (const [line, args] of TABLE) {
   t.test(JSON.stringify(line), async (t) => {
-    t.same(split(line), args);
+    t.strictSame(split(line), args);
     const withMore = split(`first ${line}`);
-    t.same(withMore, args && ['first', ...args], 'after another');
+    t.strictSame(withMore, args && ['first', ...args], 'after another');
     const quoted = split(`'q' ${line}`);
-    t.same(quoted, args && ['q', ...args], 'on a line with quotes');
+    t.strictSame(quoted, args && ['q', ...args], 'on a line with quotes');
   });
 }
 

@@ -108,11 +108,11 @@ for (const protocol of [2, 3] as const) {
         ]);
         const expected: ReadReply = [protocol === 3 ? '%' : '*', flat];
         for (const value of [record, new Map<ReplyValue, ReplyValue>(Object.entries(record))]) {
-          t.same(readReplies(written(protocol, [value])), [expected]);
+          t.strictSame(readReplies(written(protocol, [value])), [expected]);
         }
         const set = new Set(Object.keys(record));
         const members = [...set].map((name): ReadReply => ['$', utf8(name)]);
-        t.same(readReplies(written(protocol, [set])), [[protocol === 3 ? '~' : '*', members]]);
+        t.strictSame(readReplies(written(protocol, [set])), [[protocol === 3 ? '~' : '*', members]]);
       }),
     );
   });
@@ -122,7 +122,7 @@ t.test('errors, between other replies', async (t) => {
   fc.assert(
     fc.property(word, unicode, (text, before) => {
       const bytes = written(2, [before, typedReply({ type: 'error', text }), 1]);
-      t.same(decodedByNodeRedis(bytes), [before, `error ${text}`, 1]);
+      t.strictSame(decodedByNodeRedis(bytes), [before, `error ${text}`, 1]);
     }),
   );
 });

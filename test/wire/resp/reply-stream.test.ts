@@ -132,13 +132,13 @@ const TYPES: readonly [bytes: string, replies: unknown[]][] = [
 t.test('every type, at every split', async (t) => {
   for (const [text, replies] of TYPES) {
     const bytes = bytesOf(text);
-    t.same(readAll(text), replies, JSON.stringify(text));
+    t.strictSame(readAll(text), replies, JSON.stringify(text));
     for (let cut = 0; cut <= bytes.length; cut++)
-      t.same(readIn(bytes, [cut]), replies, `${JSON.stringify(text)} at ${cut}`);
-    t.same(readIn(bytes, [...bytes.keys()]), replies, `${JSON.stringify(text)} byte by byte`);
+      t.strictSame(readIn(bytes, [cut]), replies, `${JSON.stringify(text)} at ${cut}`);
+    t.strictSame(readIn(bytes, [...bytes.keys()]), replies, `${JSON.stringify(text)} byte by byte`);
   }
   const all = TYPES.map(([text]) => text).join('');
-  t.same(
+  t.strictSame(
     readAll(all),
     TYPES.flatMap(([, replies]) => replies),
   );
@@ -194,13 +194,13 @@ t.test('what is no reply, or over a limit, is an error that says so, at every sp
   ];
   for (const [text, problem, limits] of cases) {
     const [whole, ...rest] = readAll(text, limits);
-    t.same(rest, [], JSON.stringify(text));
-    t.match(whole, problem, JSON.stringify(text));
+    t.strictSame(rest, [], JSON.stringify(text));
+    t.matchStrict(whole, problem, JSON.stringify(text));
     for (let cut = 1; cut < text.length; cut++) {
-      t.same(readIn(bytesOf(text), [cut], limits), [whole], `${JSON.stringify(text)} at ${cut}`);
+      t.strictSame(readIn(bytesOf(text), [cut], limits), [whole], `${JSON.stringify(text)} at ${cut}`);
     }
   }
-  t.same(readAll('+OK\r\n:1\r\nnonsense'), [
+  t.strictSame(readAll('+OK\r\n:1\r\nnonsense'), [
     ['status', 'OK'],
     ['integer', '1'],
     'PROTOCOL "n" begins no reply',
@@ -208,9 +208,9 @@ t.test('what is no reply, or over a limit, is an error that says so, at every sp
 });
 
 t.test('limits hold for one reply, not for many', async (t) => {
-  t.same(readAll('+12345678\r\n'.repeat(50), SMALL).length, 50);
-  t.same(readAll('*2\r\n:1\r\n:2\r\n'.repeat(50), SMALL).length, 50);
-  t.same(
+  t.strictSame(readAll('+12345678\r\n'.repeat(50), SMALL).length, 50);
+  t.strictSame(readAll('*2\r\n:1\r\n:2\r\n'.repeat(50), SMALL).length, 50);
+  t.strictSame(
     readAll('*1\r\n*1\r\n*0\r\n', SMALL),
     [['array', ['array', ['array']]]],
     'an empty one is no deeper',
@@ -310,7 +310,7 @@ t.test('a large string in small pieces', async (t) => {
   reader.read(bytesOf(`*2\r\n$${length}\r\n`));
   const piece = new Uint8Array(1000).fill(0x61);
   for (let sent = 0; sent < length; sent += piece.length) {
-    t.same(reader.read(piece.subarray(0, Math.min(piece.length, length - sent))), []);
+    t.strictSame(reader.read(piece.subarray(0, Math.min(piece.length, length - sent))), []);
   }
   const [reply] = reader.read(bytesOf('\r\n:1\r\n'));
   t.equal(

@@ -53,9 +53,9 @@ for (const [stream, problem] of WRONG) {
   t.test(`${shown(stream)}: ${shown(problem)}`, async (t) => {
     const bytes = bytesOf(`${PING}${stream}${PING}${stream}`);
     const expected = { requests: [['PING']], errors: [`Protocol error: ${problem}`] };
-    t.same(parse(bytes).all, expected);
+    t.strictSame(parse(bytes).all, expected);
     const cuts = stream.length < 100 ? everyByte(bytes) : [15, 16, 20, 60_000, 65_549, 65_550, 65_551];
-    t.same(parse(bytes, cuts).all, expected, 'in pieces');
+    t.strictSame(parse(bytes, cuts).all, expected, 'in pieces');
   });
 }
 
@@ -73,8 +73,9 @@ const FINE: readonly [stream: string, requests: string[][]][] = [
 
 for (const [stream, requests] of FINE) {
   t.test(`${shown(stream)} is no error`, async (t) => {
-    t.same(parse(bytesOf(stream)).all, { requests, errors: [] });
-    if (stream.length < 100) t.same(parse(bytesOf(stream), everyByte(bytesOf(stream))).requests, requests);
+    t.strictSame(parse(bytesOf(stream)).all, { requests, errors: [] });
+    if (stream.length < 100)
+      t.strictSame(parse(bytesOf(stream), everyByte(bytesOf(stream))).requests, requests);
   });
 }
 
@@ -82,7 +83,7 @@ const SMALL: RequestLimits = { argumentsMax: 4, bulkBytesMax: 10, inlineBytesMax
 
 function small(stream: Uint8Array): unknown {
   const whole = parse(stream, [], SMALL).all;
-  t.same(parse(stream, everyByte(stream), SMALL).all, whole, 'in pieces');
+  t.strictSame(parse(stream, everyByte(stream), SMALL).all, whole, 'in pieces');
   return { requests: whole.requests.length, errors: whole.errors };
 }
 
@@ -99,25 +100,25 @@ t.test('what is over a limit is skipped, and the next request is read', async (t
     const expected = { requests: [['PING'], [''], ['PING'], [''], ['PING']], errors: [] };
     for (const cuts of [[], everyByte(twice), [20], [40], [60]]) {
       const log = parse(twice, cuts, SMALL);
-      t.same(log.all, expected);
-      t.same(log.problems, ['', problem, '', problem, '']);
+      t.strictSame(log.all, expected);
+      t.strictSame(log.problems, ['', problem, '', problem, '']);
     }
   }
   const wrong = concat([bytesOf('*3\r\n$11\r\n'), new Uint8Array(13), bytesOf('x\r\n'), ping]);
-  t.same(small(wrong), { requests: 0, errors: [`Protocol error: expected '$', got 'x'`] });
+  t.strictSame(small(wrong), { requests: 0, errors: [`Protocol error: expected '$', got 'x'`] });
 });
 
 t.test('exactly the limits pass, one more does not', async (t) => {
   const sized = (...sizes: number[]) => multibulk(sizes.map((size) => new Uint8Array(size).fill(0x61)));
   const refused = (problem: string) => ({ requests: 0, errors: [`Protocol error: ${problem}`] });
   const taken = { requests: 1, errors: [] };
-  t.same(small(sized(1, 1, 1, 1)), taken);
-  t.same(small(sized(1, 1, 1, 1, 1)), refused(COUNT));
-  t.same(small(sized(10)), taken);
+  t.strictSame(small(sized(1, 1, 1, 1)), taken);
+  t.strictSame(small(sized(1, 1, 1, 1, 1)), refused(COUNT));
+  t.strictSame(small(sized(10)), taken);
   t.equal(sized(8, 8, 8).length, 46);
-  t.same(small(sized(9, 9, 9)), taken, '49 bytes');
-  t.same(small(bytesOf(`${'a'.repeat(12)}\n`)), taken);
-  t.same(small(bytesOf(`${'a'.repeat(13)}\n`)), refused('too big inline request'));
+  t.strictSame(small(sized(9, 9, 9)), taken, '49 bytes');
+  t.strictSame(small(bytesOf(`${'a'.repeat(12)}\n`)), taken);
+  t.strictSame(small(bytesOf(`${'a'.repeat(13)}\n`)), refused('too big inline request'));
 });
 
 t.test('a line limit below the digits of a number', async (t) => {
@@ -126,15 +127,17 @@ t.test('a line limit below the digits of a number', async (t) => {
     ['*123\r\n', COUNT],
     ['*1234\r\n', 'too big mbulk count string'],
   ] as const) {
-    t.same(parse(bytesOf(line), [], limits).errors, [`Protocol error: ${problem}`]);
-    t.same(parse(bytesOf(line), everyByte(bytesOf(line)), limits).errors, [`Protocol error: ${problem}`]);
+    t.strictSame(parse(bytesOf(line), [], limits).errors, [`Protocol error: ${problem}`]);
+    t.strictSame(parse(bytesOf(line), everyByte(bytesOf(line)), limits).errors, [
+      `Protocol error: ${problem}`,
+    ]);
   }
 });
 
 t.test('an inline request counts as a request too', async (t) => {
   const limits = { ...SMALL, requestBytesMax: 8 };
-  t.same(parse(bytesOf('PINGabc\n'), [], limits).errors, []);
-  t.same(parse(bytesOf('PINGabcd\n'), [], limits).errors, ['Protocol error: too big request']);
+  t.strictSame(parse(bytesOf('PINGabc\n'), [], limits).errors, []);
+  t.strictSame(parse(bytesOf('PINGabcd\n'), [], limits).errors, ['Protocol error: too big request']);
 });
 
 t.test('of a request over the limit nothing is kept', async (t) => {
@@ -142,7 +145,7 @@ t.test('of a request over the limit nothing is kept', async (t) => {
   const parser = new RequestParser(log, REQUEST_LIMITS);
   parser.push(bytesOf('*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$500000000\r\n'));
   for (let i = 0; i < 100; i++) parser.push(new Uint8Array(100_000));
-  t.same([parser.pendingBytes, parser.isOwed, log.calls], [0, true, 0]);
+  t.strictSame([parser.pendingBytes, parser.isOwed, log.calls], [0, true, 0]);
 });
 
 t.test('after an error nothing is kept, and nothing comes', async (t) => {
@@ -152,6 +155,6 @@ t.test('after an error nothing is kept, and nothing comes', async (t) => {
   parser.push(bytesOf('NG\r\n*x\r\n*1\r\n$4\r\nPING\r\n'));
   parser.push(bytesOf(PING));
   parser.resume();
-  t.same(log.all, { requests: [['PING']], errors: [`Protocol error: ${COUNT}`] });
+  t.strictSame(log.all, { requests: [['PING']], errors: [`Protocol error: ${COUNT}`] });
   t.equal(parser.pendingBytes + parser.heldBytes, 0);
 });

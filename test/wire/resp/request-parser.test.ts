@@ -32,14 +32,15 @@ function parserThat(see: (args: RequestArguments) => void): RequestParser {
 }
 
 t.test('whole in one piece', async (t) => {
-  t.same(parse(MIXED).all, { requests: MIXED_REQUESTS, errors: [] });
+  t.strictSame(parse(MIXED).all, { requests: MIXED_REQUESTS, errors: [] });
 });
 
 t.test('cut in two at every point', async (t) => {
   for (let cut = 0; cut <= MIXED.length; cut++) {
     const { all } = parse(MIXED, [cut]);
-    if (text(all.requests) !== text(MIXED_REQUESTS)) t.same(all.requests, MIXED_REQUESTS, `cut at ${cut}`);
-    if (all.errors.length > 0) t.same(all.errors, [], `cut at ${cut}`);
+    if (text(all.requests) !== text(MIXED_REQUESTS))
+      t.strictSame(all.requests, MIXED_REQUESTS, `cut at ${cut}`);
+    if (all.errors.length > 0) t.strictSame(all.errors, [], `cut at ${cut}`);
   }
 });
 
@@ -56,11 +57,11 @@ t.test('cut in three at every pair of points', async (t) => {
       if (text(parse(bytes, [a, b]).requests) !== expected) wrong.push([a, b]);
     }
   }
-  t.same(wrong, []);
+  t.strictSame(wrong, []);
 });
 
 t.test('a byte at a time', async (t) => {
-  t.same(parse(MIXED, everyByte(MIXED)).all, { requests: MIXED_REQUESTS, errors: [] });
+  t.strictSame(parse(MIXED, everyByte(MIXED)).all, { requests: MIXED_REQUESTS, errors: [] });
 });
 
 t.test('any arguments, cut anywhere', async () => {
@@ -149,7 +150,7 @@ t.test('inline or not', async (t) => {
   const kinds: boolean[] = [];
   const parser = parserThat((args) => void kinds.push(args.isInline));
   parser.push(concat([GET, bytesOf('PING\r\n'), GET, bytesOf('*0\r\n"x"\n'), GET]));
-  t.same(kinds, [false, true, false, true, false]);
+  t.strictSame(kinds, [false, true, false, true, false]);
 });
 
 t.test('the arguments let go of the bytes after the call', async (t) => {
@@ -201,7 +202,7 @@ t.test('pendingBytes tells how much of a request has come', async (t) => {
 
 t.test('pushing from within the handler is our own bug', async (t) => {
   const parser = parserThat((args) => {
-    t.same(argumentsOf(args), ['GET', 'key']);
+    t.strictSame(argumentsOf(args), ['GET', 'key']);
     t.throws(() => parser.push(GET), /assertion failed/);
   });
   parser.push(GET);

@@ -50,7 +50,7 @@ for (const [name, cutsIn] of [
       let times = 3;
       log.answer = (seen) => seen !== refused || times-- <= 0;
       parseWithPauses(MIXED, cutsIn(MIXED), log);
-      t.same(log.all, { requests: MIXED_REQUESTS, errors: [] }, `request ${refused}`);
+      t.strictSame(log.all, { requests: MIXED_REQUESTS, errors: [] }, `request ${refused}`);
       t.equal(log.calls, MIXED_REQUESTS.length + 3);
     }
   });
@@ -59,7 +59,7 @@ for (const [name, cutsIn] of [
     const log = new RequestLog();
     log.answer = (_seen, calls) => calls % 3 === 0;
     parseWithPauses(MIXED, cutsIn(MIXED), log);
-    t.same(log.all, { requests: MIXED_REQUESTS, errors: [] });
+    t.strictSame(log.all, { requests: MIXED_REQUESTS, errors: [] });
   });
 }
 
@@ -70,18 +70,18 @@ t.test('a refused request is kept, though the memory it came in is reused', asyn
   const chunk = concat([GET, bytesOf('SET "a b" c\r\n'), GET.subarray(0, 8)]);
   parser.push(chunk);
   chunk.fill(0x2a);
-  t.same([parser.heldBytes, parser.pendingBytes], [chunk.length, 0]);
+  t.strictSame([parser.heldBytes, parser.pendingBytes], [chunk.length, 0]);
   t.equal(log.calls, 1, 'nothing else was handed out');
   log.answer = (seen) => seen === 0;
   parser.resume();
-  t.same(log.requests, [['GET', 'key']]);
+  t.strictSame(log.requests, [['GET', 'key']]);
   log.answer = () => true;
   parser.resume();
-  t.same(log.requests, [
+  t.strictSame(log.requests, [
     ['GET', 'key'],
     ['SET', 'a b', 'c'],
   ]);
-  t.same([parser.heldBytes, parser.pendingBytes], [0, 8]);
+  t.strictSame([parser.heldBytes, parser.pendingBytes], [0, 8]);
   parser.push(GET.subarray(8));
   t.equal(log.requests.length, 3);
 });
@@ -114,7 +114,8 @@ t.test('paused from outside in the middle of a request', async (t) => {
     for (let i = cut; i < MIXED.length; i++) parser.push(MIXED.subarray(i, i + 1));
     if (log.requests.length !== before) t.fail(`handed out while paused at ${cut}`);
     parser.resume();
-    if (text(log.requests) !== text(MIXED_REQUESTS)) t.same(log.requests, MIXED_REQUESTS, `paused at ${cut}`);
+    if (text(log.requests) !== text(MIXED_REQUESTS))
+      t.strictSame(log.requests, MIXED_REQUESTS, `paused at ${cut}`);
   }
 });
 
@@ -139,7 +140,7 @@ t.test('resumed from within the handler, it goes on by itself', async (t) => {
       const bytes = concat([GET, GET, GET]);
       if (isCut) parser.push(bytes.subarray(0, 10));
       parser.push(bytes.subarray(isCut ? 10 : 0));
-      t.same([log.calls, log.requests.length], [calls, seen], `${name}${isCut ? ', cut' : ''}`);
+      t.strictSame([log.calls, log.requests.length], [calls, seen], `${name}${isCut ? ', cut' : ''}`);
     }
   }
 });
@@ -177,7 +178,7 @@ t.test(
       );
       pushInPieces(concat([GET, GET]), cuts, (piece) => parser.push(piece));
       parser.resume();
-      t.same(seen, [['GET', 'key']]);
+      t.strictSame(seen, [['GET', 'key']]);
       t.equal(parser.heldBytes + parser.pendingBytes, 0);
     }
   },
@@ -195,7 +196,7 @@ t.test('stopped while it hands out what was kept', async (t) => {
   parser.resume();
   parser.push(GET);
   t.equal(log.requests.length, 2);
-  t.same([parser.heldBytes, parser.pendingBytes], [0, 0]);
+  t.strictSame([parser.heldBytes, parser.pendingBytes], [0, 0]);
 });
 
 t.test('an error after a refused request comes only after it', async (t) => {
@@ -203,9 +204,9 @@ t.test('an error after a refused request comes only after it', async (t) => {
   log.answer = (_seen, calls) => calls > 1;
   const parser = new RequestParser(log, REQUEST_LIMITS);
   parser.push(concat([GET, bytesOf('*x\r\n'), GET]));
-  t.same(log.all, { requests: [], errors: [] });
+  t.strictSame(log.all, { requests: [], errors: [] });
   parser.resume();
-  t.same(log.all, { requests: [['GET', 'key']], errors: ['Protocol error: invalid multibulk length'] });
+  t.strictSame(log.all, { requests: [['GET', 'key']], errors: ['Protocol error: invalid multibulk length'] });
 });
 
 t.test('however the stream is cut, whatever is refused, whenever it is paused', async () => {
