@@ -65,21 +65,6 @@ t.test('a cluster is formed with everybody linked', async (t) => {
   t.ok((await World.formed(world)).isWell);
 });
 
-t.test(
-  'a node that has got back what it had lost is well again, so that others may go for good',
-  async (t) => {
-    const world = await World.formed(planOf(1, { nodes: 4 }).world);
-    const site = world.site('b');
-    world.crash('b', false);
-    site.loseDisk();
-    world.start('b');
-    await world.calm(() => site.hasVote);
-    t.notOk(site.isWell, 'not before its log says so');
-    await world.quiet();
-    t.ok(site.isWell);
-  },
-);
-
 t.test('two disks are not lost when nobody else has what an atomic operation has answered', async (t) => {
   const steps = ['request 2 c k0 append +v28;', 'crash a stored', 'pass 600', 'disk b', 'disk c'];
   t.strictSame(

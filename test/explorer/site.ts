@@ -152,14 +152,9 @@ export class Site {
     return this.node?.isRemoved === true;
   }
 
-  /**
-   * Whether its disk works, and it votes on all that it owns, as far as anybody can see. A node that has got back what it had lost notes that
-   * only then: if it ended before, it would ask the others for everything once more.
-   */
+  /** Whether its disk works, and it votes on all that it owns, as far as an operator can see. */
   get isWell(): boolean {
-    const isSynced =
-      (this.node?.gauges()?.slotsWithoutVote ?? 0) === 0 && (this.#notedVoteless()?.count ?? 0) === 0;
-    return this.disk.failure === undefined && isSynced;
+    return this.disk.failure === undefined && (this.node?.gauges()?.slotsWithoutVote ?? 0) === 0;
   }
 
   /** Whether what it says of records counts: it has forgotten nothing, or has got it back. */

@@ -1,7 +1,11 @@
 /**
  * Of which slots this replica has forgotten something, what the others have said of them since, and so on which it may vote
  * again. It asks nobody itself: `replica-sync.ts` does. Which slots are left is stored, so that a restart goes on where it was.
+ *
+ * A slot votes again only after the disk records it as recovered. Operators and peers act on that vote, for example by removing a
+ * node; a replica that lost the record in a crash would wait forever to copy the slot from that node again.
  */
+import { assert } from '../../base/errors.js';
 import { memberNamed } from '../../membership/cluster-config.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
@@ -17,6 +21,9 @@ import { type Loss, type SyncDecision, SyncQuorum, type SyncWord } from './sync-
 
 /** First byte of what is stored, before one bit per slot that has no vote, and one per slot that still asks. */
 const LOST_THE_END = 1;
+
+/** Slots that may vote again, or stop asking, once that is on disk. */
+type Recovered = ReadonlyMap<Slot, Exclude<SyncDecision, 'wait'>>;
 
 type OwnWord = 'slots' | 'weak' | 'collected' | 'promising' | 'promisingBefore';
 
@@ -44,6 +51,8 @@ export class ForgottenSlots {
   /** Slots that this node votes on though not all who should have spoken of them have. It goes on asking those. */
   readonly #weak = new VotelessSlots();
   readonly #others = new WeakMap<readonly ReplicaPeer[], Others>();
+  /** The recovery that is being written to disk. A new loss cancels it. */
+  #storing: Recovered | undefined;
   /** The most that was lost of any of them. */
   loss: Loss = 'everything';
 
@@ -58,6 +67,7 @@ export class ForgottenSlots {
 
   /** Takes over what an earlier run has stored; without that a member that must sync has lost everything. */
   load(stored: Uint8Array | undefined, name: string): 'new here' | 'known' {
+    this.#storing = undefined;
     if (stored !== undefined && this.#restore(stored)) return 'known';
     const { state } = this.#options;
     if (memberNamed(state.config!, name)?.mustSync !== true) return 'known';
@@ -71,16 +81,21 @@ export class ForgottenSlots {
     // Whoever had not got everything back, and loses the end of its log now, still lacks the rest.
     if (unsynced.count === 0 || loss === 'everything') this.loss = loss;
     this.#words.clear();
+    this.#storing = undefined;
     for (const slot of lost ?? Array(SLOT_COUNT).keys()) {
       this.#weak.delete(slot);
       if (isReplicaOf(coordinator.placement, slot)) unsynced.add(slot);
     }
-    this.#store();
+    void this.#store();
     // After the slots: whatever becomes of the log now, one of the two is in it.
     committer.delete(LOSS_KEY);
   }
 
-  /** Gives up on the slots of which this is the only replica: nobody can say what was in them. @returns how many. */
+  /**
+   * Gives up on the slots of which this is the only replica: nobody can say what was in them. They vote without waiting for the
+   * disk, because a restart reaches the same decision with no peer's help.
+   * @returns how many.
+   */
   dropAlone(): number {
     const { unsynced, coordinator } = this.#options;
     const { placement } = coordinator;
@@ -89,7 +104,7 @@ export class ForgottenSlots {
       .filter((slot) => this.#othersAmong(placement.owners(slot)).peers.length === 0)
       .filter((slot) => othersOf(placement.former(slot) ?? []).length === 0);
     for (const slot of alone) unsynced.delete(slot);
-    if (alone.length > 0) this.#store();
+    if (alone.length > 0) void this.#store();
     return alone.length;
   }
 
@@ -139,24 +154,34 @@ export class ForgottenSlots {
     return words.hear(peer, word, hasPromises);
   }
 
-  /** Gives back the vote on every slot of which enough has been heard. */
-  conclude(): void {
+  /**
+   * Records on disk every slot of which enough has been heard, and then gives it its vote back. Calls must not overlap.
+   * @throws when the write fails; the slots stay non-voting, and the next call tries again.
+   */
+  async conclude(): Promise<void> {
+    assert(this.#storing === undefined, 'one recovery is written at a time');
     const { unsynced, coordinator } = this.#options;
-    let hasChanged = this.#dropForeign();
+    const hasDropped = this.#dropForeign();
     // Whoever had a slot before has been heard when this node is left with it alone: a part of a move waits for that.
     if (coordinator.placement.epoch > 0) this.dropAlone();
+    const recovered = this.#recovered();
+    if (recovered.size === 0 && !hasDropped) return;
+    this.#storing = recovered;
+    const error = await this.#store();
+    if (this.#storing !== recovered) return;
+    this.#storing = undefined;
+    if (error !== undefined) throw error;
+    markRecovered(recovered, unsynced, this.#weak);
+    for (const [slot, decision] of recovered) if (decision === 'sure') this.#words.delete(slot);
+  }
+
+  #recovered(): Recovered {
+    const recovered = new Map<Slot, 'weak' | 'sure'>();
     for (const [slot, words] of this.#words) {
       const decision = this.#decide(slot, words);
-      if (decision === 'wait' || (decision === 'weak' && this.#weak.has(slot))) continue;
-      hasChanged = true;
-      unsynced.delete(slot);
-      if (decision === 'weak') this.#weak.add(slot);
-      else {
-        this.#weak.delete(slot);
-        this.#words.delete(slot);
-      }
+      if (decision === 'sure' || (decision === 'weak' && !this.#weak.has(slot))) recovered.set(slot, decision);
     }
-    if (hasChanged) this.#store();
+    return recovered;
   }
 
   /** Slots that have gone to others meanwhile. Should they come back, they are taken over like any other. */
@@ -227,6 +252,7 @@ export class ForgottenSlots {
 
   /** The node goes to another cluster, where all this says nothing. */
   leave(): Promise<void> {
+    this.#storing = undefined;
     return new Promise((resolve, reject) => {
       this.#options.committer.deleteDurable(UNSYNCED_KEY, (error) =>
         error === undefined ? resolve() : reject(error),
@@ -234,12 +260,13 @@ export class ForgottenSlots {
     });
   }
 
-  /** If it is lost in a crash, slots are synced once more: that costs time only. */
-  #store(): void {
-    const { unsynced, committer } = this.#options;
+  /** Writes the slots as they will be after the recovery in progress. Resolves when they are on disk, or to the error. */
+  #store(): Promise<Error | undefined> {
+    const [unsynced, weak] = [copyOf(this.#options.unsynced), copyOf(this.#weak)];
+    if (this.#storing !== undefined) markRecovered(this.#storing, unsynced, weak);
     const first = this.loss === 'end' ? LOST_THE_END : 0;
-    const value = Uint8Array.of(first, ...unsynced.encode(), ...this.#weak.encode());
-    committer.putDurable(UNSYNCED_KEY, value, () => {});
+    const value = Uint8Array.of(first, ...unsynced.encode(), ...weak.encode());
+    return new Promise((resolve) => this.#options.committer.putDurable(UNSYNCED_KEY, value, resolve));
   }
 
   #restore(stored: Uint8Array): boolean {
@@ -250,6 +277,20 @@ export class ForgottenSlots {
     if (isKnown) this.loss = stored[0] === LOST_THE_END ? 'end' : 'everything';
     return isKnown;
   }
+}
+
+function markRecovered(recovered: Recovered, unsynced: VotelessSlots, weak: VotelessSlots): void {
+  for (const [slot, decision] of recovered) {
+    unsynced.delete(slot);
+    if (decision === 'weak') weak.add(slot);
+    else weak.delete(slot);
+  }
+}
+
+function copyOf(slots: VotelessSlots): VotelessSlots {
+  const copy = new VotelessSlots();
+  copy.restore(slots.encode());
+  return copy;
 }
 
 function othersOf(owners: readonly ReplicaPeer[]): readonly ReplicaPeer[] {

@@ -157,7 +157,7 @@ export class ReplicaSync {
       }
     }
     // Somebody who would have had to be heard may be gone by now.
-    this.#conclude();
+    await this.#conclude();
   }
 
   #slotsToGetFrom(link: RemotePeer): Slot[] {
@@ -191,7 +191,7 @@ export class ReplicaSync {
       const isOpen = hasPromises(slot) || ownPromises.has(slot);
       if (this.#forgotten.hear(slot, link.name, wordOn(slot), isOpen, deadUpTo.get(slot) ?? 0)) news++;
     }
-    this.#conclude();
+    await this.#conclude();
     const missing = slots.length - completed.length;
     if (missing > 0) {
       const cause = 'a record there or here is damaged and has to be got back first, or could not be moved';
@@ -200,11 +200,11 @@ export class ReplicaSync {
     return news;
   }
 
-  #conclude(): void {
+  async #conclude(): Promise<void> {
     const { unsynced } = this.#options;
     const before = unsynced.count;
-    this.#forgotten.conclude();
-    if (unsynced.count === before) return;
+    await this.#forgotten.conclude();
+    if (unsynced.count >= before) return;
     this.#lastProblem = '';
     if (unsynced.count === 0) this.#options.log.info('synced: this node votes again', { slots: this.#total });
   }
