@@ -22,6 +22,8 @@ export interface CoordinatorRig {
   /** The replicas of every key. */
   readonly peers: readonly Peer[];
   readonly placement: Placement;
+  /** The coordinator's own replica: empty until a test gives it the methods it needs. */
+  readonly replica: Partial<Replica>;
   /** What the replicas have been sent since the last call. */
   sent(): readonly SeenFrame[];
 }
@@ -43,6 +45,7 @@ export function coordinating(replicas: number, isSettling = false): CoordinatorR
     featureLevel: FEATURE_LEVEL_MAX,
     former: () => (isSettling ? peers : undefined),
   };
+  const replica: Partial<Replica> = {};
   const coordinator = new Coordinator({
     clock,
     random: new SeededRandom(1),
@@ -52,10 +55,10 @@ export function coordinating(replicas: number, isSettling = false): CoordinatorR
       storedBound: 0,
       persist: (_, done) => done(undefined),
     }),
-    replica: {} as Replica,
+    replica: replica as Replica,
     heldVersions: {} as HeldVersions,
     flusher,
-    hints: {} as Hints,
+    hints: { keep() {} } as unknown as Hints,
     self: peer('self'),
     versionNode: 2,
     placement,
@@ -64,7 +67,7 @@ export function coordinating(replicas: number, isSettling = false): CoordinatorR
   const decoder = new FrameDecoder(seen);
   let written = 0;
   return {
-    ...{ clock, coordinator, peers, placement },
+    ...{ clock, coordinator, peers, placement, replica },
     sent() {
       clock.runDeferred();
       for (; written < connection.copies.length; written++) decoder.push(connection.copies[written]!);

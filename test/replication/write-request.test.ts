@@ -6,8 +6,7 @@ import { Reply } from '../../src/replication/reply.js';
 import { coordinating } from './coordinator-rig.js';
 import { keyRef } from './replica-rig.js';
 
-function writing() {
-  const { coordinator, peers, sent } = coordinating(2);
+function writing({ coordinator, peers, sent } = coordinating(2)) {
   let answer = '';
   const responder: Responder = {
     origin: FROM_FRAME,
@@ -43,4 +42,30 @@ t.test('a version that nobody has taken never happened', async (t) => {
   first.isLive = false;
   coordinator.onReply(second, id, reply.named('stale', 1e15, 7));
   t.equal(answer(), 'QUORUM_UNAVAILABLE!');
+});
+
+t.test('a write that the local replica ends during a sweep is released once', async (t) => {
+  const rig = coordinating(2);
+  const self = rig.peers[1]!;
+  self.isSelf = true;
+  rig.replica.apply = (_key, _record, _isRepair, _client, id) =>
+    rig.coordinator.onReply(self, id, reply.named('barred', 1e15, 7));
+  const { coordinator, first, id, answer } = writing(rig);
+  coordinator.onReply(first, id, reply.refused('EPOCH_MISMATCH', 'ask again'));
+  first.isLive = false;
+  rig.clock.advance(20);
+  t.equal(answer(), 'QUORUM_UNAVAILABLE!');
+  t.equal(coordinator.inFlight, 0);
+});
+
+t.test('a replica that has another configuration is asked again, and the client never sees it', async (t) => {
+  const rig = coordinating(2);
+  const { coordinator, first, second, id, answer } = writing(rig);
+  coordinator.onReply(first, id, reply.applied(false));
+  coordinator.onReply(second, id, reply.refused('EPOCH_MISMATCH', 'the configurations differ'));
+  rig.clock.advance(20);
+  t.equal(answer(), '');
+  t.equal(rig.sent().length, 1);
+  coordinator.onReply(second, id, reply.applied(false));
+  t.equal(answer(), 'done');
 });

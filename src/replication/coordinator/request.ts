@@ -139,6 +139,8 @@ export abstract class Request implements InFlight {
    * kept for a request, or take a vote back, once none can be under way that long.
    */
   protected proceed(): void {
+    // The local replica answers synchronously, so a send by the caller may have ended the request already.
+    if (!this.isActive) return;
     if (this.#isStepping) {
       this.#stepAgain = true;
       return;
