@@ -7,7 +7,7 @@
  * answer in another; whoever is behind is given the newer configuration first. What a keeper has promised and accepted is durable before
  * it says so (`cluster-state.ts`).
  */
-import { definite, indefinite, type KvError, messageOf } from '../base/errors.js';
+import { assert, definite, indefinite, type KvError, messageOf } from '../base/errors.js';
 import type { Clock } from '../ports/clock.js';
 import type { Log } from '../ports/log.js';
 import type { Random } from '../ports/random.js';
@@ -117,6 +117,7 @@ export class Agreement {
     const { next, wishes } = this.#combined(base);
     const [first] = wishes;
     if (first === undefined) return;
+    assert(next.clusterId === base.clusterId, 'a proposal is for the cluster of its base configuration');
     let problem = 'others change it all the time';
     try {
       const chosen = await this.#decide(base, next, wishes);
@@ -175,6 +176,7 @@ export class Agreement {
     if (!areMost) await this.#askEverybody(base, gone);
     const ballot = { round: ++this.#round, by: this.#options.name };
     const promises = await this.#ask(names, CONFIG_PREPARE, { base, ballot }, needed);
+    assert(promises.length >= needed, 'a proposer has a quorum of promises before it asks for acceptance');
     const config = highest(promises)?.config ?? next;
     if (config === next) for (const wish of wishes) wish.isOffered = true;
     await this.#ask(names, CONFIG_ACCEPT, { base, ballot, config }, needed);

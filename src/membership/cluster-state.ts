@@ -2,10 +2,10 @@
  * The cluster configuration as one node knows it: durable, and only ever replaced by one of a higher epoch. Beside it stands what this
  * node has promised and accepted as a keeper while the next one is agreed on (`agreement.ts`); that survives a restart, too.
  */
-import { definite } from '../base/errors.js';
+import { assert, definite } from '../base/errors.js';
 import type { Log } from '../ports/log.js';
 import { mapField } from '../wire/body.js';
-import { type Ballot, parseVote, type Vote } from './ballot.js';
+import { type Ballot, compareBallots, parseVote, type Vote } from './ballot.js';
 import { type ClusterConfig, type Member, memberNamed, parseConfig } from './cluster-config.js';
 import { BASE_LEVEL, FEATURE_LEVEL_MAX, featureLevelOf, supportProblem } from './feature-level.js';
 import {
@@ -72,6 +72,10 @@ export class ClusterState {
   /** Promises or accepts. Durable when it resolves; what is asked meanwhile finds it already. */
   async cast(promised: Ballot, accepted: Vote['accepted']): Promise<void> {
     requireSupported(this.identity.name, accepted?.config);
+    assert(
+      compareBallots(promised, this.vote?.promised ?? promised) >= 0,
+      'an acceptor never lowers its promise',
+    );
     this.#vote = { epoch: this.epoch + 1, promised, ...(accepted === undefined ? {} : { accepted }) };
     await this.#store();
   }

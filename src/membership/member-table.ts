@@ -1,4 +1,5 @@
 /** What this node holds true of every other member: one record each, kept in step with the cluster configuration. */
+import { assert } from '../base/errors.js';
 import {
   type Claim,
   INCARNATION_JUMP_MAX,
@@ -95,6 +96,7 @@ export class MemberTable {
   #take(record: MemberRecord, claim: Claim, moment: Moment): Taken {
     const { state: before, incarnation } = record.claim;
     if (claim === record.claim) return { what: 'nothing', before };
+    assert(claim.identity === record.claim.identity, 'gossip never changes the identity of a member');
     const isNewSuspicion =
       claim.state === 'suspect' && (before !== 'suspect' || claim.incarnation !== incarnation);
     this.#records.set(claim.name, {

@@ -2,6 +2,7 @@
  * What one node holds true of all members, itself included: it hears claims, objects to those against itself, and says
  * what is to be passed on. It acts on nothing: the failure detector does, told by `onNews`.
  */
+import { assert } from '../base/errors.js';
 import { GossipQueue } from './gossip-queue.js';
 import { type Claim, isPlausible, type MemberState, suspectors } from './member-claim.js';
 import { type MemberRecord, MemberTable, type Moment, type Taken } from './member-table.js';
@@ -136,7 +137,9 @@ export class MemberView {
     const isAccused = claim.state !== 'alive' && claim.incarnation >= this.#incarnation;
     if (!isAccused && claim.incarnation <= this.#incarnation) return;
     // Only a higher incarnation outranks a suspicion (SWIM §4.2). One that others have from an earlier run is taken up.
-    this.#incarnation = claim.incarnation + (isAccused ? 1 : 0);
+    const incarnation = claim.incarnation + (isAccused ? 1 : 0);
+    assert(incarnation > this.#incarnation, 'the incarnation of this node only rises');
+    this.#incarnation = incarnation;
     this.#queue.add(claim.name);
     onIncarnation(this.#incarnation);
     if (isAccused) onAccused();

@@ -4,6 +4,7 @@
  * anything after a crash.
  */
 
+import { assert } from '../base/errors.js';
 import { isDead, presentLayout, successor, wantedLayout } from './changes.js';
 import { type ClusterConfig, holdersOf } from './cluster-config.js';
 import { isSameLayout, type Layout } from './layout.js';
@@ -118,6 +119,7 @@ function flip(
   parts: number,
   changes: readonly PartChange[],
 ): ClusterConfig {
+  assert((move.moved & parts) === 0, 'a part is cut over once in a move');
   const epoch = config.epoch + 1;
   const before = config.since ?? new Array<number>(PARTS).fill(config.epoch);
   const isChanged = (part: number): boolean => hasPart(parts, part) && changes[part]!.isChanged;
@@ -180,6 +182,7 @@ function isBetterBack(config: ClusterConfig, move: Move, wanted: Layout): boolea
 
 /** What has moved moves back: the layouts change their places, and with them what counts as moved. */
 function turnBack(config: ClusterConfig, move: Move): ClusterConfig {
+  assert(move.settling === 0, 'a move is reversed only when all new owners vote');
   const back = presentLayout(config);
   const { members, replicas } = finish(config, move.to);
   const goals = members.map((member, i) => {

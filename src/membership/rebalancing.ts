@@ -2,7 +2,7 @@
  * Moves the cluster on to what is wanted of it, one configuration after the other. The longest-standing member that can be reached does
  * so; if two think that they are it, the slower one has proposed in vain. It has no timer while there is nothing to do.
  */
-import { messageOf } from '../base/errors.js';
+import { assert, messageOf } from '../base/errors.js';
 import type { Clock, Timer } from '../ports/clock.js';
 import type { Log } from '../ports/log.js';
 import { type Body, integerField } from '../wire/body.js';
@@ -99,6 +99,7 @@ export class Rebalancing {
     if (waitsFor !== this.waitsFor && waitsFor !== '') log.debug('the move waits', { waitsFor });
     this.waitsFor = waitsFor;
     if (next === undefined || this.#isStopped) return false;
+    assert(next.epoch === config.epoch + 1, 'a rebalancing step is one epoch');
     const chosen = await agreement.change((base) => (base === config ? next : undefined));
     return chosen.epoch > config.epoch;
   }

@@ -2,6 +2,7 @@
  * Holds an exchange back to a number of records and of bytes per second, on the average. Whoever has moved something
  * pays for it afterwards by waiting; short waits are saved up.
  */
+import { assert } from '../../base/errors.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 
 export interface Pace {
@@ -42,9 +43,13 @@ export class Pacer {
   /** Waits, but not beyond {@link stop}. One at a time. */
   pause(milliseconds: number): Promise<void> {
     if (this.#isStopped) return Promise.resolve();
+    assert(this.#timer === undefined, 'a pacer has one pause at a time, which stop() can end');
     return new Promise((resolve) => {
       this.#endPause = resolve;
-      this.#timer = this.#clock.setTimer(milliseconds, resolve);
+      this.#timer = this.#clock.setTimer(milliseconds, () => {
+        this.#timer = undefined;
+        resolve();
+      });
     });
   }
 

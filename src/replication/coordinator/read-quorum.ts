@@ -6,6 +6,7 @@
  * something higher still makes that the one to settle (Attiya, Bar-Noy and Dolev 1995, with the write-back only where
  * it is needed). With R below a majority the newest that R replicas know is returned as it is.
  */
+import { assert } from '../../base/errors.js';
 import { compareVersions } from '../../version/version.js';
 
 /** More replies are needed, or those under way have to come first. */
@@ -59,6 +60,7 @@ export class ReadQuorum {
    * named before was a tombstone, and has been collected since, it holds nothing.
    */
   hear(index: number, time: number, node: number): void {
+    assert(index >= 0 && index < this.#time.length, 'a read counts only replicas of its key');
     const order = compareVersions(time, node, this.#time[index]!, this.#node[index]!);
     if (time === 0 && order < 0) return this.#onCollected(this.#time[index]!, this.#node[index]!);
     if (order > 0) {

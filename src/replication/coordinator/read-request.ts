@@ -395,13 +395,14 @@ export class ReadRequest extends Request {
   }
 
   #answer(): void {
+    const isNowhere = this.#quorum.newestTime === 0;
+    assert(isNowhere || this.#hasNewestRecord(), 'a read returns the newest version that it has heard of');
     // Replicas that are known to be behind get the record, though nobody waits for it.
     for (let i = 0; i < this.#state.length && this.#purpose !== 'all'; i++) {
       const isBehind = this.#state[i] === HEARD && this.#quorum.needsRepair(i);
       if (isBehind && this.owners[i]!.isLive) this.#writeBack(i, NO_REPLY);
     }
     const { bytes, start, length } = this.#record;
-    const isNowhere = this.#quorum.newestTime === 0;
     this.countAnswer(isNowhere || isTombstone(bytes, start));
     this.responder!.onRead(this.token, bytes, start, isNowhere ? 0 : length);
     this.finish();

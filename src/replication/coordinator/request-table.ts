@@ -5,6 +5,7 @@
  * Generations come round again. So a slot rests after use until many others have had their turn: an id is given again
  * after 16 million requests at the soonest, minutes at any rate, while replies are late by seconds at most.
  */
+import { assert } from '../../base/errors.js';
 import type { ReplicaPeer } from '../peer.js';
 import type { Reply } from '../reply.js';
 
@@ -51,6 +52,7 @@ export class RequestTable {
   /** Gives the request a slot and an id. The caller has checked that there is room. */
   add(request: InFlight): void {
     const slot = this.#resting > RESTING_MIN ? this.#wakeSlot() : this.#newSlot();
+    assert(this.#slots[slot] === undefined, 'a request table entry holds one request');
     this.#slots[slot] = request;
     this.#active++;
     request.index = slot;
@@ -60,6 +62,7 @@ export class RequestTable {
   /** Gives the request another id; replies to the old one are no longer found. */
   renew(request: InFlight): void {
     const slot = request.index;
+    assert(this.#slots[slot] === request, 'only a request in flight gets a new id');
     const generation = (this.#generations[slot]! + 1) % GENERATION_LIMIT;
     this.#generations[slot] = generation;
     // Slot numbers start at 1 in ids, so that no id is 0.
@@ -67,6 +70,7 @@ export class RequestTable {
   }
 
   remove(request: InFlight): void {
+    assert(this.#slots[request.index] === request, 'a request is released once');
     this.#slots[request.index] = undefined;
     this.#rest(request.index);
     this.#active--;

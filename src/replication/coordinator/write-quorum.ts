@@ -17,6 +17,7 @@
  * A write that *crosses* goes on with other replicas than it began with. Somebody who is none any more may have accepted the version
  * and handed it on: so it keeps its version, and is never declared dead.
  */
+import { assert } from '../../base/errors.js';
 import { majority } from '../../membership/cluster-config.js';
 
 /** Answers that can change the decision are still under way. */
@@ -75,6 +76,9 @@ export class WriteQuorum {
   }
 
   decide(): WriteDecision {
+    assert(this.outstanding >= 0 && this.barred >= 0, 'a write counts only responses that it waited for');
+    const responses = this.accepted + this.stale + this.unsure + this.passed + this.barred + this.lost;
+    assert(this.outstanding + responses <= this.#replicas, 'a write counts each replica once');
     if (this.#isDone()) return DONE;
     if (this.#isDead()) return RESEND;
     if (this.outstanding + this.barred > 0) return WAIT;

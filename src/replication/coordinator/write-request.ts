@@ -3,8 +3,7 @@
  * accepted it. {@link WriteQuorum} decides; this acts. When a replica of the key is down, or the version had to be
  * changed too often, it first asks a majority which versions they hold.
  */
-
-import { type ErrorCode, unreachable } from '../../base/errors.js';
+import { assert, type ErrorCode, unreachable } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import { majority, quorumOf } from '../../membership/cluster-config.js';
 import { isTombstone } from '../../version/record.js';
@@ -301,6 +300,7 @@ export class WriteRequest extends Request {
   }
 
   #afterAsking(): void {
+    assert(this.#versionsHeard <= this.owners.length, 'a two-phase write counts each version response once');
     if (this.#versionsHeard >= majority(this.owners.length)) return this.#send();
     if (this.#state.includes(ASKED) || this.#state.includes(LATER)) return;
     this.#failUnavailable(this.#versionsHeard);
@@ -379,6 +379,7 @@ export class WriteRequest extends Request {
         this.responder!.onWritten(this.token, this.#time, this.#node, this.#existed);
         return this.finish();
       case RESEND:
+        assert(this.#quorum.accepted < majority(this.owners.length), 'a committed write keeps its version');
         if (!this.#quorum.isNowhere) this.#mayHaveBeenSeen = true;
         this.context.counters.resends++;
         this.context.hybridClock.observe(this.#highestTime);
@@ -426,6 +427,7 @@ export class WriteRequest extends Request {
   }
 
   #failDefinitely(): void {
+    assert(!this.#state.includes(ACCEPTED), 'a write that a replica accepted does not fail definitely');
     const refusal = this.#refusal;
     if (refusal !== undefined) return this.fail(refusal.code, refusal.message, true);
     this.#failUnavailable(0);

@@ -5,6 +5,7 @@
  * has asked lately, of what its own load leaves. So what is on its way to it is bounded whatever the holders have, and
  * requests go first.
  */
+import { assert } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
 
 /** Hints that may be on their way to this node from all holders together. */
@@ -63,6 +64,7 @@ export class HintCredit {
     const others = this.granted;
     const share = Math.ceil(CREDIT_TOTAL / (this.#grants.size + 1));
     const left = Math.max(0, Math.min(count, share, CREDIT_TOTAL - others, this.#room()));
+    assert(others + left <= CREDIT_TOTAL, 'hint holders together get no more than the total credit');
     // Also a holder that gets nothing is counted from now on: the next grants leave it a share.
     this.#grants.set(holder, { left, untilMs: this.#clock.monotonicMs() + CREDIT_MS });
     return left;

@@ -6,7 +6,7 @@
  * hinted again meanwhile. Whatever goes wrong ends the session and keeps what has not been answered; the drainer begins
  * another one.
  */
-import { definite } from '../../base/errors.js';
+import { assert, definite } from '../../base/errors.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import { type Slot, slotOf } from '../../ring/slot.js';
 import type { HintedKey, HintStore, HintTarget } from '../../storage/hint-store.js';
@@ -172,6 +172,7 @@ export class HintSession {
   async #send(replays: readonly Replay[]): Promise<void> {
     const { epoch, hybridTime } = this.#options;
     const records = replays.map(({ entry }) => entry);
+    assert(records.length <= this.#credit, 'hints are sent only against credit');
     this.#credit -= records.length;
     let answers: Uint8Array | undefined;
     try {

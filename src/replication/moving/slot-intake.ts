@@ -16,7 +16,7 @@
  *
  * That a part has its votes is noted, so that a restart does not begin again. Until it is noted, nobody forgets what was before.
  */
-import { messageOf } from '../../base/errors.js';
+import { assert, messageOf } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import { isDead } from '../../membership/changes.js';
 import { majority } from '../../membership/cluster-config.js';
@@ -345,6 +345,8 @@ export class SlotIntake {
   #vote(voted: ReadonlySet<Slot>): void {
     const { clock, engine, hasher, incoming, promises, replica } = this.#options;
     const taken = new Set([...voted].filter((slot) => !this.#stays(slot)));
+    for (const slot of voted)
+      assert(hasSelf(this.#placement!.owners(slot)), 'a node votes only on slots that it owns');
     for (const slot of taken)
       for (const promise of this.#promises.get(slot) ?? []) promises.takeOver(engine, hasher, promise);
     promises.onVotes(taken);

@@ -179,7 +179,8 @@ export class ForgottenSlots {
     const recovered = new Map<Slot, 'weak' | 'sure'>();
     for (const [slot, words] of this.#words) {
       const decision = this.#decide(slot, words);
-      if (decision === 'sure' || (decision === 'weak' && !this.#weak.has(slot))) recovered.set(slot, decision);
+      if (decision === 'sure' || (decision === 'weak' && !this.#weak.has(slot)))
+        recovered.set(slot, decision);
     }
     return recovered;
   }

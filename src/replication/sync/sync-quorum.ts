@@ -24,6 +24,7 @@
  * A replica without its disk never goes on by rule 3: what it had accepted may be old, and be with one alone that is
  * down now. Nor does one that is the only one to have lost anything.
  */
+import { assert } from '../../base/errors.js';
 import { majority } from '../../membership/cluster-config.js';
 
 export type SyncWord = 'sure' | 'weak' | 'lost';
@@ -70,6 +71,7 @@ export class SyncQuorum {
   }
 
   decide({ replicas, others, loss, isSomebodyLeft }: SyncSituation): SyncDecision {
+    assert(others.length <= replicas, 'a recovery counts only replicas of the slot');
     const count = { sure: 0, weak: 0, lost: 0 };
     for (const name of others) {
       const word = this.#words.get(name);

@@ -11,7 +11,7 @@
  */
 
 import { equalBytes } from '../../base/bytes.js';
-import { definite } from '../../base/errors.js';
+import { assert, definite } from '../../base/errors.js';
 import type { EngineIterator } from '../../ports/storage-engine.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
@@ -97,6 +97,7 @@ export class SlotCollection {
       const held = await this.#heldUpTo(slot, horizon, tree);
       if (held === undefined || !equalBytes(held.digest, digests[i]!)) continue;
       if (!floors.collect(slot, horizon)) throw storageFailed();
+      assert(floors.collected(slot) >= horizon, 'the GC watermark rises before tombstones are deleted');
       count += await this.#drop(held.tombstones);
     }
     return count;

@@ -1,6 +1,8 @@
 /** Rules by which the members agree on the next configuration, seen where nothing but that takes place. */
+
 import { Agreement } from '../../../src/membership/agreement.js';
 import type { Vote } from '../../../src/membership/ballot.js';
+import { compareBallots } from '../../../src/membership/ballot.js';
 import { type ClusterConfig, type Member, memberNamed } from '../../../src/membership/cluster-config.js';
 import { ClusterState } from '../../../src/membership/cluster-state.js';
 import { Handshake } from '../../../src/node/links/handshake.js';
@@ -59,7 +61,21 @@ const anyAccepted: PlantedBug = {
 const lowerAccepted: PlantedBug = {
   name: 'a keeper accepts what is below its promise',
   ...AMONG_KEEPERS,
-  plant: () => patch(Agreement.prototype, { mayAccept: () => true }),
+  plant() {
+    const { cast } = ClusterState.prototype;
+    const restoreAgreement = patch(Agreement.prototype, { mayAccept: () => true });
+    // The acceptor keeps its higher promise: lowering it would only trip the assertion in `cast`.
+    const restoreState = patch(ClusterState.prototype, {
+      cast(ballot, accepted) {
+        const promised = this.vote?.promised ?? ballot;
+        return cast.call(this, compareBallots(ballot, promised) < 0 ? promised : ballot, accepted);
+      },
+    });
+    return () => {
+      restoreState();
+      restoreAgreement();
+    };
+  },
 };
 
 /** @param wrong what is wrongly believed of those who decide. */
