@@ -90,11 +90,15 @@ for (const { name, problem, failures } of failed) {
   console.log(`\nFAILED ${name}: ${problem}`);
   for (const failure of failures) console.log(`  ${failure}`);
 }
+const skips = runs.flatMap((run) => run.skips.map((skip) => `SKIPPED ${run.name}: ${skip}`));
+if (skips.length > 0) console.log(`\n${skips.join('\n')}`);
 const seconds = ((performance.now() - startMs) / 1000).toFixed();
 console.log(
   `\n${files.length} files in ${seconds} s, ${failed.length === 0 ? 'none' : failed.length} failed`,
 );
-console.log(`# { total: ${pass + fail}, pass: ${pass}, fail: ${fail} }`);
+console.log(
+  `# { total: ${pass + fail + skips.length}, pass: ${pass}, fail: ${fail}, skip: ${skips.length} }`,
+);
 process.exitCode = failed.length === 0 ? 0 : 1;
 
 async function work(): Promise<void> {

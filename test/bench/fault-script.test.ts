@@ -4,6 +4,7 @@ import t from 'tap';
 import { faultScript, victimsOf } from '../../bench/faults/script.js';
 import { SmallDisk } from '../../bench/faults/small-disk.js';
 import { NodeProcess } from '../../bench/node-process.js';
+import { skip } from '../support/skip.js';
 
 const nodes = (count: number) =>
   Array.from({ length: count }, (_, i) => {
@@ -59,7 +60,7 @@ t.test('by default everything takes less than four minutes', async (t) => {
 t.test('a small disk fills, and has space again', async (t) => {
   const disk = await SmallDisk.mount(t.testdir(), 2);
   if (disk === undefined) {
-    t.pass('no file system can be mounted here');
+    skip(t, 'needs the right to mount a file system');
     return;
   }
   await disk.fill();

@@ -1,4 +1,5 @@
 /** What becomes of an output that cannot be written. */
+
 import { spawnSync } from 'node:child_process';
 import { existsSync, openSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,12 +7,13 @@ import { PassThrough } from 'node:stream';
 import t from 'tap';
 import { StreamOutput } from '../../cli/output/output.js';
 import { projectRoot } from '../support/project-root.js';
+import { skip } from '../support/skip.js';
 
 const KVCLI = join(projectRoot(), 'dist/cli/kvcli.js');
 
 t.test('an output on a full disk is a failure, and says so once', async (t) => {
   if (!existsSync('/dev/full')) {
-    t.pass('not tried: it takes /dev/full');
+    skip(t, 'needs /dev/full');
     return;
   }
   const full = openSync('/dev/full', 'w');

@@ -346,7 +346,7 @@ function lifeCycle(test: Define): void {
   test('another engine finds the data after this one is closed', async (t, engine, under) => {
     const restarted = under.restarted?.();
     if (restarted === undefined) {
-      t.pass('nothing outlives this engine');
+      t.comment('nothing outlives this engine');
       return;
     }
     await write(engine, [[bytes('a'), bytes('1')]]);

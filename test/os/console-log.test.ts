@@ -1,10 +1,12 @@
 /** The log of a process whose standard error nobody reads, or nobody can. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { until } from '../process/program.js';
+import { skip } from '../support/skip.js';
 
 const MODULE = new URL('../../src/os/console-log.js', import.meta.url).href;
 const PROGRAM = `
@@ -53,7 +55,7 @@ t.test('a log whose reader has gone ends nobody', async (t) => {
 
 t.test('nor does a full disk', async (t) => {
   if (!existsSync('/dev/full')) {
-    t.pass('not tried: it takes /dev/full');
+    skip(t, 'needs /dev/full');
     return;
   }
   const child = spawn(process.execPath, ['--input-type=module', '-e', PROGRAM], {
@@ -66,7 +68,7 @@ t.test('nor does a full disk', async (t) => {
 
 t.test('a terminal that was stopped with Ctrl-S stops no program', async (t) => {
   if (process.platform !== 'linux') {
-    t.pass('not tried: it takes the "script" of Linux');
+    skip(t, 'needs the "script" of Linux');
     return;
   }
   const directory = t.testdir({});

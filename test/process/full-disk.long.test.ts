@@ -2,11 +2,13 @@
  * One node of three runs out of space: it says so and acknowledges nothing, the others go on without it, and when there is
  * space again it comes back by itself, without a restart, and gets what it has missed.
  */
+
 import t, { type Test } from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import type { KvClient } from '../../src/client/index.js';
 import { inLong } from '../support/long.js';
 import { RealCluster } from '../support/real-cluster.js';
+import { skip } from '../support/skip.js';
 import { until } from './program.js';
 import { stopAndCompare, untilInSync } from './replica-data.js';
 import { smallDisk } from './small-disk.js';
@@ -28,7 +30,7 @@ for (const storage of inLong(['log', 'level'], ['log']))
 async function fillAndRelax(t: Test, storage: string): Promise<void> {
   const disk = await smallDisk(t);
   if (disk === undefined) {
-    t.pass('not tried: it takes the right to mount a file system, or prlimit');
+    skip(t, 'needs the right to mount a file system, or prlimit');
     return;
   }
   t.comment(`by ${disk.kind}`);

@@ -3,6 +3,7 @@
  * the operating system's. Nor has one whose disk was full and then no longer: there LevelDB by itself loses what it
  * says it has written.
  */
+
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
@@ -11,6 +12,7 @@ import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { inLong } from '../support/long.js';
+import { skip } from '../support/skip.js';
 import { CRASH_ENGINES, crashEngine } from './fixtures/crash-engine.js';
 import { crashCounter, crashKey } from './fixtures/storage-crash-data.js';
 
@@ -45,7 +47,7 @@ for (const name of CRASH_ENGINES) {
 
   t.test(`${name}: every acknowledged write is there after the disk was full for a moment`, async (t) => {
     if (spawnSync('prlimit', ['--version']).error !== undefined) {
-      t.pass('not tried: it takes prlimit, of util-linux');
+      skip(t, 'needs prlimit, of util-linux');
       return;
     }
     const path = join(t.testdir(), 'data');

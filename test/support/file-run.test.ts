@@ -22,13 +22,22 @@ t.test('one that takes too long is ended', async (t) => {
 
 t.test('one that is not there has failed', async (t) => {
   const run = await runFiles(FOLDER, ['support/fixtures/none']);
-  t.matchStrict(run, { failed: 1, problem: 'exit code 1', failures: [] });
+  t.matchStrict(run, { failed: 1, problem: 'exit code 1', failures: { length: 0 } });
 });
 
 t.test('assertions that hold are counted', async (t) => {
   const run = await runFiles(FOLDER, ['base/errors']);
-  t.matchStrict(run, { failed: 0, problem: undefined, failures: [] });
+  t.matchStrict(run, { failed: 0, problem: undefined, failures: { length: 0 } });
   t.ok(run.passed > 5);
+});
+
+t.test('skips are named, and do not count as passes', async (t) => {
+  const run = await runFiles(FOLDER, ['support/fixtures/skipping']);
+  t.matchStrict(run, { passed: 1, failed: 0, problem: undefined });
+  t.strictSame(run.skips, [
+    'outer > inner > not run # SKIP needs a tool',
+    'planned away # SKIP nothing to do',
+  ]);
 });
 
 t.test('several files run in one process', async (t) => {

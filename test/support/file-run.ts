@@ -17,6 +17,8 @@ export interface TestRun {
   readonly problem: string | undefined;
   /** The failed tests and assertions by name, from the outermost on. */
   readonly failures: readonly string[];
+  /** Skipped tests and assertions, each with its reason. They count as neither passed nor failed. */
+  readonly skips: readonly string[];
   readonly output: string;
 }
 
@@ -88,9 +90,9 @@ export async function runFiles(
   const { total, pass, fail } = countsIn(output);
   const problem = ending ?? (code !== 0 ? exit : total === 0 ? 'it has tested nothing' : undefined);
   const ms = performance.now() - startMs;
-  const failures = failuresIn(output);
+  const { failures, skips } = resultsIn(output);
   const failed = Math.max(fail, failures.length, problem === undefined ? 0 : 1);
-  return { name, ms, passed: pass, failed, problem, failures, output };
+  return { name, ms, passed: pass, failed, problem, failures, skips, output };
 }
 
 /** What their paths have in common. */
@@ -107,17 +109,21 @@ function countsIn(output: string): { total: number; pass: number; fail: number }
   return { total: count('total'), pass: count('pass'), fail: count('fail') };
 }
 
-/** Each assertion that failed, after the names of the tests that it is in. */
-function failuresIn(output: string): string[] {
+/** Each assertion that failed and each that was skipped, after the names of the tests that it is in. */
+function resultsIn(output: string): { failures: string[]; skips: string[] } {
   const failures: string[] = [];
+  const skips: string[] = [];
   const tests: string[] = [];
   for (const line of output.split('\n')) {
-    const [, indent = '', isTest, name = ''] = /^( *)(?:(# Subtest: )|not ok \d+ - )(.*)$/.exec(line) ?? [];
+    const [, indent = '', kind, name = ''] =
+      /^( *)(# Subtest:|not ok|ok)(?: \d+)?(?: -)? (.*)$/.exec(line) ?? [];
+    if (kind === undefined) continue;
     const depth = indent.length / INDENT;
-    if (isTest !== undefined) tests.splice(depth, tests.length, name);
+    const path = () => [...tests.slice(0, depth), name].join(' > ');
+    if (kind === '# Subtest:') tests.splice(depth, tests.length, name);
+    else if (/(?:^| )# (?:SKIP|TO[D]O)\b/.test(name)) skips.push(path());
     // The result of a test, which ends with its time, repeats those of its assertions.
-    else if (name !== '' && !/ # (time=|SKIP)/.test(name))
-      failures.push([...tests.slice(0, depth), name].join(' > '));
+    else if (kind === 'not ok' && !name.includes(' # time=')) failures.push(path());
   }
-  return failures;
+  return { failures, skips };
 }
