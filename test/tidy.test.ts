@@ -225,6 +225,34 @@ t.test('tests that are left out', async (t) => {
   }
 });
 
+t.test('assertions that coerce, or match anything', async (t) => {
+  const bad: [line: string, message: RegExp][] = [
+    ['t.same(a, 0);', /use strictSame/],
+    ['t.match(a, { b: 0 });', /match coerces/],
+    ['t.has(a, { b: 0 });', /has coerces/],
+    ['t.matchStrict(a, []);', /matches anything/],
+    ['t.matchStrict(f(a, b), {}, "why");', /matches anything/],
+    ['t.matchStrict(a, {\n  b: [{ c: [ ] }],\n});', /matches anything/],
+    ['t.hasStrict(a, [1, {}]);', /matches anything/],
+    ['await t.rejects(a, {});', /matches anything/],
+    ['t.throws(() => f(a, b), { list: [] });', /matches anything/],
+  ];
+  for (const [line, message] of bad) {
+    const messages = found('test/support/x.ts', line);
+    t.equal(messages.length, 1, line);
+    t.matchStrict(messages[0], message);
+  }
+  const fine = [
+    't.strictSame(a, []);',
+    't.matchStrict(f([], {}), { b: { length: 0 } });',
+    't.matchStrict(a, /[]{}/, `${[]}`);',
+    't.matchStrict(a, { b: f([]), c: "[]" });',
+    't.throws(() => f({}));',
+    'text.match(/a/);',
+  ];
+  for (const line of fine) t.strictSame(found('test/x.test.ts', line), [], line);
+});
+
 t.test('long files', async (t) => {
   t.strictSame(checkFile('src/wire/x.ts', 'x;\n'.repeat(500)), []);
   t.matchStrict(checkFile('src/wire/x.ts', 'x;\n'.repeat(501)), [{ line: 501, message: /501 lines/ }]);

@@ -87,7 +87,7 @@ testWith(t, ['redis-server'], 'both are measured under each load, without an err
   for (const { load, rounds } of result.loads) {
     t.equal(rounds.length, 1, load.name);
     for (const turn of Object.values(rounds[0]!)) {
-      t.matchStrict(turn, { errors: {}, connectionsLost: 0 }, load.name);
+      t.matchStrict(turn, { connectionsLost: 0 }, load.name);
       t.strictSame(Object.keys(turn.errors), [], load.name);
       t.ok(turn.operationsPerSecond > 0 && turn.p50Us > 0 && turn.p99Us >= turn.p50Us, load.name);
     }

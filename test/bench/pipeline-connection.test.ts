@@ -104,10 +104,11 @@ t.test('a pipeline leaves in one write, and the next when the last reply is ther
   t.matchStrict(bench.outcome, { operations: 0 }, 'no replica is known to have them');
   t.equal(bench.received.length, 1);
   await bench.reply(':1\r\n');
-  t.matchStrict(bench.outcome, { operations: 3, errors: {} });
+  t.matchStrict(bench.outcome, { operations: 3 });
   t.equal(bench.commands, 'SET 1, SET 2, SET 3, WAIT 1, SET 4, SET 5, WAIT 1', 'and one that is not full');
   await bench.reply(OK, OK, ':2\r\n');
-  t.matchStrict(bench.outcome, { operations: 5, errors: {} });
+  t.matchStrict(bench.outcome, { operations: 5 });
+  t.strictSame((bench.outcome as { errors: object }).errors, {});
   t.equal(bench.driver!.inFlight, 0);
 });
 

@@ -98,7 +98,7 @@ n10   127.0.0.1:7402  unreachable      -  33.3 %  no answer      -        -
     {
       ...STATUS,
       others: [
-        { name: 'n2', status: {} },
+        { name: 'n2', status: { name: 'n2', state: 'joining' } },
         { name: 'n10', problem: /refused/ },
       ],
     },
@@ -178,7 +178,10 @@ n10   127.0.0.1:7402  no    west       1  4,096  33.3 %
   );
   const json = (await kvcli(['ring', '--json'], { client: cluster() })).output.json;
   t.matchStrict(json, [
-    { epoch: 4, members: [{ name: 'n1', slots: 2048, live: true }, { live: false }, {}] },
+    {
+      epoch: 4,
+      members: [{ name: 'n1', slots: 2048, live: true }, { name: 'n10', live: false }, { name: 'n2' }],
+    },
   ]);
 });
 

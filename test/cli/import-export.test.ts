@@ -65,7 +65,7 @@ test('import reads standard input, and its summary as JSON', async (t) => {
   const { output, client, exitCode } = await kvcli(['import', '-', '--json'], { input });
   t.equal(exitCode, 0);
   t.matchStrict(output.json, [
-    { lines: 3, stored: 2, expired: 0, failed: 0, resent: 0, stopped: null, failures: [] },
+    { lines: 3, stored: 2, expired: 0, failed: 0, resent: 0, stopped: null, failures: { length: 0 } },
   ]);
   t.equal(Buffer.from(client.peek('a')!.value).toString(), '1');
 });

@@ -283,7 +283,7 @@ test('a node that waits for others says that one must found the cluster, a child
         }),
     });
     await turns(100);
-    t.matchStrict(output.notes, note === undefined ? [] : [note]);
+    if (note !== undefined) t.matchStrict(output.notes, [note]);
     t.equal(output.notes.length, note === undefined ? 0 : 1, 'once');
     joined(node);
     await turns();

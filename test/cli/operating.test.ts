@@ -39,7 +39,14 @@ t.test('repair heals what is missing at once, and says what it moved', async (t)
   t.matchStrict(text, / 40 keys fetched, 0 sent, .* for each key\)\n$/);
   t.strictSame(missing(cluster, 'c', keys), []);
   const again = (await kvcli(cluster, 'c', 'repair', '--json')).json()[0];
-  t.matchStrict(again, { node: 'c', keysFetched: 0, keysSent: 0, slotsFailed: 0, missing: [], problems: [] });
+  t.matchStrict(again, {
+    node: 'c',
+    keysFetched: 0,
+    keysSent: 0,
+    slotsFailed: 0,
+    missing: { length: 0 },
+    problems: { length: 0 },
+  });
 });
 
 t.test('repair of one slot; a second one is refused; a peer that is down is named', async (t) => {

@@ -12,7 +12,7 @@ t.test('what a node is sent', async (t) => {
   const cluster = new ScriptedCluster({ nodes: 1 });
   const kv = await cluster.connect({ timeoutMs: 1500, retries: 0 });
   const [node] = cluster.nodes;
-  const value = Buffer.from('v');
+  const value = new TextEncoder().encode('v');
   const ask = async (promise: Promise<unknown>, answer: object = done) => {
     node!.received.length = 0;
     const asked = cluster.run(promise);

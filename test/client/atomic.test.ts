@@ -59,14 +59,14 @@ t.test('append, and what was there before', async (t) => {
   t.equal(await see(kv.append('k', 'Grüße')), 7);
   t.equal(await see(kv.append('k', '')), 7);
   t.equal(await see(kv.append('k', Uint8Array.of(0xff))), 8);
-  const bytes = Buffer.from([...toBytes('Grüße'), 0xff]);
+  const bytes = Uint8Array.of(...toBytes('Grüße'), 0xff);
   t.strictSame(await see(kv.getAndSetBuffer('k', 'new')), bytes);
   t.equal(await see(kv.getAndSet('k', 'newer')), 'new');
   t.equal(await see(kv.getAndSet('other', 'x')), null);
   t.equal(await see(kv.getAndDelete('k')), 'newer');
   t.equal(await see(kv.getAndDelete('k')), null);
   await see(kv.set('k', Uint8Array.of(0, 0xff)));
-  t.strictSame(await see(kv.getAndDeleteBuffer('k')), Buffer.from([0, 0xff]));
+  t.strictSame(await see(kv.getAndDeleteBuffer('k')), Uint8Array.of(0, 0xff));
   t.equal(await see(kv.exists('k')), false);
 });
 

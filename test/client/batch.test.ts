@@ -21,7 +21,10 @@ t.test('many keys are read in their order, pipelined', async (t) => {
     'value of a',
   ]);
   t.ok(cluster.clock.monotonicMs() - startMs <= 4, 'in one round trip');
-  t.strictSame(await cluster.run(kv.getManyBuffers(new Set(['a', 'x']))), [Buffer.from('value of a'), null]);
+  t.strictSame(await cluster.run(kv.getManyBuffers(new Set(['a', 'x']))), [
+    new TextEncoder().encode('value of a'),
+    null,
+  ]);
   t.strictSame(await cluster.run(kv.getMany([])), []);
 });
 
@@ -317,7 +320,7 @@ t.test('a source that stands still holds up neither an abort nor a close', async
   const second = failureOf(kv.setMany(stalled()));
   await cluster.pass(100);
   abort.abort();
-  const said = { succeeded: 1, failures: [{ key: new Uint8Array(0) }] };
+  const said = { succeeded: 1, failures: [{ key: { length: 0 } }] };
   t.matchStrict(await cluster.run(first), { code: 'ABORTED', ...said });
   t.matchStrict(await cluster.run(failureOf(kv.setMany(stalled(), { signal: abort.signal }))), {
     code: 'ABORTED',

@@ -71,11 +71,15 @@ t.test('entries and times to live', async (t) => {
     return true;
   };
   const version = { time: 2 ** 52 + 5, node: 0xfffffffe };
-  t.strictSame(await cluster.run(kv.getEntry('k')), { value: Buffer.from('v'), version, expiresAtMs: null });
+  t.strictSame(await cluster.run(kv.getEntry('k')), {
+    value: new TextEncoder().encode('v'),
+    version,
+    expiresAtMs: null,
+  });
   t.equal(await cluster.run(kv.ttl('k')), Number.POSITIVE_INFINITY);
   expiryMs = cluster.clock.wallMs() + 1000;
   t.strictSame(await cluster.run(kv.getEntry('k')), {
-    value: Buffer.from('v'),
+    value: new TextEncoder().encode('v'),
     version,
     expiresAtMs: expiryMs,
   });

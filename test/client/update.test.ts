@@ -48,7 +48,7 @@ t.test('update: what the function may return, and what becomes of its errors', a
     await see(kv.updateBuffer('k', (value) => Buffer.from([...value!, 1]))),
     Buffer.from([0xff, 1]),
   );
-  t.strictSame(await see(kv.getBuffer('k')), Buffer.from([0xff, 1]));
+  t.strictSame(await see(kv.getBuffer('k')), Uint8Array.of(0xff, 1));
 });
 
 t.test('update gives up in time, and nothing has happened then', async (t) => {

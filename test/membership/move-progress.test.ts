@@ -17,7 +17,7 @@ t.test('all members together', async (t) => {
   ]);
   t.matchStrict(progress, { parts: 16, partsMoved: 3, slots: 1000, slotsLeft: 500, slotsLater: 100 });
   t.matchStrict(progress, { bytesCopied: 5e6, bytesLeft: 6e6, bytesPerSecond: 1e6, etaMs: 6000 });
-  t.matchStrict(progress, { waitsFor: 'b to copy its share', problems: [] });
+  t.matchStrict(progress, { waitsFor: 'b to copy its share', problems: { length: 0 } });
 });
 
 t.test('what nobody knows is null, and what a node of another kind says does no harm', async (t) => {

@@ -31,7 +31,11 @@ t.test('the status says what is held true of each member, and the log every chan
   t.equal((await states(cluster, 'a')).c, 'faulty');
   await cluster.restart('c');
   await cluster.linked();
-  t.matchStrict(await membersSeenBy(cluster, 'a'), [{}, {}, { name: 'c', state: 'alive', incarnation: 2 }]);
+  t.matchStrict(await membersSeenBy(cluster, 'a'), [
+    { name: 'a' },
+    { name: 'b' },
+    { name: 'c', state: 'alive', incarnation: 2 },
+  ]);
   const told = cluster.log.filter((line) => line.startsWith('a ') && line.includes('"member":"c"'));
   t.matchStrict(told.map((line) => line.split(' {')[0]).slice(-3), [
     'a info member is suspect',

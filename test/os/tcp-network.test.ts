@@ -1,4 +1,5 @@
 /** What the network port asks of real sockets. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
@@ -8,6 +9,7 @@ import { TcpNetwork } from '../../src/os/tcp-network.js';
 import type { Connection } from '../../src/ports/network.js';
 import { networkContract } from '../contract/network.js';
 import { freePorts } from '../process/ports.js';
+import { until } from '../process/program.js';
 import { meetAcceptErrors } from '../support/accept-errors.js';
 
 /** Node's own object under a socket: only it tells what the system was asked for. */
@@ -167,9 +169,8 @@ t.test('a large array that leaves piece by piece shows that it does', async (t) 
   const connection = await written;
   const before = connection.unsentMark!;
   t.equal(connection.bufferedBytes, 50_000_000);
-  await delay(500);
+  await until('10 MB of it have left', () => connection.unsentMark! < before - 10_000_000);
   t.equal(connection.bufferedBytes, 50_000_000, 'it is counted as a whole');
-  t.ok(connection.unsentMark! < before - 10_000_000, `${before} and then ${connection.unsentMark}`);
 });
 
 t.test('a listener outlives connections that the system could not take', async (t) => {

@@ -13,7 +13,6 @@ import { Writers } from './writers.js';
 
 /** So many that a sync, which holds back, can be watched. */
 const KEYS = Array.from({ length: inLong(6000, 3000) }, (_, i) => `key:${i}`);
-const CONFIG_CHANGED = 'the configurations differ';
 const SYNC_MS_MAX = 120_000;
 const LOOKS_MIN = 10;
 const CALLED_HOME_MS_MAX = 60_000;
@@ -49,9 +48,7 @@ t.test('a directory is removed under a running node, which dies and starts again
   await cluster.agree();
   await writers.progress(10);
   await writers.stop();
-  // A write that is under way when the configuration changes may end in doubt.
-  const inDoubt = writers.unexplained(0, victim.address).filter((text) => !text.includes(CONFIG_CHANGED));
-  t.strictSame(inDoubt, [], 'only writes that were at it, or under way in the change, have failed');
+  t.strictSame(writers.unexplained(0, victim.address), [], 'only writes sent to the killed node have failed');
   t.strictSame([writers.wrong, writers.failedReads], [[], []], 'the load has seen nothing wrong');
 
   // Its word counts now: with one of the others gone, every answer needs it.

@@ -1,5 +1,6 @@
 /** The rules of the house that a program can check: floors of imports, banned globals, and habits. See STYLE. */
 import { posix } from 'node:path';
+import { emptyPatternsIn } from './empty-patterns.js';
 import { lineAt, readSource, type SourceText } from './source-text.js';
 
 export interface Finding {
@@ -98,6 +99,15 @@ const LEFT_OUT: readonly Banned[] = [
   { pattern: /\{[^{}]*\b(?:skip|todo|only)\s*:/g, message: 'a test that is left out, or leaves out others' },
 ];
 
+/** Assertions of tap that coerce: they equate 0 with '' and false, and null with undefined. */
+const LOOSE: readonly Banned[] = [
+  { pattern: /\b(?:t|tt|tap|test|child)\.same\b/g, message: 'same coerces types: use strictSame' },
+  {
+    pattern: /\b(?:t|tt|tap|test|child)\.(match|matchOnly|has)\(/g,
+    message: '$1 coerces types: use its Strict form',
+  },
+];
+
 /** Everything that is wrong with one file. */
 export function checkFile(path: string, text: string): Finding[] {
   const source = readSource(path, text);
@@ -107,6 +117,7 @@ export function checkFile(path: string, text: string): Finding[] {
     ...search(source, source.bare, HABITS),
     ...search(source, source.raw, [{ pattern: UNFINISHED, message: 'unfinished: $1' }]),
     ...(path.endsWith('.test.ts') ? search(source, source.bare, LEFT_OUT) : []),
+    ...(path.startsWith('test/') ? checkAssertions(source) : []),
     ...checkLength(source),
   ];
 }
@@ -235,6 +246,13 @@ function checkBanned(source: SourceText): Finding[] {
   if (!path.startsWith('src/') || path.startsWith('src/os/')) return [];
   const rules = path.startsWith('src/server/') ? BANNED : [...BANNED, BANNED_PROCESS];
   return search(source, source.bare, rules);
+}
+
+function checkAssertions(source: SourceText): Finding[] {
+  const { path, bare } = source;
+  const message = 'an empty [] or {} in a pattern matches anything: use strictSame, or { length: 0 }';
+  const empty = emptyPatternsIn(bare).map((at) => ({ path, line: lineAt(bare, at), message }));
+  return [...search(source, bare, LOOSE), ...empty];
 }
 
 function checkLength(source: SourceText): Finding[] {

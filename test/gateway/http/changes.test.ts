@@ -19,7 +19,10 @@ t.test('a member leaves, after a plan that moves nothing', async (t) => {
   t.equal((await rig.ask('GET /v1/cluster')).json().epoch, epoch, 'a plan changes nothing');
 
   const agreed = await ask(rig, wish);
-  t.matchStrict([agreed.status, agreed.json()], [202, { ...wish, epoch: (epoch as number) + 1, plan: {} }]);
+  t.matchStrict(
+    [agreed.status, agreed.json()],
+    [202, { ...wish, epoch: (epoch as number) + 1, plan: { slots: Number, replicas: 3 } }],
+  );
   await rig.cluster.eventually(async () => {
     const { members } = (await rig.ask('GET /v1/cluster')).json();
     return (members as { name: string }[]).map(({ name }) => name).join('') === 'abc';

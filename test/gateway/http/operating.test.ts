@@ -78,7 +78,7 @@ t.test('a repair is waited for, or goes on by itself', async (t) => {
   const whole = await rig.ask('POST /v1/repair?slot=7&timeout=10s');
   t.matchStrict(
     [whole.status, whole.json()],
-    [200, { node: 'a', slots: 1, peers: ['b', 'c'], problems: [] }],
+    [200, { node: 'a', slots: 1, peers: ['b', 'c'], problems: { length: 0 } }],
   );
 });
 

@@ -49,7 +49,7 @@ t.test('what has no route is told from what has another method', async (t) => {
     ['OPTIONS', '/k', 405, 'GET, HEAD'],
   ];
   for (const [method, path, status, allow] of cases) {
-    const headers = allow === undefined ? {} : { Allow: allow };
+    const headers = { Allow: allow };
     t.throws(() => router.find(method, path), { name: 'HttpError', status, headers }, `${method} ${path}`);
   }
 });

@@ -70,7 +70,12 @@ t.test('only what differs is moved, and a second exchange moves nothing', async 
   for (const key of keys.slice(0, 20)) there.put(key, 6);
   for (const key of keys.slice(20, 50)) here.put(key, 7);
   await settle();
-  t.matchStrict(await here.exchange(there), { keysFetched: 20, keysSent: 30, doubtful: [], failed: [] });
+  t.matchStrict(await here.exchange(there), {
+    keysFetched: 20,
+    keysSent: 30,
+    doubtful: { length: 0 },
+    failed: { length: 0 },
+  });
   t.strictSame(here.times(keys), there.times(keys));
   there.asked = [];
   t.matchStrict(await here.exchange(there), { keysFetched: 0, keysSent: 0, slotsDiffering: 0 });
