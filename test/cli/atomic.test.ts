@@ -31,7 +31,7 @@ test('what is answered, as text and as JSON, and the exit code', async (t) => {
       ['set', 'word', 'v', '--if-version', '1-2'],
       1,
       'not stored: the key has another version\n',
-      { key: 'word', stored: false },
+      { key: 'word', done: false },
     ],
     [['del', 'word', '--if-version', '2-2'], 0, 'deleted\n', { key: 'word', deleted: true }],
     [
