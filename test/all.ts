@@ -4,20 +4,23 @@
  * Files named `….long.test.ts` are left to the long form (`support/long.ts`), unless they are named: real nodes are killed, paused and robbed of
  * their disks there, which the simulator does to virtual ones in every run.
  *
+ * `--fuzz` keeps only the fuzz and property tests, which depend on `QUORAL_FUZZ_SEED`.
+ *
  * It is no work for tap's own runner: that one puts hooks for coverage into every process that a test starts, which has a node
  * of a real cluster take twice as long to load.
  */
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { runFiles, type TestRun } from './support/file-run.js';
+import { type FileRunOptions, runFiles, type TestRun } from './support/file-run.js';
 import { IS_LONG } from './support/long.js';
 import { projectRoot } from './support/project-root.js';
 
 /** Folders whose files take longest: begun first, so that none of them is left alone at the end. */
 const LONG_FIRST = [
   'process',
+  'soak',
   'membership',
   'node',
   'simulation',
@@ -56,10 +59,26 @@ const ALONE = [
   'wire/resp/request-cost',
 ];
 
+/**
+ * The longest files that run on virtual time, which no delay can fail. In the long form a low-priority process works through them from the
+ * start, on the CPU time that tests of real nodes leave unused while they wait.
+ */
+const BACKGROUND = [
+  'simulation/planted/planted',
+  'simulation/seeds',
+  'explorer/seeds',
+  'explorer/plots.long',
+  'simulation/scenarios',
+  'membership/detection-time.long',
+];
+
 /** So many files share one process: the cores are to have as much to do as each other. */
 const TOGETHER_MAX = 20;
 
-const { values, positionals } = parseArgs({ options: { jobs: { type: 'string' } }, allowPositionals: true });
+const { values, positionals } = parseArgs({
+  options: { jobs: { type: 'string' }, fuzz: { type: 'boolean' } },
+  allowPositionals: true,
+});
 // Those that start real nodes wait for half of their time.
 const jobs = Number(values.jobs ?? availableParallelism() + 1);
 const folder = join(projectRoot(), 'dist/test');
@@ -72,6 +91,7 @@ const files = readdirSync(folder, { recursive: true, encoding: 'utf8' })
       ? IS_LONG || !name.endsWith('.long')
       : positionals.some((word) => `test/${name}.test.ts`.includes(word)),
   )
+  .filter((name) => values.fuzz !== true || isFuzzTest(name))
   .sort((a, b) => rank(a) - rank(b) || (a < b ? -1 : 1));
 if (files.length === 0) {
   console.error('no test file has such a name');
@@ -81,7 +101,11 @@ if (files.length === 0) {
 const startMs = performance.now();
 const runs: TestRun[] = [];
 const waiting = grouped(files);
-await Promise.all(Array.from({ length: jobs }, work));
+const hasBackground = IS_LONG && values.jobs === undefined;
+await Promise.all([
+  ...(hasBackground ? [work(takeBackground, { isBackground: true })] : []),
+  ...Array.from({ length: jobs }, () => work(() => waiting.shift())),
+]);
 
 const failed = runs.filter(({ problem }) => problem !== undefined);
 const sum = (key: 'passed' | 'failed') => runs.reduce((total, run) => total + run[key], 0);
@@ -101,14 +125,23 @@ console.log(
 );
 process.exitCode = failed.length === 0 ? 0 : 1;
 
-async function work(): Promise<void> {
-  for (let group = waiting.shift(); group !== undefined; group = waiting.shift()) {
-    const run = await runFiles(folder, group);
+async function work(take: () => string[] | undefined, options: FileRunOptions = {}): Promise<void> {
+  for (let group = take(); group !== undefined; group = take()) {
+    const run = await runFiles(folder, group, options);
     runs.push(run);
     if (run.problem !== undefined) process.stdout.write(run.output);
     const outcome = run.problem === undefined ? 'ok  ' : 'FAIL';
     console.log(`${outcome} ${(run.ms / 1000).toFixed(1).padStart(5)} s  ${run.name}`);
   }
+}
+
+function takeBackground(): string[] | undefined {
+  const at = BACKGROUND.map((name) => waiting.findIndex(([first]) => first === name)).find((at) => at >= 0);
+  return at === undefined ? undefined : waiting.splice(at, 1)[0];
+}
+
+function isFuzzTest(name: string): boolean {
+  return /^import \{ (fc|FUZZ_SEED) \}/m.test(readFileSync(join(folder, `${name}.test.js`), 'utf8'));
 }
 
 /** The files of each process. */

@@ -83,6 +83,7 @@ t.test('imports that go up, aside or outside are found', async (t) => {
     ['cli/kvcli.ts', '../bench/main.js', /cli\/ may not import bench/],
     ['cli/kvcli.ts', '../test/support/wire.js', /cli\/ may not import test/],
     ['bench/main.ts', '../test/support/wire.js', /bench\/ may not import test/],
+    ['test/wire/a.test.ts', 'fast-check', /fresh seeds/],
     ['src/node/node.ts', 'node:fs', /input and output/],
     ['src/wire/x.ts', 'node:net', /input and output/],
     ['src/server/x.ts', 'node:child_process', /input and output/],

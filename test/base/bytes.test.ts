@@ -1,4 +1,3 @@
-import fc from 'fast-check';
 import t from 'tap';
 import {
   compareBytes,
@@ -12,6 +11,7 @@ import {
   viewOf,
   writeU64,
 } from '../../src/base/bytes.js';
+import { fc } from '../support/fast-check.js';
 
 const bytes = () => fc.uint8Array({ maxLength: 40 });
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
 import t from 'tap';
 import { RecencyMap } from '../../src/base/recency-map.js';
+import { fc } from '../support/fast-check.js';
 
 const KEY_MAX = 7;
 const step = fc.record({

@@ -1,7 +1,7 @@
-import fc from 'fast-check';
 import t from 'tap';
 import { ScrambledZipfianKeys, UniformKeys, ZIPFIAN_THETA, ZipfianRanks, zeta } from '../../bench/zipfian.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
+import { fc } from '../support/fast-check.js';
 
 const DRAWS = 200_000;
 

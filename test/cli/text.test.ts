@@ -1,4 +1,3 @@
-import * as fc from 'fast-check';
 import { test } from 'tap';
 import { hostsFrom } from '../../cli/hosts.js';
 import { wantsColour } from '../../cli/output/colour.js';
@@ -16,6 +15,7 @@ import {
 import { formatDuration, parseDurationMs } from '../../cli/text/duration.js';
 import { formatBytes, formatCount, formatShare, plural } from '../../cli/text/quantity.js';
 import { UsageError } from '../../cli/usage-error.js';
+import { fc } from '../support/fast-check.js';
 
 test('durations take a unit, or count what the option counts', async (t) => {
   const cases: [string, 'ms' | 's', number][] = [

@@ -1,9 +1,9 @@
-import * as fc from 'fast-check';
 import { test } from 'tap';
 import { InFlight } from '../../cli/transfer/in-flight.js';
 import { type Line, readLines } from '../../cli/transfer/line-reader.js';
 import { formatRecord, parseRecord } from '../../cli/transfer/record-line.js';
 import { EXPIRY_MS_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/base/limits.js';
+import { fc } from '../support/fast-check.js';
 
 test('any record survives the way through a line', async () => {
   const bytes = (minLength: number) =>

@@ -2,11 +2,13 @@
  * The library ioredis against a cluster, over RESP2 and RESP3: what applications do with it, and that it comes back, without
  * an acknowledged write lost, when the node that it talks to dies.
  */
-import { randomBytes } from 'node:crypto';
+
 import { Redis } from 'ioredis';
 import t, { type Test } from 'tap';
+import { SeededRandom } from '../../src/base/seeded-random.js';
 import { until } from '../process/program.js';
 import { AcknowledgedWrites, writeAround } from './acknowledged.js';
+import { randomBytes } from './differential/random-words.js';
 import { IS_AGAINST_REDIS, startServers } from './servers.js';
 
 /** The options of the library that are used here. */
@@ -67,7 +69,7 @@ t.test('ioredis', async (t) => {
         const client = await open(t, { protocol });
         const key = Buffer.from([0, 13, 10, 255, 254, 36]);
         for (const length of [0, 1, 255, 70_000, MIB]) {
-          const value = randomBytes(length);
+          const value = randomBytes(new SeededRandom(length), length);
           await client.set(key, value);
           t.ok((await client.getBuffer(key))?.equals(value), `${length} bytes`);
         }

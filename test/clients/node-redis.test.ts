@@ -2,11 +2,13 @@
  * The library node-redis against a cluster, over RESP2 and RESP3: what applications do with it, and that it comes back,
  * without an acknowledged write lost, when the node that it talks to dies.
  */
-import { randomBytes } from 'node:crypto';
+
 import { createClient, RESP_TYPES } from 'redis';
 import t, { type Test } from 'tap';
+import { SeededRandom } from '../../src/base/seeded-random.js';
 import { until } from '../process/program.js';
 import { AcknowledgedWrites, writeAround } from './acknowledged.js';
+import { randomBytes } from './differential/random-words.js';
 import { IS_AGAINST_REDIS, startServers } from './servers.js';
 
 const MIB = 1024 * 1024;
@@ -60,7 +62,7 @@ t.test('node-redis', async (t) => {
         const binary = client.withTypeMapping({ [RESP_TYPES.BLOB_STRING]: Buffer });
         const key = Buffer.from([0, 13, 10, 255, 254, 36]);
         for (const length of [0, 1, 255, 70_000, MIB]) {
-          const value = randomBytes(length);
+          const value = randomBytes(new SeededRandom(length), length);
           await binary.set(key, value);
           t.ok((await binary.get(key))?.equals(value), `${length} bytes`);
         }

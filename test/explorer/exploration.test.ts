@@ -1,17 +1,10 @@
-/**
- * Explorations that nobody has run before, for as many seconds as `QUORAL_EXPLORE_SECONDS` says, and what the explorer itself must
- * be able to do: repeat itself, and make a schedule short that shows a bug.
- */
+/** What the explorer itself must be able to do: repeat itself, and make a schedule short that shows a bug. */
 import t from 'tap';
-import { freshSeed } from '../simulation/command-line.js';
 import { ORDER_BUGS } from '../simulation/planted/order-bugs.js';
-import { inLong } from '../support/long.js';
 import { explore, type GivenPlan, ORDER_ONLY, planOf, replay } from './exploration.js';
-import { exploreSeeds, failureText } from './report.js';
+import { failureText } from './report.js';
 import { World } from './world.js';
 
-const SECONDS = Number(process.env.QUORAL_EXPLORE_SECONDS ?? inLong(60, 2));
-t.setTimeout(SECONDS * 1000 + 600_000);
 /** The bug that is told is found by fewer, of such as are soon made short. */
 const SEEDS_MAX = 200;
 const SHORT: GivenPlan = {
@@ -21,20 +14,6 @@ const SHORT: GivenPlan = {
   clients: 6,
   weights: ORDER_ONLY,
 };
-
-function* freshSeeds(): Generator<number> {
-  const endMs = performance.now() + SECONDS * 1000;
-  // At least one, however slow the machine is.
-  for (let seed = freshSeed(); ; seed++) {
-    yield seed;
-    if (performance.now() > endMs) return;
-  }
-}
-
-t.test('whatever the order, what was answered stays true', async (t) => {
-  const { runs, failed } = await exploreSeeds(freshSeeds(), (line) => t.comment(line));
-  t.equal(failed, 0, `of ${runs} explorations`);
-});
 
 t.test('a seed takes the same steps again, and a schedule has the same end', async (t) => {
   const plan = planOf(7);

@@ -1,10 +1,10 @@
 /**
  * Fuzzing of everything that reads bytes from strangers: valid streams with mutations, and noise, cut anywhere.
  *
- * Each round has a seed of its own; a failure prints what repeats it. QUORAL_FUZZ_SEED sets the first seed, random by
- * default, and QUORAL_FUZZ_ROUNDS how many rounds are run.
+ * Each round has a seed of its own; a failure prints what repeats it. QUORAL_FUZZ_SEED sets the first seed,
+ * and QUORAL_FUZZ_ROUNDS how many rounds are run.
  */
-import { randomInt } from 'node:crypto';
+
 import t from 'tap';
 import { messageOf } from '../../src/base/errors.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
@@ -39,10 +39,11 @@ import {
   readReplyNodeField,
   readReplyTimeField,
 } from '../../src/wire/replica-messages.js';
+import { FUZZ_SEED } from '../support/seeds.js';
 import { concat, FrameLog, written } from '../support/wire.js';
 import { EXAMPLES } from '../wire/format-examples.js';
 
-const SEED = Number(process.env.QUORAL_FUZZ_SEED ?? randomInt(2 ** 32));
+const SEED = FUZZ_SEED;
 const ROUNDS = Number(process.env.QUORAL_FUZZ_ROUNDS ?? 10_000);
 /** Small, so that mutated lengths are often within it. */
 const FRAME_BYTES_MAX = 4096;

@@ -1,9 +1,10 @@
 /** What one client connection may do to a node: hostile bytes, too many requests, answers that it does not read. */
-import fc from 'fast-check';
+
 import t from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { HELLO, JOIN, PING, SCAN, STATUS } from '../../src/wire/message-type.js';
 import { Cluster } from '../support/cluster.js';
+import { fc } from '../support/fast-check.js';
 import { brief } from '../support/frame-client.js';
 import { rawFrame } from '../support/wire.js';
 

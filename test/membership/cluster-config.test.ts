@@ -1,4 +1,3 @@
-import fc from 'fast-check';
 import t from 'tap';
 import {
   addressProblem,
@@ -14,6 +13,7 @@ import {
   REPLICAS_MAX,
 } from '../../src/membership/cluster-config.js';
 import { decodeBody, encodeBody } from '../../src/wire/body.js';
+import { fc } from '../support/fast-check.js';
 
 const MEMBER: Member = { name: 'n1', identity: 'i1', address: '127.0.0.1:7400', weight: 1, zone: 'a' };
 const CONFIG: ClusterConfig = {

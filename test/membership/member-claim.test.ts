@@ -1,5 +1,5 @@
 /** Which of two claims about a member holds: a table of the rules, and what must be so of all of them. */
-import fc from 'fast-check';
+
 import t from 'tap';
 import {
   type Claim,
@@ -12,6 +12,7 @@ import {
   suspectors,
 } from '../../src/membership/member-claim.js';
 import { MemberTable } from '../../src/membership/member-table.js';
+import { fc } from '../support/fast-check.js';
 
 /** `suspect 3 a,b` */
 function claim(text: string): Claim {

@@ -2,6 +2,7 @@
  * What a real node does with clients that send nonsense, ask for more than they read, or never finish: it tells them
  * where the protocol allows, lets them go, and serves everybody else as before, without their cost in memory.
  */
+
 import t, { type Test } from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import type { KvClient } from '../../src/client/index.js';
@@ -22,6 +23,7 @@ import {
   VALUE,
 } from '../../src/wire/message-type.js';
 import { RealCluster } from '../support/real-cluster.js';
+import { FUZZ_SEED } from '../support/seeds.js';
 import { until } from './program.js';
 import { RawClient } from './raw-client.js';
 
@@ -32,7 +34,7 @@ const GET_BODY = new Uint8Array(4);
 const HELD_BYTES_MAX = 256 * MIB;
 const UNREAD_VALUE_BYTES = 256 * 1024;
 const UNREAD_REQUESTS = 32_768;
-const seed = Number(process.env.SEED ?? Date.now());
+const seed = Number(process.env.SEED ?? FUZZ_SEED);
 t.comment(`SEED=${seed}`);
 
 t.test('hostile clients', async (t) => {

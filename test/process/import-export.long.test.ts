@@ -30,7 +30,7 @@ interface City {
   readonly admin1: string;
 }
 
-const seed = Number(process.env.SEED ?? Date.now());
+const seed = Number(process.env.SEED ?? 1);
 t.comment(`SEED=${seed}`);
 
 t.test('an import that loses a node on its way stores everything', async (t) => {

@@ -21,7 +21,7 @@ const AWAY_MS_MAX = 500;
 const ROLES = ['joiner', 'leaver', 'proposer', 'keeper'] as const;
 
 const KILLS = Number(process.env.QUORAL_MOVING_KILLS ?? inLong(ROLES.length, 1));
-const seed = Number(process.env.SEED ?? Date.now());
+const seed = Number(process.env.SEED ?? 1);
 
 t.test('whoever is killed in the middle of a move, it comes to its end', async (t) => {
   t.comment(`SEED=${seed}`);

@@ -1,7 +1,7 @@
 /**
  * Nodes under load, of which one after the other is killed with kill −9 and started again as a supervisor would: two of
  * them, or in the long form all, again and again for minutes. Nothing that was acknowledged is lost, nothing fails that the library can repeat, and at the end all replicas
- * hold the same. `QUORAL_KILL_SECONDS` says for how long; SEED repeats the times between the kills.
+ * hold the same. `QUORAL_KILLS` sets the number of kills; SEED repeats the times between the kills.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import t from 'tap';
@@ -11,16 +11,15 @@ import { RealCluster } from '../support/real-cluster.js';
 import { stopAndCompare, untilInSync } from './replica-data.js';
 import { Writers } from './writers.js';
 
-const KILL_SECONDS = Number(process.env.QUORAL_KILL_SECONDS ?? inLong(120, 0));
 const NODES = inLong(5, 3);
-const KILLS_MIN = inLong(NODES, 2);
+const KILLS = Number(process.env.QUORAL_KILLS ?? inLong(5 * NODES, 2));
 /** What is deleted is collected while nodes come and go. */
 const OPTIONS = ['--tombstone-grace', '15'];
 const LOAD = { writers: 16, keysEach: 60, deleteEvery: 7, pauseMs: 5 };
 /** How long a node stays away at most, beyond what the writers take for their next rounds. */
 const AWAY_MS_MAX = 3000;
 
-const seed = Number(process.env.SEED ?? Date.now());
+const seed = Number(process.env.SEED ?? 1);
 t.comment(`SEED=${seed}`);
 
 t.test('nodes are killed in turn', async (t) => {
@@ -32,12 +31,11 @@ t.test('nodes are killed in turn', async (t) => {
   t.comment(`before: ${writers.takeTimes()}`);
 
   const names = cluster.nodes.map(({ name }) => name);
-  const endMs = performance.now() + KILL_SECONDS * 1000;
   const unexplained: string[] = [];
   const servesMs: number[] = [];
   const aliveMs: number[] = [];
   let kills = 0;
-  while (kills < KILLS_MIN || performance.now() < endMs) {
+  while (kills < KILLS) {
     const victim = cluster.node(names[kills++ % NODES]!);
     const before = writers.failures.length;
     await cluster.kill(victim.name);

@@ -18,7 +18,7 @@ import { crashCounter, crashKey } from './fixtures/storage-crash-data.js';
 
 const ROUNDS = Number(process.env.ROUNDS ?? inLong(20, 4));
 const writer = fileURLToPath(new URL('./fixtures/storage-writer.js', import.meta.url));
-const seed = Number(process.env.SEED ?? Date.now());
+const seed = Number(process.env.SEED ?? 1);
 t.comment(`SEED=${seed}`);
 
 for (const name of CRASH_ENGINES) {

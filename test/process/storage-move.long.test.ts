@@ -13,7 +13,7 @@ const KEYS = 16_000;
 const LIVES_MAX = 40;
 
 t.test('the data of a killed node moves to the log engine, through more kills', async (t) => {
-  const seed = Number(process.env.SEED ?? Date.now());
+  const seed = Number(process.env.SEED ?? 1);
   const random = new SeededRandom(seed);
   t.comment(`SEED=${seed}`);
   const cluster = await RealCluster.start(t, 1, ['--storage', 'level']);

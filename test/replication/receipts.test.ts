@@ -1,6 +1,6 @@
 /** The rules of receipts, one batch at a time on a single record. */
+
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
 import t from 'tap';
 import { wholeOf } from '../../src/base/bytes.js';
 import { definite } from '../../src/base/errors.js';
@@ -16,6 +16,7 @@ import { ReceiptTable } from '../../src/replication/receipts/receipt-table.js';
 import { receiptsStart, valueStart } from '../../src/version/record.js';
 import { NO_VERSION } from '../../src/version/version.js';
 import type { RequestId } from '../../src/wire/request-id.js';
+import { fc } from '../support/fast-check.js';
 
 const TEXT = {
   encode: (text: string) => new TextEncoder().encode(text),

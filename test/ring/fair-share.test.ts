@@ -1,7 +1,7 @@
-import fc from 'fast-check';
 import { test } from 'tap';
 import { fairShares, ZONE_STRETCH } from '../../src/ring/fair-share.js';
 import { SLOT_COUNT } from '../../src/ring/slot.js';
+import { fc } from '../support/fast-check.js';
 import { anyMembers } from './clusters.js';
 
 /** Weights by zone → shares, as parts of all slots. */

@@ -3,11 +3,11 @@
  * once with the C library (xxHash 0.8.4, through the Python package xxhash 4.1.0), not with the code under test.
  */
 
-import fc from 'fast-check';
 import { test } from 'tap';
 import xxhash from 'xxhash-wasm';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import { slotOf } from '../../src/ring/slot.js';
+import { fc } from '../support/fast-check.js';
 
 const utf8 = (text: string) => new TextEncoder().encode(text);
 const bytes = (length: number, step: number) => Uint8Array.from({ length }, (_, i) => i * step);

@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
 import { test } from 'tap';
 import { fairShares } from '../../src/ring/fair-share.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import { buildRing, MEMBERS_MAX, type RingMember, WEIGHT_MAX } from '../../src/ring/ring.js';
 import { SLOT_COUNT } from '../../src/ring/slot.js';
+import { fc } from '../support/fast-check.js';
 import {
   anyMembers,
   equalMembers,

@@ -1,17 +1,14 @@
-/**
- * A bounded set of runs of the simulator: fixed seeds, which every change must pass, and in the long form a few that nobody has run before.
- * `QUORAL_SIM_SEEDS` sets how many fixed ones, `QUORAL_SIM_FRESH` how many fresh ones, which are printed.
- */
+/** Runs of the simulator with the seeds of `test/seeds/simulator.txt`; in the short form, the first one. */
+
 import t, { type Test } from 'tap';
 import { inLong } from '../support/long.js';
-import { freshSeed } from './command-line.js';
+import { fixedSeeds } from '../support/seeds.js';
 import { FAULT_NAMES } from './faults.js';
 import type { GivenOptions } from './options.js';
 import { failureText, Report } from './report.js';
 import { simulate } from './simulator.js';
 
-const FIXED = Number(process.env.QUORAL_SIM_SEEDS ?? inLong(15, 1));
-const FRESH = Number(process.env.QUORAL_SIM_FRESH ?? inLong(5, 0));
+const SEEDS = fixedSeeds('simulator').slice(0, inLong(undefined, 1));
 const LENGTH: GivenOptions = inLong({}, { virtualSeconds: 20 });
 const ALL_FAULTS: GivenOptions = { ...LENGTH, faults: FAULT_NAMES };
 /** What a run has at least, whatever goes wrong in it: less would say that it tests nothing. */
@@ -29,13 +26,9 @@ async function runAll(t: Test, seeds: readonly number[], given: GivenOptions): P
   t.equal(report.runs - report.failed.length, seeds.length, 'seeds that passed');
 }
 
-function numbered(count: number): number[] {
-  return Array.from({ length: count }, (_, i) => i + 1);
-}
+t.test('fixed seeds, some faults each', (t) => runAll(t, SEEDS, LENGTH));
 
-t.test('fixed seeds, some faults each', (t) => runAll(t, numbered(FIXED), LENGTH));
-
-t.test('fixed seeds, all faults', (t) => runAll(t, numbered(FIXED), ALL_FAULTS));
+t.test('fixed seeds, all faults', (t) => runAll(t, SEEDS, ALL_FAULTS));
 
 t.test('no faults: nothing fails', async (t) => {
   // Requests have enough time, no table is full, and nobody asks a node to repair what it does not keep.
@@ -45,10 +38,3 @@ t.test('no faults: nothing fails', async (t) => {
   const failed = [...result.outcomes].filter(([name]) => !name.endsWith(' ok'));
   t.strictSame(failed, []);
 });
-
-if (FRESH > 0)
-  t.test('fresh seeds, all faults', (t) => {
-    const seeds = numbered(FRESH).map(freshSeed);
-    t.comment(`fresh seeds: ${seeds.join(' ')}`);
-    return runAll(t, seeds, ALL_FAULTS);
-  });

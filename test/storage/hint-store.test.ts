@@ -1,5 +1,5 @@
 /** Hints in the engine and in memory: one for each key, kept over restarts and failures, bounded, and never lost while sent. */
-import fc from 'fast-check';
+
 import t from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { type KeyHasher, loadKeyHasher } from '../../src/ring/hash.js';
@@ -8,6 +8,7 @@ import { GroupCommitter } from '../../src/storage/group-committer.js';
 import { HintHashes } from '../../src/storage/hint-hashes.js';
 import { type HintedKey, HintStore } from '../../src/storage/hint-store.js';
 import { hintKey, hintPrefix, parseHintKey } from '../../src/storage/keyspace.js';
+import { fc } from '../support/fast-check.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 import { VirtualDisk } from '../support/virtual-disk.js';
 import { RecordedLog } from './fixtures/recorded-log.js';

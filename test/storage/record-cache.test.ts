@@ -1,10 +1,10 @@
-import fc from 'fast-check';
 import t from 'tap';
 import { viewOf } from '../../src/base/bytes.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { RecordCache } from '../../src/storage/record-cache.js';
 import { RECORD_HEADER_BYTES_MAX } from '../../src/version/record.js';
 import { RecordRef } from '../../src/version/record-ref.js';
+import { fc } from '../support/fast-check.js';
 
 /** A key with the hash it is given: tests choose which keys collide. */
 interface Key {

@@ -1,4 +1,3 @@
-import fc from 'fast-check';
 import t from 'tap';
 import { SLOT_COUNT } from '../../src/ring/slot.js';
 import {
@@ -10,6 +9,7 @@ import {
   SlotTrees,
 } from '../../src/storage/slot-trees.js';
 import { encodeRecord } from '../../src/version/record.js';
+import { fc } from '../support/fast-check.js';
 
 const NONE = new Uint8Array(0);
 const SLOT = 5;

@@ -1,4 +1,3 @@
-import fc from 'fast-check';
 import t from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import type { StorageEngine } from '../../src/ports/storage-engine.js';
@@ -13,6 +12,7 @@ import { RETRY_MS, TreeBuilder } from '../../src/storage/tree-builder.js';
 import { loadCheckpoint, writeCheckpoint } from '../../src/storage/tree-checkpoint.js';
 import { encodeRecord } from '../../src/version/record.js';
 import { RecordRef } from '../../src/version/record-ref.js';
+import { fc } from '../support/fast-check.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 import { VirtualDisk } from '../support/virtual-disk.js';
 import { RecordedLog } from './fixtures/recorded-log.js';

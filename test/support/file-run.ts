@@ -1,6 +1,8 @@
 /** Test files as a process, and what its TAP says. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { constants, setPriority } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { IS_LONG } from './long.js';
@@ -30,6 +32,8 @@ export interface FileRunOptions {
    * nothing for so long after a failure. Two minutes unless told: tests that run beside each other say nothing before their ends.
    */
   readonly silentMs?: number;
+  /** Runs at low priority, and therefore with a longer default timeout. */
+  readonly isBackground?: boolean;
 }
 
 const TOGETHER = fileURLToPath(new URL('./together.js', import.meta.url));
@@ -43,6 +47,7 @@ const NODE_FLAGS = [
 /** Of TAP, for each test that a line is in. */
 const INDENT = 4;
 const TIMEOUT_MS = 900_000;
+const BACKGROUND_TIMEOUT_MS = 2_400_000;
 const FURTHER_FILE_MS = 60_000;
 const SILENT_MS = 120_000;
 /** For tap to say which test hangs, before the process is killed. */
@@ -53,7 +58,8 @@ export async function runFiles(
   folder: string,
   names: readonly string[],
   {
-    timeoutMs = TIMEOUT_MS + (names.length - 1) * FURTHER_FILE_MS,
+    isBackground = false,
+    timeoutMs = (isBackground ? BACKGROUND_TIMEOUT_MS : TIMEOUT_MS) + (names.length - 1) * FURTHER_FILE_MS,
     silentMs = SILENT_MS,
   }: FileRunOptions = {},
 ): Promise<TestRun> {
@@ -66,6 +72,8 @@ export async function runFiles(
     stdio: ['ignore', 'pipe', 'pipe'],
     env: { ...process.env, TAP_TIMEOUT: process.env.TAP_TIMEOUT ?? String(timeoutMs / 1000) },
   });
+  if (isBackground && child.pid !== undefined)
+    setPriority(child.pid, constants.priority.PRIORITY_BELOW_NORMAL);
   let output = '';
   let ending: string | undefined;
   const end = (reason: string): void => {

@@ -1,7 +1,8 @@
 /** The checker finds what is wrong with illegal histories, and nothing wrong with legal ones. */
-import fc from 'fast-check';
+
 import t from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
+import { fc } from './fast-check.js';
 import { findViolation, isLinearizable, type Operation } from './linearizability.js';
 import { broken, MUTATIONS, registerHistory } from './linearizability-histories.js';
 

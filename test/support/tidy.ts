@@ -49,6 +49,8 @@ const PROGRAMS: Readonly<Record<string, readonly string[]>> = {
 /** Node's own modules that do nothing but compute. All others are input and output. */
 const PURE_NODE_MODULES = new Set(['node:buffer', 'node:path', 'node:util', 'node:zlib']);
 
+const SEEDED_FAST_CHECK = 'test/support/fast-check.ts';
+
 const LINES_MAX = 500;
 
 interface Banned {
@@ -203,6 +205,8 @@ function checkImports(source: SourceText): Finding[] {
 
 function importProblem(path: string, specifier: string): string | undefined {
   if (specifier.startsWith('node:')) return nodeModuleProblem(path, specifier);
+  if (specifier === 'fast-check' && path !== SEEDED_FAST_CHECK)
+    return `fast-check draws fresh seeds: import ${SEEDED_FAST_CHECK}`;
   if (isPackage(specifier)) return undefined;
   const target = posix.join(posix.dirname(path), specifier);
   const [fromTop, fromFolder] = placeOf(path);

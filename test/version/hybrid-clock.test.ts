@@ -1,7 +1,7 @@
-import fc from 'fast-check';
 import t from 'tap';
 import { HybridClock } from '../../src/version/hybrid-clock.js';
 import { packTime, timeToWallMs, VERSION_TIME_MAX } from '../../src/version/version.js';
+import { fc } from '../support/fast-check.js';
 import { VIRTUAL_START_MS, VirtualClock } from '../support/virtual-clock.js';
 
 const DAY_MS = 86_400_000;

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
 import t from 'tap';
 import { viewOf, wholeOf } from '../../src/base/bytes.js';
 import { EXPIRY_MS_MAX } from '../../src/base/limits.js';
@@ -22,6 +21,7 @@ import {
 } from '../../src/version/record.js';
 import { compareVersions, EXPIRED_BIT, VERSION_TIME_MAX, versionNode } from '../../src/version/version.js';
 import { writeValue } from '../../src/wire/client-messages.js';
+import { fc } from '../support/fast-check.js';
 import { written } from '../support/wire.js';
 
 const EMPTY = new Uint8Array(0);

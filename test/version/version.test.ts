@@ -1,4 +1,3 @@
-import fc from 'fast-check';
 import t from 'tap';
 import { NUMBER_MAX } from '../../src/membership/cluster-config.js';
 import {
@@ -19,6 +18,7 @@ import {
   versionId,
   versionNode,
 } from '../../src/version/version.js';
+import { fc } from '../support/fast-check.js';
 
 /** The last millisecond that packs into a safe integer. */
 const WALL_MS_MAX = VERSION_EPOCH_MS + Math.floor(VERSION_TIME_MAX / COUNTER_LIMIT);

@@ -1,5 +1,4 @@
 import { Encoder } from '@msgpack/msgpack';
-import fc from 'fast-check';
 import t from 'tap';
 import {
   arrayField,
@@ -13,6 +12,7 @@ import {
   writeBody,
 } from '../../src/wire/body.js';
 import { DEPTH_MAX, isBoundedBody, VALUES_MAX } from '../../src/wire/body-shape.js';
+import { fc } from '../support/fast-check.js';
 import { withFrame, written } from '../support/wire.js';
 
 const hex = (text: string) => new Uint8Array(Buffer.from(text.replaceAll(' ', ''), 'hex'));

@@ -1,4 +1,3 @@
-import fc from 'fast-check';
 import t from 'tap';
 import { readU64, viewOf } from '../../src/base/bytes.js';
 import { EXPIRY_MS_MAX } from '../../src/base/limits.js';
@@ -30,6 +29,7 @@ import {
   SET,
   VALUE,
 } from '../../src/wire/message-type.js';
+import { fc } from '../support/fast-check.js';
 import { withFrame, written } from '../support/wire.js';
 
 const u8 = () => fc.integer({ min: 0, max: 255 });

@@ -1,8 +1,8 @@
-import fc from 'fast-check';
 import t from 'tap';
 import { writeBody } from '../../src/wire/body.js';
 import { readError, writeError } from '../../src/wire/error-message.js';
 import { ERROR } from '../../src/wire/message-type.js';
+import { fc } from '../support/fast-check.js';
 import { withFrame, written } from '../support/wire.js';
 
 t.test('what is said is what is heard', async () => {

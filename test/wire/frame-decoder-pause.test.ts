@@ -1,7 +1,8 @@
 /** A decoder that is paused, by its handler or from outside, loses nothing and changes no order. */
-import fc from 'fast-check';
+
 import t from 'tap';
 import { FrameDecoder } from '../../src/wire/frame-decoder.js';
+import { fc } from '../support/fast-check.js';
 import { concat, rawFrame } from '../support/wire.js';
 
 const EMPTY = new Uint8Array(0);

@@ -1,8 +1,8 @@
-import fc from 'fast-check';
 import t from 'tap';
 import { FRAME_BYTES_MAX, KEY_BYTES_MAX } from '../../src/base/limits.js';
 import type { Frame } from '../../src/wire/frame.js';
 import { FrameDecoder } from '../../src/wire/frame-decoder.js';
+import { fc } from '../support/fast-check.js';
 import { concat, FrameLog, rawFrame, type SeenFrame } from '../support/wire.js';
 
 const EMPTY = new Uint8Array(0);

@@ -1,7 +1,7 @@
-import fc from 'fast-check';
 import t from 'tap';
 import { FrameDecoder } from '../../src/wire/frame-decoder.js';
 import { Flusher, Outbox } from '../../src/wire/outbox.js';
+import { fc } from '../support/fast-check.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 import {
   concat,

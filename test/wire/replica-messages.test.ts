@@ -1,4 +1,3 @@
-import fc from 'fast-check';
 import t from 'tap';
 import { viewOf } from '../../src/base/bytes.js';
 import { RecordRef } from '../../src/version/record-ref.js';
@@ -46,6 +45,7 @@ import {
   writeStale,
   writeUnsure,
 } from '../../src/wire/replica-messages.js';
+import { fc } from '../support/fast-check.js';
 import { withFrame, written } from '../support/wire.js';
 
 const u32 = () => fc.integer({ min: 0, max: 0xffffffff });

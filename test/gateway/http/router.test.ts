@@ -1,8 +1,8 @@
-import fc from 'fast-check';
 import t from 'tap';
 import { wants } from '../../../src/gateway/http/negotiation.js';
 import type { Method, Route } from '../../../src/gateway/http/route.js';
 import { Router } from '../../../src/gateway/http/router.js';
+import { fc } from '../../support/fast-check.js';
 import { answerOf, HttpRig } from './rig.js';
 
 const route = (line: string): Route => {
@@ -72,7 +72,6 @@ t.test('JSON is for those who want it more than bytes', async (t) => {
 
 t.test('random bytes in a target are refused or answered, never a defect', async (t) => {
   const rig = await HttpRig.formed({ nodes: ['a'] });
-  const seed = Number(process.env.QUORAL_FUZZ_SEED ?? 1);
   const pieces = [
     '/v1/kv/',
     '/v1/kv',
@@ -99,7 +98,7 @@ t.test('random bytes in a target are refused or answered, never a defect', async
       const answer = await rig.cluster.until(answerOf(rig.gateway('a'), `${method} ${target}`));
       if (!allowed.has(answer.status)) throw new Error(`${answer.status} ${answer.text}`);
     }),
-    { seed, numRuns: 500 },
+    { numRuns: 500 },
   );
   t.strictSame(rig.defects, []);
 });

@@ -1,4 +1,3 @@
-import fc from 'fast-check';
 import t from 'tap';
 import { packKeyedRecords, packSlots, packVersions } from '../../../src/replication/anti-entropy/packed.js';
 import type { Slot } from '../../../src/ring/slot.js';
@@ -11,6 +10,7 @@ import {
   TREE_KEYS,
   TREE_LEAVES,
 } from '../../../src/wire/message-type.js';
+import { fc } from '../../support/fast-check.js';
 import { VirtualClock } from '../../support/virtual-clock.js';
 import { ALL_SLOTS, engineKeyOf, refOf, Side, slotOfKey } from './anti-entropy-rig.js';
 

@@ -1,4 +1,3 @@
-import fc from 'fast-check';
 import t from 'tap';
 import { compareBytes } from '../../../src/base/bytes.js';
 import { KEY_BYTES_MAX } from '../../../src/base/limits.js';
@@ -22,6 +21,7 @@ import {
 } from '../../../src/replication/anti-entropy/packed.js';
 import { SLOT_COUNT, type Slot } from '../../../src/ring/slot.js';
 import { engineKey } from '../../../src/storage/keyspace.js';
+import { fc } from '../../support/fast-check.js';
 
 const slot = fc.nat(SLOT_COUNT - 1).map((number) => number as Slot);
 const slots = fc

@@ -2,6 +2,7 @@
  * Three simulated nodes on the log engine, whose disks tear, lose and damage what they hold, one machine at a time. Whatever was
  * acknowledged is read in the end, or something that was written after it.
  */
+
 import t from 'tap';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
 import type { Clock } from '../../../src/ports/clock.js';
@@ -9,12 +10,12 @@ import { LogEngine } from '../../../src/storage/log/log-engine.js';
 import { Cluster } from '../../support/cluster.js';
 import { damageFile } from '../../support/file-damage.js';
 import { brief } from '../../support/frame-client.js';
+import { FUZZ_SEED } from '../../support/seeds.js';
 import { VirtualFiles } from '../../support/virtual-directory.js';
 
-const { SEED, SEEDS: COUNT, QUORAL_FUZZ_SEED, QUORAL_CRASH_SEEDS } = process.env;
-/** CI takes more of them, and new ones each time. */
+const { SEED, SEEDS: COUNT, QUORAL_CRASH_SEEDS } = process.env;
 const SEEDS = Number(COUNT ?? Math.ceil(Number(QUORAL_CRASH_SEEDS ?? 1) / 10));
-const FIRST = Number(SEED ?? QUORAL_FUZZ_SEED ?? 1);
+const FIRST = Number(SEED ?? FUZZ_SEED);
 const ROUNDS = 4;
 const KEYS = 25;
 

@@ -1,9 +1,10 @@
 /** What a batch keeps of the memory that it has needed. */
-import fc from 'fast-check';
+
 import t from 'tap';
 import { equalBytes, viewOf } from '../../../src/base/bytes.js';
 import { copyValue, sumOf } from '../../../src/storage/log/frame.js';
 import { type BatchOwner, LogBatch } from '../../../src/storage/log/log-batch.js';
+import { fc } from '../../support/fast-check.js';
 
 const MIB = 1024 * 1024;
 

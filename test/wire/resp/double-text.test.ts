@@ -1,7 +1,8 @@
 /** Doubles in the layout of `%.17g`, as ZSCORE of Redis 7.0.15 has it for numbers that take no more digits. */
-import fc from 'fast-check';
+
 import t from 'tap';
 import { doubleText } from '../../../src/wire/resp/double-text.js';
+import { fc } from '../../support/fast-check.js';
 
 const TABLE: readonly [x: number, text: string][] = [
   [0, '0'],

@@ -1,8 +1,9 @@
 /** Inline requests are split as Redis 7.0.15 splits them, which was compared with this table. */
-import fc from 'fast-check';
+
 import t from 'tap';
 import { splitInlineArguments } from '../../../src/wire/resp/inline-arguments.js';
 import { RequestArguments } from '../../../src/wire/resp/request-arguments.js';
+import { fc } from '../../support/fast-check.js';
 import { argumentsOf, bytesOf } from './support.js';
 
 /** The arguments of a line, or undefined when its quotes are unbalanced. */

@@ -1,10 +1,10 @@
 /** Whatever is written is read back: by a small reader of ours, and by the parser of node-redis. */
 import { Decoder } from '@redis/client/dist/lib/RESP/decoder.js';
-import fc from 'fast-check';
 import t from 'tap';
 import { HeldBytes } from '../../../src/wire/resp/held-bytes.js';
 import { typedReply } from '../../../src/wire/resp/reply-value.js';
 import { type ReplyValue, ReplyWriter } from '../../../src/wire/resp/reply-writer.js';
+import { fc } from '../../support/fast-check.js';
 import { type ReadReply, readReplies } from './reply-reader.js';
 import { latin1 } from './support.js';
 

@@ -1,5 +1,5 @@
 /** Replies as a client reads them: every type, in pieces of any size; limits; and what is no reply. */
-import fc from 'fast-check';
+
 import t from 'tap';
 import { KvError } from '../../../src/base/errors.js';
 import {
@@ -8,6 +8,7 @@ import {
   type ReplyLimits,
   ReplyReader,
 } from '../../../src/wire/resp/reply-reader.js';
+import { fc } from '../../support/fast-check.js';
 import { bytesOf, latin1 } from './support.js';
 
 /** What is read from `bytes` in pieces that end at `cuts`: replies as {@link plain}, and the error if there is one. */

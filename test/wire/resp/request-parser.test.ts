@@ -1,8 +1,9 @@
 /** However the network cuts a stream of requests, the same requests come out. */
-import fc from 'fast-check';
+
 import t from 'tap';
 import { REQUEST_LIMITS } from '../../../src/wire/resp/limits.js';
 import { type RequestArguments, RequestParser } from '../../../src/wire/resp/request-parser.js';
+import { fc } from '../../support/fast-check.js';
 import { concat } from '../../support/wire.js';
 import {
   argumentsOf,

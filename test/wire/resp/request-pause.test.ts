@@ -1,8 +1,9 @@
 /** A parser that is paused, refused or stopped, by its handler or from outside, loses nothing and changes no order. */
-import fc from 'fast-check';
+
 import t from 'tap';
 import { REQUEST_LIMITS } from '../../../src/wire/resp/limits.js';
 import { RequestParser } from '../../../src/wire/resp/request-parser.js';
+import { fc } from '../../support/fast-check.js';
 import { concat } from '../../support/wire.js';
 import {
   argumentsOf,

@@ -1,8 +1,9 @@
 /** Where replies are written: bytes that wait for their turn, and the outbox. */
-import fc from 'fast-check';
+
 import t from 'tap';
 import { HeldBytes } from '../../../src/wire/resp/held-bytes.js';
 import { type ByteSink, ReplyWriter } from '../../../src/wire/resp/reply-writer.js';
+import { fc } from '../../support/fast-check.js';
 import { concat, rawFrame, recordingOutbox } from '../../support/wire.js';
 import { bytesOf, latin1 } from './support.js';
 

@@ -1,11 +1,12 @@
 /** Requests as clients send them, and what a parser makes of them, for the tests of the Redis protocol. */
-import fc from 'fast-check';
+
 import { REQUEST_LIMITS, type RequestLimits } from '../../../src/wire/resp/limits.js';
 import {
   type RequestArguments,
   type RequestHandler,
   RequestParser,
 } from '../../../src/wire/resp/request-parser.js';
+import { fc } from '../../support/fast-check.js';
 import { concat } from '../../support/wire.js';
 
 /** Each character as the byte of its number, and back. */

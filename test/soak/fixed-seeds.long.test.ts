@@ -1,0 +1,18 @@
+/** Repeats the fixed seeds of the instruments that take one seed per process. The other instruments' tests read their own files. */
+import t from 'tap';
+import { fixedSeeds } from '../support/seeds.js';
+import { runBatch } from './batch.js';
+import { FUZZ, type Instrument, TORTURE } from './instruments.js';
+
+function repeat(instrument: Instrument, seeds: readonly number[]): void {
+  for (const seed of seeds) {
+    t.test(`${instrument.name} seed ${seed}`, async (t) => {
+      const { failures, output } = await runBatch(instrument, seed);
+      if (!t.strictSame(failures, [])) t.comment(output);
+    });
+  }
+}
+
+// The test suite itself runs with the first one.
+repeat(FUZZ, fixedSeeds('fuzz').slice(1));
+repeat(TORTURE, fixedSeeds('torture'));

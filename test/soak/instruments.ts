@@ -1,0 +1,98 @@
+/** The randomized tests that `npm run soak` runs, and the command line of each for a seed. */
+import type { SeedFile } from '../support/seeds.js';
+
+export interface Command {
+  /** Arguments of `node`, run from the project's root. */
+  readonly args: readonly string[];
+  readonly env?: Readonly<Record<string, string>>;
+}
+
+export interface Instrument {
+  readonly name: string;
+  /** The file in `test/seeds/` that takes its failing seeds. */
+  readonly seedFile: SeedFile;
+  /** Its share of the time, relative to the others. */
+  readonly weight: number;
+  /** Runs with nothing beside it, because CPU load would change its error rate. */
+  readonly runsAlone?: boolean;
+  /** Consecutive seeds per process, to spread the cost of starting one. */
+  readonly batch: number;
+  /** Captures each failing seed in the output of a batch. */
+  readonly failingSeed?: RegExp;
+  /** Runs the seeds `first` to `last`, and exits with 0 only if all pass. */
+  command(first: number, last: number): Command;
+}
+
+const SIM = 'dist/test/simulation/main.js';
+const TORTURE_SECONDS = 60;
+
+function simulator(name: string, ...options: string[]): Instrument {
+  return {
+    name,
+    seedFile: 'simulator',
+    weight: 2,
+    batch: 4,
+    failingSeed: /^FAIL seed (\d+)/gm,
+    command: (first, last) => ({ args: [SIM, ...seedOptions(first, last), ...options] }),
+  };
+}
+
+function seedOptions(first: number, last: number): string[] {
+  return first === last ? ['--seed', `${first}`] : ['--seeds', `${first}..${last}`];
+}
+
+const EXPLORER: Instrument = {
+  name: 'explorer',
+  seedFile: 'explorer',
+  weight: 4,
+  batch: 40,
+  failingSeed: /^FAIL exploration (\d+)/gm,
+  command: (first, last) => ({ args: [SIM, '--explore', ...seedOptions(first, last)] }),
+};
+
+const DIFFERENTIAL: Instrument = {
+  name: 'differential',
+  seedFile: 'differential',
+  weight: 1,
+  batch: 1,
+  command: (seed) => ({
+    args: ['dist/test/all.js', 'test/clients/differential.test.ts'],
+    env: { QUORAL_TESTS: 'long', QUORAL_CLIENT_TOOLS: 'required', QUORAL_DIFFERENTIAL_SEED: `${seed}` },
+  }),
+};
+
+export const FUZZ: Instrument = {
+  name: 'fuzz',
+  seedFile: 'fuzz',
+  weight: 1,
+  batch: 1,
+  command: (seed) => ({
+    args: ['dist/test/all.js', '--fuzz', '--jobs', '1'],
+    env: { QUORAL_TESTS: 'long', QUORAL_FUZZ_SEED: `${seed}` },
+  }),
+};
+
+export const TORTURE: Instrument = {
+  name: 'torture',
+  seedFile: 'torture',
+  weight: 5,
+  runsAlone: true,
+  batch: 1,
+  command: (seed) => ({
+    args: ['dist/test/torture/main.js', '--seed', `${seed}`, '--seconds', `${TORTURE_SECONDS}`],
+  }),
+};
+
+export const INSTRUMENTS: readonly Instrument[] = [
+  simulator('simulator'),
+  simulator('simulator-all-faults', '--faults', 'all'),
+  EXPLORER,
+  DIFFERENTIAL,
+  FUZZ,
+  TORTURE,
+];
+
+/** The command as it is typed into a shell. */
+export function commandText({ args, env = {} }: Command): string {
+  return [...Object.entries(env).map(([name, value]) => `${name}=${value}`), 'node', ...args].join(' ');
+}

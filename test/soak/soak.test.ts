@@ -1,0 +1,51 @@
+/** The soak runner, on stand-in instruments that pass, fail, crash or hang. */
+import t from 'tap';
+import { fixedSeeds, parseSeeds } from '../support/seeds.js';
+import { runBatch } from './batch.js';
+import { INSTRUMENTS, type Instrument } from './instruments.js';
+import { soak } from './soak.js';
+
+/** Runs `script` with the first seed of the batch as its argument. */
+function scripted(name: string, script: string, runsAlone = false): Instrument {
+  const command = (first: number) => ({ args: ['-e', script, `${first}`] });
+  return { name, seedFile: 'explorer', weight: 1, runsAlone, batch: 3, failingSeed: /^bad (\d+)/gm, command };
+}
+
+const PASSES = '0';
+const FAILS_SECOND = 'console.log("bad", String(+process.argv[1] + 1)); process.exitCode = 1';
+
+async function soaked(...instruments: Instrument[]): Promise<{ isOk: boolean; text: string }> {
+  const lines: string[] = [];
+  const isOk = await soak({ instruments, durationMs: 0, jobs: 2, print: (line) => lines.push(line) });
+  return { isOk, text: lines.join('\n') };
+}
+
+t.test('every instrument runs once even without time, and those that run alone come last', async (t) => {
+  const { isOk, text } = await soaked(scripted('a', PASSES, true), scripted('b', PASSES));
+  t.equal(isOk, true);
+  t.matchStrict(text, /^ok {3}b: 3 from seed \d+\nok {3}a: .*\n6 passed, 0 failed$/s);
+});
+
+t.test('a failing seed fails the soak, and is printed with its command and its file', async (t) => {
+  const { isOk, text } = await soaked(scripted('a', PASSES), scripted('b', FAILS_SECOND));
+  t.equal(isOk, false);
+  t.matchStrict(
+    text,
+    /bad (\d+)\n.*FAIL b seed \1\n {2}repeat it with: node -e .* \1\n {2}add it to test\/seeds\/explorer.txt/s,
+  );
+  t.matchStrict(text, /\n3 passed, 1 failed$/);
+});
+
+t.test('a batch that crashes or hangs fails as a whole', async (t) => {
+  const crashed = await runBatch(scripted('a', 'throw 1'), 7);
+  t.matchStrict(crashed, { passed: 0, failures: [{ seeds: '7..9' }] });
+  const hung = await runBatch(scripted('a', 'setInterval(() => {}, 1000)'), 7, 200);
+  t.matchStrict(hung, { passed: 0, failures: [{ seeds: '7..9' }], output: /killed after 0.2 s/ });
+});
+
+t.test('a file of seeds has seeds, ranges and comments, and nothing else', async (t) => {
+  t.strictSame(parseSeeds('# why\n1..3\n\n70 # a bug\n'), [1, 2, 3, 70]);
+  for (const line of ['3..1', '1, 2', 'seed 4'])
+    t.throws(() => parseSeeds(line), /neither a seed nor a range/);
+  for (const { seedFile } of INSTRUMENTS) t.doesNotThrow(() => fixedSeeds(seedFile), seedFile);
+});

@@ -1,0 +1,91 @@
+/** Shares a time budget among instruments, runs them on fresh seeds, and reports the seeds that fail. */
+import { freshSeed } from '../simulation/command-line.js';
+import { type Failure, runBatch } from './batch.js';
+import type { Instrument } from './instruments.js';
+
+export interface SoakOptions {
+  readonly instruments: readonly Instrument[];
+  /** No batch starts after this, except that every instrument runs at least one. */
+  readonly durationMs: number;
+  /** Batches that run at the same time. */
+  readonly jobs: number;
+  readonly print: (line: string) => void;
+}
+
+interface Tally {
+  readonly instrument: Instrument;
+  started: number;
+  running: number;
+  spentMs: number;
+  passed: number;
+  readonly failures: Failure[];
+}
+
+/** An instrument that has failed this often gets no more batches: it is broken, or keeps finding the same bug. */
+const FAILURES_MAX = 5;
+const OUTPUT_LINES_MAX = 200;
+
+/** @returns whether every seed passed. */
+export async function soak({ instruments, durationMs, jobs, print }: SoakOptions): Promise<boolean> {
+  const startMs = performance.now();
+  const tallies = instruments.map(
+    (instrument): Tally => ({ instrument, started: 0, running: 0, spentMs: 0, passed: 0, failures: [] }),
+  );
+  const alone = tallies.filter(({ instrument }) => instrument.runsAlone === true);
+  const together = tallies.filter((tally) => !alone.includes(tally));
+  const togetherEndMs = startMs + (durationMs * weightOf(together)) / weightOf(tallies);
+  await Promise.all(Array.from({ length: jobs }, () => work(together, togetherEndMs, print)));
+  await work(alone, startMs + durationMs, print);
+  print(summary(tallies, performance.now() - startMs));
+  return tallies.every(({ failures }) => failures.length === 0);
+}
+
+async function work(tallies: readonly Tally[], endMs: number, print: SoakOptions['print']): Promise<void> {
+  for (let tally = next(tallies, endMs); tally !== undefined; tally = next(tallies, endMs)) {
+    const { instrument } = tally;
+    const [first, startMs] = [freshSeed(), performance.now()];
+    tally.started++;
+    tally.running++;
+    const { passed, failures, output } = await runBatch(instrument, first);
+    tally.running--;
+    tally.spentMs += performance.now() - startMs;
+    tally.passed += passed;
+    tally.failures.push(...failures);
+    if (failures.length === 0) print(`ok   ${instrument.name}: ${passed} from seed ${first}`);
+    else print(output.split('\n').slice(-OUTPUT_LINES_MAX).join('\n'));
+    for (const failure of failures) print(failureText(instrument, failure));
+  }
+}
+
+/** An instrument that has not run yet; else, while there is time, the idle one that is furthest behind its share. */
+function next(tallies: readonly Tally[], endMs: number): Tally | undefined {
+  const unstarted = tallies.find(({ started }) => started === 0);
+  if (unstarted !== undefined || performance.now() >= endMs) return unstarted;
+  const share = ({ spentMs, instrument }: Tally): number => spentMs / instrument.weight;
+  return tallies
+    .filter(({ failures }) => failures.length < FAILURES_MAX)
+    .sort((a, b) => a.running - b.running || share(a) - share(b))[0];
+}
+
+function weightOf(tallies: readonly Tally[]): number {
+  return tallies.reduce((sum, { instrument }) => sum + instrument.weight, 0);
+}
+
+function failureText({ name, seedFile }: Instrument, { seeds, repeat }: Failure): string {
+  return `FAIL ${name} seed ${seeds}\n  repeat it with: ${repeat}\n  add it to test/seeds/${seedFile}.txt with the fix`;
+}
+
+function summary(tallies: readonly Tally[], elapsedMs: number): string {
+  const passed = tallies.reduce((sum, tally) => sum + tally.passed, 0);
+  const failures = tallies.flatMap(({ instrument, failures }) =>
+    failures.map((each) => failureText(instrument, each)),
+  );
+  return [
+    `\nsoaked for ${(elapsedMs / 60_000).toFixed(1)} minutes`,
+    ...tallies.map(
+      (tally) => `  ${tally.instrument.name}: ${tally.passed} passed, ${tally.failures.length} failed`,
+    ),
+    ...failures,
+    `${passed} passed, ${failures.length} failed`,
+  ].join('\n');
+}
