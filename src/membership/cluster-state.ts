@@ -127,14 +127,14 @@ export class ClusterState {
     this.#guardedLevel = Math.max(this.#guardedLevel, level);
   }
 
-  /** The guard comes first: an older version would read the configuration without its level. */
+  /**
+   * The guard comes first: an older version would read the configuration without its level. Both writes are queued at once, because a
+   * second sync would keep a joining node from accepting the links that its peers are already opening.
+   */
   async #store(): Promise<void> {
-    while (this.#levelToStore() > this.#guardedLevel) await this.guard(this.#levelToStore());
-    await writeState(this.#storage, 'cluster', { config: this.#newest, vote: this.#vote });
-  }
-
-  #levelToStore(): number {
-    return Math.max(featureLevelOf(this.#newest), featureLevelOf(this.#vote?.accepted?.config));
+    const level = Math.max(featureLevelOf(this.#newest), featureLevelOf(this.#vote?.accepted?.config));
+    const value = { config: this.#newest, vote: this.#vote };
+    await Promise.all([this.guard(level), writeState(this.#storage, 'cluster', value)]);
   }
 }
 

@@ -12,7 +12,7 @@ import { BASE_LEVEL, FEATURE_LEVEL_MAX, levelField } from './feature-level.js';
 /** Where the state is kept: two small values in the node's own storage. */
 export interface StateStorage {
   read(name: 'identity' | 'cluster'): Uint8Array | undefined;
-  /** Durably (synced) before `done`. */
+  /** Durably (synced) before `done`. Writes take effect in order: when one fails, so do those queued behind it. */
   write(name: 'identity' | 'cluster', value: Uint8Array, done: (error: Error | undefined) => void): void;
 }
 

@@ -128,16 +128,12 @@ const STORES_LEVEL: Record<string, (state: ClusterState) => Promise<unknown>> = 
 };
 
 for (const [what, store] of Object.entries(STORES_LEVEL)) {
-  t.test(`the guard is durable before a ${what} at a higher level is written`, async (t) => {
+  t.test(`the guard is written before a ${what} at a higher level`, async (t) => {
     const { storage, state } = await stateAt(3);
-    const before = storage.read('cluster');
-    const storing = store(state);
-    await storage.finish();
+    storage.stored.clear();
+    await Promise.all([store(state), storage.finish()]);
     t.equal(readGuard(storage), 2);
-    t.equal(storage.read('cluster'), before);
-    await storage.finish();
-    await storing;
-    t.not(storage.read('cluster'), before);
+    t.strictSame([...storage.stored.keys()], ['identity', 'cluster']);
   });
 }
 
