@@ -122,7 +122,7 @@ t.test('one held member keeps the level down, and every member can be rolled bac
   await cluster.linked();
 });
 
-t.test('a held member refuses LEVEL_PREPARE, and so does one that lacks the level', async (t) => {
+t.test('a member guards its storage at LEVEL_PREPARE, unless it is held or lacks the level', async (t) => {
   const cluster = await Cluster.formed({ options: HELD });
   const prepare = async (level: unknown) =>
     brief(await cluster.until((await impostor(cluster)).call(LEVEL_PREPARE, { level })));
@@ -132,6 +132,8 @@ t.test('a held member refuses LEVEL_PREPARE, and so does one that lacks the leve
   t.equal(await prepare(3), 'BAD_REQUEST!');
   t.equal(await prepare('two'), 'BAD_REQUEST!');
   t.strictSame(guarded(cluster), []);
+  await prepare(2);
+  t.strictSame([levels(cluster), guarded(cluster)], [[1, 1, 1], ['a']]);
 });
 
 t.test('a member that is down holds the level back until it is removed', async (t) => {
