@@ -20,9 +20,9 @@ export interface ClientGroup {
   readonly protocol: Protocol;
   /** The root of the checkout whose library is used. */
   readonly build: string;
+  readonly errorRateMax: number;
 }
 
-const ERROR_RATE_MAX = 0.001;
 const WORKERS_PER_KEY = 4;
 const KEYS_PER_GROUP = 2;
 /** Per group and stage. A test has at least five stages, so that the bound on the error rate is more than one error. */
@@ -33,7 +33,7 @@ const INCREMENTS_BETWEEN_DROPS = 80;
 
 export class CounterLoad {
   readonly #cluster: ProxiedCluster;
-  readonly #groups: { readonly name: string; readonly history: History; readonly load: Load }[] = [];
+  readonly #groups: (ClientGroup & { readonly history: History; readonly load: Load })[] = [];
   #dropping: Promise<void> | undefined;
   #isStopping = false;
 
@@ -62,7 +62,7 @@ export class CounterLoad {
     this.#isStopping = true;
     await Promise.all([this.#dropping, ...this.#groups.map(({ load }) => load.stop())]);
     t.comment(`replies were dropped ${this.#cluster.proxy.droppedChunks} times`);
-    for (const { name, history, load } of this.#groups) {
+    for (const { name, errorRateMax, history, load } of this.#groups) {
       const increments = history.operations;
       await load.readAllKeys();
       const violations = [...history.byKey].flatMap(([key, operations]) => {
@@ -72,16 +72,17 @@ export class CounterLoad {
       t.strictSame(violations, [], `${name}: no increment is counted twice or lost`);
       const errors = increments.filter(({ outcome }) => outcome.status !== 'ok').map(formatOperation);
       const rate = `${name}: ${errors.length} of ${increments.length} increments failed`;
-      t.ok(errors.length < ERROR_RATE_MAX * increments.length, rate, { errors: errors.slice(0, 20) });
+      t.ok(errors.length < errorRateMax * increments.length, rate, { errors: errors.slice(0, 20) });
     }
   }
 
-  async #startGroup({ name, protocol, build }: ClientGroup): Promise<void> {
+  async #startGroup(group: ClientGroup): Promise<void> {
+    const { protocol, build } = group;
     const seed = this.#groups.length;
     const history = new History();
     const library = await loadLibrary(build);
     const load = new Load({ cluster: this.#cluster, library, libraryOptions: PATIENT, history, seed });
-    this.#groups.push({ name, history, load });
+    this.#groups.push({ ...group, history, load });
     const workers = Array.from({ length: WORKERS_PER_KEY }, () => protocol);
     const workloads = Array.from({ length: KEYS_PER_GROUP }, (_, i) =>
       hotKey(`counter-${seed}-${i}`, workers, (worker, key) => worker.send(key, { kind: 'increment' })),

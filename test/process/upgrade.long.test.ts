@@ -105,9 +105,10 @@ async function startUnderLoad(
   });
   await cluster.form(NAMES.length);
   const load = await CounterLoad.start(t, cluster, [
-    { name: 'this library', protocol: 'library', build: projectRoot() },
-    { name: 'the released library', protocol: 'library', build: release },
-    { name: 'Redis INCR through all nodes', protocol: 'redis', build: projectRoot() },
+    { name: 'this library', protocol: 'library', build: projectRoot(), errorRateMax: 0.001 },
+    { name: 'the released library', protocol: 'library', build: release, errorRateMax: 0.001 },
+    // While a replica is down, two coordinators that collide cannot always tell the outcome, and an INCR has no id to retry with.
+    { name: 'contended Redis INCR', protocol: 'redis', build: projectRoot(), errorRateMax: 0.01 },
   ]);
   await load.progress();
   return { cluster, load };
