@@ -13,6 +13,7 @@ export interface Episode {
 const CALM_ERROR_RATE_MAX = 0.01;
 const FAULT_ERROR_RATE_MAX = 0.25;
 const WRITE_GAP_MS_MAX = 5000;
+const ERRORS_SHOWN = 15;
 /** Fewer operations say too little about the error rate. */
 export const CALM_OPERATIONS_MIN = 200;
 
@@ -41,8 +42,10 @@ function errorRate(operations: readonly Operation[], rateMax: number, when: stri
   const errors = operations.filter(({ outcome }) => outcome.status !== 'ok');
   const summary = `${errors.length} of ${operations.length} ${when}`;
   if (errors.length <= rateMax * operations.length) return { summary, problems: [] };
-  const problem = `error rate above ${rateMax * 100} %: ${summary}, such as [${formatOperation(errors[0]!)}]`;
-  return { summary, problems: [problem] };
+  const stride = Math.ceil(errors.length / ERRORS_SHOWN);
+  const sample = errors.sort((a, b) => a.startMs - b.startMs).filter((_, i) => i % stride === 0);
+  const lines = [`error rate above ${rateMax * 100} %: ${summary}`, ...sample.map(formatOperation)];
+  return { summary, problems: [lines.join('\n    ')] };
 }
 
 function writeGaps(operations: readonly Operation[], load: Pick<Episode, 'startMs' | 'endMs'>): string[] {

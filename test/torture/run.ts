@@ -16,11 +16,13 @@ import { CACHE_MB, createWorkloads } from './workloads.js';
 /** After the nodes are healthy, the time for delayed traffic to drain and for clients to reconnect. It counts as part of the episode. */
 const DRAIN_MS = 500;
 const CALM_MS = 700;
+/** Fresh processes are slow until their code is optimized. These operations are checked for safety, but not for availability. */
+const WARM_UP_OPERATIONS = 1000;
 
 export class Run {
   readonly history = new History();
   readonly episodes: Episode[] = [];
-  /** When the workloads ran. */
+  /** When the workloads ran, after their warm-up. */
   readonly period = { startMs: 0, endMs: 0 };
   /** Why the run could not be completed: a node crashed, or the cluster did not recover. */
   abortReason: string | undefined;
@@ -64,6 +66,7 @@ export class Run {
     const library = await loadLibrary(clientBuild);
     this.#load = new Load({ cluster, library, history: this.history, seed: random.u32() });
     await this.#load.start(createWorkloads());
+    await this.#runWithoutFaults(WARM_UP_OPERATIONS);
     this.period.startMs = this.history.nowMs();
     await this.#injectFaults(cluster, random);
     this.period.endMs = this.history.nowMs();
@@ -87,8 +90,8 @@ export class Run {
     } while (this.history.nowMs() < this.period.startMs + this.#options.seconds * 1000);
   }
 
-  async #runWithoutFaults(): Promise<void> {
-    const count = this.history.count + CALM_OPERATIONS_MIN;
+  async #runWithoutFaults(operations = CALM_OPERATIONS_MIN): Promise<void> {
+    const count = this.history.count + operations;
     await sleep(CALM_MS);
     await until('the load makes progress', () => this.history.count >= count);
   }
