@@ -106,9 +106,9 @@ t.test('a table: claims of strangers and of other identities count for nothing',
   table.update([{ name: 'x', identity: 'i' }], MOMENT);
   t.equal(table.hear({ ...claim('faulty 1'), name: 'y' }, LATER).what, 'nothing');
   t.equal(table.hear({ ...claim('faulty 1'), identity: 'other' }, LATER).what, 'nothing');
-  t.matchStrict(table.get('x'), { claim: claim('alive 0'), sinceMs: 1000 });
+  t.strictSame([table.get('x')?.claim, table.get('x')?.sinceMs], [claim('alive 0'), 1000]);
   t.strictSame(table.hear(claim('faulty 1'), LATER), { what: 'news', before: 'alive' });
-  t.matchStrict(table.get('x'), { claim: claim('faulty 1'), sinceMs: 3000 });
+  t.strictSame([table.get('x')?.claim, table.get('x')?.sinceMs], [claim('faulty 1'), 3000]);
 });
 
 t.test('a table: another identity under the name starts anew, and so does nobody else', async (t) => {
