@@ -29,6 +29,7 @@ const read = (value: string): Partial<Operation> => ({ kind: 'read', value });
 
 const POSSIBLE: Readonly<Record<string, Operation[]>> = {
   'one after the other': history(set('v1'), append('v1', A), append(`v1${A}`, B), read(`v1${A}${B}`)),
+  'answered with its length': history({ kind: 'append', value: A, length: A.length }, read(A)),
   'to an absent key': history(append('', A), read(A), append(A, B), read(A + B), set(''), read('')),
   'an unknown one that somebody has seen': history(
     set('v1'),
@@ -43,6 +44,13 @@ const POSSIBLE: Readonly<Record<string, Operation[]>> = {
 const IMPOSSIBLE: Readonly<Record<string, Operation[]>> = {
   'two built on one value': history(set('v1'), append('v1', A), append('v1', B)),
   'one applied twice': history(set('v1'), append(undefined, A), read(`v1${A}${B}${A}`)),
+  'one applied again after it was replaced': history(
+    append(undefined, A),
+    read(A),
+    set('v1'),
+    read(`v1${A}`),
+  ),
+  'answered with a wrong length': history(set('v1'), { kind: 'append', value: A, length: 1 }, read(`v1${A}`)),
   'lost again': history(set('v1'), append('v1', A), read('v1')),
   'seen before it began': history(set('v1'), read(`v1${A}`), append('v1', A)),
   'built on what was replaced': history(set('v1'), set('v2'), append('v1', A), read('v2')),

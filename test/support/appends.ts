@@ -25,12 +25,18 @@ export function withoutAppends(history: readonly Operation[]): readonly Operatio
   const chains = new Map<string, Link[]>();
   const rest: Operation[] = [];
   const seen = valuesBehind(history);
+  if (!(seen instanceof Map)) return seen;
   for (const operation of history) {
     const link = linkOf(operation, seen);
     if (link === undefined) {
       if (operation.kind !== 'append') rest.push(operation);
       continue;
     }
+    if (operation.length !== undefined && operation.length !== link.value.length)
+      return {
+        reason: `the append that made ${link.value} returned the length ${operation.length}`,
+        operations: [operation],
+      };
     const root = rootOf(link.value);
     const chain = chains.get(root);
     if (chain === undefined) chains.set(root, [link]);
@@ -44,14 +50,20 @@ export function withoutAppends(history: readonly Operation[]): readonly Operatio
   return rest;
 }
 
-/** By mark, the value that ends with it, as somebody has seen it. */
-function valuesBehind(history: readonly Operation[]): Map<string, string> {
+/** By mark, the value that ends with it, as somebody has seen it. A mark that ends two different values was appended twice. */
+function valuesBehind(history: readonly Operation[]): Map<string, string> | Violation {
   const seen = new Map<string, string>();
-  for (const { kind, value, before, returnedAt } of history) {
+  for (const operation of history) {
+    const { kind, value, before, returnedAt } = operation;
     if (returnedAt === Infinity || (kind === 'append' && before === undefined)) continue;
     const whole = kind === 'append' ? before! + value : value;
-    for (const { 0: mark, index } of whole.matchAll(MARK))
-      if (!seen.has(mark)) seen.set(mark, whole.slice(0, index + mark.length));
+    for (const { 0: mark, index } of whole.matchAll(MARK)) {
+      const made = whole.slice(0, index + mark.length);
+      const known = seen.get(mark) ?? made;
+      if (known !== made)
+        return { reason: `${mark} was appended twice: ${known} and ${made}`, operations: [operation] };
+      seen.set(mark, made);
+    }
   }
   return seen;
 }
@@ -82,9 +94,6 @@ function problemWithin(chain: Link[]): Violation | undefined {
       return { reason: `${link.value} and ${before.value} were built on the same value`, operations };
     if (!link.isRead && !before.isRead && link.value === before.value)
       return { reason: `${link.value} was made twice`, operations };
-    const marks = link.value.match(MARK) ?? [];
-    if (new Set(marks).size < marks.length)
-      return { reason: `${link.value} has something that was appended twice`, operations };
     const isLater = before.value !== link.value || !before.isRead;
     if (isLater && before.operation.calledAt > latest.operation.calledAt) latest = before;
     if (latest.value !== link.value || !latest.isRead)

@@ -16,6 +16,8 @@ export interface Operation {
   readonly value: string;
   /** Of an append: what was there before; undefined when nobody knows. See `appends.ts`. */
   readonly before?: string;
+  /** Of an append: the length of the value that it made, if its reply said only that. */
+  readonly length?: number;
   readonly calledAt: number;
   /** Infinity: the outcome is unknown. */
   readonly returnedAt: number;
