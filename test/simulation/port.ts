@@ -23,9 +23,20 @@ export interface Port {
   delete(key: string, options: AskOptions): Promise<Answer>;
   /** Answered with the value before; absent: it cannot. */
   append?(key: string, mark: string, options: AppendOptions): Promise<Answer>;
+  /** Atomic operations that the port retries by itself. */
+  readonly retried?: RetriedOperations;
   /** All keys with a prefix; undefined when the scan failed. */
   scan(prefix: string, pageSize: number): Promise<string[] | undefined>;
   close(): Promise<void>;
+}
+
+export interface RetriedOperations {
+  /** Answered with a result that has the new `length`. */
+  append(key: string, mark: string, options: AskOptions): Promise<Answer>;
+  /** Answered with the value before, or absent. */
+  getAndDelete(key: string, options: AskOptions): Promise<Answer>;
+  /** Answered with a result that says whether it was `done`. */
+  setIfAbsent(key: string, value: string, options: AskOptions): Promise<Answer>;
 }
 
 /** How much longer than its budget a client waits for an answer. */
@@ -134,6 +145,24 @@ export function isNodesFault(code: string): boolean {
 export class LibraryPort implements Port {
   readonly where = 'library';
   readonly #client: KvClient;
+
+  readonly retried: RetriedOperations = {
+    append: (key, mark, { budgetMs }) =>
+      answered(async () => ({
+        kind: 'result',
+        body: { length: await this.#client.append(key, mark, { timeoutMs: budgetMs }) },
+      })),
+    getAndDelete: (key, { budgetMs }) =>
+      answered(async () => {
+        const value = await this.#client.getAndDelete(key, { timeoutMs: budgetMs });
+        return value === null ? { kind: 'absent' } : { kind: 'value', value, version: NONE, expiryMs: 0 };
+      }),
+    setIfAbsent: (key, value, { budgetMs }) =>
+      answered(async () => {
+        const version = await this.#client.setIfAbsent(key, value, { timeoutMs: budgetMs });
+        return { kind: 'result', body: { done: version !== null } };
+      }),
+  };
 
   private constructor(client: KvClient) {
     this.#client = client;

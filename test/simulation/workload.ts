@@ -11,7 +11,7 @@ import type { Operation } from '../support/linearizability.js';
 import type { History } from './history.js';
 import type { Keys } from './keys.js';
 import type { SimulationOptions } from './options.js';
-import { FramePort, LibraryPort, type Port } from './port.js';
+import { FramePort, LibraryPort, type Port, type RetriedOperations } from './port.js';
 import { RedisPort } from './redis-port.js';
 import type { Transcript } from './transcript.js';
 import { named, type Values, valueNamed } from './values.js';
@@ -50,6 +50,8 @@ const TRIES_MAX = 5;
 /** A call is not sent again after so long. */
 const CALL_MS_MAX = 4500;
 const TTL_MS_MAX = 4000;
+
+type Effect = Pick<Operation, 'kind' | 'value' | 'before' | 'length'>;
 
 export type Protocol = 'frames' | 'library' | 'redis';
 
@@ -111,7 +113,58 @@ export class Client {
     const choice = this.#random.below(10);
     if (choice === 0) return this.delete(key);
     if (choice === 1) return this.#setFor(key, this.#lifeOf(key));
-    return choice < 5 || this.#port.append === undefined ? this.get(key) : this.#append(key);
+    if (choice < 5) return this.get(key);
+    const { retried } = this.#port;
+    if (retried === undefined) return this.#port.append === undefined ? this.get(key) : this.#append(key);
+    if (choice < 7) return this.#getAndDelete(retried, key);
+    return choice < 8 ? this.#setIfAbsent(retried, key) : this.#appendRetried(retried, key);
+  }
+
+  #appendRetried(port: RetriedOperations, key: string): Promise<void> {
+    const value = markOf(this.#values.next());
+    const asked = port.append(key, value, { budgetMs: this.#budget() });
+    return this.#record('append', key, asked, { kind: 'append', value }, (answer) =>
+      answer.kind === 'result' ? [{ kind: 'append', value, length: answer.body.length as number }] : [],
+    );
+  }
+
+  /** Changes nothing if the key is absent, which a late attempt must respect. */
+  #getAndDelete(port: RetriedOperations, key: string): Promise<void> {
+    const deletion = { kind: 'write', value: '' } as const;
+    const asked = port.getAndDelete(key, { budgetMs: this.#budget() });
+    return this.#record('get and delete', key, asked, deletion, (answer) =>
+      answer.kind === 'value'
+        ? [{ kind: 'read', value: answer.value }, deletion]
+        : [{ kind: 'read', value: '' }],
+    );
+  }
+
+  /** Changes nothing if the key is present. Otherwise it is an append to an absent key. */
+  #setIfAbsent(port: RetriedOperations, key: string): Promise<void> {
+    const value = markOf(this.#values.next());
+    const asked = port.setIfAbsent(key, value, { budgetMs: this.#budget() });
+    return this.#record('set if absent', key, asked, { kind: 'append', value }, (answer) =>
+      answer.kind === 'result' && answer.body.done === true ? [{ kind: 'append', value, before: '' }] : [],
+    );
+  }
+
+  /** Adds an operation to the history: `possible` if its outcome is unknown, else what `effectsOf` makes of its answer. */
+  async #record(
+    what: string,
+    key: string,
+    asked: Promise<Answer>,
+    possible: Effect,
+    effectsOf: (answer: Answer) => readonly Effect[],
+  ): Promise<void> {
+    const { history } = this.#context;
+    const calledAt = this.#now;
+    const by = this.#by;
+    const answer = await asked;
+    this.#tell(what, by, `${what} ${key} ${possible.value}`.trim(), answer, calledAt);
+    if (answer.kind !== 'error')
+      for (const effect of effectsOf(answer))
+        history.add(key, { ...effect, calledAt, returnedAt: this.#now, by });
+    else if (!answer.definite) history.add(key, { ...possible, calledAt, returnedAt: Infinity, by });
   }
 
   async #append(key: string): Promise<Answer> {
