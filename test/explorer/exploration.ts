@@ -70,6 +70,7 @@ export function planOf(seed: number, given: GivenPlan = {}): Plan {
     fsync: pick<FsyncPolicy>('always', 'always', 'everysec', 'never'),
     isSettled: random.below(4) > 0,
     isAtomic: seed % 2 === 0,
+    isLevelHeld: seed % 5 === 0,
   };
   const drawnSkewMs = pick(0, 0, 2, HOUR_MS);
   const { strategy, steps, skewMs = drawnSkewMs, weights, engine, ...world } = given;
@@ -189,7 +190,7 @@ async function finish(world: World): Promise<readonly string[]> {
     site.disk.failure = undefined;
   }
   const isOver = (): boolean =>
-    world.isWell && world.isIdle && world.operator.isIdle && !world.ownership.isChanging;
+    world.isWell && world.areClientsIdle && world.operator.isIdle && !world.ownership.isChanging;
   for (let starts = 0; !world.isWrong && !isOver(); starts++) {
     if (starts > STARTS_MAX) throw new Error(`nodes end again and again (seed ${world.options.seed})`);
     for (const { name, isRemoved } of sites) if (isRemoved) world.remove(name);
@@ -199,6 +200,7 @@ async function finish(world: World): Promise<readonly string[]> {
     const isRemoving = await removeBuried(world);
     await world.calm(() => isOver() || hasEnded() || isRemoving || sites.some((site) => site.isRemoved));
   }
+  await world.libraries.drain();
   for (const { name } of world.members) for (const key of world.keys) await readLast(world, name, key);
   if (world.isWrong) return world.holdings.problems;
   const histories = new Map([...world.histories.byKey].map(([key, history]) => [key, [...history]]));

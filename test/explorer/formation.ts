@@ -14,23 +14,33 @@ export interface Formation {
   readonly disks: ReadonlyMap<string, VirtualDisk>;
 }
 
+interface Shape {
+  readonly nodes: number;
+  readonly engine: ExploredEngine;
+  readonly isLevelHeld: boolean;
+}
+
 export const hasher: KeyHasher = await loadKeyHasher();
 const formations = new Map<string, Promise<Formation>>();
 
 /** A cluster of `a`, `b`, … with three replicas of each key. */
-export function formationOf(size: number, engine: ExploredEngine): Promise<Formation> {
-  const id = `${size} ${engine}`;
+export function formationOf(shape: Shape): Promise<Formation> {
+  const id = `${shape.nodes} ${shape.engine} ${shape.isLevelHeld}`;
   let formation = formations.get(id);
   if (formation === undefined) {
-    formation = form(size, engine);
+    formation = form(shape);
     formations.set(id, formation);
   }
   return formation;
 }
 
-async function form(size: number, storage: ExploredEngine): Promise<Formation> {
-  const names = Array.from({ length: size }, (_, i) => String.fromCharCode(97 + i));
-  const cluster = await Cluster.formed({ nodes: names, storage, options: { fsync: 'always' } });
+async function form({ nodes, engine, isLevelHeld }: Shape): Promise<Formation> {
+  const names = Array.from({ length: nodes }, (_, i) => String.fromCharCode(97 + i));
+  const cluster = await Cluster.formed({
+    nodes: names,
+    storage: engine,
+    options: { fsync: 'always', holdFeatureLevel: isLevelHeld },
+  });
   for (const name of names) await cluster.stop(name);
   const disks = new Map(names.map((name) => [name, cluster.disk(name)]));
   return { names, disks };

@@ -1,4 +1,4 @@
-/** What frames between nodes say, in words. Versions are named by the values that they brought. */
+/** What frames say, in words. Versions are named by the values that they brought. */
 import { decodeRecord } from '../../src/version/record.js';
 import { EXPIRED_BIT } from '../../src/version/version.js';
 import { isSame, NamedVersions, readReplicaCompare } from '../../src/wire/comparison-messages.js';
@@ -33,6 +33,7 @@ import {
   readReplyNodeField,
   readReplyTimeField,
 } from '../../src/wire/replica-messages.js';
+import type { Answer } from '../support/frame-client.js';
 import { withFrame } from '../support/wire.js';
 
 export class FrameText {
@@ -103,5 +104,16 @@ export class FrameText {
     if (known !== undefined) return known;
     const ended = this.#names.get(`${time}.${(node & ~EXPIRED_BIT) >>> 0}`);
     return ended === undefined ? `version ${time}.${node}` : `${ended}, expired`;
+  }
+}
+
+export function answerText(answer: Answer): string {
+  switch (answer.kind) {
+    case 'value':
+      return answer.value;
+    case 'error':
+      return `${answer.code}${answer.definite ? ', it did not happen' : ', nobody knows'}`;
+    default:
+      return answer.kind;
   }
 }

@@ -22,7 +22,7 @@ export class Histories {
    */
   begin(
     key: string,
-    kind: RequestKind,
+    kind: Pick<RequestKind, 'effect'>,
     words: readonly string[],
     by: string,
   ): (answer: Answer) => Effect | undefined {
@@ -37,6 +37,9 @@ export class Histories {
       if (open !== undefined) history.delete(open);
       const effect = answer.kind === 'error' ? undefined : kind.effect(words, answer);
       if (effect !== undefined) history.add({ ...effect, calledAt, returnedAt, by });
+      // An atomic write has also read the value that it replaced.
+      if (effect?.kind === 'write' && effect.before !== undefined)
+        history.add({ kind: 'read', value: effect.before, calledAt, returnedAt, by });
       return effect;
     };
   }

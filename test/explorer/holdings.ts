@@ -83,7 +83,7 @@ export class Holdings {
     if (version === undefined || compareVersions(version.time, version.node, told.time, told.node) <= 0)
       return;
     holdings.told = version;
-    holdings.toldValue = `${effect.before ?? ''}${effect.value}`;
+    holdings.toldValue = effect.kind === 'append' ? `${effect.before ?? ''}${effect.value}` : effect.value;
     // A disk that keeps up may have taken it within this very step.
     for (const name of this.owners(key)) this.#read(name);
     this.#check(holdings);
@@ -133,7 +133,7 @@ export class Holdings {
     });
   }
 
-  /** Somebody else has found something wrong. */
+  /** Adds a problem that another check has found. */
   blame(problem: string): void {
     this.#problems.push(problem);
   }
@@ -183,8 +183,12 @@ function isSame(x: Uint8Array | undefined, y: Uint8Array | undefined): boolean {
 
 /** Whether a node has whatever was answered of a key, or something higher. */
 function hasTold({ held, told, collected }: KeyHoldings, name: string): boolean {
-  const { time, node } = held.get(name)?.version ?? collected;
-  return compareVersions(time, node, told.time, told.node) >= 0;
+  const isEnough = ({ time, node }: Version): boolean =>
+    compareVersions(time, node, told.time, told.node) >= 0;
+  const own = held.get(name);
+  if (own !== undefined && isEnough(own.version)) return true;
+  // Repair may bring an older tombstone back after a collection, which says the same as having nothing.
+  return isEnough(collected) && (own === undefined || decodeRecord(own.bytes).tombstone);
 }
 
 function contentOf(held: { readonly bytes: Uint8Array } | undefined): string {

@@ -42,7 +42,7 @@ export function calmed(world: World): string[] {
 /** Until the others know that a node has failed: only then another one may take its place. */
 export const FAILED_MS = 1200;
 /** Until tombstones have been looked for twice. */
-const COLLECTED_MS = 4000;
+export const COLLECTED_MS = 4000;
 /** Until a node that has lost its power begins to ask the others. */
 const WAITED_OUT_MS = 12_000;
 /** Until a read has asked a third replica because one of the first two does not answer. */

@@ -1,5 +1,4 @@
 /** Plots of a call that waits at one node while its client has sent it to another one, too, and those who knew of that are gone. */
-import { markOf } from '../support/appends.js';
 import { calmed, type Plot } from './plots.js';
 
 /** Until a node that was started again is linked with the others. */
@@ -14,12 +13,12 @@ const SILENT_MS = 2500;
  * of that any more. Only they hear of the first one.
  */
 export const forgottenCall: Plot = (world, random) => {
-  const { holdings, keys, members, clients } = world;
-  const client = [...clients.values()].find(({ isIdle }) => isIdle);
+  const { holdings, keys, members } = world;
+  const library = world.libraries.unusedName;
   const key = keys[0]!;
   const owners = holdings.owners(key);
   const coordinator = members.map(({ name }) => name).find((name) => !owners.includes(name));
-  if (client === undefined || coordinator === undefined || owners.length !== 3) return [];
+  if (coordinator === undefined || owners.length !== 3) return [];
   const [knowing, ...others] = owners as [string, string, string];
   const held = owners.map((name) => `${coordinator} ${name}`);
   // After a standstill it reads requests only when its links are back.
@@ -28,9 +27,12 @@ export const forgottenCall: Plot = (world, random) => {
     ...calmed(world),
     ...(random.below(2) === 0 ? standstill : []),
     ...held.map((link) => `hold ${link}`),
-    `request ${client.name} ${coordinator} ${key} call ${markOf(world.newValue())}`,
-    `again ${client.name} ${knowing}`,
+    `call ${library} ${key} append ${world.newValue()}`,
+    `attempt ${library} 0 ${coordinator}`,
+    `retry ${library} reset`,
+    `attempt ${library} -1 ${knowing}`,
     'pass 20',
+    `reply ${library} -1`,
     ...others.flatMap((name) => [
       `crash ${name} stored`,
       `start ${name}`,
@@ -38,7 +40,7 @@ export const forgottenCall: Plot = (world, random) => {
       `release ${coordinator} ${name}`,
       `pass ${LINKED_MS}`,
     ]),
-    `point sent-again,-then-forgotten waits:${client.name} serves:${others[0]} serves:${others[1]}`,
+    `point sent-again,-then-forgotten running:${library} serves:${others[0]} serves:${others[1]}`,
     `hold ${knowing} ${coordinator}`,
     `pass ${SILENT_MS}`,
     `release ${knowing} ${coordinator}`,
@@ -49,9 +51,9 @@ export const forgottenCall: Plot = (world, random) => {
 /** The same with a single replica, which does not restart: its key gets another one. */
 export const movedCall: Plot = (world) => {
   const { ownership, holdings } = world;
-  const client = [...world.clients.values()].find(({ isIdle }) => isIdle);
+  const library = world.libraries.unusedName;
   const key = world.keys.find((each) => holdings.owners(each)[0] !== ownership.config.members[0]!.name);
-  if (client === undefined || key === undefined || ownership.isChanging) return [];
+  if (key === undefined || ownership.isChanging) return [];
   // The second one is the next owner.
   const [owner, next, coordinator] = holdings.owners(key);
   if (coordinator === undefined) return [];
@@ -61,12 +63,15 @@ export const movedCall: Plot = (world) => {
     `until alone:${owner}:${key}`,
     'until settled',
     `hold ${coordinator} ${owner}`,
-    `request ${client.name} ${coordinator} ${key} call ${markOf(world.newValue())}`,
-    `again ${client.name} ${next}`,
+    `call ${library} ${key} append ${world.newValue()}`,
+    `attempt ${library} 0 ${coordinator}`,
+    `retry ${library} reset`,
+    `attempt ${library} -1 ${next}`,
     'pass 20',
+    `reply ${library} -1`,
     `change ${next} weight ${owner} 0`,
     `pass ${MOVING_MS}`,
-    `point sent-again,-then-moved waits:${client.name} alone:${owner}:${key}`,
+    `point sent-again,-then-moved running:${library} alone:${owner}:${key}`,
     `release ${coordinator} ${owner}`,
   ];
 };

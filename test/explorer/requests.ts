@@ -3,9 +3,8 @@
  * what its answer means for the history of its key. To explore another one, add it to {@link REQUESTS}.
  */
 import type { SeededRandom } from '../../src/base/seeded-random.js';
-import { CALL_ID_BYTES } from '../../src/legacy-retries/known-calls.js';
 import type { Version } from '../../src/version/version.js';
-import { type Body, mapField, writeBody } from '../../src/wire/body.js';
+import { mapField, writeBody } from '../../src/wire/body.js';
 import { writeDelete, writeGet, writeSet } from '../../src/wire/client-messages.js';
 import { CHANGE } from '../../src/wire/message-type.js';
 import type { Outbox } from '../../src/wire/outbox.js';
@@ -14,27 +13,17 @@ import type { Answer } from '../support/frame-client.js';
 import type { Operation } from '../support/linearizability.js';
 
 /** What a request did to its key, or saw of it. */
-export type Effect = Pick<Operation, 'kind' | 'value' | 'before' | 'mayExpire'>;
+export type Effect = Pick<Operation, 'kind' | 'value' | 'before' | 'length' | 'mayExpire'>;
 
 export interface RequestKind {
   readonly name: string;
-  /** Nodes know it again: its client may send it to several. */
-  readonly isCall?: boolean;
   /** How often it is drawn, against the others. */
   readonly weight: number;
   /** It builds on what its client has read of the key last. */
   readonly needsRead?: boolean;
   /** The words that follow its name in a schedule. `value` was never written before. */
   draw(random: SeededRandom, value: string, read?: LastRead): string[];
-  /** @param ageMs how long ago it was sent first; 0: it has not been sent yet. */
-  write(
-    outbox: Outbox,
-    id: number,
-    key: Uint8Array,
-    words: readonly string[],
-    budgetMs: number,
-    ageMs: number,
-  ): void;
+  write(outbox: Outbox, id: number, key: Uint8Array, words: readonly string[], budgetMs: number): void;
   /** `answer` is undefined, or an error that is not definite, when nobody knows what became of it. */
   effect(words: readonly string[], answer: Answer | undefined): Effect | undefined;
 }
@@ -95,7 +84,13 @@ const append: RequestKind = {
   weight: 4,
   draw: (_random, value) => [markOf(value)],
   write: (outbox, id, key, [mark], budgetMs) =>
-    writeBody(outbox, CHANGE, id, appending(mark!, budgetMs), key),
+    writeBody(
+      outbox,
+      CHANGE,
+      id,
+      { op: 'append', value: encoder.encode(mark), get: true, budget: budgetMs },
+      key,
+    ),
   effect([value], answer) {
     if (answer?.kind !== 'result') return { kind: 'append', value: value! };
     const before = mapField(answer.body, 'before');
@@ -121,34 +116,12 @@ const swap: RequestKind = {
   },
 };
 
-/** An append as the library sends it. */
-const call: RequestKind = {
-  ...append,
-  name: 'call',
-  isCall: true,
-  write(outbox, id, key, [mark], budgetMs, ageMs) {
-    const age = ageMs === 0 ? {} : { age: ageMs };
-    writeBody(outbox, CHANGE, id, { ...appending(mark!, budgetMs), id: idOf(mark!), ...age }, key);
-  },
-};
-
-function appending(mark: string, budgetMs: number): Body {
-  return { op: 'append', value: encoder.encode(mark), get: true, budget: budgetMs };
-}
-
-/** Nothing is appended twice, so its mark tells calls apart. */
-function idOf(mark: string): Uint8Array {
-  const id = new Uint8Array(CALL_ID_BYTES);
-  encoder.encodeInto(mark, id);
-  return id;
-}
-
 function textOf(value: unknown): string {
   return new TextDecoder().decode(value as Uint8Array);
 }
 
 export const PLAIN_REQUESTS: readonly RequestKind[] = [get, set, brief, remove];
-export const REQUESTS: readonly RequestKind[] = [...PLAIN_REQUESTS, append, call, swap];
+export const REQUESTS: readonly RequestKind[] = [...PLAIN_REQUESTS, append, swap];
 
 export function requestNamed(name: string): RequestKind {
   const kind = REQUESTS.find((each) => each.name === name);

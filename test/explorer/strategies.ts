@@ -23,6 +23,7 @@ import {
 } from './plots.js';
 import { comparedWithForgetful } from './reading-plots.js';
 import { forgottenCall, movedCall } from './repeating-plots.js';
+import * as retries from './retry-plots.js';
 import type { Offer } from './steps/step-kind.js';
 import type { World, WorldOptions } from './world.js';
 
@@ -38,7 +39,7 @@ export interface Tactics {
 
 type Drawn = Pick<
   WorldOptions,
-  'nodes' | 'keys' | 'clients' | 'budgetMs' | 'fsync' | 'isAtomic' | 'isChanging' | 'graceMs'
+  'nodes' | 'keys' | 'clients' | 'budgetMs' | 'fsync' | 'isAtomic' | 'isLevelHeld' | 'isChanging' | 'graceMs'
 >;
 type Needs = (drawn: Drawn) => Partial<Drawn>;
 
@@ -200,9 +201,35 @@ const calling =
   (needs: Needs): Needs =>
   (drawn) => ({ ...needs(drawn), isAtomic: true });
 
+/** Attempts may be delayed for any time, which takes receipts. */
+const delaying =
+  (needs: Needs): Needs =>
+  (drawn) => ({ ...calling(needs)(drawn), isLevelHeld: false });
+
+/** Tombstones are collected at once. */
+const shrinkingAndCollecting: Needs = (drawn) => ({ ...shrinking(drawn), graceMs: BRIEF_GRACE_MS });
+
 function isOrdered({ kind }: Offer): boolean {
   return kind.name === 'message' || kind.name === 'log';
 }
+
+/** They are many and alike, so each is drawn less often. */
+const RETRYING: readonly Strategy[] = [
+  playing('late first attempt', retries.lateFirstAttempt, delaying(replaceable)),
+  playing('late retry', retries.lateRetry, delaying(replaceable)),
+  playing('late after no change', retries.lateAfterNoChange, calling(replaceable)),
+  playing('late reply', retries.lateReply, calling(replaceable)),
+  playing('late forwarded attempt', retries.lateForwarded, calling(replaceable)),
+  playing('late after its receipt', retries.lateAfterReceipt, delaying(replaceable)),
+  playing('late after collection', retries.lateAfterCollection, delaying(collecting)),
+  playing('late after wipes', retries.lateAfterWipes, delaying(collecting)),
+  playing('late after an old tombstone', retries.lateAfterOldTombstone, delaying(collecting)),
+  playing('late after a move', retries.lateAfterMove, delaying(shrinkingAndCollecting)),
+  playing('retry after eviction', retries.retryAfterEviction, delaying(replaceable)),
+  playing('overwritten at once', retries.overwrittenAtOnce, delaying(replaceable)),
+  playing('receipt at one replica', retries.receiptAtOneReplica, calling(replaceable)),
+  playing('outcome unknown', retries.outcomeUnknown, calling(replaceable)),
+].map((strategy) => ({ ...strategy, weight: 0.5 }));
 
 /** Each of them takes the step `point …` with its name when it has come to its point. */
 export const PLAYING: readonly Strategy[] = [
@@ -222,6 +249,7 @@ export const PLAYING: readonly Strategy[] = [
   playing('given up during an append', givenUpDuringAppend, calling(mortal)),
   playing('given up, and back', givenUpAndBack, calling(mortal)),
   playing('compared with a forgetful one', comparedWithForgetful, losing),
+  ...RETRYING,
 ];
 
 export const STRATEGIES: readonly Strategy[] = [

@@ -26,13 +26,14 @@ import type { Answer } from '../support/frame-client.js';
 import { ExploredClient } from './explored-client.js';
 import type { SharedTime } from './explored-clock.js';
 import { type ConnectionEnd, ExploredNetwork } from './explored-network.js';
+import { ExploredRedis } from './explored-redis.js';
 import { type ExploredEngine, type Formation, formationOf, hasher } from './formation.js';
-import { FrameText } from './frame-text.js';
+import { answerText, FrameText } from './frame-text.js';
 import { Histories } from './histories.js';
 import { Holdings } from './holdings.js';
+import { Libraries } from './library/libraries.js';
 import type { Ownership } from './ownership.js';
-import { type Asked, RepeatedCall } from './repeated-call.js';
-import { type Effect, type LastRead, requestNamed } from './requests.js';
+import { type LastRead, requestNamed } from './requests.js';
 import { Site } from './site.js';
 
 export interface WorldOptions {
@@ -51,6 +52,8 @@ export interface WorldOptions {
   readonly isSettled: boolean;
   /** Clients append, too, not only set and delete. */
   readonly isAtomic: boolean;
+  /** The cluster stays below the feature level of receipts, and recognises retries as the released version does. */
+  readonly isLevelHeld: boolean;
   /** How long tombstones are kept at least. */
   readonly graceMs: number;
   /** There is one machine more than nodes, and somebody has members join, leave and take other shares. */
@@ -69,18 +72,14 @@ const SPARE = 'z';
 const TURNS_MAX = 1000;
 const encoder = new TextEncoder();
 
-interface SentCall {
-  readonly call: RepeatedCall;
-  /** `by`: who was answered. */
-  readonly hear: (by: string, answer: Answer) => Effect | undefined;
-}
-
 export class World {
   readonly options: WorldOptions;
   readonly time: SharedTime = { nowMs: 0 };
   readonly network = new ExploredNetwork();
   readonly sites: ReadonlyMap<string, Site>;
   readonly clients: ReadonlyMap<string, ExploredClient>;
+  readonly libraries = new Libraries(this);
+  readonly redis = new ExploredRedis(this);
   readonly keys: readonly string[];
   /** Whoever asks for changes of the cluster. */
   readonly operator: ExploredClient;
@@ -93,12 +92,8 @@ export class World {
   /** Takes the story, line by line. */
   tell: ((line: string) => void) | undefined;
   readonly #frameText = new FrameText();
-  /** By client, its last call that may be sent again, and who takes its answers. */
-  readonly #calls = new Map<string, SentCall>();
   /** By client and key. */
   readonly #lastReads = new Map<string, LastRead>();
-  /** By client, what it sends a call again with while it waits for the first answer, or asks for something else. */
-  readonly #echoes: ReadonlyMap<string, ExploredClient>;
   #values = 0;
 
   private constructor(options: WorldOptions, formation: Formation) {
@@ -120,7 +115,6 @@ export class World {
     this.sites = new Map(names.map((name, i) => [name, site(name, i)]));
     const clients = Array.from({ length: options.clients }, (_, i) => String(i + 1));
     this.clients = new Map(clients.map((name) => [name, new ExploredClient(name, network)]));
-    this.#echoes = new Map(clients.map((name) => [name, new ExploredClient(name, network)]));
     this.keys = options.keys;
     this.histories = new Histories(this.keys);
     this.holdings = new Holdings(this.sites, this.keys);
@@ -129,7 +123,7 @@ export class World {
 
   /** A cluster whose nodes serve and are linked. */
   static async formed(options: WorldOptions): Promise<World> {
-    const world = new World(options, await formationOf(options.nodes, options.engine));
+    const world = new World(options, await formationOf(options));
     for (const { name } of world.members) world.start(name);
     await world.breathe();
     await world.calm(() => world.isWell);
@@ -170,9 +164,13 @@ export class World {
     return this.sites.get(name)!;
   }
 
-  /** Whether no client waits for an answer. */
+  /** Whether no client or library waits for an answer. */
   get isIdle(): boolean {
-    return [...this.clients.values(), ...this.#echoes.values()].every(({ isIdle }) => isIdle);
+    return this.areClientsIdle && this.libraries.isIdle;
+  }
+
+  get areClientsIdle(): boolean {
+    return this.redis.waiting.size === 0 && [...this.clients.values()].every(({ isIdle }) => isIdle);
   }
 
   /** Whether something does not hold that must always hold. */
@@ -199,21 +197,19 @@ export class World {
     if (client === undefined || !client.isIdle || !this.#isListening(at)) return false;
     const kind = requestNamed(kindName);
     const by = `client ${clientName} at ${at}`;
-    const asked = { key, kind, words };
+    const text = `${by}: ${[kind.name, key, ...words].join(' ')}`;
     const answered = this.histories.begin(key, kind, words, by);
-    if (kind.isCall !== true)
-      return this.#send(client, at, by, asked, 0, (answer) => {
+    this.tell?.(text);
+    return client.ask(
+      addressOf(at),
+      (outbox, id) => kind.write(outbox, id, encoder.encode(key), words, this.options.budgetMs),
+      (answer) => {
+        this.tell?.(`${text} → ${answerText(answer)}`);
         this.#noteRead(clientName, key, answer);
-        return answered(answer);
-      });
-    const call = new RepeatedCall(asked, this.time.nowMs);
-    const hear = (text: string, answer: Answer): Effect | undefined => {
-      const other = call.otherAnswer(answer);
-      if (other !== undefined) this.holdings.blame(`${text} → ${answerText(answer)}, but before: ${other}`);
-      return call.hear(answer) ? answered(answer) : undefined;
-    };
-    this.#calls.set(clientName, { call, hear });
-    return this.#send(client, at, by, asked, 0, (answer) => hear(by, answer));
+        const effect = answered(answer);
+        if (effect !== undefined) this.holdings.onAnswered(key, answer, effect);
+      },
+    );
   }
 
   lastRead(clientName: string, key: string): LastRead | undefined {
@@ -243,43 +239,8 @@ export class World {
     );
   }
 
-  maySendAgain(clientName: string): boolean {
-    const last = this.#calls.get(clientName);
-    return last?.call.mayBeSentAgain(this.time.nowMs) === true && this.#echoes.get(clientName)!.isIdle;
-  }
-
-  /** Lets a client send its last call to a node, too. @returns false when it cannot. */
-  sendAgain(clientName: string, at: string): boolean {
-    if (!this.maySendAgain(clientName) || !this.#isListening(at)) return false;
-    const { call, hear } = this.#calls.get(clientName)!;
-    const by = `client ${clientName} again at ${at}`;
-    const ageMs = call.sendAgain(this.time.nowMs);
-    return this.#send(this.#echoes.get(clientName)!, at, by, call.asked, ageMs, (answer) => hear(by, answer));
-  }
-
   #isListening(at: string): boolean {
     return this.site(at).isServing && !this.site(at).isStalled;
-  }
-
-  #send(
-    client: ExploredClient,
-    at: string,
-    by: string,
-    { key, kind, words }: Asked,
-    ageMs: number,
-    hear: (answer: Answer) => Effect | undefined,
-  ): boolean {
-    const text = `${by}: ${[kind.name, key, ...words].join(' ')}`;
-    this.tell?.(text);
-    return client.ask(
-      addressOf(at),
-      (outbox, id) => kind.write(outbox, id, encoder.encode(key), words, this.options.budgetMs, ageMs),
-      (answer) => {
-        this.tell?.(`${text} → ${answerText(answer)}`);
-        const effect = hear(answer);
-        if (effect !== undefined) this.holdings.onAnswered(key, answer, effect);
-      },
-    );
   }
 
   /** @param isStored whether what the node was writing to its log got there. `harm`: what else becomes of its machine. */
@@ -288,7 +249,7 @@ export class World {
     site.crash(isStored);
     harm?.(site);
     this.openTurns.delete(name);
-    for (const client of [...this.clients.values(), ...this.#echoes.values(), this.operator])
+    for (const client of [...this.clients.values(), this.operator, this.libraries, this.redis])
       client.onCrash(addressOf(name));
     this.holdings.look([name]);
   }
@@ -313,7 +274,7 @@ export class World {
     const names = new Set(acting);
     for (let turns = 0; ; turns++) {
       await new Promise((resolve) => setImmediate(resolve));
-      let hasEnded = false;
+      let hasEnded = this.libraries.work();
       for (const { name, clock } of this.sites.values()) {
         if (!clock.isWithinTurn || this.openTurns.has(name)) continue;
         clock.endTurn();
@@ -445,7 +406,11 @@ function isOfRequest(frame: Uint8Array | undefined): boolean {
   return frame !== undefined && REQUEST_TYPES.has(frame[LENGTH_BYTES]!);
 }
 
-function nodeOptions(name: string, names: readonly string[], { fsync, graceMs }: WorldOptions): NodeOptions {
+function nodeOptions(
+  name: string,
+  names: readonly string[],
+  { fsync, graceMs, isLevelHeld }: WorldOptions,
+): NodeOptions {
   return {
     name,
     listen: addressOf(name),
@@ -457,6 +422,7 @@ function nodeOptions(name: string, names: readonly string[], { fsync, graceMs }:
     writeQuorum: 0,
     fsync,
     tombstoneGraceMs: graceMs,
+    holdFeatureLevel: isLevelHeld,
     cacheBytes: 16 * 1024,
     storage: 'virtual',
     software: 'quoral/test',
@@ -465,15 +431,4 @@ function nodeOptions(name: string, names: readonly string[], { fsync, graceMs }:
 
 function addressOf(name: string): string {
   return `${name}:7400`;
-}
-
-function answerText(answer: Answer): string {
-  switch (answer.kind) {
-    case 'value':
-      return answer.value;
-    case 'error':
-      return `${answer.code}${answer.definite ? ', it did not happen' : ', nobody knows'}`;
-    default:
-      return answer.kind;
-  }
 }

@@ -1,10 +1,11 @@
 /** Every kind of step. To explore something new, add it here. */
 import type { World } from '../world.js';
 import { change, join, onward } from './changes.js';
-import { again, request, scan } from './clients.js';
+import { redis, request, scan } from './clients.js';
 import { log, message, timer, turn } from './course.js';
 import { hold, pass, release, stall, wake } from './delays.js';
 import { bury, crash, damage, disk, fail, mend, power, start, unearth } from './failures.js';
+import { attempt, call, complete, late, reply, retry } from './library.js';
 import type { StepKind } from './step-kind.js';
 import { point, until } from './stories.js';
 
@@ -14,8 +15,14 @@ export const STEPS: readonly StepKind[] = [
   timer,
   turn,
   request,
-  again,
   scan,
+  redis,
+  call,
+  attempt,
+  late,
+  reply,
+  retry,
+  complete,
   hold,
   release,
   stall,

@@ -39,14 +39,21 @@ export const scan: StepKind = {
   take: (world, [client, where]) => world.scan(client!, where!),
 };
 
-/** `again 1 b`: client 1 sends its last atomic operation to b, too, before it knows what became of it. */
-export const again: StepKind = {
-  name: 'again',
+/** Redis commands that chance has in flight at once. */
+const REDIS_COMMANDS_MAX = 4;
+
+/** `redis a k0 v7`: a Redis client appends through a. */
+export const redis: StepKind = {
+  name: 'redis',
   weight: 1,
   offer(world, offers) {
-    for (const name of world.clients.keys())
-      if (world.maySendAgain(name)) offers.push(offerAt(this, '', [name]));
+    if (world.options.isAtomic && world.redis.waiting.size < REDIS_COMMANDS_MAX)
+      offers.push(offerAt(this, '', []));
   },
-  draw: atSomeNode,
-  take: (world, [client, where]) => world.sendAgain(client!, where!),
+  draw: (world, offer, random) => [
+    ...atSomeNode(world, offer, random),
+    world.keys[random.below(world.keys.length)]!,
+    world.newValue(),
+  ],
+  take: (world, [where, key, value]) => world.redis.append(world.site(where!), key!, value!),
 };

@@ -1,7 +1,6 @@
 /** What happens by itself, and when: messages arrive, logs are written, timers run, turns of the event loop end. */
 import type { SeededRandom } from '../../../src/base/seeded-random.js';
 import { FLAG_REPAIR, REPLICA_APPLY } from '../../../src/wire/message-type.js';
-import type { ConnectionEnd } from '../explored-network.js';
 import type { World } from '../world.js';
 import { offerAt, type StepKind } from './step-kind.js';
 
@@ -22,8 +21,7 @@ function wake(world: World, name: string, words: readonly string[]): void {
   else world.openTurns.delete(name);
 }
 
-function isWriteBack({ next }: ConnectionEnd): boolean {
-  const frame = next?.frame;
+export function isWriteBack(frame: Uint8Array | undefined): boolean {
   return frame !== undefined && frame[4] === REPLICA_APPLY && (frame[5]! & FLAG_REPAIR) !== 0;
 }
 
@@ -39,7 +37,7 @@ export const message: StepKind = {
       for (let i = first; i < offers.length; i++)
         if (offers[i]!.node === node && offers[i]!.from === from) count++;
       const words = count === 1 ? [from, node] : [from, node, String(count)];
-      offers.push({ kind: this, words, node, from, isWriteBack: isWriteBack(end) });
+      offers.push({ kind: this, words, node, from, isWriteBack: isWriteBack(end.next?.frame) });
     }
   },
   draw: (_world, { words }, random) => withinTurn(words, random),

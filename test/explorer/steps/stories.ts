@@ -1,12 +1,15 @@
 /** What only plots do: they wait until somebody is so far, and say that they have come to their point. */
+import { LENGTH_BYTES } from '../../../src/wire/frame.js';
+import { CHANGES } from '../../../src/wire/message-type.js';
 import { keySlot } from '../holdings.js';
 import type { World } from '../world.js';
+import { isWriteBack } from './course.js';
 import type { StepKind } from './step-kind.js';
 
 /** As long as a node that hears nobody meanwhile does not take the others for silent. */
 const WAIT_MS_MAX = 1400;
 
-/** What a plot may wait for or count on. The words are names of nodes, clients and keys. */
+/** What a plot may wait for or count on. The words are names of nodes, clients, libraries and keys. */
 const CONDITIONS: Readonly<Record<string, (world: World, ...words: string[]) => boolean>> = {
   serves: (world, node) => world.site(node!).isServing,
   away: (world, node) => !world.site(node!).isRunning,
@@ -14,6 +17,12 @@ const CONDITIONS: Readonly<Record<string, (world: World, ...words: string[]) => 
     world.site(node!).isServing && world.ownership.voters(keySlot(key!)).includes(node!),
   waits: (world, client) => !world.clients.get(client!)!.isIdle,
   answered: (world, client) => world.clients.get(client!)!.isIdle,
+  held: (world, library) => (world.libraries.byName.get(library!)?.proxy.attempts.length ?? 0) > 0,
+  running: (world, library) => (world.libraries.byName.get(library!)?.proxy.running.size ?? 0) > 0,
+  forwarding: (world, from, to) =>
+    isOnItsWay(world, from!, to!, (frame) => frame?.[LENGTH_BYTES] === CHANGES),
+  repairing: (world, from, to) => isOnItsWay(world, from!, to!, isWriteBack),
+  well: (world, node) => world.site(node!).isServing && world.site(node!).isWell,
   alone: (world, node, key) => world.holdings.owners(key!).join() === node,
   voteless: (world, node, key) => !world.ownership.voters(keySlot(key!)).includes(node!),
   gone: (world, key) => world.holdings.isGone(key!),
@@ -21,6 +30,16 @@ const CONDITIONS: Readonly<Record<string, (world: World, ...words: string[]) => 
   settling: (world) => world.ownership.isSettling,
   settled: (world) => !world.ownership.isChanging,
 };
+
+function isOnItsWay(
+  world: World,
+  from: string,
+  to: string,
+  matches: (frame: Uint8Array | undefined) => boolean,
+): boolean {
+  const ends = world.network.deliverable().filter(({ peerHost, host }) => peerHost === from && host === to);
+  return ends.some(({ travelling }) => travelling.some(({ frame }) => matches(frame)));
+}
 
 function holds(world: World, condition: string): boolean {
   const [name, ...words] = condition.split(':');

@@ -207,14 +207,14 @@ const firstTryBelieved: PlantedBug = {
 
 const allIsKnown: PlantedBug = {
   name: 'a replica that has restarted says that it knows all calls',
-  run: explored({ strategy: 'sent again, then forgotten', isAtomic: true }),
+  run: explored({ strategy: 'sent again, then forgotten', isAtomic: true, isLevelHeld: true }),
   seedsMax: 5,
   plant: () => patch(KnownCalls.prototype, { knownForMs: () => REQUEST_TIMEOUT_MS_MAX }),
 };
 
 const newOwnerNotTold: PlantedBug = {
   name: 'a new owner does not hear from those before which calls they know',
-  run: explored({ strategy: 'sent again, then moved', isAtomic: true }),
+  run: explored({ strategy: 'sent again, then moved', isAtomic: true, isLevelHeld: true }),
   seedsMax: 80,
   plant: () => patch(KnownCalls.prototype, { triedIn: () => [][Symbol.iterator]() as never }),
 };
