@@ -1,0 +1,340 @@
+/** The rules that make retries safe (`src/replication/receipts/`), one broken at a time. The explorer finds each with the real client library. */
+import { ChangeIds } from '../../../src/client/change-ids.js';
+import { Dispatcher } from '../../../src/client/dispatcher.js';
+import type { Request } from '../../../src/client/request.js';
+import { RequestTable } from '../../../src/client/request-table.js';
+import { ReceiptForwarder } from '../../../src/gateway/receipt-forwarder.js';
+import { AtomicBatch } from '../../../src/replication/coordinator/atomic-batch.js';
+import { AtomicRequest } from '../../../src/replication/coordinator/atomic-request.js';
+import { OwnChains } from '../../../src/replication/coordinator/own-chains.js';
+import { BRING, COMPUTE, PromiseQuorum } from '../../../src/replication/coordinator/promise-quorum.js';
+import { RESEND, UNKNOWN, WriteQuorum } from '../../../src/replication/coordinator/write-quorum.js';
+import { ReceiptTable } from '../../../src/replication/receipts/receipt-table.js';
+import { ForgottenSlots } from '../../../src/replication/sync/forgotten-slots.js';
+import { type GivenPlan, ORDER_ONLY } from '../../explorer/exploration.js';
+import { explored, type Finder, type PlantedBug, patch } from './planted-bug.js';
+
+const HOUR_MS = 3_600_000;
+
+/** Short explorations of one plot, without other faults and with equal clocks. */
+function plotted(strategy: string, given: GivenPlan = {}): Finder {
+  const calm = { steps: 42, weights: ORDER_ONLY, skewMs: 0, isSettled: true };
+  return explored({ strategy, isAtomic: true, isLevelHeld: false, ...calm, ...given });
+}
+
+function together(...restores: readonly (() => void)[]): () => void {
+  return () => {
+    for (const restore of restores) restore();
+  };
+}
+
+/** What the planted bugs use of the protected members of {@link AtomicRequest}. */
+interface AtomicRequestInternals {
+  readonly responder: AtomicBatch;
+  step(): void;
+}
+
+/** Applies a patch only while a coordinator works on a batch that has a request for which `applies` is true. */
+function whileCoordinating(applies: (isRetry: boolean) => boolean, plant: () => () => void): () => void {
+  const prototype = AtomicRequest.prototype as unknown as AtomicRequestInternals;
+  const { step } = prototype;
+  return patch(prototype, {
+    step() {
+      const isAffected = this.responder.waiting.some(
+        ({ operation: { request } }) => request && applies(request.isRetry),
+      );
+      const restore = isAffected ? plant() : undefined;
+      try {
+        step.call(this);
+      } finally {
+        restore?.();
+      }
+    },
+  });
+}
+
+const receiptIgnored: PlantedBug = {
+  name: 'retries: the coordinator does not look for a receipt',
+  run: plotted('late retry'),
+  seedsMax: 10,
+  plant: () => patch(ReceiptTable.prototype, { find: () => undefined }),
+};
+
+const versionNotKept: PlantedBug = {
+  name: 'retries: a receipt is answered with another version than its request wrote',
+  run: plotted('late retry'),
+  seedsMax: 10,
+  plant() {
+    const { find } = ReceiptTable.prototype;
+    return patch(ReceiptTable.prototype, {
+      find(request) {
+        const receipt = find.call(this, request);
+        return receipt && { ...receipt, time: request.stamp - 1 };
+      },
+    });
+  },
+};
+
+const acknowledgedIgnored: PlantedBug = {
+  name: 'retries: a request runs although its client has acknowledged it',
+  run: plotted('late after its receipt'),
+  seedsMax: 10,
+  plant: () => patch(ReceiptTable.prototype, { isAcknowledged: () => false }),
+};
+
+function horizonIgnored(isRetry: boolean): () => void {
+  const { isBehindHorizon } = ReceiptTable.prototype;
+  return patch(ReceiptTable.prototype, {
+    isBehindHorizon(request) {
+      return request.isRetry !== isRetry && isBehindHorizon.call(this, request);
+    },
+  });
+}
+
+const retryHorizonIgnored: PlantedBug = {
+  name: 'retries: a retry runs although its stamp is behind the horizon',
+  run: plotted('overwritten at once'),
+  seedsMax: 10,
+  plant: () => horizonIgnored(true),
+};
+
+const firstHorizonIgnored: PlantedBug = {
+  name: 'retries: a first attempt runs although its stamp is behind the horizon',
+  run: plotted('late first attempt'),
+  seedsMax: 10,
+  plant: () => horizonIgnored(false),
+};
+
+const writtenBelowStamp: PlantedBug = {
+  name: 'retries: a record is written below the stamp of its request',
+  run: plotted('overwritten at once'),
+  seedsMax: 10,
+  plant: () => patch(AtomicBatch.prototype, { highestStamp: () => 0 }),
+};
+
+const fastPathBelowStamp: PlantedBug = {
+  name: 'retries: the fast path writes below the stamp of a request',
+  run: plotted('overwritten at once'),
+  seedsMax: 10,
+  plant() {
+    const { endOf } = OwnChains.prototype;
+    const { highestStamp } = AtomicBatch.prototype;
+    // The fast path compares the stamp right after it has found the record to follow.
+    let isOnFastPath = false;
+    return together(
+      patch(OwnChains.prototype, {
+        endOf(key, epoch) {
+          const end = endOf.call(this, key, epoch);
+          isOnFastPath = end !== undefined;
+          return end;
+        },
+      }),
+      patch(AtomicBatch.prototype, {
+        highestStamp() {
+          const stamp = isOnFastPath ? 0 : highestStamp.call(this);
+          isOnFastPath = false;
+          return stamp;
+        },
+      }),
+    );
+  },
+};
+
+const noChangeNoReceipt: PlantedBug = {
+  name: 'retries: a retry that changes nothing leaves no receipt',
+  run: plotted('late after no change'),
+  seedsMax: 10,
+  plant: () => patch(AtomicBatch.prototype, { needsReceipt: (_request, hasChanged) => hasChanged }),
+};
+
+const evictionKeepsRetryHorizon: PlantedBug = {
+  name: 'retries: evicting a receipt does not raise the retry horizon',
+  run: plotted('retry after eviction', { skewMs: HOUR_MS }),
+  seedsMax: 10,
+  plant: () =>
+    patch(ReceiptTable.prototype, {
+      onEvicted({ retryStamp }) {
+        this.raiseHorizons(retryStamp, retryStamp);
+      },
+    }),
+};
+
+const evictionKeepsFirstHorizon: PlantedBug = {
+  name: 'retries: evicting the receipt of a retry does not raise the first-attempt horizon',
+  run: plotted('late after its receipt', { skewMs: HOUR_MS }),
+  seedsMax: 10,
+  plant: () =>
+    patch(ReceiptTable.prototype, {
+      onEvicted({ stamp }) {
+        this.raiseHorizons(stamp, 0);
+      },
+    }),
+};
+
+const watermarkIgnored: PlantedBug = {
+  name: 'retries: the horizons of an absent key ignore the tombstone GC watermark',
+  run: plotted('late after collection'),
+  seedsMax: 10,
+  plant: () => patch(PromiseQuorum.prototype, { hearWatermark() {} }),
+};
+
+const oldTombstoneTrusted: PlantedBug = {
+  name: 'retries: the horizons of a tombstone ignore the tombstone GC watermark',
+  run: plotted('late after an old tombstone'),
+  seedsMax: 10,
+  plant() {
+    const { of } = ReceiptTable;
+    return patch(ReceiptTable, {
+      of: (record, version, watermark) => of(record, version, version.time === 0 ? watermark : 0),
+    });
+  },
+};
+
+const rebuiltWithoutWatermark: PlantedBug = {
+  name: 'retries: a rebuilt replica does not inherit the tombstone GC watermark',
+  run: plotted('late after wipes'),
+  seedsMax: 10,
+  plant() {
+    const { hear } = ForgottenSlots.prototype;
+    return patch(ForgottenSlots.prototype, {
+      hear(slot, peer, word, hasPromises) {
+        return hear.call(this, slot, peer, word, hasPromises, 0);
+      },
+    });
+  },
+};
+
+const movedWithoutWatermark: PlantedBug = {
+  name: 'retries: a new owner of a slot does not inherit the tombstone GC watermark',
+  run: plotted('late after a move'),
+  seedsMax: 10,
+  plant() {
+    const { ownWord } = ForgottenSlots.prototype;
+    return patch(ForgottenSlots.prototype, {
+      ownWord(asked) {
+        return { ...ownWord.call(this, asked), collected: [] };
+      },
+    });
+  },
+};
+
+const answeredFromMinority: PlantedBug = {
+  name: 'retries: a retry is answered from a record that is not committed',
+  run: plotted('receipt at one replica'),
+  seedsMax: 10,
+  plant() {
+    const { decide } = PromiseQuorum.prototype;
+    const trustingAnyBase = () =>
+      patch(PromiseQuorum.prototype, {
+        isSettled: true,
+        decide(open) {
+          const decision = decide.call(this, open);
+          return decision === BRING ? COMPUTE : decision;
+        },
+      });
+    return whileCoordinating((isRetry) => isRetry, trustingAnyBase);
+  },
+};
+
+const unknownOutcomeRerun: PlantedBug = {
+  name: 'retries: the coordinator reruns a proposal with an unknown outcome as a first attempt',
+  run: plotted('outcome unknown'),
+  seedsMax: 10,
+  plant() {
+    const { decide } = WriteQuorum.prototype;
+    const rerunning = () =>
+      patch(WriteQuorum.prototype, {
+        decide() {
+          const decision = decide.call(this);
+          return decision === UNKNOWN ? RESEND : decision;
+        },
+      });
+    return whileCoordinating((isRetry) => !isRetry, rerunning);
+  },
+};
+
+const abandonedReplyRead: PlantedBug = {
+  name: 'retries: the client accepts the reply to a first attempt after it has sent a retry',
+  run: plotted('late reply'),
+  seedsMax: 10,
+  plant() {
+    const { onReply } = Dispatcher.prototype;
+    const { attempt } = ChangeIds.prototype;
+    const { find } = RequestTable.prototype;
+    /** By connection and frame id. */
+    const sent = new WeakMap<object, Map<number, Request>>();
+    let answered: Request | undefined;
+    return together(
+      patch(ChangeIds.prototype, {
+        attempt(request, connection, nowMs) {
+          sent.set(connection, (sent.get(connection) ?? new Map()).set(request.id, request));
+          return attempt.call(this, request, connection, nowMs);
+        },
+      }),
+      patch(RequestTable.prototype, {
+        find(id) {
+          return answered ?? find.call(this, id);
+        },
+      }),
+      patch(Dispatcher.prototype, {
+        onReply(connection, frame) {
+          const request = sent.get(connection)?.get(frame.id);
+          answered = request?.state === 'sent' ? request : undefined;
+          onReply.call(this, answered?.connection ?? connection, frame);
+          answered = undefined;
+        },
+      }),
+    );
+  },
+};
+
+const startsOverInDoubt: PlantedBug = {
+  name: 'retries: the client starts over after a refusal although an earlier attempt is unanswered',
+  run: plotted('overwritten at once'),
+  seedsMax: 10,
+  plant() {
+    const { onReply } = ChangeIds.prototype;
+    return patch(ChangeIds.prototype, {
+      onReply(request, connection, reply) {
+        if (reply.refused === true) request.isInDoubt = false;
+        onReply.call(this, request, connection, reply);
+      },
+    });
+  },
+};
+
+const forwarderStartsOver: PlantedBug = {
+  name: 'retries: a node retries a forwarded operation without its request id',
+  run: plotted('late forwarded attempt'),
+  seedsMax: 10,
+  plant() {
+    const { forward } = ReceiptForwarder.prototype;
+    return patch(ReceiptForwarder.prototype, {
+      forward(batch) {
+        return forward.call(this, { ...batch, retryHere: () => batch.retryHere(undefined as never) });
+      },
+    });
+  },
+};
+
+export const RECEIPT_BUGS: readonly PlantedBug[] = [
+  receiptIgnored,
+  versionNotKept,
+  acknowledgedIgnored,
+  retryHorizonIgnored,
+  firstHorizonIgnored,
+  writtenBelowStamp,
+  fastPathBelowStamp,
+  noChangeNoReceipt,
+  evictionKeepsRetryHorizon,
+  evictionKeepsFirstHorizon,
+  watermarkIgnored,
+  oldTombstoneTrusted,
+  rebuiltWithoutWatermark,
+  movedWithoutWatermark,
+  answeredFromMinority,
+  unknownOutcomeRerun,
+  abandonedReplyRead,
+  startsOverInDoubt,
+  forwarderStartsOver,
+];
