@@ -70,6 +70,16 @@ export class RetryRig {
     return cluster.until((await connected(cluster, 'reader')).get(KEY, { r: 3 }));
   }
 
+  /** Starts the nodes that are down, and waits until all have recovered their data. */
+  async startAll(): Promise<void> {
+    const { cluster } = this;
+    const down = cluster.names.filter((name) => !cluster.isRunning(name));
+    await cluster.until(Promise.all(down.map((name) => cluster.start(name))));
+    await cluster.linked();
+    for (const name of down)
+      await cluster.eventually(async () => (await cluster.status(name)).state === 'serving');
+  }
+
   /** Drops the messages in flight between a node and its peers, and keeps it cut off from them. */
   disconnect(node: string): void {
     this.cluster.isolate(node);

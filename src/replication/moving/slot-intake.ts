@@ -304,6 +304,7 @@ export class SlotIntake {
         const sinceMs = this.#callsSinceMs.get(slot) ?? Number.NEGATIVE_INFINITY;
         this.#callsSinceMs.set(slot, Math.max(sinceMs, callsSinceMs));
         floors.collect(slot, deadUpTo.get(slot) ?? 0);
+        floors.inherit(slot, said.watermarkOf(slot));
       }
     };
     if (!isFirst) {

@@ -25,7 +25,7 @@ const LOST_THE_END = 1;
 /** Slots that may vote again, or stop asking, once that is on disk. */
 type Recovered = ReadonlyMap<Slot, Exclude<SyncDecision, 'wait'>>;
 
-type OwnWord = 'slots' | 'weak' | 'collected' | 'promising' | 'promisingBefore';
+type OwnWord = 'slots' | 'weak' | 'collected' | 'watermarks' | 'promising' | 'promisingBefore';
 
 export interface ForgottenSlotsOptions {
   readonly state: ClusterState;
@@ -246,9 +246,10 @@ export class ForgottenSlots {
     const slots = asked.filter((slot) => !incoming.has(slot) && (this.loss === 'end' || !unsynced.has(slot)));
     const weak = slots.filter((slot) => unsynced.has(slot) || this.#weak.has(slot));
     const collected = slots.map((slot) => floors.collected(slot));
+    const watermarks = slots.map((slot) => floors.watermark(slot));
     const promising = asked.filter((slot) => open.has(slot));
     const promisingBefore = promising.filter((slot) => openBefore.has(slot));
-    return { slots, weak, collected, promising, promisingBefore };
+    return { slots, weak, collected, watermarks, promising, promisingBefore };
   }
 
   /** The node goes to another cluster, where all this says nothing. */

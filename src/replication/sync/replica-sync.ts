@@ -180,7 +180,7 @@ export class ReplicaSync {
   async #pullFrom(link: RemotePeer, slots: readonly Slot[]): Promise<number> {
     const losses = this.#losses;
     const { epoch } = this.#options.state;
-    const { wordOn, hasPromises, deadUpTo } = await askWords(link, epoch, slots);
+    const { wordOn, hasPromises, deadUpTo, watermarkOf } = await askWords(link, epoch, slots);
     this.#forgotten.takeBack(slots);
     const ownPromises = this.#options.promises.openSlots();
     const completed = await this.#options.pull(link, slots, deadUpTo);
@@ -190,6 +190,7 @@ export class ReplicaSync {
     for (const slot of completed) {
       const isOpen = hasPromises(slot) || ownPromises.has(slot);
       if (this.#forgotten.hear(slot, link.name, wordOn(slot), isOpen, deadUpTo.get(slot) ?? 0)) news++;
+      this.#options.floors.inherit(slot, watermarkOf(slot));
     }
     await this.#conclude();
     const missing = slots.length - completed.length;

@@ -30,6 +30,8 @@ export interface SyncWords {
   promisesOn(slot: Slot): readonly OldPromise[];
   /** By slot, up to which time what the peer has nothing for was deleted. */
   readonly deadUpTo: ReadonlyMap<Slot, number>;
+  /** The peer's tombstone GC watermark, which holds whatever its word is worth; 0: none. */
+  watermarkOf(slot: Slot): number;
   /** The reply as it arrived. */
   readonly reply: Body;
 }
@@ -53,6 +55,8 @@ function wordsOf(answer: Body): SyncWords {
   const weak = new Set(arrayField(answer, 'weak') ?? []);
   // A node of version 0.1.0 does not say it.
   const collected = countsField(answer, 'collected') ?? [];
+  const reported = countsField(answer, 'watermarks') ?? collected;
+  const watermarks = new Map(slots.map((slot, i) => [slot, reported[i] ?? 0]));
   const known = new Set(slots);
   const promising = new Set(arrayField(answer, 'promising') ?? []);
   const promises = toldPromises(answer);
@@ -63,6 +67,7 @@ function wordsOf(answer: Body): SyncWords {
     hasUntoldPromises: (slot) => promises === undefined && promisingBefore.has(slot),
     promisesOn: (slot) => promises?.get(slot) ?? [],
     deadUpTo: new Map(slots.map((slot, i) => [slot, weak.has(slot) ? 0 : (collected[i] ?? 0)])),
+    watermarkOf: (slot) => watermarks.get(slot) ?? 0,
     reply: answer,
   };
 }

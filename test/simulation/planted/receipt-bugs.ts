@@ -190,32 +190,28 @@ const oldTombstoneTrusted: PlantedBug = {
   },
 };
 
+/** Replicas do not report how far they have collected. */
+function watermarkNotReported(): () => void {
+  const { ownWord } = ForgottenSlots.prototype;
+  return patch(ForgottenSlots.prototype, {
+    ownWord(asked) {
+      return { ...ownWord.call(this, asked), collected: [], watermarks: [] };
+    },
+  });
+}
+
 const rebuiltWithoutWatermark: PlantedBug = {
   name: 'retries: a rebuilt replica does not inherit the tombstone GC watermark',
   run: plotted('late after wipes'),
   seedsMax: 10,
-  plant() {
-    const { hear } = ForgottenSlots.prototype;
-    return patch(ForgottenSlots.prototype, {
-      hear(slot, peer, word, hasPromises) {
-        return hear.call(this, slot, peer, word, hasPromises, 0);
-      },
-    });
-  },
+  plant: watermarkNotReported,
 };
 
 const movedWithoutWatermark: PlantedBug = {
   name: 'retries: a new owner of a slot does not inherit the tombstone GC watermark',
   run: plotted('late after a move'),
   seedsMax: 10,
-  plant() {
-    const { ownWord } = ForgottenSlots.prototype;
-    return patch(ForgottenSlots.prototype, {
-      ownWord(asked) {
-        return { ...ownWord.call(this, asked), collected: [] };
-      },
-    });
-  },
+  plant: watermarkNotReported,
 };
 
 const answeredFromMinority: PlantedBug = {
