@@ -215,7 +215,7 @@ const allIsKnown: PlantedBug = {
 const newOwnerNotTold: PlantedBug = {
   name: 'a new owner does not hear from those before which calls they know',
   run: explored({ strategy: 'sent again, then moved', isAtomic: true, isLevelHeld: true }),
-  seedsMax: 80,
+  seedsMax: 20,
   plant: () => patch(KnownCalls.prototype, { triedIn: () => [][Symbol.iterator]() as never }),
 };
 
