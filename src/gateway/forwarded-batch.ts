@@ -1,7 +1,7 @@
 /** A batch of atomic operations on one key that one node forwards to another (CHANGES): where it goes, and how it is executed. */
 import { definite, KvError, messageOf } from '../base/errors.js';
 import type { Clock } from '../ports/clock.js';
-import type { FoundKey, KeyState } from '../replication/coordinator/atomic-operation.js';
+import type { FoundKey, KeyState } from '../replication/atomic/operation.js';
 import { KeyRef } from '../replication/key-ref.js';
 import { FROM_NODE } from '../replication/origin.js';
 import type { RemotePeer } from '../replication/peer.js';

@@ -1,6 +1,6 @@
 /**
  * Deduplication of retries by legacy ids, in replica memory. Released client libraries use it at any feature level, and all senders use
- * it at level 1. It assumes that no attempt is delayed by more than a few seconds; `replication/receipts/` does not.
+ * it at level 1. It assumes that no attempt is delayed by more than a few seconds; `replication/atomic/receipts/` does not.
  *
  * This class is the folder's only entry, and only `node/` uses it. `replication/legacy-hooks.ts` lists where it plugs in.
  */

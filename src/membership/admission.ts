@@ -3,7 +3,7 @@
  * newcomer coordinates at once, and gets its share of the data from then on (`next-step.ts`).
  *
  * A node that comes back under its name without its data takes its own place, once nobody reaches the one that it was: it must sync
- * before it has a vote (`replication/sync/replica-sync.ts`).
+ * before it has a vote (`replication/recovery/replica-recovery.ts`).
  */
 import { definite, type KvError, messageOf } from '../base/errors.js';
 import { type Body, mapField, stringField } from '../wire/body.js';

@@ -7,7 +7,7 @@
  * when it had to leave out a part of a damaged log.
  *
  * Both reasons are gone sooner or later: the next run leaves a mark of its own, and an engine complains for an opening or two. So the loss
- * is noted before anything else happens, whatever becomes of this start, and the note stands until `replication/sync/replica-sync.ts` has
+ * is noted before anything else happens, whatever becomes of this start, and the note stands until `replication/recovery/replica-recovery.ts` has
  * noted in its place which slots have no vote.
  */
 import type { StorageEngine } from '../ports/storage-engine.js';

@@ -1,7 +1,7 @@
 /** What a node has on its disk, opened and looked through when it starts: the rest of it is built upon that. */
 import { type Identity, loadIdentity, type StateStorage } from '../membership/identity.js';
 import { AcceptedBound } from '../replication/replica/accepted-bound.js';
-import { KeyPromises } from '../replication/replica/key-promises.js';
+import { KeyPromises } from '../replication/replica/acceptor/key-promises.js';
 import { GroupCommitter } from '../storage/group-committer.js';
 import { ACCEPTED_KEY, CLOCK_KEY } from '../storage/keyspace.js';
 import { RecordCache } from '../storage/record-cache.js';

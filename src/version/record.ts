@@ -37,7 +37,7 @@ export const RECORD_HEADER_BYTES_MAX = 25;
 /** The key was deleted or has expired. The record has no value. */
 const FLAG_TOMBSTONE = 1;
 const FLAG_EXPIRY = 2;
-/** Retry receipts follow the header (`replication/receipts/`). Written from feature level 2 on. Clients never see them. */
+/** Retry receipts follow the header (`replication/atomic/receipts/`). Written from feature level 2 on. Clients never see them. */
 const FLAG_RECEIPTS = 0x20;
 const FLAGS_KNOWN = FLAG_TOMBSTONE | FLAG_EXPIRY | FLAG_RECEIPTS;
 const RECEIPTS_LENGTH_BYTES = 2;

@@ -9,7 +9,7 @@
  *
  * Atomic operations have fields above those of all numbered nodes. One time gives a node a *chain* of them, with nothing between two
  * neighbours but the expired form of the first: so the next operation on what one has left may follow it without asking what came in
- * between (see `replication/coordinator/own-chains.ts`). From the highest bit: 0, 1, 23 bits of the node's number, 6 of the place in the
+ * between (see `replication/atomic/fast-path.ts`). From the highest bit: 0, 1, 23 bits of the node's number, 6 of the place in the
  * chain. With the first bit 0 it is an integer that the runtime keeps without an object.
  *
  * Time 0 is "no version": it is below every issued one and stands for "I hold nothing for this key".

@@ -1,7 +1,7 @@
 /** Atomic operations that wait for those before them on the same key. */
 import t from 'tap';
-import type { AtomicBatch } from '../../src/replication/coordinator/atomic-batch.js';
-import { AtomicQueues } from '../../src/replication/coordinator/atomic-queues.js';
+import type { AtomicBatch } from '../../src/replication/atomic/batch.js';
+import { AtomicQueues } from '../../src/replication/atomic/queues.js';
 import { KeyRef } from '../../src/replication/key-ref.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 

@@ -1,6 +1,6 @@
 /** Which keys a node leaves to their first live replica. */
 import t from 'tap';
-import { ContendedKeys } from '../../src/replication/coordinator/contended-keys.js';
+import { ContendedKeys } from '../../src/replication/atomic/contended-keys.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 import { keyRef } from './replica-rig.js';
 

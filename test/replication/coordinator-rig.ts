@@ -2,7 +2,7 @@
 
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { FEATURE_LEVEL_MAX } from '../../src/membership/feature-level.js';
-import { Coordinator } from '../../src/replication/coordinator/coordinator.js';
+import { Coordinator } from '../../src/replication/coordinator.js';
 import type { Hints } from '../../src/replication/hints/hints.js';
 import type { Placement, ReplicaPeer } from '../../src/replication/peer.js';
 import type { HeldVersions } from '../../src/replication/replica/held-versions.js';

@@ -1,10 +1,10 @@
 /** When a corrupt record is fetched from the other replicas, and what is put in its place. */
 import t from 'tap';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
-import type { Coordinator } from '../../src/replication/coordinator/coordinator.js';
+import type { Coordinator } from '../../src/replication/coordinator.js';
 import type { KeyRef } from '../../src/replication/key-ref.js';
+import { CorruptRecovery } from '../../src/replication/recovery/corrupt-recovery.js';
 import type { Replica } from '../../src/replication/replica/replica.js';
-import { CorruptRecovery } from '../../src/replication/sync/corrupt-recovery.js';
 import { RecordedLog } from '../storage/fixtures/recorded-log.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 import { keyRef } from './replica-rig.js';

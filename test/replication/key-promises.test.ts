@@ -6,7 +6,7 @@ import { CALL_BYTES } from '../../src/legacy-retries/known-calls.js';
 import { NOWHERE } from '../../src/node/placement.js';
 import type { KeyRef } from '../../src/replication/key-ref.js';
 import type { Placement, ReplicaPeer } from '../../src/replication/peer.js';
-import { KeyPromises } from '../../src/replication/replica/key-promises.js';
+import { KeyPromises } from '../../src/replication/replica/acceptor/key-promises.js';
 import { type KeyHasher, loadKeyHasher } from '../../src/ring/hash.js';
 import { slotOf } from '../../src/ring/slot.js';
 import { encodeRecord } from '../../src/version/record.js';

@@ -6,7 +6,7 @@ import {
   GIVE_WAY,
   PromiseQuorum,
   WAIT,
-} from '../../src/replication/coordinator/promise-quorum.js';
+} from '../../src/replication/atomic/promise-quorum.js';
 import { NO_VERSION, type Version } from '../../src/version/version.js';
 
 const OLD: Version = { time: 10, node: 2 };

@@ -4,15 +4,15 @@ import assert from 'node:assert/strict';
 import t from 'tap';
 import { wholeOf } from '../../src/base/bytes.js';
 import { definite } from '../../src/base/errors.js';
-import { AtomicBatch } from '../../src/replication/coordinator/atomic-batch.js';
-import { type AtomicOperation, foundIn } from '../../src/replication/coordinator/atomic-operation.js';
-import { OwnRecord } from '../../src/replication/coordinator/own-record.js';
+import { AtomicBatch } from '../../src/replication/atomic/batch.js';
+import { type AtomicOperation, foundIn } from '../../src/replication/atomic/operation.js';
 import {
   decodeReceipts,
   encodeReceipts,
   RECEIPTS_BYTES_MAX,
-} from '../../src/replication/receipts/receipt-codec.js';
-import { ReceiptTable } from '../../src/replication/receipts/receipt-table.js';
+} from '../../src/replication/atomic/receipts/receipt-codec.js';
+import { ReceiptTable } from '../../src/replication/atomic/receipts/receipt-table.js';
+import { OwnRecord } from '../../src/replication/coordinator/own-record.js';
 import { receiptsStart, valueStart } from '../../src/version/record.js';
 import { NO_VERSION } from '../../src/version/version.js';
 import type { RequestId } from '../../src/wire/request-id.js';

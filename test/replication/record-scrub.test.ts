@@ -1,6 +1,6 @@
 /** The daily reading of all records, over a store that is slow when the test says so. */
 import t from 'tap';
-import { RecordScrub, type RecordScrubOptions } from '../../src/replication/sync/record-scrub.js';
+import { RecordScrub, type RecordScrubOptions } from '../../src/replication/recovery/record-scrub.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 
 const HOUR_MS = 3_600_000;

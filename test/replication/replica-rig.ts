@@ -5,7 +5,7 @@ import { TransferableCalls } from '../../src/legacy-retries/legacy-retries.js';
 import type { StorageEngine } from '../../src/ports/storage-engine.js';
 import { KeyRef } from '../../src/replication/key-ref.js';
 import { AcceptedBound } from '../../src/replication/replica/accepted-bound.js';
-import { KeyPromises } from '../../src/replication/replica/key-promises.js';
+import { KeyPromises } from '../../src/replication/replica/acceptor/key-promises.js';
 import { Replica } from '../../src/replication/replica/replica.js';
 import { ReplicaClient } from '../../src/replication/replica/replica-client.js';
 import { VotelessSlots } from '../../src/replication/replica/voteless-slots.js';

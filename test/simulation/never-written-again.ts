@@ -1,4 +1,4 @@
-import { Coordinator } from '../../src/replication/coordinator/coordinator.js';
+import { Coordinator } from '../../src/replication/coordinator.js';
 import type { Scenario } from './scenario.js';
 
 /** A run in which no atomic operation gets through that would put a damaged record right at once: it has to be done the slow way. */

@@ -1,5 +1,5 @@
 /** Integers of any width within a value, anywhere among its bits, as Redis' BITFIELD has them. */
-import type { KeyState } from '../../replication/coordinator/atomic-operation.js';
+import type { KeyState } from '../../replication/atomic/operation.js';
 import type { Change } from './change.js';
 
 /** What becomes of a number that does not fit: its lowest bits, the nearest one that fits, or nothing. */

@@ -1,7 +1,7 @@
 /** Atomic operations as functions: from what a key holds to what it is to hold, and to what is answered. */
 
 import { type ErrorCode, KvError } from '../../base/errors.js';
-import type { AtomicOperation, FoundKey, KeyState } from '../../replication/coordinator/atomic-operation.js';
+import type { AtomicOperation, FoundKey, KeyState } from '../../replication/atomic/operation.js';
 import type { RequestMeter } from '../../replication/coordinator/request-meter.js';
 import type { LegacyId } from '../../replication/legacy-hooks.js';
 import type { Origin } from '../../replication/origin.js';

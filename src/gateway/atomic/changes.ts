@@ -2,7 +2,7 @@
 import { copyBytes, latin1, latin1Bytes } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../base/limits.js';
-import type { FoundKey, KeyState } from '../../replication/coordinator/atomic-operation.js';
+import type { FoundKey, KeyState } from '../../replication/atomic/operation.js';
 import type { Version } from '../../version/version.js';
 import type { Change } from './change.js';
 import { addDecimals, formatDecimal, parseDecimal } from './decimal.js';

@@ -2,7 +2,7 @@
 
 import { copyBytes, wholeOf } from '../../base/bytes.js';
 import { definite, KvError } from '../../base/errors.js';
-import type { FoundKey, KeyState } from '../../replication/coordinator/atomic-operation.js';
+import type { FoundKey, KeyState } from '../../replication/atomic/operation.js';
 import { isAbsent, recordBytes, writeHeader } from '../../version/record.js';
 import { HeldBytes } from '../../wire/resp/held-bytes.js';
 import { ReplyWriter } from '../../wire/resp/reply-writer.js';

@@ -3,7 +3,7 @@ import type { Member } from '../../membership/cluster-config.js';
 import type { Log } from '../../ports/log.js';
 import type { Network } from '../../ports/network.js';
 import type { Random } from '../../ports/random.js';
-import type { Coordinator } from '../../replication/coordinator/coordinator.js';
+import type { Coordinator } from '../../replication/coordinator.js';
 import type { Hints } from '../../replication/hints/hints.js';
 import type { HeldVersions } from '../../replication/replica/held-versions.js';
 import type { Replica } from '../../replication/replica/replica.js';

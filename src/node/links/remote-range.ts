@@ -1,8 +1,8 @@
 /** Runs of records that other members give: to whoever scans the cluster, and to whoever compares them with his own. */
 import { definite } from '../../base/errors.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
-import type { Coordinator } from '../../replication/coordinator/coordinator.js';
 import { checkScanRange } from '../../replication/coordinator/scan-page.js';
+import type { Coordinator } from '../../replication/coordinator.js';
 import type { RemotePeer } from '../../replication/peer.js';
 import { hasArrivedWhole } from '../../replication/replica/record-check.js';
 import type { ScanRangeRequest, ScanRangeResult } from '../../replication/replica/scan-range.js';

@@ -1,11 +1,11 @@
 /** The runs of records that this replica gives to whoever scans the cluster: to a peer, or to the node itself. */
 import { definite } from '../../base/errors.js';
+import type { RecordScrub } from '../../replication/recovery/record-scrub.js';
 import {
   type ScanRangeRequest,
   type ScanRangeResult,
   scanRange,
 } from '../../replication/replica/scan-range.js';
-import type { RecordScrub } from '../../replication/sync/record-scrub.js';
 import { SLOT_COUNT } from '../../ring/slot.js';
 import { slotOfEngineKey } from '../../storage/keyspace.js';
 import { type Body, bytesField, integerField, otherEpoch, requireEpoch } from '../../wire/body.js';

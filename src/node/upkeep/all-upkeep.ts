@@ -7,10 +7,10 @@ import type { AntiEntropyAnswers } from '../../replication/anti-entropy/answers.
 import type { AntiEntropy } from '../../replication/anti-entropy/schedule.js';
 import type { HintReceiver } from '../../replication/hints/hint-receiver.js';
 import type { SlotIntake } from '../../replication/moving/slot-intake.js';
-import { RecordScrub } from '../../replication/sync/record-scrub.js';
-import { ReplicaSync } from '../../replication/sync/replica-sync.js';
-import type { PullSlots } from '../../replication/sync/sync-words.js';
-import { VersionAudit } from '../../replication/sync/version-audit.js';
+import { RecordScrub } from '../../replication/recovery/record-scrub.js';
+import type { PullSlots } from '../../replication/recovery/recovery-reports.js';
+import { ReplicaRecovery } from '../../replication/recovery/replica-recovery.js';
+import { VersionAudit } from '../../replication/recovery/version-audit.js';
 import { SlotCollection } from '../../replication/tombstones/slot-collection.js';
 import { TombstoneCollector } from '../../replication/tombstones/tombstone-collector.js';
 import { slotsLost } from '../last-run.js';
@@ -31,7 +31,7 @@ export interface AllUpkeep {
   readonly detection: FailureDetection;
   readonly antiEntropy: AntiEntropy;
   readonly antiEntropyAnswers: AntiEntropyAnswers;
-  readonly sync: ReplicaSync;
+  readonly sync: ReplicaRecovery;
   readonly witnesses: LogWitnesses;
   readonly scrub: RecordScrub;
   readonly collector: TombstoneCollector;
@@ -57,7 +57,7 @@ export function allUpkeep(
   const { antiEntropy, answers } = antiEntropyOf(parts, ports);
   const pull: PullSlots = async (peer, slots, deadUpTo) =>
     (await antiEntropy.exchange(peer, slots, { direction: 'pull', unbuilt: 'list', deadUpTo })).completed;
-  const sync = new ReplicaSync({
+  const sync = new ReplicaRecovery({
     ...parts,
     name,
     clock,

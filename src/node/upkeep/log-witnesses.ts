@@ -7,8 +7,8 @@
  */
 import { messageOf } from '../../base/errors.js';
 import type { Log } from '../../ports/log.js';
+import type { ReplicaRecovery } from '../../replication/recovery/replica-recovery.js';
 import type { AcceptedBound } from '../../replication/replica/accepted-bound.js';
-import type { ReplicaSync } from '../../replication/sync/replica-sync.js';
 import type { CommitListener, GroupCommitter } from '../../storage/group-committer.js';
 import { HISTORY_KEY } from '../../storage/keyspace.js';
 import { type Body, mapField } from '../../wire/body.js';
@@ -26,7 +26,7 @@ export interface LogWitnessesOptions {
   readonly accepted: AcceptedBound;
   readonly committer: GroupCommitter;
   readonly peers: Peers;
-  readonly sync: ReplicaSync;
+  readonly sync: ReplicaRecovery;
   readonly log: Log;
 }
 

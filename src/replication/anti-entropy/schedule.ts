@@ -15,7 +15,7 @@ import type { Random } from '../../ports/random.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import type { TreeBuilder } from '../../storage/tree-builder.js';
 import type { Body } from '../../wire/body.js';
-import type { Coordinator } from '../coordinator/coordinator.js';
+import type { Coordinator } from '../coordinator.js';
 import { hasSelf, type Placement } from '../peer.js';
 import type { Replica } from '../replica/replica.js';
 import {

@@ -1,9 +1,9 @@
 /** Brings the answers of this node's own replica to its coordinator, as a link brings those of the others. */
 
+import type { Coordinator } from '../coordinator.js';
 import type { ReplicaPeer } from '../peer.js';
 import { ReplicaClient } from '../replica/replica-client.js';
 import type { Reply } from '../reply.js';
-import type { Coordinator } from './coordinator.js';
 
 export class LocalClient extends ReplicaClient {
   readonly #coordinator: Coordinator;

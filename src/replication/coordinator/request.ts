@@ -13,6 +13,9 @@ import type { HybridClock } from '../../version/hybrid-clock.js';
 import { checkRecord } from '../../version/record.js';
 import type { RecordRef } from '../../version/record-ref.js';
 import type { ReplicaPrefix } from '../../wire/replica-messages.js';
+import type { AtomicBatch } from '../atomic/batch.js';
+import type { ContendedKeys } from '../atomic/contended-keys.js';
+import type { FastPath } from '../atomic/fast-path.js';
 import type { Hints } from '../hints/hints.js';
 import { KeyRef } from '../key-ref.js';
 import type { LegacyCheck } from '../legacy-hooks.js';
@@ -21,9 +24,6 @@ import type { Placement, ReplicaPeer, Responder } from '../peer.js';
 import type { Replica } from '../replica/replica.js';
 import type { ReplicaClient } from '../replica/replica-client.js';
 import type { Reply } from '../reply.js';
-import type { AtomicBatch } from './atomic-batch.js';
-import type { ContendedKeys } from './contended-keys.js';
-import type { OwnChains } from './own-chains.js';
 import type { OperationCounts, RequestMeter } from './request-meter.js';
 import type { InFlight } from './request-table.js';
 
@@ -66,7 +66,7 @@ export interface RequestContext {
   readonly localClient: ReplicaClient;
   /** The node field of the versions that this node issues. */
   versionNode: number;
-  readonly chains: OwnChains;
+  readonly chains: FastPath;
   readonly contended: ContendedKeys;
   readonly legacyCheck: LegacyCheckFactory | undefined;
   readonly counters: RequestCounters;

@@ -35,13 +35,13 @@ import type { SlotFloors } from '../../storage/slot-floors.js';
 import type { SlotTrees } from '../../storage/slot-trees.js';
 import { countsField, decodeBody, encodeBody } from '../../wire/body.js';
 import { Pacer } from '../anti-entropy/pacer.js';
-import type { Coordinator } from '../coordinator/coordinator.js';
+import type { Coordinator } from '../coordinator.js';
 import { hasSelf, type Placement, type RemotePeer, type ReplicaPeer } from '../peer.js';
-import type { KeyPromises, OldPromise } from '../replica/key-promises.js';
+import { RecoveryQuorum } from '../recovery/recovery-quorum.js';
+import { requestReports } from '../recovery/recovery-reports.js';
+import type { KeyPromises, TransferredPromise } from '../replica/acceptor/key-promises.js';
 import type { Replica } from '../replica/replica.js';
 import type { VotelessSlots } from '../replica/voteless-slots.js';
-import { SyncQuorum } from '../sync/sync-quorum.js';
-import { askWords } from '../sync/sync-words.js';
 import { CopyPace } from './copy-pace.js';
 import { CopyRate } from './copy-rate.js';
 
@@ -104,9 +104,9 @@ export class SlotIntake {
   #coming: Slot[] = [];
   #gained = new Set<Slot>();
   /** What the owners before have said, by slot. */
-  readonly #words = new Map<Slot, SyncQuorum>();
+  readonly #words = new Map<Slot, RecoveryQuorum>();
   /** What they have promised. */
-  readonly #promises = new Map<Slot, readonly OldPromise[]>();
+  readonly #promises = new Map<Slot, readonly TransferredPromise[]>();
   /** Since when they know of all calls that clients may send again (monotonic). */
   readonly #callsSinceMs = new Map<Slot, number>();
   /** Slots that were copied for this layout. */
@@ -283,7 +283,7 @@ export class SlotIntake {
     const placement = this.#placement!;
     const isFirst = !this.#comparedAnew.has(peer.name);
     const slots = isFirst ? all : all.slice(0, HEARD_TOGETHER);
-    const said = await askWords(peer, state.epoch, slots, { calls: true });
+    const said = await requestReports(peer, state.epoch, slots, { calls: true });
     const { wordOn, hasUntoldPromises, promisesOn, deadUpTo: dead, reply } = said;
     const callsSinceMs = replica.legacyTable.import(reply);
     const deadUpTo = new Map([...dead].filter(([slot]) => !this.#stays(slot)));
@@ -296,7 +296,7 @@ export class SlotIntake {
       for (const slot of completed) {
         // Its owners may have changed once more.
         if (this.#placement!.since(slot) !== placement.since(slot) || !this.#gained.has(slot)) continue;
-        const words = this.#words.get(slot) ?? new SyncQuorum();
+        const words = this.#words.get(slot) ?? new RecoveryQuorum();
         this.#words.set(slot, words);
         if (words.hear(peer.name, wordOn(slot), hasUntoldPromises(slot) && !this.#stays(slot))) news++;
         const promised = promisesOn(slot);
@@ -380,7 +380,7 @@ export class SlotIntake {
 
   /** This node's own word counts, too, unless it has forgotten something. */
   #hasHeardEnough(slot: Slot, former: readonly ReplicaPeer[]): boolean {
-    const words = this.#words.get(slot) ?? new SyncQuorum();
+    const words = this.#words.get(slot) ?? new RecoveryQuorum();
     const self = former.find(({ isSelf }) => isSelf)!;
     if (!this.#options.unsynced.has(slot)) words.hear(self.name, 'sure');
     const others = this.#namesToHear(former);

@@ -13,7 +13,7 @@ import { keyOfEngineKey, slotRange } from '../../storage/keyspace.js';
 import type { RecordStore } from '../../storage/record-store.js';
 import type { SlotTrees } from '../../storage/slot-trees.js';
 import { recordNode, recordTime } from '../../version/record.js';
-import type { Coordinator } from '../coordinator/coordinator.js';
+import type { Coordinator } from '../coordinator.js';
 import { KeyRef } from '../key-ref.js';
 import { hasSelf, type Placement } from '../peer.js';
 import type { Replica } from '../replica/replica.js';

@@ -6,7 +6,7 @@ import type { GroupCommitter } from '../../storage/group-committer.js';
 import type { RecordStore } from '../../storage/record-store.js';
 import type { RecordBytes } from '../../version/record-ref.js';
 import type { KeyRef } from '../key-ref.js';
-import type { KeyPromises } from './key-promises.js';
+import type { KeyPromises } from './acceptor/key-promises.js';
 import { lacksVote, type VotelessSlots } from './voteless-slots.js';
 
 export interface HeldVersionsOptions {

@@ -8,7 +8,7 @@ import type { SlotTrees } from '../../storage/slot-trees.js';
 import type { KeyRef } from '../key-ref.js';
 import type { LegacyTable } from '../legacy-hooks.js';
 import type { AcceptedBound } from './accepted-bound.js';
-import type { KeyPromises } from './key-promises.js';
+import type { KeyPromises } from './acceptor/key-promises.js';
 import type { VotelessSlots } from './voteless-slots.js';
 import type { WrittenBack } from './written-back.js';
 

@@ -32,11 +32,11 @@ import type { KeyRef } from '../key-ref.js';
 import type { LegacyTable } from '../legacy-hooks.js';
 import { Reply } from '../reply.js';
 import type { AcceptedBound } from './accepted-bound.js';
+import type { KeyPromise } from './acceptor/key-promise.js';
+import type { KeyPromises } from './acceptor/key-promises.js';
 import { AnswersAfterCommit } from './answers-after-commit.js';
 import { ColdReads } from './cold-reads.js';
 import { DamagedKeys } from './damaged-keys.js';
-import type { KeyPromise } from './key-promise.js';
-import type { KeyPromises } from './key-promises.js';
 import type { ReplicaClient } from './replica-client.js';
 import type { ReplicaOptions } from './replica-options.js';
 import { lacksVote, type VotelessSlots } from './voteless-slots.js';
@@ -261,7 +261,7 @@ export class Replica {
    * Takes over a record if its version is higher than what is held.
    * @param repair whether anyone but the coordinator of the write itself brings it.
    * @param isExchanged another replica holds it, and nobody counts on the answer. Who has no vote takes it even below what it had
-   *   promised: it votes again when it has heard from all what came of that (`sync-quorum.ts`).
+   *   promised: it votes again when it has heard from all what came of that (`recovery-quorum.ts`).
    */
   apply(
     key: KeyRef,

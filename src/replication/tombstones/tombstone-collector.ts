@@ -29,7 +29,7 @@ import { isExpired } from '../../version/record.js';
 import { COUNTER_LIMIT } from '../../version/version.js';
 import { arrayField, type Body, integerField, requireEpoch } from '../../wire/body.js';
 import { COLLECT, COLLECT_PROMISE } from '../../wire/message-type.js';
-import type { Coordinator } from '../coordinator/coordinator.js';
+import type { Coordinator } from '../coordinator.js';
 import { KeyRef } from '../key-ref.js';
 import { FROM_NODE } from '../origin.js';
 import { isMoving, type RemotePeer, type ReplicaPeer, type Responder } from '../peer.js';

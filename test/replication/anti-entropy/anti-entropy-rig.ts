@@ -14,7 +14,7 @@ import { RecordApplier } from '../../../src/replication/anti-entropy/record-appl
 import { PACE } from '../../../src/replication/anti-entropy/schedule.js';
 import { KeyRef } from '../../../src/replication/key-ref.js';
 import { AcceptedBound } from '../../../src/replication/replica/accepted-bound.js';
-import { KeyPromises } from '../../../src/replication/replica/key-promises.js';
+import { KeyPromises } from '../../../src/replication/replica/acceptor/key-promises.js';
 import { Replica } from '../../../src/replication/replica/replica.js';
 import { VotelessSlots } from '../../../src/replication/replica/voteless-slots.js';
 import { WrittenBack } from '../../../src/replication/replica/written-back.js';

@@ -2,13 +2,13 @@
 import { REQUEST_TIMEOUT_MS_MAX } from '../../../src/base/limits.js';
 import { CallCheck } from '../../../src/legacy-retries/call-check.js';
 import { KnownCalls } from '../../../src/legacy-retries/known-calls.js';
-import { OwnChains } from '../../../src/replication/coordinator/own-chains.js';
-import { BRING, COMPUTE, PromiseQuorum } from '../../../src/replication/coordinator/promise-quorum.js';
-import { KeyPromises } from '../../../src/replication/replica/key-promises.js';
+import { FastPath } from '../../../src/replication/atomic/fast-path.js';
+import { BRING, COMPUTE, PromiseQuorum } from '../../../src/replication/atomic/promise-quorum.js';
+import { RecoveryQuorum } from '../../../src/replication/recovery/recovery-quorum.js';
+import { KeyPromises } from '../../../src/replication/replica/acceptor/key-promises.js';
 import { Replica } from '../../../src/replication/replica/replica.js';
 import { WrittenBack } from '../../../src/replication/replica/written-back.js';
 import { Reply } from '../../../src/replication/reply.js';
-import { SyncQuorum } from '../../../src/replication/sync/sync-quorum.js';
 import { COUNTER_LIMIT } from '../../../src/version/version.js';
 import type { WorkloadOptions } from '../../support/workload.js';
 import { appendThatOnlyOneHas } from '../scenarios/append-that-only-one-has.js';
@@ -96,8 +96,8 @@ const syncIgnoresPromises: PlantedBug = {
   run: playing(promiseLostWithADisk),
   seedsMax: 1,
   plant() {
-    const { hear } = SyncQuorum.prototype;
-    return patch(SyncQuorum.prototype, {
+    const { hear } = RecoveryQuorum.prototype;
+    return patch(RecoveryQuorum.prototype, {
       hear(peer, word) {
         return hear.call(this, peer, word, false);
       },
@@ -138,8 +138,8 @@ const promiseHeardOnce: PlantedBug = {
   run: playing(lostDiskBesideADeadCoordinator),
   seedsMax: 1,
   plant() {
-    const { hasHeard } = SyncQuorum.prototype;
-    return patch(SyncQuorum.prototype, {
+    const { hasHeard } = RecoveryQuorum.prototype;
+    return patch(RecoveryQuorum.prototype, {
       isToHear(peer) {
         return !hasHeard.call(this, peer);
       },
@@ -178,7 +178,7 @@ const notAdjacent: PlantedBug = {
   run: workload(FOLLOWED),
   seedsMax: 10,
   plant() {
-    return patch(OwnChains.prototype, {
+    return patch(FastPath.prototype, {
       after: ({ version: { time, node } }) => ({ time: time + 20 * COUNTER_LIMIT, node: node + 2 }),
     });
   },
@@ -188,14 +188,14 @@ const expiredIsFollowed: PlantedBug = {
   name: 'an atomic operation follows what may have been found expired',
   run: workload({ ...FOLLOWED, clients: 2, thinkMs: 200, ttlMs: 1000, faults: ['skew'], durationMs: 4000 }),
   seedsMax: 40,
-  plant: () => patch(OwnChains.prototype, { allows: ({ value }) => value !== undefined }),
+  plant: () => patch(FastPath.prototype, { allows: ({ value }) => value !== undefined }),
 };
 
 const followedTwice: PlantedBug = {
   name: 'a version is used again when nobody knows what became of it',
   run: playing(appendThatOnlyOneHas),
   seedsMax: 8,
-  plant: () => patch(OwnChains.prototype, { leave: () => undefined }),
+  plant: () => patch(FastPath.prototype, { leave: () => undefined }),
 };
 
 const firstTryBelieved: PlantedBug = {

@@ -2,15 +2,15 @@
 import { otherParts, partOf } from '../../../src/membership/move.js';
 import { SlotOwners } from '../../../src/membership/slot-owners.js';
 import { AntiEntropyAnswers } from '../../../src/replication/anti-entropy/answers.js';
-import { Coordinator } from '../../../src/replication/coordinator/coordinator.js';
 import { WriteQuorum } from '../../../src/replication/coordinator/write-quorum.js';
+import { Coordinator } from '../../../src/replication/coordinator.js';
 import { SlotIntake } from '../../../src/replication/moving/slot-intake.js';
 import { SlotPurge } from '../../../src/replication/moving/slot-purge.js';
 import type { Placement, ReplicaPeer } from '../../../src/replication/peer.js';
+import { ForgottenSlots } from '../../../src/replication/recovery/forgotten-slots.js';
+import { RecoveryQuorum } from '../../../src/replication/recovery/recovery-quorum.js';
+import { ReplicaRecovery } from '../../../src/replication/recovery/replica-recovery.js';
 import { VotelessSlots } from '../../../src/replication/replica/voteless-slots.js';
-import { ForgottenSlots } from '../../../src/replication/sync/forgotten-slots.js';
-import { ReplicaSync } from '../../../src/replication/sync/replica-sync.js';
-import { SyncQuorum } from '../../../src/replication/sync/sync-quorum.js';
 import { SLOT_COUNT } from '../../../src/ring/slot.js';
 import type { Body } from '../../../src/wire/body.js';
 import { ORDER_ONLY } from '../../explorer/exploration.js';
@@ -34,9 +34,9 @@ const flipUnknown: PlantedBug = {
   seedsMax: 20,
   plant() {
     const anyEpoch = (body: Body): Body => ({ ...body, epoch: 1 });
-    const { onBarrier } = ReplicaSync.prototype;
+    const { onBarrier } = ReplicaRecovery.prototype;
     const { onDigest, onLeaves, onKeys, onRecords } = AntiEntropyAnswers.prototype;
-    const leaveSync = patch(ReplicaSync.prototype, {
+    const leaveSync = patch(ReplicaRecovery.prototype, {
       onBarrier(body) {
         return onBarrier.call(this, anyEpoch(body));
       },
@@ -74,10 +74,10 @@ const oneIsEnough: PlantedBug = {
   run: AFTER_WRITE,
   seedsMax: 20,
   plant() {
-    const { hasHeard } = SyncQuorum.prototype;
+    const { hasHeard } = RecoveryQuorum.prototype;
     // All that are counted right after the decision.
     let counted = 0;
-    return patch(SyncQuorum.prototype, {
+    return patch(RecoveryQuorum.prototype, {
       decide({ others }) {
         counted = others.length;
         return 'sure';

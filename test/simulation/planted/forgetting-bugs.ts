@@ -1,16 +1,16 @@
 /**
  * Rules of replicas that have forgotten something: when they may vote again, and from whom they take what they lack.
  *
- * That a barrier asks for the epoch and for what is under way is no such rule, see `src/replication/sync/replica-sync.ts`: the exchange
+ * That a barrier asks for the epoch and for what is under way is no such rule, see `src/replication/recovery/replica-recovery.ts`: the exchange
  * that follows it sees to both.
  */
 
 import { LogHistory } from '../../../src/node/log-history.js';
-import { Coordinator } from '../../../src/replication/coordinator/coordinator.js';
+import { Coordinator } from '../../../src/replication/coordinator.js';
+import { CorruptRecovery } from '../../../src/replication/recovery/corrupt-recovery.js';
+import { RecoveryQuorum } from '../../../src/replication/recovery/recovery-quorum.js';
+import { ReplicaRecovery } from '../../../src/replication/recovery/replica-recovery.js';
 import { DamagedKeys } from '../../../src/replication/replica/damaged-keys.js';
-import { CorruptRecovery } from '../../../src/replication/sync/corrupt-recovery.js';
-import { ReplicaSync } from '../../../src/replication/sync/replica-sync.js';
-import { SyncQuorum } from '../../../src/replication/sync/sync-quorum.js';
 import { LOSS_KEY } from '../../../src/storage/keyspace.js';
 import { ORDER_ONLY } from '../../explorer/exploration.js';
 import { latin1, VirtualDisk } from '../../support/virtual-disk.js';
@@ -26,7 +26,7 @@ const oneWordIsEnough: PlantedBug = {
   name: 'a replica that has forgotten takes one word for enough',
   run: playing(powerLossOfOneMachine),
   seedsMax: 1,
-  plant: () => patch(SyncQuorum.prototype, { decide: () => 'sure' }),
+  plant: () => patch(RecoveryQuorum.prototype, { decide: () => 'sure' }),
 };
 
 const diskLikePower: PlantedBug = {
@@ -34,8 +34,8 @@ const diskLikePower: PlantedBug = {
   run: explored({ strategy: 'one weak word', weights: ORDER_ONLY }),
   seedsMax: 20,
   plant() {
-    const { decide } = SyncQuorum.prototype;
-    return patch(SyncQuorum.prototype, {
+    const { decide } = RecoveryQuorum.prototype;
+    return patch(RecoveryQuorum.prototype, {
       decide(situation) {
         return decide.call(this, { ...situation, loss: 'end' });
       },
@@ -48,8 +48,8 @@ const lossNotWaitedOut: PlantedBug = {
   run: playing(powerLossIsWaitedOut),
   seedsMax: 1,
   plant() {
-    const { onTick } = ReplicaSync.prototype;
-    return patch(ReplicaSync.prototype, {
+    const { onTick } = ReplicaRecovery.prototype;
+    return patch(ReplicaRecovery.prototype, {
       onTick() {
         onTick.call(this, Infinity);
       },

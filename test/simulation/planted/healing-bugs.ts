@@ -2,8 +2,8 @@
 import { equalBytes } from '../../../src/base/bytes.js';
 import { RecordApplier } from '../../../src/replication/anti-entropy/record-applier.js';
 import { HINT_DONE, HintReceiver } from '../../../src/replication/hints/hint-receiver.js';
+import { ForgottenSlots } from '../../../src/replication/recovery/forgotten-slots.js';
 import { Replica } from '../../../src/replication/replica/replica.js';
-import { ForgottenSlots } from '../../../src/replication/sync/forgotten-slots.js';
 import { SlotCollection } from '../../../src/replication/tombstones/slot-collection.js';
 import { GroupCommitter } from '../../../src/storage/group-committer.js';
 import { HintStore } from '../../../src/storage/hint-store.js';

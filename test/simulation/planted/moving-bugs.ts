@@ -1,7 +1,7 @@
 /** Rules of data that moves between members. */
 import { ClusterState } from '../../../src/membership/cluster-state.js';
 import { SlotOwners } from '../../../src/membership/slot-owners.js';
-import { Coordinator } from '../../../src/replication/coordinator/coordinator.js';
+import { Coordinator } from '../../../src/replication/coordinator.js';
 import { ORDER_ONLY } from '../../explorer/exploration.js';
 import type { GivenOptions } from '../options.js';
 import { readerHearsOnlyOldOwners } from '../scenarios/reader-hears-only-old-owners.js';

@@ -1,9 +1,9 @@
 /** Bugs that show only under loads of some kind: quorums that requests name, Redis clients, large values, repairs. */
 import { Call } from '../../../src/gateway/redis/call.js';
 import { Repairs } from '../../../src/node/serving/repairs.js';
-import { Coordinator } from '../../../src/replication/coordinator/coordinator.js';
 import { ReadQuorum } from '../../../src/replication/coordinator/read-quorum.js';
 import { WriteQuorum } from '../../../src/replication/coordinator/write-quorum.js';
+import { Coordinator } from '../../../src/replication/coordinator.js';
 import { SlotTrees } from '../../../src/storage/slot-trees.js';
 import type { GivenOptions } from '../options.js';
 import { SHORT } from './checked-bugs.js';

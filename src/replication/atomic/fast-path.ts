@@ -10,13 +10,13 @@ import type { Clock } from '../../ports/clock.js';
 import type { Version } from '../../version/version.js';
 import { CHAIN_MS_MAX, isInChain, isSameChain, nextInChain } from '../../version/version.js';
 import { type KeyRef, keyNumber } from '../key-ref.js';
-import type { KeyState } from './atomic-operation.js';
+import type { KeyState } from './operation.js';
 
 /** Keys that are remembered; the one that was changed longest ago is forgotten first. */
 const KEYS_MAX = 100_000;
 
 /** A settled version of this node's own. */
-export interface ChainEnd {
+export interface FastPathBase {
   readonly version: Version;
   /** When its chain began (monotonic). */
   readonly sinceMs: number;
@@ -24,12 +24,12 @@ export interface ChainEnd {
   readonly epoch: number;
 }
 
-export class OwnChains {
+export class FastPath {
   /** The node field of the first version in each; undefined: there are none, for some member without a number could come in between. */
   node: number | undefined;
   readonly #clock: Clock;
   /** By 53 bits of the key's hash. Two keys of one number only make each other's operations take longer: their versions differ. */
-  readonly #ends = new RecencyMap<number, ChainEnd | undefined>();
+  readonly #ends = new RecencyMap<number, FastPathBase | undefined>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -40,7 +40,7 @@ export class OwnChains {
   }
 
   /** What was left by this node, and may be followed; it need not be what the key holds any more. */
-  endOf(key: KeyRef, epoch: number): ChainEnd | undefined {
+  endOf(key: KeyRef, epoch: number): FastPathBase | undefined {
     const end = this.#ends.get(keyNumber(key.hashHi, key.hashLo));
     if (end === undefined || end.epoch !== epoch || nextInChain(end.version) === undefined) return undefined;
     return this.#clock.monotonicMs() - end.sinceMs < CHAIN_MS_MAX ? end : undefined;
@@ -52,7 +52,7 @@ export class OwnChains {
   }
 
   /** The version that comes right after it; it has one. */
-  after({ version }: ChainEnd): Version {
+  after({ version }: FastPathBase): Version {
     return nextInChain(version)!;
   }
 
@@ -68,7 +68,7 @@ export class OwnChains {
    * Something has been written at this version, and is settled.
    * @param base what was there before, if this node had left it.
    */
-  remember(key: KeyRef, version: Version, epoch: number, base: ChainEnd | undefined): void {
+  remember(key: KeyRef, version: Version, epoch: number, base: FastPathBase | undefined): void {
     if (this.node === undefined) return;
     const now = this.#clock.monotonicMs();
     const sinceMs = base?.version.time === version.time ? base.sinceMs : now;
@@ -80,7 +80,7 @@ export class OwnChains {
    * Something is about to be written in the place of `base`, and may come to nothing: what was there is not followed any more.
    * @returns what this node has left, if that is the base.
    */
-  leave(key: KeyRef, { time, node }: Version): ChainEnd | undefined {
+  leave(key: KeyRef, { time, node }: Version): FastPathBase | undefined {
     const id = keyNumber(key.hashHi, key.hashLo);
     const end = this.#ends.get(id);
     if (end === undefined) return undefined;

@@ -8,9 +8,9 @@ import { decodeBody, encodeBody } from '../../wire/body.js';
 import type { RequestId } from '../../wire/request-id.js';
 import { FROM_NODE } from '../origin.js';
 import type { Responder } from '../peer.js';
-import { FAILED, REPLIED, REPLY_DROPPED, type Receipt } from '../receipts/receipt-codec.js';
-import type { ReceiptTable } from '../receipts/receipt-table.js';
-import type { AtomicOperation, FoundKey, KeyState } from './atomic-operation.js';
+import type { AtomicOperation, FoundKey, KeyState } from './operation.js';
+import { FAILED, REPLIED, REPLY_DROPPED, type Receipt } from './receipts/receipt-codec.js';
+import type { ReceiptTable } from './receipts/receipt-table.js';
 
 export interface WaitingOperation {
   readonly operation: AtomicOperation;

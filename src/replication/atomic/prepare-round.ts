@@ -9,10 +9,10 @@ import { expiredForm, isExpired, recordVersion } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
 import { EXPIRED_BIT, NO_VERSION, type Version } from '../../version/version.js';
 import { writePromiseRelease, writeReplicaPromise } from '../../wire/replica-messages.js';
+import { OwnRecord } from '../coordinator/own-record.js';
+import { isSound, Request, resetArray } from '../coordinator/request.js';
 import type { Reply } from '../reply.js';
-import { OwnRecord } from './own-record.js';
 import { BRING, COMPUTE, GIVE_WAY, PromiseQuorum } from './promise-quorum.js';
-import { isSound, Request, resetArray } from './request.js';
 
 // What goes on with each replica.
 export const IDLE = 0;

@@ -2,21 +2,24 @@
 import t from 'tap';
 import {
   type Loss,
-  type SyncDecision,
-  SyncQuorum,
-  type SyncSituation,
-  type SyncWord,
-} from '../../src/replication/sync/sync-quorum.js';
+  type RecoveryDecision,
+  RecoveryQuorum,
+  type RecoveryReport,
+  type RecoverySituation,
+} from '../../src/replication/recovery/recovery-quorum.js';
 
-function decide(words: readonly SyncWord[], situation: Omit<SyncSituation, 'others'>): SyncDecision {
+function decide(
+  words: readonly RecoveryReport[],
+  situation: Omit<RecoverySituation, 'others'>,
+): RecoveryDecision {
   const others = Array.from({ length: situation.replicas - 1 }, (_, i) => `n${i}`);
-  const quorum = new SyncQuorum();
+  const quorum = new RecoveryQuorum();
   for (const [i, word] of words.entries()) quorum.hear(`n${i}`, word);
   return quorum.decide({ ...situation, others });
 }
 
 t.test('sure words, or all of them', async (t) => {
-  const cases: [words: SyncWord[], replicas: number, expected: SyncDecision][] = [
+  const cases: [words: RecoveryReport[], replicas: number, expected: RecoveryDecision][] = [
     [[], 3, 'wait'],
     [['sure'], 3, 'wait'],
     [['weak'], 3, 'wait'],
@@ -41,7 +44,7 @@ t.test('sure words, or all of them', async (t) => {
 
 t.test('where somebody has promised something to an atomic operation, all are heard', async (t) => {
   const situation = { replicas: 5, others: ['n0', 'n1', 'n2', 'n3'], isSomebodyLeft: true } as const;
-  const quorum = new SyncQuorum();
+  const quorum = new RecoveryQuorum();
   quorum.hear('n0', 'sure');
   quorum.hear('n1', 'sure', true);
   quorum.hear('n2', 'sure');
@@ -52,7 +55,7 @@ t.test('where somebody has promised something to an atomic operation, all are he
 
 t.test('one whose promise was open is heard again, and counts like any other when it is over', async (t) => {
   const situation = { replicas: 5, others: ['n0', 'n1', 'n2', 'n3'], loss: 'everything' } as const;
-  const quorum = new SyncQuorum();
+  const quorum = new RecoveryQuorum();
   t.equal(quorum.isToHear('n0'), true);
   t.equal(quorum.hear('n0', 'sure', true), true);
   t.equal(quorum.isToHear('n0'), true);
@@ -66,7 +69,13 @@ t.test('one whose promise was open is heard again, and counts like any other whe
 });
 
 t.test('after a blackout a majority that lacks only the end of the log may go on', async (t) => {
-  const cases: [words: SyncWord[], loss: Loss, isSomebodyLeft: boolean, replicas: number, SyncDecision][] = [
+  const cases: [
+    words: RecoveryReport[],
+    loss: Loss,
+    isSomebodyLeft: boolean,
+    replicas: number,
+    RecoveryDecision,
+  ][] = [
     [['weak'], 'end', false, 3, 'weak'],
     [['weak'], 'end', true, 3, 'wait'],
     [['weak'], 'everything', false, 3, 'wait'],

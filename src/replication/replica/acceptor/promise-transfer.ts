@@ -2,16 +2,16 @@
  * What an owner of slots tells those who take them over of its promises to atomic operations that are open since before. They keep them
  * as their own; see `key-promises.ts`.
  */
-import { isSlot, type Slot } from '../../ring/slot.js';
-import { arrayField, type Body } from '../../wire/body.js';
-import type { KeyPromises, OldPromise } from './key-promises.js';
+import { isSlot, type Slot } from '../../../ring/slot.js';
+import { arrayField, type Body } from '../../../wire/body.js';
+import type { KeyPromises, TransferredPromise } from './key-promises.js';
 
 /** More are not told, which would hold up the node: whoever takes the slots over waits until it has heard all their owners. */
 const PROMISES_MAX = 10_000;
 const BYTES_MAX = 1024 * 1024;
 
 /** As a field of an answer. */
-export function tellPromises(promises: KeyPromises, slots: readonly Slot[]): Body {
+export function encodePromises(promises: KeyPromises, slots: readonly Slot[]): Body {
   const open: unknown[] = [];
   let bytes = 0;
   for (const { slot, key, ballot } of promises.fromBefore(new Set(slots))) {
@@ -23,10 +23,10 @@ export function tellPromises(promises: KeyPromises, slots: readonly Slot[]): Bod
 }
 
 /** What an answer says of them, by slot; undefined: not all, or it is of an earlier version, and says nothing. */
-export function toldPromises(answer: Body): ReadonlyMap<Slot, readonly OldPromise[]> | undefined {
+export function decodePromises(answer: Body): ReadonlyMap<Slot, readonly TransferredPromise[]> | undefined {
   const promises = arrayField(answer, 'promises');
   if (promises === undefined) return undefined;
-  const bySlot = new Map<Slot, OldPromise[]>();
+  const bySlot = new Map<Slot, TransferredPromise[]>();
   for (const told of promises) {
     const promise = oldPromise(told);
     if (promise === undefined) return undefined;
@@ -37,7 +37,7 @@ export function toldPromises(answer: Body): ReadonlyMap<Slot, readonly OldPromis
   return bySlot;
 }
 
-function oldPromise(told: unknown): OldPromise | undefined {
+function oldPromise(told: unknown): TransferredPromise | undefined {
   if (!Array.isArray(told)) return undefined;
   const [slot, key, time, node] = told as unknown[];
   if (!isSlot(slot as number) || !(key instanceof Uint8Array)) return undefined;

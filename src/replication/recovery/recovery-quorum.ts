@@ -1,6 +1,6 @@
 /**
  * What a replica that has forgotten something may conclude of one slot from the words of the others: whether it may vote
- * again. A decision as a value; `replication/sync/replica-sync.ts` acts.
+ * again. A decision as a value; `replication/recovery/replica-recovery.ts` acts.
  *
  * A word is everything that the other one holds of the slot, taken over. It is *sure* when that one has forgotten nothing that
  * it has not got back, *weak* when the end of its log may be missing, *lost* when it has lost everything. The rules, for N replicas:
@@ -27,13 +27,13 @@
 import { assert } from '../../base/errors.js';
 import { majority } from '../../membership/cluster-config.js';
 
-export type SyncWord = 'sure' | 'weak' | 'lost';
+export type RecoveryReport = 'sure' | 'weak' | 'lost';
 /** Everything that it held, or no more than the end of its log. */
 export type Loss = 'everything' | 'end';
 /** `weak`: it may vote, and goes on asking those that it has not heard. */
-export type SyncDecision = 'wait' | 'weak' | 'sure';
+export type RecoveryDecision = 'wait' | 'weak' | 'sure';
 
-export interface SyncSituation {
+export interface RecoverySituation {
   /** Replicas of the slot whose majorities have settled what is to be known, this one included if it was one. */
   readonly replicas: number;
   /** The others among them, by name. */
@@ -43,13 +43,13 @@ export interface SyncSituation {
   readonly isSomebodyLeft: boolean;
 }
 
-export class SyncQuorum {
-  readonly #words = new Map<string, SyncWord>();
+export class RecoveryQuorum {
+  readonly #words = new Map<string, RecoveryReport>();
   /** Who has promised something to an atomic operation that may still be undecided. */
   readonly #promising = new Set<string>();
 
   /** Everything that this peer holds of the slot is in the log here. @returns whether that is more than was heard of it before. */
-  hear(peer: string, word: SyncWord, hasPromises = false): boolean {
+  hear(peer: string, word: RecoveryReport, hasPromises = false): boolean {
     const isNews = !this.#words.has(peer) || (!hasPromises && this.#promising.has(peer));
     this.#words.set(peer, word);
     if (hasPromises) this.#promising.add(peer);
@@ -70,7 +70,7 @@ export class SyncQuorum {
     return !this.#words.has(peer) || this.#promising.has(peer);
   }
 
-  decide({ replicas, others, loss, isSomebodyLeft }: SyncSituation): SyncDecision {
+  decide({ replicas, others, loss, isSomebodyLeft }: RecoverySituation): RecoveryDecision {
     assert(others.length <= replicas, 'a recovery counts only replicas of the slot');
     const count = { sure: 0, weak: 0, lost: 0 };
     for (const name of others) {

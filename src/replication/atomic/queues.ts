@@ -5,8 +5,8 @@
 import { copyBytes } from '../../base/bytes.js';
 import type { Clock } from '../../ports/clock.js';
 import { KeyRef } from '../key-ref.js';
-import { AtomicBatch, OVERDUE, type WaitingOperation } from './atomic-batch.js';
-import type { AtomicOperation } from './atomic-operation.js';
+import { AtomicBatch, OVERDUE, type WaitingOperation } from './batch.js';
+import type { AtomicOperation } from './operation.js';
 
 /** Operations that take place together, at most. */
 const BATCH_MAX = 1000;

@@ -14,19 +14,19 @@
  * written the key anew.
  */
 
-import { readU64, viewOf, wholeOf, writeU64 } from '../../base/bytes.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import { RecencyMap } from '../../base/recency-map.js';
-import type { Clock } from '../../ports/clock.js';
-import type { StorageEngine } from '../../ports/storage-engine.js';
-import type { KeyHasher } from '../../ring/hash.js';
-import { type Slot, slotOf } from '../../ring/slot.js';
-import type { GroupCommitter } from '../../storage/group-committer.js';
-import { keyOfEngineKey, PROMISE_RANGE, promiseKey, recordKeyOfPromise } from '../../storage/keyspace.js';
-import { checkRecord, recordNode, recordTime } from '../../version/record.js';
-import { compareVersions, VERSION_BYTES, type Version } from '../../version/version.js';
-import { KeyRef, keyNumber } from '../key-ref.js';
-import { isReplicaOf, type Placement } from '../peer.js';
+import { readU64, viewOf, wholeOf, writeU64 } from '../../../base/bytes.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../../base/limits.js';
+import { RecencyMap } from '../../../base/recency-map.js';
+import type { Clock } from '../../../ports/clock.js';
+import type { StorageEngine } from '../../../ports/storage-engine.js';
+import type { KeyHasher } from '../../../ring/hash.js';
+import { type Slot, slotOf } from '../../../ring/slot.js';
+import type { GroupCommitter } from '../../../storage/group-committer.js';
+import { keyOfEngineKey, PROMISE_RANGE, promiseKey, recordKeyOfPromise } from '../../../storage/keyspace.js';
+import { checkRecord, recordNode, recordTime } from '../../../version/record.js';
+import { compareVersions, VERSION_BYTES, type Version } from '../../../version/version.js';
+import { KeyRef, keyNumber } from '../../key-ref.js';
+import { isReplicaOf, type Placement } from '../../peer.js';
 import { KeyPromise } from './key-promise.js';
 
 /** More than this are not kept: those that are over are forgotten early, and nothing is promised while all are open. */
@@ -39,7 +39,7 @@ const ABANDONED_MS = 300;
 const LEFT_TOGETHER = 64;
 
 /** A promise that is open since before a slot got the owners that it has. */
-export interface OldPromise {
+export interface TransferredPromise {
   readonly slot: Slot;
   readonly key: Uint8Array;
   readonly ballot: Version;
@@ -93,7 +93,7 @@ export class KeyPromises {
   }
 
   /** What is open in these slots from while they had other owners. */
-  *fromBefore(slots: ReadonlySet<number>): Iterable<OldPromise> {
+  *fromBefore(slots: ReadonlySet<number>): Iterable<TransferredPromise> {
     for (const promise of this.#entries.values()) {
       const { isOver, hashHi, storedAs, time, node } = promise;
       const slot = slotOf(hashHi);
@@ -103,7 +103,7 @@ export class KeyPromises {
   }
 
   /** Takes over what an owner of the slot before has promised, unless something at or above it is here. */
-  takeOver(engine: StorageEngine, hasher: KeyHasher, { key, ballot }: OldPromise): void {
+  takeOver(engine: StorageEngine, hasher: KeyHasher, { key, ballot }: TransferredPromise): void {
     hasher.hash(key);
     const { hi, lo } = hasher;
     const id = keyNumber(hi, lo);

@@ -1,6 +1,6 @@
 /**
  * Of which slots this replica has forgotten something, what the others have said of them since, and so on which it may vote
- * again. It asks nobody itself: `replica-sync.ts` does. Which slots are left is stored, so that a restart goes on where it was.
+ * again. It asks nobody itself: `replica-recovery.ts` does. Which slots are left is stored, so that a restart goes on where it was.
  *
  * A slot votes again only after the disk records it as recovered. Operators and peers act on that vote, for example by removing a
  * node; a replica that lost the record in a crash would wait forever to copy the slot from that node again.
@@ -13,17 +13,17 @@ import type { GroupCommitter } from '../../storage/group-committer.js';
 import { LOSS_KEY, UNSYNCED_KEY } from '../../storage/keyspace.js';
 import type { SlotFloors } from '../../storage/slot-floors.js';
 import { otherEpoch } from '../../wire/body.js';
-import type { Coordinator } from '../coordinator/coordinator.js';
+import type { Coordinator } from '../coordinator.js';
 import { isReplicaOf, type ReplicaPeer } from '../peer.js';
-import type { KeyPromises } from '../replica/key-promises.js';
+import type { KeyPromises } from '../replica/acceptor/key-promises.js';
 import { VotelessSlots } from '../replica/voteless-slots.js';
-import { type Loss, type SyncDecision, SyncQuorum, type SyncWord } from './sync-quorum.js';
+import { type Loss, type RecoveryDecision, RecoveryQuorum, type RecoveryReport } from './recovery-quorum.js';
 
 /** First byte of what is stored, before one bit per slot that has no vote, and one per slot that still asks. */
 const LOST_THE_END = 1;
 
 /** Slots that may vote again, or stop asking, once that is on disk. */
-type Recovered = ReadonlyMap<Slot, Exclude<SyncDecision, 'wait'>>;
+type Recovered = ReadonlyMap<Slot, Exclude<RecoveryDecision, 'wait'>>;
 
 type OwnWord = 'slots' | 'weak' | 'collected' | 'watermarks' | 'promising' | 'promisingBefore';
 
@@ -47,7 +47,7 @@ interface Others {
 export class ForgottenSlots {
   readonly #options: ForgottenSlotsOptions;
   /** What the others have said, by slot. */
-  readonly #words = new Map<Slot, SyncQuorum>();
+  readonly #words = new Map<Slot, RecoveryQuorum>();
   /** Slots that this node votes on though not all who should have spoken of them have. It goes on asking those. */
   readonly #weak = new VotelessSlots();
   readonly #others = new WeakMap<readonly ReplicaPeer[], Others>();
@@ -147,8 +147,8 @@ export class ForgottenSlots {
    * @param deadUpTo up to which time what the peer has nothing for was deleted, which holds here, too, from now on.
    * @returns whether the peer had not said so much before.
    */
-  hear(slot: Slot, peer: string, word: SyncWord, hasPromises: boolean, deadUpTo: number): boolean {
-    const words = this.#words.get(slot) ?? new SyncQuorum();
+  hear(slot: Slot, peer: string, word: RecoveryReport, hasPromises: boolean, deadUpTo: number): boolean {
+    const words = this.#words.get(slot) ?? new RecoveryQuorum();
     this.#words.set(slot, words);
     this.#options.floors.collect(slot, deadUpTo);
     return words.hear(peer, word, hasPromises);
@@ -201,7 +201,7 @@ export class ForgottenSlots {
   }
 
   /** While its owners change, what those before have settled is to be known, and what those of now have. */
-  #decide(slot: Slot, words: SyncQuorum): SyncDecision {
+  #decide(slot: Slot, words: RecoveryQuorum): RecoveryDecision {
     const { placement } = this.#options.coordinator;
     const former = placement.former(slot);
     const now = this.#decideAmong(placement.owners(slot), words);
@@ -210,7 +210,7 @@ export class ForgottenSlots {
     return before === 'sure' ? now : before;
   }
 
-  #decideAmong(owners: readonly ReplicaPeer[], words: SyncQuorum): SyncDecision {
+  #decideAmong(owners: readonly ReplicaPeer[], words: RecoveryQuorum): RecoveryDecision {
     const others = this.#othersAmong(owners);
     // What they have settled this node never had to know.
     if (others.peers.length === owners.length) return 'sure';

@@ -1,20 +1,22 @@
 /** What the owners before tell a new one of their promises to atomic operations. */
 import t from 'tap';
-import type { KeyPromises, OldPromise } from '../../src/replication/replica/key-promises.js';
-import { tellPromises, toldPromises } from '../../src/replication/replica/told-promises.js';
+import type { KeyPromises, TransferredPromise } from '../../src/replication/replica/acceptor/key-promises.js';
+import { decodePromises, encodePromises } from '../../src/replication/replica/acceptor/promise-transfer.js';
 import type { Slot } from '../../src/ring/slot.js';
 import { type Body, decodeBody, encodeBody } from '../../src/wire/body.js';
 
 const [SLOT, OTHER_SLOT] = [5 as Slot, 6 as Slot];
 
-function promised(slot: Slot, id: number): OldPromise {
+function promised(slot: Slot, id: number): TransferredPromise {
   return { slot, key: Uint8Array.of(id >>> 8, id), ballot: { time: 10 + id, node: 2 } };
 }
 
 /** As another node gets it. */
-function told(open: readonly OldPromise[]): ReadonlyMap<Slot, readonly OldPromise[]> | undefined {
+function told(
+  open: readonly TransferredPromise[],
+): ReadonlyMap<Slot, readonly TransferredPromise[]> | undefined {
   const promises = { fromBefore: () => open } as unknown as KeyPromises;
-  return toldPromises(decodeBody(encodeBody(tellPromises(promises, [SLOT, OTHER_SLOT])))!);
+  return decodePromises(decodeBody(encodeBody(encodePromises(promises, [SLOT, OTHER_SLOT])))!);
 }
 
 t.test('a new owner hears of each, by slot', async (t) => {
@@ -37,6 +39,6 @@ t.test('where there are too many, or they cannot be read, nothing is said', asyn
     { promises: [7] },
     { promises: [sound, [4096, ...sound.slice(1)]] },
   ];
-  for (const answer of malformed) t.equal(toldPromises(answer), undefined);
-  t.equal(toldPromises({ promises: [sound] })?.size, 1);
+  for (const answer of malformed) t.equal(decodePromises(answer), undefined);
+  t.equal(decodePromises({ promises: [sound] })?.size, 1);
 });

@@ -1,7 +1,7 @@
 /** Decides whether a coordinator can accept an atomic operation's request id. */
 import { RECEIPTS_LEVEL } from '../../membership/feature-level.js';
-import type { AtomicOperation } from './atomic-operation.js';
-import type { RequestContext } from './request.js';
+import type { RequestContext } from '../coordinator/request.js';
+import type { AtomicOperation } from './operation.js';
 
 const LEVEL_TOO_LOW = `request ids need feature level ${RECEIPTS_LEVEL}, which this node has not reached; try again`;
 const STAMP_AHEAD = "the request's stamp is ahead of this node's clock; try again";

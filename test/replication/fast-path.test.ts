@@ -1,6 +1,6 @@
 /** What an atomic operation may follow in one round trip. */
 import t from 'tap';
-import { type ChainEnd, OwnChains } from '../../src/replication/coordinator/own-chains.js';
+import { FastPath, type FastPathBase } from '../../src/replication/atomic/fast-path.js';
 import { CHAIN_LENGTH, chainNode, numberedNode, type Version } from '../../src/version/version.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 import { keyRef } from './replica-rig.js';
@@ -9,16 +9,16 @@ const EPOCH = 3;
 const KEY = keyRef('k');
 const FIRST: Version = { time: 10, node: chainNode(numberedNode(1))! };
 
-function chains(): { clock: VirtualClock; chains: OwnChains } {
+function chains(): { clock: VirtualClock; chains: FastPath } {
   const clock = new VirtualClock();
-  const chains = new OwnChains(clock);
+  const chains = new FastPath(clock);
   chains.node = FIRST.node;
   return { clock, chains };
 }
 
 t.test('a chain ends after so many operations, or so long', async (t) => {
   const { clock, chains: own } = chains();
-  let end: ChainEnd | undefined;
+  let end: FastPathBase | undefined;
   let length = 1;
   own.remember(KEY, FIRST, EPOCH, end);
   for (end = own.endOf(KEY, EPOCH); end !== undefined; end = own.endOf(KEY, EPOCH)) {

@@ -11,13 +11,13 @@
  *
  * First so many are asked, of those that have a vote, that they share one with every majority. Where one of the others has lost its
  * data, or takes the key over, these are too few, and it waits in turn for this record: then all are asked for whatever they hold, and so
- * are those who had the key before. What none of them has is nowhere (`replication/sync/sync-quorum.ts`).
+ * are those who had the key before. What none of them has is nowhere (`replication/recovery/recovery-quorum.ts`).
  */
 import { copyBytes } from '../../base/bytes.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
-import type { Coordinator } from '../coordinator/coordinator.js';
+import type { Coordinator } from '../coordinator.js';
 import { KeyRef } from '../key-ref.js';
 import { FROM_NODE } from '../origin.js';
 import type { Responder } from '../peer.js';

@@ -1,6 +1,6 @@
 /**
  * A replica whose data is gone, all of it or the end of its log, gets it back: slot by slot from the other replicas, and
- * only then it votes on the slot. `replication/sync/sync-quorum.ts` says from whom, and why that is enough.
+ * only then it votes on the slot. `replication/recovery/recovery-quorum.ts` says from whom, and why that is enough.
  *
  * What the lost data had accepted may be what makes a version settled, together with a replica that accepts it only now. So nothing
  * may be under way any more that counts on it. A node that lost its disk is a member under a new epoch: whoever answers its
@@ -19,12 +19,12 @@ import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { UNSYNCED_KEY } from '../../storage/keyspace.js';
 import { type Body, requireEpochReached } from '../../wire/body.js';
 import type { RemotePeer } from '../peer.js';
+import { encodePromises } from '../replica/acceptor/promise-transfer.js';
 import type { Replica } from '../replica/replica.js';
-import { tellPromises } from '../replica/told-promises.js';
 import { slotsField } from '../slots-field.js';
 import { ForgottenSlots, type ForgottenSlotsOptions } from './forgotten-slots.js';
-import type { Loss } from './sync-quorum.js';
-import { askWords, type PullSlots } from './sync-words.js';
+import type { Loss } from './recovery-quorum.js';
+import { type PullSlots, requestReports } from './recovery-reports.js';
 
 /** Slots that are synced from one peer before the next one has its turn. */
 const SLOTS_PER_ROUND = 256;
@@ -34,7 +34,7 @@ const LOSSES: Readonly<Record<Loss, string>> = {
   end: 'the end of its log (the machine lost its power, or the disk is damaged)',
 };
 
-export interface ReplicaSyncOptions extends ForgottenSlotsOptions {
+export interface ReplicaRecoveryOptions extends ForgottenSlotsOptions {
   /** This node's. */
   readonly name: string;
   readonly replica: Pick<Replica, 'legacyTable'>;
@@ -47,8 +47,8 @@ export interface ReplicaSyncOptions extends ForgottenSlotsOptions {
   readonly slotsLost: () => readonly number[];
 }
 
-export class ReplicaSync {
-  readonly #options: ReplicaSyncOptions;
+export class ReplicaRecovery {
+  readonly #options: ReplicaRecoveryOptions;
   readonly #forgotten: ForgottenSlots;
   /** By peer, the last slot that it was asked about. */
   readonly #lastAsked = new Map<string, Slot>();
@@ -64,7 +64,7 @@ export class ReplicaSync {
   #startedMs = 0;
   #lastProblem = '';
 
-  constructor(options: ReplicaSyncOptions) {
+  constructor(options: ReplicaRecoveryOptions) {
     this.#options = options;
     this.#forgotten = new ForgottenSlots(options);
   }
@@ -180,7 +180,7 @@ export class ReplicaSync {
   async #pullFrom(link: RemotePeer, slots: readonly Slot[]): Promise<number> {
     const losses = this.#losses;
     const { epoch } = this.#options.state;
-    const { wordOn, hasPromises, deadUpTo, watermarkOf } = await askWords(link, epoch, slots);
+    const { wordOn, hasPromises, deadUpTo, watermarkOf } = await requestReports(link, epoch, slots);
     this.#forgotten.takeBack(slots);
     const ownPromises = this.#options.promises.openSlots();
     const completed = await this.#options.pull(link, slots, deadUpTo);
@@ -235,6 +235,10 @@ export class ReplicaSync {
     const { promises, coordinator } = this.#options;
     for (const key of promises.abandonedIn(new Set(word.promising))) coordinator.settle(key);
     if (body.calls !== true) return word;
-    return { ...word, ...this.#options.replica.legacyTable.export(slots), ...tellPromises(promises, slots) };
+    return {
+      ...word,
+      ...this.#options.replica.legacyTable.export(slots),
+      ...encodePromises(promises, slots),
+    };
   }
 }

@@ -14,18 +14,18 @@ import { RECEIPTS_LEVEL } from '../../membership/feature-level.js';
 import type { RecordBytes } from '../../version/record-ref.js';
 import { COUNTER_LIMIT, compareVersions, NO_VERSION, type Version } from '../../version/version.js';
 import { writeReplicaApply } from '../../wire/replica-messages.js';
+import { OwnRecord } from '../coordinator/own-record.js';
+import { resetArray } from '../coordinator/request.js';
+import { DONE, FAILED, RESEND, UNKNOWN, WAIT, WriteQuorum } from '../coordinator/write-quorum.js';
 import type { KeyRef } from '../key-ref.js';
 import type { LegacyCheck } from '../legacy-hooks.js';
 import { isMoving } from '../peer.js';
-import { ReceiptTable } from '../receipts/receipt-table.js';
 import type { Reply } from '../reply.js';
-import type { AtomicBatch, Step } from './atomic-batch.js';
-import { foundIn, type KeyState } from './atomic-operation.js';
-import type { ChainEnd } from './own-chains.js';
-import { OwnRecord } from './own-record.js';
-import { ANSWERED, IDLE, LATER, PromiseRequest } from './promise-request.js';
-import { resetArray } from './request.js';
-import { DONE, FAILED, RESEND, UNKNOWN, WAIT, WriteQuorum } from './write-quorum.js';
+import type { AtomicBatch, Step } from './batch.js';
+import type { FastPathBase } from './fast-path.js';
+import { foundIn, type KeyState } from './operation.js';
+import { ANSWERED, IDLE, LATER, PromiseRequest } from './prepare-round.js';
+import { ReceiptTable } from './receipts/receipt-table.js';
 
 // What goes on with each replica once it is sent the result, beside what {@link PromiseRequest} knows.
 const SENT = 5;
@@ -54,7 +54,7 @@ export class AtomicRequest extends PromiseRequest {
   #hasMetOthers = false;
   readonly #record = new OwnRecord();
   /** What the result that is being written is computed from, if this node had left it. */
-  #left: ChainEnd | undefined;
+  #left: FastPathBase | undefined;
   /** Whether the state that is being written allows the fast path. */
   #allowsFastPath = false;
   /** Undefined unless the batch has operations with legacy ids. */
@@ -223,7 +223,7 @@ export class AtomicRequest extends PromiseRequest {
   }
 
   /**
-   * Writes the result at once, right after what the last operation of this node has left; see {@link OwnChains}.
+   * Writes the result at once, right after what the last operation of this node has left; see {@link FastPath}.
    *
    * Not where the other replicas may be unable to say what became of it, as for plain writes.
    * @returns false when it has to ask first; nothing has been sent then.

@@ -3,10 +3,10 @@ import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { arrayField, type Body, countsField } from '../../wire/body.js';
 import { BARRIER } from '../../wire/message-type.js';
 import type { RemotePeer } from '../peer.js';
-import type { OldPromise } from '../replica/key-promises.js';
-import { toldPromises } from '../replica/told-promises.js';
+import type { TransferredPromise } from '../replica/acceptor/key-promises.js';
+import { decodePromises } from '../replica/acceptor/promise-transfer.js';
 import { slotsField } from '../slots-field.js';
-import type { SyncWord } from './sync-quorum.js';
+import type { RecoveryReport } from './recovery-quorum.js';
 
 const TIMEOUT_MS = 5000;
 
@@ -20,14 +20,14 @@ export type PullSlots = (
   deadUpTo: ReadonlyMap<Slot, number>,
 ) => Promise<readonly Slot[]>;
 
-export interface SyncWords {
-  wordOn(slot: Slot): SyncWord;
+export interface RecoveryReports {
+  wordOn(slot: Slot): RecoveryReport;
   /** Whether the peer has promised something there to an atomic operation that may be undecided. */
   hasPromises(slot: Slot): boolean;
   /** Whether it has done so while the slot had other owners, and does not say for which keys. */
   hasUntoldPromises(slot: Slot): boolean;
   /** What it has promised while the slots had other owners, if that was asked for. */
-  promisesOn(slot: Slot): readonly OldPromise[];
+  promisesOn(slot: Slot): readonly TransferredPromise[];
   /** By slot, up to which time what the peer has nothing for was deleted. */
   readonly deadUpTo: ReadonlyMap<Slot, number>;
   /** The peer's tombstone GC watermark, which holds whatever its word is worth; 0: none. */
@@ -40,17 +40,17 @@ export interface SyncWords {
  * @param epoch of this node's configuration. A peer that has not reached it refuses: it might still take what no longer counts.
  * @param more `calls: true`: what it knows of atomic operations that are under way, or that clients may send again, too.
  */
-export async function askWords(
+export async function requestReports(
   peer: RemotePeer,
   epoch: number,
   slots: readonly Slot[],
   more: { readonly calls?: true } = {},
-): Promise<SyncWords> {
+): Promise<RecoveryReports> {
   return wordsOf(await peer.call(BARRIER, { epoch, slots, ...more }, TIMEOUT_MS));
 }
 
 /** What the answer to a BARRIER says; nothing is said of slots that the peer has lost. */
-function wordsOf(answer: Body): SyncWords {
+function wordsOf(answer: Body): RecoveryReports {
   const slots = slotsField(answer, SLOT_COUNT) ?? [];
   const weak = new Set(arrayField(answer, 'weak') ?? []);
   // A node of version 0.1.0 does not say it.
@@ -59,7 +59,7 @@ function wordsOf(answer: Body): SyncWords {
   const watermarks = new Map(slots.map((slot, i) => [slot, reported[i] ?? 0]));
   const known = new Set(slots);
   const promising = new Set(arrayField(answer, 'promising') ?? []);
-  const promises = toldPromises(answer);
+  const promises = decodePromises(answer);
   const promisingBefore = new Set(arrayField(answer, 'promisingBefore') ?? []);
   return {
     wordOn: (slot) => (weak.has(slot) ? 'weak' : known.has(slot) ? 'sure' : 'lost'),
