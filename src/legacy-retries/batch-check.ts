@@ -1,7 +1,7 @@
 /** Applies {@link CallCheck} to the operations of a batch that have legacy ids. */
 import type { AtomicBatch } from '../replication/atomic/batch.js';
 import type { AtomicOperation } from '../replication/atomic/operation.js';
-import type { LegacyCheckFactory } from '../replication/coordinator/request.js';
+import type { LegacyCheckFactory } from '../replication/atomic/proposer.js';
 import type { KeyRef } from '../replication/key-ref.js';
 import type { LegacyCheck } from '../replication/legacy-hooks.js';
 import type { ReplicaPeer } from '../replication/peer.js';

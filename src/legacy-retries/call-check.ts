@@ -17,7 +17,7 @@ import { majority } from '../membership/cluster-config.js';
 import type { KeyRef } from '../replication/key-ref.js';
 import type { LegacyId } from '../replication/legacy-hooks.js';
 import type { RemotePeer, ReplicaPeer } from '../replication/peer.js';
-import type { Fate, Replica } from '../replication/replica/replica.js';
+import type { Acceptor, Fate } from '../replication/replica/acceptor.js';
 import { slotOf } from '../ring/slot.js';
 import { type Version, versionId } from '../version/version.js';
 import { arrayField, type Body, integerField, writeBody } from '../wire/body.js';
@@ -26,7 +26,7 @@ import type { KnownCalls, Try } from './known-calls.js';
 import { countOf } from './told-calls.js';
 
 /** The local replica. */
-export interface LegacyReplica extends Pick<Replica, 'fateOf'> {
+export interface LegacyReplica extends Pick<Acceptor, 'fateOf'> {
   readonly calls: KnownCalls;
 }
 

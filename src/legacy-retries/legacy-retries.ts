@@ -7,9 +7,9 @@
 import type { ChangeHost } from '../gateway/change-request.js';
 import type { Clock } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
-import type { LegacyCheckFactory } from '../replication/coordinator/request.js';
+import type { LegacyCheckFactory } from '../replication/atomic/proposer.js';
 import type { LegacyTable } from '../replication/legacy-hooks.js';
-import type { Replica } from '../replication/replica/replica.js';
+import type { Acceptor } from '../replication/replica/acceptor.js';
 import type { Slot } from '../ring/slot.js';
 import type { Body } from '../wire/body.js';
 import { legacyCheckOn } from './batch-check.js';
@@ -39,7 +39,7 @@ export class LegacyRetries {
   readonly #replica: LegacyReplica;
 
   /** @param hasPast an earlier process on this data directory may have seen requests. */
-  constructor(clock: Clock, hasPast: boolean, fateOf: Replica['fateOf']) {
+  constructor(clock: Clock, hasPast: boolean, fateOf: Acceptor['fateOf']) {
     this.table = new TransferableCalls(clock, hasPast);
     this.#replica = { calls: this.table, fateOf };
     this.check = legacyCheckOn(this.#replica);

@@ -6,6 +6,6 @@ import type { ReplicaRig } from '../replication/replica-rig.js';
 export function legacyReplica({ replica }: ReplicaRig): LegacyReplica {
   return {
     calls: replica.legacyTable as TransferableCalls,
-    fateOf: (...version) => replica.fateOf(...version),
+    fateOf: (...version) => replica.acceptor.fateOf(...version),
   };
 }

@@ -41,10 +41,10 @@ function rig(): Rig {
       sources.push(from);
     },
   };
-  const replica: Pick<Replica, 'restore'> = {
+  const maintenance: Pick<Replica['maintenance'], 'restore'> = {
     restore: (key: KeyRef, record) => restored.push([new TextDecoder().decode(key.key()), record?.length]),
   };
-  recovery.attach(coordinator as Coordinator, replica as Replica);
+  recovery.attach(coordinator as Coordinator, { maintenance } as Replica);
   return { clock, log, recovery, settled, asked, sources, restored };
 }
 

@@ -21,29 +21,29 @@ t.test('a chain ends after so many operations, or so long', async (t) => {
   let end: FastPathBase | undefined;
   let length = 1;
   own.remember(KEY, FIRST, EPOCH, end);
-  for (end = own.endOf(KEY, EPOCH); end !== undefined; end = own.endOf(KEY, EPOCH)) {
-    own.remember(KEY, own.after(end), EPOCH, own.leave(KEY, end.version));
+  for (end = own.baseOf(KEY, EPOCH); end !== undefined; end = own.baseOf(KEY, EPOCH)) {
+    own.remember(KEY, own.after(end), EPOCH, own.consume(KEY, end.version));
     clock.advance(1);
     length++;
   }
   t.equal(length, CHAIN_LENGTH);
   own.remember(KEY, FIRST, EPOCH, undefined);
   clock.advance(10_000);
-  end = own.endOf(KEY, EPOCH)!;
+  end = own.baseOf(KEY, EPOCH)!;
   own.remember(KEY, own.after(end), EPOCH, end);
-  t.ok(own.endOf(KEY, EPOCH));
+  t.ok(own.baseOf(KEY, EPOCH));
   clock.advance(10_000);
-  t.equal(own.endOf(KEY, EPOCH), undefined, 'it counts from the beginning');
+  t.equal(own.baseOf(KEY, EPOCH), undefined, 'it counts from the beginning');
 });
 
 t.test('nothing is followed that other replicas have, nor where a member has no number', async (t) => {
   const { chains: own } = chains();
   own.remember(KEY, FIRST, EPOCH, undefined);
-  t.equal(own.endOf(KEY, EPOCH + 1), undefined);
-  own.leave(KEY, FIRST);
+  t.equal(own.baseOf(KEY, EPOCH + 1), undefined);
+  own.consume(KEY, FIRST);
   own.node = undefined;
   own.remember(KEY, FIRST, EPOCH, undefined);
-  t.equal(own.endOf(KEY, EPOCH), undefined);
+  t.equal(own.baseOf(KEY, EPOCH), undefined);
 });
 
 t.test('whoever makes a key anew, or follows what expires, asks first', async (t) => {
@@ -63,5 +63,5 @@ t.test('it remembers so many keys', async (t) => {
   }
   t.equal(own.size, 100_000);
   key.hashLo = 9;
-  t.equal(own.endOf(key, EPOCH), undefined, 'those of last');
+  t.equal(own.baseOf(key, EPOCH), undefined, 'those of last');
 });

@@ -30,7 +30,7 @@ async function applied(rig: ReplicaRig, time: number, isRepair = false): Promise
 /** Asks for a promise, and brings a record of the time `base`, if there is one. */
 async function promised(rig: ReplicaRig, ballot: number, base = 0): Promise<string> {
   const brought = base === 0 ? undefined : record(base, `v${base}`);
-  rig.replica.promise(rig.key('k'), ballot, 2, base, base === 0 ? 0 : 2, brought, rig.client, 1);
+  rig.replica.acceptor.promise(rig.key('k'), ballot, 2, base, base === 0 ? 0 : 2, brought, rig.client, 1);
   await rig.settle();
   return rig.client.take();
 }
@@ -69,7 +69,7 @@ t.test('a promise that was left behind is not young again when a later one is gi
   // Another replica was not ready for the ballot yet, so it is given up, and others follow.
   for (const ballot of [30, 31, 32]) {
     t.equal(await promised(rig, ballot), '1 same');
-    rig.replica.releasePromise(rig.key('k'), ballot, 2);
+    rig.replica.acceptor.release(rig.key('k'), ballot, 2);
   }
   t.equal(await applied(rig, 15), '1 barred 20.2', 'it counts all the same');
 });
@@ -81,7 +81,7 @@ t.test('what an operation is computed from is taken, but not below the promise t
   t.equal(await applied(rig, 15), '1 applied', 'its writer learns that it is there');
   rig.clock.advance(1000);
   t.equal(await promised(rig, 30, 17), '1 version 15.2');
-  rig.replica.releasePromise(rig.key('k'), 30, 2);
+  rig.replica.acceptor.release(rig.key('k'), 30, 2);
   t.equal(await applied(rig, 18), '1 barred 20.2', 'the one before counts again');
 });
 
@@ -98,7 +98,7 @@ t.test('an operation that was overtaken at once has taken place', async (t) => {
 
 t.test('and whoever is sent the same call again hears that it has', async (t) => {
   const rig = await replicaRig();
-  const fate = () => rig.replica.fateOf(rig.key('k'), 20, 2);
+  const fate = () => rig.replica.acceptor.fateOf(rig.key('k'), 20, 2);
   await promised(rig, 20);
   legacyReplica(rig).calls.note({
     slot: slotOf(HASH_HI),
@@ -127,23 +127,23 @@ t.test('a damaged record is not put back below an open promise', async (t) => {
   await applied(rig, 10);
   await promised(rig, 20);
   rig.corrupt('k');
-  rig.replica.restore(rig.key('k'), record(15, 'v15').bytes);
+  rig.replica.maintenance.restore(rig.key('k'), record(15, 'v15').bytes);
   await rig.settle();
-  rig.replica.read(rig.key('k'), 0, 0, false, rig.client, 1);
+  rig.replica.read(rig.key('k'), 0, 0, 0, rig.client, 1);
   t.equal(rig.client.take(), '1 refused STORAGE_FAILED');
   t.strictSame(rig.abandonedKeys, ['k'], 'the operation is brought to its end first');
-  rig.replica.restore(rig.key('k'), record(16, 'v16').bytes, true);
+  rig.replica.maintenance.restore(rig.key('k'), record(16, 'v16').bytes, true);
   await rig.settle();
-  rig.replica.read(rig.key('k'), 0, 0, false, rig.client, 1);
+  rig.replica.read(rig.key('k'), 0, 0, 0, rig.client, 1);
   t.equal(
     rig.client.take(),
     '1 record 16.2 v16',
     'unless everybody was asked: nothing else can come of it then',
   );
   rig.corrupt('k');
-  rig.replica.restore(rig.key('k'), record(30, 'v30').bytes);
+  rig.replica.maintenance.restore(rig.key('k'), record(30, 'v30').bytes);
   await rig.settle();
-  rig.replica.read(rig.key('k'), 0, 0, false, rig.client, 1);
+  rig.replica.read(rig.key('k'), 0, 0, 0, rig.client, 1);
   t.equal(rig.client.take(), '1 record 30.2 v30');
 });
 
@@ -189,7 +189,7 @@ t.test(
     const key = hashedKey(hasher);
     const slot = slotOf(key.hashHi);
     const read = async () => {
-      rig.replica.read(key, 0, 0, false, rig.client, 1);
+      rig.replica.read(key, 0, 0, 0, rig.client, 1);
       await rig.settle();
       return rig.client.take();
     };
@@ -199,7 +199,7 @@ t.test(
       return rig.client.take();
     };
     const promise = async (ballot: number) => {
-      rig.replica.promise(key, ballot, 2, 0, 0, undefined, rig.client, 1);
+      rig.replica.acceptor.promise(key, ballot, 2, 0, 0, undefined, rig.client, 1);
       await rig.settle();
       return rig.client.take();
     };

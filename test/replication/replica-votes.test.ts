@@ -22,7 +22,7 @@ async function applied(rig: ReplicaRig, bytes: Uint8Array, repair = false): Prom
 }
 
 async function read(rig: ReplicaRig): Promise<string> {
-  rig.replica.read(rig.key('k'), 0, 0, false, rig.client, 1);
+  rig.replica.read(rig.key('k'), 0, 0, 0, rig.client, 1);
   await rig.settle();
   return rig.client.take();
 }
@@ -75,9 +75,9 @@ t.test(
 t.test('below what has been collected a missing key stays missing', async (t) => {
   const rig = await replicaRig();
   await applied(rig, record(10, undefined));
-  t.equal(rig.replica.dropTombstone(rig.key('k'), 10, 2), 0, 'nobody has agreed to it');
+  t.equal(rig.replica.maintenance.dropTombstone(rig.key('k'), 10, 2), 0, 'nobody has agreed to it');
   rig.floors.collect(SLOT, 20);
-  t.not(rig.replica.dropTombstone(rig.key('k'), 10, 2), 0);
+  t.not(rig.replica.maintenance.dropTombstone(rig.key('k'), 10, 2), 0);
   t.equal(await read(rig), '1 same', 'nothing is held, before it is in the log and after');
   await rig.settle();
   t.notOk(isStored(rig));
@@ -103,9 +103,9 @@ t.test('only the committed tombstone that was agreed on is dropped', async (t) =
     const rig = await replicaRig();
     rig.replica.apply(rig.key('k'), new RecordRef().setWhole(bytes), false, rig.client, 1);
     rig.floors.collect(SLOT, 20);
-    t.equal(rig.replica.dropTombstone(rig.key('k'), time, 2), 0, `${what}, not in the log yet`);
+    t.equal(rig.replica.maintenance.dropTombstone(rig.key('k'), time, 2), 0, `${what}, not in the log yet`);
     await rig.settle();
-    t.equal(rig.replica.dropTombstone(rig.key('k'), time, 2) > 0, isDropped, what);
+    t.equal(rig.replica.maintenance.dropTombstone(rig.key('k'), time, 2) > 0, isDropped, what);
   }
 });
 
@@ -114,7 +114,7 @@ t.test('a key written again right after its tombstone was dropped keeps its reco
     const rig = await replicaRig({ cacheBytes });
     await applied(rig, record(10, undefined));
     rig.floors.collect(SLOT, 20);
-    rig.replica.dropTombstone(rig.key('k'), 10, 2);
+    rig.replica.maintenance.dropTombstone(rig.key('k'), 10, 2);
     t.equal(await applied(rig, record(30, 'b')), '1 applied', 'it did not exist');
     t.equal(await read(rig), '1 record 30.2 b');
     t.ok(isStored(rig));
@@ -126,7 +126,7 @@ t.test('when the storage fails before a tombstone is gone, it is held as the dis
   await applied(rig, record(10, undefined));
   rig.floors.collect(SLOT, 20);
   rig.fail();
-  rig.replica.dropTombstone(rig.key('k'), 10, 2);
+  rig.replica.maintenance.dropTombstone(rig.key('k'), 10, 2);
   await rig.settle();
   await rig.recover();
   // A batch that fails may be stored all the same.

@@ -3,6 +3,7 @@ import t from 'tap';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
 import { encodeRecord, expiredForm } from '../../src/version/record.js';
 import { RecordRef } from '../../src/version/record-ref.js';
+import { FLAG_FOR_WRITE, FLAG_VERSION_ONLY } from '../../src/wire/message-type.js';
 import { type ReplicaRig, replicaRig } from './replica-rig.js';
 
 function record(time: number, value: string | undefined, node = 2, expiryMs = 0): Uint8Array {
@@ -98,7 +99,14 @@ t.test(
 t.test('reads: the record, its version, or the same', async (t) => {
   const rig = await replicaRig();
   const read = (time: number, versionOnly = false): string => {
-    rig.replica.read(rig.key('k'), time, time === 0 ? 0 : 2, versionOnly, rig.client, 1);
+    rig.replica.read(
+      rig.key('k'),
+      time,
+      time === 0 ? 0 : 2,
+      versionOnly ? FLAG_VERSION_ONLY : 0,
+      rig.client,
+      1,
+    );
     return rig.client.take();
   };
   t.equal(read(0), '1 same', 'both hold nothing');
@@ -114,9 +122,9 @@ t.test('reads: the record, its version, or the same', async (t) => {
 t.test('a read of a queued record answers with it as it was, once it is in the log', async (t) => {
   const rig = await replicaRig();
   apply(rig, 1, record(10, 'a'));
-  rig.replica.read(rig.key('k'), 0, 0, false, rig.client, 2);
-  rig.replica.read(rig.key('k'), 10, 2, false, rig.client, 3);
-  rig.replica.read(rig.key('k'), 0, 0, true, rig.client, 4);
+  rig.replica.read(rig.key('k'), 0, 0, 0, rig.client, 2);
+  rig.replica.read(rig.key('k'), 10, 2, 0, rig.client, 3);
+  rig.replica.read(rig.key('k'), 0, 0, FLAG_VERSION_ONLY, rig.client, 4);
   t.equal(rig.client.take(), '');
   rig.clock.runDeferred(); // The batch is on its way: what follows goes into the next one.
   apply(rig, 5, record(20, 'b'));
@@ -129,16 +137,16 @@ t.test('a failed log: lost, then refused, then served from what is really stored
   await applied(rig, record(10, 'a'));
   rig.fail();
   apply(rig, 1, record(20, 'b'));
-  rig.replica.read(rig.key('k'), 0, 0, false, rig.client, 2);
+  rig.replica.read(rig.key('k'), 0, 0, 0, rig.client, 2);
   await rig.settle();
   t.equal(rig.client.take(), '1 lost; 2 lost');
   t.notOk(rig.replica.isServing);
-  rig.replica.read(rig.key('k'), 0, 0, false, rig.client, 3);
+  rig.replica.read(rig.key('k'), 0, 0, 0, rig.client, 3);
   apply(rig, 4, record(30, 'c'));
   t.equal(rig.client.take(), '3 refused STORAGE_FAILED; 4 refused STORAGE_FAILED');
   await rig.recover();
   t.ok(rig.replica.isServing);
-  rig.replica.read(rig.key('k'), 0, 0, false, rig.client, 5);
+  rig.replica.read(rig.key('k'), 0, 0, 0, rig.client, 5);
   t.matchStrict(rig.client.take(), /^5 record (10\.2 a|20\.2 b)$/);
 });
 
@@ -148,11 +156,11 @@ t.test(
     const rig = await replicaRig();
     rig.incoming.add(0);
     apply(rig, 1, record(10, 'a'));
-    rig.replica.read(rig.key('k'), 0, 0, false, rig.client, 2);
+    rig.replica.read(rig.key('k'), 0, 0, 0, rig.client, 2);
     await rig.settle();
     t.equal(rig.client.take(), '2 refused SYNCING; 1 unsure');
     rig.incoming.delete(0);
-    rig.replica.read(rig.key('k'), 0, 0, false, rig.client, 3);
+    rig.replica.read(rig.key('k'), 0, 0, 0, rig.client, 3);
     t.equal(rig.client.take(), '3 record 10.2 a');
   },
 );
@@ -161,17 +169,17 @@ t.test('a corrupt record: no word on the key, until the peers have given it back
   const rig = await replicaRig();
   await applied(rig, record(10, 'a'));
   rig.corrupt('k');
-  rig.replica.read(rig.key('k'), 0, 0, false, rig.client, 1);
+  rig.replica.read(rig.key('k'), 0, 0, 0, rig.client, 1);
   apply(rig, 2, record(9, 'b'));
   t.equal(rig.client.take(), '1 refused STORAGE_FAILED; 2 refused STORAGE_FAILED');
   t.equal(rig.corruptKeys.join(), 'k,k');
-  rig.replica.restore(rig.key('k'), record(15, 'r'));
+  rig.replica.maintenance.restore(rig.key('k'), record(15, 'r'));
   await rig.settle();
-  rig.replica.read(rig.key('k'), 0, 0, false, rig.client, 3);
+  rig.replica.read(rig.key('k'), 0, 0, 0, rig.client, 3);
   t.equal(rig.client.take(), '3 record 15.2 r');
-  rig.replica.restore(rig.key('k'), record(12, 'old'));
+  rig.replica.maintenance.restore(rig.key('k'), record(12, 'old'));
   await rig.settle();
-  rig.replica.read(rig.key('k'), 0, 0, false, rig.client, 4);
+  rig.replica.read(rig.key('k'), 0, 0, 0, rig.client, 4);
   t.equal(rig.client.take(), '4 record 15.2 r', 'a sound record is not replaced');
   await applied(rig, record(30, 'c'));
   t.equal(await applied(rig, record(15, 'r')), '1 applied', 'the restored version counts as accepted');
@@ -181,14 +189,14 @@ t.test('a write above all that a corrupt record can have been takes its place', 
   const rig = await replicaRig();
   await applied(rig, record(10, 'a'));
   rig.corrupt('k');
-  rig.replica.read(rig.key('k'), 0, 0, true, rig.client, 1, false, true);
+  rig.replica.read(rig.key('k'), 0, 0, FLAG_VERSION_ONLY | FLAG_FOR_WRITE, rig.client, 1);
   t.equal(rig.client.take(), '1 version 10.0', 'a writer is told what it can have been');
   const other = new RecordRef().setWhole(record(50, 'other'));
   rig.replica.apply(rig.key('other'), other, false, rig.client, 2);
   await rig.settle();
   t.equal(rig.client.take(), '2 applied');
   t.equal(await applied(rig, record(11, 'b')), '1 applied', 'writes to other keys do not matter');
-  rig.replica.read(rig.key('k'), 0, 0, false, rig.client, 3);
+  rig.replica.read(rig.key('k'), 0, 0, 0, rig.client, 3);
   t.equal(rig.client.take(), '3 record 11.2 b');
   rig.corrupt('k');
   t.equal(await applied(rig, record(50, 'c')), '1 refused STORAGE_FAILED', 'now it can have been from then');

@@ -7,6 +7,7 @@ import { type Slot, slotOf } from '../../src/ring/slot.js';
 import { encodeRecord } from '../../src/version/record.js';
 import { RecordRef } from '../../src/version/record-ref.js';
 import { EXPIRED_BIT } from '../../src/version/version.js';
+import { FLAG_VERSION_ONLY } from '../../src/wire/message-type.js';
 import { type ReplicaRig, replicaRig } from './replica-rig.js';
 
 const hasher = await loadKeyHasher();
@@ -46,7 +47,7 @@ async function store({ rig }: Part, time: number, node: number, value?: string):
 
 /** The version that is held, in words. */
 async function held({ rig }: Part): Promise<string> {
-  rig.replica.read(KEY, 0, 0, true, rig.client, 1);
+  rig.replica.read(KEY, 0, 0, FLAG_VERSION_ONLY, rig.client, 1);
   await rig.settle();
   return rig.client.take();
 }

@@ -23,13 +23,10 @@ import {
   APPLIED,
   COMPARED,
   ERROR,
-  FLAG_FOR_WRITE,
   FLAG_NOT_SERVING,
   FLAG_RELEASE,
   FLAG_REPAIR,
   FLAG_UNANSWERED,
-  FLAG_VERSION_ONLY,
-  FLAG_WITHOUT_VOTE,
   PING,
   PONG,
   READ_RECORD,
@@ -116,13 +113,9 @@ function onReplicaRead(link: PeerLink, context: LinkContext, frame: Frame): void
     const message = 'the peer does not read its answers; try again after a pause';
     return refuse(link, frame, definite('BUSY', message));
   }
-  const versionOnly = (frame.flags & FLAG_VERSION_ONLY) !== 0;
-  const withoutVote = (frame.flags & FLAG_WITHOUT_VOTE) !== 0;
-  const isForWrite = (frame.flags & FLAG_FOR_WRITE) !== 0;
   const haveTime = readHaveTimeField(frame);
   const haveNode = readHaveNodeField(frame);
-  const { replica } = context;
-  replica.read(keyRef, haveTime, haveNode, versionOnly, link.client!, frame.id, withoutVote, isForWrite);
+  context.replica.read(keyRef, haveTime, haveNode, frame.flags, link.client!, frame.id);
 }
 
 /** Under another configuration of the cluster nothing is the same: then each read asks by itself. */
@@ -173,13 +166,13 @@ function onReplicaPromise(link: PeerLink, context: LinkContext, frame: Frame): v
   const ballotTime = readBallotTimeField(frame);
   const ballotNode = readBallotNodeField(frame);
   if ((frame.flags & FLAG_RELEASE) !== 0)
-    return context.replica.releasePromise(keyRef, ballotTime, ballotNode);
+    return context.replica.acceptor.release(keyRef, ballotTime, ballotNode);
   if (hasBase && !isSound(context, frame, start, length)) {
     context.coordinator.counters.damagedRecords++;
     return refuse(link, frame, definite('PROTOCOL', 'the record or its key was damaged on the way'));
   }
   if (hasBase) recordRef.set(frame.bytes, frame.view, start, length);
-  context.replica.promise(
+  context.replica.acceptor.promise(
     keyRef,
     ballotTime,
     ballotNode,

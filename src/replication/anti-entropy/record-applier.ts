@@ -58,7 +58,7 @@ export class RecordApplier {
   dropDead(versions: readonly KeyVersion[]): void {
     for (const { engineKey, time, node } of versions) {
       this.#refer(keyOfEngineKey(engineKey));
-      this.#options.replica.dropDead(this.#key, time, node);
+      this.#options.replica.maintenance.dropDead(this.#key, time, node);
     }
   }
 

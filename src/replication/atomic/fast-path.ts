@@ -1,9 +1,10 @@
 /**
- * What the last atomic operation of this node has left, by key: the next one may follow it in one round trip.
+ * The fast path: remembers, per key, the version that this node's last atomic operation committed, so that the next one can skip the
+ * prepare round.
  *
- * Its version comes right after that one (`version/version.ts`), and nothing can ever come in between. So where a majority accepts
- * it, what it was computed from was the newest there was, as if they had been asked before; if they hold something higher, it is refused
- * like any write. What is remembered is in memory only, and one version is followed once: no two records have the same version.
+ * The next proposal takes the immediately following version (`version/version.ts`), and no other version can come in between. If a
+ * majority accepts it, its base was therefore the newest. A replica that holds something higher rejects it like any write. Bases
+ * are kept in memory only and used once, so no two records share a version.
  */
 import { RecencyMap } from '../../base/recency-map.js';
 import type { Clock } from '../../ports/clock.js';
@@ -12,80 +13,81 @@ import { CHAIN_MS_MAX, isInChain, isSameChain, nextInChain } from '../../version
 import { type KeyRef, keyNumber } from '../key-ref.js';
 import type { KeyState } from './operation.js';
 
-/** Keys that are remembered; the one that was changed longest ago is forgotten first. */
+/** The least recently changed key is evicted first. */
 const KEYS_MAX = 100_000;
 
-/** A settled version of this node's own. */
+/** A version that this node committed. */
 export interface FastPathBase {
   readonly version: Version;
-  /** When its chain began (monotonic). */
+  /** When the run of consecutive versions began (monotonic). */
   readonly sinceMs: number;
   /** Of the slot's owners; see `Placement.since`. */
   readonly epoch: number;
 }
 
 export class FastPath {
-  /** The node field of the first version in each; undefined: there are none, for some member without a number could come in between. */
+  /** The node field of the first version in a run. Undefined disables the fast path: a member without a number could write in between. */
   node: number | undefined;
   readonly #clock: Clock;
-  /** By 53 bits of the key's hash. Two keys of one number only make each other's operations take longer: their versions differ. */
-  readonly #ends = new RecencyMap<number, FastPathBase | undefined>();
+  /** By 53 bits of the key's hash. A collision only costs a prepare round, because the versions differ. */
+  readonly #bases = new RecencyMap<number, FastPathBase | undefined>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
   get size(): number {
-    return this.#ends.size;
+    return this.#bases.size;
   }
 
-  /** What was left by this node, and may be followed; it need not be what the key holds any more. */
-  endOf(key: KeyRef, epoch: number): FastPathBase | undefined {
-    const end = this.#ends.get(keyNumber(key.hashHi, key.hashLo));
-    if (end === undefined || end.epoch !== epoch || nextInChain(end.version) === undefined) return undefined;
-    return this.#clock.monotonicMs() - end.sinceMs < CHAIN_MS_MAX ? end : undefined;
+  /** A usable base for the key. Another node may have overwritten it since. */
+  baseOf(key: KeyRef, epoch: number): FastPathBase | undefined {
+    const base = this.#bases.get(keyNumber(key.hashHi, key.hashLo));
+    if (base === undefined || base.epoch !== epoch || nextInChain(base.version) === undefined)
+      return undefined;
+    return this.#clock.monotonicMs() - base.sinceMs < CHAIN_MS_MAX ? base : undefined;
   }
 
-  /** Whether an atomic operation of another node has left a version with this node field. */
+  /** Whether this node field belongs to another node's atomic operation. */
   isOfOther(node: number): boolean {
     return this.node !== undefined && isInChain(node) && !isSameChain(node, this.node);
   }
 
-  /** The version that comes right after it; it has one. */
+  /** The version that immediately follows a base. */
   after({ version }: FastPathBase): Version {
     return nextInChain(version)!;
   }
 
   /**
-   * Whether what was left can be followed without asking. What expires may have been found expired, which is settled in between. And
-   * whoever makes a key anew gets a later time than all before: a lock's token is nothing else.
+   * Whether a state can be a base. Not with a TTL: a reader may commit its expired form in between. Not if absent: creating a key must
+   * take a later time than all before, because that time is a lock's fencing token.
    */
   allows({ value, expiryMs }: KeyState): boolean {
     return value !== undefined && expiryMs === 0;
   }
 
   /**
-   * Something has been written at this version, and is settled.
-   * @param base what was there before, if this node had left it.
+   * This node has committed a version.
+   * @param base the version that it replaced, if this node committed that too.
    */
   remember(key: KeyRef, version: Version, epoch: number, base: FastPathBase | undefined): void {
     if (this.node === undefined) return;
     const now = this.#clock.monotonicMs();
     const sinceMs = base?.version.time === version.time ? base.sinceMs : now;
-    this.#ends.set(keyNumber(key.hashHi, key.hashLo), { version, sinceMs, epoch });
-    if (this.#ends.size > KEYS_MAX) this.#ends.delete(this.#ends.oldest!.key);
+    this.#bases.set(keyNumber(key.hashHi, key.hashLo), { version, sinceMs, epoch });
+    if (this.#bases.size > KEYS_MAX) this.#bases.delete(this.#bases.oldest!.key);
   }
 
   /**
-   * Something is about to be written in the place of `base`, and may come to nothing: what was there is not followed any more.
-   * @returns what this node has left, if that is the base.
+   * Forgets the key's base before a proposal, whose outcome may stay unknown.
+   * @returns the base, if it has this version.
    */
-  leave(key: KeyRef, { time, node }: Version): FastPathBase | undefined {
+  consume(key: KeyRef, { time, node }: Version): FastPathBase | undefined {
     const id = keyNumber(key.hashHi, key.hashLo);
-    const end = this.#ends.get(id);
-    if (end === undefined) return undefined;
+    const base = this.#bases.get(id);
+    if (base === undefined) return undefined;
     // Not deleted: the key is about to be set again.
-    this.#ends.set(id, undefined);
-    return end.version.time === time && end.version.node === node ? end : undefined;
+    this.#bases.set(id, undefined);
+    return base.version.time === time && base.version.node === node ? base : undefined;
   }
 }

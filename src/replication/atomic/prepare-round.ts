@@ -1,211 +1,220 @@
 /**
- * The first half of an atomic operation: the replicas of its key are asked to promise that they take nothing below its ballot, and to
- * say what they hold. {@link PromiseQuorum} decides; this asks, and brings the newest record to those that lack it.
+ * The prepare round of an atomic operation: asks the replicas to promise a ballot and to return their record. If the newest record,
+ * the *base*, is not committed, the round runs again and carries it. {@link PromiseQuorum} decides.
  */
-
 import { type ErrorCode, unreachable } from '../../base/errors.js';
 import { majority } from '../../membership/cluster-config.js';
 import { expiredForm, isExpired, recordVersion } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
 import { EXPIRED_BIT, NO_VERSION, type Version } from '../../version/version.js';
 import { writePromiseRelease, writeReplicaPromise } from '../../wire/replica-messages.js';
+import type { Objections } from '../coordinator/objections.js';
 import { OwnRecord } from '../coordinator/own-record.js';
-import { isSound, Request, resetArray } from '../coordinator/request.js';
+import {
+  countState,
+  DECLINED,
+  DEFERRED,
+  GRANTED,
+  IDLE,
+  PENDING,
+  REFUSED,
+} from '../coordinator/replica-states.js';
+import { isSound, type Request, type RequestContext, resetArray } from '../coordinator/request.js';
+import type { LegacyCheck } from '../legacy-hooks.js';
 import type { Reply } from '../reply.js';
-import { BRING, COMPUTE, GIVE_WAY, PromiseQuorum } from './promise-quorum.js';
-
-// What goes on with each replica.
-export const IDLE = 0;
-const ASKED = 1;
-const PROMISED = 2;
-export const ANSWERED = 3;
-/** It has refused for a moment only, and is asked or sent the same again. */
-export const LATER = 4;
-/** It promises nothing to anybody. */
-const REFUSED = 7;
+import { COMPUTE, type PromiseDecision, PromiseQuorum } from './promise-quorum.js';
 
 const DAMAGED = 'the record that it sent fails its checksum';
 
-export abstract class PromiseRequest extends Request {
-  protected readonly promises = new PromiseQuorum();
-  protected readonly state: number[] = [];
-  protected needed = 0;
-  protected ballot: Version = NO_VERSION;
-  /** The newest record heard of; without bytes: there is none. */
-  protected readonly base = new OwnRecord();
-  protected highestTime = 0;
-  protected refusal: { readonly code: ErrorCode; readonly message: string } | undefined;
+export class PrepareRound {
+  readonly quorum = new PromiseQuorum();
+  /** The newest record returned so far. Meaningless while `quorum.base` has time 0. */
+  readonly base = new OwnRecord();
+  readonly #request: Request;
+  readonly #context: RequestContext;
+  readonly #objections: Objections;
+  readonly #states: number[] = [];
+  #ballot: Version = NO_VERSION;
+  #legacy: LegacyCheck | undefined;
+  #isReleased = false;
 
-  /** The base is known, and everybody who has to knows it. */
-  protected abstract onPromised(): void;
-  /** Too few promise anything: others are at it. */
-  protected abstract onRefused(): void;
-
-  /** Nothing is under way with any replica. */
-  protected resetPromises(): void {
-    this.refusal = undefined;
-    this.needed = majority(this.owners.length);
-    this.promises.reset(this.owners.length, this.needed);
+  constructor(request: Request, context: RequestContext, objections: Objections) {
+    this.#request = request;
+    this.#context = context;
+    this.#objections = objections;
   }
 
-  protected takePromise(replica: number, reply: Reply): void {
-    if (this.state[replica] !== ASKED) return;
-    this.promises.hearWatermark(reply.watermark);
+  /** Forgets all promises: the request is new, or has a new replica set. */
+  reset(): void {
+    const replicas = this.#request.owners.length;
+    this.quorum.reset(replicas, majority(replicas));
+  }
+
+  /** Asks every live replica. The local replica may answer during the call. */
+  start(ballot: Version, legacy: LegacyCheck | undefined): void {
+    this.#ballot = ballot;
+    this.#legacy = legacy;
+    this.#isReleased = false;
+    this.#askAll(NO_VERSION);
+  }
+
+  /** Asks again under the same ballot, and has the replicas store the base first. */
+  writeBackBase(): void {
+    this.#askAll(this.quorum.base);
+  }
+
+  /** Asks the replicas again that refused temporarily. The local replica's answer may end the round during the call. */
+  resend(): void {
+    for (let i = 0; i < this.#states.length && !this.#isReleased; i++)
+      if (this.#states[i] === DEFERRED) this.#ask(i);
+  }
+
+  /** Ends the round and keeps the promises. Later replies are ignored. */
+  close(): void {
+    resetArray(this.#states, this.#states.length, IDLE);
+    this.#legacy = undefined;
+  }
+
+  /** Tells the replicas that nothing was proposed under this ballot, and nothing will be. */
+  release(): void {
+    const request = this.#request;
+    const { key } = request;
+    const ballot = this.#ballot;
+    this.#isReleased = true;
+    for (let i = 0; i < this.#states.length; i++) {
+      const peer = request.owners[i]!;
+      if (!peer.isLive || this.#states[i] === IDLE) continue;
+      if (peer.isSelf) this.#context.replica.acceptor.release(key, ballot.time, ballot.node);
+      else writePromiseRelease(peer.outbox, request.messagePrefix(), key.bytes, key.length, ballot);
+    }
+  }
+
+  /** @returns whether the reply was counted, which can change the decision. */
+  onReply(replica: number, reply: Reply): boolean {
+    if (this.#states[replica] !== PENDING) return false;
+    this.#states[replica] = DECLINED;
+    this.quorum.hearWatermark(reply.watermark);
     switch (reply.kind) {
       case 'same':
-        this.#hold(replica, this.promises.brought);
+        this.#onPromise(replica, this.quorum.brought);
         break;
       case 'version':
-        this.#hold(replica, { time: reply.time, node: reply.node });
+        this.#onPromise(replica, { time: reply.time, node: reply.node });
         break;
       case 'record':
-        if (!this.#takeRecord(replica, reply.record)) return this.#refuse(replica, 'PROTOCOL', DAMAGED);
+        this.#onRecord(replica, reply.record);
         break;
       case 'stale':
       case 'barred':
-        this.state[replica] = ANSWERED;
-        this.highestTime = Math.max(this.highestTime, reply.time);
+        this.#objections.raise(reply);
         break;
       case 'refused':
-        return this.#refuse(replica, reply.code, reply.message);
+        if (this.#request.isPassing(reply.code)) this.#states[replica] = DEFERRED;
+        else this.#onRefusal(replica, reply.code, reply.message);
+        break;
       case 'lost':
       case 'applied':
       case 'unsure':
-        this.state[replica] = ANSWERED;
         break;
       default:
         return unreachable(reply.kind);
     }
-    this.proceed();
+    return this.#states[replica] !== DEFERRED;
   }
 
-  #refuse(replica: number, code: ErrorCode, message: string): void {
-    if (this.isPassing(code)) {
-      this.state[replica] = LATER;
-      return;
-    }
-    this.state[replica] = REFUSED;
-    this.refusal = { code, message };
-    this.proceed();
+  decide(): PromiseDecision {
+    const { outstanding } = this;
+    if (this.quorum.decide(outstanding) === COMPUTE) this.#expireBase();
+    return this.quorum.decide(outstanding);
   }
 
-  /** @returns whether that is the newest record. */
-  #hold(replica: number, version: Version): boolean {
-    this.state[replica] = PROMISED;
-    return this.promises.hear(replica, version);
+  hasPromised(replica: number): boolean {
+    return this.#states[replica] === GRANTED;
   }
 
-  /** @returns false when the record was damaged on the way. */
-  #takeRecord(replica: number, record: RecordRef): boolean {
-    if (!this.owners[replica]!.isSelf && !isSound(record, this.key.hashLo)) {
-      this.context.counters.damagedRecords++;
-      return false;
-    }
-    if (this.#hold(replica, recordVersion(record.bytes, record.start))) this.#keepBase(record);
-    return true;
+  /** Replicas that may still promise this ballot. */
+  get outstanding(): number {
+    return countState(this.#states, PENDING) + countState(this.#states, DEFERRED);
+  }
+
+  /** Replicas that may promise a higher ballot. */
+  get willing(): number {
+    return this.#request.owners.filter(({ isLive }, i) => isLive && this.#states[i] !== REFUSED).length;
+  }
+
+  /** @returns whether the replica holds the newest version so far. */
+  #onPromise(replica: number, held: Version): boolean {
+    this.#states[replica] = GRANTED;
+    return this.quorum.hear(replica, held);
+  }
+
+  #onRecord(replica: number, record: RecordRef): void {
+    const { owners, key } = this.#request;
+    if (!owners[replica]!.isSelf && !isSound(record, key.hashLo)) {
+      this.#context.counters.damagedRecords++;
+      this.#onRefusal(replica, 'PROTOCOL', DAMAGED);
+    } else if (this.#onPromise(replica, recordVersion(record.bytes, record.start))) this.#keepBase(record);
+  }
+
+  #onRefusal(replica: number, code: ErrorCode, message: string): void {
+    this.#states[replica] = REFUSED;
+    this.#objections.refuse(code, message);
   }
 
   #keepBase({ bytes, start, length }: RecordRef): void {
     this.base.copy(bytes, start, length);
-    this.context.weigh(this, length);
+    this.#context.weigh(this.#request, length);
   }
 
-  /** @param brought the version of the newest record, if the replicas have to take it first. */
-  protected ask(brought: Version): void {
-    this.context.renew(this);
-    this.promises.askAnew(this.owners.length, brought);
-    resetArray(this.state, this.owners.length, IDLE);
-    let self = -1;
-    for (let i = 0; i < this.owners.length; i++) {
-      const { isLive, isSelf } = this.owners[i]!;
-      if (!isLive) continue;
-      this.state[i] = ASKED;
-      if (isSelf) self = i;
-      else this.askOne(i);
-    }
-    // Last, because it may answer at once.
-    if (self >= 0) this.askOne(self);
-  }
-
-  protected askOne(replica: number): void {
-    const { context, key, id } = this;
-    const peer = this.owners[replica]!;
-    this.state[replica] = peer.isLive ? ASKED : ANSWERED;
-    if (!peer.isLive) return;
-    const { brought } = this.promises;
-    const ballot = this.ballot;
-    const base = brought.time === 0 ? undefined : this.base;
-    if (!peer.isSelf)
-      return writeReplicaPromise(
-        peer.outbox,
-        id,
-        this.messagePrefix(),
-        key.bytes,
-        key.length,
-        brought,
-        ballot,
-        base,
-      );
-    const { replica: own, localClient } = context;
-    own.promise(key, ballot.time, ballot.node, brought.time, brought.node, base, localClient, id);
-  }
-
-  protected afterAsking(): void {
-    const open = this.#count(ASKED) + this.#count(LATER);
-    if (this.promises.decide(open) === COMPUTE) this.#expireBase();
-    switch (this.promises.decide(open)) {
-      case COMPUTE:
-        return this.onPromised();
-      case BRING:
-        return this.ask(this.promises.base);
-      case GIVE_WAY:
-        return this.onRefused();
-    }
-  }
-
-  /** What has expired is a tombstone from now on, which has to be settled like any version. */
+  /** An expired base is replaced by its tombstone, which must be committed like any other version. */
   #expireBase(): void {
-    const { time, node } = this.promises.base;
-    if (time === 0 || !isExpired(this.base.bytes, this.base.start, this.context.clock.wallMs())) return;
-    this.#keepBase(new RecordRef().setWhole(expiredForm(time, node, this.key.hashLo)));
-    this.promises.expire({ time, node: (node | EXPIRED_BIT) >>> 0 });
+    const { time, node } = this.quorum.base;
+    if (time === 0 || !isExpired(this.base.bytes, this.base.start, this.#context.clock.wallMs())) return;
+    this.#keepBase(new RecordRef().setWhole(expiredForm(time, node, this.#request.key.hashLo)));
+    this.quorum.expire({ time, node: (node | EXPIRED_BIT) >>> 0 });
   }
 
-  /** What was promised is not wanted: nothing was proposed with this ballot. */
-  protected release(): void {
-    const { key, context } = this;
-    for (let i = 0; i < this.state.length; i++) {
-      const peer = this.owners[i]!;
-      if (!peer.isLive || this.state[i] === IDLE) continue;
-      const { time, node } = this.ballot;
-      if (peer.isSelf) context.replica.releasePromise(key, time, node);
-      else writePromiseRelease(peer.outbox, this.messagePrefix(), key.bytes, key.length, this.ballot);
+  /** @param brought the version of the base if the replicas must store it first. */
+  #askAll(brought: Version): void {
+    const { owners } = this.#request;
+    this.#context.renew(this.#request);
+    this.quorum.askAnew(owners.length, brought);
+    resetArray(this.#states, owners.length, IDLE);
+    let self = -1;
+    for (let i = 0; i < owners.length; i++) {
+      const { isLive, isSelf } = owners[i]!;
+      if (isLive && isSelf) self = i;
+      else if (isLive) this.#ask(i);
     }
+    // Last, because it may answer synchronously.
+    if (self >= 0) this.#ask(self);
   }
 
-  /** The same, when the key has other replicas: those that still are can be told. */
-  protected releaseMoved(): void {
-    this.epoch = this.context.placement.since(this.slot);
-    this.release();
-  }
-
-  protected hasPromised(replica: number): boolean {
-    return this.state[replica] === PROMISED;
-  }
-
-  /** Replicas that have not answered the question for a promise. */
-  protected get isWaitedFor(): boolean {
-    return this.#count(ASKED) + this.#count(LATER) > 0;
-  }
-
-  /** How many replicas may promise something to a later ballot. */
-  protected get willing(): number {
-    return this.owners.filter(({ isLive }, i) => isLive && this.state[i] !== REFUSED).length;
-  }
-
-  #count(state: number): number {
-    let count = 0;
-    for (let i = 0; i < this.state.length; i++) if (this.state[i] === state) count++;
-    return count;
+  #ask(replica: number): void {
+    this.#legacy?.beforePrepare(replica);
+    const request = this.#request;
+    const { key, id } = request;
+    const peer = request.owners[replica]!;
+    this.#states[replica] = peer.isLive ? PENDING : DECLINED;
+    if (!peer.isLive) return;
+    const { brought } = this.quorum;
+    const ballot = this.#ballot;
+    const base = brought.time === 0 ? undefined : this.base;
+    if (peer.isSelf) {
+      const { replica: local, localClient } = this.#context;
+      local.acceptor.promise(
+        key,
+        ballot.time,
+        ballot.node,
+        brought.time,
+        brought.node,
+        base,
+        localClient,
+        id,
+      );
+    } else {
+      const prefix = request.messagePrefix();
+      writeReplicaPromise(peer.outbox, id, prefix, key.bytes, key.length, brought, ballot, base);
+    }
   }
 }

@@ -8,7 +8,7 @@ import { majority, quorumOf } from '../../membership/cluster-config.js';
 import { expiredForm, isExpired, isTombstone, recordNode, recordTime } from '../../version/record.js';
 import type { RecordRef } from '../../version/record-ref.js';
 import { compareVersions, EXPIRED_BIT } from '../../version/version.js';
-import { FLAG_WITHOUT_VOTE } from '../../wire/message-type.js';
+import { FLAG_VERSION_ONLY, FLAG_WITHOUT_VOTE } from '../../wire/message-type.js';
 import { writeReplicaApply, writeReplicaRead } from '../../wire/replica-messages.js';
 import type { KeyRef } from '../key-ref.js';
 import { holders, type ReplicaPeer, type Responder } from '../peer.js';
@@ -306,7 +306,8 @@ export class ReadRequest extends Request {
     this.#sentNode[replica] = haveNode;
     const { key, id } = this;
     if (peer.isSelf) {
-      this.context.replica.read(key, haveTime, haveNode, versionOnly, this.context.localClient, id);
+      const flags = versionOnly ? FLAG_VERSION_ONLY : 0;
+      this.context.replica.read(key, haveTime, haveNode, flags, this.context.localClient, id);
       return;
     }
     this.#sentAtMs[replica] = this.context.clock.monotonicMs();

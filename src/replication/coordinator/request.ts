@@ -13,12 +13,8 @@ import type { HybridClock } from '../../version/hybrid-clock.js';
 import { checkRecord } from '../../version/record.js';
 import type { RecordRef } from '../../version/record-ref.js';
 import type { ReplicaPrefix } from '../../wire/replica-messages.js';
-import type { AtomicBatch } from '../atomic/batch.js';
-import type { ContendedKeys } from '../atomic/contended-keys.js';
-import type { FastPath } from '../atomic/fast-path.js';
 import type { Hints } from '../hints/hints.js';
 import { KeyRef } from '../key-ref.js';
-import type { LegacyCheck } from '../legacy-hooks.js';
 import { FROM_NODE } from '../origin.js';
 import type { Placement, ReplicaPeer, Responder } from '../peer.js';
 import type { Replica } from '../replica/replica.js';
@@ -52,9 +48,6 @@ export interface RequestCounters {
   damagedRecords: number;
 }
 
-/** Makes the check of a batch's legacy ids, or returns undefined if it has none. @param onReply called when the check has news. */
-export type LegacyCheckFactory = (batch: AtomicBatch, onReply: () => void) => LegacyCheck | undefined;
-
 /** What every request of one coordinator shares. */
 export interface RequestContext {
   readonly clock: Clock;
@@ -66,9 +59,6 @@ export interface RequestContext {
   readonly localClient: ReplicaClient;
   /** The node field of the versions that this node issues. */
   versionNode: number;
-  readonly chains: FastPath;
-  readonly contended: ContendedKeys;
-  readonly legacyCheck: LegacyCheckFactory | undefined;
   readonly counters: RequestCounters;
   readonly meter: RequestMeter;
   /** Reused for every message that is sent. */
@@ -88,6 +78,9 @@ const NO_OWNERS: readonly ReplicaPeer[] = [];
 
 const ASK_AGAIN_MS_MAX = 200;
 
+export const CLOCK_AHEAD =
+  'the clock of this node has run ahead of its durable bound; try again, or ask another node';
+
 export abstract class Request implements InFlight {
   protected readonly context: RequestContext;
   /** Where it is in the request table, and its present reply id. Set by the table. */
@@ -95,7 +88,7 @@ export abstract class Request implements InFlight {
   id = 0;
   /** Its key, owned. */
   readonly key = new KeyRef();
-  protected owners: readonly ReplicaPeer[] = NO_OWNERS;
+  owners: readonly ReplicaPeer[] = NO_OWNERS;
   /** The epoch since which the key's slot has these owners. */
   protected epoch = 0;
   protected slot = 0 as Slot;
@@ -208,13 +201,13 @@ export abstract class Request implements InFlight {
    * Whether a replica has refused only for a moment: one of the two sides has yet to hear of a configuration, or the replica is new
    * and will have its vote soon. It is asked again.
    */
-  protected isPassing(code: ErrorCode): boolean {
+  isPassing(code: ErrorCode): boolean {
     if (code === 'EPOCH_MISMATCH') return true;
     return code === 'SYNCING' && this.isSettling;
   }
 
   /** Whether some replica of the key is new, and may not have its vote yet. */
-  protected get isSettling(): boolean {
+  get isSettling(): boolean {
     return this.context.placement.former(this.slot) !== undefined;
   }
 
@@ -232,24 +225,15 @@ export abstract class Request implements InFlight {
     return live;
   }
 
-  /**
-   * Keeps hints for the replicas that are down, if this node is a live one.
-   * @returns their places, when another replica has to keep the hints.
-   */
-  protected keepHints(): number {
-    let [missed, isReplica] = [0, false];
-    for (let i = 0; i < this.owners.length; i++) {
-      const { isLive, isSelf } = this.owners[i]!;
-      if (!isLive) missed |= 1 << i;
-      else if (isSelf) isReplica = true;
-    }
-    if (!isReplica) return missed;
-    this.context.hints.keep(this.key, this.owners, missed);
-    return 0;
+  /** Whether a replica has recently answered UNSURE, and so may be unable to say what became of a write. */
+  protected hasUnsureReplica(): boolean {
+    for (let i = 0; i < this.owners.length; i++)
+      if (this.owners[i]!.unsureUntilMs > this.startMs) return true;
+    return false;
   }
 
   /** The prefix of a message of this request, filled in. */
-  protected messagePrefix(): ReplicaPrefix {
+  messagePrefix(): ReplicaPrefix {
     const { prefix, hybridClock } = this.context;
     prefix.clock = hybridClock.current();
     prefix.epoch = this.epoch;

@@ -123,6 +123,6 @@ export class SlotPurge {
     const { hasher, replica } = this.#options;
     hasher.hash(key);
     this.#key.set(key, 0, key.length, hasher.hi, hasher.lo);
-    return replica.dropDead(this.#key, recordTime(record), recordNode(record)) > 0;
+    return replica.maintenance.dropDead(this.#key, recordTime(record), recordNode(record)) > 0;
   }
 }

@@ -117,7 +117,7 @@ export class CorruptRecovery implements Responder {
     const fetched = this.#take(token);
     if (id === undefined || fetched === undefined) return;
     this.#found.delete(id);
-    this.#replica!.restore(
+    this.#replica!.maintenance.restore(
       fetched.key,
       length === 0 ? undefined : copyBytes(bytes.subarray(start, start + length)),
       fetched.from === 'all',

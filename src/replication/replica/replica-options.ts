@@ -1,4 +1,4 @@
-/** What a replica is made of. */
+/** The components that the parts of a replica share. */
 
 import type { Clock } from '../../ports/clock.js';
 import type { GroupCommitter } from '../../storage/group-committer.js';

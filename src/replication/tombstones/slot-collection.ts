@@ -155,7 +155,7 @@ export class SlotCollection {
     for (const [i, { key, time, node }] of tombstones.entries()) {
       hasher.hash(key);
       ref.set(key, 0, key.length, hasher.hi, hasher.lo);
-      if (replica.dropTombstone(ref, time, node) > 0) dropped++;
+      if (replica.maintenance.dropTombstone(ref, time, node) > 0) dropped++;
       if (i % CHUNK === CHUNK - 1) await this.#options.committer.synced();
     }
     return dropped;

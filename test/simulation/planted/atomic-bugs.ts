@@ -195,7 +195,7 @@ const followedTwice: PlantedBug = {
   name: 'a version is used again when nobody knows what became of it',
   run: playing(appendThatOnlyOneHas),
   seedsMax: 8,
-  plant: () => patch(FastPath.prototype, { leave: () => undefined }),
+  plant: () => patch(FastPath.prototype, { consume: () => undefined }),
 };
 
 const firstTryBelieved: PlantedBug = {

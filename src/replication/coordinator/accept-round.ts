@@ -1,0 +1,247 @@
+/**
+ * The accept round of plain writes and atomic proposals: sends one record to the replicas of a key, counts their replies into a
+ * {@link WriteQuorum}, and sends again to replicas that are blocked or refused temporarily. The request that owns the round acts on
+ * the decision.
+ *
+ * A round is reused with its pooled request, and allocates nothing while all replicas accept.
+ */
+import { assert, unreachable } from '../../base/errors.js';
+import { writeReplicaApply } from '../../wire/replica-messages.js';
+import type { ReplicaPeer } from '../peer.js';
+import type { Reply } from '../reply.js';
+import type { Objections } from './objections.js';
+import { OwnRecord } from './own-record.js';
+import { BLOCKED, DECLINED, DEFERRED, GRANTED, IDLE, PENDING } from './replica-states.js';
+import { type Request, type RequestContext, resetArray } from './request.js';
+import { WriteQuorum } from './write-quorum.js';
+
+/** How long the previous replicas have to answer after the key's replica set changes. */
+const CROSSING_MS_MAX = 50;
+
+/** What a reply did to the round. Only a counted reply can change the decision. */
+export type ReplyEffect = 'ignored' | 'deferred' | 'counted';
+
+export class AcceptRound {
+  readonly quorum = new WriteQuorum();
+  /** The request builds and seals it before {@link start}. */
+  readonly record = new OwnRecord();
+  /** A replica that accepted the record had a value before. */
+  existed = false;
+  readonly #request: Request;
+  readonly #context: RequestContext;
+  readonly #objections: Objections;
+  readonly #states: number[] = [];
+  #isOpen = false;
+  #isTwoPhase = false;
+  /** When the previous replicas' time to answer ends (monotonic); 0 unless the round is crossing a move. */
+  #crossingEndsAtMs = 0;
+  /** A bit for each replica that was sent the record and failed. Slow replicas are not included. */
+  #failed = 0;
+
+  constructor(request: Request, context: RequestContext, objections: Objections) {
+    this.#request = request;
+    this.#context = context;
+    this.#objections = objections;
+  }
+
+  /** Sends the record to every live replica. The local replica may answer during the call. */
+  start(needed: number, isTwoPhase: boolean): void {
+    this.existed = false;
+    this.#isTwoPhase = isTwoPhase;
+    this.#open(needed, false);
+    this.#sendAll();
+  }
+
+  /** Continues with the same version on a new replica set. Acceptances by nodes that are still replicas keep counting. */
+  resume(needed: number, acceptedBy: readonly ReplicaPeer[]): void {
+    this.#open(needed, true);
+    for (const peer of acceptedBy) {
+      const replica = this.#request.placeOf(peer);
+      if (replica < 0) continue;
+      this.#states[replica] = GRANTED;
+      this.quorum.accepted++;
+    }
+    this.#sendAll();
+  }
+
+  /** Nothing more is sent: a replica must not receive a version that was declared dead. The counts stay readable. */
+  close(): void {
+    this.#isOpen = false;
+    this.#crossingEndsAtMs = 0;
+  }
+
+  /** Counts each replica once, because the network may duplicate a reply. */
+  onReply(replica: number, reply: Reply): ReplyEffect {
+    if (this.#states[replica] !== PENDING) return 'ignored';
+    if (this.#isTemporary(reply) && !this.isCrossing) {
+      this.#states[replica] = DEFERRED;
+      return 'deferred';
+    }
+    const { quorum } = this;
+    this.#stopWaiting(replica);
+    switch (reply.kind) {
+      case 'applied':
+        this.#states[replica] = GRANTED;
+        quorum.accepted++;
+        if (reply.existed) this.existed = true;
+        break;
+      case 'stale':
+        if (this.#isTwoPhase && reply.isPassed) quorum.passed++;
+        else quorum.stale++;
+        this.#objections.raise(reply);
+        break;
+      case 'barred':
+        this.#states[replica] = BLOCKED;
+        quorum.barred++;
+        this.#objections.raise(reply);
+        break;
+      case 'unsure':
+        if (this.#isTwoPhase && reply.isPassed) quorum.lost++;
+        else quorum.unsure++;
+        break;
+      case 'refused':
+        if (this.#request.isPassing(reply.code)) break;
+        this.#failed |= 1 << replica;
+        this.#objections.refuse(reply.code, reply.message);
+        break;
+      case 'lost':
+      case 'same':
+      case 'version':
+      case 'record':
+        this.#failed |= 1 << replica;
+        quorum.lost++;
+        break;
+      default:
+        return unreachable(reply.kind);
+    }
+    return 'counted';
+  }
+
+  /** Whether {@link resend} has anything to do. */
+  get hasReplicasToRetry(): boolean {
+    return this.#states.includes(DEFERRED) || this.#states.includes(BLOCKED);
+  }
+
+  /**
+   * Sends the record again to blocked and deferred replicas. The local replica's answer may close the round during the call.
+   * @returns whether one of them is down, which can change the decision.
+   */
+  resend(): boolean {
+    let hasFailure = false;
+    for (let i = 0; i < this.#states.length && this.#isOpen; i++) {
+      if (this.#states[i] === BLOCKED) {
+        this.quorum.barred--;
+        this.quorum.outstanding++;
+      } else if (this.#states[i] !== DEFERRED) continue;
+      this.#states[i] = PENDING;
+      if (this.#request.owners[i]!.isLive) this.#sendTo(i, 0);
+      else {
+        this.#stopWaiting(i);
+        this.#failed |= 1 << i;
+        hasFailure = true;
+      }
+    }
+    return hasFailure;
+  }
+
+  /** Whether the key's replica set has changed since the record was sent. */
+  get isCrossing(): boolean {
+    return this.#crossingEndsAtMs !== 0;
+  }
+
+  /** The replica set has changed. Replies in flight usually reveal the outcome, so they get a moment to arrive. */
+  startCrossing(): void {
+    this.#crossingEndsAtMs = this.#context.clock.monotonicMs() + CROSSING_MS_MAX;
+    for (let i = 0; i < this.#states.length; i++) if (this.#states[i] === DEFERRED) this.#stopWaiting(i);
+  }
+
+  isCrossingOver(nowMs: number): boolean {
+    return nowMs >= this.#crossingEndsAtMs;
+  }
+
+  /** Stops counting on replicas that are blocked now. */
+  dropBlocked(): void {
+    for (let i = 0; i < this.#states.length; i++) {
+      if (this.#states[i] !== BLOCKED) continue;
+      this.#states[i] = DECLINED;
+      this.quorum.barred--;
+    }
+  }
+
+  acceptedBy(): ReplicaPeer[] {
+    return this.#request.owners.filter((_, i) => this.#states[i] === GRANTED);
+  }
+
+  /** Keeps hints for replicas that failed during the round. If this node is no replica, anti-entropy repairs them instead. */
+  keepLateHints(): void {
+    if (this.#failed !== 0) this.#keepHints(this.#failed);
+    this.#failed = 0;
+  }
+
+  #open(needed: number, hasCrossed: boolean): void {
+    const replicas = this.#request.owners.length;
+    this.#isOpen = true;
+    this.#failed = 0;
+    this.quorum.reset(replicas, needed, 0, this.#isTwoPhase, hasCrossed);
+    resetArray(this.#states, replicas, IDLE);
+  }
+
+  /** After a move, a new replica answers UNSURE until it can vote, which will be soon. */
+  #isTemporary({ kind, code }: Reply): boolean {
+    if (kind === 'refused') return this.#request.isPassing(code);
+    return kind === 'unsure' && this.quorum.needsVotes && this.#request.isSettling;
+  }
+
+  #stopWaiting(replica: number): void {
+    assert(this.quorum.outstanding > 0, 'a replica that was sent the record is counted as outstanding');
+    this.#states[replica] = DECLINED;
+    this.quorum.outstanding--;
+  }
+
+  #sendAll(): void {
+    const { owners } = this.#request;
+    let down = 0;
+    for (let i = 0; i < owners.length; i++) if (!owners[i]!.isLive) down |= 1 << i;
+    // This node keeps the hints if it is a replica; otherwise the first live replica does.
+    let hintFor = down === 0 || this.#keepHints(down) ? 0 : down;
+    let self = -1;
+    for (let i = 0; i < owners.length; i++) {
+      const peer = owners[i]!;
+      if (!peer.isLive || this.#states[i] === GRANTED) continue;
+      this.#states[i] = PENDING;
+      this.quorum.outstanding++;
+      if (peer.isSelf) self = i;
+      else {
+        this.#sendTo(i, hintFor);
+        hintFor = 0;
+      }
+    }
+    // Last, because it may answer synchronously.
+    if (self >= 0) this.#sendTo(self, 0);
+  }
+
+  /** @param hintFor a bit for each replica that the receiver keeps a hint for. */
+  #sendTo(replica: number, hintFor: number): void {
+    const request = this.#request;
+    const { key, id } = request;
+    const peer = request.owners[replica]!;
+    if (peer.isSelf) this.#context.replica.apply(key, this.record, false, this.#context.localClient, id);
+    else {
+      const prefix = request.messagePrefix();
+      peer.replyTimes.onSent(id);
+      writeReplicaApply(peer.outbox, id, prefix, key.bytes, key.length, this.record, false, hintFor);
+    }
+  }
+
+  /** @returns false if this node is not a live replica of the key, and so cannot keep hints. */
+  #keepHints(replicas: number): boolean {
+    const { key, owners } = this.#request;
+    if (!owners.some(isLiveSelf)) return false;
+    this.#context.hints.keep(key, owners, replicas);
+    return true;
+  }
+}
+
+function isLiveSelf({ isSelf, isLive }: ReplicaPeer): boolean {
+  return isSelf && isLive;
+}

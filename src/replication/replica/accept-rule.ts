@@ -1,0 +1,87 @@
+/**
+ * The accept rule: what a replica does with a record that it is sent (DESIGN.md, "Reading and writing").
+ *
+ * A replica stores a record only if it is newer than the one held and no promise keeps it out. Otherwise the answer matters most:
+ * STALE and BARRED assert that this replica never accepted the version, and let the coordinator write the value again under a new
+ * one. A replica that cannot be certain answers UNSURE, or the write could take effect twice.
+ */
+
+/** The rule reads only the facts that it needs, so they can be computed lazily. */
+export interface AcceptFacts {
+  /** Positive if the record is newer than the one held, zero if it is the same version. A missing or corrupt record is the oldest. */
+  readonly order: number;
+  /** A read, a hint or anti-entropy sent the record, not the coordinator that wrote it. */
+  readonly isRepair: boolean;
+  /** A repair by anti-entropy. No quorum counts the answer. */
+  readonly isExchange: boolean;
+  /** The replica has not lost data of this key, and is not still acquiring it. */
+  readonly canVote: boolean;
+  /** The replica is still copying the slot from its previous owners. */
+  readonly isSlotIncoming: boolean;
+  /** The stored record is corrupt, and may have been as new as this one. */
+  readonly mayBeBelowCorrupt: boolean;
+  /** The version is at or below the slot's proposed tombstone GC watermark. */
+  readonly isBelowWatermark: boolean;
+  /** The record has a value, and a tombstone that deleted it may have been collected. */
+  readonly mayResurrect: boolean;
+  /** A promise to a higher ballot keeps the version out. */
+  readonly isBlocked: boolean;
+  /** The key has an outstanding promise from before this replica could vote on its slot. */
+  readonly hasInheritedPromise: boolean;
+  /** The key had a promise within the lifetime of a request, or may have had. */
+  readonly wasPromisedRecently: boolean;
+  /** The version is the last ballot that was promised for the key. */
+  readonly isLastPromised: boolean;
+  /** A proposer used the version as its base, although this replica could not store it. */
+  readonly wasUsedAsBase: boolean;
+  /** The replica remembers accepting the version, or its expired form, from a repair. */
+  readonly wasAccepted: boolean;
+  /** The replica may have forgotten versions that it accepted, for example in a restart. */
+  readonly mayHaveForgotten: boolean;
+}
+
+/** `passed` means that an atomic operation may have overtaken the write without seeing it. */
+export type AcceptVerdict =
+  | 'store'
+  /** It was accepted earlier. */
+  | 'accepted'
+  /** The held record replaced this proposal with no other promise in between, so it counts as accepted. */
+  | 'accepted-as-promised'
+  | 'stale'
+  | 'stale-passed'
+  | 'unsure'
+  | 'unsure-passed'
+  | 'blocked'
+  /** Blocked, but an atomic operation may have been computed from it. */
+  | 'blocked-unsure'
+  /** It was delayed for so long that the replica cannot know whether a repair delivered it earlier. */
+  | 'too-old'
+  | 'collected'
+  | 'corrupt';
+
+export function decideAccept(facts: AcceptFacts): AcceptVerdict {
+  if (facts.mayBeBelowCorrupt) return 'corrupt';
+  const { order, isRepair } = facts;
+  if (order === 0) return isRepair || facts.canVote ? 'accepted' : 'unsure';
+  if (order < 0) return isRepair ? 'stale' : decideSuperseded(facts);
+  if (facts.isBelowWatermark) {
+    if (!isRepair) return 'too-old';
+    if (facts.mayResurrect) return 'collected';
+  }
+  // A recovering replica copies records below its promises. It votes again only once it knows their outcome (`recovery-quorum.ts`).
+  if (!facts.isBlocked || (facts.isExchange && !facts.canVote)) return 'store';
+  if (isRepair) return 'blocked';
+  const mayBeBase = facts.isSlotIncoming || facts.hasInheritedPromise || facts.wasUsedAsBase;
+  return mayBeBase ? 'blocked-unsure' : 'blocked';
+}
+
+/** The replica holds something newer than the version that its coordinator sends. */
+function decideSuperseded(facts: AcceptFacts): AcceptVerdict {
+  const isPassed = facts.isSlotIncoming || facts.wasPromisedRecently;
+  const unsure = isPassed ? 'unsure-passed' : 'unsure';
+  if (facts.wasUsedAsBase || !facts.canVote) return unsure;
+  if (isPassed && facts.isLastPromised) return 'accepted-as-promised';
+  if (facts.wasAccepted) return 'accepted';
+  if (facts.mayHaveForgotten) return unsure;
+  return isPassed ? 'stale-passed' : 'stale';
+}

@@ -1,0 +1,126 @@
+/** The replica's side of the prepare round. Proposals arrive through `Replica.apply`, like any other write. */
+import { slotOf } from '../../ring/slot.js';
+import { CORRUPT } from '../../storage/record-store.js';
+import { isTombstone, recordNode, recordTime } from '../../version/record.js';
+import type { RecordBytes, RecordRef } from '../../version/record-ref.js';
+import type { Version } from '../../version/version.js';
+import type { KeyRef } from '../key-ref.js';
+import type { LocalRecords } from './local-records.js';
+import type { ReplicaClient } from './replica-client.js';
+import type { ReplicaOptions } from './replica-options.js';
+import type { Replier } from './replier.js';
+import { lacksVote } from './voteless-slots.js';
+
+/** Whether a replica has ever accepted a version. The values are sent in CALL_FATE replies. */
+export type Fate = 'taken' | 'never' | 'unsure';
+
+export class Acceptor {
+  readonly #parts: ReplicaOptions;
+  readonly #records: LocalRecords;
+  readonly #replier: Replier;
+
+  constructor(parts: ReplicaOptions, records: LocalRecords, replier: Replier) {
+    this.#parts = parts;
+    this.#records = records;
+    this.#replier = replier;
+  }
+
+  /**
+   * Promises to accept nothing below a ballot, and answers with the held record like a read. Answers `stale` if the ballot is too
+   * low, and `barred` if another proposer has a recent outstanding promise.
+   * @param base a record to store first, if it is newer than the one held.
+   */
+  promise(
+    key: KeyRef,
+    ballotTime: number,
+    ballotNode: number,
+    haveTime: number,
+    haveNode: number,
+    base: RecordRef | undefined,
+    client: ReplicaClient,
+    id: number,
+  ): void {
+    const { committer, unsynced, incoming, promises, floors } = this.#parts;
+    const records = this.#records;
+    const replier = this.#replier;
+    const { hashHi, hashLo } = key;
+    if (committer.isFailed) return replier.refuse(client, id, 'failed');
+    // An inherited promise does not prevent this: only an atomic operation can resolve it.
+    if (lacksVote(hashHi, unsynced, incoming)) return replier.refuse(client, id, 'nonVoting');
+    const state = records.find(key);
+    if (state === CORRUPT) return replier.refuseCorrupt(key, client, id);
+    const higher = promises.barOf(hashHi, hashLo, ballotTime, ballotNode);
+    if (higher !== undefined)
+      return client.onReply(id, replier.reply.named('stale', higher.time, higher.node));
+    const rival = promises.inTheWayOf(hashHi, hashLo, ballotTime, ballotNode);
+    if (rival !== undefined) return client.onReply(id, replier.reply.named('barred', rival.time, rival.node));
+    const watermark = floors.promised(slotOf(hashHi));
+    if (ballotTime <= watermark) return client.onReply(id, replier.reply.named('stale', watermark, 0));
+    if (records.compareToHeld(ballotTime, ballotNode) <= 0)
+      return replier.whenDurable(state, client, id, replier.stale());
+    if (base !== undefined && !this.#storeBase(key, ballotTime, ballotNode, base))
+      return replier.refuse(client, id, 'collected');
+    const seq = promises.make(key, ballotTime, ballotNode);
+    if (seq === 0) return replier.refuse(client, id, 'promisesFull');
+    // The record commits in the same batch as the promise, or earlier.
+    records.findWhole(key);
+    replier.afterCommit.add(
+      seq,
+      client,
+      id,
+      replier.held(haveTime, haveNode, false).withWatermark(watermark),
+    );
+  }
+
+  /**
+   * A base below another proposer's outstanding promise is not stored, because that proposal may already be accepted elsewhere on
+   * the assumption that nothing comes in between. The replica only remembers that it was used as a base.
+   * @returns false if storing it could resurrect a deleted key.
+   */
+  #storeBase(key: KeyRef, ballotTime: number, ballotNode: number, base: RecordRef): boolean {
+    const { promises, floors, writtenBack } = this.#parts;
+    const records = this.#records;
+    const { hashHi, hashLo } = key;
+    const time = recordTime(base.bytes, base.start);
+    const node = recordNode(base.bytes, base.start);
+    if (records.compareToHeld(time, node) <= 0) return true;
+    const createsKey = records.heldTime === 0 && !isTombstone(base.bytes, base.start);
+    if (createsKey && time <= floors.collected(slotOf(hashHi))) return false;
+    const isBlocked = promises.isBelowOpen(key, ballotTime, ballotNode, time, node);
+    if (isBlocked || records.put(key, base) === 0) writtenBack.countOn(hashHi, hashLo, time, node);
+    else {
+      writtenBack.remember(hashHi, hashLo, time, node);
+      promises.onTaken(hashHi, hashLo, time, node);
+    }
+    return true;
+  }
+
+  /** Nothing was proposed under this ballot, and nothing will be. */
+  release(key: KeyRef, ballotTime: number, ballotNode: number): void {
+    this.#parts.promises.release(key, ballotTime, ballotNode);
+    this.#parts.legacyTable.release({ time: ballotTime, node: ballotNode });
+  }
+
+  /** The held record, if it has this version and can be the base of the fast path. Valid until the next lookup; it may still be queued. */
+  heldAt(key: KeyRef, { time, node }: Version): RecordBytes | undefined {
+    const { committer, floors, store } = this.#parts;
+    const records = this.#records;
+    if (committer.isFailed || !records.canVote(key) || records.findWhole(key) === CORRUPT) return undefined;
+    return records.compareToHeld(time, node) === 0 && time > floors.promised(slotOf(key.hashHi))
+      ? store
+      : undefined;
+  }
+
+  /** The acceptance status of a version that is below a later promise. */
+  fateOf(key: KeyRef, time: number, node: number): Fate {
+    const { committer, writtenBack, promises } = this.#parts;
+    const records = this.#records;
+    if (committer.isFailed || !records.canVote(key) || records.find(key) === CORRUPT) return 'unsure';
+    if (records.compareToHeld(time, node) === 0 || records.wasAccepted(key, time, node)) return 'taken';
+    const isUnsure =
+      writtenBack.isUnsure ||
+      writtenBack.isCountedOn(key.hashHi, key.hashLo, time, node) ||
+      promises.isNewHere(slotOf(key.hashHi));
+    return isUnsure ? 'unsure' : 'never';
+  }
+}

@@ -1,0 +1,97 @@
+/** The facts about a record that the replica was sent, each looked up when the accept rule reads it. One instance is reused. */
+import { slotOf } from '../../ring/slot.js';
+import { CORRUPT, type FindState, MISSING } from '../../storage/record-store.js';
+import { isTombstone, recordNode, recordTime } from '../../version/record.js';
+import type { RecordRef } from '../../version/record-ref.js';
+import { compareVersions } from '../../version/version.js';
+import { KeyRef } from '../key-ref.js';
+import type { AcceptFacts } from './accept-rule.js';
+import type { LocalRecords } from './local-records.js';
+import type { ReplicaOptions } from './replica-options.js';
+
+export class IncomingRecord implements AcceptFacts {
+  time = 0;
+  node = 0;
+  order = 0;
+  isRepair = false;
+  isExchange = false;
+  /** The result of looking up the stored record. */
+  state: FindState = MISSING;
+  #key = new KeyRef();
+  #slot = 0;
+  #isTombstone = false;
+  readonly #parts: ReplicaOptions;
+  readonly #records: LocalRecords;
+
+  constructor(parts: ReplicaOptions, records: LocalRecords) {
+    this.#parts = parts;
+    this.#records = records;
+  }
+
+  /** Looks up the stored record. The facts are valid until the replica is called again. */
+  load(key: KeyRef, { bytes, start }: RecordRef, isRepair: boolean, isExchange: boolean): this {
+    const records = this.#records;
+    this.state = records.find(key);
+    this.time = recordTime(bytes, start);
+    this.node = recordNode(bytes, start);
+    this.order = compareVersions(this.time, this.node, records.heldTime, records.heldNode);
+    this.isRepair = isRepair;
+    this.isExchange = isExchange;
+    this.#key = key;
+    this.#slot = slotOf(key.hashHi);
+    this.#isTombstone = isTombstone(bytes, start);
+    return this;
+  }
+
+  get canVote(): boolean {
+    return this.#records.canVote(this.#key);
+  }
+
+  get isSlotIncoming(): boolean {
+    return this.#parts.incoming.has(this.#slot);
+  }
+
+  get mayBeBelowCorrupt(): boolean {
+    return this.state === CORRUPT && this.time <= this.#records.damaged.boundOf(this.#key);
+  }
+
+  get isBelowWatermark(): boolean {
+    return this.time <= this.#parts.floors.promised(this.#slot);
+  }
+
+  get mayResurrect(): boolean {
+    return (
+      this.state === MISSING && !this.#isTombstone && this.time <= this.#parts.floors.collected(this.#slot)
+    );
+  }
+
+  get isBlocked(): boolean {
+    const { promises } = this.#parts;
+    const { hashHi, hashLo } = this.#key;
+    return promises.size > 0 && promises.barOf(hashHi, hashLo, this.time, this.node) !== undefined;
+  }
+
+  get hasInheritedPromise(): boolean {
+    return this.#parts.promises.isSilentOn(this.#key.hashHi, this.#key.hashLo);
+  }
+
+  get wasPromisedRecently(): boolean {
+    return this.#parts.promises.wasMadeLately(this.#key.hashHi, this.#key.hashLo);
+  }
+
+  get isLastPromised(): boolean {
+    return this.#parts.promises.isLast(this.#key.hashHi, this.#key.hashLo, this.time, this.node);
+  }
+
+  get wasUsedAsBase(): boolean {
+    return this.#parts.writtenBack.isCountedOn(this.#key.hashHi, this.#key.hashLo, this.time, this.node);
+  }
+
+  get wasAccepted(): boolean {
+    return this.#records.wasAccepted(this.#key, this.time, this.node);
+  }
+
+  get mayHaveForgotten(): boolean {
+    return this.#parts.writtenBack.isUnsure;
+  }
+}

@@ -1,0 +1,101 @@
+/**
+ * The records of this replica, as its parts see them. A lookup leaves the record in the store and its version here, both valid until
+ * the next lookup. Storing a record keeps the Merkle trees and the accepted bound up to date.
+ */
+import { slotOf } from '../../ring/slot.js';
+import { COMMITTED, CORRUPT, type FindState, MISSING, type RecordStore } from '../../storage/record-store.js';
+import { hasExpiry, isExpired, isTombstone, recordNode, recordTime } from '../../version/record.js';
+import { RecordRef } from '../../version/record-ref.js';
+import { compareVersions, EXPIRED_BIT } from '../../version/version.js';
+import type { KeyRef } from '../key-ref.js';
+import { DamagedKeys } from './damaged-keys.js';
+import type { ReplicaOptions } from './replica-options.js';
+import { lacksVote } from './voteless-slots.js';
+
+export class LocalRecords {
+  readonly damaged: DamagedKeys;
+  /** The version that the last lookup found; 0 if the record is missing or corrupt. */
+  heldTime = 0;
+  heldNode = 0;
+  readonly #parts: ReplicaOptions;
+  readonly #store: RecordStore;
+
+  constructor(parts: ReplicaOptions) {
+    this.damaged = new DamagedKeys(parts.accepted);
+    this.#parts = parts;
+    this.#store = parts.store;
+  }
+
+  /** Finds the version and flags. The value may be left out. */
+  find(key: KeyRef): FindState {
+    return this.noteFound(this.#store.findVersion(key.hashHi, key.hashLo, key.bytes, key.start, key.length));
+  }
+
+  findWhole(key: KeyRef): FindState {
+    return this.noteFound(this.#store.find(key.hashHi, key.hashLo, key.bytes, key.start, key.length));
+  }
+
+  /** Notes the version that a lookup in the store has just found. */
+  noteFound(state: FindState): FindState {
+    const { bytes, start } = this.#store;
+    const isHeld = state !== MISSING && state !== CORRUPT;
+    this.heldTime = isHeld ? recordTime(bytes, start) : 0;
+    this.heldNode = isHeld ? recordNode(bytes, start) : 0;
+    return state;
+  }
+
+  /** Positive if this version is newer than the one just found, zero if it is the same. */
+  compareToHeld(time: number, node: number): number {
+    return compareVersions(time, node, this.heldTime, this.heldNode);
+  }
+
+  /** Whether the record just found is neither a tombstone nor expired. */
+  hasValue(): boolean {
+    const { bytes, start } = this.#store;
+    if (isTombstone(bytes, start)) return false;
+    return !hasExpiry(bytes, start) || !isExpired(bytes, start, this.#parts.clock.wallMs());
+  }
+
+  /** Whether a repair delivered this version, or the expired form that a reader made of it. Call it after a lookup of the key. */
+  wasAccepted({ hashHi, hashLo }: KeyRef, time: number, node: number): boolean {
+    const expiredNode = (node | EXPIRED_BIT) >>> 0;
+    if (this.heldTime === time && this.heldNode === expiredNode) return true;
+    const { writtenBack } = this.#parts;
+    return writtenBack.has(hashHi, hashLo, time, node) || writtenBack.has(hashHi, hashLo, time, expiredNode);
+  }
+
+  /** Whether this replica's record of the key counts towards a quorum. */
+  canVote({ hashHi, hashLo }: KeyRef): boolean {
+    const { unsynced, incoming, promises } = this.#parts;
+    return !lacksVote(hashHi, unsynced, incoming) && !promises.isSilentOn(hashHi, hashLo);
+  }
+
+  /**
+   * Queues a record that replaces the one just found.
+   * @returns the batch that it commits in; 0 if the storage has failed.
+   */
+  put(key: KeyRef, record: RecordRef): number {
+    const { bytes, start } = record;
+    const { accepted, trees } = this.#parts;
+    const store = this.#store;
+    accepted.raise(recordTime(bytes, start));
+    if (this.damaged.size > 0) this.damaged.delete(key);
+    // The tree comes first, because the put overwrites what the lookup found.
+    trees.replace(key.hashHi, key.hashLo, store.bytes, this.heldTime === 0 ? -1 : store.start, bytes, start);
+    const seq = store.put(key.hashHi, key.hashLo, key.bytes, key.start, key.length, record);
+    if (seq === 0) trees.forget(slotOf(key.hashHi));
+    return seq;
+  }
+
+  /** The record on disk fails its checksum. Rewrites it from the cache if possible, and otherwise starts recovery from the peers. */
+  onCorruptFound(key: KeyRef): void {
+    this.#parts.trees.forget(slotOf(key.hashHi));
+    const state = this.findWhole(key);
+    if (state === CORRUPT) this.#parts.onCorrupt(key, this.damaged.boundOf(key));
+    else if (state === COMMITTED) {
+      const store = this.#store;
+      const cached = new RecordRef().setWhole(store.bytes.slice(store.start, store.start + store.length));
+      store.put(key.hashHi, key.hashLo, key.bytes, key.start, key.length, cached);
+    }
+  }
+}

@@ -1,0 +1,58 @@
+/** Changes to a replica's records that bypass the accept rule: restoring corrupt records, and removing dead ones. */
+import { slotOf } from '../../ring/slot.js';
+import { COMMITTED, CORRUPT } from '../../storage/record-store.js';
+import { isTombstone, recordVersion } from '../../version/record.js';
+import { RecordRef } from '../../version/record-ref.js';
+import { NO_VERSION } from '../../version/version.js';
+import type { KeyRef } from '../key-ref.js';
+import type { LocalRecords } from './local-records.js';
+import type { ReplicaOptions } from './replica-options.js';
+
+export class Maintenance {
+  readonly #parts: ReplicaOptions;
+  readonly #records: LocalRecords;
+
+  constructor(parts: ReplicaOptions, records: LocalRecords) {
+    this.#parts = parts;
+    this.#records = records;
+  }
+
+  /**
+   * Replaces a corrupt record with the one that the other replicas have committed.
+   * @param record undefined if they hold nothing.
+   * @param isFromAll it is the newest record of all other replicas, read after every operation that this replica had promised has
+   *   ended. Those promises can have no other outcome.
+   */
+  restore(key: KeyRef, record: Uint8Array | undefined, isFromAll = false): void {
+    const { committer, promises, trees, store, writtenBack, onAbandoned } = this.#parts;
+    if (committer.isFailed || this.#records.find(key) !== CORRUPT) return;
+    const { time, node } = record === undefined ? NO_VERSION : recordVersion(record, 0);
+    // Resolve the promise first. When the damage is found again, the other replicas hold a record above it.
+    if (!isFromAll && promises.isBelowOpen(key, 0, 0, time, node)) return onAbandoned(key);
+    // The corrupt record's contribution to the tree is unknown, so the tree cannot be updated in place.
+    trees.forget(slotOf(key.hashHi));
+    if (record === undefined) store.remove(key.hashHi, key.hashLo, key.bytes, key.start, key.length);
+    else if (this.#records.put(key, new RecordRef().setWhole(record)) !== 0)
+      writtenBack.remember(key.hashHi, key.hashLo, time, node);
+  }
+
+  /**
+   * Removes a tombstone if it still has this version and is below the agreed GC watermark.
+   * @returns the batch that the removal commits in; 0 if nothing was removed.
+   */
+  dropTombstone(key: KeyRef, time: number, node: number): number {
+    const { floors, store } = this.#parts;
+    if (time > floors.collected(slotOf(key.hashHi)) || this.#records.find(key) !== COMMITTED) return 0;
+    return isTombstone(store.bytes, store.start) ? this.dropDead(key, time, node) : 0;
+  }
+
+  /** Removes a record if it still has this version. The caller knows that it was deleted, or belongs to other replicas. */
+  dropDead(key: KeyRef, time: number, node: number): number {
+    if (this.#records.find(key) !== COMMITTED || this.#records.compareToHeld(time, node) !== 0) return 0;
+    const { store, trees } = this.#parts;
+    trees.replace(key.hashHi, key.hashLo, store.bytes, store.start, store.bytes, -1);
+    const seq = store.remove(key.hashHi, key.hashLo, key.bytes, key.start, key.length);
+    if (seq === 0) trees.forget(slotOf(key.hashHi));
+    return seq;
+  }
+}

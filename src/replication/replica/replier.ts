@@ -1,0 +1,69 @@
+/** Builds and sends a replica's replies. A reply that rests on a queued record waits for its commit, so that a crash cannot falsify it. */
+import type { ErrorCode } from '../../base/errors.js';
+import { type FindState, QUEUED, type RecordStore } from '../../storage/record-store.js';
+import type { KeyRef } from '../key-ref.js';
+import { Reply } from '../reply.js';
+import { AnswersAfterCommit } from './answers-after-commit.js';
+import type { LocalRecords } from './local-records.js';
+import type { ReplicaClient } from './replica-client.js';
+import type { ReplicaOptions } from './replica-options.js';
+
+const REFUSALS = {
+  failed: [
+    'STORAGE_FAILED',
+    'the storage of this replica has failed; it takes no part until it is open again',
+  ],
+  corrupt: ['STORAGE_FAILED', 'the stored record of this replica fails its checksum'],
+  collected: ['STORAGE_FAILED', 'this replica has collected the tombstones of versions as old as this one'],
+  nonVoting: [
+    'SYNCING',
+    'this replica is new to the slot of this key, or lost its data, and has not synced it yet',
+  ],
+  promisesFull: ['BUSY', 'this replica has more atomic operations under way than it can remember'],
+} as const satisfies Record<string, readonly [ErrorCode, string]>;
+
+export class Replier {
+  /** Reused for every reply. */
+  readonly reply = new Reply();
+  readonly afterCommit: AnswersAfterCommit;
+  readonly #store: RecordStore;
+  readonly #records: LocalRecords;
+
+  constructor({ committer, store }: ReplicaOptions, records: LocalRecords) {
+    this.afterCommit = new AnswersAfterCommit(committer);
+    this.#store = store;
+    this.#records = records;
+  }
+
+  /** Replies once the record just found is in the log. Newer records queued meanwhile do not delay the reply. */
+  whenDurable(state: FindState, client: ReplicaClient, id: number, reply: Reply): void {
+    if (state === QUEUED) this.afterCommit.add(this.#store.seq, client, id, reply);
+    else client.onReply(id, reply);
+  }
+
+  /** The record just found, or only its version if the requester has the same or a newer one, or wants no more. */
+  held(haveTime: number, haveNode: number, versionOnly: boolean): Reply {
+    const records = this.#records;
+    const order = records.compareToHeld(haveTime, haveNode);
+    if (order === 0) return this.reply.plain('same');
+    if (order > 0 || versionOnly) return this.reply.named('version', records.heldTime, records.heldNode);
+    const { bytes, view, start, length } = this.#store;
+    return this.reply.found(bytes, view, start, length);
+  }
+
+  /** STALE, with the version just found. */
+  stale(): Reply {
+    return this.reply.named('stale', this.#records.heldTime, this.#records.heldNode);
+  }
+
+  refuse(client: ReplicaClient, id: number, reason: keyof typeof REFUSALS): void {
+    const [code, message] = REFUSALS[reason];
+    client.onReply(id, this.reply.refused(code, message));
+  }
+
+  /** Also starts the recovery of the record. */
+  refuseCorrupt(key: KeyRef, client: ReplicaClient, id: number): void {
+    this.#records.onCorruptFound(key);
+    this.refuse(client, id, 'corrupt');
+  }
+}
