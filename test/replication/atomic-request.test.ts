@@ -115,3 +115,51 @@ t.test('who waits for a key is answered in his own time, though the one before h
   rig.clock.advance(300);
   t.strictSame(answers, ['second: QUORUM_TIMEOUT true']);
 });
+
+/** Three proposals are blocked everywhere, so the next failure starts the backoff. */
+function afterThreeDeadProposals(): CoordinatorRig {
+  const rig = changing();
+  for (let attempt = 0; attempt < 3; attempt++) {
+    answer(rig, REPLICA_PROMISE, () => reply.plain('same'));
+    answer(rig, REPLICA_APPLY, () => reply.named('barred', 1, 7));
+  }
+  return rig;
+}
+
+function proposalsSentBySweep(rig: CoordinatorRig): number {
+  const { resends } = rig.coordinator.counters;
+  rig.clock.advance(10);
+  if (rig.coordinator.counters.resends !== resends + 1) throw new Error('the sweep did not end the attempt');
+  return rig.sent().filter(({ type }) => type === REPLICA_APPLY).length;
+}
+
+t.test(
+  'a dead proposal is not sent when the local replica ends the accept round during a sweep',
+  async (t) => {
+    const rig = afterThreeDeadProposals();
+    const { coordinator, peers } = rig;
+    answer(rig, REPLICA_PROMISE, () => reply.plain('same'));
+    const { id } = rig.sent().at(-1)!;
+    coordinator.onReply(peers[0]!, id, reply.refused('EPOCH_MISMATCH', 'ask again'));
+    for (const peer of peers.slice(1)) coordinator.onReply(peer, id, reply.named('barred', 1, 7));
+    peers[0]!.isLive = false;
+    peers[1]!.isSelf = true;
+    rig.replica.apply = () => coordinator.onReply(peers[1]!, id, reply.named('barred', 1, 7));
+    t.equal(proposalsSentBySweep(rig), 0);
+  },
+);
+
+t.test(
+  'a dead proposal is not sent when the local replica ends the prepare round during a sweep',
+  async (t) => {
+    const rig = afterThreeDeadProposals();
+    const { coordinator, peers } = rig;
+    const { id } = rig.sent().at(-1)!;
+    coordinator.onReply(peers[1]!, id, reply.named('stale', 1, 7));
+    for (const peer of peers) coordinator.onReply(peer, id, reply.refused('EPOCH_MISMATCH', 'ask again'));
+    peers[0]!.isSelf = true;
+    const promise = () => coordinator.onReply(peers[0]!, id, reply.named('stale', 1, 7));
+    Object.assign(rig.replica, { acceptor: { promise, release() {} } });
+    t.equal(proposalsSentBySweep(rig), 0);
+  },
+);
