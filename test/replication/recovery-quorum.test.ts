@@ -37,13 +37,13 @@ t.test('sure words, or all of them', async (t) => {
     [['sure', 'sure', 'weak', 'lost'], 5, 'sure'],
   ];
   for (const [words, replicas, expected] of cases) {
-    const situation = { replicas, loss: 'everything', isSomebodyLeft: false } as const;
+    const situation = { replicas, loss: 'everything', hasUnheardPeer: false } as const;
     t.equal(decide(words, situation), expected, `${words.join(' ') || 'nobody'} of ${replicas}`);
   }
 });
 
 t.test('where somebody has promised something to an atomic operation, all are heard', async (t) => {
-  const situation = { replicas: 5, others: ['n0', 'n1', 'n2', 'n3'], isSomebodyLeft: true } as const;
+  const situation = { replicas: 5, others: ['n0', 'n1', 'n2', 'n3'], hasUnheardPeer: true } as const;
   const quorum = new RecoveryQuorum();
   quorum.hear('n0', 'sure');
   quorum.hear('n1', 'sure', true);
@@ -62,17 +62,17 @@ t.test('one whose promise was open is heard again, and counts like any other whe
   t.equal(quorum.hear('n0', 'sure', true), false, 'it is still open');
   for (const name of ['n1', 'n2']) t.equal(quorum.hear(name, 'sure'), true);
   t.equal(quorum.isToHear('n1'), false);
-  t.equal(quorum.decide({ ...situation, isSomebodyLeft: true }), 'wait');
+  t.equal(quorum.decide({ ...situation, hasUnheardPeer: true }), 'wait');
   t.equal(quorum.hear('n0', 'sure'), true);
   t.equal(quorum.isToHear('n0'), false);
-  t.equal(quorum.decide({ ...situation, isSomebodyLeft: true }), 'sure');
+  t.equal(quorum.decide({ ...situation, hasUnheardPeer: true }), 'sure');
 });
 
 t.test('after a blackout a majority that lacks only the end of the log may go on', async (t) => {
   const cases: [
     words: RecoveryReport[],
     loss: Loss,
-    isSomebodyLeft: boolean,
+    hasUnheardPeer: boolean,
     replicas: number,
     RecoveryDecision,
   ][] = [
@@ -85,8 +85,8 @@ t.test('after a blackout a majority that lacks only the end of the log may go on
     [['weak', 'sure'], 'end', false, 5, 'weak'],
     [['weak', 'lost'], 'end', false, 5, 'wait'],
   ];
-  for (const [words, loss, isSomebodyLeft, replicas, expected] of cases) {
-    const what = `${words.join(' ')} of ${replicas}, lost ${loss}${isSomebodyLeft ? ', another is there' : ''}`;
-    t.equal(decide(words, { replicas, loss, isSomebodyLeft }), expected, what);
+  for (const [words, loss, hasUnheardPeer, replicas, expected] of cases) {
+    const what = `${words.join(' ')} of ${replicas}, lost ${loss}${hasUnheardPeer ? ', another is there' : ''}`;
+    t.equal(decide(words, { replicas, loss, hasUnheardPeer }), expected, what);
   }
 });

@@ -1,23 +1,23 @@
 /**
- * Keys that other nodes were changing by atomic operations, too, when this one wanted to, again and again. For a while it leaves them to the
- * first live replica, where all operations on a key wait in one queue and take place together. One that is only met now and then costs less here.
+ * Keys on which this node's proposer repeatedly meets other proposers. For a while their operations are forwarded to the first live
+ * replica, which batches them in one queue. Occasional contention is cheaper to handle locally.
  */
 import { RecencyMap } from '../../base/recency-map.js';
 import type { Clock } from '../../ports/clock.js';
 import { type KeyRef, keyNumber } from '../key-ref.js';
 
 const CONTENDED_MS = 10_000;
-/** Nodes are in each other's way when so many operations in a row meet another one, each within so long of the last. */
+/** A key is contended after this many conflicts in a row, each within `AGAIN_MS` of the last. */
 const MEETINGS = 3;
 const AGAIN_MS = 200;
-/** More are not remembered: they are changed from everywhere, as all others. */
+/** Further keys are not tracked, and so not forwarded. */
 const KEYS_MAX = 10_000;
 
 interface Meetings {
   /** The last one. */
   readonly atMs: number;
   readonly count: number;
-  /** Until when the key is left to others. */
+  /** Until when the key's operations are forwarded. */
   readonly untilMs: number;
 }
 
@@ -34,7 +34,7 @@ export class ContendedKeys {
     return this.#met.size;
   }
 
-  /** Another node was in the way of an operation. */
+  /** An operation met another node's proposer. */
   note(key: KeyRef): void {
     const now = this.#clock.monotonicMs();
     for (const [id, { atMs }] of this.#met) {

@@ -1,18 +1,16 @@
 /**
- * The decision of an atomic operation, as a value: what it is to be computed from.
- *
- * A majority of the replicas must have promised to take nothing below its ballot. What is newest among them is the base. Where they
- * differ, they are brought it first: a majority must know of it, so that whoever wrote it is never told that it has not taken place.
+ * Decides a prepare round. A majority must promise the ballot, and the newest record among them is the base. If they differ, the base
+ * is written back first: a majority must know of it, so that its writer never concludes that it did not take effect.
  */
 import { compareVersions, NO_VERSION, type Version } from '../../version/version.js';
 
-/** More answers are needed, or those under way have to come first. */
+/** More replies are needed. */
 export const WAIT = 0;
-/** Everybody who has to knows the base. */
+/** A majority has promised and knows the base. */
 export const COMPUTE = 1;
-/** The newest record must be brought to the others. */
+/** The base must be written back first. */
 export const BRING = 2;
-/** Others are at it: their promises are in the way. */
+/** A majority cannot promise this ballot any more. */
 export const GIVE_WAY = 3;
 export type PromiseDecision = typeof WAIT | typeof COMPUTE | typeof BRING | typeof GIVE_WAY;
 
@@ -22,7 +20,7 @@ export class PromiseQuorum {
   readonly #held: (Version | undefined)[] = [];
   /** The newest version. */
   base: Version = NO_VERSION;
-  /** What the replicas were asked to take, and to compare with. */
+  /** The version that the replicas were asked to store and to compare with. */
   brought: Version = NO_VERSION;
   /** The highest tombstone GC watermark among the replicas that have promised. */
   watermark = 0;
@@ -34,7 +32,7 @@ export class PromiseQuorum {
     this.askAnew(replicas, NO_VERSION);
   }
 
-  /** The replicas are asked again. @param brought what they are to take first; version 0: nothing. */
+  /** The replicas are asked again. @param brought the version that they must store first; time 0 for none. */
   askAnew(replicas: number, brought: Version): void {
     this.#held.length = 0;
     for (let i = 0; i < replicas; i++) this.#held.push(undefined);
@@ -54,7 +52,7 @@ export class PromiseQuorum {
     this.watermark = Math.max(this.watermark, watermark);
   }
 
-  /** The base has expired: it is its tombstone that everything is computed from now. */
+  /** The base has expired, and its tombstone replaces it. */
   expire(tombstone: Version): void {
     this.base = tombstone;
   }
@@ -66,7 +64,7 @@ export class PromiseQuorum {
     return this.isSettled || isSame(this.brought, this.base) ? COMPUTE : BRING;
   }
 
-  /** Whether a majority holds the base: only then it may be answered without writing anything. */
+  /** Whether a majority holds the base: only then can a batch be answered without a write. */
   get isSettled(): boolean {
     const holders = this.#held.filter((version) => version !== undefined && isSame(version, this.base));
     return holders.length >= this.#needed;

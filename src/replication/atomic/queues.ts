@@ -1,6 +1,6 @@
 /**
- * Atomic operations that wait for those before them on the same key: all that have come meanwhile take place together. So a key
- * that everybody counts on costs rounds for each batch, not for each operation.
+ * Queues atomic operations per key. Those that arrive while a batch is in flight form the next batch, so a hot key costs rounds per
+ * batch instead of per operation.
  */
 import { copyBytes } from '../../base/bytes.js';
 import type { Clock } from '../../ports/clock.js';
@@ -8,7 +8,7 @@ import { KeyRef } from '../key-ref.js';
 import { AtomicBatch, OVERDUE, type WaitingOperation } from './batch.js';
 import type { AtomicOperation } from './operation.js';
 
-/** Operations that take place together, at most. */
+/** Most operations in one batch. */
 const BATCH_MAX = 1000;
 
 interface Queue {
@@ -19,7 +19,7 @@ interface Queue {
 export class AtomicQueues {
   readonly #clock: Clock;
   readonly #start: (key: KeyRef, batch: AtomicBatch, budgetMs: number) => void;
-  /** Of keys that have a batch under way. */
+  /** One for each key with a batch in flight. */
   readonly #queues = new Map<string, Queue>();
   #waiting = 0;
   /** No operation that waits has an earlier deadline. */
@@ -58,7 +58,7 @@ export class AtomicQueues {
     this.#run(id, queue, [entry]);
   }
 
-  /** Answers those whose time is over before they have begun: what is before them may have much more. Called every so often. */
+  /** Times out queued operations at their own deadlines, which may be earlier than that of the batch in flight. */
   onSweep(nowMs: number): void {
     if (nowMs < this.#dueMs) return;
     this.#dueMs = Number.POSITIVE_INFINITY;

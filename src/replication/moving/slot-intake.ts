@@ -284,7 +284,7 @@ export class SlotIntake {
     const isFirst = !this.#comparedAnew.has(peer.name);
     const slots = isFirst ? all : all.slice(0, HEARD_TOGETHER);
     const said = await requestReports(peer, state.epoch, slots, { calls: true });
-    const { wordOn, hasUntoldPromises, promisesOn, deadUpTo: dead, reply } = said;
+    const { reportOn, hasUnlistedPromises, promisesOn, deadUpTo: dead, reply } = said;
     const callsSinceMs = replica.legacyTable.import(reply);
     const deadUpTo = new Map([...dead].filter(([slot]) => !this.#stays(slot)));
     this.#comparedAnew.add(peer.name);
@@ -298,7 +298,7 @@ export class SlotIntake {
         if (this.#placement!.since(slot) !== placement.since(slot) || !this.#gained.has(slot)) continue;
         const words = this.#words.get(slot) ?? new RecoveryQuorum();
         this.#words.set(slot, words);
-        if (words.hear(peer.name, wordOn(slot), hasUntoldPromises(slot) && !this.#stays(slot))) news++;
+        if (words.hear(peer.name, reportOn(slot), hasUnlistedPromises(slot) && !this.#stays(slot))) news++;
         const promised = promisesOn(slot);
         if (promised.length > 0) this.#promises.set(slot, [...(this.#promises.get(slot) ?? []), ...promised]);
         const sinceMs = this.#callsSinceMs.get(slot) ?? Number.NEGATIVE_INFINITY;
@@ -372,7 +372,7 @@ export class SlotIntake {
     if (words === undefined) return false;
     const others = this.#namesToHear(former);
     const replicas = former.length;
-    const decision = words.decide({ replicas, others, loss: 'everything', isSomebodyLeft: true });
+    const decision = words.decide({ replicas, others, loss: 'everything', hasUnheardPeer: true });
     if (decision !== 'sure') return false;
     const heard = others.filter((name) => words.hasHeard(name)).length;
     return heard >= majority(replicas) || this.#isOldFlip();
@@ -384,7 +384,7 @@ export class SlotIntake {
     const self = former.find(({ isSelf }) => isSelf)!;
     if (!this.#options.unsynced.has(slot)) words.hear(self.name, 'sure');
     const others = this.#namesToHear(former);
-    const situation = { replicas: former.length, others, loss: 'everything', isSomebodyLeft: true } as const;
+    const situation = { replicas: former.length, others, loss: 'everything', hasUnheardPeer: true } as const;
     return words.decide(situation) === 'sure';
   }
 

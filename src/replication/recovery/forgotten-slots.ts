@@ -214,12 +214,12 @@ export class ForgottenSlots {
     const others = this.#othersAmong(owners);
     // What they have settled this node never had to know.
     if (others.peers.length === owners.length) return 'sure';
-    const isSomebodyLeft = others.peers.some((peer) => peer.isLive && !words.hasHeard(peer.name));
+    const hasUnheardPeer = others.peers.some((peer) => peer.isLive && !words.hasHeard(peer.name));
     return words.decide({
       replicas: owners.length,
       others: others.names,
       loss: this.loss,
-      isSomebodyLeft,
+      hasUnheardPeer,
     });
   }
 

@@ -1,4 +1,4 @@
-/** BARRIER: what another replica's word is worth on some slots, asked before everything that it holds there is taken over. */
+/** BARRIER: asks a peer how complete its copy of some slots is, before its records are copied. */
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { arrayField, type Body, countsField } from '../../wire/body.js';
 import { BARRIER } from '../../wire/message-type.js';
@@ -11,8 +11,8 @@ import type { RecoveryReport } from './recovery-quorum.js';
 const TIMEOUT_MS = 5000;
 
 /**
- * Gets everything that a peer holds of these slots, and takes out what it has nothing for up to `deadUpTo`. Resolves with the
- * slots of which all is in this node's log.
+ * Copies a peer's records of these slots, and removes local records up to `deadUpTo` that the peer lacks. Resolves with the slots
+ * that are completely in the local log.
  */
 export type PullSlots = (
   peer: RemotePeer,
@@ -21,14 +21,14 @@ export type PullSlots = (
 ) => Promise<readonly Slot[]>;
 
 export interface RecoveryReports {
-  wordOn(slot: Slot): RecoveryReport;
-  /** Whether the peer has promised something there to an atomic operation that may be undecided. */
+  reportOn(slot: Slot): RecoveryReport;
+  /** Whether the peer has an outstanding promise in the slot. */
   hasPromises(slot: Slot): boolean;
-  /** Whether it has done so while the slot had other owners, and does not say for which keys. */
-  hasUntoldPromises(slot: Slot): boolean;
-  /** What it has promised while the slots had other owners, if that was asked for. */
+  /** Whether it has promises from before the slot moved, and did not list them. */
+  hasUnlistedPromises(slot: Slot): boolean;
+  /** Its promises from before the slot moved, if they were requested. */
   promisesOn(slot: Slot): readonly TransferredPromise[];
-  /** By slot, up to which time what the peer has nothing for was deleted. */
+  /** The peer's tombstone GC watermark by slot: an older record that the peer lacks was deleted. */
   readonly deadUpTo: ReadonlyMap<Slot, number>;
   /** The peer's tombstone GC watermark, which holds whatever its word is worth; 0: none. */
   watermarkOf(slot: Slot): number;
@@ -37,8 +37,8 @@ export interface RecoveryReports {
 }
 
 /**
- * @param epoch of this node's configuration. A peer that has not reached it refuses: it might still take what no longer counts.
- * @param more `calls: true`: what it knows of atomic operations that are under way, or that clients may send again, too.
+ * @param epoch of this node's configuration. A peer with an older one refuses, because it might still accept old-epoch writes.
+ * @param more `calls: true` also requests outstanding promises and legacy request ids.
  */
 export async function requestReports(
   peer: RemotePeer,
@@ -46,14 +46,14 @@ export async function requestReports(
   slots: readonly Slot[],
   more: { readonly calls?: true } = {},
 ): Promise<RecoveryReports> {
-  return wordsOf(await peer.call(BARRIER, { epoch, slots, ...more }, TIMEOUT_MS));
+  return parseReports(await peer.call(BARRIER, { epoch, slots, ...more }, TIMEOUT_MS));
 }
 
-/** What the answer to a BARRIER says; nothing is said of slots that the peer has lost. */
-function wordsOf(answer: Body): RecoveryReports {
+/** A BARRIER reply omits the slots that the peer has lost. */
+function parseReports(answer: Body): RecoveryReports {
   const slots = slotsField(answer, SLOT_COUNT) ?? [];
   const weak = new Set(arrayField(answer, 'weak') ?? []);
-  // A node of version 0.1.0 does not say it.
+  // A node of version 0.1.0 omits this field.
   const collected = countsField(answer, 'collected') ?? [];
   const reported = countsField(answer, 'watermarks') ?? collected;
   const watermarks = new Map(slots.map((slot, i) => [slot, reported[i] ?? 0]));
@@ -62,9 +62,9 @@ function wordsOf(answer: Body): RecoveryReports {
   const promises = decodePromises(answer);
   const promisingBefore = new Set(arrayField(answer, 'promisingBefore') ?? []);
   return {
-    wordOn: (slot) => (weak.has(slot) ? 'weak' : known.has(slot) ? 'sure' : 'lost'),
+    reportOn: (slot) => (weak.has(slot) ? 'weak' : known.has(slot) ? 'sure' : 'lost'),
     hasPromises: (slot) => promising.has(slot),
-    hasUntoldPromises: (slot) => promises === undefined && promisingBefore.has(slot),
+    hasUnlistedPromises: (slot) => promises === undefined && promisingBefore.has(slot),
     promisesOn: (slot) => promises?.get(slot) ?? [],
     deadUpTo: new Map(slots.map((slot, i) => [slot, weak.has(slot) ? 0 : (collected[i] ?? 0)])),
     watermarkOf: (slot) => watermarks.get(slot) ?? 0,

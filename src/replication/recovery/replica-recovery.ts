@@ -180,7 +180,7 @@ export class ReplicaRecovery {
   async #pullFrom(link: RemotePeer, slots: readonly Slot[]): Promise<number> {
     const losses = this.#losses;
     const { epoch } = this.#options.state;
-    const { wordOn, hasPromises, deadUpTo, watermarkOf } = await requestReports(link, epoch, slots);
+    const { reportOn, hasPromises, deadUpTo, watermarkOf } = await requestReports(link, epoch, slots);
     this.#forgotten.takeBack(slots);
     const ownPromises = this.#options.promises.openSlots();
     const completed = await this.#options.pull(link, slots, deadUpTo);
@@ -189,7 +189,7 @@ export class ReplicaRecovery {
     let news = 0;
     for (const slot of completed) {
       const isOpen = hasPromises(slot) || ownPromises.has(slot);
-      if (this.#forgotten.hear(slot, link.name, wordOn(slot), isOpen, deadUpTo.get(slot) ?? 0)) news++;
+      if (this.#forgotten.hear(slot, link.name, reportOn(slot), isOpen, deadUpTo.get(slot) ?? 0)) news++;
       this.#options.floors.inherit(slot, watermarkOf(slot));
     }
     await this.#conclude();

@@ -1,17 +1,16 @@
 /**
- * What this replica has promised to atomic operations: to take nothing for a key that is older than their *ballot*, the version
- * that they are about to write.
+ * The promises that this replica has made to proposers: to accept nothing for a key below a *ballot*, the version to be proposed.
  *
- * A promise ends with a record at or above its ballot, never with time: the operation may have reached another replica, and
- * something below it that is accepted here would be lost under it. So it is in the log before it is answered, and is there
- * after a restart. One that its operation gives up, having proposed nothing, ends at once.
+ * A promise ends with a record at or above its ballot, never by timeout: the proposal may have reached another replica, and would
+ * overwrite a lower version accepted here. So a promise is in the log before it is answered, and survives a restart. A proposer that
+ * has proposed nothing can release it.
  *
- * A promise that is over is remembered for as long as a request can live. Of a write that began before, the replica can
- * say then that an atomic operation may have passed it by; see {@link KeyPromises.wasMadeLately}.
+ * An ended promise is remembered for the lifetime of a request, so that the replica can tell an earlier write that an atomic
+ * operation may have passed it; see {@link KeyPromises.wasMadeLately}.
  *
- * Who takes a slot over takes over what its owners before have promised. It may hold something older that they would have kept out, and
- * that one who cannot be reached knows nothing of. So it is *silent* on such a key: only atomic operations count it, until one has
- * written the key anew.
+ * A slot's new owner inherits the promises of the previous owners. It may hold an older record that they would have kept out, and
+ * that an unreachable one knows nothing of. So it is *silent* on such a key: it votes only in prepare rounds until an atomic operation
+ * has rewritten the key.
  */
 
 import { readU64, viewOf, wholeOf, writeU64 } from '../../../base/bytes.js';

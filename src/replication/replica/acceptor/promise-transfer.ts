@@ -1,16 +1,16 @@
 /**
- * What an owner of slots tells those who take them over of its promises to atomic operations that are open since before. They keep them
- * as their own; see `key-promises.ts`.
+ * Transfers outstanding promises from a slot's previous owner to its new owners, in the BARRIER reply. The new owners keep them as their
+ * own; see `key-promises.ts`.
  */
 import { isSlot, type Slot } from '../../../ring/slot.js';
 import { arrayField, type Body } from '../../../wire/body.js';
 import type { KeyPromises, TransferredPromise } from './key-promises.js';
 
-/** More are not told, which would hold up the node: whoever takes the slots over waits until it has heard all their owners. */
+/** A longer list would stall the node, so none is sent. The new owner then waits for all previous owners. */
 const PROMISES_MAX = 10_000;
 const BYTES_MAX = 1024 * 1024;
 
-/** As a field of an answer. */
+/** The `promises` field of the reply. */
 export function encodePromises(promises: KeyPromises, slots: readonly Slot[]): Body {
   const open: unknown[] = [];
   let bytes = 0;
@@ -22,13 +22,13 @@ export function encodePromises(promises: KeyPromises, slots: readonly Slot[]): B
   return { promises: open };
 }
 
-/** What an answer says of them, by slot; undefined: not all, or it is of an earlier version, and says nothing. */
+/** The promises in a reply, by slot. Undefined if the list is malformed or missing (too long, or from an older release). */
 export function decodePromises(answer: Body): ReadonlyMap<Slot, readonly TransferredPromise[]> | undefined {
   const promises = arrayField(answer, 'promises');
   if (promises === undefined) return undefined;
   const bySlot = new Map<Slot, TransferredPromise[]>();
-  for (const told of promises) {
-    const promise = oldPromise(told);
+  for (const entry of promises) {
+    const promise = decodePromise(entry);
     if (promise === undefined) return undefined;
     const others = bySlot.get(promise.slot);
     if (others === undefined) bySlot.set(promise.slot, [promise]);
@@ -37,9 +37,9 @@ export function decodePromises(answer: Body): ReadonlyMap<Slot, readonly Transfe
   return bySlot;
 }
 
-function oldPromise(told: unknown): TransferredPromise | undefined {
-  if (!Array.isArray(told)) return undefined;
-  const [slot, key, time, node] = told as unknown[];
+function decodePromise(entry: unknown): TransferredPromise | undefined {
+  if (!Array.isArray(entry)) return undefined;
+  const [slot, key, time, node] = entry as unknown[];
   if (!isSlot(slot as number) || !(key instanceof Uint8Array)) return undefined;
   if (!Number.isSafeInteger(time) || !Number.isSafeInteger(node)) return undefined;
   return { slot: slot as Slot, key, ballot: { time: time as number, node: node as number } };
