@@ -48,6 +48,7 @@ t.test('imports that go down are fine', async (t) => {
     ['src/client/deep/pool.ts', '../../wire/body.js'],
     ['cli/kvcli.ts', '../src/client/index.js'],
     ['cli/node/run.ts', '../../src/server/main.js'],
+    ['cli/build/pack-client.ts', './paths.js'],
     ['bench/main.ts', '../src/os/system-clock.js'],
     ['test/wire/a.test.ts', '../../src/node/node.js'],
     ['src/os/disk.ts', 'node:fs'],
@@ -82,6 +83,8 @@ t.test('imports that go up, aside or outside are found', async (t) => {
     ['src/wire/x.ts', '../misc/bytes.js', /without a floor/],
     ['cli/kvcli.ts', '../bench/main.js', /cli\/ may not import bench/],
     ['cli/kvcli.ts', '../test/support/wire.js', /cli\/ may not import test/],
+    ['cli/build/x.ts', '../../test/support/wire.js', /cli\/ may not import test/],
+    ['cli/kvcli.ts', './build/paths.js', /not published/],
     ['bench/main.ts', '../test/support/wire.js', /bench\/ may not import test/],
     ['test/wire/a.test.ts', 'fast-check', /fresh seeds/],
     ['src/node/node.ts', 'node:fs', /input and output/],
@@ -287,6 +290,7 @@ t.test('dependencies', async (t) => {
     { path: 'cli/c.ts', message: /tap is not a runtime/ },
   ]);
   t.strictSame(check(one, two, file('bench/a.ts', 'tap')), [], 'the benchmark is not published');
+  t.strictSame(check(one, two, file('cli/build/a.ts', 'tap')), [], 'build scripts are not published');
   t.equal(check(one, two, file('bench/a.ts', 'tap'), file('bench/b.ts', 'tap')).length, 1);
   const typeOnly = { path: 'cli/c.ts', text: `import type { Command } from 'commander';` };
   t.equal(check(one, two, typeOnly).length, 1);

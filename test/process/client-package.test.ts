@@ -24,7 +24,7 @@ const BYTES_MAX = 2_000_000;
 t.test('the library as a package of its own', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'quoral-client-'));
   t.teardown(() => rmSync(folder, { recursive: true, force: true }));
-  const name = execFileSync(process.execPath, [join(DIST, 'test/pack-client.js')], {
+  const name = execFileSync(process.execPath, [join(DIST, 'cli/build/pack-client.js')], {
     encoding: 'utf8',
   }).trim();
   const home = join(folder, 'node_modules', 'quoral-client');

@@ -49,6 +49,12 @@ const PROGRAMS: Readonly<Record<string, readonly string[]>> = {
 /** Node's own modules that do nothing but compute. All others are input and output. */
 const PURE_NODE_MODULES = new Set(['node:buffer', 'node:path', 'node:util', 'node:zlib']);
 
+/** Build scripts are not published, so no program may import them. */
+const BUILD_SCRIPTS = 'cli/build/';
+
+/** Unpublished code outside `test/`, which may import development dependencies. */
+const UNPUBLISHED = ['bench/', BUILD_SCRIPTS];
+
 const SEEDED_FAST_CHECK = 'test/support/fast-check.ts';
 
 const LINES_MAX = 500;
@@ -143,9 +149,10 @@ export function checkDependencies(
   const findings: Finding[] = [];
   for (const { path, text } of files) {
     const packages = importsOf(readSource(path, text)).filter(({ specifier }) => isPackage(specifier));
+    const isPublished = !UNPUBLISHED.some((folder) => path.startsWith(folder));
     for (const { specifier, line } of packages) {
       const name = packageOf(specifier);
-      const isDeclared = runtime.has(name) || (path.startsWith('bench/') && name in manifest.devDependencies);
+      const isDeclared = runtime.has(name) || (!isPublished && name in manifest.devDependencies);
       if (!isDeclared) findings.push({ path, line, message: `${name} is not a runtime dependency` });
       const uses = users.get(name) ?? [];
       if (!uses.some((use) => use.path === path)) users.set(name, [...uses, { path, line, message: '' }]);
@@ -209,6 +216,8 @@ function importProblem(path: string, specifier: string): string | undefined {
     return `fast-check draws fresh seeds: import ${SEEDED_FAST_CHECK}`;
   if (isPackage(specifier)) return undefined;
   const target = posix.join(posix.dirname(path), specifier);
+  if (target.startsWith(BUILD_SCRIPTS) && !path.startsWith(BUILD_SCRIPTS))
+    return `${BUILD_SCRIPTS} is not published: only build scripts may import it`;
   const [fromTop, fromFolder] = placeOf(path);
   const [toTop, toFolder] = placeOf(target);
   if (fromTop !== 'src') {

@@ -1,15 +1,15 @@
 /**
- * `npm run pack:client`: the client library as a package of its own, `dist/quoral-client-VERSION.tgz`, for programs that need no
- * node. It holds what the library's entry imports, and depends on what that imports.
+ * `npm run pack:client`: packs the client library without the server, as `dist/quoral-client-VERSION.tgz`. The package contains the
+ * files that the library's entry point imports, directly or indirectly, and depends only on the packages that they import.
  */
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { DIST, ROOT } from './paths.js';
 
 const NAME = 'quoral-client';
 const ENTRY = 'src/client/index';
-/** Statements at the beginning of a line: those in comments are not. */
+/** Matches at the start of a line only, which excludes examples in comments. */
 const IMPORT = /^(?:import|export)\b(?:[^;']*\bfrom)?\s*'([^']+)'/gm;
 
 interface Manifest {
@@ -17,27 +17,25 @@ interface Manifest {
   readonly [field: string]: unknown;
 }
 
-/** What a set of files imports from outside of it, and the files. */
+/** The files and packages reachable from the entry points. */
 interface Closure {
   readonly files: Set<string>;
   readonly packages: Set<string>;
 }
 
-const dist = join(dirname(fileURLToPath(import.meta.url)), '..');
-const root = join(dist, '..');
-const folder = join(dist, NAME);
+const folder = join(DIST, NAME);
 
 const { files, packages } = closureOf([`${ENTRY}.js`, `${ENTRY}.d.ts`]);
 rmSync(folder, { recursive: true, force: true });
 for (const file of files) {
   mkdirSync(dirname(join(folder, file)), { recursive: true });
-  cpSync(join(dist, file), join(folder, file));
+  cpSync(join(DIST, file), join(folder, file));
 }
-const page = readFileSync(join(root, 'src/client/README.md'), 'utf8');
+const page = readFileSync(join(ROOT, 'src/client/README.md'), 'utf8');
 writeFileSync(join(folder, 'README.md'), page.replaceAll(`from 'quoral'`, `from '${NAME}'`));
-cpSync(join(root, 'LICENSE'), join(folder, 'LICENSE'));
+cpSync(join(ROOT, 'LICENSE'), join(folder, 'LICENSE'));
 writeFileSync(join(folder, 'package.json'), JSON.stringify(manifest(), null, 2));
-execFileSync('npm', ['pack', '--silent', '--pack-destination', dist], { cwd: folder, stdio: 'inherit' });
+execFileSync('npm', ['pack', '--silent', '--pack-destination', DIST], { cwd: folder, stdio: 'inherit' });
 rmSync(folder, { recursive: true });
 
 function closureOf(entries: readonly string[]): Closure {
@@ -46,7 +44,7 @@ function closureOf(entries: readonly string[]): Closure {
   for (let file = waiting.pop(); file !== undefined; file = waiting.pop()) {
     if (closure.files.has(file)) continue;
     closure.files.add(file);
-    for (const [, specifier = ''] of readFileSync(join(dist, file), 'utf8').matchAll(IMPORT)) {
+    for (const [, specifier = ''] of readFileSync(join(DIST, file), 'utf8').matchAll(IMPORT)) {
       const target = join(dirname(file), specifier);
       if (specifier.startsWith('.'))
         waiting.push(file.endsWith('.d.ts') ? target.replace(/\.js$/, '.d.ts') : target);
@@ -57,7 +55,7 @@ function closureOf(entries: readonly string[]): Closure {
 }
 
 function manifest(): Record<string, unknown> {
-  const whole = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as Manifest;
+  const whole = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as Manifest;
   const { version, keywords, license, type, engines } = whole;
   const entry = { types: `./${ENTRY}.d.ts`, default: `./${ENTRY}.js` };
   return {

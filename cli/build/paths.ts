@@ -1,0 +1,6 @@
+/** Project directories, resolved from the compiled build scripts in `dist/cli/build/`. */
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+export const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
+export const DIST = join(ROOT, 'dist');
