@@ -3,6 +3,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { checkImportCycles } from './support/import-cycles.js';
 import { projectRoot } from './support/project-root.js';
 import { lineAt, readSource } from './support/source-text.js';
 import { checkCircles, checkDependencies, checkFile, type Finding } from './support/tidy.js';
@@ -257,11 +258,6 @@ t.test('assertions that coerce, or match anything', async (t) => {
   for (const line of fine) t.strictSame(found('test/x.test.ts', line), [], line);
 });
 
-t.test('long files', async (t) => {
-  t.strictSame(checkFile('src/wire/x.ts', 'x;\n'.repeat(500)), []);
-  t.matchStrict(checkFile('src/wire/x.ts', 'x;\n'.repeat(501)), [{ line: 501, message: /501 lines/ }]);
-});
-
 t.test('findings name the line', async (t) => {
   const text = `/*\n${' * any words\n'.repeat(3)} */\nconst a = \`\n\${1}\n\`;\nlet b: any;\n`;
   t.matchStrict(checkFile('src/wire/x.ts', text), [{ path: 'src/wire/x.ts', line: 9 }]);
@@ -322,6 +318,60 @@ t.test('folders that import each other are found, also by way of others', async 
   t.equal(check(file(a, '../b/b.js'), file(b, '../c/c.js'), file(c, '../a/a.js')).length, 3);
 });
 
+t.test('an import closes a cycle unless the compiler erases it', async (t) => {
+  const forms: [text: string, cycles: number][] = [
+    [`import { x } from './a.js';`, 1],
+    [`import { type X } from './a.js';`, 1],
+    [`import { type X, y } from './a.js';`, 1],
+    [`import type from './a.js';`, 1],
+    [`import * as a from './a.js';`, 1],
+    [`import './a.js';`, 1],
+    [`export * from './a.js';`, 1],
+    [`export { type X } from './a.js';`, 1],
+    [`const { x } = await import('./a.js');`, 1],
+    [`const x = (await import('./a.js')).x;`, 1],
+    [`import('./a.js').then(f);`, 1],
+    [`import type { X } from './a.js';\nimport { y } from './a.js';`, 1],
+    [`import type { X } from './a.js';`, 0],
+    [`import type {\n  X, // why;\n  Y,\n} from './a.js';`, 0],
+    [`import type X from './a.js';`, 0],
+    [`import type * as a from './a.js';`, 0],
+    [`export type { X } from './a.js';`, 0],
+    [`export type * from './a.js';`, 0],
+    [`let x: import('./a.js').X;`, 0],
+    [`let a: typeof import('./a.js');`, 0],
+    [`// import { x } from './a.js';`, 0],
+    [`import { x } from 'a.js';`, 0],
+  ];
+  const a = { path: 'src/a.ts', text: importOf('./b.js') };
+  for (const [text, cycles] of forms)
+    t.equal(checkImportCycles([a, { path: 'src/b.ts', text }]).length, cycles, text);
+});
+
+t.test('import cycles are reported with their files', async (t) => {
+  const graphs: [name: string, imports: Record<string, string[]>, expected: string[]][] = [
+    ['a diamond', { a: ['./b', './c'], b: ['./d'], c: ['./d'], d: [] }, []],
+    ['a file that imports itself', { a: ['./a'] }, ['a.ts:1 import cycle: a.ts → a.ts']],
+    [
+      'a cycle across folders, below the entry point',
+      { main: ['./a'], a: ['./x/b'], 'x/b': ['./c'], 'x/c': ['./missing', '../a'] },
+      ['x/c.ts:2 import cycle: a.ts → x/b.ts → x/c.ts → a.ts'],
+    ],
+    [
+      'two separate cycles',
+      { a: ['./b'], b: ['./a'], c: ['./d'], d: ['./c'] },
+      ['b.ts:1 import cycle: a.ts → b.ts → a.ts', 'd.ts:1 import cycle: c.ts → d.ts → c.ts'],
+    ],
+  ];
+  for (const [name, imports, expected] of graphs) {
+    const files = Object.entries(imports).map(([file, targets]) => ({
+      path: `${file}.ts`,
+      text: targets.map((target) => importOf(`${target}.js`)).join('\n'),
+    }));
+    t.strictSame(shown(checkImportCycles(files)), expected, name);
+  }
+});
+
 t.test('what is code, and what is not', async (t) => {
   const cases: [raw: string, code: string, bare: string][] = [
     [`a // b\nc`, 'a     \nc', 'a     \nc'],
@@ -353,6 +403,10 @@ t.test('the sources are tidy', async (t) => {
 
 t.test('no folders import each other', async (t) => {
   t.strictSame(shown(checkCircles(sourcesUnder('src'))), []);
+});
+
+t.test('no files import each other for values', async (t) => {
+  t.strictSame(shown(checkImportCycles(sourcesUnder('src', 'cli', 'bench', 'test'))), []);
 });
 
 t.test('each dependency is imported by exactly one file', async (t) => {

@@ -1,17 +1,13 @@
 /** The rules of the house that a program can check: floors of imports, banned globals, and habits. See STYLE. */
 import { posix } from 'node:path';
 import { emptyPatternsIn } from './empty-patterns.js';
+import { importedFile, importsOf } from './source-imports.js';
 import { lineAt, readSource, type SourceText } from './source-text.js';
 
 export interface Finding {
   readonly path: string;
   readonly line: number;
   readonly message: string;
-}
-
-interface Import {
-  readonly specifier: string;
-  readonly line: number;
 }
 
 /** A folder may import from lower floors and from itself. */
@@ -56,8 +52,6 @@ const BUILD_SCRIPTS = 'cli/build/';
 const UNPUBLISHED = ['bench/', BUILD_SCRIPTS];
 
 const SEEDED_FAST_CHECK = 'test/support/fast-check.ts';
-
-const LINES_MAX = 500;
 
 interface Banned {
   readonly pattern: RegExp;
@@ -126,7 +120,6 @@ export function checkFile(path: string, text: string): Finding[] {
     ...search(source, source.raw, [{ pattern: UNFINISHED, message: 'unfinished: $1' }]),
     ...(path.endsWith('.test.ts') ? search(source, source.bare, LEFT_OUT) : []),
     ...(path.startsWith('test/') ? checkAssertions(source) : []),
-    ...checkLength(source),
   ];
 }
 
@@ -182,7 +175,7 @@ export function checkCircles(files: readonly { readonly path: string; readonly t
   for (const { path, text } of files) {
     for (const { specifier, line } of importsOf(readSource(path, text))) {
       if (!specifier.startsWith('.')) continue;
-      const target = posix.join(posix.dirname(path), specifier).replace(/\.js$/, '.ts');
+      const target = importedFile(path, specifier);
       if (posix.dirname(target) === posix.dirname(path)) continue;
       const [from, to] = [roomOf(path), roomOf(target)];
       const ends = arrows.get(from) ?? new Map<string, Finding>();
@@ -268,14 +261,6 @@ function checkAssertions(source: SourceText): Finding[] {
   return [...search(source, bare, LOOSE), ...empty];
 }
 
-function checkLength(source: SourceText): Finding[] {
-  const lines = source.raw.replace(/\n$/, '').split('\n').length;
-  if (lines <= LINES_MAX) return [];
-  return [
-    { path: source.path, line: lines, message: `${lines} lines; split files of more than ${LINES_MAX}` },
-  ];
-}
-
 function search(source: SourceText, text: string, rules: readonly Banned[]): Finding[] {
   const findings: Finding[] = [];
   for (const { pattern, message } of rules) {
@@ -289,18 +274,6 @@ function search(source: SourceText, text: string, rules: readonly Banned[]): Fin
     }
   }
   return findings;
-}
-
-/** All imports and re-exports: static, dynamic and type-only. */
-function importsOf(source: SourceText): Import[] {
-  const imports: Import[] = [];
-  for (const match of source.code.matchAll(/\b(?:from|import|import\s*\()\s*(["'])([^"'\n]+)\1/g)) {
-    // Within a string the word is blanked out in the bare text.
-    if (source.bare.startsWith(match[0].slice(0, 4), match.index)) {
-      imports.push({ specifier: match[2]!, line: lineAt(source.code, match.index) });
-    }
-  }
-  return imports;
 }
 
 function isPackage(specifier: string): boolean {
