@@ -1,7 +1,8 @@
 /** `kvcli import FILE|-`: opens what is read and what is written, finds out what it is, and has it stored. */
 import { redisCliOptions } from '../hosts.js';
 import type { ExitCode, Session } from '../session.js';
-import { AtomicFile, fileError, hasContent, isSameFile, openSource, type Source } from '../transfer/files.js';
+import { fileError } from '../system-error.js';
+import { AtomicFile, hasContent, isSameFile, openSource, type Source } from '../transfer/files.js';
 import type { Item } from '../transfer/input/item.js';
 import { type Items, type ReadOptions, readItems } from '../transfer/input/read-items.js';
 import { UsageError } from '../usage-error.js';

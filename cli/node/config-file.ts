@@ -1,7 +1,7 @@
 /** Reads the JSON file of `kvd --config`. */
 import { readFile } from 'node:fs/promises';
 import { messageOf } from '../../src/base/errors.js';
-import { fileError } from '../transfer/files.js';
+import { fileError } from '../system-error.js';
 import { decodeText } from '../transfer/input/text.js';
 import { UsageError } from '../usage-error.js';
 

@@ -4,8 +4,8 @@
  */
 import { type KvError, messageOf } from '../../src/base/errors.js';
 import type { Clock, Timer } from '../../src/ports/clock.js';
-import { systemCode } from '../output/error-view.js';
 import { type Output, writeLine } from '../output/output.js';
+import { systemCode } from '../system-error.js';
 import type { NodeOptions, RunningNode, Serve } from './server.js';
 import { onStopSignals, type SignalSource } from './stop-signals.js';
 

@@ -4,6 +4,7 @@
  */
 import { type ErrorCode, KvError, messageOf } from '../../src/base/errors.js';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/base/limits.js';
+import { systemCode } from '../system-error.js';
 import { formatCount } from '../text/quantity.js';
 import { UsageError } from '../usage-error.js';
 import type { Output } from './output.js';
@@ -123,13 +124,4 @@ function connectMessage(error: KvError, hosts: readonly string[]): string {
 /** In words what a code of the operating system in `text` means; the text itself when it has none that is known. */
 export function reasonIn(text: string): string {
   return REASONS.get(/\bE[A-Z_]+\b/.exec(text)?.[0] ?? '') ?? text;
-}
-
-/** The operating system's code (`ECONNREFUSED`) of an error or of what caused it. */
-export function systemCode(error: unknown): string | undefined {
-  if (!(error instanceof Error)) return undefined;
-  const { code, cause } = error as Error & { code?: unknown };
-  if (typeof code === 'string' && /^E[A-Z_]+$/.test(code) && code !== 'EPOCH_MISMATCH') return code;
-  const inner = error instanceof AggregateError ? error.errors[0] : undefined;
-  return systemCode(cause) ?? systemCode(inner);
 }

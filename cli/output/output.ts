@@ -3,9 +3,8 @@
  * so that `kvcli export | gzip` and `kvcli get key > file` carry nothing but data.
  */
 import { ErrorOutput } from '../../src/os/error-output.js';
-import { fileError } from '../transfer/files.js';
+import { fileError, systemCode } from '../system-error.js';
 import { type Colour, colour, wantsColour } from './colour.js';
-import { systemCode } from './error-view.js';
 
 export interface Output {
   /** Whether standard output is a terminal: a person reads it. */

@@ -5,7 +5,7 @@
  */
 import { appendFile, readFile, writeFile } from 'node:fs/promises';
 import { messageOf } from '../../src/base/errors.js';
-import { systemCode } from '../output/error-view.js';
+import { systemCode } from '../system-error.js';
 
 export const HISTORY_LINES_MAX = 1000;
 const PRIVATE = 0o600;

@@ -4,9 +4,7 @@
  */
 import { createReadStream, type ReadStream } from 'node:fs';
 import { type FileHandle, open, realpath, rename, rm, stat } from 'node:fs/promises';
-import { messageOf } from '../../src/base/errors.js';
-import { systemCode } from '../output/error-view.js';
-import { UsageError } from '../usage-error.js';
+import { fileError } from '../system-error.js';
 
 export interface Source {
   readonly chunks: AsyncIterable<Uint8Array>;
@@ -14,14 +12,6 @@ export interface Source {
   readonly totalBytes: number | undefined;
   close(): void;
 }
-
-const REASONS = new Map([
-  ['ENOENT', 'there is no such file or directory'],
-  ['EACCES', 'permission denied'],
-  ['EISDIR', 'it is a directory'],
-  ['ENOSPC', 'the disk is full'],
-  ['EROFS', 'the file system is read-only'],
-]);
 
 /** @throws UsageError when the file cannot be opened. */
 export async function openSource(path: string): Promise<Source> {
@@ -111,10 +101,4 @@ export async function isSameFile(path: string, other: string): Promise<boolean> 
 export async function hasContent(path: string): Promise<boolean> {
   const facts = await stat(path).catch(() => undefined);
   return facts?.isFile() === true && facts.size > 0;
-}
-
-/** `cannot read data.ndjson: there is no such file or directory`. */
-export function fileError(action: 'read' | 'write', path: string, error: unknown): UsageError {
-  const reason = REASONS.get(systemCode(error) ?? '') ?? messageOf(error);
-  return new UsageError(`cannot ${action} ${path}: ${reason}`, { cause: error });
 }

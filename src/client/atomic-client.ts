@@ -35,7 +35,6 @@ import {
   type OperationOptions,
   type ReadOptions,
   type ReplaceOptions,
-  type Settings,
   signalOf,
   timeoutOr,
 } from './options.js';
@@ -43,6 +42,7 @@ import { Pauses } from './pauses.js';
 import type { NewExpiry, Updated } from './pending-update.js';
 import { type Entry, readEntry } from './replies.js';
 import type { Request } from './request.js';
+import type { Settings } from './settings.js';
 import { Updates } from './updates.js';
 
 /** What a key holds, and the version by which {@link AtomicClient.compareAndSet} recognises it; both null when it is absent. */

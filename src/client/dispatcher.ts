@@ -32,11 +32,11 @@ import {
 } from './failures.js';
 import type { NodeConnection, Welcome } from './node-connection.js';
 import type { NodePool } from './node-pool.js';
-import type { Settings } from './options.js';
 import type { Request } from './request.js';
 import { RequestTable } from './request-table.js';
 import { writeRequest } from './request-writer.js';
 import { mayRetry, putsRingInDoubt, retryDelayMs } from './retry.js';
+import type { Settings } from './settings.js';
 import { WaitQueue } from './wait-queue.js';
 
 /** A node that has sent nothing for this long while a request waits is suspect: what may be sent again goes elsewhere, writes avoid it. */

@@ -39,10 +39,8 @@ import {
   type ReadOptions,
   type RepairOptions,
   resolveAddresses,
-  resolveSettings,
   type ScanOptions,
   type SetOptions,
-  type Settings,
   signalOf,
   type WriteOptions,
 } from './options.js';
@@ -58,6 +56,7 @@ import {
 import type { ReplyReader, Request } from './request.js';
 import { RingWatch } from './ring-watch.js';
 import { readPage, type ScanEntry, type ScanPage, scanBody, scanPages } from './scan.js';
+import { resolveSettings, type Settings } from './settings.js';
 import {
   type OwnersView,
   type RepairView,

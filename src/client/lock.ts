@@ -10,17 +10,23 @@ import { definite, KvError } from '../base/errors.js';
 import type { Clock } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
 import type { Version } from '../version/version.js';
-import type { AtomicClient } from './atomic-client.js';
 import { keyBytes } from './operations.js';
 import { checkNames } from './option-names.js';
-import { expiryOf, type LockOptions, type OperationOptions, waitOr } from './options.js';
+import { expiryOf, type LockOptions, type OperationOptions, type ReplaceOptions, waitOr } from './options.js';
 import type { Pauses } from './pauses.js';
 import type { Entry } from './replies.js';
 import { retryDelayMs } from './retry.js';
 
 /** What locks need of a client. */
 export interface LockPorts {
-  readonly client: Pick<AtomicClient, 'setIfAbsent' | 'updateBuffer'>;
+  readonly client: {
+    setIfAbsent(key: BytesLike, value: BytesLike, options: ReplaceOptions): Promise<Version | null>;
+    updateBuffer(
+      key: BytesLike,
+      change: (value: Uint8Array | null) => Uint8Array | null | undefined,
+      options: ReplaceOptions,
+    ): Promise<unknown>;
+  };
   readonly entryOf: (key: BytesLike, options: OperationOptions) => Promise<Entry | null>;
   readonly clock: Clock;
   readonly random: Random;

@@ -3,15 +3,8 @@
  * before anything is sent.
  */
 import { definite } from '../base/errors.js';
-import {
-  EXPIRY_MS_MAX,
-  REQUEST_TIMEOUT_MS_DEFAULT,
-  REQUEST_TIMEOUT_MS_MAX,
-  VALUE_BYTES_MAX,
-} from '../base/limits.js';
+import { EXPIRY_MS_MAX, REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
 import { addressProblem, REPLICAS_MAX } from '../membership/cluster-config.js';
-import { checkNames } from './option-names.js';
-import { REQUESTS_MAX } from './request-table.js';
 
 /** Options of `connect`. */
 export interface ConnectOptions {
@@ -125,41 +118,8 @@ export interface ScanOptions extends ReadOptions {
   readonly pageSize?: number | undefined;
 }
 
-/** {@link ConnectOptions} with every default filled in. */
-export interface Settings {
-  readonly timeoutMs: number;
-  readonly connectTimeoutMs: number;
-  readonly inFlightMax: number;
-  readonly inFlightBytesMax: number;
-  readonly retries: number;
-  readonly connectionsPerNode: number;
-}
-
-const CONNECT_TIMEOUT_MS_DEFAULT = 3000;
-const IN_FLIGHT_MAX_DEFAULT = 1024;
-const IN_FLIGHT_BYTES_MAX_DEFAULT = 64 * 1024 * 1024;
-const RETRIES_DEFAULT = 2;
 const PAGE_SIZE_DEFAULT = 256;
 const PAGE_SIZE_MAX = 10_000;
-
-/** @throws KvError `BAD_REQUEST` naming the option that is out of range. */
-export function resolveSettings(options: ConnectOptions): Settings {
-  checkNames(options, 'connect');
-  return {
-    timeoutMs: timeoutOr(options.timeoutMs, REQUEST_TIMEOUT_MS_DEFAULT, 'timeoutMs'),
-    connectTimeoutMs: timeoutOr(options.connectTimeoutMs, CONNECT_TIMEOUT_MS_DEFAULT, 'connectTimeoutMs'),
-    inFlightMax: integerOr(options.inFlightMax, IN_FLIGHT_MAX_DEFAULT, 1, REQUESTS_MAX, 'inFlightMax'),
-    inFlightBytesMax: integerOr(
-      options.inFlightBytesMax,
-      IN_FLIGHT_BYTES_MAX_DEFAULT,
-      1,
-      VALUE_BYTES_MAX * 1024,
-      'inFlightBytesMax',
-    ),
-    retries: integerOr(options.retries, RETRIES_DEFAULT, 0, 10, 'retries'),
-    connectionsPerNode: integerOr(options.connectionsPerNode, 1, 1, 16, 'connectionsPerNode'),
-  };
-}
 
 /** The addresses to start from, each once. @throws KvError `BAD_REQUEST` when there are none or one is malformed. */
 export function resolveAddresses(addresses: string | readonly string[]): string[] {
@@ -219,7 +179,8 @@ export function pageSizeOr(value: number | undefined): number {
   return integerOr(value, PAGE_SIZE_DEFAULT, 1, PAGE_SIZE_MAX, 'pageSize');
 }
 
-function integerOr(
+/** An integer from `min` to `max`, or `fallback` when it is absent. */
+export function integerOr(
   value: number | undefined,
   fallback: number,
   min: number,

@@ -6,10 +6,10 @@ import {
   pageSizeOr,
   quorumOr,
   resolveAddresses,
-  resolveSettings,
   type SetOptions,
   timeoutOr,
 } from '../../src/client/options.js';
+import { resolveSettings } from '../../src/client/settings.js';
 
 /** What `make` gives, or the error's code and message. */
 function outcome(make: () => unknown): unknown {

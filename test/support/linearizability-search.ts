@@ -16,7 +16,7 @@
  * absence repeats itself takes one pass, however many operations overlap.
  */
 import { assert } from '../../src/base/errors.js';
-import type { Operation, Violation } from './linearizability.js';
+import type { Operation, Violation } from './register-history.js';
 
 const NONE = -1;
 /** The number of the value that stands for absent. */

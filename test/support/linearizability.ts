@@ -8,31 +8,9 @@
  */
 import { withoutAppends } from './appends.js';
 import { LinearizabilitySearch } from './linearizability-search.js';
+import type { Operation, Violation } from './register-history.js';
 
-export interface Operation {
-  /** `exists` reads whether there is a value at all. `expire` makes the key absent, but only while it has this value. */
-  readonly kind: 'read' | 'write' | 'exists' | 'expire' | 'append';
-  /** What was written, appended or read; '' stands for absent. */
-  readonly value: string;
-  /** Of an append: what was there before; undefined when nobody knows. See `appends.ts`. */
-  readonly before?: string;
-  /** Of an append: the length of the value that it made, if its reply said only that. */
-  readonly length?: number;
-  readonly calledAt: number;
-  /** Infinity: the outcome is unknown. */
-  readonly returnedAt: number;
-  /** Of a write: the value has an expiry, so that the key may become absent by itself. Nobody else may write that value. */
-  readonly mayExpire?: boolean;
-  /** For people: who did it. */
-  readonly by?: string;
-}
-
-/** Why no order explains a history. */
-export interface Violation {
-  readonly reason: string;
-  /** Operations of which no order can be made, in the order of their calls. */
-  readonly operations: readonly Operation[];
-}
+export type { Operation, Violation };
 
 /** @returns true when some order of the operations explains the history, starting with an absent key. */
 export function isLinearizable(history: readonly Operation[]): boolean {

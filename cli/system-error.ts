@@ -1,0 +1,26 @@
+/** Errors of the operating system: their codes, and messages for failed file operations. */
+import { messageOf } from '../src/base/errors.js';
+import { UsageError } from './usage-error.js';
+
+const FILE_REASONS = new Map([
+  ['ENOENT', 'there is no such file or directory'],
+  ['EACCES', 'permission denied'],
+  ['EISDIR', 'it is a directory'],
+  ['ENOSPC', 'the disk is full'],
+  ['EROFS', 'the file system is read-only'],
+]);
+
+/** The operating system's code, such as `ECONNREFUSED`, of an error or of its cause. */
+export function systemCode(error: unknown): string | undefined {
+  if (!(error instanceof Error)) return undefined;
+  const { code, cause } = error as Error & { code?: unknown };
+  if (typeof code === 'string' && /^E[A-Z_]+$/.test(code) && code !== 'EPOCH_MISMATCH') return code;
+  const inner = error instanceof AggregateError ? error.errors[0] : undefined;
+  return systemCode(cause) ?? systemCode(inner);
+}
+
+/** `cannot read data.ndjson: there is no such file or directory`. */
+export function fileError(action: 'read' | 'write', path: string, error: unknown): UsageError {
+  const reason = FILE_REASONS.get(systemCode(error) ?? '') ?? messageOf(error);
+  return new UsageError(`cannot ${action} ${path}: ${reason}`, { cause: error });
+}
