@@ -1,4 +1,4 @@
-/** The parts of a node and its surroundings, as its pieces see them. `node.ts` puts them together. */
+/** The parts of a node and its surroundings, as its pieces see them. `compose.ts` builds them. */
 import type { LegacyRetries } from '../legacy-retries/legacy-retries.js';
 import type { Admission } from '../membership/admission.js';
 import type { Agreement } from '../membership/agreement.js';

@@ -4,13 +4,13 @@ import { Dispatcher } from '../../../src/client/dispatcher.js';
 import type { Request } from '../../../src/client/request.js';
 import { RequestTable } from '../../../src/client/request-table.js';
 import { ReceiptForwarder } from '../../../src/gateway/receipt-forwarder.js';
-import { AtomicBatch } from '../../../src/replication/coordinator/atomic-batch.js';
-import { AtomicRequest } from '../../../src/replication/coordinator/atomic-request.js';
+import { AtomicBatch } from '../../../src/replication/atomic/batch.js';
+import { BRING, COMPUTE, PromiseQuorum } from '../../../src/replication/atomic/promise-quorum.js';
+import { AtomicRequest } from '../../../src/replication/atomic/proposer.js';
+import { ReceiptTable } from '../../../src/replication/atomic/receipts/receipt-table.js';
 import { OwnChains } from '../../../src/replication/coordinator/own-chains.js';
-import { BRING, COMPUTE, PromiseQuorum } from '../../../src/replication/coordinator/promise-quorum.js';
 import { RESEND, UNKNOWN, WriteQuorum } from '../../../src/replication/coordinator/write-quorum.js';
-import { ReceiptTable } from '../../../src/replication/receipts/receipt-table.js';
-import { ForgottenSlots } from '../../../src/replication/sync/forgotten-slots.js';
+import { ForgottenSlots } from '../../../src/replication/recovery/forgotten-slots.js';
 import { type GivenPlan, ORDER_ONLY } from '../../explorer/exploration.js';
 import { explored, type Finder, type PlantedBug, patch } from './planted-bug.js';
 

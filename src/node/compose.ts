@@ -1,0 +1,166 @@
+/** Builds the parts of a node and connects them: storage, replica, coordinator, membership and peer links. */
+import { LegacyRetries } from '../legacy-retries/legacy-retries.js';
+import { Admission } from '../membership/admission.js';
+import { Agreement } from '../membership/agreement.js';
+import { ClusterState } from '../membership/cluster-state.js';
+import { ownSupport } from '../membership/feature-level.js';
+import { Coordinator } from '../replication/coordinator.js';
+import { Hints } from '../replication/hints/hints.js';
+import { requireCopies, requireVotes } from '../replication/moving/copies.js';
+import { CorruptRecovery } from '../replication/recovery/corrupt-recovery.js';
+import { HeldVersions } from '../replication/replica/held-versions.js';
+import { recordCheck } from '../replication/replica/record-check.js';
+import { Replica } from '../replication/replica/replica.js';
+import { VotelessSlots } from '../replication/replica/voteless-slots.js';
+import { WrittenBack } from '../replication/replica/written-back.js';
+import { HintStore } from '../storage/hint-store.js';
+import { versionNode } from '../version/version.js';
+import type { Flusher } from '../wire/outbox.js';
+import type { CheckedClock } from './checked-clock.js';
+import { statusAt } from './links/ask-once.js';
+import { ConfigExchange } from './links/config-exchange.js';
+import { Handshake } from './links/handshake.js';
+import type { LinkContext } from './links/link-context.js';
+import { Peers } from './links/peers.js';
+import { SelfPeer } from './links/self-peer.js';
+import type { NodeParts, NodePorts } from './node-parts.js';
+import type { NodeOptions } from './options.js';
+import { openStorage } from './own-storage.js';
+import { NOWHERE } from './placement.js';
+import type { AllUpkeep } from './upkeep/all-upkeep.js';
+
+/** What the parts need from the node that owns them. */
+export interface NodeContext {
+  readonly options: NodeOptions;
+  readonly ports: NodePorts & { readonly clock: CheckedClock; readonly flusher: Flusher };
+  /** The advertised address. With port 0 it is known only once the node listens. */
+  readonly address: () => string;
+  /** The background tasks, which are built from the parts; undefined until then. */
+  readonly upkeep: () => AllUpkeep | undefined;
+  readonly answerOf: LinkContext['answerOf'];
+  readonly onStorageState: (state: 'open' | 'failed') => void;
+  readonly onConfigChange: () => void;
+}
+
+/** The storage engine must be open. */
+export async function composeParts(node: NodeContext): Promise<NodeParts> {
+  const { options, ports } = node;
+  const { clock, random, engine, log, hasher, flusher } = ports;
+  const storage = await openStorage(options, ports, clock, node.onStorageState);
+  const { committer, hybridClock, store, floors, accepted, history, promises, trees } = storage;
+  const recovery = new CorruptRecovery(clock, log);
+  const [unsynced, incoming] = [new VotelessSlots(), new VotelessSlots()];
+  const held = { committer, store, unsynced, incoming, floors, accepted, promises, trees };
+  const legacy = new LegacyRetries(clock, !storage.isNew, (key, time, node) =>
+    replica.acceptor.fateOf(key, time, node),
+  );
+  const replica: Replica = new Replica({
+    ...held,
+    legacyTable: legacy.table,
+    clock,
+    writtenBack: new WrittenBack(clock, !storage.isNew, options.rememberedMax),
+    onCorrupt: (key, bound) => recovery.onFound(key, bound),
+    onAbandoned: (key) => coordinator.settle(key),
+  });
+  const heldVersions = new HeldVersions(held);
+  const self = new SelfPeer(options.name, options.listen, replica);
+  const hints = new Hints(new HintStore({ engine, committer, hasher, hintsMax: options.hintsMax }));
+  const coordinator: Coordinator = new Coordinator({
+    clock,
+    random,
+    hybridClock,
+    replica,
+    heldVersions,
+    flusher,
+    hints,
+    self,
+    versionNode: versionNode(hasher.hash32(options.name)),
+    placement: NOWHERE,
+    legacyCheck: legacy.check,
+    requestsMax: options.requestsMax,
+  });
+  recovery.attach(coordinator, replica);
+  const state: ClusterState = new ClusterState(storage.identity, storage.notes, log, node.onConfigChange);
+  const peers = new Peers();
+  const { name } = options;
+  const agreement = new Agreement({ name, state, members: peers, clock, random, log });
+  const admission = new Admission({
+    name,
+    state,
+    agreement,
+    members: peers,
+    isHeardOf: (member) => node.upkeep()?.detection.view(member)?.state === 'alive',
+    statusAt: (address) => statusAt(ports, address),
+    requireCopies: (without) => requireCopies(coordinator.placement, without),
+    requireVotes: (without) => requireVotes(peers, unsynced, without),
+  });
+  const isSound = recordCheck(hasher, replica);
+  const parts = {
+    ...held,
+    clock,
+    hybridClock,
+    isSound,
+    legacy,
+    history,
+    replica,
+    heldVersions,
+    hints,
+    self,
+    coordinator,
+    state,
+    peers,
+    agreement,
+    admission,
+  };
+  const handshake = new Handshake({ state, support: ownSupport(options) });
+  return {
+    ...parts,
+    handshake,
+    links: linkContext(node, parts, handshake),
+    slots: undefined,
+  };
+}
+
+function linkContext(
+  node: NodeContext,
+  parts: Pick<
+    NodeParts,
+    'hybridClock' | 'coordinator' | 'replica' | 'heldVersions' | 'hints' | 'state' | 'admission'
+  >,
+  handshake: Handshake,
+): LinkContext {
+  const { options, ports } = node;
+  const { clock, random, network, log, hasher, flusher } = ports;
+  const { hybridClock, coordinator, replica, heldVersions, hints, state, admission } = parts;
+  const configs = new ConfigExchange({ state, admission, log, ports });
+  return {
+    name: options.name,
+    clock,
+    random,
+    network,
+    log,
+    flusher,
+    hybridClock,
+    hasher,
+    coordinator,
+    replica,
+    heldVersions,
+    hints,
+    epoch: () => state.epoch,
+    isElsewhere: () => (state.me?.address ?? node.address()) !== node.address(),
+    hello: (member) => handshake.hello(options, node.address(), member),
+    welcomeProblem: (member, body) => handshake.welcomeProblem(member, body),
+    onGreeting: (member, body) => node.upkeep()?.witnesses.onGreeting(member.name, body),
+    onLinkUp: (link) => {
+      for (const piece of node.upkeep()?.pieces ?? []) piece.onLinkUp?.(link);
+    },
+    onLinkDown: (link) => {
+      for (const piece of node.upkeep()?.pieces ?? []) piece.onLinkDown?.(link);
+    },
+    onPeerEpoch: (link, epoch) => configs.onPeerEpoch(link, epoch),
+    onOtherOwners: (link) => configs.onOtherOwners(link),
+    onNotAMember: (link) => configs.onNotAMember(link),
+    onNews: (address) => configs.onNews(address),
+    answerOf: node.answerOf,
+  };
+}

@@ -1,0 +1,140 @@
+/** This node's membership in its cluster: founding or joining, applying each new configuration, and removal. */
+import { type ClusterConfig, type Member, memberNamed } from '../membership/cluster-config.js';
+import { ownSupport } from '../membership/feature-level.js';
+import { join } from '../membership/joining.js';
+import { SlotOwners } from '../membership/slot-owners.js';
+import type { ReplicaPeer } from '../replication/peer.js';
+import { numberedNode } from '../version/version.js';
+import { JOIN } from '../wire/message-type.js';
+import type { NodeContext } from './compose.js';
+import { newCluster, ownMember } from './founding.js';
+import { askOnce } from './links/ask-once.js';
+import { requireReachable } from './links/own-place.js';
+import type { NodeParts } from './node-parts.js';
+import { NOWHERE, placementOf } from './placement.js';
+import { randomId } from './random-id.js';
+import type { StopSignal } from './stop-signal.js';
+import type { AllUpkeep } from './upkeep/all-upkeep.js';
+
+/** The timeout of a JOIN request, which queues behind other joins. */
+const JOIN_ANSWER_MS = 20_000;
+
+export interface OwnMembershipOptions {
+  readonly node: NodeContext;
+  readonly parts: NodeParts;
+  readonly upkeep: AllUpkeep;
+  readonly stopSignal: StopSignal;
+  readonly onRemoved: () => void;
+}
+
+export class OwnMembership {
+  /** Why this node is no longer a member; undefined while it is one, or has not joined yet. */
+  removal: string | undefined;
+  readonly #node: NodeContext;
+  readonly #parts: NodeParts;
+  readonly #upkeep: AllUpkeep;
+  readonly #stopSignal: StopSignal;
+  readonly #onRemoved: () => void;
+  #isRejoining = false;
+
+  constructor({ node, parts, upkeep, stopSignal, onRemoved }: OwnMembershipOptions) {
+    this.#node = node;
+    this.#parts = parts;
+    this.#upkeep = upkeep;
+    this.#stopSignal = stopSignal;
+    this.#onRemoved = onRemoved;
+  }
+
+  /** Resumes the stored membership. Without one, joins through the seeds, or founds a cluster if there are no seeds. */
+  async establish(): Promise<void> {
+    const { state } = this.#parts;
+    const { options, ports } = this.#node;
+    if (state.config !== undefined) return this.applyConfig();
+    const me = ownMember(options, state.identity, this.#node.address());
+    const seeds = options.join;
+    if (seeds.length > 0) requireReachable(me.address);
+    const found = () => newCluster(options, me, randomId(ports.random));
+    await state.adopt(seeds.length === 0 ? found() : await this.#join(me, seeds));
+  }
+
+  /** Rebuilds slot ownership, peer links and placement from the current configuration, once per epoch. */
+  applyConfig(): void {
+    const parts = this.#parts;
+    const { options, ports } = this.#node;
+    const { config } = parts.state;
+    if (config === undefined || parts.slots?.epoch === config.epoch) return;
+    const me = memberNamed(config, options.name);
+    if (me?.identity !== parts.state.identity.id) return this.#stepDown(me !== undefined);
+    // A replacement starts on an empty disk, but its predecessor had a history.
+    if (parts.slots === undefined && me.mustSync === true) parts.replica.forgetHistory();
+    const slots = new SlotOwners(config, ports.hasher);
+    parts.slots = slots;
+    parts.peers.update(config, options.name, parts.links);
+    const members = config.members.map((member): ReplicaPeer => parts.peers.get(member.name) ?? parts.self);
+    const placement = placementOf(config, slots, members);
+    this.#upkeep.intake.enter(placement);
+    if (placement.epoch > 0) parts.promises.enter(placement);
+    const node = me.number === undefined ? undefined : numberedNode(me.number);
+    const areNumbered = config.members.every(({ number }) => number !== undefined);
+    parts.coordinator.setPlacement(placement, node, areNumbered);
+    for (const piece of this.#upkeep.pieces) piece.onClusterChange?.();
+  }
+
+  /**
+   * Handles a founder that lost its data and founded a second cluster, and that `seed` still lists as a member of the first.
+   * The node rejoins the first cluster, unless it has already stored records for the second.
+   */
+  async rejoin(seed: string): Promise<void> {
+    const parts = this.#parts;
+    const { log } = this.#node.ports;
+    if (parts.state.config?.members.length !== 1 || this.#isRejoining) return;
+    this.#isRejoining = true;
+    // Refuse requests from now on: replies would lack the lost data.
+    parts.coordinator.setPlacement(NOWHERE);
+    if (!(await parts.store.isEmpty())) {
+      const message =
+        'this node is a member of another cluster, has lost its data, and holds records of a new cluster';
+      return log.error(`${message}: it refuses requests; empty its data directory and start it with --join`, {
+        seed,
+      });
+    }
+    log.warn('this node is a member of a cluster, and has lost its data: it joins again', { seed });
+    await this.#upkeep.sync.leave();
+    await parts.state.leave();
+    parts.slots = undefined;
+    const me = ownMember(this.#node.options, parts.state.identity, this.#node.address());
+    await parts.state.adopt(await this.#join(me, [seed]));
+  }
+
+  #join(member: Member, seeds: readonly string[]): Promise<ClusterConfig> {
+    const { options, ports } = this.#node;
+    const stopSignal = this.#stopSignal;
+    let lastReason = '';
+    return join({
+      seeds,
+      member,
+      support: ownSupport(options),
+      ask: (address, body) =>
+        askOnce(ports, { address, type: JOIN, body }, JOIN_ANSWER_MS, (giveUp) => {
+          stopSignal.interrupt = giveUp;
+        }),
+      pause: (milliseconds) => stopSignal.sleep(milliseconds),
+      onRetry: (seed, reason) => {
+        if (reason !== lastReason) ports.log.info('waiting to join', { seed, reason });
+        lastReason = reason;
+      },
+      isStopped: () => stopSignal.isStopped,
+    });
+  }
+
+  /** Stops coordinating requests, because the configuration no longer lists this node. */
+  #stepDown(isReplaced: boolean): void {
+    const { options, ports } = this.#node;
+    this.removal = isReplaced
+      ? 'another data directory has taken the place of this node: stop it'
+      : 'this node was removed from its cluster: to join again, it needs an empty data directory and --join';
+    ports.log.error(this.removal, { name: options.name });
+    this.#parts.coordinator.setPlacement(NOWHERE);
+    this.#onRemoved();
+  }
+}
