@@ -3,12 +3,9 @@
  * crashed and come back with their disks, cut off, and given wall clocks of their own; what each of them has stored can
  * be looked at. Everything follows from the seed.
  */
-import { assert, definite } from '../../src/base/errors.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
-import { QuoralNode } from '../../src/node/node.js';
 import type { NodeOptions } from '../../src/node/options.js';
 import type { Log, LogFields } from '../../src/ports/log.js';
-import type { Network } from '../../src/ports/network.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import { slotOf } from '../../src/ring/slot.js';
 import { engineKey, RUN_KEY } from '../../src/storage/keyspace.js';
@@ -18,10 +15,10 @@ import { CHANGE_CLUSTER, STATUS } from '../../src/wire/message-type.js';
 import { brief, FrameClient } from './frame-client.js';
 import { LogDisk } from './log-disk.js';
 import { Losses } from './losses.js';
-import { NodeClock } from './node-clock.js';
 import { remembering } from './remembering-hasher.js';
 import { VirtualClock } from './virtual-clock.js';
 import { VirtualDisk } from './virtual-disk.js';
+import { VirtualMachine } from './virtual-machine.js';
 import { VirtualNetwork } from './virtual-network.js';
 
 export interface ClusterOptions {
@@ -37,23 +34,6 @@ export interface ClusterOptions {
   readonly storage?: 'level' | 'log';
   /** Sees every line of the log as it is written. */
   readonly onLog?: (node: string, level: string, message: string, fields: LogFields) => void;
-}
-
-interface Machine {
-  readonly disk: VirtualDisk;
-  options: NodeOptions;
-  skewMs: number;
-  /** How often the machine has started. */
-  boots: number;
-  /** How much faster than the true time the wall clock runs (0.01: by a hundredth), and since when. */
-  driftRate: number;
-  driftSinceMs: number;
-  clock: NodeClock;
-  node: QuoralNode | undefined;
-  /** Called when its program has ended in whatever way. */
-  onEnd: (() => void) | undefined;
-  /** Another program listens where it would. */
-  isPortTaken: boolean;
 }
 
 /** How long `until` waits before it gives up, in virtual milliseconds. */
@@ -73,7 +53,7 @@ export class Cluster {
   readonly log: string[] = [];
   /** Which nodes have lost something, and must have no vote until they have got it back. */
   readonly losses = new Losses(this.log);
-  readonly #machines = new Map<string, Machine>();
+  readonly #machines = new Map<string, VirtualMachine>();
   readonly #overrides: (name: string) => Partial<NodeOptions>;
   readonly #storage: 'level' | 'log';
   readonly #onLog: ClusterOptions['onLog'];
@@ -130,44 +110,14 @@ export class Cluster {
     const Disk = this.#storage === 'log' ? LogDisk : VirtualDisk;
     const disk = new Disk(new SeededRandom(this.random.u32()));
     disk.onOpened = (hasDroppedWrites) => this.losses.onOpened(name, hasDroppedWrites);
-    this.#machines.set(name, {
-      disk,
-      options,
-      skewMs: 0,
-      boots: 1,
-      driftRate: 0,
-      driftSinceMs: 0,
-      clock: this.#newClock(name),
-      node: undefined,
-      onEnd: undefined,
-      isPortTaken: false,
-    });
+    const { clock, network, random } = this;
+    const environment = { clock, network, random, hasher: keyHasher, log: this.#logOf(name) };
+    this.#machines.set(name, new VirtualMachine(name, options, disk, environment));
   }
 
   /** Starts a node that does not run. Resolves when it serves; needs time to pass, see {@link until}. */
-  async start(name: string): Promise<void> {
-    const machine = this.machine(name);
-    assert(machine.node === undefined, `${name} runs already`);
-    machine.clock = this.#newClock(name);
-    const { clock, disk } = machine;
-    const node = new QuoralNode(machine.options, {
-      clock,
-      random: new SeededRandom(this.random.u32()),
-      network: this.#networkOf(name),
-      engine: disk.engine(clock),
-      log: this.#logOf(name),
-      hasher: keyHasher,
-      usage: () => ({ userUs: 0, systemUs: 0, rssBytes: 0 }),
-      bootId: `boot-${machine.boots}`,
-    });
-    machine.node = node;
-    try {
-      await node.start();
-    } catch (error) {
-      // As its program does, before it ends.
-      await node.stop().catch(() => undefined);
-      throw error;
-    }
+  start(name: string): Promise<void> {
+    return this.machine(name).start();
   }
 
   /** Another program listens where a node would, or does not any more: meanwhile it cannot start. */
@@ -178,7 +128,7 @@ export class Cluster {
   /** Ends a node as `kill -9` does. */
   crash(name: string): void {
     this.machine(name).disk.crash();
-    this.#end(name);
+    this.machine(name).exit();
   }
 
   /** Ends a node and its machine: what was not synced may be lost, or is, if told so. */
@@ -242,16 +192,7 @@ export class Cluster {
 
   /** Ends a node as SIGTERM does. Resolves when its program has ended, also if it is killed meanwhile; needs time to pass. */
   terminate(name: string): Promise<void> {
-    const machine = this.machine(name);
-    const { node } = machine;
-    return new Promise((resolve) => {
-      machine.onEnd = resolve;
-      const end = (): void => {
-        if (machine.node === node) this.#end(name);
-      };
-      if (node === undefined) end();
-      else node.stop().then(end, end);
-    });
+    return this.machine(name).terminate();
   }
 
   /**
@@ -264,18 +205,8 @@ export class Cluster {
     await this.until(stopped ?? Promise.resolve());
     if (lingerMs > 0) await this.run(lingerMs);
     const sockets = this.network.socketCount(name);
-    this.#end(name);
+    this.machine(name).exit();
     return sockets;
-  }
-
-  #end(name: string): void {
-    const machine = this.machine(name);
-    machine.node = undefined;
-    machine.clock.kill();
-    this.network.crashHost(name);
-    const { onEnd } = machine;
-    machine.onEnd = undefined;
-    onEnd?.();
   }
 
   /** How full the tables of a running node are, with its timers and its connections; undefined while it does not run. */
@@ -310,26 +241,15 @@ export class Cluster {
 
   /** Sets how far a node's wall clock is ahead of the true time. */
   skew(name: string, skewMs: number): void {
-    const machine = this.machine(name);
-    machine.skewMs = skewMs;
-    machine.driftSinceMs = this.clock.monotonicMs();
+    this.machine(name).skew(skewMs);
   }
 
   /** From now on a node's wall clock runs faster than the true time by this rate, or slower. */
   drift(name: string, rate: number): void {
-    const machine = this.machine(name);
-    machine.skewMs = this.#aheadMs(name);
-    machine.driftSinceMs = this.clock.monotonicMs();
-    machine.driftRate = rate;
+    this.machine(name).drift(rate);
   }
 
-  #aheadMs(name: string): number {
-    const machine = this.#machines.get(name);
-    if (machine === undefined) return 0;
-    return machine.skewMs + machine.driftRate * (this.clock.monotonicMs() - machine.driftSinceMs);
-  }
-
-  machine(name: string): Machine {
+  machine(name: string): VirtualMachine {
     const machine = this.#machines.get(name);
     if (machine === undefined) throw new Error(`no machine named ${name}`);
     return machine;
@@ -452,22 +372,6 @@ export class Cluster {
     const bytes = new TextEncoder().encode(key);
     keyHasher.hash(bytes);
     return engineKey(slotOf(keyHasher.hi), bytes);
-  }
-
-  #networkOf(name: string): Network {
-    const host = this.network.host(name);
-    return {
-      connect: host.connect,
-      listen: async (address, onConnection) => {
-        if (this.machine(name).isPortTaken)
-          throw definite('CONNECT_FAILED', `cannot listen on ${address}: taken`);
-        return host.listen(address, onConnection);
-      },
-    };
-  }
-
-  #newClock(name: string): NodeClock {
-    return new NodeClock(this.clock, () => this.#aheadMs(name));
   }
 
   #logOf(name: string): Log {

@@ -1,0 +1,127 @@
+/** One machine of a virtual cluster: a disk and a wall clock that outlive the node process, and that process while it runs. */
+import { assert, definite } from '../../src/base/errors.js';
+import { SeededRandom } from '../../src/base/seeded-random.js';
+import { QuoralNode } from '../../src/node/node.js';
+import type { NodeOptions } from '../../src/node/options.js';
+import type { Log } from '../../src/ports/log.js';
+import type { Network } from '../../src/ports/network.js';
+import type { KeyHasher } from '../../src/ring/hash.js';
+import { NodeClock } from './node-clock.js';
+import type { VirtualClock } from './virtual-clock.js';
+import type { VirtualDisk } from './virtual-disk.js';
+import type { VirtualNetwork } from './virtual-network.js';
+
+/** What the cluster provides to a machine. */
+export interface MachineEnvironment {
+  readonly clock: VirtualClock;
+  readonly network: VirtualNetwork;
+  readonly random: SeededRandom;
+  readonly hasher: KeyHasher;
+  readonly log: Log;
+}
+
+export class VirtualMachine {
+  readonly disk: VirtualDisk;
+  /** The options of the next start. */
+  options: NodeOptions;
+  /** The clock of the current or last process. */
+  clock: NodeClock;
+  node: QuoralNode | undefined;
+  /** How far the wall clock was ahead of the true time at the last {@link skew} or {@link drift}. */
+  skewMs = 0;
+  boots = 1;
+  /** Another program listens on the node's port. */
+  isPortTaken = false;
+  readonly #name: string;
+  readonly #environment: MachineEnvironment;
+  #driftRate = 0;
+  #driftSinceMs = 0;
+  #onExit: (() => void) | undefined;
+
+  constructor(name: string, options: NodeOptions, disk: VirtualDisk, environment: MachineEnvironment) {
+    this.#name = name;
+    this.options = options;
+    this.disk = disk;
+    this.#environment = environment;
+    this.clock = this.#newClock();
+  }
+
+  /** Resolves when the node serves. */
+  async start(): Promise<void> {
+    assert(this.node === undefined, `${this.#name} runs already`);
+    const { random, log, hasher } = this.#environment;
+    this.clock = this.#newClock();
+    const node = new QuoralNode(this.options, {
+      clock: this.clock,
+      random: new SeededRandom(random.u32()),
+      network: this.#network(),
+      engine: this.disk.engine(this.clock),
+      log,
+      hasher,
+      usage: () => ({ userUs: 0, systemUs: 0, rssBytes: 0 }),
+      bootId: `boot-${this.boots}`,
+    });
+    this.node = node;
+    try {
+      await node.start();
+    } catch (error) {
+      // `kvd` also stops a node that failed to start.
+      await node.stop().catch(() => undefined);
+      throw error;
+    }
+  }
+
+  /** Shuts the node down gracefully. Resolves when the process has exited, even if it is killed in the meantime. */
+  terminate(): Promise<void> {
+    const { node } = this;
+    return new Promise((resolve) => {
+      this.#onExit = resolve;
+      const exit = (): void => {
+        if (this.node === node) this.exit();
+      };
+      if (node === undefined) exit();
+      else node.stop().then(exit, exit);
+    });
+  }
+
+  /** Ends the process: its timers never fire, and its connections break. */
+  exit(): void {
+    this.node = undefined;
+    this.clock.kill();
+    this.#environment.network.crashHost(this.#name);
+    const onExit = this.#onExit;
+    this.#onExit = undefined;
+    onExit?.();
+  }
+
+  /** Sets how far the wall clock is ahead of the true time. */
+  skew(skewMs: number): void {
+    this.skewMs = skewMs;
+    this.#driftSinceMs = this.#environment.clock.monotonicMs();
+  }
+
+  /** From now on the wall clock runs fast by `rate` (0.01 is 1 %), or slow if it is negative. */
+  drift(rate: number): void {
+    this.skew(this.#aheadMs());
+    this.#driftRate = rate;
+  }
+
+  #aheadMs(): number {
+    return this.skewMs + this.#driftRate * (this.#environment.clock.monotonicMs() - this.#driftSinceMs);
+  }
+
+  #newClock(): NodeClock {
+    return new NodeClock(this.#environment.clock, () => this.#aheadMs());
+  }
+
+  #network(): Network {
+    const host = this.#environment.network.host(this.#name);
+    return {
+      connect: host.connect,
+      listen: async (address, onConnection) => {
+        if (this.isPortTaken) throw definite('CONNECT_FAILED', `cannot listen on ${address}: taken`);
+        return host.listen(address, onConnection);
+      },
+    };
+  }
+}
