@@ -1,4 +1,5 @@
 /** What a subcommand of the load generator is given, and what it gives back to be printed and saved. */
+import { Cluster, type ClusterOptions } from './cluster.js';
 import type { Environment } from './result.js';
 import type { Shell } from './shell.js';
 
@@ -25,3 +26,18 @@ export interface CommandReport {
 }
 
 export type Command = (args: readonly string[], host: CommandHost) => Promise<CommandReport>;
+
+/** Runs `use` on a new cluster, then reports a node that died and stops the cluster. */
+export async function withCluster<T>(
+  options: ClusterOptions,
+  host: Pick<CommandHost, 'shell' | 'track'>,
+  use: (cluster: Cluster) => Promise<T>,
+): Promise<T> {
+  const cluster = await Cluster.start(options, host.shell, (created) => host.track(created));
+  try {
+    return await use(cluster);
+  } finally {
+    if (cluster.problem !== undefined) host.shell.say(cluster.problem);
+    await cluster.stop();
+  }
+}

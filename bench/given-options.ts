@@ -1,8 +1,11 @@
 /** Command lines of the load generator: one table of options serves parsing and help. */
+import { tmpdir } from 'node:os';
 import { parseArgs } from 'node:util';
 import { definite, messageOf } from '../src/base/errors.js';
+import { VALUE_BYTES_MAX } from '../src/base/limits.js';
 import { addressProblem } from '../src/membership/cluster-config.js';
 import type { Address } from '../src/ports/network.js';
+import type { Fsync } from './cluster.js';
 
 export interface OptionSpec {
   /** Under which title of the help. */
@@ -15,6 +18,14 @@ export interface OptionSpec {
 
 export type OptionSpecs = Readonly<Record<string, OptionSpec>>;
 
+/** The parsed command line of a subcommand. */
+export interface CommandOptions<Settings> {
+  readonly help: boolean;
+  readonly settings: Settings;
+  readonly dataParent: string;
+  readonly json: string | undefined;
+}
+
 /** Options that mean the same wherever they are taken. */
 export const SHARED_SPECS = {
   data: {
@@ -22,6 +33,8 @@ export const SHARED_SPECS = {
     value: 'DIR',
     help: 'where to keep the data while it runs; the temporary directory',
   },
+  fsync: { group: 'cluster', value: 'MODE', fallback: 'everysec', help: 'always, everysec or never' },
+  gets: { group: 'load', value: 'PERCENT', fallback: '50', help: 'share of gets; the rest are sets' },
   valueSize: { group: 'load', value: 'BYTES', fallback: '100', help: 'bytes of each value' },
   seed: { group: 'load', value: 'N', fallback: '1', help: 'equal seeds draw equal operations' },
   json: { group: 'report', value: 'FILE', help: 'save the result; - for standard output' },
@@ -100,6 +113,24 @@ export class GivenOptions {
     const choice = choices.find((candidate) => candidate === text);
     if (choice !== undefined) return choice;
     throw definite('BAD_REQUEST', `--${name} is one of ${choices.join(', ')}, not "${text}"`);
+  }
+
+  fsync(): Fsync {
+    return this.oneOf<Fsync>('fsync', ['always', 'everysec', 'never']);
+  }
+
+  valueBytes(): number {
+    return this.integer('value-size', 0, VALUE_BYTES_MAX);
+  }
+
+  seed(): number {
+    return this.integer('seed', 0, Number.MAX_SAFE_INTEGER - 1);
+  }
+
+  /** Adds the options that every subcommand has to its own settings. */
+  withSettings<Settings>(settings: Settings): CommandOptions<Settings> {
+    const dataParent = this.text('data') ?? tmpdir();
+    return { help: this.isSet('help'), settings, dataParent, json: this.text('json') };
   }
 
   addresses(name: string): Address[] | undefined {

@@ -8,8 +8,14 @@ import { KvError, messageOf } from '../src/base/errors.js';
 import { SystemClock } from '../src/os/system-clock.js';
 import { TcpNetwork } from '../src/os/tcp-network.js';
 import type { Address } from '../src/ports/network.js';
-import { Cluster, type ClusterOptions } from './cluster.js';
-import type { Command, CommandHost, CommandReport, Stoppable } from './command.js';
+import type { ClusterOptions } from './cluster.js';
+import {
+  type Command,
+  type CommandHost,
+  type CommandReport,
+  type Stoppable,
+  withCluster,
+} from './command.js';
 import { formatComparison, parseResult } from './compare.js';
 import { faults } from './faults/command.js';
 import { healing } from './healing/command.js';
@@ -124,16 +130,10 @@ async function onCluster(
   shell: Shell,
 ): Promise<RunResult[]> {
   shell.say(`starting ${options.size} nodes, fsync ${options.fsync}, storage ${options.storage}`);
-  const cluster = await Cluster.start(options, shell, (created) => {
-    started.push(created);
-  });
   const facts = { nodes: options.size, fsync: options.fsync, storage: options.storage };
-  try {
-    return await runAll({ addresses: cluster.addresses, cluster: facts }, runs, isPreloading, shell);
-  } finally {
-    if (cluster.problem !== undefined) shell.say(cluster.problem);
-    await cluster.stop();
-  }
+  return withCluster(options, { shell, track: (created) => started.push(created) }, ({ addresses }) =>
+    runAll({ addresses, cluster: facts }, runs, isPreloading, shell),
+  );
 }
 
 async function runAll(

@@ -1,10 +1,9 @@
 /** The command line of the load generator: one table serves parsing and `--help`. */
 import { tmpdir } from 'node:os';
 import { definite } from '../src/base/errors.js';
-import { VALUE_BYTES_MAX } from '../src/base/limits.js';
 import { REPLICAS_MAX } from '../src/membership/cluster-config.js';
 import type { Address } from '../src/ports/network.js';
-import type { ClusterOptions, Fsync, Storage } from './cluster.js';
+import type { ClusterOptions, Storage } from './cluster.js';
 import { GivenOptions, groupLines, type OptionSpecs, SHARED_SPECS } from './given-options.js';
 import type { RunSettings } from './result.js';
 import { type Distribution, WORKLOADS, type WorkloadName } from './workload.js';
@@ -31,7 +30,7 @@ const SPECS: OptionSpecs = {
     help: 'use these nodes of a running cluster; do not start one',
   },
   'cluster-size': { group: 'cluster', value: 'N', fallback: '3', help: 'nodes to start' },
-  fsync: { group: 'cluster', value: 'MODE', fallback: 'everysec', help: 'always, everysec or never' },
+  fsync: SHARED_SPECS.fsync,
   storage: { group: 'cluster', value: 'ENGINE', fallback: 'log', help: 'log, level or memory' },
   data: SHARED_SPECS.data,
   workload: { group: 'load', value: 'NAME,…', fallback: 'get,set', help: 'one after the other; names below' },
@@ -130,7 +129,7 @@ function matrixRuns(given: GivenOptions): RunSettings[] {
 function clusterOptions(given: GivenOptions): ClusterOptions {
   return {
     size: given.integer('cluster-size', 1, 50),
-    fsync: given.oneOf<Fsync>('fsync', ['always', 'everysec', 'never']),
+    fsync: given.fsync(),
     storage: given.oneOf<Storage>('storage', ['log', 'level', 'memory']),
     dataParent: given.text('data') ?? tmpdir(),
   };
@@ -155,7 +154,7 @@ function runSettings(given: GivenOptions, workload: WorkloadName): RunSettings {
       ? given.oneOf<Distribution>('distribution', ['uniform', 'zipfian'])
       : usual.distribution,
     keys: usual.keys ?? given.integer('keys', 1, 2 ** 32 - 1),
-    valueBytes: given.integer('value-size', 0, VALUE_BYTES_MAX),
+    valueBytes: given.valueBytes(),
     connections: given.isExplicit('connections')
       ? given.integer('connections', 1, 20_000)
       : (usual.connections ?? given.integer('connections', 1, 20_000)),
@@ -165,7 +164,7 @@ function runSettings(given: GivenOptions, workload: WorkloadName): RunSettings {
     warmupS: given.number('warmup', 0),
     r: given.integer('r', 0, REPLICAS_MAX),
     w: given.integer('w', 0, REPLICAS_MAX),
-    seed: given.integer('seed', 0, Number.MAX_SAFE_INTEGER - 1),
+    seed: given.seed(),
     ...(given.isSet('routed') && { routed: true }),
   };
 }

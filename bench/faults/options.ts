@@ -1,8 +1,12 @@
 /** The command line of `npm run bench -- faults`. */
-import { tmpdir } from 'node:os';
-import { VALUE_BYTES_MAX } from '../../src/base/limits.js';
 import type { Fsync } from '../cluster.js';
-import { GivenOptions, groupLines, type OptionSpecs, SHARED_SPECS } from '../given-options.js';
+import {
+  type CommandOptions,
+  GivenOptions,
+  groupLines,
+  type OptionSpecs,
+  SHARED_SPECS,
+} from '../given-options.js';
 
 export interface FaultsSettings {
   readonly nodes: number;
@@ -18,19 +22,14 @@ export interface FaultsSettings {
   readonly seed: number;
 }
 
-export interface FaultsOptions {
-  readonly help: boolean;
-  readonly settings: FaultsSettings;
-  readonly dataParent: string;
-  readonly json: string | undefined;
-}
+export type FaultsOptions = CommandOptions<FaultsSettings>;
 
 const SPECS: OptionSpecs = {
   nodes: { group: 'cluster', value: 'N', fallback: '5', help: 'nodes to start, from 3 on' },
-  fsync: { group: 'cluster', value: 'MODE', fallback: 'everysec', help: 'always, everysec or never' },
+  fsync: SHARED_SPECS.fsync,
   data: SHARED_SPECS.data,
   rate: { group: 'load', value: 'N', fallback: '3000', help: 'operations per second, all phases alike' },
-  gets: { group: 'load', value: 'PERCENT', fallback: '50', help: 'share of gets; the rest are sets' },
+  gets: SHARED_SPECS.gets,
   keys: { group: 'load', value: 'N', fallback: '100000', help: 'number of keys' },
   'value-size': SHARED_SPECS.valueSize,
   duration: { group: 'load', value: 'SECONDS', fallback: '15', help: 'length of each phase, from 3 to 60' },
@@ -59,19 +58,14 @@ export function parseFaultsOptions(args: readonly string[]): FaultsOptions {
 
 /** The options of a command that has phases under a constant load. @param durationMinS the shortest phase. */
 export function phaseOptions(given: GivenOptions, durationMinS: number): FaultsOptions {
-  return {
-    help: given.isSet('help'),
-    settings: {
-      nodes: given.integer('nodes', 3, 20),
-      keys: given.integer('keys', 1, 10_000_000),
-      valueBytes: given.integer('value-size', 0, VALUE_BYTES_MAX),
-      rate: given.number('rate', 1, 200_000),
-      getShare: given.number('gets', 0, 100) / 100,
-      durationS: given.number('duration', durationMinS, 60),
-      fsync: given.oneOf<Fsync>('fsync', ['always', 'everysec', 'never']),
-      seed: given.integer('seed', 0, Number.MAX_SAFE_INTEGER - 1),
-    },
-    dataParent: given.text('data') ?? tmpdir(),
-    json: given.text('json'),
-  };
+  return given.withSettings({
+    nodes: given.integer('nodes', 3, 20),
+    keys: given.integer('keys', 1, 10_000_000),
+    valueBytes: given.valueBytes(),
+    rate: given.number('rate', 1, 200_000),
+    getShare: given.number('gets', 0, 100) / 100,
+    durationS: given.number('duration', durationMinS, 60),
+    fsync: given.fsync(),
+    seed: given.seed(),
+  });
 }

@@ -1,6 +1,5 @@
 /** `npm run bench -- healing`: what repairs in the background cost. See {@link healingHelp}. */
-import { Cluster } from '../cluster.js';
-import type { CommandHost, CommandReport } from '../command.js';
+import { type CommandHost, type CommandReport, withCluster } from '../command.js';
 import { measureAntiEntropy } from './anti-entropy.js';
 import { HealingBench } from './bench.js';
 import { measureDeletes } from './deletes.js';
@@ -18,14 +17,10 @@ export async function healing(args: readonly string[], host: CommandHost): Promi
   const { shell } = host;
   shell.say(`starting ${NODES} nodes, fsync ${settings.fsync}`);
   const options = { size: NODES, fsync: settings.fsync, storage: 'log', dataParent } as const;
-  const cluster = await Cluster.start(options, shell, (created) => host.track(created));
-  try {
+  return withCluster(options, host, async (cluster) => {
     const result = await measure(new HealingBench(settings, cluster, shell), host);
     return { text: formatHealing(result), result, json, isComplete: isComplete(result) };
-  } finally {
-    if (cluster.problem !== undefined) shell.say(cluster.problem);
-    await cluster.stop();
-  }
+  });
 }
 
 async function measure(bench: HealingBench, host: CommandHost): Promise<HealingResult> {

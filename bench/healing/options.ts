@@ -1,8 +1,12 @@
 /** The command line of `npm run bench -- healing`. */
-import { tmpdir } from 'node:os';
-import { VALUE_BYTES_MAX } from '../../src/base/limits.js';
 import type { Fsync } from '../cluster.js';
-import { GivenOptions, groupLines, type OptionSpecs, SHARED_SPECS } from '../given-options.js';
+import {
+  type CommandOptions,
+  GivenOptions,
+  groupLines,
+  type OptionSpecs,
+  SHARED_SPECS,
+} from '../given-options.js';
 
 export interface HealingSettings {
   readonly keys: number;
@@ -17,12 +21,7 @@ export interface HealingSettings {
   readonly seed: number;
 }
 
-export interface HealingOptions {
-  readonly help: boolean;
-  readonly settings: HealingSettings;
-  readonly dataParent: string;
-  readonly json: string | undefined;
-}
+export type HealingOptions = CommandOptions<HealingSettings>;
 
 const SPECS: OptionSpecs = {
   keys: { group: 'load', value: 'N', fallback: '1000000', help: 'number of keys' },
@@ -31,7 +30,7 @@ const SPECS: OptionSpecs = {
   'value-size': SHARED_SPECS.valueSize,
   quiet: { group: 'load', value: 'SECONDS', fallback: '12', help: 'each quiet measurement, from 2 to 120' },
   seed: { group: 'load', value: 'N', fallback: '1', help: 'equal seeds make equal values' },
-  fsync: { group: 'cluster', value: 'MODE', fallback: 'everysec', help: 'always, everysec or never' },
+  fsync: SHARED_SPECS.fsync,
   data: SHARED_SPECS.data,
   json: SHARED_SPECS.json,
   help: SHARED_SPECS.help,
@@ -54,18 +53,13 @@ export function healingHelp(): string {
 export function parseHealingOptions(args: readonly string[]): HealingOptions {
   const given = new GivenOptions(SPECS, args);
   const keys = given.integer('keys', 100, 20_000_000);
-  return {
-    help: given.isSet('help'),
-    settings: {
-      keys,
-      hints: Math.min(keys, given.integer('hints', 1, 1_000_000)),
-      differing: Math.max(1, Math.round((keys * given.number('differ', 0, 100)) / 100)),
-      valueBytes: given.integer('value-size', 0, VALUE_BYTES_MAX),
-      quietS: given.number('quiet', 2, 120),
-      fsync: given.oneOf<Fsync>('fsync', ['always', 'everysec', 'never']),
-      seed: given.integer('seed', 0, Number.MAX_SAFE_INTEGER - 1),
-    },
-    dataParent: given.text('data') ?? tmpdir(),
-    json: given.text('json'),
-  };
+  return given.withSettings({
+    keys,
+    hints: Math.min(keys, given.integer('hints', 1, 1_000_000)),
+    differing: Math.max(1, Math.round((keys * given.number('differ', 0, 100)) / 100)),
+    valueBytes: given.valueBytes(),
+    quietS: given.number('quiet', 2, 120),
+    fsync: given.fsync(),
+    seed: given.seed(),
+  });
 }

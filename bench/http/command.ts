@@ -1,8 +1,8 @@
 /** `npm run bench -- http`: what HTTP costs beside frames. See {@link httpBenchHelp}. */
 import type { Address } from '../../src/ports/network.js';
 import { Flusher } from '../../src/wire/outbox.js';
-import { Cluster } from '../cluster.js';
-import type { CommandHost, CommandReport } from '../command.js';
+import type { Cluster } from '../cluster.js';
+import { type CommandHost, type CommandReport, withCluster } from '../command.js';
 import { type DrivenConnection, openConnections, openEach } from '../connection.js';
 import { freeAddress } from '../node-process.js';
 import { Payload } from '../payload.js';
@@ -36,8 +36,7 @@ export async function http(args: readonly string[], host: CommandHost): Promise<
   while (free.size < size) free.add(await freeAddress(shell));
   const addresses = [...free];
   const options = { size, fsync: 'everysec', storage: 'log', dataParent, http: addresses } as const;
-  const cluster = await Cluster.start(options, shell, (created) => host.track(created));
-  try {
+  return withCluster(options, host, async (cluster) => {
     const bench = new HttpBench(settings, shell, cluster, addresses);
     const loads = await bench.loads();
     const scrapes = await bench.scrape();
@@ -54,10 +53,7 @@ export async function http(args: readonly string[], host: CommandHost): Promise<
     };
     const isWhole = cluster.problem === undefined && isComplete(loads);
     return { text: formatHttpBench(result), result, json, isComplete: isWhole };
-  } finally {
-    if (cluster.problem !== undefined) shell.say(cluster.problem);
-    await cluster.stop();
-  }
+  });
 }
 
 class HttpBench {

@@ -1,7 +1,11 @@
 /** The command line of `npm run bench -- http`. */
-import { tmpdir } from 'node:os';
-import { VALUE_BYTES_MAX } from '../../src/base/limits.js';
-import { GivenOptions, groupLines, type OptionSpecs, SHARED_SPECS } from '../given-options.js';
+import {
+  type CommandOptions,
+  GivenOptions,
+  groupLines,
+  type OptionSpecs,
+  SHARED_SPECS,
+} from '../given-options.js';
 
 export interface HttpBenchSettings {
   readonly nodes: number;
@@ -17,12 +21,7 @@ export interface HttpBenchSettings {
   readonly seed: number;
 }
 
-export interface HttpBenchOptions {
-  readonly help: boolean;
-  readonly settings: HttpBenchSettings;
-  readonly dataParent: string;
-  readonly json: string | undefined;
-}
+export type HttpBenchOptions = CommandOptions<HttpBenchSettings>;
 
 const SPECS: OptionSpecs = {
   nodes: { group: 'cluster', value: 'N', fallback: '5', help: 'nodes to start' },
@@ -59,21 +58,16 @@ export function httpBenchHelp(): string {
 /** @throws KvError `BAD_REQUEST` saying which option is wrong, and what it may be. */
 export function parseHttpBenchOptions(args: readonly string[]): HttpBenchOptions {
   const given = new GivenOptions(SPECS, args);
-  return {
-    help: given.isSet('help'),
-    settings: {
-      nodes: given.integer('nodes', 1, 20),
-      rounds: given.integer('rounds', 1, 1000),
-      keys: given.integer('keys', 1, 10_000_000),
-      valueBytes: given.integer('value-size', 0, VALUE_BYTES_MAX),
-      connections: given.integer('connections', 1, 10_000),
-      durationS: given.number('duration', 0.1),
-      warmupS: given.number('warmup', 0),
-      idleS: given.number('idle', 0.1),
-      scrapes: given.integer('scrapes', 1, 1_000_000),
-      seed: given.integer('seed', 0, Number.MAX_SAFE_INTEGER - 1),
-    },
-    dataParent: given.text('data') ?? tmpdir(),
-    json: given.text('json'),
-  };
+  return given.withSettings({
+    nodes: given.integer('nodes', 1, 20),
+    rounds: given.integer('rounds', 1, 1000),
+    keys: given.integer('keys', 1, 10_000_000),
+    valueBytes: given.valueBytes(),
+    connections: given.integer('connections', 1, 10_000),
+    durationS: given.number('duration', 0.1),
+    warmupS: given.number('warmup', 0),
+    idleS: given.number('idle', 0.1),
+    scrapes: given.integer('scrapes', 1, 1_000_000),
+    seed: given.seed(),
+  });
 }

@@ -1,25 +1,20 @@
 /** `npm run bench -- moving`: what clients notice while the cluster changes, and what it costs. See {@link movingHelp}. */
 import { loadavg } from 'node:os';
-import { type ClusterChange, connect } from '../../src/client/index.js';
+import type { ClusterChange } from '../../src/client/index.js';
 import { SLOT_COUNT } from '../../src/ring/slot.js';
-import { Flusher } from '../../src/wire/outbox.js';
-import { Cluster } from '../cluster.js';
-import type { CommandHost, CommandReport } from '../command.js';
-import { OpenLoad, settled } from '../faults/open-load.js';
+import type { Cluster } from '../cluster.js';
+import { type CommandHost, type CommandReport, withCluster } from '../command.js';
+import { type OpenLoad, settled } from '../faults/open-load.js';
 import type { FaultsSettings } from '../faults/options.js';
 import { PhaseTally } from '../faults/phase-tally.js';
 import { type PhaseEvidence, phaseResult, wrongAnswers } from '../faults/result.js';
-import { Payload } from '../payload.js';
-import { preload } from '../preload.js';
+import { startLoad } from '../faults/start-load.js';
 import { serverCpuUs } from '../process-cpu.js';
 import { type Shell, sleep } from '../shell.js';
-import { Workload } from '../workload.js';
 import { Moves } from './moves.js';
 import { movingHelp, parseMovingOptions } from './options.js';
 import { formatMoving, MOVING_FORMAT, type MoveResult, type MovingResult, recordBytes } from './result.js';
 
-/** Enough that nothing waits in the client for its turn: that wait would be the load generator's. */
-const IN_FLIGHT_MAX = 50_000;
 /** The nodes have just been started: their code is slow until it has run for a while. */
 const WARM_UP_MS = 5000;
 /** Longer than any operation may take. */
@@ -32,10 +27,7 @@ export async function moving(args: readonly string[], host: CommandHost): Promis
   const { shell } = host;
   const { nodes: size, fsync } = settings;
   shell.say(`starting ${size} nodes, fsync ${fsync}`);
-  const cluster = await Cluster.start({ size, fsync, storage: 'log', dataParent }, shell, (created) =>
-    host.track(created),
-  );
-  try {
+  return withCluster({ size, fsync, storage: 'log', dataParent }, host, async (cluster) => {
     const measured = await measure(settings, shell, cluster);
     const result: MovingResult = {
       format: MOVING_FORMAT,
@@ -46,10 +38,7 @@ export async function moving(args: readonly string[], host: CommandHost): Promis
     };
     const isComplete = result.phases.every((phase) => phase.operations > 0 && wrongAnswers(phase) === 0);
     return { text: formatMoving(result), result, json, isComplete };
-  } finally {
-    if (cluster.problem !== undefined) shell.say(cluster.problem);
-    await cluster.stop();
-  }
+  });
 }
 
 async function measure(
@@ -57,20 +46,8 @@ async function measure(
   shell: Shell,
   cluster: Cluster,
 ): Promise<Pick<MovingResult, 'phases' | 'moves'>> {
-  const { clock, network } = shell;
-  const payload = new Payload(settings.valueBytes, settings.seed);
-  shell.say(`writing ${settings.keys} keys`);
-  const connection = { network, clock, flusher: new Flusher(clock), payload, pipeline: 1, r: 0, w: 0 };
-  await preload(cluster.addresses, settings.keys, connection);
-  const client = await connect(cluster.addresses, { inFlightMax: IN_FLIGHT_MAX });
-  const source = new Workload({
-    ...settings,
-    workload: 'a',
-    distribution: 'uniform',
-    readShare: settings.getShare,
-  });
-  const { rate } = settings;
-  const load = new OpenLoad({ clock, client, source, payload, rate, tally: new PhaseTally() });
+  const { clock } = shell;
+  const { client, load } = await startLoad(settings, cluster.addresses, shell);
   try {
     await sleep(clock, WARM_UP_MS);
     const bench = new MovingBench(settings, shell, cluster, load, new Moves({ shell, cluster, client }));

@@ -4,10 +4,10 @@ import { GivenOptions, groupLines, type OptionSpecs, SHARED_SPECS } from '../giv
 
 const SPECS: OptionSpecs = {
   nodes: { group: 'cluster', value: 'N', fallback: '3', help: 'nodes to begin with, from 3 on' },
-  fsync: { group: 'cluster', value: 'MODE', fallback: 'everysec', help: 'always, everysec or never' },
+  fsync: SHARED_SPECS.fsync,
   data: SHARED_SPECS.data,
   rate: { group: 'load', value: 'N', fallback: '2000', help: 'operations per second, all phases alike' },
-  gets: { group: 'load', value: 'PERCENT', fallback: '50', help: 'share of gets; the rest are sets' },
+  gets: SHARED_SPECS.gets,
   keys: { group: 'load', value: 'N', fallback: '20000', help: 'number of keys' },
   'value-size': SHARED_SPECS.valueSize,
   duration: {

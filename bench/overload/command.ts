@@ -1,7 +1,7 @@
 /** `npm run bench -- overload`: a cluster that is asked for more than it can do. See {@link overloadHelp}. */
 import { Flusher } from '../../src/wire/outbox.js';
-import { Cluster } from '../cluster.js';
-import type { CommandHost, CommandReport } from '../command.js';
+import type { Cluster } from '../cluster.js';
+import { type CommandHost, type CommandReport, withCluster } from '../command.js';
 import { type ConnectionSettings, openConnections } from '../connection.js';
 import { LoadDriver } from '../driver.js';
 import { Payload } from '../payload.js';
@@ -34,10 +34,7 @@ export async function overload(args: readonly string[], host: CommandHost): Prom
   const { shell } = host;
   const { nodes: size, fsync } = settings;
   shell.say(`starting ${size} nodes, fsync ${fsync}`);
-  const cluster = await Cluster.start({ size, fsync, storage: 'log', dataParent }, shell, (created) =>
-    host.track(created),
-  );
-  try {
+  return withCluster({ size, fsync, storage: 'log', dataParent }, host, async (cluster) => {
     const phases = await new OverloadBench(settings, shell, cluster).run();
     const result: OverloadResult = {
       format: OVERLOAD_FORMAT,
@@ -49,10 +46,7 @@ export async function overload(args: readonly string[], host: CommandHost): Prom
     const isComplete =
       cluster.problem === undefined && phases.peak.usefulPerSecond > 0 && phases.overload.usefulPerSecond > 0;
     return { text: formatOverload(result), result, json, isComplete };
-  } finally {
-    if (cluster.problem !== undefined) shell.say(cluster.problem);
-    await cluster.stop();
-  }
+  });
 }
 
 type Phases = Pick<OverloadResult, 'peak' | 'quiet' | 'overload' | 'after' | 'recoveredAfterMs'>;

@@ -1,8 +1,12 @@
 /** The command line of `npm run bench -- overload`. */
-import { tmpdir } from 'node:os';
-import { VALUE_BYTES_MAX } from '../../src/base/limits.js';
 import type { Fsync } from '../cluster.js';
-import { GivenOptions, groupLines, type OptionSpecs, SHARED_SPECS } from '../given-options.js';
+import {
+  type CommandOptions,
+  GivenOptions,
+  groupLines,
+  type OptionSpecs,
+  SHARED_SPECS,
+} from '../given-options.js';
 
 export interface OverloadSettings {
   readonly nodes: number;
@@ -19,20 +23,15 @@ export interface OverloadSettings {
   readonly seed: number;
 }
 
-export interface OverloadOptions {
-  readonly help: boolean;
-  readonly settings: OverloadSettings;
-  readonly dataParent: string;
-  readonly json: string | undefined;
-}
+export type OverloadOptions = CommandOptions<OverloadSettings>;
 
 const SPECS: OptionSpecs = {
   nodes: { group: 'cluster', value: 'N', fallback: '3', help: 'nodes to start' },
-  fsync: { group: 'cluster', value: 'MODE', fallback: 'everysec', help: 'always, everysec or never' },
+  fsync: SHARED_SPECS.fsync,
   data: SHARED_SPECS.data,
   factor: { group: 'load', value: 'N', fallback: '3', help: 'times what the cluster can do, from 1 to 10' },
   connections: { group: 'load', value: 'N', fallback: '500', help: 'spread evenly over the nodes' },
-  gets: { group: 'load', value: 'PERCENT', fallback: '50', help: 'share of gets; the rest are sets' },
+  gets: SHARED_SPECS.gets,
   keys: { group: 'load', value: 'N', fallback: '100000', help: 'number of keys' },
   'value-size': SHARED_SPECS.valueSize,
   duration: { group: 'load', value: 'SECONDS', fallback: '10', help: 'length of each phase, from 3 to 60' },
@@ -56,20 +55,15 @@ export function overloadHelp(): string {
 /** @throws KvError `BAD_REQUEST` saying which option is wrong, and what it may be. */
 export function parseOverloadOptions(args: readonly string[]): OverloadOptions {
   const given = new GivenOptions(SPECS, args);
-  return {
-    help: given.isSet('help'),
-    settings: {
-      nodes: given.integer('nodes', 1, 20),
-      keys: given.integer('keys', 1, 10_000_000),
-      valueBytes: given.integer('value-size', 0, VALUE_BYTES_MAX),
-      connections: given.integer('connections', 1, 10_000),
-      getShare: given.number('gets', 0, 100) / 100,
-      factor: given.number('factor', 1, 10),
-      durationS: given.number('duration', 3, 60),
-      fsync: given.oneOf<Fsync>('fsync', ['always', 'everysec', 'never']),
-      seed: given.integer('seed', 0, Number.MAX_SAFE_INTEGER - 1),
-    },
-    dataParent: given.text('data') ?? tmpdir(),
-    json: given.text('json'),
-  };
+  return given.withSettings({
+    nodes: given.integer('nodes', 1, 20),
+    keys: given.integer('keys', 1, 10_000_000),
+    valueBytes: given.valueBytes(),
+    connections: given.integer('connections', 1, 10_000),
+    getShare: given.number('gets', 0, 100) / 100,
+    factor: given.number('factor', 1, 10),
+    durationS: given.number('duration', 3, 60),
+    fsync: given.fsync(),
+    seed: given.seed(),
+  });
 }

@@ -1,8 +1,12 @@
 /** The command line of `npm run bench -- compare redis`. */
-import { tmpdir } from 'node:os';
 import { definite } from '../../src/base/errors.js';
-import { VALUE_BYTES_MAX } from '../../src/base/limits.js';
-import { GivenOptions, groupLines, type OptionSpecs, SHARED_SPECS } from '../given-options.js';
+import {
+  type CommandOptions,
+  GivenOptions,
+  groupLines,
+  type OptionSpecs,
+  SHARED_SPECS,
+} from '../given-options.js';
 
 export interface ComparisonSettings {
   readonly rounds: number;
@@ -13,13 +17,9 @@ export interface ComparisonSettings {
   readonly seed: number;
 }
 
-export interface ComparisonOptions {
-  readonly help: boolean;
-  readonly settings: ComparisonSettings;
+export interface ComparisonOptions extends CommandOptions<ComparisonSettings> {
   /** Whether single gets are put on processes that only pass messages, too. */
   readonly withFloor: boolean;
-  readonly dataParent: string;
-  readonly json: string | undefined;
 }
 
 const SPECS: OptionSpecs = {
@@ -68,17 +68,14 @@ export function parseComparisonOptions(args: readonly string[]): ComparisonOptio
     );
   }
   return {
-    help: given.isSet('help'),
-    settings: {
+    ...given.withSettings({
       rounds: given.integer('rounds', 1, 1000),
       keys: given.integer('keys', 1, 2 ** 32 - 1),
-      valueBytes: given.integer('value-size', 0, VALUE_BYTES_MAX),
+      valueBytes: given.valueBytes(),
       durationS: given.number('duration', 0.1),
       warmupS: given.number('warmup', 0),
-      seed: given.integer('seed', 0, Number.MAX_SAFE_INTEGER - 1),
-    },
+      seed: given.seed(),
+    }),
     withFloor: given.isSet('floor'),
-    dataParent: given.text('data') ?? tmpdir(),
-    json: given.text('json'),
   };
 }
