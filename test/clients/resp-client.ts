@@ -6,21 +6,10 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import type { Test } from 'tap';
 import { BOUND_MS } from '../process/program.js';
+import { encodeCommand, type Word } from './resp-command.js';
 import { parseReply, type Reply } from './resp-reply.js';
 
-export type Word = string | Uint8Array | number;
-
-const CRLF = Buffer.from('\r\n');
-
-/** A command as clients send it: an array of bulk strings. */
-export function encodeCommand(words: readonly Word[]): Buffer {
-  const parts: Uint8Array[] = [Buffer.from(`*${words.length}\r\n`)];
-  for (const word of words) {
-    const bytes = typeof word === 'object' ? word : Buffer.from(String(word));
-    parts.push(Buffer.from(`$${bytes.length}\r\n`), bytes, CRLF);
-  }
-  return Buffer.concat(parts);
-}
+export { encodeCommand, type Word };
 
 export class RespClient {
   readonly socket: Socket;

@@ -1,7 +1,10 @@
 /** A connection that speaks the Redis protocol, on the virtual network: sends bytes, and shows the replies in words. */
 import type { Connection } from '../../src/ports/network.js';
+import { encodeCommand } from '../clients/resp-command.js';
 import { parseReplies, type Reply, show } from '../clients/resp-reply.js';
 import type { Cluster } from './cluster.js';
+
+export { encodeCommand };
 
 export class RespClient {
   /** Every reply so far, as `show` says it; without those that {@link ask} has given to who asked. */
@@ -99,13 +102,4 @@ export class RespClient {
     this.isClosed = true;
     for (const resolve of this.#waiting.splice(0)) resolve(undefined);
   }
-}
-
-/** A command as clients send it. */
-export function encodeCommand(words: readonly (string | Uint8Array)[]): Buffer {
-  const parts = words.flatMap((word) => {
-    const bytes = typeof word === 'string' ? Buffer.from(word) : Buffer.from(word);
-    return [Buffer.from(`$${bytes.length}\r\n`), bytes, Buffer.from('\r\n')];
-  });
-  return Buffer.concat([Buffer.from(`*${words.length}\r\n`), ...parts]);
 }
