@@ -3,14 +3,14 @@ import { ChangeIds } from '../../../src/client/change-ids.js';
 import { Dispatcher } from '../../../src/client/dispatcher.js';
 import type { Request } from '../../../src/client/request.js';
 import { RequestTable } from '../../../src/client/request-table.js';
-import { ReceiptForwarder } from '../../../src/gateway/receipt-forwarder.js';
 import { AtomicBatch } from '../../../src/replication/atomic/batch.js';
+import { FastPath } from '../../../src/replication/atomic/fast-path.js';
 import { BRING, COMPUTE, PromiseQuorum } from '../../../src/replication/atomic/promise-quorum.js';
 import { AtomicRequest } from '../../../src/replication/atomic/proposer.js';
 import { ReceiptTable } from '../../../src/replication/atomic/receipts/receipt-table.js';
-import { OwnChains } from '../../../src/replication/coordinator/own-chains.js';
 import { RESEND, UNKNOWN, WriteQuorum } from '../../../src/replication/coordinator/write-quorum.js';
 import { ForgottenSlots } from '../../../src/replication/recovery/forgotten-slots.js';
+import { ReceiptForwarder } from '../../../src/service/receipt-forwarder.js';
 import { type GivenPlan, ORDER_ONLY } from '../../explorer/exploration.js';
 import { explored, type Finder, type PlantedBug, patch } from './planted-bug.js';
 
@@ -117,14 +117,14 @@ const fastPathBelowStamp: PlantedBug = {
   run: plotted('overwritten at once'),
   seedsMax: 10,
   plant() {
-    const { endOf } = OwnChains.prototype;
+    const { baseOf } = FastPath.prototype;
     const { highestStamp } = AtomicBatch.prototype;
     // The fast path compares the stamp right after it has found the record to follow.
     let isOnFastPath = false;
     return together(
-      patch(OwnChains.prototype, {
-        endOf(key, epoch) {
-          const end = endOf.call(this, key, epoch);
+      patch(FastPath.prototype, {
+        baseOf(key, epoch) {
+          const end = baseOf.call(this, key, epoch);
           isOnFastPath = end !== undefined;
           return end;
         },
