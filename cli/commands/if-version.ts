@@ -2,8 +2,7 @@
  * `--if-version` of commands that change a key by what it holds: they read it, and store the result if the key still has the version that
  * was given. A version says one thing, so what was read under it is what is changed.
  */
-import type { Change } from '../../src/gateway/atomic/change.js';
-import { append, increment } from '../../src/gateway/atomic/changes.js';
+import { applyOperation, type Operation, type ResultOf } from '../../src/ops/table.js';
 import { NO_VERSION, type Version } from '../../src/version/version.js';
 import type { CallOptions, CliClient, SetOptions } from '../client.js';
 import type { Session } from '../session.js';
@@ -33,12 +32,12 @@ class CallsAtVersion implements AtomicCalls {
     this.#wallMs = wallMs;
   }
 
-  increment(key: Uint8Array, by: bigint, options?: CallOptions): Promise<bigint> {
-    return this.#change(key, increment(by), options);
+  async increment(key: Uint8Array, by: bigint, options?: CallOptions): Promise<bigint> {
+    return BigInt((await this.#change(key, { op: 'increment', by: String(by) }, options)).value);
   }
 
-  append(key: Uint8Array, value: Uint8Array, options?: CallOptions): Promise<number> {
-    return this.#change(key, append(value), options);
+  async append(key: Uint8Array, value: Uint8Array, options?: CallOptions): Promise<number> {
+    return (await this.#change(key, { op: 'append', value }, options)).length;
   }
 
   async expire(key: Uint8Array, options: SetOptions): Promise<boolean> {
@@ -49,25 +48,28 @@ class CallsAtVersion implements AtomicCalls {
   }
 
   async persist(key: Uint8Array, options?: CallOptions): Promise<boolean> {
-    const { value, expiryMs } = await this.#entry(key, options);
-    if (value === undefined || expiryMs === 0) return false;
-    await this.#store(key, value, options);
-    return true;
+    return (await this.#change(key, { op: 'persist' }, options)).done;
   }
 
   async getAndDeleteBuffer(key: Uint8Array, options?: CallOptions): Promise<Uint8Array | null> {
-    const { value } = await this.#entry(key, options);
-    if (value === undefined) return null;
-    if (await this.#client.compareAndDelete(key, this.#version!, options)) return value;
-    throw new OtherVersion();
+    return (await this.#change(key, { op: 'delete', get: true }, options)).before?.value ?? null;
   }
 
-  async #change<T>(key: Uint8Array, change: Change<T>, options: CallOptions | undefined): Promise<T> {
-    const found = await this.#entry(key, options);
-    const { next, answer } = change({ ...found, version: this.#version ?? NO_VERSION }, this.#wallMs());
-    const expiry = found.expiryMs === 0 ? {} : { expiresAtMs: found.expiryMs };
-    if (next?.value !== undefined) await this.#store(key, next.value, { ...options, ...expiry });
-    return answer;
+  async #change<const O extends Operation>(
+    key: Uint8Array,
+    operation: O,
+    options: CallOptions | undefined,
+  ): Promise<ResultOf<O>> {
+    const found = { ...(await this.#entry(key, options)), version: this.#version ?? NO_VERSION };
+    const { next, result } = applyOperation(operation, found, this.#wallMs());
+    if (next?.value !== undefined)
+      await this.#store(key, next.value, {
+        ...options,
+        ...(next.expiryMs === 0 ? {} : { expiresAtMs: next.expiryMs }),
+      });
+    else if (next !== undefined && !(await this.#client.compareAndDelete(key, this.#version!, options)))
+      throw new OtherVersion();
+    return result;
   }
 
   async #store(key: Uint8Array, value: Uint8Array, options: SetOptions | undefined): Promise<void> {

@@ -25,8 +25,16 @@ export const CALL_MS_MAX = REQUEST_TIMEOUT_MS_MAX / 2;
 /** Largest expiry, in milliseconds since 1970: the packed clock ends in 2089 and nothing outlives it. */
 export const EXPIRY_MS_MAX = 2 ** 42;
 
-/** What is said of a key that is empty or too long. */
-export function keyLengthError(length: number): KvError {
+/** The error for a key that is empty or too long; undefined if the length is valid. */
+export function keyLengthProblem(length: number): KvError | undefined {
+  if (length > 0 && length <= KEY_BYTES_MAX) return undefined;
   const code = length === 0 ? 'BAD_REQUEST' : 'TOO_LARGE';
   return definite(code, `a key has 1 to ${KEY_BYTES_MAX} bytes, this one has ${length}`);
+}
+
+/** @throws KvError if the key is empty or too long. */
+export function requireKey(key: Uint8Array): Uint8Array {
+  const problem = keyLengthProblem(key.length);
+  if (problem !== undefined) throw problem;
+  return key;
 }

@@ -3,17 +3,21 @@
  * the upper byte of a length below 16 MiB, which is 0 (or 1 at the limit); text is the Redis protocol; any other control
  * character is neither (TLS begins with 22, the binary protocol of memcached with 128), and is refused at once.
  */
+
 import { copyBytes } from '../base/bytes.js';
 import { definite } from '../base/errors.js';
 import type { Connection, ConnectionHandler } from '../ports/network.js';
+import { FROM_REDIS } from '../replication/origin.js';
+import { DEFAULT_PRINCIPAL } from '../service/access.js';
 import { decodeBody } from '../wire/body.js';
 import type { Frame } from '../wire/frame.js';
 import { FrameConnection } from '../wire/frame-connection.js';
 import { HELLO } from '../wire/message-type.js';
 import type { Flusher } from '../wire/outbox.js';
-import { ClientSession, type ClientSessionOptions } from './client-session.js';
 import type { ClientTurns } from './client-turns.js';
-import type { Admitted, ConnectionLimit } from './connection-limit.js';
+import type { Admitted } from './connection-limit.js';
+import type { NativeHost } from './native/requests.js';
+import { NativeSession, type OtherFrames } from './native/session.js';
 import { ReadingWatch, STUCK_LOOKS } from './reading-watch.js';
 import type { RedisHost } from './redis/host.js';
 import { RedisSession } from './redis/session.js';
@@ -29,9 +33,8 @@ const TOO_MANY = 'max number of clients reached';
 
 export interface InboundOptions {
   readonly flusher: Flusher;
-  readonly session: ClientSessionOptions;
-  readonly redis: RedisHost;
-  readonly limit: ConnectionLimit;
+  readonly host: NativeHost & RedisHost;
+  readonly onOtherFrame: OtherFrames;
   readonly standstill: Standstill;
   readonly turns: ClientTurns;
   readonly onEnded: (inbound: InboundConnection) => void;
@@ -42,7 +45,7 @@ export class InboundConnection implements ConnectionHandler {
   readonly #options: InboundOptions;
   #frames: FrameConnection | undefined;
   #redis: RedisSession | undefined;
-  #client: ClientSession | undefined;
+  #client: NativeSession | undefined;
   #isRefused = false;
   /** What has come while it has to wait. */
   #held: Uint8Array[] = [];
@@ -53,7 +56,7 @@ export class InboundConnection implements ConnectionHandler {
   constructor(connection: Connection, options: InboundOptions) {
     this.#connection = connection;
     this.#options = options;
-    this.#admitted = options.limit.enter();
+    this.#admitted = options.host.connectionLimit.enter();
     if (this.#admitted === 'none') this.#turnAway();
   }
 
@@ -72,7 +75,7 @@ export class InboundConnection implements ConnectionHandler {
     if (this.#redis !== undefined) return this.#redis.onData(bytes);
     if (bytes.length === 0) return;
     if (this.#isRefused) return;
-    const { flusher, redis, limit } = this.#options;
+    const { flusher, host } = this.#options;
     const first = bytes[0]!;
     if (first <= FRAME_FIRST_BYTE_MAX) {
       this.#frames = this.#speakFrames();
@@ -80,10 +83,13 @@ export class InboundConnection implements ConnectionHandler {
     }
     if (first >= DELETE || (first < SPACE && !WHITE.has(first))) return this.#refuse(NEITHER);
     if (this.#admitted !== 'all') {
-      limit.onRejected();
+      host.connectionLimit.onRejected();
       return this.#refuse(TOO_MANY);
     }
-    this.#redis = new RedisSession(this.#connection, flusher, redis);
+    this.#redis = new RedisSession(this.#connection, flusher, host, {
+      principal: DEFAULT_PRINCIPAL,
+      origin: FROM_REDIS,
+    });
     this.onData(bytes);
   }
 
@@ -94,7 +100,7 @@ export class InboundConnection implements ConnectionHandler {
 
   /** The bytes are copied: the memory under them is reused. */
   #hasToWait(bytes: Uint8Array): boolean {
-    const { standstill, turns, redis } = this.#options;
+    const { standstill, turns, host } = this.#options;
     const isWaiting = this.#held.length > 0;
     if (!isWaiting && !standstill.isOn && !turns.isOver) return false;
     this.#held.push(copyBytes(bytes));
@@ -104,7 +110,7 @@ export class InboundConnection implements ConnectionHandler {
     const goOn = (): void => this.#goOn();
     turns.wait((waitedMs) => {
       if (standstill.isOn) standstill.wait(goOn);
-      else redis.coordinator.afterWait(waitedMs, goOn);
+      else host.service.afterWait(waitedMs, goOn);
     });
     return true;
   }
@@ -130,7 +136,7 @@ export class InboundConnection implements ConnectionHandler {
     this.#held = [];
     this.#frames?.onClose(error);
     this.#redis?.onClose();
-    this.#options.limit.leave();
+    this.#options.host.connectionLimit.leave();
     this.#options.onEnded(this);
   }
 
@@ -176,14 +182,14 @@ export class InboundConnection implements ConnectionHandler {
     this.#unreadLooks = isUnread ? this.#unreadLooks + 1 : 0;
     if (this.#unreadLooks < STUCK_LOOKS) return;
     const details = { from: this.#connection.remote, reason: 'its replies are not read' };
-    this.#options.redis.log.warn('a client was disconnected', details);
+    this.#options.host.log.warn('a client was disconnected', details);
     this.#connection.destroy();
   }
 
   #speakFrames(): FrameConnection {
-    const { flusher, session, limit } = this.#options;
+    const { flusher, host, onOtherFrame } = this.#options;
     const frames = new FrameConnection(this.#connection, flusher, NOBODY);
-    const client = new ClientSession(frames, session);
+    const client = new NativeSession(frames, host, onOtherFrame);
     this.#client = client;
     frames.consumer = client;
     if (this.#admitted === 'all') return frames;
@@ -192,7 +198,7 @@ export class InboundConnection implements ConnectionHandler {
         frames.consumer = client;
         return client.onFrame(frame);
       }
-      limit.onRejected();
+      host.connectionLimit.onRejected();
       frames.refuse(frame.id, definite('BUSY', TOO_MANY));
     };
     frames.consumer = { onFrame, onClosed: () => {} };
@@ -202,8 +208,8 @@ export class InboundConnection implements ConnectionHandler {
   /** Not at once: its owner has not got it yet. */
   #turnAway(): void {
     this.#isRefused = true;
-    this.#options.limit.onRejected();
-    this.#options.session.clock.defer(() => this.#connection.destroy());
+    this.#options.host.connectionLimit.onRejected();
+    this.#options.host.clock.defer(() => this.#connection.destroy());
   }
 
   #refuse(reason: string): void {

@@ -4,21 +4,21 @@
  * A batch must not arrive after the replicas have forgotten its retry. So the receiver hands out tickets (the `stamp` field) from its own
  * clock, and executes only batches that carry a recent one.
  */
+
 import { setU32At } from '../base/bytes.js';
 import { KvError } from '../base/errors.js';
-import type { RetryIdentity } from '../gateway/atomic/change.js';
-import type { ChangeHost } from '../gateway/change-request.js';
+import type { Random } from '../ports/random.js';
+import type { RemotePeer } from '../replication/peer.js';
+import type { Executor, RetryIdentity } from '../service/executor.js';
 import {
+  type Batch,
   executeBatch,
-  FORWARD_TIMEOUT_MS,
-  type ForwardedBatch,
   type Forwarder,
   forwardingTarget,
   parseBatch,
-} from '../gateway/forwarded-batch.js';
-import type { Random } from '../ports/random.js';
-import type { RemotePeer } from '../replication/peer.js';
-import { arrayField, type Body } from '../wire/body.js';
+  retryBatch,
+} from '../service/forwarded-batch.js';
+import type { Body } from '../wire/body.js';
 import { CHANGES } from '../wire/message-type.js';
 import { CALL_ID_BYTES } from './known-calls.js';
 import { idField, legacyIdOf } from './legacy-id.js';
@@ -29,46 +29,42 @@ const TICKET_USED_MS = 1000;
 const TICKET_ACCEPTED_MS = 3000;
 
 export class LegacyForwarder implements Forwarder {
-  readonly #host: ChangeHost;
+  readonly #executor: Executor;
   readonly #random: Random;
   /** The latest ticket of each peer, and when it was requested (monotonic). */
   readonly #tickets = new WeakMap<RemotePeer, { readonly ticket: unknown; readonly atMs: number }>();
   /** Distinguishes the tickets of this process from those of earlier ones. */
   #run = 0;
 
-  constructor(host: ChangeHost, random: Random) {
-    this.#host = host;
+  constructor(executor: Executor, random: Random) {
+    this.#executor = executor;
     this.#random = random;
   }
 
-  async forward(batch: ForwardedBatch): Promise<readonly unknown[] | undefined> {
+  async forward(batch: Batch, timeoutMs: number, deadlineMs: number): Promise<Body | undefined> {
     const id = new Uint8Array(CALL_ID_BYTES);
     for (let i = 0; i < CALL_ID_BYTES; i += 4) setU32At(id, i, this.#random.u32());
-    const sentMs = this.#host.clock.monotonicMs();
+    const sentMs = this.#executor.clock.monotonicMs();
     try {
-      return await this.#send(batch, id);
+      return await this.#send(batch, id, timeoutMs);
     } catch (error) {
       if (error instanceof KvError && error.definite) return undefined;
-      return batch.retryHere(identityOf(id, batch, sentMs, true));
+      return retryBatch(this.#executor, batch, identityOf(id, batch, sentMs, true), deadlineMs);
     }
   }
 
-  async #send(
-    { key, changes, timeoutMs }: ForwardedBatch,
-    id: Uint8Array,
-  ): Promise<readonly unknown[] | undefined> {
-    const { clock } = this.#host;
+  async #send({ key, changes }: Batch, id: Uint8Array, timeoutMs: number): Promise<Body | undefined> {
+    const { clock } = this.#executor;
     // The first exchange may only fetch a ticket.
     for (let exchange = 0; exchange < 2; exchange++) {
-      const target = forwardingTarget(this.#host, key);
+      const target = forwardingTarget(this.#executor, key);
       if (target === undefined) return undefined;
       const atMs = clock.monotonicMs();
       const known = this.#tickets.get(target);
       const stamp = known !== undefined && atMs - known.atMs < TICKET_USED_MS ? known.ticket : null;
       const reply = await target.call(CHANGES, { key, id, changes, stamp }, timeoutMs);
       this.#tickets.set(target, { ticket: reply.stamp, atMs });
-      const answers = arrayField(reply, 'answers');
-      if (answers?.length === changes.length) return answers;
+      if (reply.answers !== undefined) return reply;
     }
     return undefined;
   }
@@ -77,30 +73,27 @@ export class LegacyForwarder implements Forwarder {
   async onChanges(body: Body): Promise<Body> {
     const [batch, id] = [parseBatch(body), idField(body)];
     if (!this.#isRecent(body.stamp)) return { stamp: this.#ticket() };
-    const identity = identityOf(id, batch, this.#host.clock.monotonicMs(), false);
-    const { answers } = await executeBatch(this.#host, batch.key, batch.changes, {
-      budgetMs: FORWARD_TIMEOUT_MS,
-      identity,
-    });
+    const identity = identityOf(id, batch, this.#executor.clock.monotonicMs(), false);
+    const { answers } = await executeBatch(this.#executor, batch, identity);
     return { stamp: this.#ticket(), answers };
   }
 
   #ticket(): readonly [number, number] {
     if (this.#run === 0) this.#run = this.#random.u32() || 1;
-    return [this.#run, Math.floor(this.#host.clock.monotonicMs())];
+    return [this.#run, Math.floor(this.#executor.clock.monotonicMs())];
   }
 
   #isRecent(ticket: unknown): boolean {
     if (!Array.isArray(ticket)) return false;
     const [run, atMs] = ticket as unknown[];
     if (run !== this.#run || typeof atMs !== 'number') return false;
-    return this.#host.clock.monotonicMs() - atMs < TICKET_ACCEPTED_MS;
+    return this.#executor.clock.monotonicMs() - atMs < TICKET_ACCEPTED_MS;
   }
 }
 
 function identityOf(
   id: Uint8Array,
-  { key, changes }: Pick<ForwardedBatch, 'key' | 'changes'>,
+  { key, changes }: Batch,
   sentMs: number,
   isRepeated: boolean,
 ): RetryIdentity {

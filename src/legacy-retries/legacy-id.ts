@@ -3,39 +3,27 @@ import { setU32At } from '../base/bytes.js';
 import { crc32 } from '../base/crc32.js';
 import { definite } from '../base/errors.js';
 import { CALL_MS_MAX, REQUEST_TIMEOUT_MS_DEFAULT } from '../base/limits.js';
-import {
-  ANSWER_BYTES_MAX,
-  budgetOf,
-  type ChangeHost,
-  executeChange,
-  stampClockField,
-} from '../gateway/change-request.js';
 import type { LegacyId } from '../replication/legacy-hooks.js';
 import { type Body, bytesField, encodeBody, integerField } from '../wire/body.js';
 import { CALL_BYTES, CALL_ID_BYTES, callId } from './known-calls.js';
 
 /**
- * Executes a CHANGE that has a legacy id. The reply tells the client as soon as it can switch to request ids.
+ * Reads the legacy id of a CHANGE, and shortens the request's time budget to the time for which replicas remember it.
  * @param arrivedMs when the frame arrived, or began to wait to be read (monotonic).
- * @throws KvError
+ * @throws KvError `BAD_REQUEST`
  */
-export async function answerLegacyChange(
+export function parseLegacyId(
   body: Body,
   key: Uint8Array,
-  host: ChangeHost,
   arrivedMs: number,
-): Promise<Body> {
+  givenMs: number,
+): { legacyId: LegacyId; budgetMs: number } {
   const ageMs = integerField(body, 'age', 0, Number.MAX_SAFE_INTEGER) ?? 0;
   if (ageMs >= CALL_MS_MAX)
     throw definite('BAD_REQUEST', `a call can be sent again for ${CALL_MS_MAX} ms only`);
-  const budgetMs = Math.min(budgetOf(body) || REQUEST_TIMEOUT_MS_DEFAULT, CALL_MS_MAX - ageMs);
+  const budgetMs = Math.min(givenMs || REQUEST_TIMEOUT_MS_DEFAULT, CALL_MS_MAX - ageMs);
   const { id: _id, age: _age, budget: _budget, ...asked } = body;
-  const legacyId = legacyIdOf(idField(body), [key, asked], arrivedMs - ageMs, ageMs > 0);
-  const reply = await executeChange(body, key, host, {
-    budgetMs,
-    identity: { legacyId, answerBytesMax: ANSWER_BYTES_MAX },
-  });
-  return { ...reply, ...stampClockField(host.coordinator) };
+  return { legacyId: legacyIdOf(idField(body), [key, asked], arrivedMs - ageMs, ageMs > 0), budgetMs };
 }
 
 /** @throws KvError `BAD_REQUEST` */

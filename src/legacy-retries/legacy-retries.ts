@@ -4,20 +4,22 @@
  *
  * This class is the folder's only entry, and only `node/` uses it. `replication/legacy-hooks.ts` lists where it plugs in.
  */
-import type { ChangeHost } from '../gateway/change-request.js';
+
 import type { Clock } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
 import type { LegacyCheckFactory } from '../replication/atomic/proposer.js';
 import type { LegacyTable } from '../replication/legacy-hooks.js';
 import type { Acceptor } from '../replication/replica/acceptor.js';
 import type { Slot } from '../ring/slot.js';
+import type { Executor } from '../service/executor.js';
+import type { Forwarder } from '../service/forwarded-batch.js';
 import type { Body } from '../wire/body.js';
 import { legacyCheckOn } from './batch-check.js';
 import { onCallFate, onCallNote } from './call-answers.js';
 import type { LegacyReplica } from './call-check.js';
 import { KnownCalls } from './known-calls.js';
 import { LegacyForwarder } from './legacy-forwarder.js';
-import { answerLegacyChange } from './legacy-id.js';
+import { parseLegacyId } from './legacy-id.js';
 import { tellCalls, toldCalls } from './told-calls.js';
 
 /** {@link KnownCalls} with its transfer to new owners of a slot. */
@@ -45,12 +47,11 @@ export class LegacyRetries {
     this.check = legacyCheckOn(this.#replica);
   }
 
-  forwarder(host: ChangeHost, random: Random): LegacyForwarder {
-    return new LegacyForwarder(host, random);
+  forwarder(executor: Executor, random: Random): Forwarder {
+    return new LegacyForwarder(executor, random);
   }
 
-  /** CHANGE with an `id`. */
-  readonly answerChange = answerLegacyChange;
+  readonly parseId = parseLegacyId;
 
   onCallNote(body: Body): Promise<Body> {
     return onCallNote(this.#replica, body);

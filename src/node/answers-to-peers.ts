@@ -1,5 +1,6 @@
 /** Who answers which request of a peer. */
 
+import type { Forwarding } from '../service/forwarding.js';
 import {
   BARRIER,
   CALL_FATE,
@@ -31,7 +32,6 @@ import {
 } from '../wire/message-type.js';
 import type { PeerAnswers } from './links/peer-answers.js';
 import type { NodeParts } from './node-parts.js';
-import type { AtomicRequests } from './serving/atomic-requests.js';
 import type { KeyCounts } from './serving/key-counts.js';
 import type { ReplicaScan } from './serving/replica-scan.js';
 import type { AllUpkeep } from './upkeep/all-upkeep.js';
@@ -41,7 +41,7 @@ export interface Answering
     AllUpkeep {
   readonly counts: KeyCounts;
   readonly scan: ReplicaScan;
-  readonly atomic: AtomicRequests;
+  readonly forwarding: Forwarding;
 }
 
 export function answersToPeers(answering: Answering): PeerAnswers {
@@ -75,7 +75,7 @@ export function answersToPeers(answering: Answering): PeerAnswers {
 
     [CALL_NOTE]: (_link, body) => answering.legacy.onCallNote(body),
     [CALL_FATE]: (_link, body) => answering.legacy.onCallFate(body),
-    [CHANGES]: (_link, body) => answering.atomic.onChanges(body),
+    [CHANGES]: (_link, body) => answering.forwarding.onChanges(body),
     [REMEMBER]: async (link, body) => answering.handshake.onRemember(link.member, body),
     [COUNT_KEYS]: (_link, body) => answering.counts.onCount(body),
     [REPLICA_SCAN]: (_link, body) => answering.scan.onScan(body),

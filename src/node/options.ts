@@ -1,7 +1,10 @@
 /** What a node is told when it is made. `kvd` fills it in from its command line, environment and file. */
+import type { AccessPolicy } from '../service/access.js';
 import type { FsyncPolicy } from '../storage/group-committer.js';
 
 export interface NodeOptions {
+  /** Decides which client requests are allowed; by default all are. */
+  readonly accessPolicy?: AccessPolicy;
   /** Unique in the cluster, and kept for ever: placement depends on it. */
   readonly name: string;
   /** `host:port` to listen on. */

@@ -1,6 +1,6 @@
 /** The HTTP port of a node, which is there before the node and goes after it. */
+import type { HttpHost } from '../gateway/http/call.js';
 import { HttpGateway } from '../gateway/http/gateway.js';
-import type { RedisHost } from '../gateway/redis/host.js';
 import { freeBytes } from '../os/disk-space.js';
 import { listenHttp } from '../os/node-http.js';
 import { splitAddress } from '../os/tcp-network.js';
@@ -41,7 +41,7 @@ export function httpAddressOf({ listen, advertise, http, httpAdvertise }: HttpSe
 export async function serveHttp(
   { listen, advertise, http, httpAdvertise, data, storage }: HttpSettings,
   log: Log,
-  host: () => RedisHost | undefined,
+  host: () => HttpHost | undefined,
 ): Promise<HttpPort | undefined> {
   if (http === '') return undefined;
   const disk = storage === 'memory' ? {} : { diskFreeBytes: () => freeBytes(data) };

@@ -1,7 +1,8 @@
 /** What the coordinator of an atomic operation sends, over replicas that say what the test has them say. */
+
 import t from 'tap';
 import { readU64, viewOf } from '../../src/base/bytes.js';
-import type { KeyState } from '../../src/replication/atomic/operation.js';
+import type { KeyState } from '../../src/ops/key-view.js';
 import { Reply } from '../../src/replication/reply.js';
 import { encodeRecord } from '../../src/version/record.js';
 import { REPLICA_APPLY, REPLICA_PROMISE } from '../../src/wire/message-type.js';

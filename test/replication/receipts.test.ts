@@ -4,8 +4,9 @@ import assert from 'node:assert/strict';
 import t from 'tap';
 import { wholeOf } from '../../src/base/bytes.js';
 import { definite } from '../../src/base/errors.js';
+import { foundIn } from '../../src/ops/key-view.js';
 import { AtomicBatch } from '../../src/replication/atomic/batch.js';
-import { type AtomicOperation, foundIn } from '../../src/replication/atomic/operation.js';
+import type { AtomicOperation } from '../../src/replication/atomic/operation.js';
 import {
   decodeReceipts,
   encodeReceipts,

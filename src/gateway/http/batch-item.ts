@@ -5,8 +5,9 @@
  *     {"op":"set","key":"session:1","value":"x","ttl":"10m"}
  *     {"op":"delete","keyBase64":"/wA="}
  */
+
 import { definite } from '../../base/errors.js';
-import { KEY_BYTES_MAX, keyLengthError, VALUE_BYTES_MAX } from '../../base/limits.js';
+import { keyLengthProblem, VALUE_BYTES_MAX } from '../../base/limits.js';
 import { fromBase64, textOf, utf8Of } from '../../base/text-bytes.js';
 import { lifetimeMs, momentMs } from './expiry.js';
 import { parseObject } from './json-object.js';
@@ -58,7 +59,8 @@ function parseItem(line: string): BatchItem | string {
   if (unknown !== undefined) return `unknown field ${JSON.stringify(unknown)}: there are ${known.join(', ')}`;
   const key = bytesIn(fields, 'key');
   if (typeof key === 'string') return key;
-  if (key.length === 0 || key.length > KEY_BYTES_MAX) return keyLengthError(key.length).message;
+  const problem = keyLengthProblem(key.length);
+  if (problem !== undefined) return problem.message;
   const value = op === 'set' ? bytesIn(fields, 'value') : NONE;
   if (typeof value === 'string') return value;
   if (value.length > VALUE_BYTES_MAX) return `a value has at most ${VALUE_BYTES_MAX} bytes`;

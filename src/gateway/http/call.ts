@@ -1,22 +1,30 @@
 /** One request on its route: its parameters, its key, and the node that it is for. */
+
 import { definite, stopping } from '../../base/errors.js';
-import { KEY_BYTES_MAX, keyLengthError } from '../../base/limits.js';
+import { requireKey } from '../../base/limits.js';
 import type { HttpRequest } from '../../ports/http.js';
 import { FROM_HTTP } from '../../replication/origin.js';
-import { KeyStore } from '../key-store.js';
+import { type Caller, DEFAULT_PRINCIPAL } from '../../service/access.js';
+import type { Administration, Monitor } from '../../service/cluster.js';
+import type { ServiceSession } from '../../service/session.js';
+import type { GatewayHost } from '../host.js';
 import type { RedisHost } from '../redis/host.js';
 import { unescapeBytes } from './escapes.js';
 import { asciiOf, KEY_BASE64, type Parameter, TIMEOUT } from './parameter.js';
 import type { Match } from './router.js';
-import { numberAt } from './status-fields.js';
 
 /** Of what is wrong, in errors. */
 const SHOWN_MAX = 64;
 
+/** The routes under `/redis` run commands of the Redis gateway. */
+export interface HttpHost extends GatewayHost {
+  readonly redis: RedisHost;
+}
+
 /** The node, as far as it has come. */
 export interface HttpNode {
   /** Undefined until it has opened its storage. */
-  readonly host: RedisHost | undefined;
+  readonly host: HttpHost | undefined;
   readonly isStopping: boolean;
   /** Clients that listen to events. */
   listeners: number;
@@ -29,6 +37,7 @@ export interface HttpNode {
 export class HttpCall {
   readonly request: HttpRequest;
   readonly node: HttpNode;
+  readonly caller: Caller = { principal: DEFAULT_PRINCIPAL, origin: FROM_HTTP };
   readonly #match: Match;
   readonly #query: ReadonlyMap<string, string>;
 
@@ -48,7 +57,7 @@ export class HttpCall {
   }
 
   /** @throws KvError `BUSY` while the node starts or stops. */
-  get host(): RedisHost {
+  get host(): HttpHost {
     const { host, isStopping } = this.node;
     if (isStopping) throw stopping();
     if (host === undefined) throw definite('BUSY', 'this node is starting; ask another one, or try again');
@@ -84,9 +93,8 @@ export class HttpCall {
    */
   quorum(parameter: Parameter<number>): number {
     const quorum = this.take(parameter);
-    if (quorum <= this.host.coordinator.placement.owners(0).length) return quorum;
-    const replicas = numberAt(this.host.status(), 'replicas') ?? quorum;
-    if (quorum <= replicas) return quorum;
+    const replicas = this.host.service.replicasBelow(quorum);
+    if (replicas === undefined) return quorum;
     const message = `${parameter.name} is ${quorum}, but keys have ${replicas} replicas in this cluster`;
     throw definite('BAD_REQUEST', message);
   }
@@ -116,17 +124,23 @@ export class HttpCall {
     const inQuery = this.take(KEY_BASE64);
     if (inPath.length > 0 && inQuery !== undefined)
       throw definite('BAD_REQUEST', 'there is a key in the path, and another one in keyBase64');
-    const key = inQuery ?? inPath;
-    if (key.length === 0 || key.length > KEY_BYTES_MAX) throw keyLengthError(key.length);
-    return key;
+    return requireKey(inQuery ?? inPath);
   }
 
-  /** The keys of the store, with the quorums of this request. */
-  store(r: number, w: number): KeyStore {
-    return new KeyStore({
-      host: this.host,
-      origin: FROM_HTTP,
-      session: { r, w, budgetMs: this.take(TIMEOUT) },
-    });
+  /** Access to the store for this request's caller, with these quorums and the request's timeout. */
+  store(r = 0, w = 0): ServiceSession {
+    const store = this.host.service.open(this.caller);
+    store.r = r;
+    store.w = w;
+    store.budgetMs = this.take(TIMEOUT);
+    return store;
+  }
+
+  monitor(): Monitor {
+    return this.host.service.open(this.caller).monitor();
+  }
+
+  admin(): Administration {
+    return this.host.service.open(this.caller).admin();
   }
 }

@@ -1,13 +1,13 @@
 /** The cluster as one node sees it: its configuration, who is live, and what each member carries. */
 import { SLOT_COUNT } from '../../ring/slot.js';
+import type { Monitor } from '../../service/cluster.js';
 import { arrayField, type Body } from '../../wire/body.js';
-import type { StoreHost } from '../store-host.js';
 import { listAt, numberAt } from './status-fields.js';
 
 /** @throws KvError `NOT_A_MEMBER`. */
-export async function clusterView(host: StoreHost): Promise<Body> {
-  const ring = await host.ring();
-  const status = host.status();
+export async function clusterView(monitor: Monitor): Promise<Body> {
+  const ring = await monitor.ring();
+  const status = monitor.status();
   const live = arrayField(ring, 'live') ?? [];
   const shares = new Map(
     listAt(status, 'members').map((member) => [member.name, numberAt(member, 'share') ?? 0]),

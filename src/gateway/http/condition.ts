@@ -1,6 +1,7 @@
 /** Conditions of writes: If-Match and If-None-Match, with the ETag that a value was read with. */
+
 import { definite } from '../../base/errors.js';
-import type { Condition } from '../atomic/changes.js';
+import { type Condition, pairOf } from '../../ops/keys.js';
 import type { HttpCall } from './call.js';
 import { versionOfEtag } from './etag.js';
 import { HttpError } from './problem.js';
@@ -9,7 +10,7 @@ import { HttpError } from './problem.js';
  * When a write may take place: always, unless the request says otherwise.
  * @throws KvError for a condition that writes do not have: whoever sends one counts on it.
  */
-export function conditionOf(call: HttpCall): Condition {
+export function conditionOf(call: HttpCall): Condition | undefined {
   const [match, noneMatch] = [call.header('if-match'), call.header('if-none-match')];
   if (call.header('if-unmodified-since') !== undefined)
     throw definite('UNKNOWN_TYPE', 'writes cannot depend on if-unmodified-since: give the ETag as if-match');
@@ -18,9 +19,10 @@ export function conditionOf(call: HttpCall): Condition {
   if (noneMatch === '*') return 'absent';
   if (noneMatch !== undefined)
     throw definite('UNKNOWN_TYPE', 'for a write, if-none-match can be * only: the key must be absent');
-  if (match === undefined) return 'always';
-  const condition = match === '*' ? 'present' : versionOfEtag(match);
-  if (condition !== undefined) return condition;
+  if (match === undefined) return undefined;
+  if (match === '*') return 'present';
+  const version = versionOfEtag(match);
+  if (version !== undefined) return pairOf(version);
   throw definite('BAD_REQUEST', `if-match is ${JSON.stringify(match)}, but must be one ETag, or *`);
 }
 

@@ -2,11 +2,11 @@
  * HTTP on a node: finds the route of each request, runs it, and makes answers of errors. What there is stands in the one table of
  * routes (`routes/all.ts`).
  */
+
 import { KvError, messageOf } from '../../base/errors.js';
 import type { HttpAnswer, HttpHandler, HttpRequest } from '../../ports/http.js';
 import type { Log } from '../../ports/log.js';
-import type { RedisHost } from '../redis/host.js';
-import { HttpCall, type HttpNode } from './call.js';
+import { HttpCall, type HttpHost, type HttpNode } from './call.js';
 import { HttpError, problemAnswer } from './problem.js';
 import { Router } from './router.js';
 import { ROUTES } from './routes/all.js';
@@ -16,7 +16,7 @@ import { parseTarget } from './target.js';
 
 export interface HttpGatewayOptions {
   /** The node; undefined until it has opened its storage. */
-  readonly host: () => RedisHost | undefined;
+  readonly host: () => HttpHost | undefined;
   /** `host:port` by which clients call this node. Names among them are answered to, any others are not. */
   readonly addresses: readonly string[];
   readonly log: Log;
@@ -38,7 +38,7 @@ export class HttpGateway implements HttpHandler, HttpNode {
     this.#names = new Set(options.addresses.map(hostNameOf));
   }
 
-  get host(): RedisHost | undefined {
+  get host(): HttpHost | undefined {
     return this.#options.host();
   }
 

@@ -1,5 +1,3 @@
-/** `?redirect=307`: sends a client on to the node that keeps the key, so that large values take one way less. */
-import { KEY_BYTES_MAX, keyLengthError } from '../../base/limits.js';
 import type { HttpAnswer } from '../../ports/http.js';
 import { arrayField } from '../../wire/body.js';
 import { NO_BODY } from './answers.js';
@@ -30,9 +28,9 @@ export function orElsewhere(keyOf: (call: HttpCall) => Uint8Array, run: Route['r
 }
 
 /** Where the first live replica of a key speaks HTTP; undefined: that is this node, or it does not. */
-async function elsewhere({ host }: HttpCall, key: Uint8Array): Promise<string | undefined> {
-  if (key.length === 0 || key.length > KEY_BYTES_MAX) throw keyLengthError(key.length);
-  const { owners } = await host.owners(key);
+async function elsewhere(call: HttpCall, key: Uint8Array): Promise<string | undefined> {
+  const { host } = call;
+  const { owners } = await call.store().owners(key);
   const first = arrayField({ owners }, 'owners')?.find(
     (owner) => (owner as { live?: unknown }).live === true,
   );

@@ -2,11 +2,13 @@
  * Runs Redis commands for somebody who has no connection: a session of its own for each request, over a connection that is only
  * memory, so that every command is here that there is, and counts like any other.
  */
+
 import type { Connection } from '../../ports/network.js';
+import { FROM_REDIS } from '../../replication/origin.js';
 import { Flusher } from '../../wire/outbox.js';
 import { type Reply, ReplyReader } from '../../wire/resp/reply-reader.js';
-import type { RedisHost } from '../redis/host.js';
 import { RedisSession } from '../redis/session.js';
+import type { HttpCall } from './call.js';
 
 /** Name and arguments. */
 export type Words = readonly Uint8Array[];
@@ -15,15 +17,16 @@ const LINE_END = Buffer.from('\r\n');
 
 /**
  * The replies, in the order of the commands; fewer when one of them has ended the connection.
- * @param remote who asks, for the lists of clients.
  */
 export async function runRedis(
-  host: RedisHost,
-  remote: string,
+  { host, request, caller }: HttpCall,
   commands: readonly Words[],
 ): Promise<readonly Reply[]> {
-  const connection = new MemoryConnection(remote, commands.length);
-  const session = new RedisSession(connection, new Flusher(host.clock), host);
+  const connection = new MemoryConnection(request.remote, commands.length);
+  const session = new RedisSession(connection, new Flusher(host.clock), host.redis, {
+    ...caller,
+    origin: FROM_REDIS,
+  });
   session.onData(Buffer.concat(commands.flatMap(encode)));
   try {
     return await connection.replies;

@@ -1,12 +1,13 @@
 /** Requests over HTTP that took long are in the node's one log of slow commands, beside those of Redis clients. */
+
 import type { HttpRequest } from '../../ports/http.js';
-import type { RedisHost } from '../redis/host.js';
+import type { HttpHost } from './call.js';
 import { unescapeBytes } from './escapes.js';
 import type { Match } from './router.js';
 
 /** Of a request that began at `startMs`, monotonic, and has its answer now. */
 export function noteSlow(
-  { clock, slowLog }: RedisHost,
+  { clock, service: { slowLog } }: HttpHost,
   startMs: number,
   { remote, headers }: HttpRequest,
   { route, captures }: Match,

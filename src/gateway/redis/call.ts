@@ -1,32 +1,38 @@
 /**
- * One command of a Redis client that is under way: asks the coordinator, and writes the reply in its turn.
+ * One Redis command in flight: calls the store, and writes the reply in its turn.
  *
- * Reused by its session, so that a GET or a SET allocates nothing here. Commands that take several steps run as a promise
- * of their reply instead ({@link Call.answerWith}).
+ * Its session reuses it, so that GET and SET allocate nothing here. All other commands produce a promise of their reply.
  */
 
-import type { ErrorCode } from '../../base/errors.js';
+import { type ErrorCode, KvError } from '../../base/errors.js';
+import type { Operation, ResultOf } from '../../ops/table.js';
 import { KeyRef } from '../../replication/key-ref.js';
-import { FROM_REDIS } from '../../replication/origin.js';
-import type { Responder } from '../../replication/peer.js';
-import { isAbsent } from '../../version/record.js';
+import type { Origin } from '../../replication/origin.js';
+import type { Executed } from '../../service/executor.js';
+import type { Responder } from '../../service/session.js';
+import { isAbsent, valueStart } from '../../version/record.js';
 import type { Body } from '../../wire/body.js';
 import type { ReplyWriter } from '../../wire/resp/reply-writer.js';
-import { type Change, ChangeEnd } from '../atomic/change.js';
+import type { RequestArguments } from '../../wire/resp/request-parser.js';
 import type { Command } from './command.js';
-import { errorText, errorTextOf } from './errors.js';
+import { errorText, errorTextOf, ReplyError } from './errors.js';
 import type { RedisHost } from './host.js';
 import type { RedisSession } from './session.js';
 
-/** Writes the reply to a read from the settled record; `length` 0 when there is none. The bytes are valid during the call only. */
-export type RecordReply = (reply: ReplyWriter, bytes: Uint8Array, start: number, length: number) => void;
+/** Where a command's operations go: to the service, or inside MULTI into the transaction's sequence. */
+export interface Keys {
+  execute<O extends Operation>(key: Uint8Array, operation: O): Promise<Executed<ResultOf<O>>>;
+  /** A plain write; `value` undefined deletes the key. */
+  write(key: Uint8Array, value: Uint8Array | undefined, expiryMs?: number): Promise<unknown>;
+}
+
 /** Writes a reply. */
 export type Reply = (reply: ReplyWriter) => void;
 
 export const OK: Reply = (reply) => reply.status('OK');
 
 export class Call implements Responder {
-  readonly origin = FROM_REDIS;
+  readonly origin: Origin;
   readonly session: RedisSession;
   /** The key that orders it among the others, with its hash; only during `begin` its bytes are valid. */
   readonly key = new KeyRef();
@@ -48,14 +54,28 @@ export class Call implements Responder {
   isDone = false;
   heldStart = 0;
   heldEnd = 0;
-  #recordReply: RecordReply = NO_REPLY;
 
   constructor(session: RedisSession) {
     this.session = session;
+    this.origin = session.store.caller.origin;
   }
 
   get host(): RedisHost {
     return this.session.host;
+  }
+
+  get keys(): Keys {
+    return this.session.store;
+  }
+
+  /** Begins {@link command}. */
+  begin(args: RequestArguments): void {
+    try {
+      this.command!.begin(this, args);
+    } catch (error) {
+      if (!(error instanceof KvError)) throw error;
+      this.fail(errorText(error.code, error.message, error.definite));
+    }
   }
 
   /** Gives it its key, which lies in bytes that are valid during `begin`. */
@@ -71,43 +91,48 @@ export class Call implements Responder {
     return this.hasKey ? this.#noted.slice(0, this.#notedLength) : undefined;
   }
 
-  /** Reads {@link key}, and replies. */
-  read(reply: RecordReply, r = this.session.r): void {
-    this.#recordReply = reply;
-    this.host.coordinator.get(this.key, r, 0, this, 0);
+  /** Replies with the value of {@link key}, or nil. */
+  get(r = this.session.store.r): void {
+    this.session.store.get(this.key, r, 0, this, 0);
   }
 
-  /** Writes {@link key}, and replies OK. `expiryMs` since 1970, 0 for none. */
-  write(value: Uint8Array, start: number, length: number, expiryMs: number, w = this.session.w): void {
-    this.host.coordinator.put(this.key, value, start, length, expiryMs, w, 0, this, 0);
-  }
-
-  /** Deletes {@link key}, and replies OK. */
-  remove(w = this.session.w): void {
-    this.host.coordinator.put(this.key, undefined, 0, 0, 0, w, 0, this, 0);
-  }
-
-  /**
-   * Changes {@link key} by what it holds, as one step, and replies with what `reply` makes of the answer.
-   * @param elsewhere how another node is asked for the same, and what its answer says.
-   */
-  change<T>(
-    change: Change<T>,
-    reply: (reply: ReplyWriter, answer: T) => void,
-    elsewhere?: { readonly change: Body; readonly answerIn: (body: Body) => T },
+  /** Writes {@link key}, or deletes it if `value` is undefined, and replies OK. `expiryMs` since 1970, 0 for none. */
+  put(
+    value: Uint8Array | undefined,
+    start: number,
+    length: number,
+    expiryMs: number,
+    w = this.session.store.w,
   ): void {
-    const asked = elsewhere && this.host.handover?.carryOut(this.key.key(), elsewhere.change);
-    if (asked !== undefined)
-      return this.answerWith(asked.then((body) => (writer) => reply(writer, elsewhere!.answerIn(body))));
-    const { coordinator } = this.host;
-    const end = new ChangeEnd(
-      change,
-      false,
-      ({ answer }) => this.answer((writer) => reply(writer, answer)),
-      ({ code, message, definite }) => this.fail(errorText(code, message, definite)),
-      { meter: coordinator.meter, origin: this.origin },
+    this.session.store.put(this.key, value, start, length, expiryMs, w, 0, this, 0);
+  }
+
+  /** Executes an operation on {@link key}, and replies with what `reply` writes for its result. */
+  execute<const O extends Operation>(
+    operation: O,
+    reply: (reply: ReplyWriter, result: ResultOf<O>) => void,
+  ): void {
+    this.answerWith(
+      this.resultOf(this.key.key(), operation).then((result) => (writer) => reply(writer, result)),
     );
-    coordinator.change(this.key, end, 0);
+  }
+
+  /** Executes an operation on any key. A read, or a write that returns the previous value, counts as a hit or a miss. */
+  async resultOf<const O extends Operation>(key: Uint8Array, operation: O): Promise<ResultOf<O>> {
+    const { result } = await this.keys.execute(key, operation);
+    const { exists, before }: Body = result;
+    if (exists !== undefined || before !== undefined)
+      this.host.statistics.onLookUp(exists === false || before === null);
+    return result;
+  }
+
+  /** Redis reports some invalid arguments only if {@link key} exists. */
+  failIfExists(text: string, replyIfAbsent: Reply): void {
+    const reply = async (): Promise<Reply> => {
+      if ((await this.resultOf(this.key.key(), { op: 'describe' })).exists) throw new ReplyError(text);
+      return replyIfAbsent;
+    };
+    this.answerWith(reply());
   }
 
   /** Replies with what the promise gives, or with its error. */
@@ -139,8 +164,13 @@ export class Call implements Responder {
   }
 
   onRead(_token: number, bytes: Uint8Array, start: number, length: number): void {
-    this.host.statistics.onLookUp(isAbsent(bytes, start, length));
-    this.#recordReply(this.beginReply(), bytes, start, length);
+    const isMissing = isAbsent(bytes, start, length);
+    this.host.statistics.onLookUp(isMissing);
+    if (isMissing) this.beginReply().nil();
+    else {
+      const at = valueStart(bytes, start);
+      this.beginReply().bulk(bytes, at, start + length - at);
+    }
     this.endReply(false);
   }
 
@@ -156,5 +186,3 @@ export class Call implements Responder {
 
 /** Bytes of a key that the slow log may want. */
 const NOTED_BYTES_MAX = 64;
-
-const NO_REPLY: RecordReply = () => {};

@@ -3,11 +3,11 @@
  * set while it runs ({@link RuntimeConfig}, and the level of the log); the others are told on the command line of `kvd`.
  */
 import type { LogLevel } from '../../ports/log.js';
+import type { RuntimeConfig } from '../../service/runtime-config.js';
 import { REQUEST_LIMITS } from '../../wire/resp/limits.js';
 import { parseInteger } from './arguments.js';
 import type { RedisHost } from './host.js';
 import { isOnDisk } from './info.js';
-import type { RuntimeConfig } from './runtime-config.js';
 
 const INT64_MAX_TEXT = '9223372036854775807';
 
@@ -92,14 +92,14 @@ type NumberField = {
 function number(name: string, min: number, field: NumberField): Parameter {
   return {
     name,
-    read: ({ runtimeConfig }) => String(runtimeConfig[field]),
+    read: ({ service: { runtimeConfig } }) => String(runtimeConfig[field]),
     change: {
       problem: (value) => {
         const parsed = parseInteger(value, 0, value.length);
         if (parsed === undefined) return "argument couldn't be parsed into an integer";
         return parsed < min ? `argument must be between ${min} and ${INT64_MAX_TEXT} inclusive` : undefined;
       },
-      apply: ({ runtimeConfig }, value) => {
+      apply: ({ service: { runtimeConfig } }, value) => {
         runtimeConfig[field] = parseInteger(value, 0, value.length)!;
       },
     },

@@ -2,8 +2,9 @@
  * The text of INFO: sections of `name:value` lines. The names of Redis where they say something true of this store, since
  * tools look for them; names of our own for the rest. What Redis has and this store has not is left out.
  */
+
+import type { KeyCount } from '../../service/cluster.js';
 import { type Body, integerField, mapField, stringField } from '../../wire/body.js';
-import type { KeyCount } from '../store-host.js';
 import type { RedisHost } from './host.js';
 import { REDIS_VERSION, SERVER_NAME, versionOf } from './redis-version.js';
 import type { CommandCounts } from './statistics.js';
@@ -65,10 +66,11 @@ export function needsKeyCount(sections: ReadonlySet<string>): boolean {
 /** @param sections as {@link infoSections} gives them. */
 export function infoText(
   host: RedisHost,
+  status: Body,
   sections: ReadonlySet<string>,
   keyCount: KeyCount | undefined,
 ): string {
-  const input = { host, status: host.status(), keyCount };
+  const input = { host, status, keyCount };
   return SECTIONS.filter(({ title }) => sections.has(title.toLowerCase()))
     .map(({ title, fields }) => {
       const lines = fields(input).map(([name, value]) => `${name}:${shown(value)}\r\n`);

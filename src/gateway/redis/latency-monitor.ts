@@ -2,7 +2,7 @@
  * Moments at which commands took long, by kind of event: for LATENCY. The events are those of Redis that this store has:
  * `command`, and `fast-command` for commands that should never take long.
  */
-import type { RuntimeConfig } from './runtime-config.js';
+import type { RuntimeConfig } from '../../service/runtime-config.js';
 
 /** Samples kept of each event, as in Redis. */
 const SAMPLES_MAX = 160;

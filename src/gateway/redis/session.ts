@@ -6,8 +6,11 @@
  * must wait stays in the parser, which hands it out again; so do all when the client asks for far more than it reads
  * ({@link UNREAD_BYTES_MAX}), and then its socket is not read either.
  */
-import { KEY_BYTES_MAX, keyLengthError } from '../../base/limits.js';
+
+import { keyLengthProblem } from '../../base/limits.js';
 import type { Connection, ConnectionHandler } from '../../ports/network.js';
+import type { Caller } from '../../service/access.js';
+import type { ServiceSession } from '../../service/session.js';
 import { type Flusher, Outbox } from '../../wire/outbox.js';
 import { looksLikeHttp } from '../../wire/resp/http.js';
 import { REQUEST_LIMITS } from '../../wire/resp/limits.js';
@@ -42,9 +45,8 @@ export class RedisSession implements ConnectionHandler, RequestHandler {
   readonly outbox: Outbox;
   readonly id: number;
   readonly connectedMs: number;
-  /** R and W of its commands; 0: the cluster's default. */
-  r = 0;
-  w = 0;
+  /** Its access to the store, with the R and W of its commands. */
+  readonly store: ServiceSession;
   protocol: 2 | 3 = 2;
   name = '';
   libraryName = '';
@@ -78,8 +80,9 @@ export class RedisSession implements ConnectionHandler, RequestHandler {
   #stuckLooks = 0;
   readonly #reading = new ReadingWatch();
 
-  constructor(connection: Connection, flusher: Flusher, host: RedisHost) {
+  constructor(connection: Connection, flusher: Flusher, host: RedisHost, caller: Caller) {
     this.host = host;
+    this.store = host.service.open(caller);
     this.connection = connection;
     this.outbox = new Outbox(connection, flusher);
     this.#order = new ReplyOrder(this.outbox);
@@ -196,8 +199,8 @@ export class RedisSession implements ConnectionHandler, RequestHandler {
 
   /** As RESET does. */
   reset(): void {
-    this.r = 0;
-    this.w = 0;
+    this.store.r = 0;
+    this.store.w = 0;
     this.protocol = 2;
     this.name = '';
     this.replyMode = 'on';
@@ -232,7 +235,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler {
     if (isAlone && this.#order.running > 0) return this.#wait();
     const call = this.#begin(command, name);
     if (isAlone) this.#alone = call;
-    command.begin(call, args);
+    call.begin(args);
     return true;
   }
 
@@ -248,8 +251,8 @@ export class RedisSession implements ConnectionHandler, RequestHandler {
     const place = command.keys!.first;
     const start = args.start(place);
     const length = args.length(place);
-    if (length === 0 || length > KEY_BYTES_MAX)
-      return this.#refuse(errorTextOf(keyLengthError(length), this.host.log));
+    const problem = keyLengthProblem(length);
+    if (problem !== undefined) return this.#refuse(errorTextOf(problem, this.host.log));
     const { hasher } = this.host;
     hasher.hashRange(args.bytes, start, length);
     const { hi, lo } = hasher;
@@ -258,7 +261,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler {
     call.takeKey(args.bytes, start, length, hi, lo);
     this.#order.setKey(call, lo);
     call.isWrite = command.isWrite;
-    command.begin(call, args);
+    call.begin(args);
     return true;
   }
 
@@ -278,7 +281,8 @@ export class RedisSession implements ConnectionHandler, RequestHandler {
   }
 
   #count(call: Call, { flags }: Command, failed: boolean): void {
-    const { clock, statistics, slowLog, latency } = this.host;
+    const { clock, statistics, service, latency } = this.host;
+    const { slowLog } = service;
     const nowMs = clock.monotonicMs();
     const elapsedMs = nowMs - call.startMs;
     statistics.onCommand(call.commandName, elapsedMs, failed ? 'failed' : 'done');
@@ -309,8 +313,8 @@ export class RedisSession implements ConnectionHandler, RequestHandler {
   #isFull(): boolean {
     if (this.#order.isFull || this.#leavesUnread(1)) return true;
     // With nothing of its own under way nobody would wake it: it asks, and is told BUSY.
-    const { coordinator } = this.host;
-    return this.#order.running > 0 && (coordinator.isFull || coordinator.isOverloaded);
+    const { service } = this.host;
+    return this.#order.running > 0 && (service.isFull || service.isOverloaded);
   }
 
   /** Whether so much of what it may leave unread is unread. */

@@ -1,5 +1,5 @@
 /** The transaction of one connection: what was sent since MULTI, and the keys that WATCH has noted. What EXEC makes of it: `commands/exec.ts`. */
-import { KEY_BYTES_MAX, keyLengthError } from '../../base/limits.js';
+import { keyLengthProblem } from '../../base/limits.js';
 import type { Version } from '../../version/version.js';
 import { REQUEST_LIMITS } from '../../wire/resp/limits.js';
 import type { RequestArguments } from '../../wire/resp/request-parser.js';
@@ -86,8 +86,8 @@ export class Transaction {
     if (command.group === 'quoral' || NOT_INSIDE.has(name)) return NOT_ALLOWED;
     const keys = new Set<string>();
     for (const place of keyPlaces(command, args.count)) {
-      const length = args.length(place);
-      if (length === 0 || length > KEY_BYTES_MAX) return `ERR ${keyLengthError(length).message}`;
+      const problem = keyLengthProblem(args.length(place));
+      if (problem !== undefined) return `ERR ${problem.message}`;
       keys.add(args.text(place));
     }
     // None will be carried out.

@@ -1,30 +1,31 @@
 /** The connections that others open to this node: clients of both protocols, and peers. */
 
 import { Histogram } from '../../base/histogram.js';
-import type { ClientSessionOptions } from '../../gateway/client-session.js';
 import { ClientTurns } from '../../gateway/client-turns.js';
 import { ConnectionLimit } from '../../gateway/connection-limit.js';
+import type { HttpHost } from '../../gateway/http/call.js';
 import { InboundConnection } from '../../gateway/inbound-connection.js';
+import type { NativeHost } from '../../gateway/native/requests.js';
 import { Clients } from '../../gateway/redis/clients.js';
 import { COMMANDS } from '../../gateway/redis/commands/all.js';
 import type { RedisHost } from '../../gateway/redis/host.js';
 import { LatencyMonitor } from '../../gateway/redis/latency-monitor.js';
-import { RuntimeConfig } from '../../gateway/redis/runtime-config.js';
-import { SlowLog } from '../../gateway/redis/slow-log.js';
 import { Statistics } from '../../gateway/redis/statistics.js';
 import { Standstill } from '../../gateway/standstill.js';
-import type { StoreMeters } from '../../gateway/store-host.js';
 import type { Connection, ConnectionHandler } from '../../ports/network.js';
+import type { StoreMeters } from '../../service/cluster.js';
+import type { Executor } from '../../service/executor.js';
+import type { Forwarding } from '../../service/forwarding.js';
+import { Service } from '../../service/service.js';
 import type { Body } from '../../wire/body.js';
 import type { Flusher } from '../../wire/outbox.js';
 import type { NodeParts, NodePorts } from '../node-parts.js';
 import type { NodeOptions } from '../options.js';
 import { randomId } from '../random-id.js';
 import type { AllUpkeep } from '../upkeep/all-upkeep.js';
-import type { AtomicRequests } from './atomic-requests.js';
-import { ClientRequests } from './client-requests.js';
 import { ClusterReads } from './cluster-reads.js';
 import { gaugesOf } from './gauges.js';
+import { Greetings } from './greetings.js';
 import type { KeyCounts } from './key-counts.js';
 import { Operating } from './operating.js';
 import { readinessOf } from './readiness.js';
@@ -45,7 +46,8 @@ export interface InboundOptions {
   readonly upkeep: AllUpkeep;
   readonly counts: KeyCounts;
   readonly scan: ReplicaScan;
-  readonly atomic: AtomicRequests;
+  readonly executor: Executor;
+  readonly forwarding: Forwarding;
   readonly flusher: Flusher;
   readonly address: () => string;
   /** A member of another cluster takes this node for one of its own; this is the address of that member. */
@@ -57,25 +59,22 @@ export interface InboundOptions {
 export class Inbound {
   readonly #options: InboundOptions;
   readonly #connections = new Set<InboundConnection>();
-  readonly #limit: ConnectionLimit;
   readonly #standstill: Standstill;
   readonly #turns: ClientTurns;
   readonly #startedMs: number;
   readonly #lags = new Histogram();
-  readonly #runtimeConfig = new RuntimeConfig();
-  readonly #slowLog = new SlowLog(this.#runtimeConfig);
   readonly #repairs: Repairs;
   readonly #reads: ClusterReads;
   readonly #operating: Operating;
-  readonly #session: ClientSessionOptions;
-  readonly #redis: RedisHost;
+  readonly #greetings: Greetings;
+  /** What the gateways of all protocols run on. */
+  readonly host: NativeHost & RedisHost & HttpHost;
 
   constructor(options: InboundOptions) {
     this.#options = options;
     const { ports, parts } = options;
     this.#standstill = new Standstill(ports.clock, () => parts.peers.links());
     this.#turns = new ClientTurns(ports.clock);
-    this.#limit = new ConnectionLimit(ports.log, options.options.clientsMax);
     this.#startedMs = ports.clock.monotonicMs();
     this.#repairs = new Repairs(parts, options.upkeep.antiEntropy, options.options.name, ports.clock);
     this.#reads = new ClusterReads(parts, ports, options.scan, options.options.httpAddress ?? '');
@@ -90,17 +89,13 @@ export class Inbound {
       status: () => this.#status(),
       ownMove: () => options.upkeep.moving.status(),
     });
-    this.#session = this.#sessionOptions();
-    this.#redis = this.#redisHost();
+    const service = this.#service();
+    this.#greetings = new Greetings({ ...options, service });
+    this.host = this.#gatewayHost(service);
   }
 
   get isConnected(): boolean {
     return this.#connections.size > 0;
-  }
-
-  /** For protocols that have a port of their own. */
-  get host(): RedisHost {
-    return this.#redis;
   }
 
   /** Bytes that wait to leave on all of them. */
@@ -113,9 +108,8 @@ export class Inbound {
   accept(connection: Connection): ConnectionHandler {
     const inbound = new InboundConnection(connection, {
       flusher: this.#options.flusher,
-      session: this.#session,
-      redis: this.#redis,
-      limit: this.#limit,
+      host: this.host,
+      onOtherFrame: (session, frame) => this.#greetings.onFrame(session, frame),
       standstill: this.#standstill,
       turns: this.#turns,
       onEnded: (ended) => this.#connections.delete(ended),
@@ -194,73 +188,73 @@ export class Inbound {
     };
   }
 
-  #sessionOptions(): ClientSessionOptions {
-    const { options, ports, parts, atomic, onCalledHome } = this.#options;
-    const requests = new ClientRequests({
-      options,
-      parts,
-      atomic,
-      reads: this.#reads,
-      operating: this.#operating,
-      status: () => this.#status(),
-      onCalledHome,
+  #service(): Service {
+    const { options, parts, counts, upkeep, executor, forwarding, onStopRequested } = this.#options;
+    const { coordinator } = parts;
+    return new Service({
+      executor,
+      forwarding,
+      policy: options.accessPolicy,
+      readiness: () => readinessOf(parts),
+      keyspace: {
+        scan: (request) => this.#reads.scan(request),
+        countKeys: () => counts.count(),
+        owners: (key) => this.#reads.owners(key),
+      },
+      monitor: {
+        status: () => this.#status(),
+        statuses: () => this.#operating.statuses(),
+        ring: () => this.#operating.ring(),
+        moves: () => this.#operating.moves(),
+        slots: () => slotViews(parts, upkeep.antiEntropy),
+        placement: () => coordinator.placement,
+        peers: () => [...parts.peers.links()],
+        gauges: () => gaugesOf(parts, this.outboxBytes),
+        meters: this.#meters(),
+        requests: coordinator.meter,
+        hotKeys: coordinator.hotKeys,
+      },
+      administration: {
+        repair: (slot) => this.#operating.repair(slot),
+        changeCluster: (change) => this.#operating.change(change),
+        logLevel: (level) => this.#operating.logLevel(level),
+        requestStop: onStopRequested,
+      },
     });
-    return {
-      clock: ports.clock,
-      hasher: ports.hasher,
-      coordinator: parts.coordinator,
-      slowLog: this.#slowLog,
-      onOtherFrame: (session, frame) => requests.onFrame(session, frame),
-    };
   }
 
-  #redisHost(): RedisHost {
-    const { options, ports, parts, counts, atomic, address, onStopRequested } = this.#options;
+  #gatewayHost(service: Service): NativeHost & RedisHost & HttpHost {
+    const { options, ports, parts, address } = this.#options;
     const { clock, random, log, hasher, usage } = ports;
     const { name, software, fsync, storage, cacheBytes } = options;
     let runId: string | undefined;
     return {
-      commands: COMMANDS,
+      service,
       clock,
       random,
       log,
       hasher,
       usage,
-      coordinator: parts.coordinator,
-      handover: atomic.handover,
-      clients: new Clients(),
-      connectionLimit: this.#limit,
-      statistics: new Statistics(),
-      runtimeConfig: this.#runtimeConfig,
-      slowLog: this.#slowLog,
-      latency: new LatencyMonitor(this.#runtimeConfig),
+      address,
       name,
       software,
       fsync,
       storage,
       cacheBytes,
+      startedMs: this.#startedMs,
+      connectionLimit: new ConnectionLimit(log, options.clientsMax),
+      parseLegacyId: parts.legacy.parseId,
+      commands: COMMANDS,
+      clients: new Clients(),
+      statistics: new Statistics(),
+      latency: new LatencyMonitor(service.runtimeConfig),
       get runId() {
         runId ??= (randomId(random) + randomId(random)).slice(0, RUN_ID_DIGITS);
         return runId;
       },
-      startedMs: this.#startedMs,
-      address,
-      status: () => this.#status(),
-      statuses: () => this.#operating.statuses(),
-      peers: () => [...parts.peers.links()],
-      meters: this.#meters(),
-      gauges: () => gaugesOf(parts, this.outboxBytes),
-      readiness: () => readinessOf(parts),
-      ring: () => this.#operating.ring(),
-      moves: () => this.#operating.moves(),
-      slots: () => slotViews(parts, this.#options.upkeep.antiEntropy),
-      repair: (slot) => this.#operating.repair(slot),
-      changeCluster: (change) => this.#operating.change(change),
-      logLevel: (level) => this.#operating.logLevel(level),
-      owners: (key) => this.#reads.owners(key),
-      scan: (request) => this.#reads.scan(request),
-      countKeys: () => counts.count(),
-      requestStop: onStopRequested,
+      get redis() {
+        return this;
+      },
     };
   }
 }

@@ -6,9 +6,9 @@
  */
 import { viewOf } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
-import type { KeyCount } from '../../gateway/store-host.js';
 import type { ReplicaPeer } from '../../replication/peer.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
+import type { KeyCount } from '../../service/cluster.js';
 import { type Body, bytesField, requireEpoch } from '../../wire/body.js';
 import { COUNT_KEYS } from '../../wire/message-type.js';
 import type { PeerLink } from '../links/peer-link.js';

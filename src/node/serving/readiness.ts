@@ -1,5 +1,5 @@
 /** Whether this node takes requests of clients, for those who spread them over the nodes. */
-import type { ReadyCheck } from '../../gateway/store-host.js';
+import type { ReadyCheck } from '../../service/cluster.js';
 import type { NodeParts } from '../node-parts.js';
 
 export function readinessOf({ coordinator, committer, hybridClock }: NodeParts): readonly ReadyCheck[] {

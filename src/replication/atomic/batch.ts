@@ -2,13 +2,15 @@
  * Atomic operations on one key that take effect together: applied in order, and written as one record. Each has its own deadline and its
  * own reply. Operations with request ids are checked against the record's receipts, and leave receipts of their own.
  */
+
 import { assert, type ErrorCode, KvError } from '../../base/errors.js';
+import { type FoundKey, type KeyState, KeyView } from '../../ops/key-view.js';
 import type { Version } from '../../version/version.js';
 import { decodeBody, encodeBody } from '../../wire/body.js';
 import type { RequestId } from '../../wire/request-id.js';
 import { FROM_NODE } from '../origin.js';
 import type { Responder } from '../peer.js';
-import type { AtomicOperation, FoundKey, KeyState } from './operation.js';
+import type { AtomicOperation } from './operation.js';
 import { FAILED, REPLIED, REPLY_DROPPED, type Receipt } from './receipts/receipt-codec.js';
 import type { ReceiptTable } from './receipts/receipt-table.js';
 
@@ -66,28 +68,24 @@ export class AtomicBatch implements Responder {
    */
   run(step: Step): KeyState | undefined {
     this.#otherReplies.clear();
-    let changed: KeyState | undefined;
-    let found = step.found;
+    const view = new KeyView(step.found, step.next);
     for (const { operation } of this.#waiting) {
       const { request } = operation;
       if (request !== undefined && !this.#mayRun(operation, request, step)) continue;
-      const result = attempt(operation, found, step.nowMs);
+      const result = attempt(operation, view.found, step.nowMs);
       const isFailure = result instanceof KvError;
       if (isFailure)
         this.#otherReplies.set(operation, () => operation.onError(result.code, result.message, true));
-      else if (result !== undefined) {
-        changed = result;
-        found = { value: result.value, expiryMs: result.expiryMs, version: step.next };
-      }
+      else view.write(result);
       if (request === undefined || !this.needsReceipt(request, !isFailure && result !== undefined)) continue;
       step.receipts!.add(
         request,
         receiptOf(operation, isFailure ? result : undefined, step.next),
         step.nowMs,
       );
-      changed ??= found;
+      view.changed ??= view.found;
     }
-    return changed;
+    return view.changed;
   }
 
   /** A retry leaves a receipt even if it changes nothing: its first attempt may still arrive, and must not run then. */
@@ -128,6 +126,11 @@ export class AtomicBatch implements Responder {
     const before = this.#waiting.length;
     this.#waiting = this.#waiting.filter((each) => each.operation !== operation);
     return this.#waiting.length < before;
+  }
+
+  /** Lets the operations go that another node takes over. Nothing that was proposed for them may ever take effect. */
+  reroute(key: Uint8Array): void {
+    this.#waiting = this.#waiting.filter(({ operation }) => operation.reroute?.(key) !== true);
   }
 
   /** Ends a batch that has no operations left. */

@@ -7,11 +7,11 @@
  * are kept in memory only and used once, so no two records share a version.
  */
 import { RecencyMap } from '../../base/recency-map.js';
+import type { KeyState } from '../../ops/key-view.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Version } from '../../version/version.js';
 import { CHAIN_MS_MAX, isInChain, isSameChain, nextInChain } from '../../version/version.js';
 import { type KeyRef, keyNumber } from '../key-ref.js';
-import type { KeyState } from './operation.js';
 
 /** The least recently changed key is evicted first. */
 const KEYS_MAX = 100_000;

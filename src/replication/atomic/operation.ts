@@ -1,24 +1,10 @@
 /** What an atomic operation is, as the coordinator sees it: a function of what a key holds, and somebody to tell the outcome. */
 
 import type { ErrorCode } from '../../base/errors.js';
-import { isTombstone, recordExpiryMs, recordValue } from '../../version/record.js';
-import type { RecordBytes } from '../../version/record-ref.js';
+import type { FoundKey, KeyState } from '../../ops/key-view.js';
 import type { Version } from '../../version/version.js';
 import type { RequestId } from '../../wire/request-id.js';
 import type { LegacyId } from '../legacy-hooks.js';
-
-/** What a key holds, or is to hold. */
-export interface KeyState {
-  /** Undefined: the key is absent. A view that is valid during the call only. */
-  readonly value: Uint8Array | undefined;
-  /** Milliseconds since 1970; 0: it does not expire. */
-  readonly expiryMs: number;
-}
-
-export interface FoundKey extends KeyState {
-  /** Of the record that says it; time 0: nobody has ever written the key. */
-  readonly version: Version;
-}
 
 export interface AtomicOperation {
   /** Makes it safe to retry. An operation with either kind of id implements the three methods below. */
@@ -30,6 +16,8 @@ export interface AtomicOperation {
   onRepeated?(answer: Uint8Array, version: Version): void;
   /** This attempt did not run, and the record cannot say what became of other attempts. */
   onRefused?(): void;
+  /** Offers the operation to another node, after a conflict in which it had no effect. @returns true if it is now answered from there. */
+  reroute?(key: Uint8Array): boolean;
   /** It is told its version, which must say what it has left: so nothing joins it in one record after it. */
   readonly wantsVersion?: boolean;
   /**
@@ -44,10 +32,4 @@ export interface AtomicOperation {
    */
   onDone(version: Version, isFast: boolean): void;
   onError(code: ErrorCode, message: string, isDefinite: boolean): void;
-}
-
-/** What a settled record says. @param version time 0: there is none, whatever the bytes are. */
-export function foundIn({ bytes, start, length }: RecordBytes, version: Version): FoundKey {
-  if (version.time === 0 || isTombstone(bytes, start)) return { value: undefined, expiryMs: 0, version };
-  return { value: recordValue(bytes, start, length), expiryMs: recordExpiryMs(bytes, start), version };
 }

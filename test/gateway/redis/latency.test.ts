@@ -1,7 +1,7 @@
 import t from 'tap';
 import { LatencyHistogram } from '../../../src/gateway/redis/latency-histogram.js';
 import { LatencyMonitor } from '../../../src/gateway/redis/latency-monitor.js';
-import { RuntimeConfig } from '../../../src/gateway/redis/runtime-config.js';
+import { RuntimeConfig } from '../../../src/service/runtime-config.js';
 import { Rig } from './rig.js';
 
 t.test('a bucket holds what is over half its bound, and up to it', async (t) => {

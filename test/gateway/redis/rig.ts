@@ -3,35 +3,31 @@
  * are in a map, and a read answers at once.
  */
 
-import { Histogram } from '../../../src/base/histogram.js';
 import { ConnectionLimit } from '../../../src/gateway/connection-limit.js';
 import { Clients } from '../../../src/gateway/redis/clients.js';
 import { COMMANDS } from '../../../src/gateway/redis/commands/all.js';
 import type { RedisHost } from '../../../src/gateway/redis/host.js';
 import { LatencyMonitor } from '../../../src/gateway/redis/latency-monitor.js';
-import { RuntimeConfig } from '../../../src/gateway/redis/runtime-config.js';
 import { RedisSession } from '../../../src/gateway/redis/session.js';
-import { SlowLog } from '../../../src/gateway/redis/slow-log.js';
 import { Statistics } from '../../../src/gateway/redis/statistics.js';
-import type { KeyCount } from '../../../src/gateway/store-host.js';
 import type { Log, LogLevel } from '../../../src/ports/log.js';
 import type { Connection } from '../../../src/ports/network.js';
 import { RequestMeter } from '../../../src/replication/coordinator/request-meter.js';
 import type { Coordinator } from '../../../src/replication/coordinator.js';
 import type { KeyRef } from '../../../src/replication/key-ref.js';
+import { FROM_REDIS } from '../../../src/replication/origin.js';
 import type { Responder } from '../../../src/replication/peer.js';
 import { KeyHasher } from '../../../src/ring/hash.js';
+import { DEFAULT_PRINCIPAL } from '../../../src/service/access.js';
+import type { Administration, KeyCount, Keyspace, Monitor } from '../../../src/service/cluster.js';
+import { Executor } from '../../../src/service/executor.js';
+import type { Forwarding } from '../../../src/service/forwarding.js';
+import { Service } from '../../../src/service/service.js';
 import { encodeRecord } from '../../../src/version/record.js';
 import type { Body } from '../../../src/wire/body.js';
 import { Flusher } from '../../../src/wire/outbox.js';
 import { encodeCommand } from '../../support/resp-client.js';
 import { VirtualClock } from '../../support/virtual-clock.js';
-
-const NO_COUNTS = {
-  ...{ lookUps: 0, misses: 0, suspicions: 0, refutations: 0, slotsComing: 0 },
-  slotLagsMs: () => [],
-  keysEstimate: () => undefined,
-};
 
 /** The same for all keys: the sessions of these tests have one command under way at a time. */
 const hasher = new KeyHasher(() => 1n);
@@ -79,7 +75,10 @@ export class RigClient {
   constructor(rig: Rig, remote: string) {
     this.#clock = rig.clock;
     this.connection = new ArrayConnection(remote);
-    this.session = new RedisSession(this.connection, new Flusher(rig.clock), rig.host);
+    this.session = new RedisSession(this.connection, new Flusher(rig.clock), rig.host, {
+      principal: DEFAULT_PRINCIPAL,
+      origin: FROM_REDIS,
+    });
   }
 
   /** Sends one command, and returns all that has come since the last, as it came. */
@@ -111,10 +110,11 @@ export class RigClient {
 
 export class Rig {
   readonly clock = new VirtualClock();
-  readonly runtimeConfig = new RuntimeConfig();
+  readonly service = this.#service();
+  readonly runtimeConfig = this.service.runtimeConfig;
   readonly statistics = new Statistics();
   readonly clients = new Clients();
-  readonly slowLog = new SlowLog(this.runtimeConfig);
+  readonly slowLog = this.service.slowLog;
   readonly latency = new LatencyMonitor(this.runtimeConfig);
   readonly log: Log & { level: LogLevel };
   readonly records = new Map<string, Uint8Array>();
@@ -123,7 +123,7 @@ export class Rig {
   address = '127.0.0.1:7400';
   storage = 'level';
   fsync = 'everysec';
-  scan: RedisHost['scan'] = () => Promise.reject(new Error('not in this test'));
+  scan: Keyspace['scan'] = () => Promise.reject(new Error('not in this test'));
   countKeys: () => Promise<KeyCount> = async () => ({ keys: 3, expiring: 1, slots: [] });
   stops = 0;
 
@@ -150,12 +150,10 @@ export class Rig {
       random: { u32: () => 0 } as unknown as RedisHost['random'],
       log: this.log,
       hasher,
-      coordinator: this.#coordinator(),
+      service: this.service,
       clients: this.clients,
       connectionLimit: new ConnectionLimit(this.log, 100),
       statistics: this.statistics,
-      runtimeConfig: this.runtimeConfig,
-      slowLog: this.slowLog,
       latency: this.latency,
       name: 'n1',
       software: 'quoral/1.2.3',
@@ -170,25 +168,23 @@ export class Rig {
       cacheBytes: 1024,
       address: () => this.address,
       usage: () => ({ userUs: 1_500_000, systemUs: 250_000, rssBytes: 1_611_872 }),
-      status: () => this.status,
-      statuses: async () => [],
-      peers: () => [],
-      meters: { commits: new Histogram(), syncs: new Histogram(), lags: new Histogram(), ...NO_COUNTS },
-      gauges: () => ({}),
-      readiness: () => [],
-      ring: async () => ({}),
-      moves: async () => ({}),
-      slots: () => [],
-      repair: async () => ({}),
-      changeCluster: async () => ({}),
-      logLevel: async () => ({}),
-      owners: async () => ({}),
-      scan: (request) => this.scan(request),
-      countKeys: () => this.countKeys(),
-      requestStop: () => {
-        this.stops++;
-      },
     };
+  }
+
+  /** It has no atomic writes. */
+  #service(): Service {
+    return new Service({
+      executor: new Executor(this.clock, hasher, this.#coordinator()),
+      forwarding: {} as Forwarding,
+      readiness: () => [],
+      keyspace: {
+        scan: (request) => this.scan(request),
+        countKeys: () => this.countKeys(),
+        owners: async () => ({}),
+      },
+      monitor: { status: () => this.status } as Monitor,
+      administration: { requestStop: () => void this.stops++ } as Administration,
+    });
   }
 
   #coordinator(): Coordinator {

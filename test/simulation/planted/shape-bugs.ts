@@ -54,10 +54,10 @@ const redisReadsOne: PlantedBug = {
   run: simulated('linearizability', { ...BEHIND, redisClients: 6 }),
   seedsMax: 3,
   plant() {
-    const { read } = Call.prototype;
+    const { get } = Call.prototype;
     return patch(Call.prototype, {
-      read(reply) {
-        read.call(this, reply, 1);
+      get() {
+        get.call(this, 1);
       },
     });
   },

@@ -1,8 +1,10 @@
 /** What a node can be measured by. Nothing is kept for it: each is read where it stands, when somebody asks. */
+
 import type { Histogram } from '../../../base/histogram.js';
 import type { Usage } from '../../../ports/usage.js';
+import type { Monitor } from '../../../service/cluster.js';
 import type { Body } from '../../../wire/body.js';
-import type { StoreHost } from '../../store-host.js';
+import type { GatewayHost } from '../../host.js';
 
 export interface Metric {
   /** Without the `quoral_` in front, unless it is one of the usual names of processes. */
@@ -25,7 +27,8 @@ export interface Sample {
 
 /** A node, as one scrape finds it. */
 export interface MetricSource {
-  readonly host: StoreHost;
+  readonly host: GatewayHost;
+  readonly monitor: Monitor;
   readonly status: Body;
   readonly gauges: Readonly<Record<string, number>>;
   /** Of the process. Asked once: the system takes its time. */

@@ -1,9 +1,9 @@
 /** The node, its process, and what it thinks of the other members. */
+
 import { quorumOf } from '../../../membership/cluster-config.js';
-import type { Placement, ReplicaPeer } from '../../../replication/peer.js';
 import { ALL_SLOTS } from '../../../ring/slot.js';
+import type { Monitor, Placement, ReplicaPeer } from '../../../service/cluster.js';
 import { type Body, mapField, stringField } from '../../../wire/body.js';
-import type { StoreHost } from '../../store-host.js';
 import { listAt, numberAt } from '../status-fields.js';
 import { type Metric, type MetricSource, type Sample, samplesOf, seconds } from './metric.js';
 
@@ -101,7 +101,7 @@ export const NODE_METRICS: readonly Metric[] = [
     name: 'cluster_available',
     type: 'gauge',
     help: '1 while every key has as many live replicas as reads and writes need, as this node sees it.',
-    read: ({ host }) => Number(isAvailable(host)),
+    read: ({ monitor }) => Number(isAvailable(monitor)),
   },
   {
     name: 'peer_up',
@@ -148,19 +148,19 @@ export const NODE_METRICS: readonly Metric[] = [
     name: 'suspicions_total',
     type: 'counter',
     help: 'How often another member was suspected.',
-    read: ({ host }) => host.meters.suspicions,
+    read: ({ monitor }) => monitor.meters.suspicions,
   },
   {
     name: 'refutations_total',
     type: 'counter',
     help: 'How often this node has objected to being suspected.',
-    read: ({ host }) => host.meters.refutations,
+    read: ({ monitor }) => monitor.meters.refutations,
   },
   {
     name: 'event_loop_lag_seconds',
     type: 'histogram',
     help: 'By how much a timer of the node was late, twice a second.',
-    read: ({ host }) => host.meters.lags,
+    read: ({ monitor }) => monitor.meters.lags,
   },
   {
     name: 'connections',
@@ -217,8 +217,8 @@ function ownerLists(placement: Placement): ReadonlySet<readonly ReplicaPeer[]> {
   return lists;
 }
 
-function isAvailable({ coordinator }: StoreHost): boolean {
-  const { placement } = coordinator;
+function isAvailable(monitor: Monitor): boolean {
+  const placement = monitor.placement();
   for (const owners of ownerLists(placement)) {
     const reads = quorumOf(placement.readQuorum, owners.length);
     const writes = quorumOf(placement.writeQuorum, owners.length);

@@ -59,8 +59,8 @@ export const REPLICATION_METRICS: readonly Metric[] = [
     type: 'gauge',
     labels: ['over'],
     help: 'How many slots have differed for more than so many seconds.',
-    read: ({ host }) => {
-      const lagsMs = host.meters.slotLagsMs();
+    read: ({ monitor }) => {
+      const lagsMs = monitor.meters.slotLagsMs();
       return samplesOf(
         LAG_SECONDS,
         (over) => ({ over: String(over) }),
@@ -148,13 +148,13 @@ function ofTargets(status: Body, field: string): readonly Sample[] {
   );
 }
 
-function slotSamples({ host, status, gauges }: MetricSource): readonly Sample[] {
+function slotSamples({ monitor, status, gauges }: MetricSource): readonly Sample[] {
   const counts = [
     ['in_sync', numberAt(status, 'antiEntropy', 'slots', 'inSync')],
     ['divergent', numberAt(status, 'antiEntropy', 'slots', 'divergent')],
     ['unbuilt', numberAt(status, 'antiEntropy', 'slots', 'unbuilt')],
     ['unsynced', gauges.slotsWithoutVote],
-    ['moving', host.meters.slotsComing],
+    ['moving', monitor.meters.slotsComing],
   ] as const;
   return samplesOf(
     counts,

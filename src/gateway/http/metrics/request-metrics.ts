@@ -14,13 +14,13 @@ export const REQUEST_METRICS: readonly Metric[] = [
     type: 'counter',
     labels: ['op', 'protocol', 'outcome'],
     help: 'Requests for a key by how they ended; commands on several keys are several. Those of "node" are for clients of other nodes, or for itself.',
-    read: ({ host }) =>
+    read: ({ monitor }) =>
       OPERATIONS.flatMap((op) =>
         ORIGINS.flatMap((protocol, origin) =>
           samplesOf(
             OUTCOMES.filter((outcome) => op === 'get' || outcome !== 'absent'),
             (outcome) => ({ op, protocol, outcome }),
-            (outcome) => host.coordinator.meter.operations[op][outcome][origin],
+            (outcome) => monitor.requests.operations[op][outcome][origin],
           ),
         ),
       ),
@@ -30,8 +30,8 @@ export const REQUEST_METRICS: readonly Metric[] = [
     type: 'counter',
     labels: ['code', 'definite'],
     help: 'Requests that ended with an error; where it is not definite, the write may have happened.',
-    read: ({ host }) =>
-      [...host.coordinator.meter.errors].flatMap(([code, counts]) =>
+    read: ({ monitor }) =>
+      [...monitor.requests.errors].flatMap(([code, counts]) =>
         samplesOf(
           ['true', 'false'] as const,
           (definite) => ({ code, definite }),
@@ -44,11 +44,11 @@ export const REQUEST_METRICS: readonly Metric[] = [
     type: 'histogram',
     labels: ['op'],
     help: 'From the arrival of a request at this node to its answer.',
-    read: ({ host }) =>
+    read: ({ monitor }) =>
       samplesOf(
         OPERATIONS,
         (op) => ({ op }),
-        (op) => host.coordinator.meter.operations[op].durations,
+        (op) => monitor.requests.operations[op].durations,
       ),
   },
   {
@@ -57,11 +57,11 @@ export const REQUEST_METRICS: readonly Metric[] = [
     labels: ['op'],
     isCoarse: true,
     help: 'Of that, from the first question to the replicas to the reply that decided.',
-    read: ({ host }) =>
+    read: ({ monitor }) =>
       samplesOf(
         OPERATIONS,
         (op) => ({ op }),
-        (op) => host.coordinator.meter.operations[op].quorumWaits,
+        (op) => monitor.requests.operations[op].quorumWaits,
       ),
   },
   {
@@ -70,9 +70,9 @@ export const REQUEST_METRICS: readonly Metric[] = [
     labels: ['peer'],
     isCoarse: true,
     help: 'How long another node takes to answer a question for a key, or to accept a write. One request at a time is timed.',
-    read: ({ host }) =>
+    read: ({ monitor }) =>
       samplesOf(
-        host.peers(),
+        monitor.peers(),
         ({ name }) => ({ peer: name }),
         ({ replyTimes }) => replyTimes.times,
       ),
@@ -81,7 +81,7 @@ export const REQUEST_METRICS: readonly Metric[] = [
     name: 'busy_total',
     type: 'counter',
     help: 'Requests that were refused at once, because this node had more to do than it can do in time, or was stopping.',
-    read: ({ host }) => host.coordinator.meter.errors.get('BUSY')?.definite ?? 0,
+    read: ({ monitor }) => monitor.requests.errors.get('BUSY')?.definite ?? 0,
   },
   {
     name: 'http_requests_total',

@@ -38,19 +38,19 @@ export const STORAGE_METRICS: readonly Metric[] = [
     name: 'commit_seconds',
     type: 'histogram',
     help: 'From a batch of writes leaving for the storage until it was in the log; on the disk with fsync=always.',
-    read: ({ host }) => host.meters.commits,
+    read: ({ monitor }) => monitor.meters.commits,
   },
   {
     name: 'fsync_seconds',
     type: 'histogram',
     help: 'The same for batches that had to be on the disk: one a second with fsync=everysec, all with fsync=always.',
-    read: ({ host }) => host.meters.syncs,
+    read: ({ monitor }) => monitor.meters.syncs,
   },
   {
     name: 'keys_estimate',
     type: 'gauge',
     help: 'About how many keys the cluster holds, by those that this node keeps.',
-    read: ({ host }) => host.meters.keysEstimate(),
+    read: ({ monitor }) => monitor.meters.keysEstimate(),
   },
   {
     name: 'storage_entries',
@@ -74,13 +74,13 @@ export const STORAGE_METRICS: readonly Metric[] = [
     name: 'cache_hits_total',
     type: 'counter',
     help: 'Keys that were looked up here and found in memory, or known there to be absent.',
-    read: ({ host }) => host.meters.lookUps - host.meters.misses,
+    read: ({ monitor }) => monitor.meters.lookUps - monitor.meters.misses,
   },
   {
     name: 'cache_misses_total',
     type: 'counter',
     help: 'Keys that were looked up here and not in memory.',
-    read: ({ host }) => host.meters.misses,
+    read: ({ monitor }) => monitor.meters.misses,
   },
   {
     name: 'cache_records',

@@ -3,9 +3,9 @@
 import { latin1 } from '../../../base/bytes.js';
 import { VALUE_BYTES_MAX } from '../../../base/limits.js';
 import type { HttpAnswer } from '../../../ports/http.js';
+import type { ServiceSession } from '../../../service/session.js';
 import { versionText } from '../../../version/version-text.js';
-import type { KeyStore } from '../../key-store.js';
-import type { StoreHost } from '../../store-host.js';
+import type { GatewayHost } from '../../host.js';
 import { jsonLines } from '../answers.js';
 import { type BatchItem, parseBatch } from '../batch-item.js';
 import type { HttpCall } from '../call.js';
@@ -46,8 +46,8 @@ async function batch(call: HttpCall): Promise<HttpAnswer> {
 
 async function* outcomesOf(
   items: readonly BatchItem[],
-  host: StoreHost,
-  store: KeyStore,
+  host: GatewayHost,
+  store: ServiceSession,
 ): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < items.length; at += PARALLEL) {
     /** By key: what comes later sees what came before. */
@@ -62,10 +62,14 @@ async function* outcomesOf(
   }
 }
 
-async function run(item: BatchItem, host: StoreHost, store: KeyStore): Promise<Record<string, unknown>> {
+async function run(
+  item: BatchItem,
+  host: GatewayHost,
+  store: ServiceSession,
+): Promise<Record<string, unknown>> {
   const { op, key, value, ttlMs, expiresAtMs } = item;
   if (op === 'get') return { status: 200, ...entryJson(key, await readEntry(store, key)) };
-  if (op === 'delete') return { status: 204, existed: (await store.delete(key)).existed };
-  const written = await store.set(key, value, expiryMsOf(host.clock, ttlMs, expiresAtMs));
+  if (op === 'delete') return { status: 204, existed: (await store.write(key, undefined)).existed };
+  const written = await store.write(key, value, expiryMsOf(host.clock, ttlMs, expiresAtMs));
   return { status: 204, version: versionText(written) };
 }

@@ -52,12 +52,11 @@ export const CHANGES_ROUTE: Route = {
 };
 
 async function change(call: HttpCall): Promise<HttpAnswer> {
-  const { host } = call;
   const isPlan = call.take(PLAN);
   const wish = wishOf(textOf(await call.request.readBody(BODY_BYTES_MAX)) ?? '');
-  const plan = mapField(await host.changeCluster({ ...wish, plan: true }), 'plan');
+  const plan = mapField(await call.admin().changeCluster({ ...wish, plan: true }), 'plan');
   if (isPlan) return jsonAnswer({ ...wish, plan });
-  const { epoch } = await host.changeCluster(wish);
+  const { epoch } = await call.admin().changeCluster(wish);
   return { ...jsonAnswer({ ...wish, epoch, plan }), status: 202 };
 }
 

@@ -1,6 +1,8 @@
 /** `/v1/cluster/events`: tells who has come and gone, as server-sent events. */
+
 import { definite } from '../../../base/errors.js';
 import type { HttpAnswer } from '../../../ports/http.js';
+import type { Monitor } from '../../../service/cluster.js';
 import type { HttpCall } from '../call.js';
 import { clusterView } from '../cluster-view.js';
 import { EVENTS_TYPE } from '../negotiation.js';
@@ -30,21 +32,25 @@ function listen(call: HttpCall): HttpAnswer {
   return {
     status: 200,
     headers: { 'Content-Type': EVENTS_TYPE, 'Cache-Control': 'no-store' },
-    body: events(call, host),
+    body: events(call, host, call.monitor()),
   };
 }
 
 /** Who reads slowly misses what has changed and changed back; nothing is kept for him. */
-async function* events({ node }: HttpCall, host: HttpCall['host']): AsyncGenerator<Uint8Array> {
+async function* events(
+  { node }: HttpCall,
+  host: HttpCall['host'],
+  monitor: Monitor,
+): AsyncGenerator<Uint8Array> {
   node.listeners++;
   try {
     let [told, quiet] = ['', 0];
     while (!node.isStopping) {
-      const ring = await host.ring();
+      const ring = await monitor.ring();
       const now = JSON.stringify([ring.epoch, ring.live]);
       quiet++;
       if (now !== told) {
-        yield Buffer.from(`event: cluster\ndata: ${JSON.stringify(await clusterView(host))}\n\n`);
+        yield Buffer.from(`event: cluster\ndata: ${JSON.stringify(await clusterView(monitor))}\n\n`);
         [told, quiet] = [now, 0];
       } else if (quiet === QUIET_LOOKS) {
         yield Buffer.from(':\n\n');

@@ -1,6 +1,6 @@
 /** `/livez` and `/readyz`, for whoever looks after the node's process, and for whoever spreads the load. */
 import type { HttpAnswer } from '../../../ports/http.js';
-import type { ReadyCheck } from '../../store-host.js';
+import type { ReadyCheck } from '../../../service/cluster.js';
 import { textAnswer } from '../answers.js';
 import type { HttpCall, HttpNode } from '../call.js';
 import { flag } from '../parameter.js';
@@ -50,5 +50,5 @@ function checksOf({ host, isStopping }: HttpNode): readonly ReadyCheck[] {
     : host === undefined
       ? 'the node is starting'
       : undefined;
-  return [{ name: 'process', problem: process }, ...(host?.readiness() ?? [])];
+  return [{ name: 'process', problem: process }, ...(host?.service.readiness() ?? [])];
 }

@@ -28,9 +28,11 @@ export const HOT_KEYS_ROUTE: Route = {
 };
 
 function hotKeys(call: HttpCall): HttpAnswer {
-  const { coordinator, name } = call.host;
+  const { name } = call.host;
   const limit = call.take(LIMIT);
-  const { requestsPerSecond, keys } = coordinator.hotKeys.top(Number.isFinite(limit) ? limit : KEYS_DEFAULT);
+  const { requestsPerSecond, keys } = call
+    .monitor()
+    .hotKeys.top(Number.isFinite(limit) ? limit : KEYS_DEFAULT);
   return jsonAnswer({
     node: name,
     requestsPerSecond: rounded(requestsPerSecond, 1),

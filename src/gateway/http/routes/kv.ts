@@ -1,16 +1,10 @@
 /** `/v1/kv/{key}`: one key, whose value is the body as it is. */
+
 import { definite } from '../../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../../base/limits.js';
+import type { Condition } from '../../../ops/keys.js';
 import type { HttpAnswer } from '../../../ports/http.js';
 import { timeToWallMs, type Version } from '../../../version/version.js';
-import type { Change } from '../../atomic/change.js';
-import {
-  type Condition,
-  remove as deleteIf,
-  increment,
-  incrementDecimal,
-  replace,
-} from '../../atomic/changes.js';
 import { jsonAnswer, NO_BODY, textAnswer } from '../answers.js';
 import type { HttpCall } from '../call.js';
 import { conditionFailed, conditionOf } from '../condition.js';
@@ -94,7 +88,7 @@ async function get(call: HttpCall): Promise<HttpAnswer> {
   const key = call.key();
   const entry = await readEntry(call.store(call.quorum(R), 0), key);
   if (wants(JSON_TYPE, BYTES_TYPE, call.header('accept'))) return jsonAnswer(entryJson(key, entry));
-  const { version, value, expiryMs } = entry;
+  const { version, value, expiry: expiryMs } = entry;
   const etag = etagOf(version);
   const headers: Record<string, string> = {
     'Content-Type': BYTES_TYPE,
@@ -126,9 +120,13 @@ async function put(call: HttpCall): Promise<HttpAnswer> {
   const expiryMs = expiryOf(call);
   const store = call.store(0, quorumOf(call, condition));
   const value = await call.request.readBody(VALUE_BYTES_MAX);
-  if (condition === 'always') return writtenAnswer(await store.set(key, value, expiryMs));
-  const { answer: isDone, version } = await store.change(key, replace(value, expiryMs, condition), true);
-  if (!isDone) throw conditionFailed();
+  if (condition === undefined) return writtenAnswer(await store.write(key, value, expiryMs));
+  const { result, version } = await store.execute(
+    key,
+    { op: 'set', value, expiry: expiryMs || undefined, if: condition },
+    { wantsVersion: true },
+  );
+  if (!result.done) throw conditionFailed();
   return writtenAnswer(version);
 }
 
@@ -136,23 +134,24 @@ async function remove(call: HttpCall): Promise<HttpAnswer> {
   const key = call.key();
   const condition = conditionOf(call);
   const store = call.store(0, quorumOf(call, condition));
-  if (condition === 'always') return removedAnswer((await store.delete(key)).existed);
-  const { answer: isDone } = await store.change(key, deleteIf(condition));
-  if (!isDone) throw conditionFailed();
+  if (condition === undefined) return removedAnswer((await store.write(key, undefined)).existed);
+  const { result } = await store.execute(key, { op: 'delete', if: condition });
+  if (!result.done) throw conditionFailed();
   return removedAnswer(true);
 }
 
 async function increase(call: HttpCall): Promise<HttpAnswer> {
   const [key, by] = [call.key(), call.take(BY)];
-  const change: Change<bigint | string> = isWhole(by) ? increment(BigInt(by)) : incrementDecimal(by);
-  const { answer } = await call.store(0, 0).change(key, change);
-  return textAnswer(200, String(answer));
+  const { result } = await call
+    .store()
+    .execute(key, isWhole(by) ? { op: 'increment', by: String(BigInt(by)) } : { op: 'add', by });
+  return textAnswer(200, result.value);
 }
 
 /** W of a write. One with a condition is decided by majorities, and is in the logs of as many replicas as the cluster is set to. */
-function quorumOf(call: HttpCall, condition: Condition): number {
+function quorumOf(call: HttpCall, condition: Condition | undefined): number {
   const w = call.quorum(W);
-  if (w === 0 || condition === 'always') return w;
+  if (w === 0 || condition === undefined) return w;
   throw definite('BAD_REQUEST', 'a write with a condition cannot name its w');
 }
 

@@ -1,12 +1,14 @@
 /** `GET /v1/kv`: the keys of the cluster, as a stream that goes as fast as it is read, or page by page. */
+
 import { definite } from '../../../base/errors.js';
 import { KEY_BYTES_MAX } from '../../../base/limits.js';
 import { jsonBytes } from '../../../base/text-bytes.js';
 import type { HttpAnswer } from '../../../ports/http.js';
-import type { ScanPageEntry, ScanPageRequest } from '../../../replication/coordinator/scan-page.js';
 import { SLOT_COUNT, slotOf } from '../../../ring/slot.js';
+import type { ScanPageEntry, ScanPageRequest } from '../../../service/cluster.js';
+import type { ServiceSession } from '../../../service/session.js';
 import { engineKey, SLOT_BYTES, slotOfEngineKey } from '../../../storage/keyspace.js';
-import type { StoreHost } from '../../store-host.js';
+import type { GatewayHost } from '../../host.js';
 import { jsonAnswer, jsonLines } from '../answers.js';
 import type { HttpCall } from '../call.js';
 import { JSON_TYPE, LINES_TYPE, wants } from '../negotiation.js';
@@ -71,13 +73,17 @@ export const LISTING_ROUTE: Route = {
 async function list(call: HttpCall): Promise<HttpAnswer> {
   const values = call.take(VALUES);
   const isWhole = wants(JSON_TYPE, LINES_TYPE, call.header('accept'));
-  const parts = partsOf(call.host, isWhole ? Math.min(call.take(LIMIT), WHOLE_KEYS_MAX) : call.take(LIMIT), {
-    cursor: call.take(CURSOR),
-    prefix: call.take(PREFIX),
-    values,
-    limit: PAGE_KEYS_MAX,
-    r: call.quorum(R),
-  });
+  const parts = partsOf(
+    { host: call.host, store: call.store() },
+    isWhole ? Math.min(call.take(LIMIT), WHOLE_KEYS_MAX) : call.take(LIMIT),
+    {
+      cursor: call.take(CURSOR),
+      prefix: call.take(PREFIX),
+      values,
+      limit: PAGE_KEYS_MAX,
+      r: call.quorum(R),
+    },
+  );
   // The first one before the answer begins, so that it can still be an error.
   const first = (await parts.next()).value;
   if (first === undefined) throw definite('INTERNAL', 'a listing without any part');
@@ -98,14 +104,14 @@ interface Part {
 
 /** At least one; together no more than `limit` keys. */
 async function* partsOf(
-  host: StoreHost,
+  { host, store }: { readonly host: GatewayHost; readonly store: ServiceSession },
   limit: number,
   request: ScanPageRequest,
 ): AsyncGenerator<Part, undefined> {
   let left = limit;
   let { cursor } = request;
   do {
-    const page = await host.scan({
+    const page = await store.scan({
       ...request,
       cursor,
       limit: Math.max(PAGE_KEYS_MIN, Math.min(left, PAGE_KEYS_MAX)),
@@ -120,7 +126,7 @@ async function* partsOf(
   } while (cursor !== undefined && left > 0);
 }
 
-function placeOf({ hasher }: StoreHost, { key }: ScanPageEntry): Uint8Array {
+function placeOf({ hasher }: GatewayHost, { key }: ScanPageEntry): Uint8Array {
   hasher.hash(key);
   return engineKey(slotOf(hasher.hi), key);
 }

@@ -12,11 +12,14 @@ export const METRICS_ROUTE: Route = {
   answers: { 200: 'All metrics.' },
   gives: ['text/plain'],
   isForProbes: true,
-  run: async ({ host, node }) => {
+  run: async (call) => {
+    const { host, node } = call;
+    const monitor = call.monitor();
     const text = exposition(METRICS, {
       host,
-      status: host.status(),
-      gauges: host.gauges(),
+      monitor,
+      status: monitor.status(),
+      gauges: monitor.gauges(),
       usage: host.usage(),
       answers: node.answers,
       diskFreeBytes: await node.diskFreeBytes(),

@@ -51,7 +51,8 @@ export const OPERATING_ROUTES: readonly Route[] = [
       200: 'Its status, or with `all` a list; in it, who did not answer has the state `no answer`. `featureLevel` has the `current` level of the cluster, the highest one `supported` by the node, and `heldBackBy`: the `name` and `reason` of each member that keeps it from rising.',
     },
     result: { anyOf: [OBJECT, listOf(OBJECT)] },
-    run: async (call) => jsonAnswer(call.take(ALL) ? await call.host.statuses() : call.host.status()),
+    run: async (call) =>
+      jsonAnswer(call.take(ALL) ? await call.monitor().statuses() : call.monitor().status()),
   },
   {
     method: 'GET',
@@ -60,7 +61,7 @@ export const OPERATING_ROUTES: readonly Route[] = [
       'The configuration of the cluster, who is live, and what each member carries; as `kvcli --json ring`.',
     parameters: [],
     answers: { 200: 'The cluster as this node sees it.' },
-    run: async ({ host }) => jsonAnswer(await clusterView(host)),
+    run: async (call) => jsonAnswer(await clusterView(call.monitor())),
   },
   {
     method: 'GET',
@@ -69,7 +70,7 @@ export const OPERATING_ROUTES: readonly Route[] = [
       'What is wanted of the cluster and is not so yet, and how far it is, in slots and bytes; as `kvcli --json cluster moves`.',
     parameters: [],
     answers: { 200: '`moves` is null when nothing moves.' },
-    run: async ({ host }) => jsonAnswer(await host.moves()),
+    run: async (call) => jsonAnswer(await call.monitor().moves()),
   },
   {
     method: 'GET',
@@ -79,7 +80,7 @@ export const OPERATING_ROUTES: readonly Route[] = [
     answers: { 200: 'Slot, hash and replicas.' },
     run: async (call) => {
       const key = call.key();
-      return jsonAnswer({ ...jsonBytes('key', key), ...(await call.host.owners(key)) });
+      return jsonAnswer({ ...jsonBytes('key', key), ...(await call.store().owners(key)) });
     },
   },
   {
@@ -90,7 +91,7 @@ export const OPERATING_ROUTES: readonly Route[] = [
     parameters: [],
     answers: { 200: 'A list of 4096 slots.' },
     result: listOf(OBJECT),
-    run: ({ host }) => jsonAnswer(host.slots()),
+    run: (call) => jsonAnswer(call.monitor().slots()),
   },
   {
     method: 'POST',
@@ -111,7 +112,7 @@ export const OPERATING_ROUTES: readonly Route[] = [
     parameters: [],
     answers: { 200: 'The level.' },
     result: LEVEL_RESULT,
-    run: async ({ host }) => jsonAnswer(await host.logLevel(undefined)),
+    run: async (call) => jsonAnswer(await call.admin().logLevel(undefined)),
   },
   {
     method: 'PUT',
@@ -120,15 +121,15 @@ export const OPERATING_ROUTES: readonly Route[] = [
     parameters: [LEVEL],
     answers: { 200: 'The new level.' },
     result: LEVEL_RESULT,
-    run: async (call) => jsonAnswer(await call.host.logLevel(call.need(LEVEL))),
+    run: async (call) => jsonAnswer(await call.admin().logLevel(call.need(LEVEL))),
   },
 ];
 
 async function repair(call: HttpCall): Promise<HttpAnswer> {
   const { host } = call;
   const patienceMs = call.take(TIMEOUT) || REQUEST_TIMEOUT_MS_DEFAULT;
-  const done = await within(host.clock, patienceMs, host.repair(call.take(SLOT)));
+  const done = await within(host.clock, patienceMs, call.admin().repair(call.take(SLOT)));
   if (done !== undefined) return jsonAnswer({ node: host.name, ...done });
-  const soFar = mapField(mapField(host.status(), 'antiEntropy') ?? {}, 'repair');
+  const soFar = mapField(mapField(call.monitor().status(), 'antiEntropy') ?? {}, 'repair');
   return { ...jsonAnswer({ node: host.name, repair: soFar ?? null }), status: 202 };
 }

@@ -90,10 +90,9 @@ function answer(
   isPipeline = false,
 ): Promise<HttpAnswer> {
   return withOwnErrors(async () => {
-    const { host } = call;
     const commands = await read();
     commands.forEach(refuseSilence);
-    const replies = await runRedis(host, call.request.remote, commands);
+    const replies = await runRedis(call, commands);
     const results = commands.map((_, i) => resultOf(replies[i], wantsBase64(call)));
     return isPipeline ? jsonAnswer(results) : single(results[0]!);
   });
@@ -101,10 +100,9 @@ function answer(
 
 function transaction(call: HttpCall): Promise<HttpAnswer> {
   return withOwnErrors(async () => {
-    const { host } = call;
     const commands = itemsOf(await jsonOf(call)).map(wordsOf);
     commands.forEach(refuseEnd);
-    const replies = await runRedis(host, call.request.remote, [[MULTI], ...commands, [EXEC]]);
+    const replies = await runRedis(call, [[MULTI], ...commands, [EXEC]]);
     // Undefined when one of the commands was more than the protocol takes, which ends the connection.
     const outcome = replies[commands.length + 1];
     if (outcome?.type === 'array')

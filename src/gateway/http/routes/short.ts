@@ -34,7 +34,7 @@ export const SHORT_ROUTES: readonly Route[] = [
     answers: { ...VALUE_ANSWERS, ...REDIRECTS },
     gives: TEXT,
     run: orElsewhere(keyOf, async (call) => {
-      const { value } = await readEntry(call.store(0, 0), call.need(KEY));
+      const { value } = await readEntry(call.store(), call.need(KEY));
       return { ...textAnswer(200, ''), body: value };
     }),
   },
@@ -70,7 +70,7 @@ export const SHORT_ROUTES: readonly Route[] = [
     answers: { ...DONE, ...REDIRECTS },
     gives: TEXT,
     run: orElsewhere(keyOf, async (call) => {
-      await call.store(0, 0).delete(call.need(KEY));
+      await call.store().write(call.need(KEY), undefined);
       return textAnswer(200, 'ok\n');
     }),
   },
@@ -104,7 +104,7 @@ export const SHORT_ROUTES: readonly Route[] = [
     takes: { type: JSON_TYPE, schema: fields({ Key: KEY_SCHEMA }) },
     run: async (call) => {
       const [key] = await fieldsOf(call, 'Key');
-      const text = textOf((await readEntry(call.store(0, 0), key!)).value);
+      const text = textOf((await readEntry(call.store(), key!)).value);
       if (text !== undefined) return jsonAnswer(text);
       throw new HttpError(406, 'BAD_REQUEST', 'the value is no text: read its bytes at /v1/kv/KEY');
     },
@@ -129,7 +129,7 @@ function bytesParameter(
 }
 
 async function set(call: HttpCall, key: Uint8Array, value: Uint8Array): Promise<HttpAnswer> {
-  await call.store(0, 0).set(key, value, 0);
+  await call.store().write(key, value);
   return textAnswer(200, 'ok\n');
 }
 

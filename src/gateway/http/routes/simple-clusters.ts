@@ -23,7 +23,7 @@ export const SIMPLE_CLUSTER_ROUTES: readonly Route[] = [
     parameters: [],
     answers: { 200: 'The number.' },
     gives: ['text/plain'],
-    run: ({ host }) => textAnswer(200, `${numberAt(host.status(), 'purged') ?? 0}\n`),
+    run: (call) => textAnswer(200, `${numberAt(call.monitor().status(), 'purged') ?? 0}\n`),
   },
   {
     method: 'POST',
@@ -50,7 +50,7 @@ async function addServer(call: HttpCall): Promise<HttpAnswer> {
   const address = typeof url === 'string' ? url.replace(/^https?:\/\//, '').replace(/\/$/, '') : '';
   if (addressProblem(address) !== undefined || Object.keys(others).length > 0)
     throw definite('BAD_REQUEST', 'the body must be JSON such as {"url":"http://10.0.0.4:8400","weight":2}');
-  const members = listAt(await host.ring(), 'members');
+  const members = listAt(await call.monitor().ring(), 'members');
   const member = members.find((each) => each.address === address || each.http === address);
   if (member === undefined) {
     const advice = `start one there with "kvd --join ${host.address()}", and it joins by itself`;
@@ -58,7 +58,7 @@ async function addServer(call: HttpCall): Promise<HttpAnswer> {
   }
   const { name } = member;
   const { epoch } =
-    member.weight === weight ? member : await host.changeCluster({ change: 'weight', name, weight });
+    member.weight === weight ? member : await call.admin().changeCluster({ change: 'weight', name, weight });
   const answer = { name, weight, ...(epoch === undefined ? {} : { epoch }), moves: '/v1/cluster/moves' };
   return { ...jsonAnswer(answer), status: 202 };
 }

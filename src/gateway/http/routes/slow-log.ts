@@ -33,7 +33,7 @@ export const SLOW_LOG_ROUTE: Route = {
 };
 
 function slowLog(call: HttpCall): HttpAnswer {
-  const latest = call.host.slowLog.latest(Math.min(call.take(LIMIT), ENTRIES_DEFAULT));
+  const latest = call.host.service.slowLog.latest(Math.min(call.take(LIMIT), ENTRIES_DEFAULT));
   const entries = latest.map(({ id, command, key, elapsedMs, wallMs, address, clientName }) => ({
     id,
     command,

@@ -1,16 +1,9 @@
 /** BITFIELD: integers of any width within a value. */
 
 import { VALUE_BYTES_MAX } from '../../../base/limits.js';
-import { isAbsent, recordValue } from '../../../version/record.js';
+import type { FieldNumbers, FieldOperation, Overflow } from '../../../ops/bit-fields.js';
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import {
-  changeFields,
-  type FieldAnswers,
-  type FieldOperation,
-  type Overflow,
-  readFields,
-} from '../../atomic/bit-fields.js';
 import { parseInteger, wideIntegerAt, wordAt } from '../arguments.js';
 import { type ArgumentDoc, type Command, tokenDoc } from '../command.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
@@ -20,7 +13,6 @@ const BAD_TYPE =
   'ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.';
 const ENCODING: ArgumentDoc = { name: 'encoding', type: 'string' };
 const OFFSET: ArgumentDoc = { name: 'offset', type: 'integer' };
-const EMPTY = new Uint8Array(0);
 
 export const BIT_FIELD_COMMANDS: readonly Command[] = [
   {
@@ -66,21 +58,17 @@ export const BIT_FIELD_COMMANDS: readonly Command[] = [
     begin(call, args) {
       const operations = operationsIn(args);
       if (typeof operations === 'string') return call.fail(operations);
-      if (operations.some(({ kind }) => kind !== 'get'))
-        return call.change(changeFields(operations), replyAll);
-      call.read((reply, bytes, start, length) => {
-        const value = isAbsent(bytes, start, length) ? EMPTY : recordValue(bytes, start, length);
-        replyAll(reply, readFields(value, operations));
-      });
+      const isRead = operations.every(({ kind }) => kind === 'get');
+      call.execute({ op: isRead ? 'getFields' : 'changeFields', fields: operations }, replyAll);
     },
   },
 ];
 
-function replyAll(reply: ReplyWriter, answers: FieldAnswers): void {
-  reply.array(answers.length);
-  for (const answer of answers) {
-    if (answer === undefined) reply.nil();
-    else reply.wideInteger(answer);
+function replyAll(reply: ReplyWriter, { numbers }: FieldNumbers): void {
+  reply.array(numbers.length);
+  for (const number of numbers) {
+    if (number === null) reply.nil();
+    else reply.wideInteger(BigInt(number));
   }
 }
 
@@ -110,7 +98,7 @@ function operationsIn(args: RequestArguments): readonly FieldOperation[] | strin
     if (offset === undefined) return BAD_OFFSET;
     const operand = kind === 'get' ? 0n : wideIntegerAt(args, i + 3);
     if (operand === undefined) return NOT_AN_INTEGER;
-    operations.push({ kind, ...type, offset, operand, overflow });
+    operations.push({ kind, ...type, offset, operand: String(operand), overflow });
     i += 1 + words;
   }
   return operations;

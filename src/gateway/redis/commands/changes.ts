@@ -1,23 +1,12 @@
 /** Commands that change a value by what it is, each as one step among all others on its key. */
-import { definite } from '../../../base/errors.js';
+import { requireValueSize } from '../../../ops/fields.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import type { Change } from '../../atomic/change.js';
-import {
-  append,
-  expire,
-  increment,
-  incrementDecimal,
-  overwrite,
-  persist,
-  remove,
-  withBefore,
-} from '../../atomic/changes.js';
 import { integerAt, wideIntegerAt } from '../arguments.js';
 import type { Call } from '../call.js';
 import type { ArgumentDoc, Command, CommandFlag } from '../command.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
-import { expiryFrom, expiryOr, optionsOf, replyHeld } from './set.js';
-import { replyValue } from './strings.js';
+import { replyBefore, replyLength } from '../replies.js';
+import { expiryFrom, expiryOr, optionsOf } from './set.js';
 
 const INT64_MIN = -(2n ** 63n);
 const VALUE: ArgumentDoc = { name: 'value', type: 'string' };
@@ -60,20 +49,10 @@ export const CHANGE_COMMANDS: readonly Command[] = [
     '2.6.0',
     'Adds to a decimal number, which is 0 when the key is absent. Nothing is rounded, up to 17 digits after the point.',
     [{ name: 'increment', type: 'string' }],
-    (call, args) => call.change(incrementDecimal(args.text(2)), (reply, sum) => reply.text(sum)),
+    (call, args) => call.execute({ op: 'add', by: args.text(2) }, (reply, { value }) => reply.text(value)),
   ),
-  changing(
-    'append',
-    '2.0.0',
-    'Adds bytes at the end of a value; tells its length.',
-    [VALUE],
-    (call, args) => {
-      const value = args.copy(2);
-      call.change(append(value), (reply, length) => reply.integer(length), {
-        change: { op: 'append', value },
-        answerIn: ({ length }) => Number(length),
-      });
-    },
+  changing('append', '2.0.0', 'Adds bytes at the end of a value; tells its length.', [VALUE], (call, args) =>
+    call.execute({ op: 'append', value: args.copy(2) }, replyLength),
   ),
   changing(
     'setrange',
@@ -84,11 +63,20 @@ export const CHANGE_COMMANDS: readonly Command[] = [
       const offset = integerAt(args, 2);
       if (offset === undefined) return call.fail(NOT_AN_INTEGER);
       if (offset < 0) return call.fail('ERR offset is out of range');
-      call.change(overwrite(offset, args.copy(3)), (reply, length) => reply.integer(length));
+      const value = args.copy(3);
+      // Writing nothing succeeds at any offset.
+      call.execute(
+        {
+          op: 'overwrite',
+          offset: value.length === 0 ? 0 : requireValueSize(offset + value.length) - value.length,
+          value,
+        },
+        replyLength,
+      );
     },
   ),
   changing('getdel', '6.2.0', 'Tells the value of a key, and deletes it.', [], (call) =>
-    call.change(withBefore(remove('always')), (reply, { before }) => replyHeld(call, reply, before)),
+    call.execute({ op: 'delete', get: true }, replyBefore),
   ),
   changing(
     'getex',
@@ -125,23 +113,16 @@ function changing(
 }
 
 function count(call: Call, by: bigint): void {
-  call.change(increment(by), (reply, sum) => reply.wideInteger(sum), {
-    change: { op: 'increment', by: String(by) },
-    answerIn: ({ value }) => BigInt(String(value)),
-  });
+  call.execute({ op: 'increment', by: String(by) }, (reply, { value }) => reply.wideInteger(BigInt(value)));
 }
 
 /** GETEX. As in Redis, a time that is none is no error while the key is absent. */
 function getAndExpire(call: Call, args: RequestArguments): void {
-  if (args.count === 2) return call.read(replyValue);
+  if (args.count === 2) return call.get();
   const options = optionsOf(args, 2, args.count, GETEX_WORDS);
   if (options === undefined) return call.fail(SYNTAX_ERROR);
   const expiryMs = expiryFrom(call, args, options);
-  const next = options.words.has('PERSIST') ? persist() : expire(expiryMs as number);
-  const change: Change<boolean> = (found, nowMs) => {
-    if (typeof expiryMs === 'string' && found.value !== undefined)
-      throw definite('BAD_REQUEST', expiryMs.replace(/^ERR /, ''));
-    return next(found, nowMs);
-  };
-  call.change(withBefore(change), (reply, { before }) => replyHeld(call, reply, before));
+  if (typeof expiryMs === 'string') return call.failIfExists(expiryMs, (reply) => reply.nil());
+  if (options.words.has('PERSIST')) call.execute({ op: 'persist', get: true }, replyBefore);
+  else call.execute({ op: 'expire', expiry: expiryMs, get: true }, replyBefore);
 }

@@ -3,20 +3,18 @@
  * each reads for itself. Anything else is refused before anything has happened.
  */
 
+import { latin1Bytes } from '../../../base/bytes.js';
 import { definite } from '../../../base/errors.js';
-import { recordVersion } from '../../../version/record.js';
-import { compareVersions, NO_VERSION, type Version } from '../../../version/version.js';
-import type { Change } from '../../atomic/change.js';
-import { allOf, KeyStore } from '../../key-store.js';
+import { pairOf } from '../../../ops/keys.js';
+import { SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED } from '../../../ops/sequence.js';
+import { compareVersions, type Version } from '../../../version/version.js';
 import type { Call, Reply } from '../call.js';
 import { ReplyError } from '../errors.js';
-import { KeptCall, type KeptReply, OneKeyCall } from '../kept-call.js';
+import { KeptCall, type KeptReply } from '../kept-call.js';
+import { KeySequence } from '../key-sequence.js';
+import { allOf } from '../many-keys.js';
 import { discardedBecause, type Ended, type QueuedCommand, type WatchedKeys } from '../transaction.js';
-import { ONE_KEY_FORMS } from './one-key-forms.js';
 
-/** Replies of one transaction, and values that its changes copy. */
-const BYTES_MAX = 256 * 1024 * 1024;
-const TOO_MUCH = `the transaction copies more than ${BYTES_MAX} bytes; split it`;
 const SEVERAL_KEYS =
   'ERR this store changes keys in a transaction only when all its commands are on one and the same key';
 const OTHER_WATCHED =
@@ -62,32 +60,29 @@ async function together(
   watched: WatchedKeys,
 ): Promise<Replies | undefined> {
   const [key] = commands[0]!.keys as [string];
-  const change: Change<Replies | undefined> = (found, nowMs) => {
-    if (watched.has(key) && !isSame(watched.get(key), found.version)) return { answer: undefined };
-    const inMemory = new OneKeyCall(call.session, found, nowMs);
-    const replies: Replies = new Map();
-    let replyBytes = 0;
-    for (const queued of commands) {
-      const reply = inMemory.runNow(queued, ONE_KEY_FORMS.get(queued.name));
-      replies.set(queued, reply);
-      replyBytes += reply.bytes.length;
-      if (replyBytes + inMemory.copiedBytes > BYTES_MAX) throw definite('TOO_LARGE', TOO_MUCH);
-    }
-    return { next: inMemory.changed, answer: replies };
-  };
-  return (await new KeyStore(call).change(bytesOf(key), change)).answer;
+  const version = watched.get(key);
+  // A watched key that could not be read counts as changed.
+  if (watched.has(key) && version === undefined) return undefined;
+  const sequence = new KeySequence();
+  const replies = commands.map((queued) => new KeptCall(call.session, sequence).run(queued));
+  if (!(await sequence.commit(call.keys, latin1Bytes(key), version && pairOf(version)))) return undefined;
+  return byCommand(commands, await Promise.all(replies));
+}
+
+function byCommand(commands: readonly QueuedCommand[], replies: readonly KeptReply[]): Replies {
+  return new Map(commands.map((queued, i) => [queued, replies[i]!]));
 }
 
 /** Commands that only read, each for itself. */
 async function each(call: Call, commands: readonly QueuedCommand[]): Promise<Replies> {
   let bytes = 0;
   const replies = await allOf(commands, async (queued) => {
-    if (bytes > BYTES_MAX) throw definite('TOO_LARGE', TOO_MUCH);
+    if (bytes > SEQUENCE_BYTES_MAX) throw definite('TOO_LARGE', TOO_MUCH_COPIED);
     const reply = await new KeptCall(call.session).run(queued);
     bytes += reply.bytes.length;
     return reply;
   });
-  return new Map(commands.map((queued, i) => [queued, replies[i]!]));
+  return byCommand(commands, replies);
 }
 
 /**
@@ -102,18 +97,11 @@ async function areUnchanged(call: Call, watched: WatchedKeys): Promise<boolean> 
 }
 
 /** The version of a key, a character for a byte. @throws KvError */
-export function versionOf({ host, origin }: Call, key: string): Promise<Version> {
-  // Not with the quorums that the connection has chosen: with those, a change could stay unseen.
-  const store = new KeyStore({ host, origin, session: { r: 0, w: 0 } });
-  return store.read(bytesOf(key), (bytes, start, length) =>
-    length === 0 ? NO_VERSION : recordVersion(bytes, start),
-  );
+export async function versionOf({ session }: Call, key: string): Promise<Version> {
+  // Not with the R that the connection has chosen: with that, a change could stay unseen.
+  return (await session.store.execute(latin1Bytes(key), { op: 'describe' }, { r: 0 })).version;
 }
 
 function isSame(watched: Version | undefined, now: Version): boolean {
   return watched !== undefined && compareVersions(watched.time, watched.node, now.time, now.node) === 0;
-}
-
-function bytesOf(key: string): Uint8Array {
-  return Buffer.from(key, 'latin1');
 }

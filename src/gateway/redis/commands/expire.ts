@@ -1,11 +1,13 @@
 /** Commands that change when a key expires. */
+
 import { EXPIRY_MS_MAX } from '../../../base/limits.js';
+import type { ExpiryCondition } from '../../../ops/expiry.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { type ExpiryCondition, expire, persist } from '../../atomic/changes.js';
 import { shownAt, wideIntegerAt, wordAt } from '../arguments.js';
 import type { Call } from '../call.js';
 import { type ArgumentDoc, type Command, tokenDoc } from '../command.js';
 import { NOT_AN_INTEGER } from '../errors.js';
+import { replyDone } from '../replies.js';
 import { invalidExpiry } from './set.js';
 
 const INT64_MAX = 2n ** 63n - 1n;
@@ -39,7 +41,7 @@ export const EXPIRE_COMMANDS: readonly Command[] = [
       'Lets a key stay that would expire; says whether it would have.',
       [],
     ),
-    begin: (call) => call.change(persist(), (reply, isDone) => reply.integer(isDone ? 1 : 0)),
+    begin: (call) => call.execute({ op: 'persist' }, replyDone),
   },
 ];
 
@@ -76,7 +78,7 @@ function expireCommand(name: string, since: string, summary: string, unit: strin
       if (number === undefined) return call.fail(NOT_AN_INTEGER);
       const expiryMs = momentOf(call, number, unit.endsWith('milliseconds') ? 1n : 1000n, isMoment);
       if (expiryMs === undefined) return call.fail(invalidExpiry(call));
-      call.change(expire(expiryMs, ...conditions), (reply, isDone) => reply.integer(isDone ? 1 : 0));
+      call.execute({ op: 'expire', expiry: expiryMs, if: conditions }, replyDone);
     },
   };
 }

@@ -1,21 +1,20 @@
 /** Commands on keys whatever they hold: whether they are there, until when, how many, and deleting them. */
 
-import { latin1 } from '../../../base/bytes.js';
 import { indefinite, KvError } from '../../../base/errors.js';
-import { isAbsent, recordExpiryMs, valueStart } from '../../../version/record.js';
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { remove } from '../../atomic/changes.js';
-import { allOf, KeyStore, writeAll } from '../../key-store.js';
 import { copiesAt, parseInteger, wordAt } from '../arguments.js';
 import { type Call, OK, type Reply } from '../call.js';
 import { type Command, type CommandFlag, keyPlaces } from '../command.js';
 import { SYNTAX_ERROR } from '../errors.js';
+import { distinct, mapKeys, writeAll } from '../many-keys.js';
 import { helpCommand } from './help.js';
 import { eachPage } from './scan.js';
 
 const NO_KEY = -2;
 const NO_EXPIRY = -1;
+/** Up to so many bytes Redis keeps a value in one piece with its key's entry. */
+const EMBEDDED_BYTES_MAX = 44;
 
 export const KEY_COMMANDS: readonly Command[] = [
   manyKeys('del', '1.0.0', ['write'], 'Deletes keys; counts those that were there.', (call, keys) =>
@@ -34,11 +33,8 @@ export const KEY_COMMANDS: readonly Command[] = [
     'How many of the keys named are there; changes nothing.',
     (call, keys) => countThere(call, keys),
   ),
-  oneKey(
-    'type',
-    '1.0.0',
-    'The kind of value that a key holds: string, or none.',
-    (reply, bytes, start, length) => reply.status(isAbsent(bytes, start, length) ? 'none' : 'string'),
+  oneKey('type', '1.0.0', 'The kind of value that a key holds: string, or none.', (call) =>
+    call.execute({ op: 'describe' }, (reply, { exists }) => reply.status(exists ? 'string' : 'none')),
   ),
   timeCommand('ttl', '1.0.0', 'Seconds until a key expires; −1: never, −2: there is none.', 1000, true),
   timeCommand('pttl', '2.6.0', 'Milliseconds until a key expires; −1: never, −2: there is none.', 1, true),
@@ -78,7 +74,7 @@ export const KEY_COMMANDS: readonly Command[] = [
         complexity: 'O(1)',
         arguments: [{ name: 'key', type: 'key' }],
         order: 'keys',
-        begin: (call) => call.read(replyEncoding),
+        begin: (call) => call.execute({ op: 'getRange', first: 0, last: EMBEDDED_BYTES_MAX }, replyEncoding),
       },
       helpCommand('object', 'generic', '6.2.0', [
         ['ENCODING <key>', 'What Redis would store the value as: int, embstr or raw.'],
@@ -111,12 +107,7 @@ function manyKeys(
   };
 }
 
-function oneKey(
-  name: string,
-  since: string,
-  summary: string,
-  reply: (reply: ReplyWriter, bytes: Uint8Array, start: number, length: number) => void,
-): Command {
+function oneKey(name: string, since: string, summary: string, begin: Command['begin']): Command {
   return {
     name,
     arity: 2,
@@ -128,36 +119,31 @@ function oneKey(
     complexity: 'O(1)',
     arguments: [{ name: 'key', type: 'key' }],
     order: 'keys',
-    begin: (call) => call.read(reply),
+    begin,
   };
 }
 
 /** A command that tells when a key expires: in units of so many ms, from now on or since 1970. */
 function timeCommand(name: string, since: string, summary: string, unitMs: number, isLeft: boolean): Command {
-  const command = oneKey(name, since, summary, () => {});
-  return {
-    ...command,
-    begin: (call) =>
-      call.read((reply, bytes, start, length) => {
-        if (isAbsent(bytes, start, length)) return reply.integer(NO_KEY);
-        const expiryMs = recordExpiryMs(bytes, start);
-        if (expiryMs === 0) return reply.integer(NO_EXPIRY);
-        const ms = isLeft ? Math.max(0, expiryMs - call.host.clock.wallMs()) : expiryMs;
-        // Rounded to the nearest second, as in Redis.
-        reply.integer(Math.floor((ms + unitMs / 2) / unitMs));
-      }),
-  };
+  return oneKey(name, since, summary, (call) =>
+    call.execute({ op: 'describe' }, (reply, { exists, expiry }) => {
+      if (!exists) return reply.integer(NO_KEY);
+      if (expiry === 0) return reply.integer(NO_EXPIRY);
+      const ms = isLeft ? Math.max(0, expiry - call.host.clock.wallMs()) : expiry;
+      // Rounded to the nearest second, as in Redis.
+      reply.integer(Math.floor((ms + unitMs / 2) / unitMs));
+    }),
+  );
 }
 
 /** A key that is not there leaves no tombstone. */
 async function del(call: Call, keys: readonly Uint8Array[]): Promise<Reply> {
-  const store = new KeyStore(call);
   const count = await writeAll(distinct(keys), async (key) => {
     try {
-      return (await store.change(key, remove('always'))).answer;
+      return (await call.resultOf(key, { op: 'delete' })).done;
     } catch (error) {
       if (!isUnreadable(error)) throw error;
-      await store.delete(key);
+      await call.keys.write(key, undefined);
       return true;
     }
   });
@@ -175,30 +161,15 @@ function isUnreadable(error: unknown): boolean {
 
 /** A key that is named twice counts twice, and is read once. */
 async function countThere(call: Call, keys: readonly Uint8Array[]): Promise<Reply> {
-  const store = new KeyStore(call);
-  const there = new Set<string>();
-  await allOf(distinct(keys), async (key) => {
-    const isThere = await store.has(key);
-    call.host.statistics.onLookUp(!isThere);
-    if (isThere) there.add(latin1(key));
-  });
-  const count = keys.filter((key) => there.has(latin1(key))).length;
-  return (reply) => reply.integer(count);
+  const described = await mapKeys(keys, (key) => call.resultOf(key, { op: 'describe' }));
+  return (reply) => reply.integer(described.filter(({ exists }) => exists).length);
 }
 
-function distinct(keys: readonly Uint8Array[]): Uint8Array[] {
-  return [...new Map(keys.map((key) => [latin1(key), key])).values()];
-}
-
-/** Up to so many bytes Redis keeps a value in one piece with its key's entry. */
-const EMBEDDED_BYTES_MAX = 44;
-
-function replyEncoding(reply: ReplyWriter, bytes: Uint8Array, start: number, length: number): void {
-  if (isAbsent(bytes, start, length)) return reply.nil();
-  const at = valueStart(bytes, start);
-  const size = start + length - at;
-  if (parseInteger(bytes, at, size) !== undefined) return reply.text('int');
-  reply.text(size <= EMBEDDED_BYTES_MAX ? 'embstr' : 'raw');
+/** @param value the beginning of the value, one byte longer than an embedded string can be. */
+function replyEncoding(reply: ReplyWriter, { exists, value }: { exists: boolean; value: Uint8Array }): void {
+  if (!exists) return reply.nil();
+  if (parseInteger(value, 0, value.length) !== undefined) return reply.text('int');
+  reply.text(value.length <= EMBEDDED_BYTES_MAX ? 'embstr' : 'raw');
 }
 
 function flush(name: string, since: string, summary: string): Command {
@@ -234,12 +205,11 @@ function isFlushType(args: RequestArguments): boolean {
 }
 
 async function flushAll(call: Call): Promise<Reply> {
-  const store = new KeyStore(call);
   let deleted = 0;
   try {
     for await (const keys of eachPage(call)) {
       deleted += await writeAll(keys, async (key) => {
-        await store.delete(key);
+        await call.keys.write(key, undefined);
         return true;
       });
     }

@@ -62,7 +62,7 @@ export const LATENCY_COMMANDS: readonly Command[] = [
         arity: 2,
         summary: 'The samples in words, and what to look at.',
         begin: (call) => {
-          const text = doctor(call.host.latency.events(), call.host.runtimeConfig.latencyThresholdMs);
+          const text = doctor(call.host.latency.events(), call.host.service.runtimeConfig.latencyThresholdMs);
           call.answer((reply) => reply.verbatim(text));
         },
       }),

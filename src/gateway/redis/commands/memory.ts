@@ -1,7 +1,7 @@
 /** MEMORY: what a key takes up. */
 
 import { SLOT_BYTES } from '../../../storage/keyspace.js';
-import { isAbsent } from '../../../version/record.js';
+import { recordBytes } from '../../../version/record.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, wordAt } from '../arguments.js';
 import type { Call } from '../call.js';
@@ -57,8 +57,8 @@ function usage(call: Call, args: RequestArguments): void {
     if (samples < 0) return call.fail(SYNTAX_ERROR);
   }
   const keyBytes = SLOT_BYTES + args.length(KEY_PLACE);
-  call.read((reply, bytes, start, length) => {
-    if (isAbsent(bytes, start, length)) reply.nil();
-    else reply.integer(keyBytes + length);
+  call.execute({ op: 'describe' }, (reply, { exists, length, expiry }) => {
+    if (exists) reply.integer(keyBytes + recordBytes(length, expiry));
+    else reply.nil();
   });
 }

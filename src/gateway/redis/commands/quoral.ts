@@ -1,6 +1,7 @@
 /** QUORAL: what only this store has: quorums for a connection or a command, replicas of a key, the status of the node. */
-import { KEY_BYTES_MAX, keyLengthError } from '../../../base/limits.js';
+
 import { REPLICAS_MAX } from '../../../membership/cluster-config.js';
+import type { Body } from '../../../wire/body.js';
 import type { ReplyValue } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, wordAt } from '../arguments.js';
@@ -9,7 +10,6 @@ import type { ArgumentDoc, Command } from '../command.js';
 import { SYNTAX_ERROR } from '../errors.js';
 import { helpCommand } from './help.js';
 import { EXPIRY, set } from './set.js';
-import { replyValue } from './strings.js';
 
 const KEY: ArgumentDoc = { name: 'key', type: 'key' };
 const QUORUM_ERROR = `ERR a quorum is a number of replicas from 1 to ${REPLICAS_MAX}, or 0 for the default of the cluster`;
@@ -80,7 +80,7 @@ export const QUORAL_COMMANDS: readonly Command[] = [
         flags: ['readonly', 'loading', 'stale'],
         summary: 'What this node says of itself and of the others.',
         order: 'immediate',
-        begin: (call) => call.answer((reply) => reply.value(call.host.status() as ReplyValue)),
+        begin: (call) => call.answer(replyMap(call.session.store.monitor().status())),
       }),
       helpCommand('quoral', 'quoral', '1.0.0', [
         [
@@ -104,19 +104,19 @@ function subcommand(parts: Omit<Command, 'group' | 'since' | 'complexity'>): Com
 }
 
 function level(call: Call, args: RequestArguments): void {
-  const { session } = call;
+  const { store } = call.session;
   if (args.count === 2) {
     return call.answer((reply) => {
       reply.array(2);
-      reply.integer(session.r);
-      reply.integer(session.w);
+      reply.integer(store.r);
+      reply.integer(store.w);
     });
   }
   if (args.count !== 4) return call.fail(SYNTAX_ERROR);
   const [r, w] = [quorumAt(args, 2), quorumAt(args, 3)];
   if (r === undefined || w === undefined) return call.fail(QUORUM_ERROR);
-  session.r = r;
-  session.w = w;
+  store.r = r;
+  store.w = w;
   call.answer(OK);
 }
 
@@ -124,7 +124,7 @@ function getWith(call: Call, args: RequestArguments): void {
   if (wordAt(args, 3) !== 'R') return call.fail(SYNTAX_ERROR);
   const r = quorumAt(args, 4);
   if (r === undefined) return call.fail(QUORUM_ERROR);
-  call.read(replyValue, r);
+  call.get(r);
 }
 
 function setWith(call: Call, args: RequestArguments): void {
@@ -135,14 +135,11 @@ function setWith(call: Call, args: RequestArguments): void {
 }
 
 function owners(call: Call, args: RequestArguments): void {
-  const key = args.copy(2);
-  if (key.length === 0 || key.length > KEY_BYTES_MAX)
-    return call.fail(`ERR ${keyLengthError(key.length).message}`);
-  const answer = async (): Promise<Reply> => {
-    const body = await call.host.owners(key);
-    return (reply) => reply.value(body as ReplyValue);
-  };
-  call.answerWith(answer());
+  call.answerWith(call.session.store.owners(args.copy(2)).then(replyMap));
+}
+
+function replyMap(body: Body): Reply {
+  return (reply) => reply.value(body as ReplyValue);
 }
 
 function quorumAt(args: RequestArguments, i: number): number | undefined {

@@ -201,13 +201,13 @@ async function keys(call: Call, pattern: Uint8Array): Promise<Reply> {
 
 /** Those too whose records are damaged everywhere: their names can be read, and whoever reads or deletes them learns of it. */
 async function keysOf(
-  { host, session }: Call,
+  { session: { store } }: Call,
   cursor: Uint8Array | undefined,
   prefix: Uint8Array,
   limit: number,
 ): Promise<{ keys: Uint8Array[]; cursor: Uint8Array | undefined }> {
-  const request = { cursor, prefix, limit, values: false, r: session.r, takesUnreadable: true };
-  const page = await host.scan(request);
+  const request = { cursor, prefix, limit, values: false, r: store.r, takesUnreadable: true };
+  const page = await store.scan(request);
   return { keys: [...page.entries.map(({ key }) => key), ...page.unreadable], cursor: page.cursor };
 }
 
@@ -232,7 +232,7 @@ async function randomKey(call: Call): Promise<Reply> {
 
 /** Some keys, from this slot on: there are few among what was deleted, so only slots are read that are known to have any. */
 async function keysAnywhere(call: Call, start: number): Promise<readonly Uint8Array[]> {
-  const counts = await call.host.countKeys().catch(() => undefined);
+  const counts = await call.session.store.countKeys().catch(() => undefined);
   if (counts === undefined) {
     for await (const keys of eachPage(call)) if (keys.length > 0) return keys;
     return [];

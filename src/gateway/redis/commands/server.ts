@@ -1,6 +1,7 @@
 /** Commands on the node: what it says of itself, the time, the number of keys, and its end. */
+
+import type { KeyCount } from '../../../service/cluster.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import type { KeyCount } from '../../store-host.js';
 import { wordAt } from '../arguments.js';
 import { type Call, OK, type Reply } from '../call.js';
 import { type Command, tokenDoc } from '../command.js';
@@ -91,13 +92,14 @@ function info(call: Call, args: RequestArguments): void {
   const names: string[] = [];
   for (let i = 1; i < args.count; i++) names.push(args.text(i));
   const sections = infoSections(names);
+  const monitor = call.session.store.monitor();
   const reply =
     (keyCount: KeyCount | undefined): Reply =>
     (writer) =>
-      writer.verbatim(infoText(call.host, sections, keyCount));
+      writer.verbatim(infoText(call.host, monitor.status(), sections, keyCount));
   if (!needsKeyCount(sections)) return call.answer(reply(undefined));
   // When too few nodes answer to count the keys, the rest is all the more wanted.
-  call.answerWith(call.host.countKeys().then(reply, () => reply(undefined)));
+  call.answerWith(call.session.store.countKeys().then(reply, () => reply(undefined)));
 }
 
 function time(call: Call): void {
@@ -110,7 +112,7 @@ function time(call: Call): void {
 }
 
 async function databaseSize(call: Call): Promise<Reply> {
-  const { keys } = await call.host.countKeys();
+  const { keys } = await call.session.store.countKeys();
   return (reply) => reply.integer(keys);
 }
 
@@ -157,7 +159,8 @@ function shutdown(call: Call, args: RequestArguments): void {
   const isMixed = words.has('ABORT') && words.size > 1;
   if (!isKnown || isBoth || isMixed) return call.fail(SYNTAX_ERROR);
   if (words.has('ABORT')) return call.fail('ERR No shutdown in progress.');
+  const admin = call.session.store.admin();
   call.host.log.warn('a Redis client asks this node to stop', { from: call.session.connection.remote });
   call.session.hasAskedToStop = true;
-  call.host.requestStop();
+  admin.requestStop();
 }

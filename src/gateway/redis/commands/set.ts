@@ -2,14 +2,14 @@
  * Setting a value, with all that SET can do besides. Without a condition, and where nothing is asked of the old value, it is a plain
  * write of one round trip.
  */
+
 import { EXPIRY_MS_MAX } from '../../../base/limits.js';
-import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { type HeldValue, replace, withBefore } from '../../atomic/changes.js';
 import { integerAt, wordAt } from '../arguments.js';
 import type { Call } from '../call.js';
 import { type ArgumentDoc, type Command, tokenDoc } from '../command.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
+import { replyBefore, replyDone } from '../replies.js';
 
 const KEY: ArgumentDoc = { name: 'key', type: 'key' };
 const VALUE: ArgumentDoc = { name: 'value', type: 'string' };
@@ -53,17 +53,13 @@ export const SET_COMMANDS: readonly Command[] = [
   },
   {
     ...valueCommand('setnx', 3, '1.0.0', 'Sets a key to a value if it is absent; says whether.', [VALUE]),
-    begin: (call, args) =>
-      call.change(replace(args.copy(2), 0, 'absent'), (reply, isDone) => reply.integer(isDone ? 1 : 0)),
+    begin: (call, args) => call.execute({ op: 'set', value: args.copy(2), if: 'absent' }, replyDone),
   },
   setForCommand('setex', '2.0.0', 'seconds', 1000),
   setForCommand('psetex', '2.6.0', 'milliseconds', 1),
   {
     ...valueCommand('getset', 3, '1.0.0', 'Sets a key to a value; tells the old one.', [VALUE]),
-    begin: (call, args) =>
-      call.change(withBefore(replace(args.copy(2), 0, 'always')), (reply, { before }) =>
-        replyHeld(call, reply, before),
-      ),
+    begin: (call, args) => call.execute({ op: 'set', value: args.copy(2), get: true }, replyBefore),
   },
 ];
 
@@ -97,7 +93,7 @@ function setForCommand(name: string, since: string, unit: string, unitMs: number
     begin(call, args) {
       const expiryMs = momentOf(call, integerAt(args, 2), { ms: unitMs, isMoment: false });
       if (typeof expiryMs === 'string') return call.fail(expiryMs);
-      call.write(args.bytes, args.start(3), args.length(3), expiryMs);
+      call.put(args.bytes, args.start(3), args.length(3), expiryMs);
     },
   };
 }
@@ -105,32 +101,31 @@ function setForCommand(name: string, since: string, unit: string, unitMs: number
 /** SET from its key at `keyPlace` on, up to `end`. @param w given: it is none of the options that need a majority. */
 export function set(call: Call, args: RequestArguments, keyPlace: number, end: number, w?: number): void {
   const value = keyPlace + 1;
-  if (end === value + 1) return call.write(args.bytes, args.start(value), args.length(value), 0, w);
+  if (end === value + 1) return call.put(args.bytes, args.start(value), args.length(value), 0, w);
   const options = optionsOf(args, value + 1, end, SET_WORDS);
   if (options === undefined) return call.fail(SYNTAX_ERROR);
   const expiryMs = expiryFrom(call, args, options);
   if (typeof expiryMs === 'string') return call.fail(expiryMs);
   const { words } = options;
   const isGet = words.has('GET');
-  const condition = words.has('NX') ? 'absent' : words.has('XX') ? 'present' : 'always';
-  if (condition === 'always' && !isGet && !words.has('KEEPTTL')) {
-    if (expiryMs > 0 && expiryMs <= call.host.clock.wallMs()) return call.remove(w);
-    return call.write(args.bytes, args.start(value), args.length(value), expiryMs, w);
+  const condition = words.has('NX') ? 'absent' : words.has('XX') ? 'present' : undefined;
+  if (condition === undefined && !isGet && !words.has('KEEPTTL')) {
+    if (expiryMs > 0 && expiryMs <= call.host.clock.wallMs()) return call.put(undefined, 0, 0, 0, w);
+    return call.put(args.bytes, args.start(value), args.length(value), expiryMs, w);
   }
   if (w !== undefined) return call.fail(NEEDS_MAJORITY);
-  const change = replace(args.copy(value), words.has('KEEPTTL') ? undefined : expiryMs, condition);
-  if (isGet) return call.change(withBefore(change), (reply, { before }) => replyHeld(call, reply, before));
-  call.change(change, (reply, isDone) => (isDone ? reply.status('OK') : reply.nil()));
+  const operation = {
+    op: 'set',
+    value: args.copy(value),
+    expiry: expiryMs || undefined,
+    keepExpiry: words.has('KEEPTTL'),
+    if: condition,
+  } as const;
+  if (isGet) call.execute({ ...operation, get: true }, replyBefore);
+  else call.execute(operation, (reply, { done }) => (done ? reply.status('OK') : reply.nil()));
 }
 
 const NEEDS_MAJORITY = 'ERR NX, XX, GET and KEEPTTL always take a majority: leave W out';
-
-/** What a key held before it was changed, or nil. */
-export function replyHeld({ host }: Call, reply: ReplyWriter, held: HeldValue | undefined): void {
-  host.statistics.onLookUp(held === undefined);
-  if (held === undefined) reply.nil();
-  else reply.bulk(held.value, 0, held.value.length);
-}
 
 /** The options of a command that are given, and where the number is that one of them takes. */
 export interface Options {

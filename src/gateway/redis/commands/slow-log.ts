@@ -1,10 +1,11 @@
 /** SLOWLOG: the last commands that took long. */
+
+import type { SlowEntry } from '../../../service/slow-log.js';
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt } from '../arguments.js';
 import { type Call, OK } from '../call.js';
 import type { Command } from '../command.js';
-import type { SlowEntry } from '../slow-log.js';
 import { helpCommand } from './help.js';
 
 const COUNT_DEFAULT = 10;
@@ -35,7 +36,7 @@ export const SLOW_LOG_COMMANDS: readonly Command[] = [
         arity: 2,
         summary: 'How many entries there are.',
         complexity: 'O(1)',
-        begin: (call) => call.answer((reply) => reply.integer(call.host.slowLog.length)),
+        begin: (call) => call.answer((reply) => reply.integer(call.host.service.slowLog.length)),
       }),
       subcommand({
         name: 'reset',
@@ -43,7 +44,7 @@ export const SLOW_LOG_COMMANDS: readonly Command[] = [
         summary: 'Forgets all entries.',
         complexity: 'O(N) where N is the number of entries',
         begin: (call) => {
-          call.host.slowLog.clear();
+          call.host.service.slowLog.clear();
           call.answer(OK);
         },
       }),
@@ -71,7 +72,7 @@ function subcommand(
 function get(call: Call, args: RequestArguments): void {
   if (args.count > 3)
     return call.fail("ERR unknown subcommand or wrong number of arguments for 'GET'. Try SLOWLOG HELP.");
-  const { slowLog } = call.host;
+  const { slowLog } = call.host.service;
   const count = args.count === 3 ? integerAt(args, 2) : COUNT_DEFAULT;
   if (count === undefined || count < ALL) {
     return call.fail('ERR count should be greater than or equal to -1');

@@ -1,8 +1,8 @@
 /** MULTI and what belongs to it. What a transaction may hold, and how it takes place: `exec.ts`. */
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { allOf } from '../../key-store.js';
 import { type Call, OK, type Reply } from '../call.js';
 import { type Command, type CommandFlag, type CommandOrder, keyPlaces } from '../command.js';
+import { allOf } from '../many-keys.js';
 import { execute, versionOf } from './exec.js';
 
 const QUICK: readonly CommandFlag[] = ['noscript', 'loading', 'stale', 'fast', 'allow_busy'];

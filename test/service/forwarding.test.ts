@@ -2,31 +2,38 @@
 
 import t from 'tap';
 import { definite, indefinite, type KvError } from '../../src/base/errors.js';
+import { EXPIRY_MS_MAX } from '../../src/base/limits.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
-import type { Handover } from '../../src/gateway/handover.js';
 import { LegacyRetries } from '../../src/legacy-retries/legacy-retries.js';
 import { BASE_LEVEL, RECEIPTS_LEVEL } from '../../src/membership/feature-level.js';
-import { AtomicRequests } from '../../src/node/serving/atomic-requests.js';
-import type { AtomicOperation, KeyState } from '../../src/replication/atomic/operation.js';
+import type { KeyState } from '../../src/ops/key-view.js';
+import type { Operation } from '../../src/ops/table.js';
+import type { AtomicOperation } from '../../src/replication/atomic/operation.js';
 import { RequestMeter } from '../../src/replication/coordinator/request-meter.js';
 import type { Coordinator } from '../../src/replication/coordinator.js';
 import type { KeyRef } from '../../src/replication/key-ref.js';
+import { FROM_REDIS } from '../../src/replication/origin.js';
 import type { RemotePeer } from '../../src/replication/peer.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
+import { type Execution, Executor } from '../../src/service/executor.js';
+import { Forwarding } from '../../src/service/forwarding.js';
+import { ReceiptForwarder } from '../../src/service/receipt-forwarder.js';
 import type { Body } from '../../src/wire/body.js';
+import { decodeBody, encodeBody } from '../../src/wire/body.js';
 import { parseRequestId } from '../../src/wire/request-id.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 
 const KEY = new TextEncoder().encode('n');
 const ID = new Uint8Array(16);
-const COUNT = { op: 'increment' };
+const COUNT = { op: 'increment', by: '1' } as const;
 const NO_REPLY = indefinite('TIMEOUT', 'no reply');
 const VERSION = { time: 7, node: 2 };
 
 interface Node {
   readonly clock: VirtualClock;
-  readonly handover: Handover;
-  readonly requests: AtomicRequests;
+  readonly forwarding: Forwarding;
+  /** Resolves with the result. */
+  write(operation?: Operation, execution?: Partial<Execution>): Promise<Body>;
   /** The operations that this node has executed itself. */
   readonly operations: AtomicOperation[];
   value(): string;
@@ -54,14 +61,13 @@ async function node(
       operation.onDone(VERSION, true);
     },
   } as unknown as Coordinator;
-  const host = { clock, hasher: await loadKeyHasher(), coordinator };
-  const requests = new AtomicRequests(
-    host,
-    new SeededRandom(1),
-    new LegacyRetries(clock, false, () => 'never'),
-  );
-  const { handover } = requests;
-  return { clock, handover, requests, operations, value: () => new TextDecoder().decode(held.value) };
+  const executor = new Executor(clock, await loadKeyHasher(), coordinator);
+  const random = new SeededRandom(1);
+  const legacy = new LegacyRetries(clock, false, () => 'never').forwarder(executor, random);
+  const forwarding = new Forwarding(executor, new ReceiptForwarder(executor, random), legacy);
+  const write: Node['write'] = async (operation = COUNT, execution = {}) =>
+    (await forwarding.write(KEY, operation, { origin: FROM_REDIS, budgetMs: 0, ...execution })).result;
+  return { clock, write, forwarding, operations, value: () => new TextDecoder().decode(held.value) };
 }
 
 const failing =
@@ -72,8 +78,8 @@ const failing =
   };
 
 t.test('a batch with a legacy id runs only with a recent ticket', async (t) => {
-  const { clock, requests, value } = await node();
-  const ask = (stamp: unknown) => requests.onChanges({ key: KEY, id: ID, changes: [COUNT], stamp });
+  const { clock, forwarding, value } = await node();
+  const ask = (stamp: unknown) => forwarding.onChanges({ key: KEY, id: ID, changes: [COUNT], stamp });
   const first = await ask(null);
   t.strictSame(Object.keys(first), ['stamp'], 'the first one gets a ticket');
   const second = await ask(first.stamp);
@@ -85,13 +91,13 @@ t.test('a batch with a legacy id runs only with a recent ticket', async (t) => {
   const [run, atMs] = second.stamp as [number, number];
   t.strictSame(Object.keys(await ask([run + 1, atMs + 3000])), ['stamp'], 'from another process');
   t.equal(value(), '2');
-  await t.rejects(requests.onChanges({ key: KEY, id: ID, changes: [null] }), { code: 'BAD_REQUEST' });
+  await t.rejects(forwarding.onChanges({ key: KEY, id: ID, changes: [null] }), { code: 'BAD_REQUEST' });
 });
 
 t.test('each change has an answer of its own, or an error', async (t) => {
-  const { requests, value } = await node();
+  const { forwarding, value } = await node();
   const changes = [COUNT, { op: 'append', value: Uint8Array.of(120) }, COUNT, { op: 'unheard of' }];
-  const { answers } = await requests.onChanges({ key: KEY, changes, request: [9, 1, 1, 5, false] });
+  const { answers } = await forwarding.onChanges({ key: KEY, changes, request: [9, 1, 1, 5, false] });
   t.matchStrict(answers, [{ value: '1' }, { length: 2 }, { code: 'BAD_REQUEST' }, { code: 'BAD_REQUEST' }]);
   t.equal(value(), '1x');
 });
@@ -100,15 +106,15 @@ t.test(
   'waiting operations are forwarded together, stamped for the fast path when the target offers it',
   async (t) => {
     const bodies: Body[] = [];
-    const { handover, operations } = await node(async (body) => {
+    const { write, operations } = await node(async (body) => {
       bodies.push(body);
       return {
         version: [500, 2],
         fast: true,
-        answers: (body.changes as Body[]).map(({ op }) => ({ value: op })),
+        answers: (body.changes as Body[]).map(({ op }) => ({ version: [500, 2], value: op })),
       };
     });
-    const answers = await Promise.all([1, 2, 3].map(() => handover.carryOut(KEY, COUNT)));
+    const answers = await Promise.all([1, 2, 3].map(() => write()));
     t.strictSame(
       answers,
       [1, 2, 3].map(() => ({ value: 'increment' })),
@@ -124,55 +130,127 @@ t.test(
 
 for (const featureLevel of [BASE_LEVEL, RECEIPTS_LEVEL])
   t.test(`level ${featureLevel}: after a definite failure the batch runs here without an id`, async (t) => {
-    const { handover, operations } = await node(failing(definite('UNKNOWN_TYPE', 'no such type')), {
+    const { write, operations } = await node(failing(definite('UNKNOWN_TYPE', 'no such type')), {
       featureLevel,
     });
-    t.matchStrict(await handover.carryOut(KEY, COUNT), { value: '1' });
+    t.matchStrict(await write(), { value: '1' });
     t.strictSame([operations[0]!.request, operations[0]!.legacyId], [undefined, undefined]);
   });
 
 t.test('without a reply the batch is retried here under the same request id', async (t) => {
   const bodies: Body[] = [];
-  const { handover, operations } = await node(failing(NO_REPLY, bodies));
-  t.matchStrict(await handover.carryOut(KEY, COUNT), { value: '1' });
+  const { write, operations } = await node(failing(NO_REPLY, bodies));
+  t.matchStrict(await write(), { value: '1' });
   t.strictSame(operations[0]!.request, { ...parseRequestId(bodies[0]!), isRetry: true });
 });
 
 t.test('at level 1 it is retried under the same legacy id', async (t) => {
   const bodies: Body[] = [];
-  const { clock, handover, operations } = await node(failing(NO_REPLY, bodies), { featureLevel: BASE_LEVEL });
-  t.matchStrict(await handover.carryOut(KEY, COUNT), { value: '1' });
+  const { clock, write, operations } = await node(failing(NO_REPLY, bodies), { featureLevel: BASE_LEVEL });
+  t.matchStrict(await write(), { value: '1' });
   const { bytes, sentMs, isRepeated } = operations[0]!.legacyId!;
   t.strictSame([sentMs, isRepeated, bytes.slice(0, 16)], [clock.monotonicMs(), true, bodies[0]!.id]);
 });
 
 t.test('a refused retry is reported as an unknown outcome', async (t) => {
-  const { handover } = await node(failing(NO_REPLY), { isRefusing: true });
-  const error = await handover.carryOut(KEY, COUNT)!.catch((each) => each);
+  const { write } = await node(failing(NO_REPLY), { isRefusing: true });
+  const error = await write().catch((each) => each);
   t.strictSame([error.code, error.definite], ['QUORUM_CONTESTED', false]);
 });
 
 t.test('after two refusals the batch is sent without an id, and is then never retried', async (t) => {
   const sequences: unknown[] = [];
-  const { handover, operations } = await node(async (body) => {
+  const { write, operations } = await node(async (body) => {
     sequences.push(parseRequestId(body)?.sequence);
     if (body.request === undefined) throw NO_REPLY;
     return { refused: true };
   });
-  t.equal(await handover.carryOut(KEY, COUNT)!.catch((error) => error), NO_REPLY);
+  t.equal(await write().catch((error) => error), NO_REPLY);
   t.strictSame([sequences, operations], [[1, 2, undefined], []]);
 });
 
-t.test('where no other node is better, it does nothing', async (t) => {
-  const { handover } = await node();
-  t.equal(handover.carryOut(KEY, COUNT), undefined);
+t.test('without a forwarding target the write runs here', async (t) => {
+  const { write, operations } = await node();
+  t.strictSame([await write(), operations.length], [{ value: '1' }, 1]);
 });
+
+/** Two nodes, of which the first forwards to the second. */
+async function pair(featureLevel = RECEIPTS_LEVEL) {
+  const target = await node();
+  const sizes: number[] = [];
+  const sender = await node(
+    (body) => {
+      sizes.push((body.changes as Body[]).length);
+      return target.forwarding.onChanges(decodeBody(encodeBody(body))!);
+    },
+    { featureLevel },
+  );
+  return { sender, target, sizes };
+}
+
+const EXPIRE = { op: 'expire', expiry: EXPIRY_MS_MAX } as const;
+for (const [title, operation, featureLevel, isForwarded] of [
+  ['an increment', COUNT, BASE_LEVEL, true],
+  ['an increment that returns the previous value', { ...COUNT, get: true }, BASE_LEVEL, false],
+  ['an expiry', EXPIRE, BASE_LEVEL, false],
+  ['an expiry', EXPIRE, RECEIPTS_LEVEL, true],
+  ['a transaction', { op: 'sequence', operations: [COUNT] }, BASE_LEVEL, false],
+  ['a transaction', { op: 'sequence', operations: [COUNT, EXPIRE] }, RECEIPTS_LEVEL, true],
+  ['a large append', { op: 'append', value: new Uint8Array(5000) }, RECEIPTS_LEVEL, false],
+] as const)
+  t.test(
+    `at level ${featureLevel}, ${title} is ${isForwarded ? 'forwarded' : 'not forwarded'}`,
+    async (t) => {
+      const { sender, target } = await pair(featureLevel);
+      await sender.write(operation);
+      t.strictSame([target.operations.length, sender.operations.length], isForwarded ? [1, 0] : [0, 1]);
+    },
+  );
+
+t.test('a write that needs its own version ends its batch', async (t) => {
+  const { sender, target, sizes } = await pair();
+  await Promise.all([false, false, true, false].map((wantsVersion) => sender.write(COUNT, { wantsVersion })));
+  t.strictSame(
+    [sizes, target.operations.map(({ wantsVersion }) => wantsVersion)],
+    [
+      [1, 2, 1],
+      [false, true, false],
+    ],
+  );
+});
+
+t.test('a version condition fails after an earlier write of the same batch', async (t) => {
+  const { sender } = await pair();
+  const swap = { op: 'set', value: Uint8Array.of(57), if: [VERSION.time, VERSION.node] } as const;
+  const [, ...results] = await Promise.all([sender.write(), sender.write(swap), sender.write(swap)]);
+  t.strictSame(results, [{ done: true }, { done: false }]);
+});
+
+t.test(
+  'results that do not fit in one batch wait for the next, or run here if one alone is too large',
+  async (t) => {
+    const { sender, target, sizes } = await pair();
+    const appendAndGet = { op: 'append', value: Uint8Array.of(1), get: true } as const;
+    await target.write({ op: 'set', value: new Uint8Array(7000) });
+    const results = await Promise.all([1, 2, 3, 4].map(() => sender.write(appendAndGet)));
+    t.strictSame(
+      [results.map(({ length }) => length), sizes],
+      [
+        [7001, 7002, 7003, 7004],
+        [1, 3, 1],
+      ],
+    );
+    await target.write({ op: 'set', value: new Uint8Array(20_000) });
+    await sender.write(appendAndGet);
+    t.strictSame([target.value().length, sender.operations.length], [20_000, 1]);
+  },
+);
 
 t.test('each is answered in its own time, though others have more, or nobody answers', async (t) => {
   const silent = await node(() => new Promise(() => {}));
   const said: string[] = [];
   const ask = (name: string, budget: number): void => {
-    silent.handover.carryOut(KEY, { ...COUNT, budget })!.then(
+    silent.write(COUNT, { budgetMs: budget }).then(
       () => said.push(`${name} is done`),
       ({ code, definite }: KvError) => said.push(`${name}: ${code} ${definite}`),
     );

@@ -1,19 +1,19 @@
 /**
- * One client connection that speaks frames: checks each request, hands it to the coordinator, and writes the answers.
+ * One client connection of the native protocol: parses each request, hands it to the service, and writes the answers.
  *
  * Answers leave in the order in which they become ready. A client that asks for more than it reads is paused, not
  * buffered for: at most {@link IN_FLIGHT_MAX} requests and {@link UNREAD_BYTES_MAX} of answers wait per connection.
  */
 
-import { type ErrorCode, stopping } from '../base/errors.js';
-import { EXPIRY_MS_MAX, KEY_BYTES_MAX, keyLengthError, VALUE_BYTES_MAX } from '../base/limits.js';
-import type { Clock } from '../ports/clock.js';
-import type { Coordinator } from '../replication/coordinator.js';
-import { KeyRef } from '../replication/key-ref.js';
-import { FROM_FRAME } from '../replication/origin.js';
-import type { Responder } from '../replication/peer.js';
-import type { KeyHasher } from '../ring/hash.js';
-import { isAbsent } from '../version/record.js';
+import { copyBytes } from '../../base/bytes.js';
+import { definite, type ErrorCode, KvError, messageOf, stopping } from '../../base/errors.js';
+import { EXPIRY_MS_MAX, VALUE_BYTES_MAX } from '../../base/limits.js';
+import { KeyRef } from '../../replication/key-ref.js';
+import { FROM_FRAME } from '../../replication/origin.js';
+import { DEFAULT_PRINCIPAL } from '../../service/access.js';
+import type { Responder, ServiceSession } from '../../service/session.js';
+import { isAbsent } from '../../version/record.js';
+import { type Body, writeBody } from '../../wire/body.js';
 import {
   ASK_BODY_BYTES,
   readBudgetField,
@@ -23,11 +23,12 @@ import {
   writeAbsent,
   writeDone,
   writeValue,
-} from '../wire/client-messages.js';
-import { writeError } from '../wire/error-message.js';
-import type { Frame } from '../wire/frame.js';
-import type { FrameConnection, FrameConsumer } from '../wire/frame-connection.js';
+} from '../../wire/client-messages.js';
+import { writeError } from '../../wire/error-message.js';
+import type { Frame } from '../../wire/frame.js';
+import type { FrameConnection, FrameConsumer } from '../../wire/frame-connection.js';
 import {
+  CHANGE,
   DELETE,
   FLAG_EXISTED,
   FLAG_EXPIRY_ABSOLUTE,
@@ -35,9 +36,11 @@ import {
   GET,
   PING,
   PONG,
+  RESULT,
   SET,
-} from '../wire/message-type.js';
-import type { SlowLog } from './redis/slow-log.js';
+  typeName,
+} from '../../wire/message-type.js';
+import { NATIVE_REQUESTS, type NativeHost } from './requests.js';
 
 const IN_FLIGHT_MAX = 4096;
 const UNREAD_BYTES_MAX = 4 * 1024 * 1024;
@@ -45,21 +48,15 @@ const UNREAD_BYTES_MAX = 4 * 1024 * 1024;
 /** Tokens are request ids, with this added for requests that want no value. */
 const NO_VALUE_TOKEN = 0x100000000;
 
-export interface ClientSessionOptions {
-  readonly clock: Clock;
-  readonly hasher: KeyHasher;
-  readonly coordinator: Coordinator;
-  readonly slowLog: SlowLog;
-  /** Takes the frames of every other type: HELLO, SCAN, STATUS and the like; answers them itself, unknown ones too. */
-  readonly onOtherFrame: (session: ClientSession, frame: Frame) => void;
-}
+/** Takes the frames of all other types, and answers them itself, unknown ones too. */
+export type OtherFrames = (session: NativeSession, frame: Frame) => void;
 
-export class ClientSession implements FrameConsumer, Responder {
+export class NativeSession implements FrameConsumer, Responder {
   readonly origin = FROM_FRAME;
   readonly channel: FrameConnection;
-  readonly #options: ClientSessionOptions;
-  readonly #coordinator: Coordinator;
-  readonly #hasher: KeyHasher;
+  readonly #host: NativeHost;
+  readonly #store: ServiceSession;
+  readonly #onOtherFrame: OtherFrames;
   readonly #key = new KeyRef();
   #inFlight = 0;
   #isPaused = false;
@@ -69,11 +66,11 @@ export class ClientSession implements FrameConsumer, Responder {
   #isLeaving = false;
   #heldSinceMs = Number.POSITIVE_INFINITY;
 
-  constructor(channel: FrameConnection, options: ClientSessionOptions) {
+  constructor(channel: FrameConnection, host: NativeHost, onOtherFrame: OtherFrames) {
     this.channel = channel;
-    this.#options = options;
-    this.#coordinator = options.coordinator;
-    this.#hasher = options.hasher;
+    this.#host = host;
+    this.#store = host.service.open({ principal: DEFAULT_PRINCIPAL, origin: FROM_FRAME });
+    this.#onOtherFrame = onOtherFrame;
   }
 
   /** Requests are under way. */
@@ -97,11 +94,6 @@ export class ClientSession implements FrameConsumer, Responder {
     this.#heldSinceMs = Number.POSITIVE_INFINITY;
   }
 
-  /** When a frame that is read now was sent, at the earliest; but for its way here (monotonic). */
-  get sentMs(): number {
-    return Math.min(this.#heldSinceMs, this.#options.clock.monotonicMs());
-  }
-
   onFrame(frame: Frame): void {
     if (!this.#isLeaving || frame.type === PING) this.#dispatch(frame);
     // Under the id of the connection it would be the last word, though requests may be under way.
@@ -122,8 +114,36 @@ export class ClientSession implements FrameConsumer, Responder {
         this.channel.outbox.begin(PONG, 0, frame.id, 0, 0);
         return;
       default:
-        this.#options.onOtherFrame(this, frame);
+        this.#onRequest(frame);
     }
+  }
+
+  #onRequest(frame: Frame): void {
+    const handle = NATIVE_REQUESTS.get(frame.type);
+    if (handle === undefined) return this.#onOtherFrame(this, frame);
+    const arrivedMs = Math.min(this.#heldSinceMs, this.#host.clock.monotonicMs());
+    this.answer(frame, () => handle({ host: this.#host, store: this.#store, frame, arrivedMs }));
+  }
+
+  /** Answers a request with the map, or the error, that `run` yields. */
+  answer(frame: Frame, run: () => Promise<Body>): void {
+    const { id, type } = frame;
+    const { outbox } = this.channel;
+    const { clock } = this.#host;
+    const startMs = clock.monotonicMs();
+    const key = type === CHANGE ? copyBytes(frame.key()) : undefined;
+    this.#inFlight++;
+    const written = run().then(
+      (result) => writeBody(outbox, RESULT, id, result),
+      (error: unknown) => {
+        const known = error instanceof KvError ? error : definite('INTERNAL', messageOf(error), error);
+        writeError(outbox, id, known.code, known.message, known.definite);
+      },
+    );
+    void written.finally(() => {
+      this.#noteSlow(clock.monotonicMs() - startMs, typeName(type).toLowerCase(), key);
+      this.#ended();
+    });
   }
 
   onDrain(): void {
@@ -140,34 +160,35 @@ export class ClientSession implements FrameConsumer, Responder {
     // What is in flight goes on; its answers are dropped by the outbox.
   }
 
-  // Answers of the coordinator.
+  // Answers of the service.
 
   onRead(token: number, bytes: Uint8Array, start: number, length: number): void {
     const noValue = token >= NO_VALUE_TOKEN;
     const id = noValue ? token - NO_VALUE_TOKEN : token;
     if (isAbsent(bytes, start, length)) writeAbsent(this.channel.outbox, id);
     else writeValue(this.channel.outbox, id, bytes, start, length, noValue);
-    this.ended();
+    this.#ended();
   }
 
   onWritten(token: number, time: number, node: number, existed: boolean): void {
     writeDone(this.channel.outbox, token, time, node, existed ? FLAG_EXISTED : 0);
-    this.ended();
+    this.#ended();
   }
 
   onError(token: number, code: ErrorCode, message: string, definite: boolean): void {
     const id = token >= NO_VALUE_TOKEN ? token - NO_VALUE_TOKEN : token;
     writeError(this.channel.outbox, id, code, message, definite);
-    this.ended();
+    this.#ended();
   }
 
   onTook(elapsedMs: number, operation: string, key: KeyRef): void {
-    if (this.#options.slowLog.wants(elapsedMs)) this.noteSlow(elapsedMs, operation, key.key());
+    if (this.#host.service.slowLog.wants(elapsedMs)) this.#noteSlow(elapsedMs, operation, key.key());
   }
 
   /** One of its requests took so long: the log of slow commands may want it. */
-  noteSlow(elapsedMs: number, command: string, key?: Uint8Array): void {
-    const { clock, slowLog } = this.#options;
+  #noteSlow(elapsedMs: number, command: string, key?: Uint8Array): void {
+    const { clock, service } = this.#host;
+    const { slowLog } = service;
     if (!slowLog.wants(elapsedMs) || !slowLog.hasRoom(clock.monotonicMs())) return;
     const address = this.channel.connection.remote;
     slowLog.add({ command, key, elapsedMs, wallMs: clock.wallMs(), address, clientName: '' });
@@ -182,8 +203,8 @@ export class ClientSession implements FrameConsumer, Responder {
     if (!this.#takeKey(frame, ASK_BODY_BYTES, false)) return;
     const noValue = (frame.flags & FLAG_NO_VALUE) !== 0;
     const token = noValue ? frame.id + NO_VALUE_TOKEN : frame.id;
-    this.began();
-    this.#coordinator.get(this.#key, readQuorumField(frame), readBudgetField(frame), this, token);
+    this.#inFlight++;
+    this.#store.get(this.#key, readQuorumField(frame), readBudgetField(frame), this, token);
   }
 
   #onSet(frame: Frame): void {
@@ -201,8 +222,8 @@ export class ClientSession implements FrameConsumer, Responder {
         `the expiry is too far away: at most ${EXPIRY_MS_MAX} ms since 1970`,
       );
     }
-    this.began();
-    this.#coordinator.put(
+    this.#inFlight++;
+    this.#store.put(
       this.#key,
       frame.bytes,
       frame.bodyStart + SET_BODY_BYTES,
@@ -218,40 +239,31 @@ export class ClientSession implements FrameConsumer, Responder {
   #onDelete(frame: Frame): void {
     if (!this.#takeKey(frame, ASK_BODY_BYTES, false)) return;
     const w = readQuorumField(frame);
-    this.began();
-    this.#coordinator.put(this.#key, undefined, 0, 0, 0, w, readBudgetField(frame), this, frame.id);
+    this.#inFlight++;
+    this.#store.put(this.#key, undefined, 0, 0, 0, w, readBudgetField(frame), this, frame.id);
   }
 
   /** The moment a SET's record expires: in milliseconds since 1970, 0 for never. */
   #expiryOf(frame: Frame): number {
     const expiry = readExpiryField(frame);
     const isMoment = (frame.flags & FLAG_EXPIRY_ABSOLUTE) !== 0;
-    return expiry === 0 || isMoment ? expiry : this.#options.clock.wallMs() + expiry;
+    return expiry === 0 || isMoment ? expiry : this.#host.clock.wallMs() + expiry;
   }
 
   #takeKey(frame: Frame, bodyBytes: number, orMore: boolean): boolean {
-    if (frame.keyLength === 0 || frame.keyLength > KEY_BYTES_MAX) {
-      const { code, message } = keyLengthError(frame.keyLength);
-      this.refuse(frame, code, message);
-      return false;
-    }
     if (frame.bodyLength < bodyBytes || (!orMore && frame.bodyLength > bodyBytes)) {
       const expected = `${bodyBytes}${orMore ? ' or more' : ''}`;
       this.refuse(frame, 'BAD_REQUEST', `the body has ${frame.bodyLength} bytes, expected ${expected}`);
       return false;
     }
-    this.#hasher.hashRange(frame.bytes, frame.keyStart, frame.keyLength);
-    this.#key.set(frame.bytes, frame.keyStart, frame.keyLength, this.#hasher.hi, this.#hasher.lo);
+    const { hasher } = this.#host;
+    hasher.hashRange(frame.bytes, frame.keyStart, frame.keyLength);
+    this.#key.set(frame.bytes, frame.keyStart, frame.keyLength, hasher.hi, hasher.lo);
     return true;
   }
 
-  /** A request is under way that will be answered later. */
-  began(): void {
-    this.#inFlight++;
-  }
-
   /** It has been answered. */
-  ended(): void {
+  #ended(): void {
     this.#inFlight--;
     if (this.#isPaused) this.#resumeIfIdle();
     this.#endIfDone();
@@ -275,7 +287,7 @@ export class ClientSession implements FrameConsumer, Responder {
   get #isFull(): boolean {
     if (this.#inFlight >= IN_FLIGHT_MAX || this.channel.outbox.pendingBytes >= UNREAD_BYTES_MAX) return true;
     // With nothing of its own under way nobody would wake it: it asks, and is told BUSY.
-    return this.#inFlight > 0 && this.#coordinator.isFull;
+    return this.#inFlight > 0 && this.#host.service.isFull;
   }
 
   #resumeIfIdle(): void {
@@ -295,7 +307,7 @@ export class ClientSession implements FrameConsumer, Responder {
   #lookAgain(): void {
     if (this.channel.connection.bufferedBytes > 0 || this.#isLooking || !this.channel.outbox.isOpen) return;
     this.#isLooking = true;
-    this.#options.clock.defer(() => {
+    this.#host.clock.defer(() => {
       this.#isLooking = false;
       this.#resumeIfIdle();
     });

@@ -1,0 +1,23 @@
+/** What every gateway needs of the node that it runs on. */
+import type { Clock } from '../ports/clock.js';
+import type { Log } from '../ports/log.js';
+import type { Usage } from '../ports/usage.js';
+import type { KeyHasher } from '../ring/hash.js';
+import type { Service } from '../service/service.js';
+import type { ConnectionLimit } from './connection-limit.js';
+
+export interface GatewayHost {
+  readonly service: Service;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly hasher: KeyHasher;
+  readonly connectionLimit: ConnectionLimit;
+  readonly name: string;
+  /** As `quoral/0.1.0`. */
+  readonly software: string;
+  /** When the node was created, in monotonic ms. */
+  readonly startedMs: number;
+  /** `host:port`. */
+  address(): string;
+  usage(): Usage;
+}

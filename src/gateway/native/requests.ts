@@ -1,0 +1,120 @@
+/** The native protocol's requests with MessagePack bodies: each is parsed, handed to the service, and answered with a map. */
+import { copyBytes } from '../../base/bytes.js';
+import { definite } from '../../base/errors.js';
+import { KEY_BYTES_MAX, REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
+import { REPLICAS_MAX } from '../../membership/cluster-config.js';
+import { type OperationName, parseOperation, unknownOperation } from '../../ops/table.js';
+import { type RetryIdentity, replyOf } from '../../service/executor.js';
+import type { ServiceSession } from '../../service/session.js';
+import { SLOT_BYTES } from '../../storage/keyspace.js';
+import { type Body, bytesField, frameBody, integerField } from '../../wire/body.js';
+import type { Frame } from '../../wire/frame.js';
+import {
+  CHANGE,
+  CHANGE_CLUSTER,
+  LOG_LEVEL,
+  OWNERS,
+  REPAIR,
+  RING,
+  SCAN,
+  STATUS,
+  typeName,
+} from '../../wire/message-type.js';
+import { parseRequestId } from '../../wire/request-id.js';
+import type { GatewayHost } from '../host.js';
+
+export interface NativeHost extends GatewayHost {
+  /** Reads the `id` of a released client, and returns it with the time budget that it allows. @throws KvError */
+  parseLegacyId(
+    body: Body,
+    key: Uint8Array,
+    arrivedMs: number,
+    budgetMs: number,
+  ): Required<Pick<RetryIdentity, 'legacyId'>> & { budgetMs: number };
+}
+
+export interface NativeRequest {
+  readonly host: NativeHost;
+  readonly store: ServiceSession;
+  /** Valid only until the handler first awaits. */
+  readonly frame: Frame;
+  /** When the frame arrived, or began to wait to be read (monotonic). */
+  readonly arrivedMs: number;
+}
+
+/** The operations that CHANGE offers. */
+const CHANGE_OPERATIONS: ReadonlySet<unknown> = new Set<OperationName>([
+  'set',
+  'delete',
+  'increment',
+  'add',
+  'append',
+  'overwrite',
+  'expire',
+  'persist',
+]);
+/** Results up to this size are kept for retries. */
+const ANSWER_BYTES_MAX = 1024;
+const SCAN_LIMIT_DEFAULT = 500;
+const SCAN_LIMIT_MAX = 10_000;
+/** The engine key after the longest one. */
+const CURSOR_BYTES_MAX = SLOT_BYTES + KEY_BYTES_MAX + 1;
+
+/** By message type. Handlers throw or reject with a KvError. */
+export const NATIVE_REQUESTS: ReadonlyMap<number, (request: NativeRequest) => Promise<Body>> = new Map([
+  [CHANGE, change],
+  [SCAN, scan],
+  [OWNERS, ({ store, frame }) => store.owners(copyBytes(frame.key()))],
+  [RING, async ({ store }) => store.monitor().ring()],
+  [STATUS, async ({ store }) => store.monitor().status()],
+  [REPAIR, async ({ store, frame }) => store.admin().repair(bodyOf(frame).slot)],
+  [LOG_LEVEL, async ({ store, frame }) => store.admin().logLevel(bodyOf(frame).level)],
+  [CHANGE_CLUSTER, async ({ store, frame }) => store.admin().changeCluster(bodyOf(frame))],
+]);
+
+/** @throws KvError `BAD_REQUEST` */
+export function bodyOf(frame: Frame): Body {
+  const body = frameBody(frame);
+  if (body === undefined) throw definite('BAD_REQUEST', `a malformed ${typeName(frame.type)}`);
+  return body;
+}
+
+async function change({ host, store, frame, arrivedMs }: NativeRequest): Promise<Body> {
+  const [key, body] = [frame.key(), bodyOf(frame)];
+  if (!CHANGE_OPERATIONS.has(body.op)) throw unknownOperation(body);
+  const operation = parseOperation(body, host.clock.wallMs());
+  const givenMs = integerField(body, 'budget', 0, REQUEST_TIMEOUT_MS_MAX) ?? 0;
+  const legacy = body.id === undefined ? undefined : host.parseLegacyId(body, key, arrivedMs, givenMs);
+  const request = legacy === undefined ? parseRequestId(body) : undefined;
+  const identity = legacy
+    ? { legacyId: legacy.legacyId, answerBytesMax: ANSWER_BYTES_MAX }
+    : request && { request, answerBytesMax: ANSWER_BYTES_MAX };
+  const options = { budgetMs: legacy?.budgetMs ?? givenMs, wantsVersion: operation.op === 'set', identity };
+  try {
+    const reply = replyOf(await store.execute(key, operation, options), identity);
+    // The clock tells a client that it can switch to request ids.
+    return legacy === undefined ? reply : { ...reply, ...host.service.clockField() };
+  } catch (error) {
+    return host.service.refusalOf(error);
+  }
+}
+
+async function scan({ store, frame }: NativeRequest): Promise<Body> {
+  const body = bodyOf(frame);
+  const cursor = bytesField(body, 'cursor');
+  const limit = integerField(body, 'limit', 1, SCAN_LIMIT_MAX) ?? SCAN_LIMIT_DEFAULT;
+  const r = integerField(body, 'r', 0, REPLICAS_MAX);
+  if (cursor !== undefined && (cursor.length < 2 || cursor.length > CURSOR_BYTES_MAX))
+    throw definite('BAD_REQUEST', 'the cursor is not one of ours');
+  if (body.r !== undefined && r === undefined) throw definite('BAD_REQUEST', `r is 0 to ${REPLICAS_MAX}`);
+  const prefix = bytesField(body, 'prefix') ?? new Uint8Array(0);
+  if (prefix.length > KEY_BYTES_MAX)
+    throw definite('TOO_LARGE', `a prefix has at most ${KEY_BYTES_MAX} bytes`);
+  const values = body.values === true;
+  const takesUnreadable = body.takesUnreadable === true;
+  const request = { cursor, prefix, limit, values, r: r ?? 0, takesUnreadable };
+  const page = await store.scan(request);
+  const entries = page.entries.map((e) => (values ? [e.key, e.expiryMs, e.value] : [e.key, e.expiryMs]));
+  const unreadable = page.unreadable.length === 0 ? {} : { unreadable: page.unreadable };
+  return { cursor: page.cursor ?? null, entries, ...unreadable };
+}

@@ -1,0 +1,118 @@
+/** Integers of any width at any bit offset of a value, as in Redis's BITFIELD. */
+import { definite } from '../base/errors.js';
+import { arrayField, type Body } from '../wire/body.js';
+import { writeBit } from './bits.js';
+import { requireInt64, requireInteger } from './fields.js';
+import type { Exists, OperationType } from './operation-type.js';
+import { EMPTY, grownCopy } from './strings.js';
+
+/** A number that does not fit keeps its lowest bits, becomes the nearest one that fits, or is not written. */
+export type Overflow = 'WRAP' | 'SAT' | 'FAIL';
+
+type BitField = {
+  readonly offset: number;
+  /** 1 to 64. */
+  readonly bits: number;
+  readonly isSigned: boolean;
+};
+
+export type FieldOperation = BitField & {
+  readonly kind: 'get' | 'set' | 'add';
+  /** The integer to set or add. */
+  readonly operand: string;
+  readonly overflow: Overflow;
+};
+
+type Fields = { readonly fields: readonly FieldOperation[] };
+/** For each field the previous number, or the sum of an addition; null where a number did not fit. */
+export type FieldNumbers = { readonly numbers: readonly (string | null)[] };
+
+const KINDS = ['get', 'set', 'add'] as const;
+const OVERFLOWS = ['WRAP', 'SAT', 'FAIL'] as const;
+
+export const GET_FIELDS: OperationType<Fields, Exists & FieldNumbers> = {
+  access: 'read',
+  featureLevel: 2,
+  parse: parseFields,
+  apply: ({ fields }, { value }) => ({
+    result: {
+      exists: value !== undefined,
+      numbers: fields.map((field) => String(fieldIn(value ?? EMPTY, field))),
+    },
+  }),
+};
+
+/** Applies the fields' operations in order. The value grows as far as any of them may write. */
+export const CHANGE_FIELDS: OperationType<Fields, FieldNumbers> = {
+  access: 'write',
+  featureLevel: 2,
+  parse: parseFields,
+  apply({ fields }, found) {
+    const end = fields.reduce(
+      (most, { kind, offset, bits }) => (kind === 'get' ? most : Math.max(most, offset + bits)),
+      0,
+    );
+    const value = grownCopy(found, Math.ceil(end / 8));
+    const numbers = fields.map((field) => applyField(field, value)?.toString() ?? null);
+    return { next: { value, expiryMs: found.expiryMs }, result: { numbers } };
+  },
+};
+
+function parseFields(body: Body): Fields {
+  const fields = (arrayField(body, 'fields') ?? []).map((item): FieldOperation => {
+    const field: Body = Object(item);
+    const [kind, overflow] = [
+      KINDS.find((each) => each === field.kind),
+      OVERFLOWS.find((each) => each === field.overflow),
+    ];
+    if (kind === undefined || overflow === undefined) throw definite('BAD_REQUEST', 'a malformed bit field');
+    const [offset, bits] = [
+      requireInteger(field, 'offset', 0, 2 ** 32),
+      requireInteger(field, 'bits', 1, 64),
+    ];
+    return {
+      kind,
+      overflow,
+      offset,
+      bits,
+      isSigned: field.isSigned === true,
+      operand: requireInt64(field.operand),
+    };
+  });
+  return { fields };
+}
+
+function applyField(operation: FieldOperation, value: Uint8Array): bigint | undefined {
+  const { kind, isSigned } = operation;
+  const before = fieldIn(value, operation);
+  if (kind === 'get') return before;
+  const operand = BigInt(operation.operand);
+  // For an unsigned field, setting a negative number counts as an overflow upwards.
+  const wanted = kind === 'add' ? before + operand : isSigned ? operand : BigInt.asUintN(64, operand);
+  const after = fitting(wanted, operation);
+  if (after === undefined) return undefined;
+  writeField(value, operation, after);
+  return kind === 'add' ? after : before;
+}
+
+function fitting(number: bigint, { bits, isSigned, overflow }: FieldOperation): bigint | undefined {
+  const wrapped = isSigned ? BigInt.asIntN(bits, number) : BigInt.asUintN(bits, number);
+  if (wrapped === number || overflow === 'WRAP') return wrapped;
+  if (overflow === 'FAIL') return undefined;
+  const max = (1n << BigInt(isSigned ? bits - 1 : bits)) - 1n;
+  if (number > max) return max;
+  return isSigned ? -max - 1n : 0n;
+}
+
+function fieldIn(value: Uint8Array, { offset, bits, isSigned }: BitField): bigint {
+  const first = Math.floor(offset / 8);
+  const end = Math.ceil((offset + bits) / 8);
+  let whole = 0n;
+  for (let at = first; at < end; at++) whole = (whole << 8n) | BigInt(value[at] ?? 0);
+  const field = whole >> BigInt(end * 8 - offset - bits);
+  return isSigned ? BigInt.asIntN(bits, field) : BigInt.asUintN(bits, field);
+}
+
+function writeField(value: Uint8Array, { offset, bits }: BitField, number: bigint): void {
+  for (let i = 0; i < bits; i++) writeBit(value, offset + i, ((number >> BigInt(bits - 1 - i)) & 1n) === 1n);
+}

@@ -1,0 +1,73 @@
+/** Operations on the bits of a value, counted from the highest bit of the first byte. Bits past the end are 0. */
+import { requireInteger } from './fields.js';
+import type { Exists, OperationType } from './operation-type.js';
+import { EMPTY, GET_RANGE, grownCopy, type Range, rangeWithin } from './strings.js';
+
+type Bit = { readonly bit: number };
+
+/** The result is the previous bit. */
+export const SET_BIT: OperationType<{ readonly offset: number } & Bit, Bit> = {
+  access: 'write',
+  featureLevel: 2,
+  parse: (body) => ({ offset: requireInteger(body, 'offset', 0), bit: requireInteger(body, 'bit', 0, 1) }),
+  apply({ offset, bit }, found) {
+    const value = grownCopy(found, Math.floor(offset / 8) + 1);
+    const previous = bitAt(value, offset);
+    writeBit(value, offset, bit === 1);
+    return { next: { value, expiryMs: found.expiryMs }, result: { bit: previous } };
+  },
+};
+
+export const GET_BIT: OperationType<{ readonly offset: number }, Exists & Bit> = {
+  access: 'read',
+  featureLevel: 2,
+  parse: (body) => ({ offset: requireInteger(body, 'offset', 0) }),
+  apply: ({ offset }, { value }) => ({
+    result: { exists: value !== undefined, bit: bitAt(value ?? EMPTY, offset) },
+  }),
+};
+
+/** Counts the set bits in a range of bytes, or of bits. */
+export const COUNT_BITS: OperationType<
+  Range & { readonly inBits: boolean },
+  Exists & { readonly count: number }
+> = {
+  access: 'read',
+  featureLevel: 2,
+  parse: (body, nowMs) => ({ ...GET_RANGE.parse(body, nowMs), inBits: body.inBits === true }),
+  apply(range, found) {
+    const { value = EMPTY } = found;
+    const unit = range.inBits ? 1 : 8;
+    const [from, to] = rangeWithin(range, (value.length * 8) / unit);
+    return { result: { exists: found.value !== undefined, count: countBits(value, from * unit, to * unit) } };
+  },
+};
+
+export function writeBit(value: Uint8Array, offset: number, isSet: boolean): void {
+  const at = Math.floor(offset / 8);
+  const mask = 0x80 >>> (offset % 8);
+  value[at] = isSet ? value[at]! | mask : value[at]! & ~mask;
+}
+
+function bitAt(value: Uint8Array, offset: number): number {
+  return ((value[Math.floor(offset / 8)] ?? 0) >>> (7 - (offset % 8))) & 1;
+}
+
+/** The set bits in [from, to). */
+function countBits(value: Uint8Array, from: number, to: number): number {
+  let count = 0;
+  for (let at = from; at < to; ) {
+    const inByte = at % 8;
+    const width = Math.min(8 - inByte, to - at);
+    const bits = (value[(at - inByte) / 8]! >>> (8 - inByte - width)) & ((1 << width) - 1);
+    count += BITS_IN_BYTE[bits]!;
+    at += width;
+  }
+  return count;
+}
+
+const BITS_IN_BYTE = Uint8Array.from({ length: 256 }, (_, byte) => {
+  let count = 0;
+  for (let rest = byte; rest > 0; rest >>>= 1) count += rest & 1;
+  return count;
+});

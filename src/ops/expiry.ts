@@ -1,0 +1,52 @@
+/** Operations on a key's expiry. */
+import { definite } from '../base/errors.js';
+import { expiryField } from './fields.js';
+import { ABSENT } from './key-view.js';
+import type { Done, NoArgs, OperationType } from './operation-type.js';
+
+/** As in Redis: only if the key has no expiry, if it has one, if the new one is later, or if it is earlier. */
+export type ExpiryCondition = 'NX' | 'XX' | 'GT' | 'LT';
+
+const CONDITIONS: readonly unknown[] = ['NX', 'XX', 'GT', 'LT'];
+
+/** All conditions must hold. An expiry that has passed deletes the key. */
+export const EXPIRE: OperationType<
+  { readonly expiry: number; readonly if?: readonly ExpiryCondition[] },
+  Done
+> = {
+  access: 'write',
+  featureLevel: 2,
+  parse(body, nowMs) {
+    const conditions: unknown[] =
+      typeof body.if === 'string' ? [body.if] : Array.isArray(body.if) ? body.if : [];
+    if (!conditions.every((each) => CONDITIONS.includes(each)))
+      throw definite('BAD_REQUEST', `an expiry is changed if ${CONDITIONS.join(', ')}`);
+    const expiry = expiryField(body, nowMs);
+    if (expiry === undefined) throw definite('BAD_REQUEST', 'expire needs a ttl or an expiry');
+    return { expiry, if: conditions as ExpiryCondition[] };
+  },
+  apply({ expiry, if: conditions = [] }, { value, expiryMs }, nowMs) {
+    if (value === undefined || !conditions.every((each) => holds(each, expiryMs, expiry)))
+      return { result: { done: false } };
+    return { next: expiry <= nowMs ? ABSENT : { value, expiryMs: expiry }, result: { done: true } };
+  },
+};
+
+/** Removes the expiry. Done only if there was one. */
+export const PERSIST: OperationType<NoArgs, Done> = {
+  access: 'write',
+  featureLevel: 2,
+  parse: () => ({}),
+  apply(_args, { value, expiryMs }) {
+    if (value === undefined || expiryMs === 0) return { result: { done: false } };
+    return { next: { value, expiryMs: 0 }, result: { done: true } };
+  },
+};
+
+function holds(condition: ExpiryCondition, current: number, wanted: number): boolean {
+  if (condition === 'NX') return current === 0;
+  if (condition === 'XX') return current !== 0;
+  // No expiry counts as later than any.
+  const currentMs = current === 0 ? Number.POSITIVE_INFINITY : current;
+  return condition === 'GT' ? wanted > currentMs : wanted < currentMs;
+}

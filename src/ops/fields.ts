@@ -1,0 +1,50 @@
+/** Validation of the argument fields that several operations share. Each function throws a definite KvError. */
+import { definite } from '../base/errors.js';
+import { EXPIRY_MS_MAX, VALUE_BYTES_MAX } from '../base/limits.js';
+import { type Body, bytesField, integerField } from '../wire/body.js';
+
+const INT64 = /^-?\d{1,19}$/;
+
+export const NOT_AN_INTEGER = 'value is not an integer or out of range';
+
+export function valueField(body: Body): Uint8Array {
+  const value = bytesField(body, 'value');
+  if (value === undefined) throw definite('BAD_REQUEST', 'value must be bytes');
+  requireValueSize(value.length);
+  return value;
+}
+
+export function requireValueSize(bytes: number): number {
+  if (bytes <= VALUE_BYTES_MAX) return bytes;
+  throw definite('TOO_LARGE', `a value of ${bytes} bytes is over the limit of ${VALUE_BYTES_MAX}`);
+}
+
+export function requireInteger(
+  body: Body,
+  name: string,
+  min = -Number.MAX_SAFE_INTEGER,
+  max = Number.MAX_SAFE_INTEGER,
+): number {
+  const value = integerField(body, name, min, max);
+  if (value === undefined) throw definite('BAD_REQUEST', `${name} is out of range`);
+  return value;
+}
+
+/** Integers of 64 bits travel as decimal text. */
+export function requireInt64(text: unknown): string {
+  if (typeof text === 'string' && INT64.test(text) && isInt64(BigInt(text))) return text;
+  throw definite('BAD_REQUEST', NOT_AN_INTEGER);
+}
+
+export function isInt64(value: bigint): boolean {
+  return BigInt.asIntN(64, value) === value;
+}
+
+/** Milliseconds since 1970, from `ttl` (by this node's clock) or `expiry`; undefined if neither is given. */
+export function expiryField(body: Body, nowMs: number): number | undefined {
+  const ttl = integerField(body, 'ttl', 1, EXPIRY_MS_MAX);
+  const expiry = ttl === undefined ? integerField(body, 'expiry', 1, EXPIRY_MS_MAX) : nowMs + ttl;
+  if (expiry !== undefined && expiry <= EXPIRY_MS_MAX) return expiry;
+  if (body.ttl === undefined && body.expiry === undefined) return undefined;
+  throw definite('BAD_REQUEST', `the expiry is out of range: at most ${EXPIRY_MS_MAX} ms since 1970`);
+}

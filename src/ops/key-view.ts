@@ -1,0 +1,51 @@
+/** What operations see of a key, and the view through which several of them run in order. */
+import { isTombstone, recordExpiryMs, recordValue } from '../version/record.js';
+import type { Version } from '../version/version.js';
+
+/** What a key holds, or is to hold. */
+export interface KeyState {
+  /** Undefined: the key is absent. A value that was read is a view, valid only during the operation. */
+  readonly value: Uint8Array | undefined;
+  /** Milliseconds since 1970; 0: it does not expire. */
+  readonly expiryMs: number;
+}
+
+export interface FoundKey extends KeyState {
+  /** The version of the key's record; time 0 if it has none. */
+  readonly version: Version;
+}
+
+export const ABSENT: KeyState = { value: undefined, expiryMs: 0 };
+
+/** Stands for a version that has not been chosen yet. No condition matches it. */
+const UNKNOWN_VERSION: Version = { time: -1, node: 0 };
+
+/** The state in a record. @param version time 0: there is no record, whatever the bytes are. */
+export function foundIn(
+  { bytes, start, length }: { readonly bytes: Uint8Array; readonly start: number; readonly length: number },
+  version: Version,
+): FoundKey {
+  if (version.time === 0 || isTombstone(bytes, start)) return { value: undefined, expiryMs: 0, version };
+  return { value: recordValue(bytes, start, length), expiryMs: recordExpiryMs(bytes, start), version };
+}
+
+/** A private copy of a key's state. Each operation sees the writes of those before it, and together they produce one record. */
+export class KeyView {
+  found: FoundKey;
+  /** The state to store; undefined while nothing has been written. */
+  changed: KeyState | undefined;
+  readonly #next: Version;
+
+  /** @param next the version that the key has once it is written, if that is known. */
+  constructor(found: FoundKey, next = UNKNOWN_VERSION) {
+    this.found = found;
+    this.#next = next;
+  }
+
+  /** @param state undefined leaves the key as it is. */
+  write(state: KeyState | undefined): void {
+    if (state === undefined) return;
+    this.changed = state;
+    this.found = { value: state.value, expiryMs: state.expiryMs, version: this.#next };
+  }
+}

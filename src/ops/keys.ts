@@ -1,0 +1,105 @@
+/** Operations on a key as a whole: read it, replace it, delete it. */
+import { copyBytes } from '../base/bytes.js';
+import { definite } from '../base/errors.js';
+import type { Version } from '../version/version.js';
+import type { Body } from '../wire/body.js';
+import { expiryField, valueField } from './fields.js';
+import { ABSENT, type FoundKey } from './key-view.js';
+import type { Done, Exists, NoArgs, OperationType } from './operation-type.js';
+
+export type VersionPair = readonly [time: number, node: number];
+/** A write happens only if the key is absent, present, or present at this version. */
+export type Condition = 'absent' | 'present' | VersionPair;
+
+/** A value, and its expiry in milliseconds since 1970 (0 for none). */
+export type Entry = { readonly value: Uint8Array; readonly expiry: number };
+
+type SetArgs = {
+  readonly value: Uint8Array;
+  /** Milliseconds since 1970. One that has passed deletes the key. */
+  readonly expiry?: number | undefined;
+  readonly keepExpiry?: boolean;
+  readonly if?: Condition | undefined;
+};
+
+export const GET: OperationType<NoArgs, Exists & { readonly entry: Entry | null }> = {
+  access: 'read',
+  featureLevel: 2,
+  parse: () => ({}),
+  apply: (_args, found) => ({ result: { exists: found.value !== undefined, entry: entryOf(found) } }),
+};
+
+/** Everything about a key but its value. */
+export const DESCRIBE: OperationType<NoArgs, Exists & { readonly length: number; readonly expiry: number }> =
+  {
+    access: 'read',
+    featureLevel: 2,
+    parse: () => ({}),
+    apply: (_args, { value, expiryMs }) => ({
+      result: { exists: value !== undefined, length: value?.length ?? 0, expiry: expiryMs },
+    }),
+  };
+
+export const SET: OperationType<SetArgs, Done> = {
+  access: 'write',
+  featureLevel: 2,
+  parse(body, nowMs) {
+    const [value, keepExpiry] = [valueField(body), body.keepExpiry === true];
+    return {
+      value,
+      expiry: keepExpiry ? undefined : expiryField(body, nowMs),
+      keepExpiry,
+      if: conditionField(body),
+    };
+  },
+  apply({ value, expiry = 0, keepExpiry, if: condition }, found, nowMs) {
+    if (!holds(condition, found)) return { result: { done: false } };
+    const expiryMs = keepExpiry === true ? found.expiryMs : expiry;
+    return { next: expiryMs > 0 && expiryMs <= nowMs ? ABSENT : { value, expiryMs }, result: { done: true } };
+  },
+};
+
+/** An absent key gets no tombstone. */
+export const DELETE: OperationType<{ readonly if?: Condition | undefined }, Done> = {
+  access: 'write',
+  featureLevel: 2,
+  parse: (body) => ({ if: conditionField(body) }),
+  apply({ if: condition }, found) {
+    const done = found.value !== undefined && holds(condition, found);
+    return { next: done ? ABSENT : undefined, result: { done } };
+  },
+};
+
+/** A copy of the key's value; null if it is absent. */
+export function entryOf({ value, expiryMs }: FoundKey): Entry | null {
+  return value === undefined ? null : { value: copyBytes(value), expiry: expiryMs };
+}
+
+export function pairOf({ time, node }: Version): VersionPair {
+  return [time, node];
+}
+
+export function isVersionPair(value: unknown): value is VersionPair {
+  return Array.isArray(value) && value.length === 2 && value.every(Number.isSafeInteger);
+}
+
+export function hasVersion({ version }: FoundKey, [time, node]: VersionPair): boolean {
+  return version.time === time && version.node === node && time >= 0;
+}
+
+function holds(condition: Condition | undefined, found: FoundKey): boolean {
+  if (condition === undefined) return true;
+  if (condition === 'absent') return found.value === undefined;
+  return found.value !== undefined && (condition === 'present' || hasVersion(found, condition));
+}
+
+function conditionField({ if: condition }: Body): Condition | undefined {
+  if (
+    condition === undefined ||
+    condition === 'absent' ||
+    condition === 'present' ||
+    isVersionPair(condition)
+  )
+    return condition;
+  throw definite('BAD_REQUEST', 'if is absent, present, or a version');
+}

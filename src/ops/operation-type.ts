@@ -1,0 +1,32 @@
+/** What an entry of the operation table consists of. */
+import type { Body } from '../wire/body.js';
+import type { FoundKey, KeyState } from './key-view.js';
+
+export interface Outcome<Result> {
+  /** The state to store; undefined leaves the key as it is. */
+  readonly next?: KeyState | undefined;
+  readonly result: Result;
+}
+
+/** Arguments and results are MessagePack maps, so that an operation can be forwarded and its result kept for a retry. */
+export interface OperationType<Args extends Body, Result extends Body> {
+  /** A read runs on the result of a quorum read. A write runs as an atomic step. */
+  readonly access: 'read' | 'write';
+  /** The lowest cluster feature level at which every node can execute it for a peer. */
+  readonly featureLevel: number;
+  /**
+   * Validates untrusted arguments. It accepts what it returns.
+   * @throws KvError `BAD_REQUEST` or `TOO_LARGE`.
+   */
+  parse(body: Body, nowMs: number): Args;
+  /**
+   * A pure function, because it runs again after a failed attempt. The result must not refer to the bytes of `found`.
+   * @throws KvError when the key's value does not suit the operation. The key then stays as it is.
+   */
+  apply(args: Args, found: FoundKey, nowMs: number): Outcome<Result>;
+}
+
+export type NoArgs = Record<never, never>;
+export type Done = { readonly done: boolean };
+/** Part of every read's result. */
+export type Exists = { readonly exists: boolean };

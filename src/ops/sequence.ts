@@ -1,0 +1,82 @@
+/** Several operations on one key as a single atomic operation: a Redis transaction, or a batch that a peer has forwarded. */
+import { definite, KvError } from '../base/errors.js';
+import { arrayField, type Body, integerField } from '../wire/body.js';
+import { type FoundKey, KeyView } from './key-view.js';
+import { hasVersion, isVersionPair, type VersionPair } from './keys.js';
+import type { OperationType, Outcome } from './operation-type.js';
+
+/** The most that one sequence may copy, in results and intermediate values together. */
+export const SEQUENCE_BYTES_MAX = 256 * 1024 * 1024;
+export const TOO_MUCH_COPIED = `the transaction copies more than ${SEQUENCE_BYTES_MAX} bytes; split it`;
+
+export type SequenceArgs = {
+  /** Each is validated when its turn comes, so that a malformed one fails alone. */
+  readonly operations: readonly Body[];
+  /** Nothing runs unless the key's record has this version, which may be that of a tombstone, or [0, 0] for no record. */
+  readonly if?: VersionPair | undefined;
+  /** The sequence ends early, before the operation whose result would exceed this total. */
+  readonly answerBytesMax?: number | undefined;
+};
+
+/** For each operation that ran, its result, or the `code` and `message` of its error. Null if the version did not match. */
+export type SequenceResult = { readonly answers: readonly Body[] | null };
+
+/** @param run validates and applies one operation of the table. */
+export function sequenceOf(
+  run: (body: Body, found: FoundKey, nowMs: number) => Outcome<Body>,
+): OperationType<SequenceArgs, SequenceResult> {
+  const attempt: typeof run = (body, found, nowMs) => {
+    try {
+      return run(body, found, nowMs);
+    } catch (error) {
+      if (!(error instanceof KvError)) throw error;
+      return { result: { code: error.code, message: error.message } };
+    }
+  };
+  return {
+    access: 'write',
+    featureLevel: 2,
+    parse(body) {
+      const operations = arrayField(body, 'operations');
+      if (!areMaps(operations) || !(body.if === undefined || isVersionPair(body.if)))
+        throw definite('BAD_REQUEST', 'a malformed sequence');
+      return {
+        operations,
+        if: body.if,
+        answerBytesMax: integerField(body, 'answerBytesMax', 0, SEQUENCE_BYTES_MAX),
+      };
+    },
+    apply({ operations, if: version, answerBytesMax }, found, nowMs) {
+      if (version !== undefined && !hasVersion(found, version)) return { result: { answers: null } };
+      const view = new KeyView(found);
+      const answers: Body[] = [];
+      let [answerBytes, copiedBytes] = [0, 0];
+      for (const operation of operations) {
+        const { next, result } = attempt(operation, view.found, nowMs);
+        answerBytes += encodedBytesMax(result);
+        copiedBytes += next?.value?.length ?? 0;
+        const isTooMuch = answerBytes + copiedBytes > SEQUENCE_BYTES_MAX;
+        if (answerBytesMax !== undefined && (isTooMuch || answerBytes > answerBytesMax)) break;
+        if (isTooMuch) throw definite('TOO_LARGE', TOO_MUCH_COPIED);
+        view.write(next);
+        answers.push(result);
+      }
+      return { next: view.changed, result: { answers } };
+    },
+  };
+}
+
+export function areMaps(items: readonly unknown[] | undefined): items is readonly Body[] {
+  return items?.every((item) => typeof item === 'object' && item !== null) === true;
+}
+
+/** An upper bound on the MessagePack size of an operation or a result, if its text is ASCII. Far cheaper than encoding it. */
+export function encodedBytesMax(value: unknown): number {
+  if (typeof value === 'string' || value instanceof Uint8Array)
+    return value.length + (value.length < 256 ? 2 : 5);
+  if (typeof value !== 'object' || value === null) return typeof value === 'number' ? 9 : 1;
+  let bytes = 5;
+  if (Array.isArray(value)) for (const item of value) bytes += encodedBytesMax(item);
+  else for (const name in value) bytes += name.length + 1 + encodedBytesMax((value as Body)[name]);
+  return bytes;
+}

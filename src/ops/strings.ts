@@ -1,0 +1,111 @@
+/** Operations on a value as a number or as a string of bytes. An absent key counts as 0, or as empty. Errors have Redis's texts. */
+import { copyBytes, latin1, latin1Bytes } from '../base/bytes.js';
+import { definite } from '../base/errors.js';
+import { VALUE_BYTES_MAX } from '../base/limits.js';
+import { stringField } from '../wire/body.js';
+import { addDecimals, formatDecimal, parseDecimal } from './decimal.js';
+import {
+  isInt64,
+  NOT_AN_INTEGER,
+  requireInt64,
+  requireInteger,
+  requireValueSize,
+  valueField,
+} from './fields.js';
+import type { KeyState } from './key-view.js';
+import type { Exists, OperationType, Outcome } from './operation-type.js';
+
+type Addend = { readonly by: string };
+/** The sum, as it is stored. */
+type Sum = { readonly value: string };
+type Length = { readonly length: number };
+/** Inclusive. Negative positions count from the end. */
+export type Range = { readonly first: number; readonly last: number };
+
+const INTEGER = /^(?:0|-?[1-9]\d{0,18})$/;
+export const EMPTY = new Uint8Array(0);
+
+/** Adds to an integer of 64 bits. */
+export const INCREMENT: OperationType<Addend, Sum> = {
+  access: 'write',
+  featureLevel: 1,
+  parse: (body) => ({ by: requireInt64(stringField(body, 'by') ?? '1') }),
+  apply({ by }, found) {
+    const text = numberIn(found);
+    const current = INTEGER.test(text) ? BigInt(text) : undefined;
+    if (current === undefined || !isInt64(current)) throw definite('BAD_REQUEST', NOT_AN_INTEGER);
+    const sum = current + BigInt(by);
+    if (!isInt64(sum)) throw definite('BAD_REQUEST', 'increment or decrement would overflow');
+    return storeSum(String(sum), found);
+  },
+};
+
+/** Adds to a decimal number. */
+export const ADD: OperationType<Addend, Sum> = {
+  access: 'write',
+  featureLevel: 1,
+  parse: (body) => ({ by: stringField(body, 'by') ?? '' }),
+  apply({ by }, found) {
+    const [current, addend] = [parseDecimal(numberIn(found)), parseDecimal(by)];
+    if (current === undefined || addend === undefined)
+      throw definite('BAD_REQUEST', 'value is not a valid float');
+    if (current === 'infinite' || addend === 'infinite')
+      throw definite('BAD_REQUEST', 'increment would produce NaN or Infinity');
+    return storeSum(formatDecimal(addDecimals(current, addend)), found);
+  },
+};
+
+export const APPEND: OperationType<{ readonly value: Uint8Array }, Length> = {
+  access: 'write',
+  featureLevel: 1,
+  parse: (body) => ({ value: valueField(body) }),
+  apply: ({ value }, found) => writeAt(found.value?.length ?? 0, value, found),
+};
+
+/** Overwrites bytes from an offset on, after padding a shorter value with zeros. */
+export const OVERWRITE: OperationType<{ readonly offset: number; readonly value: Uint8Array }, Length> = {
+  access: 'write',
+  featureLevel: 1,
+  parse: (body) => ({ offset: requireInteger(body, 'offset', 0, VALUE_BYTES_MAX), value: valueField(body) }),
+  apply: ({ offset, value }, found) =>
+    value.length === 0 ? { result: { length: found.value?.length ?? 0 } } : writeAt(offset, value, found),
+};
+
+export const GET_RANGE: OperationType<Range, Exists & { readonly value: Uint8Array }> = {
+  access: 'read',
+  featureLevel: 2,
+  parse: (body) => ({ first: requireInteger(body, 'first'), last: requireInteger(body, 'last') }),
+  apply(range, { value }) {
+    const part = (value ?? EMPTY).subarray(...rangeWithin(range, value?.length ?? 0));
+    return { result: { exists: value !== undefined, value: copyBytes(part) } };
+  },
+};
+
+/** The part of `length` items that a range covers, as [from, to). */
+export function rangeWithin({ first, last }: Range, length: number): [from: number, to: number] {
+  if (first < 0 && last < 0 && first > last) return [0, 0];
+  const from = Math.max(0, first < 0 ? length + first : first);
+  const to = Math.min(length - 1, Math.max(0, last < 0 ? length + last : last));
+  return from > to || length === 0 ? [0, 0] : [from, to + 1];
+}
+
+/** A copy of the key's value, padded with zeros to at least `length` bytes. @throws KvError `TOO_LARGE` */
+export function grownCopy({ value = EMPTY }: KeyState, length: number): Uint8Array {
+  const copy = new Uint8Array(Math.max(value.length, requireValueSize(length)));
+  copy.set(value);
+  return copy;
+}
+
+function writeAt(offset: number, bytes: Uint8Array, found: KeyState): Outcome<Length> {
+  const value = grownCopy(found, offset + bytes.length);
+  value.set(bytes, offset);
+  return { next: { value, expiryMs: found.expiryMs }, result: { length: value.length } };
+}
+
+function numberIn({ value }: KeyState): string {
+  return value === undefined ? '0' : latin1(value);
+}
+
+function storeSum(sum: string, { expiryMs }: KeyState): Outcome<Sum> {
+  return { next: { value: latin1Bytes(sum), expiryMs }, result: { value: sum } };
+}

@@ -1,0 +1,92 @@
+/**
+ * The operation table. Every protocol turns a request into an {@link Operation}, which is plain data, and encodes its result. A new
+ * operation is an entry here and its bindings in the gateways.
+ */
+import { definite } from '../base/errors.js';
+import { arrayField, type Body, stringField } from '../wire/body.js';
+import { CHANGE_FIELDS, GET_FIELDS } from './bit-fields.js';
+import { COUNT_BITS, GET_BIT, SET_BIT } from './bits.js';
+import { EXPIRE, PERSIST } from './expiry.js';
+import type { FoundKey } from './key-view.js';
+import { DELETE, DESCRIBE, type Entry, entryOf, GET, SET } from './keys.js';
+import type { OperationType, Outcome } from './operation-type.js';
+import { type SequenceArgs, type SequenceResult, sequenceOf } from './sequence.js';
+import { ADD, APPEND, GET_RANGE, INCREMENT, OVERWRITE } from './strings.js';
+
+const SEQUENCE: OperationType<SequenceArgs, SequenceResult> = sequenceOf((body, found, nowMs) =>
+  applyOperation(parseOperation(body, nowMs), found, nowMs),
+);
+
+/** The names are part of the wire format. */
+const TABLE = {
+  get: GET,
+  describe: DESCRIBE,
+  set: SET,
+  delete: DELETE,
+  expire: EXPIRE,
+  persist: PERSIST,
+  increment: INCREMENT,
+  add: ADD,
+  append: APPEND,
+  overwrite: OVERWRITE,
+  getRange: GET_RANGE,
+  setBit: SET_BIT,
+  getBit: GET_BIT,
+  countBits: COUNT_BITS,
+  getFields: GET_FIELDS,
+  changeFields: CHANGE_FIELDS,
+  sequence: SEQUENCE,
+};
+
+type Table = typeof TABLE;
+export type OperationName = keyof Table;
+
+/** A name and its arguments. With `get`, the result also has the key's previous value. */
+export type Operation = {
+  [Name in OperationName]: { readonly op: Name; readonly get?: boolean | undefined } & ReturnType<
+    Table[Name]['parse']
+  >;
+}[OperationName];
+
+export type ResultOf<O extends Operation> = ReturnType<Table[O['op']]['apply']>['result'] &
+  (O extends { readonly get: true } ? { readonly before: Entry | null } : unknown);
+
+const TYPES: ReadonlyMap<unknown, OperationType<Body, Body>> = new Map(Object.entries(TABLE));
+
+export const OPERATION_NAMES = Object.keys(TABLE) as readonly OperationName[];
+
+/** Validates an operation from a client or a peer. @throws KvError */
+export function parseOperation(body: Body, nowMs: number): Operation {
+  const type = TYPES.get(body.op);
+  if (type === undefined) throw unknownOperation(body);
+  return { op: body.op, get: body.get === true || undefined, ...type.parse(body, nowMs) } as Operation;
+}
+
+export function unknownOperation(body: Body): Error {
+  return definite(
+    'BAD_REQUEST',
+    `no atomic operation is called ${JSON.stringify(stringField(body, 'op') ?? '')}`,
+  );
+}
+
+/** @throws KvError when the key's value does not suit the operation. */
+export function applyOperation<O extends Operation>(
+  operation: O,
+  found: FoundKey,
+  nowMs: number,
+): Outcome<ResultOf<O>> {
+  const outcome = TYPES.get(operation.op)!.apply(operation, found, nowMs);
+  if (operation.get !== true) return outcome as Outcome<ResultOf<O>>;
+  return { next: outcome.next, result: { before: entryOf(found), ...outcome.result } as Body as ResultOf<O> };
+}
+
+export function accessOf({ op }: Operation): 'read' | 'write' {
+  return TYPES.get(op)!.access;
+}
+
+/** The lowest cluster feature level at which a peer can execute this operation. */
+export function featureLevelFor(operation: Body): number {
+  const own = TYPES.get(operation.op)?.featureLevel ?? Number.POSITIVE_INFINITY;
+  const nested = (arrayField(operation, 'operations') ?? []) as readonly Body[];
+  return nested.reduce((level, each) => Math.max(level, featureLevelFor(each)), own);
+}

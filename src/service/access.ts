@@ -1,0 +1,26 @@
+/** Who makes a request, and the one place that decides whether they may. */
+import type { KvError } from '../base/errors.js';
+import type { Origin } from '../replication/origin.js';
+
+/** The user on whose behalf a request runs. */
+export interface Principal {
+  readonly name: string;
+}
+
+/** The principal of a client that has not authenticated. */
+export const DEFAULT_PRINCIPAL: Principal = { name: 'default' };
+
+export interface Caller {
+  readonly principal: Principal;
+  /** The protocol that the request came by. */
+  readonly origin: Origin;
+}
+
+/** `monitor` looks at the node or the cluster; `admin` changes them. */
+export type Action = 'read' | 'write' | 'scan' | 'monitor' | 'admin';
+
+/**
+ * @param key the key, or the prefix of a scan; valid during the call only.
+ * @returns the definite error with which to refuse the request, or undefined to allow it.
+ */
+export type AccessPolicy = (caller: Caller, action: Action, key?: Uint8Array) => KvError | undefined;

@@ -1,0 +1,90 @@
+/** What the service needs from the node beyond single keys. Gateways reach these only through a session. */
+import type { Histogram } from '../base/histogram.js';
+import type { HotKeys } from '../replication/coordinator/hot-keys.js';
+import type { RequestMeter } from '../replication/coordinator/request-meter.js';
+import type { ScanPage, ScanPageRequest } from '../replication/coordinator/scan-page.js';
+import type { Placement, RemotePeer } from '../replication/peer.js';
+import type { Slot } from '../ring/slot.js';
+import type { Body } from '../wire/body.js';
+
+export type { ScanPage, ScanPageEntry, ScanPageRequest } from '../replication/coordinator/scan-page.js';
+export type { Placement, ReplicaPeer } from '../replication/peer.js';
+
+/** Queries about keys that span the cluster. */
+export interface Keyspace {
+  /** One page of the cluster's keys. @throws KvError `QUORUM_UNAVAILABLE`. */
+  scan(request: ScanPageRequest): Promise<ScanPage>;
+  /** The number of keys: exact while nothing is written, otherwise an estimate. */
+  countKeys(): Promise<KeyCount>;
+  /** The reply to OWNERS: a key's slot, hash and replicas. */
+  owners(key: Uint8Array): Promise<Body>;
+}
+
+/** Read-only views of the node and the cluster. The asynchronous ones throw KvError `NOT_A_MEMBER` outside a cluster. */
+export interface Monitor {
+  /** The reply to STATUS. */
+  status(): Body;
+  /** The status of every member. One that does not answer within a second has only its name, address, `problem` and the state `no answer`. */
+  statuses(): Promise<readonly Body[]>;
+  /** The reply to RING: the configuration, and which members are live. */
+  ring(): Promise<Body>;
+  /** Requested changes and their progress, from all members. */
+  moves(): Promise<Body>;
+  /** The owners of each slot; for this node's slots also their state, keys and tombstones. */
+  slots(): readonly Body[];
+  placement(): Placement;
+  /** The other members. */
+  peers(): readonly RemotePeer[];
+  /** The fill of queues and tables. */
+  gauges(): Readonly<Record<string, number>>;
+  readonly meters: StoreMeters;
+  readonly requests: RequestMeter;
+  readonly hotKeys: HotKeys;
+}
+
+/** Changes to the node or the cluster. All may throw KvError. */
+export interface Administration {
+  /** Repairs one slot, or all. Resolves with the reply to REPAIR when that has ended. */
+  repair(slot: unknown): Promise<Body>;
+  /** The reply to CHANGE_CLUSTER: the epoch that has the requested change, or its plan. */
+  changeCluster(change: Body): Promise<Body>;
+  /** The reply to LOG_LEVEL, after setting the level if one is given. */
+  logLevel(level: unknown): Promise<Body>;
+  /** Begins a graceful shutdown. */
+  requestStop(): void;
+}
+
+export interface StoreMeters {
+  /** From a batch of writes leaving for the storage until it was in the log. */
+  readonly commits: Histogram;
+  /** The same for those that had to be on the disk. */
+  readonly syncs: Histogram;
+  /** By how much the node's timer was late, twice a second: what a request may have to wait before anybody looks at it. */
+  readonly lags: Histogram;
+  /** Keys that this node's replica has looked up, and those of them that were not in memory. */
+  readonly lookUps: number;
+  readonly misses: number;
+  /** How often it has suspected another member, and has objected to being suspected. */
+  readonly suspicions: number;
+  readonly refutations: number;
+  /** Slots that it takes over from others now. */
+  readonly slotsComing: number;
+  /** For how long each slot has differed that differs from another replica now. */
+  slotLagsMs(): readonly number[];
+  /** About how many keys the cluster holds; undefined: this node has counted none of its slots yet. */
+  keysEstimate(): number | undefined;
+}
+
+export interface KeyCount {
+  readonly keys: number;
+  /** Of them, those with an expiry. */
+  readonly expiring: number;
+  /** In ascending order, those in which there may be keys: each that holds one, or that nobody can count now. */
+  readonly slots: readonly Slot[];
+}
+
+export interface ReadyCheck {
+  readonly name: string;
+  /** Undefined: it is ready. */
+  readonly problem: string | undefined;
+}

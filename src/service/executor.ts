@@ -1,0 +1,221 @@
+/** Executes operations of the table through this node's coordinator: reads on a quorum read, writes as atomic steps. */
+import { type ErrorCode, KvError } from '../base/errors.js';
+import { type FoundKey, foundIn, type KeyState } from '../ops/key-view.js';
+import { applyOperation, type Operation, type ResultOf } from '../ops/table.js';
+import type { Clock } from '../ports/clock.js';
+import type { AtomicOperation } from '../replication/atomic/operation.js';
+import type { RequestMeter } from '../replication/coordinator/request-meter.js';
+import type { Coordinator } from '../replication/coordinator.js';
+import { KeyRef } from '../replication/key-ref.js';
+import type { LegacyId } from '../replication/legacy-hooks.js';
+import type { Origin } from '../replication/origin.js';
+import type { Responder } from '../replication/peer.js';
+import type { KeyHasher } from '../ring/hash.js';
+import { recordVersion } from '../version/record.js';
+import { NO_VERSION, type Version } from '../version/version.js';
+import { type Body, decodeBody, encodeBody } from '../wire/body.js';
+import { clockField, type RequestId } from '../wire/request-id.js';
+
+export interface Executed<Result = Body> {
+  readonly result: Result;
+  /** The version of the key's record afterwards. */
+  readonly version: Version;
+  /** The next operation on the key can take the fast path. */
+  readonly isFast?: boolean;
+}
+
+/** Makes a write safe to retry. */
+export interface RetryIdentity {
+  readonly request?: RequestId;
+  readonly legacyId?: LegacyId;
+  /** A larger result is not kept, so a retry cannot learn it. */
+  readonly answerBytesMax: number;
+}
+
+export interface Execution {
+  readonly origin: Origin;
+  /** 0 for the default. */
+  readonly budgetMs: number;
+  /** The version must be that of exactly this write, so no later operation shares its record. */
+  readonly wantsVersion?: boolean | undefined;
+  readonly identity?: RetryIdentity | undefined;
+}
+
+/** Takes over a write that lost to another coordinator before it had any effect. Undefined leaves it with this node. */
+export type Reroute = (key: Uint8Array) => Promise<Executed> | undefined;
+
+/** The attempt did not run, because the key's record cannot say what became of other attempts with its request id. */
+class RequestRefused extends KvError {
+  constructor() {
+    super('QUORUM_CONTESTED', 'the key has no receipt for this request', { definite: true });
+  }
+}
+
+export class Executor {
+  readonly clock: Clock;
+  readonly coordinator: Coordinator;
+  readonly #hasher: KeyHasher;
+  readonly #key = new KeyRef();
+
+  constructor(clock: Clock, hasher: KeyHasher, coordinator: Coordinator) {
+    this.clock = clock;
+    this.coordinator = coordinator;
+    this.#hasher = hasher;
+  }
+
+  /** The key with its hash. Valid until the next call. */
+  keyRef(key: Uint8Array): KeyRef {
+    this.#hasher.hash(key);
+    this.#key.set(key, 0, key.length, this.#hasher.hi, this.#hasher.lo);
+    return this.#key;
+  }
+
+  /** @param r 0 for the default. */
+  read<O extends Operation>(
+    key: Uint8Array,
+    operation: O,
+    r: number,
+    { origin, budgetMs }: Execution,
+  ): Promise<Executed<ResultOf<O>>> {
+    return new Promise((resolve, reject) => {
+      const responder = new PromiseResponder(origin, reject);
+      responder.onRead = (_token, bytes, start, length) => {
+        const version = length === 0 ? NO_VERSION : recordVersion(bytes, start);
+        const found = foundIn({ bytes, start, length }, version);
+        try {
+          resolve({ result: applyOperation(operation, found, this.clock.wallMs()).result, version });
+        } catch (error) {
+          reject(error);
+        }
+      };
+      this.coordinator.get(this.keyRef(key), r, budgetMs, responder, 0);
+    });
+  }
+
+  write<O extends Operation>(
+    key: Uint8Array,
+    operation: O,
+    execution: Execution,
+    reroute?: Reroute,
+  ): Promise<Executed<ResultOf<O>>> {
+    return new Promise<Executed>((resolve, reject) => {
+      const step = new AtomicStep(operation, execution, {
+        meter: this.coordinator.meter,
+        reroute,
+        resolve,
+        reject,
+      });
+      this.coordinator.change(this.keyRef(key), step, execution.budgetMs);
+    }) as Promise<Executed<ResultOf<O>>>;
+  }
+
+  /** The `clock` field of a reply; empty while the node accepts no request ids. */
+  clockField(): Body {
+    const reading = this.coordinator.stampClock();
+    return reading === undefined ? {} : { clock: clockField(reading) };
+  }
+
+  /** The reply to a CHANGE or CHANGES whose request id was refused. Rethrows any other error. */
+  refusalOf(error: unknown): Body {
+    if (!(error instanceof RequestRefused)) throw error;
+    return { refused: true, ...this.clockField() };
+  }
+}
+
+/** The reply to a CHANGE or CHANGES that has taken effect. */
+export function replyOf({ result, version, isFast }: Executed, identity: RetryIdentity | undefined): Body {
+  const pair = [version.time, version.node];
+  return isFast === true && identity?.request !== undefined
+    ? { version: pair, fast: true, ...result }
+    : { version: pair, ...result };
+}
+
+/** Rejects a promise on an error. Its owner replaces the callback for success. */
+export class PromiseResponder implements Responder {
+  readonly origin: Origin;
+  onRead: Responder['onRead'] = ignore;
+  onWritten: Responder['onWritten'] = ignore;
+  readonly #reject: (error: KvError) => void;
+
+  constructor(origin: Origin, reject: (error: KvError) => void) {
+    this.origin = origin;
+    this.#reject = reject;
+  }
+
+  onError(_token: number, code: ErrorCode, message: string, isDefinite: boolean): void {
+    this.#reject(new KvError(code, message, { definite: isDefinite }));
+  }
+}
+
+function ignore(): void {}
+
+interface StepEnds {
+  readonly meter: RequestMeter;
+  readonly reroute: Reroute | undefined;
+  readonly resolve: (executed: Executed | Promise<Executed>) => void;
+  readonly reject: (error: KvError) => void;
+}
+
+/** One write as the proposer sees it. */
+class AtomicStep implements AtomicOperation {
+  readonly wantsVersion: boolean;
+  readonly request: RequestId | undefined;
+  readonly legacyId: LegacyId | undefined;
+  readonly #operation: Operation;
+  readonly #execution: Execution;
+  readonly #ends: StepEnds;
+  readonly #startMs: number;
+  #result: Body | undefined;
+
+  constructor(operation: Operation, execution: Execution, ends: StepEnds) {
+    this.wantsVersion = execution.wantsVersion === true;
+    this.request = execution.identity?.request;
+    this.legacyId = execution.identity?.legacyId;
+    this.#operation = operation;
+    this.#execution = execution;
+    this.#ends = ends;
+    this.#startMs = ends.meter.nowMs();
+  }
+
+  change(found: FoundKey, nowMs: number): KeyState | undefined {
+    const { next, result } = applyOperation(this.#operation, found, nowMs);
+    this.#result = result;
+    return next;
+  }
+
+  answerBytes(): Uint8Array | undefined {
+    const bytes = encodeBody(this.#result);
+    return bytes.length <= this.#execution.identity!.answerBytesMax ? bytes : undefined;
+  }
+
+  reroute(key: Uint8Array): boolean {
+    const forwarded = this.#ends.reroute?.(key);
+    if (forwarded !== undefined) this.#ends.resolve(forwarded);
+    return forwarded !== undefined;
+  }
+
+  onDone(version: Version, isFast: boolean): void {
+    this.#count();
+    this.#ends.resolve({ result: this.#result!, version, isFast });
+  }
+
+  onRepeated(answer: Uint8Array, version: Version): void {
+    this.#result = decodeBody(answer) ?? {};
+    this.onDone(version, false);
+  }
+
+  /** Not counted: the sender starts over, or reports the error itself. */
+  onRefused(): void {
+    this.#ends.reject(new RequestRefused());
+  }
+
+  onError(code: ErrorCode, message: string, isDefinite: boolean): void {
+    const error = new KvError(code, message, { definite: isDefinite });
+    this.#count(error);
+    this.#ends.reject(error);
+  }
+
+  #count(error?: KvError): void {
+    this.#ends.meter.onAtomic(this.#execution.origin, this.#startMs, error);
+  }
+}

@@ -1,0 +1,188 @@
+/**
+ * Decides where a write runs. While several coordinators contend for a key, each forwards its writes to the key's first live replica, where
+ * they share one queue. The writes that wait for a key travel as one batch, and one batch per key is in flight at a time.
+ *
+ * Writes with an id are never forwarded: the client library sends them to the first replica itself.
+ */
+import { copyBytes, latin1 } from '../base/bytes.js';
+import { definite, type ErrorCode, indefinite } from '../base/errors.js';
+import { REQUEST_TIMEOUT_MS_DEFAULT } from '../base/limits.js';
+import { RECEIPTS_LEVEL } from '../membership/feature-level.js';
+import { isVersionPair } from '../ops/keys.js';
+import { areMaps, encodedBytesMax } from '../ops/sequence.js';
+import { featureLevelFor, type Operation, type ResultOf } from '../ops/table.js';
+import { arrayField, type Body } from '../wire/body.js';
+import type { Executed, Execution, Executor } from './executor.js';
+import { FORWARD_TIMEOUT_MS, type Forwarder, forwardingTarget } from './forwarded-batch.js';
+
+interface Waiting {
+  readonly operation: Operation;
+  readonly execution: Execution;
+  /** Monotonic. */
+  readonly deadlineMs: number;
+  readonly resolve: (executed: Executed | Promise<Executed>) => void;
+  readonly reject: (error: unknown) => void;
+  /** It is in a batch that has been sent, so it may have taken effect. */
+  isSent: boolean;
+}
+
+/** With less time left, a write stays here. */
+const BUDGET_MS_MIN = 200;
+/** Larger operations stay here, too: sending them twice costs more than the contention. */
+const OPERATION_BYTES_MAX = 4096;
+const BATCH_MAX = 500;
+/** Beyond this many, writes stay here, where they count against the coordinator's limits. */
+const WAITING_MAX = 20_000;
+const SWEEP_MS = 50;
+const OVERDUE = 'the atomic operation did not begin in time';
+
+export class Forwarding {
+  readonly #executor: Executor;
+  readonly #forwarder: Forwarder;
+  readonly #legacyForwarder: Forwarder;
+  /** By key, the writes that wait for the batch in flight. */
+  readonly #queues = new Map<string, Waiting[]>();
+  /** All writes that have not been answered. */
+  readonly #open = new Set<Waiting>();
+  #willSweep = false;
+
+  /** @param legacyForwarder for feature level 1. */
+  constructor(executor: Executor, forwarder: Forwarder, legacyForwarder: Forwarder) {
+    this.#executor = executor;
+    this.#forwarder = forwarder;
+    this.#legacyForwarder = legacyForwarder;
+  }
+
+  /** Executes a write on this node, or on the key's forwarding target. */
+  write<O extends Operation>(
+    key: Uint8Array,
+    operation: O,
+    execution: Execution,
+  ): Promise<Executed<ResultOf<O>>> {
+    const executor = this.#executor;
+    if (execution.identity !== undefined) return executor.write(key, operation, execution);
+    const deadlineMs = executor.clock.monotonicMs() + (execution.budgetMs || REQUEST_TIMEOUT_MS_DEFAULT);
+    const forward = (bytes: Uint8Array) => this.#forward(bytes, operation, execution, deadlineMs);
+    return (
+      (forward(key) as Promise<Executed<ResultOf<O>>> | undefined) ??
+      executor.write(key, operation, execution, forward)
+    );
+  }
+
+  /** CHANGES from a peer. Its kind of id decides, not the feature level, so all attempts meet the same mechanism while the level rises. */
+  onChanges(body: Body): Promise<Body> {
+    return (body.id === undefined ? this.#forwarder : this.#legacyForwarder).onChanges(body);
+  }
+
+  get #featureLevel(): number {
+    return this.#executor.coordinator.placement.featureLevel;
+  }
+
+  /** Undefined if the write should run here. */
+  #forward(
+    key: Uint8Array,
+    operation: Operation,
+    execution: Execution,
+    deadlineMs: number,
+  ): Promise<Executed> | undefined {
+    if (forwardingTarget(this.#executor, key) === undefined || this.#open.size >= WAITING_MAX)
+      return undefined;
+    if (deadlineMs - this.#executor.clock.monotonicMs() < BUDGET_MS_MIN) return undefined;
+    if (featureLevelFor(operation) > this.#featureLevel || encodedBytesMax(operation) > OPERATION_BYTES_MAX)
+      return undefined;
+    // A released node returns every result, however large.
+    if (operation.get === true && this.#featureLevel < RECEIPTS_LEVEL) return undefined;
+    return new Promise((resolve, reject) => {
+      const waiting = { operation, execution, deadlineMs, resolve, reject, isSent: false };
+      this.#open.add(waiting);
+      this.#sweepLater();
+      const name = latin1(key);
+      const queue = this.#queues.get(name);
+      if (queue !== undefined) queue.push(waiting);
+      else void this.#drain(name, copyBytes(key), [waiting]);
+    });
+  }
+
+  async #drain(name: string, key: Uint8Array, queue: Waiting[]): Promise<void> {
+    this.#queues.set(name, queue);
+    while (queue.length > 0) {
+      const nowMs = this.#executor.clock.monotonicMs();
+      const taken = queue.splice(0, batchLength(queue));
+      for (const waiting of taken) if (waiting.deadlineMs <= nowMs) this.#expire(waiting);
+      const batch = taken.filter((waiting) => this.#open.has(waiting));
+      try {
+        if (batch.length > 0) queue.unshift(...(await this.#send(key, batch, nowMs)));
+      } catch (error) {
+        for (const waiting of batch) if (this.#open.delete(waiting)) waiting.reject(error);
+      }
+    }
+    this.#queues.delete(name);
+  }
+
+  /** @returns the writes that the target left out, and that wait for the next batch. */
+  async #send(key: Uint8Array, batch: readonly Waiting[], nowMs: number): Promise<readonly Waiting[]> {
+    for (const waiting of batch) waiting.isSent = true;
+    const deadlinesMs = batch.map(({ deadlineMs }) => deadlineMs);
+    const forwarder = this.#featureLevel >= RECEIPTS_LEVEL ? this.#forwarder : this.#legacyForwarder;
+    const reply = await forwarder.forward(
+      { key, changes: batch.map(({ operation }) => operation), wantsVersion: wantsVersion(batch.at(-1)!) },
+      Math.min(FORWARD_TIMEOUT_MS, Math.ceil((Math.min(...deadlinesMs) - nowMs) / 2)),
+      Math.max(...deadlinesMs),
+    );
+    const answers = reply === undefined ? [] : arrayField(reply, 'answers');
+    if (!areMaps(answers) || answers.length > batch.length) throw malformed();
+    for (const [i, answer] of answers.entries()) this.#answer(batch[i]!, answer);
+    const rest = batch.slice(answers.length);
+    for (const waiting of rest) waiting.isSent = false;
+    if (answers.length > 0) return rest;
+    // Either nothing could be forwarded, or the first result alone is too large for a batch.
+    for (const waiting of rest.splice(0, reply === undefined ? rest.length : 1)) this.#runHere(key, waiting);
+    return rest;
+  }
+
+  #answer(waiting: Waiting, { version, ...result }: Body): void {
+    if (!isVersionPair(version)) throw malformed();
+    if (!this.#open.delete(waiting)) return;
+    if (result.code !== undefined) waiting.reject(definite(result.code as ErrorCode, String(result.message)));
+    else waiting.resolve({ result, version: { time: version[0], node: version[1] } });
+  }
+
+  #runHere(key: Uint8Array, waiting: Waiting): void {
+    if (!this.#open.delete(waiting)) return;
+    const budgetMs = Math.max(1, waiting.deadlineMs - this.#executor.clock.monotonicMs());
+    waiting.resolve(this.#executor.write(key, waiting.operation, { ...waiting.execution, budgetMs }));
+  }
+
+  #sweepLater(): void {
+    if (this.#willSweep || this.#open.size === 0) return;
+    this.#willSweep = true;
+    this.#executor.clock.setTimer(SWEEP_MS, () => this.#sweep());
+  }
+
+  /** Writes in one batch or queue have different deadlines. The sweep is late on purpose: the executing node's error says more. */
+  #sweep(): void {
+    this.#willSweep = false;
+    const overdueMs = this.#executor.clock.monotonicMs() - SWEEP_MS;
+    for (const waiting of this.#open) if (waiting.deadlineMs <= overdueMs) this.#expire(waiting);
+    this.#sweepLater();
+  }
+
+  #expire(waiting: Waiting): void {
+    if (this.#open.delete(waiting))
+      waiting.reject((waiting.isSent ? indefinite : definite)('QUORUM_TIMEOUT', OVERDUE));
+  }
+}
+
+/** A batch ends with the first write that needs a version of its own. */
+function batchLength(queue: readonly Waiting[]): number {
+  for (let i = 0; i < Math.min(queue.length, BATCH_MAX); i++) if (wantsVersion(queue[i]!)) return i + 1;
+  return BATCH_MAX;
+}
+
+function wantsVersion({ execution }: Waiting): boolean {
+  return execution.wantsVersion === true;
+}
+
+function malformed(): Error {
+  return indefinite('PROTOCOL', 'the reply to forwarded operations is malformed');
+}

@@ -1,0 +1,86 @@
+/** Both ends of CHANGES from feature level 2 on. The sender acts as a client: it gives each batch a request id, and follows the same rules. */
+import { KvError } from '../base/errors.js';
+import type { Random } from '../ports/random.js';
+import type { Body } from '../wire/body.js';
+import { CHANGES } from '../wire/message-type.js';
+import { parseRequestId, type RequestId, requestIdField } from '../wire/request-id.js';
+import { type OpenRequest, REFUSALS_MAX, RequestIssuer, stampAbove } from '../wire/request-issuer.js';
+import type { Executor, RetryIdentity } from './executor.js';
+import {
+  type Batch,
+  executeBatch,
+  type Forwarder,
+  forwardingTarget,
+  parseBatch,
+  retryBatch,
+} from './forwarded-batch.js';
+
+/** A batch ends before its answers exceed this, so that they fit in a receipt. */
+const ANSWER_BYTES_MAX = 16 * 1024;
+/** Room for the map around the answers. */
+const ENVELOPE_BYTES = 32;
+
+export class ReceiptForwarder implements Forwarder {
+  readonly #executor: Executor;
+  readonly #issuer: RequestIssuer;
+
+  constructor(executor: Executor, random: Random) {
+    this.#executor = executor;
+    this.#issuer = new RequestIssuer(executor.clock, random);
+  }
+
+  async forward(batch: Batch, timeoutMs: number, deadlineMs: number): Promise<Body | undefined> {
+    for (let refusals = 0; refusals <= REFUSALS_MAX; refusals++) {
+      const clock = refusals < REFUSALS_MAX ? this.#executor.coordinator.stampClock() : undefined;
+      const request = clock && this.#issuer.open(batch.key, stampAbove(clock));
+      let reply: Body | undefined;
+      try {
+        reply = await this.#send(batch, request, timeoutMs);
+        if (reply?.refused !== true) return reply;
+      } catch (error) {
+        if (error instanceof KvError && error.definite) return undefined;
+        if (request === undefined) throw error;
+        return await retryBatch(
+          this.#executor,
+          bounded(batch),
+          identityOf(this.#issuer.attempt(request, true)),
+          deadlineMs,
+        );
+      } finally {
+        if (request !== undefined) this.#issuer.close(request, reply);
+      }
+    }
+    return undefined;
+  }
+
+  /** Undefined if the key no longer has a forwarding target. */
+  #send(
+    { key, changes, wantsVersion }: Batch,
+    open: OpenRequest | undefined,
+    timeoutMs: number,
+  ): Promise<Body> | undefined {
+    const request = open && requestIdField(this.#issuer.attempt(open, false));
+    return forwardingTarget(this.#executor, key)?.call(
+      CHANGES,
+      { key, changes, wantsVersion, request },
+      timeoutMs,
+    );
+  }
+
+  async onChanges(body: Body): Promise<Body> {
+    const request = parseRequestId(body);
+    try {
+      return await executeBatch(this.#executor, bounded(parseBatch(body)), request && identityOf(request));
+    } catch (error) {
+      return this.#executor.refusalOf(error);
+    }
+  }
+}
+
+function bounded(batch: Batch): Batch {
+  return { ...batch, answerBytesMax: ANSWER_BYTES_MAX };
+}
+
+function identityOf(request: RequestId): RetryIdentity {
+  return { request, answerBytesMax: ANSWER_BYTES_MAX + ENVELOPE_BYTES };
+}

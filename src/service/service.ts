@@ -1,0 +1,62 @@
+/** The only way from a gateway to the store. It opens sessions, and tells gateways when to apply backpressure. */
+import type { Body } from '../wire/body.js';
+import type { Caller } from './access.js';
+import type { ReadyCheck } from './cluster.js';
+import { RuntimeConfig } from './runtime-config.js';
+import { type Backend, ServiceSession } from './session.js';
+import { SlowLog } from './slow-log.js';
+
+export interface ServiceOptions extends Backend {
+  readonly readiness: () => readonly ReadyCheck[];
+}
+
+export class Service {
+  readonly runtimeConfig = new RuntimeConfig();
+  /** Shared by all protocols. */
+  readonly slowLog = new SlowLog(this.runtimeConfig);
+  /** Whether this node takes requests, check by check. Probes need no session. */
+  readonly readiness: () => readonly ReadyCheck[];
+  readonly #backend: Backend;
+
+  constructor(options: ServiceOptions) {
+    this.#backend = options;
+    this.readiness = options.readiness;
+  }
+
+  open(caller: Caller): ServiceSession {
+    return new ServiceSession(this.#backend, caller);
+  }
+
+  /** Requests in flight hold as much memory as they may. */
+  get isFull(): boolean {
+    return this.#backend.executor.coordinator.isFull;
+  }
+
+  /** A new request would be refused as BUSY. */
+  get isOverloaded(): boolean {
+    return this.#backend.executor.coordinator.isOverloaded;
+  }
+
+  /** Runs `begin`, whose requests have already spent this much of their time waiting. */
+  afterWait(waitedMs: number, begin: () => void): void {
+    this.#backend.executor.coordinator.afterWait(waitedMs, begin);
+  }
+
+  /** @returns the number of replicas that keys are to have, if a quorum exceeds it. No later attempt could succeed then. */
+  replicasBelow(quorum: number): number | undefined {
+    const { executor, monitor } = this.#backend;
+    if (quorum <= executor.coordinator.placement.owners(0).length) return undefined;
+    const { replicas } = monitor.status();
+    return typeof replicas === 'number' && quorum > replicas ? replicas : undefined;
+  }
+
+  /** The `clock` field from which native clients choose stamps; empty while the node accepts no request ids. */
+  clockField(): Body {
+    return this.#backend.executor.clockField();
+  }
+
+  /** The reply to a CHANGE whose request id was refused. Rethrows any other error. */
+  refusalOf(error: unknown): Body {
+    return this.#backend.executor.refusalOf(error);
+  }
+}

@@ -1,0 +1,100 @@
+/** Properties that every entry of the operation table must have. The gateways' tests cover what each operation does. */
+import assert from 'node:assert/strict';
+import t from 'tap';
+import { latin1Bytes } from '../../src/base/bytes.js';
+import { KvError } from '../../src/base/errors.js';
+import { encodedBytesMax } from '../../src/ops/sequence.js';
+import { accessOf, applyOperation, OPERATION_NAMES, parseOperation } from '../../src/ops/table.js';
+import { type Body, decodeBody, encodeBody } from '../../src/wire/body.js';
+import { fc } from '../support/fast-check.js';
+
+const NOW_MS = 1_000_000;
+const VERSION = { time: 5, node: 2 };
+const bytes = fc.oneof(
+  fc.uint8Array({ maxLength: 20 }),
+  fc.integer().map((number) => latin1Bytes(String(number))),
+);
+const integer = fc.integer({ min: -3, max: 80 });
+const field = fc.record({
+  kind: fc.constantFrom('get', 'set', 'add'),
+  overflow: fc.constantFrom('WRAP', 'SAT', 'FAIL'),
+  offset: integer,
+  bits: integer,
+  isSigned: fc.boolean(),
+  operand: fc.integer().map(String),
+});
+const FIELDS = {
+  value: bytes,
+  by: fc.integer().map(String),
+  ttl: integer,
+  offset: integer,
+  first: integer,
+  last: integer,
+  bit: fc.nat(1),
+  fields: fc.array(field, { maxLength: 2 }),
+  get: fc.boolean(),
+};
+const simple = fc.record({ op: fc.constantFrom(...OPERATION_NAMES), ...FIELDS });
+const condition = fc.constantFrom(undefined, undefined, 'absent', 'present', 'GT', [5, 2]);
+/** Plausible arguments, of which one may be replaced by anything. */
+const bodyOf = (op: string) =>
+  fc
+    .tuple(
+      simple,
+      fc.array(simple, { maxLength: 3 }),
+      condition,
+      fc.option(fc.tuple(fc.constantFrom(...Object.keys(FIELDS), 'if', 'operations'), fc.jsonValue())),
+    )
+    .map(
+      ([fields, operations, given, junk]): Body => ({
+        ...fields,
+        op,
+        operations,
+        if: given,
+        ...(junk && { [junk[0]]: junk[1] }),
+      }),
+    );
+const state = fc.record({
+  value: fc.option(bytes, { nil: undefined }),
+  expiryMs: fc.constantFrom(0, 2 * NOW_MS),
+});
+
+/** Anything but a KvError would end the node. */
+function attempt<T>(run: () => T): T | undefined {
+  try {
+    return run();
+  } catch (error) {
+    assert.ok(error instanceof KvError && error.definite, String(error));
+    return undefined;
+  }
+}
+
+for (const name of OPERATION_NAMES)
+  t.test(`${name} is pure, and has the same outcome after it was forwarded`, async (t) => {
+    let applied = 0;
+    fc.assert(
+      fc.property(bodyOf(name), state, (body, held) => {
+        const operation = attempt(() => parseOperation(body, NOW_MS));
+        if (operation === undefined) return;
+        const value = held.value?.slice();
+        const outcome = attempt(() =>
+          applyOperation(operation, { ...held, value, version: VERSION }, NOW_MS),
+        );
+        assert.deepEqual(value, held.value, 'the value that was found is unchanged');
+        const forwarded = parseOperation(decodeBody(encodeBody(operation))!, NOW_MS + 1);
+        assert.deepEqual(
+          attempt(() => applyOperation(forwarded, { ...held, version: VERSION }, NOW_MS)),
+          outcome,
+        );
+        if (outcome === undefined) return;
+        applied++;
+        if (accessOf(operation) === 'read') assert.equal(outcome.next, undefined);
+        const encoded = encodeBody(outcome.result);
+        value?.fill(255);
+        assert.deepEqual(encodeBody(outcome.result), encoded, 'the result does not refer to the value');
+        assert.ok(encoded.length <= encodedBytesMax(outcome.result));
+      }),
+      { numRuns: 200 },
+    );
+    t.ok(applied > 10, `applied ${applied} times`);
+  });
