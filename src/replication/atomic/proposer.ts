@@ -10,6 +10,7 @@
 import { assert, type ErrorCode } from '../../base/errors.js';
 import { majority, quorumOf } from '../../membership/cluster-config.js';
 import { RECEIPTS_LEVEL } from '../../membership/feature-level.js';
+import { foundIn, type KeyState } from '../../ops/key-view.js';
 import type { RecordBytes } from '../../version/record-ref.js';
 import { COUNTER_LIMIT, compareVersions, NO_VERSION, type Version } from '../../version/version.js';
 import { AcceptRound } from '../coordinator/accept-round.js';
@@ -23,7 +24,6 @@ import type { Reply } from '../reply.js';
 import type { AtomicBatch, Step } from './batch.js';
 import type { ContendedKeys } from './contended-keys.js';
 import type { FastPath, FastPathBase } from './fast-path.js';
-import { foundIn, type KeyState } from './operation.js';
 import { PrepareRound } from './prepare-round.js';
 import { BRING, COMPUTE, GIVE_WAY } from './promise-quorum.js';
 import { ReceiptTable } from './receipts/receipt-table.js';
@@ -270,7 +270,7 @@ export class AtomicRequest extends Request {
     return this.#prepare.quorum.isSettled && this.#legacy?.mustWrite !== true && !this.isSettling;
   }
 
-  /** A batch counts once, however often it meets another proposer. */
+  /** The immediate retries of a batch count as one conflict. */
   #noteContention(): void {
     if (!this.#hasNotedContention) this.#shared.contended.note(this.key);
     this.#hasNotedContention = true;
@@ -323,6 +323,11 @@ export class AtomicRequest extends Request {
     this.#legacy?.onDead();
     this.#phase = 'new';
     context.hybridClock.observe(this.#objections.highestTime);
+    const { contended } = this.#shared;
+    // A proposer that keeps losing never finishes a batch, so counting once per batch would never detect its starvation.
+    if (this.#attempts > IMMEDIATE_RETRIES) contended.note(this.key);
+    if (!this.#mayHaveBeenSeen && contended.has(this.key)) this.#batch.reroute(this.key.key());
+    if (this.#batch.isEmpty) return this.#abandon();
     if (this.#attempts <= IMMEDIATE_RETRIES) return this.#begin();
     const longestMs = Math.min(BACKOFF_MS_MAX, 2 ** this.#attempts);
     this.#backoffUntilMs = context.clock.monotonicMs() + (context.random.u32() / 2 ** 32) * longestMs;
