@@ -6,8 +6,8 @@
 
 import { copyBytes } from '../base/bytes.js';
 import { definite } from '../base/errors.js';
+import { FROM_REDIS } from '../base/origin.js';
 import type { Connection, ConnectionHandler } from '../ports/network.js';
-import { FROM_REDIS } from '../replication/origin.js';
 import { DEFAULT_PRINCIPAL } from '../service/access.js';
 import { decodeBody } from '../wire/body.js';
 import type { Frame } from '../wire/frame.js';

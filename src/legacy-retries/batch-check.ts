@@ -2,9 +2,9 @@
 import type { AtomicBatch } from '../replication/atomic/batch.js';
 import type { AtomicOperation } from '../replication/atomic/operation.js';
 import type { LegacyCheckFactory } from '../replication/atomic/proposer.js';
-import type { KeyRef } from '../replication/key-ref.js';
 import type { LegacyCheck } from '../replication/legacy-hooks.js';
 import type { ReplicaPeer } from '../replication/peer.js';
+import type { KeyRef } from '../ring/key-ref.js';
 import type { Version } from '../version/version.js';
 import { CallCheck, type LegacyReplica, type Verdict } from './call-check.js';
 

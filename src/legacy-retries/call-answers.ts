@@ -1,7 +1,7 @@
 /** What a replica answers to the coordinators of others about calls that clients repeat; see `call-check.ts`. */
 
 import { definite } from '../base/errors.js';
-import { KeyRef } from '../replication/key-ref.js';
+import { KeyRef } from '../ring/key-ref.js';
 import { isSlot, SLOT_COUNT, type Slot } from '../ring/slot.js';
 import type { Version } from '../version/version.js';
 import { arrayField, type Body, bytesField, integerField } from '../wire/body.js';

@@ -14,10 +14,10 @@
 
 import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
 import { majority } from '../membership/cluster-config.js';
-import type { KeyRef } from '../replication/key-ref.js';
 import type { LegacyId } from '../replication/legacy-hooks.js';
 import type { RemotePeer, ReplicaPeer } from '../replication/peer.js';
 import type { Acceptor, Fate } from '../replication/replica/acceptor.js';
+import type { KeyRef } from '../ring/key-ref.js';
 import { slotOf } from '../ring/slot.js';
 import { type Version, versionId } from '../version/version.js';
 import { arrayField, type Body, integerField, writeBody } from '../wire/body.js';

@@ -2,10 +2,11 @@
  * The points at which `legacy-retries/` plugs into replication. That folder deduplicates requests with legacy ids, which released
  * clients and clusters at feature level 1 use. Delete this file together with it.
  */
+
+import type { KeyRef } from '../ring/key-ref.js';
 import type { Slot } from '../ring/slot.js';
 import type { Version } from '../version/version.js';
 import type { Body } from '../wire/body.js';
-import type { KeyRef } from './key-ref.js';
 import type { ReplicaPeer } from './peer.js';
 
 export interface LegacyId {

@@ -3,10 +3,10 @@
  * and the gateway's sessions implement them; replication itself never sees a connection.
  */
 import type { ErrorCode } from '../base/errors.js';
+import type { Operation, Origin } from '../base/origin.js';
+import type { KeyRef } from '../ring/key-ref.js';
 import type { Body } from '../wire/body.js';
 import type { Outbox } from '../wire/outbox.js';
-import type { KeyRef } from './key-ref.js';
-import type { Operation, Origin } from './origin.js';
 import type { ReplyTimes } from './reply-times.js';
 
 export interface ReplicaPeer {

@@ -1,6 +1,6 @@
 /** Who makes a request, and the one place that decides whether they may. */
 import type { KvError } from '../base/errors.js';
-import type { Origin } from '../replication/origin.js';
+import type { Origin } from '../base/origin.js';
 
 /** The user on whose behalf a request runs. */
 export interface Principal {

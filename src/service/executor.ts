@@ -1,16 +1,16 @@
 /** Executes operations of the table through this node's coordinator: reads on a quorum read, writes as atomic steps. */
 import { type ErrorCode, KvError } from '../base/errors.js';
+import type { Origin } from '../base/origin.js';
 import { type FoundKey, foundIn, type KeyState } from '../ops/key-view.js';
 import { applyOperation, type Operation, type ResultOf } from '../ops/table.js';
 import type { Clock } from '../ports/clock.js';
 import type { AtomicOperation } from '../replication/atomic/operation.js';
 import type { RequestMeter } from '../replication/coordinator/request-meter.js';
 import type { Coordinator } from '../replication/coordinator.js';
-import { KeyRef } from '../replication/key-ref.js';
 import type { LegacyId } from '../replication/legacy-hooks.js';
-import type { Origin } from '../replication/origin.js';
 import type { Responder } from '../replication/peer.js';
 import type { KeyHasher } from '../ring/hash.js';
+import { KeyRef } from '../ring/key-ref.js';
 import { recordVersion } from '../version/record.js';
 import { NO_VERSION, type Version } from '../version/version.js';
 import { type Body, decodeBody, encodeBody } from '../wire/body.js';

@@ -1,8 +1,8 @@
 /** A batch of operations on one key that one node forwards to another (CHANGES): where it goes, and how it is executed. */
 import { definite, indefinite, KvError } from '../base/errors.js';
 import { requireKey } from '../base/limits.js';
+import { FROM_NODE } from '../base/origin.js';
 import { areMaps } from '../ops/sequence.js';
-import { FROM_NODE } from '../replication/origin.js';
 import type { RemotePeer } from '../replication/peer.js';
 import { arrayField, type Body, bytesField } from '../wire/body.js';
 import { type Executor, type RetryIdentity, replyOf } from './executor.js';

@@ -2,7 +2,7 @@
 import t from 'tap';
 import type { AtomicBatch } from '../../src/replication/atomic/batch.js';
 import { AtomicQueues } from '../../src/replication/atomic/queues.js';
-import { KeyRef } from '../../src/replication/key-ref.js';
+import { KeyRef } from '../../src/ring/key-ref.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 
 function keyOf(name: string): KeyRef {

@@ -2,9 +2,9 @@
 import t from 'tap';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
 import type { Coordinator } from '../../src/replication/coordinator.js';
-import type { KeyRef } from '../../src/replication/key-ref.js';
 import { CorruptRecovery } from '../../src/replication/recovery/corrupt-recovery.js';
 import type { Replica } from '../../src/replication/replica/replica.js';
+import type { KeyRef } from '../../src/ring/key-ref.js';
 import { RecordedLog } from '../storage/fixtures/recorded-log.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 import { keyRef } from './replica-rig.js';

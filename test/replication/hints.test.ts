@@ -8,11 +8,11 @@ import {
   HINT_RECORDS_MAX,
   HintReceiver,
 } from '../../src/replication/hints/hint-receiver.js';
-import type { KeyRef } from '../../src/replication/key-ref.js';
 import type { Replica } from '../../src/replication/replica/replica.js';
 import type { ReplicaClient } from '../../src/replication/replica/replica-client.js';
 import { Reply } from '../../src/replication/reply.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
+import type { KeyRef } from '../../src/ring/key-ref.js';
 import { slotOf } from '../../src/ring/slot.js';
 import { engineKey } from '../../src/storage/keyspace.js';
 import { HybridClock } from '../../src/version/hybrid-clock.js';

@@ -2,7 +2,7 @@
 import t from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { HotKeys } from '../../src/replication/coordinator/hot-keys.js';
-import type { KeyRef } from '../../src/replication/key-ref.js';
+import type { KeyRef } from '../../src/ring/key-ref.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 import { keyRef } from './replica-rig.js';
 

@@ -1,8 +1,8 @@
 /** Whom a replica asks that has lost its own record of a key, over replicas that say what the test has them say. */
 
 import t from 'tap';
+import { FROM_FRAME } from '../../src/base/origin.js';
 import { FEATURE_LEVEL_MAX } from '../../src/membership/feature-level.js';
-import { FROM_FRAME } from '../../src/replication/origin.js';
 import type { Responder } from '../../src/replication/peer.js';
 import { Reply } from '../../src/replication/reply.js';
 import { decodeRecord, encodeRecord } from '../../src/version/record.js';

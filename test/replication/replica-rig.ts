@@ -3,7 +3,6 @@
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { TransferableCalls } from '../../src/legacy-retries/legacy-retries.js';
 import type { StorageEngine } from '../../src/ports/storage-engine.js';
-import { KeyRef } from '../../src/replication/key-ref.js';
 import { AcceptedBound } from '../../src/replication/replica/accepted-bound.js';
 import { KeyPromises } from '../../src/replication/replica/acceptor/key-promises.js';
 import { Replica } from '../../src/replication/replica/replica.js';
@@ -11,6 +10,7 @@ import { ReplicaClient } from '../../src/replication/replica/replica-client.js';
 import { VotelessSlots } from '../../src/replication/replica/voteless-slots.js';
 import { WrittenBack } from '../../src/replication/replica/written-back.js';
 import type { Reply } from '../../src/replication/reply.js';
+import { KeyRef } from '../../src/ring/key-ref.js';
 import type { Slot } from '../../src/ring/slot.js';
 import { GroupCommitter } from '../../src/storage/group-committer.js';
 import { engineKey } from '../../src/storage/keyspace.js';

@@ -1,8 +1,8 @@
 /** Each replica's part in collecting tombstones: what goes is what all have agreed on, and nothing that arrived since. */
 import t from 'tap';
-import { KeyRef } from '../../src/replication/key-ref.js';
 import { SlotCollection } from '../../src/replication/tombstones/slot-collection.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
+import { KeyRef } from '../../src/ring/key-ref.js';
 import { type Slot, slotOf } from '../../src/ring/slot.js';
 import { encodeRecord } from '../../src/version/record.js';
 import { RecordRef } from '../../src/version/record-ref.js';

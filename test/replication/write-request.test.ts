@@ -1,6 +1,6 @@
 /** What a write answers when it has to be sent again and cannot be: over two replicas that say what the test has them say. */
 import t from 'tap';
-import { FROM_FRAME } from '../../src/replication/origin.js';
+import { FROM_FRAME } from '../../src/base/origin.js';
 import type { Responder } from '../../src/replication/peer.js';
 import { Reply } from '../../src/replication/reply.js';
 import { coordinating } from './coordinator-rig.js';

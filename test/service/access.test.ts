@@ -2,7 +2,7 @@
 import t from 'tap';
 import { latin1 } from '../../src/base/bytes.js';
 import { definite } from '../../src/base/errors.js';
-import { ORIGINS } from '../../src/replication/origin.js';
+import { ORIGINS } from '../../src/base/origin.js';
 import type { AccessPolicy } from '../../src/service/access.js';
 import * as type from '../../src/wire/message-type.js';
 import { HttpRig } from '../gateway/http/rig.js';

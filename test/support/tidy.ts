@@ -20,8 +20,10 @@ const FLOORS: Readonly<Record<string, number>> = {
   os: 2,
   membership: 3,
   storage: 3,
+  ops: 3,
   replication: 4,
-  gateway: 5,
+  service: 5,
+  gateway: 6,
   'legacy-retries': 6,
   node: 7,
   server: 8,
@@ -29,6 +31,11 @@ const FLOORS: Readonly<Record<string, number>> = {
 
 /** The one pair of folders on a floor that may meet: messages carry versions and records. */
 const SIBLINGS = new Set(['wire → version']);
+
+/** Lower floors that a folder may not import, with the reason. */
+const FORBIDDEN: ReadonlyMap<string, string> = new Map([
+  ['gateway → replication', 'go through src/service/'],
+]);
 
 const CLIENT_IMPORTS = new Set(['base', 'ports', 'version', 'ring', 'wire', 'membership']);
 
@@ -230,6 +237,8 @@ function folderProblem(path: string, from: string, to: string): string | undefin
   if (fromFloor === undefined || toFloor === undefined)
     return `src/${from}/ → src/${to}/: a folder without a floor`;
   if (to === 'os') return from === 'server' ? undefined : `src/${from}/ may not import src/os/: take a port`;
+  const reason = FORBIDDEN.get(`${from} → ${to}`);
+  if (reason !== undefined) return `src/${from}/ may not import src/${to}/: ${reason}`;
   if (toFloor > fromFloor)
     return `src/${from}/ (floor ${fromFloor}) may not import src/${to}/ (floor ${toFloor})`;
   if (toFloor < fromFloor || SIBLINGS.has(`${from} → ${to}`)) return undefined;

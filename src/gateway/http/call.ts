@@ -2,8 +2,8 @@
 
 import { definite, stopping } from '../../base/errors.js';
 import { requireKey } from '../../base/limits.js';
+import { FROM_HTTP } from '../../base/origin.js';
 import type { HttpRequest } from '../../ports/http.js';
-import { FROM_HTTP } from '../../replication/origin.js';
 import { type Caller, DEFAULT_PRINCIPAL } from '../../service/access.js';
 import type { Administration, Monitor } from '../../service/cluster.js';
 import type { ServiceSession } from '../../service/session.js';

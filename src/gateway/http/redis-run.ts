@@ -3,8 +3,8 @@
  * memory, so that every command is here that there is, and counts like any other.
  */
 
+import { FROM_REDIS } from '../../base/origin.js';
 import type { Connection } from '../../ports/network.js';
-import { FROM_REDIS } from '../../replication/origin.js';
 import { Flusher } from '../../wire/outbox.js';
 import { type Reply, ReplyReader } from '../../wire/resp/reply-reader.js';
 import { RedisSession } from '../redis/session.js';

@@ -8,8 +8,8 @@
 import { copyBytes } from '../../base/bytes.js';
 import { definite, type ErrorCode, KvError, messageOf, stopping } from '../../base/errors.js';
 import { EXPIRY_MS_MAX, VALUE_BYTES_MAX } from '../../base/limits.js';
-import { KeyRef } from '../../replication/key-ref.js';
-import { FROM_FRAME } from '../../replication/origin.js';
+import { FROM_FRAME } from '../../base/origin.js';
+import { KeyRef } from '../../ring/key-ref.js';
 import { DEFAULT_PRINCIPAL } from '../../service/access.js';
 import type { Responder, ServiceSession } from '../../service/session.js';
 import { isAbsent } from '../../version/record.js';

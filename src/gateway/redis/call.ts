@@ -5,9 +5,9 @@
  */
 
 import { type ErrorCode, KvError } from '../../base/errors.js';
+import type { Origin } from '../../base/origin.js';
 import type { Operation, ResultOf } from '../../ops/table.js';
-import { KeyRef } from '../../replication/key-ref.js';
-import type { Origin } from '../../replication/origin.js';
+import { KeyRef } from '../../ring/key-ref.js';
 import type { Executed } from '../../service/executor.js';
 import type { Responder } from '../../service/session.js';
 import { isAbsent, valueStart } from '../../version/record.js';

@@ -5,8 +5,8 @@
 
 import { definite, KvError, messageOf } from '../../base/errors.js';
 import { KEY_BYTES_MAX } from '../../base/limits.js';
-import { KeyRef } from '../../replication/key-ref.js';
 import { Reply } from '../../replication/reply.js';
+import { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
 import { checkRecord, isRecordShape } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';

@@ -5,11 +5,11 @@
 
 import type { Clock } from '../../ports/clock.js';
 import type { KeyHasher } from '../../ring/hash.js';
+import { KeyRef } from '../../ring/key-ref.js';
 import { keyOfEngineKey } from '../../storage/keyspace.js';
 import type { HybridClock } from '../../version/hybrid-clock.js';
 import { isRecordShape, recordTime } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
-import { KeyRef } from '../key-ref.js';
 import { Outcomes } from '../replica/outcomes.js';
 import { hasArrivedWhole } from '../replica/record-check.js';
 import type { Replica } from '../replica/replica.js';

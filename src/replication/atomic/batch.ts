@@ -4,11 +4,11 @@
  */
 
 import { assert, type ErrorCode, KvError } from '../../base/errors.js';
+import { FROM_NODE } from '../../base/origin.js';
 import { type FoundKey, type KeyState, KeyView } from '../../ops/key-view.js';
 import type { Version } from '../../version/version.js';
 import { decodeBody, encodeBody } from '../../wire/body.js';
 import type { RequestId } from '../../wire/request-id.js';
-import { FROM_NODE } from '../origin.js';
 import type { Responder } from '../peer.js';
 import type { AtomicOperation } from './operation.js';
 import { FAILED, REPLIED, REPLY_DROPPED, type Receipt } from './receipts/receipt-codec.js';

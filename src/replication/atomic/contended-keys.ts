@@ -4,7 +4,7 @@
  */
 import { RecencyMap } from '../../base/recency-map.js';
 import type { Clock } from '../../ports/clock.js';
-import { type KeyRef, keyNumber } from '../key-ref.js';
+import { type KeyRef, keyNumber } from '../../ring/key-ref.js';
 
 const CONTENDED_MS = 10_000;
 /** A key is contended after this many conflicts in a row, each within `AGAIN_MS` of the last. */

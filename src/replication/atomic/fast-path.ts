@@ -9,9 +9,9 @@
 import { RecencyMap } from '../../base/recency-map.js';
 import type { KeyState } from '../../ops/key-view.js';
 import type { Clock } from '../../ports/clock.js';
+import { type KeyRef, keyNumber } from '../../ring/key-ref.js';
 import type { Version } from '../../version/version.js';
 import { CHAIN_MS_MAX, isInChain, isSameChain, nextInChain } from '../../version/version.js';
-import { type KeyRef, keyNumber } from '../key-ref.js';
 
 /** The least recently changed key is evicted first. */
 const KEYS_MAX = 100_000;

@@ -4,7 +4,7 @@
  */
 import { copyBytes } from '../../base/bytes.js';
 import type { Clock } from '../../ports/clock.js';
-import { KeyRef } from '../key-ref.js';
+import { KeyRef } from '../../ring/key-ref.js';
 import { AtomicBatch, OVERDUE, type WaitingOperation } from './batch.js';
 import type { AtomicOperation } from './operation.js';
 

@@ -4,11 +4,11 @@
  */
 
 import type { Clock } from '../../ports/clock.js';
+import { KeyRef } from '../../ring/key-ref.js';
 import { isExpired, recordNode, recordTime } from '../../version/record.js';
 import type { RecordBytes } from '../../version/record-ref.js';
 import { COMPARED_MAX, isComparedShape, isSame, NamedVersions } from '../../wire/comparison-messages.js';
 import type { Frame } from '../../wire/frame.js';
-import { KeyRef } from '../key-ref.js';
 import type { Placement, ReplicaPeer, Responder } from '../peer.js';
 import type { HeldVersions } from '../replica/held-versions.js';
 import type { InFlight } from './request-table.js';

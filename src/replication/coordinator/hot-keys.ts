@@ -6,7 +6,7 @@
  */
 import { copyBytes } from '../../base/bytes.js';
 import type { Clock } from '../../ports/clock.js';
-import { type KeyRef, keyNumber } from '../key-ref.js';
+import { type KeyRef, keyNumber } from '../../ring/key-ref.js';
 
 /** A key with more than one in so many requests is certainly among those that are kept. */
 const CELLS = 128;

@@ -5,12 +5,12 @@
 
 import { assert, unreachable } from '../../base/errors.js';
 import { majority, quorumOf } from '../../membership/cluster-config.js';
+import type { KeyRef } from '../../ring/key-ref.js';
 import { expiredForm, isExpired, isTombstone, recordNode, recordTime } from '../../version/record.js';
 import type { RecordRef } from '../../version/record-ref.js';
 import { compareVersions, EXPIRED_BIT } from '../../version/version.js';
 import { FLAG_VERSION_ONLY, FLAG_WITHOUT_VOTE } from '../../wire/message-type.js';
 import { writeReplicaApply, writeReplicaRead } from '../../wire/replica-messages.js';
-import type { KeyRef } from '../key-ref.js';
 import { holders, type ReplicaPeer, type Responder } from '../peer.js';
 import type { Reply } from '../reply.js';
 import { hedgeDelayMs, observeLatency } from './latency.js';

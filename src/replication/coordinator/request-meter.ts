@@ -1,9 +1,9 @@
 /** How requests have ended since the start of the node, and how long they took: from their arrival to the answer. */
 import type { ErrorCode } from '../../base/errors.js';
 import { Histogram } from '../../base/histogram.js';
+import { type Operation, ORIGINS, type Origin } from '../../base/origin.js';
 import type { Clock } from '../../ports/clock.js';
-import type { KeyRef } from '../key-ref.js';
-import { type Operation, ORIGINS, type Origin } from '../origin.js';
+import type { KeyRef } from '../../ring/key-ref.js';
 import type { Responder } from '../peer.js';
 
 /** Of one operation, by where it came from. Those that were refused before they began count as errors, and took no time. */

@@ -6,16 +6,16 @@
  */
 
 import type { ErrorCode, KvError } from '../../base/errors.js';
+import { FROM_NODE } from '../../base/origin.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Random } from '../../ports/random.js';
+import { KeyRef } from '../../ring/key-ref.js';
 import { type Slot, slotOf } from '../../ring/slot.js';
 import type { HybridClock } from '../../version/hybrid-clock.js';
 import { checkRecord } from '../../version/record.js';
 import type { RecordRef } from '../../version/record-ref.js';
 import type { ReplicaPrefix } from '../../wire/replica-messages.js';
 import type { Hints } from '../hints/hints.js';
-import { KeyRef } from '../key-ref.js';
-import { FROM_NODE } from '../origin.js';
 import type { Placement, ReplicaPeer, Responder } from '../peer.js';
 import type { Replica } from '../replica/replica.js';
 import type { ReplicaClient } from '../replica/replica-client.js';

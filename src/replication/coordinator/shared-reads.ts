@@ -8,12 +8,12 @@
 
 import { quorumOf } from '../../membership/cluster-config.js';
 import type { Clock } from '../../ports/clock.js';
+import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
 import { isTombstone } from '../../version/record.js';
 import { writeReplicaCompare } from '../../wire/comparison-messages.js';
 import type { Frame } from '../../wire/frame.js';
 import type { Flusher } from '../../wire/outbox.js';
-import type { KeyRef } from '../key-ref.js';
 import type { ReplicaPeer, Responder } from '../peer.js';
 import type { HeldVersions } from '../replica/held-versions.js';
 import { Comparison, type ReadEnds, SHORT_KEY_BYTES } from './comparison.js';

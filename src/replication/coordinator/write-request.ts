@@ -6,10 +6,10 @@
 import { assert, type ErrorCode } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import { majority, quorumOf } from '../../membership/cluster-config.js';
+import type { KeyRef } from '../../ring/key-ref.js';
 import { isTombstone } from '../../version/record.js';
 import { FLAG_FOR_WRITE, FLAG_VERSION_ONLY } from '../../wire/message-type.js';
 import { writeReplicaRead } from '../../wire/replica-messages.js';
-import type { KeyRef } from '../key-ref.js';
 import type { Responder } from '../peer.js';
 import type { Reply } from '../reply.js';
 import { AcceptRound } from './accept-round.js';

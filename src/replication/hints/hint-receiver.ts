@@ -6,6 +6,7 @@
 import { definite, type KvError } from '../../base/errors.js';
 import { KEY_BYTES_MAX } from '../../base/limits.js';
 import type { KeyHasher } from '../../ring/hash.js';
+import { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
 import { keyOfEngineKey, SLOT_BYTES, slotOfEngineKey } from '../../storage/keyspace.js';
 import type { HybridClock } from '../../version/hybrid-clock.js';
@@ -13,7 +14,6 @@ import { checkRecord, isRecordShape } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
 import { VERSION_TIME_MAX } from '../../version/version.js';
 import { arrayField, type Body, integerField, requireEpochReached } from '../../wire/body.js';
-import { KeyRef } from '../key-ref.js';
 import { Outcomes } from '../replica/outcomes.js';
 import type { Replica } from '../replica/replica.js';
 import type { HintCredit } from './hint-credit.js';

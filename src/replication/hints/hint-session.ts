@@ -8,13 +8,13 @@
  */
 import { assert, definite } from '../../base/errors.js';
 import type { Clock, Timer } from '../../ports/clock.js';
+import { KeyRef } from '../../ring/key-ref.js';
 import { type Slot, slotOf } from '../../ring/slot.js';
 import type { HintedKey, HintStore, HintTarget } from '../../storage/hint-store.js';
 import { engineKey } from '../../storage/keyspace.js';
 import { COLD, COMMITTED, CORRUPT, MISSING, type RecordStore } from '../../storage/record-store.js';
 import { type Body, bytesField, integerField } from '../../wire/body.js';
 import { HINT, HINTS_OFFER } from '../../wire/message-type.js';
-import { KeyRef } from '../key-ref.js';
 import type { ReplicaPeer } from '../peer.js';
 import { HINT_DONE, HINT_RECORDS_MAX } from './hint-receiver.js';
 

@@ -8,10 +8,10 @@
  * anti-entropy finds the difference.
  */
 import type { Member } from '../../membership/cluster-config.js';
+import type { KeyRef } from '../../ring/key-ref.js';
 import type { Slot } from '../../ring/slot.js';
 import type { HintStore, HintTarget } from '../../storage/hint-store.js';
 import type { Body } from '../../wire/body.js';
-import type { KeyRef } from '../key-ref.js';
 import type { ReplicaPeer } from '../peer.js';
 
 export class Hints {

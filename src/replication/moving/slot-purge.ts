@@ -7,6 +7,7 @@ import { messageOf } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import type { KeyHasher } from '../../ring/hash.js';
+import { KeyRef } from '../../ring/key-ref.js';
 import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import type { GroupCommitter } from '../../storage/group-committer.js';
 import { keyOfEngineKey, slotRange } from '../../storage/keyspace.js';
@@ -14,7 +15,6 @@ import type { RecordStore } from '../../storage/record-store.js';
 import type { SlotTrees } from '../../storage/slot-trees.js';
 import { recordNode, recordTime } from '../../version/record.js';
 import type { Coordinator } from '../coordinator.js';
-import { KeyRef } from '../key-ref.js';
 import { hasSelf, type Placement } from '../peer.js';
 import type { Replica } from '../replica/replica.js';
 

@@ -15,11 +15,11 @@
  */
 import { copyBytes } from '../../base/bytes.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
+import { FROM_NODE } from '../../base/origin.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
+import { KeyRef } from '../../ring/key-ref.js';
 import type { Coordinator } from '../coordinator.js';
-import { KeyRef } from '../key-ref.js';
-import { FROM_NODE } from '../origin.js';
 import type { Responder } from '../peer.js';
 import type { Replica } from '../replica/replica.js';
 

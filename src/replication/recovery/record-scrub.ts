@@ -8,6 +8,7 @@
 import { messageOf } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
+import { KeyRef } from '../../ring/key-ref.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import type { GroupCommitter } from '../../storage/group-committer.js';
 import { slotRange } from '../../storage/keyspace.js';
@@ -15,7 +16,6 @@ import type { RecordStore } from '../../storage/record-store.js';
 import type { SlotTrees } from '../../storage/slot-trees.js';
 import type { Body } from '../../wire/body.js';
 import { Pacer } from '../anti-entropy/pacer.js';
-import { KeyRef } from '../key-ref.js';
 import type { Replica } from '../replica/replica.js';
 import type { RecordCheck } from '../replica/scan-range.js';
 import type { VersionAudit } from './version-audit.js';

@@ -9,10 +9,10 @@ import { compareBytes } from '../../base/bytes.js';
 import { KvError } from '../../base/errors.js';
 import type { Log } from '../../ports/log.js';
 import type { KeyHasher } from '../../ring/hash.js';
+import { KeyRef } from '../../ring/key-ref.js';
 import { idOfEngineKey, keyOfEngineKey, slotOfEngineKey } from '../../storage/keyspace.js';
 import { recordChecksum, recordNode, recordTime } from '../../version/record.js';
 import type { Coordinator } from '../coordinator.js';
-import { KeyRef } from '../key-ref.js';
 import type { RemotePeer } from '../peer.js';
 import type { ScanRangeEntry, ScanRangeRequest, ScanRangeResult } from '../replica/scan-range.js';
 

@@ -1,10 +1,11 @@
 /** The replica's side of the prepare round. Proposals arrive through `Replica.apply`, like any other write. */
+
+import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
 import { CORRUPT } from '../../storage/record-store.js';
 import { isTombstone, recordNode, recordTime } from '../../version/record.js';
 import type { RecordBytes, RecordRef } from '../../version/record-ref.js';
 import type { Version } from '../../version/version.js';
-import type { KeyRef } from '../key-ref.js';
 import type { LocalRecords } from './local-records.js';
 import type { ReplicaClient } from './replica-client.js';
 import type { ReplicaOptions } from './replica-options.js';

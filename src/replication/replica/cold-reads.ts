@@ -3,8 +3,8 @@
  * the engine together and off the main thread, and are then answered as any other read.
  */
 import type { Clock } from '../../ports/clock.js';
+import { KeyRef } from '../../ring/key-ref.js';
 import type { RecordStore, StoredKey } from '../../storage/record-store.js';
-import { KeyRef } from '../key-ref.js';
 
 /** A read that waits. Called when its key has been looked up, successfully or not. */
 export type ColdRead = (key: KeyRef) => void;

@@ -6,7 +6,7 @@
  * The bound of a key stays where it was when the damage was found: nothing has been accepted for it since, and writes to other keys
  * do not raise it.
  */
-import type { KeyRef } from '../key-ref.js';
+import type { KeyRef } from '../../ring/key-ref.js';
 import type { AcceptedBound } from './accepted-bound.js';
 
 /** Of others the bound is that of the moment. */

@@ -2,10 +2,11 @@
  * Which versions this node's replica holds, asked for many at a time: only of what is in memory and in the log, and only where the replica
  * has a vote. What it does not know at once it does not say, and whoever asks does so again in the usual way (`replica.ts`).
  */
+
+import type { KeyRef } from '../../ring/key-ref.js';
 import type { GroupCommitter } from '../../storage/group-committer.js';
 import type { RecordStore } from '../../storage/record-store.js';
 import type { RecordBytes } from '../../version/record-ref.js';
-import type { KeyRef } from '../key-ref.js';
 import type { KeyPromises } from './acceptor/key-promises.js';
 import { lacksVote, type VotelessSlots } from './voteless-slots.js';
 

@@ -1,10 +1,11 @@
 /** The facts about a record that the replica was sent, each looked up when the accept rule reads it. One instance is reused. */
+
+import { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
 import { CORRUPT, type FindState, MISSING } from '../../storage/record-store.js';
 import { isTombstone, recordNode, recordTime } from '../../version/record.js';
 import type { RecordRef } from '../../version/record-ref.js';
 import { compareVersions } from '../../version/version.js';
-import { KeyRef } from '../key-ref.js';
 import type { AcceptFacts } from './accept-rule.js';
 import type { LocalRecords } from './local-records.js';
 import type { ReplicaOptions } from './replica-options.js';

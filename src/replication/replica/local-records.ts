@@ -2,12 +2,13 @@
  * The records of this replica, as its parts see them. A lookup leaves the record in the store and its version here, both valid until
  * the next lookup. Storing a record keeps the Merkle trees and the accepted bound up to date.
  */
+
+import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
 import { COMMITTED, CORRUPT, type FindState, MISSING, type RecordStore } from '../../storage/record-store.js';
 import { hasExpiry, isExpired, isTombstone, recordNode, recordTime } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
 import { compareVersions, EXPIRED_BIT } from '../../version/version.js';
-import type { KeyRef } from '../key-ref.js';
 import { DamagedKeys } from './damaged-keys.js';
 import type { ReplicaOptions } from './replica-options.js';
 import { lacksVote } from './voteless-slots.js';

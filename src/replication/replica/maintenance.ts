@@ -1,10 +1,11 @@
 /** Changes to a replica's records that bypass the accept rule: restoring corrupt records, and removing dead ones. */
+
+import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
 import { COMMITTED, CORRUPT } from '../../storage/record-store.js';
 import { isTombstone, recordVersion } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
 import { NO_VERSION } from '../../version/version.js';
-import type { KeyRef } from '../key-ref.js';
 import type { LocalRecords } from './local-records.js';
 import type { ReplicaOptions } from './replica-options.js';
 

@@ -1,10 +1,10 @@
 /** Checks records: those that are stored here when somebody comes by, and those that another node has sent. */
 
 import type { KeyHasher } from '../../ring/hash.js';
+import { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
 import { keyOfEngineKey, slotOfEngineKey } from '../../storage/keyspace.js';
 import { checkRecord } from '../../version/record.js';
-import { KeyRef } from '../key-ref.js';
 import type { Replica } from './replica.js';
 import type { RecordCheck } from './scan-range.js';
 

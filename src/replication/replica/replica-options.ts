@@ -1,11 +1,11 @@
 /** The components that the parts of a replica share. */
 
 import type { Clock } from '../../ports/clock.js';
+import type { KeyRef } from '../../ring/key-ref.js';
 import type { GroupCommitter } from '../../storage/group-committer.js';
 import type { RecordStore } from '../../storage/record-store.js';
 import type { SlotFloors } from '../../storage/slot-floors.js';
 import type { SlotTrees } from '../../storage/slot-trees.js';
-import type { KeyRef } from '../key-ref.js';
 import type { LegacyTable } from '../legacy-hooks.js';
 import type { AcceptedBound } from './accepted-bound.js';
 import type { KeyPromises } from './acceptor/key-promises.js';

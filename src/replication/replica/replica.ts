@@ -6,11 +6,11 @@
  * newer (`damaged-keys.ts`). On slots that it is still recovering it cannot vote: it refuses reads, and stores writes but answers UNSURE.
  */
 import { unreachable } from '../../base/errors.js';
+import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
 import { COLD, CORRUPT, type FindState, MISSING } from '../../storage/record-store.js';
 import type { RecordRef } from '../../version/record-ref.js';
 import { FLAG_FOR_WRITE, FLAG_VERSION_ONLY, FLAG_WITHOUT_VOTE } from '../../wire/message-type.js';
-import type { KeyRef } from '../key-ref.js';
 import type { LegacyTable } from '../legacy-hooks.js';
 import { type AcceptVerdict, decideAccept } from './accept-rule.js';
 import { Acceptor } from './acceptor.js';

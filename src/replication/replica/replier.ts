@@ -1,7 +1,7 @@
 /** Builds and sends a replica's replies. A reply that rests on a queued record waits for its commit, so that a crash cannot falsify it. */
 import type { ErrorCode } from '../../base/errors.js';
+import type { KeyRef } from '../../ring/key-ref.js';
 import { type FindState, QUEUED, type RecordStore } from '../../storage/record-store.js';
-import type { KeyRef } from '../key-ref.js';
 import { Reply } from '../reply.js';
 import { AnswersAfterCommit } from './answers-after-commit.js';
 import type { LocalRecords } from './local-records.js';

@@ -16,11 +16,13 @@
 
 import { equalBytes } from '../../base/bytes.js';
 import { definite, messageOf } from '../../base/errors.js';
+import { FROM_NODE } from '../../base/origin.js';
 import { majority } from '../../membership/cluster-config.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import type { KeyHasher } from '../../ring/hash.js';
+import { KeyRef } from '../../ring/key-ref.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import type { GroupCommitter } from '../../storage/group-committer.js';
 import type { SlotTrees } from '../../storage/slot-trees.js';
@@ -30,8 +32,6 @@ import { COUNTER_LIMIT } from '../../version/version.js';
 import { arrayField, type Body, integerField, requireEpoch } from '../../wire/body.js';
 import { COLLECT, COLLECT_PROMISE } from '../../wire/message-type.js';
 import type { Coordinator } from '../coordinator.js';
-import { KeyRef } from '../key-ref.js';
-import { FROM_NODE } from '../origin.js';
 import { isMoving, type RemotePeer, type ReplicaPeer, type Responder } from '../peer.js';
 import { slotsField } from '../slots-field.js';
 import { PastTimes } from './past-times.js';

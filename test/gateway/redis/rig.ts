@@ -3,6 +3,7 @@
  * are in a map, and a read answers at once.
  */
 
+import { FROM_REDIS } from '../../../src/base/origin.js';
 import { ConnectionLimit } from '../../../src/gateway/connection-limit.js';
 import { Clients } from '../../../src/gateway/redis/clients.js';
 import { COMMANDS } from '../../../src/gateway/redis/commands/all.js';
@@ -14,10 +15,9 @@ import type { Log, LogLevel } from '../../../src/ports/log.js';
 import type { Connection } from '../../../src/ports/network.js';
 import { RequestMeter } from '../../../src/replication/coordinator/request-meter.js';
 import type { Coordinator } from '../../../src/replication/coordinator.js';
-import type { KeyRef } from '../../../src/replication/key-ref.js';
-import { FROM_REDIS } from '../../../src/replication/origin.js';
 import type { Responder } from '../../../src/replication/peer.js';
 import { KeyHasher } from '../../../src/ring/hash.js';
+import type { KeyRef } from '../../../src/ring/key-ref.js';
 import { DEFAULT_PRINCIPAL } from '../../../src/service/access.js';
 import type { Administration, KeyCount, Keyspace, Monitor } from '../../../src/service/cluster.js';
 import { Executor } from '../../../src/service/executor.js';

@@ -12,13 +12,13 @@ import {
 import { type Pace, Pacer } from '../../../src/replication/anti-entropy/pacer.js';
 import { RecordApplier } from '../../../src/replication/anti-entropy/record-applier.js';
 import { PACE } from '../../../src/replication/anti-entropy/schedule.js';
-import { KeyRef } from '../../../src/replication/key-ref.js';
 import { AcceptedBound } from '../../../src/replication/replica/accepted-bound.js';
 import { KeyPromises } from '../../../src/replication/replica/acceptor/key-promises.js';
 import { Replica } from '../../../src/replication/replica/replica.js';
 import { VotelessSlots } from '../../../src/replication/replica/voteless-slots.js';
 import { WrittenBack } from '../../../src/replication/replica/written-back.js';
 import { loadKeyHasher } from '../../../src/ring/hash.js';
+import { KeyRef } from '../../../src/ring/key-ref.js';
 import { SLOT_COUNT, type Slot, slotOf } from '../../../src/ring/slot.js';
 import { GroupCommitter } from '../../../src/storage/group-committer.js';
 import { engineKey } from '../../../src/storage/keyspace.js';

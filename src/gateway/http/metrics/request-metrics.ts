@@ -1,6 +1,6 @@
 /** Requests for keys, of all protocols together: they meet at the coordinator. */
 
-import { ORIGINS } from '../../../replication/origin.js';
+import { ORIGINS } from '../../../base/origin.js';
 import { numberAt } from '../status-fields.js';
 import { type Metric, samplesOf } from './metric.js';
 

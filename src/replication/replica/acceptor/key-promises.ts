@@ -19,12 +19,12 @@ import { RecencyMap } from '../../../base/recency-map.js';
 import type { Clock } from '../../../ports/clock.js';
 import type { StorageEngine } from '../../../ports/storage-engine.js';
 import type { KeyHasher } from '../../../ring/hash.js';
+import { KeyRef, keyNumber } from '../../../ring/key-ref.js';
 import { type Slot, slotOf } from '../../../ring/slot.js';
 import type { GroupCommitter } from '../../../storage/group-committer.js';
 import { keyOfEngineKey, PROMISE_RANGE, promiseKey, recordKeyOfPromise } from '../../../storage/keyspace.js';
 import { checkRecord, recordNode, recordTime } from '../../../version/record.js';
 import { compareVersions, VERSION_BYTES, type Version } from '../../../version/version.js';
-import { KeyRef, keyNumber } from '../../key-ref.js';
 import { isReplicaOf, type Placement } from '../../peer.js';
 import { KeyPromise } from './key-promise.js';
 
