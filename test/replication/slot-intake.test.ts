@@ -23,7 +23,7 @@ t.test(
       engine: { getSync: () => undefined },
       committer: { putDurable: (_key: Uint8Array, _value: Uint8Array, done: () => void) => noted.push(done) },
       promises: { silentSlots, silentKeys: () => [], onVotes: nothing, takeOver: nothing },
-      replica: { calls: { takeOver: nothing } },
+      replica: { legacyTable: { takeOver: nothing } },
       state: { config: undefined, identity: { name: 'a' } },
       incoming: { clear: nothing, add: nothing, delete: nothing },
       peers: () => [],
