@@ -1,4 +1,5 @@
 /** The rules that make retries safe (`src/replication/receipts/`), one broken at a time. The explorer finds each with the real client library. */
+import { FROM_NODE } from '../../../src/base/origin.js';
 import { ChangeIds } from '../../../src/client/change-ids.js';
 import { Dispatcher } from '../../../src/client/dispatcher.js';
 import type { Request } from '../../../src/client/request.js';
@@ -10,7 +11,7 @@ import { AtomicRequest } from '../../../src/replication/atomic/proposer.js';
 import { ReceiptTable } from '../../../src/replication/atomic/receipts/receipt-table.js';
 import { RESEND, UNKNOWN, WriteQuorum } from '../../../src/replication/coordinator/write-quorum.js';
 import { ForgottenSlots } from '../../../src/replication/recovery/forgotten-slots.js';
-import { ReceiptForwarder } from '../../../src/service/receipt-forwarder.js';
+import { Executor } from '../../../src/service/executor.js';
 import { type GivenPlan, ORDER_ONLY } from '../../explorer/exploration.js';
 import { explored, type Finder, type PlantedBug, patch } from './planted-bug.js';
 
@@ -304,10 +305,18 @@ const forwarderStartsOver: PlantedBug = {
   run: plotted('late forwarded attempt'),
   seedsMax: 10,
   plant() {
-    const { forward } = ReceiptForwarder.prototype;
-    return patch(ReceiptForwarder.prototype, {
-      forward(batch) {
-        return forward.call(this, { ...batch, retryHere: () => batch.retryHere(undefined as never) });
+    const { write } = Executor.prototype;
+    return patch(Executor.prototype, {
+      write(key, operation, execution, reroute) {
+        const isForwardersRetry =
+          execution.origin === FROM_NODE && execution.identity?.request?.isRetry === true;
+        return write.call(
+          this,
+          key,
+          operation,
+          isForwardersRetry ? { ...execution, identity: undefined } : execution,
+          reroute,
+        ) as never;
       },
     });
   },
