@@ -74,7 +74,7 @@ export const OVERWRITE: OperationType<{ readonly offset: number; readonly value:
 export const GET_RANGE: OperationType<Range, Exists & { readonly value: Uint8Array }> = {
   access: 'read',
   featureLevel: 2,
-  parse: (body) => ({ first: requireInteger(body, 'first'), last: requireInteger(body, 'last') }),
+  parse: (body) => ({ first: requirePosition(body.first), last: requirePosition(body.last) }),
   apply(range, { value }) {
     const part = (value ?? EMPTY).subarray(...rangeWithin(range, value?.length ?? 0));
     return { result: { exists: value !== undefined, value: copyBytes(part) } };
@@ -94,6 +94,12 @@ export function grownCopy({ value = EMPTY }: KeyState, length: number): Uint8Arr
   const copy = new Uint8Array(Math.max(value.length, requireValueSize(length)));
   copy.set(value);
   return copy;
+}
+
+/** Redis allows positions of 64 bits. Beyond 2^53 they are rounded, which is past the end of any value. */
+function requirePosition(position: unknown): number {
+  if (Number.isInteger(position)) return position as number;
+  throw definite('BAD_REQUEST', NOT_AN_INTEGER);
 }
 
 function writeAt(offset: number, bytes: Uint8Array, found: KeyState): Outcome<Length> {

@@ -51,6 +51,13 @@ const TABLES: Readonly<Record<string, readonly (readonly [command: string, reply
     ],
     ['EXISTS k', ':0'],
   ],
+  'positions beyond 2^53': [
+    ['MULTI', '+OK'],
+    ['SET k foobar', '+QUEUED'],
+    ['GETRANGE k 3 9223372036854775807', '+QUEUED'],
+    ['BITCOUNT k -9223372036854775808 -1', '+QUEUED'],
+    ['EXEC', '[+OK, "bar", :26]'],
+  ],
   'errors at queue time': [
     ['MULTI', '+OK'],
     ['SET k 1', '+QUEUED'],
