@@ -79,6 +79,23 @@ export interface Command {
   readonly begin: (call: Call, args: RequestArguments) => void;
 }
 
+type KeyCommandParts = Pick<Command, 'name' | 'since' | 'summary' | 'flags' | 'begin'> &
+  Partial<Pick<Command, 'group' | 'complexity' | 'arguments'>>;
+
+/** A command whose first argument is its only key. `arguments` are those after the key; the arity follows from them. */
+export function keyCommand({ arguments: others = [], ...parts }: KeyCommandParts): Command {
+  const required = 2 + others.filter(({ optional }) => optional !== true).length;
+  return {
+    arity: required === 2 + others.length ? required : -required,
+    keys: { first: 1, last: 1, step: 1 },
+    group: 'string',
+    complexity: 'O(1)',
+    arguments: [{ name: 'key', type: 'key' }, ...others],
+    order: 'keys',
+    ...parts,
+  };
+}
+
 /** A word of the syntax that stands for itself. */
 export function tokenDoc(name: string): ArgumentDoc {
   return { name, type: 'pure-token', token: name.toUpperCase() };

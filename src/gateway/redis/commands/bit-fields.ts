@@ -5,7 +5,7 @@ import type { FieldNumbers, FieldOperation, Overflow } from '../../../ops/bit-fi
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { parseInteger, wideIntegerAt, wordAt } from '../arguments.js';
-import { type ArgumentDoc, type Command, tokenDoc } from '../command.js';
+import { type ArgumentDoc, type Command, keyCommand, tokenDoc } from '../command.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
 import { BAD_OFFSET, BITS_MAX } from './bits.js';
 
@@ -15,18 +15,13 @@ const ENCODING: ArgumentDoc = { name: 'encoding', type: 'string' };
 const OFFSET: ArgumentDoc = { name: 'offset', type: 'integer' };
 
 export const BIT_FIELD_COMMANDS: readonly Command[] = [
-  {
+  keyCommand({
     name: 'bitfield',
-    arity: -2,
     flags: ['write', 'denyoom'],
-    keys: { first: 1, last: 1, step: 1 },
-    group: 'string',
     summary: 'Reads, sets and adds to integers of any width within a value, as one step.',
     since: '3.2.0',
     complexity: 'O(1) for each integer',
-    order: 'keys',
     arguments: [
-      { name: 'key', type: 'key' },
       {
         name: 'operation',
         type: 'oneof',
@@ -61,7 +56,7 @@ export const BIT_FIELD_COMMANDS: readonly Command[] = [
       const isRead = operations.every(({ kind }) => kind === 'get');
       call.execute({ op: isRead ? 'getFields' : 'changeFields', fields: operations }, replyAll);
     },
-  },
+  }),
 ];
 
 function replyAll(reply: ReplyWriter, { numbers }: FieldNumbers): void {

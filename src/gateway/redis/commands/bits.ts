@@ -5,7 +5,7 @@ import type { Range } from '../../../ops/strings.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, wordAt } from '../arguments.js';
 import type { Call } from '../call.js';
-import { type ArgumentDoc, type Command, type CommandFlag, tokenDoc } from '../command.js';
+import { type ArgumentDoc, type Command, keyCommand, tokenDoc } from '../command.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
 
 /** As in Redis, where values have up to 512 MiB. */
@@ -14,9 +14,12 @@ export const BAD_OFFSET = 'ERR bit offset is not an integer or out of range';
 const OFFSET: ArgumentDoc = { name: 'offset', type: 'integer' };
 
 export const BIT_COMMANDS: readonly Command[] = [
-  {
-    ...bitCommand('setbit', 4, ['write', 'denyoom'], 'Sets or clears one bit of a value; tells what it was.'),
-    arguments: [{ name: 'key', type: 'key' }, OFFSET, { name: 'value', type: 'integer' }],
+  keyCommand({
+    name: 'setbit',
+    flags: ['write', 'denyoom'],
+    summary: 'Sets or clears one bit of a value; tells what it was.',
+    since: '2.2.0',
+    arguments: [OFFSET, { name: 'value', type: 'integer' }],
     begin(call, args) {
       const offset = offsetAt(args, VALUE_BYTES_MAX * 8);
       if (offset === undefined) return call.fail(BAD_OFFSET);
@@ -24,21 +27,26 @@ export const BIT_COMMANDS: readonly Command[] = [
       if (bit !== 0 && bit !== 1) return call.fail('ERR bit is not an integer or out of range');
       call.execute({ op: 'setBit', offset, bit }, (reply, was) => reply.integer(was.bit));
     },
-  },
-  {
-    ...bitCommand('getbit', 3, ['readonly', 'fast'], 'One bit of a value; 0 behind its end.'),
-    arguments: [{ name: 'key', type: 'key' }, OFFSET],
+  }),
+  keyCommand({
+    name: 'getbit',
+    flags: ['readonly', 'fast'],
+    summary: 'One bit of a value; 0 behind its end.',
+    since: '2.2.0',
+    arguments: [OFFSET],
     begin(call, args) {
       const offset = offsetAt(args, BITS_MAX);
       if (offset === undefined) return call.fail(BAD_OFFSET);
       call.execute({ op: 'getBit', offset }, (reply, { bit }) => reply.integer(bit));
     },
-  },
-  {
-    ...bitCommand('bitcount', -2, ['readonly'], 'How many bits are set in a value, or in a part of it.'),
+  }),
+  keyCommand({
+    name: 'bitcount',
+    flags: ['readonly'],
+    summary: 'How many bits are set in a value, or in a part of it.',
+    since: '2.6.0',
     complexity: 'O(N) where N is the length of the part',
     arguments: [
-      { name: 'key', type: 'key' },
       {
         name: 'range',
         type: 'block',
@@ -51,27 +59,8 @@ export const BIT_COMMANDS: readonly Command[] = [
       },
     ],
     begin: bitCount,
-  },
+  }),
 ];
-
-function bitCommand(
-  name: string,
-  arity: number,
-  flags: readonly CommandFlag[],
-  summary: string,
-): Omit<Command, 'begin' | 'arguments'> {
-  return {
-    name,
-    arity,
-    flags,
-    keys: { first: 1, last: 1, step: 1 },
-    group: 'string',
-    summary,
-    since: name === 'bitcount' ? '2.6.0' : '2.2.0',
-    complexity: 'O(1)',
-    order: 'keys',
-  };
-}
 
 function offsetAt(args: RequestArguments, limit: number): number | undefined {
   const offset = integerAt(args, 2);

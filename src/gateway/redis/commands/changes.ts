@@ -1,9 +1,11 @@
 /** Commands that change a value by what it is, each as one step among all others on its key. */
+
 import { requireValueSize } from '../../../ops/fields.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, wideIntegerAt } from '../arguments.js';
 import type { Call } from '../call.js';
 import type { ArgumentDoc, Command, CommandFlag } from '../command.js';
+import { keyCommand } from '../command.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
 import { replyBefore, replyLength } from '../replies.js';
 import { expiryFrom, expiryOr, optionsOf } from './set.js';
@@ -96,20 +98,7 @@ function changing(
   begin: Command['begin'],
   flags: readonly CommandFlag[] = ['write', 'denyoom', 'fast'],
 ): Command {
-  const hasOptions = others.some(({ optional }) => optional === true);
-  return {
-    name,
-    arity: hasOptions ? -2 : 2 + others.length,
-    flags,
-    keys: { first: 1, last: 1, step: 1 },
-    group: 'string',
-    summary,
-    since,
-    complexity: 'O(1)',
-    arguments: [{ name: 'key', type: 'key' }, ...others],
-    order: 'keys',
-    begin,
-  };
+  return keyCommand({ name, since, summary, flags, arguments: others, begin });
 }
 
 function count(call: Call, by: bigint): void {

@@ -5,12 +5,13 @@ import type { ExpiryCondition } from '../../../ops/expiry.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { shownAt, wideIntegerAt, wordAt } from '../arguments.js';
 import type { Call } from '../call.js';
-import { type ArgumentDoc, type Command, tokenDoc } from '../command.js';
+import { type ArgumentDoc, type Command, keyCommand, tokenDoc } from '../command.js';
 import { NOT_AN_INTEGER } from '../errors.js';
 import { replyDone } from '../replies.js';
 import { invalidExpiry } from './set.js';
 
 const INT64_MAX = 2n ** 63n - 1n;
+const GENERIC_WRITE = { flags: ['write', 'fast'], group: 'generic' } as const;
 const CONDITION: ArgumentDoc = {
   name: 'condition',
   type: 'oneof',
@@ -33,44 +34,24 @@ export const EXPIRE_COMMANDS: readonly Command[] = [
     'Lets a key expire at a time in milliseconds since 1970.',
     'unix-time-milliseconds',
   ),
-  {
-    ...keyCommand(
-      'persist',
-      2,
-      '2.2.0',
-      'Lets a key stay that would expire; says whether it would have.',
-      [],
-    ),
+  keyCommand({
+    ...GENERIC_WRITE,
+    name: 'persist',
+    since: '2.2.0',
+    summary: 'Lets a key stay that would expire; says whether it would have.',
     begin: (call) => call.execute({ op: 'persist' }, replyDone),
-  },
+  }),
 ];
-
-function keyCommand(
-  name: string,
-  arity: number,
-  since: string,
-  summary: string,
-  others: readonly ArgumentDoc[],
-): Omit<Command, 'begin'> {
-  return {
-    name,
-    arity,
-    flags: ['write', 'fast'],
-    keys: { first: 1, last: 1, step: 1 },
-    group: 'generic',
-    summary,
-    since,
-    complexity: 'O(1)',
-    arguments: [{ name: 'key', type: 'key' }, ...others],
-    order: 'keys',
-  };
-}
 
 function expireCommand(name: string, since: string, summary: string, unit: string): Command {
   const isMoment = unit.startsWith('unix-time');
   const amount: ArgumentDoc = { name: unit, type: isMoment ? 'unix-time' : 'integer' };
-  return {
-    ...keyCommand(name, -3, since, summary, [amount, CONDITION]),
+  return keyCommand({
+    ...GENERIC_WRITE,
+    name,
+    since,
+    summary,
+    arguments: [amount, CONDITION],
     begin(call, args) {
       const conditions = conditionsOf(args);
       if (typeof conditions === 'string') return call.fail(conditions);
@@ -80,7 +61,7 @@ function expireCommand(name: string, since: string, summary: string, unit: strin
       if (expiryMs === undefined) return call.fail(invalidExpiry(call));
       call.execute({ op: 'expire', expiry: expiryMs, if: conditions }, replyDone);
     },
-  };
+  });
 }
 
 /** In milliseconds since 1970; what is long over is 1. Undefined: no time of 64 bits, or later than can be stored. */

@@ -5,7 +5,7 @@ import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { copiesAt, parseInteger, wordAt } from '../arguments.js';
 import { type Call, OK, type Reply } from '../call.js';
-import { type Command, type CommandFlag, keyPlaces } from '../command.js';
+import { type Command, type CommandFlag, keyCommand, keyPlaces } from '../command.js';
 import { SYNTAX_ERROR } from '../errors.js';
 import { distinct, mapKeys, writeAll } from '../many-keys.js';
 import { helpCommand } from './help.js';
@@ -108,19 +108,7 @@ function manyKeys(
 }
 
 function oneKey(name: string, since: string, summary: string, begin: Command['begin']): Command {
-  return {
-    name,
-    arity: 2,
-    flags: ['readonly', 'fast'],
-    keys: { first: 1, last: 1, step: 1 },
-    group: 'generic',
-    summary,
-    since,
-    complexity: 'O(1)',
-    arguments: [{ name: 'key', type: 'key' }],
-    order: 'keys',
-    begin,
-  };
+  return keyCommand({ name, since, summary, flags: ['readonly', 'fast'], group: 'generic', begin });
 }
 
 /** A command that tells when a key expires: in units of so many ms, from now on or since 1970. */

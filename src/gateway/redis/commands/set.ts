@@ -7,11 +7,11 @@ import { EXPIRY_MS_MAX } from '../../../base/limits.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, wordAt } from '../arguments.js';
 import type { Call } from '../call.js';
-import { type ArgumentDoc, type Command, tokenDoc } from '../command.js';
+import { type ArgumentDoc, type Command, keyCommand, tokenDoc } from '../command.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
 import { replyBefore, replyDone } from '../replies.js';
 
-const KEY: ArgumentDoc = { name: 'key', type: 'key' };
+const FAST_WRITE = ['write', 'denyoom', 'fast'] as const;
 const VALUE: ArgumentDoc = { name: 'value', type: 'string' };
 const EXPIRY_OPTIONS: readonly ArgumentDoc[] = [
   { name: 'seconds', type: 'integer', token: 'EX' },
@@ -32,70 +32,52 @@ export function expiryOr(...others: readonly string[]): ArgumentDoc {
 }
 
 export const SET_COMMANDS: readonly Command[] = [
-  {
+  keyCommand({
     name: 'set',
-    arity: -3,
     flags: ['write', 'denyoom'],
-    keys: { first: 1, last: 1, step: 1 },
-    group: 'string',
     summary: 'Sets a key to a value, which may expire; if asked to, only if the key is absent, or there.',
     since: '1.0.0',
-    complexity: 'O(1)',
     arguments: [
-      KEY,
       VALUE,
       { name: 'condition', type: 'oneof', optional: true, arguments: [tokenDoc('nx'), tokenDoc('xx')] },
       { ...tokenDoc('get'), optional: true },
       expiryOr('keepttl'),
     ],
-    order: 'keys',
     begin: (call, args) => set(call, args, 1, args.count),
-  },
-  {
-    ...valueCommand('setnx', 3, '1.0.0', 'Sets a key to a value if it is absent; says whether.', [VALUE]),
+  }),
+  keyCommand({
+    name: 'setnx',
+    flags: FAST_WRITE,
+    summary: 'Sets a key to a value if it is absent; says whether.',
+    since: '1.0.0',
+    arguments: [VALUE],
     begin: (call, args) => call.execute({ op: 'set', value: args.copy(2), if: 'absent' }, replyDone),
-  },
+  }),
   setForCommand('setex', '2.0.0', 'seconds', 1000),
   setForCommand('psetex', '2.6.0', 'milliseconds', 1),
-  {
-    ...valueCommand('getset', 3, '1.0.0', 'Sets a key to a value; tells the old one.', [VALUE]),
+  keyCommand({
+    name: 'getset',
+    flags: FAST_WRITE,
+    summary: 'Sets a key to a value; tells the old one.',
+    since: '1.0.0',
+    arguments: [VALUE],
     begin: (call, args) => call.execute({ op: 'set', value: args.copy(2), get: true }, replyBefore),
-  },
+  }),
 ];
 
-function valueCommand(
-  name: string,
-  arity: number,
-  since: string,
-  summary: string,
-  others: readonly ArgumentDoc[],
-): Omit<Command, 'begin'> {
-  return {
-    name,
-    arity,
-    flags: ['write', 'denyoom', 'fast'],
-    keys: { first: 1, last: 1, step: 1 },
-    group: 'string',
-    summary,
-    since,
-    complexity: 'O(1)',
-    arguments: [KEY, ...others],
-    order: 'keys',
-  };
-}
-
 function setForCommand(name: string, since: string, unit: string, unitMs: number): Command {
-  return {
-    ...valueCommand(name, 4, since, `Sets a key to a value that expires after so many ${unit}.`, [
-      { name: unit, type: 'integer' },
-      VALUE,
-    ]),
+  return keyCommand({
+    name,
+    flags: FAST_WRITE,
+    summary: `Sets a key to a value that expires after so many ${unit}.`,
+    since,
+    arguments: [{ name: unit, type: 'integer' }, VALUE],
     begin(call, args) {
       const expiryMs = momentOf(call, integerAt(args, 2), { ms: unitMs, isMoment: false });
       if (typeof expiryMs === 'string') return call.fail(expiryMs);
       call.put(args.bytes, args.start(3), args.length(3), expiryMs);
     },
-  };
+  });
 }
 
 /** SET from its key at `keyPlace` on, up to `end`. @param w given: it is none of the options that need a majority. */

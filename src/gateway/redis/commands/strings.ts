@@ -1,9 +1,10 @@
 /** Commands that read string values, or parts of them, and those on many values. */
+
 import type { Entry } from '../../../ops/keys.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { copiesAt, integerAt } from '../arguments.js';
 import { type Call, OK, type Reply } from '../call.js';
-import { type ArgumentDoc, type Command, keyPlaces } from '../command.js';
+import { type ArgumentDoc, type Command, keyCommand, keyPlaces } from '../command.js';
 import { NOT_AN_INTEGER, ReplyError, wrongArguments } from '../errors.js';
 import { mapKeys, writeAll } from '../many-keys.js';
 import { replyEntry, replyLength } from '../replies.js';
@@ -14,19 +15,13 @@ const KEY: ArgumentDoc = { name: 'key', type: 'key' };
 const MGET_BYTES_MAX = 256 * 1024 * 1024;
 
 export const STRING_COMMANDS: readonly Command[] = [
-  {
+  keyCommand({
     name: 'get',
-    arity: 2,
     flags: ['readonly', 'fast'],
-    keys: { first: 1, last: 1, step: 1 },
-    group: 'string',
     summary: 'The value of a key.',
     since: '1.0.0',
-    complexity: 'O(1)',
-    arguments: [KEY],
-    order: 'keys',
     begin: (call) => call.get(),
-  },
+  }),
   {
     name: 'mget',
     arity: -2,
@@ -58,19 +53,13 @@ export const STRING_COMMANDS: readonly Command[] = [
       call.answerWith(mset(call, args));
     },
   },
-  {
+  keyCommand({
     name: 'strlen',
-    arity: 2,
     flags: ['readonly', 'fast'],
-    keys: { first: 1, last: 1, step: 1 },
-    group: 'string',
     summary: 'The length of a value in bytes; 0 when the key is absent.',
     since: '2.2.0',
-    complexity: 'O(1)',
-    arguments: [KEY],
-    order: 'keys',
     begin: (call) => call.execute({ op: 'describe' }, replyLength),
-  },
+  }),
   rangeCommand(
     'getrange',
     '2.4.0',
@@ -113,19 +102,18 @@ async function mset(call: Call, args: RequestArguments): Promise<Reply> {
 }
 
 function rangeCommand(name: string, since: string, summary: string): Command {
-  return {
+  return keyCommand({
     name,
-    arity: 4,
     flags: ['readonly'],
-    keys: { first: 1, last: 1, step: 1 },
-    group: 'string',
     summary,
     since,
     complexity: 'O(N) where N is the length of the part',
-    arguments: [KEY, { name: 'start', type: 'integer' }, { name: 'end', type: 'integer' }],
-    order: 'keys',
+    arguments: [
+      { name: 'start', type: 'integer' },
+      { name: 'end', type: 'integer' },
+    ],
     begin: getRange,
-  };
+  });
 }
 
 function getRange(call: Call, args: RequestArguments): void {
