@@ -44,10 +44,10 @@ t.test('every kind of step is taken', async (t) => {
 t.test('no kind of request is left out by chance, and most succeed', async (t) => {
   const answers = new Map<string, number>();
   for (let seed = 1; seed <= 20; seed++) {
-    const plan = planOf(seed, { weights: ORDER_ONLY, budgetMs: 10_000 });
+    const plan = planOf(seed, { strategy: 'chance', weights: ORDER_ONLY, budgetMs: 10_000 });
     const { schedule } = await explore(plan);
     await replay(plan, schedule, (line) => {
-      const [, kind, answer] = /^client .*: (\w+) .* → (\S+)/.exec(line) ?? [];
+      const [, kind, answer] = /^(?:client .*|library \w+): (\w+) .* → (\S+)/.exec(line) ?? [];
       if (kind === undefined) return;
       const name = `${kind} ${/^[A-Z_]+,$/.test(answer!) ? 'failed' : 'ok'}`;
       answers.set(name, (answers.get(name) ?? 0) + 1);
@@ -57,4 +57,6 @@ t.test('no kind of request is left out by chance, and most succeed', async (t) =
     const [ok = 0, failed = 0] = [answers.get(`${kind} ok`), answers.get(`${kind} failed`)];
     t.ok(ok > 5 * failed && ok > 10, `${kind}: ${ok} succeeded, ${failed} failed`);
   }
+  // Their attempts are held back on purpose, so many end with an unknown outcome.
+  for (const kind of ['setIfAbsent', 'getAndDelete']) t.ok(answers.has(`${kind} ok`), `${kind} succeeds`);
 });
