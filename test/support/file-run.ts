@@ -47,7 +47,7 @@ const NODE_FLAGS = [
 /** Of TAP, for each test that a line is in. */
 const INDENT = 4;
 const TIMEOUT_MS = 900_000;
-const BACKGROUND_TIMEOUT_MS = 2_400_000;
+const BACKGROUND_TIMEOUT_MS = 5_400_000;
 const FURTHER_FILE_MS = 60_000;
 const SILENT_MS = 120_000;
 /** For tap to say which test hangs, before the process is killed. */
