@@ -33,15 +33,15 @@ t.test('the reads of one turn travel together', async (t) => {
   const values = await cluster.until(Promise.all(KEYS.map((key) => client.set(key, `v of ${key}`))));
   t.equal(values.length, KEYS.length);
   await cluster.run(50);
+  // The network would split the client's bytes at random, and the node would read them in several turns.
+  cluster.network.pieceBytesMax = 0;
   const counts = framesOf(cluster);
   const answers = await cluster.until(Promise.all(KEYS.map((key) => client.get(key))));
   t.strictSame(
     answers.map(brief),
     KEYS.map((key) => `v of ${key}`),
   );
-  // What the client sends may arrive in parts.
-  const questions = counts.get(REPLICA_COMPARE) ?? 0;
-  t.ok(questions >= 1 && questions <= 3, `${questions} questions about ${KEYS.length} keys`);
+  t.equal(counts.get(REPLICA_COMPARE), 2, `one question for each other replica, about ${KEYS.length} keys`);
   t.notOk(counts.has(REPLICA_READ));
 });
 
