@@ -136,9 +136,13 @@ export function decodeRecord(record: Uint8Array): DecodedRecord {
   };
 }
 
-/** A copy of the header, which has the shape of a record with no receipts and an empty value. Its CRC does not match. */
+/**
+ * A copy of the header, which has the shape of a record with no receipts and an empty value. It keeps the CRC of the whole record,
+ * which the version audit compares between replicas.
+ */
 export function headerOf(bytes: Uint8Array, start = 0): Uint8Array {
   const header = new Uint8Array(headerBytes(bytes, start));
+  setU32At(header, 0, recordChecksum(bytes, start));
   copyClientHeader(header, RECORD_CRC_BYTES, bytes, start);
   return header;
 }

@@ -24,12 +24,18 @@ t.test('the daily reading finds it, whoever has the other value', async (t) => {
     const client = cluster.client('a');
     for (const key of ['k', 'sound']) await cluster.until(client.set(key, 'v', { quorum: 3 }));
     await cluster.run(3000);
+    const { version } = cluster.stored('a', 'sound')!;
     await falsify(cluster, name, 'k');
     t.equal(new Set(cluster.storedValues('k')).size, 2);
     await cluster.run(6 * 60_000);
     const values = new Set(cluster.storedValues('k'));
     t.equal(values.size, 1, `${name}: ${[...values].join(' ')}`);
     t.strictSame(cluster.storedValues('sound'), ['v', 'v', 'v']);
+    t.strictSame(
+      cluster.stored('a', 'sound')!.version,
+      version,
+      'a key whose replicas agree is not rewritten',
+    );
     const answers = new Set<string>();
     for (const node of cluster.names)
       answers.add(brief(await cluster.until(cluster.client(node).get('k', { quorum: 1 }))));

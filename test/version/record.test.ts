@@ -16,6 +16,7 @@ import {
   type RecordFields,
   receiptsStart,
   recordBytes,
+  recordChecksum,
   sealRecord,
   valueStart,
 } from '../../src/version/record.js';
@@ -275,7 +276,8 @@ t.test('receipts change nothing that a reader of the record sees', async () => {
       assert.ok(hasShape(record) && checkRecord(record, 7));
       assert.deepEqual(record.subarray(receiptsStart(record), valueStart(record)), receipts);
       assert.deepEqual(decodeRecord(record), decodeRecord(plain));
-      assert.deepEqual(headerOf(record), headerOf(plain));
+      assert.deepEqual(decodeRecord(headerOf(record)), { ...decodeRecord(plain), value: new Uint8Array(0) });
+      assert.equal(recordChecksum(headerOf(record)), recordChecksum(record));
       assert.equal(isExpired(record, 0, EXPIRY_MS_MAX), isExpired(plain, 0, EXPIRY_MS_MAX));
       const sent = (bytes: Uint8Array) =>
         written((outbox) => writeValue(outbox, 1, bytes, 0, bytes.length, false));
