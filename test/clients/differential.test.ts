@@ -17,7 +17,6 @@ const SEEDS =
   GIVEN === undefined ? fixedSeeds('differential').slice(0, inLong(undefined, 1)) : [Number(GIVEN)];
 const FINDINGS = Number(process.env.QUORAL_DIFFERENTIAL_FINDINGS ?? 3);
 
-// New servers for each seed, so that a seed starts from the same state here as in the soak.
 for (const seed of SEEDS)
   testWith(
     t,

@@ -31,6 +31,9 @@ export async function runRounds(options: RunOptions): Promise<RunResult> {
   const report: string[] = [];
   let commands = 0;
   let number = 0;
+  const emptyBoth = () => Promise.all([empty(redis[0]!), empty(quoral[0]!)]);
+  // The nodes are shared between tests. A seed must start from the same state wherever it runs.
+  await emptyBoth();
   while (number < rounds && differences.length < differencesMax) {
     const round = makeRound(seed, number++);
     commands += round.sent.length;
@@ -38,7 +41,7 @@ export async function runRounds(options: RunOptions): Promise<RunResult> {
     if (difference === undefined) continue;
     differences.push(difference);
     report.push(`QUORAL_DIFFERENTIAL_SEED=${seed}, ${render(round, difference)}`);
-    await Promise.all([empty(redis[0]!), empty(quoral[0]!)]);
+    await emptyBoth();
   }
   return { rounds: number, commands, differences, report };
 }
