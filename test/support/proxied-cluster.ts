@@ -1,5 +1,7 @@
 /** Real `kvd` processes that advertise the addresses of a {@link FaultProxy}, so that all peer and client traffic passes through it. */
+
 import { rm } from 'node:fs/promises';
+import { EXIT_REMOVED } from '../../cli/node/run-node.js';
 import { freeBasePort, HOST } from '../process/ports.js';
 import { type ProgramName, until } from '../process/program.js';
 import { FaultProxy } from './fault-proxy.js';
@@ -87,7 +89,7 @@ export class ProxiedCluster {
     await operator.close();
     const { program } = this.real.node(name);
     const { code } = await program.ended();
-    if (code !== 0) throw new Error(`${name} failed while leaving\n${program.tail()}`);
+    if (code !== EXIT_REMOVED) throw new Error(`${name} failed while leaving\n${program.tail()}`);
     this.#serving.delete(name);
     this.real.forget(name);
   }
