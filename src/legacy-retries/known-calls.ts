@@ -1,6 +1,6 @@
 /**
  * Which atomic operations this replica knows to have been tried, by the ids that clients give them, and under which ballots. So one that is
- * sent again, perhaps to another coordinator, takes place once; see `call-check.ts`.
+ * sent again, perhaps to another coordinator, is applied once; see `call-check.ts`.
  *
  * It knows of each try before it promises anything for it, and of the answer before the record. Both are in memory only: so it says
  * since when it has heard of all calls. Who takes a slot over hears from the owners before what they know.
