@@ -156,13 +156,9 @@ const fields: { [K in OptionKey]: Omit<OptionSpec<K>, 'key' | 'flag' | 'variable
     allowed: '0, or an integer from 60 to 31536000',
     parse: (given) => integerOf(given, 0, 0) ?? integerOf(given, 60, 31_536_000),
   },
-  holdFeatureLevel: {
-    placeholder: undefined,
-    description: 'keep the cluster at its current feature level, so that an upgrade can be rolled back',
-    fallback: false,
-    allowed: 'true or false',
-    parse: booleanOf,
-  },
+  holdFeatureLevel: switchOption(
+    'keep the cluster at its current feature level, so that an upgrade can be rolled back',
+  ),
   redisPipeline: {
     placeholder: 'mode',
     description: 'order of pipelined Redis commands: fenced (per key, and around locks) or strict (as sent)',
@@ -170,6 +166,21 @@ const fields: { [K in OptionKey]: Omit<OptionSpec<K>, 'key' | 'flag' | 'variable
     allowed: 'fenced or strict',
     parse: (given) => oneOf(given, ['fenced', 'strict']),
   },
+  clusterSecretFile: fileOption(
+    'file with the secret that members prove to each other (see kvcli secret new)',
+  ),
+  passwordFile: fileOption('file with the password of the user "default"; needs --cluster-secret-file'),
+  authOptional: switchOption(
+    'also accept peers and clients without credentials, while you secure a running cluster',
+  ),
+  publicMetrics: switchOption('serve /metrics without a login'),
+  tlsCert: fileOption('certificate of this node, in PEM; enables TLS on the main port and on HTTP'),
+  tlsKey: fileOption('private key of the certificate, in PEM'),
+  tlsCa: fileOption('certificate authorities that sign peer and client certificates, in PEM'),
+  tlsClientAuth: switchOption('require a certificate from clients too'),
+  tlsOptional: switchOption(
+    'also accept and make connections without TLS, while you switch a running cluster',
+  ),
   cacheMb: {
     placeholder: 'n',
     description: 'size of the record cache in MiB',
@@ -258,6 +269,16 @@ function checkConflicts(options: NodeOptions): NodeOptions {
     throw new UsageError(`the ${name} quorum is ${options[key]}, more than the ${options.replicas} replicas`);
   }
   return options;
+}
+
+/** An option that names a file, and is off by default. */
+function fileOption(description: string) {
+  const parse = (given: unknown): string | undefined => (typeof given === 'string' ? given : undefined);
+  return { placeholder: 'file', description, fallback: '', allowed: 'the path of a file', parse };
+}
+
+function switchOption(description: string) {
+  return { placeholder: undefined, description, fallback: false, allowed: 'true or false', parse: booleanOf };
 }
 
 function addressOf(given: unknown): string | undefined {

@@ -21,6 +21,9 @@
  * - `CONFIG_CHANGING`: another cluster change is being decided, or too few configuration acceptors respond.
  * - `NOT_A_MEMBER`: the node is not, or not yet, a member of a cluster.
  * - `REMOVED`: the node has been removed from its cluster.
+ * - `AUTH_REQUIRED`: the caller has not logged in, or its user has since been deleted or disabled.
+ * - `AUTH_FAILED`: the user name, password or cluster secret is wrong.
+ * - `PERMISSION_DENIED`: the user may not run this command, or may not access this key.
  * - `CONNECTION_LOST`, `CONNECT_FAILED`, `TIMEOUT`, `ABORTED`, `CLOSED`: raised by the client library.
  * - `PROTOCOL`: the other side violated the protocol.
  * - `INTERNAL`: a bug in Quoral. Please report it.
@@ -41,6 +44,9 @@ export type ErrorCode =
   | 'CONFIG_CHANGING'
   | 'NOT_A_MEMBER'
   | 'REMOVED'
+  | 'AUTH_REQUIRED'
+  | 'AUTH_FAILED'
+  | 'PERMISSION_DENIED'
   | 'CONNECTION_LOST'
   | 'CONNECT_FAILED'
   | 'TIMEOUT'

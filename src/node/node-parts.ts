@@ -6,6 +6,8 @@ import type { ClusterState } from '../membership/cluster-state.js';
 import type { SlotOwners } from '../membership/slot-owners.js';
 import type { Clock } from '../ports/clock.js';
 import type { CommitCounters } from '../ports/commit-counters.js';
+import type { Credentials } from '../ports/credentials.js';
+import type { Crypto } from '../ports/crypto.js';
 import type { Log } from '../ports/log.js';
 import type { Network } from '../ports/network.js';
 import type { Random } from '../ports/random.js';
@@ -40,6 +42,9 @@ export interface NodePorts {
   readonly engine: StorageEngine;
   readonly log: Log;
   readonly hasher: KeyHasher;
+  readonly crypto: Crypto;
+  /** Absent for a node that authenticates neither peers nor clients. */
+  readonly credentials?: Credentials | undefined;
   readonly usage: () => Usage;
   /** Changes when the machine reboots. */
   readonly bootId: string;

@@ -21,6 +21,8 @@ export interface ConnectionHandler {
 export interface Connection {
   /** The remote address, for logs. */
   readonly remote: Address;
+  /** A value that both ends of this TLS session share, and no other session has. Undefined without TLS. */
+  readonly channelBinding?: Uint8Array | undefined;
   /**
    * Sends `bytes`. Returns true if the array may be reused immediately, and false if the connection holds it until
    * `onDrain`.

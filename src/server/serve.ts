@@ -10,6 +10,7 @@ import { consoleLog } from '../os/console-log.js';
 import { openFilesMax } from '../os/open-files.js';
 import { processUsage } from '../os/process-usage.js';
 import { SystemClock } from '../os/system-clock.js';
+import { systemCrypto } from '../os/system-crypto.js';
 import { systemRandom } from '../os/system-random.js';
 import { TcpNetwork } from '../os/tcp-network.js';
 import type { Clock } from '../ports/clock.js';
@@ -17,9 +18,10 @@ import type { Log, LogLevel } from '../ports/log.js';
 import { loadKeyHasher } from '../ring/hash.js';
 import type { FsyncPolicy } from '../storage/group-committer.js';
 import { openEngine, type StorageChoice } from './open-engine.js';
+import type { AuthOptions, TlsOptions } from './security-options.js';
 import { httpAddressOf, serveHttp } from './serve-http.js';
 
-export interface ServerOptions {
+export interface ServerOptions extends AuthOptions, TlsOptions {
   /** Unique in the cluster, and permanent. */
   readonly name: string;
   /** `host:port`. */
@@ -142,6 +144,7 @@ async function makeNode(options: ServerOptions, clock: Clock, log: Log): Promise
       engine,
       log,
       hasher: await loadKeyHasher(),
+      crypto: systemCrypto,
       usage: processUsage,
       bootId: bootId(),
       commitCounters: storage === 'memory' ? undefined : new CommitCounterFiles(COUNTER_DIRECTORY, log),

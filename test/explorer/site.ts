@@ -5,6 +5,7 @@
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { QuoralNode } from '../../src/node/node.js';
 import type { NodeOptions } from '../../src/node/options.js';
+import { systemCrypto } from '../../src/os/system-crypto.js';
 import type { Clock } from '../../src/ports/clock.js';
 import { NonVotingSlots } from '../../src/replication/replica/non-voting-slots.js';
 import type { KeyHasher } from '../../src/ring/hash.js';
@@ -87,6 +88,7 @@ export class Site {
         log: SILENT,
         hasher,
         usage: () => ({ userUs: 0, systemUs: 0, rssBytes: 0 }),
+        crypto: systemCrypto,
         bootId: `boot-${this.#boots}`,
       },
     );

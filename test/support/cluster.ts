@@ -5,6 +5,7 @@
  */
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import type { NodeOptions } from '../../src/node/options.js';
+import { type Credentials, NO_CREDENTIALS } from '../../src/ports/credentials.js';
 import type { Log, LogFields } from '../../src/ports/log.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import { slotOf } from '../../src/ring/slot.js';
@@ -29,6 +30,8 @@ export interface ClusterOptions {
   readonly options?: Partial<NodeOptions>;
   /** The same of single nodes. */
   readonly optionsOf?: (name: string) => Partial<NodeOptions>;
+  /** The cluster secrets and passwords of all nodes; none by default. */
+  readonly credentials?: Credentials;
   readonly delayMs?: readonly [number, number];
   /** What is on the disks: an emulated LevelDB unless told, or the log engine on emulated files. */
   readonly storage?: 'level' | 'log';
@@ -57,6 +60,7 @@ export class Cluster {
   readonly #overrides: (name: string) => Partial<NodeOptions>;
   readonly #storage: 'level' | 'log';
   readonly #onLog: ClusterOptions['onLog'];
+  readonly #credentials: Credentials;
   #clients = 0;
 
   constructor(options: ClusterOptions = {}) {
@@ -71,6 +75,7 @@ export class Cluster {
     this.#overrides = (name) => ({ ...options.options, ...options.optionsOf?.(name) });
     this.#storage = options.storage ?? 'level';
     this.#onLog = options.onLog;
+    this.#credentials = options.credentials ?? NO_CREDENTIALS;
     for (const name of options.nodes ?? ['a', 'b', 'c']) this.add(name);
   }
 
@@ -113,6 +118,7 @@ export class Cluster {
     const { clock, network, random } = this;
     const environment = { clock, network, random, hasher: keyHasher, log: this.#logOf(name) };
     this.#machines.set(name, new VirtualMachine(name, options, disk, environment));
+    this.machine(name).credentials = this.#credentials;
   }
 
   /** Starts a node that does not run. Resolves when it serves; needs time to pass, see {@link until}. */

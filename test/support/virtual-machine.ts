@@ -3,11 +3,13 @@ import { assert, definite } from '../../src/base/errors.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { QuoralNode } from '../../src/node/node.js';
 import type { NodeOptions } from '../../src/node/options.js';
+import { type Credentials, NO_CREDENTIALS } from '../../src/ports/credentials.js';
 import type { Log } from '../../src/ports/log.js';
 import type { Network } from '../../src/ports/network.js';
 import type { KeyHasher } from '../../src/ring/hash.js';
 import { NodeClock } from './node-clock.js';
 import type { VirtualClock } from './virtual-clock.js';
+import { virtualCrypto } from './virtual-crypto.js';
 import type { VirtualDisk } from './virtual-disk.js';
 import type { VirtualNetwork } from './virtual-network.js';
 
@@ -24,6 +26,8 @@ export class VirtualMachine {
   readonly disk: VirtualDisk;
   /** The options of the next start. */
   options: NodeOptions;
+  /** Read at each start. The node sees later changes to the object, as it would changes to its files. */
+  credentials: Credentials = NO_CREDENTIALS;
   /** The clock of the current or last process. */
   clock: NodeClock;
   node: QuoralNode | undefined;
@@ -61,6 +65,8 @@ export class VirtualMachine {
       log,
       hasher,
       usage: () => ({ userUs: 0, systemUs: 0, rssBytes: 0 }),
+      crypto: virtualCrypto(this.clock),
+      credentials: this.credentials,
       bootId: `boot-${this.boots}`,
       commitCounters: {
         read: (runId) => this.counters.get(runId),
