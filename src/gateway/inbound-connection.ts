@@ -5,14 +5,13 @@
  * - Printable ASCII or whitespace: the Redis protocol.
  * - Anything else is rejected immediately (TLS starts with 22, memcached's binary protocol with 128).
  *
- * This class also applies the connection limit, and holds back client input during overload or after a stall.
+ * This class also applies the connection limit and the limits before a login, and holds back client input during overload or after a stall.
  */
 
 import { copyBytes } from '../base/bytes.js';
 import { definite } from '../base/errors.js';
 import { FROM_REDIS } from '../base/origin.js';
 import type { Connection, ConnectionHandler } from '../ports/network.js';
-import { DEFAULT_PRINCIPAL } from '../service/access.js';
 import { decodeBody } from '../wire/body.js';
 import type { Frame } from '../wire/frame.js';
 import { FrameConnection } from '../wire/frame-connection.js';
@@ -20,6 +19,7 @@ import { HELLO } from '../wire/message-type.js';
 import type { Flusher } from '../wire/outbox.js';
 import type { ClientScheduler } from './client-scheduler.js';
 import type { Admission } from './connection-limit.js';
+import { LoginGate } from './login-gate.js';
 import type { NativeHost } from './native/requests.js';
 import { NativeSession, type OtherFrames } from './native/session.js';
 import { ReadProgress, STUCK_CHECKS_MAX } from './read-progress.js';
@@ -54,6 +54,8 @@ export class InboundConnection implements ConnectionHandler {
   /** Input received while the client is queued. */
   #held: Uint8Array[] = [];
   readonly #admission: Admission;
+  /** Only on a node that requires a login. */
+  readonly #gate: LoginGate | undefined;
   readonly #readProgress = new ReadProgress();
   #unreadChecks = 0;
 
@@ -62,6 +64,15 @@ export class InboundConnection implements ConnectionHandler {
     this.#options = options;
     this.#admission = options.host.connectionLimit.enter();
     if (this.#admission === 'none') this.#rejectOverLimit();
+    const { service, clock } = options.host;
+    if (service.authenticator.initialPrincipal.grants !== undefined) return;
+    this.#gate = new LoginGate({
+      connection,
+      clock,
+      access: () => this.#redis?.store.access ?? this.#client?.access,
+      deliver: (bytes) => this.#deliver(bytes),
+      refuse: (reason) => this.#refuseLogin(reason),
+    });
   }
 
   /** Bytes not yet sent. */
@@ -75,25 +86,31 @@ export class InboundConnection implements ConnectionHandler {
   }
 
   #dispatch(bytes: Uint8Array): void {
-    if (this.#frames !== undefined) return this.#frames.onData(bytes);
-    if (this.#redis !== undefined) return this.#redis.onData(bytes);
-    if (bytes.length === 0) return;
-    if (this.#isRefused) return;
+    if (this.#frames === undefined && this.#redis === undefined) this.#selectProtocol(bytes);
+    else if (this.#gate === undefined) this.#deliver(bytes);
+    else this.#gate.onData(bytes);
+  }
+
+  #deliver(bytes: Uint8Array): void {
+    if (this.#frames !== undefined) this.#frames.onData(bytes);
+    else this.#redis!.onData(bytes);
+  }
+
+  #selectProtocol(bytes: Uint8Array): void {
+    if (bytes.length === 0 || this.#isRefused) return;
     const { flusher, host } = this.#options;
     const first = bytes[0]!;
     if (first <= FRAME_FIRST_BYTE_MAX) {
       this.#frames = this.#startNativeProtocol();
-      return this.#frames.onData(bytes);
+      return this.#dispatch(bytes);
     }
     if (first >= DELETE || (first < SPACE && !WHITESPACE.has(first))) return this.#refuse(UNKNOWN_PROTOCOL);
     if (this.#admission !== 'all') {
       host.connectionLimit.onRejected();
       return this.#refuse(TOO_MANY_CLIENTS);
     }
-    this.#redis = new RedisSession(this.#connection, flusher, host, {
-      principal: DEFAULT_PRINCIPAL,
-      origin: FROM_REDIS,
-    });
+    const caller = host.service.newCaller(FROM_REDIS, this.#connection.remote);
+    this.#redis = new RedisSession(this.#connection, flusher, host, caller);
     this.#redis.hasHeldInput = () => this.#held.length > 0;
     this.onData(bytes);
   }
@@ -139,6 +156,7 @@ export class InboundConnection implements ConnectionHandler {
 
   onClose(error?: Error): void {
     this.#held = [];
+    this.#gate?.onClose();
     this.#frames?.onClose(error);
     this.#redis?.onClose();
     this.#options.host.connectionLimit.leave();
@@ -220,6 +238,11 @@ export class InboundConnection implements ConnectionHandler {
     this.#isRefused = true;
     this.#options.host.connectionLimit.onRejected();
     this.#options.host.clock.defer(() => this.#connection.destroy());
+  }
+
+  #refuseLogin(reason: string): void {
+    this.#frames?.refuse(0, definite('AUTH_REQUIRED', reason));
+    this.#redis?.closeWithError(`NOAUTH ${reason}`);
   }
 
   #refuse(reason: string): void {

@@ -9,8 +9,10 @@ import { type Body, integerField } from '../wire/body.js';
 export const BASE_LEVEL = 1;
 /** Records may carry retry receipts. */
 export const RECEIPTS_LEVEL = 2;
+/** The system keyspace may hold records. */
+export const SYSTEM_KEYSPACE_LEVEL = 3;
 /** The highest level that this version supports. */
-export const FEATURE_LEVEL_MAX = RECEIPTS_LEVEL;
+export const FEATURE_LEVEL_MAX = SYSTEM_KEYSPACE_LEVEL;
 /** The highest number that is valid as a level, in any version. */
 const LEVEL_NUMBER_MAX = 0xffff;
 

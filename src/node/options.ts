@@ -1,11 +1,8 @@
 /** The options of a node. `kvd` fills them in from its command line, environment and configuration file. */
 import type { PipelineMode } from '../gateway/redis/pipeline-rule.js';
-import type { AccessPolicy } from '../service/access.js';
 import type { FsyncPolicy } from '../storage/group-committer.js';
 
 export interface NodeOptions {
-  /** Decides which client requests are allowed; by default all are. */
-  readonly accessPolicy?: AccessPolicy;
   /** Unique in the cluster and permanent, because placement depends on it. */
   readonly name: string;
   /** `host:port` to listen on. */
@@ -59,6 +56,10 @@ export interface NodeOptions {
   readonly clientsMax?: number;
   /** The initial pipeline ordering mode of Redis connections; `fenced` by default. */
   readonly redisPipeline?: PipelineMode;
+  /** Also accepts peers and clients that present no credentials, for a rolling switch; false by default. */
+  readonly authOptional?: boolean;
+  /** Serves `/metrics` without a login; false by default. */
+  readonly publicMetrics?: boolean;
   /** The size of the record cache; 0 disables it. */
   readonly cacheBytes: number;
   /** The name of the storage engine, for the status. */

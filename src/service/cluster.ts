@@ -3,7 +3,6 @@
  * only through a session.
  */
 import type { Histogram } from '../base/histogram.js';
-import type { HotKeys } from '../replication/coordinator/hot-keys.js';
 import type { RequestMeter } from '../replication/coordinator/request-meter.js';
 import type { ScanPage, ScanPageRequest } from '../replication/coordinator/scan-page.js';
 import type { Placement, RemotePeer } from '../replication/peer.js';
@@ -44,7 +43,6 @@ export interface Monitor {
   gauges(): Readonly<Record<string, number>>;
   readonly meters: StoreMeters;
   readonly requests: RequestMeter;
-  readonly hotKeys: HotKeys;
 }
 
 /** Changes to the node or the cluster. All may throw KvError. */

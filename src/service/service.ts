@@ -1,12 +1,15 @@
 /** The only way from a gateway to the store. It opens sessions, and signals when gateways must apply backpressure. */
+
+import type { Origin } from '../base/origin.js';
 import type { Body } from '../wire/body.js';
-import type { Caller } from './access.js';
+import type { Authenticator } from './access/authenticator.js';
+import type { Caller } from './access/principal.js';
 import type { ReadyCheck } from './cluster.js';
 import { RuntimeConfig } from './runtime-config.js';
 import { type Backend, ServiceSession } from './session.js';
 import { SlowLog } from './slow-log.js';
 
-export interface ServiceOptions extends Backend {
+export interface ServiceOptions extends Omit<Backend, 'slowLog'> {
   readonly readiness: () => readonly ReadyCheck[];
 }
 
@@ -16,11 +19,18 @@ export class Service {
   readonly slowLog = new SlowLog(this.runtimeConfig);
   /** Whether this node takes requests, check by check. Probes need no session. */
   readonly readiness: () => readonly ReadyCheck[];
+  readonly authenticator: Authenticator;
   readonly #backend: Backend;
 
   constructor(options: ServiceOptions) {
-    this.#backend = options;
+    this.#backend = { ...options, slowLog: this.slowLog };
+    this.authenticator = options.authenticator;
     this.readiness = options.readiness;
+  }
+
+  /** A client that has not logged in. */
+  newCaller(origin: Origin, address: string): Caller {
+    return { principal: this.authenticator.initialPrincipal, origin, address };
   }
 
   open(caller: Caller): ServiceSession {

@@ -1,25 +1,35 @@
 /**
- * One caller's access to the store, with its default quorums and timeout. Every method validates the key and consults
- * the access policy first.
+ * One caller's access to the store, with its default quorums and timeout. Every method validates the key and checks
+ * the caller's access first.
  *
  * `get` and `put` are the hot path: they respond through callbacks and allocate nothing. The other data methods return
  * promises.
  */
 
 import { copyBytes } from '../base/bytes.js';
-import type { KvError } from '../base/errors.js';
+import { assert, type KvError } from '../base/errors.js';
 import { keyLengthProblem, requireKey } from '../base/limits.js';
-import { FROM_REDIS } from '../base/origin.js';
+import { FROM_REDIS, type Origin } from '../base/origin.js';
 import { accessOf, type Operation, type ResultOf } from '../ops/table.js';
+import type { Log, LogFields } from '../ports/log.js';
+import type { HotKeyView } from '../replication/coordinator/hot-keys.js';
 import type { Coordinator } from '../replication/coordinator.js';
 import type { Responder } from '../replication/peer.js';
 import type { KeyRef } from '../ring/key-ref.js';
+import { slotOf } from '../ring/slot.js';
 import type { Version } from '../version/version.js';
 import type { Body } from '../wire/body.js';
-import type { AccessPolicy, Action, Caller } from './access.js';
+import type { Authenticator } from './access/authenticator.js';
+import { CallerAccess } from './access/caller-access.js';
+import { type KeyAccess, keyAccessOf, READ, WRITE } from './access/key-access.js';
+import * as permissions from './access/permission.js';
+import type { Caller } from './access/principal.js';
+import { UserAdmin } from './access/user-admin.js';
 import type { Administration, KeyCount, Keyspace, Monitor, ScanPage, ScanPageRequest } from './cluster.js';
 import { type Executed, type Executor, PromiseResponder, type RetryIdentity } from './executor.js';
 import type { Forwarding } from './forwarding.js';
+import type { SlowEntry, SlowLog } from './slow-log.js';
+import { scanVisible, visibleKeys } from './visible-scan.js';
 
 export type { Responder } from '../replication/peer.js';
 
@@ -29,8 +39,10 @@ export interface Backend {
   readonly keyspace: Keyspace;
   readonly monitor: Monitor;
   readonly administration: Administration;
-  /** Undefined allows everything. */
-  readonly policy?: AccessPolicy | undefined;
+  readonly hotKeys: { top(count: number): HotKeyView };
+  readonly slowLog: SlowLog;
+  readonly authenticator: Authenticator;
+  readonly log: Log;
 }
 
 export interface ExecuteOptions {
@@ -49,28 +61,34 @@ export interface Written extends Version {
 }
 
 export class ServiceSession {
-  readonly caller: Caller;
+  readonly origin: Origin;
+  readonly access: CallerAccess;
   /** The defaults of the methods that return promises; 0 leaves the choice to the cluster. */
   r = 0;
   w = 0;
   timeoutMs = 0;
   readonly #backend: Backend;
   readonly #coordinator: Coordinator;
-  readonly #policy: AccessPolicy | undefined;
+  /**
+   * The Redis gateway checks each command by its own name, before the command reaches this session. For the other
+   * protocols, each method checks the permission of the equivalent command. Keys are checked here for all.
+   */
+  readonly #checksCommands: boolean;
   /** The reply to a plain write has its version and whether the key existed, except in the Redis protocol. */
   readonly #wantsVersions: boolean;
 
   constructor(backend: Backend, caller: Caller) {
-    this.caller = caller;
+    this.origin = caller.origin;
+    this.access = new CallerAccess(caller, backend.authenticator, backend.log);
     this.#backend = backend;
     this.#coordinator = backend.executor.coordinator;
-    this.#policy = backend.policy;
+    this.#checksCommands = caller.origin !== FROM_REDIS;
     this.#wantsVersions = caller.origin !== FROM_REDIS;
   }
 
   /** Reads a key's record. The key is copied. */
   get(key: KeyRef, r: number, timeoutMs: number, responder: Responder, token: number): void {
-    const problem = this.#problemWith('read', key);
+    const problem = this.#problemWith(permissions.GET, READ, key.bytes, key.start, key.length);
     if (problem === undefined) this.#coordinator.get(key, r, timeoutMs, responder, token);
     else responder.onError(token, problem.code, problem.message, true);
   }
@@ -90,7 +108,8 @@ export class ServiceSession {
     responder: Responder,
     token: number,
   ): void {
-    const problem = this.#problemWith('write', key);
+    const permission = value === undefined ? permissions.DEL : permissions.SET;
+    const problem = this.#problemWith(permission, WRITE, key.bytes, key.start, key.length);
     if (problem !== undefined) responder.onError(token, problem.code, problem.message, true);
     // An atomic delete of an absent key writes nothing, and so would have no version of its own.
     else if (w === 0 && value !== undefined && this.#coordinator.prefersAtomicWrite(key, this.#wantsVersions))
@@ -113,7 +132,7 @@ export class ServiceSession {
       expiry: expiryMs || undefined,
       get: wantsVersion,
     };
-    const execution = { origin: this.caller.origin, timeoutMs, wantsVersion };
+    const execution = { origin: this.origin, timeoutMs, wantsVersion };
     this.#backend.forwarding.write(copyBytes(key.key()), operation, execution).then(
       ({ result, version }: Executed) =>
         responder.onWritten(token, version.time, version.node, (result.before ?? null) !== null),
@@ -124,7 +143,7 @@ export class ServiceSession {
   /** {@link put} as a promise. */
   write(key: Uint8Array, value: Uint8Array | undefined, expiryMs = 0): Promise<Written> {
     return new Promise((resolve, reject) => {
-      const responder = new PromiseResponder(this.caller.origin, reject);
+      const responder = new PromiseResponder(this.origin, reject);
       responder.onWritten = (_token, time, node, existed) => resolve({ time, node, existed });
       this.put(
         this.#backend.executor.keyRef(key),
@@ -146,30 +165,47 @@ export class ServiceSession {
     operation: O,
     options: ExecuteOptions = {},
   ): Promise<Executed<ResultOf<O>>> {
-    const access = accessOf(operation);
-    const problem = keyLengthProblem(key.length) ?? this.#policy?.(this.caller, access, key);
+    const permission = permissions.OF_OPERATION[operation.op];
+    const problem = this.#problemWith(permission, keyAccessOf(operation), key, 0, key.length);
     if (problem !== undefined) return Promise.reject(problem);
     const { r = this.r, timeoutMs = this.timeoutMs, wantsVersion, identity } = options;
-    const execution = { origin: this.caller.origin, timeoutMs, wantsVersion, identity };
+    const execution = { origin: this.origin, timeoutMs, wantsVersion, identity };
     const { executor, forwarding } = this.#backend;
-    return access === 'read'
+    return accessOf(operation) === 'read'
       ? executor.read(key, operation, r, execution)
       : forwarding.write(key, operation, execution);
   }
 
+  /** One page of the keys that the caller may read. */
   async scan(request: ScanPageRequest): Promise<ScanPage> {
-    this.#authorize('scan', request.prefix);
-    return this.#backend.keyspace.scan(request);
+    this.#require(permissions.SCAN);
+    const { keyspace, executor } = this.#backend;
+    const isVisible = (key: Uint8Array): boolean => this.access.maySee(key);
+    if (this.access.principal.grants?.allowsAllKeys(READ) === true)
+      return visibleKeys(await keyspace.scan(request), isVisible);
+    return scanVisible(request, {
+      scan: (page) => keyspace.scan(page),
+      isVisible,
+      slotOf: (key) => slotOf(executor.keyRef(key).hashHi),
+    });
   }
 
+  /** Counts all keys, also those that the caller may not read. */
   async countKeys(): Promise<KeyCount> {
-    this.#authorize('scan');
+    this.#require(permissions.COUNT_KEYS);
     return this.#backend.keyspace.countKeys();
   }
 
+  /** Clients route by this, so it needs only a login. */
   async owners(key: Uint8Array): Promise<Body> {
-    this.#authorize('monitor', requireKey(key));
-    return this.#backend.keyspace.owners(key);
+    this.#require();
+    return this.#backend.keyspace.owners(requireKey(key));
+  }
+
+  /** Clients route by this, so it needs only a login. */
+  async ring(): Promise<Body> {
+    this.#require();
+    return this.#backend.monitor.ring();
   }
 
   /** See {@link Keyspace.recentVersionTime}. It reveals nothing about any key, so it needs no permission. */
@@ -179,22 +215,89 @@ export class ServiceSession {
 
   /** @throws KvError if access is denied. */
   monitor(): Monitor {
-    this.#authorize('monitor');
+    this.#require(permissions.STATUS);
     return this.#backend.monitor;
   }
 
-  /** @throws KvError if access is denied. */
+  /** The busiest keys that the caller may read. @throws KvError if access is denied. */
+  hotKeys(count: number): HotKeyView {
+    this.#require(permissions.STATUS);
+    const view = this.#backend.hotKeys.top(Number.POSITIVE_INFINITY);
+    return { ...view, keys: view.keys.filter(({ key }) => this.access.maySee(key)).slice(0, count) };
+  }
+
+  /** The slow commands, newest first, except those on keys that the caller may not read. @throws KvError if access is denied. */
+  slowCommands(): SlowEntry[] {
+    this.#require(permissions.SLOW_LOG);
+    const { slowLog } = this.#backend;
+    return slowLog.latest(slowLog.length).filter(({ key }) => key === undefined || this.access.maySee(key));
+  }
+
+  /** Each method checks its own permission, and logs the action if it changes anything. */
   admin(): Administration {
-    this.#authorize('admin');
-    return this.#backend.administration;
+    const { administration } = this.#backend;
+    const begin = (permission: permissions.Permission, fields?: Body): void => {
+      this.#require(permission);
+      if (fields !== undefined && this.#checksCommands)
+        this.access.audit(permission.name, shortFields(fields));
+    };
+    return {
+      repair: async (slot) => {
+        begin(permissions.REPAIR, { slot });
+        return administration.repair(slot);
+      },
+      changeCluster: async (body) => {
+        begin(
+          permissions.CHANGE_CLUSTER,
+          body.plan === true ? undefined : { change: body.change, member: body.name },
+        );
+        return administration.changeCluster(body);
+      },
+      logLevel: async (level) => {
+        if (level === undefined) begin(permissions.GET_CONFIG);
+        else begin(permissions.SET_CONFIG, { logLevel: level });
+        return administration.logLevel(level);
+      },
+      requestStop: () => {
+        begin(permissions.SHUTDOWN, {});
+        administration.requestStop();
+      },
+    };
   }
 
-  #problemWith(action: Action, key: KeyRef): KvError | undefined {
-    return keyLengthProblem(key.length) ?? this.#policy?.(this.caller, action, key.key());
+  /** For the ACL commands, which the Redis gateway has authorized. */
+  users(): UserAdmin {
+    assert(!this.#checksCommands, 'only the Redis gateway manages users');
+    this.#require();
+    return new UserAdmin(this.#backend.authenticator, this.access.address);
   }
 
-  #authorize(action: Action, key?: Uint8Array): void {
-    const problem = this.#policy?.(this.caller, action, key);
+  #problemWith(
+    permission: permissions.Permission,
+    access: KeyAccess,
+    bytes: Uint8Array,
+    start: number,
+    length: number,
+  ): KvError | undefined {
+    const problem = this.#checksCommands ? this.access.commandProblem(permission) : undefined;
+    return problem ?? keyLengthProblem(length) ?? this.access.keyProblem(access, bytes, start, length);
+  }
+
+  /** @throws KvError if the caller is not logged in, or lacks the permission. */
+  #require(permission?: permissions.Permission): void {
+    const { access } = this;
+    const problem =
+      permission !== undefined && this.#checksCommands
+        ? access.commandProblem(permission)
+        : access.loginProblem();
     if (problem !== undefined) throw problem;
   }
+}
+
+/** The numbers and strings among a request's fields, which are not validated yet, in a size fit for a log line. */
+function shortFields(fields: Body): LogFields {
+  const entries = Object.entries(fields).filter(
+    ([, value]) => typeof value === 'string' || typeof value === 'number',
+  );
+  return Object.fromEntries(entries.map(([name, value]) => [name, String(value).slice(0, 64)]));
 }

@@ -2,9 +2,8 @@
 
 import { definite, stoppingError } from '../../base/errors.js';
 import { requireKey } from '../../base/limits.js';
-import { FROM_HTTP } from '../../base/origin.js';
 import type { HttpRequest } from '../../ports/http.js';
-import { type Caller, DEFAULT_PRINCIPAL } from '../../service/access.js';
+import type { Caller } from '../../service/access/principal.js';
 import type { Administration, Monitor } from '../../service/cluster.js';
 import type { ServiceSession } from '../../service/session.js';
 import type { GatewayHost } from '../host.js';
@@ -19,6 +18,8 @@ const SHOWN_MAX = 64;
 /** The routes under `/redis` run commands of the Redis gateway. */
 export interface HttpHost extends GatewayHost {
   readonly redis: RedisHost;
+  /** `/metrics` needs no login. */
+  readonly hasPublicMetrics: boolean;
 }
 
 /** The node's state as seen by routes. Available from before startup until after shutdown. */
@@ -37,13 +38,20 @@ export interface HttpNode {
 export class HttpContext {
   readonly request: HttpRequest;
   readonly node: HttpNode;
-  readonly caller: Caller = { principal: DEFAULT_PRINCIPAL, origin: FROM_HTTP };
+  readonly caller: Caller;
   readonly #match: Match;
   readonly #query: ReadonlyMap<string, string>;
 
   /** @throws KvError `BAD_REQUEST` for an unknown query parameter, so that a typo is not silently ignored. */
-  constructor(request: HttpRequest, match: Match, query: ReadonlyMap<string, string>, node: HttpNode) {
+  constructor(
+    request: HttpRequest,
+    match: Match,
+    query: ReadonlyMap<string, string>,
+    node: HttpNode,
+    caller: Caller,
+  ) {
     this.request = request;
+    this.caller = caller;
     this.node = node;
     this.#match = match;
     this.#query = query;
@@ -130,18 +138,23 @@ export class HttpContext {
 
   /** Access to the store for this request's caller, with these quorums and the request's timeout. */
   store(r = 0, w = 0): ServiceSession {
-    const store = this.host.service.open(this.caller);
+    const store = this.session();
     store.r = r;
     store.w = w;
     store.timeoutMs = this.param(TIMEOUT);
     return store;
   }
 
+  /** Access to the store for a route that takes no quorum or timeout. */
+  session(): ServiceSession {
+    return this.host.service.open(this.caller);
+  }
+
   monitor(): Monitor {
-    return this.host.service.open(this.caller).monitor();
+    return this.session().monitor();
   }
 
   admin(): Administration {
-    return this.host.service.open(this.caller).admin();
+    return this.session().admin();
   }
 }

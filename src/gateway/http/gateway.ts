@@ -1,11 +1,15 @@
 /** The HTTP gateway: finds each request's route in `routes/all.ts`, runs it, and converts errors to responses. */
 
 import { KvError, messageOf } from '../../base/errors.js';
+import { FROM_HTTP } from '../../base/origin.js';
 import type { HttpHandler, HttpRequest, HttpResponse } from '../../ports/http.js';
 import type { Log } from '../../ports/log.js';
+import { ANONYMOUS, type Caller, OBSERVER } from '../../service/access/principal.js';
 import { HttpContext, type HttpHost, type HttpNode } from './context.js';
 import { hostNameOf, rejectCrossSite } from './cross-site.js';
+import { logIn } from './login.js';
 import { HttpError, problemResponse } from './problem.js';
+import type { Route } from './route.js';
 import { Router } from './router.js';
 import { ROUTES } from './routes/all.js';
 import { recordIfSlow } from './slow-requests.js';
@@ -72,9 +76,10 @@ export class HttpGateway implements HttpHandler, HttpNode {
       const released = this.#options.clientsReleased?.();
       if (released !== undefined && match.route.isProbe !== true) await released;
       const { host } = this;
+      const caller = await this.#callerOf(request, match.route, query);
       const startMs = host?.clock.monotonicMs() ?? 0;
       try {
-        return await match.route.run(new HttpContext(request, match, query, this));
+        return await match.route.run(new HttpContext(request, match, query, this, caller));
       } finally {
         if (host !== undefined) recordIfSlow(host, startMs, request, match);
       }
@@ -83,6 +88,16 @@ export class HttpGateway implements HttpHandler, HttpNode {
         this.#options.log.error('an HTTP request failed', { error: messageOf(error) });
       return problemResponse(error);
     }
+  }
+
+  /** Every route needs a login, except the health probes and, if the operator chose so, the metrics. */
+  async #callerOf(request: HttpRequest, route: Route, query: ReadonlyMap<string, string>): Promise<Caller> {
+    const { host } = this;
+    const caller = { origin: FROM_HTTP, address: request.remote };
+    // Until the node has a service, routes can reach nothing that a login protects.
+    if (route.login === 'never' || host === undefined) return { ...caller, principal: ANONYMOUS };
+    if (route.login === 'unless-public' && host.hasPublicMetrics) return { ...caller, principal: OBSERVER };
+    return logIn(host.service, request, query);
   }
 
   onMalformed(status: number, reason: string): HttpResponse {

@@ -40,6 +40,9 @@ export class HttpError extends Error {
 /** The status of a definite error, by code. */
 const DEFINITE: Partial<Record<ErrorCode, number>> = {
   BAD_REQUEST: 400,
+  AUTH_REQUIRED: 401,
+  AUTH_FAILED: 401,
+  PERMISSION_DENIED: 403,
   TOO_LARGE: 413,
   UNKNOWN_TYPE: 501,
   JOIN_REFUSED: 409,
@@ -74,10 +77,12 @@ export function problemOf(error: unknown): Problem {
 export function problemResponse(error: unknown): HttpResponse {
   const problem = problemOf(error);
   const retry = problem.status === UNAVAILABLE ? { 'Retry-After': '1' } : {};
+  const challenge =
+    problem.status === 401 ? { 'WWW-Authenticate': 'Basic realm="Quoral", charset="UTF-8"' } : {};
   const own = error instanceof HttpError ? error.headers : {};
   return {
     status: problem.status,
-    headers: { 'Content-Type': PROBLEM_TYPE, 'Cache-Control': 'no-store', ...retry, ...own },
+    headers: { 'Content-Type': PROBLEM_TYPE, 'Cache-Control': 'no-store', ...retry, ...challenge, ...own },
     body: jsonBody(problem),
   };
 }

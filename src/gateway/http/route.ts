@@ -30,6 +30,8 @@ export interface Route {
   readonly isWrite?: true;
   /** Exempt from the Host check: probes and scrapers may use any name, and the route reveals no stored data. */
   readonly isProbe?: true;
+  /** Exempts the route from the login: always, or with `--public-metrics`. */
+  readonly login?: 'never' | 'unless-public';
   /** The handler. `problem.ts` converts its exceptions to responses. */
   readonly run: (context: HttpContext) => HttpResponse | Promise<HttpResponse>;
 }

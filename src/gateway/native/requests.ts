@@ -71,7 +71,7 @@ export const NATIVE_REQUESTS: ReadonlyMap<number, (request: NativeRequest) => Pr
   [CHANGE, change],
   [SCAN, scan],
   [OWNERS, ({ store, frame }) => store.owners(copyBytes(frame.key()))],
-  [RING, async ({ store }) => store.monitor().ring()],
+  [RING, ({ store }) => store.ring()],
   [STATUS, async ({ store }) => store.monitor().status()],
   [REPAIR, async ({ store, frame }) => store.admin().repair(bodyOf(frame).slot)],
   [LOG_LEVEL, async ({ store, frame }) => store.admin().logLevel(bodyOf(frame).level)],

@@ -5,12 +5,13 @@
  * requests in flight or {@link UNREAD_BYTES_MAX} of unread responses.
  */
 
-import { copyBytes } from '../../base/bytes.js';
+import { copyBytes, toBytes } from '../../base/bytes.js';
 import { definite, type ErrorCode, KvError, messageOf, stoppingError } from '../../base/errors.js';
 import { EXPIRY_MS_MAX, VALUE_BYTES_MAX } from '../../base/limits.js';
 import { FROM_FRAME } from '../../base/origin.js';
 import { KeyRef } from '../../ring/key-ref.js';
-import { DEFAULT_PRINCIPAL } from '../../service/access.js';
+import type { CallerAccess } from '../../service/access/caller-access.js';
+import { DEFAULT_PRINCIPAL } from '../../service/access/principal.js';
 import type { Responder, ServiceSession } from '../../service/session.js';
 import { isAbsent } from '../../version/record.js';
 import { type Body, writeBody } from '../../wire/body.js';
@@ -69,8 +70,12 @@ export class NativeSession implements FrameConsumer, Responder {
   constructor(channel: FrameConnection, host: NativeHost, onOtherFrame: OtherFrames) {
     this.channel = channel;
     this.#host = host;
-    this.#store = host.service.open({ principal: DEFAULT_PRINCIPAL, origin: FROM_FRAME });
+    this.#store = host.service.open(host.service.newCaller(FROM_FRAME, channel.connection.remote));
     this.#onOtherFrame = onOtherFrame;
+  }
+
+  get access(): CallerAccess {
+    return this.#store.access;
   }
 
   /** Whether requests are in flight. */
@@ -111,6 +116,7 @@ export class NativeSession implements FrameConsumer, Responder {
       case DELETE:
         return this.#onDelete(frame);
       case PING:
+        if (this.#refuseWithoutLogin(frame)) return;
         this.channel.outbox.begin(PONG, 0, frame.id, 0, 0);
         return;
       default:
@@ -121,8 +127,45 @@ export class NativeSession implements FrameConsumer, Responder {
   #onRequest(frame: Frame): void {
     const handle = NATIVE_REQUESTS.get(frame.type);
     if (handle === undefined) return this.#onOtherFrame(this, frame);
+    if (this.#refuseWithoutLogin(frame)) return;
     const arrivedMs = Math.min(this.#heldSinceMs, this.#host.clock.monotonicMs());
     this.respond(frame, () => handle({ host: this.#host, store: this.#store, frame, arrivedMs }));
+  }
+
+  /**
+   * Checks the credentials in a client's HELLO, and then calls `welcome`. Later frames wait for the outcome. A failure
+   * closes the connection.
+   */
+  logIn(id: number, hello: Body, welcome: () => void): void {
+    const { access, channel } = this;
+    const { username = DEFAULT_PRINCIPAL.name, password } = hello;
+    if (password === undefined) {
+      const problem = access.loginProblem();
+      return problem === undefined ? welcome() : channel.refuse(id, problem);
+    }
+    if (typeof username !== 'string' || !(typeof password === 'string' || password instanceof Uint8Array))
+      return channel.refuse(id, definite('BAD_REQUEST', 'malformed credentials in HELLO'));
+    this.#inFlight++;
+    this.#isPaused = true;
+    channel.pause();
+    access.logIn(username, toBytes(password)).then(
+      () => {
+        welcome();
+        this.#onResponded();
+      },
+      (error: unknown) => {
+        this.#inFlight--;
+        channel.refuse(id, asKvError(error));
+        // Reads on, so that the connection notices when the client closes it.
+        channel.connection.resume();
+      },
+    );
+  }
+
+  #refuseWithoutLogin(frame: Frame): boolean {
+    const problem = this.access.loginProblem();
+    if (problem !== undefined) this.refuse(frame, problem.code, problem.message);
+    return problem !== undefined;
   }
 
   /** Responds with the result or the error of `run`. */
@@ -136,7 +179,7 @@ export class NativeSession implements FrameConsumer, Responder {
     const written = run().then(
       (result) => writeBody(outbox, RESULT, id, result),
       (error: unknown) => {
-        const known = error instanceof KvError ? error : definite('INTERNAL', messageOf(error), error);
+        const known = asKvError(error);
         writeError(outbox, id, known.code, known.message, known.definite);
       },
     );
@@ -290,7 +333,8 @@ export class NativeSession implements FrameConsumer, Responder {
   }
 
   #resumeIfIdle(): void {
-    if (!this.#isPaused || this.#inFlight > IN_FLIGHT_MAX / 2) return;
+    if (!this.#isPaused || this.#inFlight > IN_FLIGHT_MAX / 2 || this.access.pendingLogin !== undefined)
+      return;
     if (this.channel.outbox.pendingBytes > UNREAD_BYTES_MAX / 2) return this.#scheduleRecheck();
     // The next response resumes the session.
     if (this.#isFull) return;
@@ -312,4 +356,8 @@ export class NativeSession implements FrameConsumer, Responder {
       this.#resumeIfIdle();
     });
   }
+}
+
+function asKvError(error: unknown): KvError {
+  return error instanceof KvError ? error : definite('INTERNAL', messageOf(error), error);
 }

@@ -2,21 +2,8 @@
  * Redis's ACL categories, in Redis's order, derived from a command's flags and group as Redis does. Quoral has no ACLs,
  * but clients display the categories and filter commands by them.
  */
+import { CATEGORIES, type Category } from '../../service/access/permission.js';
 import type { Command, CommandFlag, CommandGroup } from './command.js';
-
-export const CATEGORIES = [
-  'keyspace',
-  'read',
-  'write',
-  'string',
-  'admin',
-  'fast',
-  'slow',
-  'dangerous',
-  'connection',
-] as const;
-
-export type Category = (typeof CATEGORIES)[number];
 
 const OF_GROUP: Partial<Record<CommandGroup, Category>> = {
   generic: 'keyspace',

@@ -70,7 +70,7 @@ export class CommandContext implements Responder, OrderedStep {
 
   constructor(session: RedisSession) {
     this.session = session;
-    this.origin = session.store.caller.origin;
+    this.origin = session.store.origin;
     this.#read = new SharedRead(this.origin);
   }
 

@@ -12,6 +12,14 @@ export const ABORTED =
   'ABORTED not executed, because it was pipelined behind a command whose outcome is unknown';
 const MAY_HAVE_HAPPENED = '; it may have happened';
 
+const REDIS_CODES: Partial<Record<ErrorCode, string>> = {
+  BAD_REQUEST: 'ERR',
+  TOO_LARGE: 'ERR',
+  AUTH_REQUIRED: 'NOAUTH',
+  AUTH_FAILED: 'WRONGPASS',
+  PERMISSION_DENIED: 'NOPERM',
+};
+
 /** Thrown by asynchronous commands. The message is the reply text, including its code. */
 export class ReplyError extends Error {}
 
@@ -21,7 +29,7 @@ export function wrongArguments(fullName: string): string {
 
 /** Formats a store error. An indeterminate error gets the suffix "it may have happened". */
 export function errorText(code: ErrorCode, message: string, definite: boolean): string {
-  const prefix = code === 'BAD_REQUEST' || code === 'TOO_LARGE' ? 'ERR' : code;
+  const prefix = REDIS_CODES[code] ?? code;
   return definite ? `${prefix} ${message}` : `${prefix} ${message}${MAY_HAVE_HAPPENED}`;
 }
 

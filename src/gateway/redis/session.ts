@@ -9,7 +9,7 @@
 import type { KvError } from '../../base/errors.js';
 import { keyLengthProblem } from '../../base/limits.js';
 import type { Connection, ConnectionHandler } from '../../ports/network.js';
-import type { Caller } from '../../service/access.js';
+import type { Caller } from '../../service/access/principal.js';
 import type { ServiceSession } from '../../service/session.js';
 import { type Flusher, Outbox } from '../../wire/outbox.js';
 import { looksLikeHttp } from '../../wire/resp/http.js';
@@ -135,7 +135,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
     this.host.statistics.inputBytes += bytes.length;
     this.#parser.push(bytes);
     // The parser keeps the input received so far. Further input stays in the socket.
-    if (this.#isWaiting && !this.#isSocketPaused && !this.#isReadingBacklog()) {
+    if (this.#isWaiting && !this.#isReadingBacklog()) {
       this.#isSocketPaused = true;
       this.connection.pause();
     }
@@ -182,7 +182,13 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
   }
 
   onProtocolError(message: string): void {
-    this.#refuse(`ERR ${message}`);
+    this.closeWithError(`ERR ${message}`);
+  }
+
+  /** Sends an error after the pending replies, and closes the connection. */
+  closeWithError(text: string): void {
+    if (this.#isClosing) return;
+    this.#refuse(text);
     this.closeAfterReplies();
   }
 

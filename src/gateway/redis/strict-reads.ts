@@ -78,7 +78,7 @@ export class StrictReads {
         const end = (result: Uint8Array | KvError): void => {
           if (results.set(name, result).size === distinct.size) resolve();
         };
-        const responder = new PromiseResponder(this.#store.caller.origin, end);
+        const responder = new PromiseResponder(this.#store.origin, end);
         responder.onRead = (_token, bytes, start, length) => {
           const found = bytes.subarray(start, start + length);
           end(record !== undefined && isSameVersion(record, found) ? record : copyBytes(found));

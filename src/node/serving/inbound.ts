@@ -12,7 +12,9 @@ import type { RedisHost } from '../../gateway/redis/host.js';
 import { LatencyMonitor } from '../../gateway/redis/latency-monitor.js';
 import { Statistics } from '../../gateway/redis/statistics.js';
 import { StallGuard } from '../../gateway/stall-guard.js';
+import { NO_CREDENTIALS } from '../../ports/credentials.js';
 import type { Connection, ConnectionHandler } from '../../ports/network.js';
+import { Authenticator } from '../../service/access/authenticator.js';
 import type { StoreMeters } from '../../service/cluster.js';
 import type { Executor } from '../../service/executor.js';
 import type { Forwarding } from '../../service/forwarding.js';
@@ -122,6 +124,7 @@ export class Inbound {
   onTick(nowMs: number, ownLagMs: number): void {
     this.#lags.record(Math.max(0, ownLagMs));
     this.#stallGuard.onTick(nowMs);
+    this.host.service.authenticator.onTick();
   }
 
   lookForStuck(): void {
@@ -191,10 +194,19 @@ export class Inbound {
   #service(): Service {
     const { options, parts, counts, background, executor, forwarding, onStopRequested } = this.#options;
     const { coordinator } = parts;
+    const { crypto, log, credentials = NO_CREDENTIALS } = this.#options.ports;
     return new Service({
       executor,
       forwarding,
-      policy: options.accessPolicy,
+      log,
+      authenticator: new Authenticator({
+        executor,
+        crypto,
+        log,
+        credentials,
+        isOptional: options.authOptional === true,
+      }),
+      hotKeys: coordinator.hotKeys,
       readiness: () => readinessOf(parts),
       keyspace: {
         scan: (request) => this.#reads.scan(request),
@@ -213,7 +225,6 @@ export class Inbound {
         gauges: () => gaugesOf(parts, this.outboxBytes),
         meters: this.#meters(),
         requests: coordinator.meter,
-        hotKeys: coordinator.hotKeys,
       },
       administration: {
         repair: (slot) => this.#admin.repair(slot),
@@ -245,6 +256,7 @@ export class Inbound {
       startedMs: this.#startedMs,
       connectionLimit: new ConnectionLimit(log, options.clientsMax),
       parseLegacyId: parts.legacy.parseId,
+      hasPublicMetrics: options.publicMetrics === true,
       commands: COMMANDS,
       pipelineMode: options.redisPipeline ?? 'fenced',
       clients: new Clients(),

@@ -8,9 +8,12 @@
  */
 import { viewOf } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
+import { SYSTEM_KEYS } from '../../base/system-keys.js';
 import type { ReplicaPeer } from '../../replication/peer.js';
-import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
+import type { KeyHasher } from '../../ring/hash.js';
+import { SLOT_COUNT, type Slot, slotOf } from '../../ring/slot.js';
 import type { KeyCount } from '../../service/cluster.js';
+import { MISSING } from '../../storage/record-store.js';
 import { type Body, bytesField, requireEpoch } from '../../wire/body.js';
 import { COUNT_KEYS } from '../../wire/message-type.js';
 import type { PeerLink } from '../links/peer-link.js';
@@ -26,9 +29,14 @@ const UNKNOWN = 0xffffffff;
 
 export class KeyCounts {
   readonly #parts: NodeParts;
+  readonly #systemKeys: readonly { key: Uint8Array; hi: number; lo: number }[];
 
-  constructor(parts: NodeParts) {
+  constructor(parts: NodeParts, hasher: KeyHasher) {
     this.#parts = parts;
+    this.#systemKeys = SYSTEM_KEYS.map((key) => {
+      hasher.hash(key);
+      return { key, hi: hasher.hi, lo: hasher.lo };
+    });
   }
 
   /** @throws KvError `QUORUM_UNAVAILABLE` if no replica of some slot responds, or no slot has been counted yet. */
@@ -77,7 +85,7 @@ export class KeyCounts {
     let [keys, counted] = [0, 0];
     for (const slot of own) {
       if (!this.#isKnown(slot)) continue;
-      keys += trees.recordsIn(slot) - trees.tombstonesIn(slot);
+      keys += trees.recordsIn(slot) - trees.tombstonesIn(slot) - this.#systemKeysIn(slot);
       counted++;
     }
     return counted === 0 ? undefined : Math.round((keys * SLOT_COUNT) / counted);
@@ -95,6 +103,17 @@ export class KeyCounts {
     return { counts: this.#own() };
   }
 
+  /** The trees count system keys too. Those are never deleted, so any record of one is live. */
+  #systemKeysIn(slot: number): number {
+    const { store, trees } = this.#parts;
+    let count = 0;
+    for (const { key, hi, lo } of this.#systemKeys) {
+      const isCandidate = slotOf(hi) === slot && trees.recordsIn(slot) > trees.tombstonesIn(slot);
+      if (isCandidate && store.find(hi, lo, key, 0, key.length) !== MISSING) count++;
+    }
+    return count;
+  }
+
   #isKnown(slot: number): boolean {
     const { trees, unsynced, committer } = this.#parts;
     return !committer.isFailed && trees.isBuilt(slot) && !unsynced.has(slot);
@@ -106,7 +125,8 @@ export class KeyCounts {
     const view = viewOf(bytes);
     for (let slot = 0; slot < SLOT_COUNT; slot++) {
       const counts = this.#isKnown(slot) ? trees.counts(slot) : undefined;
-      const keys = counts === undefined ? UNKNOWN : counts.records - counts.tombstones;
+      const keys =
+        counts === undefined ? UNKNOWN : counts.records - counts.tombstones - this.#systemKeysIn(slot);
       view.setUint32(slot * ENTRY_BYTES, keys);
       view.setUint32(slot * ENTRY_BYTES + 4, counts?.expiring ?? UNKNOWN);
     }

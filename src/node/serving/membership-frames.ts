@@ -42,8 +42,13 @@ export class MembershipFrames {
       return session.refuse(frame, 'PROTOCOL', `this node requires protocol version ${PROTOCOL_VERSION}`);
     }
     if (body.role === 'peer') return this.#onPeer(session, frame, body);
-    const welcome = { ...this.#welcome(), ...this.#options.service.clockField() };
-    writeBody(session.channel.outbox, WELCOME, frame.id, welcome);
+    const { id } = frame;
+    session.logIn(id, body, () =>
+      writeBody(session.channel.outbox, WELCOME, id, {
+        ...this.#welcome(),
+        ...this.#options.service.clockField(),
+      }),
+    );
   }
 
   #onPeer(session: NativeSession, frame: Frame, hello: Body): void {

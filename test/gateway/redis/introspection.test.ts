@@ -1,7 +1,8 @@
 import t from 'tap';
-import { CATEGORIES, categoriesOf } from '../../../src/gateway/redis/acl-categories.js';
+import { categoriesOf } from '../../../src/gateway/redis/acl-categories.js';
 import type { ArgumentDoc, Command } from '../../../src/gateway/redis/command.js';
 import { COMMANDS } from '../../../src/gateway/redis/commands/all.js';
+import { CATEGORIES } from '../../../src/service/access/permission.js';
 import { Rig } from './rig.js';
 
 /** As Redis 7.0.15 answers COMMAND INFO; of container commands and their tips we say less. */

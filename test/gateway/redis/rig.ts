@@ -11,6 +11,8 @@ import type { RedisHost } from '../../../src/gateway/redis/host.js';
 import { LatencyMonitor } from '../../../src/gateway/redis/latency-monitor.js';
 import { RedisSession } from '../../../src/gateway/redis/session.js';
 import { Statistics } from '../../../src/gateway/redis/statistics.js';
+import { systemCrypto } from '../../../src/os/system-crypto.js';
+import { NO_CREDENTIALS } from '../../../src/ports/credentials.js';
 import type { Log, LogLevel } from '../../../src/ports/log.js';
 import type { Connection } from '../../../src/ports/network.js';
 import { RequestMeter } from '../../../src/replication/coordinator/request-meter.js';
@@ -18,7 +20,8 @@ import type { Coordinator } from '../../../src/replication/coordinator.js';
 import type { Responder } from '../../../src/replication/peer.js';
 import { KeyHasher } from '../../../src/ring/hash.js';
 import type { KeyRef } from '../../../src/ring/key-ref.js';
-import { DEFAULT_PRINCIPAL } from '../../../src/service/access.js';
+import { Authenticator } from '../../../src/service/access/authenticator.js';
+import { DEFAULT_PRINCIPAL } from '../../../src/service/access/principal.js';
 import type { Administration, KeyCount, Keyspace, Monitor } from '../../../src/service/cluster.js';
 import { Executor } from '../../../src/service/executor.js';
 import type { Forwarding } from '../../../src/service/forwarding.js';
@@ -78,6 +81,7 @@ export class RigClient {
     this.session = new RedisSession(this.connection, new Flusher(rig.clock), rig.host, {
       principal: DEFAULT_PRINCIPAL,
       origin: FROM_REDIS,
+      address: remote,
     });
   }
 
@@ -174,9 +178,19 @@ export class Rig {
 
   /** It has no atomic writes. */
   #service(): Service {
+    const executor = new Executor(this.clock, hasher, this.#coordinator());
     return new Service({
-      executor: new Executor(this.clock, hasher, this.#coordinator()),
+      executor,
       forwarding: {} as Forwarding,
+      log: this.log,
+      hotKeys: { top: () => ({ requestsPerSecond: 0, keys: [] }) },
+      authenticator: new Authenticator({
+        executor,
+        crypto: systemCrypto,
+        log: this.log,
+        credentials: NO_CREDENTIALS,
+        isOptional: false,
+      }),
       readiness: () => [],
       keyspace: {
         scan: (request) => this.scan(request),

@@ -21,6 +21,7 @@ export const HEALTH_ROUTES: readonly Route[] = [
       responses: { 200: 'Always.' },
       produces: TEXT,
       isProbe: true,
+      login: 'never',
       run: () => textResponse(200, 'ok\n'),
     }),
   ),
@@ -37,6 +38,7 @@ export const HEALTH_ROUTES: readonly Route[] = [
     produces: TEXT,
     hasOwnErrors: true,
     isProbe: true,
+    login: 'never',
     run: ready,
   },
 ];

@@ -31,8 +31,8 @@ function hotKeys(context: HttpContext): HttpResponse {
   const { name } = context.host;
   const limit = context.param(LIMIT);
   const { requestsPerSecond, keys } = context
-    .monitor()
-    .hotKeys.top(Number.isFinite(limit) ? limit : KEYS_DEFAULT);
+    .session()
+    .hotKeys(Number.isFinite(limit) ? limit : KEYS_DEFAULT);
   return jsonResponse({
     node: name,
     requestsPerSecond: rounded(requestsPerSecond, 1),

@@ -12,6 +12,7 @@ export const METRICS_ROUTE: Route = {
   responses: { 200: 'All metrics.' },
   produces: ['text/plain'],
   isProbe: true,
+  login: 'unless-public',
   run: async (context) => {
     const { host, node } = context;
     const monitor = context.monitor();

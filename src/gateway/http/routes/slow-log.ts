@@ -33,7 +33,10 @@ export const SLOW_LOG_ROUTE: Route = {
 };
 
 function slowLog(context: HttpContext): HttpResponse {
-  const latest = context.host.service.slowLog.latest(Math.min(context.param(LIMIT), ENTRIES_DEFAULT));
+  const latest = context
+    .session()
+    .slowCommands()
+    .slice(0, Math.min(context.param(LIMIT), ENTRIES_DEFAULT));
   const entries = latest.map(({ id, command, key, elapsedMs, wallMs, address, clientName }) => ({
     id,
     command,

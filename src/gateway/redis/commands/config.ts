@@ -1,12 +1,12 @@
 /** CONFIG: reads the node's parameters, and sets those that can change at runtime. */
 
 import { latin1 } from '../../../base/bytes.js';
+import { Glob } from '../../../base/glob.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import type { Command, CommandFlag } from '../command.js';
 import { type CommandContext, OK } from '../command-context.js';
 import { PARAMETERS, type Parameter, parameterNamed } from '../config-parameters.js';
 import { SYNTAX_ERROR } from '../errors.js';
-import { Glob } from '../glob.js';
 import type { RedisHost } from '../host.js';
 import { helpCommand } from './help.js';
 

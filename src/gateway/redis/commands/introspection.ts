@@ -2,14 +2,16 @@
  * COMMAND: describes the supported commands, for feature detection and interactive hints. The table is passed as a
  * function, because it contains these commands too.
  */
+
+import { Glob } from '../../../base/glob.js';
+import { CATEGORIES, type Category } from '../../../service/access/permission.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { CATEGORIES, type Category, categoriesOf } from '../acl-categories.js';
+import { categoriesOf } from '../acl-categories.js';
 import { keywordAt } from '../arguments.js';
 import { type Command, type CommandFlag, fullName, keyIndexes, takesArguments } from '../command.js';
 import type { CommandContext } from '../command-context.js';
 import { replyDocs, replyInfo } from '../command-replies.js';
 import { SYNTAX_ERROR } from '../errors.js';
-import { Glob } from '../glob.js';
 import { helpCommand } from './help.js';
 
 const FLAGS: readonly CommandFlag[] = ['loading', 'stale'];

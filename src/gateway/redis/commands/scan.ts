@@ -4,6 +4,8 @@
  * SCAN returns whole slots, so a key that exists throughout the scan appears in exactly one reply, regardless of
  * concurrent writes. A very large slot is split by key hash, and is read again for each part.
  */
+
+import { Glob } from '../../../base/glob.js';
 import { SLOT_COUNT } from '../../../ring/slot.js';
 import { SLOT_BYTES, slotOfEngineKey } from '../../../storage/keyspace.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
@@ -11,7 +13,6 @@ import { integerAt, keywordAt } from '../arguments.js';
 import type { Command } from '../command.js';
 import type { CommandContext, Reply } from '../command-context.js';
 import { NOT_AN_INTEGER, ReplyError, SYNTAX_ERROR } from '../errors.js';
-import { Glob } from '../glob.js';
 import { isPastEnd, keyPosition, parseCursor, slotAt, slotPosition } from '../scan-position.js';
 
 const COUNT_DEFAULT = 10;

@@ -36,7 +36,8 @@ export const SLOW_LOG_COMMANDS: readonly Command[] = [
         arity: 2,
         summary: 'Returns the number of entries in the slow log.',
         complexity: 'O(1)',
-        begin: (context) => context.reply((reply) => reply.integer(context.host.service.slowLog.length)),
+        begin: (context) =>
+          context.reply((reply) => reply.integer(context.session.store.slowCommands().length)),
       }),
       subcommand({
         name: 'reset',
@@ -72,12 +73,11 @@ function subcommand(
 function get(context: CommandContext, args: RequestArguments): void {
   if (args.count > 3)
     return context.fail("ERR unknown subcommand or wrong number of arguments for 'GET'. Try SLOWLOG HELP.");
-  const { slowLog } = context.host.service;
   const count = args.count === 3 ? integerAt(args, 2) : COUNT_DEFAULT;
   if (count === undefined || count < ALL) {
     return context.fail('ERR count should be greater than or equal to -1');
   }
-  const entries = slowLog.latest(count === ALL ? slowLog.length : count);
+  const entries = context.session.store.slowCommands().slice(0, count === ALL ? undefined : count);
   context.reply((reply) => {
     reply.array(entries.length);
     for (const entry of entries) replyEntry(reply, entry);

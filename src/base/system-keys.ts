@@ -1,0 +1,27 @@
+/**
+ * The system keyspace: records that the cluster keeps for itself. They are replicated, repaired and moved like any
+ * other, but the service hides them from clients.
+ *
+ * Every byte string was a legal key before this keyspace existed, so its prefix is 0xff and 15 random bytes, which no
+ * stored key can be expected to start with.
+ */
+import { latin1Bytes } from './bytes.js';
+
+const PREFIX = Uint8Array.from(Buffer.from('ffe5d0f6649d6bd9d51bacbb14f853c6', 'hex'));
+
+/** The record with all users (`service/access/user-directory.ts`). */
+export const USERS_KEY = systemKey('users');
+
+/** All system keys, so that key counts can leave them out. */
+export const SYSTEM_KEYS: readonly Uint8Array[] = [USERS_KEY];
+
+/** Whether `bytes[start, start + length)` is in the system keyspace. */
+export function isSystemKey(bytes: Uint8Array, start = 0, length = bytes.length): boolean {
+  if (length < PREFIX.length) return false;
+  for (let i = 0; i < PREFIX.length; i++) if (bytes[start + i] !== PREFIX[i]) return false;
+  return true;
+}
+
+function systemKey(name: string): Uint8Array {
+  return Uint8Array.of(...PREFIX, ...latin1Bytes(name));
+}

@@ -1,0 +1,110 @@
+/** One caller's login state, and the checks on its requests. Every protocol is authorized here. */
+import { latin1 } from '../../base/bytes.js';
+import { definite, type KvError } from '../../base/errors.js';
+import { isSystemKey } from '../../base/system-keys.js';
+import type { Log, LogFields } from '../../ports/log.js';
+import type { Authenticator } from './authenticator.js';
+import { type KeyAccess, READ, WRITE } from './key-access.js';
+import type { Permission } from './permission.js';
+import { ANONYMOUS, type Caller, OBSERVER, type Principal } from './principal.js';
+
+/** Of a denied key, in the denial log. */
+const KEY_BYTES_LOGGED = 128;
+
+export class CallerAccess {
+  principal: Principal;
+  readonly address: string;
+  /** Defined while a password is being checked. It resolves whatever the outcome. */
+  pendingLogin: Promise<unknown> | undefined;
+  readonly #authenticator: Authenticator;
+  readonly #log: Log;
+
+  constructor({ principal, address }: Caller, authenticator: Authenticator, log: Log) {
+    this.principal = principal;
+    this.address = address;
+    this.#authenticator = authenticator;
+    this.#log = log;
+  }
+
+  /** Also true for every client of a node that needs no login. */
+  get isLoggedIn(): boolean {
+    return this.principal.grants !== undefined;
+  }
+
+  /**
+   * The caller starts no other request until this settles. A failure leaves the principal as it was.
+   * @throws KvError as {@link Authenticator.logIn} does.
+   */
+  logIn(name: string, password: Uint8Array): Promise<void> {
+    const login = this.#authenticator
+      .logIn(name, password, this.address)
+      .then((principal) => {
+        this.principal = principal;
+      })
+      .finally(() => {
+        this.pendingLogin = undefined;
+      });
+    this.pendingLogin = login.catch(() => {});
+    return login;
+  }
+
+  /** The caller has proved the cluster secret. */
+  logInAsPeer(): void {
+    this.principal = OBSERVER;
+  }
+
+  logOut(): void {
+    this.principal = this.#authenticator.initialPrincipal;
+  }
+
+  /** The error for a caller that is not logged in. */
+  loginProblem(): KvError | undefined {
+    if (this.isLoggedIn) return undefined;
+    const cause =
+      this.principal === ANONYMOUS
+        ? 'this node requires a password'
+        : `the user ${this.principal.name} has been deleted or disabled`;
+    return definite('AUTH_REQUIRED', cause);
+  }
+
+  /** The error for a caller that lacks the permission. The denial is recorded. */
+  commandProblem(permission: Permission): KvError | undefined {
+    if (this.principal.grants?.allows(permission) === true) return undefined;
+    const { name } = permission;
+    return this.loginProblem() ?? this.#deny('command', name, `to run the '${name}' command`);
+  }
+
+  /** The error for a caller that may not access the key `bytes[start, start + length)`. The denial is recorded. */
+  keyProblem(access: KeyAccess, bytes: Uint8Array, start = 0, length = bytes.length): KvError | undefined {
+    if (this.principal.grants?.allowsKey(access, bytes, start, length) === true)
+      return isSystemKey(bytes, start, length) ? reservedKey() : undefined;
+    const verb = access === READ ? 'read' : access === WRITE ? 'write' : 'read and write';
+    const key = latin1(bytes, start, Math.min(length, KEY_BYTES_LOGGED));
+    return this.loginProblem() ?? this.#deny('key', key, `to ${verb} this key`);
+  }
+
+  /** Whether a listing may show the key to this caller. */
+  maySee(key: Uint8Array): boolean {
+    return this.principal.grants?.allowsKey(READ, key) === true && !isSystemKey(key);
+  }
+
+  /** Logs an administrative action. `fields` must hold no secret. */
+  audit(action: string, fields: LogFields = {}): void {
+    this.#log.info('administrative action', {
+      action,
+      ...fields,
+      user: this.principal.name,
+      from: this.address,
+    });
+  }
+
+  #deny(reason: 'command' | 'key', object: string, what: string): KvError {
+    const { name: user } = this.principal;
+    this.#authenticator.denials.add({ reason, object, user, address: this.address });
+    return definite('PERMISSION_DENIED', `the user ${user} has no permission ${what}`);
+  }
+}
+
+function reservedKey(): KvError {
+  return definite('BAD_REQUEST', 'this key is in the system keyspace, which clients cannot access');
+}

@@ -1,0 +1,78 @@
+/** A user's rules, compiled for the checks that every request makes. */
+import { latin1Bytes } from '../../base/bytes.js';
+import { Glob } from '../../base/glob.js';
+import type { KeyAccess } from './key-access.js';
+import type { Permission } from './permission.js';
+import type { User } from './user.js';
+
+interface KeyPattern {
+  readonly access: KeyAccess;
+  /** The whole pattern but its final `*`, if that is its only special character. Such patterns need no glob. */
+  readonly prefix: Uint8Array | undefined;
+  readonly glob: Glob;
+}
+
+export class Grants {
+  /** Every command is allowed. */
+  readonly hasAllCommands: boolean;
+  readonly #commands: readonly string[];
+  readonly #decisions = new Map<Permission, boolean>();
+  /** For each kind of access, whether one rule grants it on every key. */
+  readonly #onAllKeys = [false, false, false, false];
+  readonly #patterns: readonly KeyPattern[];
+
+  constructor({ commands, keys }: Pick<User, 'commands' | 'keys'>) {
+    this.#commands = commands;
+    this.hasAllCommands = commands[0] === '+@all' && commands.every((rule) => rule[0] === '+');
+    this.#patterns = keys.map(({ pattern, access }) => ({
+      access,
+      prefix: /^[^*?[\\]*\*$/.test(pattern) ? latin1Bytes(pattern.slice(0, -1)) : undefined,
+      glob: new Glob(latin1Bytes(pattern)),
+    }));
+    for (const { pattern, access } of keys)
+      for (let wanted = 1; wanted <= 3; wanted++)
+        if (pattern === '*' && (access & wanted) === wanted) this.#onAllKeys[wanted] = true;
+  }
+
+  allows(permission: Permission): boolean {
+    if (this.hasAllCommands) return true;
+    let decision = this.#decisions.get(permission);
+    if (decision === undefined) {
+      decision = this.#commands.findLast((rule) => isAbout(rule.slice(1), permission))?.[0] === '+';
+      this.#decisions.set(permission, decision);
+    }
+    return decision;
+  }
+
+  allowsAllKeys(access: KeyAccess): boolean {
+    return this.#onAllKeys[access]!;
+  }
+
+  /** As in Redis, a single pattern must grant all of `access`. The key is `bytes[start, start + length)`. */
+  allowsKey(access: KeyAccess, bytes: Uint8Array, start = 0, length = bytes.length): boolean {
+    if (this.#onAllKeys[access]!) return true;
+    const patterns = this.#patterns;
+    for (let i = 0; i < patterns.length; i++) {
+      const { access: granted, prefix, glob } = patterns[i]!;
+      if ((granted & access) !== access) continue;
+      const isMatch =
+        prefix === undefined
+          ? glob.matches(bytes.subarray(start, start + length))
+          : startsWith(bytes, start, length, prefix);
+      if (isMatch) return true;
+    }
+    return false;
+  }
+}
+
+/** Whether a rule for `subject`, which is a command, a subcommand or an `@category`, covers the permission. */
+function isAbout(subject: string, { name, categories }: Permission): boolean {
+  if (subject[0] !== '@') return name === subject || name.startsWith(`${subject}|`);
+  return subject === '@all' || categories.some((category) => subject === `@${category}`);
+}
+
+function startsWith(bytes: Uint8Array, start: number, length: number, prefix: Uint8Array): boolean {
+  if (length < prefix.length) return false;
+  for (let i = 0; i < prefix.length; i++) if (bytes[start + i] !== prefix[i]) return false;
+  return true;
+}

@@ -1,0 +1,34 @@
+/** What a request does with a key, in the terms of the `%R~` and `%W~` rules. */
+import { accessOf, OPERATION_NAMES, type Operation, type OperationName } from '../../ops/table.js';
+import type { Body } from '../../wire/body.js';
+
+/** A bit set. */
+export type KeyAccess = 1 | 2 | 3;
+export const READ: KeyAccess = 1;
+export const WRITE: KeyAccess = 2;
+export const READ_WRITE: KeyAccess = 3;
+
+/** Writes whose result reveals nothing of the value but its length. Any other write also reads. */
+const BLIND_WRITES: ReadonlySet<OperationName> = new Set([
+  'set',
+  'delete',
+  'expire',
+  'persist',
+  'append',
+  'overwrite',
+]);
+
+export function keyAccessOf(operation: Operation): KeyAccess {
+  if (operation.op === 'sequence') {
+    const access = operation.operations.reduce((all, each) => all | keyAccessOfBody(each), 0);
+    return (operation.get === true || access === 0 ? access | READ : access) as KeyAccess;
+  }
+  if (accessOf(operation) === 'read') return READ;
+  return BLIND_WRITES.has(operation.op) && operation.get !== true ? WRITE : READ_WRITE;
+}
+
+/** The operations in a sequence are not validated until they run. */
+function keyAccessOfBody(body: Body): KeyAccess {
+  const isSimple = body.op !== 'sequence' && OPERATION_NAMES.some((name) => name === body.op);
+  return isSimple ? keyAccessOf(body as Operation) : READ_WRITE;
+}

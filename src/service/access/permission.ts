@@ -1,0 +1,78 @@
+/**
+ * Permissions: the names that access rules allow or deny. Each Redis command is one. A native or HTTP request needs the
+ * permission of the Redis command that does the same, so one set of rules covers all protocols.
+ */
+import type { OperationName } from '../../ops/table.js';
+
+/** Redis's ACL categories, in its order. Some have no commands in Quoral, but rules written for Redis may name them. */
+export const CATEGORIES = [
+  'keyspace',
+  'read',
+  'write',
+  'set',
+  'sortedset',
+  'list',
+  'hash',
+  'string',
+  'bitmap',
+  'hyperloglog',
+  'geo',
+  'stream',
+  'pubsub',
+  'admin',
+  'fast',
+  'slow',
+  'blocking',
+  'dangerous',
+  'connection',
+  'transaction',
+  'scripting',
+] as const;
+
+export type Category = (typeof CATEGORIES)[number];
+
+/** Decisions are cached by object identity, so create each permission once. */
+export interface Permission {
+  /** Lower case: `get`, or `config|set` for a subcommand. */
+  readonly name: string;
+  readonly categories: readonly Category[];
+}
+
+const permission = (name: string, ...categories: Category[]): Permission => ({ name, categories });
+
+export const GET = permission('get', 'read', 'string', 'fast');
+export const SET = permission('set', 'write', 'string', 'slow');
+export const DEL = permission('del', 'keyspace', 'write', 'slow');
+export const SCAN = permission('scan', 'keyspace', 'read', 'slow');
+export const COUNT_KEYS = permission('dbsize', 'keyspace', 'read', 'fast');
+/** Everything that describes the node or the cluster without changing it, including metrics. */
+export const STATUS = permission('quoral|status', 'read', 'slow');
+export const SLOW_LOG = permission('slowlog|get', 'admin', 'slow', 'dangerous');
+export const GET_CONFIG = permission('config|get', 'admin', 'slow', 'dangerous');
+export const SET_CONFIG = permission('config|set', 'admin', 'slow', 'dangerous');
+export const SHUTDOWN = permission('shutdown', 'admin', 'slow', 'dangerous');
+export const REPAIR = permission('quoral|repair', 'admin', 'slow', 'dangerous');
+export const CHANGE_CLUSTER = permission('quoral|change-cluster', 'admin', 'slow', 'dangerous');
+
+/** The permissions that are not Redis commands. */
+export const OWN_PERMISSIONS: readonly Permission[] = [REPAIR, CHANGE_CLUSTER];
+
+export const OF_OPERATION: Readonly<Record<OperationName, Permission>> = {
+  get: GET,
+  describe: GET,
+  set: SET,
+  delete: DEL,
+  expire: permission('pexpireat', 'keyspace', 'write', 'fast'),
+  persist: permission('persist', 'keyspace', 'write', 'fast'),
+  increment: permission('incrby', 'write', 'string', 'fast'),
+  add: permission('incrbyfloat', 'write', 'string', 'fast'),
+  append: permission('append', 'write', 'string', 'fast'),
+  overwrite: permission('setrange', 'write', 'string', 'slow'),
+  getRange: permission('getrange', 'read', 'string', 'slow'),
+  setBit: permission('setbit', 'write', 'bitmap', 'slow'),
+  getBit: permission('getbit', 'read', 'bitmap', 'fast'),
+  countBits: permission('bitcount', 'read', 'bitmap', 'slow'),
+  getFields: permission('bitfield_ro', 'read', 'bitmap', 'fast'),
+  changeFields: permission('bitfield', 'write', 'bitmap', 'slow'),
+  sequence: permission('exec', 'slow', 'transaction'),
+};

@@ -1,0 +1,35 @@
+/** The identity on whose behalf requests run. */
+import type { Origin } from '../../base/origin.js';
+import { Grants } from './grants.js';
+import { STATUS } from './permission.js';
+import { FULL_ACCESS } from './rules.js';
+
+/** All connections of a user share one principal, so a change to the user applies to them at once. */
+export interface Principal {
+  readonly name: string;
+  /** Undefined before a login, and while the user is disabled or after it was deleted. */
+  grants: Grants | undefined;
+}
+
+export interface Caller {
+  readonly principal: Principal;
+  /** The protocol that the request arrived on. */
+  readonly origin: Origin;
+  /** The client's `host:port`. */
+  readonly address: string;
+}
+
+/** The user of the password file. It always has every permission. */
+export const DEFAULT_PRINCIPAL: Principal = Object.freeze({
+  name: 'default',
+  grants: new Grants(FULL_ACCESS),
+});
+
+/** A client that must still log in. */
+export const ANONYMOUS: Principal = Object.freeze({ name: 'default', grants: undefined });
+
+/** May read the status and nothing else: another node outside a link, or a reader of public metrics. */
+export const OBSERVER: Principal = Object.freeze({
+  name: '(observer)',
+  grants: new Grants({ commands: [`+${STATUS.name}`], keys: [] }),
+});

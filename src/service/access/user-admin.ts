@@ -1,0 +1,98 @@
+/** Lists, changes and deletes the cluster's users. The caller has checked the permission. */
+import { definite } from '../../base/errors.js';
+import type { Authenticator } from './authenticator.js';
+import { hostOf } from './denial-log.js';
+import { SALT_BYTES, SCRYPT_COST } from './password-hasher.js';
+import { DEFAULT_PRINCIPAL } from './principal.js';
+import { applyRules, FULL_ACCESS, NO_ACCESS, type RuleContext } from './rules.js';
+import { type User, userNameProblem } from './user.js';
+
+const RULES_MAX = 1024;
+
+export class UserAdmin {
+  readonly #authenticator: Authenticator;
+  readonly #address: string;
+
+  /** @param address the caller's. */
+  constructor(authenticator: Authenticator, address: string) {
+    this.#authenticator = authenticator;
+    this.#address = address;
+  }
+
+  /** All users in order of name. `default` is among them, without its passwords. @throws KvError */
+  async list(): Promise<User[]> {
+    const { directory, hasPassword } = this.#authenticator;
+    await directory.load();
+    const builtIn: User = {
+      ...this.#newUser(DEFAULT_PRINCIPAL.name),
+      ...FULL_ACCESS,
+      isEnabled: true,
+      acceptsAnyPassword: !hasPassword,
+    };
+    return [builtIn, ...directory.users.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+  }
+
+  /**
+   * Applies rules to a user, which is created if it does not exist. An invalid rule changes nothing.
+   * @param rules one character per byte.
+   * @throws KvError
+   */
+  async set(
+    name: string,
+    rules: readonly string[],
+    isPermission: RuleContext['isPermission'],
+  ): Promise<void> {
+    const { directory, hasher, crypto, credentials } = this.#authenticator;
+    requireChangeable(name);
+    const problem = userNameProblem(name);
+    if (problem !== undefined) throw definite('BAD_REQUEST', problem);
+    if (rules.length > RULES_MAX)
+      throw definite('TOO_LARGE', `one change may have at most ${RULES_MAX} rules`);
+    if (credentials.clusterSecrets.length === 0) {
+      const cause = 'users protect nothing while anyone can pose as a member of the cluster';
+      throw definite(
+        'BAD_REQUEST',
+        `${cause}; restart the nodes with --cluster-secret-file and --password-file`,
+      );
+    }
+    const context: RuleContext = {
+      isPermission,
+      sha256: (password) => crypto.sha256(password),
+      hash: (digest, user) => hasher.hash(digest, user, hostOf(this.#address)),
+    };
+    const created = this.#newUser(name);
+    await directory.update(async (users) =>
+      new Map(users).set(name, await applyRules(users.get(name) ?? created, rules, context)),
+    );
+  }
+
+  /** @returns how many of the users existed. @throws KvError */
+  async remove(names: readonly string[]): Promise<number> {
+    for (const name of names) requireChangeable(name);
+    let count = 0;
+    await this.#authenticator.directory.update(async (users) => {
+      const rest = new Map(users);
+      count = names.filter((name) => rest.delete(name)).length;
+      return count === 0 ? users : rest;
+    });
+    return count;
+  }
+
+  #newUser(name: string): User {
+    return {
+      name,
+      salt: this.#authenticator.crypto.randomBytes(SALT_BYTES),
+      cost: SCRYPT_COST,
+      ...NO_ACCESS,
+    };
+  }
+}
+
+/** The `default` user is the way back in after a lockout, so no request may restrict it. */
+function requireChangeable(name: string): void {
+  if (name !== DEFAULT_PRINCIPAL.name) return;
+  throw definite(
+    'BAD_REQUEST',
+    "The 'default' user cannot be changed or removed; kvd --password-file sets its password",
+  );
+}
