@@ -11,6 +11,7 @@ import { addCompletionCommand } from './program/completion-command.js';
 import { addDataCommands } from './program/data-commands.js';
 import { addGlobalOptions } from './program/global-options.js';
 import { addRedisCommand } from './program/redis-command.js';
+import { addSecretCommand } from './program/secret-command.js';
 import { addTransferCommands } from './program/transfer-commands.js';
 
 export interface ProgramOptions {
@@ -44,6 +45,7 @@ export function buildProgram(options: ProgramOptions): Command {
   addTransferCommands(program, action);
   addClusterCommands(program, action);
   addChangeCommands(program, action);
+  addSecretCommand(program, action);
   addDevCommands(program, action);
   addRedisCommand(program, action);
   if (options.mode === 'shell') addCompletionCommand(program, action);

@@ -7,6 +7,7 @@ import { QuoralNode } from '../node/node.js';
 import { bootId } from '../os/boot-id.js';
 import { COUNTER_DIRECTORY, CommitCounterFiles } from '../os/commit-counter-files.js';
 import { consoleLog } from '../os/console-log.js';
+import { CredentialFiles } from '../os/credential-files.js';
 import { openFilesMax } from '../os/open-files.js';
 import { processUsage } from '../os/process-usage.js';
 import { SystemClock } from '../os/system-clock.js';
@@ -14,6 +15,7 @@ import { systemCrypto } from '../os/system-crypto.js';
 import { systemRandom } from '../os/system-random.js';
 import { TcpNetwork } from '../os/tcp-network.js';
 import type { Clock } from '../ports/clock.js';
+import type { Credentials } from '../ports/credentials.js';
 import type { Log, LogLevel } from '../ports/log.js';
 import { loadKeyHasher } from '../ring/hash.js';
 import type { FsyncPolicy } from '../storage/group-committer.js';
@@ -88,6 +90,7 @@ export async function serve(options: ServerOptions): Promise<RunningServer> {
   if (problem !== undefined) throw definite('BAD_REQUEST', problem);
   const clock = new SystemClock();
   const log = consoleLog(options.name, options.logLevel);
+  const credentials = new CredentialFiles(options, clock, log);
   let node: QuoralNode | undefined;
   // Start HTTP first, so that probes get responses while storage opens, which can take long.
   const http = await serveHttp(
@@ -97,6 +100,7 @@ export async function serve(options: ServerOptions): Promise<RunningServer> {
     () => node?.clientsReleased,
   );
   const stop = async (): Promise<void> => {
+    credentials.close();
     http?.beginStop();
     await node?.stop();
     await http?.close();
@@ -107,7 +111,8 @@ export async function serve(options: ServerOptions): Promise<RunningServer> {
   });
   const stopAndEnd = () => stop().then(ended);
   try {
-    node = await makeNode(options, clock, log);
+    await credentials.open();
+    node = await makeNode(options, clock, log, credentials);
     node.onStopRequested = () =>
       void stopAndEnd().catch((e) => log.error('error during shutdown', { error: messageOf(e) }));
     await node.start();
@@ -122,7 +127,12 @@ export async function serve(options: ServerOptions): Promise<RunningServer> {
   return { name: options.name, address: node.address, stopped, stop: stopAndEnd };
 }
 
-async function makeNode(options: ServerOptions, clock: Clock, log: Log): Promise<QuoralNode> {
+async function makeNode(
+  options: ServerOptions,
+  clock: Clock,
+  log: Log,
+  credentials: Credentials,
+): Promise<QuoralNode> {
   const { engine, name: storage } = await openEngine(options, clock, log);
   const filesMax = openFilesMax();
   return new QuoralNode(
@@ -145,6 +155,7 @@ async function makeNode(options: ServerOptions, clock: Clock, log: Log): Promise
       log,
       hasher: await loadKeyHasher(),
       crypto: systemCrypto,
+      credentials,
       usage: processUsage,
       bootId: bootId(),
       commitCounters: storage === 'memory' ? undefined : new CommitCounterFiles(COUNTER_DIRECTORY, log),

@@ -1,0 +1,19 @@
+/** Defines the `secret` command. */
+import type { Command } from '../command-line.js';
+import { printNewSecret } from '../commands/secret.js';
+import type { ActionMaker } from './action.js';
+
+const HELP = `
+Give the same file to every node:
+  (umask 077; kvcli secret new > cluster.secret)
+  kvd --name n1 --cluster-secret-file cluster.secret`;
+
+export function addSecretCommand(program: Command, action: ActionMaker): void {
+  program
+    .command('secret')
+    .description('create a cluster secret')
+    .command('new')
+    .description('print a random secret for kvd --cluster-secret-file')
+    .addHelpText('after', HELP)
+    .action(action('reads', printNewSecret));
+}
