@@ -96,7 +96,7 @@ t.test('both sides notice when the other one has vanished', async (t) => {
 });
 
 t.test('a connection that was ended goes, though the other side neither reads nor ends it', async (t) => {
-  const network = new TcpNetwork(50);
+  const network = new TcpNetwork({ lingerMs: 50 });
   for (const unread of [0, 20_000_000]) {
     const closed = new Promise<void>((resolve) => {
       void network
@@ -122,7 +122,7 @@ t.test('a connection that was ended goes, though the other side neither reads no
 });
 
 t.test('nor does it stay for what the other side still sends', async (t) => {
-  const network = new TcpNetwork(50);
+  const network = new TcpNetwork({ lingerMs: 50 });
   const closed = new Promise<string>((resolve) => {
     void network
       .listen('127.0.0.1:0', (connection) => {

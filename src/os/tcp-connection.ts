@@ -1,0 +1,79 @@
+/** The connection port on a TCP socket. */
+import type { Socket } from 'node:net';
+import type { Address, Connection, ConnectionHandler } from '../ports/network.js';
+
+/** Idle time before TCP keep-alive probes start, so that a vanished peer does not hold a descriptor forever. */
+const KEEP_ALIVE_MS = 60_000;
+
+export class TcpConnection implements Connection {
+  readonly remote: Address;
+  readonly #lingerMs: number;
+  protected socket: Socket | undefined;
+
+  constructor(remote: Address, lingerMs: number) {
+    this.remote = remote;
+    this.#lingerMs = lingerMs;
+  }
+
+  open(socket: Socket, handler: ConnectionHandler): void {
+    this.socket = socket;
+    socket.setKeepAlive(true, KEEP_ALIVE_MS);
+    let failure: Error | undefined;
+    socket.on('error', (error) => {
+      failure = error;
+    });
+    socket.on('drain', () => handler.onDrain());
+    socket.once('end', () => (handler.onEnd === undefined ? socket.end() : handler.onEnd()));
+    socket.once('close', () => handler.onClose(failure));
+    socket.resume();
+  }
+
+  get bufferedBytes(): number {
+    return this.socket?.writableLength ?? 0;
+  }
+
+  get unsentMark(): number {
+    const { _handle: handle } = (this.socket ?? {}) as { _handle?: { writeQueueSize?: number } | null };
+    return handle?.writeQueueSize ?? 0;
+  }
+
+  write(bytes: Uint8Array): boolean {
+    const socket = this.socket;
+    if (socket === undefined || socket.destroyed) return true;
+    socket.write(bytes);
+    // The kernel usually accepts all bytes immediately. Only then may the caller reuse the array.
+    return socket.writableLength === 0;
+  }
+
+  pause(): void {
+    this.socket?.pause();
+  }
+
+  resume(): void {
+    this.socket?.resume();
+  }
+
+  end(): void {
+    const socket = this.socket;
+    if (socket === undefined || socket.writableEnded) return;
+    // The inactivity timeout never fires while the remote side keeps sending, so also set a deadline once our data is
+    // flushed.
+    socket.once('finish', () => {
+      const timer = setTimeout(() => this.destroy(), this.#lingerMs);
+      socket.once('close', () => clearTimeout(timer));
+    });
+    socket.end();
+    socket.setTimeout(this.#lingerMs, () => this.destroy());
+  }
+
+  destroy(): void {
+    this.socket?.destroy();
+  }
+}
+
+/** Delivers a socket's input from 'data' events, for sockets that cannot read into the static buffer. */
+export function forwardData(socket: Socket, handler: ConnectionHandler): void {
+  socket.on('data', (bytes: Buffer) => {
+    if (!socket.destroyed) handler.onData(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length));
+  });
+}

@@ -1,0 +1,10 @@
+/** TLS settings for outgoing connections. Certificates and keys are PEM contents, not paths. */
+export interface ClientTls {
+  /** The trusted certificate authorities. Default: those of Node.js. */
+  readonly ca?: string | Uint8Array | undefined;
+  /** A certificate chain to present, and its private key. */
+  readonly cert?: string | Uint8Array | undefined;
+  readonly key?: string | Uint8Array | undefined;
+  /** The name that the node's certificate must have. Default: the host of the address. */
+  readonly servername?: string | undefined;
+}
