@@ -1,14 +1,12 @@
-/**
- * Redis's ACL categories, in Redis's order, derived from a command's flags and group as Redis does. Quoral has no ACLs,
- * but clients display the categories and filter commands by them.
- */
+/** A command's ACL categories. They follow from its flags and group, except where Redis departs from that rule. */
 import { CATEGORIES, type Category } from '../../service/access/permission.js';
-import type { Command, CommandFlag, CommandGroup } from './command.js';
+import { type Command, type CommandFlag, type CommandGroup, fullName } from './command.js';
 
-const OF_GROUP: Partial<Record<CommandGroup, Category>> = {
-  generic: 'keyspace',
-  string: 'string',
-  connection: 'connection',
+const OF_GROUP: Partial<Record<CommandGroup, readonly Category[]>> = {
+  generic: ['keyspace'],
+  string: ['string'],
+  connection: ['connection'],
+  transactions: ['transaction'],
 };
 
 const OF_FLAG: Partial<Record<CommandFlag, readonly Category[]>> = {
@@ -18,15 +16,33 @@ const OF_FLAG: Partial<Record<CommandFlag, readonly Category[]>> = {
   fast: ['fast'],
 };
 
-/** Commands that Redis marks as dangerous although they are not `admin`, because they are slow or destructive. */
-const DANGEROUS: ReadonlySet<string> = new Set(['flushall', 'flushdb', 'info', 'keys']);
+/** By full name, or by the container's name. These replace the categories of the group. */
+const OF_NAME: Readonly<Record<string, readonly Category[]>> = {
+  setbit: ['bitmap'],
+  getbit: ['bitmap'],
+  bitcount: ['bitmap'],
+  bitfield: ['bitmap'],
+  keys: ['keyspace', 'dangerous'],
+  flushall: ['keyspace', 'dangerous'],
+  flushdb: ['keyspace', 'dangerous'],
+  dbsize: ['keyspace'],
+  info: ['dangerous'],
+  command: ['connection'],
+  readonly: ['connection'],
+  readwrite: ['connection'],
+  asking: ['connection'],
+  'quoral|get': ['string'],
+  'quoral|set': ['string'],
+  'quoral|level': ['connection'],
+  'quoral|pipeline': ['connection'],
+};
 
-/** A container command is only `slow`. Its subcommands carry the other categories. */
-export function categoriesOf({ name, flags, group, subcommands }: Command): Category[] {
-  const found = new Set<Category>(flags.flatMap((flag) => OF_FLAG[flag] ?? []));
-  const ofGroup = OF_GROUP[group];
-  if (ofGroup !== undefined && subcommands === undefined) found.add(ofGroup);
-  if (DANGEROUS.has(name)) found.add('dangerous');
+/** In Redis's order. A container that needs a subcommand is only `slow`. */
+export function categoriesOf(command: Command, container?: Command): Category[] {
+  const { flags, group, subcommands, arity } = command;
+  if (subcommands !== undefined && arity < -1) return ['slow'];
+  const own = OF_NAME[fullName(command, container)] ?? OF_NAME[container?.name ?? ''] ?? OF_GROUP[group];
+  const found = new Set<Category>([...flags.flatMap((flag) => OF_FLAG[flag] ?? []), ...(own ?? [])]);
   if (!found.has('fast')) found.add('slow');
   return CATEGORIES.filter((category) => found.has(category));
 }

@@ -48,6 +48,11 @@ export function keywordAt(args: RequestArguments, i: number): string {
   return args.text(i).toUpperCase();
 }
 
+/** Argument `i` as UTF-8. Invalid bytes become U+FFFD, which no user's name contains. */
+export function userNameAt(args: RequestArguments, i: number): string {
+  return Buffer.from(args.view(i)).toString();
+}
+
 /** Copies of the arguments at these indexes. */
 export function copiesAt(args: RequestArguments, indexes: readonly number[]): Uint8Array[] {
   return indexes.map((i) => args.copy(i));

@@ -28,7 +28,8 @@ export class BufferedContext extends CommandContext {
     return this.#keys;
   }
 
-  run({ command, name, args }: QueuedCommand): Promise<BufferedReply> {
+  /** @param refusal an error to reply with instead of running the command. */
+  run({ command, name, args }: QueuedCommand, refusal?: string): Promise<BufferedReply> {
     this.command = command;
     this.commandName = name;
     if (hasOneKey(command, args.count)) {
@@ -38,7 +39,8 @@ export class BufferedContext extends CommandContext {
     }
     return new Promise((resolve) => {
       this.#onReply = resolve;
-      this.begin(args);
+      if (refusal === undefined) this.begin(args);
+      else this.fail(refusal);
     });
   }
 

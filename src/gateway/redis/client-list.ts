@@ -39,7 +39,7 @@ export function clientLine(session: RedisSession, { nowMs, localAddress }: Clien
     ['tot-mem', pendingBytes + unreadBytes + transaction.bytes],
     ['events', 'r'],
     ['cmd', session.lastCommand],
-    ['user', 'default'],
+    ['user', session.store.access.principal.name],
     ['redir', -1],
     ['resp', session.protocol],
     ['lib-name', session.libraryName],
@@ -72,6 +72,7 @@ export interface KillFilter {
   readonly type?: ClientType;
   readonly address?: string;
   readonly localAddress?: string;
+  readonly user?: string;
   /** Minimum connection age. */
   readonly ageMinSeconds?: number;
   /** Excludes the calling client. */
@@ -89,6 +90,7 @@ export function matchesFilter(
   if (filter.type !== undefined && filter.type !== 'normal') return false;
   if (filter.address !== undefined && filter.address !== session.connection.remote) return false;
   if (filter.localAddress !== undefined && filter.localAddress !== localAddress) return false;
+  if (filter.user !== undefined && filter.user !== session.store.access.principal.name) return false;
   const { ageMinSeconds } = filter;
   return ageMinSeconds === undefined || wholeSeconds(nowMs - session.connectedMs) >= ageMinSeconds;
 }

@@ -1,4 +1,5 @@
 /** The registry of a node's Redis connections, for CLIENT LIST, CLIENT KILL, INFO and the limit on unread replies. */
+import type { Principal } from '../../service/access/principal.js';
 import type { RedisSession } from './session.js';
 
 /** When unread replies exceed this total across all clients, a lower per-client limit applies. */
@@ -58,6 +59,12 @@ export class Clients {
 
   find(id: number): RedisSession | undefined {
     return this.#byId.get(id);
+  }
+
+  /** Closes a user's connections. Commands in flight are answered first, so a user that deletes itself gets the reply. */
+  closeAllOf(principal: Principal): void {
+    for (const session of this.all())
+      if (session.store.access.principal === principal) session.closeAfterReplies();
   }
 
   /** Oldest connection first. */

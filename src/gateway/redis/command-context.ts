@@ -9,6 +9,7 @@
 import { type ErrorCode, KvError } from '../../base/errors.js';
 import type { Origin } from '../../base/origin.js';
 import type { Operation, ResultOf } from '../../ops/table.js';
+import type { LogFields } from '../../ports/log.js';
 import { KeyRef } from '../../ring/key-ref.js';
 import { applyToRead, type Executed } from '../../service/executor.js';
 import type { Responder } from '../../service/session.js';
@@ -170,6 +171,11 @@ export class CommandContext implements Responder, OrderedStep {
       return replyIfAbsent;
     };
     this.replyWith(reply());
+  }
+
+  /** Logs the command as an administrative action. `fields` must hold no secret. */
+  audit(fields?: LogFields): void {
+    this.session.store.access.audit(this.commandName, fields);
   }
 
   /** Replies with the promise's result or error. */

@@ -20,7 +20,7 @@ export function replyInfo(reply: ReplyWriter, command: Command, container?: Comm
   reply.integer(keys?.step ?? 0);
   replyStatuses(
     reply,
-    categoriesOf(command).map((category) => `@${category}`),
+    categoriesOf(command, container).map((category) => `@${category}`),
   );
   reply.set(0);
   replyKeySpecs(reply, keys, flags.includes('write'));

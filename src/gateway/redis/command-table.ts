@@ -2,13 +2,23 @@
  * An open-addressing hash table that looks up commands by the bytes of their name, ignoring case, without allocating a
  * string.
  */
-import type { Command } from './command.js';
+import { READ, READ_WRITE } from '../../service/access/key-access.js';
+import type { Permission } from '../../service/access/permission.js';
+import type { RequestArguments } from '../../wire/resp/request-parser.js';
+import { categoriesOf } from './acl-categories.js';
+import { type Command, fullName } from './command.js';
 
 /**
  * A command normalized for the hot path: every instance has the same object shape, whichever fields its definition
  * omits.
  */
 export interface KnownCommand extends Command {
+  /** Its name is the command's full name. */
+  readonly permission: Permission;
+  /** If not, no rule can deny it either. */
+  readonly needsLogin: boolean;
+  readonly keyAccess: NonNullable<Command['keyAccess']>;
+  readonly needsAllKeys: boolean;
   /** Read-only, and uses the connection's quorum. */
   readonly isPlainRead: boolean;
   /** Reads or writes keys, directly or through a transaction. */
@@ -17,7 +27,7 @@ export interface KnownCommand extends Command {
   readonly table: CommandTable | undefined;
 }
 
-function known(command: Command): KnownCommand {
+function known(command: Command, container: Command | undefined): KnownCommand {
   const { name, arity, flags, keys, group, summary, since, complexity, order, subcommands, begin } = command;
   return {
     name,
@@ -25,11 +35,15 @@ function known(command: Command): KnownCommand {
     order,
     keys,
     begin,
+    permission: { name: fullName(command, container), categories: categoriesOf(command, container) },
+    needsLogin: !flags.includes('no_auth'),
+    keyAccess: command.keyAccess ?? (flags.includes('write') ? READ_WRITE : READ),
+    needsAllKeys: command.needsAllKeys === true,
     fence: command.fence,
     abort: command.abort,
     isPlainRead: flags.includes('readonly') && command.hasOwnQuorum !== true,
     usesData: flags.includes('readonly') || flags.includes('write') || command.abort !== undefined,
-    table: subcommands === undefined ? undefined : new CommandTable(subcommands),
+    table: subcommands === undefined ? undefined : new CommandTable(subcommands, command),
     flags,
     group,
     summary,
@@ -49,8 +63,11 @@ export class CommandTable {
   readonly #mask: number;
   readonly #buckets: (KnownCommand | undefined)[];
 
-  /** @param commands must have distinct names. */
-  constructor(commands: readonly Command[]) {
+  /**
+   * @param commands must have distinct names.
+   * @param container the command whose subcommands they are.
+   */
+  constructor(commands: readonly Command[], container?: Command) {
     this.commands = commands;
     // The load factor is at most 1/4, so most lookups need one probe.
     const size = 2 ** Math.ceil(Math.log2(commands.length * 4));
@@ -60,8 +77,23 @@ export class CommandTable {
       const bytes = new TextEncoder().encode(command.name);
       let at = hashName(bytes, 0, bytes.length) & this.#mask;
       while (this.#buckets[at] !== undefined) at = (at + 1) & this.#mask;
-      this.#buckets[at] = known(command);
+      this.#buckets[at] = known(command, container);
     }
+  }
+
+  /** Every command and subcommand, in no particular order. */
+  all(): KnownCommand[] {
+    return this.#buckets.flatMap((command) =>
+      command === undefined ? [] : [command, ...(command.table?.all() ?? [])],
+    );
+  }
+
+  /** The command or subcommand whose name starts at argument `i`. */
+  resolve(args: RequestArguments, i: number): KnownCommand | undefined {
+    const command = this.find(args.bytes, args.start(i), args.length(i));
+    return command?.table === undefined || i + 1 === args.count
+      ? command
+      : command.table.resolve(args, i + 1);
   }
 
   find(bytes: Uint8Array, start: number, length: number): KnownCommand | undefined {

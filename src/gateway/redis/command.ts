@@ -2,6 +2,7 @@
  * The definition of a Redis command. Dispatch, COMMAND, COMMAND DOCS, the list in `cli/docs/redis.md` and the
  * completion in `kvcli` are all derived from these definitions.
  */
+import type { KeyAccess } from '../../service/access/key-access.js';
 import type { RequestArguments } from '../../wire/resp/request-parser.js';
 import type { CommandContext } from './command-context.js';
 
@@ -66,6 +67,13 @@ export interface Command {
   readonly arity: number;
   readonly flags: readonly CommandFlag[];
   readonly keys?: KeyPositions | undefined;
+  /**
+   * The access that a user needs to each key. By default a `write` command needs both kinds, and any other needs read
+   * access. A function, which gets the index of the first key, if it depends on the command's options.
+   */
+  readonly keyAccess?: KeyAccess | ((args: RequestArguments, keyIndex: number) => KeyAccess) | undefined;
+  /** A user needs to read and write every key. */
+  readonly needsAllKeys?: boolean;
   readonly group: CommandGroup;
   readonly summary: string;
   /** The Redis version that introduced it. */
@@ -93,7 +101,7 @@ export interface Command {
 }
 
 type KeyCommandParts = Pick<Command, 'name' | 'since' | 'summary' | 'flags' | 'begin'> &
-  Partial<Pick<Command, 'group' | 'complexity' | 'arguments' | 'fence'>>;
+  Partial<Pick<Command, 'group' | 'complexity' | 'arguments' | 'fence' | 'keyAccess'>>;
 
 /**
  * Defines a command whose first argument is its only key. `arguments` are those after the key, and determine the arity.

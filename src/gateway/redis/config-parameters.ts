@@ -37,7 +37,7 @@ export const PARAMETERS: readonly Parameter[] = [
   fixed('appendonly', (host) => (isOnDisk(host) ? 'yes' : 'no')),
   fixed('appendfsync', ({ fsync }) => (fsync === 'never' ? 'no' : fsync)),
   fixed('proto-max-bulk-len', () => String(REQUEST_LIMITS.bulkBytesMax)),
-  fixed('requirepass', () => ''),
+  fixed('requirepass', ({ service }) => (service.authenticator.hasPassword ? '(redacted)' : '')),
   fixed('notify-keyspace-events', () => ''),
   fixed('cluster-enabled', () => 'no'),
   number('slowlog-log-slower-than', -1, 'slowLogSlowerThanUs'),

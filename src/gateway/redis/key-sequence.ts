@@ -40,6 +40,8 @@ export class KeySequence implements Keys {
   async commit(keys: Keys, key: Uint8Array, watch: Watch | undefined): Promise<boolean> {
     this.#isClosed = true;
     const operations = this.#collected.map(({ operation }) => operation);
+    // Every command has failed already, and the user may have no access to the key.
+    if (operations.length === 0 && watch === undefined) return true;
     const { result, version } = await keys.execute(key, { op: 'sequence', operations, ...watch });
     if (result.answers === null) return false;
     for (const [i, { resolve, reject }] of this.#collected.entries()) {

@@ -1,5 +1,5 @@
 /**
- * One Redis protocol connection: looks up each request's command, starts it when `pipeline-order.ts` allows, and sends
+ * One Redis protocol connection: looks up and authorizes each request's command, starts it when `pipeline-order.ts` allows, and sends
  * the replies in request order.
  *
  * A request that must wait stays in the parser, which delivers it again later, and the socket is paused. The same
@@ -18,6 +18,7 @@ import { ReplyWriter } from '../../wire/resp/reply-writer.js';
 import { type RequestArguments, type RequestHandler, RequestParser } from '../../wire/resp/request-parser.js';
 import { ReadProgress, STUCK_CHECKS_MAX } from '../read-progress.js';
 import { errorArgumentAt } from './arguments.js';
+import { refusalOf } from './authorization.js';
 import { type Command, takesArguments } from './command.js';
 import { CommandContext, type Reply } from './command-context.js';
 import type { KnownCommand } from './command-table.js';
@@ -27,7 +28,7 @@ import { type LookAhead, PipelineOrder } from './pipeline-order.js';
 import { roleOf } from './pipeline-rule.js';
 import { ReplyOrder } from './reply-order.js';
 import { StrictReads } from './strict-reads.js';
-import { Transaction } from './transaction.js';
+import { NOT_ALLOWED, Transaction } from './transaction.js';
 
 /**
  * The limit is high because some libraries write a whole pipeline before they read the first reply, so pausing after a
@@ -173,12 +174,12 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
     if (args.problem !== '') return this.#refuse(`ERR ${args.problem}`);
     const { commands } = this.host;
     const container = commands.find(args.bytes, args.start(0), args.length(0));
-    if (container === undefined) return this.#refuse(unknownCommand(args));
+    if (container === undefined) return this.#refuse(unknownCommand(args, this.store.access.isLoggedIn));
     const subcommands = container.table;
-    if (subcommands === undefined || args.count < 2) return this.#run(container, container.name, args);
+    if (subcommands === undefined || args.count < 2) return this.#run(container, args);
     const command = subcommands.find(args.bytes, args.start(1), args.length(1));
-    if (command === undefined) return this.#refuse(unknownSubcommand(container, args), container.name);
-    return this.#run(command, `${container.name}|${command.name}`, args);
+    if (command !== undefined) return this.#run(command, args);
+    return this.#refuse(unknownSubcommand(container, args, this.store.access.isLoggedIn), container.name);
   }
 
   onProtocolError(message: string): void {
@@ -254,6 +255,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
 
   /** Restores the initial connection state, for RESET. */
   reset(): void {
+    this.store.access.logOut();
     this.store.r = 0;
     this.store.w = 0;
     this.pipeline.mode = this.host.pipelineMode;
@@ -282,12 +284,12 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
     this.kill();
   }
 
-  #run(command: KnownCommand, name: string, args: RequestArguments): boolean {
-    if (!takesArguments(command, args.count)) {
-      this.host.statistics.onCommand(name, 0, 'rejected');
-      return this.#refuse(wrongArguments(name));
-    }
-    if (this.transaction.queues(command)) return this.#queue(command, name, args);
+  #run(command: KnownCommand, args: RequestArguments): boolean {
+    const { name } = command.permission;
+    if (!takesArguments(command, args.count)) return this.#refuse(wrongArguments(name), name);
+    const refusal = refusalOf(this.store.access, command, args);
+    if (refusal !== undefined) return this.#refuse(refusal, name);
+    if (this.transaction.queues(name)) return this.#queue(command, name, args);
     const context = this.#pool.pop() ?? new CommandContext(this);
     const problem = this.#describe(context, command, args);
     const decision = problem === undefined ? this.pipeline.admit(context) : undefined;
@@ -338,6 +340,9 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
 
   /** Queues the command for EXEC. */
   #queue(command: KnownCommand, name: string, args: RequestArguments): boolean {
+    // EXEC runs the commands on keys first, so they could not run as the new user. Without users, AUTH changes nothing.
+    if (name === 'auth' && this.host.service.authenticator.credentials.clusterSecrets.length > 0)
+      return this.#refuse(NOT_ALLOWED);
     const problem = this.transaction.add(command, name, args);
     if (problem !== undefined) return this.#refuse(problem);
     this.#beginWithoutCommand().reply(QUEUED);
@@ -390,7 +395,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
     if (this.#order.isFull) return this.#wait();
     const context = this.#beginWithoutCommand();
     if (name !== '') this.host.statistics.onCommand(name, 0, 'rejected');
-    context.fail(this.transaction.onRefused(text));
+    context.fail(this.transaction.onRefused(text, name));
     return true;
   }
 
@@ -453,8 +458,9 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
 const QUEUED: Reply = (reply) => reply.status('QUEUED');
 const ARGUMENTS_SHOWN_BYTES = 128;
 
-/** Matches Redis's error, which quotes the name and a prefix of the arguments. */
-function unknownCommand(args: RequestArguments): string {
+/** Matches Redis's error, which quotes the name and a prefix of the arguments. Before a login, they may be a password. */
+function unknownCommand(args: RequestArguments, isLoggedIn: boolean): string {
+  if (!isLoggedIn) return 'ERR unknown command; log in with AUTH first';
   let shown = '';
   for (let i = 1; i < args.count && shown.length < ARGUMENTS_SHOWN_BYTES; i++) {
     shown += `'${errorArgumentAt(args, i).slice(0, ARGUMENTS_SHOWN_BYTES - shown.length)}' `;
@@ -463,7 +469,7 @@ function unknownCommand(args: RequestArguments): string {
   return `ERR unknown command '${name}', with args beginning with: ${shown}`;
 }
 
-function unknownSubcommand(container: Command, args: RequestArguments): string {
-  const name = errorArgumentAt(args, 1).slice(0, ARGUMENTS_SHOWN_BYTES);
+function unknownSubcommand(container: Command, args: RequestArguments, isLoggedIn: boolean): string {
+  const name = isLoggedIn ? errorArgumentAt(args, 1).slice(0, ARGUMENTS_SHOWN_BYTES) : '...';
   return `ERR unknown subcommand '${name}'. Try ${container.name.toUpperCase()} HELP.`;
 }

@@ -6,11 +6,12 @@ import { keyLengthProblem } from '../../base/limits.js';
 import type { Watch } from '../../ops/sequence.js';
 import { REQUEST_LIMITS } from '../../wire/resp/limits.js';
 import type { RequestArguments } from '../../wire/resp/request-parser.js';
-import { type Command, keyIndexes } from './command.js';
-import { ReplyError, wrongArguments } from './errors.js';
+import { keyIndexes } from './command.js';
+import type { KnownCommand } from './command-table.js';
+import { ReplyError } from './errors.js';
 
 export interface QueuedCommand {
-  readonly command: Command;
+  readonly command: KnownCommand;
   /** `name` or `container|name`. */
   readonly name: string;
   readonly args: RequestArguments;
@@ -46,7 +47,7 @@ const FORBIDDEN_IN_MULTI: ReadonlySet<string> = new Set([
   'debug',
   'shutdown',
 ]);
-const NOT_ALLOWED = 'ERR Command not allowed inside a transaction';
+export const NOT_ALLOWED = 'ERR Command not allowed inside a transaction';
 /** The memory overhead charged for each queued command and each watched key. */
 const COMMAND_BYTES = 512;
 const BYTES_MAX = REQUEST_LIMITS.requestBytesMax;
@@ -75,7 +76,8 @@ export class Transaction {
     return this.#bytes;
   }
 
-  queues({ name }: Command): boolean {
+  /** @param name the full name, so that SLOWLOG RESET is not taken for RESET. */
+  queues(name: string): boolean {
     return this.#isOpen && !NEVER_QUEUED.has(name);
   }
 
@@ -84,7 +86,7 @@ export class Transaction {
   }
 
   /** Queues a command. Returns an error text if it cannot be queued. */
-  add(command: Command, name: string, args: RequestArguments): string | undefined {
+  add(command: KnownCommand, name: string, args: RequestArguments): string | undefined {
     if (command.group === 'quoral' || FORBIDDEN_IN_MULTI.has(name)) return NOT_ALLOWED;
     const keys = new Set<string>();
     for (const index of keyIndexes(command, args.count)) {
@@ -101,9 +103,9 @@ export class Transaction {
     return undefined;
   }
 
-  /** Records that a command was rejected with `text`, and returns the error to send. */
-  onRefused(text: string): string {
-    if (text === wrongArguments('exec')) {
+  /** Records that the command `name` was rejected with `text`, and returns the error to send. */
+  onRefused(text: string, name: string): string {
+    if (name === 'exec') {
       this.end();
       return discardedBecause(text);
     }

@@ -240,6 +240,8 @@ export class Inbound {
     const { clock, random, log, hasher, usage } = ports;
     const { name, software, fsync, storage, cacheBytes } = options;
     let runId: string | undefined;
+    const clients = new Clients();
+    service.authenticator.onRevoked = (principal) => clients.closeAllOf(principal);
     return {
       service,
       clock,
@@ -259,7 +261,7 @@ export class Inbound {
       hasPublicMetrics: options.publicMetrics === true,
       commands: COMMANDS,
       pipelineMode: options.redisPipeline ?? 'fenced',
-      clients: new Clients(),
+      clients,
       statistics: new Statistics(),
       latency: new LatencyMonitor(service.runtimeConfig),
       get runId() {

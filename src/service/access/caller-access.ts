@@ -98,10 +98,14 @@ export class CallerAccess {
     });
   }
 
+  /** Adds an entry to the denial log. */
+  recordDenial(reason: 'command' | 'key', object: string): void {
+    this.#authenticator.denials.add({ reason, object, user: this.principal.name, address: this.address });
+  }
+
   #deny(reason: 'command' | 'key', object: string, what: string): KvError {
-    const { name: user } = this.principal;
-    this.#authenticator.denials.add({ reason, object, user, address: this.address });
-    return definite('PERMISSION_DENIED', `the user ${user} has no permission ${what}`);
+    this.recordDenial(reason, object);
+    return definite('PERMISSION_DENIED', `the user ${this.principal.name} has no permission ${what}`);
   }
 }
 

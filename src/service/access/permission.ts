@@ -53,9 +53,11 @@ export const SET_CONFIG = permission('config|set', 'admin', 'slow', 'dangerous')
 export const SHUTDOWN = permission('shutdown', 'admin', 'slow', 'dangerous');
 export const REPAIR = permission('quoral|repair', 'admin', 'slow', 'dangerous');
 export const CHANGE_CLUSTER = permission('quoral|change-cluster', 'admin', 'slow', 'dangerous');
+/** Redis has this command, but Quoral offers the operation only in its other protocols. */
+const GET_FIELDS = permission('bitfield_ro', 'read', 'bitmap', 'fast');
 
 /** The permissions that are not Redis commands. */
-export const OWN_PERMISSIONS: readonly Permission[] = [REPAIR, CHANGE_CLUSTER];
+export const OWN_PERMISSIONS: readonly Permission[] = [REPAIR, CHANGE_CLUSTER, GET_FIELDS];
 
 export const OF_OPERATION: Readonly<Record<OperationName, Permission>> = {
   get: GET,
@@ -72,7 +74,7 @@ export const OF_OPERATION: Readonly<Record<OperationName, Permission>> = {
   setBit: permission('setbit', 'write', 'bitmap', 'slow'),
   getBit: permission('getbit', 'read', 'bitmap', 'fast'),
   countBits: permission('bitcount', 'read', 'bitmap', 'slow'),
-  getFields: permission('bitfield_ro', 'read', 'bitmap', 'fast'),
+  getFields: GET_FIELDS,
   changeFields: permission('bitfield', 'write', 'bitmap', 'slow'),
   sequence: permission('exec', 'slow', 'transaction'),
 };

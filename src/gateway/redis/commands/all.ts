@@ -1,6 +1,7 @@
 /** The table of all Redis commands. */
 import type { Command } from '../command.js';
 import { CommandTable } from '../command-table.js';
+import { ACL_COMMANDS } from './acl.js';
 import { BIT_FIELD_COMMANDS } from './bit-fields.js';
 import { BIT_COMMANDS } from './bits.js';
 import { CLIENT_COMMANDS } from './client.js';
@@ -32,6 +33,7 @@ const commands: readonly Command[] = [
   ...CLIENT_COMMANDS,
   ...SERVER_COMMANDS,
   ...CONFIG_COMMANDS,
+  ...ACL_COMMANDS,
   ...CLUSTER_COMMANDS,
   ...QUORAL_COMMANDS,
   ...introspectionCommands(() => commands),

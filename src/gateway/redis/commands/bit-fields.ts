@@ -2,6 +2,7 @@
 
 import { VALUE_BYTES_MAX } from '../../../base/limits.js';
 import type { FieldNumbers, FieldOperation, Overflow } from '../../../ops/bit-fields.js';
+import { type KeyAccess, READ, READ_WRITE } from '../../../service/access/key-access.js';
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { keywordAt, parseInteger, wideIntegerAt } from '../arguments.js';
@@ -18,6 +19,7 @@ export const BIT_FIELD_COMMANDS: readonly Command[] = [
   keyCommand({
     name: 'bitfield',
     flags: ['write', 'denyoom'],
+    keyAccess,
     summary: 'Atomically gets, sets and increments integers of arbitrary width in a value.',
     since: '3.2.0',
     complexity: 'O(1) for each integer',
@@ -58,6 +60,17 @@ export const BIT_FIELD_COMMANDS: readonly Command[] = [
     },
   }),
 ];
+
+/** Read access is enough if there are only GET and OVERFLOW subcommands. */
+function keyAccess(args: RequestArguments, keyIndex: number): KeyAccess {
+  let i = keyIndex + 1;
+  while (i < args.count) {
+    const keyword = keywordAt(args, i);
+    if (keyword !== 'GET' && keyword !== 'OVERFLOW') return READ_WRITE;
+    i += keyword === 'GET' ? 3 : 2;
+  }
+  return i === args.count ? READ : READ_WRITE;
+}
 
 function replyAll(reply: ReplyWriter, { numbers }: FieldNumbers): void {
   reply.array(numbers.length);

@@ -1,6 +1,6 @@
 /** CLIENT: names, lists and closes connections. */
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { integerAt, keywordAt } from '../arguments.js';
+import { integerAt, keywordAt, userNameAt } from '../arguments.js';
 import {
   type ClientContext,
   type ClientType,
@@ -11,8 +11,8 @@ import {
 } from '../client-list.js';
 import { CLIENT_NAME_ERROR, fieldTextError, isFieldText } from '../client-text.js';
 import { type ArgumentDoc, type Command, type CommandFlag, tokenDoc } from '../command.js';
-import { type CommandContext, OK } from '../command-context.js';
-import { SYNTAX_ERROR } from '../errors.js';
+import { type CommandContext, OK, type Reply } from '../command-context.js';
+import { ReplyError, SYNTAX_ERROR } from '../errors.js';
 import type { RedisSession } from '../session.js';
 import { helpCommand } from './help.js';
 
@@ -244,16 +244,26 @@ function unknownType(keyword: string): string {
 
 function kill(context: CommandContext, args: RequestArguments): void {
   const isOldForm = args.count === 3;
-  const filter = isOldForm ? { address: args.text(2), skipMe: false } : killFilter(args);
+  const filter: KillFilter | string = isOldForm ? { address: args.text(2), skipMe: false } : killFilter(args);
   if (typeof filter === 'string') return context.fail(filter);
   const { session: me, host } = context;
   const clientContext = clientContextOf(context);
   const sessions = host.clients.all().filter((session) => matchesFilter(session, filter, me, clientContext));
   if (isOldForm && sessions.length === 0) return context.fail('ERR No such client');
+  if (sessions.length === 0 && filter.user !== undefined)
+    return context.replyWith(killNone(context, filter.user));
+  if (sessions.length > 0) context.audit({ connections: sessions.length });
   for (const session of sessions) if (session !== me) session.kill();
   context.reply(isOldForm ? OK : (reply) => reply.integer(sessions.length));
   // A client that kills its own connection still receives the reply.
   if (sessions.includes(me)) me.closeAfterReplies();
+}
+
+/** The users are loaded only if nothing matched, so that closing connections needs no quorum. */
+async function killNone({ session }: CommandContext, name: string): Promise<Reply> {
+  const users = await session.store.users().list();
+  if (!users.some((user) => user.name === name)) throw new ReplyError(`ERR No such user '${name}'`);
+  return (reply) => reply.integer(0);
 }
 
 /** Parses the `<filter> <value>` form. Returns the filter, or an error text. */
@@ -263,6 +273,7 @@ function killFilter(args: RequestArguments): KillFilter | string {
     type?: ClientType;
     address?: string;
     localAddress?: string;
+    user?: string;
     ageMinSeconds?: number;
     skipMe: boolean;
   } = { skipMe: true };
@@ -289,8 +300,7 @@ function killFilter(args: RequestArguments): KillFilter | string {
         filter.localAddress = value;
         break;
       case 'USER':
-        // Every client is the default user, so this filter matches all of them.
-        if (value !== 'default') return `ERR No such user '${value}'`;
+        filter.user = userNameAt(args, i + 1);
         break;
       case 'MAXAGE': {
         const seconds = integerAt(args, i + 1);

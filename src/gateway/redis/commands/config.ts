@@ -59,6 +59,7 @@ export const CONFIG_COMMANDS: readonly Command[] = [
         summary: 'Resets the statistics of INFO and LATENCY HISTOGRAM.',
         since: '2.0.0',
         begin: (context) => {
+          context.audit();
           context.host.statistics.reset();
           context.host.clients.resetCounts();
           context.reply(OK);
@@ -116,11 +117,9 @@ function set(context: CommandContext, args: RequestArguments): void {
   if (args.count % 2 !== 0) return context.fail(SYNTAX_ERROR);
   const changes = changesFrom(context.host, args);
   if (typeof changes === 'string') return context.fail(changes);
+  // Logged first, because a change may raise the log level.
+  context.audit({ parameters: changes.map(({ parameter, value }) => `${parameter.name}=${latin1(value)}`) });
   for (const { parameter, value } of changes) parameter.change?.apply(context.host, value);
-  context.host.log.warn('a Redis client changed parameters with CONFIG SET', {
-    from: context.session.connection.remote,
-    parameters: changes.map(({ parameter }) => parameter.name),
-  });
   context.reply(OK);
 }
 

@@ -1,19 +1,12 @@
 /** Connection commands: protocol negotiation, authentication, PING and the like. */
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { errorArgumentAt, integerAt, keywordAt } from '../arguments.js';
-import { CLIENT_NAME_ERROR, isFieldText } from '../client-text.js';
+import { integerAt } from '../arguments.js';
 import type { Command, CommandFlag } from '../command.js';
 import { type CommandContext, OK } from '../command-context.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR, wrongArguments } from '../errors.js';
-import { REDIS_VERSION, SERVER_NAME } from '../redis-version.js';
+import { NOT_AN_INTEGER, wrongArguments } from '../errors.js';
+import { auth, hello } from './login.js';
 
-const NO_PASSWORD =
-  'ERR AUTH <password> called without any password configured for the default user. ' +
-  'Are you sure your configuration is correct?';
-const WRONG_PASSWORD = 'WRONGPASS invalid username-password pair or user is disabled.';
 const NO_CLUSTER = 'ERR This instance has cluster support disabled';
-/** The only user. Any password is accepted for it. */
-const DEFAULT_USER = 'default';
 const INT32_MIN = -(2 ** 31);
 const INT32_MAX = 2 ** 31 - 1;
 const FAST_FLAGS: readonly CommandFlag[] = ['noscript', 'loading', 'stale', 'fast'];
@@ -81,14 +74,14 @@ export const CONNECTION_COMMANDS: readonly Command[] = [
     arity: -2,
     flags: BEFORE_AUTH,
     group: 'connection',
-    summary: 'Authenticates the connection. The only user is default, which needs no password.',
+    summary: 'Logs the connection in as a user, or as the default user.',
     since: '1.0.0',
     complexity: 'O(1)',
     arguments: [
       { name: 'username', type: 'string', optional: true },
       { name: 'password', type: 'string' },
     ],
-    order: 'immediate',
+    order: 'alone',
     begin: auth,
   },
   {
@@ -122,7 +115,7 @@ export const CONNECTION_COMMANDS: readonly Command[] = [
     arity: 1,
     flags: BEFORE_AUTH,
     group: 'connection',
-    summary: 'Resets the connection to its initial state.',
+    summary: 'Resets the connection to its initial state, and logs it out.',
     since: '6.2.0',
     complexity: 'O(1)',
     order: 'alone',
@@ -158,51 +151,6 @@ function ping(context: CommandContext, args: RequestArguments): void {
 
 function echo(context: CommandContext, args: RequestArguments, i: number): void {
   context.reply((reply) => reply.bulk(args.bytes, args.start(i), args.length(i)));
-}
-
-/** As in Redis, SETNAME takes effect even if a later option is invalid. The protocol version does not. */
-function hello(context: CommandContext, args: RequestArguments): void {
-  const { session } = context;
-  let { protocol } = session;
-  if (args.count > 1) {
-    const version = integerAt(args, 1);
-    if (version === undefined) return context.fail('ERR Protocol version is not an integer or out of range');
-    if (version !== 2 && version !== 3) return context.fail('NOPROTO unsupported protocol version');
-    protocol = version;
-  }
-  for (let i = 2; i < args.count; ) {
-    const option = keywordAt(args, i);
-    if (option === 'AUTH' && i + 2 < args.count) {
-      if (args.text(i + 1) !== DEFAULT_USER) return context.fail(WRONG_PASSWORD);
-      i += 3;
-    } else if (option === 'SETNAME' && i + 1 < args.count) {
-      const name = args.text(i + 1);
-      if (!isFieldText(name)) return context.fail(CLIENT_NAME_ERROR);
-      session.name = name;
-      i += 2;
-    } else {
-      return context.fail(`ERR Syntax error in HELLO option '${errorArgumentAt(args, i)}'`);
-    }
-  }
-  session.protocol = protocol;
-  context.reply((reply) =>
-    reply.value({
-      server: SERVER_NAME,
-      version: REDIS_VERSION,
-      proto: protocol,
-      id: session.id,
-      mode: 'standalone',
-      role: 'master',
-      modules: [],
-    }),
-  );
-}
-
-function auth(context: CommandContext, args: RequestArguments): void {
-  if (args.count > 3) return context.fail(SYNTAX_ERROR);
-  if (args.count === 2) return context.fail(NO_PASSWORD);
-  if (args.text(1) !== DEFAULT_USER) return context.fail(WRONG_PASSWORD);
-  context.reply(OK);
 }
 
 function select(context: CommandContext, args: RequestArguments): void {

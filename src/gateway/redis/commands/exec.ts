@@ -8,8 +8,9 @@ import { definite } from '../../../base/errors.js';
 import { pairOf } from '../../../ops/keys.js';
 import { SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED, type Watch } from '../../../ops/sequence.js';
 import { compareVersions } from '../../../version/version.js';
+import { refusalOf } from '../authorization.js';
 import { BufferedContext, type BufferedReply } from '../buffered-context.js';
-import type { CommandContext, Reply } from '../command-context.js';
+import type { CommandContext, Keys, Reply } from '../command-context.js';
 import { ReplyError } from '../errors.js';
 import { KeySequence } from '../key-sequence.js';
 import { allOf } from '../many-keys.js';
@@ -46,8 +47,7 @@ export async function execute(
     ? await runAtomically(context, onKeys, watched)
     : await runIndependently(context, onKeys);
   if (replies === undefined || !(await areUnchanged(context, others))) return CHANGED;
-  for (const queued of commands)
-    if (!replies.has(queued)) replies.set(queued, await new BufferedContext(context.session).run(queued));
+  for (const queued of commands) if (!replies.has(queued)) replies.set(queued, await run(context, queued));
   return (reply) => {
     reply.array(commands.length);
     for (const queued of commands) {
@@ -59,6 +59,12 @@ export async function execute(
 }
 
 type Replies = Map<QueuedCommand, BufferedReply>;
+
+/** The user's rules may have changed since the command was queued. As in Redis, only that command then fails. */
+function run({ session }: CommandContext, queued: QueuedCommand, keys?: Keys): Promise<BufferedReply> {
+  const refusal = refusalOf(session.store.access, queued.command, queued.args, true);
+  return new BufferedContext(session, keys).run(queued, refusal);
+}
 
 /** Such as KEYS and SCAN. */
 function readsAllKeys({ command, keys }: QueuedCommand): boolean {
@@ -76,7 +82,7 @@ async function runAtomically(
   // A watched key that could not be read counts as changed.
   if (watched.has(key) && watch === undefined) return undefined;
   const sequence = new KeySequence();
-  const replies = commands.map((queued) => new BufferedContext(context.session, sequence).run(queued));
+  const replies = commands.map((queued) => run(context, queued, sequence));
   if (!(await sequence.commit(context.keys, latin1Bytes(key), watch))) return undefined;
   return byCommand(commands, await Promise.all(replies));
 }
@@ -93,7 +99,7 @@ async function runIndependently(
   let bytes = 0;
   const replies = await allOf(commands, async (queued) => {
     if (bytes > SEQUENCE_BYTES_MAX) throw definite('TOO_LARGE', TOO_MUCH_COPIED);
-    const reply = await new BufferedContext(context.session).run(queued);
+    const reply = await run(context, queued);
     bytes += reply.bytes.length;
     return reply;
   });

@@ -2,6 +2,7 @@
 
 import { EXPIRY_MS_MAX } from '../../../base/limits.js';
 import type { ExpiryCondition } from '../../../ops/expiry.js';
+import { WRITE } from '../../../service/access/key-access.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { errorArgumentAt, keywordAt, wideIntegerAt } from '../arguments.js';
 import { type ArgumentDoc, type Command, keyCommand, tokenDoc } from '../command.js';
@@ -11,7 +12,7 @@ import { replyDone } from '../replies.js';
 import { invalidExpiry } from './set.js';
 
 const INT64_MAX = 2n ** 63n - 1n;
-const GENERIC_WRITE = { flags: ['write', 'fast'], group: 'generic' } as const;
+const GENERIC_WRITE = { flags: ['write', 'fast'], group: 'generic', keyAccess: WRITE } as const;
 const CONDITION: ArgumentDoc = {
   name: 'condition',
   type: 'oneof',

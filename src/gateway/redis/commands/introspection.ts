@@ -166,7 +166,7 @@ function listFilter(args: RequestArguments): ((entry: Entry) => boolean) | undef
       return () => false;
     case 'ACLCAT': {
       const category = CATEGORIES.find((one) => one === args.text(4).toLowerCase());
-      return ({ command }) => isIn(command, category);
+      return (entry) => isIn(entry, category);
     }
     case 'PATTERN': {
       const glob = new Glob(Buffer.from(args.text(4).toLowerCase(), 'latin1'));
@@ -177,8 +177,8 @@ function listFilter(args: RequestArguments): ((entry: Entry) => boolean) | undef
   }
 }
 
-function isIn(command: Command, category: Category | undefined): boolean {
-  return category !== undefined && categoriesOf(command).includes(category);
+function isIn({ command, container }: Entry, category: Category | undefined): boolean {
+  return category !== undefined && categoriesOf(command, container).includes(category);
 }
 
 function getKeys(context: CommandContext, args: RequestArguments, commands: readonly Command[]): void {

@@ -1,6 +1,7 @@
 /** Generic key commands: existence, type, TTL and deletion. */
 
-import { indefinite, KvError } from '../../../base/errors.js';
+import { definite, indefinite, KvError } from '../../../base/errors.js';
+import { READ_WRITE, WRITE } from '../../../service/access/key-access.js';
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { copiesAt, keywordAt, parseInteger } from '../arguments.js';
@@ -20,8 +21,13 @@ export const KEY_COMMANDS: readonly Command[] = [
   {
     ...manyKeys('del', '1.0.0', ['write'], 'Deletes keys and returns how many existed.', del),
     fence: 'release',
+    keyAccess: WRITE,
   },
-  { ...manyKeys('unlink', '4.0.0', ['write', 'fast'], 'Deletes keys. Same as DEL.', del), fence: 'release' },
+  {
+    ...manyKeys('unlink', '4.0.0', ['write', 'fast'], 'Deletes keys. Same as DEL.', del),
+    fence: 'release',
+    keyAccess: WRITE,
+  },
   manyKeys(
     'exists',
     '1.0.0',
@@ -190,6 +196,8 @@ function flush(name: string, since: string, summary: string): Command {
     name,
     arity: -1,
     flags: ['write'],
+    // A scan finds only the keys that the user may read.
+    needsAllKeys: true,
     group: 'server',
     summary,
     since,
@@ -208,6 +216,7 @@ function flush(name: string, since: string, summary: string): Command {
     order: 'alone',
     begin: (context, args) => {
       if (!isFlushType(args)) return context.fail(SYNTAX_ERROR);
+      context.audit();
       context.replyWith(flushAll(context));
     },
   };
@@ -221,6 +230,8 @@ async function flushAll(context: CommandContext): Promise<Reply> {
   let deleted = 0;
   try {
     for await (const keys of eachPage(context)) {
+      if (context.session.store.access.principal.grants?.allowsAllKeys(READ_WRITE) !== true)
+        throw definite('PERMISSION_DENIED', 'this user may no longer read and write all keys');
       deleted += await writeAll(keys, async (key) => {
         await context.keys.write(key, undefined);
         return true;

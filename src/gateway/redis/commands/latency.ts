@@ -116,6 +116,7 @@ function history(event: LatencyEvent | undefined): Reply {
 function reset(context: CommandContext, args: RequestArguments): void {
   const { latency } = context.host;
   const names = args.count === 2 ? latency.events().map(({ name }) => name as string) : textsFrom(args, 2);
+  context.audit();
   const count = names.filter((name) => latency.reset(name)).length;
   context.reply((reply) => reply.integer(count));
 }

@@ -1,6 +1,7 @@
 /** QUORAL: extensions for quorums, pipeline mode, replica lookup and node status. */
 
 import { REPLICAS_MAX } from '../../../membership/cluster-config.js';
+import { WRITE } from '../../../service/access/key-access.js';
 import type { Body } from '../../../wire/body.js';
 import type { ReplyValue } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
@@ -64,6 +65,7 @@ export const QUORAL_COMMANDS: readonly Command[] = [
         name: 'set',
         arity: -6,
         flags: ['write'],
+        keyAccess: WRITE,
         keys: { first: 2, last: 2, step: 1 },
         summary: 'Like SET, with an explicit write quorum.',
         arguments: [

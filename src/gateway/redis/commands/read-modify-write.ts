@@ -1,6 +1,7 @@
 /** Read-modify-write commands. Each runs as one atomic operation on its key. */
 
 import { requireValueSize } from '../../../ops/fields.js';
+import { WRITE } from '../../../service/access/key-access.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, wideIntegerAt } from '../arguments.js';
 import type { ArgumentDoc, Command, CommandFlag } from '../command.js';
@@ -54,34 +55,41 @@ export const READ_MODIFY_WRITE_COMMANDS: readonly Command[] = [
     (context, args) =>
       context.execute({ op: 'add', by: args.text(2) }, (reply, { value }) => reply.text(value)),
   ),
-  atomicCommand(
-    'append',
-    '2.0.0',
-    'Appends to a value and returns its new length.',
-    [VALUE],
-    (context, args) => context.execute({ op: 'append', value: args.copy(2) }, replyLength),
-  ),
-  atomicCommand(
-    'setrange',
-    '2.2.0',
-    'Overwrites part of a value at an offset and returns its new length.',
-    [OFFSET, VALUE],
-    (context, args) => {
-      const offset = integerAt(args, 2);
-      if (offset === undefined) return context.fail(NOT_AN_INTEGER);
-      if (offset < 0) return context.fail('ERR offset is out of range');
-      const value = args.copy(3);
-      // Writing nothing succeeds at any offset.
-      context.execute(
-        {
-          op: 'overwrite',
-          offset: value.length === 0 ? 0 : requireValueSize(offset + value.length) - value.length,
-          value,
-        },
-        replyLength,
-      );
-    },
-  ),
+  {
+    ...atomicCommand(
+      'append',
+      '2.0.0',
+      'Appends to a value and returns its new length.',
+      [VALUE],
+      (context, args) => context.execute({ op: 'append', value: args.copy(2) }, replyLength),
+    ),
+    keyAccess: WRITE,
+  },
+  {
+    ...atomicCommand(
+      'setrange',
+      '2.2.0',
+      'Overwrites part of a value at an offset and returns its new length.',
+      [OFFSET, VALUE],
+      (context, args) => {
+        const offset = integerAt(args, 2);
+        if (offset === undefined) return context.fail(NOT_AN_INTEGER);
+        if (offset < 0) return context.fail('ERR offset is out of range');
+        const value = args.copy(3);
+        // Writing nothing succeeds at any offset.
+        context.execute(
+          {
+            op: 'overwrite',
+            offset: value.length === 0 ? 0 : requireValueSize(offset + value.length) - value.length,
+            value,
+          },
+          replyLength,
+        );
+      },
+      ['write', 'denyoom'],
+    ),
+    keyAccess: WRITE,
+  },
   {
     ...atomicCommand('getdel', '6.2.0', 'Returns the value of a key and deletes the key.', [], (context) =>
       context.execute({ op: 'delete', get: true }, replyBefore),

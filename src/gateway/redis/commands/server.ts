@@ -162,7 +162,7 @@ function shutdown(context: CommandContext, args: RequestArguments): void {
   if (!isKnown || isBoth || isMixed) return context.fail(SYNTAX_ERROR);
   if (keywords.has('ABORT')) return context.fail('ERR No shutdown in progress.');
   const admin = context.session.store.admin();
-  context.host.log.warn('a Redis client requested shutdown', { from: context.session.connection.remote });
+  context.audit();
   context.session.hasRequestedShutdown = true;
   admin.requestStop();
 }

@@ -4,6 +4,7 @@
  */
 
 import { EXPIRY_MS_MAX } from '../../../base/limits.js';
+import { type KeyAccess, READ_WRITE, WRITE } from '../../../service/access/key-access.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, keywordAt } from '../arguments.js';
 import { type ArgumentDoc, type Command, type Fence, keyCommand, tokenDoc } from '../command.js';
@@ -44,6 +45,7 @@ export const SET_COMMANDS: readonly Command[] = [
       expiryOr('keepttl'),
     ],
     fence: fenceOfSet,
+    keyAccess: keyAccessOfSet,
     begin: (context, args) => set(context, args, 1, args.count),
   }),
   keyCommand({
@@ -53,6 +55,7 @@ export const SET_COMMANDS: readonly Command[] = [
     since: '1.0.0',
     arguments: [VALUE],
     fence: 'acquire',
+    keyAccess: WRITE,
     begin: (context, args) => context.execute({ op: 'set', value: args.copy(2), if: 'absent' }, replyDone),
   }),
   setForCommand('setex', '2.0.0', 'seconds', 1000),
@@ -80,10 +83,18 @@ function fenceOfSet(args: RequestArguments): Fence | undefined {
   return fence;
 }
 
+/** The GET option returns the previous value. */
+function keyAccessOfSet(args: RequestArguments, keyIndex: number): KeyAccess {
+  for (let i = keyIndex + 2; i < args.count; i++)
+    if (args.length(i) === 'GET'.length && keywordAt(args, i) === 'GET') return READ_WRITE;
+  return WRITE;
+}
+
 function setForCommand(name: string, since: string, unit: string, unitMs: number): Command {
   return keyCommand({
     name,
-    flags: FAST_WRITE,
+    flags: ['write', 'denyoom'],
+    keyAccess: WRITE,
     summary: `Sets the value of a key with a TTL in ${unit}.`,
     since,
     arguments: [{ name: unit, type: 'integer' }, VALUE],

@@ -45,6 +45,7 @@ export const SLOW_LOG_COMMANDS: readonly Command[] = [
         summary: 'Clears the slow log.',
         complexity: 'O(N) where N is the number of entries',
         begin: (context) => {
+          context.audit();
           context.host.service.slowLog.clear();
           context.reply(OK);
         },

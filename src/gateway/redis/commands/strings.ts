@@ -1,6 +1,7 @@
 /** Commands that read string values, and MSET. */
 
 import type { Entry } from '../../../ops/keys.js';
+import { WRITE } from '../../../service/access/key-access.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { copiesAt, integerAt } from '../arguments.js';
 import { type ArgumentDoc, type Command, keyCommand, keyIndexes } from '../command.js';
@@ -40,6 +41,7 @@ export const STRING_COMMANDS: readonly Command[] = [
     arity: -3,
     flags: ['write', 'denyoom'],
     keys: { first: 1, last: -1, step: 2 },
+    keyAccess: WRITE,
     group: 'string',
     summary: 'Sets several keys. Not atomic: each key is written independently.',
     since: '1.0.1',

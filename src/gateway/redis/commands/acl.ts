@@ -1,0 +1,343 @@
+/** ACL: manages the cluster's users, and explains what they may do. */
+
+import { latin1Bytes } from '../../../base/bytes.js';
+import { KvError } from '../../../base/errors.js';
+import { Grants } from '../../../service/access/grants.js';
+import { CATEGORIES, OWN_PERMISSIONS, type Permission } from '../../../service/access/permission.js';
+import {
+  describeChannels,
+  describeCommands,
+  describeKeys,
+  describePasswords,
+} from '../../../service/access/rules.js';
+import type { User } from '../../../service/access/user.js';
+import { typedReply } from '../../../wire/resp/reply-value.js';
+import type { ReplyValue } from '../../../wire/resp/reply-writer.js';
+import type { RequestArguments } from '../../../wire/resp/request-parser.js';
+import { errorArgumentAt, integerAt, keywordAt, userNameAt } from '../arguments.js';
+import { ALL_KEYS, findDenied, NOTHING, THE_COMMAND } from '../authorization.js';
+import { type ArgumentDoc, type Command, type CommandFlag, takesArguments, tokenDoc } from '../command.js';
+import { type CommandContext, OK, type Reply } from '../command-context.js';
+import { NOT_AN_INTEGER, ReplyError, wrongArguments } from '../errors.js';
+import { helpCommand } from './help.js';
+
+const PLAIN: readonly CommandFlag[] = ['noscript', 'loading', 'stale'];
+const USER_NAME: ArgumentDoc = { name: 'username', type: 'string' };
+/** The index of the first argument after the user's name. */
+const AFTER_NAME = 3;
+const PASSWORD_BITS_DEFAULT = 256;
+const PASSWORD_BITS_MAX = 4096;
+const LOG_ENTRIES_DEFAULT = 10;
+const SHOWN_BYTES_MAX = 128;
+const AUDITED_BYTES_MAX = 1024;
+const NO_FILE =
+  'ERR Quoral has no ACL file: ACL SETUSER and ACL DELUSER store each change for the whole cluster';
+
+export const ACL_COMMANDS: readonly Command[] = [
+  {
+    name: 'acl',
+    arity: -2,
+    flags: [],
+    group: 'server',
+    summary: 'Manages the users of the cluster and their permissions.',
+    since: '6.0.0',
+    complexity: 'depends on the subcommand',
+    order: 'immediate',
+    begin: () => {},
+    subcommands: [
+      subcommand({
+        name: 'setuser',
+        arity: -3,
+        summary: 'Creates a user, or applies rules to an existing one, on all nodes.',
+        arguments: [USER_NAME, { name: 'rule', type: 'string', optional: true, multiple: true }],
+        begin: (context, args) => context.replyWith(setUser(context, args)),
+      }),
+      subcommand({
+        name: 'getuser',
+        arity: 3,
+        summary: 'Returns the flags, password hashes and rules of a user.',
+        arguments: [USER_NAME],
+        begin: (context, args) => context.replyWith(getUser(context, userNameAt(args, 2))),
+      }),
+      subcommand({
+        name: 'deluser',
+        arity: -3,
+        summary: 'Deletes users and closes their Redis connections, on all nodes.',
+        arguments: [{ ...USER_NAME, multiple: true }],
+        begin: (context, args) => context.replyWith(deleteUsers(context, args)),
+      }),
+      subcommand({
+        name: 'list',
+        arity: 2,
+        summary: 'Returns each user with its rules.',
+        begin: (context) => context.replyWith(listUsers(context, userLine)),
+      }),
+      subcommand({
+        name: 'users',
+        arity: 2,
+        summary: 'Returns the names of all users.',
+        begin: (context) => context.replyWith(listUsers(context, ({ name }) => name)),
+      }),
+      subcommand({
+        name: 'cat',
+        arity: -2,
+        flags: PLAIN,
+        summary: 'Lists the categories, or the commands in one of them.',
+        complexity: 'O(N) where N is the number of commands',
+        arguments: [{ name: 'categoryname', type: 'string', optional: true }],
+        order: 'immediate',
+        begin: listCategory,
+      }),
+      subcommand({
+        name: 'whoami',
+        arity: 2,
+        flags: PLAIN,
+        summary: 'Returns the user of this connection.',
+        complexity: 'O(1)',
+        order: 'immediate',
+        begin: (context) => context.reply(replyOf(context.session.store.access.principal.name)),
+      }),
+      subcommand({
+        name: 'dryrun',
+        arity: -4,
+        summary: 'Returns whether a user may run a command, without running it.',
+        since: '7.0.0',
+        arguments: [
+          USER_NAME,
+          { name: 'command', type: 'string' },
+          { name: 'arg', type: 'string', optional: true, multiple: true },
+        ],
+        begin: (context, args) => context.replyWith(dryRun(context, args.clone())),
+      }),
+      subcommand({
+        name: 'genpass',
+        arity: -2,
+        flags: PLAIN,
+        summary: 'Returns a random password in hex.',
+        complexity: 'O(1)',
+        arguments: [{ name: 'bits', type: 'integer', optional: true }],
+        order: 'immediate',
+        begin: generatePassword,
+      }),
+      subcommand({
+        name: 'log',
+        arity: -2,
+        summary: 'Returns or clears the recent failed logins and denied requests of this node.',
+        complexity: 'O(N) where N is the number of entries',
+        arguments: [
+          {
+            name: 'operation',
+            type: 'oneof',
+            optional: true,
+            arguments: [{ name: 'count', type: 'integer' }, tokenDoc('reset')],
+          },
+        ],
+        order: 'immediate',
+        begin: denialLog,
+      }),
+      ...['save', 'load'].map((name) =>
+        subcommand({
+          name,
+          arity: 2,
+          summary: 'Always returns an error: users are stored in the cluster, not in a file.',
+          complexity: 'O(1)',
+          order: 'immediate',
+          begin: (context) => context.fail(NO_FILE),
+        }),
+      ),
+      helpCommand('acl', 'server', '6.0.0', [
+        ['SETUSER <username> [<rule> ...]', 'Create a user, or apply rules to an existing one.'],
+        ['GETUSER <username>', 'Return the flags, password hashes and rules of a user.'],
+        ['DELUSER <username> [<username> ...]', 'Delete users and close their Redis connections.'],
+        ['LIST', 'Return each user with its rules.'],
+        ['USERS', 'Return the names of all users.'],
+        ['CAT [<category>]', 'List the categories, or the commands in one of them.'],
+        ['WHOAMI', 'Return the user of this connection.'],
+        ['DRYRUN <username> <command> [<arg> ...]', 'Return whether a user may run a command.'],
+        ['GENPASS [<bits>]', `Return a random password (default: ${PASSWORD_BITS_DEFAULT} bits).`],
+        ['LOG [<count> | RESET]', 'Return or clear the recent denials of this node.'],
+        ['SAVE', 'Not needed: each change is stored at once.'],
+        ['LOAD', 'Not supported.'],
+      ]),
+    ],
+  },
+];
+
+/** By default it runs alone, so that pipelined changes to the users take effect in order. */
+function subcommand(
+  parts: Pick<Command, 'name' | 'arity' | 'summary' | 'begin'> & Partial<Command>,
+): Command {
+  return {
+    flags: ['admin', ...PLAIN],
+    group: 'server',
+    since: '6.0.0',
+    complexity: 'O(N) where N is the number of users',
+    order: 'alone',
+    ...parts,
+  };
+}
+
+function replyOf(value: ReplyValue): Reply {
+  return (reply) => reply.value(value);
+}
+
+/** Everything that a rule can allow. */
+function permissionsOf({ host }: CommandContext): Permission[] {
+  return [...host.commands.all().map(({ permission }) => permission), ...OWN_PERMISSIONS];
+}
+
+async function setUser(context: CommandContext, args: RequestArguments): Promise<Reply> {
+  const name = userNameAt(args, 2);
+  // Otherwise a forgotten name would publish the password in the log and in ACL USERS.
+  if (name.startsWith('>')) throw new ReplyError('ERR the user name must come before the password rule');
+  const rules = Array.from({ length: args.count - AFTER_NAME }, (_, i) => args.text(AFTER_NAME + i));
+  const known = new Set(permissionsOf(context).map((permission) => permission.name));
+  const change = context.session.store.users().set(name, rules, (permission) => known.has(permission));
+  await audited(context, change, () => ({
+    name,
+    rules: rules.map(withoutPassword).join(' ').slice(0, AUDITED_BYTES_MAX),
+  }));
+  return OK;
+}
+
+function withoutPassword(rule: string): string {
+  return /^[<>#!]/.test(rule) ? `${rule[0]}...` : rule;
+}
+
+async function deleteUsers(context: CommandContext, args: RequestArguments): Promise<Reply> {
+  const names = Array.from({ length: args.count - 2 }, (_, i) => userNameAt(args, 2 + i));
+  const change = context.session.store.users().remove(names);
+  return replyOf(
+    await audited(context, change, () => ({ names: names.join(' ').slice(0, AUDITED_BYTES_MAX) })),
+  );
+}
+
+/** Logs a change that took effect, or may have. The arguments of a rejected one may include a misplaced password. */
+async function audited<T>(
+  context: CommandContext,
+  change: Promise<T>,
+  fields: () => Record<string, string>,
+): Promise<T> {
+  try {
+    const result = await change;
+    context.audit(fields());
+    return result;
+  } catch (error) {
+    if (error instanceof KvError && !error.definite) context.audit({ ...fields(), outcome: 'indeterminate' });
+    throw error;
+  }
+}
+
+async function findUser(context: CommandContext, name: string): Promise<User | undefined> {
+  return (await context.session.store.users().list()).find((user) => user.name === name);
+}
+
+async function getUser(context: CommandContext, name: string): Promise<Reply> {
+  const user = await findUser(context, name);
+  if (user === undefined) return replyOf(null);
+  return replyOf({
+    flags: new Set(flagsOf(user)),
+    passwords: describePasswords(user),
+    commands: describeCommands(user).join(' '),
+    keys: latin1Bytes(describeKeys(user).join(' ')),
+    channels: latin1Bytes(describeChannels(user).join(' ')),
+    selectors: [],
+  });
+}
+
+function flagsOf({ isEnabled, acceptsAnyPassword }: User): string[] {
+  return [isEnabled ? 'on' : 'off', ...(acceptsAnyPassword ? ['nopass'] : [])];
+}
+
+async function listUsers(context: CommandContext, describe: (user: User) => ReplyValue): Promise<Reply> {
+  return replyOf((await context.session.store.users().list()).map(describe));
+}
+
+/** The name is UTF-8, but the rules have one character per byte. */
+function userLine(user: User): Uint8Array {
+  const rules = [
+    ...flagsOf(user),
+    ...describePasswords(user).map((hash) => `#${hash}`),
+    ...describeKeys(user),
+    ...(user.channels.includes('*') ? [] : ['resetchannels']),
+    ...describeChannels(user),
+    ...describeCommands(user),
+  ];
+  return Buffer.concat([Buffer.from(`user ${user.name} `), latin1Bytes(rules.join(' '))]);
+}
+
+function listCategory(context: CommandContext, args: RequestArguments): void {
+  if (args.count > 3) return context.fail(tooManyArguments(args));
+  if (args.count === 2) return context.reply(replyOf(CATEGORIES));
+  const category = CATEGORIES.find((each) => each === args.text(2).toLowerCase());
+  if (category === undefined) return context.fail(`ERR Unknown category '${shownAt(args, 2)}'`);
+  const members = permissionsOf(context).filter(({ categories }) => categories.includes(category));
+  context.reply(replyOf(members.map(({ name }) => name)));
+}
+
+/** As in Redis, it does not matter whether the user is enabled. */
+async function dryRun(context: CommandContext, args: RequestArguments): Promise<Reply> {
+  const user = await findUser(context, userNameAt(args, 2));
+  if (user === undefined) throw new ReplyError(`ERR User '${shownAt(args, 2)}' not found`);
+  const command = context.host.commands.resolve(args, AFTER_NAME);
+  if (command === undefined) throw new ReplyError(`ERR Command '${shownAt(args, AFTER_NAME)}' not found`);
+  const { name } = command.permission;
+  if (!takesArguments(command, args.count - AFTER_NAME)) throw new ReplyError(wrongArguments(name));
+  const denied = findDenied(new Grants(user), command, args, AFTER_NAME);
+  if (denied === NOTHING) return OK;
+  const refusal = (what: string) => replyOf(latin1Bytes(`This user has no permissions to ${what}`));
+  if (denied === THE_COMMAND) return refusal(`run the '${name}' command`);
+  return refusal(denied === ALL_KEYS ? 'read and write all keys' : `access the '${args.text(denied)}' key`);
+}
+
+function generatePassword(context: CommandContext, args: RequestArguments): void {
+  if (args.count > 3) return context.fail(tooManyArguments(args));
+  const bits = args.count === 2 ? PASSWORD_BITS_DEFAULT : integerAt(args, 2);
+  if (bits === undefined) return context.fail(NOT_AN_INTEGER);
+  if (bits <= 0 || bits > PASSWORD_BITS_MAX) {
+    const expected = `the number of bits for the output password, a positive number up to ${PASSWORD_BITS_MAX}`;
+    return context.fail(`ERR ACL GENPASS argument must be ${expected}`);
+  }
+  const bytes = context.host.service.authenticator.crypto.randomBytes(Math.ceil(bits / 8));
+  context.reply(
+    replyOf(
+      Buffer.from(bytes)
+        .toString('hex')
+        .slice(0, Math.ceil(bits / 4)),
+    ),
+  );
+}
+
+function denialLog(context: CommandContext, args: RequestArguments): void {
+  if (args.count > 3) return context.fail(tooManyArguments(args));
+  const { service, clock } = context.host;
+  const { denials } = service.authenticator;
+  if (args.count === 3 && keywordAt(args, 2) === 'RESET') {
+    context.audit({ operation: 'reset' });
+    denials.clear();
+    return context.reply(OK);
+  }
+  const count = args.count === 2 ? LOG_ENTRIES_DEFAULT : integerAt(args, 2);
+  if (count === undefined) return context.fail(NOT_AN_INTEGER);
+  const entries = denials.entries.slice(0, Math.max(0, count)).map((entry) => ({
+    count: entry.count,
+    reason: entry.reason,
+    context: 'toplevel',
+    object: latin1Bytes(entry.object),
+    username: entry.user,
+    'age-seconds': typedReply({
+      type: 'double',
+      number: Math.round(clock.monotonicMs() - entry.atMs) / 1000,
+    }),
+    'client-info': `addr=${entry.address} user=${entry.user}`,
+  }));
+  context.reply(replyOf(entries));
+}
+
+function tooManyArguments(args: RequestArguments): string {
+  return `ERR unknown subcommand or wrong number of arguments for '${args.text(1)}'. Try ACL HELP.`;
+}
+
+function shownAt(args: RequestArguments, i: number): string {
+  return errorArgumentAt(args, i).slice(0, SHOWN_BYTES_MAX);
+}
