@@ -34,6 +34,7 @@ import { VirtualClock } from '../../support/virtual-clock.js';
 
 /** The same for all keys: the sessions of these tests have one command under way at a time. */
 const hasher = new KeyHasher(() => 1n);
+const nothing = (): void => {};
 
 class ArrayConnection implements Connection {
   readonly remote: string;
@@ -114,13 +115,13 @@ export class RigClient {
 
 export class Rig {
   readonly clock = new VirtualClock();
+  readonly log: Log & { level: LogLevel } = { level: 'info', debug: nothing, info: nothing, warn: nothing, error: nothing };
   readonly service = this.#service();
   readonly runtimeConfig = this.service.runtimeConfig;
   readonly statistics = new Statistics();
   readonly clients = new Clients();
   readonly slowLog = this.service.slowLog;
   readonly latency = new LatencyMonitor(this.runtimeConfig);
-  readonly log: Log & { level: LogLevel };
   readonly records = new Map<string, Uint8Array>();
   readonly host: RedisHost;
   status: Body = { state: 'serving' };
@@ -132,8 +133,6 @@ export class Rig {
   stops = 0;
 
   constructor() {
-    const nothing = (): void => {};
-    this.log = { level: 'info', debug: nothing, info: nothing, warn: nothing, error: nothing };
     this.host = this.#host();
   }
 
@@ -186,7 +185,7 @@ export class Rig {
       hotKeys: { top: () => ({ requestsPerSecond: 0, keys: [] }) },
       authenticator: new Authenticator({
         executor,
-        crypto: systemCrypto,
+        crypto: { ...systemCrypto, scrypt: async (password) => password },
         log: this.log,
         credentials: NO_CREDENTIALS,
         isOptional: false,
@@ -206,6 +205,8 @@ export class Rig {
   #coordinator(): Coordinator {
     const none = new Uint8Array(0);
     const coordinator = {
+      // Below the level of the system keyspace, so there are no users to load.
+      placement: { epoch: 1, featureLevel: 1 },
       isFull: false,
       isOverloaded: false,
       prefersAtomicWrite: () => false,
