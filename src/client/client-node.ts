@@ -6,8 +6,9 @@ import { definite, type KvError } from '../base/errors.js';
 import type { Address } from '../ports/network.js';
 import type { Random } from '../ports/random.js';
 import type { Frame } from '../wire/frame.js';
+import { isLoginRefusal } from './login.js';
 import { type ConnectionIo, NodeConnection, type Welcome } from './node-connection.js';
-import { reconnectDelayMs } from './retry.js';
+import { RELOGIN_DELAY_MS_MAX, reconnectDelayMs } from './retry.js';
 import type { NodeHealth, RouteNode } from './routing.js';
 
 /** A connection that lasts this long resets the reconnect backoff. */
@@ -40,6 +41,10 @@ export class ClientNode implements RouteNode {
   isStandby = false;
   /** Why the last connection failed or closed. */
   lastError: KvError | undefined;
+  /** When an attempt to connect last failed (monotonic). */
+  failedAtMs = Number.NEGATIVE_INFINITY;
+  /** The error of the last attempt to connect, if it was a refused login. */
+  refusal: KvError | undefined;
   readonly #settings: NodeSettings;
   readonly #listener: NodeListener;
   readonly #up: NodeConnection[] = [];
@@ -71,13 +76,14 @@ export class ClientNode implements RouteNode {
     return this.#opening.length === 0 && this.#up.length < this.#settings.connectionsPerNode;
   }
 
-  /** When the reconnect backoff ends (monotonic). */
-  get openAtMs(): number {
-    return this.#openAtMs;
+  /** When the reconnect backoff ends for a request that has no other node (monotonic). */
+  get urgentOpenAtMs(): number {
+    if (this.refusal === undefined) return this.#openAtMs;
+    return Math.min(this.#openAtMs, this.failedAtMs + RELOGIN_DELAY_MS_MAX);
   }
 
-  canOpen(nowMs: number): boolean {
-    return this.needsConnections && !this.#isClosed && nowMs >= this.#openAtMs;
+  canOpen(nowMs: number, openAtMs = this.#openAtMs): boolean {
+    return this.needsConnections && !this.#isClosed && nowMs >= openAtMs;
   }
 
   /** Starts opening the missing connections. */
@@ -129,6 +135,7 @@ export class ClientNode implements RouteNode {
     removeItem(this.#opening, connection);
     this.#up.push(connection);
     this.name = welcome.node;
+    this.refusal = undefined;
     this.#upSinceMs = this.#settings.io.clock.monotonicMs();
     this.#listener.onNodeUp(this, welcome);
   }
@@ -145,8 +152,10 @@ export class ClientNode implements RouteNode {
     if (this.#isClosed || (this.#isRetired && wasUp && connection.inFlight === 0)) return;
     this.lastError = error;
     this.#backOff(wasUp);
-    if (wasUp) this.#listener.onConnectionLost(this, connection, error);
-    else this.#listener.onConnectFailed(this, error);
+    if (wasUp) return this.#listener.onConnectionLost(this, connection, error);
+    this.failedAtMs = this.#settings.io.clock.monotonicMs();
+    this.refusal = isLoginRefusal(error) ? error : undefined;
+    this.#listener.onConnectFailed(this, error);
   }
 
   /** Doubles the backoff for a node that fails repeatedly, including one that fails soon after each handshake. */

@@ -22,6 +22,7 @@ import type { ClientNode, NodeListener } from './client-node.js';
 import {
   abortedError,
   closedError,
+  loginError,
   lostError,
   noReceiptError,
   rejectWithCallerStack,
@@ -37,7 +38,7 @@ import type { Request } from './request.js';
 import { lastAttemptMs, RequestIds } from './request-ids.js';
 import { RequestTable } from './request-table.js';
 import { writeRequest } from './request-writer.js';
-import { mayRetry, retryDelayMs, suggestsStaleRing } from './retry.js';
+import { mayRetry, RELOGIN_DELAY_MS_MAX, retryDelayMs, suggestsStaleRing } from './retry.js';
 import type { Settings } from './settings.js';
 import { WaitQueue } from './wait-queue.js';
 
@@ -207,8 +208,10 @@ export class Dispatcher implements NodeListener {
   onConnectFailed(_node: ClientNode, error: KvError): void {
     const nowMs = this.#clock.monotonicMs();
     this.#table.forEach((request) => {
-      if (request.state !== 'parked' || this.#pool.openConnections(request, nowMs) <= nowMs) return;
-      this.#onAttemptFailed(request, unreachableError(request, error), nowMs);
+      if (request.state !== 'parked') return;
+      if (this.#pool.refusalOf(request) !== undefined) this.#park(request, nowMs);
+      else if (this.#pool.openConnections(request, nowMs) > nowMs)
+        this.#onAttemptFailed(request, unreachableError(request, error), nowMs);
     });
     this.#ring.onRingStale(nowMs, this.#unfinished > 0);
   }
@@ -265,6 +268,15 @@ export class Dispatcher implements NodeListener {
   /** No node is connected. Waits for a connection that is being opened, or for a reconnect backoff to end. */
   #park(request: Request, nowMs: number): void {
     const reachAtMs = this.#pool.openConnections(request, nowMs);
+    const refusal = this.#pool.refusalOf(request);
+    // A refused login is reported without waiting for the long backoff of a node that is down.
+    if (
+      refusal !== undefined &&
+      (reachAtMs >= request.deadlineMs || reachAtMs > nowMs + RELOGIN_DELAY_MS_MAX)
+    ) {
+      this.#fail(request, loginError(refusal));
+      return;
+    }
     if (reachAtMs >= request.deadlineMs) {
       const cause = request.pinned?.lastError ?? this.#pool.lastError();
       this.#fail(request, unreachableError(request, cause));
@@ -317,9 +329,15 @@ export class Dispatcher implements NodeListener {
   }
 
   #onDue(request: Request, nowMs: number): void {
-    if (nowMs >= request.deadlineMs) this.#fail(request, timeoutError(request));
+    if (nowMs >= request.deadlineMs) this.#onDeadline(request);
     else if (request.state === 'sent') this.#onSilence(request, nowMs);
     else this.#dispatch(request, nowMs);
+  }
+
+  /** If one node refused the login and the others never responded, the refusal is the error to act on. */
+  #onDeadline(request: Request): void {
+    const refusal = request.state === 'parked' ? this.#pool.refusalOf(request) : undefined;
+    this.#fail(request, refusal === undefined ? timeoutError(request) : loginError(refusal));
   }
 
   /** A reply is late. If the node has sent nothing at all, it may be stalled or partitioned. */

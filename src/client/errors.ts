@@ -78,6 +78,11 @@ export function unreachableError(request: Request, cause: KvError | undefined): 
   return definite('CONNECT_FAILED', `no node is reachable for ${showRequest(request)}${reason}`, cause);
 }
 
+/** No node accepted the login. Each request gets its own error, because the stack trace is the caller's. */
+export function loginError(refusal: KvError): KvError {
+  return definite(refusal.code, refusal.message, refusal.cause);
+}
+
 export function timeoutError(request: Request): KvError {
   const message = `${showRequest(request)} timed out after ${request.timeoutMs} ms, ${describeState(request)}`;
   return new KvError('TIMEOUT', message, { definite: hadNoEffect(request), cause: request.lastError });

@@ -15,6 +15,8 @@ import { TcpNetwork } from '../os/tcp-network.js';
 import { loadKeyHasher } from '../ring/hash.js';
 import { type KvClient, openClient } from './kv-client.js';
 import type { ConnectOptions } from './options.js';
+import { resolveTarget } from './target.js';
+import { tlsOf } from './tls-option.js';
 
 export type { BytesLike } from '../base/bytes.js';
 export { type ErrorCode, KvError } from '../base/errors.js';
@@ -37,6 +39,7 @@ export type {
   ReplaceOptions,
   ScanOptions,
   SetOptions,
+  TlsOptions,
   WriteOptions,
 } from './options.js';
 export type { Updated } from './pending-update.js';
@@ -48,19 +51,21 @@ export type { OwnersView, RepairView, RingView, StatusView } from './views.js';
  * Connects to a cluster. The client fetches the ring from the first reachable address, and then connects to the
  * replicas of each key on demand.
  *
- * @param addresses one or more nodes as `host:port`. One reachable node is enough.
+ * @param addresses one or more nodes as `host:port`, or a URL such as `quorals://user:password@a:7400,b:7400`. One
+ *   reachable node is enough.
  * @throws KvError `BAD_REQUEST` for an invalid address or option; `CONNECT_FAILED` or `TIMEOUT` if no node responds
- *   within `connectTimeoutMs`.
+ *   within `connectTimeoutMs`; `AUTH_REQUIRED` or `AUTH_FAILED` if no node accepts the login.
  */
 export async function connect(
   addresses: string | readonly string[],
   options?: ConnectOptions,
 ): Promise<KvClient> {
+  const target = resolveTarget(addresses, options);
   const ports = {
     clock: new SystemClock(),
-    network: new TcpNetwork(),
+    network: new TcpNetwork({ tls: tlsOf(target.options) }),
     random: systemRandom(),
     hasher: await loadKeyHasher(),
   };
-  return openClient(ports, addresses, options);
+  return openClient(ports, target.addresses, target.options);
 }

@@ -82,7 +82,7 @@ const NONE = {};
 const NO_KEY = new Uint8Array(0);
 
 /**
- * Like `connect`, but on the given ports.
+ * Like `connect`, but on the given ports. It takes no URLs, and whether it uses TLS depends on the network.
  *
  * @throws KvError `BAD_REQUEST` for an invalid address or option; `CONNECT_FAILED` or `TIMEOUT` if no node responds.
  */
@@ -114,6 +114,7 @@ export async function openClient(
  * - `BAD_REQUEST`, `TOO_LARGE`: invalid arguments.
  * - `TIMEOUT`: no reply within `timeoutMs`. `ABORTED`: the signal fired. `CLOSED`: `close` was called.
  * - `CONNECT_FAILED`: no node is reachable. `CONNECTION_LOST`: the connection closed with the request in flight.
+ * - `AUTH_REQUIRED`, `AUTH_FAILED`: no node accepts the login. `PERMISSION_DENIED`: the user may not do this.
  * - `QUORUM_UNAVAILABLE`, `QUORUM_TIMEOUT`, `QUORUM_CONTESTED`, `BUSY` and others: the node's error, after all retries.
  *
  * Reads and atomic operations are retried on other nodes after most failures, plain writes only after definite
@@ -136,14 +137,14 @@ export class KvClient extends AtomicClient {
    */
   constructor(ports: ClientPorts, seeds: readonly string[], settings: Settings) {
     const { clock, network, random, hasher } = ports;
-    const { connectTimeoutMs, connectionsPerNode } = settings;
+    const { connectTimeoutMs, connectionsPerNode, login } = settings;
     const dispatcher = new Dispatcher({ clock, random, settings });
     super(dispatcher, clock, random, settings);
     this.#ports = ports;
     this.#settings = settings;
     this.#dispatcher = dispatcher;
     this.#ringWatch = new RingWatch(clock, random, connectTimeoutMs);
-    const io = { clock, network, flusher: new Flusher(clock), connectTimeoutMs };
+    const io = { clock, network, flusher: new Flusher(clock), connectTimeoutMs, login };
     this.#pool = new NodePool(seeds, hasher, { io, random, connectionsPerNode }, this.#dispatcher);
     this.#dispatcher.attach(this.#pool, this.#ringWatch);
     this.#ringWatch.attach(this.#dispatcher, this.#pool);

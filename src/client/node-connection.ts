@@ -3,7 +3,7 @@
  *
  *     connecting ──▶ handshake ──▶ up ──▶ closed       (any state can close)
  *
- * The client sends HELLO, and sends requests once WELCOME arrives. A protocol violation closes the connection. A silent
+ * The client sends HELLO with its credentials, and sends requests once WELCOME arrives. A protocol violation closes the connection. A silent
  * node is pinged and stays suspect until it sends any bytes. If it never does, the connection is closed, because TCP
  * alone takes about 15 minutes to detect a dead machine.
  */
@@ -21,6 +21,7 @@ import { type Flusher, Outbox } from '../wire/outbox.js';
 import { parseClock } from '../wire/request-id.js';
 import type { ClientNode } from './client-node.js';
 import { networkReason, parseError } from './errors.js';
+import { isLoginRefusal, type Login } from './login.js';
 import { NodeClock } from './node-clock.js';
 
 /** How long a suspect connection may stay silent before it is closed. No request can wait longer than this. */
@@ -44,6 +45,7 @@ export interface ConnectionIo {
   readonly network: Network;
   readonly flusher: Flusher;
   readonly connectTimeoutMs: number;
+  readonly login: Login | undefined;
 }
 
 export class NodeConnection implements ConnectionHandler, FrameHandler {
@@ -59,6 +61,7 @@ export class NodeConnection implements ConnectionHandler, FrameHandler {
   nodeClock: NodeClock | undefined;
   #state: 'connecting' | 'handshake' | 'up' | 'closed' = 'connecting';
   #isSuspect = false;
+  #isAwaitingPassword = false;
   readonly #io: ConnectionIo;
   readonly #decoder = new FrameDecoder(this);
   #connection: Connection | undefined;
@@ -92,7 +95,10 @@ export class NodeConnection implements ConnectionHandler, FrameHandler {
   open(): void {
     const { clock, network, connectTimeoutMs } = this.#io;
     this.#timer = clock.setTimer(connectTimeoutMs, () => {
-      this.fail(definite('CONNECT_FAILED', `${this.address} did not respond within ${connectTimeoutMs} ms`));
+      const cause = this.#isAwaitingPassword
+        ? 'the password function did not return'
+        : `${this.address} did not respond`;
+      this.fail(definite('CONNECT_FAILED', `${cause} within ${connectTimeoutMs} ms`));
     });
     network.connect(this.address, this, (connection) => this.#onConnect(connection), {
       timeoutMs: connectTimeoutMs,
@@ -151,7 +157,9 @@ export class NodeConnection implements ConnectionHandler, FrameHandler {
 
   onFrame(frame: Frame): void {
     if (frame.type === ERROR && frame.id === 0) {
-      this.fail(parseError(frameBody(frame)) ?? this.#malformed(ERROR));
+      const error = parseError(frameBody(frame)) ?? this.#malformed(ERROR);
+      const isRefusal = this.#state === 'handshake' && isLoginRefusal(error);
+      this.fail(isRefusal ? definite(error.code, `${error.message} [login at ${this.address}]`) : error);
     } else if (this.#state === 'handshake') {
       this.#onHandshake(frame);
     } else if (frame.type !== PONG) {
@@ -173,7 +181,19 @@ export class NodeConnection implements ConnectionHandler, FrameHandler {
     this.#connection = connection;
     this.#state = 'handshake';
     this.#outbox = new Outbox(connection, this.#io.flusher);
-    writeBody(this.#outbox, HELLO, 0, HELLO_BODY);
+    const { login } = this.#io;
+    if (login === undefined) {
+      writeBody(this.#outbox, HELLO, 0, HELLO_BODY);
+      return;
+    }
+    this.#isAwaitingPassword = true;
+    login().then(
+      (fields) => {
+        this.#isAwaitingPassword = false;
+        if (this.#state === 'handshake') writeBody(this.outbox, HELLO, 0, { ...HELLO_BODY, ...fields });
+      },
+      (error: KvError) => this.fail(error),
+    );
   }
 
   #onHandshake(frame: Frame): void {

@@ -15,6 +15,7 @@ import { slotOf } from '../ring/slot.js';
 import { ClientNode, type NodeListener, type NodeSettings } from './client-node.js';
 import type { NodeConnection, Welcome } from './node-connection.js';
 import { NO_SLOT, type Request } from './request.js';
+import { RELOGIN_DELAY_MS_MAX } from './retry.js';
 import { chooseNode, ownerToOpen } from './routing.js';
 
 /**
@@ -76,20 +77,32 @@ export class NodePool {
   /**
    * Opens connections for a request that no connected node can take. Returns `nowMs` if some are being opened. If all
    * candidates are in backoff, returns the time at which the first may be tried again.
+   *
+   * After a refused login the request tries each node only once. Another node may accept the password, because a new
+   * password file reaches the nodes one by one.
    */
   openConnections(request: Request, nowMs: number): number {
-    const candidates = request.pinned === undefined ? this.#candidates(request) : [request.pinned];
+    const all = request.pinned === undefined ? this.#candidates(request) : [request.pinned];
+    const isRefused = this.refusalOf(request) !== undefined;
+    const candidates = isRefused ? all.filter((node) => node.failedAtMs <= request.startMs) : all;
     let opening = candidates.filter((node) => node.isOpening).length;
     let openAtMs = Number.POSITIVE_INFINITY;
     for (const node of candidates) {
       if (opening >= OPENING_MAX) break;
-      if (node.canOpen(nowMs) && (!node.isStandby || opening === 0)) {
+      if (node.canOpen(nowMs, node.urgentOpenAtMs) && (!node.isStandby || opening === 0)) {
         node.open();
         opening++;
       }
-      openAtMs = Math.min(openAtMs, node.openAtMs);
+      openAtMs = Math.min(openAtMs, node.urgentOpenAtMs);
     }
     return opening > 0 ? nowMs : openAtMs;
+  }
+
+  /** A login that a candidate node refused during the request, or so shortly before that it is still in backoff. */
+  refusalOf(request: Request): KvError | undefined {
+    const sinceMs = request.startMs - RELOGIN_DELAY_MS_MAX;
+    const nodes = request.pinned === undefined ? this.#all : [request.pinned];
+    return nodes.find((node) => node.refusal !== undefined && node.failedAtMs > sinceMs)?.refusal;
   }
 
   /** The last connection error of the first node that has one. */

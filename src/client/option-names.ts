@@ -42,6 +42,9 @@ const CONNECT: Names<ConnectOptions> = {
   retries: true,
   connectionsPerNode: true,
   allowJoining: true,
+  username: true,
+  password: true,
+  tls: true,
 };
 
 const NAMES = {
@@ -89,6 +92,9 @@ const ALIASES: Readonly<Record<string, string>> = {
   wait: 'waitMs',
   timeout: 'timeoutMs',
   connecttimeout: 'connectTimeoutMs',
+  user: 'username',
+  pass: 'password',
+  ssl: 'tls',
   match: 'prefix',
   count: 'pageSize',
   limit: 'pageSize',

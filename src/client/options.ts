@@ -2,9 +2,11 @@
  * The client's option types and their validation. An invalid option fails with a definite `BAD_REQUEST` before anything
  * is sent.
  */
+import type { BytesLike } from '../base/bytes.js';
 import { definite } from '../base/errors.js';
 import { EXPIRY_MS_MAX, REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
 import { addressProblem, REPLICAS_MAX } from '../membership/cluster-config.js';
+import { isUrlLike } from './url.js';
 
 /** Options of `connect`. */
 export interface ConnectOptions {
@@ -32,6 +34,23 @@ export interface ConnectOptions {
    * rejects other operations with `NOT_A_MEMBER`. By default, `connect` itself rejects with that code.
    */
   readonly allowJoining?: boolean | undefined;
+  /** The user to log in as. Requires `password`. Default: the `default` user. */
+  readonly username?: string | undefined;
+  /** The user's password. A function is called for each new connection, so the password can change while the client runs. */
+  readonly password?: BytesLike | (() => BytesLike | Promise<BytesLike>) | undefined;
+  /** Connects with TLS, and verifies each node's certificate and host name. `true` trusts Node's default authorities. */
+  readonly tls?: boolean | TlsOptions | undefined;
+}
+
+/** The `tls` option of `connect`. Certificates and keys are the contents of PEM files, not paths. */
+export interface TlsOptions {
+  /** The authorities to trust instead of Node's default ones. */
+  readonly ca?: BytesLike | undefined;
+  /** The client's certificate chain, for nodes that run with `--tls-client-auth`. Requires `key`. */
+  readonly cert?: BytesLike | undefined;
+  readonly key?: BytesLike | undefined;
+  /** The name that every node's certificate must have. Default: the host in the node's address. */
+  readonly servername?: string | undefined;
 }
 
 /** Options accepted by every operation. */
@@ -134,6 +153,7 @@ export function resolveAddresses(addresses: string | readonly string[]): string[
 
 /** @throws KvError `BAD_REQUEST` when `address` is not `host:port`. */
 export function checkAddress(address: string): void {
+  if (isUrlLike(String(address))) throw definite('BAD_REQUEST', 'an address must be HOST:PORT, not a URL');
   const problem = addressProblem(String(address));
   if (problem !== undefined) throw definite('BAD_REQUEST', problem);
 }

@@ -123,6 +123,11 @@ export class Request {
     return this.isRead || this.requestId !== undefined || this.legacyId !== undefined;
   }
 
+  /** When the request was started (monotonic). */
+  get startMs(): number {
+    return this.deadlineMs - this.timeoutMs;
+  }
+
   /** The size that counts towards `inFlightBytesMax`. */
   get bytes(): number {
     return this.key.length + this.value.length;

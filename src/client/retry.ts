@@ -55,6 +55,8 @@ const RETRY_DELAY_MS_FIRST = 10;
 const RETRY_DELAY_MS_MAX = 250;
 const RECONNECT_DELAY_MS_FIRST = 50;
 const RECONNECT_DELAY_MS_MAX = 3000;
+/** The longest backoff after a refused login for a request that has no other node. The password may have changed since. */
+export const RELOGIN_DELAY_MS_MAX = 250;
 
 /** The inputs to the retry decision after a failed attempt. */
 export interface Attempt {

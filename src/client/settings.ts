@@ -1,5 +1,6 @@
 /** The settings of a client: the options of `connect`, validated and with defaults applied. */
 import { REQUEST_TIMEOUT_MS_DEFAULT, VALUE_BYTES_MAX } from '../base/limits.js';
+import { type Login, loginOf } from './login.js';
 import { checkNames } from './option-names.js';
 import { type ConnectOptions, integerOr, timeoutOr } from './options.js';
 import { REQUESTS_MAX } from './request-table.js';
@@ -12,6 +13,7 @@ export interface Settings {
   readonly inFlightBytesMax: number;
   readonly retries: number;
   readonly connectionsPerNode: number;
+  readonly login: Login | undefined;
 }
 
 const CONNECT_TIMEOUT_MS_DEFAULT = 3000;
@@ -35,5 +37,6 @@ export function resolveSettings(options: ConnectOptions): Settings {
     ),
     retries: integerOr(options.retries, RETRIES_DEFAULT, 0, 10, 'retries'),
     connectionsPerNode: integerOr(options.connectionsPerNode, 1, 1, 16, 'connectionsPerNode'),
+    login: loginOf(options),
   };
 }

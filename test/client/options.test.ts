@@ -29,6 +29,7 @@ t.test('settings have defaults', async (t) => {
     inFlightBytesMax: 64 * 1024 * 1024,
     retries: 2,
     connectionsPerNode: 1,
+    login: undefined,
   });
   t.equal(resolveSettings({ timeoutMs: undefined }).timeoutMs, 2000);
 });
