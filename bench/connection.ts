@@ -12,6 +12,7 @@
 import { readU64 } from '../src/base/bytes.js';
 import type { KvError } from '../src/base/errors.js';
 import { indefinite } from '../src/base/errors.js';
+import type { LoginFields } from '../src/client/login.js';
 import type { Clock } from '../src/ports/clock.js';
 import type { Address, Connection, ConnectionHandler, Network } from '../src/ports/network.js';
 import { frameBody, stringField, writeBody } from '../src/wire/body.js';
@@ -60,6 +61,7 @@ export interface ConnectionOwner {
 /** What all connections of a run share. */
 export interface ConnectionSettings {
   readonly network: Network;
+  readonly login?: LoginFields | undefined;
   readonly clock: Clock;
   readonly flusher: Flusher;
   readonly payload: Payload;
@@ -127,7 +129,7 @@ export class LoadConnection implements DrivenConnection, ConnectionHandler, Fram
           return;
         }
         this.#outbox = new Outbox(connection, this.#settings.flusher);
-        writeBody(this.#outbox, HELLO, 0, HELLO_BODY);
+        writeBody(this.#outbox, HELLO, 0, { ...HELLO_BODY, ...this.#settings.login });
       });
     });
   }

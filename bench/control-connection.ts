@@ -41,7 +41,7 @@ export class ControlConnection implements ConnectionHandler, FrameHandler {
     const control = new ControlConnection(address, shell);
     await control.#connect();
     try {
-      await control.request(HELLO, HELLO_BODY);
+      await control.request(HELLO, { ...HELLO_BODY, ...shell.login });
     } catch (error) {
       control.close();
       throw error;

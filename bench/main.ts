@@ -4,10 +4,13 @@
  */
 import { readFile, writeFile } from 'node:fs/promises';
 import { cpus, totalmem } from 'node:os';
+import { adviceOnAccess } from '../cli/output/access-advice.js';
+import { mayHoldSecret, redacted, redactedMessage } from '../cli/secret-words.js';
 import { KvError, messageOf } from '../src/base/errors.js';
 import { SystemClock } from '../src/os/system-clock.js';
 import { TcpNetwork } from '../src/os/tcp-network.js';
 import type { Address } from '../src/ports/network.js';
+import { withAccess } from './access.js';
 import type { ClusterOptions } from './cluster.js';
 import {
   type Command,
@@ -98,7 +101,9 @@ async function measureLoad(args: readonly string[]): Promise<number> {
       : parseResult(await readFile(options.compare, 'utf8'), options.compare);
   const shell = systemShell();
   const runs =
-    options.nodes === undefined ? await runOwn(options, shell) : await runOn(options.nodes, options, shell);
+    options.nodes === undefined
+      ? await runOwn(options, shell)
+      : await runOn(options.nodes, options, await withAccess(shell, options.access));
   const result: BenchResult = { format: RESULT_FORMAT, environment: environment(args, shell), runs };
   await publish(result, earlier, options);
   return runs.every(wentToItsEnd) ? 0 : EXIT_FAILED;
@@ -165,7 +170,7 @@ function environment(args: readonly string[], shell: Shell): Environment {
     cpuModel: processors[0]?.model ?? 'unknown',
     cpus: processors.length,
     memoryBytes: totalmem(),
-    arguments: args,
+    arguments: args.map(redacted),
   };
 }
 
@@ -203,11 +208,15 @@ async function stopStarted(): Promise<void> {
   for (const resource of started.reverse()) await resource.stop();
 }
 
+const commandLine = process.argv.slice(2);
+if (mayHoldSecret(commandLine)) process.title = 'quoral-bench';
 stopOnSignals();
 try {
-  process.exitCode = await main(process.argv.slice(2));
+  process.exitCode = await main(commandLine);
 } catch (error) {
-  process.stderr.write(`bench: ${messageOf(error)}\n`);
+  const advice = error instanceof KvError ? adviceOnAccess(error) : undefined;
+  const message = redactedMessage(messageOf(error), commandLine);
+  process.stderr.write(`bench: ${message}${advice === undefined ? '' : `; ${advice}`}\n`);
   const isUsage = error instanceof KvError && error.code === 'BAD_REQUEST';
   if (isUsage) process.stderr.write('see npm run bench -- --help\n');
   process.exitCode = isUsage ? EXIT_USAGE : EXIT_FAILED;

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { definite } from '../src/base/errors.js';
 import { REPLICAS_MAX } from '../src/membership/cluster-config.js';
 import type { Address } from '../src/ports/network.js';
+import { ACCESS_SPECS, accessOf, type BenchAccess } from './access.js';
 import type { ClusterOptions, Storage } from './cluster.js';
 import { GivenOptions, groupLines, type OptionSpecs, SHARED_SPECS } from './given-options.js';
 import type { RunSettings } from './result.js';
@@ -13,6 +14,7 @@ export interface BenchOptions {
   readonly help: boolean;
   /** Nodes of a cluster that runs already; undefined: start one. */
   readonly nodes: readonly Address[] | undefined;
+  readonly access: BenchAccess;
   readonly preload: boolean;
   readonly matrix: boolean;
   readonly cluster: ClusterOptions;
@@ -27,8 +29,9 @@ const SPECS: OptionSpecs = {
   nodes: {
     group: 'cluster',
     value: 'HOST:PORT,…',
-    help: 'use a running cluster instead of starting one',
+    help: 'use a running cluster instead of starting one; may be a quoral:// or quorals:// URL',
   },
+  ...ACCESS_SPECS,
   'cluster-size': { group: 'cluster', value: 'N', fallback: '3', help: 'nodes to start' },
   fsync: SHARED_SPECS.fsync,
   storage: { group: 'cluster', value: 'ENGINE', fallback: 'log', help: 'log, level or memory' },
@@ -69,7 +72,7 @@ const SPECS: OptionSpecs = {
   help: SHARED_SPECS.help,
 };
 
-const GROUP_TITLES = { cluster: 'Cluster', load: 'Load', report: 'Report' } as const;
+const GROUP_TITLES = { cluster: 'Cluster', access: 'With --nodes', load: 'Load', report: 'Report' } as const;
 
 export function helpText(): string {
   const lines = [
@@ -101,9 +104,11 @@ export function helpText(): string {
 export function parseOptions(args: readonly string[]): BenchOptions {
   const given = new GivenOptions(SPECS, args);
   const matrix = given.isSet('matrix');
+  const access = accessOf(given);
   return {
     help: given.isSet('help'),
-    nodes: given.addresses('nodes'),
+    nodes: access.url?.addresses ?? given.addresses('nodes'),
+    access,
     preload: !given.isSet('no-preload'),
     matrix,
     cluster: clusterOptions(given),

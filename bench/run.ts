@@ -70,6 +70,7 @@ export async function runLoad(target: Target, settings: RunSettings, shell: Shel
 function connectionSettings(settings: RunSettings, shell: Shell): ConnectionSettings {
   return {
     network: shell.network,
+    login: shell.login,
     clock: shell.clock,
     flusher: new Flusher(shell.clock),
     payload: new Payload(settings.valueBytes, settings.seed),

@@ -1,4 +1,5 @@
 /** What the load generator needs of the world, so that tests can give it another one. */
+import type { LoginFields } from '../src/client/login.js';
 import type { Clock } from '../src/ports/clock.js';
 import type { Network } from '../src/ports/network.js';
 
@@ -11,6 +12,8 @@ export interface CpuTime {
 export interface Shell {
   readonly clock: Clock;
   readonly network: Network;
+  /** The credentials that native connections present. */
+  readonly login?: LoginFields | undefined;
   ownCpu(): CpuTime;
   /** Tells the user how far we are; not part of the report. */
   say(line: string): void;

@@ -4,6 +4,7 @@
 
 import type { ChangePlan, ClusterChange, ImaginedJoin } from '../src/client/index.js';
 import type { Version } from '../src/version/version.js';
+import type { Access } from './access.js';
 
 export type { ChangePlan, ClusterChange, ImaginedJoin } from '../src/client/index.js';
 
@@ -131,5 +132,5 @@ export interface CliClient {
 /** Connects to the first of `addresses` that responds. */
 export type Connect = (
   addresses: string[],
-  options: { timeoutMs?: number; connectTimeoutMs?: number; allowJoining?: boolean },
+  options: Access & { timeoutMs?: number; connectTimeoutMs?: number; allowJoining?: boolean },
 ) => Promise<CliClient>;

@@ -1,8 +1,9 @@
 /** Resolves the nodes that kvcli connects to: -h, then $QUORAL_HOSTS, then the local default. */
+import { messageOf } from '../src/base/errors.js';
+import { type ClusterUrl, isUrlLike, PORT_DEFAULT, parseUrl } from '../src/client/url.js';
 import { addressProblem } from '../src/membership/cluster-config.js';
 import { UsageError } from './usage-error.js';
 
-export const PORT_DEFAULT = 7400;
 const HOSTS_DEFAULT = `127.0.0.1:${PORT_DEFAULT}`;
 /** A host without a port: a name, an IPv4 address, or an IPv6 address in brackets. */
 const BARE_HOST = /^(\[[0-9A-Fa-f:.]+\]|[^\s:[\]]+)$/;
@@ -25,6 +26,16 @@ export function hostsFrom(option: string | undefined, environment: string | unde
     if (problem !== undefined) throw new UsageError(`${source}: ${problem}`);
   }
   return addresses;
+}
+
+/** The URL, if the nodes are given as one. @throws UsageError */
+export function urlFrom(option: string | undefined, environment: string | undefined): ClusterUrl | undefined {
+  const text = option ?? environment ?? '';
+  try {
+    return isUrlLike(text) ? parseUrl(text) : undefined;
+  } catch (error) {
+    throw new UsageError(`${option !== undefined ? '-h' : '$QUORAL_HOSTS'}: ${messageOf(error)}`);
+  }
 }
 
 /** The redis-cli options that select this address, such as `-p 7400` for a local node. */

@@ -3,28 +3,28 @@ import { setMaxListeners } from 'node:events';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import type { Clock } from '../src/ports/clock.js';
-import type { Network } from '../src/ports/network.js';
 import type { Connect } from './client.js';
 import { asUsageError } from './command-line.js';
-import { hostsFrom } from './hosts.js';
+import { type EndpointFlags, endpointOf } from './endpoint.js';
 import { buildProgram, type ProgramOptions } from './kvcli-program.js';
 import { LazyClient } from './lazy-client.js';
 import { CsvOutput } from './output/csv-output.js';
 import { viewError, writeError } from './output/error-view.js';
 import { type Output, OutputClosed } from './output/output.js';
-import { hostOf, settingsOf } from './program/global-options.js';
+import { endpointFlagsOf, settingsOf, withoutEndpoint } from './program/global-options.js';
 import { escapeForParser, normalizeCommand } from './program/normalize-args.js';
 import { grammarOf, PROMPT_COMMANDS } from './prompt/grammar.js';
 import { History } from './prompt/history.js';
 import { runPipedLines } from './prompt/piped-lines.js';
 import { runPrompt } from './prompt/prompt.js';
 import { namesTree, redisCommands } from './redis/command-docs.js';
+import { mayHoldSecret, redactedMessage } from './secret-words.js';
 import { DONE, type ExitCode, FAILED, type Session } from './session.js';
 import { UsageError } from './usage-error.js';
 
 export interface World {
   readonly connect: Connect;
-  readonly network: Network;
+  readonly network: Session['network'];
   readonly shares: Session['shares'];
   readonly output: Output;
   readonly clock: Clock;
@@ -45,10 +45,9 @@ export async function runKvcli(args: readonly string[], world: World): Promise<E
     checkBytes(args);
     const global = globalOptions(args, output);
     if (global === undefined) return await runOnce(args, world);
-    const hosts = hostsFrom(global.host, env.QUORAL_HOSTS);
-    return await runLines(world, new LazyClient(world.connect, hosts), args);
+    return await runLines(world, new LazyClient(world.connect, endpointOf(global, env)), args);
   } catch (error) {
-    return reportUsageError(error, output, { json: args.includes('--json'), help: 'kvcli --help' });
+    return reportUsageError(error, output, { args, help: 'kvcli --help' });
   }
 }
 
@@ -59,13 +58,14 @@ export async function runKvcli(args: readonly string[], world: World): Promise<E
 function checkBytes(args: readonly string[]): void {
   const broken = args.find((arg) => arg.includes('\ufffd'));
   if (broken === undefined) return;
-  throw new UsageError(`the argument ${JSON.stringify(broken)} is not valid UTF-8`, {
+  const which = mayHoldSecret(args) ? 'an argument' : `the argument ${JSON.stringify(broken)}`;
+  throw new UsageError(`${which} is not valid UTF-8`, {
     advice: 'pass binary values with --hex, --base64 or "set KEY -", and binary keys with --hex-keys',
   });
 }
 
 /** The global options if the command line has nothing else; undefined if it has a command or an unknown option. */
-function globalOptions(args: readonly string[], output: Output): { host: string | undefined } | undefined {
+function globalOptions(args: readonly string[], output: Output): EndpointFlags | undefined {
   const program = buildProgram({
     mode: 'shell',
     write: (text) => writeHelp(output, text),
@@ -74,7 +74,7 @@ function globalOptions(args: readonly string[], output: Output): { host: string 
   const { operands, unknown } = program.parseOptions(escapeForParser(program, args));
   if (operands.length > 0 || unknown.length > 0) return undefined;
   settingsOf(program.opts());
-  return { host: hostOf(program.opts()) };
+  return endpointFlagsOf(program.opts());
 }
 
 /** Not awaited: a write failure is reported when the output is flushed at exit. */
@@ -86,7 +86,7 @@ function writeHelp(output: Output, text: string): void {
 async function runOnce(args: readonly string[], world: World): Promise<ExitCode> {
   let exitCode: ExitCode = DONE;
   const run = async (chosen: Chosen) => {
-    const connection = new LazyClient(world.connect, hostsFrom(chosen.host, world.env.QUORAL_HOSTS));
+    const connection = new LazyClient(world.connect, endpointOf(chosen.endpoint, world.env));
     try {
       const { signal, input } = world;
       exitCode = await runCommand(chosen, { world, connection, signal, input, isPiped: false });
@@ -105,7 +105,7 @@ async function runOnce(args: readonly string[], world: World): Promise<ExitCode>
  */
 async function runLines(world: World, connection: LazyClient, args: readonly string[]): Promise<ExitCode> {
   const { output, input } = world;
-  const inherited = withoutHost(args);
+  const inherited = withoutEndpoint(args);
   const isInteractive = input.isTTY === true && output.isTerminal;
   const lines = {
     run: (words: readonly string[], signal: AbortSignal) =>
@@ -173,7 +173,7 @@ async function runLine(
     });
     return exitCode;
   } catch (error) {
-    return reportUsageError(error, world.output, { json: words.includes('--json'), help: 'help' });
+    return reportUsageError(error, world.output, { args: words, help: 'help' });
   }
 }
 
@@ -189,7 +189,7 @@ async function runCommand(
   const output = csv ?? world.output;
   const client = () => connection.client(signal, settings);
   try {
-    const { hosts } = connection;
+    const { hosts, access } = connection;
     const exitCode = await command({
       settings,
       output,
@@ -201,6 +201,7 @@ async function runCommand(
       isPiped: endsAnswers,
       client,
       hosts,
+      access,
     });
     await csv?.end();
     return exitCode;
@@ -218,22 +219,13 @@ async function runCommand(
 function reportUsageError(
   error: unknown,
   output: Output,
-  { json, help }: { json: boolean; help: string },
+  { args, help }: { args: readonly string[]; help: string },
 ): ExitCode {
   const usage = asUsageError(error, help);
   if (usage === 'shown') return DONE;
   // Nothing was sent, so the error needs no outcome suffix.
-  writeError(output, viewError(usage ?? error, 'reads'), { program: 'kvcli', effect: 'reads', json });
+  const view = viewError(usage ?? error, 'reads');
+  const format = { program: 'kvcli', effect: 'reads', json: args.includes('--json') } as const;
+  writeError(output, { ...view, message: redactedMessage(view.message, args) }, format);
   return FAILED;
-}
-
-/** The global options without -h and -p, to prepend to each line. */
-function withoutHost(args: readonly string[]): string[] {
-  const kept: string[] = [];
-  for (let i = 0; i < args.length; i += 1) {
-    const word = args[i]!;
-    if (['-h', '--host', '-p', '--port'].includes(word)) i += 1;
-    else if (!/^(-h|-p|--host=|--port=)/.test(word)) kept.push(word);
-  }
-  return kept;
 }

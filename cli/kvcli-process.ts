@@ -5,7 +5,11 @@ import { TcpNetwork } from '../src/os/tcp-network.js';
 import { runKvcli } from './kvcli-main.js';
 import { StreamOutput } from './output/output.js';
 import { ringShares } from './ring-shares.js';
+import { mayHoldSecret } from './secret-words.js';
 
+const args = process.argv.slice(2);
+// Other users of the machine can read a process's arguments.
+if (mayHoldSecret(args)) process.title = 'kvcli';
 const output = new StreamOutput(process.stdout, process.stderr, process.env);
 const interrupt = new AbortController();
 process.on('SIGINT', () => {
@@ -14,9 +18,9 @@ process.on('SIGINT', () => {
   interrupt.abort();
 });
 
-const exitCode = await runKvcli(process.argv.slice(2), {
+const exitCode = await runKvcli(args, {
   connect,
-  network: new TcpNetwork(),
+  network: (tls) => new TcpNetwork({ tls }),
   shares: ringShares,
   output,
   clock: new SystemClock(),

@@ -1,25 +1,30 @@
 /** kvcli's connection to the cluster. */
 import { definite } from '../src/base/errors.js';
 import type { CliClient, Connect } from './client.js';
+import type { Endpoint } from './endpoint.js';
 import type { Settings } from './session.js';
 
 /** Connects on first use. After a failure, the next use tries again. */
 export class LazyClient {
   readonly hosts: readonly string[];
+  readonly access: Endpoint['access'];
   readonly #connect: Connect;
   #client: Promise<CliClient> | undefined;
   #label: string | undefined;
 
-  constructor(connect: Connect, hosts: readonly string[]) {
+  constructor(connect: Connect, { hosts, access }: Endpoint) {
     this.#connect = connect;
     this.hosts = hosts;
+    this.access = access;
   }
 
   async client(signal: AbortSignal, settings?: Settings): Promise<CliClient> {
     const timeoutMs = settings?.timeoutMs;
     // A joining node can already report its status and log level. It rejects other requests itself.
     const options = { allowJoining: true, ...(timeoutMs === undefined ? {} : { timeoutMs }) };
-    this.#client ??= this.#connect([...this.hosts], options);
+    this.#client ??= this.access().then((access) =>
+      this.#connect([...this.hosts], { ...options, ...access }),
+    );
     const connecting = this.#client;
     try {
       return await untilAborted(connecting, signal);

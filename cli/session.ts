@@ -4,6 +4,7 @@
  */
 import type { Clock } from '../src/ports/clock.js';
 import type { Network } from '../src/ports/network.js';
+import type { Access } from './access.js';
 import type { CliClient, RequestOptions, RingMember } from './client.js';
 import type { Output } from './output/output.js';
 import type { ByteEncoding } from './text/byte-encoding.js';
@@ -44,7 +45,9 @@ export interface Session {
   /** Set for piped commands: every result ends with a newline, and a missing key prints an empty line. */
   readonly isPiped: boolean;
   /** For the Redis protocol, which the client library does not implement. */
-  readonly network: Network;
+  readonly network: (tls: Access['tls']) => Network;
+  /** The credentials and TLS settings, which `client` applies by itself. */
+  readonly access: () => Promise<Access>;
   readonly clock: Clock;
   /** Aborted when the user interrupts the command. */
   readonly signal: AbortSignal;

@@ -6,7 +6,7 @@ import { Repaint } from '../output/repaint.js';
 import { byName, listOf, text } from '../output/status-fields.js';
 import { styleOf } from '../output/table.js';
 import { DONE, type ExitCode, pause, type Session } from '../session.js';
-import { isUnreachable, membersOf, shortProblem, statusOfFirstHost } from './nodes.js';
+import { isRefused, isUnreachable, membersOf, shortProblem, statusOfFirstHost } from './nodes.js';
 
 /** How long to wait for a node before trying the next one. */
 const RESPONSE_TIMEOUT_MS = 1000;
@@ -63,6 +63,7 @@ class MembersWatch {
     const { signal, settings } = this.#session;
     const client = await this.#session.client();
     const options = { timeoutMs: settings.timeoutMs ?? RESPONSE_TIMEOUT_MS, signal };
+    let refusal: unknown;
     for (const address of this.#addresses) {
       try {
         const status = await client.status(address, options);
@@ -70,11 +71,13 @@ class MembersWatch {
         return status;
       } catch (error) {
         if (signal.aborted) return undefined;
-        if (!isUnreachable(error)) throw error;
+        if (isRefused(error)) refusal = error;
+        else if (!isUnreachable(error)) throw error;
         if (address === this.#currentAddress)
           this.#note(`${address} stopped responding: ${shortProblem(error)}`);
       }
     }
+    if (refusal !== undefined) throw refusal;
     return undefined;
   }
 

@@ -1,5 +1,6 @@
 /** Selects and queries the nodes for an operator command: the node given with -h, or every member. */
 import { KvError, messageOf } from '../../src/base/errors.js';
+import { isLoginRefusal } from '../../src/client/login.js';
 import type { CliClient, StatusMap } from '../client.js';
 import { reasonIn, viewError } from '../output/error-view.js';
 import { byName, listOf, type NodeReport, text } from '../output/status-fields.js';
@@ -32,7 +33,7 @@ export async function queryFirstHost<T>(
     try {
       return await request(client, host);
     } catch (error) {
-      if (i === last || !isUnreachable(error)) throw error;
+      if (i === last || !(isUnreachable(error) || isRefused(error))) throw error;
     }
   }
   throw new Error('assertion failed: the session has no hosts');
@@ -40,6 +41,11 @@ export async function queryFirstHost<T>(
 
 export function isUnreachable(error: unknown): boolean {
   return error instanceof KvError && UNREACHABLE_CODES.has(error.code);
+}
+
+/** Whether the node refused the login. Another node may accept it, while a new password reaches the nodes one by one. */
+export function isRefused(error: unknown): boolean {
+  return error instanceof KvError && isLoginRefusal(error);
 }
 
 /** The status of the node given with -h. */

@@ -5,17 +5,16 @@
  */
 import { REQUEST_TIMEOUT_MS_DEFAULT } from '../../src/base/limits.js';
 import type { Reply } from '../../src/wire/resp/reply-reader.js';
+import { adviceOnAccess } from '../output/access-advice.js';
 import { type ErrorView, writeError } from '../output/error-view.js';
 import { writeJson, writeLine } from '../output/output.js';
 import { type CommandHint, hintOf, namesText, redisCommands } from '../redis/command-docs.js';
-import { openRedis } from '../redis/connection.js';
+import { errorOfReply, INDEFINITE } from '../redis/error-reply.js';
+import { openSessionRedis } from '../redis/open.js';
 import { replyBytes, replyJson, replyText } from '../redis/reply-text.js';
 import { ABSENT, DONE, type ExitCode, FAILED, type Session, type Settings } from '../session.js';
 import { showBytes } from '../text/byte-encoding.js';
 import { UsageError } from '../usage-error.js';
-
-/** The default timeout for a host's first reply. Equal to the client library's connect timeout. */
-const CONNECT_TIMEOUT_MS = 3000;
 
 type ErrorReply = Extract<Reply, { bytes: Uint8Array }>;
 
@@ -37,8 +36,6 @@ const MULTILINE_COMMANDS = new Set([
   'MEMORY DOCTOR',
   'MEMORY MALLOC-STATS',
 ]);
-/** The suffix of an error with an indeterminate outcome. */
-const INDEFINITE = /; it may have happened$/;
 const WRONG_ARGUMENTS = /^ERR wrong number of arguments/;
 
 /**
@@ -91,18 +88,13 @@ async function sendCommand(
   args: readonly string[],
   { resp3 }: { resp3: boolean },
 ): Promise<Reply> {
-  const { network, clock, signal, settings } = session;
-  const { r, w, timeoutMs = REQUEST_TIMEOUT_MS_DEFAULT } = settings;
-  const greeting = {
-    greeting: resp3 ? ['HELLO', '3'] : ['PING'],
-    timeoutMs: settings.timeoutMs ?? CONNECT_TIMEOUT_MS,
-  };
+  const { r, w, timeoutMs = REQUEST_TIMEOUT_MS_DEFAULT } = session.settings;
   // Push messages are printed in order, before the reply.
   let shown = Promise.resolve();
   const onPush = (push: Reply) => {
     shown = shown.then(() => show(session, push, false));
   };
-  const opened = await openRedis(session.hosts, greeting, { network, clock, signal, onPush });
+  const opened = await openSessionRedis(session, { greeting: resp3 ? ['HELLO', '3'] : undefined, onPush });
   const { connection } = opened;
   try {
     if (resp3 && opened.reply.type === 'error') return opened.reply;
@@ -136,12 +128,19 @@ async function printError(session: Session, args: readonly string[], reply: Erro
   const { output, settings } = session;
   const text = showBytes(reply.bytes, 'text');
   const hint = WRONG_ARGUMENTS.test(text) ? hintOf(args, await redisCommands()) : undefined;
+  const advice = text.startsWith('NOAUTH') ? adviceOnAccess(errorOfReply(reply.bytes)) : undefined;
   if (settings.json) {
-    writeError(output, errorView(text, hint), { program: 'kvcli', effect: 'unknown', json: true });
+    const view = errorView(text, hint);
+    writeError(
+      output,
+      { ...view, advice: advice ?? view.advice },
+      { program: 'kvcli', effect: 'unknown', json: true },
+    );
     return FAILED;
   }
   output.note(`${output.errorColour.red('(error)')} ${text}`);
   if (hint !== undefined) output.note(hintText(hint));
+  if (advice !== undefined) output.note(`kvcli: ${advice}`);
   return FAILED;
 }
 

@@ -7,6 +7,7 @@ import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/base/limits.js';
 import { systemCode } from '../system-error.js';
 import { formatCount } from '../text/quantity.js';
 import { UsageError } from '../usage-error.js';
+import { adviceOnAccess } from './access-advice.js';
 import type { Output } from './output.js';
 
 /**
@@ -77,8 +78,16 @@ export function viewError(error: unknown, effect: Effect, hosts: readonly string
       advice: ADVICE.INTERNAL,
     };
   }
-  const message = error.code === 'CONNECT_FAILED' ? connectMessage(error, hosts) : error.message;
-  return { code: error.code, message, definite: error.definite, advice: adviceFor(error, effect) };
+  const accessAdvice = error.definite ? adviceOnAccess(error) : undefined;
+  // A TLS or login failure needs its own message, not the name of a system error.
+  const isUnreachable = error.code === 'CONNECT_FAILED' && accessAdvice === undefined;
+  const message = isUnreachable ? connectMessage(error, hosts) : error.message;
+  return {
+    code: error.code,
+    message,
+    definite: error.definite,
+    advice: accessAdvice ?? adviceFor(error, effect),
+  };
 }
 
 function adviceFor({ code, definite }: KvError, effect: Effect): string | undefined {

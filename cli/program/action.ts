@@ -1,13 +1,14 @@
 /** Dispatches a parsed command line to a function in `commands/`. */
 import type { Command } from '../command-line.js';
+import type { EndpointFlags } from '../endpoint.js';
 import type { Effect } from '../output/error-view.js';
 import type { ExitCode, Session, Settings } from '../session.js';
-import { type GlobalOptions, hostOf, settingsOf } from './global-options.js';
+import { endpointFlagsOf, type GlobalOptions, settingsOf } from './global-options.js';
 
-/** Runs the chosen command. `settings` are the global options; `host` is the value of -h. */
+/** Runs the chosen command. `settings` are the global options; `endpoint` is -h with the login and TLS options. */
 export type RunCommand = (chosen: {
   readonly settings: Settings;
-  readonly host: string | undefined;
+  readonly endpoint: EndpointFlags;
   readonly effect: Effect;
   readonly command: (session: Session) => Promise<ExitCode>;
 }) => Promise<void>;
@@ -31,7 +32,7 @@ export function actionMaker(run: RunCommand): ActionMaker {
       const global = chosen.optsWithGlobals<GlobalOptions>();
       await run({
         settings: settingsOf(global),
-        host: hostOf(global),
+        endpoint: endpointFlagsOf(global),
         effect: typeof effect === 'string' ? effect : effect(options),
         command: (session) => command(session, words, options),
       });

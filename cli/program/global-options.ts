@@ -2,12 +2,14 @@
 import { isIPv6 } from 'node:net';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
 import { REPLICAS_MAX } from '../../src/membership/cluster-config.js';
+import { ACCESS_OPTIONS, type AccessFlags } from '../access.js';
 import { argument, type Command, integerParser, Option, packageVersion } from '../command-line.js';
+import type { EndpointFlags } from '../endpoint.js';
 import type { Settings } from '../session.js';
 import { parseDurationMs } from '../text/duration.js';
 import { UsageError } from '../usage-error.js';
 
-export interface GlobalOptions {
+export interface GlobalOptions extends AccessFlags {
   readonly host?: string;
   readonly port?: number;
   readonly json?: true;
@@ -37,20 +39,42 @@ export function settingsOf(options: GlobalOptions): Settings {
   };
 }
 
+export function endpointFlagsOf(options: GlobalOptions): EndpointFlags {
+  return { ...options, host: hostOf(options) };
+}
+
+/** The global options without those that select the connection, to prepend to each line of the prompt. */
+export function withoutEndpoint(args: readonly string[]): string[] {
+  const withValue = [
+    '--host',
+    '--port',
+    ...ACCESS_OPTIONS.flatMap(({ name, value }) => (value ? `--${name}` : [])),
+  ];
+  const kept: string[] = [];
+  for (let i = 0; i < args.length; i += 1) {
+    const word = args[i]!;
+    if (['-h', '-p', ...withValue].includes(word)) i += 1;
+    else if (!/^(-h|-p|--tls$)/.test(word) && !withValue.includes(word.split('=')[0]!)) kept.push(word);
+  }
+  return kept;
+}
+
 /** Combines -h and -p into one address. */
-export function hostOf({ host, port }: GlobalOptions): string | undefined {
+function hostOf({ host, port }: GlobalOptions): string | undefined {
   if (port === undefined) return host;
   return host !== undefined && isIPv6(host) ? `[${host}]:${port}` : `${host ?? '127.0.0.1'}:${port}`;
 }
 
-/** The prompt has no -h, because it keeps its connection. */
+/** The prompt has no -h, login or TLS options, because it keeps its connection. */
 export function addGlobalOptions(program: Command, mode: 'shell' | 'prompt'): void {
   if (mode === 'shell') {
-    const hosts = 'nodes to connect to; one is enough (default: $QUORAL_HOSTS or 127.0.0.1:7400)';
+    const hosts = 'nodes to connect to, or a URL; one is enough (default: $QUORAL_HOSTS or 127.0.0.1:7400)';
     program.option('-h, --host <host:port,…>', hosts);
     program.addOption(
       new Option('-p, --port <port>', 'as in redis-cli').argParser(integerParser(1, 65_535)).hideHelp(),
     );
+    for (const { name, value, help } of ACCESS_OPTIONS)
+      program.option(value === undefined ? `--${name}` : `--${name} <${value}>`, help);
     program.version(packageVersion(), '--version', 'show the version of kvcli');
   }
   const timeoutMs = argument((text) => {

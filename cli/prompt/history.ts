@@ -1,14 +1,23 @@
 /**
  * The prompt's history, in a file that only the user can read. Each line is appended as it is entered, so that several
- * prompts can share the file, which is truncated on load. As in shells, a line that starts with a space is not saved,
- * so secrets can be kept out.
+ * prompts can share the file, which is truncated on load. As in shells, a line that starts with a space is not saved.
+ * Neither is one that may hold a password.
  */
 import { appendFile, readFile, writeFile } from 'node:fs/promises';
 import { messageOf } from '../../src/base/errors.js';
+import { mayHoldSecret } from '../secret-words.js';
 import { systemCode } from '../system-error.js';
+import { tokenize } from './tokenizer.js';
 
 export const HISTORY_LINES_MAX = 1000;
 const PRIVATE = 0o600;
+
+/** An unclosed quote makes one word of the rest of the line, so the line is also split at its spaces. */
+export function isSecretLine(line: string): boolean {
+  const { words, unclosed } = tokenize(line);
+  if (mayHoldSecret(words.map(({ text }) => text))) return true;
+  return unclosed !== undefined && mayHoldSecret(line.trim().split(/[\s'"]+/));
+}
 
 export class History {
   readonly #path: string;
@@ -38,6 +47,7 @@ export class History {
 
   async add(line: string): Promise<void> {
     if (this.#isBroken || line.trim() === '' || line.startsWith(' ') || line === this.#last) return;
+    if (isSecretLine(line)) return;
     this.#last = line;
     try {
       await appendFile(this.#path, `${line}\n`, { mode: PRIVATE });

@@ -4,7 +4,7 @@
  */
 import { createInterface, type Interface } from 'node:readline';
 import { complete, type Grammar } from './completer.js';
-import type { History } from './history.js';
+import { type History, isSecretLine } from './history.js';
 import { LineRunner, type LineRunnerOptions } from './line-runner.js';
 
 export interface PromptOptions extends Omit<LineRunnerOptions, 'clear'> {
@@ -33,6 +33,10 @@ export async function runPrompt(options: PromptOptions): Promise<void> {
     prompt: await label(),
   });
   const runner = new LineRunner({ ...options, clear: () => output.write(CLEAR_SCREEN) });
+  // The line editor has its own history, for the arrow keys. Its newest line comes first.
+  lines.on('history', (recent) => {
+    if (isSecretLine(recent[0] ?? '')) recent.shift();
+  });
   lines.on('SIGINT', () => runner.interrupt() || clearLine(lines, output));
   lines.prompt();
   let isLeaving = false;

@@ -8,6 +8,7 @@ import type { Address, Connection, ConnectionHandler, Network } from '../../src/
 import { type Reply, ReplyReader } from '../../src/wire/resp/reply-reader.js';
 import { losslessBytes } from '../text/byte-encoding.js';
 import { formatCount } from '../text/quantity.js';
+import { errorOfReply } from './error-reply.js';
 
 const NEWLINE = Buffer.from('\r\n');
 
@@ -19,28 +20,45 @@ export interface RedisOptions {
   readonly onPush: (push: Reply) => void;
 }
 
+/** The first commands on a connection. */
+export interface Opening {
+  /** An AUTH command. */
+  readonly login?: readonly string[] | undefined;
+  /** Default: nothing after a login, otherwise PING. */
+  readonly greeting?: readonly string[] | undefined;
+  /** Per host and command. */
+  readonly timeoutMs: number;
+}
+
 /**
- * Connects to the first of `hosts` that sends any reply to `greeting`, and returns the connection and that reply.
- * @param timeoutMs per host.
- * @throws KvError the last host's error, always definite, if no host replies.
+ * Connects to the first of `hosts` that accepts the login and sends any reply to the greeting, and returns the connection
+ * and that reply.
+ * @throws KvError, always definite: a refused login if there was one, otherwise the last host's error.
  */
 export async function openRedis(
   hosts: readonly Address[],
-  { greeting, timeoutMs }: { greeting: readonly string[]; timeoutMs: number },
+  opening: Opening,
   options: RedisOptions,
 ): Promise<{ connection: RedisConnection; reply: Reply }> {
   let lastError: KvError | undefined;
   for (const host of hosts) {
     const connection = new RedisConnection(host, options);
     try {
-      return { connection, reply: await connection.request(greeting, timeoutMs) };
+      return { connection, reply: await greet(connection, opening) };
     } catch (error) {
       connection.close();
-      lastError = openError(host, error as KvError);
+      if (lastError?.code !== 'AUTH_FAILED') lastError = openError(host, error as KvError);
       if (options.signal.aborted) break;
     }
   }
   throw lastError!;
+}
+
+async function greet(connection: RedisConnection, { login, greeting, timeoutMs }: Opening): Promise<Reply> {
+  if (login === undefined) return connection.request(greeting ?? ['PING'], timeoutMs);
+  const reply = await connection.request(login, timeoutMs);
+  if (reply.type === 'error') throw errorOfReply(reply.bytes);
+  return greeting === undefined ? reply : connection.request(greeting, timeoutMs);
 }
 
 /** The error is definite, because only the greeting was sent. */

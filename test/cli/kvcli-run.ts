@@ -32,6 +32,7 @@ export async function kvcli(args: readonly string[], options: RunOptions = {}): 
   const clock = options.client?.clock ?? new AutoClock();
   const client = options.client ?? new FakeClient(clock);
   const output = options.output ?? new MemoryOutput(options.isTerminal);
+  const network = options.network ?? new FakeRedis(() => null);
   let hosts: readonly string[] = [];
   const exitCode = await runKvcli(args, {
     connect: async (addresses) => {
@@ -40,7 +41,7 @@ export async function kvcli(args: readonly string[], options: RunOptions = {}): 
       client.isClosed = false;
       return client;
     },
-    network: options.network ?? new FakeRedis(() => null),
+    network: () => network,
     shares: async (members) => members.map((_, i) => (i + 1) / ((members.length * (members.length + 1)) / 2)),
     output,
     clock,

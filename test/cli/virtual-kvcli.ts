@@ -21,7 +21,7 @@ export async function interruptible(cluster: Cluster, signal: AbortSignal, ...ar
   const random = new SeededRandom(cluster.random.u32());
   const running = runKvcli(args, {
     connect: (addresses, options) => openClient({ clock, network, random, hasher }, addresses, options),
-    network,
+    network: () => network,
     shares: async () => [],
     output,
     clock,

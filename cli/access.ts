@@ -1,0 +1,107 @@
+/** Resolves how kvcli and the benchmark log in and whether they use TLS: from flags, then a URL, then the environment. */
+import { readFile, stat } from 'node:fs/promises';
+import { createSecureContext } from 'node:tls';
+import { type BytesLike, toBytes } from '../src/base/bytes.js';
+import { messageOf } from '../src/base/errors.js';
+import type { TlsOptions } from '../src/client/options.js';
+import type { ClusterUrl } from '../src/client/url.js';
+import { readSecretFile } from '../src/os/secret-file.js';
+import { fileError } from './system-error.js';
+import { UsageError } from './usage-error.js';
+
+export interface AccessFlags {
+  readonly user?: string | undefined;
+  readonly passwordFile?: string | undefined;
+  readonly tls?: boolean | undefined;
+  readonly tlsCa?: string | undefined;
+  readonly tlsCert?: string | undefined;
+  readonly tlsKey?: string | undefined;
+}
+
+/** The flags of {@link AccessFlags}. All but `--tls` take a value. */
+export const ACCESS_OPTIONS: readonly { name: string; value?: string; help: string }[] = [
+  { name: 'user', value: 'name', help: 'user to log in as (default: $QUORAL_USER or "default")' },
+  { name: 'password-file', value: 'file', help: 'file with the password (default: use $QUORAL_PASSWORD)' },
+  { name: 'tls', help: 'connect with TLS' },
+  { name: 'tls-ca', value: 'file', help: 'certificate authorities to trust; implies --tls' },
+  { name: 'tls-cert', value: 'file', help: 'client certificate; implies --tls' },
+  { name: 'tls-key', value: 'file', help: 'private key of the client certificate' },
+];
+
+/** A subset of the client library's options. */
+export interface Access {
+  readonly username?: string;
+  readonly password?: () => Promise<Uint8Array>;
+  readonly tls?: TlsOptions;
+}
+
+/** @throws UsageError */
+export async function resolveAccess(
+  flags: AccessFlags,
+  url: ClusterUrl | undefined,
+  env: Readonly<Record<string, string | undefined>>,
+): Promise<Access> {
+  const username = flags.user ?? url?.username ?? (env.QUORAL_USER || undefined);
+  if (username === '' || username?.includes(':'))
+    throw new UsageError('the user name must not be empty or contain a colon', { advice: PASSWORD_ADVICE });
+  const password =
+    flags.passwordFile === undefined
+      ? fixedPassword(url?.password ?? (env.QUORAL_PASSWORD || undefined))
+      : await filePassword(flags.passwordFile);
+  if (username !== undefined && password === undefined)
+    throw new UsageError('a user was given without a password', { advice: PASSWORD_ADVICE });
+  const tls = await tlsOf(flags, url?.isTls === true);
+  return { ...(username !== undefined && { username }), ...(password && { password }), ...(tls && { tls }) };
+}
+
+export const PASSWORD_ADVICE = 'pass --password-file FILE, or set $QUORAL_PASSWORD';
+
+/** The first line of a password file. @throws UsageError */
+export async function readPassword(path: string): Promise<string> {
+  try {
+    return (await readSecretFile(path, 'password'))[0]!;
+  } catch (error) {
+    throw new UsageError(messageOf(error), { cause: error });
+  }
+}
+
+function fixedPassword(password: BytesLike | undefined): Access['password'] {
+  return password === undefined ? undefined : async () => toBytes(password);
+}
+
+/** Rereads the file for each connection, so that a prompt or a long import survives a rotation. A pipe is read once. */
+async function filePassword(path: string): Promise<Access['password']> {
+  let password = await readPassword(path);
+  const isFile = (await stat(path).catch(() => undefined))?.isFile() === true;
+  return async () => {
+    if (isFile) password = await readPassword(path).catch(() => password);
+    return toBytes(password);
+  };
+}
+
+async function tlsOf(flags: AccessFlags, isTlsUrl: boolean): Promise<TlsOptions | undefined> {
+  const { tls, tlsCa, tlsCert, tlsKey } = flags;
+  if ((tlsCert === undefined) !== (tlsKey === undefined))
+    throw new UsageError('--tls-cert and --tls-key must be given together');
+  if (!isTlsUrl && !tls && tlsCa === undefined && tlsCert === undefined) return undefined;
+  const ca = tlsCa === undefined ? {} : { ca: await readPem('--tls-ca', tlsCa, 'CERTIFICATE') };
+  if (tlsCert === undefined || tlsKey === undefined) return ca;
+  const cert = await readPem('--tls-cert', tlsCert, 'CERTIFICATE');
+  const key = await readPem('--tls-key', tlsKey, 'PRIVATE KEY');
+  try {
+    createSecureContext({ cert, key });
+  } catch (error) {
+    throw new UsageError(`cannot use ${tlsKey} as the key of ${tlsCert}: ${messageOf(error)}`, {
+      cause: error,
+    });
+  }
+  return { ...ca, cert, key };
+}
+
+async function readPem(flag: string, path: string, label: 'CERTIFICATE' | 'PRIVATE KEY'): Promise<string> {
+  const text = await readFile(path, 'utf8').catch((error: unknown) => {
+    throw fileError('read', path, error);
+  });
+  if (text.includes(`${label}-----`)) return text;
+  throw new UsageError(`${flag}: ${path} contains no ${label.toLowerCase()} in PEM format`);
+}

@@ -1,0 +1,28 @@
+/** Names the option to pass after a failed login or TLS handshake. kvcli and the benchmark have the same options. */
+import type { ErrorCode, KvError } from '../../src/base/errors.js';
+import { PASSWORD_ADVICE } from '../access.js';
+
+const BY_CODE: Partial<Record<ErrorCode, string>> = {
+  AUTH_REQUIRED: `${PASSWORD_ADVICE}; add --user NAME unless you are the default user`,
+  AUTH_FAILED: 'check --user or $QUORAL_USER, and --password-file or $QUORAL_PASSWORD',
+  PERMISSION_DENIED: 'log in as another user with --user; "kvcli user list" shows what each one may do',
+};
+
+/** These failures have no codes of their own. The first match applies. */
+const BY_MESSAGE: readonly (readonly [RegExp, string])[] = [
+  [/does not use TLS/, 'omit the --tls options, and use quoral:// in a URL'],
+  [/not signed by a trusted authority/, "pass the cluster's CA certificate with --tls-ca FILE"],
+  [/certificate required|client certificate|unknown ca/i, 'pass --tls-cert FILE and --tls-key FILE'],
+  [/requires TLS|only TLS/, 'pass --tls-ca FILE, or --tls if Node.js trusts its certificate'],
+  [/\bTLS\b/, "check the --tls options and the node's certificate"],
+  [/cannot load the users/, 'start the nodes that are down, or log in as the default user'],
+  [/too many different passwords/, 'check the password before you retry'],
+];
+
+const CONNECTION_CODES: readonly ErrorCode[] = ['CONNECT_FAILED', 'CONNECTION_LOST', 'PROTOCOL'];
+
+/** Undefined if the error has another cause. */
+export function adviceOnAccess({ code, message }: KvError): string | undefined {
+  if (!CONNECTION_CODES.includes(code)) return BY_CODE[code];
+  return BY_MESSAGE.find(([pattern]) => pattern.test(message))?.[1];
+}
