@@ -23,15 +23,22 @@ interface CommonError {
 }
 
 const always = (): boolean => true;
+const needsLogin = ({ login }: Route): boolean => login !== 'never';
 const isForClients = ({ isProbe }: Route): boolean => isProbe !== true;
 
 const COMMON_ERRORS: readonly CommonError[] = [
   { status: 400, name: 'Wrong', description: 'The request is invalid and had no effect.', appliesTo: always },
   {
+    status: 401,
+    name: 'Unauthorized',
+    description: 'The credentials are missing or wrong.',
+    appliesTo: needsLogin,
+  },
+  {
     status: 403,
     name: 'Forbidden',
-    description: 'Cross-site requests may not write.',
-    appliesTo: ({ method, isWrite }) => method !== 'GET' || isWrite === true,
+    description: 'The user lacks a permission, or a cross-site request tried to write.',
+    appliesTo: needsLogin,
   },
   { status: 408, name: 'TooSlow', description: 'The request was not received in time.', appliesTo: always },
   {
@@ -85,7 +92,17 @@ export function openApi(routes: readonly Route[], version: string): Readonly<Rec
       description: 'Keys are arbitrary bytes. In a path or query, percent-encode them as %00 to %ff.',
     },
     paths,
+    // The empty alternative stands for a node that requires no login.
+    security: [{ basic: [] }, { bearer: [] }, {}],
     components: {
+      securitySchemes: {
+        basic: { type: 'http', scheme: 'basic' },
+        bearer: {
+          type: 'http',
+          scheme: 'bearer',
+          description: '`USER:PASSWORD`, or the password of the default user.',
+        },
+      },
       schemas: { Problem: PROBLEM },
       responses: Object.fromEntries(
         COMMON_ERRORS.map(({ name, description }) => [name, { description, content: PROBLEM_CONTENT }]),
@@ -110,6 +127,7 @@ function operationOf(route: Route, parameters: readonly unknown[], suffix: strin
     summary,
     parameters,
     ...body,
+    ...(needsLogin(route) ? {} : { security: [] }),
     responses: { ...commonErrorsOf(route), ...responsesOf(route) },
   };
 }
