@@ -1,0 +1,61 @@
+/** What a connection may send before it has logged in, and for how long. */
+import t from 'tap';
+import { LOGIN_BYTES_MAX, LOGIN_MS_MAX } from '../../src/gateway/login-gate.js';
+import { HELLO } from '../../src/wire/message-type.js';
+import { AccessRig, PASSWORD } from '../service/access/rig.js';
+import { brief } from '../support/frame-client.js';
+import { encodeCommand, RespClient } from '../support/resp-client.js';
+
+const rig = await AccessRig.formed({ nodes: ['a'] });
+const { cluster } = rig;
+await rig.setUser('app', 'on >one +@all ~*');
+const LARGE = 'x'.repeat(100 * LOGIN_BYTES_MAX);
+
+t.test('a connection that does not log in is closed after ten seconds', async (t) => {
+  const [silent, failing, loggedIn] = [
+    await RespClient.connect(cluster, 'a'),
+    await RespClient.connect(cluster, 'a'),
+    await RespClient.connect(cluster, 'a'),
+  ];
+  await failing.run('AUTH', 'wrong');
+  await loggedIn.run('AUTH', PASSWORD);
+  const closed = () => [silent, failing, loggedIn].map(({ isClosed }) => isClosed);
+  await cluster.run(LOGIN_MS_MAX - 1000);
+  t.strictSame(closed(), [false, false, false]);
+  await cluster.run(2000);
+  t.strictSame(closed(), [true, true, false]);
+});
+
+t.test('large requests may be pipelined behind a Redis login, but only a successful one', async (t) => {
+  const replies = async (...login: string[][]) => {
+    const client = await RespClient.connect(cluster, 'a');
+    client.send(
+      Buffer.concat([...login, ['SET', 'k', LARGE], ['STRLEN', 'k']].map((words) => encodeCommand(words))),
+    );
+    await cluster.run(1000);
+    return [...client.replies.map((reply) => /[A-Z]+|\d+/.exec(reply)?.[0]), client.isClosed];
+  };
+  t.strictSame(await replies(), ['NOAUTH', true]);
+  t.strictSame(await replies(['AUTH', 'app', 'wrong']), ['WRONGPASS', 'NOAUTH', true]);
+  t.strictSame(await replies(['AUTH', 'app', 'one']), ['OK', 'OK', `${LARGE.length}`, false]);
+  t.strictSame(await replies(['AUTH', 'app', 'two'], ['AUTH', PASSWORD]), [
+    'WRONGPASS',
+    'OK',
+    'OK',
+    `${LARGE.length}`,
+    false,
+  ]);
+});
+
+t.test('the same in the native protocol', async (t) => {
+  const outcome = async (password?: string) => {
+    const client = cluster.client('a');
+    if (password !== undefined)
+      void client.call(HELLO, { protocol: 1, role: 'client', username: 'app', password });
+    return brief(await cluster.until(client.set('k', LARGE), 1000));
+  };
+  t.strictSame(
+    [await outcome(), await outcome('three'), await outcome('one')],
+    ['CONNECTION_LOST?', 'CONNECTION_LOST?', 'done'],
+  );
+});
