@@ -24,6 +24,8 @@ export const LEGACY_REQUEST_MS_MAX = REQUEST_TIMEOUT_MS_MAX / 2;
 
 /** Latest expiry, in milliseconds since 1970: the year 2109, after the packed clock ends in 2089. */
 export const EXPIRY_MS_MAX = 2 ** 42;
+/** A smaller timestamp would be in 1973 or earlier, and is almost certainly a current time in seconds. */
+export const TIMESTAMP_MS_MIN = 100_000_000_000;
 
 /** The error for a key that is empty or too long; undefined if the length is valid. */
 export function keyLengthProblem(length: number): KvError | undefined {

@@ -24,6 +24,7 @@ import {
 } from './atomic-requests.js';
 import type { Dispatcher } from './dispatcher.js';
 import { showKey } from './errors.js';
+import type { ExpiryWarning } from './expiry-warning.js';
 import { acquireLock, type Lock } from './lock.js';
 import { getRequest, keyBytes } from './operations.js';
 import { checkNames } from './option-names.js';
@@ -67,8 +68,16 @@ export class AtomicClient {
   readonly #timeoutMs: number;
   readonly #pauses: Pauses;
   readonly #updates: Updates;
+  readonly #expiryWarning: ExpiryWarning;
 
-  protected constructor(dispatcher: Dispatcher, clock: Clock, random: Random, settings: Settings) {
+  protected constructor(
+    dispatcher: Dispatcher,
+    clock: Clock,
+    random: Random,
+    settings: Settings,
+    expiryWarning: ExpiryWarning,
+  ) {
+    this.#expiryWarning = expiryWarning;
     this.#dispatcher = dispatcher;
     this.#clock = clock;
     this.#random = random;
@@ -270,6 +279,7 @@ export class AtomicClient {
   }
 
   #target<O extends OperationOptions>(key: BytesLike, options: O): AtomicTarget & { readonly options: O } {
+    this.#expiryWarning.check(options);
     return { key, options, timeoutMs: this.#timeoutMs };
   }
 

@@ -9,6 +9,7 @@
  * await kv.close();
  * ```
  */
+import { emitProcessWarning } from '../os/process-warning.js';
 import { SystemClock } from '../os/system-clock.js';
 import { systemRandom } from '../os/system-random.js';
 import { TcpNetwork } from '../os/tcp-network.js';
@@ -48,7 +49,7 @@ export type { OwnersView, RepairView, RingView, StatusView } from './views.js';
  * Connects to a cluster. The client fetches the ring from the first reachable address, and then connects to the
  * replicas of each key on demand.
  *
- * @param addresses one or more nodes as `host:port`. One reachable node is enough.
+ * @param addresses one or more nodes as `host:port`, in an array or separated by commas. One reachable node is enough.
  * @throws KvError `BAD_REQUEST` for an invalid address or option; `CONNECT_FAILED` or `TIMEOUT` if no node responds
  *   within `connectTimeoutMs`.
  */
@@ -61,6 +62,7 @@ export async function connect(
     network: new TcpNetwork(),
     random: systemRandom(),
     hasher: await loadKeyHasher(),
+    warn: emitProcessWarning,
   };
   return openClient(ports, addresses, options);
 }

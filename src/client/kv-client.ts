@@ -1,4 +1,5 @@
 /** The client's public API. Its methods only build requests; `dispatcher.ts` routes, retries and completes them. */
+import './async-dispose.js';
 import type { BytesLike } from '../base/bytes.js';
 import { definite, KvError } from '../base/errors.js';
 import type { ChangePlan } from '../membership/change-plan.js';
@@ -19,6 +20,7 @@ import {
   planRequest,
 } from './cluster-changes.js';
 import { Dispatcher } from './dispatcher.js';
+import { ExpiryWarning } from './expiry-warning.js';
 import { NodePool } from './node-pool.js';
 import {
   type BodyRequestFields,
@@ -76,6 +78,8 @@ export interface ClientPorts {
   readonly random: Random;
   /** Must not be shared with another client. */
   readonly hasher: KeyHasher;
+  /** Reports a probable mistake of the caller that is not an error. */
+  readonly warn?: (message: string) => void;
 }
 
 const NONE = {};
@@ -125,6 +129,7 @@ export class KvClient extends AtomicClient {
   readonly #dispatcher: Dispatcher;
   readonly #pool: NodePool;
   readonly #ringWatch: RingWatch;
+  readonly #expiryWarning: ExpiryWarning;
   /** Running `setMany` batches, which may be blocked on their sources. */
   readonly #batches = new Set<Batch>();
   readonly #aborts = new AbortWatch<Batch>((batch) => batch.onCancelled('ABORTED'));
@@ -138,7 +143,9 @@ export class KvClient extends AtomicClient {
     const { clock, network, random, hasher } = ports;
     const { connectTimeoutMs, connectionsPerNode } = settings;
     const dispatcher = new Dispatcher({ clock, random, settings });
-    super(dispatcher, clock, random, settings);
+    const expiryWarning = new ExpiryWarning(ports.warn);
+    super(dispatcher, clock, random, settings, expiryWarning);
+    this.#expiryWarning = expiryWarning;
     this.#ports = ports;
     this.#settings = settings;
     this.#dispatcher = dispatcher;
@@ -192,6 +199,7 @@ export class KvClient extends AtomicClient {
    * it.
    */
   set(key: BytesLike, value: BytesLike, options: SetOptions = NONE): Promise<Version> {
+    this.#expiryWarning.check(options);
     return this.#run(() => setRequest(key, value, options, this.#settings.timeoutMs));
   }
 
@@ -236,6 +244,7 @@ export class KvClient extends AtomicClient {
       | AsyncIterable<readonly [key: BytesLike, value: BytesLike]>,
     options: SetOptions = NONE,
   ): Promise<number> {
+    this.#expiryWarning.check(options);
     const batch = new Batch(this.#dispatcher, this.#settings.inFlightMax);
     const toRequest = ([key, value]: readonly [BytesLike, BytesLike]) =>
       setRequest(key, value, options, this.#settings.timeoutMs);
@@ -309,7 +318,7 @@ export class KvClient extends AtomicClient {
   }
 
   /**
-   * Requests a cluster change: removes or replaces a member, changes a weight, a zone or the replication factor, or
+   * Requests a cluster change: removes or replaces a member, changes a weight, a zone, N, R or W, or
    * controls rebalancing. Resolves with the epoch of the configuration that commits the change. Data moves afterwards,
    * and `status` shows the progress under `move`.
    *
@@ -349,6 +358,11 @@ export class KvClient extends AtomicClient {
       this.#pool.close(definite('CLOSED', 'the client is closed'));
     });
     return this.#closing;
+  }
+
+  /** Closes the client at the end of an `await using` block. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
   #get<T>(key: BytesLike, options: ReadOptions, readReply: ReplyReader<T>, noValue: boolean): Promise<T> {

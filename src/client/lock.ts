@@ -5,6 +5,7 @@
  * A holder can keep running after its lock expires, because of a stall or clock skew between nodes. Each lock therefore
  * has a fencing token, which increases with every holder, for the protected resource to check.
  */
+import './async-dispose.js';
 import { type BytesLike, copyBytes, equalBytes, toBytes } from '../base/bytes.js';
 import { definite, KvError } from '../base/errors.js';
 import type { Clock } from '../ports/clock.js';
@@ -48,6 +49,8 @@ export class Lock {
   readonly #options: LockOptions;
   readonly #ports: LockPorts;
   #endsAtMs: number;
+  /** A reply has confirmed that this holder no longer has the lock. */
+  #isGone = false;
   /** Writes that have no reply yet. Each may already have taken effect. */
   readonly #inFlight = new Set<{ readonly endsAtMs: number }>();
 
@@ -92,23 +95,32 @@ export class Lock {
   }
 
   /**
+   * Releases the lock at the end of an `await using` block, unless it is already released. It ignores the lock's
+   * `signal`, because an abort is a common reason to leave the block.
+   */
+  async [Symbol.asyncDispose](): Promise<void> {
+    if (!this.#isGone) await this.#replace(null, { signal: undefined }, ENDED);
+  }
+
+  /**
    * Replaces the value if this holder still owns the lock.
    * @param endsAtMs the earliest expiry of the lock if the write takes effect (monotonic).
    */
   async #replace(
     value: Uint8Array | null,
-    expiry: { readonly ttlMs?: number },
+    overrides: Pick<ReplaceOptions, 'ttlMs' | 'signal'>,
     endsAtMs: number,
   ): Promise<boolean> {
     const { timeoutMs, signal } = this.#options;
     const change = (found: Uint8Array | null) =>
       found !== null && equalBytes(found, this.#holder) ? value : undefined;
-    const options = { timeoutMs, signal, ...expiry };
+    const options = { timeoutMs, signal, ...overrides };
     const request = { endsAtMs };
     this.#inFlight.add(request);
     try {
       const wasHeld = (await this.#ports.client.updateBuffer(this.#key, change, options)) !== undefined;
       this.#endsAtMs = wasHeld ? endsAtMs : ENDED;
+      this.#isGone ||= !wasHeld || value === null;
       return wasHeld;
     } catch (error) {
       if (!(error instanceof KvError && error.definite)) this.#endsAtMs = Math.min(this.#endsAtMs, endsAtMs);

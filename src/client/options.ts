@@ -128,8 +128,18 @@ export function resolveAddresses(addresses: string | readonly string[]): string[
   if (!Array.isArray(list) || list.length === 0) {
     throw definite('BAD_REQUEST', 'connect requires an address such as 127.0.0.1:7400, or an array of them');
   }
-  for (const address of list) checkAddress(address);
-  return [...new Set<string>(list)];
+  const seeds = list.flatMap(splitAddresses);
+  for (const address of seeds) checkAddress(address);
+  return [...new Set<string>(seeds)];
+}
+
+/** Splits a list at its commas. Text without any address stays whole, for the error to quote. */
+function splitAddresses(list: string): string[] {
+  const items = String(list)
+    .split(',')
+    .map((item) => item.trim())
+    .filter((item) => item !== '');
+  return items.length > 0 ? items : [list];
 }
 
 /** @throws KvError `BAD_REQUEST` when `address` is not `host:port`. */

@@ -66,4 +66,28 @@ t.test('the library as a package of its own', async (t) => {
   });
   t.equal(compiled.stdout + compiled.stderr, '');
   t.strictSame([compiled.status, compiled.signal], [0, null]);
+
+  // Without the types of Node.js, only the library itself declares `Symbol.asyncDispose`.
+  const compile = (file: string, options: object) => {
+    const config = { compilerOptions: { ...compilerOptions, types: [], ...options }, files: [file] };
+    writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify(config));
+    return spawnSync(join(MODULES, '.bin/tsc'), ['-p', folder], { encoding: 'utf8' }).stdout;
+  };
+  writeFileSync(join(folder, 'plain.ts'), `export { connect } from 'quoral-client';`);
+  t.equal(compile('plain.ts', { lib: ['ES2022', 'DOM'] }), '');
+  writeFileSync(
+    join(folder, 'using.ts'),
+    `import { connect } from 'quoral-client';
+    await using kv = await connect('${address}');
+    {
+      await using lock = await kv.lock('using', { ttlMs: 600_000 });
+      console.log(lock !== null);
+    }
+    console.log(await kv.exists('using'));
+    await kv.set('seconds', 'v', { expiresAtMs: 1_900_000_000 });`,
+  );
+  t.equal(compile('using.ts', { lib: ['ES2022', 'DOM', 'ESNext.Disposable'], noEmit: false }), '');
+  const ran = spawnSync(process.execPath, ['using.js'], { cwd: folder, encoding: 'utf8', timeout: 60_000 });
+  t.strictSame([ran.status, ran.stdout], [0, 'true\nfalse\n']);
+  t.matchStrict(ran.stderr, /QuoralWarning: expiresAtMs is 1900000000/);
 });

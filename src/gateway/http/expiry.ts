@@ -1,11 +1,8 @@
 /** Parses expiries, given as a TTL or as an absolute time. */
 import { durationMs } from '../../base/duration.js';
 import { definite } from '../../base/errors.js';
-import { EXPIRY_MS_MAX } from '../../base/limits.js';
+import { EXPIRY_MS_MAX, TIMESTAMP_MS_MIN } from '../../base/limits.js';
 import type { Clock } from '../../ports/clock.js';
-
-/** A smaller timestamp would be in 1973 or earlier, and is almost certainly a current time in seconds. */
-export const TIMESTAMP_MS_MIN = 100_000_000_000;
 
 /** Parses seconds, or a duration such as `10m`; undefined if invalid. */
 export function parseTtlMs(text: string): number | undefined {

@@ -2,10 +2,15 @@
 
 import { latin1 } from '../../base/bytes.js';
 import { durationMs } from '../../base/duration.js';
-import { EXPIRY_MS_MAX, REQUEST_TIMEOUT_MS_DEFAULT, REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
+import {
+  EXPIRY_MS_MAX,
+  REQUEST_TIMEOUT_MS_DEFAULT,
+  REQUEST_TIMEOUT_MS_MAX,
+  TIMESTAMP_MS_MIN,
+} from '../../base/limits.js';
 import { fromBase64 } from '../../base/text-bytes.js';
 import { REPLICAS_MAX } from '../../membership/cluster-config.js';
-import { parseTimestampMs, parseTtlMs, TIMESTAMP_MS_MIN } from './expiry.js';
+import { parseTimestampMs, parseTtlMs } from './expiry.js';
 import { BASE64, type Schema } from './schema.js';
 
 export interface Parameter<T> {
