@@ -53,6 +53,8 @@ export interface RingInfo {
   readonly clusterId: string;
   readonly epoch: number;
   readonly replicas: number;
+  /** The target N, while a change of it is pending. */
+  readonly replicasGoal?: number;
   readonly readQuorum: number;
   readonly writeQuorum: number;
   readonly members: readonly RingMember[];

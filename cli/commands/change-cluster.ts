@@ -10,6 +10,7 @@ import { renderPlan } from '../output/plan-view.js';
 import { startSteps } from '../output/progress.js';
 import { byName, listOf, type NodeReport, numberOf, text } from '../output/status-fields.js';
 import { styleOf } from '../output/table.js';
+import { writeWarning } from '../output/warning.js';
 import { DONE, type ExitCode, FAILED, pause, readOptions, type Session } from '../session.js';
 import { formatDuration } from '../text/duration.js';
 import { UsageError } from '../usage-error.js';
@@ -33,6 +34,7 @@ export async function planChange(session: Session, change: ClusterChange | Imagi
   const plan = await client.planChange(change, readOptions(settings, session.signal));
   if (settings.json) await writeJson(output, { ...change, plan });
   else await output.write(renderPlan(plan, styleOf(output)));
+  for (const warning of plan.warnings ?? []) writeWarning(session, warning);
   return DONE;
 }
 
@@ -46,6 +48,7 @@ export async function changeCluster(
   const options = readOptions(settings, session.signal);
   const plan = await client.planChange(change, options);
   if (!settings.json) await output.write(renderPlan(plan, styleOf(output)));
+  for (const warning of plan.warnings ?? []) writeWarning(session, warning);
   const epoch = await client.changeCluster(change, options);
   if (settings.json) await writeJson(output, { ...change, epoch, plan });
   const advice = adviceOn(change, plan);

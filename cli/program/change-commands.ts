@@ -11,6 +11,7 @@ import {
   type WaitFlags,
 } from '../commands/change-cluster.js';
 import { addDevNode, removeDevNode } from '../commands/dev.js';
+import { quorum } from '../commands/quorum.js';
 import type { WordTree } from '../prompt/completer.js';
 import type { Session } from '../session.js';
 import { formatBytes, parseBytes } from '../text/quantity.js';
@@ -103,7 +104,7 @@ const CHANGES: readonly ChangeCommand[] = [
 
 const HELP = `
 The cluster keeps serving during a change. Once a change is accepted, the members complete it on their own, even
-if kvcli exits. To add a node, start it with --join.
+if kvcli exits; only "quorum" needs kvcli until it is done. To add a node, start it with --join.
 
 Examples:
   kvcli cluster plan leave n2
@@ -135,6 +136,8 @@ export function addChangeCommands(program: Command, action: ActionMaker): void {
       ),
     );
   }
+  addQuorumCommand(cluster, action, false);
+  addQuorumCommand(plan, action, true);
   addJoinPlan(plan, action);
   addRebalanceControls(cluster, action);
   cluster
@@ -142,6 +145,36 @@ export function addChangeCommands(program: Command, action: ActionMaker): void {
     .description('show unfinished changes and rebalance progress')
     .option('--wait', 'wait until the rebalance has finished')
     .action(action<WaitFlags>('reads', (session, _, flags) => moves(session, flags)));
+}
+
+function addQuorumCommand(parent: Command, action: ActionMaker, isPlan: boolean): void {
+  type Flags = { read?: string; write?: string; force?: true };
+  const isChange = ({ read, write }: Flags) => !isPlan && (read ?? write) !== undefined;
+  parent
+    .command('quorum')
+    .description('show or change the default read and write quorums')
+    .option('--read <n>', 'replicas that a read needs, or "majority"')
+    .option('--write <n>', 'replicas that a write needs, or "majority"')
+    .option('--force', 'change in one step, even with members down; reads may then miss earlier writes')
+    .action(
+      action<Flags>(
+        (flags) => (isChange(flags) ? 'changes' : 'reads'),
+        (session, _, { read, write, force = false }) => {
+          const given = {
+            ...(read !== undefined && { readQuorum: quorumOf('read', read) }),
+            ...(write !== undefined && { writeQuorum: quorumOf('write', write) }),
+          };
+          return quorum(session, { given, force, isPlan });
+        },
+      ),
+    );
+}
+
+/** 0 means a majority, as in kvd's options. */
+function quorumOf(what: 'read' | 'write', text: string): number {
+  if (text === 'majority') return 0;
+  if (/^\d+$/.test(text) && Number(text) <= REPLICAS_MAX) return Number(text);
+  throw new UsageError(`invalid ${what} quorum "${text}": expected 1 to ${REPLICAS_MAX}, or "majority"`);
 }
 
 function addRebalanceControls(cluster: Command, action: ActionMaker): void {
@@ -197,7 +230,7 @@ export function addDevCommands(program: Command, action: ActionMaker): void {
 
 /** The subcommand names, for completion. */
 export function subcommandNames(): readonly [string, WordTree][] {
-  const names = CHANGES.map(({ usage }) => usage.replace(/ .*/, ''));
+  const names = [...CHANGES.map(({ usage }) => usage.replace(/ .*/, '')), 'quorum'];
   const leaves = (words: readonly string[]): WordTree => new Map(words.map((word) => [word, new Map()]));
   const cluster = new Map([
     ...leaves([...names, 'moves', 'pause', 'resume', 'throttle']),

@@ -29,6 +29,11 @@ export type ClusterChange = { readonly force?: boolean } & (
   | { readonly change: 'weight'; readonly name: string; readonly weight: number }
   | { readonly change: 'zone'; readonly name: string; readonly zone: string }
   | { readonly change: 'replicas'; readonly replicas: number }
+  /**
+   * Sets the default R, W or both in one step; 0 means a majority. See the `warnings` of its plan first. Without `force`, a
+   * step is refused if the old and the new quorums need not intersect. `kvcli cluster quorum` runs all the steps of a safe change.
+   */
+  | { readonly change: 'quorum'; readonly readQuorum?: number; readonly writeQuorum?: number }
   /** Cancels all unfinished changes, except the removal of dead members. */
   | { readonly change: 'abort' }
   /** Pauses or resumes rebalancing. */

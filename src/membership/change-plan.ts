@@ -5,6 +5,7 @@ import { SLOT_COUNT } from '../ring/slot.js';
 import { type ClusterConfig, memberNamed } from './cluster-config.js';
 import { targetLayout } from './config-changes.js';
 import type { Share } from './layout.js';
+import { quorumWarnings } from './quorum-change.js';
 import { SlotOwners } from './slot-owners.js';
 
 export interface ChangePlan {
@@ -15,6 +16,8 @@ export interface ChangePlan {
   readonly slots: number;
   readonly bytes: number | null;
   readonly members: readonly MemberPlan[];
+  /** The guarantees that a change of N, R or W would weaken. Absent if there are none. */
+  readonly warnings?: readonly string[];
 }
 
 export interface MemberPlan {
@@ -65,7 +68,15 @@ export function planOf(
     };
   });
   const slots = [...gained.values()].reduce((sum, each) => sum + each, 0);
-  return { replicas: before.replicas, replicasAfter: target.replicas, slots, bytes: bytesOf(slots), members };
+  const plan = {
+    replicas: before.replicas,
+    replicasAfter: target.replicas,
+    slots,
+    bytes: bytesOf(slots),
+    members,
+  };
+  const warnings = quorumWarnings(before, after);
+  return warnings.length === 0 ? plan : { ...plan, warnings };
 }
 
 function shareBefore(config: ClusterConfig, owners: SlotOwners, name: string): PlannedShare | null {

@@ -21,7 +21,8 @@ import {
   setReplicas,
   throttle,
 } from './config-changes.js';
-import { WEIGHT_MAX } from './layout.js';
+import { REPLICAS_MAX, WEIGHT_MAX } from './layout.js';
+import { type Quorums, setQuorums } from './quorum-change.js';
 
 export interface ChangeRequest {
   /** See `Change` in `agreement.ts` for `wasProposed`. */
@@ -40,6 +41,7 @@ export const CHANGE_KINDS = [
   'weight',
   'zone',
   'replicas',
+  'quorum',
   'abort',
   'pause',
   'resume',
@@ -54,6 +56,7 @@ export const CHANGE_FIELDS: ReadonlyMap<string, readonly string[]> = new Map([
   ['weight', ['name', 'weight', 'force']],
   ['zone', ['name', 'zone', 'force']],
   ['replicas', ['replicas', 'force']],
+  ['quorum', ['readQuorum', 'writeQuorum', 'force']],
   ['abort', ['force']],
   ['pause', ['force']],
   ['resume', ['force']],
@@ -116,6 +119,10 @@ function parseChange(body: Body): Pick<ChangeRequest, 'change'> & Partial<Change
     case 'replicas': {
       const replicas = integerField(body, 'replicas', 0, 99) ?? -1;
       return { change: (config) => setReplicas(config, replicas) };
+    }
+    case 'quorum': {
+      const given = quorumsOf(body);
+      return { change: (config) => setQuorums(config, given, body.force === true) };
     }
     case 'abort':
       return { change: abort };
@@ -194,6 +201,18 @@ function namesOf(body: Body): readonly string[] {
 function weightOf({ weight }: Body): number {
   if (typeof weight === 'number' && weight >= 0 && weight <= WEIGHT_MAX) return weight;
   throw definite('BAD_REQUEST', `weight must be between 0 and ${WEIGHT_MAX}, not ${JSON.stringify(weight)}`);
+}
+
+function quorumsOf(body: Body): Partial<Quorums> {
+  const fields = ['readQuorum', 'writeQuorum'].filter((field) => body[field] !== undefined);
+  if (fields.length === 0)
+    throw definite('BAD_REQUEST', 'change "quorum" requires "readQuorum" or "writeQuorum"');
+  const invalid = fields.find((field) => integerField(body, field, 0, REPLICAS_MAX) === undefined);
+  if (invalid === undefined) return Object.fromEntries(fields.map((field) => [field, body[field]]));
+  throw definite(
+    'BAD_REQUEST',
+    `${invalid} must be an integer from 1 to ${REPLICAS_MAX}, or 0 for a majority`,
+  );
 }
 
 /** Undefined means no limit. */

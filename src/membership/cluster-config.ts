@@ -82,7 +82,10 @@ const NAME_PATTERN = /^[A-Za-z0-9._-]{1,64}$/;
 const ADDRESS_PATTERN = /^(\[[0-9A-Fa-f:.]+\]|[^\s:[\]]+):(\d{1,5})$/;
 
 /** N, capped at the number of members that own data. */
-export function effectiveReplicas(config: Pick<ClusterConfig, 'replicas' | 'members'>): number {
+export function effectiveReplicas(config: {
+  readonly replicas: number;
+  readonly members: readonly Share[];
+}): number {
   return Math.min(config.replicas, config.members.filter((member) => member.weight > 0).length);
 }
 

@@ -30,6 +30,15 @@ t.test('a member leaves, after a plan that moves nothing', async (t) => {
   t.strictSame((await rig.ask('GET /v1/cluster/moves')).json(), { moves: null, wishes: [] });
 });
 
+t.test('the default quorums change, and the plan warns of what reads lose', async (t) => {
+  const rig = await HttpRig.formed();
+  const unsafe = await ask(rig, { change: 'quorum', readQuorum: 1, writeQuorum: 3 });
+  t.matchStrict([unsafe.status, unsafe.json()], [400, { detail: /first set R = 2, W = 3/ }]);
+  const agreed = await ask(rig, { change: 'quorum', readQuorum: 1 });
+  t.matchStrict([agreed.status, agreed.json()], [202, { plan: { warnings: [/not linearizable/] } }]);
+  t.matchStrict((await rig.ask('GET /v1/status')).json(), { readQuorum: 1, writeQuorum: 2 });
+});
+
 t.test('any node tells how far all of them are', async (t) => {
   const rig = await HttpRig.formed({ nodes: ['a', 'b', 'c', 'd'] });
   await rig.cluster.eventually(async () => (await rig.ask('GET /v1/status')).json().move === null);

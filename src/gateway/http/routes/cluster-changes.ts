@@ -32,6 +32,8 @@ const CHANGE = fields({
   'weight?': { type: 'number', minimum: 0, maximum: WEIGHT_MAX },
   'zone?': TEXT,
   'replicas?': { type: 'integer', minimum: 1, maximum: REPLICAS_MAX },
+  'readQuorum?': { type: 'integer', minimum: 0, maximum: REPLICAS_MAX },
+  'writeQuorum?': { type: 'integer', minimum: 0, maximum: REPLICAS_MAX },
   'bytesPerSecond?': { type: 'integer', minimum: COPY_RATE_MIN, maximum: COPY_RATE_MAX },
   'acceptLoss?': FLAG,
   'force?': FLAG,
