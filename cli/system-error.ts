@@ -1,5 +1,6 @@
 /** Operating system errors: extracts their codes, and formats failed file operations. */
 import { messageOf } from '../src/base/errors.js';
+import { withErrnoName } from '../src/os/errno.js';
 import { UsageError } from './usage-error.js';
 
 const FILE_REASONS = new Map([
@@ -7,13 +8,14 @@ const FILE_REASONS = new Map([
   ['EACCES', 'permission denied'],
   ['EISDIR', 'is a directory'],
   ['ENOSPC', 'no space left on device'],
+  ['EDQUOT', 'disk quota exceeded'],
   ['EROFS', 'read-only file system'],
 ]);
 
 /** The operating system's code, such as `ECONNREFUSED`, of an error or of its cause. */
 export function systemCode(error: unknown): string | undefined {
   if (!(error instanceof Error)) return undefined;
-  const { code, cause } = error as Error & { code?: unknown };
+  const { code, cause } = withErrnoName(error) as Error & { code?: unknown };
   if (typeof code === 'string' && /^E[A-Z_]+$/.test(code) && code !== 'EPOCH_MISMATCH') return code;
   const inner = error instanceof AggregateError ? error.errors[0] : undefined;
   return systemCode(cause) ?? systemCode(inner);

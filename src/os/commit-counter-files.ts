@@ -73,7 +73,11 @@ export class CommitCounterFiles implements CommitCounters {
   #discard(runId: string): void {
     const fd = this.#files.get(runId) ?? FAILED;
     this.#files.delete(runId);
-    if (fd !== FAILED) closeSync(fd);
+    try {
+      if (fd !== FAILED) closeSync(fd);
+    } catch {
+      // The descriptor is released regardless, and the content is about to be deleted.
+    }
     rmSync(this.#pathOf(runId), { force: true });
   }
 

@@ -1,30 +1,16 @@
 /** Operations on a node's data directory: creation, removal, and atomic, durable renames. */
-import { access, mkdir, open, readFile, rename, rm, stat } from 'node:fs/promises';
-import { dirname, resolve } from 'node:path';
+import { access, open, readFile, rename, rm } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { definite, messageOf } from '../base/errors.js';
+import { makeDirectory, syncDirectory } from './durable-directory.js';
+import { throwNamed, withErrnoName } from './errno.js';
 
 /** Creates the data directory and its parents. */
 export async function makeDataDirectory(path: string): Promise<void> {
   try {
-    await makeFolders(resolve(path));
+    await makeDirectory(path);
   } catch (error) {
     throw definite('STORAGE_FAILED', `cannot create the data directory ${path}: ${messageOf(error)}`, error);
-  }
-}
-
-/** Replaces `recursive: true`, which loops forever where nothing can be created, as in /proc (Node 20 to 24). */
-async function makeFolders(path: string): Promise<void> {
-  try {
-    await mkdir(path);
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    if (code === 'EEXIST' && (await stat(path)).isDirectory()) return;
-    if (code !== 'ENOENT') throw error;
-    await makeFolders(dirname(path));
-    // Another process may have created it in the meantime.
-    await mkdir(path).catch((retryError) => {
-      if ((retryError as NodeJS.ErrnoException).code !== 'EEXIST') throw retryError;
-    });
   }
 }
 
@@ -34,18 +20,18 @@ export async function exists(path: string): Promise<boolean> {
     return true;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false;
-    throw error;
+    throw withErrnoName(error);
   }
 }
 
 /** Removes a file or a directory tree. A missing path is not an error. */
 export async function removeAll(path: string): Promise<void> {
-  await rm(path, { recursive: true, force: true });
+  await rm(path, { recursive: true, force: true }).catch(throwNamed);
 }
 
 /** Renames a file or directory within its parent, and fsyncs the parent. */
 export async function renameDurably(from: string, to: string): Promise<void> {
-  await rename(from, to);
+  await rename(from, to).catch(throwNamed);
   await syncDirectory(dirname(to));
 }
 
@@ -53,21 +39,16 @@ export async function renameDurably(from: string, to: string): Promise<void> {
 export async function replaceText(path: string, text: string): Promise<void> {
   if ((await readFile(path, 'utf8').catch(() => undefined)) === text) return;
   const temporary = `${path}.new`;
-  const file = await open(temporary, 'w', 0o600);
+  await writeSynced(temporary, text).catch(throwNamed);
+  await renameDurably(temporary, path);
+}
+
+async function writeSynced(path: string, text: string): Promise<void> {
+  const file = await open(path, 'w', 0o600);
   try {
     await file.writeFile(text);
     await file.sync();
   } finally {
     await file.close();
-  }
-  await renameDurably(temporary, path);
-}
-
-async function syncDirectory(path: string): Promise<void> {
-  const directory = await open(path, 'r');
-  try {
-    await directory.sync();
-  } finally {
-    await directory.close();
   }
 }

@@ -7,9 +7,10 @@ import { LevelEngine } from '../storage/level-engine.js';
 
 const LOCK_BYTES = 64 * 1024;
 
-export function lockedDirectory(path: string): FileDirectory {
+export function lockedDirectory(path: string, onCloseError?: (error: Error) => void): FileDirectory {
   return new FileDirectory(
     path,
     (lockPath) => new LevelEngine({ path: lockPath, cacheBytes: LOCK_BYTES, writeBufferBytes: LOCK_BYTES }),
+    onCloseError,
   );
 }

@@ -1,6 +1,9 @@
 /** Translates disk errors into a cause and a next step for the operator. */
 import { messageOf } from '../../base/errors.js';
 
+const CORRUPT =
+  'the file system is corrupt: check the system log, and repair it with fsck or start the node with an empty directory and --join';
+
 const ADVICE: Readonly<Record<string, string>> = {
   ENOSPC: 'the disk is full: free some space on it',
   EDQUOT: 'the disk quota is exceeded: raise it, or free some space',
@@ -8,6 +11,8 @@ const ADVICE: Readonly<Record<string, string>> = {
   EPERM: 'permission denied: give the user that runs this process write access to the directory',
   EROFS: 'the file system is read-only, possibly after a disk error: check the system log and remount it',
   EIO: 'the disk is failing: check the system log, replace the disk, and start the node with an empty directory and --join',
+  EUCLEAN: CORRUPT,
+  EBADMSG: CORRUPT,
   EMFILE: 'this process has too many open files: raise the limit (ulimit -n)',
   ENFILE: 'the system has too many open files: raise the limit (fs.file-max)',
   ENOENT: 'a file or directory is missing: remount the disk, or restore the directory',
