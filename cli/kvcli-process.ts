@@ -1,11 +1,15 @@
 /** Connects {@link runKvcli} to the real process: streams, signals, network and clock. */
+import { dirname } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { connect } from '../src/client/index.js';
 import { SystemClock } from '../src/os/system-clock.js';
 import { TcpNetwork } from '../src/os/tcp-network.js';
 import { runKvcli } from './kvcli-main.js';
 import { StreamOutput } from './output/output.js';
 import { ringShares } from './ring-shares.js';
+import { installSourceTraces } from './stack-traces.js';
 
+installSourceTraces(dirname(fileURLToPath(import.meta.url)));
 const output = new StreamOutput(process.stdout, process.stderr, process.env);
 const interrupt = new AbortController();
 process.on('SIGINT', () => {

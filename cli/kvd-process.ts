@@ -15,6 +15,7 @@ import { runKvd } from './kvd-main.js';
 import type { Serve } from './node/server.js';
 import { watchNpm } from './npm-caller.js';
 import { StreamOutput } from './output/output.js';
+import { installSourceTraces } from './stack-traces.js';
 
 const REQUEST_TIMEOUT_MS = 2000;
 /** How long to wait for output to flush at exit. Limited, because the reader may be blocked. */
@@ -56,6 +57,7 @@ const fetchOwners: FetchOwners = async (address, key, joining) => {
 };
 
 const folder = dirname(fileURLToPath(import.meta.url));
+installSourceTraces(folder);
 // A child of `kvd dev` is supervised by its parent instead.
 if (process.connected === undefined) watchNpm(() => process.emit('SIGTERM'));
 makeNonBlocking(process.stdout);

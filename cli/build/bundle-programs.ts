@@ -8,6 +8,7 @@ import { chmodSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type BuildOptions, build, type Plugin } from 'esbuild';
 import { DIST, ROOT } from './paths.js';
+import { writeSourceLines } from './write-source-lines.js';
 
 /** File name prefix of shared and lazily loaded chunks. */
 const PART = 'part-';
@@ -25,7 +26,8 @@ const shared = {
   logLevel: 'warning',
 } as const satisfies BuildOptions;
 
-async function bundleServer(): Promise<void> {
+/** @returns the files written. */
+async function bundleServer(): Promise<string[]> {
   const outfile = join(folder, SERVER);
   const { metafile } = await build({
     ...shared,
@@ -38,9 +40,11 @@ async function bundleServer(): Promise<void> {
     if (imports.some(({ kind, external }) => kind === 'dynamic-import' && external !== true))
       throw new Error(`${path} has an import(), which would slow down every node: import at its top`);
   }
+  return [outfile];
 }
 
-async function bundlePrograms(): Promise<void> {
+/** @returns the files written. */
+async function bundlePrograms(): Promise<string[]> {
   const externalServer: Plugin = {
     name: 'external server',
     setup: ({ onResolve }) =>
@@ -60,6 +64,7 @@ async function bundlePrograms(): Promise<void> {
   for (const name of readdirSync(folder))
     if (name.startsWith(PART) && !written.has(join(folder, name))) rmSync(join(folder, name));
   for (const program of ['kvd.js', 'kvcli.js']) chmodSync(join(folder, program), 0o755);
+  return [...written].filter((path) => !path.endsWith('.map'));
 }
 
-await Promise.all([bundleServer(), bundlePrograms()]);
+writeSourceLines(folder, (await Promise.all([bundleServer(), bundlePrograms()])).flat());

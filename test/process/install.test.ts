@@ -25,7 +25,7 @@ import { startProgram } from './program.js';
 const ROOT = projectRoot();
 type Path = `/${string}`;
 
-const TARBALL_BYTES_MAX = 900_000;
+const TARBALL_BYTES_MAX = 960_000;
 /** From a git URL, npm installs what the tests need as well, and compiles. */
 const INSTALL_MS_MAX = 600_000;
 
@@ -45,6 +45,9 @@ t.test('a packed tarball has what it needs and nothing else', async (t) => {
   // What npm would fetch is here already.
   symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'));
   await serves(t, { folder: join(folder, 'project'), bin: join(home, 'dist/cli') as Path, extension: '.js' });
+  await t.test('a stack trace names source files and lines', (t) =>
+    crashes(t, join(home, 'dist/cli/kvd.js') as Path),
+  );
 });
 
 if (IS_LONG) {
@@ -83,6 +86,21 @@ async function serves(
   t.equal(kvcli('get', 'greeting'), 'hello');
   if (folder === undefined) return;
   t.matchStrict(runLibraryPage(folder, address), /^Ada\n\[ '1', '2', null \]\n/);
+}
+
+/** `kvd` reports an uncaught error at the source line that it came through. */
+async function crashes(t: Test, kvd: Path): Promise<void> {
+  const [port] = await freePorts(1);
+  const args = ['--name', 'n1', '--listen', `${HOST}:${port}`, '--storage', 'memory', '--founder-wait', '0'];
+  const env = { NODE_OPTIONS: `--import=${new URL('./fixtures/crash-on-signal.js', import.meta.url)}` };
+  const node = startProgram(t, kvd, args, { env });
+  await node.says(/n1 serves on /);
+  node.kill('SIGUSR2');
+  t.equal((await node.ended()).code, 1);
+  t.notMatch(node.stderr, /server\.cjs/);
+  const [, path = '', line] = /Error: a planted bug\n.*\n.* \((src\/.*\.ts):(\d+)\)/.exec(node.stderr) ?? [];
+  t.not(path, '', node.stderr);
+  t.matchStrict(readFileSync(join(ROOT, path), 'utf8').split('\n')[Number(line) - 1], /performance\.now\(\)/);
 }
 
 function pack(folder: string): string {
