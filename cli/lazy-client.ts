@@ -1,5 +1,7 @@
 /** kvcli's connection to the cluster. */
+
 import { definite } from '../src/base/errors.js';
+import { CONNECT_TIMEOUT_MS_DEFAULT } from '../src/client/settings.js';
 import type { CliClient, Connect } from './client.js';
 import type { Settings } from './session.js';
 
@@ -17,8 +19,13 @@ export class LazyClient {
 
   async client(signal: AbortSignal, settings?: Settings): Promise<CliClient> {
     const timeoutMs = settings?.timeoutMs;
+    // A longer --timeout also extends the connection attempt, which includes the DNS lookup.
+    const connectTimeoutMs = Math.max(timeoutMs ?? 0, CONNECT_TIMEOUT_MS_DEFAULT);
     // A joining node can already report its status and log level. It rejects other requests itself.
-    const options = { allowJoining: true, ...(timeoutMs === undefined ? {} : { timeoutMs }) };
+    const options = {
+      allowJoining: true,
+      ...(timeoutMs === undefined ? {} : { timeoutMs, connectTimeoutMs }),
+    };
     this.#client ??= this.#connect([...this.hosts], options);
     const connecting = this.#client;
     try {

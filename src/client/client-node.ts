@@ -66,6 +66,10 @@ export class ClientNode implements RouteNode {
     return this.#opening.length > 0;
   }
 
+  get isLookingUp(): boolean {
+    return this.#opening.some((connection) => connection.isLookingUp);
+  }
+
   /** The node has fewer connections than configured, and none is being opened. */
   get needsConnections(): boolean {
     return this.#opening.length === 0 && this.#up.length < this.#settings.connectionsPerNode;

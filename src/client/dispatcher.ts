@@ -317,7 +317,8 @@ export class Dispatcher implements NodeListener {
   }
 
   #onDue(request: Request, nowMs: number): void {
-    if (nowMs >= request.deadlineMs) this.#fail(request, timeoutError(request));
+    if (nowMs >= request.deadlineMs)
+      this.#fail(request, timeoutError(request, this.#pool.pendingLookup(request)));
     else if (request.state === 'sent') this.#onSilence(request, nowMs);
     else this.#dispatch(request, nowMs);
   }

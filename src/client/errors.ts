@@ -78,8 +78,10 @@ export function unreachableError(request: Request, cause: KvError | undefined): 
   return definite('CONNECT_FAILED', `no node is reachable for ${showRequest(request)}${reason}`, cause);
 }
 
-export function timeoutError(request: Request): KvError {
-  const message = `${showRequest(request)} timed out after ${request.timeoutMs} ms, ${describeState(request)}`;
+/** @param lookup the address whose name lookup the request was waiting for. */
+export function timeoutError(request: Request, lookup?: string): KvError {
+  const state = lookup === undefined ? describeState(request) : `waiting for the DNS lookup for ${lookup}`;
+  const message = `${showRequest(request)} timed out after ${request.timeoutMs} ms, ${state}`;
   return new KvError('TIMEOUT', message, { definite: hadNoEffect(request), cause: request.lastError });
 }
 

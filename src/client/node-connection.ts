@@ -57,6 +57,8 @@ export class NodeConnection implements ConnectionHandler, FrameHandler {
   lastReceivedMs = 0;
   /** Undefined until the node reports that it accepts request ids. */
   nodeClock: NodeClock | undefined;
+  /** Whether the attempt is waiting for the lookup of the host name. */
+  isLookingUp = false;
   #state: 'connecting' | 'handshake' | 'up' | 'closed' = 'connecting';
   #isSuspect = false;
   readonly #io: ConnectionIo;
@@ -92,11 +94,17 @@ export class NodeConnection implements ConnectionHandler, FrameHandler {
   open(): void {
     const { clock, network, connectTimeoutMs } = this.#io;
     this.#timer = clock.setTimer(connectTimeoutMs, () => {
-      this.fail(definite('CONNECT_FAILED', `${this.address} did not respond within ${connectTimeoutMs} ms`));
+      const problem = this.isLookingUp
+        ? `the DNS lookup for ${this.address} did not finish`
+        : `${this.address} did not respond`;
+      this.fail(definite('CONNECT_FAILED', `${problem} within ${connectTimeoutMs} ms`));
     });
     network.connect(this.address, this, (connection) => this.#onConnect(connection), {
       timeoutMs: connectTimeoutMs,
       signal: this.#attempt.signal,
+      onLookup: (isPending) => {
+        this.isLookingUp = isPending;
+      },
     });
   }
 

@@ -97,6 +97,13 @@ export class NodePool {
     return this.#all.find((node) => node.lastError !== undefined)?.lastError;
   }
 
+  /** An address whose name lookup keeps `request` waiting for a connection, if there is one. */
+  pendingLookup(request: Request): Address | undefined {
+    if (request.state !== 'parked') return undefined;
+    return (request.pinned === undefined ? this.#all : [request.pinned]).find((node) => node.isLookingUp)
+      ?.address;
+  }
+
   /** Finds a node by member name, or else by address. The address need not belong to a member. */
   nodeOf(nameOrAddress: string): ClientNode {
     const index = this.#config?.members.findIndex((member) => member.name === nameOrAddress) ?? -1;

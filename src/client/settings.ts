@@ -14,7 +14,7 @@ export interface Settings {
   readonly connectionsPerNode: number;
 }
 
-const CONNECT_TIMEOUT_MS_DEFAULT = 3000;
+export const CONNECT_TIMEOUT_MS_DEFAULT = 3000;
 const IN_FLIGHT_MAX_DEFAULT = 1024;
 const IN_FLIGHT_BYTES_MAX_DEFAULT = 64 * 1024 * 1024;
 const RETRIES_DEFAULT = 2;

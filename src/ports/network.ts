@@ -48,10 +48,17 @@ export interface Listener {
   close(): Promise<void>;
 }
 
+/** A `lookupTimeoutMs` that lets the system's resolver get past unresponsive DNS servers, which cost 5 s each. */
+export const LOOKUP_MS_MAX = 30_000;
+
 /** Limits on a connection attempt. */
 export interface ConnectBounds {
   /** Timeout in milliseconds. Default: 10 s. The operating system would keep trying for minutes. */
   readonly timeoutMs?: number;
+  /** A separate timeout for the lookup of a host name, after which `timeoutMs` starts. By default, `timeoutMs` covers both. */
+  readonly lookupTimeoutMs?: number;
+  /** Called with true when the lookup of a host name starts, possibly before `connect` returns, and with false when it ends. */
+  readonly onLookup?: (isPending: boolean) => void;
   /** Aborts the attempt. Has no effect on an established connection. */
   readonly signal?: AbortSignal;
 }

@@ -15,7 +15,7 @@ import {
   reconnectDelayMs,
 } from '../../membership/heartbeat.js';
 import type { Timer } from '../../ports/clock.js';
-import type { Connection } from '../../ports/network.js';
+import { type Connection, LOOKUP_MS_MAX } from '../../ports/network.js';
 import type { ReplicaPeer } from '../../replication/peer.js';
 import { ReplyTimes } from '../../replication/reply-times.js';
 import { type Body, decodeBody, integerField, stringField, writeBody } from '../../wire/body.js';
@@ -43,7 +43,7 @@ const PASSIVE_WAIT_MS_MAX = 600;
 /** Connections that open within this time of each other count as dialled at once. */
 const CROSSED_DIAL_MS = 2000;
 
-/** A dial is abandoned and retried after this time. */
+/** A dial is abandoned and retried after this time, not counting the lookup of a host name. */
 const DIAL_MS_MAX = 3000;
 
 /** How long requests wait for the first connection to a member. */
@@ -62,7 +62,6 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   #attempts = 0;
   #redial: Timer | undefined;
   #dialling: DialHandler | undefined;
-  #dialledAtMs = 0;
   #connectedAtMs = 0;
   /** When the last heartbeat that expects a PONG was sent. */
   #pingSentAtMs = 0;
@@ -183,7 +182,9 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   onTick(nowMs: number, ownLagMs: number): void {
     this.rpcs.sweep();
     if (this.#channel === undefined)
-      return this.#dialling === undefined ? this.#dialIfOverdue(nowMs) : this.#checkDialTimeout(nowMs);
+      return this.#dialling === undefined
+        ? this.#dialIfOverdue(nowMs)
+        : this.#checkDialTimeout(this.#dialling, nowMs);
     if (!this.#isEstablished) {
       if (nowMs - this.#connectedAtMs > HANDSHAKE_TIMEOUT_MS)
         this.#drop(definite('TIMEOUT', 'handshake timed out'));
@@ -202,8 +203,8 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   }
 
   /** The operating system may keep trying for minutes, long after the route has recovered. */
-  #checkDialTimeout(nowMs: number): void {
-    if (nowMs - this.#dialledAtMs <= DIAL_MS_MAX) return;
+  #checkDialTimeout(dial: DialHandler, nowMs: number): void {
+    if (dial.isLookingUp || nowMs - dial.startMs <= DIAL_MS_MAX) return;
     this.#dialling = undefined;
     this.#down('connection attempt timed out');
   }
@@ -254,9 +255,8 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
     this.#redial = undefined;
     if (this.#isClosed || this.#channel !== undefined) return;
     const context = this.#context;
-    const handler = new DialHandler(this);
+    const handler = new DialHandler(this, context.clock.monotonicMs());
     this.#dialling = handler;
-    this.#dialledAtMs = context.clock.monotonicMs();
     const onConnect = (connection: Connection): void => {
       const channel = new FrameConnection(connection, context.flusher, NULL_CONSUMER);
       handler.channel = channel;
@@ -267,7 +267,14 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
       this.#adopt(channel);
       writeBody(channel.outbox, HELLO, 0, context.hello(this.member));
     };
-    context.network.connect(this.address, handler, onConnect, { timeoutMs: DIAL_MS_MAX });
+    context.network.connect(this.address, handler, onConnect, {
+      timeoutMs: DIAL_MS_MAX,
+      lookupTimeoutMs: LOOKUP_MS_MAX,
+      onLookup: (isPending) => {
+        handler.isLookingUp = isPending;
+        handler.startMs = context.clock.monotonicMs();
+      },
+    });
   }
 
   onDialFailed(handler: DialHandler, error: Error | undefined): void {
@@ -376,9 +383,13 @@ const NULL_CONSUMER: FrameConsumer = { onFrame() {}, onClosed() {} };
 /** Stands in for the channel until the dialled connection is open. */
 class DialHandler {
   channel: FrameConnection | undefined;
+  isLookingUp = false;
+  /** When the dial started, or its name lookup ended. */
+  startMs: number;
   readonly #link: PeerLink;
 
-  constructor(link: PeerLink) {
+  constructor(link: PeerLink, startMs: number) {
+    this.startMs = startMs;
     this.#link = link;
   }
 

@@ -4,7 +4,7 @@
  */
 import { definite, indefinite, type KvError } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
-import type { Address, Network } from '../../ports/network.js';
+import { type Address, LOOKUP_MS_MAX, type Network } from '../../ports/network.js';
 import { type Body, decodeBody, writeBody } from '../../wire/body.js';
 import { readError } from '../../wire/error-message.js';
 import type { Frame } from '../../wire/frame.js';
@@ -27,6 +27,8 @@ export interface OneShotRequest {
   readonly address: Address;
   readonly type: number;
   readonly body: Body;
+  /** The timeout starts after the lookup of a host name. For requests that are not retried. */
+  readonly waitsForLookup?: boolean;
 }
 
 /**
@@ -35,13 +37,14 @@ export interface OneShotRequest {
  */
 export function requestOnce(
   ports: OneShotPorts,
-  { address, type, body }: OneShotRequest,
+  { address, type, body, waitsForLookup = false }: OneShotRequest,
   timeoutMs: number,
   onBegin: (cancel: () => void) => void = () => {},
 ): Promise<Body> {
   return new Promise((resolve, reject) => {
     let channel: FrameConnection | undefined;
     let isSettled = false;
+    let isLookingUp = false;
     const settle = (error: KvError | undefined, result?: Body): void => {
       isSettled = true;
       ports.clock.clearTimer(timer);
@@ -49,9 +52,19 @@ export function requestOnce(
       if (error !== undefined) reject(error);
       else resolve(result!);
     };
-    const timer = ports.clock.setTimer(timeoutMs, () =>
-      settle(indefinite('TIMEOUT', `${address} did not respond in time`)),
-    );
+    const onTimeout = (): void => {
+      const problem = isLookingUp
+        ? `the DNS lookup for ${address} timed out`
+        : `${address} did not respond in time`;
+      settle(indefinite('TIMEOUT', problem));
+    };
+    let timer = ports.clock.setTimer(timeoutMs, onTimeout);
+    const onLookup = (isPending: boolean): void => {
+      isLookingUp = isPending;
+      if (!waitsForLookup || isSettled) return;
+      ports.clock.clearTimer(timer);
+      timer = ports.clock.setTimer(isPending ? LOOKUP_MS_MAX : timeoutMs, onTimeout);
+    };
     onBegin(() => {
       if (!isSettled) settle(definite('CLOSED', 'the node is stopping'));
     });
@@ -77,7 +90,11 @@ export function requestOnce(
         channel = new FrameConnection(connection, ports.flusher, { onFrame, onClosed });
         writeBody(channel.outbox, type, REQUEST_ID, body);
       },
-      { timeoutMs: Math.min(timeoutMs, CONNECT_MS_MAX) },
+      {
+        timeoutMs: Math.min(timeoutMs, CONNECT_MS_MAX),
+        onLookup,
+        ...(waitsForLookup && { lookupTimeoutMs: LOOKUP_MS_MAX }),
+      },
     );
   });
 }

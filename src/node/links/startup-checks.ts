@@ -26,7 +26,9 @@ export async function checkStoredMembership(
 ): Promise<void> {
   const { name, config, address, join } = membership;
   const ringAt = (at: Address): Promise<Body> =>
-    requestOnce(ports, { address: at, type: RING, body: {} }, TIMEOUT_MS).catch(() => ({}));
+    requestOnce(ports, { address: at, type: RING, body: {}, waitsForLookup: true }, TIMEOUT_MS).catch(
+      () => ({}),
+    );
   const before = memberNamed(config, name)?.address ?? address;
   if (before !== address && isSame(await ringAt(before), membership)) {
     const message = `${name} is already running at ${before}, and this is a copy of its data directory`;
