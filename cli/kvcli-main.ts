@@ -12,6 +12,7 @@ import { LazyClient } from './lazy-client.js';
 import { CsvOutput } from './output/csv-output.js';
 import { viewError, writeError } from './output/error-view.js';
 import { type Output, OutputClosed } from './output/output.js';
+import { writeWarning } from './output/warning.js';
 import { hostOf, settingsOf } from './program/global-options.js';
 import { escapeForParser, normalizeCommand } from './program/normalize-args.js';
 import { grammarOf, PROMPT_COMMANDS } from './prompt/grammar.js';
@@ -21,6 +22,7 @@ import { runPrompt } from './prompt/prompt.js';
 import { namesTree, redisCommands } from './redis/command-docs.js';
 import { DONE, type ExitCode, FAILED, type Session } from './session.js';
 import { UsageError } from './usage-error.js';
+import { variableWarnings } from './variables.js';
 
 export interface World {
   readonly connect: Connect;
@@ -43,6 +45,8 @@ export async function runKvcli(args: readonly string[], world: World): Promise<E
   const { output, env } = world;
   try {
     checkBytes(args);
+    const settings = { json: args.includes('--json') };
+    for (const warning of variableWarnings('kvcli', env)) writeWarning({ output, settings }, warning);
     const global = globalOptions(args, output);
     if (global === undefined) return await runOnce(args, world);
     const hosts = hostsFrom(global.host, env.QUORAL_HOSTS);

@@ -17,12 +17,20 @@ import { type IsPortFree, PORT_MAX } from './dev/ports.js';
 import type { Programs } from './dev/programs.js';
 import type { FetchStatuses } from './dev/replication-wait.js';
 import { readConfigFile } from './node/config-file.js';
-import { OPTION_SPECS, type OptionKey, type OptionSpec, resolveNodeOptions } from './node/node-options.js';
+import { ignoredOptions } from './node/ignored-options.js';
+import {
+  OPTION_SPECS,
+  type OptionKey,
+  type OptionSources,
+  type OptionSpec,
+  resolveNodeOptions,
+} from './node/node-options.js';
 import { type NodeProcess, runNode } from './node/run-node.js';
-import type { NodeOptions, Serve } from './node/server.js';
+import type { Serve } from './node/server.js';
 import { viewError, writeError } from './output/error-view.js';
 import type { Output } from './output/output.js';
 import { UsageError } from './usage-error.js';
+import { variableWarnings } from './variables.js';
 
 export interface DaemonWorld {
   readonly serve: Serve;
@@ -87,6 +95,7 @@ export async function runKvd(args: readonly string[], world: DaemonWorld): Promi
     exitCode = await startNode(flags, world);
   });
   addDevCommand(program, world.list, async (options) => {
+    warn(world.output, variableWarnings('kvd', world.env));
     // Loaded lazily, because a single node does not need it.
     const { runDevCluster } = await import('./dev/dev-cluster.js');
     exitCode = await runDevCluster(options, await devWorld(world));
@@ -187,17 +196,29 @@ function devOptions(flags: DevFlags, nodes: number): DevOptions {
 }
 
 async function startNode(flags: NodeFlags, world: DaemonWorld): Promise<number> {
-  const options = await nodeOptions(flags, world.env);
+  // `kvd dev` has already reported the variables that its children inherit.
+  if (!flags.exitWithParent) warn(world.output, variableWarnings('kvd', world.env));
+  const sources = await optionSources(flags, world.env);
+  const options = resolveNodeOptions(sources);
+  const serve: Serve = async (given) => {
+    const node = await world.serve(given);
+    if (node.config !== undefined) warn(world.output, ignoredOptions(options, sources, node.config));
+    return node;
+  };
   const { onParentGone, ...alone } = methodsOf(world.process);
   const process = flags.exitWithParent && onParentGone !== undefined ? { ...alone, onParentGone } : alone;
-  return runNode(options, { serve: world.serve, output: world.output, clock: world.clock, process });
+  return runNode(options, { serve, output: world.output, clock: world.clock, process });
 }
 
-async function nodeOptions(flags: NodeFlags, env: DaemonWorld['env']): Promise<NodeOptions> {
+function warn(output: Output, warnings: readonly string[]): void {
+  for (const warning of warnings) output.note(`kvd: warning: ${warning}`);
+}
+
+async function optionSources(flags: NodeFlags, env: DaemonWorld['env']): Promise<OptionSources> {
   const { config, exitWithParent: _, ...commandLine } = flags;
   const path = config ?? (env.QUORAL_CONFIG || undefined);
   const file = path === undefined ? undefined : await readConfigFile(path);
-  return resolveNodeOptions({ commandLine, environment: env, file });
+  return { commandLine, environment: env, file };
 }
 
 /** Binds the methods, so that the caller can pass on a subset. */

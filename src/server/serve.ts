@@ -2,7 +2,7 @@
 
 import { definite, messageOf } from '../base/errors.js';
 import { SOFTWARE } from '../base/software.js';
-import { addressProblem, nameProblem } from '../membership/cluster-config.js';
+import { addressProblem, type ClusterConfig, nameProblem } from '../membership/cluster-config.js';
 import { QuoralNode } from '../node/node.js';
 import { bootId } from '../os/boot-id.js';
 import { COUNTER_DIRECTORY, CommitCounterFiles } from '../os/commit-counter-files.js';
@@ -61,6 +61,8 @@ export interface ServerOptions {
 export interface RunningServer {
   readonly name: string;
   readonly address: string;
+  /** The cluster's configuration when the node started serving. */
+  readonly config?: ClusterConfig | undefined;
   /** Resolves when the node has stopped. Rejects with `REMOVED` if it stopped because it is no longer a member. */
   readonly stopped: Promise<void>;
   /** Shuts the node down gracefully. */
@@ -117,7 +119,7 @@ export async function serve(options: ServerOptions): Promise<RunningServer> {
     await stop().catch((e) => log.warn('error during shutdown', { error: messageOf(e) }));
     throw error;
   }
-  return { name: options.name, address: node.address, stopped, stop: stopAndEnd };
+  return { name: options.name, address: node.address, config: node.config, stopped, stop: stopAndEnd };
 }
 
 async function makeNode(options: ServerOptions, clock: Clock, log: Log): Promise<QuoralNode> {

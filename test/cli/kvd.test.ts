@@ -90,6 +90,21 @@ test('a node: one line when it serves, a graceful stop at SIGTERM and SIGINT', a
   }
 });
 
+test('an unknown variable gets a warning before a missing option gets its error', async (t) => {
+  const { exitCode, output } = kvd([], { env: { QUORAL_NAEM: 'n1' } });
+  t.equal(await exitCode, 1);
+  t.matchStrict(output.notes, [
+    /^kvd: warning: unknown variable QUORAL_NAEM is ignored; did you mean QUORAL_NAME\?$/,
+    /missing node name/,
+  ]);
+});
+
+test('kvd dev warns of an unknown variable', async (t) => {
+  const { exitCode, output } = kvd(['dev'], { env: { QUORAL_FSYNCH: 'always' } });
+  await exitCode;
+  t.matchStrict(output.notes[0], /QUORAL_FSYNCH is ignored; did you mean QUORAL_FSYNC\?/);
+});
+
 test('signals that mean nothing here end nothing', async (t) => {
   const { exitCode, process, node } = kvd(['--name', 'n1']);
   await turns();
