@@ -268,7 +268,7 @@ export class KvClient extends AtomicClient {
    * `for await (const { keyText, value } of kv.scan({ prefix: 'user:', values: true })) …`
    */
   scan(options: ScanOptions = NONE): AsyncGenerator<ScanEntry, void, undefined> {
-    return scanPages((cursor) => this.#scanPage(options, cursor));
+    return scanPages((cursor) => this.#scanPage(options, cursor), options);
   }
 
   /** Fetches the cluster configuration and the live members from any node, and updates the client's routing. */

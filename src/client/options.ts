@@ -2,7 +2,7 @@
  * The client's option types and their validation. An invalid option fails with a definite `BAD_REQUEST` before anything
  * is sent.
  */
-import { definite } from '../base/errors.js';
+import { definite, type KvError } from '../base/errors.js';
 import { EXPIRY_MS_MAX, REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
 import { addressProblem, REPLICAS_MAX } from '../membership/cluster-config.js';
 
@@ -117,6 +117,11 @@ export interface ScanOptions extends ReadOptions {
   readonly values?: boolean | undefined;
   /** Entries fetched per request: 1 to 10,000. Default: 256. */
   readonly pageSize?: number | undefined;
+  /**
+   * Called when a page has failed, with the number of attempts at that page. If it returns true, the scan requests the
+   * page again and continues from there. Default: the scan throws the error.
+   */
+  readonly retryPage?: ((error: KvError, attempts: number) => boolean | Promise<boolean>) | undefined;
 }
 
 const PAGE_SIZE_DEFAULT = 256;

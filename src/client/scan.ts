@@ -5,6 +5,7 @@ import { EXPIRY_MS_MAX } from '../base/limits.js';
 import { arrayField, type Body, bytesField } from '../wire/body.js';
 import type { Frame } from '../wire/frame.js';
 import { showKey } from './errors.js';
+import type { ScanOptions } from './options.js';
 import { readResult } from './replies.js';
 
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
@@ -49,15 +50,30 @@ export interface ScanPage {
  */
 export async function* scanPages(
   fetchPage: (cursor: Uint8Array | undefined) => Promise<ScanPage>,
+  options: ScanOptions,
 ): AsyncGenerator<ScanEntry, void, undefined> {
-  let page = await fetchPage(undefined);
+  // Malformed options are reported by the first fetch.
+  const retryPage = options?.retryPage;
+  if (retryPage !== undefined && typeof retryPage !== 'function')
+    throw definite('BAD_REQUEST', 'retryPage must be a function');
+  // Retries start only when the caller needs the page, so none outlives an abandoned scan.
+  const withRetries = async (first: Promise<ScanPage>, cursor: Uint8Array | undefined) => {
+    for (let attempts = 1; ; attempts += 1) {
+      try {
+        return await (attempts === 1 ? first : fetchPage(cursor));
+      } catch (error) {
+        if (!(await retryPage?.(error as KvError, attempts))) throw error;
+      }
+    }
+  };
+  let page = await withRetries(fetchPage(undefined), undefined);
   const unreadable = [...page.unreadable];
   while (page.cursor !== null) {
     const next = fetchPage(page.cursor);
     // Avoids an unhandled rejection if the caller stops iterating before the page is awaited.
     next.catch(() => {});
     yield* page.entries;
-    page = await next;
+    page = await withRetries(next, page.cursor);
     unreadable.push(...page.unreadable);
   }
   yield* page.entries;

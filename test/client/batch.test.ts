@@ -200,6 +200,28 @@ t.test('a scan brings every page', async (t) => {
   ]);
 });
 
+t.test('retryPage continues a scan from the page that failed', async (t) => {
+  const cluster = new ScriptedCluster({ nodes: 1 });
+  const kv = await cluster.connect();
+  scans(cluster);
+  for (const key of ['a', 'b', 'c']) cluster.stored.set(key, Buffer.from('v'));
+  const node = cluster.nodes[0]!;
+  const answer = node.script!;
+  let pages = 0;
+  // The first two requests for the second page get no reply.
+  node.script = (request) => (request.type === SCAN && [2, 3].includes(++pages)) || answer(request);
+  const seen: string[] = [];
+  const retryPage = (error: KvError, attempts: number) => seen.push(`${error.code} ${attempts}`) > 0;
+  await cluster.run(
+    (async () => {
+      for await (const { keyText } of kv.scan({ pageSize: 1, retryPage })) seen.push(keyText);
+    })(),
+  );
+  t.strictSame(seen, ['a', 'TIMEOUT 1', 'TIMEOUT 2', 'b', 'c']);
+  const error = await cluster.failure(kv.scan({ retryPage: true as never }).next());
+  t.matchStrict(error, { code: 'BAD_REQUEST', message: /retryPage must be a function/ });
+});
+
 t.test('a scan with unreadable keys yields the other keys and then throws', async (t) => {
   const cluster = new ScriptedCluster();
   const kv = await cluster.connect();
