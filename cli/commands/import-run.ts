@@ -5,7 +5,7 @@
  * Records are stored concurrently, but those with the same key in file order. A record that fails is reported with its
  * number and does not stop the import.
  */
-import { KvError, messageOf } from '../../src/base/errors.js';
+import { messageOf } from '../../src/base/errors.js';
 import type { CliClient } from '../client.js';
 import { errorLine, viewError } from '../output/error-view.js';
 import { writeJson, writeLine } from '../output/output.js';
@@ -18,7 +18,9 @@ import type { AtomicFile } from '../transfer/files.js';
 import { InFlight } from '../transfer/in-flight.js';
 import type { Item } from '../transfer/input/item.js';
 import type { Items } from '../transfer/input/read-items.js';
-import { MalformedLine, type RecordLine } from '../transfer/record-line.js';
+import { MalformedLine } from '../transfer/malformed-line.js';
+import type { RecordLine } from '../transfer/record-line.js';
+import { backoffMs, isTransient } from '../transfer/retry.js';
 
 export interface RunOptions {
   /** The maximum number of records in flight. */
@@ -45,19 +47,6 @@ const REJECTED_BYTES_MAX = 16 * 1024 * 1024;
 const CONSECUTIVE_FAILURES_MAX = 1000;
 /** Failures beyond this number are counted but not listed. */
 const FAILURES_LISTED_MAX = 100;
-const BACKOFF_MS_MIN = 100;
-const BACKOFF_MS_MAX = 2000;
-
-/** Errors that a retry cannot fix. */
-const FINAL_CODES = new Set([
-  'BAD_REQUEST',
-  'TOO_LARGE',
-  'UNKNOWN_TYPE',
-  'PROTOCOL',
-  'ABORTED',
-  'CLOSED',
-  'INTERNAL',
-]);
 
 interface Failure {
   readonly line: number;
@@ -176,8 +165,7 @@ export class ImportRun {
         await this.#client.set(key, value, { ...writeOptions(settings), ...expiry });
         return undefined;
       } catch (error) {
-        const isFinal = !(error instanceof KvError) || FINAL_CODES.has(error.code);
-        if (isFinal || attempt >= this.#options.attempts || signal.aborted) return error;
+        if (!isTransient(error) || attempt >= this.#options.attempts || signal.aborted) return error;
         this.#resent += 1;
         await pause(clock, backoffMs(attempt));
       }
@@ -238,9 +226,4 @@ export class ImportRun {
     parts.push(this.#failed > 0 ? output.colour.red(`${formatCount(this.#failed)} failed`) : 'none failed');
     return writeLine(output, parts.join('; '));
   }
-}
-
-/** The delay before attempt `attempt + 1`. Exponential, to avoid adding load to a struggling cluster. */
-export function backoffMs(attempt: number): number {
-  return Math.min(BACKOFF_MS_MAX, BACKOFF_MS_MIN * 2 ** (attempt - 1));
 }

@@ -8,7 +8,9 @@ import { type Items, type ReadOptions, readItems } from '../transfer/input/read-
 import { UsageError } from '../usage-error.js';
 import { ImportRun, type RunOptions } from './import-run.js';
 
-export interface ImportOptions extends RunOptions, Pick<ReadOptions, 'format' | 'encoding' | 'columns'> {
+export interface ImportOptions
+  extends RunOptions,
+    Pick<ReadOptions, 'format' | 'encoding' | 'columns' | 'hasQuotes'> {
   /** The file that receives the original text of the lines that were not stored. */
   readonly rejects: string | undefined;
   /** Whether an existing rejects file may be overwritten. */
@@ -64,12 +66,20 @@ async function itemsOf(
   chunks: AsyncIterable<Uint8Array>,
   { output, hosts }: Session,
   { path, name }: { path: string; name: string },
-  { format, encoding, columns }: ImportOptions,
+  { format, encoding, columns, hasQuotes }: ImportOptions,
 ): Promise<Items> {
   const note = (line: string) => output.note(`kvcli: ${name}: ${line}`);
   const redisServer = redisCliOptions(hosts[0]!);
   try {
-    const options = { format, encoding, columns, path: path === '-' ? undefined : path, redisServer, note };
+    const options = {
+      format,
+      encoding,
+      columns,
+      hasQuotes,
+      path: path === '-' ? undefined : path,
+      redisServer,
+      note,
+    };
     const items = await readItems(chunks, options);
     if (items !== undefined) return items;
   } catch (error) {

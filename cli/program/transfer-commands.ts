@@ -17,6 +17,7 @@ export function addTransferCommands(program: Command, action: ActionMaker): void
       'column names for a file without a header row, such as key,value or key;value',
       columnsOf,
     )
+    .option('--no-quotes', 'treat quotes in a CSV or TSV file as ordinary text')
     .option('--encoding <name>', 'character encoding of non-Unicode input, such as windows-1252')
     .option('--concurrency <n>', 'maximum number of records in flight', integerParser(1, 1000), 256)
     .option('--attempts <n>', 'maximum attempts per record', integerParser(1, 100), 5)
@@ -55,12 +56,13 @@ interface ImportFlags {
   readonly format?: Format;
   readonly columns?: GivenColumns;
   readonly encoding?: string;
+  readonly quotes: boolean;
 }
 
 function runImport(session: Session, file: string, flags: ImportFlags): Promise<ExitCode> {
   const { strict = false, force = false, quiet = false, rejects, format, columns, encoding } = flags;
   const { concurrency, attempts } = flags;
-  const reading = { format, columns, encoding };
+  const reading = { format, columns, encoding, hasQuotes: flags.quotes };
   return importRecords(session, file, { ...reading, concurrency, attempts, strict, rejects, force, quiet });
 }
 
@@ -72,7 +74,8 @@ The format is detected from the first bytes. gzip and UTF-16 are supported.
                a key named "key"
   CSV, TSV     a header row with key, value and optionally expiresAt, in any order; or use --columns
 
-Records that have already expired are skipped.
+Other columns and fields are ignored with a note, unless they look like an expiry, such as "ttl". Records that have
+already expired are skipped.
 
 A failed write is retried, up to --attempts attempts in all, even if it may have happened. The value and expiry time
 are absolute, so a repeat is harmless unless another client writes the same key in between. Lines with the same key

@@ -10,9 +10,12 @@
  * with a time zone. Every record round-trips exactly.
  */
 import { messageOf } from '../../src/base/errors.js';
-import { EXPIRY_MS_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/base/limits.js';
+import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/base/limits.js';
 import { fromBase64, jsonBytes, textOf, utf8Of } from '../text/byte-encoding.js';
 import { formatCount } from '../text/quantity.js';
+import { parseExpiry } from './expiry.js';
+import { MalformedLine } from './malformed-line.js';
+import { fieldOf, objectionTo, RECORD_FIELDS } from './record-fields.js';
 
 export interface RecordLine {
   readonly key: Uint8Array;
@@ -23,36 +26,42 @@ export interface RecordLine {
 
 export const ENCODING_ADVICE = 'specify the encoding, such as --encoding windows-1252';
 
-/** A line that is not a valid record. The message gives the reason, without the line number. */
-export class MalformedLine extends Error {
-  constructor(message: string, cause?: unknown) {
-    super(message, cause === undefined ? undefined : { cause });
-    this.name = 'MalformedLine';
-  }
-}
-
-/** The fields of a record, which are also the column names of a table. */
-export const RECORD_FIELDS = ['key', 'keyBase64', 'value', 'valueBase64', 'expiresAt'];
-
 /** Formats a record, without a trailing newline. */
 export function formatRecord({ key, value, expiresAtMs }: RecordLine): string {
   const expiry = expiresAtMs === null ? {} : { expiresAt: expiresAtMs };
   return JSON.stringify({ ...jsonBytes('key', key), ...jsonBytes('value', value), ...expiry });
 }
 
-/** @throws MalformedLine also for unknown fields, because a misspelled `expiresAt` would silently drop the expiry. */
-export function parseRecord(line: Uint8Array): RecordLine {
-  return recordOf(parseObject(line));
+/**
+ * @param onIgnored receives the names of the other fields of a valid record, if it has any.
+ * @throws MalformedLine
+ */
+export function parseRecord(line: Uint8Array, onIgnored?: (names: readonly string[]) => void): RecordLine {
+  const given = parseObject(line);
+  const fields: Record<string, unknown> = {};
+  const ignored: string[] = [];
+  for (const name of Object.keys(given)) {
+    const field = RECORD_FIELDS.includes(name) ? name : fieldOf(name);
+    if (RECORD_FIELDS.includes(field)) {
+      if (field in fields) throw new MalformedLine(`duplicate field "${field}"`);
+      fields[field] = given[name];
+    } else {
+      const objection = objectionTo(name, 'field');
+      if (objection !== undefined) throw new MalformedLine(objection);
+      ignored.push(name);
+    }
+  }
+  if (ignored.length > 0 && fields.key === undefined && fields.keyBase64 === undefined)
+    throw new MalformedLine(
+      `missing "key" or "keyBase64" (found ${JSON.stringify(ignored).slice(1, -1).slice(0, 100)})`,
+    );
+  const record = recordOf(fields);
+  if (ignored.length > 0) onIgnored?.(ignored);
+  return record;
 }
 
-/** @throws MalformedLine */
+/** Validates the record fields of a JSON object or a table row. @throws MalformedLine */
 export function recordOf(fields: Readonly<Record<string, unknown>>): RecordLine {
-  for (const name of Object.keys(fields)) {
-    if (RECORD_FIELDS.includes(name)) continue;
-    throw new MalformedLine(
-      `unknown field ${JSON.stringify(name)}; expected one of ${RECORD_FIELDS.join(', ')}`,
-    );
-  }
   const key = parseBytes(fields, 'key', KEY_BYTES_MAX);
   if (key.length === 0) throw new MalformedLine('the key is empty');
   const value = parseBytes(fields, 'value', VALUE_BYTES_MAX);
@@ -66,7 +75,8 @@ function parseObject(line: Uint8Array): Readonly<Record<string, unknown>> {
   try {
     parsed = JSON.parse(text);
   } catch (error) {
-    throw new MalformedLine(`not JSON: ${messageOf(error)}`, error);
+    const advice = /\}\r\{/.test(text) ? '; end lines with LF or CRLF, not CR alone' : '';
+    throw new MalformedLine(`not JSON: ${messageOf(error)}${advice}`, error);
   }
   if (typeof parsed !== 'object' || parsed === null || Array.isArray(parsed)) {
     throw new MalformedLine('not a JSON object such as {"key":"k","value":"v"}');
@@ -99,32 +109,6 @@ function base64Field(base64: unknown, name: string): Uint8Array {
   const bytes = typeof base64 === 'string' ? fromBase64(base64) : undefined;
   if (bytes === undefined) throw new MalformedLine(`"${name}Base64" is not valid base64`);
   return bytes;
-}
-
-/** Smaller values are almost certainly seconds: as milliseconds, they would be dates before March 1973. */
-const SECONDS_MAX = 100_000_000_000;
-const ISO_DATE = /^\d{4}-\d\d-\d\d(T\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:?\d\d))?$/;
-
-function parseExpiry(given: unknown): number | null {
-  if (given === undefined || given === null) return null;
-  const expiresAt = typeof given === 'string' ? parseTime(given) : given;
-  if (Number.isInteger(expiresAt) && (expiresAt as number) > 0 && (expiresAt as number) < SECONDS_MAX) {
-    throw new MalformedLine(
-      `"expiresAt" is ${expiresAt}, which looks like seconds; expected Unix milliseconds`,
-    );
-  }
-  if (Number.isInteger(expiresAt) && (expiresAt as number) > 0 && (expiresAt as number) <= EXPIRY_MS_MAX) {
-    return expiresAt as number;
-  }
-  throw new MalformedLine(
-    '"expiresAt" must be Unix milliseconds or a date with a time zone, such as 2030-01-31T10:00:00Z',
-  );
-}
-
-/** Accepts digits too, because some programs write numbers as strings. */
-function parseTime(text: string): number {
-  if (/^\d+$/.test(text)) return Number(text);
-  return ISO_DATE.test(text) ? Date.parse(text) : Number.NaN;
 }
 
 function kindOf(value: unknown): string {

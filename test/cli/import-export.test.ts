@@ -11,7 +11,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { test } from 'tap';
-import { backoffMs } from '../../cli/commands/import-run.js';
+import { backoffMs } from '../../cli/transfer/retry.js';
 import { definite, indefinite } from '../../src/base/errors.js';
 import { AutoClock } from './auto-clock.js';
 import { FakeClient } from './fake-client.js';

@@ -95,7 +95,7 @@ test('an unsupported format is reported with advice, and nothing is stored', asy
       /missing header with columns "key" and "value" \(found "user:7", "Ada"\); .* --columns key,value$/,
     ],
     ['user:7;Ada\n', /\(found "user:7", "Ada"\); .* --columns 'key;value'$/],
-    ['key,value,city\nuser:7,Ada,London\n', /unknown column "city"/],
+    ['key,value,expires\nuser:7,Ada,2040-01-01\n', /unknown column "expires" looks like an expiry/],
     ['key,value,Key\nuser:7,Ada,x\n', /duplicate column "key"/],
     [gzipSync(LINES).subarray(0, 30), /^kvcli: cannot read standard input: unexpected end of file$/],
   ];
@@ -133,7 +133,7 @@ test('invalid records are reported by position, and the others are stored', asyn
     ['key,value\nuser:7,Ada\nuser:8\n', /^line 3: missing "value"/],
     [
       'key,value\nuser:7,Ada\nuser:8,"Zoë\n',
-      /^kvcli: import cannot read standard input: line 3: unclosed quote$/,
+      /^kvcli: import cannot read standard input: line 3: unclosed quote; close it, /,
     ],
     [
       '[{"key":"user:7","value":"Ada"},{"key":"us',

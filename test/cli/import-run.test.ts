@@ -3,7 +3,7 @@ import t from 'tap';
 import { ImportRun } from '../../cli/commands/import-run.js';
 import type { Session } from '../../cli/session.js';
 import type { AtomicFile } from '../../cli/transfer/files.js';
-import { MalformedLine } from '../../cli/transfer/record-line.js';
+import { MalformedLine } from '../../cli/transfer/malformed-line.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 import { MemoryOutput } from './memory-output.js';
 

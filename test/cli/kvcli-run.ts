@@ -10,7 +10,8 @@ import { MemoryOutput } from './memory-output.js';
 export interface RunOptions {
   readonly client?: FakeClient;
   readonly isTerminal?: boolean;
-  readonly input?: string | Uint8Array;
+  /** An array gives the chunks in which the input arrives. */
+  readonly input?: string | Uint8Array | readonly Uint8Array[];
   readonly env?: Record<string, string>;
   /** Instead of a connection. */
   readonly connectError?: Error;
@@ -45,7 +46,7 @@ export async function kvcli(args: readonly string[], options: RunOptions = {}): 
     output,
     clock,
     env: options.env ?? {},
-    input: Readable.from(options.input === undefined ? [] : [Buffer.from(options.input as string)]),
+    input: Readable.from([options.input ?? []].flat().map((chunk) => Buffer.from(chunk))),
     terminal: new PassThrough(),
     signal: options.signal ?? new AbortController().signal,
   });

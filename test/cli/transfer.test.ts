@@ -60,7 +60,10 @@ test('malformed lines say what is wrong with them', async (t) => {
     ['{"keyBase64":"a","value":"v"}', /^"keyBase64" is not valid base64$/],
     ['{"keyBase64":5,"value":"v"}', /^"keyBase64" is not valid base64$/],
     ['{"key":"\\ud800","value":"v"}', /^"key" contains a lone surrogate/],
-    ['{"key":"k","value":"v","ttl":5}', /^unknown field "ttl"; expected one of key, keyBase64/],
+    [
+      '{"key":"k","value":"v","ttl":5}',
+      /^unknown field "ttl" looks like an expiry; give the expiry as "expiresAt"/,
+    ],
     ['{"key":"k","value":"v","expiresAt":"soon"}', /^"expiresAt" must be Unix milliseconds/],
     ['{"key":"k","value":"v","expiresAt":0}', /^"expiresAt" must be Unix milliseconds/],
     [

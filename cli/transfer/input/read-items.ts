@@ -3,7 +3,10 @@ import { VALUE_BYTES_MAX } from '../../../src/base/limits.js';
 import { shellWord } from '../../text/shell-word.js';
 import { UsageError } from '../../usage-error.js';
 import { readLines } from '../line-reader.js';
-import { MalformedLine, parseRecord, type RecordLine } from '../record-line.js';
+import { MalformedLine } from '../malformed-line.js';
+import { ignoredNamesReporter } from '../record-fields.js';
+import { parseRecord, type RecordLine } from '../record-line.js';
+import { showsDialect } from './dialect.js';
 import type { Item } from './item.js';
 import { readParts } from './json-parts.js';
 import { PeekableStream } from './peekable-stream.js';
@@ -21,6 +24,8 @@ export interface ReadOptions {
   readonly encoding: string | undefined;
   /** The columns of a table without a header row. */
   readonly columns: GivenColumns | undefined;
+  /** Whether the cells of a table may be quoted. */
+  readonly hasQuotes: boolean;
   /** Undefined for standard input. */
   readonly path: string | undefined;
   /** The options that select the node in redis-cli and kvcli, such as `-p 7400`. */
@@ -58,11 +63,11 @@ export async function readItems(
 function itemsOf(
   stream: PeekableStream,
   shape: Shape,
-  { format, columns, note }: ReadOptions,
+  { format, columns, hasQuotes, note }: ReadOptions,
 ): AsyncGenerator<Item> {
-  if (shape === 'lines') return linesOf(stream.all());
-  if (shape !== 'table') return partsOf(stream.all(), shape);
-  const options = { hasTabs: format === 'tsv', columns, rowBytesMax: RECORD_BYTES_MAX, note };
+  if (shape === 'lines') return linesOf(stream.all(), jsonParser(note));
+  if (shape !== 'table') return partsOf(stream.all(), shape, jsonParser(note));
+  const options = { hasTabs: format === 'tsv', hasQuotes, columns, rowBytesMax: RECORD_BYTES_MAX, note };
   return readTable(stream.all(), stream.bytes, options);
 }
 
@@ -84,8 +89,7 @@ async function shapeOf(stream: PeekableStream, options: ReadOptions): Promise<Sh
   if (format === 'jsonl') return 'lines';
   if (format === 'json') return text().startsWith('{') ? 'object' : 'array';
   if (format !== undefined || columns !== undefined) {
-    // Detecting the delimiter needs the whole first line.
-    while (!text().includes('\n') && !isFullyPeeked(stream)) await stream.more();
+    while (!showsDialect(text()) && !isFullyPeeked(stream)) await stream.more();
     return 'table';
   }
   let found = recognize(stream.bytes, isFullyPeeked(stream));
@@ -115,31 +119,38 @@ function unsupportedFormatError(
   return new UsageError(`${path ?? 'standard input'} is ${what}`, { advice });
 }
 
-async function* linesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Item> {
+async function* linesOf(chunks: AsyncIterable<Uint8Array>, parse: JsonParser): AsyncGenerator<Item> {
   for await (const { number, bytes } of readLines(chunks, RECORD_BYTES_MAX)) {
     if (bytes !== undefined && isBlank(bytes)) continue;
-    yield { number, record: attempt(bytes), raw: () => bytes };
+    yield { number, record: parse(bytes), raw: () => bytes };
   }
 }
 
 async function* partsOf(
   chunks: AsyncIterable<Uint8Array>,
   shape: 'array' | 'object' | 'records',
+  parse: JsonParser,
 ): AsyncGenerator<Item> {
   for await (const { number, bytes } of readParts(chunks, shape, RECORD_BYTES_MAX)) {
     const part = bytes !== undefined && shape === 'object' ? recordOfMember(bytes) : bytes;
-    yield { number, record: attempt(part), raw: () => part && onOneLine(part) };
+    yield { number, record: parse(part), raw: () => part && onOneLine(part) };
   }
 }
 
-function attempt(bytes: Uint8Array | undefined): RecordLine | MalformedLine {
-  try {
-    if (bytes === undefined) throw new MalformedLine('the record is too long');
-    return parseRecord(bytes);
-  } catch (error) {
-    if (error instanceof MalformedLine) return error;
-    throw error;
-  }
+/** `bytes` is undefined if the record was too long. */
+type JsonParser = (bytes: Uint8Array | undefined) => RecordLine | MalformedLine;
+
+function jsonParser(note: ReadOptions['note']): JsonParser {
+  const reportIgnored = ignoredNamesReporter('field', note);
+  return (bytes) => {
+    if (bytes === undefined) return new MalformedLine('the record is too long');
+    try {
+      return parseRecord(bytes, reportIgnored);
+    } catch (error) {
+      if (error instanceof MalformedLine) return error;
+      throw error;
+    }
+  };
 }
 
 /**

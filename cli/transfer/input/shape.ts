@@ -2,7 +2,8 @@
  * Detects a file's format from its first bytes. Ambiguous input gets the reading that cannot store unintended data: an
  * object with a "key" field is a record, never a map of keys to values.
  */
-import { RECORD_FIELDS } from '../record-line.js';
+import { RECORD_FIELDS } from '../record-fields.js';
+import { showsDialect } from './dialect.js';
 import { isHeaderRow } from './header.js';
 
 /**
@@ -54,6 +55,7 @@ const RESP = /^\*\d+\r?\n\$\d+\r?\n/;
 const COMMAND =
   /^(set|mset|setex|psetex|setnx|append|incr|del|select|expire|hset|hmset|lpush|rpush|sadd|zadd) +\S/i;
 const ASSIGNMENT = /^(export\s+)?[A-Za-z_][\w.-]*\s*=/;
+const COMMENT_OR_FENCE = /^(\/\/|\/\*|#|```)/;
 const DELIMITER = /[,;\t|]/;
 /** Control characters that do not occur in text. */
 const BINARY = /[^\P{Cc}\s]/u;
@@ -74,11 +76,18 @@ export function recognize(
   if (/^\[\s*([[{"\]\d]|$)/.test(text)) return 'array';
   if (!isLong && !text.includes('\n')) return undefined;
   if (RESP.test(text)) return { description: 'a stream of Redis commands (RESP, AOF)', advice: PIPE };
-  return recognizeLines(text.split(/\r\n|\n|\r/).filter((line) => line.trim() !== ''));
+  const found = recognizeLines(text.split(/\r\n|\n|\r/).filter((line) => line.trim() !== ''));
+  // A pipe may deliver a caption before the header arrives.
+  return found === 'lines' || isLong || showsDialect(text) ? found : undefined;
 }
 
 function recognizeLines(lines: readonly string[]): Shape | UnsupportedFormat | 'unknown' {
   if (lines.some((line) => isHeaderRow(line.split(DELIMITER)))) return 'table';
+  if (isJsonAfterComment(lines))
+    return {
+      description: 'JSON after a comment or a Markdown code fence',
+      advice: 'remove the lines that are not JSON',
+    };
   // Invalid lines may precede the records. They are reported individually.
   if (lines.some((line) => line.startsWith('{"'))) return 'lines';
   const first = lines.find((line) => !line.startsWith('#')) ?? '';
@@ -88,6 +97,13 @@ function recognizeLines(lines: readonly string[]): Shape | UnsupportedFormat | '
     return { description: 'a list of variables (.env)', advice: way };
   }
   return DELIMITER.test(first) && !BINARY.test(first) ? 'table' : 'unknown';
+}
+
+/** JSON lines do not count, because their records can be read one by one. */
+function isJsonAfterComment(lines: readonly string[]): boolean {
+  const start = lines.findIndex((line) => !COMMENT_OR_FENCE.test(line));
+  if (start < 1 || !/^(\{|\[\s*(\{|$))/.test(lines[start]!)) return false;
+  return !lines.some((line) => namesOf(line)?.some(isRecordField));
 }
 
 function recognizeObject(text: string, isLong: boolean): Shape | undefined {
@@ -101,7 +117,8 @@ function recognizeObject(text: string, isLong: boolean): Shape | undefined {
   if (names !== undefined) return 'object';
   // The object spans several lines, or its line is longer than the bytes examined.
   const hasRecord = [...text.matchAll(/"(\w+)"\s*:/g)].some(([, name]) => isRecordField(name!));
-  if (!hasRecord) return 'object';
+  // A pipe may not have delivered the record fields yet.
+  if (!hasRecord) return isLong ? 'object' : undefined;
   return next === undefined ? 'lines' : 'records';
 }
 

@@ -5,9 +5,12 @@
 import { textOf } from '../../text/byte-encoding.js';
 import { shellWord } from '../../text/shell-word.js';
 import { EXPORT_HEADER, formatRow, unescapeFormula } from '../csv-row.js';
-import { ENCODING_ADVICE, MalformedLine, recordOf } from '../record-line.js';
+import { MalformedLine } from '../malformed-line.js';
+import { fieldOf, ignoredNamesReporter, objectionTo, RECORD_FIELDS } from '../record-fields.js';
+import { ENCODING_ADVICE, recordOf } from '../record-line.js';
 import { type Dialect, type Row, readRows } from './csv-parser.js';
-import { fieldOf, HEADER_ROWS_MAX, isHeaderRow } from './header.js';
+import { DELIMITERS, dialectOf } from './dialect.js';
+import { HEADER_ROWS_MAX, isHeaderRow } from './header.js';
 import type { Item } from './item.js';
 
 /** The value of `--columns`. */
@@ -20,13 +23,15 @@ export interface GivenColumns {
 export interface TableOptions {
   /** Forces tab as the delimiter. */
   readonly hasTabs: boolean;
+  readonly hasQuotes: boolean;
   readonly columns: GivenColumns | undefined;
   readonly rowBytesMax: number;
-  /** Called if rows above the header are skipped. */
+  /** Called if rows or columns are skipped. */
   readonly note: (line: string) => void;
 }
 
-const DELIMITERS = ['\t', ';', ',', '|'];
+/** How databases write a missing expiry. */
+const SQL_NULL = /^(null|\\N)$/i;
 
 /** Parses `--columns`. */
 export function columnsOf(text: string): GivenColumns {
@@ -40,43 +45,69 @@ export async function* readTable(
   head: Uint8Array,
   options: TableOptions,
 ): AsyncGenerator<Item> {
-  const { rowBytesMax, note } = options;
-  const dialect = dialectOf(Buffer.from(head).toString('latin1'), options);
-  let columns = options.columns === undefined ? undefined : new Columns(options.columns.fields);
-  let mayBeHeader = true;
+  const { hasTabs, hasQuotes, rowBytesMax, note } = options;
+  const hints = { hasTabs, hasQuotes, delimiter: options.columns?.delimiter };
+  const dialect = dialectOf(Buffer.from(head).toString(), hints);
+  const given = options.columns === undefined ? undefined : new Columns(options.columns.fields);
+  const rows = withoutBlanks(readRows(chunks, dialect, rowBytesMax));
+  try {
+    const first = await firstRowOf(rows, { dialect, needsHeader: given === undefined, note });
+    if (first === undefined) return;
+    const isHeader = isHeaderRow(titlesOf(first));
+    const columns = isHeader || given === undefined ? new Columns(titlesOf(first).map(fieldOf)) : given;
+    ignoredNamesReporter('column', note)(columns.ignored);
+    if (!isHeader) yield columns.itemOf(first);
+    let mayRepeatHeader = isHeader;
+    for await (const row of rows) {
+      if (isHeader && row.line === first.line + 1 && isMarkdownRule(row, dialect)) continue;
+      if (mayRepeatHeader && first.cells.every((title, i) => row.cells[i] === title)) {
+        note(`line ${row.line} repeats the header but is read as a record; import joined files one by one`);
+        mayRepeatHeader = false;
+      }
+      yield columns.itemOf(row);
+    }
+  } finally {
+    await rows.return(undefined);
+  }
+}
+
+async function* withoutBlanks(rows: AsyncIterable<Row>): AsyncGenerator<Row> {
+  for await (const row of rows) if (!row.isBlank) yield row;
+}
+
+/** Returns the header row, skipping any caption above it, or the very first row if no header is needed. */
+async function firstRowOf(
+  rows: AsyncIterator<Row>,
+  { dialect, needsHeader, note }: { dialect: Dialect; needsHeader: boolean; note: TableOptions['note'] },
+): Promise<Row | undefined> {
   const above: Row[] = [];
-  for await (const row of readRows(chunks, dialect, rowBytesMax)) {
-    if (row.cells.every((cell) => cell.trim() === '')) continue;
-    const isHeader: boolean = mayBeHeader && isHeaderRow(row.cells);
-    // A caption may precede the header, but records may not.
-    if (isHeader || columns !== undefined) mayBeHeader = false;
-    if (columns !== undefined && !isHeader) yield columns.itemOf(row);
-    else if (isHeader) {
-      columns = new Columns(row.cells.map(fieldOf));
-      const skipped = above.filter(({ cells }) => !cells[0]!.startsWith('sep='));
-      if (skipped.length > 0) note(`skipped the rows above the header in line ${row.line}`);
-    } else if (above.push(row) === HEADER_ROWS_MAX) throw missingHeaderError(above[0]!, dialect);
+  while (above.length < HEADER_ROWS_MAX) {
+    const { done, value: row } = await rows.next();
+    if (done) break;
+    if (!needsHeader || isHeaderRow(titlesOf(row))) {
+      if (above.some(({ cells }) => !cells[0]!.startsWith('sep=')))
+        note(`skipped the rows above the header in line ${row.line}`);
+      return row;
+    }
+    above.push(row);
   }
-  if (columns === undefined && above.length > 0) throw missingHeaderError(above[0]!, dialect);
+  if (above.length > 0) throw missingHeaderError(above[0]!, dialect);
+  return undefined;
 }
 
-/** Detects the delimiter from the header row, or else from the first row and `--columns`. */
-function dialectOf(text: string, { hasTabs, columns }: TableOptions): Dialect {
-  const lines = text.split(/\r\n|\n|\r/, HEADER_ROWS_MAX);
-  const delimiters = hasTabs ? ['\t'] : DELIMITERS;
-  for (const delimiter of delimiters) {
-    const header = lines.map((line) => line.split(delimiter)).find(isHeaderRow);
-    if (header !== undefined)
-      return { delimiter, isSpaced: header.slice(1).every((title) => title.startsWith(' ')) };
-  }
-  // Prefer tabs: values often contain commas and semicolons, but rarely tabs.
-  const likely = ['\t', columns?.delimiter ?? ';', ...delimiters];
-  const found = likely.find((delimiter) => lines[0]!.includes(delimiter));
-  return { delimiter: hasTabs ? '\t' : (found ?? ','), isSpaced: false };
+function titlesOf({ cells }: Row): string[] {
+  return cells.map((cell) => Buffer.from(cell, 'latin1').toString());
 }
 
-function missingHeaderError({ cells }: Row, { delimiter }: Dialect): Error {
-  const first = cells.map((cell) => JSON.stringify(Buffer.from(cell, 'latin1').toString())).join(', ');
+/** Whether the row is like `|---|---|`. */
+function isMarkdownRule({ cells }: Row, { delimiter }: Dialect): boolean {
+  return delimiter === '|' && cells.every((cell) => /^(:?-{3,}:?)?$/.test(cell.trim()));
+}
+
+function missingHeaderError(row: Row, { delimiter }: Dialect): Error {
+  const first = titlesOf(row)
+    .map((title) => JSON.stringify(title))
+    .join(', ');
   const columns = shellWord(['key', 'value'].join(delimiter === '\t' ? ',' : delimiter));
   return new Error(
     `missing header with columns "key" and "value" (found ${first.slice(0, 100)}); ` +
@@ -85,6 +116,9 @@ function missingHeaderError({ cells }: Row, { delimiter }: Dialect): Error {
 }
 
 class Columns {
+  /** The names of the columns that are not record fields. An unnamed column is given by its position, as `#1`. */
+  readonly ignored: readonly string[];
+  /** Ends with the last named column. */
   readonly #fields: readonly string[];
   /** Whether the columns are those of `kvcli export`, which escapes formulas. */
   readonly #hasEscapedFormulas: boolean;
@@ -92,24 +126,25 @@ class Columns {
 
   /** @throws Error */
   constructor(fields: readonly string[]) {
-    const titled = fields.filter((field) => field !== '');
-    const unknown = titled.find((field) => !(EXPORT_HEADER as readonly string[]).includes(field));
-    if (unknown !== undefined) {
-      throw new Error(
-        `unknown column ${JSON.stringify(unknown)}; remove all columns except ${EXPORT_HEADER.join(', ')}`,
-      );
-    }
     if (!isHeaderRow(fields)) throw new Error('the columns must include a key and a value');
-    const double = titled.find((field, i) => titled.indexOf(field) !== i);
+    const double = RECORD_FIELDS.find((field) => fields.indexOf(field) !== fields.lastIndexOf(field));
     if (double !== undefined) throw new Error(`duplicate column "${double}"`);
-    this.#fields = fields;
+    this.#fields = fields.slice(0, fields.findLastIndex((field) => field !== '') + 1);
+    this.ignored = this.#fields
+      .map((field, i) => field || `#${i + 1}`)
+      .filter((name) => !RECORD_FIELDS.includes(name));
+    for (const name of this.ignored) {
+      const objection = objectionTo(name, 'column');
+      if (objection !== undefined) throw new Error(objection);
+    }
     this.#hasEscapedFormulas = EXPORT_HEADER.every((title) => fields.includes(title));
     this.#header = formatRow(fields);
   }
 
-  itemOf({ cells, line }: Row): Item {
+  itemOf({ cells, line, problem }: Row): Item {
     const raw = () => Buffer.from(formatRow(cells), 'latin1');
     const shared = { number: line, raw, header: this.#header };
+    if (problem !== undefined) return { ...shared, record: new MalformedLine(problem) };
     try {
       return { ...shared, record: recordOf(this.#fieldsOf(cells)) };
     } catch (error) {
@@ -119,7 +154,7 @@ class Columns {
   }
 
   #fieldsOf(cells: readonly string[]): Record<string, unknown> {
-    const stray = cells.findIndex((cell, i) => cell !== '' && (this.#fields[i] ?? '') === '');
+    const stray = cells.findIndex((cell, i) => cell !== '' && i >= this.#fields.length);
     if (stray !== -1) {
       throw new MalformedLine(
         `cell ${stray + 1} is outside the named columns; quote text that contains the delimiter`,
@@ -129,7 +164,7 @@ class Columns {
     for (const [i, cell] of cells.entries()) {
       const field = this.#fields[i] ?? '';
       // An empty key or value cell is an empty string. Any other empty cell means that the field is absent.
-      if (field !== '' && (cell !== '' || field === 'key' || field === 'value'))
+      if (RECORD_FIELDS.includes(field) && (cell !== '' || field === 'key' || field === 'value'))
         given.set(field, this.#read(cell, field));
     }
     for (const field of ['key', 'value'])
@@ -140,7 +175,7 @@ class Columns {
   #read(cell: string, field: string): unknown {
     const text = textOf(Buffer.from(cell, 'latin1'));
     if (text === undefined) throw new MalformedLine(`the ${field} is not UTF-8; ${ENCODING_ADVICE}`);
-    if (field === 'expiresAt') return text.trim();
+    if (field === 'expiresAt') return SQL_NULL.test(text.trim()) ? null : text.trim() || null;
     return this.#hasEscapedFormulas ? unescapeFormula(text) : text;
   }
 }

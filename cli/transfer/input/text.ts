@@ -28,8 +28,9 @@ export async function decompressed(chunks: AsyncIterable<Uint8Array>): Promise<A
 }
 
 /**
- * Converts the stream to UTF-8. The source encoding is `given`, or is detected from a byte-order mark or the zero bytes
- * of UTF-16, and defaults to UTF-8. UTF-8 input is not validated here: the reader checks each line.
+ * Converts the stream to UTF-8. A byte-order mark decides the source encoding. Without one, it is `given`, or is
+ * detected from the zero bytes of UTF-16, and defaults to UTF-8. UTF-8 input is not validated here: the reader checks
+ * each line.
  * @throws UsageError for an unknown encoding.
  */
 export async function asUtf8(
@@ -39,7 +40,7 @@ export async function asUtf8(
   const stream = new PeekableStream(chunks);
   await stream.atLeast(2);
   if (stream.bytes[0] === UTF8_MARK[0]) await stream.atLeast(UTF8_MARK.length);
-  const encoding = given === undefined ? encodingOf(stream.bytes) : encodingNamed(given);
+  const encoding = encodingOf(stream.bytes, given === undefined ? undefined : encodingNamed(given));
   return encoding === 'utf-8' ? withoutMark(stream.all()) : converted(stream.all(), encoding);
 }
 
@@ -49,8 +50,9 @@ export function decodeText(bytes: Uint8Array): string {
 }
 
 /** Text contains no NUL characters, so a zero byte identifies UTF-16 without a byte-order mark. */
-function encodingOf(bytes: Uint8Array): string {
+function encodingOf(bytes: Uint8Array, given?: string): string {
   for (const [encoding, mark] of MARKS) if (mark.equals(bytes.subarray(0, mark.length))) return encoding;
+  if (given !== undefined) return given;
   if (bytes.length < 2 || (bytes[0] === 0) === (bytes[1] === 0)) return 'utf-8';
   return bytes[0] === 0 ? 'utf-16be' : 'utf-16le';
 }
