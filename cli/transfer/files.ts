@@ -2,7 +2,7 @@
  * File access for import and export. An export is written to a temporary file and renamed when complete, so a crash
  * neither leaves a partial export nor damages an earlier one.
  */
-import { createReadStream, type ReadStream } from 'node:fs';
+import { createReadStream, type ReadStream, type Stats } from 'node:fs';
 import { type FileHandle, open, realpath, rename, rm, stat } from 'node:fs/promises';
 import { fileError } from '../system-error.js';
 
@@ -39,7 +39,7 @@ function opened(stream: ReadStream): Promise<unknown> {
 
 /**
  * A file that appears under its name only on {@link commit}. Devices and pipes cannot be replaced, so they are written
- * directly.
+ * directly. A file that is replaced keeps its permissions.
  */
 export class AtomicFile {
   readonly #path: string;
@@ -62,7 +62,11 @@ export class AtomicFile {
       if (stats?.isDirectory()) throw Object.assign(new Error('a directory'), { code: 'EISDIR' });
       const isReplaceable = stats?.isFile() ?? true;
       const temporaryPath = isReplaceable ? `${target}.tmp-${process.pid}` : target;
-      return new AtomicFile(target, temporaryPath, await open(temporaryPath, 'w'));
+      const replaced = isReplaceable ? stats : undefined;
+      // Start private: whoever opens the file before its permissions are set could read all of it later.
+      const file = await open(temporaryPath, 'w', replaced === undefined ? 0o666 : 0o600);
+      if (replaced !== undefined) await copyPermissions(replaced, file);
+      return new AtomicFile(target, temporaryPath, file);
     } catch (error) {
       throw fileError('write', path, error);
     }
@@ -92,6 +96,18 @@ export class AtomicFile {
     await this.#file.close().catch(() => {});
     if (this.#temporaryPath !== this.#path) await rm(this.#temporaryPath, { force: true });
   }
+}
+
+/** Gives `file` the owner, group and mode of the file that it replaces, as far as the user and file system allow. */
+async function copyPermissions({ uid, gid, mode }: Stats, file: FileHandle): Promise<void> {
+  const succeeds = (change: Promise<void>) =>
+    change.then(
+      () => true,
+      () => false,
+    );
+  const hasGroup = (await succeeds(file.chown(uid, gid))) || (await succeeds(file.chown(-1, gid)));
+  // The old group's permissions must not pass to another group.
+  await succeeds(file.chmod(mode & (hasGroup ? 0o777 : 0o707)));
 }
 
 /** Whether two paths refer to the same file, including through links. */
