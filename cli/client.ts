@@ -24,6 +24,8 @@ export interface ScanOptions extends RequestOptions {
   readonly prefix?: Uint8Array;
   readonly values?: boolean;
   readonly pageSize?: number;
+  /** Decides whether a page that failed is requested again. */
+  readonly retryPage?: (error: unknown, attempts: number) => Promise<boolean>;
 }
 
 export interface Entry {

@@ -1,33 +1,38 @@
 /**
- * `kvcli export [FILE|-]`: writes every record as a JSON line or a CSV row, in slot order. An export is a scan, not a
+ * `kvcli export [FILE|-]`: writes every record as a JSON line or a table row, in slot order. An export is a scan, not a
  * snapshot: it may or may not include concurrent writes. The file appears only once it is complete.
  */
+import { pipeline } from 'node:stream/promises';
+import { createGzip } from 'node:zlib';
 import type { ScanEntry } from '../client.js';
+import { errorLine, viewError } from '../output/error-view.js';
 import { writeJson, writeLine } from '../output/output.js';
 import { type Progress, startProgress } from '../output/progress.js';
-import { DONE, type ExitCode, FAILED, readOptions, type Session } from '../session.js';
+import { DONE, type ExitCode, FAILED, pause, readOptions, type Session } from '../session.js';
 import { decodeArgument } from '../text/byte-encoding.js';
 import { formatDuration } from '../text/duration.js';
 import { formatBytes, plural } from '../text/quantity.js';
-import { EXPORT_HEADER, formatRecordRow, formatRow } from '../transfer/csv-row.js';
+import {
+  type ExportFormat,
+  formatOfPath,
+  isGzipPath,
+  type RecordWriter,
+  WRITERS,
+} from '../transfer/export-format.js';
 import { AtomicFile } from '../transfer/files.js';
-import { formatRecord, type RecordLine } from '../transfer/record-line.js';
+import type { RecordLine } from '../transfer/record-line.js';
+import { backoffMs, isTransient } from '../transfer/retry.js';
+import { UsageError } from '../usage-error.js';
 
 export interface ExportOptions {
   /** Exports only the keys with this prefix, which is encoded like a key. Undefined exports all keys. */
   readonly prefix: string | undefined;
   readonly quiet: boolean;
-  readonly format: ExportFormat;
+  /** Undefined to choose the format from the file name. */
+  readonly format: ExportFormat | undefined;
+  /** The maximum number of attempts per page of the scan. */
+  readonly attempts: number;
 }
-
-export const EXPORT_FORMATS = ['jsonl', 'csv'] as const;
-export type ExportFormat = (typeof EXPORT_FORMATS)[number];
-
-/** The header and record format of each file type. Spreadsheets need the byte-order mark to read CSV as UTF-8. */
-const WRITERS: Record<ExportFormat, { head: string; line: (record: RecordLine) => string }> = {
-  jsonl: { head: '', line: (record) => `${formatRecord(record)}\n` },
-  csv: { head: `\ufeff${formatRow(EXPORT_HEADER)}\r\n`, line: (record) => `${formatRecordRow(record)}\r\n` },
-};
 
 /** Output is buffered up to this many characters. */
 const BATCH_CHARACTERS = 64 * 1024;
@@ -50,8 +55,10 @@ export async function exportRecords(
   const progress = startProgress({ output, clock, label: 'export', totalBytes: undefined, quiet });
   const exported = { records: 0, bytes: 0 };
   try {
-    if (isToFile) await exportToFile(session, path, options, { exported, progress });
-    else await exportTo((text) => output.write(text), session, options, { exported, progress });
+    const entries = scanEntries(session, options, progress);
+    const batches = batchesOf(entries, writerOf(session, path, options), exported);
+    if (isToFile) await writeFile(session, path, batches, { exported, progress });
+    else await writeAll(batches, (data) => output.write(data), { exported, progress });
   } finally {
     progress.stop();
   }
@@ -68,46 +75,84 @@ interface Counting {
   readonly progress: Progress;
 }
 
-async function exportToFile(
+function writerOf({ settings }: Session, path: string, { format }: ExportOptions): RecordWriter {
+  if (path !== '-' || !settings.csv) return WRITERS[format ?? formatOfPath(path)];
+  if (format === 'tsv')
+    throw new UsageError('--format tsv conflicts with --output csv; give only one of them');
+  // With `--output csv`, standard output itself converts JSON lines to CSV.
+  return WRITERS.jsonl;
+}
+
+/** Scans until the end or an interrupt. A page that fails is requested again from the same cursor. */
+async function* scanEntries(
   session: Session,
-  path: string,
   options: ExportOptions,
+  progress: Progress,
+): AsyncGenerator<ScanEntry> {
+  const { settings, signal, clock } = session;
+  const client = await session.client();
+  const prefix =
+    options.prefix === undefined ? {} : { prefix: decodeArgument(options.prefix, settings.keys, 'prefix') };
+  const retryPage = async (error: unknown, attempt: number) => {
+    if (!isTransient(error) || attempt >= options.attempts) return false;
+    if (!options.quiet && !settings.json)
+      progress.note(`kvcli: retrying after ${errorLine(viewError(error, 'reads'), 'reads')}`);
+    await pause(clock, backoffMs(attempt), signal);
+    return !signal.aborted;
+  };
+  try {
+    for await (const entry of client.scan({ ...readOptions(settings), ...prefix, values: true, retryPage })) {
+      if (signal.aborted) return;
+      yield entry;
+    }
+  } catch (error) {
+    if (!signal.aborted) throw error;
+  }
+}
+
+async function* batchesOf(
+  entries: AsyncIterable<ScanEntry>,
+  { head, line }: RecordWriter,
+  exported: Exported,
+): AsyncGenerator<string> {
+  let batch = head;
+  for await (const entry of entries) {
+    batch += line(withValue(entry));
+    exported.records += 1;
+    if (batch.length < BATCH_CHARACTERS) continue;
+    yield batch;
+    batch = '';
+  }
+  if (batch !== '') yield batch;
+}
+
+async function writeFile(
+  { signal }: Session,
+  path: string,
+  batches: AsyncIterable<string>,
   counting: Counting,
 ): Promise<void> {
   const file = await AtomicFile.create(path);
+  const save = (chunks: AsyncIterable<string | Uint8Array>) =>
+    writeAll(chunks, (data) => file.write(data), counting);
   try {
-    await exportTo((text) => file.write(text), session, options, counting);
-    if (!session.signal.aborted) await file.commit();
+    await (isGzipPath(path) ? pipeline(batches, createGzip(), save) : save(batches));
+    if (!signal.aborted) await file.commit();
   } finally {
     await file.discard();
   }
 }
 
-async function exportTo(
-  write: (text: string) => Promise<void>,
-  session: Session,
-  options: ExportOptions,
+async function writeAll(
+  chunks: AsyncIterable<string | Uint8Array>,
+  write: (data: string | Uint8Array) => Promise<void>,
   { exported, progress }: Counting,
 ): Promise<void> {
-  const { settings, signal } = session;
-  const client = await session.client();
-  const prefix =
-    options.prefix === undefined ? {} : { prefix: decodeArgument(options.prefix, settings.keys, 'prefix') };
-  const { head, line } = WRITERS[options.format];
-  let batch = head;
-  const flush = async () => {
-    exported.bytes += Buffer.byteLength(batch);
-    await write(batch);
-    batch = '';
+  for await (const chunk of chunks) {
+    await write(chunk);
+    exported.bytes += Buffer.byteLength(chunk);
     progress.update(exported.bytes, exported.records);
-  };
-  for await (const entry of client.scan({ ...readOptions(settings), ...prefix, values: true })) {
-    if (signal.aborted) break;
-    batch += line(withValue(entry));
-    exported.records += 1;
-    if (batch.length >= BATCH_CHARACTERS) await flush();
   }
-  if (batch !== '') await flush();
 }
 
 function withValue({ key, value, expiresAtMs }: ScanEntry): RecordLine {

@@ -1,8 +1,9 @@
 /** Defines the `import` and `export` commands. */
 import { type Command, integerParser, Option } from '../command-line.js';
-import { EXPORT_FORMATS, type ExportFormat, exportRecords } from '../commands/export.js';
+import { exportRecords } from '../commands/export.js';
 import { importRecords } from '../commands/import.js';
 import type { ExitCode, Session } from '../session.js';
+import { EXPORT_FORMATS, type ExportFormat } from '../transfer/export-format.js';
 import { FORMATS, type Format } from '../transfer/input/read-items.js';
 import { columnsOf, type GivenColumns } from '../transfer/input/table.js';
 import type { ActionMaker } from './action.js';
@@ -29,19 +30,20 @@ export function addTransferCommands(program: Command, action: ActionMaker): void
     .action(action<ImportFlags>('writes', (session, [file], flags) => runImport(session, file!, flags)));
   program
     .command('export [file]')
-    .description('export all records to a file or standard output')
+    .description('export all records to a file or standard output; a .gz file is compressed')
     .addOption(
-      new Option('--format <format>', 'output format: JSON lines, or CSV for spreadsheets')
-        .choices(EXPORT_FORMATS)
-        .default('jsonl'),
+      new Option('--format <format>', 'output format (default: from the file extension, or jsonl)').choices(
+        EXPORT_FORMATS,
+      ),
     )
     .option('--prefix <prefix>', 'export only the keys with this prefix')
+    .option('--attempts <n>', 'maximum attempts per page of records', integerParser(1, 100), 10)
     .option('--quiet', 'do not show progress')
     .action(
-      action<{ prefix?: string; quiet?: true; format: ExportFormat }>(
+      action<{ prefix?: string; quiet?: true; format?: ExportFormat; attempts: number }>(
         'reads',
-        (session, [file], { prefix, quiet, format }) =>
-          exportRecords(session, file ?? '-', { prefix, quiet: quiet ?? false, format }),
+        (session, [file], { prefix, quiet, format, attempts }) =>
+          exportRecords(session, file ?? '-', { prefix, quiet: quiet ?? false, format, attempts }),
       ),
     );
 }

@@ -1,5 +1,5 @@
 /**
- * Formats records as CSV rows (RFC 4180). Text that a spreadsheet would evaluate as a formula is prefixed with an
+ * Formats records as CSV or TSV rows (RFC 4180). Text that a spreadsheet would evaluate as a formula is prefixed with an
  * apostrophe, which an import with the same columns removes. Bytes that are not UTF-8 go in the base64 columns.
  */
 import { textOf, toBase64 } from '../../src/base/text-bytes.js';
@@ -11,22 +11,25 @@ export const EXPORT_HEADER = ['key', 'value', 'expiresAt', 'keyBase64', 'valueBa
 const FORMULA = /^'*([=+@\t\r]|-(?!\d+(\.\d+)?$))/;
 
 /** Formats a row, without the line terminator. */
-export function formatRow(cells: readonly string[]): string {
+export function formatRow(cells: readonly string[], delimiter = ','): string {
   return cells
     .map((cell) => (/[",;\t\r\n]|^\s|\s$/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell))
-    .join(',');
+    .join(delimiter);
 }
 
 /** Formats a record in the columns of {@link EXPORT_HEADER}. */
-export function formatRecordRow({ key, value, expiresAtMs }: RecordLine): string {
+export function formatRecordRow({ key, value, expiresAtMs }: RecordLine, delimiter: string): string {
   const [keyText, valueText] = [textOf(key), textOf(value)];
-  return formatRow([
-    escapeFormula(keyText ?? ''),
-    escapeFormula(valueText ?? ''),
-    expiresAtMs === null ? '' : new Date(expiresAtMs).toISOString(),
-    keyText === undefined ? toBase64(key) : '',
-    valueText === undefined ? toBase64(value) : '',
-  ]);
+  return formatRow(
+    [
+      escapeFormula(keyText ?? ''),
+      escapeFormula(valueText ?? ''),
+      expiresAtMs === null ? '' : new Date(expiresAtMs).toISOString(),
+      keyText === undefined ? toBase64(key) : '',
+      valueText === undefined ? toBase64(value) : '',
+    ],
+    delimiter,
+  );
 }
 
 /** Prefixes an apostrophe if a spreadsheet would evaluate the text. */

@@ -1,0 +1,36 @@
+/** The file formats of `kvcli export`, and the choice of one from the file name. */
+import { EXPORT_HEADER, formatRecordRow, formatRow } from './csv-row.js';
+import { formatRecord, type RecordLine } from './record-line.js';
+
+export const EXPORT_FORMATS = ['jsonl', 'csv', 'tsv'] as const;
+export type ExportFormat = (typeof EXPORT_FORMATS)[number];
+
+export interface RecordWriter {
+  /** The text before the first record. */
+  readonly head: string;
+  readonly line: (record: RecordLine) => string;
+}
+
+export const WRITERS: Readonly<Record<ExportFormat, RecordWriter>> = {
+  jsonl: { head: '', line: (record) => `${formatRecord(record)}\n` },
+  csv: tableWriter(','),
+  tsv: tableWriter('\t'),
+};
+
+/** Spreadsheets need the byte-order mark to read a table as UTF-8. */
+function tableWriter(delimiter: string): RecordWriter {
+  return {
+    head: `\ufeff${formatRow(EXPORT_HEADER, delimiter)}\r\n`,
+    line: (record) => `${formatRecordRow(record, delimiter)}\r\n`,
+  };
+}
+
+/** The format that the extension names, before any `.gz`. Other names, including `.json`, get JSON lines. */
+export function formatOfPath(path: string): ExportFormat {
+  const extension = /\.(\w+)(\.gz)?$/.exec(path.toLowerCase())?.[1];
+  return EXPORT_FORMATS.find((format) => format === extension) ?? 'jsonl';
+}
+
+export function isGzipPath(path: string): boolean {
+  return path.toLowerCase().endsWith('.gz');
+}

@@ -1,0 +1,111 @@
+/** The format and permissions of the file that `kvcli export` writes, and its retries. */
+import { chmodSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { gunzipSync } from 'node:zlib';
+import { test } from 'tap';
+import { definite, indefinite, type KvError } from '../../src/base/errors.js';
+import { ScanEntry, scanPages } from '../../src/client/scan.js';
+import { AutoClock } from './auto-clock.js';
+import { FakeClient } from './fake-client.js';
+import { kvcli } from './kvcli-run.js';
+
+const JSONL = '{"key":"a","value":"1"}\n';
+const CSV = '\ufeffkey,value,expiresAt,keyBase64,valueBase64\r\na,1,,,\r\n';
+const SLOW = indefinite('TIMEOUT', 'no reply');
+
+function oneRecord(): FakeClient {
+  const client = new FakeClient(new AutoClock());
+  client.put('a', '1');
+  return client;
+}
+
+/** Three pages of one record each. `fault` receives the pages requested so far. */
+function paged(fault: (pages: readonly number[]) => KvError | undefined) {
+  const client = new FakeClient(new AutoClock());
+  const pages: number[] = [];
+  client.scan = (options = {}) =>
+    scanPages(async (cursor) => {
+      const page = cursor?.[0] ?? 0;
+      pages.push(page);
+      const error = fault(pages);
+      if (error !== undefined) throw error;
+      const entries = [new ScanEntry(Buffer.from(`k${page}`), Buffer.from('v'), null)];
+      return { entries, cursor: page < 2 ? Uint8Array.of(page + 1) : null, unreadable: [] };
+    }, options);
+  return { client, pages };
+}
+
+test('the extension chooses the format and the compression, and --format wins', async (t) => {
+  const dir = t.testdir({});
+  for (const [name, expected, ...args] of [
+    ['x.csv', CSV],
+    ['X.CSV', CSV],
+    ['x.tsv', CSV.replaceAll(',', '\t')],
+    ['x.json', JSONL],
+    ['x.csv.bak', JSONL],
+    ['x.ndjson.gz', JSONL],
+    ['x.csv.gz', CSV],
+    ['y.csv', JSONL, '--format', 'jsonl'],
+    ['y.ndjson.gz', CSV, '--format', 'csv'],
+  ] as const) {
+    const { output } = await kvcli(['export', `${dir}/${name}`, '--json', ...args], { client: oneRecord() });
+    const file = readFileSync(`${dir}/${name}`);
+    t.equal((name.endsWith('.gz') ? gunzipSync(file) : file).toString(), expected, name);
+    t.matchStrict(output.json, [{ records: 1, bytes: file.length }]);
+  }
+});
+
+test('--format csv and --output csv can be combined', async (t) => {
+  const { output, exitCode } = await kvcli(['export', '--format', 'csv', '--output', 'csv'], {
+    client: oneRecord(),
+  });
+  t.strictSame([output.text, exitCode], ['key,value,expiresAt,keyBase64,valueBase64\na,1,,,\n', 0]);
+});
+
+test('a file that is replaced keeps its mode', async (t) => {
+  const path = `${t.testdir({ out: 'older' })}/out`;
+  for (const mode of [0o600, 0o664, 0o400]) {
+    chmodSync(path, mode);
+    await kvcli(['export', path], { client: oneRecord() });
+    t.strictSame([statSync(path).mode & 0o777, readFileSync(path, 'utf8')], [mode, JSONL]);
+    await kvcli(['import', '-', '--rejects', path, '--force'], { input: '{"key":"a"}\n' });
+    t.equal(statSync(path).mode & 0o777, mode, '--rejects');
+  }
+});
+
+test('a page that fails is requested again from its cursor', async (t) => {
+  const { client, pages } = paged(({ length }) => ([1, 3, 4].includes(length) ? SLOW : undefined));
+  const { output, exitCode } = await kvcli(['export', '--attempts', '3'], { client });
+  t.equal(exitCode, 0);
+  t.strictSame(pages, [0, 0, 1, 1, 1, 2]);
+  t.strictSame(
+    output.json,
+    ['k0', 'k1', 'k2'].map((key) => ({ key, value: 'v' })),
+  );
+  t.matchStrict(output.notes[0], /^kvcli: retrying after TIMEOUT: no reply/);
+});
+
+test('retries are bounded, and a failed export leaves no file', async (t) => {
+  const dir = t.testdir({});
+  for (const [error, attempts] of [
+    [SLOW, 10],
+    [definite('BAD_REQUEST', 'no'), 1],
+  ] as const) {
+    const { client, pages } = paged(({ length }) => (length > 1 ? error : undefined));
+    const { output, exitCode } = await kvcli(['export', `${dir}/x.gz`], { client });
+    t.strictSame([exitCode, pages.length, readdirSync(dir)], [2, 1 + attempts, []]);
+    t.matchStrict(output.notes.at(-1), new RegExp(`^kvcli: ${error.code}: `));
+  }
+});
+
+test('an interrupt ends the retries', async (t) => {
+  const interrupt = new AbortController();
+  const { client, pages } = paged(({ length }) => {
+    if (length === 3) interrupt.abort();
+    return length > 1 ? SLOW : undefined;
+  });
+  const { output, exitCode } = await kvcli(['export'], { client, signal: interrupt.signal });
+  t.strictSame(
+    [exitCode, pages, output.notes.at(-1)],
+    [2, [0, 1, 1], 'kvcli: export interrupted after 1 record'],
+  );
+});
