@@ -123,15 +123,14 @@ export class HttpExchange implements HttpRequest {
     if (!(body instanceof Uint8Array)) {
       response.writeHead(status, fields);
       // A HEAD response has no body, so do not generate it.
-      if (this.method === 'HEAD') response.end();
+      if (this.method === 'HEAD') this.#end();
       else void this.#stream(body);
       return;
     }
     if (status !== NO_CONTENT && status !== NOT_MODIFIED) fields.push('Content-Length', String(body.length));
     response.writeHead(status, fields);
     // Node sends a latin1 string in the same system call as the headers.
-    if (body.length <= SMALL_BYTES) response.end(latin1(body), 'latin1');
-    else response.end(body);
+    this.#end(body.length <= SMALL_BYTES ? latin1(body) : body);
     const unread = response.writableLength;
     if (unread > 0) this.#bounds.unreadResponses.hold(this, unread);
   }
@@ -139,6 +138,22 @@ export class HttpExchange implements HttpRequest {
   /** Drops the connection. */
   destroy(): void {
     this.#response.destroy();
+  }
+
+  /**
+   * Sends the last bytes at once, but ends the response only after the rest of the request has been discarded. Node may
+   * close the connection when the response ends, and a client that is still sending would get a reset instead of the
+   * response. nginx would count that as a failure of the node. The request timeout bounds the wait.
+   */
+  #end(last: string | Uint8Array = ''): void {
+    const [request, response] = [this.#request, this.#response];
+    if (request.complete || this.#expectsContinue) {
+      response.end(last, 'latin1');
+      return;
+    }
+    response.flushHeaders();
+    response.write(last, 'latin1');
+    request.once('end', () => response.end()).resume();
   }
 
   /** Streams the chunks, with backpressure. */
@@ -152,7 +167,7 @@ export class HttpExchange implements HttpRequest {
         await drained(response);
         this.#bounds.unreadResponses.release(this);
       }
-      response.end();
+      this.#end();
     } catch {
       // The client sees a truncated response. The producer of the chunks is responsible for reporting the cause.
       response.destroy();

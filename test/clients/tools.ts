@@ -14,6 +14,8 @@ export type ToolName =
   | 'stdbuf'
   | 'etcd'
   | 'curl'
+  | 'nginx'
+  | 'python3'
   | 'promtool'
   | 'prometheus-redis-exporter';
 
@@ -58,12 +60,14 @@ export class Tool {
   readonly #label: string;
   #hasEnded = false;
 
-  constructor(t: Test, tool: ToolName, args: readonly string[]) {
+  /** @param user only root may pass this. */
+  constructor(t: Test, tool: ToolName, args: readonly string[], user?: { uid: number; gid: number }) {
     this.#label = `${tool} ${args.join(' ')}`;
     // Line by line, as in a terminal: else what it has said comes when its buffer is full.
     const [command, ...words] = [...(isInstalled('stdbuf') ? ['stdbuf', '-oL'] : []), tool, ...args];
     this.#child = spawn(command!, words, {
       env: { ...process.env, REDISCLI_HISTFILE: '/dev/null' },
+      ...user,
     });
     this.#child.stdout.on('data', (chunk: Buffer) => this.#stdout.push(chunk));
     this.#child.stderr.on('data', (chunk: Buffer) => this.#stderr.push(chunk));

@@ -212,6 +212,24 @@ t.test('a body without a length is cut off at the limit, and the client gets to 
   t.strictSame(echo.refused, ['TOO_LARGE']);
 });
 
+t.test('a connection closes only after the body of a rejected request has been sent', async (t) => {
+  const { port } = await serve(t);
+  // More than the socket buffers hold.
+  const body = new Uint8Array(32 * 1024 * 1024);
+  for (const [path, status] of [
+    ['/a', 413],
+    ['/unread', 404],
+  ] as const) {
+    const socket = connect(port, HOST);
+    t.teardown(() => socket.destroy());
+    socket.write(`PUT ${path} HTTP/1.0\r\nContent-Length: ${body.length}\r\n\r\n`);
+    t.matchStrict(String(await once(socket, 'data')), new RegExp(`^HTTP/1.1 ${status} `));
+    const closed = once(socket.resume(), 'close');
+    const error = await new Promise((resolve) => socket.write(body, resolve));
+    t.strictSame([error ?? null, await closed], [null, [false]], path);
+  }
+});
+
 t.test('an endless answer is made as fast as it is read, and ends with its reader', async (t) => {
   const { echo, port } = await serve(t);
   const client = new RawClient(t, port);

@@ -32,7 +32,8 @@ function listen(context: HttpContext): HttpResponse {
     throw definite('BUSY', `this node already has ${LISTENERS_MAX} event streams; try another node`);
   return {
     status: 200,
-    headers: { 'Content-Type': EVENTS_TYPE, 'Cache-Control': 'no-store' },
+    // Without X-Accel-Buffering, nginx holds events back until its buffer is full.
+    headers: { 'Content-Type': EVENTS_TYPE, 'Cache-Control': 'no-store', 'X-Accel-Buffering': 'no' },
     body: events(context, host, context.monitor()),
   };
 }
