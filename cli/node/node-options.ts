@@ -70,6 +70,13 @@ const fields: { [K in OptionKey]: Omit<OptionSpec<K>, 'key' | 'flag' | 'variable
     allowed: 'addresses HOST:PORT, separated by commas',
     parse: addressesOf,
   },
+  httpKeepAlive: {
+    placeholder: 'seconds',
+    description: 'how long to keep an idle HTTP connection open; must exceed the idle timeout of a proxy',
+    fallback: 65,
+    allowed: 'an integer from 1 to 86400',
+    parse: (given) => integerOf(given, 1, 86_400),
+  },
   data: {
     placeholder: 'dir',
     description: 'data directory (default: ./data/NAME)',

@@ -16,6 +16,8 @@ export interface HttpSettings {
   /** The `host:port` to listen on; empty disables HTTP. */
   readonly http: string;
   readonly httpAdvertise: readonly string[];
+  /** Seconds before an idle connection is closed. */
+  readonly httpKeepAlive: number;
   /** The data directory. */
   readonly data: string;
   readonly storage: StorageChoice;
@@ -43,7 +45,7 @@ export function httpAddressOf({ listen, advertise, http, httpAdvertise }: HttpSe
  * @throws KvError `CONNECT_FAILED` when the address is in use or not local.
  */
 export async function serveHttp(
-  { listen, advertise, http, httpAdvertise, data, storage }: HttpSettings,
+  { listen, advertise, http, httpAdvertise, httpKeepAlive, data, storage }: HttpSettings,
   log: Log,
   host: () => HttpHost | undefined,
   clientsReleased: () => Promise<void> | undefined = () => undefined,
@@ -57,7 +59,7 @@ export async function serveHttp(
     addresses: [listen, ...(advertise === '' ? [] : [advertise]), http, ...httpAdvertise],
     ...disk,
   });
-  const listener = await listenHttp(http, gateway);
+  const listener = await listenHttp(http, gateway, { keepAliveTimeoutMs: httpKeepAlive * 1000 });
   log.info('serving HTTP', { address: listener.address });
   return {
     beginStop: () => {

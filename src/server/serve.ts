@@ -56,6 +56,8 @@ export interface ServerOptions {
   readonly http: string;
   /** The `host:port` addresses at which clients reach HTTP, if they differ from `http`. */
   readonly httpAdvertise: readonly string[];
+  /** Seconds before an idle HTTP connection is closed. */
+  readonly httpKeepAlive: number;
 }
 
 export interface RunningServer {

@@ -1,15 +1,18 @@
 import t from 'tap';
-import { type HttpSettings, httpAddressOf } from '../../src/server/serve-http.js';
+import { type HttpSettings, httpAddressOf, serveHttp } from '../../src/server/serve-http.js';
+import { freePorts, HOST } from '../process/ports.js';
+
+const settings: HttpSettings = {
+  listen: '10.0.0.1:7400',
+  advertise: '',
+  http: '',
+  httpAdvertise: [],
+  httpKeepAlive: 65,
+  data: '',
+  storage: 'memory',
+};
 
 t.test('the others know where a node speaks HTTP as clients reach it', async (t) => {
-  const settings: HttpSettings = {
-    listen: '10.0.0.1:7400',
-    advertise: '',
-    http: '',
-    httpAdvertise: [],
-    data: '',
-    storage: 'memory',
-  };
   const cases: [given: Partial<HttpSettings>, address: string][] = [
     [{}, ''],
     [{ httpAdvertise: ['n1.example:80'] }, ''],
@@ -20,4 +23,14 @@ t.test('the others know where a node speaks HTTP as clients reach it', async (t)
   ];
   for (const [given, address] of cases)
     t.equal(httpAddressOf({ ...settings, ...given }), address, JSON.stringify(given));
+});
+
+t.test('the keep-alive timeout follows its option', async (t) => {
+  const http = `${HOST}:${(await freePorts(1))[0]}`;
+  const nothing = (): void => {};
+  const log = { level: 'info', debug: nothing, info: nothing, warn: nothing, error: nothing } as const;
+  const port = await serveHttp({ ...settings, http, httpKeepAlive: 620 }, log, () => undefined);
+  t.teardown(() => port?.close());
+  const response = await fetch(`http://${http}/livez`);
+  t.strictSame([await response.text(), response.headers.get('keep-alive')], ['ok\n', 'timeout=620']);
 });
