@@ -11,11 +11,19 @@ export interface VersionedEntry extends Entry {
   readonly version: Version;
 }
 
+/** Undefined if the key is absent. @throws KvError */
+export async function findEntry(store: ServiceSession, key: Uint8Array): Promise<VersionedEntry | undefined> {
+  const { result, version } = await store.execute(key, { op: 'get' });
+  return result.entry === null
+    ? undefined
+    : { value: result.entry.value, expiry: result.entry.expiry, version };
+}
+
 /** @throws HttpError when the key is absent; KvError. */
 export async function readEntry(store: ServiceSession, key: Uint8Array): Promise<VersionedEntry> {
-  const { result, version } = await store.execute(key, { op: 'get' });
-  if (result.entry === null) throw new HttpError(404, 'KEY_ABSENT', 'key not found');
-  return { value: result.entry.value, expiry: result.entry.expiry, version };
+  const entry = await findEntry(store, key);
+  if (entry === undefined) throw new HttpError(404, 'KEY_ABSENT', 'key not found');
+  return entry;
 }
 
 export function entryJson(

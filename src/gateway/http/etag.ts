@@ -2,20 +2,34 @@
 import type { Version } from '../../version/version.js';
 import { parseVersionText, versionText } from '../../version/version-text.js';
 
+/** The content of If-Match or If-None-Match. ETags keep their quotes, and their `W/` prefix if they are weak. */
+export type EtagList = '*' | readonly string[];
+
+const ETAG = /(?:W\/)?"[^"]*"/g;
+
 export function etagOf(version: Version): string {
   return `"${versionText(version)}"`;
 }
 
-/** Whether an If-None-Match header lists this ETag or `*`. */
-export function matchesEtag(header: string, etag: string): boolean {
-  return header.split(',').some((one) => {
-    const given = one.trim();
-    return given === '*' || given.replace(/^W\//, '') === etag;
-  });
+/** The inverse of {@link etagOf}; undefined for a weak ETag, or one that Quoral cannot have issued. */
+export function versionOfEtag(etag: string): Version | undefined {
+  const version = parseVersionText(etag.slice(1, -1));
+  return version !== undefined && etagOf(version) === etag ? version : undefined;
 }
 
-/** Parses an ETag; undefined if it does not encode a version. */
-export function versionOfEtag(etag: string): Version | undefined {
-  const [, text] = /^"([^"]*)"$/.exec(etag.trim()) ?? [];
-  return text === undefined ? undefined : parseVersionText(text);
+/** Undefined if the header is malformed. An ETag may contain commas. */
+export function parseEtagList(header: string): EtagList | undefined {
+  if (header === '*') return header;
+  const etags = header.match(ETAG);
+  return etags !== null && /^[\s,]*$/.test(header.replace(ETAG, '')) ? etags : undefined;
+}
+
+/** The comparison of If-Match, in which a weak ETag matches nothing. @param version undefined for an absent key. */
+export function matchesStrongly(list: EtagList, version: Version | undefined): boolean {
+  return version !== undefined && (list === '*' || list.includes(etagOf(version)));
+}
+
+/** The comparison of If-None-Match, which disregards `W/`. */
+export function matchesWeakly(list: EtagList, version: Version | undefined): boolean {
+  return matchesStrongly(list === '*' ? list : list.map((etag) => etag.replace(/^W\//, '')), version);
 }

@@ -6,13 +6,15 @@ import type { HttpContext } from './context.js';
 import { KEY_BASE64, type Parameter } from './parameter.js';
 import type { Schema } from './schema.js';
 
-export type Method = 'GET' | 'PUT' | 'POST' | 'DELETE';
+export type Method = 'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE';
 
 export interface Route {
-  /** A GET route also serves HEAD. */
+  /** A GET route also serves HEAD, unless it writes. */
   readonly method: Method;
   /** A pattern such as `/v1/kv/{key}`. The last parameter may contain slashes. */
   readonly path: string;
+  /** Other spellings of a path without parameters. They are not documented. */
+  readonly aliases?: readonly string[];
   readonly summary: string;
   /** All query parameters, and any Quoral-specific headers. */
   readonly parameters: readonly Parameter<unknown>[];
@@ -28,10 +30,16 @@ export interface Route {
   readonly hasOwnErrors?: true;
   /** The route writes even on GET, so that a mere link could trigger it. Enables the cross-site check. */
   readonly isWrite?: true;
+  /** The handler evaluates preconditions such as If-Match. Other routes reject them. */
+  readonly isConditional?: true;
   /** Exempt from the Host check: probes and scrapers may use any name, and the route reveals no stored data. */
   readonly isProbe?: true;
   /** The handler. `problem.ts` converts its exceptions to responses. */
   readonly run: (context: HttpContext) => HttpResponse | Promise<HttpResponse>;
+}
+
+export function mayWrite({ method, isWrite }: Route): boolean {
+  return isWrite === true || (method !== 'GET' && method !== 'HEAD');
 }
 
 /**

@@ -2,21 +2,21 @@
 
 import { definite } from '../../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../../base/limits.js';
-import type { Condition } from '../../../ops/keys.js';
 import type { HttpResponse } from '../../../ports/http.js';
-import { timeToWallMs, type Version } from '../../../version/version.js';
-import { conditionFailed, conditionOf } from '../condition.js';
+import { timeToWallMs } from '../../../version/version.js';
+import { CONDITIONAL_READ, CONDITIONAL_WRITE, conditionalResponse } from '../condition.js';
 import type { HttpContext } from '../context.js';
 import { entryJson, readEntry } from '../entry.js';
-import { etagOf, matchesEtag } from '../etag.js';
+import { etagOf } from '../etag.js';
 import { expiryMsOf } from '../expiry.js';
+import { KeyWriter } from '../key-writer.js';
 import { JSON_TYPE, prefers } from '../negotiation.js';
 import { BY, EXPIRES_AT, isInteger, KEY_BASE64, R, TIMEOUT, TTL_HEADER, TTL_QUERY, W } from '../parameter.js';
-import { HttpError } from '../problem.js';
 import { REDIRECT, REDIRECTS, withRedirect } from '../redirect.js';
 import { jsonResponse, NO_BODY, textResponse } from '../responses.js';
 import type { Route } from '../route.js';
 import { bytesFields, fields, TEXT } from '../schema.js';
+import { requireVerbatimBody } from '../unsupported-headers.js';
 
 const PATH = '/v1/kv/{key}';
 const BYTES_TYPE = 'application/octet-stream';
@@ -37,12 +37,13 @@ export const KV_ROUTES: readonly Route[] = [
     parameters: [R, TIMEOUT, REDIRECT, KEY_BASE64],
     responses: {
       200: 'The value.',
-      304: 'The value still matches the ETag in If-None-Match.',
+      ...CONDITIONAL_READ,
       ...REDIRECTS,
       404: 'The key does not exist.',
     },
     produces: [BYTES_TYPE, JSON_TYPE],
     result: ENTRY,
+    isConditional: true,
     run: withRedirect(keyOf, get),
   },
   {
@@ -53,11 +54,11 @@ export const KV_ROUTES: readonly Route[] = [
     responses: {
       204: 'W replicas have logged the write.',
       ...REDIRECTS,
-      412: 'The key does not satisfy If-Match or If-None-Match.',
+      ...CONDITIONAL_WRITE,
       415: 'Content-Encoding is not supported.',
-      501: 'The conditional header is not supported for writes.',
     },
     consumes: { type: BYTES_TYPE, schema: TEXT },
+    isConditional: true,
     run: withRedirect(keyOf, put),
   },
   {
@@ -68,9 +69,9 @@ export const KV_ROUTES: readonly Route[] = [
     responses: {
       204: 'The key is deleted. Quoral-Existed reports whether it existed.',
       ...REDIRECTS,
-      412: 'The key does not satisfy If-Match.',
-      501: 'The conditional header is not supported for deletes.',
+      ...CONDITIONAL_WRITE,
     },
+    isConditional: true,
     run: withRedirect(keyOf, remove),
   },
   {
@@ -78,8 +79,9 @@ export const KV_ROUTES: readonly Route[] = [
     path: `${PATH}/incr`,
     summary: 'Atomically adds to a number and returns the sum. An absent key counts as 0.',
     parameters: [BY, TIMEOUT, REDIRECT, KEY_BASE64],
-    responses: { 200: 'The sum.', ...REDIRECTS },
+    responses: { 200: 'The sum.', ...REDIRECTS, ...CONDITIONAL_WRITE },
     produces: ['text/plain'],
+    isConditional: true,
     run: withRedirect(keyOf, increment),
   },
 ];
@@ -87,12 +89,11 @@ export const KV_ROUTES: readonly Route[] = [
 async function get(context: HttpContext): Promise<HttpResponse> {
   const key = context.key();
   const entry = await readEntry(context.store(context.quorum(R), 0), key);
-  if (prefers(JSON_TYPE, BYTES_TYPE, context.header('accept'))) return jsonResponse(entryJson(key, entry));
   const { version, value, expiry: expiryMs } = entry;
-  const etag = etagOf(version);
+  if (prefers(JSON_TYPE, BYTES_TYPE, context.header('accept')))
+    return conditionalResponse(context, version, jsonResponse(entryJson(key, entry)));
   const headers: Record<string, string> = {
     'Content-Type': BYTES_TYPE,
-    ETag: etag,
     'Last-Modified': new Date(timeToWallMs(version.time)).toUTCString(),
     // Caches must revalidate. Without this header, they would guess a freshness lifetime.
     'Cache-Control': 'no-cache',
@@ -100,67 +101,28 @@ async function get(context: HttpContext): Promise<HttpResponse> {
     'X-Content-Type-Options': 'nosniff',
   };
   if (expiryMs !== 0) headers['Quoral-Expires-At'] = String(expiryMs);
-  const known = context.header('if-none-match');
-  if (known !== undefined && matchesEtag(known, etag)) return { status: 304, headers, body: NO_BODY };
-  return { status: 200, headers, body: value };
+  return conditionalResponse(context, version, { status: 200, headers, body: value });
 }
 
 async function put(context: HttpContext): Promise<HttpResponse> {
-  const key = context.key();
-  const condition = conditionOf(context);
-  if (context.header('content-range') !== undefined)
-    throw definite(
-      'BAD_REQUEST',
-      'partial writes are not supported; send the whole value without Content-Range',
-    );
-  if ((context.header('content-encoding') ?? 'identity') !== 'identity') {
-    const message = 'values are stored verbatim; send the body without Content-Encoding';
-    throw new HttpError(415, 'BAD_REQUEST', message, { 'Accept-Encoding': 'identity' });
-  }
+  const writer = new KeyWriter(context, context.key());
+  requireVerbatimBody(context.request);
   const expiryMs = expiryOf(context);
-  const store = context.store(0, quorumOf(context, condition));
-  const value = await context.request.readBody(VALUE_BYTES_MAX);
-  if (condition === undefined) return writtenResponse(await store.write(key, value, expiryMs));
-  const { result, version } = await store.execute(
-    key,
-    { op: 'set', value, expiry: expiryMs || undefined, if: condition },
-    { wantsVersion: true },
-  );
-  if (!result.done) throw conditionFailed();
-  return writtenResponse(version);
-}
-
-async function remove(context: HttpContext): Promise<HttpResponse> {
-  const key = context.key();
-  const condition = conditionOf(context);
-  const store = context.store(0, quorumOf(context, condition));
-  if (condition === undefined) return removedResponse((await store.write(key, undefined)).existed);
-  const { result } = await store.execute(key, { op: 'delete', if: condition });
-  if (!result.done) throw conditionFailed();
-  return removedResponse(true);
-}
-
-async function increment(context: HttpContext): Promise<HttpResponse> {
-  const [key, by] = [context.key(), context.param(BY)];
-  const { result } = await context
-    .store()
-    .execute(key, isInteger(by) ? { op: 'increment', by: String(BigInt(by)) } : { op: 'add', by });
-  return textResponse(200, result.value);
-}
-
-/** W for a write. A conditional write is an atomic operation, which uses majorities and the cluster's own W. */
-function quorumOf(context: HttpContext, condition: Condition | undefined): number {
-  const w = context.quorum(W);
-  if (w === 0 || condition === undefined) return w;
-  throw definite('BAD_REQUEST', 'w is not allowed on a conditional write');
-}
-
-function writtenResponse(version: Version): HttpResponse {
+  const version = await writer.set(await context.request.readBody(VALUE_BYTES_MAX), expiryMs);
   return { status: 204, headers: { ETag: etagOf(version) }, body: NO_BODY };
 }
 
-function removedResponse(hasExisted: boolean): HttpResponse {
+async function remove(context: HttpContext): Promise<HttpResponse> {
+  const hasExisted = await new KeyWriter(context, context.key()).delete();
   return { status: 204, headers: { 'Quoral-Existed': String(hasExisted) }, body: NO_BODY };
+}
+
+async function increment(context: HttpContext): Promise<HttpResponse> {
+  const [writer, by] = [new KeyWriter(context, context.key()), context.param(BY)];
+  const sum = await writer.add(
+    isInteger(by) ? { op: 'increment', by: String(BigInt(by)) } : { op: 'add', by },
+  );
+  return textResponse(200, sum);
 }
 
 /** The requested expiry in ms since 1970; 0 for none. */

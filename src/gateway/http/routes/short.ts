@@ -6,9 +6,12 @@ import { definite } from '../../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../../base/limits.js';
 import { textOf, utf8Of } from '../../../base/text-bytes.js';
 import type { HttpResponse } from '../../../ports/http.js';
+import { CONDITIONAL_READ, CONDITIONAL_WRITE, conditionalResponse } from '../condition.js';
 import type { HttpContext } from '../context.js';
 import { readEntry } from '../entry.js';
+import { etagOf } from '../etag.js';
 import { parseObject } from '../json-object.js';
+import { KeyWriter } from '../key-writer.js';
 import { JSON_TYPE } from '../negotiation.js';
 import type { Parameter } from '../parameter.js';
 import { HttpError } from '../problem.js';
@@ -19,13 +22,14 @@ import { fields, KEY as KEY_SCHEMA, type Schema, TEXT as TEXT_SCHEMA } from '../
 
 const KEY = bytesParameter('key', 'the key', KEY_SCHEMA);
 const VALUE = bytesParameter('value', 'the value', TEXT_SCHEMA);
-const DONE = { 200: 'Done.' };
-const VALUE_RESPONSES = { 200: 'The value.', 404: 'The key does not exist.' };
+const DONE = { 200: 'Done.', ...CONDITIONAL_WRITE };
+const VALUE_RESPONSES = { 200: 'The value.', 404: 'The key does not exist.', ...CONDITIONAL_READ };
 const TEXT = ['text/plain'];
 
 const keyOf = (context: HttpContext): Uint8Array => context.requiredParam(KEY);
+const pathKeyOf = (context: HttpContext): Uint8Array => context.pathParam(0);
 
-export const SHORT_ROUTES: readonly Route[] = [
+const ROUTES: readonly Route[] = [
   {
     method: 'GET',
     path: '/get',
@@ -33,10 +37,16 @@ export const SHORT_ROUTES: readonly Route[] = [
     parameters: [KEY, REDIRECT],
     responses: { ...VALUE_RESPONSES, ...REDIRECTS },
     produces: TEXT,
-    run: withRedirect(keyOf, async (context) => {
-      const { value } = await readEntry(context.store(), context.requiredParam(KEY));
-      return { ...textResponse(200, ''), body: value };
-    }),
+    run: withRedirect(keyOf, (context) => get(context, keyOf(context))),
+  },
+  {
+    method: 'GET',
+    path: '/get/key={key}',
+    summary: 'Returns the value of a key.',
+    parameters: [REDIRECT],
+    responses: { ...VALUE_RESPONSES, ...REDIRECTS },
+    produces: TEXT,
+    run: withRedirect(pathKeyOf, (context) => get(context, pathKeyOf(context))),
   },
   ...(['GET', 'POST'] as const).map(
     (method): Route => ({
@@ -59,10 +69,7 @@ export const SHORT_ROUTES: readonly Route[] = [
     parameters: [REDIRECT],
     responses: { ...DONE, ...REDIRECTS },
     produces: TEXT,
-    run: withRedirect(
-      (context) => context.pathParam(0),
-      (context) => set(context, context.pathParam(0), context.pathParam(1)),
-    ),
+    run: withRedirect(pathKeyOf, (context) => set(context, pathKeyOf(context), context.pathParam(1))),
   },
   {
     method: 'DELETE',
@@ -72,7 +79,7 @@ export const SHORT_ROUTES: readonly Route[] = [
     responses: { ...DONE, ...REDIRECTS },
     produces: TEXT,
     run: withRedirect(keyOf, async (context) => {
-      await context.store().write(context.requiredParam(KEY), undefined);
+      await new KeyWriter(context, keyOf(context)).delete();
       return textResponse(200, 'ok\n');
     }),
   },
@@ -106,12 +113,15 @@ export const SHORT_ROUTES: readonly Route[] = [
     consumes: { type: JSON_TYPE, schema: fields({ Key: KEY_SCHEMA }) },
     run: async (context) => {
       const [key] = await fieldsOf(context, 'Key');
-      const text = textOf((await readEntry(context.store(), key!)).value);
-      if (text !== undefined) return jsonResponse(text);
+      const { value, version } = await readEntry(context.store(), key!);
+      const text = textOf(value);
+      if (text !== undefined) return conditionalResponse(context, version, jsonResponse(text));
       throw new HttpError(406, 'BAD_REQUEST', 'the value is not valid UTF-8; read its bytes at /v1/kv/KEY');
     },
   },
 ];
+
+export const SHORT_ROUTES = ROUTES.map((route): Route => ({ ...route, isConditional: true }));
 
 function bytesParameter(
   name: string,
@@ -130,9 +140,15 @@ function bytesParameter(
   };
 }
 
+async function get(context: HttpContext, key: Uint8Array): Promise<HttpResponse> {
+  const { value, version } = await readEntry(context.store(), key);
+  return conditionalResponse(context, version, { ...textResponse(200, ''), body: value });
+}
+
 async function set(context: HttpContext, key: Uint8Array, value: Uint8Array): Promise<HttpResponse> {
-  await context.store().write(key, value);
-  return textResponse(200, 'ok\n');
+  const version = await new KeyWriter(context, key).set(value);
+  const response = textResponse(200, 'ok\n');
+  return { ...response, headers: { ...response.headers, ETag: etagOf(version) } };
 }
 
 /** Reads these string fields from a JSON body, which must have no other fields. */
