@@ -25,6 +25,9 @@ t.test('@upstash/redis', async (t) => {
   const [, keys] = await second.scan(0, { match: 'vis*', count: 1000 });
   t.strictSame(keys, ['visits']);
   await t.rejects(first.lpush('list', 1), { message: /unknown command/ });
+  await first.mset({ ok: 'OK', big: '9007199254740992' });
+  t.strictSame(await second.mget('ok'), ['OK']);
+  t.equal(await second.incr('big'), '9007199254740993');
 
   await cluster.kill('n3');
   t.equal(await first.incr('visits'), 4, 'a node less makes no difference');

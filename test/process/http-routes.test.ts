@@ -14,7 +14,8 @@ testWith(t, ['curl'], 'there is an example of each route, and it holds', async (
   for (const [i, { line, body, status, answer, isEndless = false }] of EXAMPLES.entries()) {
     const [method = '', target = ''] = line.split(' ');
     const seconds = isEndless ? ENDLESS_SECONDS : BOUND_SECONDS;
-    const words = ['-sN', '--max-time', `${seconds}`, '-w', '\n%{http_code}', '-X', method];
+    const words = ['-sN', '--max-time', `${seconds}`, '-w', '\n%{http_code}'];
+    words.push(...(method === 'HEAD' ? ['--head'] : ['-X', method]));
     if (body !== undefined) words.push('--data-binary', body);
     const { stdout } = await runTool(t, 'curl', [...words, `${urls[i % urls.length]}${target}`]);
     const end = stdout.lastIndexOf('\n');

@@ -5,11 +5,13 @@ import type { HttpHandler, HttpRequest, HttpResponse } from '../../ports/http.js
 import type { Log } from '../../ports/log.js';
 import { HttpContext, type HttpHost, type HttpNode } from './context.js';
 import { hostNameOf, rejectCrossSite } from './cross-site.js';
+import { statusesOf } from './openapi.js';
 import { HttpError, problemResponse } from './problem.js';
 import { Router } from './router.js';
 import { ROUTES } from './routes/all.js';
 import { recordIfSlow } from './slow-requests.js';
 import { parseTarget } from './target.js';
+import { rejectUnsupportedHeaders } from './unsupported-headers.js';
 
 export interface HttpGatewayOptions {
   /** Returns undefined until the node has opened its storage. */
@@ -27,7 +29,8 @@ export class HttpGateway implements HttpHandler, HttpNode {
   /** Set at the very start of a shutdown, so that load balancers see `/readyz` fail as early as possible. */
   isStopping = false;
   listeners = 0;
-  readonly responses = new Map<number, number>();
+  /** Starts at zero for each status, because Prometheus cannot see the increase that creates a series. */
+  readonly responses = new Map(statusesOf(ROUTES).map((status) => [status, 0]));
   readonly #options: HttpGatewayOptions;
   readonly #router = new Router(ROUTES);
   readonly #names: ReadonlySet<string>;
@@ -69,6 +72,7 @@ export class HttpGateway implements HttpHandler, HttpNode {
       const { path, query } = parseTarget(request.target);
       const match = this.#router.find(request.method, path);
       rejectCrossSite(request, match.route, this.#names);
+      rejectUnsupportedHeaders(request, match.route);
       const released = this.#options.clientsReleased?.();
       if (released !== undefined && match.route.isProbe !== true) await released;
       const { host } = this;
@@ -86,6 +90,7 @@ export class HttpGateway implements HttpHandler, HttpNode {
   }
 
   onMalformed(status: number, reason: string): HttpResponse {
+    this.responses.set(status, (this.responses.get(status) ?? 0) + 1);
     return problemResponse(new HttpError(status, 'BAD_REQUEST', reason));
   }
 }

@@ -2,7 +2,7 @@
 import { EVENTS_TYPE, JSON_TYPE } from './negotiation.js';
 import { KEY_BASE64, type Parameter } from './parameter.js';
 import { PROBLEM_TYPE } from './problem.js';
-import { pathWithoutKey, type Route } from './route.js';
+import { mayWrite, pathWithoutKey, type Route } from './route.js';
 import { fields, KEY, OBJECT, type Schema, TEXT } from './schema.js';
 
 const WITHOUT_BODY = new Set([204, 304, 307, 308]);
@@ -35,6 +35,12 @@ const COMMON_ERRORS: readonly CommonError[] = [
   },
   { status: 408, name: 'TooSlow', description: 'The request was not received in time.', appliesTo: always },
   {
+    status: 412,
+    name: 'NoEtag',
+    description: 'If-Match lists ETags, but the response has none.',
+    appliesTo: (route) => !mayWrite(route),
+  },
+  {
     status: 413,
     name: 'TooLarge',
     description: 'The key or the body is too large.',
@@ -49,6 +55,12 @@ const COMMON_ERRORS: readonly CommonError[] = [
   },
   { status: 431, name: 'LongHead', description: 'The headers are too large.', appliesTo: always },
   { status: 500, name: 'Defect', description: 'Internal error.', appliesTo: always },
+  {
+    status: 501,
+    name: 'Unsupported',
+    description: 'The Transfer-Encoding or the precondition is not supported.',
+    appliesTo: always,
+  },
   {
     status: 503,
     name: 'Unavailable',
@@ -94,6 +106,12 @@ export function openApi(routes: readonly Route[], version: string): Readonly<Rec
   };
 }
 
+/** Every status that these routes document, in ascending order. */
+export function statusesOf(routes: readonly Route[]): readonly number[] {
+  const own = routes.flatMap(({ responses }) => Object.keys(responses).map(Number));
+  return [...new Set([...own, ...COMMON_ERRORS.map(({ status }) => status)])].sort((a, b) => a - b);
+}
+
 function operationOf(route: Route, parameters: readonly unknown[], suffix: string): Record<string, unknown> {
   const { method, path, summary, consumes } = route;
   const body =
@@ -137,24 +155,29 @@ function parameterOf(parameter: Parameter<unknown>): Record<string, unknown> {
 function commonErrorsOf(route: Route): Record<string, unknown> {
   const errors = COMMON_ERRORS.filter(({ appliesTo }) => appliesTo(route));
   return Object.fromEntries(
-    errors.map(({ status, name, description }) => [
-      status,
-      route.hasOwnErrors
-        ? { description, content: { ...contentOf(route), ...PROBLEM_CONTENT } }
-        : { $ref: `#/components/responses/${name}` },
-    ]),
+    errors.map(({ status, name, description }) => [status, commonResponseOf(route, name, description)]),
   );
+}
+
+function commonResponseOf(route: Route, name: string, description: string): Record<string, unknown> {
+  if (route.method === 'HEAD') return { description };
+  if (route.hasOwnErrors) return { description, content: errorContentOf(route) };
+  return { $ref: `#/components/responses/${name}` };
 }
 
 function responsesOf(route: Route): Record<string, unknown> {
   return Object.fromEntries(
     Object.entries(route.responses).map(([text, description]) => {
       const status = Number(text);
-      if (WITHOUT_BODY.has(status)) return [text, { description }];
-      const isProblem = status >= 400 && !route.hasOwnErrors;
-      return [text, { description, content: isProblem ? PROBLEM_CONTENT : contentOf(route) }];
+      if (WITHOUT_BODY.has(status) || route.method === 'HEAD') return [text, { description }];
+      return [text, { description, content: status >= 400 ? errorContentOf(route) : contentOf(route) }];
     }),
   );
+}
+
+/** The gateway rejects some requests before the handler runs, and then does not use the route's own format. */
+function errorContentOf(route: Route): Record<string, unknown> {
+  return route.hasOwnErrors ? { ...contentOf(route), ...PROBLEM_CONTENT } : PROBLEM_CONTENT;
 }
 
 function contentOf({ produces = [JSON_TYPE], result = OBJECT }: Route): Record<string, unknown> {

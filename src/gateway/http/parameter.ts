@@ -98,6 +98,16 @@ export const KEY_BASE64: Parameter<Uint8Array | undefined> = {
   parse: bytesFromBase64,
 };
 
+/** Upstash clients that cannot set the Authorization header send this. It is a secret: never quote or log it. */
+export const TOKEN: Parameter<Uint8Array | undefined> = {
+  name: '_token',
+  in: 'query',
+  description: 'access token (ignored)',
+  allowed: 'any text',
+  fallback: undefined,
+  parse: (bytes) => bytes,
+};
+
 export const LIMIT: Parameter<number> = {
   name: 'limit',
   in: 'query',

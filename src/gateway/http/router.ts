@@ -3,7 +3,7 @@
  * and keys are bytes rather than text.
  */
 import { HttpError } from './problem.js';
-import { pathWithoutKey, type Route } from './route.js';
+import { mayWrite, pathWithoutKey, type Route } from './route.js';
 
 export interface Match {
   readonly route: Route;
@@ -32,6 +32,7 @@ export class Router {
     for (const route of routes) {
       const short = pathWithoutKey(route);
       if (short !== undefined) addPlain(short, route);
+      for (const alias of route.aliases ?? []) addPlain(alias, route);
       const literals = route.path.split(/\{\w+\}/);
       if (literals.length === 1) {
         addPlain(route.path, route);
@@ -46,21 +47,25 @@ export class Router {
 
   /** @throws HttpError 404 for an unknown path, or 405 for an unsupported method. */
   find(method: string, path: string): Match {
-    const routeMethod = method === 'HEAD' ? 'GET' : method;
     const others: Route[] = [];
     const routes = this.#plain.get(path) ?? [];
-    const plain = routes.find((route) => route.method === routeMethod);
+    const plain = routes.find((route) => serves(route, method));
     if (plain !== undefined) return { route: plain, captures: NONE };
     others.push(...routes);
     for (const pattern of this.#patterns) {
       const captures = capturesOf(pattern.literals, path);
       if (captures === undefined) continue;
-      const route = pattern.routes.find((each) => each.method === routeMethod);
+      const route = pattern.routes.find((each) => serves(each, method));
       if (route !== undefined) return { route, captures };
       others.push(...pattern.routes);
     }
     throw others.length === 0 ? unknownRoute(path) : unknownMethod(method, path, others);
   }
+}
+
+/** Link checkers and monitors send HEAD because it is safe, so it never reaches a route that writes. */
+function serves(route: Route, method: string): boolean {
+  return method === 'HEAD' ? !mayWrite(route) : route.method === method;
 }
 
 function lengthOf({ literals }: Pattern): number {
@@ -90,7 +95,7 @@ function unknownRoute(path: string): HttpError {
 
 function unknownMethod(method: string, path: string, routes: readonly Route[]): HttpError {
   const methods = new Set(
-    routes.flatMap((route) => (route.method === 'GET' ? ['GET', 'HEAD'] : route.method)),
+    routes.flatMap((route) => (serves(route, 'HEAD') ? [route.method, 'HEAD'] : route.method)),
   );
   const allow = [...methods].join(', ');
   const message = `${shown(path)} supports ${allow}, not ${method}`;

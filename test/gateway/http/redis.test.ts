@@ -1,5 +1,6 @@
 /** Redis commands over HTTP, as the client libraries of Upstash send them. */
 import t from 'tap';
+import { fc } from '../../support/fast-check.js';
 import { HttpRig } from './rig.js';
 
 t.test('commands get responses in the Upstash format', async (t) => {
@@ -77,6 +78,11 @@ t.test('commands get responses in the Upstash format', async (t) => {
     ],
     ['POST /redis/multi-exec', '[]', {}, 400, { error: /a pipeline an array/ }],
     ['GET /redis/get/t', '', {}, 200, { result: '2' }],
+    ['POST /redis/', '["PING"]', {}, 200, { result: 'PONG' }],
+    ['POST /redis//pipeline', '[["PING"]]', {}, 200, [{ result: 'PONG' }]],
+    ['POST /redis//multi-exec', '[["PING"]]', {}, 200, [{ result: 'PONG' }]],
+    ['POST /redis/pipeline', '["PING"]', {}, 400, { error: /a pipeline an array/ }],
+    ['POST /redis', ' [ ] ', {}, 400, { error: /a pipeline an array/ }],
     ['POST /redis', '["CLIENT","reply","OFF"]', {}, 400, { error: /CLIENT REPLY is not supported/ }],
     ['POST /redis', '{"a":1}', {}, 400, { error: /^BAD_REQUEST a command must be an array/ }],
     ['POST /redis', 'nonsense', {}, 400, { error: /not valid JSON/ }],
@@ -90,5 +96,82 @@ t.test('commands get responses in the Upstash format', async (t) => {
   t.equal((await rig.ask('GET /redis/set/a/b', { headers: { 'sec-fetch-site': 'cross-site' } })).status, 403);
   const { text } = await rig.ask('POST /redis', { body: '["CLIENT","LIST"]' });
   t.equal(text.match(/id=/g)?.length, 1, 'sessions end with their requests');
+  t.strictSame(rig.defects, []);
+});
+
+t.test('an argument that is not a string is stored as JSON, without rounding', async (t) => {
+  const rig = await HttpRig.formed({ nodes: ['a'] });
+  const stored = async (json: string, line = 'POST /redis') => {
+    const command = `[ "SET" , "k" , ${json} ]`;
+    await rig.ask(line, { body: line === 'POST /redis' ? command : `\n[${command}, ["PING"]]\n` });
+    return (await rig.ask('GET /v1/kv/k')).text;
+  };
+  const cases: [json: string, value?: string][] = [
+    ['1234567890123456789'],
+    ['-9223372036854775808'],
+    ['1000000000000000000000000'],
+    ['0.1234567890123456789'],
+    ['1e400'],
+    ['1e-400'],
+    ['60.0', '60'],
+    ['1E3', '1000'],
+    [
+      '{ "id": [1234567890123456789, true], "\\u00e9": "] ,\\"\\\\" }',
+      '{"id":[1234567890123456789,true],"é":"] ,\\"\\\\"}',
+    ],
+    [`${'['.repeat(20_000)}${']'.repeat(20_000)}`],
+  ];
+  for (const line of ['POST /redis', 'POST /redis/pipeline', 'POST /redis/multi-exec'])
+    for (const [json, value = json] of cases)
+      t.ok((await stored(json, line)) === value, `${line} ${json.slice(0, 40)}`);
+  await fc.assert(
+    fc.asyncProperty(fc.jsonValue(), async (value) => {
+      const expected = typeof value === 'string' ? value : JSON.stringify(value);
+      return (await stored(JSON.stringify(value, undefined, 1))) === expected;
+    }),
+    { numRuns: 200 },
+  );
+  t.strictSame(rig.defects, []);
+});
+
+t.test('results keep their bytes, and in base64 mode only the status OK is not encoded', async (t) => {
+  const rig = await HttpRig.formed({ nodes: ['a'] });
+  await rig.ask('POST /redis', { body: '["MSET","ok","OK","bom","\\ufeffx","big","9007199254740992"]' });
+  const encoded = (text: string) => Buffer.from(text).toString('base64');
+  const cases: [commands: string, encoding: string, last: unknown][] = [
+    ['["GET","bom"]', '', '\ufeffx'],
+    ['["INCR","big"]', '', '9007199254740993'],
+    ['["INCR","big"]', 'base64', encoded('9007199254740994')],
+    ['["GET","ok"]', 'base64', encoded('OK')],
+    ['["MGET","ok"]', 'base64', [encoded('OK')]],
+    ['["SET","a","b"]', 'base64', 'OK'],
+    ['["MULTI"],["SET","a","b"],["EXEC"]', 'base64', [encoded('OK')]],
+  ];
+  for (const [commands, encoding, last] of cases) {
+    const asked = { body: `[${commands}]`, headers: { 'upstash-encoding': encoding } };
+    const { text } = await rig.ask('POST /redis/pipeline', asked);
+    t.strictSame(JSON.parse(text).at(-1), { result: last }, `${commands} ${encoding}`);
+  }
+});
+
+t.test('_token is accepted, and appears in no response', async (t) => {
+  const rig = await HttpRig.formed({ nodes: ['a'] });
+  await rig.ask('GET /redis/config/set/slowlog-log-slower-than/0');
+  const cases: [line: string, body: string, status: number][] = [
+    ['GET /redis/set/a/b?_token=s3cret', '', 200],
+    ['POST /redis?_token=s3cret', '["PING"]', 200],
+    ['POST /redis/pipeline?_token=s3cret', '[["PING"]]', 200],
+    ['POST /redis/multi-exec?_token=s3cret', '[["PING"]]', 200],
+    ['GET /redis/nonsense?_token=s3cret', '', 400],
+    ['GET /redis/ping?_token=s3cret&other', '', 400],
+    ['GET /redis/ping?_token=s3cret&_token=s3cret', '', 400],
+    ['DELETE /redis?_token=s3cret', '', 405],
+    ['GET /nowhere?_token=s3cret', '', 404],
+    ['GET /v1/slowlog', '', 200],
+  ];
+  for (const [line, body, status] of cases) {
+    const answer = await rig.ask(line, { body });
+    t.strictSame([answer.status, answer.text.includes('s3cret')], [status, false], line);
+  }
   t.strictSame(rig.defects, []);
 });

@@ -12,6 +12,7 @@ t.test('what programs for simpler stores do works, and meets at the same keys', 
     ['DELETE /delete?key=a', '', 200, 'ok\n'],
     ['GET /set?key=a+b&value=3%20%26', '', 200, 'ok\n'],
     ['GET /get?key=a%20b', '', 200, '3 &'],
+    ['GET /get/key=a%20b', '', 200, '3 &'],
     ['POST /set?key=a+b&value=', '', 200, 'ok\n'],
     ['GET /v1/kv/a%20b', '', 200, ''],
     ['PUT /PUT', '{"Key":"a","Value":"é\\n"}', 200, 'ok\n'],
@@ -85,4 +86,31 @@ t.test('/AddServer sets the weight of a node that has joined', async (t) => {
   ];
   for (const [body, status, detail] of refused) t.matchStrict(await add(body), { status, detail });
   t.strictSame(rig.defects, []);
+});
+
+t.test('/AddServer finds a member on this machine under any loopback name', async (t) => {
+  // The requests go to `a`. The node `c` advertises the name of that machine, as it would with `--http 0.0.0.0:8402`.
+  const addresses: Record<string, string> = {
+    a: 'localhost:8400',
+    b: '127.0.0.1:8401',
+    c: 'a:8402',
+    d: 'd:8403',
+  };
+  const rig = await HttpRig.formed({
+    nodes: Object.keys(addresses),
+    optionsOf: (name) => ({ httpAddress: addresses[name]! }),
+  });
+  const cases: [url: string, nameOrStatus: string | number][] = [
+    ['http://127.0.0.1:8400', 'a'],
+    ['http://localhost:8401', 'b'],
+    ['http://[::1]:8401', 'b'],
+    ['http://localhost:8402', 'c'],
+    ['HTTP://D:8403', 'd'],
+    ['http://localhost:8403', 409],
+    ['http://d:8401', 409],
+  ];
+  for (const [url, expected] of cases) {
+    const { name, status } = (await rig.ask('POST /AddServer', { body: JSON.stringify({ url }) })).json();
+    t.equal(name ?? status, expected, url);
+  }
 });

@@ -4,18 +4,20 @@
  */
 import { definite } from '../../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../../base/limits.js';
-import { textOf, toBase64 } from '../../../base/text-bytes.js';
 import type { HttpResponse } from '../../../ports/http.js';
-import type { Reply } from '../../../wire/resp/reply-reader.js';
 import { discardedBecause, NEVER_QUEUED } from '../../redis/transaction.js';
 import type { HttpContext } from '../context.js';
 import { unescapeBytes } from '../escapes.js';
 import { JSON_TYPE } from '../negotiation.js';
-import { problemOf } from '../problem.js';
+import { TOKEN } from '../parameter.js';
+import { HttpError, problemOf } from '../problem.js';
+import { parseCommand, parseCommands } from '../redis-json.js';
+import { type Result, resultOf } from '../redis-result.js';
 import { type CommandArgs, runRedis } from '../redis-run.js';
-import { jsonResponse } from '../responses.js';
+import { jsonResponse, NO_BODY } from '../responses.js';
 import type { Route } from '../route.js';
 import { listOf, type Schema } from '../schema.js';
+import { requireVerbatimBody } from '../unsupported-headers.js';
 
 const COMMAND: Schema = { type: 'array', minItems: 1 };
 const RESULT: Schema = {
@@ -25,64 +27,77 @@ const RESULT: Schema = {
   additionalProperties: false,
 };
 const RESPONSES = { 200: '`{"result":…}`.', 400: '`{"error":"ERR …"}`.' };
-const SAFE = Number.MAX_SAFE_INTEGER;
-type Result = { readonly result: unknown } | { readonly error: string };
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 const [MULTI, EXEC] = [encoder.encode('MULTI'), encoder.encode('EXEC')] as const;
 
-export const REDIS_ROUTES: readonly Route[] = [
+const COMMON = { parameters: [TOKEN], hasOwnErrors: true } as const;
+
+/** Clients append to the configured URL, which may end in a slash. */
+const BODY_ROUTES: readonly Route[] = [
   {
+    ...COMMON,
     method: 'POST',
     path: '/redis',
+    aliases: ['/redis/'],
     summary: 'Runs a Redis command such as `["SET","a","b","EX",60]` (Upstash REST API).',
-    parameters: [],
     responses: RESPONSES,
     result: RESULT,
     consumes: { type: JSON_TYPE, schema: COMMAND },
-    hasOwnErrors: true,
-    run: (context) => runCommands(context, async () => [argsOf(await jsonOf(context))]),
+    run: (context) => runCommands(context, async () => [parseCommand(await bodyOf(context))]),
   },
   {
+    ...COMMON,
     method: 'POST',
     path: '/redis/pipeline',
+    aliases: ['/redis//pipeline', '/redis/pipeline/'],
     summary: 'Runs an array of Redis commands as a pipeline.',
-    parameters: [],
     responses: { 200: 'A list of `{"result":…}` and `{"error":"ERR …"}`.' },
     result: { anyOf: [listOf(RESULT), RESULT] },
     consumes: { type: JSON_TYPE, schema: { ...listOf(COMMAND), minItems: 1 } },
-    hasOwnErrors: true,
-    run: (context) => runCommands(context, async () => itemsOf(await jsonOf(context)).map(argsOf), true),
+    run: (context) => runCommands(context, async () => parseCommands(await bodyOf(context)), true),
   },
   {
+    ...COMMON,
     method: 'POST',
     path: '/redis/multi-exec',
+    aliases: ['/redis//multi-exec', '/redis/multi-exec/'],
     summary: 'Runs an array of Redis commands as one transaction.',
-    parameters: [],
     responses: {
       200: 'A list of `{"result":…}` and `{"error":"ERR …"}`.',
       400: '`{"error":"EXECABORT …"}`: no command took effect.',
     },
     result: { anyOf: [listOf(RESULT), RESULT] },
     consumes: { type: JSON_TYPE, schema: { ...listOf(COMMAND), minItems: 1 } },
-    hasOwnErrors: true,
     run: transaction,
   },
-  ...(['GET', 'POST'] as const).map(
-    (method): Route => ({
-      method,
-      path: '/redis/{command}',
-      summary:
-        'Runs the Redis command in the path, such as `/redis/set/a/b`. A request body becomes the last argument.',
-      parameters: [],
-      responses: RESPONSES,
-      result: RESULT,
-      hasOwnErrors: true,
-      isWrite: true,
-      run: (context) => runCommands(context, async () => [await pathArgs(context)]),
-    }),
-  ),
+];
+
+const PATH_ROUTE: Route = {
+  ...COMMON,
+  method: 'POST',
+  path: '/redis/{command}',
+  summary:
+    'Runs the Redis command in the path, such as `/redis/set/a/b`. A request body becomes the last argument.',
+  responses: { ...RESPONSES, 415: 'Content-Encoding is not supported.' },
+  result: RESULT,
+  run: (context) => runCommands(context, async () => [await pathArgs(context)]),
+};
+
+export const REDIS_ROUTES: readonly Route[] = [
+  ...[...BODY_ROUTES, PATH_ROUTE].flatMap((route): Route[] => [
+    route,
+    { ...route, method: 'PUT', summary: 'Same as `POST`.' },
+  ]),
+  { ...PATH_ROUTE, method: 'GET', summary: 'Same as `POST`.', isWrite: true },
+  {
+    ...PATH_ROUTE,
+    method: 'HEAD',
+    summary: 'Runs the Redis command in the path, unless it is a write or an administrative command.',
+    responses: { ...PATH_ROUTE.responses, 405: 'The command could change data or the node.' },
+    run: (context) => runCommands(context, async () => [requireReadOnly(context, await pathArgs(context))]),
+  },
 ];
 
 function runCommands(
@@ -101,7 +116,7 @@ function runCommands(
 
 function transaction(context: HttpContext): Promise<HttpResponse> {
   return withOwnErrors(async () => {
-    const commands = itemsOf(await jsonOf(context)).map(argsOf);
+    const commands = parseCommands(await bodyOf(context));
     commands.forEach(rejectUnqueueable);
     const replies = await runRedis(context, [[MULTI], ...commands, [EXEC]]);
     // Undefined if a command exceeded a protocol limit, which closes the connection.
@@ -129,35 +144,31 @@ async function withOwnErrors(run: () => Promise<HttpResponse>): Promise<HttpResp
     return await run();
   } catch (error) {
     const { status, code, detail } = problemOf(error);
-    return { ...jsonResponse({ error: `${code} ${detail}` }), status };
+    const { headers, body } = jsonResponse({ error: `${code} ${detail}` });
+    return { status, headers: error instanceof HttpError ? { ...headers, ...error.headers } : headers, body };
   }
 }
 
-async function jsonOf(context: HttpContext): Promise<unknown> {
-  const text = textOf(await context.request.readBody(VALUE_BYTES_MAX));
-  try {
-    return JSON.parse(text ?? '');
-  } catch {
-    throw definite('BAD_REQUEST', 'the body is not valid JSON');
-  }
-}
-
-function itemsOf(value: unknown): readonly unknown[] {
-  if (Array.isArray(value) && value.length > 0) return value;
-  throw definite(
-    'BAD_REQUEST',
-    'a command must be an array such as ["SET","a","b"], and a pipeline an array of commands',
-  );
-}
-
-function argsOf(value: unknown): CommandArgs {
-  return itemsOf(value).map((arg) => encoder.encode(typeof arg === 'string' ? arg : JSON.stringify(arg)));
+function bodyOf({ request }: HttpContext): Promise<Uint8Array> {
+  return request.readBody(VALUE_BYTES_MAX);
 }
 
 async function pathArgs(context: HttpContext): Promise<CommandArgs> {
   const args = context.captures[0]!.split('/').map((arg) => unescapeBytes(arg, false));
-  const body = await context.request.readBody(VALUE_BYTES_MAX);
-  return body.length === 0 ? args : [...args, body];
+  const body = await bodyOf(context);
+  if (body.length === 0) return args;
+  requireVerbatimBody(context.request);
+  return [...args, body];
+}
+
+/** A command with neither flag affects at most its own connection, which ends with the request. */
+function requireReadOnly({ host }: HttpContext, args: CommandArgs): CommandArgs {
+  const [name = NO_BODY, subcommand = NO_BODY] = args;
+  const command = host.redis.commands.find(name, 0, name.length);
+  const flags = (command?.table?.find(subcommand, 0, subcommand.length) ?? command)?.flags ?? [];
+  if (!flags.includes('write') && !flags.includes('admin')) return args;
+  const message = 'HEAD cannot run a command that changes data or the node; use POST';
+  throw new HttpError(405, 'UNKNOWN_METHOD', message, { Allow: 'GET, POST, PUT' });
 }
 
 /** CLIENT REPLY can suppress replies, and the HTTP request would then wait forever. */
@@ -171,35 +182,4 @@ function rejectUnqueueable([name]: CommandArgs): void {
   const command = decoder.decode(name).toLowerCase();
   if (NEVER_QUEUED.has(command))
     throw definite('BAD_REQUEST', `${command.toUpperCase()} is not allowed inside a transaction`);
-}
-
-function resultOf(reply: Reply | undefined, isBase64: boolean): Result {
-  if (reply === undefined) return { error: 'ERR an earlier command closed the connection' };
-  if (reply.type === 'error') return { error: decoder.decode(reply.bytes) };
-  return { result: jsonReply(reply, isBase64) };
-}
-
-function jsonReply(reply: Reply, isBase64: boolean): unknown {
-  switch (reply.type) {
-    case 'status':
-    case 'string':
-    case 'verbatim':
-    case 'error': {
-      const text = decoder.decode(reply.bytes);
-      return isBase64 && text !== 'OK' ? toBase64(reply.bytes) : text;
-    }
-    case 'integer':
-      return reply.value >= -SAFE && reply.value <= SAFE ? Number(reply.value) : String(reply.value);
-    case 'double':
-    case 'bigNumber':
-      return reply.text;
-    case 'boolean':
-      return reply.value;
-    case 'nil':
-      return null;
-    case 'map':
-      return reply.pairs.flat().map((item) => jsonReply(item, isBase64));
-    default:
-      return reply.items.map((item) => jsonReply(item, isBase64));
-  }
 }

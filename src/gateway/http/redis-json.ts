@@ -1,0 +1,98 @@
+/**
+ * Parses Redis commands from the JSON of the Upstash REST API. An argument that is not a string is stored as JSON text.
+ * That text is built from the source, because `JSON.parse` rounds numbers, and Node 20 does not reveal their digits.
+ */
+import { definite } from '../../base/errors.js';
+import { textOf } from '../../base/text-bytes.js';
+import type { CommandArgs } from './redis-run.js';
+
+/** A decimal number with at most this many digits survives the conversion to a double. */
+const EXACT_DIGITS = 15;
+const NUMBER = /-?(\d+)(?:\.(\d+))?(?:e([+-]?\d+))?/iy;
+/** With a larger exponent, such a number could overflow or underflow. */
+const EXACT_EXPONENT = 290;
+
+const encoder = new TextEncoder();
+
+/** Parses `["SET","a",1]`. @throws KvError `BAD_REQUEST` */
+export function parseCommand(body: Uint8Array): CommandArgs {
+  return argsOf(validJson(body));
+}
+
+/** Parses an array of commands. @throws KvError `BAD_REQUEST` */
+export function parseCommands(body: Uint8Array): readonly CommandArgs[] {
+  return elementsOf(validJson(body)).map(argsOf);
+}
+
+/** The functions below rely on this check. */
+function validJson(body: Uint8Array): string {
+  const text = textOf(body) ?? '';
+  try {
+    JSON.parse(text);
+  } catch {
+    throw definite('BAD_REQUEST', 'the body is not valid JSON');
+  }
+  return text.trim();
+}
+
+function argsOf(json: string): CommandArgs {
+  return elementsOf(json).map((arg) => encoder.encode(arg.startsWith('"') ? JSON.parse(arg) : compact(arg)));
+}
+
+/** The source text of each element of a non-empty array. */
+function elementsOf(json: string): readonly string[] {
+  if (!json.startsWith('[') || /^\[\s*\]/.test(json))
+    throw definite(
+      'BAD_REQUEST',
+      'a command must be an array such as ["SET","a","b"], and a pipeline an array of commands',
+    );
+  const elements: string[] = [];
+  let [start, depth] = [1, 0];
+  for (let at = 1; at < json.length; at++) {
+    const character = json[at];
+    if (character === '"') at = closingQuote(json, at);
+    else if (character === '[' || character === '{') depth++;
+    else if (character === ']' || character === '}') depth--;
+    if (depth < 0 || (depth === 0 && character === ',')) {
+      elements.push(json.slice(start, at).trim());
+      start = at + 1;
+    }
+  }
+  return elements;
+}
+
+/** Formats a value as `JSON.stringify` does, except that numbers keep their precision. */
+function compact(json: string): string {
+  const parts: string[] = [];
+  let at = 0;
+  // Brackets, commas, colons and the three literals are copied in runs.
+  const next = /["\s\d-]/g;
+  for (let found = next.exec(json); found !== null; found = next.exec(json)) {
+    const { index } = found;
+    if (index > at) parts.push(json.slice(at, index));
+    NUMBER.lastIndex = index;
+    const number = NUMBER.exec(json);
+    if (number !== null) {
+      at = index + number[0].length;
+      parts.push(numberText(number));
+    } else if (found[0] === '"') {
+      at = closingQuote(json, index) + 1;
+      parts.push(JSON.stringify(JSON.parse(json.slice(index, at))));
+    } else at = index + 1;
+    next.lastIndex = at;
+  }
+  return parts.join('') + json.slice(at);
+}
+
+/** The shortest form where that loses nothing, so that `60.0` is a valid integer argument. Otherwise the source text. */
+function numberText([source, whole = '', fraction = '', exponent = '0']: RegExpExecArray): string {
+  const isExact =
+    whole.length + fraction.length <= EXACT_DIGITS && Math.abs(Number(exponent)) <= EXACT_EXPONENT;
+  return isExact ? String(Number(source)) : source;
+}
+
+function closingQuote(json: string, opening: number): number {
+  let at = opening + 1;
+  while (json[at] !== '"') at += json[at] === '\\' ? 2 : 1;
+  return at;
+}
