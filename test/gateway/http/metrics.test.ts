@@ -75,6 +75,23 @@ t.test('requests count by how they ended, whoever asked', async (t) => {
   t.ok(numberIn(later, 'quoral_suspicions_total') > 0);
 });
 
+t.test('a counter has its series before its first event, so that rate() sees that event', async (t) => {
+  const rig = await HttpRig.formed();
+  const counters = async () => (await rig.ask('GET /metrics')).text.match(/^\w+_total(?:{.*})?(?= )/gm) ?? [];
+  const first = new Set<string>(await counters());
+  rig.cluster.crash('c');
+  for (const line of ['PUT /v1/kv/k', 'POST /v1/kv/k/incr', 'GET /nowhere'])
+    await rig.ask(line, { body: 'x' });
+  rig.cluster.isolate('a');
+  await rig.ask('PUT /v1/kv/k?timeout=100ms');
+  await rig.cluster.run(10_000);
+  t.equal((await rig.ask('PUT /v1/kv/k')).status, 503);
+  t.strictSame(
+    (await counters()).filter((series) => !first.has(series)),
+    [],
+  );
+});
+
 t.test('a slow replica and a slow disk show, also when nobody waits for them', async (t) => {
   const rig = await HttpRig.formed();
   const { cluster } = rig;

@@ -32,14 +32,14 @@ export const REPLICATION_METRICS: readonly Metric[] = [
     type: 'counter',
     labels: ['peer'],
     help: 'Hints replayed to the peer.',
-    read: ({ status }) => hintSamples(status, 'replayed'),
+    read: (source) => hintCounters(source, 'replayed'),
   },
   {
     name: 'hints_dropped_total',
     type: 'counter',
     labels: ['peer'],
     help: 'Hints dropped for lack of space. Anti-entropy repairs the affected keys.',
-    read: ({ status }) => hintSamples(status, 'dropped'),
+    read: (source) => hintCounters(source, 'dropped'),
   },
   {
     name: 'slots',
@@ -146,6 +146,13 @@ function hintSamples(status: Body, field: string): readonly Sample[] {
     ({ target }) => ({ peer: String(target) }),
     (target) => numberAt(target, field),
   );
+}
+
+/** Zero for a peer that has had no hints, because `rate()` misses the increase that creates a series. */
+function hintCounters({ monitor, status }: MetricSource, field: string): readonly Sample[] {
+  const samples = hintSamples(status, field);
+  const others = monitor.peers().filter(({ name }) => !samples.some(({ labels }) => labels.peer === name));
+  return [...samples, ...others.map(({ name }) => ({ labels: { peer: name }, value: 0 }))];
 }
 
 function slotSamples({ monitor, status, gauges }: MetricSource): readonly Sample[] {

@@ -1,5 +1,6 @@
 /** Request metrics. They are counted at the coordinator, so they cover all protocols. */
 
+import type { ErrorCode } from '../../../base/errors.js';
 import { ORIGINS } from '../../../base/origin.js';
 import { numberAt } from '../status-fields.js';
 import { type Metric, samplesOf } from './metric.js';
@@ -7,6 +8,24 @@ import { type Metric, samplesOf } from './metric.js';
 /** `atomic` covers every read-modify-write operation, such as INCR. */
 const OPERATIONS = ['get', 'set', 'delete', 'atomic'] as const;
 const OUTCOMES = ['ok', 'absent', 'error'] as const;
+/** The errors of a coordinator. They are exported from zero, because `rate()` misses the increase that creates a series. */
+const ERROR_CODES: readonly ErrorCode[] = [
+  'BAD_REQUEST',
+  'TOO_LARGE',
+  'UNKNOWN_TYPE',
+  'QUORUM_UNAVAILABLE',
+  'QUORUM_TIMEOUT',
+  'QUORUM_CONTESTED',
+  'BUSY',
+  'CLOCK_NOT_READY',
+  'STORAGE_FAILED',
+  'SYNCING',
+  'EPOCH_MISMATCH',
+  'NOT_A_MEMBER',
+  'REMOVED',
+  'PROTOCOL',
+  'INTERNAL',
+];
 
 export const REQUEST_METRICS: readonly Metric[] = [
   {
@@ -30,12 +49,16 @@ export const REQUEST_METRICS: readonly Metric[] = [
     type: 'counter',
     labels: ['code', 'definite'],
     help: 'Failed requests by error code. If definite is "false", the write may have taken effect.',
-    read: ({ monitor }) =>
-      [...monitor.requests.errors].flatMap(([code, counts]) =>
+    read: ({
+      monitor: {
+        requests: { errors },
+      },
+    }) =>
+      [...new Set([...ERROR_CODES, ...errors.keys()])].flatMap((code) =>
         samplesOf(
           ['true', 'false'] as const,
           (definite) => ({ code, definite }),
-          (definite) => (definite === 'true' ? counts.definite : counts.indefinite),
+          (definite) => errors.get(code)?.[definite === 'true' ? 'definite' : 'indefinite'] ?? 0,
         ),
       ),
   },
