@@ -26,8 +26,14 @@ t.test('@upstash/redis', async (t) => {
   t.strictSame(keys, ['visits']);
   await t.rejects(first.lpush('list', 1), { message: /unknown command/ });
   await first.mset({ ok: 'OK', big: '9007199254740992' });
-  t.strictSame(await second.mget('ok'), ['OK']);
-  t.equal(await second.incr('big'), '9007199254740993');
+  const base64 = new Redis({
+    url: `${urls[1]}/redis`,
+    token: 'any',
+    enableTelemetry: false,
+    responseEncoding: 'base64',
+  });
+  t.strictSame(await base64.mget('ok'), ['OK']);
+  t.equal(await base64.incr('big'), '9007199254740993');
 
   await cluster.kill('n3');
   t.equal(await first.incr('visits'), 4, 'a node less makes no difference');
