@@ -25,6 +25,8 @@ export interface ScanOptions extends RequestOptions {
   readonly prefix?: Uint8Array;
   readonly values?: boolean;
   readonly pageSize?: number;
+  /** Decides whether a page that failed is requested again. */
+  readonly retryPage?: (error: unknown, attempts: number) => Promise<boolean>;
 }
 
 export interface Entry {
@@ -54,6 +56,8 @@ export interface RingInfo {
   readonly clusterId: string;
   readonly epoch: number;
   readonly replicas: number;
+  /** The target N, while a change of it is pending. */
+  readonly replicasGoal?: number;
   readonly readQuorum: number;
   readonly writeQuorum: number;
   readonly members: readonly RingMember[];

@@ -1,8 +1,9 @@
 /** Defines the `import` and `export` commands. */
 import { type Command, integerParser, Option } from '../command-line.js';
-import { EXPORT_FORMATS, type ExportFormat, exportRecords } from '../commands/export.js';
+import { exportRecords } from '../commands/export.js';
 import { importRecords } from '../commands/import.js';
 import type { ExitCode, Session } from '../session.js';
+import { EXPORT_FORMATS, type ExportFormat } from '../transfer/export-format.js';
 import { FORMATS, type Format } from '../transfer/input/read-items.js';
 import { columnsOf, type GivenColumns } from '../transfer/input/table.js';
 import type { ActionMaker } from './action.js';
@@ -17,6 +18,7 @@ export function addTransferCommands(program: Command, action: ActionMaker): void
       'column names for a file without a header row, such as key,value or key;value',
       columnsOf,
     )
+    .option('--no-quotes', 'treat quotes in a CSV or TSV file as ordinary text')
     .option('--encoding <name>', 'character encoding of non-Unicode input, such as windows-1252')
     .option('--concurrency <n>', 'maximum number of records in flight', integerParser(1, 1000), 256)
     .option('--attempts <n>', 'maximum attempts per record', integerParser(1, 100), 5)
@@ -28,19 +30,20 @@ export function addTransferCommands(program: Command, action: ActionMaker): void
     .action(action<ImportFlags>('writes', (session, [file], flags) => runImport(session, file!, flags)));
   program
     .command('export [file]')
-    .description('export all records to a file or standard output')
+    .description('export all records to a file or standard output; a .gz file is compressed')
     .addOption(
-      new Option('--format <format>', 'output format: JSON lines, or CSV for spreadsheets')
-        .choices(EXPORT_FORMATS)
-        .default('jsonl'),
+      new Option('--format <format>', 'output format (default: from the file extension, or jsonl)').choices(
+        EXPORT_FORMATS,
+      ),
     )
     .option('--prefix <prefix>', 'export only the keys with this prefix')
+    .option('--attempts <n>', 'maximum attempts per page of records', integerParser(1, 100), 10)
     .option('--quiet', 'do not show progress')
     .action(
-      action<{ prefix?: string; quiet?: true; format: ExportFormat }>(
+      action<{ prefix?: string; quiet?: true; format?: ExportFormat; attempts: number }>(
         'reads',
-        (session, [file], { prefix, quiet, format }) =>
-          exportRecords(session, file ?? '-', { prefix, quiet: quiet ?? false, format }),
+        (session, [file], { prefix, quiet, format, attempts }) =>
+          exportRecords(session, file ?? '-', { prefix, quiet: quiet ?? false, format, attempts }),
       ),
     );
 }
@@ -55,12 +58,13 @@ interface ImportFlags {
   readonly format?: Format;
   readonly columns?: GivenColumns;
   readonly encoding?: string;
+  readonly quotes: boolean;
 }
 
 function runImport(session: Session, file: string, flags: ImportFlags): Promise<ExitCode> {
   const { strict = false, force = false, quiet = false, rejects, format, columns, encoding } = flags;
   const { concurrency, attempts } = flags;
-  const reading = { format, columns, encoding };
+  const reading = { format, columns, encoding, hasQuotes: flags.quotes };
   return importRecords(session, file, { ...reading, concurrency, attempts, strict, rejects, force, quiet });
 }
 
@@ -72,7 +76,8 @@ The format is detected from the first bytes. gzip and UTF-16 are supported.
                a key named "key"
   CSV, TSV     a header row with key, value and optionally expiresAt, in any order; or use --columns
 
-Records that have already expired are skipped.
+Other columns and fields are ignored with a note, unless they look like an expiry, such as "ttl". Records that have
+already expired are skipped.
 
 A failed write is retried, up to --attempts attempts in all, even if it may have happened. The value and expiry time
 are absolute, so a repeat is harmless unless another client writes the same key in between. Lines with the same key

@@ -337,7 +337,10 @@ export class Dispatcher implements NodeListener {
   /** If one node refused the login and the others never responded, the refusal is the error to act on. */
   #onDeadline(request: Request): void {
     const refusal = request.state === 'parked' ? this.#pool.refusalOf(request) : undefined;
-    this.#fail(request, refusal === undefined ? timeoutError(request) : loginError(refusal));
+    this.#fail(
+      request,
+      refusal === undefined ? timeoutError(request, this.#pool.pendingLookup(request)) : loginError(refusal),
+    );
   }
 
   /** A reply is late. If the node has sent nothing at all, it may be stalled or partitioned. */

@@ -83,8 +83,10 @@ export function loginError(refusal: KvError): KvError {
   return definite(refusal.code, refusal.message, refusal.cause);
 }
 
-export function timeoutError(request: Request): KvError {
-  const message = `${showRequest(request)} timed out after ${request.timeoutMs} ms, ${describeState(request)}`;
+/** @param lookup the address whose name lookup the request was waiting for. */
+export function timeoutError(request: Request, lookup?: string): KvError {
+  const state = lookup === undefined ? describeState(request) : `waiting for the DNS lookup for ${lookup}`;
+  const message = `${showRequest(request)} timed out after ${request.timeoutMs} ms, ${state}`;
   return new KvError('TIMEOUT', message, { definite: hadNoEffect(request), cause: request.lastError });
 }
 

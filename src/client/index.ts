@@ -9,6 +9,7 @@
  * await kv.close();
  * ```
  */
+import { emitProcessWarning } from '../os/process-warning.js';
 import { SystemClock } from '../os/system-clock.js';
 import { systemRandom } from '../os/system-random.js';
 import { TcpNetwork } from '../os/tcp-network.js';
@@ -51,8 +52,8 @@ export type { OwnersView, RepairView, RingView, StatusView } from './views.js';
  * Connects to a cluster. The client fetches the ring from the first reachable address, and then connects to the
  * replicas of each key on demand.
  *
- * @param addresses one or more nodes as `host:port`, or a URL such as `quorals://user:password@a:7400,b:7400`. One
- *   reachable node is enough.
+ * @param addresses one or more nodes as `host:port`, in an array or separated by commas; or a URL such as
+ *   `quorals://user:password@a:7400,b:7400`. One reachable node is enough.
  * @throws KvError `BAD_REQUEST` for an invalid address or option; `CONNECT_FAILED` or `TIMEOUT` if no node responds
  *   within `connectTimeoutMs`; `AUTH_REQUIRED` or `AUTH_FAILED` if no node accepts the login.
  */
@@ -66,6 +67,7 @@ export async function connect(
     network: new TcpNetwork({ tls: tlsOf(target.options) }),
     random: systemRandom(),
     hasher: await loadKeyHasher(),
+    warn: emitProcessWarning,
   };
   return openClient(ports, target.addresses, target.options);
 }

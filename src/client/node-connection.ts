@@ -59,6 +59,8 @@ export class NodeConnection implements ConnectionHandler, FrameHandler {
   lastReceivedMs = 0;
   /** Undefined until the node reports that it accepts request ids. */
   nodeClock: NodeClock | undefined;
+  /** Whether the attempt is waiting for the lookup of the host name. */
+  isLookingUp = false;
   #state: 'connecting' | 'handshake' | 'up' | 'closed' = 'connecting';
   #isSuspect = false;
   #isAwaitingPassword = false;
@@ -95,14 +97,14 @@ export class NodeConnection implements ConnectionHandler, FrameHandler {
   open(): void {
     const { clock, network, connectTimeoutMs } = this.#io;
     this.#timer = clock.setTimer(connectTimeoutMs, () => {
-      const cause = this.#isAwaitingPassword
-        ? 'the password function did not return'
-        : `${this.address} did not respond`;
-      this.fail(definite('CONNECT_FAILED', `${cause} within ${connectTimeoutMs} ms`));
+      this.fail(definite('CONNECT_FAILED', `${this.#overdueStep()} within ${connectTimeoutMs} ms`));
     });
     network.connect(this.address, this, (connection) => this.#onConnect(connection), {
       timeoutMs: connectTimeoutMs,
       signal: this.#attempt.signal,
+      onLookup: (isPending) => {
+        this.isLookingUp = isPending;
+      },
     });
   }
 
@@ -171,6 +173,13 @@ export class NodeConnection implements ConnectionHandler, FrameHandler {
     this.fail(
       definite('PROTOCOL', `${this.label} does not use the Quoral protocol: ${error.message}`, error),
     );
+  }
+
+  #overdueStep(): string {
+    if (this.isLookingUp) return `the DNS lookup for ${this.address} did not finish`;
+    return this.#isAwaitingPassword
+      ? 'the password function did not return'
+      : `${this.address} did not respond`;
   }
 
   #onConnect(connection: Connection): void {

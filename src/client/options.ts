@@ -3,7 +3,7 @@
  * is sent.
  */
 import type { BytesLike } from '../base/bytes.js';
-import { definite } from '../base/errors.js';
+import { definite, type KvError } from '../base/errors.js';
 import { EXPIRY_MS_MAX, REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
 import { addressProblem, REPLICAS_MAX } from '../membership/cluster-config.js';
 import { isUrlLike } from './url.js';
@@ -136,6 +136,11 @@ export interface ScanOptions extends ReadOptions {
   readonly values?: boolean | undefined;
   /** Entries fetched per request: 1 to 10,000. Default: 256. */
   readonly pageSize?: number | undefined;
+  /**
+   * Called when a page has failed, with the number of attempts at that page. If it returns true, the scan requests the
+   * page again and continues from there. Default: the scan throws the error.
+   */
+  readonly retryPage?: ((error: KvError, attempts: number) => boolean | Promise<boolean>) | undefined;
 }
 
 const PAGE_SIZE_DEFAULT = 256;
@@ -147,8 +152,18 @@ export function resolveAddresses(addresses: string | readonly string[]): string[
   if (!Array.isArray(list) || list.length === 0) {
     throw definite('BAD_REQUEST', 'connect requires an address such as 127.0.0.1:7400, or an array of them');
   }
-  for (const address of list) checkAddress(address);
-  return [...new Set<string>(list)];
+  const seeds = list.flatMap(splitAddresses);
+  for (const address of seeds) checkAddress(address);
+  return [...new Set<string>(seeds)];
+}
+
+/** Splits a list at its commas. Text without any address stays whole, for the error to quote. */
+function splitAddresses(list: string): string[] {
+  const items = String(list)
+    .split(',')
+    .map((item) => item.trim())
+    .filter((item) => item !== '');
+  return items.length > 0 ? items : [list];
 }
 
 /** @throws KvError `BAD_REQUEST` when `address` is not `host:port`. */

@@ -4,6 +4,8 @@ import type { Address, Connection, ConnectionHandler } from '../ports/network.js
 
 /** Idle time before TCP keep-alive probes start, so that a vanished peer does not hold a descriptor forever. */
 const KEEP_ALIVE_MS = 60_000;
+/** How long a half-closed connection lasts if the remote side keeps sending. Closing at once would reset it before it reads our last bytes. */
+const SENDING_LINGER_MS = 2000;
 
 export class TcpConnection implements Connection {
   readonly remote: Address;
@@ -60,7 +62,14 @@ export class TcpConnection implements Connection {
     // flushed.
     socket.once('finish', () => {
       const timer = setTimeout(() => this.destroy(), this.#lingerMs);
-      socket.once('close', () => clearTimeout(timer));
+      const { bytesRead } = socket;
+      const check = setInterval(() => {
+        if (socket.bytesRead > bytesRead) this.destroy();
+      }, SENDING_LINGER_MS);
+      socket.once('close', () => {
+        clearTimeout(timer);
+        clearInterval(check);
+      });
     });
     socket.end();
     socket.setTimeout(this.#lingerMs, () => this.destroy());

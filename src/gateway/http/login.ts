@@ -40,8 +40,7 @@ function tokenOf(
 ): Uint8Array | undefined {
   if (typeof authorization !== 'string') {
     const token = query.get('_token');
-    // Generated tokens often contain a plus sign, and never a space.
-    return token === undefined ? undefined : unescapeBytes(token, false);
+    return token === undefined ? undefined : unescapeToken(token);
   }
   const [, scheme = '', text = ''] = /^(Basic|Bearer) +(.*)$/is.exec(authorization) ?? [];
   const token = scheme.toLowerCase() === 'bearer' ? Buffer.from(text, 'latin1') : fromBase64(text);
@@ -50,4 +49,14 @@ function tokenOf(
     'AUTH_FAILED',
     'the Authorization header must be "Basic" with Base64 credentials, or "Bearer" with a token',
   );
+}
+
+function unescapeToken(text: string): Uint8Array {
+  try {
+    // Generated tokens often contain a plus sign, and never a space.
+    return unescapeBytes(text, false);
+  } catch {
+    // The original error quotes a part of the token.
+    throw definite('BAD_REQUEST', 'a percent sign in _token must be written as %25');
+  }
 }

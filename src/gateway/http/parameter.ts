@@ -2,10 +2,15 @@
 
 import { latin1 } from '../../base/bytes.js';
 import { durationMs } from '../../base/duration.js';
-import { EXPIRY_MS_MAX, REQUEST_TIMEOUT_MS_DEFAULT, REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
+import {
+  EXPIRY_MS_MAX,
+  REQUEST_TIMEOUT_MS_DEFAULT,
+  REQUEST_TIMEOUT_MS_MAX,
+  TIMESTAMP_MS_MIN,
+} from '../../base/limits.js';
 import { fromBase64 } from '../../base/text-bytes.js';
 import { REPLICAS_MAX } from '../../membership/cluster-config.js';
-import { parseTimestampMs, parseTtlMs, TIMESTAMP_MS_MIN } from './expiry.js';
+import { parseTimestampMs, parseTtlMs } from './expiry.js';
 import { BASE64, type Schema } from './schema.js';
 
 export interface Parameter<T> {
@@ -91,6 +96,16 @@ export const KEY_BASE64: Parameter<Uint8Array | undefined> = {
   schema: { ...BASE64, minLength: 2 },
   fallback: undefined,
   parse: bytesFromBase64,
+};
+
+/** Upstash clients that cannot set the Authorization header send this. It is a secret: never quote or log it. */
+export const TOKEN: Parameter<Uint8Array | undefined> = {
+  name: '_token',
+  in: 'query',
+  description: 'access token (ignored)',
+  allowed: 'any text',
+  fallback: undefined,
+  parse: (bytes) => bytes,
 };
 
 export const LIMIT: Parameter<number> = {
