@@ -12,11 +12,11 @@ import { copyBytes } from '../base/bytes.js';
 import { definite } from '../base/errors.js';
 import { FROM_REDIS } from '../base/origin.js';
 import type { Connection, ConnectionHandler } from '../ports/network.js';
-import { decodeBody } from '../wire/body.js';
 import type { Frame } from '../wire/frame.js';
-import { FrameConnection } from '../wire/frame-connection.js';
-import { HELLO } from '../wire/message-type.js';
+import { FrameConnection, type FrameConsumer } from '../wire/frame-connection.js';
+import { PEER_CHALLENGE, PEER_PROOF } from '../wire/message-type.js';
 import type { Flusher } from '../wire/outbox.js';
+import { opensLink } from '../wire/peer-login-messages.js';
 import type { ClientScheduler } from './client-scheduler.js';
 import type { Admission } from './connection-limit.js';
 import { LoginGate } from './login-gate.js';
@@ -50,6 +50,9 @@ export class InboundConnection implements ConnectionHandler {
   #frames: FrameConnection | undefined;
   #redis: RedisSession | undefined;
   #client: NativeSession | undefined;
+  /** The consumer of a connection that may only become a link, and the periodic checks that have found it in place. */
+  #handshake: FrameConsumer | undefined;
+  #handshakeChecks = 0;
   #isRefused = false;
   /** Input received while the client is queued. */
   #held: Uint8Array[] = [];
@@ -198,6 +201,8 @@ export class InboundConnection implements ConnectionHandler {
     if (this.#frames?.isStuck()) {
       this.#frames.refuse(0, definite('PROTOCOL', 'timed out waiting for the rest of a frame'));
     }
+    const isInHandshake = this.#handshake !== undefined && this.#frames?.consumer === this.#handshake;
+    if (isInHandshake && ++this.#handshakeChecks > 1) this.#connection.destroy();
     this.#redis?.checkStuck();
     this.#checkUnread();
   }
@@ -217,20 +222,29 @@ export class InboundConnection implements ConnectionHandler {
   #startNativeProtocol(): FrameConnection {
     const { flusher, host, onOtherFrame } = this.#options;
     const frames = new FrameConnection(this.#connection, flusher, NO_CONSUMER);
-    const client = new NativeSession(frames, host, onOtherFrame);
-    this.#client = client;
-    frames.consumer = client;
-    if (this.#admission === 'all') return frames;
+    this.#client = new NativeSession(frames, host, (session, frame) => {
+      if (frame.type === PEER_CHALLENGE && opensLink(frame)) this.#restrictToHandshake(frames);
+      onOtherFrame(session, frame);
+    });
+    frames.consumer = this.#client;
+    if (this.#admission !== 'all') this.#restrictToHandshake(frames);
+    return frames;
+  }
+
+  /**
+   * Accepts only a link's handshake, until the link takes over the connection. In return the connection is not queued
+   * like a client's, and may use the members' reserve.
+   */
+  #restrictToHandshake(frames: FrameConnection): void {
     const onFrame = (frame: Frame): void => {
-      if (frame.type === HELLO && decodeBody(frame.body())?.role === 'peer') {
-        frames.consumer = client;
-        return client.onFrame(frame);
-      }
-      host.connectionLimit.onRejected();
+      if (opensLink(frame) || frame.type === PEER_PROOF) return this.#client!.onFrame(frame);
+      if (this.#admission === 'all')
+        return frames.refuse(frame.id, definite('PROTOCOL', 'expected the handshake of a peer link'));
+      this.#options.host.connectionLimit.onRejected();
       frames.refuse(frame.id, definite('BUSY', TOO_MANY_CLIENTS));
     };
-    frames.consumer = { onFrame, onClosed: () => {} };
-    return frames;
+    this.#handshake = { onFrame, onClosed: () => {} };
+    frames.consumer = this.#handshake;
   }
 
   /** The close is deferred, because the owner has not registered this connection yet. */

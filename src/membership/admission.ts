@@ -25,7 +25,7 @@ export interface AdmissionOptions {
   /** Whether the failure detector considers this member alive. */
   readonly isAlive: (name: string) => boolean;
   /** The status of the node at an address. Rejects if no node replies there. */
-  readonly statusAt: (address: string) => Promise<Body>;
+  readonly statusAt: (address: string, name: string) => Promise<Body>;
   /** @throws KvError if, without these members, some slot has too few live replicas to hold every committed write. */
   readonly requireCopies: (without: readonly string[]) => void;
   /** Rejects if a recovering replica may still need data from these members. */
@@ -135,7 +135,7 @@ export class Admission {
         'CONFIG_CHANGING',
         `${own} cannot reach ${name} at ${address}: ${reason}; set --advertise to a reachable address`,
       );
-    const { name: found } = await statusAt(address).catch((error) => {
+    const { name: found } = await statusAt(address, name).catch((error) => {
       throw unreachable(messageOf(error));
     });
     if (found !== name) throw unreachable(`that address belongs to ${String(found)}`);

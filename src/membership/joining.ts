@@ -1,5 +1,5 @@
 /** The joining node's side of JOIN: it tries the seed addresses in turn until a member admits or rejects it. */
-import { definite, KvError, messageOf } from '../base/errors.js';
+import { definite, type ErrorCode, KvError, messageOf } from '../base/errors.js';
 import type { Body } from '../wire/body.js';
 import { mapField } from '../wire/body.js';
 import { type ClusterConfig, type Member, memberNamed, parseConfig } from './cluster-config.js';
@@ -18,10 +18,12 @@ export interface JoiningOptions {
 }
 
 const RETRY_MS = 300;
+/** The errors that a retry would not fix. */
+const FINAL_CODES: readonly ErrorCode[] = ['JOIN_REFUSED', 'BAD_REQUEST', 'AUTH_REQUIRED', 'AUTH_FAILED'];
 
 /**
  * @returns the configuration that includes the new member.
- * @throws KvError `JOIN_REFUSED` or `BAD_REQUEST`, which a retry would not fix; `CLOSED` if the node is stopped first.
+ * @throws KvError one of {@link FINAL_CODES}; `CLOSED` if the node is stopped first.
  */
 export async function join(options: JoiningOptions): Promise<ClusterConfig> {
   for (let attempt = 0; !options.isStopped(); attempt++) {
@@ -44,5 +46,5 @@ export async function join(options: JoiningOptions): Promise<ClusterConfig> {
 }
 
 function isFinal(error: unknown): boolean {
-  return error instanceof KvError && (error.code === 'JOIN_REFUSED' || error.code === 'BAD_REQUEST');
+  return error instanceof KvError && FINAL_CODES.includes(error.code);
 }

@@ -4,6 +4,7 @@ import { Admission } from '../membership/admission.js';
 import { Agreement } from '../membership/agreement.js';
 import { ClusterState } from '../membership/cluster-state.js';
 import { ownSupport } from '../membership/feature-level.js';
+import { NO_CREDENTIALS } from '../ports/credentials.js';
 import { Coordinator } from '../replication/coordinator.js';
 import { Hints } from '../replication/hints/hints.js';
 import { requireCopies, requireVotes } from '../replication/moving/removal-checks.js';
@@ -21,6 +22,7 @@ import type { CheckedClock } from './checked-clock.js';
 import { ConfigExchange } from './links/config-exchange.js';
 import { Handshake } from './links/handshake.js';
 import type { LinkContext } from './links/link-context.js';
+import { PeerAuth } from './links/peer-auth.js';
 import { Peers } from './links/peers.js';
 import { statusAt } from './links/request-once.js';
 import { SelfPeer } from './links/self-peer.js';
@@ -84,6 +86,12 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
   const state: ClusterState = new ClusterState(storage.identity, storage.notes, log, node.onConfigChange);
   const peers = new Peers();
   const { name } = options;
+  const auth = new PeerAuth({
+    crypto: ports.crypto,
+    credentials: ports.credentials ?? NO_CREDENTIALS,
+    isOptional: options.authOptional === true,
+    identity: () => state.identity,
+  });
   const agreement = new Agreement({ name, state, members: peers, clock, random, log });
   const admission = new Admission({
     name,
@@ -91,7 +99,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     agreement,
     members: peers,
     isAlive: (member) => node.background()?.detection.view(member)?.state === 'alive',
-    statusAt: (address) => statusAt(ports, address),
+    statusAt: (address, member) => statusAt({ ...ports, auth }, address, member),
     requireCopies: (without) => requireCopies(coordinator.placement, without),
     requireVotes: (without) => requireVotes(peers, unsynced, without),
   });
@@ -117,7 +125,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
   return {
     ...parts,
     handshake,
-    links: linkContext(node, parts, handshake),
+    links: linkContext(node, parts, handshake, auth),
     slots: undefined,
   };
 }
@@ -129,11 +137,12 @@ function linkContext(
     'hybridClock' | 'coordinator' | 'replica' | 'heldVersions' | 'hints' | 'state' | 'admission'
   >,
   handshake: Handshake,
+  auth: PeerAuth,
 ): LinkContext {
   const { options, ports } = node;
   const { clock, random, network, log, hasher, flusher } = ports;
   const { hybridClock, coordinator, replica, heldVersions, hints, state, admission } = parts;
-  const configs = new ConfigExchange({ state, admission, log, ports });
+  const configs = new ConfigExchange({ state, admission, log, ports: { ...ports, auth } });
   return {
     name: options.name,
     clock,
@@ -141,6 +150,7 @@ function linkContext(
     network,
     log,
     flusher,
+    auth,
     hybridClock,
     hasher,
     coordinator,
@@ -161,7 +171,7 @@ function linkContext(
     onPeerEpoch: (link, epoch) => configs.onPeerEpoch(link, epoch),
     onOwnersMismatch: (link) => configs.onOwnersMismatch(link),
     onNotAMember: (link) => configs.onNotAMember(link),
-    onNewerConfig: (address) => configs.onNewerConfig(address),
+    onNewerConfig: (address, name) => configs.onNewerConfig(address, name),
     handlerOf: node.handlerOf,
   };
 }

@@ -165,7 +165,7 @@ export class OwnMembership {
       member,
       support: ownSupport(options),
       ask: (address, body) =>
-        requestOnce(ports, { address, type: JOIN, body }, JOIN_TIMEOUT_MS, (cancel) => {
+        requestOnce(this.#parts.links, { address, type: JOIN, body }, JOIN_TIMEOUT_MS, (cancel) => {
           stopSignal.interrupt = cancel;
         }),
       pause: (milliseconds) => stopSignal.sleep(milliseconds),

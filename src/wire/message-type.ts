@@ -9,6 +9,8 @@ export const WELCOME = 0x02;
 export const ERROR = 0x03;
 export const PING = 0x04;
 export const PONG = 0x05;
+export const PEER_CHALLENGE = 0x06;
+export const PEER_PROOF = 0x07;
 
 // Client requests.
 export const GET = 0x10;
@@ -153,6 +155,8 @@ const NAMES: Readonly<Record<number, string>> = {
   [ERROR]: 'ERROR',
   [PING]: 'PING',
   [PONG]: 'PONG',
+  [PEER_CHALLENGE]: 'PEER_CHALLENGE',
+  [PEER_PROOF]: 'PEER_PROOF',
   [GET]: 'GET',
   [SET]: 'SET',
   [DELETE]: 'DELETE',

@@ -2,7 +2,10 @@
 import t from 'tap';
 import type { KvError } from '../../src/base/errors.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
+import { PeerAuth } from '../../src/node/links/peer-auth.js';
 import { requestOnce } from '../../src/node/links/request-once.js';
+import { systemCrypto } from '../../src/os/system-crypto.js';
+import { NO_CREDENTIALS } from '../../src/ports/credentials.js';
 import { FrameDecoder } from '../../src/wire/frame-decoder.js';
 import { JOIN } from '../../src/wire/message-type.js';
 import { Flusher } from '../../src/wire/outbox.js';
@@ -15,7 +18,14 @@ const QUESTION = { address: 'node:1', type: JOIN, body: {} };
 function setUp() {
   const clock = new VirtualClock();
   const network = new VirtualNetwork({ clock, random: new SeededRandom(1) });
-  const ports = { clock, network: network.host('asker'), flusher: new Flusher(clock) };
+  const identity = () => ({ name: 'asker', id: '1' });
+  const auth = new PeerAuth({
+    crypto: systemCrypto,
+    credentials: NO_CREDENTIALS,
+    isOptional: false,
+    identity,
+  });
+  const ports = { clock, network: network.host('asker'), flusher: new Flusher(clock), auth };
   const heard = new FrameLog();
   const listen = () =>
     network.host('node').listen('node:1', () => {

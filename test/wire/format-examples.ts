@@ -1,4 +1,5 @@
 import { FEATURES } from '../../src/node/links/features.js';
+import { systemCrypto } from '../../src/os/system-crypto.js';
 import {
   packGroups,
   packKeyedRecords,
@@ -31,6 +32,7 @@ import {
 import { writeError } from '../../src/wire/error-message.js';
 import * as type from '../../src/wire/message-type.js';
 import type { Outbox } from '../../src/wire/outbox.js';
+import { type Prover, transcriptBytes } from '../../src/wire/peer-login-messages.js';
 import {
   writeApplied,
   writePing,
@@ -119,6 +121,18 @@ const WELCOME = {
   features: FEATURES,
   limits: { keyBytesMax: 8192, valueBytesMax: 16711680, frameBytesMax: 16777216 },
 };
+const DIALLER = {
+  name: 'n2',
+  identity: '93ab',
+  nonce: new Uint8Array(32).fill(0x11),
+  to: 'n1',
+  purpose: type.HELLO,
+};
+const ACCEPTOR = { name: 'n1', identity: '5f1c', nonce: new Uint8Array(32).fill(0x22) };
+const LOGIN = { dialler: DIALLER, acceptor: ACCEPTOR, channelBinding: undefined };
+const proofsOf = (prover: Prover) => ({
+  proofs: [systemCrypto.hmac(text('0123456789abcdef0123456789abcdef'), transcriptBytes(prover, LOGIN))],
+});
 const SCAN = { prefix: text('user:'), limit: 2, values: true };
 const SCAN_RESULT = {
   cursor: Uint8Array.of(0x02, 0x68),
@@ -179,6 +193,10 @@ function map(name: number, value: unknown, id = ID): (outbox: Outbox) => void {
 export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
   'HELLO (client)': map(type.HELLO, HELLO_CLIENT, 0),
   'HELLO (peer)': map(type.HELLO, HELLO_PEER, 0),
+  PEER_CHALLENGE: map(type.PEER_CHALLENGE, DIALLER, 1),
+  'RESULT (to PEER_CHALLENGE)': map(type.RESULT, ACCEPTOR, 1),
+  PEER_PROOF: map(type.PEER_PROOF, proofsOf('dialler'), 1),
+  'RESULT (to PEER_PROOF)': map(type.RESULT, proofsOf('acceptor'), 1),
   WELCOME: map(type.WELCOME, WELCOME, 0),
   ERROR: (outbox) => writeError(outbox, ID, 'QUORUM_TIMEOUT', '1 of 2 replicas answered in 2000 ms', false),
   'PING (client)': (outbox) => void outbox.begin(type.PING, 0, 0, 0, 0),

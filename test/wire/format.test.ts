@@ -35,6 +35,8 @@ const GIVEN_OUT: Readonly<Record<string, number>> = {
   ERROR: 0x03,
   PING: 0x04,
   PONG: 0x05,
+  PEER_CHALLENGE: 0x06,
+  PEER_PROOF: 0x07,
   GET: 0x10,
   SET: 0x11,
   DELETE: 0x12,

@@ -49,19 +49,19 @@ export class ConfigExchange {
    * down.
    */
   onNotAMember(link: PeerLink): void {
-    this.#run(link.name, () => this.#fetchFrom(link.address));
+    this.#run(link.name, () => this.#fetchFrom(link.address, link.name));
   }
 
   /** The node at this address has announced a newer configuration. */
-  onNewerConfig(address: string): void {
-    this.#run(address, () => this.#fetchFrom(address));
+  onNewerConfig(address: string, name: string): void {
+    this.#run(address, () => this.#fetchFrom(address, name));
   }
 
   /** Uses RING, which a node also serves to non-members. */
-  async #fetchFrom(address: string): Promise<void> {
+  async #fetchFrom(address: string, name: string): Promise<void> {
     const { admission, ports } = this.#options;
     await admission.onConfig({
-      config: await requestOnce(ports, { address, type: RING, body: {} }, TIMEOUT_MS),
+      config: await requestOnce(ports, { address, name, type: RING, body: {} }, TIMEOUT_MS),
     });
   }
 

@@ -12,6 +12,7 @@ import type { HybridClock } from '../../version/hybrid-clock.js';
 import type { Body } from '../../wire/body.js';
 import type { Flusher } from '../../wire/outbox.js';
 import type { CheckedClock } from '../checked-clock.js';
+import type { PeerAuth } from './peer-auth.js';
 import type { PeerLink } from './peer-link.js';
 import type { PeerRpcHandler } from './rpc-handler.js';
 
@@ -23,6 +24,7 @@ export interface LinkContext {
   readonly network: Network;
   readonly log: Log;
   readonly flusher: Flusher;
+  readonly auth: PeerAuth;
   readonly hybridClock: HybridClock;
   readonly hasher: KeyHasher;
   readonly coordinator: Coordinator;
@@ -48,7 +50,7 @@ export interface LinkContext {
   /** A peer has rejected this node as a non-member. */
   onNotAMember(link: PeerLink): void;
   /** An unknown node at this address has announced a newer configuration. */
-  onNewerConfig(address: string): void;
+  onNewerConfig(address: string, name: string): void;
   /** The handler of a peer RPC; undefined for an unknown type. */
   handlerOf(type: number): PeerRpcHandler | undefined;
 }

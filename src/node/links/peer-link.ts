@@ -26,6 +26,7 @@ import { FRAMES_AHEAD } from '../../wire/frame-decoder.js';
 import { ERROR, FLAG_NOT_SERVING, FLAG_UNANSWERED, HELLO, WELCOME } from '../../wire/message-type.js';
 import type { Outbox } from '../../wire/outbox.js';
 import { readHashesAhead, readPingWallField, writePing } from '../../wire/replica-messages.js';
+import { DiallerLogin } from './dialler-login.js';
 import { COMPARES, hasFeature, READS_REPLACED } from './features.js';
 import type { LinkContext } from './link-context.js';
 import { dispatchPeerFrame } from './peer-frames.js';
@@ -56,6 +57,8 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   readonly replyTimes: ReplyTimes;
   readonly #context: LinkContext;
   #channel: FrameConnection | undefined;
+  /** The login on the current connection, if this node dialled it. */
+  #login: DiallerLogin | undefined;
   #isEstablished = false;
   #liveness: Liveness = 'alive';
   #isServing = true;
@@ -79,6 +82,8 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   heardAtMs = 0;
   /** Whether the peer opened the current connection. */
   isAccepted = false;
+  /** Whether the peer has proved the cluster secret on the current connection. */
+  isAuthenticated = false;
   /** The peer's epoch at the handshake. */
   handshakeEpoch = 0;
   /** The HTTP address from the peer's last handshake; empty if it has none. */
@@ -165,10 +170,11 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   }
 
   /** Adopts a connection on which the peer has sent HELLO, replacing any existing one. */
-  accept(channel: FrameConnection, hello: Body): void {
+  accept(channel: FrameConnection, hello: Body, isAuthenticated: boolean): void {
     if (this.#channel !== undefined) this.#drop(definite('CONNECTION_LOST', 'the peer reconnected'));
     this.#adopt(channel);
     this.isAccepted = true;
+    this.isAuthenticated = isAuthenticated;
     this.#establish(hello);
   }
 
@@ -218,6 +224,7 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
     this.heardAtMs = this.#context.clock.monotonicMs();
     this.replyTimes.onFrame();
     if (this.#isEstablished) return dispatchPeerFrame(this, this.#context, frame);
+    if (this.#login?.isPending === true) return this.#login.onFrame(frame);
     if (frame.type === WELCOME) return this.#onWelcome(decodeBody(frame.body()));
     const problem = frame.type === ERROR ? readError(frame) : definite('PROTOCOL', 'expected WELCOME');
     if (problem.code === 'NOT_A_MEMBER') this.#context.onNotAMember(this);
@@ -265,9 +272,21 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
       }
       this.#dialling = undefined;
       this.#adopt(channel);
-      writeBody(channel.outbox, HELLO, 0, context.hello(this.member));
+      this.#logIn(channel);
     };
     context.network.connect(this.address, handler, onConnect, { timeoutMs: DIAL_MS_MAX });
+  }
+
+  #logIn(channel: FrameConnection): void {
+    this.#login = new DiallerLogin({
+      auth: this.#context.auth,
+      channel,
+      to: this.name,
+      purpose: HELLO,
+      onReady: () => writeBody(channel.outbox, HELLO, 0, this.#context.hello(this.member)),
+      onFailed: (error) => this.#drop(error),
+    });
+    this.#login.start();
   }
 
   onDialFailed(handler: DialHandler, error: Error | undefined): void {
@@ -286,8 +305,12 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
 
   #onWelcome(body: Body | undefined): void {
     const problem = this.#context.welcomeProblem(this.member, body);
-    if (problem !== undefined) this.#drop(definite('NOT_A_MEMBER', problem));
-    else this.#establish(body!);
+    if (problem !== undefined) return this.#drop(definite('NOT_A_MEMBER', problem));
+    const proved = this.#login?.proved;
+    if (proved !== undefined && proved.identity !== this.member.identity)
+      return this.#drop(definite('AUTH_FAILED', 'the WELCOME does not match the peer login before it'));
+    this.isAuthenticated = proved !== undefined;
+    this.#establish(body!);
   }
 
   #establish(body: Body): void {
@@ -342,7 +365,9 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
     const wasUp = this.#isEstablished;
     this.#channel = undefined;
     this.#isEstablished = false;
+    this.#login = undefined;
     this.isAccepted = false;
+    this.isAuthenticated = false;
     this.client = undefined;
     this.#waitingSinceMs = this.#context.clock.monotonicMs();
     this.rttMs = -1;

@@ -11,6 +11,8 @@ import type { Frame } from '../../wire/frame.js';
 import { FrameConnection } from '../../wire/frame-connection.js';
 import { ERROR, RESULT, STATUS } from '../../wire/message-type.js';
 import type { Flusher } from '../../wire/outbox.js';
+import { DiallerLogin } from './dialler-login.js';
+import type { PeerAuth } from './peer-auth.js';
 
 const REQUEST_ID = 1;
 const STATUS_TIMEOUT_MS = 1000;
@@ -21,26 +23,31 @@ export interface OneShotPorts {
   readonly clock: Clock;
   readonly network: Network;
   readonly flusher: Flusher;
+  readonly auth: PeerAuth;
 }
 
 export interface OneShotRequest {
   readonly address: Address;
+  /** The node that is expected there, if known. A peer login fails at any other. */
+  readonly name?: string;
   readonly type: number;
   readonly body: Body;
 }
 
 /**
  * Sends a MessagePack request. Resolves with the RESULT; rejects with the ERROR or a connection failure.
+ * @param timeoutMs starts again at each reply of the peer login, which takes two more round trips.
  * @param onBegin receives a function that cancels the request.
  */
 export function requestOnce(
   ports: OneShotPorts,
-  { address, type, body }: OneShotRequest,
+  { address, name = '', type, body }: OneShotRequest,
   timeoutMs: number,
   onBegin: (cancel: () => void) => void = () => {},
 ): Promise<Body> {
   return new Promise((resolve, reject) => {
     let channel: FrameConnection | undefined;
+    let login: DiallerLogin | undefined;
     let isSettled = false;
     const settle = (error: KvError | undefined, result?: Body): void => {
       isSettled = true;
@@ -49,13 +56,18 @@ export function requestOnce(
       if (error !== undefined) reject(error);
       else resolve(result!);
     };
-    const timer = ports.clock.setTimer(timeoutMs, () =>
-      settle(indefinite('TIMEOUT', `${address} did not respond in time`)),
-    );
+    const onTimeout = (): void => settle(indefinite('TIMEOUT', `${address} did not respond in time`));
+    let timer = ports.clock.setTimer(timeoutMs, onTimeout);
     onBegin(() => {
       if (!isSettled) settle(definite('CLOSED', 'the node is stopping'));
     });
     const onFrame = (frame: Frame): void => {
+      if (isSettled) return;
+      if (login!.isPending) {
+        ports.clock.clearTimer(timer);
+        timer = ports.clock.setTimer(timeoutMs, onTimeout);
+        return login!.onFrame(frame);
+      }
       if (frame.type === ERROR) return settle(readError(frame));
       const result = frame.type === RESULT ? decodeBody(frame.body()) : undefined;
       settle(
@@ -75,14 +87,23 @@ export function requestOnce(
       (connection) => {
         if (isSettled) return connection.destroy(); // Already timed out or cancelled.
         channel = new FrameConnection(connection, ports.flusher, { onFrame, onClosed });
-        writeBody(channel.outbox, type, REQUEST_ID, body);
+        const onReady = (): void => writeBody(channel!.outbox, type, REQUEST_ID, body);
+        login = new DiallerLogin({
+          auth: ports.auth,
+          channel,
+          to: name,
+          purpose: type,
+          onReady,
+          onFailed: settle,
+        });
+        login.start();
       },
       { timeoutMs: Math.min(timeoutMs, CONNECT_MS_MAX) },
     );
   });
 }
 
-/** Fetches the status of the node at an address. */
-export function statusAt(ports: OneShotPorts, address: Address): Promise<Body> {
-  return requestOnce(ports, { address, type: STATUS, body: {} }, STATUS_TIMEOUT_MS);
+/** Fetches the status of the node with this name at an address. */
+export function statusAt(ports: OneShotPorts, address: Address, name: string): Promise<Body> {
+  return requestOnce(ports, { address, name, type: STATUS, body: {} }, STATUS_TIMEOUT_MS);
 }

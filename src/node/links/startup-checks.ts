@@ -25,10 +25,10 @@ export async function checkStoredMembership(
   ports: OneShotPorts,
 ): Promise<void> {
   const { name, config, address, join } = membership;
-  const ringAt = (at: Address): Promise<Body> =>
-    requestOnce(ports, { address: at, type: RING, body: {} }, TIMEOUT_MS).catch(() => ({}));
+  const ringAt = (at: Address, expected = ''): Promise<Body> =>
+    requestOnce(ports, { address: at, name: expected, type: RING, body: {} }, TIMEOUT_MS).catch(() => ({}));
   const before = memberNamed(config, name)?.address ?? address;
-  if (before !== address && isSame(await ringAt(before), membership)) {
+  if (before !== address && isSame(await ringAt(before, name), membership)) {
     const message = `${name} is already running at ${before}, and this is a copy of its data directory`;
     throw definite(
       'NOT_A_MEMBER',
@@ -38,7 +38,7 @@ export async function checkStoredMembership(
   // A node with peers is in an established cluster. A seed in another cluster has more likely lost its own data.
   if (config.members.length > 1) return;
   const seeds = join.filter((seed) => seed !== address);
-  const responses = await Promise.all(seeds.map(ringAt));
+  const responses = await Promise.all(seeds.map((seed) => ringAt(seed)));
   const foreign = seeds.find(
     (_, i) => (stringField(responses[i]!, 'clusterId') ?? config.clusterId) !== config.clusterId,
   );

@@ -65,7 +65,7 @@ export class Admin {
     return Promise.all(
       config.members.map(async ({ name, address }) => {
         if (name === own) return status();
-        return statusAt(parts.links, address).catch((error: unknown) => {
+        return statusAt(parts.links, address, name).catch((error: unknown) => {
           return { name, address, problem: messageOf(error), state: 'no answer' };
         });
       }),

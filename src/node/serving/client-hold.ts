@@ -1,15 +1,14 @@
 /**
  * Holds back clients while a bootstrap node waits for members of an existing cluster. Requests are delayed instead of
- * rejected, so a program that connects as soon as the port is open sees a slow start and no error. A peer's HELLO
- * passes at once, because the node is waiting for exactly that.
+ * rejected, so a program that connects as soon as the port is open sees a slow start and no error. A peer that opens
+ * a link passes at once, because the node is waiting for exactly that.
  */
 import { copyBytes } from '../../base/bytes.js';
 import type { Connection, ConnectionHandler } from '../../ports/network.js';
-import { decodeBody } from '../../wire/body.js';
 import { FrameDecoder } from '../../wire/frame-decoder.js';
-import { HELLO } from '../../wire/message-type.js';
+import { opensLink } from '../../wire/peer-login-messages.js';
 
-/** A longer first frame is not a HELLO. */
+/** A longer first frame does not open a link. */
 const HELLO_BYTES_MAX = 64 * 1024;
 
 export class ClientHold {
@@ -52,7 +51,7 @@ class HeldConnection implements ConnectionHandler {
     this.#held = held.add(this);
     this.#decoder = new FrameDecoder(
       {
-        onFrame: (frame) => this.#identify(frame.type === HELLO && decodeBody(frame.body())?.role === 'peer'),
+        onFrame: (frame) => this.#identify(opensLink(frame)),
         onRefused: () => this.#identify(false),
       },
       HELLO_BYTES_MAX,

@@ -1,17 +1,29 @@
-/** The frames on a client connection that concern membership: HELLO, which turns a peer's connection into a link, and JOIN. */
+/**
+ * The frames on a client connection that concern membership: HELLO, which turns a peer's connection into a link, JOIN,
+ * and the peer login before either.
+ */
 
 import { definite } from '../../base/errors.js';
 import { FRAME_BYTES_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../base/limits.js';
 import { bodyOf } from '../../gateway/native/requests.js';
 import type { NativeSession } from '../../gateway/native/session.js';
 import type { Service } from '../../service/service.js';
-import { type Body, decodeBody, integerField, writeBody } from '../../wire/body.js';
+import { type Body, decodeBody, integerField, mapField, stringField, writeBody } from '../../wire/body.js';
 import type { Frame } from '../../wire/frame.js';
-import { HELLO, JOIN, PROTOCOL_VERSION, typeName, WELCOME } from '../../wire/message-type.js';
+import {
+  HELLO,
+  JOIN,
+  PEER_CHALLENGE,
+  PEER_PROOF,
+  PROTOCOL_VERSION,
+  typeName,
+  WELCOME,
+} from '../../wire/message-type.js';
 import { FEATURES } from '../links/features.js';
 import { httpField } from '../links/handshake.js';
 import type { NodeParts } from '../node-parts.js';
 import type { NodeOptions } from '../options.js';
+import { PeerLogins } from './peer-logins.js';
 
 export interface MembershipFramesOptions {
   readonly options: NodeOptions;
@@ -23,16 +35,26 @@ export interface MembershipFramesOptions {
 
 export class MembershipFrames {
   readonly #options: MembershipFramesOptions;
+  readonly #logins: PeerLogins;
 
   constructor(options: MembershipFramesOptions) {
     this.#options = options;
+    this.#logins = new PeerLogins(options.parts.links.auth, options.service.authenticator.denials);
   }
 
   onFrame(session: NativeSession, frame: Frame): void {
+    const logins = this.#logins;
     if (frame.type === HELLO) this.#onHello(session, frame);
-    else if (frame.type === JOIN)
-      session.respond(frame, async () => this.#options.parts.admission.onJoin(bodyOf(frame)));
+    else if (frame.type === JOIN) this.#onJoin(session, frame);
+    else if (frame.type === PEER_CHALLENGE && logins.isEnabled) logins.onChallenge(session, frame);
+    else if (frame.type === PEER_PROOF && logins.isEnabled) logins.onProof(session, frame);
     else session.refuse(frame, 'UNKNOWN_TYPE', `this node does not support ${typeName(frame.type)}`);
+  }
+
+  #onJoin(session: NativeSession, frame: Frame): void {
+    const member = mapField(decodeBody(frame.body()) ?? {}, 'member') ?? {};
+    if (this.#logins.admits(session, frame, member))
+      session.respond(frame, async () => this.#options.parts.admission.onJoin(bodyOf(frame)));
   }
 
   #onHello(session: NativeSession, frame: Frame): void {
@@ -52,6 +74,8 @@ export class MembershipFrames {
   }
 
   #onPeer(session: NativeSession, frame: Frame, hello: Body): void {
+    // First, because even a HELLO that is rejected below can make this node fetch a configuration or rejoin.
+    if (!this.#logins.admits(session, frame, hello)) return;
     const { handshake, peers, links } = this.#options.parts;
     const member = handshake.findMember(hello);
     const link = typeof member === 'string' ? undefined : peers.get(member.name);
@@ -59,7 +83,7 @@ export class MembershipFrames {
       const seed = handshake.rejoinAddress(this.#options.options.name, hello);
       if (seed !== undefined) this.#options.onFormerPeer(seed);
       const source = handshake.newerConfigAddress(hello);
-      if (source !== undefined) links.onNewerConfig(source);
+      if (source !== undefined) links.onNewerConfig(source, stringField(hello, 'name') ?? '');
       const reason = typeof member === 'string' ? member : 'a node cannot connect to itself';
       return session.channel.refuse(frame.id, definite('NOT_A_MEMBER', reason));
     }
@@ -83,7 +107,7 @@ export class MembershipFrames {
       ...handshake.remembered(link.member),
     };
     writeBody(session.channel.outbox, WELCOME, frame.id, welcome);
-    link.accept(session.channel, hello);
+    link.accept(session.channel, hello, this.#logins.isProved(session));
   }
 
   #welcome(): Body {

@@ -3,8 +3,9 @@ import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 
 export interface Denial {
-  readonly reason: 'auth' | 'command' | 'key';
-  /** `AUTH`, the permission, or the start of the key with one character per byte. */
+  /** `peer` is a failed peer login. */
+  readonly reason: 'auth' | 'peer' | 'command' | 'key';
+  /** `AUTH`, why the peer was refused, the permission, or the start of the key with one character per byte. */
   readonly object: string;
   readonly user: string;
   /** The client's `host:port`. */
@@ -25,7 +26,7 @@ const LINES_PER_SECOND_MAX = 10;
 
 export class DenialLog {
   /** Totals since the start. */
-  readonly counts = { auth: 0, command: 0, key: 0 };
+  readonly counts = { auth: 0, peer: 0, command: 0, key: 0 };
   readonly #clock: Clock;
   readonly #log: Log;
   /** Newest first. */
@@ -52,8 +53,11 @@ export class DenialLog {
     const count = (earlier?.count ?? 0) + 1;
     if (this.#entries.unshift({ ...denial, count, atMs }) > ENTRIES_MAX) this.#entries.pop();
     // Repeats are logged at 10, 100, 1000 and so on, so that a flood shows in the log without filling it.
-    if (denial.reason === 'auth' && Number.isInteger(Math.log10(count)) && this.#hasRoom(atMs))
-      this.#log.warn('login failed', { user: denial.user, from: denial.address, count });
+    if (!Number.isInteger(Math.log10(count))) return;
+    const { reason, user, address: from, object } = denial;
+    if (reason === 'auth' && this.#hasRoom(atMs)) this.#log.warn('login failed', { user, from, count });
+    if (reason === 'peer' && this.#hasRoom(atMs))
+      this.#log.warn('peer login failed', { peer: user, from, problem: object, count });
   }
 
   clear(): void {

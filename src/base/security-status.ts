@@ -1,0 +1,30 @@
+/** How far a node is secured, and the warnings that follow from it. A node logs them, and kvcli shows them. */
+
+/** `open`: the node has no credentials. `optional`: it has, but also accepts callers without. */
+export type AuthMode = 'open' | 'optional' | 'required';
+
+export function authMode(credentials: readonly unknown[], isOptional: boolean): AuthMode {
+  if (credentials.length === 0) return 'open';
+  return isOptional ? 'optional' : 'required';
+}
+
+/** @param security the status field of that name, which is not validated. */
+export function securityWarnings(security: Readonly<Record<string, unknown>>): string[] {
+  const { peers, clients, exposed, unauthenticatedPeers } = security;
+  const lines: string[] = [];
+  if (exposed === true && clients === 'open') {
+    lines.push(
+      peers === 'open'
+        ? 'no authentication: anyone who reaches this node can read and change all data, or join the cluster; set --cluster-secret-file and --password-file'
+        : 'no password: anyone who reaches this node can read and change all data; set --password-file',
+    );
+  }
+  if (peers === 'optional' || clients === 'optional') {
+    const names = Array.isArray(unauthenticatedPeers) ? unauthenticatedPeers.join(', ') : '';
+    const remaining = names === '' ? '' : ` (linked without the secret: ${names})`;
+    lines.push(
+      `--auth-optional admits peers and clients without credentials${remaining}; remove it once all have them`,
+    );
+  }
+  return lines;
+}
