@@ -1,4 +1,5 @@
 /** Derives operator warnings from the status of one or more nodes. */
+import { securityWarnings } from '../../src/base/security-status.js';
 import type { StatusMap } from '../client.js';
 import { targetReplicas } from '../cluster-health.js';
 import { formatDuration } from '../text/duration.js';
@@ -85,6 +86,7 @@ function ownWarnings(status: StatusMap): string[] {
     lines.push('a node with another data directory has taken over this name: stop this node');
   if (status.state === 'syncing')
     lines.push(`recovering lost data; excluded from quorums until done: ${recoveryLine(status)}`);
+  lines.push(...securityWarnings(mapOf(status.security)));
   const nonVoting = numberOf(mapOf(status.move).slotsNonVoting);
   if (nonVoting > 0) lines.push(`taking over ${plural(nonVoting, 'slot')}; not voting on them yet`);
   const clock = mapOf(status.clock);

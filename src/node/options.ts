@@ -58,6 +58,8 @@ export interface NodeOptions {
   readonly redisPipeline?: PipelineMode;
   /** Also accepts peers and clients that present no credentials, for a rolling switch; false by default. */
   readonly authOptional?: boolean;
+  /** Whether the node listens on an address other than loopback, for the status; false by default. */
+  readonly isExposed?: boolean;
   /** Serves `/metrics` without a login; false by default. */
   readonly publicMetrics?: boolean;
   /** The size of the record cache; 0 disables it. */

@@ -1,9 +1,11 @@
 /** The entry point for `kvd`: runs a node on TCP, the system clock and a real storage engine. */
 
 import { definite, messageOf } from '../base/errors.js';
+import { securityWarnings } from '../base/security-status.js';
 import { SOFTWARE } from '../base/software.js';
 import { addressProblem, nameProblem } from '../membership/cluster-config.js';
 import { QuoralNode } from '../node/node.js';
+import { securityStatus } from '../node/serving/security-status.js';
 import { bootId } from '../os/boot-id.js';
 import { COUNTER_DIRECTORY, CommitCounterFiles } from '../os/commit-counter-files.js';
 import { consoleLog } from '../os/console-log.js';
@@ -19,6 +21,7 @@ import type { Credentials } from '../ports/credentials.js';
 import type { Log, LogLevel } from '../ports/log.js';
 import { loadKeyHasher } from '../ring/hash.js';
 import type { FsyncPolicy } from '../storage/group-committer.js';
+import { isExposed } from './exposure.js';
 import { openEngine, type StorageChoice } from './open-engine.js';
 import type { AuthOptions, TlsOptions } from './security-options.js';
 import { httpAddressOf, serveHttp } from './serve-http.js';
@@ -113,6 +116,7 @@ export async function serve(options: ServerOptions): Promise<RunningServer> {
   try {
     await credentials.open();
     node = await makeNode(options, clock, log, credentials);
+    for (const warning of securityWarnings(securityStatus(node.options, credentials))) log.warn(warning);
     node.onStopRequested = () =>
       void stopAndEnd().catch((e) => log.error('error during shutdown', { error: messageOf(e) }));
     await node.start();
@@ -144,6 +148,7 @@ async function makeNode(
       tombstoneGraceMs: options.tombstoneGrace * 1000,
       autoRemoveAfterMs: options.autoRemoveAfter * 1000,
       software: SOFTWARE,
+      isExposed: isExposed(options),
       httpAddress: httpAddressOf(options),
       ...(filesMax === undefined ? {} : { clientsMax: Math.floor(filesMax * CLIENTS_SHARE) }),
     },

@@ -12,6 +12,7 @@ import type { BackgroundTasks } from '../background/background-tasks.js';
 import type { NodeParts, NodePorts } from '../node-parts.js';
 import type { NodeOptions } from '../options.js';
 import { clockStatus } from './clock-status.js';
+import { securityStatus } from './security-status.js';
 
 export interface StatusInput {
   readonly parts: NodeParts;
@@ -52,6 +53,7 @@ export function statusOf(input: StatusInput): Body {
     state: stateOf(parts),
     health: background.detection.health,
     clock: clockStatus(parts),
+    security: securityStatus(options, ports.credentials, parts.peers.links()),
     ...cluster,
     storage: {
       engine: options.storage,

@@ -178,6 +178,18 @@ export const NODE_METRICS: readonly Metric[] = [
       ),
   },
   {
+    name: 'access_denied_total',
+    type: 'counter',
+    labels: ['reason'],
+    help: 'Failed logins of clients (auth) and of nodes (peer), and requests denied for their command or key.',
+    read: ({ host }) =>
+      samplesOf(
+        Object.entries(host.service.authenticator.denials.counts),
+        ([reason]) => ({ reason }),
+        ([, count]) => count,
+      ),
+  },
+  {
     name: 'process_cpu_seconds_total',
     type: 'counter',
     help: 'User and system CPU time.',
