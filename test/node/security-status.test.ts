@@ -1,0 +1,32 @@
+/** Which configurations count as exposed, and which of them get a warning. */
+import t from 'tap';
+import { warningsOf } from '../../cli/output/status-warnings.js';
+import { securityStatus } from '../../src/node/serving/security-status.js';
+import { isExposed } from '../../src/server/exposure.js';
+
+t.test('any address but loopback is exposed, on either port', async (t) => {
+  for (const listen of ['127.0.0.1:1', '127.8.9.1:1', 'localhost:1', '[::1]:1', '[::ffff:127.0.0.1]:1'])
+    t.equal(isExposed({ listen, http: '' }), false, listen);
+  for (const address of ['0.0.0.0:1', '[::]:1', '10.0.0.5:1', 'n1:1', '127.example:1']) {
+    t.equal(isExposed({ listen: address, http: '' }), true, address);
+    t.equal(isExposed({ listen: '127.0.0.1:1', http: address }), true, address);
+  }
+});
+
+t.test('kvcli warns about an exposed node without a password, and about --auth-optional', async (t) => {
+  const entry = [new Uint8Array(32)];
+  const none = { clusterSecrets: [], passwords: [] };
+  const secret = { ...none, clusterSecrets: entry };
+  const both = { ...secret, passwords: entry };
+  const warnings = (...input: Parameters<typeof securityStatus>) =>
+    warningsOf({ security: securityStatus(...input) }).map(({ text }) => /^[^:]+(?=:)|^\S+/.exec(text)![0]);
+  for (const credentials of [none, secret, both]) t.strictSame(warnings({}, credentials), []);
+  t.strictSame(warnings({ authOptional: true }, none), []);
+  t.strictSame(warnings({ isExposed: true }, none), ['no authentication']);
+  t.strictSame(warnings({ isExposed: true }, secret), ['no password']);
+  t.strictSame(warnings({ isExposed: true }, both), []);
+  t.strictSame(warnings({ authOptional: true }, both), ['--auth-optional']);
+  t.strictSame(warnings({ authOptional: true, isExposed: true }, secret), ['no password', '--auth-optional']);
+  const security = { peers: 'optional', unauthenticatedPeers: ['n2', 'n3'] };
+  t.match(warningsOf({ security })[0]?.text, /without the secret: n2, n3/);
+});
