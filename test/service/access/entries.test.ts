@@ -143,6 +143,8 @@ const HTTP: Record<string, [need: Need, hasKey: boolean, target: string, body?: 
   'GET /v1/hotkeys': [['read', false, '/v1/hotkeys']],
   'GET /get': [['read', true, '/get?key=k']],
   'GET /GET': [['read', true, '/GET', '{"Key":"k"}']],
+  'GET /get/key={key}': [['read', true, '/get/key=k']],
+  'POST /purge': [['read', false, '/purge']],
   'GET /purge': [['read', false, '/purge']],
   'PUT /v1/kv/{key}': [['more', true, '/v1/kv/k', 'x']],
   'DELETE /v1/kv/{key}': [['more', true, '/v1/kv/k']],
@@ -173,6 +175,11 @@ const HTTP: Record<string, [need: Need, hasKey: boolean, target: string, body?: 
     ['read', true, '/redis/get/k'],
     ['more', true, '/redis/del/k'],
   ],
+  'HEAD /redis/{command}': [['read', true, '/redis/get/k']],
+  'PUT /redis': [['more', true, '/redis', redis('DEL k')]],
+  'PUT /redis/pipeline': [['more', true, '/redis/pipeline', `[${redis('DEL k')}]`]],
+  'PUT /redis/multi-exec': [['more', true, '/redis/multi-exec', `[${redis('DEL k')}]`]],
+  'PUT /redis/{command}': [['more', true, '/redis/set/k', 'x']],
   'POST /redis/{command}': [['more', true, '/redis/set/k', 'x']],
 };
 
