@@ -13,6 +13,7 @@ import { addGlobalOptions } from './program/global-options.js';
 import { addRedisCommand } from './program/redis-command.js';
 import { addSecretCommand } from './program/secret-command.js';
 import { addTransferCommands } from './program/transfer-commands.js';
+import { addUserCommands } from './program/user-commands.js';
 
 export interface ProgramOptions {
   readonly write: (text: string) => void;
@@ -45,6 +46,7 @@ export function buildProgram(options: ProgramOptions): Command {
   addTransferCommands(program, action);
   addClusterCommands(program, action);
   addChangeCommands(program, action);
+  addUserCommands(program, action);
   addSecretCommand(program, action);
   addDevCommands(program, action);
   addRedisCommand(program, action);

@@ -16,9 +16,10 @@ import type { Output } from './output.js';
  * - `writes`: an idempotent write.
  * - `once`: a write that is not safe to repeat.
  * - `changes`: a cluster change.
+ * - `users`: a change to a user.
  * - `unknown`: a request that only the node interprets, such as a Redis command.
  */
-export type Effect = 'reads' | 'writes' | 'once' | 'unknown' | 'changes';
+export type Effect = 'reads' | 'writes' | 'once' | 'unknown' | 'changes' | 'users';
 
 export interface ErrorView {
   /** A cluster error code, `USAGE`, or `INTERNAL` for an unexpected exception. */
@@ -95,6 +96,9 @@ function adviceFor({ code, definite }: KvError, effect: Effect): string | undefi
     return 'run "kvcli cluster moves" to check whether the change was accepted';
   // The node's message already has the next step, and the usual advice about -r and -w does not apply.
   if (effect === 'changes' && code === 'QUORUM_UNAVAILABLE') return undefined;
+  if (effect === 'users' && !definite)
+    return 'check with "kvcli user list"; if a password may have been set, set another with "kvcli user passwd"';
+  if (effect === 'users' && code === 'QUORUM_UNAVAILABLE') return SEE_STATUS;
   if (definite || effect === 'reads') return ADVICE[code];
   if (effect === 'writes') return readItBack(code);
   if (effect === 'once') return READ_BEFORE_RETRY;

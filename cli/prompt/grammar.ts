@@ -3,6 +3,7 @@ import { LOG_LEVELS } from '../../src/ports/log.js';
 import type { Command } from '../command-line.js';
 import { subcommandNames } from '../program/change-commands.js';
 import { VERBATIM_COMMAND } from '../program/normalize-args.js';
+import { USER_SUBCOMMANDS } from '../program/user-commands.js';
 import type { Grammar, WordTree } from './completer.js';
 import { completePath } from './path-completion.js';
 
@@ -18,7 +19,12 @@ export function grammarOf(
   const commands = new Map(program.commands.map((command) => [command.name(), flagsOf(command)]));
   for (const name of ['help', ...otherCommands]) commands.set(name, []);
   const levels: WordTree = new Map(LOG_LEVELS.map((level) => [level, new Map()]));
-  const words = new Map([['log-level', levels], ...subcommandNames(), [VERBATIM_COMMAND, redisNames]]);
+  const words = new Map([
+    ['log-level', levels],
+    ...subcommandNames(),
+    ['user', USER_SUBCOMMANDS],
+    [VERBATIM_COMMAND, redisNames],
+  ]);
   const verbatim = new Set([VERBATIM_COMMAND]);
   const takeFiles = program.commands.filter(({ registeredArguments: [first] }) => first?.name() === 'file');
   const files = { commands: new Set(takeFiles.map((command) => command.name())), like: completePath };
