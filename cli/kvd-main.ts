@@ -1,5 +1,6 @@
 /** One run of kvd, from arguments to exit code. `kvd` runs one node; `kvd dev` runs a local cluster. */
 import type { Clock } from '../src/ports/clock.js';
+import type { Access } from './access.js';
 import {
   asUsageError,
   type Command,
@@ -8,14 +9,12 @@ import {
   Option,
   packageVersion,
 } from './command-line.js';
-import { type FetchMembers, highestNode } from './dev/absent-members.js';
-import type { FetchOwners } from './dev/banner.js';
+import { highestNode } from './dev/absent-members.js';
 import { EXIT_WITH_PARENT_FLAG, type SpawnNode } from './dev/child-node.js';
 import type { ListenForAdd } from './dev/control.js';
 import type { DevOptions, DevWorld } from './dev/dev-cluster.js';
 import { type IsPortFree, PORT_MAX } from './dev/ports.js';
 import type { Programs } from './dev/programs.js';
-import type { FetchStatuses } from './dev/replication-wait.js';
 import { readConfigFile } from './node/config-file.js';
 import { ignoredOptions } from './node/ignored-options.js';
 import {
@@ -44,10 +43,11 @@ export interface DaemonWorld {
   readonly list: (directory: string) => Promise<string[]>;
   readonly programs: () => Promise<Programs>;
   readonly listenForAdd: ListenForAdd;
-  readonly fetchMembers: FetchMembers;
-  readonly fetchStatuses: FetchStatuses;
-  readonly fetchOwners: FetchOwners;
+  /** The requests that `kvd dev` sends to its nodes, with these credentials. */
+  readonly queries: (access: Access) => DevQueries;
 }
+
+export type DevQueries = Pick<DevWorld, 'fetchMembers' | 'fetchStatuses' | 'fetchOwners'>;
 
 type NodeFlags = Partial<Record<OptionKey, string | true>> & {
   readonly config?: string;
@@ -59,6 +59,7 @@ interface DevFlags {
   readonly basePort: number;
   readonly data: string;
   readonly verbose?: true;
+  readonly secure?: true;
   readonly fsync?: string;
   readonly storage?: string;
   readonly replicas?: string;
@@ -94,11 +95,9 @@ export async function runKvd(args: readonly string[], world: DaemonWorld): Promi
   addNodeCommand(program, async (flags) => {
     exitCode = await startNode(flags, world);
   });
-  addDevCommand(program, world.list, async (options) => {
+  addDevCommand(program, world.list, async (options, isSecure) => {
     warn(world.output, variableWarnings('kvd', world.env));
-    // Loaded lazily, because a single node does not need it.
-    const { runDevCluster } = await import('./dev/dev-cluster.js');
-    exitCode = await runDevCluster(options, await devWorld(world));
+    exitCode = await startDevCluster(options, isSecure, world);
   });
   try {
     await program.parseAsync([...args], { from: 'user' });
@@ -136,7 +135,7 @@ function addNodeCommand(program: Command, start: (flags: NodeFlags) => Promise<v
 function addDevCommand(
   program: Command,
   list: DevWorld['list'],
-  start: (options: DevOptions) => Promise<void>,
+  start: (options: DevOptions, isSecure: boolean) => Promise<void>,
 ): void {
   const dev = program
     .command('dev')
@@ -153,6 +152,7 @@ function addDevCommand(
       7400,
     )
     .option('--data <dir>', "parent directory of the nodes' data", './data')
+    .option('--secure', 'require TLS and a password; creates the files in the data directory')
     .option('--verbose', 'show all log output');
   for (const key of FORWARDED_OPTIONS) {
     const spec = specOf(key);
@@ -163,7 +163,7 @@ function addDevCommand(
   dev.action(async (own: DevFlags) => {
     const flags = { ...own, ...givenBefore(dev) };
     const nodes = flags.nodes ?? Math.max(NODES_DEFAULT, await highestNode(flags.data, list));
-    await start(devOptions(flags, nodes));
+    await start(devOptions(flags, nodes), flags.secure === true);
   });
 }
 
@@ -193,6 +193,17 @@ function devOptions(flags: DevFlags, nodes: number): DevOptions {
   resolveNodeOptions({ commandLine, environment: {} });
   const nodeOptions = given.flatMap(({ flag, value }) => (value === true ? [flag] : [flag, value]));
   return { nodes, basePort, data, verbose, nodeOptions };
+}
+
+/** Its modules are loaded lazily, because a single node does not need them. */
+async function startDevCluster(options: DevOptions, isSecure: boolean, world: DaemonWorld): Promise<number> {
+  const { runDevCluster } = await import('./dev/dev-cluster.js');
+  if (!isSecure) return runDevCluster(options, await devWorld(world, {}));
+  const { prepareSecureFiles } = await import('./dev/secure-files.js');
+  const { resolveAccess } = await import('./access.js');
+  const secure = await prepareSecureFiles(options.data, world.clock.wallMs());
+  const access = await resolveAccess({ passwordFile: secure.password, tlsCa: secure.ca }, undefined, {});
+  return runDevCluster({ ...options, secure }, await devWorld(world, access));
 }
 
 async function startNode(flags: NodeFlags, world: DaemonWorld): Promise<number> {
@@ -233,8 +244,11 @@ function methodsOf(process: NodeProcess): NodeProcess {
   };
 }
 
-async function devWorld({ process, programs, ...world }: DaemonWorld): Promise<DevWorld> {
-  return { ...world, signals: process, programs: await programs() };
+async function devWorld(
+  { process, programs, queries, ...world }: DaemonWorld,
+  access: Access,
+): Promise<DevWorld> {
+  return { ...world, ...queries(access), signals: process, programs: await programs() };
 }
 
 function syntaxOf({ flag, placeholder }: OptionSpec): string {

@@ -2,16 +2,15 @@
 import { readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import type { KvClient } from '../src/client/index.js';
 import { SystemClock } from '../src/os/system-clock.js';
 import { makeNonBlocking } from '../src/os/terminal.js';
-import type { FetchMembers } from './dev/absent-members.js';
-import type { FetchOwners } from './dev/banner.js';
+import type { Access } from './access.js';
 import { nodeSpawner } from './dev/child-node.js';
 import { listenForAdd } from './dev/control.js';
 import { isPortFree } from './dev/ports.js';
 import { programsIn } from './dev/programs.js';
-import type { FetchStatuses } from './dev/replication-wait.js';
-import { runKvd } from './kvd-main.js';
+import { type DevQueries, runKvd } from './kvd-main.js';
 import type { Serve } from './node/server.js';
 import { watchNpm } from './npm-caller.js';
 import { StreamOutput } from './output/output.js';
@@ -24,37 +23,28 @@ const FLUSH_TIMEOUT_MS = 500;
 /** Loaded lazily: neither `--help` nor the parent process of `kvd dev` needs the storage engines. */
 const serve: Serve = async (options) => (await import('../src/server/serve.js')).serve(options);
 
-const fetchMembers: FetchMembers = async (address) => {
-  const { connect } = await import('../src/client/index.js');
-  const client = await connect(address, { timeoutMs: REQUEST_TIMEOUT_MS });
-  try {
-    return (await client.ring()).members.map(({ name }) => name);
-  } finally {
-    await client.close();
-  }
-};
-
-const fetchStatuses: FetchStatuses = async (addresses) => {
-  const { connect } = await import('../src/client/index.js');
-  const client = await connect(addresses, { timeoutMs: REQUEST_TIMEOUT_MS });
-  try {
-    return await Promise.all(addresses.map((address) => client.status(address)));
-  } finally {
-    await client.close();
-  }
-};
-
-const fetchOwners: FetchOwners = async (address, key, joining) => {
-  const { connect } = await import('../src/client/index.js');
-  const { targetOwners } = await import('./ring-shares.js');
-  const client = await connect(address, { timeoutMs: REQUEST_TIMEOUT_MS });
-  try {
-    const { members, replicas } = await client.ring();
-    return await targetOwners([...members, ...joining], replicas, key);
-  } finally {
-    await client.close();
-  }
-};
+function queries(access: Access): DevQueries {
+  const withClient = async <T>(addresses: readonly string[], use: (client: KvClient) => Promise<T>) => {
+    const { connect } = await import('../src/client/index.js');
+    const client = await connect(addresses, { timeoutMs: REQUEST_TIMEOUT_MS, ...access });
+    try {
+      return await use(client);
+    } finally {
+      await client.close();
+    }
+  };
+  return {
+    fetchMembers: (address) =>
+      withClient([address], async (client) => (await client.ring()).members.map(({ name }) => name)),
+    fetchStatuses: (addresses) =>
+      withClient(addresses, (client) => Promise.all(addresses.map((address) => client.status(address)))),
+    fetchOwners: async (address, key, joining) => {
+      const { targetOwners } = await import('./ring-shares.js');
+      const { members, replicas } = await withClient([address], (client) => client.ring());
+      return targetOwners([...members, ...joining], replicas, key);
+    },
+  };
+}
 
 const folder = dirname(fileURLToPath(import.meta.url));
 installSourceTraces(folder);
@@ -80,9 +70,7 @@ const exitCode = await runKvd(process.argv.slice(2), {
   spawn: nodeSpawner(join(folder, 'kvd.js'), process.env),
   isPortFree,
   listenForAdd,
-  fetchMembers,
-  fetchStatuses,
-  fetchOwners,
+  queries,
   list: (directory) => readdir(directory).catch(() => []),
   programs: () => programsIn(folder, process.env.PATH),
 });

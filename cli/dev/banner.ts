@@ -5,6 +5,8 @@
 import type { RingMember } from '../client.js';
 import { plural } from '../text/quantity.js';
 import type { DevNode } from './dev-node.js';
+import { secureCommands, secureProgram } from './secure-banner.js';
+import type { SecureFiles } from './secure-files.js';
 
 /**
  * The names of the replicas of `key` in the target configuration of the cluster at `address`.
@@ -49,14 +51,26 @@ export interface Banner {
   readonly address: string;
   /** Undefined if HTTP is disabled. */
   readonly httpAddress: string | undefined;
-  /** A shell command that defines `kvcli`, if it is not on the PATH. */
+  /** A shell command that defines `kvcli`, if it is not on the PATH or needs credentials. */
   readonly alias: string | undefined;
   /** Whether `dev add` would work. It would wait for a member that is not running. */
   readonly canGrow: boolean;
   readonly victim: DevNode | undefined;
+  /** Set with `--secure`. */
+  readonly secure?: SecureFiles | undefined;
 }
 
-export function renderBanner({ nodes, address, httpAddress, alias, canGrow, victim }: Banner): string {
+export function renderBanner({
+  nodes,
+  address,
+  httpAddress,
+  alias,
+  canGrow,
+  victim,
+  secure,
+}: Banner): string {
+  const curl = httpAddress === undefined ? [] : [`curl http://${httpAddress}/v1/kv/${KEY}`];
+  const others = secure === undefined ? curl : secureCommands(secure, { address, httpAddress, key: KEY });
   const kvcli = address === DEFAULT_ADDRESS ? '  kvcli' : `  kvcli -h ${address}`;
   const lines = [
     `${plural(nodes, 'node serves', 'nodes serve')} requests. Try these in another terminal:`,
@@ -64,14 +78,20 @@ export function renderBanner({ nodes, address, httpAddress, alias, canGrow, vict
     ...(alias === undefined ? [] : [`  ${alias}`]),
     `${kvcli} set ${KEY} hello`,
     `${kvcli} get ${KEY}`,
-    ...(httpAddress === undefined ? [] : [`  curl http://${httpAddress}/v1/kv/${KEY}`]),
+    ...others.map(indented),
     `${kvcli} status`,
     ...(canGrow ? [`${kvcli} dev add --wait`] : []),
     '',
   ];
+  if (secure !== undefined)
+    lines.push('From a Node.js program:', '', ...secureProgram(secure, address, KEY).map(indented), '');
   if (victim !== undefined) {
     const intro = `Then kill ${victim.name}, which holds a replica of "${KEY}", and read the key again:`;
     lines.push(intro, '', `  kill -9 ${victim.pid}`, `${kvcli} get ${KEY}`, '');
   }
   return `${lines.join('\n')}\nCtrl-C stops all nodes and keeps their data.\n`;
+}
+
+function indented(line: string): string {
+  return `  ${line}`;
 }

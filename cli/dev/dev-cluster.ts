@@ -23,6 +23,8 @@ import { readLogLine } from './log-line.js';
 import { freeBasePort, type IsPortFree, PORT_MAX, takenPort } from './ports.js';
 import type { Programs } from './programs.js';
 import { awaitReplication, type FetchStatuses } from './replication-wait.js';
+import { secureAlias } from './secure-banner.js';
+import { type SecureFiles, secureNodeOptions } from './secure-files.js';
 
 export interface DevOptions {
   readonly nodes: number;
@@ -32,6 +34,8 @@ export interface DevOptions {
   readonly nodeOptions: readonly string[];
   /** Show all log lines. By default only warnings are shown until shortly after the cluster is up. */
   readonly verbose: boolean;
+  /** With these files, the nodes require TLS, the cluster secret and a password. */
+  readonly secure?: SecureFiles;
 }
 
 export interface DevWorld {
@@ -116,10 +120,10 @@ class DevCluster {
   }
 
   #nodeAt(i: number, httpPort: number | undefined): DevNode {
-    const { basePort, data, nodeOptions } = this.#options;
+    const { basePort, data, nodeOptions, secure } = this.#options;
     const name = `n${i + 1}`;
     const http = httpPort === undefined ? [] : ['--http', `${HOST}:${httpPort + i}`];
-    const options = [...http, ...nodeOptions];
+    const options = [...http, ...nodeOptions, ...(secure === undefined ? [] : secureNodeOptions(secure))];
     return new DevNode({ name, address: `${HOST}:${basePort + i}`, data: join(data, name), options });
   }
 
@@ -313,12 +317,15 @@ class DevCluster {
     ]);
     const first = present[0] ?? this.#nodes[0]!;
     const nextName = `n${(await this.#highestNumber()) + 1}`;
+    const { secure } = this.#options;
+    const { alias, kvcli } = this.#world.programs;
     const banner = renderBanner({
       nodes: present.length,
       address: first.address,
       httpAddress:
         this.#httpPort === undefined ? undefined : `${HOST}:${this.#httpPort + this.#nodes.indexOf(first)}`,
-      alias: this.#world.programs.alias,
+      alias: secure === undefined ? alias : secureAlias(kvcli, secure),
+      secure,
       // `dev add` finds `kvd dev` by the port of n1.
       canGrow: canGrow && first === this.#nodes[0],
       victim: await chooseVictim(present, nextName, this.#world.fetchOwners),

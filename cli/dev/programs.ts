@@ -9,6 +9,8 @@ import { shellWord } from '../text/shell-word.js';
 export interface Programs {
   /** A shell command that defines `kvcli`. Undefined if it is already on the PATH. */
   readonly alias: string | undefined;
+  /** The command that runs kvcli without the alias. */
+  readonly kvcli: string;
   readonly kvd: string;
 }
 
@@ -24,9 +26,13 @@ export async function programsIn(folder: string, path = ''): Promise<Programs> {
     const found = await realpath(join(directory, 'kvcli')).catch(() => undefined);
     if (found === undefined) continue;
     // A shell runs the first match.
-    if (found === (await realpath(own))) return { alias: undefined, kvd: 'kvd' };
+    if (found === (await realpath(own))) return { alias: undefined, kvcli: 'kvcli', kvd: 'kvd' };
     break;
   }
-  const kvcli = shellWord(`node ${shellWord(own)}`);
-  return { alias: `alias kvcli=${kvcli}`, kvd: `node ${shellWord(join(folder, 'kvd.js'))}` };
+  const kvcli = `node ${shellWord(own)}`;
+  return {
+    alias: `alias kvcli=${shellWord(kvcli)}`,
+    kvcli,
+    kvd: `node ${shellWord(join(folder, 'kvd.js'))}`,
+  };
 }

@@ -66,7 +66,11 @@ interface Dev {
   readonly add: () => Promise<AddResult>;
 }
 
-const PROGRAMS = { alias: "alias kvcli='node /opt/kvcli.js'", kvd: 'node /opt/kvd.js' };
+const PROGRAMS = {
+  alias: "alias kvcli='node /opt/kvcli.js'",
+  kvcli: 'node /opt/kvcli.js',
+  kvd: 'node /opt/kvd.js',
+};
 const OPTIONS: DevOptions = { nodes: 3, basePort: 7400, data: './data', nodeOptions: [], verbose: false };
 
 function dev(

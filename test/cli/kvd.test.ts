@@ -62,11 +62,13 @@ function kvd(
     },
     isPortFree: async () => false,
     list: async () => [],
-    programs: async () => ({ alias: undefined, kvd: 'kvd' }),
+    programs: async () => ({ alias: undefined, kvcli: 'kvcli', kvd: 'kvd' }),
     listenForAdd: async () => ({ close() {} }),
-    fetchMembers: async () => [],
-    fetchStatuses: async () => [],
-    fetchOwners: async () => [],
+    queries: () => ({
+      fetchMembers: async () => [],
+      fetchStatuses: async () => [],
+      fetchOwners: async () => [],
+    }),
   });
   return { exitCode, output, process, clock, node, served };
 }

@@ -12,8 +12,12 @@ test('kvcli is called by its name where a shell finds this one, else by its path
       project: { node_modules: { '.bin': { kvcli: t.fixture('symlink', '../../../ours/kvcli.js') } } },
     }),
   );
-  const byName = { alias: undefined, kvd: 'kvd' };
-  const byPath = { alias: `alias kvcli='node ${dir}/ours/kvcli.js'`, kvd: `node ${dir}/ours/kvd.js` };
+  const byName = { alias: undefined, kvcli: 'kvcli', kvd: 'kvd' };
+  const byPath = {
+    alias: `alias kvcli='node ${dir}/ours/kvcli.js'`,
+    kvcli: `node ${dir}/ours/kvcli.js`,
+    kvd: `node ${dir}/ours/kvd.js`,
+  };
   const cases: [path: string | undefined, expected: object][] = [
     [`/none:${dir}/global`, byName],
     [`${dir}/other:${dir}/global`, byPath],
