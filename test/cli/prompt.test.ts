@@ -266,6 +266,22 @@ test('a terminal: a word in another case is replaced by the one that is meant', 
   await ended;
 });
 
+test('a terminal: the up arrow skips a line with a password', async (t) => {
+  const { ended, input, shown, ran } = typing(async () => DONE);
+  for (const [i, keys] of ['get k\r', 'auth app hunter2\r', '\x1b[A\r'].entries()) {
+    await until(() => shown().includes(`n${i + 1}> `));
+    input.write(keys);
+  }
+  await until(() => ran.length === 3);
+  t.strictSame(ran, [
+    ['get', 'k'],
+    ['auth', 'app', 'hunter2'],
+    ['get', 'k'],
+  ]);
+  input.write('\x04');
+  await ended;
+});
+
 test('Ctrl-C clears the line, or interrupts the command that runs', async (t) => {
   const { ended, input, shown, ran, signals } = typing(
     (_, signal) => new Promise((resolve) => signal.addEventListener('abort', () => resolve(FAILED))),
