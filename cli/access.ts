@@ -1,11 +1,12 @@
 /** Resolves how kvcli and the benchmark log in and whether they use TLS: from flags, then a URL, then the environment. */
 import { readFile, stat } from 'node:fs/promises';
-import { createSecureContext } from 'node:tls';
 import { type BytesLike, toBytes } from '../src/base/bytes.js';
 import { messageOf } from '../src/base/errors.js';
 import type { TlsOptions } from '../src/client/options.js';
 import type { ClusterUrl } from '../src/client/url.js';
 import { readSecretFile } from '../src/os/secret-file.js';
+import { nodeTls } from '../src/os/tls/node-tls.js';
+import { PASSWORD_ADVICE } from './output/access-advice.js';
 import { fileError } from './system-error.js';
 import { UsageError } from './usage-error.js';
 
@@ -54,8 +55,6 @@ export async function resolveAccess(
   return { ...(username !== undefined && { username }), ...(password && { password }), ...(tls && { tls }) };
 }
 
-export const PASSWORD_ADVICE = 'pass --password-file FILE, or set $QUORAL_PASSWORD';
-
 /** The first line of a password file. @throws UsageError */
 export async function readPassword(path: string): Promise<string> {
   try {
@@ -89,7 +88,7 @@ async function tlsOf(flags: AccessFlags, isTlsUrl: boolean): Promise<TlsOptions 
   const cert = await readPem('--tls-cert', tlsCert, 'CERTIFICATE');
   const key = await readPem('--tls-key', tlsKey, 'PRIVATE KEY');
   try {
-    createSecureContext({ cert, key });
+    nodeTls().createSecureContext({ cert, key });
   } catch (error) {
     throw new UsageError(`cannot use ${tlsKey} as the key of ${tlsCert}: ${messageOf(error)}`, {
       cause: error,

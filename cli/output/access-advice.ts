@@ -1,6 +1,7 @@
 /** Names the option to pass after a failed login or TLS handshake. kvcli and the benchmark have the same options. */
 import type { ErrorCode, KvError } from '../../src/base/errors.js';
-import { PASSWORD_ADVICE } from '../access.js';
+
+export const PASSWORD_ADVICE = 'pass --password-file FILE, or set $QUORAL_PASSWORD';
 
 const BY_CODE: Partial<Record<ErrorCode, string>> = {
   AUTH_REQUIRED: `${PASSWORD_ADVICE}; add --user NAME unless you are the default user`,
@@ -11,18 +12,21 @@ const BY_CODE: Partial<Record<ErrorCode, string>> = {
 /** These failures have no codes of their own. The first match applies. */
 const BY_MESSAGE: readonly (readonly [RegExp, string])[] = [
   [/does not use TLS/, 'omit the --tls options, and use quoral:// in a URL'],
+  [/requires a TLS certificate/, 'pass --tls-cert FILE and --tls-key FILE'],
   [/not signed by a trusted authority/, "pass the cluster's CA certificate with --tls-ca FILE"],
-  [/certificate required|client certificate|unknown ca/i, 'pass --tls-cert FILE and --tls-key FILE'],
-  [/requires TLS|only TLS/, 'pass --tls-ca FILE, or --tls if Node.js trusts its certificate'],
-  [/\bTLS\b/, "check the --tls options and the node's certificate"],
+  [/requires TLS/, 'pass --tls-ca FILE, or --tls if Node.js trusts its certificate'],
+  [/TLS (certificate|handshake)/, "check the address, the --tls options and the node's certificate"],
   [/cannot load the users/, 'start the nodes that are down, or log in as the default user'],
   [/too many different passwords/, 'check the password before you retry'],
 ];
 
-const CONNECTION_CODES: readonly ErrorCode[] = ['CONNECT_FAILED', 'CONNECTION_LOST', 'PROTOCOL'];
+/** The codes with which opening a connection fails. */
+const OPENING_CODES: readonly ErrorCode[] = ['CONNECT_FAILED', 'PROTOCOL', 'AUTH_REQUIRED'];
 
 /** Undefined if the error has another cause. */
 export function adviceOnAccess({ code, message }: KvError): string | undefined {
-  if (!CONNECTION_CODES.includes(code)) return BY_CODE[code];
-  return BY_MESSAGE.find(([pattern]) => pattern.test(message))?.[1];
+  const match = OPENING_CODES.includes(code)
+    ? BY_MESSAGE.find(([pattern]) => pattern.test(message))
+    : undefined;
+  return match?.[1] ?? BY_CODE[code];
 }

@@ -55,10 +55,14 @@ export async function openRedis(
 }
 
 async function greet(connection: RedisConnection, { login, greeting, timeoutMs }: Opening): Promise<Reply> {
-  if (login === undefined) return connection.request(greeting ?? ['PING'], timeoutMs);
-  const reply = await connection.request(login, timeoutMs);
-  if (reply.type === 'error') throw errorOfReply(reply.bytes);
-  return greeting === undefined ? reply : connection.request(greeting, timeoutMs);
+  const reply = await connection.request(login ?? greeting ?? ['PING'], timeoutMs);
+  if (reply.type === 'error') {
+    const error = errorOfReply(reply.bytes);
+    // The node closes the connection after this reply, so a further command would seem to be lost.
+    if (/requires (a )?TLS/.test(error.message)) throw definite('PROTOCOL', error.message);
+    if (login !== undefined) throw error;
+  }
+  return login === undefined || greeting === undefined ? reply : connection.request(greeting, timeoutMs);
 }
 
 /** The error is definite, because only the greeting was sent. */
