@@ -1,13 +1,10 @@
-/**
- * The credentials port on files. The files are polled by content, because a watch would miss a rename or a swapped
- * symbolic link, which is how editors and Kubernetes replace them.
- */
-import { stat } from 'node:fs/promises';
-import { definite, messageOf } from '../base/errors.js';
+/** The credentials port on files, which are reloaded when they change. */
+import { definite } from '../base/errors.js';
 import type { SecretKind } from '../base/secret-text.js';
-import type { Clock, Timer } from '../ports/clock.js';
+import type { Clock } from '../ports/clock.js';
 import type { Credentials } from '../ports/credentials.js';
 import type { Log } from '../ports/log.js';
+import { FilePoller } from './file-poller.js';
 import { readSecretFile } from './secret-file.js';
 
 /** An empty path means that there is no such file. */
@@ -15,10 +12,6 @@ export interface CredentialPaths {
   readonly clusterSecretFile: string;
   readonly passwordFile: string;
 }
-
-const POLL_MS = 1000;
-/** A change counts once a second read after this long agrees, so that a half-written password is not used. */
-const SETTLE_MS = 100;
 
 export class CredentialFiles implements Credentials {
   readonly #secrets: PolledFile;
@@ -57,65 +50,38 @@ export class CredentialFiles implements Credentials {
   }
 }
 
-/** What one read found. `text` is the entries or the problem, for comparing two reads. */
-interface Reading {
-  readonly text: string;
-  readonly entries?: readonly string[];
-}
-
 class PolledFile {
   readonly path: string;
   entries: readonly Uint8Array[] = [];
   readonly #kind: SecretKind;
-  readonly #clock: Clock;
-  readonly #log: Log;
-  /** The text of the last reading that was applied or reported, and of the last reading. */
-  #handled = '';
-  #previous = '';
-  #timer: Timer | undefined;
-  #isClosed = false;
+  readonly #poller: FilePoller<readonly string[]>;
 
   constructor(path: string, kind: SecretKind, clock: Clock, log: Log) {
     this.path = path;
     this.#kind = kind;
-    this.#clock = clock;
-    this.#log = log;
+    this.#poller = new FilePoller(
+      {
+        paths: [path],
+        read: () => readSecretFile(path, kind),
+        onChanged: (entries) => {
+          this.#use(entries);
+          log.info(`reloaded the ${kind} file`, { path, entries: entries.length });
+        },
+        onProblem: (problem) => log.warn(`keeping the previous ${kind}`, { problem }),
+      },
+      clock,
+    );
   }
 
   async open(): Promise<void> {
     if (this.path === '') return;
     const entries = await readSecretFile(this.path, this.#kind);
     this.#use(entries);
-    this.#handled = entries.join('\n');
-    // A pipe can be read only once, and opening it again may block.
-    const stats = await stat(this.path).catch(() => undefined);
-    if (stats?.isFile() !== false) this.#schedule(POLL_MS);
+    await this.#poller.start(entries);
   }
 
   close(): void {
-    this.#isClosed = true;
-    if (this.#timer !== undefined) this.#clock.clearTimer(this.#timer);
-  }
-
-  #schedule(delayMs: number): void {
-    if (!this.#isClosed) this.#timer = this.#clock.setTimer(delayMs, () => void this.#poll());
-  }
-
-  async #poll(): Promise<void> {
-    const reading = await readSecretFile(this.path, this.#kind).then(
-      (entries): Reading => ({ text: entries.join('\n'), entries }),
-      (error: unknown): Reading => ({ text: messageOf(error) }),
-    );
-    if (reading.text !== this.#handled && reading.text === this.#previous) this.#onChanged(reading);
-    this.#previous = reading.text;
-    this.#schedule(reading.text === this.#handled ? POLL_MS : SETTLE_MS);
-  }
-
-  #onChanged({ text, entries }: Reading): void {
-    this.#handled = text;
-    if (entries === undefined) return this.#log.warn(`keeping the previous ${this.#kind}`, { problem: text });
-    this.#use(entries);
-    this.#log.info(`reloaded the ${this.#kind} file`, { path: this.path, entries: entries.length });
+    this.#poller.close();
   }
 
   #use(entries: readonly string[]): void {
