@@ -12,6 +12,7 @@ import { addDataCommands } from './program/data-commands.js';
 import { addGlobalOptions } from './program/global-options.js';
 import { addRedisCommand } from './program/redis-command.js';
 import { addSecretCommand } from './program/secret-command.js';
+import { addTlsCommand } from './program/tls-command.js';
 import { addTransferCommands } from './program/transfer-commands.js';
 import { addUserCommands } from './program/user-commands.js';
 
@@ -48,6 +49,7 @@ export function buildProgram(options: ProgramOptions): Command {
   addChangeCommands(program, action);
   addUserCommands(program, action);
   addSecretCommand(program, action);
+  addTlsCommand(program, action);
   addDevCommands(program, action);
   addRedisCommand(program, action);
   if (options.mode === 'shell') addCompletionCommand(program, action);
