@@ -16,6 +16,7 @@ import {
   numberOf,
   text,
 } from './status-fields.js';
+import { tlsWarnings } from './tls-warnings.js';
 
 export interface Warning {
   readonly text: string;
@@ -91,6 +92,7 @@ function ownWarnings(status: StatusMap): string[] {
   if (nonVoting > 0) lines.push(`taking over ${plural(nonVoting, 'slot')}; not voting on them yet`);
   const clock = mapOf(status.clock);
   if (typeof clock.problem === 'string' && clock.problem !== '') lines.push(clock.problem);
+  lines.push(...tlsWarnings(mapOf(status.tls)));
   const { corruptRecords } = mapOf(status.storage);
   if (isNumber(corruptRecords) && corruptRecords > 0)
     lines.push(`${plural(corruptRecords, 'corrupt record')} found on disk`);

@@ -3,7 +3,7 @@
  *
  * - 0 or 1: the native protocol. A frame starts with the high byte of a length of at most about 16 MiB.
  * - Printable ASCII or whitespace: the Redis protocol.
- * - Anything else is rejected immediately (TLS starts with 22, memcached's binary protocol with 128).
+ * - Anything else is rejected immediately (TLS, on a node without it, starts with 22; memcached's binary protocol with 128).
  *
  * This class also applies the connection limit and the limits before a login, and holds back client input during overload or after a stall.
  */
@@ -103,6 +103,12 @@ export class InboundConnection implements ConnectionHandler {
     if (bytes.length === 0 || this.#isRefused) return;
     const { flusher, host } = this.#options;
     const first = bytes[0]!;
+    const { refusal } = this.#connection;
+    if (refusal !== undefined) {
+      if (first > FRAME_FIRST_BYTE_MAX) return this.#refuse(refusal.message);
+      this.#isRefused = true;
+      return new FrameConnection(this.#connection, flusher, NO_CONSUMER).refuse(0, refusal);
+    }
     if (first <= FRAME_FIRST_BYTE_MAX) {
       this.#frames = this.#startNativeProtocol();
       return this.#dispatch(bytes);

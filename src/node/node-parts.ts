@@ -12,6 +12,7 @@ import type { Log } from '../ports/log.js';
 import type { Network } from '../ports/network.js';
 import type { Random } from '../ports/random.js';
 import type { StorageEngine } from '../ports/storage-engine.js';
+import type { TlsStatus } from '../ports/tls.js';
 import type { Usage } from '../ports/usage.js';
 import type { Coordinator } from '../replication/coordinator.js';
 import type { Hints } from '../replication/hints/hints.js';
@@ -39,6 +40,8 @@ export interface NodePorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly network: Network;
+  /** Absent for a node without TLS. */
+  readonly tlsStatus?: (() => TlsStatus) | undefined;
   readonly engine: StorageEngine;
   readonly log: Log;
   readonly hasher: KeyHasher;

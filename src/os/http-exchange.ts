@@ -55,6 +55,10 @@ export class HttpExchange implements HttpRequest {
     return `${remoteAddress}:${remotePort}`;
   }
 
+  get isTls(): boolean {
+    return 'encrypted' in this.#request.socket;
+  }
+
   get isHttp11(): boolean {
     return this.#request.httpVersion === '1.1';
   }

@@ -14,6 +14,7 @@ import type { Address, Listener } from '../ports/network.js';
 import { Backlog } from './backlog.js';
 import { type ExchangeBounds, HttpExchange } from './http-exchange.js';
 import { listenError, splitAddress, TcpListener } from './tcp-network.js';
+import type { TlsAcceptor } from './tls/acceptor.js';
 
 /** A fully percent-encoded 8 KiB key takes 24 KiB. */
 const HEADER_BYTES_MAX = 32 * 1024;
@@ -74,12 +75,14 @@ const LINGER_MS = 1000;
 /**
  * Serves HTTP/1.1.
  * @param overrides limits that differ from the defaults.
+ * @param tls serves HTTPS instead.
  * @throws KvError `CONNECT_FAILED`, naming the address, if it is in use or is not a local address.
  */
 export function listenHttp(
   address: Address,
   handler: HttpHandler,
   overrides: Partial<HttpLimits> = {},
+  tls?: TlsAcceptor,
 ): Promise<Listener> {
   const limits = { ...LIMITS, ...overrides };
   const server = createServer(optionsOf(limits));
@@ -87,6 +90,7 @@ export function listenHttp(
   server.timeout = limits.inactivityTimeoutMs;
   // Otherwise Node drops the responses to a client that half-closes, as `nc` does. Node's types lack this field.
   Object.assign(server, { httpAllowHalfOpen: true });
+  if (tls !== undefined) acceptThrough(tls, server, handler);
   server.on('connection', (socket) => {
     const onEnded = handler.onConnection();
     if (onEnded === undefined) socket.destroy();
@@ -103,8 +107,29 @@ export function listenHttp(
       // Omit the cause: `kvd` would attribute a system error to the node's main listen address.
       reject(definite('CONNECT_FAILED', messageOf(listenError(address, error))));
     });
-    server.listen(splitAddress(address), () => resolve(new HttpListener(server)));
+    server.listen(splitAddress(address), () => resolve(new HttpListener(server, tls)));
   });
+}
+
+/** Puts the TLS handshake between the accept and Node's HTTP parser. The connection limits count it as a connection. */
+function acceptThrough(tls: TlsAcceptor, server: Server, handler: HttpHandler): void {
+  const parse = server.listeners('connection')[0] as (this: Server, socket: Socket) => void;
+  server.off('connection', parse).on('connection', (accepted) =>
+    tls.accept(accepted, ({ socket, refusal }) => {
+      if (refusal === undefined) parse.call(server, socket);
+      else
+        endWith(
+          socket.on('error', () => {}),
+          handler.onMalformed(400, refusal.message),
+        );
+      socket.resume();
+    }),
+  );
+}
+
+function endWith(socket: Socket, response: HttpResponse): void {
+  socket.end(rawResponse(response));
+  setTimeout(() => socket.destroy(), LINGER_MS).unref();
 }
 
 /**
@@ -147,8 +172,7 @@ class Requests {
       socket.destroy();
       return;
     }
-    socket.end(rawResponse(this.#handler.onMalformed(...problemOf(error))));
-    setTimeout(() => socket.destroy(), LINGER_MS).unref();
+    endWith(socket, this.#handler.onMalformed(...problemOf(error)));
   }
 
   #run(exchange: HttpExchange): void {
@@ -185,9 +209,11 @@ function rawResponse({ status, headers, body }: HttpResponse): Buffer {
 
 class HttpListener extends TcpListener {
   readonly #http: Server;
+  readonly #tls: TlsAcceptor | undefined;
 
-  constructor(server: Server) {
+  constructor(server: Server, tls: TlsAcceptor | undefined) {
     super(server);
+    this.#tls = tls;
     this.#http = server;
   }
 
@@ -196,6 +222,7 @@ class HttpListener extends TcpListener {
     return new Promise((resolve) => {
       const timers = [
         setTimeout(() => this.#http.closeIdleConnections(), IN_TRANSIT_MS),
+        setTimeout(() => this.#tls?.close(), IN_TRANSIT_MS),
         setTimeout(() => this.#http.closeAllConnections(), CLOSE_MS),
       ];
       // Unlike the HTTP server's own `close`, this leaves connections open that appear idle.

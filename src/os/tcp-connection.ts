@@ -1,6 +1,6 @@
 /** The connection port on a TCP socket. */
 import type { Socket } from 'node:net';
-import type { Address, Connection, ConnectionHandler } from '../ports/network.js';
+import type { Address, Connection, ConnectionHandler, Refusals } from '../ports/network.js';
 
 /** Idle time before TCP keep-alive probes start, so that a vanished peer does not hold a descriptor forever. */
 const KEEP_ALIVE_MS = 60_000;
@@ -9,10 +9,14 @@ const SENDING_LINGER_MS = 2000;
 
 export class TcpConnection implements Connection {
   readonly remote: Address;
+  readonly refusal: Refusals['refusal'];
+  readonly peerRefusal: Refusals['peerRefusal'];
   readonly #lingerMs: number;
   protected socket: Socket | undefined;
 
-  constructor(remote: Address, lingerMs: number) {
+  constructor(remote: Address, lingerMs: number, { refusal, peerRefusal }: Refusals = {}) {
+    this.refusal = refusal;
+    this.peerRefusal = peerRefusal;
     this.remote = remote;
     this.#lingerMs = lingerMs;
   }

@@ -31,6 +31,11 @@ export class TlsConnection extends TcpConnection {
     super.open(socket, handler);
   }
 
+  /** Callers wait for `onDrain` while this is above 0, so the small writes that end without one do not count. */
+  override get bufferedBytes(): number {
+    return this.socket?.writableNeedDrain === true ? this.socket.writableLength : 0;
+  }
+
   /** The TLS handle's queue shrinks only when a whole TCP write completes, so the TCP handle's queue counts too. */
   override get unsentMark(): number {
     const { _handle: handle } = (this.socket ?? {}) as { _handle?: WriteQueue | null };

@@ -10,6 +10,8 @@ export interface HttpRequest {
   readonly headers: Readonly<Record<string, string | readonly string[] | undefined>>;
   /** The client's address, for logs. */
   readonly remote: Address;
+  /** The request came over TLS. */
+  readonly isTls?: boolean;
   /**
    * Reads the whole body, which the caller may keep. Call it at most once. It sends `100 Continue` if the client
    * expects that.

@@ -1,4 +1,5 @@
 /** Byte streams as a port: TCP in `os/`, an emulated network in the simulator. */
+import type { KvError } from '../base/errors.js';
 
 /** `host:port`, as in `127.0.0.1:7400` or `[::1]:7400`. */
 export type Address = string;
@@ -18,7 +19,15 @@ export interface ConnectionHandler {
   onClose(error?: Error): void;
 }
 
-export interface Connection {
+/** What the TLS policy forbids on an inbound connection. Its owner reports the error in the caller's protocol, and closes it. */
+export interface Refusals {
+  /** The connection may not be used at all: it lacks TLS, or a required certificate. */
+  readonly refusal?: KvError | undefined;
+  /** The caller may not act as a peer, because it has not presented a node's certificate. */
+  readonly peerRefusal?: KvError | undefined;
+}
+
+export interface Connection extends Refusals {
   /** The remote address, for logs. */
   readonly remote: Address;
   /** A value that both ends of this TLS session share, and no other session has. Undefined without TLS. */

@@ -7,6 +7,7 @@ import { HttpGateway } from '../gateway/http/gateway.js';
 import { freeBytes } from '../os/disk-space.js';
 import { listenHttp } from '../os/node-http.js';
 import { splitAddress } from '../os/tcp-network.js';
+import type { TlsAcceptor } from '../os/tls/acceptor.js';
 import type { Log } from '../ports/log.js';
 import type { StorageChoice } from './open-engine.js';
 
@@ -49,6 +50,7 @@ export async function serveHttp(
   log: Log,
   host: () => HttpHost | undefined,
   clientsReleased: () => Promise<void> | undefined = () => undefined,
+  tls?: TlsAcceptor,
 ): Promise<HttpPort | undefined> {
   if (http === '') return undefined;
   const disk = storage === 'memory' ? {} : { diskFreeBytes: () => freeBytes(data) };
@@ -59,8 +61,8 @@ export async function serveHttp(
     addresses: [listen, ...(advertise === '' ? [] : [advertise]), http, ...httpAdvertise],
     ...disk,
   });
-  const listener = await listenHttp(http, gateway, { keepAliveTimeoutMs: httpKeepAlive * 1000 });
-  log.info('serving HTTP', { address: listener.address });
+  const listener = await listenHttp(http, gateway, { keepAliveTimeoutMs: httpKeepAlive * 1000 }, tls);
+  log.info(tls === undefined ? 'serving HTTP' : 'serving HTTPS', { address: listener.address });
   return {
     beginStop: () => {
       gateway.isStopping = true;

@@ -16,6 +16,7 @@ import { SystemClock } from '../os/system-clock.js';
 import { systemCrypto } from '../os/system-crypto.js';
 import { systemRandom } from '../os/system-random.js';
 import { TcpNetwork } from '../os/tcp-network.js';
+import type { TlsFiles } from '../os/tls-files.js';
 import type { Clock } from '../ports/clock.js';
 import type { Credentials } from '../ports/credentials.js';
 import type { Log, LogLevel } from '../ports/log.js';
@@ -23,6 +24,7 @@ import { loadKeyHasher } from '../ring/hash.js';
 import type { FsyncPolicy } from '../storage/group-committer.js';
 import { isExposed } from './exposure.js';
 import { openEngine, type StorageChoice } from './open-engine.js';
+import { openTls } from './open-tls.js';
 import type { AuthOptions, TlsOptions } from './security-options.js';
 import { httpAddressOf, serveHttp } from './serve-http.js';
 
@@ -98,6 +100,7 @@ export async function serve(options: ServerOptions): Promise<RunningServer> {
   const clock = new SystemClock();
   const log = consoleLog(options.name, options.logLevel);
   const credentials = new CredentialFiles(options, clock, log);
+  const tls = await openTls(options, options.advertise || options.listen, clock, log);
   let node: QuoralNode | undefined;
   // Start HTTP first, so that probes get responses while storage opens, which can take long.
   const http = await serveHttp(
@@ -105,9 +108,14 @@ export async function serve(options: ServerOptions): Promise<RunningServer> {
     log,
     () => node?.host,
     () => node?.clientsReleased,
-  );
+    tls?.httpAcceptor,
+  ).catch((error: unknown) => {
+    tls?.close();
+    throw error;
+  });
   const stop = async (): Promise<void> => {
     credentials.close();
+    tls?.close();
     http?.beginStop();
     await node?.stop();
     await http?.close();
@@ -119,7 +127,7 @@ export async function serve(options: ServerOptions): Promise<RunningServer> {
   const stopAndEnd = () => stop().then(ended);
   try {
     await credentials.open();
-    node = await makeNode(options, clock, log, credentials);
+    node = await makeNode(options, clock, log, credentials, tls);
     for (const warning of securityWarnings(securityStatus(node.options, credentials))) log.warn(warning);
     node.onStopRequested = () =>
       void stopAndEnd().catch((e) => log.error('error during shutdown', { error: messageOf(e) }));
@@ -140,6 +148,7 @@ async function makeNode(
   clock: Clock,
   log: Log,
   credentials: Credentials,
+  tls: TlsFiles | undefined,
 ): Promise<QuoralNode> {
   const { engine, name: storage } = await openEngine(options, clock, log);
   const filesMax = openFilesMax();
@@ -159,7 +168,8 @@ async function makeNode(
     {
       clock,
       random: systemRandom(),
-      network: new TcpNetwork(),
+      network: new TcpNetwork({ nodeTls: tls }),
+      tlsStatus: tls && (() => tls.status()),
       engine,
       log,
       hasher: await loadKeyHasher(),

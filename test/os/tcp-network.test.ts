@@ -11,6 +11,8 @@ import { networkContract } from '../contract/network.js';
 import { freePorts } from '../process/ports.js';
 import { until } from '../process/program.js';
 import { meetAcceptErrors } from '../support/accept-errors.js';
+import { newAuthority } from '../support/tls.js';
+import { openFiles } from './tls-rig.js';
 
 /** Node's own object under a socket: only it tells what the system was asked for. */
 interface Handle {
@@ -204,12 +206,19 @@ async function silentAddress(t: Test): Promise<string> {
   return `127.0.0.1:${port}`;
 }
 
-t.test('it is a network', async (t) =>
-  networkContract(t, async (t) => ({
-    network: new TcpNetwork(),
-    address: '127.0.0.1:0',
-    silent: await silentAddress(t),
-    refusing: `127.0.0.1:${(await freePorts(1))[0]}`,
-    pass: (milliseconds) => delay(milliseconds),
-  })),
-);
+const NETWORKS = {
+  plaintext: async () => new TcpNetwork(),
+  TLS: async (t: Test) => (await openFiles(t, await (await newAuthority())())).network,
+};
+
+for (const [name, make] of Object.entries(NETWORKS)) {
+  t.test(`it is a network: ${name}`, async (t) =>
+    networkContract(t, async (t) => ({
+      network: await make(t),
+      address: '127.0.0.1:0',
+      silent: await silentAddress(t),
+      refusing: `127.0.0.1:${(await freePorts(1))[0]}`,
+      pass: (milliseconds) => delay(milliseconds),
+    })),
+  );
+}

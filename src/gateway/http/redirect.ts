@@ -42,6 +42,8 @@ async function redirectTarget(context: HttpContext, key: Uint8Array): Promise<st
 function redirectResponse({ request }: HttpContext, status: number, address: string): HttpResponse {
   const [path = '', query = ''] = request.target.replace(/^https?:\/\/[^/?]*/i, '').split(/\?(.*)/s);
   const rest = query.split('&').filter((part) => !part.startsWith('redirect='));
-  const location = `http://${address}${path}${rest.length === 0 ? '' : `?${rest.join('&')}`}`;
+  // The request's own scheme also holds during a switch to TLS, when the target may not have it yet.
+  const scheme = request.isTls === true ? 'https' : 'http';
+  const location = `${scheme}://${address}${path}${rest.length === 0 ? '' : `?${rest.join('&')}`}`;
   return { status, headers: { Location: location, 'Cache-Control': 'no-store' }, body: NO_BODY };
 }

@@ -44,6 +44,8 @@ export class MembershipFrames {
 
   onFrame(session: NativeSession, frame: Frame): void {
     const logins = this.#logins;
+    const { peerRefusal } = session.channel.connection;
+    if (peerRefusal !== undefined && actsAsPeer(frame)) return session.channel.refuse(frame.id, peerRefusal);
     if (frame.type === HELLO) this.#onHello(session, frame);
     else if (frame.type === JOIN) this.#onJoin(session, frame);
     else if (frame.type === PEER_CHALLENGE && logins.isEnabled) logins.onChallenge(session, frame);
@@ -124,4 +126,9 @@ export class MembershipFrames {
       limits: { keyBytesMax: KEY_BYTES_MAX, valueBytesMax: VALUE_BYTES_MAX, frameBytesMax: FRAME_BYTES_MAX },
     };
   }
+}
+
+function actsAsPeer(frame: Frame): boolean {
+  if (frame.type === HELLO) return decodeBody(frame.body())?.role === 'peer';
+  return frame.type === JOIN || frame.type === PEER_CHALLENGE || frame.type === PEER_PROOF;
 }

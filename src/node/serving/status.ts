@@ -75,6 +75,7 @@ export function statusOf(input: StatusInput): Body {
       clients: input.clients,
       peers: [...parts.peers.links()].filter(({ isUp }) => isUp).length,
     },
+    tls: { mode: 'off', ...ports.tlsStatus?.() },
     cpu: { userUs: usage.userUs, systemUs: usage.systemUs },
     memory: { rssBytes: usage.rssBytes },
   };

@@ -8,3 +8,10 @@ export interface ClientTls {
   /** The name that the node's certificate must have. Default: the host of the address. */
   readonly servername?: string | undefined;
 }
+
+/** A node's certificate chain, private key and authorities: their PEM contents, or the paths of their files. */
+export interface NodePem {
+  readonly cert: string;
+  readonly key: string;
+  readonly ca: string;
+}

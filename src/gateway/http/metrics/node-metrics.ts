@@ -190,6 +190,12 @@ export const NODE_METRICS: readonly Metric[] = [
       ),
   },
   {
+    name: 'tls_certificate_expiry_time_seconds',
+    type: 'gauge',
+    help: 'When the TLS certificate or its authority expires, in seconds since 1970. Absent without TLS.',
+    read: ({ status }) => seconds(numberAt(status, 'tls', 'expiresAtMs')),
+  },
+  {
     name: 'process_cpu_seconds_total',
     type: 'counter',
     help: 'User and system CPU time.',
