@@ -32,7 +32,7 @@ t.test('a problem names its cause, and does not quote the file', async (t) => {
   ];
   for (const [content, cause] of cases) {
     const problem = parseSecretText(Buffer.from(content), 'password');
-    t.match(problem, cause);
+    t.matchStrict(problem, cause);
     t.notOk(problem.includes('hunter'));
   }
 });
@@ -41,6 +41,6 @@ t.test('every cluster secret has 32 characters, not counting spaces around it', 
   const parse = (text: string) => parseSecretText(Buffer.from(text), 'cluster secret');
   const secret = 's'.repeat(32);
   t.strictSame(parse(` ${secret} \n`), [secret]);
-  t.match(parse(`${secret.slice(1)} `), /fewer than 32 characters.*kvcli secret new/);
-  t.match(parse(`${secret}\nshort`), /fewer than 32/);
+  t.matchStrict(parse(`${secret.slice(1)} `), /fewer than 32 characters.*kvcli secret new/);
+  t.matchStrict(parse(`${secret}\nshort`), /fewer than 32/);
 });

@@ -96,7 +96,7 @@ for (const [name, first, second, outcome] of PAIRS) {
         t.matchStrict(status, { connections: { peers: outcome === 'refused' ? 0 : 1 } });
         const { unauthenticatedPeers } = status.security as { unauthenticatedPeers: string[] };
         t.strictSame(unauthenticatedPeers, outcome === 'unproved' ? [peer] : []);
-        if (outcome === 'refused') t.match(await problemOf(cluster, node, peer), /cluster secret/);
+        if (outcome === 'refused') t.matchStrict(await problemOf(cluster, node, peer), /cluster secret/);
       }
     });
 
@@ -160,7 +160,7 @@ t.test('a node that was removed while it was down learns so', async (t) => {
   await cluster.settled();
   await cluster.restart('c');
   await cluster.eventually(() => cluster.isRemoved('c'));
-  t.match(cluster.machine('c').node?.removal, /was removed/);
+  t.matchStrict(cluster.machine('c').node?.removal, /was removed/);
 });
 
 t.test('a copy of a running node is recognized at startup', async (t) => {
@@ -224,6 +224,6 @@ t.test('failed logins are logged with the address, ever more rarely', async (t) 
     lines.map((line) => /"count":(\d+)/.exec(line)?.[1]),
     ['1', '10'],
   );
-  t.match(lines[0], /"peer":"a","from":"a:\d+","problem":"wrong cluster secret/);
+  t.matchStrict(lines[0], /"peer":"a","from":"a:\d+","problem":"wrong cluster secret/);
   t.notOk(cluster.log.some((line) => line.includes(SECRET) || line.includes(OTHER_SECRET)));
 });

@@ -281,6 +281,20 @@ t.test('the dialler checks the acceptor', async (t) => {
   });
 });
 
+t.test('a request for the configuration names its target, so that its login cannot be relayed', async (t) => {
+  const { cluster, challenge, hello } = await setUp();
+  const targets = new Set<unknown>();
+  const listening = answerDials(cluster, ({ body }) => {
+    if (body.purpose === RING) targets.add(body.to);
+  });
+  const newcomer = cluster.client('a');
+  void logInAsPeer(newcomer, SECRET, challenge({ name: 'c' })).then(() =>
+    newcomer.call(HELLO, { ...hello, name: 'c', epoch: 99 }),
+  );
+  await listening;
+  t.strictSame([...targets], ['c']);
+});
+
 t.test('a node without a secret starts with HELLO, and does not know the login', async (t) => {
   const cluster = await Cluster.formed({ nodes: ['a', 'b'] });
   cluster.crash('b');

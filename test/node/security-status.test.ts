@@ -2,7 +2,7 @@
 import t from 'tap';
 import { warningsOf } from '../../cli/output/status-warnings.js';
 import { securityStatus } from '../../src/node/serving/security-status.js';
-import { isExposed } from '../../src/server/exposure.js';
+import { isExposed } from '../../src/os/exposure.js';
 
 t.test('any address but loopback is exposed, on either port', async (t) => {
   for (const listen of ['127.0.0.1:1', '127.8.9.1:1', 'localhost:1', '[::1]:1', '[::ffff:127.0.0.1]:1'])
@@ -28,5 +28,5 @@ t.test('kvcli warns about an exposed node without a password, and about --auth-o
   t.strictSame(warnings({ authOptional: true }, both), ['--auth-optional']);
   t.strictSame(warnings({ authOptional: true, isExposed: true }, secret), ['no password', '--auth-optional']);
   const security = { peers: 'optional', unauthenticatedPeers: ['n2', 'n3'] };
-  t.match(warningsOf({ security })[0]?.text, /without the secret: n2, n3/);
+  t.matchStrict(warningsOf({ security })[0]?.text, /without the secret: n2, n3/);
 });

@@ -21,7 +21,7 @@ await testWithRelease(
     const strict = await cluster.make({ name: 'strict', join: seeds, options });
     strict.start();
     t.equal((await strict.program.ended()).code, 1);
-    t.match(strict.program.said.join('\n'), /has no cluster secret.*--auth-optional/);
+    t.matchStrict(strict.program.said.join('\n'), /has no cluster secret.*--auth-optional/);
 
     // Its name sorts between the others, so it dials one and is dialled by one.
     const n2 = await cluster.add({ name: 'n2', join: seeds, options: [...options, '--auth-optional'] });

@@ -22,7 +22,7 @@ t.test('a secured node', async (t) => {
     return join(cluster.directory, name);
   };
   const printed = (await run(t, 'kvcli', ['secret', 'new'])).stdout.toString();
-  t.match(printed, /^[0-9a-f]{64}\n$/);
+  t.matchStrict(printed, /^[0-9a-f]{64}\n$/);
   const secret = printed.trim();
   const passwordOption = ['--password-file', await file('password', '\uFEFFopen sesame\r\n')];
   const options = ['--cluster-secret-file', await file('secret', printed), ...passwordOption];
@@ -43,7 +43,7 @@ t.test('a secured node', async (t) => {
     (await (await fetch(`http://${http}/metrics`)).text()).match(/^quoral_access_denied_total.*/gm);
 
   await t.test('starts without a warning, and with every series of denials', async (t) => {
-    t.notMatch(n1.program.stderr, /"level":"warn"/);
+    t.notOk(n1.program.stderr.includes('"level":"warn"'));
     const series = ['auth', 'peer', 'command', 'key'].map(
       (name) => `quoral_access_denied_total{reason="${name}"} 0`,
     );
@@ -63,7 +63,7 @@ t.test('a secured node', async (t) => {
         const node = await cluster.make({ name: `x${i}`, join: [n1.address], options });
         node.start();
         t.equal((await node.program.ended()).code, 1);
-        t.match(node.program.said.join('\n'), cause);
+        t.matchStrict(node.program.said.join('\n'), cause);
       }
       await n1.program.says(/"peer":"x0","from":"127\.0\.0\.1:\d+".*peer login failed/);
       t.equal((await denials())![1], 'quoral_access_denied_total{reason="peer"} 2');
@@ -127,7 +127,7 @@ t.test('--auth-optional is a warning in the log and in kvcli status', async (t) 
   const node = await cluster.add({ name: 'n1', options });
   await node.up();
   await node.program.says(/"level":"warn".*--auth-optional admits/);
-  t.match(
+  t.matchStrict(
     (await run(t, 'kvcli', ['-h', node.address, 'status'])).stdout.toString(),
     /^! --auth-optional admits/m,
   );
