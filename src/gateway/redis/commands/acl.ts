@@ -287,7 +287,7 @@ async function dryRun(context: CommandContext, args: RequestArguments): Promise<
   if (denied === NOTHING) return OK;
   const refusal = (what: string) => replyOf(latin1Bytes(`This user has no permissions to ${what}`));
   if (denied === THE_COMMAND) return refusal(`run the '${name}' command`);
-  return refusal(denied === ALL_KEYS ? 'read and write all keys' : `access the '${args.text(denied)}' key`);
+  return refusal(denied === ALL_KEYS ? 'read and write all keys' : `access the '${errorArgumentAt(args, denied)}' key`);
 }
 
 function generatePassword(context: CommandContext, args: RequestArguments): void {
