@@ -270,7 +270,7 @@ function listCategory(context: CommandContext, args: RequestArguments): void {
   if (args.count > 3) return context.fail(tooManyArguments(args));
   if (args.count === 2) return context.reply(replyOf(CATEGORIES));
   const category = CATEGORIES.find((each) => each === args.text(2).toLowerCase());
-  if (category === undefined) return context.fail(`ERR Unknown category '${shownAt(args, 2)}'`);
+  if (category === undefined) return context.fail(`ERR Unknown category '${errorArgumentAt(args, 2).slice(0, SHOWN_BYTES_MAX)}'`);
   const members = permissionsOf(context).filter(({ categories }) => categories.includes(category));
   context.reply(replyOf(members.map(({ name }) => name)));
 }
@@ -278,16 +278,18 @@ function listCategory(context: CommandContext, args: RequestArguments): void {
 /** As in Redis, it does not matter whether the user is enabled. */
 async function dryRun(context: CommandContext, args: RequestArguments): Promise<Reply> {
   const user = await findUser(context, userNameAt(args, 2));
-  if (user === undefined) throw new ReplyError(`ERR User '${shownAt(args, 2)}' not found`);
+  if (user === undefined) throw new ReplyError(`ERR User '${errorArgumentAt(args, 2)}' not found`);
   const command = context.host.commands.resolve(args, AFTER_NAME);
-  if (command === undefined) throw new ReplyError(`ERR Command '${shownAt(args, AFTER_NAME)}' not found`);
+  if (command === undefined) throw new ReplyError(`ERR Command '${errorArgumentAt(args, AFTER_NAME)}' not found`);
   const { name } = command.permission;
   if (!takesArguments(command, args.count - AFTER_NAME)) throw new ReplyError(wrongArguments(name));
   const denied = findDenied(new Grants(user), command, args, AFTER_NAME);
   if (denied === NOTHING) return OK;
   const refusal = (what: string) => replyOf(latin1Bytes(`This user has no permissions to ${what}`));
   if (denied === THE_COMMAND) return refusal(`run the '${name}' command`);
-  return refusal(denied === ALL_KEYS ? 'read and write all keys' : `access the '${errorArgumentAt(args, denied)}' key`);
+  return refusal(
+    denied === ALL_KEYS ? 'read and write all keys' : `access the '${errorArgumentAt(args, denied)}' key`,
+  );
 }
 
 function generatePassword(context: CommandContext, args: RequestArguments): void {
@@ -338,6 +340,3 @@ function tooManyArguments(args: RequestArguments): string {
   return `ERR unknown subcommand or wrong number of arguments for '${args.text(1)}'. Try ACL HELP.`;
 }
 
-function shownAt(args: RequestArguments, i: number): string {
-  return errorArgumentAt(args, i).slice(0, SHOWN_BYTES_MAX);
-}
