@@ -270,7 +270,8 @@ function listCategory(context: CommandContext, args: RequestArguments): void {
   if (args.count > 3) return context.fail(tooManyArguments(args));
   if (args.count === 2) return context.reply(replyOf(CATEGORIES));
   const category = CATEGORIES.find((each) => each === args.text(2).toLowerCase());
-  if (category === undefined) return context.fail(`ERR Unknown category '${errorArgumentAt(args, 2).slice(0, SHOWN_BYTES_MAX)}'`);
+  if (category === undefined)
+    return context.fail(`ERR Unknown category '${errorArgumentAt(args, 2).slice(0, SHOWN_BYTES_MAX)}'`);
   const members = permissionsOf(context).filter(({ categories }) => categories.includes(category));
   context.reply(replyOf(members.map(({ name }) => name)));
 }
@@ -280,7 +281,8 @@ async function dryRun(context: CommandContext, args: RequestArguments): Promise<
   const user = await findUser(context, userNameAt(args, 2));
   if (user === undefined) throw new ReplyError(`ERR User '${errorArgumentAt(args, 2)}' not found`);
   const command = context.host.commands.resolve(args, AFTER_NAME);
-  if (command === undefined) throw new ReplyError(`ERR Command '${errorArgumentAt(args, AFTER_NAME)}' not found`);
+  if (command === undefined)
+    throw new ReplyError(`ERR Command '${errorArgumentAt(args, AFTER_NAME)}' not found`);
   const { name } = command.permission;
   if (!takesArguments(command, args.count - AFTER_NAME)) throw new ReplyError(wrongArguments(name));
   const denied = findDenied(new Grants(user), command, args, AFTER_NAME);
@@ -339,4 +341,3 @@ function denialLog(context: CommandContext, args: RequestArguments): void {
 function tooManyArguments(args: RequestArguments): string {
   return `ERR unknown subcommand or wrong number of arguments for '${args.text(1)}'. Try ACL HELP.`;
 }
-
