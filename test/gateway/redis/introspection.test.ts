@@ -143,7 +143,9 @@ t.test('categories follow from flags and group', async (t) => {
     'read',
     'slow',
   ]);
-  t.strictSame(categoriesOf({ ...command, group: 'connection', subcommands: [command] }), ['slow']);
+  t.strictSame(categoriesOf({ ...command, arity: -2, group: 'connection', subcommands: [command] }), [
+    'slow',
+  ]);
   t.equal(new Set(CATEGORIES).size, CATEGORIES.length);
 });
 

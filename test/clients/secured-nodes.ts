@@ -1,0 +1,56 @@
+/** Real nodes that require a login, optionally over TLS. */
+import { randomBytes } from 'node:crypto';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { Redis } from 'ioredis';
+import type { Test } from 'tap';
+import { makeTrialCertificates } from '../../cli/tls/certificates.js';
+import { freePorts, HOST } from '../process/ports.js';
+import { until } from '../process/program.js';
+import { RealCluster } from '../support/real-cluster.js';
+
+export const PASSWORD = 'password-of-default';
+
+export interface SecuredNodes {
+  readonly addresses: readonly string[];
+  readonly httpPorts: readonly number[];
+  readonly ca: string;
+  readonly caFile: string;
+  /** ioredis, logged in as `default` on the first node. */
+  readonly admin: Redis;
+}
+
+export async function startSecuredNodes(t: Test, count: number, hasTls: boolean): Promise<SecuredNodes> {
+  const cluster = await RealCluster.empty(t);
+  const { ca, cert, key } = await makeTrialCertificates([HOST]);
+  const files = {
+    'cluster-secret-file': randomBytes(32).toString('hex'),
+    'password-file': PASSWORD,
+    ...(hasTls ? { 'tls-ca': ca, 'tls-cert': cert, 'tls-key': key } : {}),
+  };
+  const shared = ['--founder-wait', '0'];
+  for (const [option, content] of Object.entries(files)) {
+    await writeFile(join(cluster.directory, option), content, { mode: 0o600 });
+    shared.push(`--${option}`, join(cluster.directory, option));
+  }
+  const httpPorts = await freePorts(count);
+  for (const [i, port] of httpPorts.entries()) {
+    const options = [...shared, '--http', `${HOST}:${port}`];
+    await (await cluster.add({ name: `n${i + 1}`, join: cluster.addresses.slice(0, 1), options })).up();
+  }
+  const { addresses, directory } = cluster;
+  const admin = new Redis({
+    ...hostAndPort(addresses[0]!),
+    password: PASSWORD,
+    ...(hasTls ? { tls: { ca } } : {}),
+  });
+  admin.on('error', () => {});
+  t.teardown(() => admin.disconnect());
+  await until('the feature level allows users', () => admin.call('ACL', 'SETUSER', 'probe'));
+  await admin.call('ACL', 'DELUSER', 'probe');
+  return { addresses, httpPorts, ca, caFile: join(directory, 'tls-ca'), admin };
+}
+
+export function hostAndPort(address: string): { host: string; port: number } {
+  return { host: HOST, port: Number(address.split(':')[1]) };
+}
