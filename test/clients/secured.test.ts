@@ -88,7 +88,7 @@ await t.test('@upstash/redis', async (t) => {
     ['--input-type=module', '-e', script, `${url}/redis`, PASSWORD],
     { cwd: projectRoot(), env: { ...process.env, NODE_EXTRA_CA_CERTS: caFile } },
   );
-  t.match(stdout.split('\n'), ['OK', '7', /^NOPERM/, /AUTH_FAILED|WRONGPASS/]);
+  t.match(stdout.split('\n'), ['OK', '7', /^NOPERM/, /^AUTH_FAILED invalid username-password/]);
 });
 
 await testWith(t, ['curl'], 'curl', async (t) => {

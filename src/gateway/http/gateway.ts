@@ -72,9 +72,11 @@ export class HttpGateway implements HttpHandler, HttpNode {
   }
 
   async #respond(request: HttpRequest): Promise<HttpResponse> {
+    let hasOwnErrors = false;
     try {
       const { path, query } = parseTarget(request.target);
       const match = this.#router.find(request.method, path);
+      hasOwnErrors = match.route.hasOwnErrors === true;
       rejectCrossSite(request, match.route, this.#names);
       rejectUnsupportedHeaders(request, match.route);
       const released = this.#options.clientsReleased?.();
@@ -90,7 +92,7 @@ export class HttpGateway implements HttpHandler, HttpNode {
     } catch (error) {
       if (!(error instanceof HttpError || error instanceof KvError))
         this.#options.log.error('an HTTP request failed', { error: messageOf(error) });
-      return problemResponse(error);
+      return problemResponse(error, hasOwnErrors);
     }
   }
 

@@ -74,7 +74,8 @@ export function problemOf(error: unknown): Problem {
   return { status, code, definite, detail: message };
 }
 
-export function problemResponse(error: unknown): HttpResponse {
+/** @param hasErrorField adds `error`, the only field that Upstash clients show. */
+export function problemResponse(error: unknown, hasErrorField = false): HttpResponse {
   const problem = problemOf(error);
   const retry = problem.status === UNAVAILABLE ? { 'Retry-After': '1' } : {};
   const challenge =
@@ -83,6 +84,6 @@ export function problemResponse(error: unknown): HttpResponse {
   return {
     status: problem.status,
     headers: { 'Content-Type': PROBLEM_TYPE, 'Cache-Control': 'no-store', ...retry, ...challenge, ...own },
-    body: jsonBody(problem),
+    body: jsonBody(hasErrorField ? { ...problem, error: `${problem.code} ${problem.detail}` } : problem),
   };
 }
