@@ -49,6 +49,8 @@ export class ClientNode implements RouteNode {
   readonly #listener: NodeListener;
   readonly #up: NodeConnection[] = [];
   readonly #opening: NodeConnection[] = [];
+  /** Connections whose login was revoked, until their last reply arrives. */
+  readonly #revoked: NodeConnection[] = [];
   #next = 0;
   #failures = 0;
   #upSinceMs = 0;
@@ -120,14 +122,24 @@ export class ClientNode implements RouteNode {
     }
   }
 
+  /**
+   * The connection's user was deleted or disabled. The connection is closed once it is idle, so that writes in flight get
+   * definite errors. The user may come back, but only for a new login.
+   */
+  onLoginRevoked(connection: NodeConnection): void {
+    if (removeItem(this.#up, connection)) this.#revoked.push(connection);
+  }
+
   onConnectionIdle(connection: NodeConnection): void {
     if (this.#isRetired && connection.isUp) connection.fail(retired(this.address));
+    else if (this.#revoked.length > 0 && this.#revoked.includes(connection))
+      connection.fail(definite('CONNECTION_LOST', `the login at ${this.address} was revoked`));
   }
 
   /** Closes all connections permanently. */
   close(reason: KvError): void {
     this.#isClosed = true;
-    for (const connection of [...this.#up, ...this.#opening]) connection.fail(reason);
+    for (const connection of [...this.#up, ...this.#opening, ...this.#revoked]) connection.fail(reason);
   }
 
   checkWelcome(welcome: Welcome): KvError | undefined {
@@ -152,8 +164,9 @@ export class ClientNode implements RouteNode {
   /** The final callback of a connection. `wasUp` is true if it had completed its handshake. */
   onConnectionClosed(connection: NodeConnection, error: KvError, wasUp: boolean): void {
     removeItem(wasUp ? this.#up : this.#opening, connection);
+    const isUnwanted = removeItem(this.#revoked, connection) || this.#isRetired;
     // Connections that the client closed on purpose are not failures.
-    if (this.#isClosed || (this.#isRetired && wasUp && connection.inFlight === 0)) return;
+    if (this.#isClosed || (isUnwanted && wasUp && connection.inFlight === 0)) return;
     this.lastError = error;
     this.#backOff(wasUp);
     if (wasUp) return this.#listener.onConnectionLost(this, connection, error);
@@ -175,7 +188,9 @@ function retired(address: Address): KvError {
   return definite('CONNECTION_LOST', `${address} is no longer a member of the cluster`);
 }
 
-function removeItem<T>(items: T[], item: T): void {
+/** Returns whether the item was there. */
+function removeItem<T>(items: T[], item: T): boolean {
   const at = items.indexOf(item);
   if (at >= 0) items.splice(at, 1);
+  return at >= 0;
 }

@@ -223,6 +223,7 @@ export class Dispatcher implements NodeListener {
       return;
     }
     const nowMs = this.#clock.monotonicMs();
+    if (error.code === 'AUTH_REQUIRED') connection.node.onLoginRevoked(connection);
     this.#onAttemptFailed(request, error, nowMs);
     if (suggestsStaleRing(error)) this.#ring.onRingStale(nowMs, this.#unfinished > 0);
   }

@@ -1,6 +1,7 @@
 /** Logins of the client library, against real nodes on a virtual clock. */
 import { inspect } from 'node:util';
 import t from 'tap';
+import { openRedis } from '../../cli/redis/connection.js';
 import { toBytes } from '../../src/base/bytes.js';
 import type { KvClient } from '../../src/client/kv-client.js';
 import { Cluster } from '../support/cluster.js';
@@ -113,6 +114,33 @@ t.test('a node that cannot load the users is not a refusal', async (t) => {
   cluster.network.heal('library', 'b');
   cluster.network.heal('library', 'c');
   await t.rejects(attempt(), { code: 'AUTH_FAILED' }, 'the other nodes are asked');
+});
+
+t.test('a client logs in again after its user was disabled and enabled', async (t) => {
+  const { cluster } = await secured();
+  await cluster.run(10_000);
+  const network = cluster.network.host('admin');
+  const opening = { login: ['AUTH', 'hunter2'], timeoutMs: 5000 };
+  const io = { network, clock: cluster.clock, signal: new AbortController().signal, onPush: () => {} };
+  const { connection } = await cluster.until(openRedis(['a:7400'], opening, io));
+  const setUser = async (...rules: string[]) => {
+    const reply = await cluster.until(connection.request(['ACL', 'SETUSER', 'app', ...rules], 5000));
+    t.equal(reply.type, 'status');
+    await cluster.run(2000);
+  };
+  await setUser('on', '>pw', '~*', '+@all');
+  const kv = await connected(cluster, 'library', { username: 'app', password: 'pw' });
+  await writeAll(cluster, kv);
+  await setUser('off');
+  const writes = await cluster.until(
+    Promise.all(KEYS.map((key) => kv.set(key, 'w').catch((error) => error))),
+  );
+  for (const error of writes) t.matchStrict(error, { code: /^AUTH_(REQUIRED|FAILED)$/, definite: true });
+  await setUser('on');
+  t.equal(await outcome(cluster, kv.get(KEYS[0]!)), 'v');
+  await cluster.until(kv.close());
+  await cluster.run(100);
+  t.equal(cluster.network.socketCount('library'), 0);
 });
 
 t.test('a password function that fails or hangs is reported', async (t) => {
