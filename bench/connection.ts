@@ -10,9 +10,9 @@
  */
 
 import { readU64 } from '../src/base/bytes.js';
-import type { KvError } from '../src/base/errors.js';
-import { indefinite } from '../src/base/errors.js';
-import type { LoginFields } from '../src/client/login.js';
+import { indefinite, KvError } from '../src/base/errors.js';
+import { parseError } from '../src/client/errors.js';
+import { isLoginRefusal, type LoginFields } from '../src/client/login.js';
 import type { Clock } from '../src/ports/clock.js';
 import type { Address, Connection, ConnectionHandler, Network } from '../src/ports/network.js';
 import { frameBody, stringField, writeBody } from '../src/wire/body.js';
@@ -117,7 +117,7 @@ export class LoadConnection implements DrivenConnection, ConnectionHandler, Fram
 
   /**
    * Connects and shakes hands.
-   * @throws KvError `CONNECT_FAILED` when the node cannot be reached or does not welcome us.
+   * @throws KvError `CONNECT_FAILED` when the node cannot be reached or does not welcome us; the node's code if it refuses the login.
    */
   open(): Promise<void> {
     return new Promise((resolve, reject) => {
@@ -206,9 +206,8 @@ export class LoadConnection implements DrivenConnection, ConnectionHandler, Fram
     if (wasReady) this.#failAll();
     const cause = this.#failure ?? error;
     const reason = cause === undefined ? 'connection closed by the server' : cause.message;
-    this.#opening?.reject(
-      indefinite('CONNECT_FAILED', `cannot connect to ${this.address}: ${reason}`, cause),
-    );
+    const code = cause instanceof KvError && isLoginRefusal(cause) ? cause.code : 'CONNECT_FAILED';
+    this.#opening?.reject(indefinite(code, `cannot connect to ${this.address}: ${reason}`, cause));
     this.#opening = undefined;
   }
 
@@ -222,7 +221,7 @@ export class LoadConnection implements DrivenConnection, ConnectionHandler, Fram
     }
     const body = frameBody(frame);
     const message = (body && stringField(body, 'message')) ?? 'the server does not use the Quoral protocol';
-    this.#drop(indefinite('PROTOCOL', message));
+    this.#drop(parseError(body) ?? indefinite('PROTOCOL', message));
   }
 
   /** Goes on with a swap that is not at its end: writes what was read, or reads again when somebody was faster. */
