@@ -8,12 +8,20 @@ import { TcpNetwork } from '../src/os/tcp-network.js';
 import type { GivenOptions, OptionSpecs } from './given-options.js';
 import type { Shell } from './shell.js';
 
-export const ACCESS_SPECS: OptionSpecs = Object.fromEntries(
+const SHARED_WITH_KVCLI: OptionSpecs = Object.fromEntries(
   ACCESS_OPTIONS.map(({ name, value, help }) => [
     name,
     { group: 'access', help, ...(value !== undefined && { value: value.toUpperCase() }) },
   ]),
 );
+
+export const ACCESS_SPECS: OptionSpecs = {
+  ...SHARED_WITH_KVCLI,
+  tls: {
+    group: 'cluster',
+    help: 'use TLS; also between the nodes that it starts',
+  },
+};
 
 export interface BenchAccess {
   readonly flags: AccessFlags;
@@ -24,8 +32,8 @@ export interface BenchAccess {
 /** @throws KvError `BAD_REQUEST` */
 export function accessOf(given: GivenOptions): BenchAccess {
   const nodes = given.text('nodes');
-  const stray = nodes === undefined ? ACCESS_OPTIONS.find(({ name }) => given.isExplicit(name)) : undefined;
-  if (stray !== undefined)
+  const stray = ACCESS_OPTIONS.find(({ name }) => name !== 'tls' && given.isExplicit(name));
+  if (nodes === undefined && stray !== undefined)
     throw definite('BAD_REQUEST', `--${stray.name} applies only to a cluster given with --nodes`);
   const flags = {
     user: given.text('user'),

@@ -1,8 +1,9 @@
 /**
  * A cluster of node processes on this machine, for as long as a benchmark runs. Its data is removed at the end.
  */
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { TrialCertificates } from '../cli/tls/certificates.js';
 import { definite, messageOf } from '../src/base/errors.js';
 import type { Address } from '../src/ports/network.js';
 import { ControlConnection } from './control-connection.js';
@@ -26,12 +27,15 @@ export interface ClusterOptions {
   readonly dataOf?: Readonly<Record<string, string>>;
   /** Where each node speaks HTTP, by its place; absent: none does. */
   readonly http?: readonly Address[];
+  /** Makes the nodes require TLS. The shell's network must trust the authority. */
+  readonly tls?: TrialCertificates;
 }
 
 export class Cluster {
   readonly options: ClusterOptions;
   readonly #shell: Shell;
   readonly #nodes: NodeProcess[] = [];
+  readonly #tlsFlags: string[] = [];
   #directory: string | undefined;
   #stopping: Promise<void> | undefined;
 
@@ -107,6 +111,11 @@ export class Cluster {
   async #startAll(): Promise<void> {
     const { size, dataParent } = this.options;
     this.#directory = await mkdtemp(join(dataParent, 'quoral-bench-'));
+    for (const [part, pem] of Object.entries(this.options.tls ?? {})) {
+      const path = join(this.#directory, `${part}.pem`);
+      await writeFile(path, pem);
+      this.#tlsFlags.push(`--tls-${part}`, path);
+    }
     for (let count = 1; count <= size; count++) {
       const http = this.options.http?.[count - 1];
       this.#nodes.push(await this.#startNode(`n${count}`, http === undefined ? [] : ['--http', http]));
@@ -122,7 +131,7 @@ export class Cluster {
       name,
       address: await freeAddress(this.#shell),
       data: dataOf?.[name] ?? join(this.#directory!, name),
-      options: ['--fsync', fsync, '--storage', storage, ...more],
+      options: ['--fsync', fsync, '--storage', storage, ...this.#tlsFlags, ...more],
     });
     node.start(first === undefined ? [] : [first.address]);
     return node;

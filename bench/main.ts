@@ -6,6 +6,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { cpus, totalmem } from 'node:os';
 import { adviceOnAccess } from '../cli/output/access-advice.js';
 import { mayHoldSecret, redacted, redactedMessage } from '../cli/secret-words.js';
+import { makeTrialCertificates } from '../cli/tls/certificates.js';
 import { KvError, messageOf } from '../src/base/errors.js';
 import { SystemClock } from '../src/os/system-clock.js';
 import { TcpNetwork } from '../src/os/tcp-network.js';
@@ -102,7 +103,7 @@ async function measureLoad(args: readonly string[]): Promise<number> {
   const shell = systemShell();
   const runs =
     options.nodes === undefined
-      ? await runOwn(options, shell)
+      ? await (options.access.flags.tls ? runOwnWithTls : runOwn)(options, shell)
       : await runOn(options.nodes, options, await withAccess(shell, options.access));
   const result: BenchResult = { format: RESULT_FORMAT, environment: environment(args, shell), runs };
   await publish(result, earlier, options);
@@ -122,6 +123,12 @@ async function runOwn(options: BenchOptions, shell: Shell): Promise<RunResult[]>
   return results;
 }
 
+async function runOwnWithTls(options: BenchOptions, shell: Shell): Promise<RunResult[]> {
+  const tls = await makeTrialCertificates(['127.0.0.1']);
+  const network = new TcpNetwork({ tls: { ca: tls.ca } });
+  return runOwn({ ...options, cluster: { ...options.cluster, tls } }, { ...shell, network });
+}
+
 async function runOn(nodes: readonly Address[], options: BenchOptions, shell: Shell): Promise<RunResult[]> {
   if (options.matrix) shell.say('skipping the fsync=always run: it cannot be combined with --nodes');
   const target = { addresses: nodes, cluster: { nodes: nodes.length, fsync: null, storage: null } };
@@ -134,7 +141,8 @@ async function onCluster(
   isPreloading: boolean,
   shell: Shell,
 ): Promise<RunResult[]> {
-  shell.say(`starting ${options.size} nodes, fsync ${options.fsync}, storage ${options.storage}`);
+  const tls = options.tls === undefined ? '' : ', TLS';
+  shell.say(`starting ${options.size} nodes, fsync ${options.fsync}, storage ${options.storage}${tls}`);
   const facts = { nodes: options.size, fsync: options.fsync, storage: options.storage };
   return withCluster(options, { shell, track: (created) => started.push(created) }, ({ addresses }) =>
     runAll({ addresses, cluster: facts }, runs, isPreloading, shell),

@@ -1,0 +1,22 @@
+/** The benchmark with TLS on a cluster of its own. */
+import { fileURLToPath } from 'node:url';
+import t from 'tap';
+import { run } from '../process/program.js';
+
+t.test('--tls starts a node that requires TLS, and measures it', async (t) => {
+  const bench = fileURLToPath(new URL('../../bench/main.js', import.meta.url)) as `/${string}`;
+  const cluster = ['--tls', '--cluster-size', '1', '--storage', 'memory'];
+  const load = [
+    '--workload',
+    'set',
+    '--keys',
+    '10',
+    '--connections',
+    '1',
+    '--warmup',
+    '0',
+    '--duration',
+    '1',
+  ];
+  t.matchStrict(await run(t, bench, [...cluster, ...load]), { code: 0, stderr: /starting 1 nodes.*, TLS/ });
+});
