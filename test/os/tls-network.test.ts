@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
-import { type ConnectionOptions, connect as connectTls } from 'node:tls';
+import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls';
 import t, { type Test } from 'tap';
 import { TcpNetwork } from '../../src/os/tcp-network.js';
 import { until } from '../process/program.js';
@@ -114,6 +114,24 @@ t.test('the certificate of a caller decides whether it may be a client or a peer
       near.connection.write(Buffer.from('hello'));
       await until('data arrives', () => far.text === 'hello');
     }
+  }
+});
+
+t.test('the HTTP port does not ask for a certificate unless it requires one', async (t) => {
+  for (const clientAuth of [false, true]) {
+    const { httpAcceptor } = (await openFiles(t, pem, { clientAuth })).files;
+    let accepted: TLSSocket | undefined;
+    const server = createServer((raw) =>
+      httpAcceptor.accept(raw, ({ socket }) => {
+        accepted = socket as TLSSocket;
+      }),
+    );
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    await dial(t, new TcpNetwork({ tls: pem }), `127.0.0.1:${(server.address() as { port: number }).port}`);
+    const socket = await until('it is accepted', () => accepted);
+    t.equal(socket.getPeerX509Certificate() !== undefined, clientAuth);
+    socket.destroy();
+    server.close();
   }
 });
 
