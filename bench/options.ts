@@ -29,7 +29,7 @@ const SPECS: OptionSpecs = {
   nodes: {
     group: 'cluster',
     value: 'HOST:PORT,…',
-    help: 'use a running cluster instead of starting one; may be a quoral:// or quorals:// URL',
+    help: 'use a running cluster instead of starting one; may be a URL',
   },
   ...ACCESS_SPECS,
   'cluster-size': { group: 'cluster', value: 'N', fallback: '3', help: 'nodes to start' },
