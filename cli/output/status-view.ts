@@ -151,6 +151,7 @@ function factsOf(view: StatusView): Fact[] {
     ['replicas', `${count(status.effectiveReplicas ?? status.replicas)}; ${quorums}`],
     ...levelFacts(mapOf(status.featureLevel)),
     upFact(status),
+    ...tlsFacts(mapOf(status.tls)),
     ...repairFacts(view),
     ...(verbose ? loadFacts(status) : []),
   ];
@@ -264,6 +265,12 @@ function loadFacts(status: StatusMap): Fact[] {
     ['cpu', `${cpuTime(cpu.userUs)} user, ${cpuTime(cpu.systemUs)} system`],
     ['memory', bytes(mapOf(status.memory).rssBytes)],
   ];
+}
+
+function tlsFacts({ mode, clientAuth, expiresAtMs }: StatusMap): Fact[] {
+  if (!isNumber(expiresAtMs)) return [];
+  const clients = clientAuth === true ? ', with client certificates' : '';
+  return [['tls', `${text(mode)}${clients}; certificate valid until ${new Date(expiresAtMs).toISOString()}`]];
 }
 
 /** Only some storage engines report disk usage. */

@@ -215,6 +215,7 @@ t.test('--tls-optional serves both ways on both ports, and kvcli status warns', 
     t.ok((await http(node.httpPort, tls, `/v1/kv/${tls === undefined}`)).bytes.equals(value));
   }
   const { stdout, stderr } = await run(t, 'kvcli', ['-h', node.address, 'status']);
+  t.matchStrict(String(stdout), /tls +optional; certificate valid until \d{4}-/);
   t.matchStrict(stdout + stderr, /the TLS certificate expires in 3d/);
   t.matchStrict(stdout + stderr, /--tls-optional admits plaintext \(\d+ connections? now\)/);
 });
