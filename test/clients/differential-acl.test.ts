@@ -145,6 +145,6 @@ await testWith(t, ['redis-server'], 'AUTH and ACL', async (t) => {
     t.strictSame(await shown(pair, 'AUTH', 'gone', 'password'), ['+OK', '+OK']);
     t.strictSame(await shown(admin, 'ACL', 'DELUSER', 'gone'), [':1', ':1']);
     await Promise.all(pair.map((client) => client.closed()));
-    t.match(await shown(await connect(1), 'AUTH', 'gone', 'password'), [/^-WRONGPASS/, /^-WRONGPASS/]);
+    t.matchStrict(await shown(await connect(1), 'AUTH', 'gone', 'password'), [/^-WRONGPASS/, /^-WRONGPASS/]);
   });
 });

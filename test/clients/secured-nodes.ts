@@ -39,13 +39,20 @@ export async function startSecuredNodes(t: Test, count: number, hasTls: boolean)
     await (await cluster.add({ name: `n${i + 1}`, join: cluster.addresses.slice(0, 1), options })).up();
   }
   const { addresses, directory } = cluster;
-  const admin = new Redis({
-    ...hostAndPort(addresses[0]!),
-    password: PASSWORD,
-    ...(hasTls ? { tls: { ca } } : {}),
+  const clients = addresses.map((address) => {
+    const client = new Redis({
+      ...hostAndPort(address),
+      password: PASSWORD,
+      ...(hasTls ? { tls: { ca } } : {}),
+    });
+    t.teardown(() => client.disconnect());
+    return client.on('error', () => {});
   });
-  admin.on('error', () => {});
-  t.teardown(() => admin.disconnect());
+  for (const client of clients)
+    await until('no data moves', async () =>
+      /"move"[,:]null/.test(JSON.stringify(await client.call('QUORAL', 'STATUS'))),
+    );
+  const admin = clients[0]!;
   await until('the feature level allows users', () => admin.call('ACL', 'SETUSER', 'probe'));
   await admin.call('ACL', 'DELUSER', 'probe');
   return { addresses, httpPorts, ca, caFile: join(directory, 'tls-ca'), admin };

@@ -23,9 +23,9 @@ await testWith(t, ['redis-cli'], 'redis-cli', async (t) => {
   t.equal(await run('--user app --pass app-password SET app:cli 1'), 'OK');
   t.equal(await run('-3 --user app --pass app-password ACL WHOAMI'), 'app');
   t.equal(await run(`-a ${PASSWORD} GET app:cli`), '1');
-  t.match(await run('--user app --pass app-password GET other'), /^NOPERM/);
-  t.match(await run('--user app --pass wrong GET app:cli'), /WRONGPASS/);
-  t.match(await run('GET app:cli'), /^NOAUTH/);
+  t.matchStrict(await run('--user app --pass app-password GET other'), /^NOPERM/);
+  t.matchStrict(await run('--user app --pass wrong GET app:cli'), /WRONGPASS/);
+  t.matchStrict(await run('GET app:cli'), /^NOAUTH/);
 });
 
 await t.test('ioredis', async (t) => {
@@ -88,7 +88,7 @@ await t.test('@upstash/redis', async (t) => {
     ['--input-type=module', '-e', script, `${url}/redis`, PASSWORD],
     { cwd: projectRoot(), env: { ...process.env, NODE_EXTRA_CA_CERTS: caFile } },
   );
-  t.match(stdout.split('\n'), ['OK', '7', /^NOPERM/, /^AUTH_FAILED invalid username-password/]);
+  t.matchStrict(stdout.split('\n'), ['OK', '7', /^NOPERM/, /^AUTH_FAILED invalid username-password/]);
 });
 
 await testWith(t, ['curl'], 'curl', async (t) => {
@@ -97,10 +97,10 @@ await testWith(t, ['curl'], 'curl', async (t) => {
     return (await runTool(t, 'curl', [...common, ...args, `${url}${path}`])).stdout;
   };
   const app = ['-u', 'app:app-password'];
-  t.match(await curl('/v1/kv/app:curl', ...app, '-X', 'PUT', '-d', 'hello'), / 20\d$/);
+  t.matchStrict(await curl('/v1/kv/app:curl', ...app, '-X', 'PUT', '-d', 'hello'), / 20\d$/);
   t.equal(await curl('/v1/kv/app:curl', '-H', `Authorization: Bearer ${PASSWORD}`), 'hello 200');
-  t.match(await curl('/redis/get/app:curl', ...app), /"result":"hello".* 200$/s);
-  t.match(await curl('/v1/kv/other', ...app), / 403$/);
-  t.match(await curl('/v1/kv/app:curl', '-u', 'app:wrong'), / 401$/);
-  t.match(await curl('/v1/kv/app:curl'), / 401$/);
+  t.matchStrict(await curl('/redis/get/app:curl', ...app), /"result":"hello".* 200$/s);
+  t.matchStrict(await curl('/v1/kv/other', ...app), / 403$/);
+  t.matchStrict(await curl('/v1/kv/app:curl', '-u', 'app:wrong'), / 401$/);
+  t.matchStrict(await curl('/v1/kv/app:curl'), / 401$/);
 });

@@ -36,7 +36,7 @@ t.test('pipelined commands run as the user that was logged in at their position'
       ['GET b:1', NO_LOGIN],
     ] as const;
     const replies = await rig.pipeline(await rig.connect('b'), ...steps.map(([line]) => line));
-    t.match(
+    t.matchStrict(
       replies,
       steps.map(([, reply]) => reply),
       mode,
@@ -55,8 +55,11 @@ t.test('a large pipeline may follow the login at once', async (t) => {
 t.test('a command with one forbidden key has no effect', async (t) => {
   const client = await rig.user('ann', '~a:* +@all');
   t.strictSame(await client.lines('MSET a:1 x b:1 x', 'DEL a:1 b:1'), [NO_KEY, NO_KEY]);
-  t.match(await admin.run('MSET', 'a:1', 'x', USERS_KEY, 'x'), /^-ERR this key is in the system keyspace/);
-  t.match(await client.run('DEL', 'a:1', 'a:'.repeat(5000)), /^-ERR .*8192/);
+  t.matchStrict(
+    await admin.run('MSET', 'a:1', 'x', USERS_KEY, 'x'),
+    /^-ERR this key is in the system keyspace/,
+  );
+  t.matchStrict(await client.run('DEL', 'a:1', 'a:'.repeat(5000)), /^-ERR .*8192/);
   t.strictSame(await admin.lines('MGET a:1 b:1'), ['["one", "two"]']);
 });
 
@@ -74,12 +77,12 @@ t.test('EXEC checks the queued commands again', async (t) => {
   const client = await rig.user('ann', '~a:* +@all');
   await client.lines('MULTI', 'SET a:1 changed', 'GET a:1', 'TIME');
   await admin.lines('ACL SETUSER ann resetkeys %R~a:* -time');
-  t.match(
+  t.matchStrict(
     await client.run('EXEC'),
     /^\[-NOPERM ACLs .* specified keys, "one", -NOPERM ACLs .* or subcommand\]$/,
   );
   await admin.lines('ACL SETUSER ann -exec');
-  t.match(await client.lines('MULTI', 'EXEC', 'GET a:1'), [
+  t.matchStrict(await client.lines('MULTI', 'EXEC', 'GET a:1'), [
     '+OK',
     /^-EXECABORT .*: NOPERM .*'exec'/,
     '"one"',
@@ -94,7 +97,7 @@ t.test('a transaction cannot change its user, and queues subcommands named RESET
 t.test('deleting or disabling a user closes its connections on every node', async (t) => {
   for (const change of ['ACL DELUSER gone', 'ACL SETUSER gone off']) {
     const [remote, own] = [await rig.user('gone', '~* +@all', 'c'), await rig.user('gone', '~* +@all')];
-    t.match(await own.lines(change), [/^(:1|\+OK)$/], 'its own change is answered');
+    t.matchStrict(await own.lines(change), [/^(:1|\+OK)$/], 'its own change is answered');
     await cluster.run(2000);
     t.strictSame([remote.isClosed, own.isClosed, admin.isClosed], [true, true, false], change);
   }
@@ -102,7 +105,7 @@ t.test('deleting or disabling a user closes its connections on every node', asyn
 
 t.test('CLIENT KILL USER', async (t) => {
   const client = await rig.user('victim', '+ping');
-  t.match(await admin.run('CLIENT', 'LIST'), / user=victim /);
+  t.matchStrict(await admin.run('CLIENT', 'LIST'), / user=victim /);
   t.strictSame(
     await admin.lines('CLIENT KILL USER victim', 'CLIENT KILL USER victim', 'CLIENT KILL USER nobody'),
     [':1', ':0', "-ERR No such user 'nobody'"],
@@ -127,7 +130,7 @@ t.test('the rules that ACL LIST shows restore the user', async (t) => {
   await rig.user('zoë', '%R~é* &news +@read -keys +quoral|repair +bitfield_ro');
   const listed = async () => /"user zo\S+ (.*?)"/.exec(await admin.run('ACL', 'LIST'))![1]!;
   const rules = await listed();
-  t.match(
+  t.matchStrict(
     rules,
     /^on #[0-9a-f]{64} %R~\\xc3\\xa9\* resetchannels &news -@all \+@read -keys \+quoral\|repair/,
   );
@@ -144,7 +147,7 @@ t.test('AUTH over HTTP applies to the rest of its own request', async (t) => {
     const headers = { authorization: 'Bearer ann:secret-of-ann' };
     return (await cluster.until(answerOf(gateway, 'POST /redis/pipeline', { headers, body }))).json();
   };
-  t.match(await ask('AUTH wrong', 'GET b:1', `AUTH ${PASSWORD}`, 'GET b:1', 'RESET', 'GET a:1'), [
+  t.matchStrict(await ask('AUTH wrong', 'GET b:1', `AUTH ${PASSWORD}`, 'GET b:1', 'RESET', 'GET a:1'), [
     { error: /^WRONGPASS/ },
     { error: /^NOPERM/ },
     { result: 'OK' },
@@ -152,15 +155,19 @@ t.test('AUTH over HTTP applies to the rest of its own request', async (t) => {
     { result: 'RESET' },
     { error: /^NOAUTH/ },
   ]);
-  t.match(await ask('ACL WHOAMI'), [{ result: 'ann' }]);
+  t.matchStrict(await ask('ACL WHOAMI'), [{ result: 'ann' }]);
 });
 
 t.test('FLUSHALL deletes every key or refuses', async (t) => {
   for (const keys of ['~a:*', '%W~*', '%W~* %R~a:*', '~?'])
-    t.match(await (await rig.user('some', `${keys} +@all`)).run('FLUSHALL'), /^-NOPERM .* all keys$/, keys);
-  t.match(await admin.lines('ACL DRYRUN some FLUSHDB', 'EXISTS a:1 b:1'), [/all keys"$/, ':2']);
+    t.matchStrict(
+      await (await rig.user('some', `${keys} +@all`)).run('FLUSHALL'),
+      /^-NOPERM .* all keys$/,
+      keys,
+    );
+  t.matchStrict(await admin.lines('ACL DRYRUN some FLUSHDB', 'EXISTS a:1 b:1'), [/all keys"$/, ':2']);
   t.strictSame(await (await rig.user('all', '%R~* %W~* +flushall')).lines('FLUSHALL'), ['+OK']);
-  t.match(await admin.lines('KEYS *', 'ACL USERS'), ['[]', /"all"/]);
+  t.matchStrict(await admin.lines('KEYS *', 'ACL USERS'), ['[]', /"all"/]);
 });
 
 t.test('FLUSHALL fails if its user loses access to keys meanwhile', async (t) => {
@@ -172,7 +179,7 @@ t.test('FLUSHALL fails if its user loses access to keys meanwhile', async (t) =>
     principal.grants = new Grants({ ...FULL_ACCESS, keys: [] });
     return { entries: [], unreadable: [Buffer.from('hidden')], cursor: undefined };
   };
-  t.match(await client.line('FLUSHALL'), /^-NOPERM this user may no longer/);
+  t.matchStrict(await client.line('FLUSHALL'), /^-NOPERM this user may no longer/);
 });
 
 t.test('administrative commands are logged, and no password appears anywhere', async (t) => {
@@ -215,5 +222,5 @@ t.test('administrative commands are logged, and no password appears anywhere', a
     actions.map((line) => /"action":"(.*?)".*"user":"default","from":"redis-client:/.exec(line)?.[1]),
     ['config|set', 'config|resetstat', 'latency|reset', 'slowlog|reset', 'acl|setuser', 'acl|deluser'],
   );
-  t.match(actions[4], '"name":"eve","rules":"on >... >... <... ~e:*"');
+  t.matchStrict(actions[4], '"name":"eve","rules":"on >... >... <... ~e:*"');
 });

@@ -95,8 +95,13 @@ t.test('without a login, only the login commands run', async (t) => {
   const lines = [...HARMLESS, ...WRITES, ...ADMINISTRATIVE];
   const replies = await rig.pipeline(client, ...lines);
   for (const [i, line] of lines.entries())
-    t.match(replies[i], /^-(EXECABORT .*: )?NOAUTH Authentication required\.$/, line);
-  t.match(await rig.pipeline(client, ...BEFORE_LOGIN), [/^-WRONGPASS/, /^-NOAUTH HELLO/, '+RESET', '+OK']);
+    t.matchStrict(replies[i], /^-(EXECABORT .*: )?NOAUTH Authentication required\.$/, line);
+  t.matchStrict(await rig.pipeline(client, ...BEFORE_LOGIN), [
+    /^-WRONGPASS/,
+    /^-NOAUTH HELLO/,
+    '+RESET',
+    '+OK',
+  ]);
   t.strictSame(await state(), before);
 });
 
@@ -118,7 +123,7 @@ t.test(
 
 t.test('a user with every command but only read access to keys cannot write', async (t) => {
   const [client, before] = [await rig.user('viewer', '%R~* +@all'), await state()];
-  for (const line of WRITES) t.match(await client.lines(line), [/^-NOPERM .* keys/], line);
+  for (const line of WRITES) t.matchStrict(await client.lines(line), [/^-NOPERM .* keys/], line);
   t.strictSame(await state(), before);
 });
 
