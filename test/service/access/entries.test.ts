@@ -99,7 +99,7 @@ t.test('every other message type is refused, also for the default user', async (
     for (const user of [undefined, 'default'] as const)
       t.matchStrict(
         await native(user, send),
-        /^(UNKNOWN_TYPE|AUTH_REQUIRED|AUTH_FAILED|BAD_REQUEST)!$/,
+        /^(UNKNOWN_TYPE|AUTH_REQUIRED|AUTH_FAILED|BAD_REQUEST|PROTOCOL)!$/,
         `${name} as ${user}`,
       );
   }
@@ -204,7 +204,7 @@ for (const [route, samples] of Object.entries(HTTP))
       for (const [user, password] of Object.entries(USERS)) {
         const { status, text } = await ask(basic(user, password));
         // Routes that run several requests, or Redis commands, report a denial in their body.
-        const isDenied = status === 403 || /"PERMISSION_DENIED"|"(NOPERM|EXECABORT)/.test(text);
+        const isDenied = status === 403 || /"PERMISSION_DENIED"|(?<!\\)"(NOPERM|EXECABORT)/.test(text);
         if (isAllowed(user as UserName, need, hasKey))
           t.ok(status < 300 && !isDenied, `${user}: ${status} ${text.slice(0, 200)}`);
         else t.strictSame([isDenied, stored()], [true, '7'], `${user}: ${status} ${text.slice(0, 200)}`);
