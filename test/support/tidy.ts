@@ -71,7 +71,7 @@ const BANNED: readonly Banned[] = [
   { pattern: /\bnew Date(?:\(\s*\)|(?!\s*\())(?![\w$])/g, message: 'new Date(): take the time from a Clock' },
   { pattern: /(?<![.\w$])(?<!new )Date\(/g, message: 'Date(): take the time from a Clock' },
   { pattern: /\bMath\.random\b/g, message: 'Math.random: take a Random' },
-  { pattern: /(?<![.\w$])crypto\./g, message: 'crypto: take a Random' },
+  { pattern: /(?<![.#\w$])crypto\./g, message: 'crypto: take a Random or a Crypto' },
   { pattern: /(?<![.\w$])performance\./g, message: 'performance: take the time from a Clock' },
   {
     pattern: /(?<![.\w$#])(?:globalThis\.)?(setTimeout|setInterval|setImmediate|queueMicrotask)\b(?!\s*:)/g,

@@ -92,9 +92,8 @@ export class Authenticator {
   }
 
   #checkDefault(digest: Uint8Array): Principal | undefined {
-    const { crypto } = this;
     const isRight = this.credentials.passwords.some((password) =>
-      crypto.isEqual(crypto.sha256(password), digest),
+      this.crypto.isEqual(this.crypto.sha256(password), digest),
     );
     return isRight ? DEFAULT_PRINCIPAL : undefined;
   }
@@ -112,17 +111,18 @@ export class Authenticator {
   }
 
   async #checkLoaded(name: string, digest: Uint8Array, host: string): Promise<Principal | undefined> {
-    const { crypto, directory } = this;
+    const { directory } = this;
     // An unknown user costs a hash too, so that the time does not reveal which users exist.
     const salted = directory.users.get(name) ?? {
-      salt: crypto.sha256(Buffer.from(name)).subarray(0, SALT_BYTES),
+      salt: this.crypto.sha256(Buffer.from(name)).subarray(0, SALT_BYTES),
       cost: SCRYPT_COST,
     };
     const hash = await this.hasher.hash(digest, salted, host);
     // The user may have changed during the hash.
     const user = directory.users.get(name);
     if (user?.isEnabled !== true) return undefined;
-    const isRight = user.acceptsAnyPassword || user.passwords.some((stored) => crypto.isEqual(stored, hash));
+    const isRight =
+      user.acceptsAnyPassword || user.passwords.some((stored) => this.crypto.isEqual(stored, hash));
     return isRight ? this.#principalOf(user) : undefined;
   }
 

@@ -42,7 +42,7 @@ export class UserAdmin {
     rules: readonly string[],
     isPermission: RuleContext['isPermission'],
   ): Promise<void> {
-    const { directory, hasher, crypto, credentials } = this.#authenticator;
+    const { directory, hasher, credentials } = this.#authenticator;
     requireChangeable(name);
     const problem = userNameProblem(name);
     if (problem !== undefined) throw definite('BAD_REQUEST', problem);
@@ -57,7 +57,7 @@ export class UserAdmin {
     }
     const context: RuleContext = {
       isPermission,
-      sha256: (password) => crypto.sha256(password),
+      sha256: (password) => this.#authenticator.crypto.sha256(password),
       hash: (digest, user) => hasher.hash(digest, user, hostOf(this.#address)),
     };
     const created = this.#newUser(name);
