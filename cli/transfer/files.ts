@@ -4,7 +4,9 @@
  */
 import { createReadStream, type ReadStream, type Stats } from 'node:fs';
 import { type FileHandle, open, realpath, rename, rm, stat } from 'node:fs/promises';
-import { fileError } from '../system-error.js';
+import { dirname } from 'node:path';
+import { syncDirectory } from '../../src/os/durable-directory.js';
+import { fileError, systemCode } from '../system-error.js';
 
 export interface Source {
   readonly chunks: AsyncIterable<Uint8Array>;
@@ -80,12 +82,17 @@ export class AtomicFile {
     }
   }
 
-  /** Fsyncs the file and renames it into place. */
+  /** Fsyncs the file, renames it into place and fsyncs its directory. */
   async commit(): Promise<void> {
     try {
-      if (this.#temporaryPath !== this.#path) await this.#file.sync();
+      if (this.#temporaryPath === this.#path) return await this.#file.close();
+      await this.#file.sync();
       await this.#file.close();
-      if (this.#temporaryPath !== this.#path) await rename(this.#temporaryPath, this.#path);
+      await rename(this.#temporaryPath, this.#path);
+      await syncDirectory(dirname(this.#path)).catch((error) => {
+        // A directory that the user may write but not read cannot be opened for an fsync.
+        if (systemCode(error) !== 'EACCES') throw error;
+      });
     } catch (error) {
       throw fileError('write', this.#path, error);
     }
