@@ -2,11 +2,9 @@
  * Parses the `expiresAt` field of an import file. It does not use `Date.parse`, which reads 31 February as 3 March and
  * guesses at formats that it does not know.
  */
-import { EXPIRY_MS_MAX } from '../../src/base/limits.js';
+import { EXPIRY_MS_MAX, TIMESTAMP_MS_MIN } from '../../src/base/limits.js';
 import { MalformedLine } from './malformed-line.js';
 
-/** Smaller numbers are almost certainly seconds: as milliseconds, they would be dates before March 1973. */
-const SECONDS_MAX = 100_000_000_000;
 /** Spreadsheets count days since 1900. */
 const DAY_NUMBER_MAX = 100_000;
 /** Some programs write numbers as strings, and pandas adds `.0` in a column that has empty cells. */
@@ -30,7 +28,7 @@ export function parseExpiry(given: unknown): number | null {
 function parseMilliseconds(given: unknown): number {
   const number = typeof given === 'string' ? Number(given) : given;
   if (typeof number !== 'number' || !Number.isInteger(number) || number <= 0) throw unreadable(given);
-  if (number >= SECONDS_MAX) return number;
+  if (number >= TIMESTAMP_MS_MIN) return number;
   const unit = number < DAY_NUMBER_MAX ? "seconds or a spreadsheet's day number" : 'seconds';
   throw new MalformedLine(`"expiresAt" is ${number}, which looks like ${unit}; expected Unix milliseconds`);
 }
