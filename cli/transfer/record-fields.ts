@@ -47,11 +47,13 @@ export function ignoredNamesReporter(
   };
 }
 
-function quoted(name: string): string {
+/** A name for use in messages. */
+export function quoted(name: string): string {
   return JSON.stringify(name.length > 60 ? `${name.slice(0, 59)}…` : name);
 }
 
-function lettersOf(name: string): string {
+/** The form in which names are compared. */
+export function lettersOf(name: string): string {
   return name.toLowerCase().replace(/[\s_-]/g, '');
 }
 

@@ -14,6 +14,7 @@ import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/base/limits.js';
 import { fromBase64, jsonBytes, textOf, utf8Of } from '../text/byte-encoding.js';
 import { formatCount } from '../text/quantity.js';
 import { parseExpiry } from './expiry.js';
+import { type OtherField, objectionToRecord } from './foreign-record.js';
 import { MalformedLine } from './malformed-line.js';
 import { fieldOf, objectionTo, RECORD_FIELDS } from './record-fields.js';
 
@@ -45,18 +46,19 @@ export function parseRecord(line: Uint8Array, onIgnored?: (names: readonly strin
     if (RECORD_FIELDS.includes(field)) {
       if (field in fields) throw new MalformedLine(`duplicate field "${field}"`);
       fields[field] = given[name];
-    } else {
-      const objection = objectionTo(name, 'field');
-      if (objection !== undefined) throw new MalformedLine(objection);
-      ignored.push(name);
-    }
+    } else ignored.push(name);
   }
-  if (ignored.length > 0 && fields.key === undefined && fields.keyBase64 === undefined)
+  if (ignored.length === 0) return recordOf(fields);
+  const others = ignored.map((name): OtherField => [name, given[name]]);
+  const objection =
+    objectionToRecord(fields, others) ?? ignored.map((name) => objectionTo(name, 'field')).find(Boolean);
+  if (objection !== undefined) throw new MalformedLine(objection);
+  if (fields.key === undefined && fields.keyBase64 === undefined)
     throw new MalformedLine(
       `missing "key" or "keyBase64" (found ${JSON.stringify(ignored).slice(1, -1).slice(0, 100)})`,
     );
   const record = recordOf(fields);
-  if (ignored.length > 0) onIgnored?.(ignored);
+  onIgnored?.(ignored);
   return record;
 }
 

@@ -2,6 +2,7 @@
  * Detects a file's format from its first bytes. Ambiguous input gets the reading that cannot store unintended data: an
  * object with a "key" field is a record, never a map of keys to values.
  */
+import { ETCD_TO_RECORDS } from '../foreign-record.js';
 import { RECORD_FIELDS } from '../record-fields.js';
 import { showsDialect } from './dialect.js';
 import { isHeaderRow } from './header.js';
@@ -51,6 +52,11 @@ const MAGIC: readonly [beginning: string, foreign: UnsupportedFormat][] = [
     { description: 'compressed with zstd', advice: 'zstd -dc FILE | kvcli SERVER import -' },
   ],
 ];
+const ETCD_RESPONSE = /^\{\s*"header"\s*:\s*\{\s*"cluster_?id"/i;
+const ETCD: UnsupportedFormat = {
+  description: 'a response of etcd, whose keys and values are base64',
+  advice: `${ETCD_TO_RECORDS} < FILE | kvcli SERVER import -  # drops leases`,
+};
 const RESP = /^\*\d+\r?\n\$\d+\r?\n/;
 const COMMAND =
   /^(set|mset|setex|psetex|setnx|append|incr|del|select|expire|hset|hmset|lpush|rpush|sadd|zadd) +\S/i;
@@ -72,6 +78,7 @@ export function recognize(
   for (const [magic, foreign] of MAGIC) if (raw.startsWith(magic)) return foreign;
   const text = Buffer.from(head).toString().trimStart();
   const isLong = isWhole || head.length >= PEEK_BYTES_MAX;
+  if (ETCD_RESPONSE.test(text)) return ETCD;
   if (text.startsWith('{')) return recognizeObject(text, isLong);
   if (/^\[\s*([[{"\]\d]|$)/.test(text)) return 'array';
   if (!isLong && !text.includes('\n')) return undefined;

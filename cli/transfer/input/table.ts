@@ -5,6 +5,7 @@
 import { textOf } from '../../text/byte-encoding.js';
 import { shellWord } from '../../text/shell-word.js';
 import { EXPORT_HEADER, formatRow, unescapeFormula } from '../csv-row.js';
+import { type OtherField, objectionToRecord } from '../foreign-record.js';
 import { MalformedLine } from '../malformed-line.js';
 import { fieldOf, ignoredNamesReporter, objectionTo, RECORD_FIELDS } from '../record-fields.js';
 import { ENCODING_ADVICE, recordOf } from '../record-line.js';
@@ -161,15 +162,20 @@ class Columns {
       );
     }
     const given = new Map<string, unknown>();
+    const others: OtherField[] = [];
     for (const [i, cell] of cells.entries()) {
       const field = this.#fields[i] ?? '';
       // An empty key or value cell is an empty string. Any other empty cell means that the field is absent.
-      if (RECORD_FIELDS.includes(field) && (cell !== '' || field === 'key' || field === 'value'))
-        given.set(field, this.#read(cell, field));
+      if (cell === '' && field !== 'key' && field !== 'value') continue;
+      if (RECORD_FIELDS.includes(field)) given.set(field, this.#read(cell, field));
+      else others.push([field, cell]);
     }
     for (const field of ['key', 'value'])
       if (given.has(`${field}Base64`) && given.get(field) === '') given.delete(field);
-    return Object.fromEntries(given);
+    const fields = Object.fromEntries(given);
+    const objection = others.length === 0 ? undefined : objectionToRecord(fields, others);
+    if (objection !== undefined) throw new MalformedLine(objection);
+    return fields;
   }
 
   #read(cell: string, field: string): unknown {
