@@ -4,6 +4,7 @@
  */
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
 import type { ScanEntry } from '../client.js';
 import { errorLine, viewError } from '../output/error-view.js';
 import { writeJson, writeLine } from '../output/output.js';
@@ -100,8 +101,10 @@ async function* scanEntries(
     await pause(clock, backoffMs(attempt), signal);
     return !signal.aborted;
   };
+  // A page waits for the slowest member. On a busy cluster, every attempt could exceed the default timeout.
+  const read = { timeoutMs: REQUEST_TIMEOUT_MS_MAX, ...readOptions(settings) };
   try {
-    for await (const entry of client.scan({ ...readOptions(settings), ...prefix, values: true, retryPage })) {
+    for await (const entry of client.scan({ ...read, ...prefix, values: true, retryPage })) {
       if (signal.aborted) return;
       yield entry;
     }

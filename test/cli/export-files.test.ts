@@ -3,6 +3,7 @@ import { chmodSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { test } from 'tap';
 import { definite, indefinite, type KvError } from '../../src/base/errors.js';
+import { REQUEST_TIMEOUT_MS_DEFAULT } from '../../src/base/limits.js';
 import { ScanEntry, scanPages } from '../../src/client/scan.js';
 import { AutoClock } from './auto-clock.js';
 import { FakeClient } from './fake-client.js';
@@ -94,6 +95,19 @@ test('retries are bounded, and a failed export leaves no file', async (t) => {
     const { output, exitCode } = await kvcli(['export', `${dir}/x.gz`], { client });
     t.strictSame([exitCode, pages.length, readdirSync(dir)], [2, 1 + attempts, []]);
     t.matchStrict(output.notes.at(-1), new RegExp(`^kvcli: ${error.code}: `));
+  }
+});
+
+test('pages that are always slower than the default timeout are awaited, unless --timeout is given', async (t) => {
+  const pageMs = REQUEST_TIMEOUT_MS_DEFAULT + 1000;
+  for (const [expected, ...args] of [[0], [2, '--timeout', '1s']] as const) {
+    const client = new FakeClient(new AutoClock());
+    client.scan = (options = {}) =>
+      scanPages(async () => {
+        if ((options.timeoutMs ?? REQUEST_TIMEOUT_MS_DEFAULT) < pageMs) throw SLOW;
+        return { entries: [], cursor: null, unreadable: [] };
+      }, options);
+    t.equal((await kvcli(['export', ...args], { client })).exitCode, expected);
   }
 });
 
