@@ -4,6 +4,9 @@
  * - A line ends with CRLF, LF or CR.
  * - A quote is special only at the start of a cell, so `27" screen` and `{"dark":true}` are plain text.
  * - A row whose quoting is ambiguous is returned with its problem, and the rows after it are still read.
+ *
+ * csv-parse 7 does not fit: `relax_quotes` makes a row `b,c"` of the end of `a,"say "hi" to⏎b,c"`, `skip_records_with_error`
+ * drops every row after `c,"Yes" she said`, and `trim`, which `"b " | " 2"` needs, reads `_id, /x` as `id,x` in latin1.
  */
 import { BoundedBuffer } from '../line-reader.js';
 
