@@ -88,9 +88,9 @@ export class CallerAccess {
     return this.principal.grants?.allowsKey(READ, key) === true && !isSystemKey(key);
   }
 
-  /** Logs an administrative action. `fields` must hold no secret. */
+  /** Logs an administrative action, as a warning so that a quiet log keeps it. `fields` must hold no secret. */
   audit(action: string, fields: LogFields = {}): void {
-    this.#log.info('administrative action', {
+    this.#log.warn('administrative action', {
       action,
       ...fields,
       user: this.principal.name,
