@@ -7,6 +7,7 @@
 
 import type { ErrorCode, KvError } from '../../base/errors.js';
 import { FROM_NODE } from '../../base/origin.js';
+import { isSystemKey } from '../../base/system-keys.js';
 import { majority } from '../../membership/cluster-config.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Random } from '../../ports/random.js';
@@ -323,6 +324,7 @@ const textDecoder = new TextDecoder('utf-8');
 
 /** A key as quoted text, truncated if long. */
 export function formatKey(key: Uint8Array): string {
+  if (isSystemKey(key)) return 'a system key';
   const text = JSON.stringify(textDecoder.decode(key.subarray(0, KEY_TEXT_MAX)));
   return key.length > KEY_TEXT_MAX ? `${text}… (${key.length} bytes)` : text;
 }
