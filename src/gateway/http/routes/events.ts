@@ -2,6 +2,7 @@
 
 import { definite } from '../../../base/errors.js';
 import type { HttpResponse } from '../../../ports/http.js';
+import { STATUS } from '../../../service/access/permission.js';
 import type { Monitor } from '../../../service/cluster.js';
 import { clusterView } from '../cluster-view.js';
 import type { HttpContext } from '../context.js';
@@ -40,14 +41,15 @@ function listen(context: HttpContext): HttpResponse {
 
 /** Events are not buffered, so a slow reader misses intermediate states. */
 async function* events(
-  { node }: HttpContext,
+  { node, caller }: HttpContext,
   host: HttpContext['host'],
   monitor: Monitor,
 ): AsyncGenerator<Uint8Array> {
   node.listeners++;
   try {
     let [lastSent, idlePolls] = ['', 0];
-    while (!node.isStopping) {
+    // The user's rules may change while the stream is open.
+    while (!node.isStopping && caller.principal.grants?.allows(STATUS) === true) {
       const ring = await monitor.ring();
       const now = JSON.stringify([ring.epoch, ring.live]);
       idlePolls++;

@@ -1,0 +1,54 @@
+/** A revocation must also reach a user whose request never ends, or who keeps the node busy. */
+import t from 'tap';
+import { toBytes } from '../../../src/base/bytes.js';
+import { AccessRig, outcomeOf } from './rig.js';
+
+for (const rule of ['off', '-quoral|status']) {
+  t.test(`an event stream ends after the rule ${rule}`, async (t) => {
+    const rig = await AccessRig.formed({ nodes: ['a'] });
+    const { cluster } = rig;
+    await rig.setUser('app', 'on >one +@all');
+    const gateway = rig.http.gateway('a');
+    const { body } = await cluster.until(
+      gateway.onRequest({
+        method: 'GET',
+        target: '/v1/cluster/events',
+        headers: { host: '127.0.0.1:8400', authorization: 'Bearer app:one' },
+        remote: 'client:1',
+        readBody: async () => new Uint8Array(0),
+      }),
+    );
+    let hasEnded = false;
+    void (async () => {
+      for await (const _ of body);
+      hasEnded = true;
+    })();
+    await cluster.run(3000);
+    t.strictSame([hasEnded, gateway.listeners], [false, 1]);
+    await rig.setUser('app', rule);
+    await cluster.run(2000);
+    t.strictSame([hasEnded, gateway.listeners], [true, 0]);
+  });
+}
+
+t.test('a user that keeps a node at its request limit loses its access too', async (t) => {
+  const requestsMax = 4;
+  const rig = await AccessRig.formed({ options: { requestsMax } });
+  const { cluster } = rig;
+  await rig.setUser('app', 'on >one +@all ~*');
+  const session = await rig.logIn('app', 'one', 'c');
+  const outcomes = new Set<string>();
+  const load = async (key: Uint8Array): Promise<void> => {
+    while (!outcomes.has('AUTH_REQUIRED')) {
+      const outcome = await outcomeOf(session.write(key, key));
+      outcomes.add(outcome);
+      if (outcome !== 'ok') await new Promise<void>((resolve) => cluster.clock.setTimer(0.1, resolve));
+    }
+  };
+  for (let i = 0; i < 2 * requestsMax; i++) void load(toBytes(`k${i}`));
+  await cluster.run(100);
+  t.ok(rig.service('c').isFull);
+  await rig.setUser('app', 'off');
+  await cluster.run(2000);
+  t.ok(outcomes.has('AUTH_REQUIRED'));
+});
