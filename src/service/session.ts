@@ -181,11 +181,13 @@ export class ServiceSession {
     this.#require(permissions.SCAN);
     const { keyspace, executor } = this.#backend;
     const isVisible = (key: Uint8Array): boolean => this.access.maySee(key);
-    if (this.access.principal.grants?.allowsAllKeys(READ) === true)
-      return visibleKeys(await keyspace.scan(request), isVisible);
+    const scan = (page: ScanPageRequest) => keyspace.scan({ ...page, isHidden: (key) => !isVisible(key) });
+    const { grants } = this.access.principal;
+    if (grants?.allowsAllKeys(READ) === true) return visibleKeys(await scan(request), isVisible);
     return scanVisible(request, {
-      scan: (page) => keyspace.scan(page),
+      scan,
       isVisible,
+      isPrefixVisible: grants?.allowsPrefix(READ, request.prefix) === true,
       slotOf: (key) => slotOf(executor.keyRef(key).hashHi),
     });
   }

@@ -34,6 +34,8 @@ export interface ScanPageRequest {
   readonly r: number;
   /** The caller reports unreadable keys to its user. Otherwise such a key fails the page. */
   readonly takesUnreadable?: boolean;
+  /** Whether the caller will drop the key from the page. If such a key is corrupt, it is skipped, so no error names it. */
+  readonly isHidden?: (key: Uint8Array) => boolean;
 }
 
 export interface ScanPageEntry {
@@ -170,10 +172,11 @@ function takeUnreadable(
     const slot = slotOfEngineKey(engineKey);
     const needed = neededOf(request, context, slot);
     if (votesOn(slot, context, runs) - count >= needed) continue;
+    newest.delete(id);
+    if (request.isHidden?.(keyOfEngineKey(engineKey)) === true) continue;
     const isPermanent = context.placement.owners(slot).length - count < needed;
     if (!isPermanent || request.takesUnreadable !== true)
       throw corruptKeyError(keyOfEngineKey(engineKey), isPermanent);
-    newest.delete(id);
     unreadable.push(engineKey);
   }
   return unreadable;

@@ -48,6 +48,14 @@ export class Grants {
     return this.#onAllKeys[access]!;
   }
 
+  /** Whether one `prefix*` pattern grants the access on every key that starts with these bytes. */
+  allowsPrefix(access: KeyAccess, bytes: Uint8Array): boolean {
+    return this.#patterns.some(
+      ({ access: granted, prefix }) =>
+        (granted & access) === access && prefix !== undefined && startsWith(bytes, 0, bytes.length, prefix),
+    );
+  }
+
   /** As in Redis, a single pattern must grant all of `access`. The key is `bytes[start, start + length)`. */
   allowsKey(access: KeyAccess, bytes: Uint8Array, start = 0, length = bytes.length): boolean {
     if (this.#onAllKeys[access]!) return true;
