@@ -2,7 +2,7 @@
 import t from 'tap';
 import { latin1, toBytes } from '../../../src/base/bytes.js';
 import { USERS_KEY } from '../../../src/base/system-keys.js';
-import { GUESSES_BURST, GUESSES_PER_SECOND } from '../../../src/service/access/guess-limit.js';
+import { GUESSES_BURST, GUESSES_PER_SECOND, GuessLimit } from '../../../src/service/access/guess-limit.js';
 import type { ServiceSession } from '../../../src/service/session.js';
 import { VIRTUAL_SCRYPT_MS } from '../../support/virtual-crypto.js';
 import { AccessRig, outcomeOf, PASSWORD } from './rig.js';
@@ -245,4 +245,13 @@ t.test('scans, their cursors, hot keys and the slow log show only readable keys'
     ['a-secret:0', 'm:1'],
   ]);
   t.strictSame(shown(session), [['m:1'], ['m:1']]);
+});
+
+t.test('a flood of other names does not reset the guess limit', async (t) => {
+  const limit = new GuessLimit();
+  for (let i = 0; i < GUESSES_BURST; i++) limit.admits('far', 'default', `guess${i}`, 0);
+  for (let i = 0; i < 20_000; i++) limit.admits('far', `name${i}`, 'x', 0);
+  t.notOk(limit.admits('far', 'default', 'one more', 0));
+  t.ok(limit.admits('near', 'app', 'x', 0));
+  t.ok(limit.admits('far', 'app', 'x', 1000));
 });
