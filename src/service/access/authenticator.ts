@@ -31,6 +31,9 @@ export interface AuthenticatorOptions {
 const STALE_MS = 2000;
 /** Matches Redis's text, which does not reveal whether the user exists. */
 const WRONG_PASSWORD = 'invalid username-password pair or user is disabled.';
+const INVALID_NAME = '(invalid name)';
+/** An unknown name above this length is more likely a generated password than a typo. */
+const UNKNOWN_NAME_LOGGED_MAX = 24;
 
 export class Authenticator {
   readonly directory: UserDirectory;
@@ -79,7 +82,7 @@ export class Authenticator {
   async logIn(name: string, password: Uint8Array, address: string): Promise<Principal> {
     const isDefault = name === DEFAULT_PRINCIPAL.name;
     if (isDefault && !this.hasPassword) return DEFAULT_PRINCIPAL;
-    if (userNameProblem(name) !== undefined) throw this.#failure('(invalid name)', address);
+    if (userNameProblem(name) !== undefined) throw this.#failure(INVALID_NAME, address);
     const [digest, host] = [this.crypto.sha256(password), hostOf(address)];
     if (!this.#guesses.admits(host, name, this.hasher.fingerprint(digest), this.#clock.monotonicMs()))
       throw definite(
@@ -87,7 +90,8 @@ export class Authenticator {
         'too many different passwords were tried from this address; try again in a few seconds',
       );
     const principal = isDefault ? this.#checkDefault(digest) : await this.#checkUser(name, digest, host);
-    if (principal === undefined) throw this.#failure(name, address);
+    if (principal === undefined)
+      throw this.#failure(this.#mayBePassword(name) ? INVALID_NAME : name, address);
     return principal;
   }
 
@@ -142,6 +146,13 @@ export class Authenticator {
       this.#active.delete(name);
       this.onRevoked(principal);
     }
+  }
+
+  /** A client may swap the name and the password, and an HTTP token is split at its first colon. */
+  #mayBePassword(name: string): boolean {
+    if (name === DEFAULT_PRINCIPAL.name || this.directory.users.has(name)) return false;
+    const isStartOf = (password: Uint8Array) => Buffer.from(password).toString().split(':')[0] === name;
+    return name.length > UNKNOWN_NAME_LOGGED_MAX || this.credentials.passwords.some(isStartOf);
   }
 
   #failure(user: string, address: string): KvError {

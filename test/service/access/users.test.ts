@@ -255,3 +255,20 @@ t.test('a flood of other names does not reset the guess limit', async (t) => {
   t.ok(limit.admits('near', 'app', 'x', 0));
   t.ok(limit.admits('far', 'app', 'x', 1000));
 });
+
+t.test('a password that is sent as the user name is not logged', async (t) => {
+  const rig = await AccessRig.formed({ nodes: ['a'] });
+  const [generated, longName] = ['0123456789abcdef'.repeat(4), 'a-service-with-a-very-long-name'];
+  rig.passwords.push(toBytes('front:back'));
+  await rig.setUser(longName, 'on >one');
+  for (const token of [`${PASSWORD}:`, 'front:back', `${generated}:app`, 'misspelt:one', `${longName}:two`])
+    await rig.http.ask('GET /v1/status', { headers: { authorization: `Bearer ${token}` } });
+  t.strictSame(
+    rig.service().authenticator.denials.entries.map(({ user, count }) => [user, count]),
+    [
+      [longName, 1],
+      ['misspelt', 1],
+      ['(invalid name)', 3],
+    ],
+  );
+});
