@@ -7,6 +7,7 @@
  * of {@link HALF_LIFE_MS}.
  */
 import { copyBytes } from '../../base/bytes.js';
+import { isSystemKey } from '../../base/system-keys.js';
 import type { Clock } from '../../ports/clock.js';
 import { type KeyRef, keyNumber } from '../../ring/key-ref.js';
 
@@ -93,10 +94,13 @@ export class HotKeys {
   #sample(key: KeyRef): void {
     this.#decay(this.#clock.monotonicMs());
     const requests = this.#stride;
-    this.#total += requests;
     this.#requests += requests;
-    const cell = this.#cellOf(key);
-    this.#counts[cell]! += requests;
+    // The node polls its system keys, which would dilute the shares of the clients' keys.
+    if (!isSystemKey(key.bytes, key.start, key.length)) {
+      this.#total += requests;
+      const cell = this.#cellOf(key);
+      this.#counts[cell]! += requests;
+    }
     this.#seed = (Math.imul(this.#seed, 1664525) + 1013904223) >>> 0;
     this.#stride = 1 + ((this.#seed >>> 8) % (2 * this.#meanStride - 1));
     this.#untilSample = this.#stride;

@@ -272,3 +272,15 @@ t.test('a password that is sent as the user name is not logged', async (t) => {
     ],
   );
 });
+
+t.test('polling the users does not count towards the hot keys', async (t) => {
+  const rig = await AccessRig.formed({ nodes: ['a'] });
+  await rig.setUser('app', 'on nopass +@all ~*');
+  const session = await rig.logIn('app', '');
+  await rig.cluster.run(10_000);
+  await rig.cluster.until(read(session, 'k'));
+  t.strictSame(
+    session.hotKeys(10).keys.map(({ share }) => share),
+    [1],
+  );
+});
