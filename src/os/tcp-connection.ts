@@ -29,7 +29,13 @@ export class TcpConnection implements Connection {
       failure = error;
     });
     socket.on('drain', () => handler.onDrain());
-    socket.once('end', () => (handler.onEnd === undefined ? socket.end() : handler.onEnd()));
+    const onEnd = (): void => {
+      // A socket that delivers 'data' events reads ahead, and reports the end while its handler still holds back input.
+      if (socket.isPaused()) socket.once('resume', onEnd);
+      else if (handler.onEnd === undefined) socket.end();
+      else handler.onEnd();
+    };
+    socket.once('end', onEnd);
     socket.once('close', () => handler.onClose(failure));
     socket.resume();
   }

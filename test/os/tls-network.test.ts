@@ -250,3 +250,24 @@ t.test('small writes to a reader that has stopped are no longer taken, and a dra
   near.connection.resume();
   await until('all has arrived', () => near.byteCount === sent && far.drains > 0);
 });
+
+t.test('a paused connection reports a half-close only after it is resumed, as without TLS', async (t) => {
+  const [near, far] = await pair(t);
+  const events: string[] = [];
+  Object.assign(far, {
+    onData: () => {
+      events.push('data');
+      far.connection.pause();
+    },
+    onEnd: () => events.push('end'),
+  });
+  near.connection.write(Buffer.from('last request'));
+  near.connection.end();
+  await until('the data has arrived', () => events.length > 0);
+  await delay(200);
+  far.connection.resume();
+  // A gateway resumes first, and then handles the input that it has held back.
+  events.push('resumed');
+  await until('the end has arrived', () => events.includes('end'));
+  t.strictSame(events, ['data', 'resumed', 'end']);
+});
