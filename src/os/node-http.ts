@@ -64,6 +64,8 @@ function optionsOf({
 
 /** Limit on unfinished request bodies, and separately on unread responses, across all clients. */
 const UNREAD_BYTES_MAX = 128 * 1024 * 1024;
+/** With this many requests in flight, a connection is not read. Node would parse any number of them into memory. */
+const PIPELINED_MAX = 64;
 /** Grace period for requests in flight at shutdown. */
 const CLOSE_MS = 1000;
 /** How long idle connections stay open at shutdown, for requests that are still in transit. */
@@ -138,8 +140,8 @@ function endWith(socket: Socket, response: HttpResponse): void {
  */
 class Requests {
   readonly #handler: HttpHandler;
-  /** The newest request of each connection that has one in flight. */
-  readonly #last = new Map<Socket, HttpExchange>();
+  /** The newest request and the number of requests, for each connection that has one in flight. */
+  readonly #pipelines = new Map<Socket, { readonly last: HttpExchange; count: number }>();
   readonly #bounds: ExchangeBounds = {
     unfinishedBodies: new Backlog(UNREAD_BYTES_MAX, (exchange) => exchange.refuseBody()),
     unreadResponses: new Backlog(UNREAD_BYTES_MAX, (exchange) => exchange.destroy()),
@@ -153,10 +155,12 @@ class Requests {
     const { socket } = request;
     const exchange = new HttpExchange(request, response, this.#bounds, expectsContinue);
     response.once('close', () => this.#onEnded(exchange, socket));
-    const last = this.#last.get(socket);
-    this.#last.set(socket, exchange);
-    if (last === undefined) this.#run(exchange);
-    else last.next = exchange;
+    const earlier = this.#pipelines.get(socket);
+    const count = (earlier?.count ?? 0) + 1;
+    this.#pipelines.set(socket, { last: exchange, count });
+    if (count === PIPELINED_MAX) socket.on('resume', pauseAgain).pause();
+    if (earlier === undefined) this.#run(exchange);
+    else earlier.last.next = exchange;
   }
 
   onExpectation(request: IncomingMessage, response: ServerResponse): void {
@@ -167,7 +171,7 @@ class Requests {
   /** Handles input that is not HTTP, or that ends in the middle of a request. */
   onMalformed(error: Error & { code?: string; reason?: string }, socket: Socket): void {
     // A client that is waiting for an earlier response would mistake the error for that response.
-    const isNext = this.#last.get(socket)?.isUnfinished ?? true;
+    const isNext = this.#pipelines.get(socket)?.last.isUnfinished ?? true;
     if (!socket.writable || !isNext) {
       socket.destroy();
       return;
@@ -183,9 +187,17 @@ class Requests {
 
   #onEnded(exchange: HttpExchange, socket: Socket): void {
     this.#bounds.unreadResponses.release(exchange);
-    if (exchange.next !== undefined && !socket.destroyed) this.#run(exchange.next);
-    else this.#last.delete(socket);
+    const pipeline = this.#pipelines.get(socket);
+    if (pipeline === undefined || exchange.next === undefined || socket.destroyed)
+      return void this.#pipelines.delete(socket);
+    if (pipeline.count-- === PIPELINED_MAX) socket.off('resume', pauseAgain).resume();
+    this.#run(exchange.next);
   }
+}
+
+/** Node's HTTP server resumes a socket after each request that it has parsed. */
+function pauseAgain(this: Socket): void {
+  this.pause();
 }
 
 const STATUSES: Readonly<Record<string, readonly [status: number, reason: string]>> = {

@@ -1,6 +1,7 @@
 /** HTTP as it comes over real sockets, also from clients that break its rules: what reaches a handler, and what they are told. */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
+import { setTimeout as delay } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import type { KvError } from '../../src/base/errors.js';
 import { Backlog } from '../../src/os/backlog.js';
@@ -108,6 +109,11 @@ class RawClient {
     this.#socket.end();
   }
 
+  /** Bytes that the system has not taken yet. */
+  get unsentBytes(): number {
+    return this.#socket.writableLength;
+  }
+
   pause(): void {
     this.#socket.pause();
   }
@@ -169,6 +175,25 @@ t.test('requests of one connection are run in turn, also when all come at once',
   release();
   await client.gets(/200 OK[\s\S]*200 OK[\s\S]*200 OK/);
   t.strictSame(echo.seen, ['PUT /held', 'GET /other', 'PUT /b', 'PUT /c']);
+});
+
+t.test('a long pipeline is not read ahead without bound, and is answered in full', async (t) => {
+  const { echo, port } = await serve(t);
+  let release = (): void => {};
+  echo.held = new Promise((resolve) => {
+    release = resolve;
+  });
+  const client = new RawClient(t, port);
+  // 48 MB is more than the system buffers.
+  const [count, padding] = [3000, 'x'.repeat(16_000)];
+  client.send(`GET /held HTTP/1.1\r\nHost: a\r\nPadding: ${padding}\r\n\r\n`.repeat(count));
+  client.end();
+  await until('the first request has arrived', () => echo.seen.length > 0);
+  await delay(1500);
+  t.ok(client.unsentBytes > 0);
+  release();
+  await client.closed();
+  t.equal(client.received.split('HTTP/1.1 200').length - 1, count);
 });
 
 t.test('a client that waits for a word is told to send its body, unless nobody wants it', async (t) => {
