@@ -1,6 +1,6 @@
 /** The context passed to a route handler: the request, its parsed parameters and key, and the node that serves it. */
 
-import { definite, stoppingError } from '../../base/errors.js';
+import { definite, type KvError, stoppingError } from '../../base/errors.js';
 import { requireKey } from '../../base/limits.js';
 import type { HttpRequest } from '../../ports/http.js';
 import type { Caller } from '../../service/access/principal.js';
@@ -33,6 +33,10 @@ export interface HttpNode {
   readonly responses: ReadonlyMap<number, number>;
   /** Free space on the data disk; undefined if unknown. */
   diskFreeBytes(): Promise<number | undefined>;
+}
+
+export function startingError(): KvError {
+  return definite('BUSY', 'this node is starting; retry, or try another node');
 }
 
 export class HttpContext {
@@ -69,7 +73,7 @@ export class HttpContext {
   get host(): HttpHost {
     const { host, isStopping } = this.node;
     if (isStopping) throw stoppingError();
-    if (host === undefined) throw definite('BUSY', 'this node is starting; retry, or try another node');
+    if (host === undefined) throw startingError();
     return host;
   }
 

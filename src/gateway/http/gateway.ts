@@ -5,7 +5,7 @@ import { FROM_HTTP } from '../../base/origin.js';
 import type { HttpHandler, HttpRequest, HttpResponse } from '../../ports/http.js';
 import type { Log } from '../../ports/log.js';
 import { ANONYMOUS, type Caller, OBSERVER } from '../../service/access/principal.js';
-import { HttpContext, type HttpHost, type HttpNode } from './context.js';
+import { HttpContext, type HttpHost, type HttpNode, startingError } from './context.js';
 import { hostNameOf, rejectCrossSite } from './cross-site.js';
 import { logIn } from './login.js';
 import { statusesOf } from './openapi.js';
@@ -100,8 +100,9 @@ export class HttpGateway implements HttpHandler, HttpNode {
   async #callerOf(request: HttpRequest, route: Route, query: ReadonlyMap<string, string>): Promise<Caller> {
     const { host } = this;
     const caller = { origin: FROM_HTTP, address: request.remote };
-    // Until the node has a service, routes can reach nothing that a login protects.
-    if (route.login === 'never' || host === undefined) return { ...caller, principal: ANONYMOUS };
+    if (route.login === 'never') return { ...caller, principal: ANONYMOUS };
+    // The login cannot be checked yet, and the node may have started by the time the route has read its body.
+    if (host === undefined) throw startingError();
     if (route.login === 'unless-public' && host.hasPublicMetrics) return { ...caller, principal: OBSERVER };
     return logIn(host.service, request, query);
   }

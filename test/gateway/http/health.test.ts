@@ -34,6 +34,27 @@ t.test('before the node has opened its storage, it is alive and not ready', asyn
   t.matchStrict((await answerOf(gateway, 'GET /v1/kv/k')).json(), { status: 503, detail: /starting/ });
 });
 
+t.test('a request that arrives during the start is told to retry, not to log in', async (t) => {
+  const { host } = (await HttpRig.formed({ nodes: ['a'] })).gateway('a');
+  let hasStarted = false;
+  const gateway = new HttpGateway({
+    host: () => (hasStarted ? host : undefined),
+    addresses: [],
+    log: host!.log,
+  });
+  const { status } = await gateway.onRequest({
+    method: 'PUT',
+    target: '/put',
+    headers: { host: '127.0.0.1:8400' },
+    remote: 'client:1',
+    readBody: async () => {
+      hasStarted = true;
+      return Buffer.from('{"key":"a","value":"b"}');
+    },
+  });
+  t.equal(status, 503);
+});
+
 t.test('a node that joins, or has no storage, is not ready', async (t) => {
   const rig = await HttpRig.formed();
   const { cluster } = rig;
