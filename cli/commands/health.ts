@@ -85,6 +85,7 @@ async function printHealth(
       output,
       [`${serving} of ${plural(reports.length, 'member')} serving`, ...problems].join('; '),
     );
+    for (const { name, problem } of reports) if (problem !== undefined) output.note(`${name}: ${problem}`);
   }
   return isHealthy ? DONE : FAILED;
 }

@@ -45,6 +45,8 @@ test('health lists the members that are not serving', async (t) => {
     t.strictSame([result.exitCode, result.output.text], [exitCode, text]);
   }
   const { output } = await kvcli(['health', '--json'], { client: cluster(['serving', undefined]) });
+  const silent = await kvcli(['health'], { client: cluster(['serving', undefined]) });
+  t.matchStrict(silent.output.notes, [/^n2: .*refused/], 'the cause is on standard error');
   t.strictSame(output.json, [
     { healthy: false, members: 2, serving: 1, others: [{ name: 'n2', state: 'no answer' }] },
   ]);
