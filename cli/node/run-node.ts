@@ -65,7 +65,7 @@ export async function runNode(
   }
 }
 
-/** If every node of a new cluster has `--join`, they wait for each other forever. This hint is the only explanation. */
+/** If every node of a new cluster has `--join`, they wait for each other forever. For any other cause, bootstrapping would create a second cluster. */
 function printJoinHint(
   { name, join, listen }: NodeOptions,
   { output, process }: { output: Output; process: NodeProcess },
@@ -75,7 +75,9 @@ function printJoinHint(
   const others = join.filter((address) => address !== listen);
   const situation =
     others.length === 0 ? 'has only its own address in --join' : `is still waiting for ${others.join(', ')}`;
-  output.note(`kvd: ${name} ${situation}; to bootstrap a new cluster, start exactly one node without --join`);
+  output.note(
+    `kvd: ${name} ${situation}; the log line "waiting to join" (level info) has the reason. Only if no cluster exists yet, start exactly one node without --join`,
+  );
 }
 
 /** A request to stop, caused by a signal or by the parent's exit. */
