@@ -2,8 +2,10 @@
 import { createReadStream } from 'node:fs';
 import { messageOf } from '../base/errors.js';
 
+export const MISSING = 'it does not exist';
+
 const REASONS = new Map([
-  ['ENOENT', 'it does not exist'],
+  ['ENOENT', MISSING],
   ['EACCES', 'this user has no permission to read it'],
   ['EISDIR', 'it is a directory'],
 ]);

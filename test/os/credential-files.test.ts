@@ -55,6 +55,9 @@ const texts = (entries: readonly Uint8Array[]) => entries.map((entry) => Buffer.
 t.test('an unusable file fails the start with its path and the cause', async (t) => {
   const { directory, path, open } = await setUp(t);
   await t.rejects(open(path), { message: `cannot use the cluster secret file ${path}: it does not exist` });
+  await t.rejects(open('the-secret+itself/by-mistake'), {
+    message: /^the cluster secret file does not exist: pass the path/,
+  });
   await t.rejects(open(directory), { message: /it is a directory/ });
   writeFileSync(path, 'x'.repeat(100_000));
   await t.rejects(open(path), { message: /more than 4096 bytes/ });

@@ -80,7 +80,12 @@ export class CertificateSet {
 /** OpenSSL would skip a damaged authority without an error, so each certificate is parsed here. */
 function parseCertificates(part: 'cert' | 'ca', pem: NodePem, paths: NodePem): X509Certificate[] {
   const blocks = pem[part].match(PEM_CERTIFICATE);
-  if (blocks === null) throw fileError(part, paths, 'it has no certificate in PEM format');
+  if (blocks === null) {
+    const advice = pem[part].includes('PRIVATE KEY-----')
+      ? '; it is a private key, which belongs to --tls-key'
+      : '';
+    throw fileError(part, paths, `it has no certificate in PEM format${advice}`);
+  }
   return blocks.map((block, index) => {
     try {
       return new X509Certificate(block);
