@@ -10,7 +10,7 @@ export function authMode(credentials: readonly unknown[], isOptional: boolean): 
 
 /** @param security the status field of that name, which is not validated. */
 export function securityWarnings(security: Readonly<Record<string, unknown>>): string[] {
-  const { peers, clients, exposed, unauthenticatedPeers } = security;
+  const { peers, clients, exposed, unauthenticatedPeers, anonymousClients } = security;
   const lines: string[] = [];
   if (exposed === true && clients === 'open') {
     lines.push(
@@ -21,7 +21,11 @@ export function securityWarnings(security: Readonly<Record<string, unknown>>): s
   }
   if (peers === 'optional' || clients === 'optional') {
     const names = Array.isArray(unauthenticatedPeers) ? unauthenticatedPeers.join(', ') : '';
-    const remaining = names === '' ? '' : ` (linked without the secret: ${names})`;
+    const details = [
+      ...(names === '' ? [] : [`linked without the secret: ${names}`]),
+      ...(Number(anonymousClients) > 0 ? [`connections without a login: ${anonymousClients}`] : []),
+    ];
+    const remaining = details.length === 0 ? '' : ` (${details.join('; ')})`;
     lines.push(
       `--auth-optional admits peers and clients without credentials${remaining}; remove it once all have them`,
     );

@@ -12,6 +12,7 @@ import { copyBytes } from '../base/bytes.js';
 import { definite } from '../base/errors.js';
 import { FROM_REDIS } from '../base/origin.js';
 import type { Connection, ConnectionHandler } from '../ports/network.js';
+import type { CallerAccess } from '../service/access/caller-access.js';
 import type { Frame } from '../wire/frame.js';
 import { FrameConnection, type FrameConsumer } from '../wire/frame-connection.js';
 import { PEER_CHALLENGE, PEER_PROOF } from '../wire/message-type.js';
@@ -72,7 +73,7 @@ export class InboundConnection implements ConnectionHandler {
     this.#gate = new LoginGate({
       connection,
       clock,
-      access: () => this.#redis?.store.access ?? this.#client?.access,
+      access: () => this.#access,
       deliver: (bytes) => this.#deliver(bytes),
       refuse: (reason) => this.#refuseLogin(reason),
     });
@@ -81,6 +82,15 @@ export class InboundConnection implements ConnectionHandler {
   /** Bytes not yet sent. */
   get outboxBytes(): number {
     return this.#frames?.outbox.pendingBytes ?? this.#redis?.unreadBytes ?? 0;
+  }
+
+  /** Whether this is a client that has not logged in. */
+  get isAnonymousClient(): boolean {
+    return this.#isClient && this.#access?.hasProvedIdentity === false;
+  }
+
+  get #access(): CallerAccess | undefined {
+    return this.#redis?.store.access ?? this.#client?.access;
   }
 
   onData(bytes: Uint8Array): void {

@@ -3,6 +3,8 @@ import t from 'tap';
 import { warningsOf } from '../../cli/output/status-warnings.js';
 import { securityStatus } from '../../src/node/serving/security-status.js';
 import { isExposed } from '../../src/os/exposure.js';
+import { AccessRig, PASSWORD } from '../service/access/rig.js';
+import { RespClient } from '../support/resp-client.js';
 
 t.test('any address but loopback is exposed, on either port', async (t) => {
   for (const listen of ['127.0.0.1:1', '127.8.9.1:1', 'localhost:1', '[::1]:1', '[::ffff:127.0.0.1]:1'])
@@ -29,4 +31,22 @@ t.test('kvcli warns about an exposed node without a password, and about --auth-o
   t.strictSame(warnings({ authOptional: true, isExposed: true }, secret), ['no password', '--auth-optional']);
   const security = { peers: 'optional', unauthenticatedPeers: ['n2', 'n3'] };
   t.matchStrict(warningsOf({ security })[0]?.text, /without the secret: n2, n3/);
+});
+
+t.test('with --auth-optional the status counts the clients that have not logged in', async (t) => {
+  const rig = await AccessRig.formed({ options: { authOptional: true } });
+  const [first, second] = [
+    await RespClient.connect(rig.cluster, 'a'),
+    await RespClient.connect(rig.cluster, 'a'),
+  ];
+  const warning = () =>
+    warningsOf(rig.root().monitor().status())
+      .map(({ text }) => text)
+      .join();
+  await first.run('PING');
+  await second.run('PING');
+  t.matchStrict(warning(), /connections without a login: 2/);
+  await first.run('AUTH', PASSWORD);
+  await second.run('AUTH', 'wrong');
+  t.matchStrict(warning(), /connections without a login: 1/);
 });

@@ -159,6 +159,8 @@ export class Inbound {
       address: address(),
       uptimeMs: ports.clock.monotonicMs() - this.#startedMs,
       clients: this.#connections.size - parts.peers.acceptedLinks(),
+      countAnonymous: () =>
+        [...this.#connections].filter(({ isAnonymousClient }) => isAnonymousClient).length,
       repair: this.#repairs.status(),
     });
   }

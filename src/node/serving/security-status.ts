@@ -9,11 +9,14 @@ export function securityStatus(
   { authOptional = false, isExposed = false }: Pick<NodeOptions, 'authOptional' | 'isExposed'>,
   { clusterSecrets, passwords }: Credentials = NO_CREDENTIALS,
   links: Iterable<PeerLink> = [],
+  countAnonymous: () => number = () => 0,
 ): Body {
   const unauthenticated = [...links].filter((link) => link.isUp && !link.isAuthenticated);
+  const clients = authMode(passwords, authOptional);
   return {
     peers: authMode(clusterSecrets, authOptional),
-    clients: authMode(passwords, authOptional),
+    clients,
+    ...(clients === 'optional' && { anonymousClients: countAnonymous() }),
     exposed: isExposed,
     secrets: clusterSecrets.length,
     passwords: passwords.length,

@@ -22,6 +22,8 @@ export interface StatusInput {
   readonly address: string;
   readonly uptimeMs: number;
   readonly clients: number;
+  /** Counts the client connections that have not logged in. */
+  readonly countAnonymous: () => number;
   /** The progress of a manual repair; null if none is running. */
   readonly repair: Body | null;
 }
@@ -53,7 +55,7 @@ export function statusOf(input: StatusInput): Body {
     state: stateOf(parts),
     health: background.detection.health,
     clock: clockStatus(parts),
-    security: securityStatus(options, ports.credentials, parts.peers.links()),
+    security: securityStatus(options, ports.credentials, parts.peers.links(), input.countAnonymous),
     ...cluster,
     storage: {
       engine: options.storage,

@@ -14,6 +14,8 @@ const KEY_BYTES_LOGGED = 128;
 export class CallerAccess {
   principal: Principal;
   readonly address: string;
+  /** Whether the caller has ever presented valid credentials. */
+  hasProvedIdentity = false;
   /** Defined while a password is being checked. It resolves whatever the outcome. */
   pendingLogin: Promise<unknown> | undefined;
   readonly #authenticator: Authenticator;
@@ -40,6 +42,7 @@ export class CallerAccess {
       .logIn(name, password, this.address)
       .then((principal) => {
         this.principal = principal;
+        this.hasProvedIdentity = true;
       })
       .finally(() => {
         this.pendingLogin = undefined;
@@ -51,6 +54,7 @@ export class CallerAccess {
   /** The caller has proved the cluster secret. */
   logInAsPeer(): void {
     this.principal = OBSERVER;
+    this.hasProvedIdentity = true;
   }
 
   logOut(): void {
