@@ -125,8 +125,8 @@ await testWith(t, ['redis-server'], 'AUTH and ACL', async (t) => {
       for (let i = 0; i < COMMANDS_PER_ROUND; i++) {
         const words = randomCommand(random);
         const name = words[0]!.toString();
-        // A login would change the user.
-        if (/^(auth|hello)$/i.test(name)) continue;
+        // These would change the user.
+        if (/^(auth|hello|reset)$/i.test(name)) continue;
         compare(['DRYRUN', ...words], name, await shown(admin, 'ACL', 'DRYRUN', 'random', ...words));
         // Other replies may differ, because scans show only readable keys. `differential.test.ts` compares them.
         const outcomes = (await shown(user, ...words)).map((reply) => (REFUSAL.test(reply) ? reply : 'ran'));
@@ -135,6 +135,8 @@ await testWith(t, ['redis-server'], 'AUTH and ACL', async (t) => {
       }
     }
     t.strictSame(differences.slice(0, 5), []);
+    await both(admin, 'ACL', 'SETUSER', 'random', '+acl|whoami');
+    t.strictSame(await shown(user, 'ACL', 'WHOAMI'), ['"random"', '"random"'], 'the user is still logged in');
     const share = refused / (ROUNDS * COMMANDS_PER_ROUND);
     t.ok(share > 0.1 && share < 0.9, `both outcomes are common: ${share.toFixed(2)} refused`);
   });
