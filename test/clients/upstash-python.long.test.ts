@@ -33,10 +33,7 @@ show(redis.pipeline().set("n", 1).incrby("n", 41).get("n").exec())
 show(redis.multi().set("n", 0.1).incrbyfloat("n", 1).exec())
 `;
 
-t.setTimeout(2 * INSTALL_MS_MAX);
-
 testWith(t, ['python3'], 'upstash-redis for Python', async (t) => {
-  t.setTimeout(2 * INSTALL_MS_MAX);
   const { urls, cluster } = await formHttpCluster(t);
   const [environment, packages] = [join(cluster.directory, 'venv'), join(cluster.directory, 'packages')];
   const installed = await runTool(t, 'python3', ['-c', INSTALL, environment, packages, PACKAGE], {

@@ -41,7 +41,6 @@ async function kvcli(t: Test, args: readonly string[], input = '') {
 }
 
 t.teardown(() => rm(data, { recursive: true, force: true, maxRetries: 10 }));
-t.setTimeout(300_000);
 const dev = await startDev(t);
 const banner = dev.stdout.toString();
 const password = (await readFile(fileOf('password'), 'utf8')).trim();
