@@ -115,7 +115,13 @@ export class RigClient {
 
 export class Rig {
   readonly clock = new VirtualClock();
-  readonly log: Log & { level: LogLevel } = { level: 'info', debug: nothing, info: nothing, warn: nothing, error: nothing };
+  readonly log: Log & { level: LogLevel } = {
+    level: 'info',
+    debug: nothing,
+    info: nothing,
+    warn: nothing,
+    error: nothing,
+  };
   readonly service = this.#service();
   readonly runtimeConfig = this.service.runtimeConfig;
   readonly statistics = new Statistics();
