@@ -1,4 +1,4 @@
-/** Logins, users and key permissions over the Redis protocol. `test/clients/differential-acl.test.ts` compares with Redis. */
+/** Logins, users and key permissions over the Redis protocol. `test/clients/differential-acl.long.test.ts` compares with Redis. */
 
 import t from 'tap';
 import { USERS_KEY } from '../../../src/base/system-keys.js';
