@@ -49,4 +49,6 @@ t.test('with --auth-optional the status counts the clients that have not logged 
   await first.run('AUTH', PASSWORD);
   await second.run('AUTH', 'wrong');
   t.matchStrict(warning(), /connections without a login: 1/);
+  await first.run('RESET');
+  t.matchStrict(warning(), /connections without a login: 2/, 'RESET logs out');
 });

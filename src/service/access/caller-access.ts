@@ -14,7 +14,7 @@ const KEY_BYTES_LOGGED = 128;
 export class CallerAccess {
   principal: Principal;
   readonly address: string;
-  /** Whether the caller has ever presented valid credentials. */
+  /** Whether the caller has presented valid credentials, and not logged out since. */
   hasProvedIdentity = false;
   /** Defined while a password is being checked. It resolves whatever the outcome. */
   pendingLogin: Promise<unknown> | undefined;
@@ -59,6 +59,7 @@ export class CallerAccess {
 
   logOut(): void {
     this.principal = this.#authenticator.initialPrincipal;
+    this.hasProvedIdentity = false;
   }
 
   /** The error for a caller that is not logged in. */
