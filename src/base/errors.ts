@@ -104,3 +104,8 @@ export function unreachable(value: never): never {
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
+
+/** Any thrown value as an error that can be sent. An unexpected one becomes `INTERNAL`. */
+export function asKvError(error: unknown): KvError {
+  return error instanceof KvError ? error : definite('INTERNAL', messageOf(error), error);
+}

@@ -6,7 +6,7 @@
  */
 
 import { copyBytes, toBytes } from '../../base/bytes.js';
-import { definite, type ErrorCode, KvError, messageOf, stoppingError } from '../../base/errors.js';
+import { asKvError, definite, type ErrorCode, stoppingError } from '../../base/errors.js';
 import { EXPIRY_MS_MAX, VALUE_BYTES_MAX } from '../../base/limits.js';
 import { FROM_FRAME } from '../../base/origin.js';
 import { KeyRef } from '../../ring/key-ref.js';
@@ -356,8 +356,4 @@ export class NativeSession implements FrameConsumer, Responder {
       this.#resumeIfIdle();
     });
   }
-}
-
-function asKvError(error: unknown): KvError {
-  return error instanceof KvError ? error : definite('INTERNAL', messageOf(error), error);
 }

@@ -3,7 +3,7 @@
  * and peer RPCs to their handlers. Malformed frames are rejected or dropped here.
  */
 
-import { definite, KvError, messageOf } from '../../base/errors.js';
+import { asKvError, definite, type KvError } from '../../base/errors.js';
 import { KEY_BYTES_MAX } from '../../base/limits.js';
 import { Reply } from '../../replication/reply.js';
 import { KeyRef } from '../../ring/key-ref.js';
@@ -244,7 +244,7 @@ async function onRpc(link: PeerLink, frame: Frame, handler: PeerRpcHandler): Pro
     const result = await handler(link, body);
     respond = () => writeBody(link.outbox, RESULT, id, result);
   } catch (error) {
-    const known = error instanceof KvError ? error : definite('INTERNAL', messageOf(error), error);
+    const known = asKvError(error);
     respond = () => writeError(link.outbox, id, known.code, known.message, known.definite);
   }
   // Id 0 expects no response. The link may have dropped or reconnected meanwhile.
