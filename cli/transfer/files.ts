@@ -65,7 +65,7 @@ export class AtomicFile {
       const isReplaceable = stats?.isFile() ?? true;
       const temporaryPath = isReplaceable ? `${target}.tmp-${process.pid}` : target;
       const replaced = isReplaceable ? stats : undefined;
-      // Start private: whoever opens the file before its permissions are set could read all of it later.
+      // Start private: a process that opens the file before its permissions are set could read all of it later.
       const file = await open(temporaryPath, 'w', replaced === undefined ? 0o666 : 0o600);
       if (replaced !== undefined) await copyPermissions(replaced, file);
       return new AtomicFile(target, temporaryPath, file);
