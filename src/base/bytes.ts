@@ -159,3 +159,15 @@ export function setU32At(bytes: Uint8Array, offset: number, value: number): void
 export function u64At(bytes: Uint8Array, offset: number): number {
   return u32At(bytes, offset) * TWO_32 + u32At(bytes, offset + 4);
 }
+
+/** Whether `bytes[start, start + length)` starts with `prefix`. */
+export function hasPrefix(
+  bytes: Uint8Array,
+  prefix: Uint8Array,
+  start = 0,
+  length = bytes.length - start,
+): boolean {
+  if (length < prefix.length) return false;
+  for (let i = 0; i < prefix.length; i++) if (bytes[start + i] !== prefix[i]) return false;
+  return true;
+}

@@ -5,7 +5,7 @@
  * Every byte string was a legal key before this keyspace existed, so its prefix is 0xff and 15 random bytes, which no
  * stored key can be expected to start with.
  */
-import { latin1Bytes } from './bytes.js';
+import { hasPrefix, latin1Bytes } from './bytes.js';
 
 const PREFIX = Uint8Array.from(Buffer.from('ffe5d0f6649d6bd9d51bacbb14f853c6', 'hex'));
 
@@ -17,9 +17,7 @@ export const SYSTEM_KEYS: readonly Uint8Array[] = [USERS_KEY];
 
 /** Whether `bytes[start, start + length)` is in the system keyspace. */
 export function isSystemKey(bytes: Uint8Array, start = 0, length = bytes.length): boolean {
-  if (length < PREFIX.length) return false;
-  for (let i = 0; i < PREFIX.length; i++) if (bytes[start + i] !== PREFIX[i]) return false;
-  return true;
+  return hasPrefix(bytes, PREFIX, start, length);
 }
 
 function systemKey(name: string): Uint8Array {

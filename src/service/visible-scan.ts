@@ -5,7 +5,7 @@
  * key or at the start of a slot. A prefix that hidden keys may have is applied here and not on the replicas, because the
  * end of the page would tell whether any key has it.
  */
-import { compareBytes, equalBytes } from '../base/bytes.js';
+import { compareBytes, hasPrefix } from '../base/bytes.js';
 import type { Slot } from '../ring/slot.js';
 import { engineKey, SLOT_BYTES, slotOfEngineKey } from '../storage/keyspace.js';
 import type { ScanPage, ScanPageRequest } from './cluster.js';
@@ -31,8 +31,7 @@ export async function scanVisible(
 ): Promise<ScanPage> {
   const from = request.cursor ?? new Uint8Array(SLOT_BYTES);
   const prefix = isPrefixVisible ? request.prefix : new Uint8Array(0);
-  const isWanted = (key: Uint8Array): boolean =>
-    equalBytes(key.subarray(0, request.prefix.length), request.prefix) && isVisible(key);
+  const isWanted = (key: Uint8Array): boolean => hasPrefix(key, request.prefix) && isVisible(key);
   for (let { cursor } = request; ; ) {
     const page = visibleKeys(await scan({ ...request, prefix, cursor }), isWanted);
     cursor = page.cursor;

@@ -1,6 +1,6 @@
 /** The replica's side of a scan: a bounded run of its records, ordered by slot and key. */
 
-import { compareBytes } from '../../base/bytes.js';
+import { compareBytes, hasPrefix } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
 import type { EngineIterator } from '../../ports/storage-engine.js';
 import { keyOfEngineKey } from '../../storage/keyspace.js';
@@ -102,8 +102,4 @@ export function after(engineKey: Uint8Array): Uint8Array {
   const next = new Uint8Array(engineKey.length + 1);
   next.set(engineKey);
   return next;
-}
-
-function hasPrefix(key: Uint8Array, prefix: Uint8Array): boolean {
-  return prefix.length === 0 || compareBytes(key.subarray(0, prefix.length), prefix) === 0;
 }

@@ -1,5 +1,5 @@
 /** A user's rules, compiled for the checks that every request makes. */
-import { latin1Bytes } from '../../base/bytes.js';
+import { hasPrefix, latin1Bytes } from '../../base/bytes.js';
 import { Glob } from '../../base/glob.js';
 import type { KeyAccess } from './key-access.js';
 import type { Permission } from './permission.js';
@@ -52,7 +52,7 @@ export class Grants {
   allowsPrefix(access: KeyAccess, bytes: Uint8Array): boolean {
     return this.#patterns.some(
       ({ access: granted, prefix }) =>
-        (granted & access) === access && prefix !== undefined && startsWith(bytes, 0, bytes.length, prefix),
+        (granted & access) === access && prefix !== undefined && hasPrefix(bytes, prefix),
     );
   }
 
@@ -66,7 +66,7 @@ export class Grants {
       const isMatch =
         prefix === undefined
           ? glob.matches(bytes.subarray(start, start + length))
-          : startsWith(bytes, start, length, prefix);
+          : hasPrefix(bytes, prefix, start, length);
       if (isMatch) return true;
     }
     return false;
@@ -77,10 +77,4 @@ export class Grants {
 function isAbout(subject: string, { name, categories }: Permission): boolean {
   if (subject[0] !== '@') return name === subject || name.startsWith(`${subject}|`);
   return subject === '@all' || categories.some((category) => subject === `@${category}`);
-}
-
-function startsWith(bytes: Uint8Array, start: number, length: number, prefix: Uint8Array): boolean {
-  if (length < prefix.length) return false;
-  for (let i = 0; i < prefix.length; i++) if (bytes[start + i] !== prefix[i]) return false;
-  return true;
 }
