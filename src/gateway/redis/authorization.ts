@@ -8,6 +8,7 @@ import type { CallerAccess } from '../../service/access/caller-access.js';
 import type { Grants } from '../../service/access/grants.js';
 import { type KeyAccess, READ_WRITE } from '../../service/access/key-access.js';
 import type { RequestArguments } from '../../wire/resp/request-parser.js';
+import { lastKeyIndex } from './command.js';
 import type { KnownCommand } from './command-table.js';
 import { errorText } from './errors.js';
 
@@ -40,7 +41,7 @@ export function findDenied(
     return command.needsAllKeys && !grants.allowsAllKeys(READ_WRITE) ? ALL_KEYS : NOTHING;
   const access = keyAccessOf(command, args, offset);
   const isRestricted = !grants.allowsAllKeys(access);
-  const last = keys.last + (keys.last < 0 ? args.count : offset);
+  const last = lastKeyIndex(keys, args, offset);
   for (let i = offset + keys.first; i <= last; i += keys.step) {
     const start = args.start(i);
     const length = args.length(i);

@@ -32,7 +32,7 @@ export class BufferedContext extends CommandContext {
   run({ command, name, args }: QueuedCommand, refusal?: string): Promise<BufferedReply> {
     this.command = command;
     this.commandName = name;
-    if (hasOneKey(command, args.count)) {
+    if (hasOneKey(command, args)) {
       const keyIndex = command.keys!.first;
       // Only the hot path uses the hash, and this class bypasses it.
       this.setKey(args.bytes, args.start(keyIndex), args.length(keyIndex), 0, 0);

@@ -1,7 +1,7 @@
 /** Writes the replies of COMMAND and COMMAND DOCS in the format of Redis 7. */
 import type { ReplyWriter } from '../../wire/resp/reply-writer.js';
 import { categoriesOf } from './acl-categories.js';
-import { type ArgumentDoc, type Command, fullName, type KeyPositions } from './command.js';
+import { type ArgumentDoc, type Command, fullName } from './command.js';
 
 const INFO_FIELDS = 10;
 /** The key specification's `limit` when every key in the range counts. */
@@ -15,15 +15,16 @@ export function replyInfo(reply: ReplyWriter, command: Command, container?: Comm
   reply.text(fullName(command, container));
   reply.integer(arity);
   replyStatuses(reply, flags);
-  reply.integer(keys?.first ?? 0);
-  reply.integer(keys?.last ?? 0);
-  reply.integer(keys?.step ?? 0);
+  const fixed = keys?.countAt === undefined ? keys : undefined;
+  reply.integer(fixed?.first ?? 0);
+  reply.integer(fixed?.last ?? 0);
+  reply.integer(fixed?.step ?? 0);
   replyStatuses(
     reply,
     categoriesOf(command, container).map((category) => `@${category}`),
   );
   reply.set(0);
-  replyKeySpecs(reply, keys, flags.includes('write'));
+  replyKeySpecs(reply, command);
   if (subcommands.length === 0) return reply.set(0);
   reply.array(subcommands.length);
   for (const subcommand of subcommands) replyInfo(reply, subcommand, command);
@@ -34,18 +35,22 @@ function replyStatuses(reply: ReplyWriter, statuses: readonly string[]): void {
   for (const status of statuses) reply.status(status);
 }
 
-function replyKeySpecs(reply: ReplyWriter, keys: KeyPositions | undefined, isWrite: boolean): void {
+function replyKeySpecs(reply: ReplyWriter, { keys, flags }: Command): void {
   if (keys === undefined) return reply.set(0);
   reply.set(1);
   reply.map(3);
   reply.text('flags');
-  replyStatuses(reply, isWrite ? ['OW', 'update'] : ['RO', 'access']);
+  const { first, step, countAt } = keys;
+  if (countAt !== undefined && !flags.includes('readonly')) replyStatuses(reply, ['RW', 'access', 'update']);
+  else replyStatuses(reply, flags.includes('write') ? ['OW', 'update'] : ['RO', 'access']);
   reply.text('begin_search');
-  reply.value({ type: 'index', spec: { index: keys.first } });
+  reply.value({ type: 'index', spec: { index: countAt ?? first } });
   reply.text('find_keys');
+  if (countAt !== undefined)
+    return reply.value({ type: 'keynum', spec: { keynumidx: 0, firstkey: first - countAt, keystep: step } });
   // `lastkey` is relative to the first key or, if negative, to the end.
-  const lastkey = keys.last < 0 ? keys.last : keys.last - keys.first;
-  reply.value({ type: 'range', spec: { lastkey, keystep: keys.step, limit: NO_LIMIT } });
+  const lastkey = keys.last < 0 ? keys.last : keys.last - first;
+  reply.value({ type: 'range', spec: { lastkey, keystep: step, limit: NO_LIMIT } });
 }
 
 /** Writes a command's documentation as a map. */

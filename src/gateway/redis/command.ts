@@ -4,6 +4,7 @@
  */
 import type { KeyAccess } from '../../service/access/key-access.js';
 import type { RequestArguments } from '../../wire/resp/request-parser.js';
+import { integerAt } from './arguments.js';
 import type { CommandContext } from './command-context.js';
 
 /** The subset of Redis's command flags that applies to Quoral. */
@@ -35,6 +36,8 @@ export interface KeyPositions {
   /** −1 means the last argument. */
   readonly last: number;
   readonly step: number;
+  /** The index of an argument that gives the number of keys, as in EVAL. It replaces `last`. */
+  readonly countAt?: number;
 }
 
 /** One argument, for COMMAND DOCS and for hints. */
@@ -129,18 +132,31 @@ export function takesArguments({ arity }: Command, count: number): boolean {
   return arity >= 0 ? count === arity : count >= -arity;
 }
 
-/** Whether the request has exactly one key, and so can run concurrently with others. */
-export function hasOneKey({ keys }: Command, count: number): boolean {
-  if (keys === undefined) return false;
-  return keys.last < 0 ? count + keys.last === keys.first : keys.last === keys.first;
+/**
+ * The index in `args` of a request's last key. It is below the first key's index if the number of keys is 0 or invalid.
+ * @param offset the index of the command's name in `args`.
+ */
+export function lastKeyIndex(
+  { first, last, countAt }: KeyPositions,
+  args: RequestArguments,
+  offset = 0,
+): number {
+  if (countAt === undefined) return last + (last < 0 ? args.count : offset);
+  const end = offset + first + (integerAt(args, offset + countAt) ?? 0);
+  return end > args.count ? -1 : end - 1;
 }
 
-/** The indexes of the keys among `count` arguments. */
-export function keyIndexes({ keys }: Command, count: number): number[] {
+/** Whether the request has exactly one key, and so can run concurrently with others. */
+export function hasOneKey({ keys }: Command, args: RequestArguments): boolean {
+  return keys !== undefined && lastKeyIndex(keys, args) === keys.first;
+}
+
+/** The indexes in `args` of a request's keys. @param offset the index of the command's name in `args`. */
+export function keyIndexes({ keys }: Command, args: RequestArguments, offset = 0): number[] {
   if (keys === undefined) return [];
-  const last = keys.last < 0 ? count + keys.last : keys.last;
+  const last = lastKeyIndex(keys, args, offset);
   const indexes: number[] = [];
-  for (let i = keys.first; i <= last; i += keys.step) indexes.push(i);
+  for (let i = offset + keys.first; i <= last; i += keys.step) indexes.push(i);
   return indexes;
 }
 

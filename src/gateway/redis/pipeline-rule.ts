@@ -22,7 +22,7 @@ export type Role = 'immediate' | 'read' | 'keyed' | 'acquire' | 'release' | 'bot
 export function roleOf(command: KnownCommand, args: RequestArguments): Role {
   const { order, fence } = command;
   if (order !== 'keys') return order;
-  if (!hasOneKey(command, args.count)) return 'alone';
+  if (!hasOneKey(command, args)) return 'alone';
   if (command.isPlainRead) return 'read';
   return (typeof fence === 'function' ? fence(args) : fence) ?? 'keyed';
 }

@@ -89,7 +89,7 @@ export class Transaction {
   add(command: KnownCommand, name: string, args: RequestArguments): string | undefined {
     if (command.group === 'quoral' || FORBIDDEN_IN_MULTI.has(name)) return NOT_ALLOWED;
     const keys = new Set<string>();
-    for (const index of keyIndexes(command, args.count)) {
+    for (const index of keyIndexes(command, args)) {
       const problem = keyLengthProblem(args.length(index));
       if (problem !== undefined) return `ERR ${problem.message}`;
       keys.add(args.text(index));

@@ -28,6 +28,21 @@ export class RequestArguments {
   /** Alternating start and length of each argument. */
   #windows = new Int32Array(WINDOWS_FIRST);
 
+  /** A request with copies of these arguments. */
+  static of(words: readonly Uint8Array[]): RequestArguments {
+    let size = 0;
+    for (const word of words) size += word.length;
+    const args = new RequestArguments();
+    args.setBuffer(new Uint8Array(size), 0);
+    let at = 0;
+    for (const word of words) {
+      args.bytes.set(word, at);
+      args.add(at, word.length);
+      at += word.length;
+    }
+    return args;
+  }
+
   /** The offset of argument `i` in {@link bytes}. `i` must be below {@link count}. */
   start(i: number): number {
     return this.#base + this.#windows[i * 2]!;

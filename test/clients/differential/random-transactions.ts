@@ -6,6 +6,7 @@
 import { keyIndexes } from '../../../src/gateway/redis/command.js';
 import { COMMANDS } from '../../../src/gateway/redis/commands/all.js';
 import type { Random } from '../../../src/ports/random.js';
+import { RequestArguments } from '../../../src/wire/resp/request-parser.js';
 import { isNeverSent } from './intended-differences.js';
 import { randomCommand } from './random-commands.js';
 import { anyCase, oneIn, pick, randomKey, randomValue } from './random-words.js';
@@ -48,7 +49,7 @@ function commandOn(random: Random, key: string | Buffer): Buffer[] {
     const name = words[0]!.toString('latin1').toLowerCase();
     const command = COMMANDS.find(words[0]!, 0, words[0]!.length);
     if (command === undefined ? !oneIn(random, 10) : INEXACT.test(name)) continue;
-    const places = command === undefined ? [] : keyIndexes(command, words.length);
+    const places = command === undefined ? [] : keyIndexes(command, RequestArguments.of(words));
     if (command !== undefined && places.length === 0 && !KEYLESS.test(name)) continue;
     for (const place of places) if (place < words.length) words[place] = Buffer.from(key);
     if (!isNeverSent(words)) return words;

@@ -189,7 +189,7 @@ function getKeys(context: CommandContext, args: RequestArguments, commands: read
   if (!takesArguments(command, count)) {
     return context.fail('ERR Invalid number of arguments specified for command');
   }
-  const keys = keyIndexes(command, count).map((index) => args.copy(INNER + index));
+  const keys = keyIndexes(command, args, INNER).map((index) => args.copy(index));
   context.reply((reply) => reply.value(keys));
 }
 

@@ -126,7 +126,7 @@ function manyKeys(
     arguments: [{ name: 'key', type: 'key', multiple: true }],
     order: 'keys',
     begin: (context, args) =>
-      context.replyWith(run(context, copiesAt(args, keyIndexes(context.command!, args.count)))),
+      context.replyWith(run(context, copiesAt(args, keyIndexes(context.command!, args)))),
   };
 }
 

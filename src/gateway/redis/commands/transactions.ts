@@ -100,15 +100,13 @@ function abortWatch(context: CommandContext, args: RequestArguments, error: stri
   const { transaction } = context.session;
   if (transaction.isOpen) return watch(context, args);
   const fail = () => Promise.reject(new ReplyError(error));
-  const watched = keyIndexes(context.command!, args.count).map((i) => transaction.watch(args.text(i), fail));
+  const watched = keyIndexes(context.command!, args).map((i) => transaction.watch(args.text(i), fail));
   context.replyWith(Promise.all(watched).then(fail));
 }
 
 function watch(context: CommandContext, args: RequestArguments): void {
   if (context.session.transaction.isOpen) return context.fail('ERR WATCH inside MULTI is not allowed');
-  context.replyWith(
-    watchKeys(context, new Set(keyIndexes(context.command!, args.count).map((i) => args.text(i)))),
-  );
+  context.replyWith(watchKeys(context, new Set(keyIndexes(context.command!, args).map((i) => args.text(i)))));
 }
 
 async function watchKeys(context: CommandContext, keys: ReadonlySet<string>): Promise<Reply> {
