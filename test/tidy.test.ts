@@ -292,6 +292,8 @@ t.test('dependencies', async (t) => {
   t.equal(check(one, two, file('bench/a.ts', 'tap'), file('bench/b.ts', 'tap')).length, 1);
   const typeOnly = { path: 'cli/c.ts', text: `import type { Command } from 'commander';` };
   t.equal(check(one, two, typeOnly).length, 1);
+  const resolving = { path: 'cli/a.ts', text: `read(require.resolve('commander/a.wasm'));` };
+  t.strictSame(check(resolving, two), [], 'reading a file of a package is a use');
 });
 
 t.test('folders that import each other are found, also by way of others', async (t) => {

@@ -43,6 +43,8 @@ async function bundleServer(): Promise<string[]> {
     entryPoints: ['src/server/index.ts'],
     outfile,
     format: 'cjs',
+    // CommonJS has no `import.meta`. The server passes it only to `createRequire`, which also takes a path.
+    define: { 'import.meta.url': '__filename' },
   });
   for (const [path, { imports }] of Object.entries(metafile.inputs)) {
     // esbuild initializes a dynamically imported module and its imports lazily, so their bindings are no longer constant.

@@ -10,6 +10,7 @@ import type { Credentials } from '../ports/credentials.js';
 import type { Crypto } from '../ports/crypto.js';
 import type { Disk } from '../ports/disk.js';
 import type { Log } from '../ports/log.js';
+import type { LuaBinary } from '../ports/lua-binary.js';
 import type { Network } from '../ports/network.js';
 import type { Random } from '../ports/random.js';
 import type { StorageEngine } from '../ports/storage-engine.js';
@@ -55,6 +56,7 @@ export interface NodePorts {
   readonly log: Log;
   readonly hasher: KeyHasher;
   readonly crypto: Crypto;
+  readonly luaBinary: LuaBinary;
   /** Absent for a node that authenticates neither peers nor clients. */
   readonly credentials?: Credentials | undefined;
   readonly usage: () => Usage;

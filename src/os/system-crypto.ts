@@ -7,6 +7,7 @@ const SCRYPT_BLOCK_SIZE = 8;
 
 export const systemCrypto: Crypto = {
   randomBytes: (count) => new Uint8Array(randomBytes(count)),
+  sha1: (data) => new Uint8Array(createHash('sha1').update(data).digest()),
   sha256: (data) => new Uint8Array(createHash('sha256').update(data).digest()),
   hmac: (key, data) => new Uint8Array(createHmac('sha256', key).update(data).digest()),
   isEqual: (a, b) => a.length === b.length && timingSafeEqual(a, b),

@@ -3,6 +3,8 @@
 export interface Crypto {
   /** Unpredictable bytes, unlike those of the `Random` port. */
   randomBytes(count: number): Uint8Array;
+  /** Only for naming scripts and for `redis.sha1hex`: SHA-1 does not resist collisions. */
+  sha1(data: Uint8Array): Uint8Array;
   sha256(data: Uint8Array): Uint8Array;
   /** HMAC-SHA-256. */
   hmac(key: Uint8Array, data: Uint8Array): Uint8Array;

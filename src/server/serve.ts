@@ -12,6 +12,7 @@ import { consoleLog } from '../os/console-log.js';
 import { CredentialFiles } from '../os/credential-files.js';
 import { SystemDisk } from '../os/disk-space.js';
 import { isExposed } from '../os/exposure.js';
+import { installedLuaBinary } from '../os/lua-binary.js';
 import { openFilesMax } from '../os/open-files.js';
 import { processMemory } from '../os/process-memory.js';
 import { processUsage } from '../os/process-usage.js';
@@ -188,6 +189,7 @@ async function makeNode(
       log,
       hasher: await loadKeyHasher(),
       crypto: systemCrypto,
+      luaBinary: installedLuaBinary,
       credentials,
       usage: processUsage,
       memory,

@@ -6,6 +6,7 @@
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { QuoralNode } from '../../src/node/node.js';
 import type { NodeOptions } from '../../src/node/options.js';
+import { installedLuaBinary } from '../../src/os/lua-binary.js';
 import { systemCrypto } from '../../src/os/system-crypto.js';
 import type { Clock } from '../../src/ports/clock.js';
 import { NonVotingSlots } from '../../src/replication/replica/non-voting-slots.js';
@@ -94,6 +95,7 @@ export class Site {
         memory: new VirtualMemory(),
         usage: () => ({ userUs: 0, systemUs: 0, rssBytes: 0 }),
         crypto: systemCrypto,
+        luaBinary: installedLuaBinary,
         bootId: `boot-${this.#boots}`,
       },
     );

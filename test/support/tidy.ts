@@ -22,6 +22,7 @@ const LAYERS: Readonly<Record<string, number>> = {
   membership: 3,
   storage: 3,
   ops: 3,
+  scripting: 3,
   replication: 4,
   monitoring: 4,
   service: 5,
@@ -161,7 +162,12 @@ export function checkDependencies(
   const users = new Map<string, Finding[]>([...runtime].map((name) => [name, []]));
   const findings: Finding[] = [];
   for (const { path, text } of files) {
-    const packages = importsOf(readSource(path, text)).filter(({ specifier }) => isPackage(specifier));
+    const source = readSource(path, text);
+    const resolved = [...source.code.matchAll(/\brequire\.resolve\('([^']+)'\)/g)].map((match) => ({
+      specifier: match[1]!,
+      line: lineAt(text, match.index),
+    }));
+    const packages = [...importsOf(source), ...resolved].filter(({ specifier }) => isPackage(specifier));
     const isPublished = !UNPUBLISHED.some((folder) => path.startsWith(folder));
     for (const { specifier, line } of packages) {
       const name = packageOf(specifier);

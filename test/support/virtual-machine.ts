@@ -3,6 +3,7 @@ import { assert, definite } from '../../src/base/errors.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { QuoralNode } from '../../src/node/node.js';
 import type { NodeOptions } from '../../src/node/options.js';
+import { installedLuaBinary } from '../../src/os/lua-binary.js';
 import { type Credentials, NO_CREDENTIALS } from '../../src/ports/credentials.js';
 import type { Log } from '../../src/ports/log.js';
 import type { Network } from '../../src/ports/network.js';
@@ -70,6 +71,7 @@ export class VirtualMachine {
       memory: this.memory,
       usage: () => ({ userUs: 0, systemUs: 0, rssBytes: 0 }),
       crypto: virtualCrypto(this.clock),
+      luaBinary: installedLuaBinary,
       credentials: this.credentials,
       bootId: `boot-${this.boots}`,
       commitCounters: {
