@@ -1,0 +1,310 @@
+/**
+ * The best-first search for a serial order of transactions (Wing and Gong 1993), with the memo of Lowe (2017).
+ * A transaction is *available* when no unplaced one returned before its call. Four rules keep the search small:
+ *
+ * 1. An available read-only transaction that matches the store is placed without a choice.
+ * 2. Indeterminate transactions are tried late, and of identical ones only the earliest. One that is used without need
+ *    may be missed much later, and the search would have to go all the way back.
+ * 3. A position is skipped if it was reached before with a subset of its indeterminate transactions.
+ * 4. A write is taken back at once if it makes one of the key's next reads impossible.
+ *
+ * A value expires only when a transaction accesses it, because an earlier expiry looks the same.
+ */
+import { assert } from '../../src/base/errors.js';
+import {
+  type Access,
+  contentAfter,
+  isWriting,
+  type KeyContent,
+  NO_CONTENT,
+  type Transaction,
+  type Verdict,
+} from './transaction-history.js';
+
+/** How many unplaced reads of a key rule 4 examines. */
+const LOOKAHEAD = 8;
+/** The search goes back by this many transactions before it uses one more indeterminate one. */
+const INDETERMINATE_COST = 24;
+
+/** The content of each key, by its index. */
+type Store = readonly KeyContent[];
+
+interface Entry {
+  readonly id: number;
+  readonly transaction: Transaction;
+  readonly isReadOnly: boolean;
+  /** The accesses by the index of their key. */
+  readonly byKey: Map<number, Access[]>;
+  /** Of an indeterminate transaction: the previous one with the same accesses. */
+  twin: Entry | undefined;
+}
+
+/** A read of the content that an acknowledged transaction found. */
+interface Read {
+  readonly entry: Entry;
+  readonly value: string;
+  /** The transactions whose writes can lead to the value, latest first. Computed on demand. */
+  sources?: Entry[];
+}
+
+interface KeyIndex {
+  /** In the order of their returns. */
+  readonly reads: Read[];
+  readonly writes: { readonly entry: Entry; readonly content: KeyContent }[];
+  hasAppends: boolean;
+  hasIncrements: boolean;
+}
+
+interface Position {
+  readonly store: Store;
+  /** The available acknowledged transactions. Every other one before index `next` is placed. */
+  readonly available: readonly Entry[];
+  readonly next: number;
+  /** The first return among the unplaced transactions. */
+  readonly horizon: number;
+  /** The placed indeterminate transactions, one bit each. */
+  readonly used: bigint;
+  /** The number of placed acknowledged transactions, less the cost of the indeterminate ones. */
+  readonly score: number;
+}
+
+export class SerializabilitySearch {
+  /** Both in the order of their calls. */
+  readonly #acknowledged: Entry[] = [];
+  readonly #indeterminate: Entry[] = [];
+  readonly #keyNames: string[];
+  readonly #keys: KeyIndex[];
+  readonly #valueIds = new Map<string, number>();
+  readonly #visited = new Map<string, bigint[]>();
+  /** What is left to try, by score. */
+  readonly #tasks = new Map<number, (() => void)[]>();
+  #bestScore = 0;
+  #stepsLeft: number;
+  /** For the report: the deepest position, its available transactions, and the reads that rule 4 found in their way. */
+  #furthest: { readonly position: Position; readonly suspects: Set<Entry> } | undefined;
+
+  /** @param transactions none that failed. */
+  constructor(transactions: readonly Transaction[], stepsMax: number) {
+    this.#stepsLeft = stepsMax;
+    this.#keyNames = [...new Set(transactions.flatMap(({ accesses }) => accesses.map(({ key }) => key)))];
+    this.#keys = this.#keyNames.map(() => ({
+      reads: [],
+      writes: [],
+      hasAppends: false,
+      hasIncrements: false,
+    }));
+    const indexes = new Map(this.#keyNames.map((key, i) => [key, i]));
+    const twins = new Map<string, Entry>();
+    for (const transaction of transactions.toSorted((a, b) => a.calledAt - b.calledAt)) {
+      const { accesses, outcome, calledAt, returnedAt } = transaction;
+      assert(outcome !== 'ok' || calledAt <= returnedAt, 'a transaction returned before its call');
+      const list = outcome === 'ok' ? this.#acknowledged : this.#indeterminate;
+      const byKey = new Map<number, Access[]>();
+      for (const access of accesses) {
+        const key = indexes.get(access.key)!;
+        byKey.set(key, [...(byKey.get(key) ?? []), access]);
+      }
+      const isReadOnly = !accesses.some(isWriting);
+      const entry: Entry = {
+        id: list.length,
+        transaction,
+        isReadOnly,
+        byKey,
+        twin: undefined,
+      };
+      list.push(entry);
+      this.#index(entry);
+      if (outcome === 'ok') continue;
+      const text = JSON.stringify(accesses);
+      entry.twin = twins.get(text);
+      twins.set(text, entry);
+    }
+    for (const { reads } of this.#keys) reads.sort((a, b) => returnOf(a.entry) - returnOf(b.entry));
+  }
+
+  run(): Verdict {
+    const store = this.#keys.map(() => NO_CONTENT);
+    this.#expand({ store, ...this.#refill([], 0), used: 0n, score: 0 });
+    while (depthOf(this.#furthest!.position) < this.#acknowledged.length) {
+      if (this.#tasks.size === 0) return this.#verdict('violation');
+      if (this.#stepsLeft < 0) return this.#verdict('undecided');
+      while (!this.#tasks.has(this.#bestScore)) this.#bestScore--;
+      const tasks = this.#tasks.get(this.#bestScore)!;
+      const task = tasks.pop()!;
+      if (tasks.length === 0) this.#tasks.delete(this.#bestScore);
+      task();
+    }
+    return { kind: 'serializable' };
+  }
+
+  #schedule(score: number, task: () => void): void {
+    if (!this.#tasks.has(score)) this.#tasks.set(score, []);
+    this.#tasks.get(score)!.push(task);
+    this.#bestScore = Math.max(this.#bestScore, score);
+  }
+
+  #index(entry: Entry): void {
+    for (const [key, accesses] of entry.byKey) {
+      const index = this.#keys[key]!;
+      const first = accesses[0]!;
+      if (first.kind === 'read' && entry.transaction.outcome === 'ok')
+        index.reads.push({ entry, value: first.value });
+      for (const access of accesses) {
+        if (access.kind === 'write') index.writes.push({ entry, content: contentAfter(NO_CONTENT, access)! });
+        index.hasAppends ||= access.kind === 'append';
+        index.hasIncrements ||= access.kind === 'increment';
+      }
+    }
+  }
+
+  /** Schedules each transaction that may be next. Of equal scores, the task that was scheduled last runs first. */
+  #expand(position: Position): void {
+    const { available, store, score } = position;
+    if (this.#furthest === undefined || depthOf(position) > depthOf(this.#furthest.position))
+      this.#furthest = { position, suspects: new Set(available) };
+    const free = available.find((entry) => entry.isReadOnly && matches(entry, store));
+    if (free !== undefined) {
+      this.#schedule(score + 1, () => this.#place(free, position, [store]));
+      return;
+    }
+    if (!this.#visit(position)) return;
+    for (const entry of available.toSorted((a, b) => returnOf(b) - returnOf(a)))
+      this.#schedule(score + 1, () => this.#place(entry, position, storesAfter(entry, store)));
+    this.#schedule(score - INDETERMINATE_COST, () => {
+      for (const entry of this.#indeterminate) {
+        if (entry.transaction.calledAt > position.horizon) break;
+        if (!isPlaced(entry, position) && (entry.twin === undefined || isPlaced(entry.twin, position)))
+          this.#place(entry, position, storesAfter(entry, store));
+      }
+    });
+  }
+
+  #place(entry: Entry, from: Position, stores: readonly Store[]): void {
+    this.#stepsLeft--;
+    const isAcknowledged = entry.transaction.outcome === 'ok';
+    for (const store of stores) {
+      const others = from.available.filter((other) => other !== entry);
+      const used = isAcknowledged ? from.used : from.used | bitOf(entry);
+      const score = from.score + (isAcknowledged ? 1 : -INDETERMINATE_COST);
+      const position = { store, ...this.#refill(others, from.next), used, score };
+      let blocked: Entry | undefined;
+      for (const key of entry.byKey.keys())
+        if (store[key] !== from.store[key]) blocked ??= this.#impossibleRead(key, position);
+      if (blocked === undefined) this.#expand(position);
+      else if (isAcknowledged && from === this.#furthest!.position) this.#furthest!.suspects.add(blocked);
+    }
+  }
+
+  /** Adds the transactions from index `start` on that have become available. */
+  #refill(available: Entry[], start: number): Pick<Position, 'available' | 'next' | 'horizon'> {
+    let horizon = Math.min(...available.map(returnOf));
+    let next = start;
+    for (; next < this.#acknowledged.length; next++) {
+      const entry = this.#acknowledged[next]!;
+      if (entry.transaction.calledAt > horizon) break;
+      available.push(entry);
+      horizon = Math.min(horizon, returnOf(entry));
+    }
+    return { available, next, horizon };
+  }
+
+  /** Rule 3. The available transactions determine which acknowledged ones are placed. @returns false to skip. */
+  #visit({ store, available, used }: Position): boolean {
+    const contents = store.map(({ value, mayExpire }) => {
+      if (!this.#valueIds.has(value)) this.#valueIds.set(value, this.#valueIds.size);
+      return 2 * this.#valueIds.get(value)! + Number(mayExpire);
+    });
+    const name = `${available.map(({ id }) => id)} ${contents}`;
+    const earlier = this.#visited.get(name) ?? [];
+    if (earlier.some((other) => (other & used) === other)) return false;
+    this.#visited.set(name, [...earlier.filter((other) => (other & used) !== used), used]);
+    return true;
+  }
+
+  /** Rule 4. Every read that returned before the horizon is placed. */
+  #impossibleRead(key: number, position: Position): Entry | undefined {
+    const content = position.store[key]!;
+    const index = this.#keys[key]!;
+    if (index.hasIncrements) return undefined;
+    const { reads, writes } = index;
+    let [low, high] = [0, reads.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (returnOf(reads[middle]!.entry) < position.horizon) low = middle + 1;
+      else high = middle;
+    }
+    for (let [i, left] = [low, LOOKAHEAD]; i < reads.length && left > 0; i++) {
+      const read = reads[i]!;
+      if (isPlaced(read.entry, position)) continue;
+      left--;
+      if (canBecome(content, read.value, index)) continue;
+      read.sources ??= writes
+        .filter((write) => write.entry.transaction.calledAt <= returnOf(read.entry))
+        .filter((write) => canBecome(write.content, read.value, index))
+        .map(({ entry }) => entry)
+        .reverse();
+      if (read.sources.every((source) => isPlaced(source, position))) return read.entry;
+    }
+    return undefined;
+  }
+
+  #verdict(kind: 'violation' | 'undecided'): Verdict {
+    const { position, suspects } = this.#furthest!;
+    const store = this.#keyNames.map((key, i) => `${key}=${position.store[i]!.value || 'absent'}`).join(' ');
+    const progress = `${depthOf(position)} of ${this.#acknowledged.length} acknowledged transactions`;
+    const reason =
+      kind === 'violation'
+        ? `no order explains more than ${progress}; after those, with ${store}, none of these can be next`
+        : `the search gave up after ordering ${progress}, with ${store}; use fewer clients for each group of keys`;
+    return { kind, reason, transactions: [...suspects].map(({ transaction }) => transaction) };
+  }
+}
+
+function depthOf({ next, available }: Position): number {
+  return next - available.length;
+}
+
+function isPlaced(entry: Entry, { next, available, used }: Position): boolean {
+  if (entry.transaction.outcome !== 'ok') return (used & bitOf(entry)) !== 0n;
+  return entry.id < next && !available.includes(entry);
+}
+
+function bitOf({ id }: Entry): bigint {
+  return 1n << BigInt(id);
+}
+
+function returnOf({ transaction }: Entry): number {
+  return transaction.returnedAt;
+}
+
+/** Whether appends and expiry alone can turn the content into the value. */
+function canBecome(content: KeyContent, value: string, { hasAppends }: KeyIndex): boolean {
+  if (hasAppends) return content.mayExpire || value.startsWith(content.value);
+  return value === content.value || (content.mayExpire && value === '');
+}
+
+function matches({ byKey }: Entry, store: Store): boolean {
+  for (const [key, accesses] of byKey) if (applyAll(store[key]!, accesses) === undefined) return false;
+  return true;
+}
+
+/** Every store that the transaction can leave: several if values may have expired, none if its results do not fit. */
+function storesAfter({ byKey }: Entry, before: Store): Store[] {
+  let stores = [before];
+  for (const [key, accesses] of byKey) {
+    const content = before[key]!;
+    const kept = applyAll(content, accesses);
+    const expired =
+      content.mayExpire && accesses[0]!.kind !== 'write' ? applyAll(NO_CONTENT, accesses) : undefined;
+    const outcomes = [kept, expired].filter((outcome) => outcome !== undefined);
+    stores = stores.flatMap((store) => outcomes.map((outcome) => store.with(key, outcome)));
+    if (stores.length === 0) break;
+  }
+  return stores;
+}
+
+function applyAll(before: KeyContent, accesses: readonly Access[]): KeyContent | undefined {
+  let content: KeyContent | undefined = before;
+  for (const access of accesses) content &&= contentAfter(content, access);
+  return content;
+}
