@@ -1,5 +1,7 @@
 /** Command lines of the load generator: one table of options serves parsing and help. */
+import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
+import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { definite, messageOf } from '../src/base/errors.js';
 import { VALUE_BYTES_MAX } from '../src/base/limits.js';
@@ -125,6 +127,17 @@ export class GivenOptions {
 
   seed(): number {
     return this.integer('seed', 0, Number.MAX_SAFE_INTEGER - 1);
+  }
+
+  /** The absolute path of another build's `kvd.js`. */
+  kvd(): string | undefined {
+    const path = this.text('kvd');
+    if (path === undefined) return undefined;
+    if (path.endsWith('.js') && existsSync(path)) return resolve(path);
+    throw definite(
+      'BAD_REQUEST',
+      `--kvd: ${path} is not an existing .js file; give the dist/cli/kvd.js of a built checkout`,
+    );
   }
 
   /** Adds the options that every subcommand has to its own settings. */

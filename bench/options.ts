@@ -25,6 +25,8 @@ export interface BenchOptions {
   readonly compare: string | undefined;
 }
 
+const NATIVE_WORKLOADS = Object.entries(WORKLOADS).filter(([, shape]) => !shape.needsRedisProtocol);
+
 const SPECS: OptionSpecs = {
   nodes: {
     group: 'cluster',
@@ -85,13 +87,14 @@ export function helpText(): string {
     '       npm run bench -- scale [options]           scans, deletes and repair at millions of keys',
     '       npm run bench -- compare etcd [options]    the same load on etcd, then a kill of each',
     '       npm run bench -- compare redis [options]   the same load on Redis',
+    '       npm run bench -- compare build [options]   the same load on another build',
     '',
     'Measures throughput, latency and CPU time of a temporary cluster, or of a running one.',
     'Each subcommand has its own --help.',
   ];
   lines.push(...groupLines(SPECS, GROUP_TITLES));
   lines.push('', 'Workloads:');
-  for (const [name, { about, distribution }] of Object.entries(WORKLOADS)) {
+  for (const [name, { about, distribution }] of NATIVE_WORKLOADS) {
     lines.push(`  ${name.padEnd(9)} ${about} (${distribution})`);
   }
   lines.push('', 'Examples:');
@@ -150,7 +153,7 @@ function clusterOptions(given: GivenOptions): ClusterOptions {
 }
 
 function workloadNames(given: GivenOptions): WorkloadName[] {
-  const known = Object.keys(WORKLOADS);
+  const known = NATIVE_WORKLOADS.map(([name]) => name);
   const names = given.text('workload')!.split(',');
   for (const name of names) {
     if (!known.includes(name)) {

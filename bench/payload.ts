@@ -9,7 +9,7 @@ import { SeededRandom } from '../src/base/seeded-random.js';
 import { VALUE_BODY_BYTES_MIN } from '../src/wire/client-messages.js';
 import type { Frame } from '../src/wire/frame.js';
 
-/** `key:`, or `sum:` of a counter, and the index as 12 hexadecimal digits. */
+/** `key:`, `sum:` of a counter or `lim:` of a rate limit, and the index as 12 hexadecimal digits. */
 export const KEY_BYTES = 16;
 
 /** Values shorter than this cannot carry the index of their key and are checked by their size only. */
@@ -19,6 +19,7 @@ const POOL_VALUES_MAX = 256;
 const POOL_BYTES_MAX = 16 * 1024 * 1024;
 const KEY_PREFIX = 'key:0000'; // The index is a u32: the upper four digits never change.
 const COUNTER_PREFIX = 'sum:0000';
+const LIMIT_PREFIX = 'lim:0000';
 const DIGIT_ZERO = 48;
 const DIGIT_A = 97 - 10;
 
@@ -26,12 +27,14 @@ export class Payload {
   readonly valueBytes: number;
   readonly #key = new Uint8Array(KEY_BYTES);
   readonly #counter = new Uint8Array(KEY_BYTES);
+  readonly #limit = new Uint8Array(KEY_BYTES);
   readonly #values: Uint8Array[] = [];
 
   constructor(valueBytes: number, seed: number) {
     this.valueBytes = valueBytes;
     new TextEncoder().encodeInto(KEY_PREFIX, this.#key);
     new TextEncoder().encodeInto(COUNTER_PREFIX, this.#counter);
+    new TextEncoder().encodeInto(LIMIT_PREFIX, this.#limit);
     const random = new SeededRandom(seed);
     const count = Math.max(
       1,
@@ -50,6 +53,11 @@ export class Payload {
   /** As {@link key}, of a key that holds an integer. */
   counter(index: number): Uint8Array {
     return withIndex(this.#counter, index);
+  }
+
+  /** As {@link key}, of a rate limiter's counter, which expires. */
+  limit(index: number): Uint8Array {
+    return withIndex(this.#limit, index);
   }
 
   /** The value of the key with this index, in a buffer that a later call reuses. */

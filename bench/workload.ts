@@ -13,9 +13,41 @@ export const INCREMENT = 3;
 export const INCREMENT_ONCE = 5;
 /** Reads a value with its version, and replaces it if it still has that; else again. */
 export const SWAP = 4;
-export type Kind = typeof READ | typeof WRITE | typeof INCREMENT | typeof INCREMENT_ONCE | typeof SWAP;
+/** Runs a rate limiter's script, which increments a counter and makes a new one expire. */
+export const LIMIT = 6;
+/** Writes a key and the next one in one transaction. */
+export const WRITE_2 = 7;
+/** Writes a key and the next nine in one transaction. */
+export const WRITE_10 = 8;
+export type Kind =
+  | typeof READ
+  | typeof WRITE
+  | typeof INCREMENT
+  | typeof INCREMENT_ONCE
+  | typeof SWAP
+  | typeof LIMIT
+  | typeof WRITE_2
+  | typeof WRITE_10;
 
-export type WorkloadName = 'get' | 'set' | 'a' | 'b' | 'c' | 'incr' | 'incr-id' | 'cas' | 'hot-incr';
+/** The number of keys that a transaction of this kind writes; 0 for any other operation. */
+export function transactionSize(kind: Kind | undefined): number {
+  if (kind === WRITE_2) return 2;
+  return kind === WRITE_10 ? 10 : 0;
+}
+
+export type WorkloadName =
+  | 'get'
+  | 'set'
+  | 'a'
+  | 'b'
+  | 'c'
+  | 'incr'
+  | 'incr-id'
+  | 'cas'
+  | 'hot-incr'
+  | 'limiter'
+  | 'txn-2'
+  | 'txn-10';
 export type Distribution = 'uniform' | 'zipfian';
 
 /** A stream of operations. `advance` makes the next one current; its fields are read before the next `advance`. */
@@ -37,6 +69,8 @@ interface WorkloadShape {
   readonly keys?: number;
   /** So many unless told. */
   readonly connections?: number;
+  /** The load generator sends it to a node only over the Redis protocol, so only the comparisons offer it. */
+  readonly needsRedisProtocol?: true;
 }
 
 export const WORKLOADS: Readonly<Record<WorkloadName, WorkloadShape>> = {
@@ -61,12 +95,33 @@ export const WORKLOADS: Readonly<Record<WorkloadName, WorkloadShape>> = {
     keys: 1,
     connections: 200,
   },
+  limiter: {
+    readShare: 0,
+    change: LIMIT,
+    distribution: 'uniform',
+    about: "a rate limiter's script",
+    needsRedisProtocol: true,
+  },
+  'txn-2': {
+    readShare: 0,
+    change: WRITE_2,
+    distribution: 'uniform',
+    about: 'transactions that write 2 keys',
+    needsRedisProtocol: true,
+  },
+  'txn-10': {
+    readShare: 0,
+    change: WRITE_10,
+    distribution: 'uniform',
+    about: 'transactions that write 10 keys',
+    needsRedisProtocol: true,
+  },
 };
 
 /** Whether a workload is of keys that have been written before. Counters begin with nothing. */
 export function needsKeys(workload: WorkloadName): boolean {
   const { change } = WORKLOADS[workload];
-  return change !== INCREMENT && change !== INCREMENT_ONCE;
+  return change !== INCREMENT && change !== INCREMENT_ONCE && change !== LIMIT;
 }
 
 /** What a workload is drawn from. Equal choices give equal streams. */

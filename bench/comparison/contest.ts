@@ -4,17 +4,9 @@ import { preloadOver } from '../preload.js';
 import { processGroupCpuUs } from '../process-cpu.js';
 import type { Shell } from '../shell.js';
 import { measureTurn, type Turn } from '../turn.js';
-import { WORKLOADS } from '../workload.js';
+import { needsKeys, WORKLOADS, type WorkloadName } from '../workload.js';
 import type { ComparisonSettings } from './options.js';
 import type { Load, LoadResult, Rival, Round } from './result.js';
-
-/** The same shapes as `--matrix`. */
-export const GET_SET_LOADS: readonly Load[] = [
-  { name: 'get 50×1', workload: 'get', connections: 50, pipeline: 1 },
-  { name: 'set 50×1', workload: 'set', connections: 50, pipeline: 1 },
-  { name: 'get 16×16', workload: 'get', connections: 16, pipeline: 16 },
-  { name: 'set 16×16', workload: 'set', connections: 16, pipeline: 16 },
-];
 
 const PRELOAD_PIPELINE = 64;
 const PRELOAD_CONNECTIONS = 6;
@@ -23,8 +15,8 @@ const PRELOAD_CONNECTIONS = 6;
 export interface Contestant {
   /** The server processes whose CPU time is counted. */
   readonly pids: readonly number[];
-  /** Opens `count` connections that each allow `pipeline` requests in flight. */
-  connect(count: number, pipeline: number): Promise<readonly DrivenConnection[]>;
+  /** Opens `count` connections that each allow `pipeline` requests in flight, and that can send this workload. */
+  connect(count: number, pipeline: number, workload: WorkloadName): Promise<readonly DrivenConnection[]>;
 }
 
 export type Contestants<R extends Rival> = Readonly<Record<'quoral' | R, Contestant>> & {
@@ -50,9 +42,9 @@ export class Contest<R extends Rival> {
     this.#shell = shell;
   }
 
-  /** Writes all keys to both stores, then runs the rounds. Round 0 warms up the JIT compiler and caches, and is discarded. */
+  /** Writes all keys to both stores if a load needs them, then runs the rounds. Round 0 warms up the JIT compiler and caches, and is discarded. */
   async run(loads: readonly Load[]): Promise<LoadResult<R>[]> {
-    await this.#preload();
+    if (loads.some(({ workload }) => needsKeys(workload))) await this.#preload();
     const results = loads.map((load) => ({ load, rounds: [] as Round<R>[] }));
     for (let round = 0; round <= this.#settings.rounds; round++) {
       for (const { load, rounds } of results) {
@@ -69,7 +61,7 @@ export class Contest<R extends Rival> {
     const { keys } = this.#settings;
     this.#shell.say(`writing ${keys} keys to both stores`);
     for (const store of orderOf(0, this.#rival)) {
-      const open = () => this.#contestants[store].connect(PRELOAD_CONNECTIONS, PRELOAD_PIPELINE);
+      const open = () => this.#contestants[store].connect(PRELOAD_CONNECTIONS, PRELOAD_PIPELINE, 'set');
       await preloadOver(open, keys, this.#shell.clock);
     }
   }
@@ -85,7 +77,7 @@ export class Contest<R extends Rival> {
   }
 
   async #turn(store: Contestant, load: Load, round: number): Promise<Turn> {
-    const connections = await store.connect(load.connections, load.pipeline);
+    const connections = await store.connect(load.connections, load.pipeline, load.workload);
     const { seed } = this.#settings;
     const keys = WORKLOADS[load.workload].keys ?? this.#settings.keys;
     const choice = { workload: load.workload, distribution: 'uniform', keys, seed: seed + round } as const;

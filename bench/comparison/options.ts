@@ -1,5 +1,7 @@
-/** The options that all comparisons with another store share. */
+/** The options that all comparisons share. */
+import { definite } from '../../src/base/errors.js';
 import { type GivenOptions, type OptionSpecs, SHARED_SPECS } from '../given-options.js';
+import type { Load } from './result.js';
 
 export interface ComparisonSettings {
   readonly rounds: number;
@@ -10,17 +12,21 @@ export interface ComparisonSettings {
   readonly seed: number;
 }
 
-export const COMPARISON_SPECS: OptionSpecs = {
-  rounds: { group: 'load', value: 'N', fallback: '5', help: 'measured turns per load and store' },
-  duration: { group: 'load', value: 'SECONDS', fallback: '2', help: 'measured time per turn' },
-  warmup: { group: 'load', value: 'SECONDS', fallback: '0.5', help: 'unmeasured time before each turn' },
-  keys: { group: 'load', value: 'N', fallback: '100000', help: 'number of keys' },
-  'value-size': SHARED_SPECS.valueSize,
-  seed: SHARED_SPECS.seed,
-  data: { ...SHARED_SPECS.data, group: 'servers' },
-  json: SHARED_SPECS.json,
-  help: SHARED_SPECS.help,
-};
+/** @param loads those that `--only` chooses from. */
+export function comparisonSpecs(loads: readonly Load[]): OptionSpecs {
+  return {
+    only: { group: 'load', value: 'LIST', help: `run only these workloads: ${workloadsOf(loads).join(',')}` },
+    rounds: { group: 'load', value: 'N', fallback: '5', help: 'measured turns per load and store' },
+    duration: { group: 'load', value: 'SECONDS', fallback: '2', help: 'measured time per turn' },
+    warmup: { group: 'load', value: 'SECONDS', fallback: '0.5', help: 'unmeasured time before each turn' },
+    keys: { group: 'load', value: 'N', fallback: '100000', help: 'number of keys' },
+    'value-size': SHARED_SPECS.valueSize,
+    seed: SHARED_SPECS.seed,
+    data: { ...SHARED_SPECS.data, group: 'servers' },
+    json: SHARED_SPECS.json,
+    help: SHARED_SPECS.help,
+  };
+}
 
 /** @throws KvError `BAD_REQUEST` naming the invalid option and its valid range. */
 export function comparisonSettings(given: GivenOptions): ComparisonSettings {
@@ -32,4 +38,17 @@ export function comparisonSettings(given: GivenOptions): ComparisonSettings {
     warmupS: given.number('warmup', 0),
     seed: given.seed(),
   };
+}
+
+/** The loads that `--only` names, or all. @throws KvError `BAD_REQUEST` for an unknown name. */
+export function chosenLoads(given: GivenOptions, loads: readonly Load[]): readonly Load[] {
+  const known = workloadsOf(loads);
+  const names = given.text('only')?.split(',') ?? known;
+  const unknown = names.find((name) => !known.includes(name));
+  if (unknown === undefined) return loads.filter(({ workload }) => names.includes(workload));
+  throw definite('BAD_REQUEST', `--only: there is no workload "${unknown}"; choose from ${known.join(', ')}`);
+}
+
+function workloadsOf(loads: readonly Load[]): string[] {
+  return [...new Set(loads.map(({ workload }) => workload))];
 }

@@ -8,7 +8,7 @@ import { type LoadResult, type Metric, type Rival, type Summary, summarize } fro
 /** Above this share of a core, the load generator's single thread may be the bottleneck. */
 const GENERATOR_BUSY_CORES = 0.9;
 
-export const TITLES = { quoral: 'Quoral', redis: 'Redis', etcd: 'etcd' } as const;
+export const TITLES = { quoral: 'Quoral', redis: 'Redis', etcd: 'etcd', other: 'Other build' } as const;
 
 const METRICS: readonly [name: string, metric: Metric, format: (value: number) => string][] = [
   ['ops/s', 'operationsPerSecond', grouped],
@@ -38,7 +38,12 @@ export function formatLoad<R extends Rival>(
 ): string[] {
   const rows = METRICS.map(([name, metric, format]) => {
     const summary = summarize(rounds, rival, metric);
-    return [`  ${name}`, shown(summary.quoral, format), shown(summary.rival, format), ...ratioCells(summary)];
+    return [
+      `  ${name}`,
+      shown(summary.quoral, format),
+      shown(summary.rival, format),
+      ...ratioCells(summary.ratio),
+    ];
   });
   const turnsOf = (store: 'quoral' | R): Turn[] => rounds.map((round) => round[store]);
   return [
@@ -52,7 +57,8 @@ export function shown(value: number | null, format: (value: number) => string): 
   return value === null ? 'unknown' : format(value);
 }
 
-function ratioCells({ ratio }: Summary): string[] {
+/** The median and the range. */
+export function ratioCells(ratio: Summary['ratio']): string[] {
   if (ratio === null) return [];
   return [ratio.median.toFixed(2), `${ratio.min.toFixed(2)}–${ratio.max.toFixed(2)}`];
 }

@@ -1,12 +1,13 @@
-/** Measurements of Quoral and another store (the rival), and their medians and ratios. */
+/** Measurements of Quoral and a rival, which is another store or another build, and their medians and ratios. */
 import type { Turn } from '../turn.js';
+import type { WorkloadName } from '../workload.js';
 
-export type Rival = 'redis' | 'etcd';
+export type Rival = 'redis' | 'etcd' | 'other';
 
 export interface Load {
   /** For example `get 50×1`: the workload, then connections × requests in flight on each. */
   readonly name: string;
-  readonly workload: 'get' | 'set' | 'incr' | 'hot-incr';
+  readonly workload: WorkloadName;
   readonly connections: number;
   readonly pipeline: number;
 }
@@ -32,12 +33,16 @@ export interface Summary {
 export function summarize<R extends Rival>(rounds: readonly Round<R>[], rival: R, metric: Metric): Summary {
   const ours = rounds.map((round) => round.quoral[metric]);
   const theirs = rounds.map((round) => round[rival][metric]);
-  const ratios = allKnown(ours.map((value, i) => ratio(value, theirs[i] ?? null)));
-  return {
-    quoral: median(ours),
-    rival: median(theirs),
-    ratio: ratios && { median: median(ratios)!, min: Math.min(...ratios), max: Math.max(...ratios) },
-  };
+  return { quoral: median(ours), rival: median(theirs), ratio: ratioPerRound(ours, theirs) };
+}
+
+/** Divides two series of measurements round by round; null if a value is unknown. */
+export function ratioPerRound(
+  dividends: readonly (number | null)[],
+  divisors: readonly (number | null)[],
+): Summary['ratio'] {
+  const ratios = allKnown(dividends.map((value, i) => ratio(value, divisors[i] ?? null)));
+  return ratios && { median: median(ratios)!, min: Math.min(...ratios), max: Math.max(...ratios) };
 }
 
 /** Whether every turn completed operations and kept all its connections. */

@@ -2,14 +2,14 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { connect } from '../../src/client/index.js';
-import { Flusher } from '../../src/wire/outbox.js';
 import type { Cluster } from '../cluster.js';
 import { type CommandHost, type CommandReport, withCluster } from '../command.js';
-import { Contest, type Contestants, GET_SET_LOADS } from '../comparison/contest.js';
+import { Contest, type Contestants } from '../comparison/contest.js';
+import { connectionSettings, nativeContestant } from '../comparison/contestants.js';
 import { isComplete } from '../comparison/result.js';
 import { type ServerGroup, withServerGroup } from '../comparison/server-group.js';
 import { programVersion } from '../comparison/server-process.js';
-import { openConnections, openEach } from '../connection.js';
+import { openEach } from '../connection.js';
 import { type KillResult, measureKill, OPERATION_TIMEOUT_MS } from '../faults/kill-timeline.js';
 import { wrongAnswers } from '../faults/result.js';
 import { victimsOf } from '../faults/script.js';
@@ -33,7 +33,7 @@ interface Setup {
 }
 
 export async function compareWithEtcd(args: readonly string[], host: CommandHost): Promise<CommandReport> {
-  const { help, settings, dataParent, json, charts } = parseEtcdOptions(args);
+  const { help, settings, loads, dataParent, json, charts } = parseEtcdOptions(args);
   if (help) return { text: etcdHelp(), isComplete: true };
   const { shell } = host;
   const etcdVersion = programVersion(ETCD);
@@ -52,7 +52,7 @@ export async function compareWithEtcd(args: readonly string[], host: CommandHost
         environment: host.environment(),
         settings,
         etcdVersion,
-        loads: await new Contest('etcd', contestants(setup), settings, shell).run(GET_SET_LOADS),
+        loads: await new Contest('etcd', contestants(setup), settings, shell).run(loads),
         kills: { quoral: await killQuoralNode(setup), etcd: await killEtcdLeader(setup) },
       };
       if (charts !== undefined) {
@@ -72,15 +72,9 @@ function isValid({ loads, kills }: EtcdComparison): boolean {
 }
 
 function contestants({ cluster, etcd, settings, shell }: Setup): Contestants<'etcd'> {
-  const { clock, network } = shell;
-  const payload = new Payload(settings.valueBytes, settings.seed);
-  const shared = { clock, network, flusher: new Flusher(clock), payload };
+  const shared = connectionSettings(settings, shell);
   return {
-    quoral: {
-      pids: cluster.pids,
-      connect: (count, pipeline) =>
-        openConnections(cluster.addresses, count, { ...shared, pipeline, r: 0, w: 0 }),
-    },
+    quoral: nativeContestant(cluster, settings, shell),
     etcd: {
       pids: etcd.pids,
       async connect(count, pipeline) {

@@ -3,9 +3,19 @@ import type { Clock } from '../../src/ports/clock.js';
 import type { Address } from '../../src/ports/network.js';
 import type { ConnectionOwner, DrivenConnection } from '../connection.js';
 import type { Payload } from '../payload.js';
-import { type Kind, READ } from '../workload.js';
+import { type Kind, READ, transactionSize } from '../workload.js';
 import { GrpcConnection, type GrpcOutcome, type GrpcSettings } from './grpc-connection.js';
-import { hasRevision, PUT, putRequest, RANGE, rangeRequest, rangeValue } from './messages.js';
+import {
+  hasRevision,
+  hasSucceeded,
+  PUT,
+  putRequest,
+  RANGE,
+  rangeRequest,
+  rangeValue,
+  TXN,
+  txnRequest,
+} from './messages.js';
 
 export interface EtcdConnectionSettings extends GrpcSettings {
   readonly clock: Clock;
@@ -37,7 +47,7 @@ export class EtcdConnection implements DrivenConnection {
     return this.isOpen && this.#inFlight < this.#settings.pipeline;
   }
 
-  /** Any `kind` other than a read is sent as a put. */
+  /** Any `kind` other than a read or a transaction is sent as a put. */
   send(kind: Kind, key: number, startMs: number): void {
     const { payload, clock } = this.#settings;
     const onOutcome = (outcome: GrpcOutcome) => {
@@ -47,8 +57,11 @@ export class EtcdConnection implements DrivenConnection {
       else this.owner?.onFailure(this, key, problem, clock.monotonicMs());
     };
     this.#inFlight++;
+    const size = transactionSize(kind);
     if (kind === READ) this.#grpc.call(RANGE, rangeRequest(payload.key(key)), onOutcome);
-    else this.#grpc.call(PUT, putRequest(payload.key(key), payload.value(key)), onOutcome);
+    else if (size === 0) this.#grpc.call(PUT, this.#put(key), onOutcome);
+    else
+      this.#grpc.call(TXN, txnRequest(Array.from({ length: size }, (_, i) => this.#put(key + i))), onOutcome);
   }
 
   close(): void {
@@ -56,9 +69,15 @@ export class EtcdConnection implements DrivenConnection {
     this.#grpc.close();
   }
 
+  #put(key: number): Uint8Array {
+    const { payload } = this.#settings;
+    return putRequest(payload.key(key), payload.value(key));
+  }
+
   #problemOf(outcome: GrpcOutcome, kind: Kind, key: number): string | undefined {
     if (typeof outcome === 'string') return outcome;
     if (kind === READ) return this.#settings.payload.problemOfValue(rangeValue(outcome), key);
-    return hasRevision(outcome) ? undefined : 'PROTOCOL';
+    const isWritten = transactionSize(kind) === 0 ? hasRevision(outcome) : hasSucceeded(outcome);
+    return isWritten ? undefined : 'PROTOCOL';
   }
 }

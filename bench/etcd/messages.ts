@@ -1,18 +1,30 @@
-/** The three calls of etcd's v3 API that the benchmark uses, in Protocol Buffers. Field numbers are from etcd's `rpc.proto`. */
+/** The calls of etcd's v3 API that the benchmark uses, in Protocol Buffers. Field numbers are from etcd's `rpc.proto`. */
 import { equalBytes } from '../../src/base/bytes.js';
 
 export const RANGE = '/etcdserverpb.KV/Range';
 export const PUT = '/etcdserverpb.KV/Put';
+export const TXN = '/etcdserverpb.KV/Txn';
 export const STATUS = '/etcdserverpb.Maintenance/Status';
 
 /** Keeps a put within the single HTTP/2 frame that `grpc-connection.ts` sends. */
 export const ETCD_VALUE_BYTES_MAX = 16_000;
+
+/** More than a key and the field prefixes of one put in a transaction. */
+const PUT_OVERHEAD_BYTES = 32;
+
+/** As {@link ETCD_VALUE_BYTES_MAX}, for each of a transaction's puts. */
+export function transactionValueBytesMax(puts: number): number {
+  return Math.floor(ETCD_VALUE_BYTES_MAX / puts) - PUT_OVERHEAD_BYTES;
+}
 
 const VARINT = 0;
 const LENGTH_DELIMITED = 2;
 
 const REQUEST = { key: 1, value: 2 } as const;
 const RESPONSE = { header: 1, kvs: 2, leader: 4 } as const;
+const TXN_REQUEST = { success: 2 } as const;
+const REQUEST_OP = { put: 2 } as const;
+const TXN_RESPONSE = { succeeded: 2 } as const;
 const HEADER = { memberId: 2, revision: 3 } as const;
 const KEY_VALUE = { value: 5 } as const;
 
@@ -28,6 +40,21 @@ export function putRequest(key: Uint8Array, value: Uint8Array): Uint8Array {
     fieldPrefix(REQUEST.value, value.length),
     value,
   ]);
+}
+
+/** A transaction of PutRequests. It has no comparisons, so etcd runs its `success` branch. */
+export function txnRequest(puts: readonly Uint8Array[]): Uint8Array {
+  return Buffer.concat(
+    puts.flatMap((put) => {
+      const prefix = fieldPrefix(REQUEST_OP.put, put.length);
+      return [fieldPrefix(TXN_REQUEST.success, prefix.length + put.length), prefix, put];
+    }),
+  );
+}
+
+/** Whether a TxnResponse says that the `success` branch ran. */
+export function hasSucceeded(response: Uint8Array): boolean {
+  return field(response, TXN_RESPONSE.succeeded)?.[0] === 1;
 }
 
 /** The value in a RangeResponse; null if the key is absent. */

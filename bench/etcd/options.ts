@@ -1,7 +1,16 @@
 /** The command line of `npm run bench -- compare etcd`. */
-import { COMPARISON_SPECS, type ComparisonSettings, comparisonSettings } from '../comparison/options.js';
+import { definite } from '../../src/base/errors.js';
+import { GET_SET_LOADS, TRANSACTION_LOADS } from '../comparison/loads.js';
+import {
+  type ComparisonSettings,
+  chosenLoads,
+  comparisonSettings,
+  comparisonSpecs,
+} from '../comparison/options.js';
+import type { Load } from '../comparison/result.js';
 import { type CommandOptions, GivenOptions, groupLines, type OptionSpecs } from '../given-options.js';
-import { ETCD_VALUE_BYTES_MAX } from './messages.js';
+import { transactionSize, WORKLOADS } from '../workload.js';
+import { ETCD_VALUE_BYTES_MAX, transactionValueBytesMax } from './messages.js';
 
 export interface EtcdSettings extends ComparisonSettings {
   /** The etcd members that the throughput rounds connect to. The kill test always connects to all. */
@@ -12,12 +21,15 @@ export interface EtcdSettings extends ComparisonSettings {
 }
 
 export interface EtcdOptions extends CommandOptions<EtcdSettings> {
+  readonly loads: readonly Load[];
   /** The directory for the SVG charts. */
   readonly charts: string | undefined;
 }
 
+const LOADS = [...GET_SET_LOADS, ...TRANSACTION_LOADS];
+
 const SPECS: OptionSpecs = {
-  ...COMPARISON_SPECS,
+  ...comparisonSpecs(LOADS),
   endpoints: {
     group: 'servers',
     value: 'WHICH',
@@ -64,5 +76,22 @@ export function parseEtcdOptions(args: readonly string[]): EtcdOptions {
     killRate: given.number('kill-rate', 20, 10_000),
     killDurationS: given.number('kill-duration', 1, 60),
   };
-  return { ...given.withSettings(settings), charts: given.text('charts') };
+  return {
+    ...given.withSettings(settings),
+    loads: fittingLoads(given, valueBytes),
+    charts: given.text('charts'),
+  };
+}
+
+/** Leaves out the transactions that are too large for the gRPC client, unless `--only` asks for one. */
+function fittingLoads(given: GivenOptions, valueBytes: number): Load[] {
+  return chosenLoads(given, LOADS).filter(({ workload }) => {
+    const size = transactionSize(WORKLOADS[workload].change);
+    if (size === 0 || valueBytes <= transactionValueBytesMax(size)) return true;
+    if (!given.isExplicit('only')) return false;
+    throw definite(
+      'BAD_REQUEST',
+      `--value-size must be at most ${transactionValueBytesMax(size)} for ${workload}`,
+    );
+  });
 }

@@ -23,6 +23,7 @@ export function formatEtcdComparison(result: EtcdComparison): string {
     '',
     ...legendLines('etcd'),
     '16×16: 16 connections with 16 requests in flight on each.',
+    'txn-N: one transaction that writes N keys; MULTI and EXEC over the Redis protocol for Quoral, Txn for etcd.',
     'longest gap: the longest time without a successful response after the kill. Latencies in the kill test cover',
     'successful operations, from their scheduled start. Both clients retry reads, and neither resends an indeterminate write.',
   ];

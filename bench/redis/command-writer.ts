@@ -1,4 +1,5 @@
 /** Writes the load's commands as Redis clients send them, without a string or an array for each. */
+import { createHash } from 'node:crypto';
 import { copyRange } from '../../src/base/bytes.js';
 import type { ByteSink } from '../../src/wire/resp/reply-writer.js';
 import { KEY_BYTES, type Payload } from '../payload.js';
@@ -8,6 +9,18 @@ const GET = Buffer.from(`*2\r\n$3\r\nGET\r\n$${KEY_BYTES}\r\n`);
 const INCR = Buffer.from(`*2\r\n$4\r\nINCR\r\n$${KEY_BYTES}\r\n`);
 const SET = Buffer.from(`*3\r\n$3\r\nSET\r\n$${KEY_BYTES}\r\n`);
 const SET_EXPIRING = Buffer.from(`*5\r\n$3\r\nSET\r\n$${KEY_BYTES}\r\n`);
+const MULTI = encodeCommands([['MULTI']]);
+const EXEC = encodeCommands([['EXEC']]);
+
+const LIMITER = `local count = redis.call('INCR', KEYS[1])
+if count == 1 then redis.call('PEXPIRE', KEYS[1], ARGV[1]) end
+return count`;
+const LIMITER_SHA = createHash('sha1').update(LIMITER).digest('hex');
+/** Longer than a run, so that no expired counter is collected during another load's turn. */
+const LIMITER_WINDOW_MS = 3_600_000;
+const EVAL = Buffer.from(`*5\r\n${bulkStrings(['EVAL', LIMITER, '1'])}$${KEY_BYTES}\r\n`);
+const EVALSHA = Buffer.from(`*5\r\n${bulkStrings(['EVALSHA', LIMITER_SHA, '1'])}$${KEY_BYTES}\r\n`);
+const LIMITER_END = Buffer.from(`\r\n${bulkStrings([`${LIMITER_WINDOW_MS}`])}`);
 
 export class CommandWriter {
   readonly #sink: ByteSink;
@@ -17,6 +30,7 @@ export class CommandWriter {
   readonly #setStart: Uint8Array;
   readonly #setEnd: Uint8Array;
   readonly #setBytes: number;
+  #limiterStart = EVAL;
   #at = 0;
 
   /** @param ttlMs makes every key that is set expire. */
@@ -51,6 +65,22 @@ export class CommandWriter {
     this.#append(INCR);
     this.#append(this.#payload.counter(key));
     this.#append(LINE_END);
+  }
+
+  /** The first call sends the script, and later ones only its hash. */
+  limit(key: number): void {
+    this.#at = this.#sink.reserve(this.#limiterStart.length + KEY_BYTES + LIMITER_END.length);
+    this.#append(this.#limiterStart);
+    this.#append(this.#payload.limit(key));
+    this.#append(LIMITER_END);
+    this.#limiterStart = EVALSHA;
+  }
+
+  /** Sets `count` consecutive keys in one transaction. */
+  setTogether(firstKey: number, count: number): void {
+    this.made(MULTI);
+    for (let i = 0; i < count; i++) this.set(firstKey + i);
+    this.made(EXEC);
   }
 
   /** A command that was made before. */

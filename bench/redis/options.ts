@@ -1,14 +1,24 @@
 /** The command line of `npm run bench -- compare redis`. */
-import { COMPARISON_SPECS, type ComparisonSettings, comparisonSettings } from '../comparison/options.js';
+import { COUNTER_LOADS, GET_SET_LOADS, TRANSACTION_LOADS } from '../comparison/loads.js';
+import {
+  type ComparisonSettings,
+  chosenLoads,
+  comparisonSettings,
+  comparisonSpecs,
+} from '../comparison/options.js';
+import type { Load } from '../comparison/result.js';
 import { type CommandOptions, GivenOptions, groupLines, type OptionSpecs } from '../given-options.js';
 
 export interface RedisOptions extends CommandOptions<ComparisonSettings> {
+  readonly loads: readonly Load[];
   /** Also measure the baseline of `floor-node.ts`. */
   readonly withFloor: boolean;
 }
 
+const LOADS = [...GET_SET_LOADS, ...COUNTER_LOADS, ...TRANSACTION_LOADS];
+
 const SPECS: OptionSpecs = {
-  ...COMPARISON_SPECS,
+  ...comparisonSpecs(LOADS),
   floor: { group: 'servers', help: 'also measure a baseline: three Node processes that only relay gets' },
 };
 
@@ -27,5 +37,9 @@ export function redisHelp(): string {
 /** @throws KvError `BAD_REQUEST` naming the invalid option and its valid range. */
 export function parseRedisOptions(args: readonly string[]): RedisOptions {
   const given = new GivenOptions(SPECS, args);
-  return { ...given.withSettings(comparisonSettings(given)), withFloor: given.isSet('floor') };
+  return {
+    ...given.withSettings(comparisonSettings(given)),
+    loads: chosenLoads(given, LOADS),
+    withFloor: given.isSet('floor'),
+  };
 }

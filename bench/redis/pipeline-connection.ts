@@ -11,9 +11,9 @@ import { indefinite, type KvError } from '../../src/base/errors.js';
 import type { Address, Connection, ConnectionHandler } from '../../src/ports/network.js';
 import { Outbox } from '../../src/wire/outbox.js';
 import type { ConnectionOwner, ConnectionSettings, DrivenConnection } from '../connection.js';
-import { INCREMENT, type Kind, READ, WRITE } from '../workload.js';
+import { INCREMENT, type Kind, LIMIT, READ, transactionSize, WRITE } from '../workload.js';
 import { CommandWriter, waitCommand } from './command-writer.js';
-import { BULK, FAILURE, INTEGER, NIL_LENGTH, ReplyCutter, STATUS } from './reply-cutter.js';
+import { ARRAY, BULK, FAILURE, INTEGER, NIL_LENGTH, ReplyCutter, STATUS } from './reply-cutter.js';
 
 /** As long as a node of ours tries by default. */
 const WAIT_MS = 2000;
@@ -33,7 +33,10 @@ class Pipeline {
   /** An error code for each reply that was not the right one. */
   readonly problems: (string | undefined)[] = [];
   count = 0;
+  /** Operations that have all their replies, and then the `WAIT`. */
   answered = 0;
+  /** Replies so far to the transaction that is being answered. */
+  transactionReplies = 0;
   hasWrites = false;
 
   add(kind: Kind, key: number, startMs: number): void {
@@ -97,6 +100,8 @@ export class PipelineConnection implements DrivenConnection, ConnectionHandler {
     pipeline.add(kind, key, startMs);
     if (kind === READ) this.#commands!.get(key);
     else if (kind === INCREMENT) this.#commands!.increment(key);
+    else if (kind === LIMIT) this.#commands!.limit(key);
+    else if (transactionSize(kind) > 0) this.#commands!.setTogether(key, transactionSize(kind));
     else this.#commands!.set(key);
     if (pipeline.count === this.#settings.pipeline) this.#seal();
     else if (pipeline.count === 1) this.#settings.clock.defer(this.#endTurn);
@@ -160,20 +165,44 @@ export class PipelineConnection implements DrivenConnection, ConnectionHandler {
 
   #onReply(nowMs: number): void {
     const pipeline = this.#current;
-    const at = pipeline.answered++;
-    if (at < pipeline.count) pipeline.problems[at] = this.#problemOf(pipeline.kinds[at]!, pipeline.keys[at]!);
-    else if (at === pipeline.count && this.#isSealed && this.#isWaiting) this.#onWaited(pipeline);
+    const at = pipeline.answered;
+    if (at < pipeline.count) {
+      const kind = pipeline.kinds[at]!;
+      if (transactionSize(kind) === 0) pipeline.problems[at] = this.#problemOf(kind, pipeline.keys[at]!);
+      else if (!this.#onTransactionReply(pipeline, transactionSize(kind))) return;
+    } else if (at === pipeline.count && this.#isSealed && this.#isWaiting) this.#onWaited(pipeline);
     else throw indefinite('PROTOCOL', `${this.address} sent a reply without a pending command`);
+    pipeline.answered++;
     const replies = pipeline.count + (this.#isWaiting ? 1 : 0);
     if (this.#isSealed && pipeline.answered === replies) this.#report(nowMs);
+  }
+
+  /**
+   * Takes one reply to a transaction of `size` SETs, and returns whether it was the last. MULTI and each SET have a status;
+   * EXEC has an error, or an array with one more status for each SET.
+   */
+  #onTransactionReply(pipeline: Pipeline, size: number): boolean {
+    const { type, number } = this.#replies;
+    const position = pipeline.transactionReplies++;
+    const isExec = position === size + 1;
+    const hasResults = isExec && type === ARRAY && number === size;
+    if (!hasResults) {
+      const problem = this.#problemOf(WRITE, 0) ?? (isExec ? 'PROTOCOL' : undefined);
+      pipeline.problems[pipeline.answered] ??= problem;
+    }
+    const isLast = isExec ? !hasResults : position === 2 * size + 1;
+    if (isLast) pipeline.transactionReplies = 0;
+    return isLast;
   }
 
   /** What is wrong with the current reply, as an error code; undefined when it is the right one. */
   #problemOf(kind: Kind, key: number): string | undefined {
     const { type, bytes, start, length } = this.#replies;
+    // Its elements would be taken for the replies to later commands.
+    if (type === ARRAY) throw indefinite('PROTOCOL', `${this.address} sent an unexpected array`);
     if (type === FAILURE) return this.#replies.text().split(' ', 1)[0];
     if (kind === WRITE) return type === STATUS ? undefined : 'PROTOCOL';
-    if (kind === INCREMENT) return type === INTEGER ? undefined : 'PROTOCOL';
+    if (kind === INCREMENT || kind === LIMIT) return type === INTEGER ? undefined : 'PROTOCOL';
     if (type !== BULK) return 'PROTOCOL';
     return length === NIL_LENGTH ? 'ABSENT' : this.#settings.payload.problemWithin(bytes, start, length, key);
   }

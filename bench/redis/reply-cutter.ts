@@ -1,5 +1,6 @@
 /**
  * Cuts the replies that the load's commands have out of the bytes of a connection: `+OK`, an error, a number, a bulk string.
+ * An array is cut into its header and its elements.
  * Nothing is allocated per reply: its parts are fields, and stay valid until the next {@link ReplyCutter.next} or
  * {@link ReplyCutter.push}.
  */
@@ -11,6 +12,7 @@ export const STATUS = 0x2b; // +
 export const FAILURE = 0x2d; // -
 export const INTEGER = 0x3a; // :
 export const BULK = 0x24; // $
+export const ARRAY = 0x2a; // *
 
 const LINE_FEED = 0x0a;
 const LINE_END_BYTES = 2;
@@ -23,7 +25,7 @@ export const NIL_LENGTH = -1;
 export class ReplyCutter {
   /** What the current reply is: one of the constants above. */
   type = 0;
-  /** Of an {@link INTEGER}. */
+  /** The value of an {@link INTEGER}, or the number of elements of an {@link ARRAY}. */
   number = 0;
   /** Where the text of a status or an error, or the bytes of a string, lie in {@link bytes}. */
   start = 0;
@@ -58,6 +60,7 @@ export class ReplyCutter {
       case FAILURE:
         return this.#text(bytes, start, end);
       case INTEGER:
+      case ARRAY:
       case BULK:
         return this.#counted(bytes, start, end);
       default:
@@ -88,7 +91,7 @@ export class ReplyCutter {
       return this.#found(next);
     }
     if (count < 0) throw indefinite('PROTOCOL', 'malformed length or integer in a reply');
-    if (this.type === INTEGER) {
+    if (this.type !== BULK) {
       this.number = count;
       return this.#found(next);
     }

@@ -1,6 +1,4 @@
 /** The command line of `npm run bench -- scale`. */
-import { existsSync } from 'node:fs';
-import { resolve } from 'node:path';
 import { definite } from '../../src/base/errors.js';
 import {
   type CommandOptions,
@@ -80,7 +78,7 @@ export function parseScaleOptions(args: readonly string[]): CommandOptions<Scale
     durationS: given.number('duration', 0.1, 60),
     waitS: given.number('wait', 1, 3600),
     withRedis: !given.isSet('no-redis'),
-    kvd: kvdPath(given.text('kvd')),
+    kvd: given.kvd(),
     cacheMb: given.isExplicit('cache-mb') ? given.integer('cache-mb', 1, 1_000_000) : undefined,
   });
 }
@@ -90,13 +88,4 @@ function rowNames(only: string | undefined): readonly string[] {
   const unknown = names.find((name) => !ROW_NAMES.includes(name));
   if (unknown === undefined) return names;
   throw definite('BAD_REQUEST', `--only: there is no row "${unknown}"; choose from ${ROW_NAMES.join(', ')}`);
-}
-
-function kvdPath(path: string | undefined): string | undefined {
-  if (path === undefined) return undefined;
-  if (path.endsWith('.js') && existsSync(path)) return resolve(path);
-  throw definite(
-    'BAD_REQUEST',
-    `--kvd: ${path} is not an existing .js file; give the dist/cli/kvd.js of a built checkout`,
-  );
 }

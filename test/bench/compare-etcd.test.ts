@@ -5,14 +5,16 @@ import t from 'tap';
 import { type EtcdComparison, STORES } from '../../bench/etcd/result.js';
 import { wrongAnswers } from '../../bench/faults/result.js';
 import { testWith } from '../clients/tools.js';
+import { inLong } from '../support/long.js';
 import { Run } from './bench-run.js';
 
-const LOADS = ['get 50×1', 'set 50×1', 'get 16×16', 'set 16×16'];
+const WORKLOADS = inLong('get,set,txn-2', 'get,set');
+const LOADS = ['get 50×1', 'set 50×1', 'get 16×16', 'set 16×16', ...inLong(['txn-2 50×1'], [])];
 const WRONG_RESPONSES = ['ABSENT', 'WRONG_SIZE', 'WRONG_VALUE', 'PROTOCOL'];
 
 testWith(t, ['etcd'], 'both stores are measured and killed, and return only correct values', async (t) => {
   const charts = join(t.testdir(), 'charts');
-  const load = ['--rounds', '1', '--duration', '0.3', '--warmup', '0'];
+  const load = ['--only', WORKLOADS, '--rounds', '1', '--duration', '0.3', '--warmup', '0'];
   const kill = ['--kill-rate', '100', '--kill-duration', '1'];
   // etcd refuses to start when a variable duplicates one of its flags.
   const env = { ...process.env, ETCD_NAME: 'inherited' };

@@ -11,7 +11,8 @@ const LOADS = ['get 50×1', 'set 50×1', 'get 16×16', 'set 16×16', 'incr 50×1
 
 testWith(t, ['redis-server'], 'both stores are measured under each load without errors', async (t) => {
   const options = ['--rounds', '1', '--duration', inLong('1', '0.3'), '--warmup', '0', '--json', '-'];
-  const run = await Run.start(t, ['compare', 'redis', '--keys', '500', ...options, '--floor']);
+  const only = ['--only', 'get,set,incr,hot-incr'];
+  const run = await Run.start(t, ['compare', 'redis', '--keys', '500', ...only, ...options, '--floor']);
   t.equal(await run.exited, 0, run.stderr);
   const result: RedisComparison = JSON.parse(run.stdout);
   t.strictSame(

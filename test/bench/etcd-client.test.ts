@@ -13,7 +13,7 @@ import { EtcdConnection } from '../../bench/etcd/etcd-connection.js';
 import { GrpcConnection, type GrpcOutcome } from '../../bench/etcd/grpc-connection.js';
 import { PUT, putRequest, RANGE, rangeRequest, rangeValue, roleOf } from '../../bench/etcd/messages.js';
 import { Payload } from '../../bench/payload.js';
-import { type Kind, READ, WRITE } from '../../bench/workload.js';
+import { type Kind, READ, WRITE, WRITE_2 } from '../../bench/workload.js';
 import { SystemClock } from '../../src/os/system-clock.js';
 import { TcpNetwork } from '../../src/os/tcp-network.js';
 import type { Network } from '../../src/ports/network.js';
@@ -146,6 +146,8 @@ t.test('only a correct response counts as an operation', async (t) => {
     [WRITE, (stream) => respond(stream, HEADER, 99), 'GRPC_ERROR'],
     [WRITE, respondUnavailable, 'GRPC_ERROR'],
     [WRITE, (stream) => stream.close(8), 'GRPC_ERROR'],
+    [WRITE_2, (stream) => respond(stream, Buffer.concat([HEADER, hex('10 01')])), 'ok'],
+    [WRITE_2, (stream) => respond(stream, HEADER), 'PROTOCOL'],
     [WRITE, (stream) => stream.session!.destroy(), 'CONNECTION_LOST'],
   ];
   for (const [kind, handler, expected] of cases) {

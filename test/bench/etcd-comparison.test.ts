@@ -1,6 +1,6 @@
 /** The options, text report and charts of `compare etcd`. */
 import t from 'tap';
-import { GET_SET_LOADS } from '../../bench/comparison/contest.js';
+import { GET_SET_LOADS } from '../../bench/comparison/loads.js';
 import { comparisonChart, killChart } from '../../bench/etcd/charts.js';
 import { parseEtcdOptions } from '../../bench/etcd/options.js';
 import { formatEtcdComparison } from '../../bench/etcd/report.js';
@@ -63,8 +63,17 @@ t.test('options are parsed, and invalid ones are rejected with their valid range
     ['--endpoints some', /--endpoints must be one of leader, all/],
     ['--kill-duration 0', /--kill-duration must be a number from 1 to 60/],
     ['--floor', /floor/],
+    ['--only txn-10 --value-size 2000', /--value-size must be at most 1568 for txn-10/],
   ];
   for (const [args, message] of invalid) t.throws(() => parse(args), { code: 'BAD_REQUEST', message }, args);
+});
+
+t.test('transactions that are too large for one request are left out', async (t) => {
+  const transactions = (valueBytes: number) =>
+    parseEtcdOptions(['--value-size', `${valueBytes}`])
+      .loads.slice(4)
+      .map(({ workload }) => workload);
+  t.strictSame([1568, 1569, 16_000].map(transactions), [['txn-2', 'txn-10'], ['txn-2'], []]);
 });
 
 t.test('the report shows ratios, client CPU use, and the gap and errors of each kill', async (t) => {

@@ -1,9 +1,10 @@
+import { createHash } from 'node:crypto';
 import t from 'tap';
 import { LoadDriver } from '../../bench/driver.js';
 import { Measurement } from '../../bench/measurement.js';
 import { Payload } from '../../bench/payload.js';
 import { PipelineConnection } from '../../bench/redis/pipeline-connection.js';
-import { type Kind, type OperationSource, READ, WriteEach } from '../../bench/workload.js';
+import { type Kind, LIMIT, type OperationSource, READ, WRITE_2, WriteEach } from '../../bench/workload.js';
 import type { Connection, ConnectionHandler, Network } from '../../src/ports/network.js';
 import { Flusher } from '../../src/wire/outbox.js';
 import { TurningClock } from './scripted-network.js';
@@ -14,6 +15,14 @@ const PAYLOAD = new Payload(VALUE_BYTES, 1);
 /** Reads each of the first keys once, in order. */
 class ReadEach extends WriteEach {
   override readonly kind: Kind = READ;
+}
+
+class LimitEach extends WriteEach {
+  override readonly kind: Kind = LIMIT;
+}
+
+class WriteEachPair extends WriteEach {
+  override readonly kind: Kind = WRITE_2;
 }
 
 /** One connection under load, of which the test is the server. */
@@ -106,6 +115,34 @@ t.test('with a time to live, each set carries PX', async (t) => {
   t.strictSame(bench.received, [
     `*5\r\n$3\r\nSET\r\n$16\r\nkey:000000000001\r\n${bulk(1)}$2\r\nPX\r\n$4\r\n5000\r\n`,
   ]);
+});
+
+t.test("a rate limiter's script is sent once, and then called by its hash", async (t) => {
+  const bench = await Bench.start(new LimitEach(2, (position) => position + 1), 1);
+  await bench.reply(':1\r\n');
+  await bench.reply('-NOSCRIPT no such script\r\n');
+  const [first, second] = bench.received.map((text) =>
+    text.split('\r\n').filter((word) => /^[^*$]/.test(word)),
+  );
+  t.matchStrict(first, ['EVAL', /INCR[\s\S]*PEXPIRE/, '1', 'lim:000000000001', '3600000']);
+  const hash = createHash('sha1').update(first![1]!).digest('hex');
+  t.strictSame(second, ['EVALSHA', hash, '1', 'lim:000000000002', '3600000']);
+  t.strictSame(bench.outcome, { operations: 1, errors: { NOSCRIPT: 1 } });
+});
+
+t.test('a transaction counts as one operation, and only if all its writes succeed', async (t) => {
+  const bench = await Bench.start(new WriteEachPair(5, (position) => 2 * position), 1, 1);
+  t.matchStrict(bench.received, [/^\*1\r\n\$5\r\nMULTI\r\n[\s\S]*\nEXEC\r\n\*3\r\n\$4\r\nWAIT/]);
+  t.equal(bench.commands, 'SET 0, SET 1, WAIT 1');
+  const [queued, waited] = ['+QUEUED\r\n', ':1\r\n'];
+  await bench.reply(OK, queued, queued, '*2\r\n', OK, OK);
+  t.strictSame(bench.outcome, { operations: 0, errors: {} });
+  await bench.reply(waited);
+  await bench.reply(OK, queued, queued, '-BUSY try later\r\n', waited);
+  await bench.reply(OK, '-NOPERM no\r\n', queued, '-EXECABORT discarded\r\n', waited);
+  await bench.reply(OK, queued, queued, '*2\r\n', OK, '-OOM full\r\n', waited);
+  await bench.reply(OK, queued, queued, '*2\r\n', OK, OK, waited);
+  t.strictSame(bench.outcome, { operations: 2, errors: { BUSY: 1, NOPERM: 1, OOM: 1 } });
 });
 
 t.test('a pipeline leaves in one write, and the next when the last reply is there', async (t) => {

@@ -1,7 +1,8 @@
 import t from 'tap';
 import type { CommandHost } from '../../bench/command.js';
 import { compare } from '../../bench/comparison/command.js';
-import { GET_SET_LOADS as LOADS, orderOf } from '../../bench/comparison/contest.js';
+import { orderOf } from '../../bench/comparison/contest.js';
+import { COUNTER_LOADS, GET_SET_LOADS as LOADS } from '../../bench/comparison/loads.js';
 import { isComplete, type Round, summarize } from '../../bench/comparison/result.js';
 import { parseRedisOptions, redisHelp } from '../../bench/redis/options.js';
 import { formatRedisComparison } from '../../bench/redis/report.js';
@@ -40,14 +41,22 @@ t.test('every option is parsed and has a default', async (t) => {
     json: undefined,
   });
   const args =
-    '--rounds 3 --keys 7 --value-size 8 --duration 0.5 --warmup 0 --seed 9 --data /there --floor --json -';
+    '--rounds 3 --keys 7 --value-size 8 --duration 0.5 --warmup 0 --seed 9 --data /there --floor --json - --only set';
   t.strictSame(parse(args), {
     help: false,
     withFloor: true,
+    loads: [LOADS[1], LOADS[3]],
     settings: { rounds: 3, keys: 7, valueBytes: 8, durationS: 0.5, warmupS: 0, seed: 9 },
     dataParent: '/there',
     json: '-',
   });
+});
+
+t.test('without --only, every workload runs', async (t) => {
+  t.strictSame(
+    parse('').loads.map(({ workload }) => workload),
+    ['get', 'set', 'get', 'set', 'incr', 'limiter', 'hot-incr', 'txn-2', 'txn-10'],
+  );
 });
 
 t.test('invalid arguments are rejected with the valid choices', async (t) => {
@@ -58,6 +67,9 @@ t.test('invalid arguments are rejected with the valid choices', async (t) => {
     [['redis', '--rounds', '0'], /--rounds must be an integer from 1/],
     [['redis', '--duration', '0'], /--duration must be a number of at least 0\.1/],
     [['redis', '--nodes', '127.0.0.1:1'], /nodes/],
+    [['redis', '--only', 'get,txn'], /no workload "txn"; choose from get, set, incr, limiter, /],
+    [['build', '--only', 'incr'], /choose from get, set$/],
+    [['build', '--kvd', 'missing.js'], /--kvd: missing\.js is not an existing/],
   ];
   for (const [args, message] of wrong) {
     await t.rejects(compare(args, NO_HOST), { code: 'BAD_REQUEST', message }, args.join(' '));
@@ -159,4 +171,16 @@ get 50×1          Quoral     Redis   ratio       range
   t.matchStrict(text, '  ! Quoral: connections lost: 1\n');
   t.matchStrict(text, /! Quoral: the load generator was saturated/);
   t.notMatch(text, /! Redis/);
+  t.notMatch(text, 'limiter / incr');
+
+  const costing = (...costsUs: number[]) => costsUs.map((serverCpuUs) => round(1, { serverCpuUs }));
+  const loads = [
+    { load: COUNTER_LOADS[0]!, rounds: costing(100, 200, 100) },
+    { load: COUNTER_LOADS[1]!, rounds: costing(150, 240, 200) },
+  ];
+  t.matchStrict(
+    formatRedisComparison({ ...result, loads }),
+    /limiter \/ incr.*\n +Quoral +1\.50 +1\.20–2\.00\n +Redis +1\.00 /,
+    'the script is compared with INCR round by round',
+  );
 });

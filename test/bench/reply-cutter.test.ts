@@ -1,5 +1,13 @@
 import t from 'tap';
-import { BULK, FAILURE, INTEGER, NIL_LENGTH, ReplyCutter, STATUS } from '../../bench/redis/reply-cutter.js';
+import {
+  ARRAY,
+  BULK,
+  FAILURE,
+  INTEGER,
+  NIL_LENGTH,
+  ReplyCutter,
+  STATUS,
+} from '../../bench/redis/reply-cutter.js';
 
 type Cut = readonly [type: number, content: string | number];
 
@@ -17,7 +25,7 @@ function cut(pieces: readonly string[]): Cut[] {
 }
 
 function contentOf(cutter: ReplyCutter): string | number {
-  if (cutter.type === INTEGER) return cutter.number;
+  if (cutter.type === INTEGER || cutter.type === ARRAY) return cutter.number;
   return cutter.length === NIL_LENGTH ? NIL_LENGTH : cutter.text();
 }
 
@@ -29,6 +37,7 @@ const STREAM: readonly [bytes: string, cut: Cut][] = [
   ['$0\r\n\r\n', [BULK, '']],
   ['$-1\r\n', [BULK, NIL_LENGTH]],
   [':12\r\n', [INTEGER, 12]],
+  ['*10\r\n', [ARRAY, 10]],
   ['-BUSY try later\r\n', [FAILURE, 'BUSY try later']],
   ['+\r\n', [STATUS, '']],
 ];
@@ -53,7 +62,7 @@ t.test('a long string is there until the next reply is asked for', async (t) => 
 });
 
 t.test('what the commands of the load never get is refused', async (t) => {
-  for (const bytes of ['*1\r\n', '\0\0\0\x20', 'HTTP/1.1 200 OK\r\n', '$x\r\n', ':\r\n']) {
+  for (const bytes of ['*-1\r\n', '%1\r\n', '\0\0\0\x20', 'HTTP/1.1 200 OK\r\n', '$x\r\n', ':\r\n']) {
     t.throws(() => cut([bytes]), { code: 'PROTOCOL' }, JSON.stringify(bytes));
   }
 });
