@@ -1,10 +1,7 @@
 /** Runs the per-key operations of a multi-key command with bounded concurrency. */
 import { latin1 } from '../../base/bytes.js';
 import { KvError } from '../../base/errors.js';
-import { KeyWindow } from './key-window.js';
-
-/** The maximum number of concurrent requests for one command. */
-const PARALLEL = 64;
+import { allOf, forEachKey, PARALLEL } from '../../base/key-window.js';
 
 export function distinct(keys: readonly Uint8Array[]): Uint8Array[] {
   if (keys.length === 1) return [keys[0]!];
@@ -18,33 +15,6 @@ export async function mapKeys<R>(
 ): Promise<R[]> {
   const results = new Map(await allOf(distinct(keys), async (key) => [latin1(key), await run(key)] as const));
   return keys.map((key) => results.get(latin1(key))!);
-}
-
-/** @returns the results of the items that succeeded, at their indexes, and the errors of the others. */
-async function forEachKey<T, R>(
-  items: readonly T[],
-  run: (item: T) => Promise<R>,
-  width: number,
-  stopsOnError: boolean,
-): Promise<{ results: R[]; errors: unknown[] }> {
-  const results: R[] = new Array(items.length);
-  const start = (i: number): void =>
-    void run(items[i]!).then(
-      (result) => {
-        results[i] = result;
-        window.onDone();
-      },
-      (error: unknown) => window.onFailed(i, error),
-    );
-  const window = new KeyWindow({ count: items.length, width, stopsOnError, start });
-  return { results, errors: await window.run() };
-}
-
-/** Returns all results, or throws the first error. No further items start after an error. */
-export async function allOf<T, R>(items: readonly T[], run: (item: T) => Promise<R>): Promise<R[]> {
-  const { results, errors } = await forEachKey(items, run, PARALLEL, true);
-  if (errors.length > 0) throw errors[0];
-  return results;
 }
 
 /**

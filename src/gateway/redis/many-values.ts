@@ -1,6 +1,7 @@
 /** Reads the values of an MGET through the callbacks that GET uses, and holds them until all have arrived. */
 import { copyRange } from '../../base/bytes.js';
 import { type ErrorCode, KvError } from '../../base/errors.js';
+import { KeyWindow } from '../../base/key-window.js';
 import type { Origin } from '../../base/origin.js';
 import { KeyRef } from '../../ring/key-ref.js';
 import type { Responder } from '../../service/session.js';
@@ -8,7 +9,6 @@ import { isAbsent, valueStart } from '../../version/record.js';
 import type { RequestArguments } from '../../wire/resp/request-parser.js';
 import type { CommandContext, Reply } from './command-context.js';
 import { ReplyError } from './errors.js';
-import { KeyWindow } from './key-window.js';
 
 /** The maximum total size of the values in one reply. */
 const REPLY_BYTES_MAX = 256 * 1024 * 1024;

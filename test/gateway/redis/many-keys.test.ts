@@ -1,8 +1,8 @@
 /** Commands on many keys: they are one piece of work, whatever the node has room for at a time. */
 import t from 'tap';
 import { definite, indefinite, type KvError } from '../../../src/base/errors.js';
-import { KeyWindow } from '../../../src/gateway/redis/key-window.js';
-import { allOf, writeAll } from '../../../src/gateway/redis/many-keys.js';
+import { allOf, KeyWindow } from '../../../src/base/key-window.js';
+import { writeAll } from '../../../src/gateway/redis/many-keys.js';
 import type { ScanPage } from '../../../src/replication/coordinator/scan-page.js';
 import { Cluster } from '../../support/cluster.js';
 import { RespClient } from '../../support/resp-client.js';

@@ -5,6 +5,7 @@
 
 import { latin1Bytes } from '../../../base/bytes.js';
 import { definite } from '../../../base/errors.js';
+import { allOf } from '../../../base/key-window.js';
 import { pairOf } from '../../../ops/keys.js';
 import { SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED, type Watch } from '../../../ops/sequence.js';
 import { compareVersions } from '../../../version/version.js';
@@ -13,7 +14,6 @@ import { BufferedContext, type BufferedReply } from '../buffered-context.js';
 import type { CommandContext, Keys, Reply } from '../command-context.js';
 import { ReplyError } from '../errors.js';
 import { KeySequence } from '../key-sequence.js';
-import { allOf } from '../many-keys.js';
 import {
   discardedBecause,
   type EndedTransaction,

@@ -1,9 +1,10 @@
 /** MULTI, EXEC, DISCARD, WATCH and UNWATCH. `exec.ts` validates and executes the transaction. */
+
+import { allOf } from '../../../base/key-window.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { type Command, type CommandFlag, type CommandOrder, keyIndexes } from '../command.js';
 import { type CommandContext, OK, type Reply } from '../command-context.js';
 import { ReplyError } from '../errors.js';
-import { allOf } from '../many-keys.js';
 import { discardedBecause } from '../transaction.js';
 import { execute, readWatch } from './exec.js';
 

@@ -4,7 +4,10 @@
  * The window narrows under load: a request rejected with BUSY is retried when another one ends, and fails only if no
  * other is running.
  */
-import { KvError } from '../../base/errors.js';
+import { KvError } from './errors.js';
+
+/** The usual number of concurrent requests for one command. */
+export const PARALLEL = 64;
 
 export interface KeyWindowOptions {
   readonly count: number;
@@ -77,4 +80,31 @@ export class KeyWindow {
     if (stopsOnError && this.#failures.length > 0) return false;
     return this.#refused.length > 0 || this.#next < count;
   }
+}
+
+/** @returns the results of the items that succeeded, at their indexes, and the errors of the others. */
+export async function forEachKey<T, R>(
+  items: readonly T[],
+  run: (item: T) => Promise<R>,
+  width: number,
+  stopsOnError: boolean,
+): Promise<{ results: R[]; errors: unknown[] }> {
+  const results: R[] = new Array(items.length);
+  const start = (i: number): void =>
+    void run(items[i]!).then(
+      (result) => {
+        results[i] = result;
+        window.onDone();
+      },
+      (error: unknown) => window.onFailed(i, error),
+    );
+  const window = new KeyWindow({ count: items.length, width, stopsOnError, start });
+  return { results, errors: await window.run() };
+}
+
+/** Returns all results, or throws the first error. No further items start after an error. */
+export async function allOf<T, R>(items: readonly T[], run: (item: T) => Promise<R>): Promise<R[]> {
+  const { results, errors } = await forEachKey(items, run, PARALLEL, true);
+  if (errors.length > 0) throw errors[0];
+  return results;
 }
