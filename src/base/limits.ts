@@ -22,6 +22,12 @@ export const REQUEST_TIMEOUT_MS_MAX = 10_000;
  */
 export const LEGACY_REQUEST_MS_MAX = REQUEST_TIMEOUT_MS_MAX / 2;
 
+/** Most keys in a transaction that writes several keys, including those that it only reads or watches. */
+export const TRANSACTION_KEYS_MAX = 4096;
+
+/** Most bytes of keys and new values that such a transaction may write. They must fit in one record. */
+export const TRANSACTION_BYTES_MAX = 12 * 1024 * 1024;
+
 /** Latest expiry, in milliseconds since 1970: the year 2109, after the packed clock ends in 2089. */
 export const EXPIRY_MS_MAX = 2 ** 42;
 /** A smaller timestamp would be in 1973 or earlier, and is almost certainly a current time in seconds. */

@@ -15,7 +15,10 @@ export const USERS_KEY = systemKey('users');
 /** The marker of an unfinished restore (`service/restore/marker.ts`). */
 export const RESTORE_KEY = systemKey('restore');
 
-/** All system keys, so that key counts can leave them out. */
+/** The prefix of the keys of transaction records (`transactions/transaction-record.ts`). */
+export const TRANSACTION_KEY_PREFIX = systemKey('txn:');
+
+/** All system keys with a fixed name, so that key counts can leave them out. */
 export const SYSTEM_KEYS: readonly Uint8Array[] = [USERS_KEY, RESTORE_KEY];
 
 /** Whether `bytes[start, start + length)` is in the system keyspace. */

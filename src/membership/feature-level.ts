@@ -13,8 +13,10 @@ export const RECEIPTS_LEVEL = 2;
 export const SYSTEM_KEYSPACE_LEVEL = 3;
 /** The configuration names its acceptors, which are spread over zones. */
 export const STORED_ACCEPTORS_LEVEL = 4;
+/** Records may hold the intents and marks of multi-key transactions, and members exchange scripts. */
+export const TRANSACTIONS_LEVEL = 5;
 /** The highest level that this version supports. */
-export const FEATURE_LEVEL_MAX = STORED_ACCEPTORS_LEVEL;
+export const FEATURE_LEVEL_MAX = TRANSACTIONS_LEVEL;
 /** The highest number that is valid as a level, in any version. */
 const LEVEL_NUMBER_MAX = 0xffff;
 

@@ -22,6 +22,7 @@ import { DiskWatch } from '../storage/disk-watch.js';
 import { HintStore } from '../storage/hint-store.js';
 import { MemoryMonitor } from '../storage/memory-monitor.js';
 import { Space } from '../storage/space.js';
+import { Transactions } from '../transactions/transactions.js';
 import { versionNode } from '../version/version.js';
 import type { Flusher } from '../wire/outbox.js';
 import type { BackgroundTasks } from './background/background-tasks.js';
@@ -150,11 +151,21 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     hints,
     self,
     coordinator,
+    transactions: new Transactions({
+      name,
+      clock,
+      random,
+      hasher,
+      coordinator,
+      peers: () => [...peers.links()],
+      recentVersionTime: () => node.background()?.collector.horizon.recentVersionTime() ?? 0,
+    }),
     state,
     peers,
     agreement,
     admission,
   };
+  coordinator.blocked.handler = (key, deadlineMs) => parts.transactions.waitFor(key, deadlineMs);
   const handshake = new Handshake({ state, support: ownSupport(options) });
   return {
     ...parts,

@@ -35,6 +35,7 @@ import type { RecordStore } from '../storage/record-store.js';
 import type { SlotTrees } from '../storage/slot-trees.js';
 import type { SlotWatermarks } from '../storage/slot-watermarks.js';
 import type { Space } from '../storage/space.js';
+import type { Transactions } from '../transactions/transactions.js';
 import type { HybridClock } from '../version/hybrid-clock.js';
 import type { CheckedClock } from './checked-clock.js';
 import type { Handshake } from './links/handshake.js';
@@ -94,6 +95,7 @@ export interface NodeParts {
   readonly hints: Hints;
   readonly self: SelfPeer;
   readonly coordinator: Coordinator;
+  readonly transactions: Transactions;
   readonly state: ClusterState;
   readonly peers: Peers;
   readonly agreement: Agreement;

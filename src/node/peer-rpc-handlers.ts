@@ -17,6 +17,7 @@ import {
   CONFIG_PREPARE,
   CONFIG_PULL,
   CONFIG_PUSH,
+  CONTEND,
   COUNT_KEYS,
   EXPIRE_SLOTS,
   GOSSIP,
@@ -46,7 +47,15 @@ import type { ReplicaScan } from './serving/replica-scan.js';
 export interface PeerRpcTargets
   extends Pick<
       NodeParts,
-      'admission' | 'agreement' | 'backupViews' | 'clock' | 'handshake' | 'hybridClock' | 'legacy' | 'state'
+      | 'admission'
+      | 'agreement'
+      | 'backupViews'
+      | 'clock'
+      | 'handshake'
+      | 'hybridClock'
+      | 'legacy'
+      | 'state'
+      | 'transactions'
     >,
     BackgroundTasks {
   readonly counts: KeyCounts;
@@ -92,6 +101,7 @@ export function peerRpcHandlers(targets: PeerRpcTargets): PeerRpcHandlers {
     [CALL_NOTE]: (_link, body) => targets.legacy.onCallNote(body),
     [CALL_FATE]: (_link, body) => targets.legacy.onCallFate(body),
     [CHANGES]: (_link, body) => targets.forwarding.onChanges(body),
+    [CONTEND]: (link, body) => targets.transactions.onContend(link.name, body),
     [REMEMBER]: async (link, body) => targets.handshake.onRemember(link.member, body),
     [ADVANCE_CLOCK]: (_link, body) => onAdvanceClock(targets, body),
     [COUNT_KEYS]: (_link, body) => targets.counts.onCount(body),

@@ -1,9 +1,19 @@
 /** The state of a key as operations see it, and a view that applies several operations in order. */
-import { isTombstone, recordExpiryMs, recordValue } from '../version/record.js';
-import type { Version } from '../version/version.js';
+import {
+  hasTransactionFields,
+  isProvisional,
+  isTombstone,
+  recordExpiryMs,
+  recordKeptVersion,
+  recordMark,
+  recordValue,
+  recordVersion,
+  type TransactionFields,
+} from '../version/record.js';
+import { NO_VERSION, type Version } from '../version/version.js';
 
-/** The current or next contents of a key. */
-export interface KeyState {
+/** The current or next contents of a key. Only `transactions/` sets the inherited fields. */
+export interface KeyState extends TransactionFields {
   /** Undefined: the key is absent. A value that was read is a view, valid only during the operation. */
   readonly value: Uint8Array | undefined;
   /** Unix time in ms, or 0 for no expiry. */
@@ -11,11 +21,11 @@ export interface KeyState {
 }
 
 export interface FoundKey extends KeyState {
-  /** The version of the key's record; time 0 if it has none. */
+  /** The version of the key's contents, as clients see it; time 0 if it has no record. */
   readonly version: Version;
   /**
    * The GC watermark: tombstones up to this version time may have been collected. Set only if an atomic operation found
-   * the key absent, and cleared by a write.
+   * the key absent, and cleared by a write that changes the version.
    */
   readonly watermark?: number | undefined;
 }
@@ -23,7 +33,7 @@ export interface FoundKey extends KeyState {
 export const ABSENT: KeyState = { value: undefined, expiryMs: 0 };
 
 /** A placeholder for a version that has not been assigned yet. No condition matches it. */
-const UNKNOWN_VERSION: Version = { time: -1, node: 0 };
+export const UNKNOWN_VERSION: Version = { time: -1, node: 0 };
 
 /**
  * Decodes the state of a key from its record.
@@ -35,9 +45,24 @@ export function foundIn(
   version: Version,
   watermark?: number,
 ): FoundKey {
-  if (version.time === 0 || isTombstone(bytes, start))
-    return { value: undefined, expiryMs: 0, version, watermark };
-  return { value: recordValue(bytes, start, length), expiryMs: recordExpiryMs(bytes, start), version };
+  const found: FoundKey =
+    version.time === 0 || isTombstone(bytes, start)
+      ? { value: undefined, expiryMs: 0, version, watermark }
+      : { value: recordValue(bytes, start, length), expiryMs: recordExpiryMs(bytes, start), version };
+  if (version.time === 0 || !hasTransactionFields(bytes, start)) return found;
+  const keptVersion = recordKeptVersion(bytes, start);
+  return {
+    ...found,
+    version: keptVersion ?? version,
+    isProvisional: isProvisional(bytes, start),
+    mark: recordMark(bytes, start),
+    keptVersion,
+  };
+}
+
+/** {@link foundIn} for the result of a quorum read, whose `length` is 0 if the key has no record. */
+export function foundByRead(bytes: Uint8Array, start: number, length: number): FoundKey {
+  return foundIn({ bytes, start, length }, length === 0 ? NO_VERSION : recordVersion(bytes, start));
 }
 
 /** A private copy of a key's state. Each operation sees the writes of those before it, and together they produce one record. */
@@ -56,7 +81,13 @@ export class KeyView {
   /** @param state undefined leaves the key as it is. */
   write(state: KeyState | undefined): void {
     if (state === undefined) return;
-    this.changed = state;
-    this.found = { value: state.value, expiryMs: state.expiryMs, version: this.#next };
+    const { keptVersion, isProvisional } = state;
+    // An intent holds the key's mark in its value.
+    const mark = state.mark ?? (isProvisional === true ? undefined : this.found.mark);
+    this.found =
+      keptVersion === undefined
+        ? { value: state.value, expiryMs: state.expiryMs, version: this.#next, isProvisional, mark }
+        : { ...state, version: keptVersion };
+    this.changed = this.found;
   }
 }

@@ -85,7 +85,7 @@ export function sequenceOf(
  * WATCH sets `absentSince` to the version time of half a grace period earlier. This assumes that no write takes effect
  * with a version older than that.
  */
-function isUnchanged(found: FoundKey, { if: version, absentSince }: Watch): boolean {
+export function isUnchanged(found: FoundKey, { if: version, absentSince }: Watch): boolean {
   const { watermark } = found;
   if (absentSince === undefined || watermark === undefined) return hasVersion(found, version);
   const areCollectable = Math.max(found.version.time, version[0]) <= watermark;

@@ -49,6 +49,8 @@ export interface Responder {
   readonly origin: Origin;
   /** The record that the read returns, which may be a tombstone; `length` is 0 if the key has no record. */
   onRead(token: number, bytes: Uint8Array, start: number, length: number): void;
+  /** Receives a provisional record in place of {@link onRead}. Without it, the read waits until the intent is resolved. */
+  onIntent?: ((token: number, bytes: Uint8Array, start: number, length: number) => void) | undefined;
   onWritten(token: number, time: number, node: number, existed: boolean): void;
   onError(token: number, code: ErrorCode, message: string, definite: boolean): void;
   /**

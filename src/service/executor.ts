@@ -4,7 +4,7 @@
  */
 import { type ErrorCode, KvError } from '../base/errors.js';
 import type { Origin } from '../base/origin.js';
-import { type FoundKey, foundIn, type KeyState } from '../ops/key-view.js';
+import { type FoundKey, foundByRead, type KeyState } from '../ops/key-view.js';
 import { applyOperation, type Operation, type ResultOf } from '../ops/table.js';
 import type { Clock } from '../ports/clock.js';
 import type { AtomicOperation } from '../replication/atomic/operation.js';
@@ -12,10 +12,10 @@ import type { RequestMeter } from '../replication/coordinator/request-meter.js';
 import type { Coordinator } from '../replication/coordinator.js';
 import type { LegacyId } from '../replication/legacy-hooks.js';
 import type { Responder } from '../replication/peer.js';
+import { PromiseResponder } from '../replication/promise-responder.js';
 import type { KeyHasher } from '../ring/hash.js';
 import { KeyRef } from '../ring/key-ref.js';
-import { recordVersion } from '../version/record.js';
-import { NO_VERSION, type Version } from '../version/version.js';
+import type { Version } from '../version/version.js';
 import { type Body, decodeBody, encodeBody } from '../wire/body.js';
 import { clockField, type RequestId } from '../wire/request-id.js';
 
@@ -125,10 +125,9 @@ export function applyToRead<O extends Operation>(
   return new Promise((resolve, reject) => {
     const responder = new PromiseResponder(origin, reject);
     responder.onRead = (_token, bytes, start, length) => {
-      const version = length === 0 ? NO_VERSION : recordVersion(bytes, start);
-      const found = foundIn({ bytes, start, length }, version);
+      const found = foundByRead(bytes, start, length);
       try {
-        resolve({ result: applyOperation(operation, found, clock.wallMs()).result, version });
+        resolve({ result: applyOperation(operation, found, clock.wallMs()).result, version: found.version });
       } catch (error) {
         reject(error);
       }
@@ -144,25 +143,6 @@ export function replyOf({ result, version, isFast }: Executed, identity: RetryId
     ? { version: pair, fast: true, ...result }
     : { version: pair, ...result };
 }
-
-/** Rejects a promise on an error. Its owner replaces the callback for success. */
-export class PromiseResponder implements Responder {
-  readonly origin: Origin;
-  onRead: Responder['onRead'] = ignore;
-  onWritten: Responder['onWritten'] = ignore;
-  readonly #reject: (error: KvError) => void;
-
-  constructor(origin: Origin, reject: (error: KvError) => void) {
-    this.origin = origin;
-    this.#reject = reject;
-  }
-
-  onError(_token: number, code: ErrorCode, message: string, isDefinite: boolean): void {
-    this.#reject(new KvError(code, message, { definite: isDefinite }));
-  }
-}
-
-function ignore(): void {}
 
 interface StepCallbacks {
   readonly meter: RequestMeter;

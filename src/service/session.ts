@@ -6,17 +6,24 @@
  * promises.
  */
 
-import { copyBytes } from '../base/bytes.js';
+import { copyBytes, latin1Bytes } from '../base/bytes.js';
 import { assert, type KvError } from '../base/errors.js';
-import { keyLengthProblem, requireKey } from '../base/limits.js';
+import { KEY_BYTES_MAX, keyLengthProblem, requireKey } from '../base/limits.js';
 import { FROM_REDIS, type Origin } from '../base/origin.js';
+import type { FoundKey } from '../ops/key-view.js';
+import { encodedBytesMax } from '../ops/sequence.js';
 import { accessOf, type Operation, type ResultOf } from '../ops/table.js';
 import type { Log, LogFields } from '../ports/log.js';
 import type { HotKeyView } from '../replication/coordinator/hot-keys.js';
 import type { Coordinator } from '../replication/coordinator.js';
 import type { Responder } from '../replication/peer.js';
+import { PromiseResponder } from '../replication/promise-responder.js';
 import type { KeyRef } from '../ring/key-ref.js';
 import { slotOf } from '../ring/slot.js';
+import type { Claims } from '../transactions/contention/claims.js';
+import type { TransactionOutcome, TransactionRequest } from '../transactions/request.js';
+import type { Transactions } from '../transactions/transactions.js';
+import type { ViewAccess } from '../transactions/view.js';
 import type { Version } from '../version/version.js';
 import type { Body } from '../wire/body.js';
 import type { Authenticator } from './access/authenticator.js';
@@ -34,17 +41,19 @@ import type {
   ScanPage,
   ScanPageRequest,
 } from './cluster.js';
-import { type Executed, type Executor, PromiseResponder, type RetryIdentity } from './executor.js';
+import type { Executed, Executor, RetryIdentity } from './executor.js';
 import type { Forwarding } from './forwarding.js';
 import { RestoreSteps } from './restore/restore-steps.js';
 import type { SlowEntry, SlowLog } from './slow-log.js';
 import { scanVisible, visibleKeys } from './visible-scan.js';
 
 export type { Responder } from '../replication/peer.js';
+export { PromiseResponder };
 
 export interface Backend {
   readonly executor: Executor;
   readonly forwarding: Forwarding;
+  readonly transactions: Pick<Transactions, 'run' | 'readTogether' | 'claims'>;
   readonly keyspace: Keyspace;
   readonly monitor: Monitor;
   readonly administration: Administration;
@@ -79,6 +88,7 @@ export class ServiceSession {
   timeoutMs = 0;
   readonly #backend: Backend;
   readonly #coordinator: Coordinator;
+  readonly #claims: Claims;
   /**
    * The Redis gateway checks each command by its own name, before the command reaches this session. For the other
    * protocols, each method checks the permission of the equivalent command. Keys are checked here for all.
@@ -92,6 +102,7 @@ export class ServiceSession {
     this.access = new CallerAccess(caller, backend.authenticator, backend.log);
     this.#backend = backend;
     this.#coordinator = backend.executor.coordinator;
+    this.#claims = backend.transactions.claims;
     this.#checksCommands = caller.origin !== FROM_REDIS;
     this.#wantsVersions = caller.origin !== FROM_REDIS;
   }
@@ -121,8 +132,49 @@ export class ServiceSession {
     const permission = value === undefined ? permissions.DEL : permissions.SET;
     const problem = this.#problemWith(permission, WRITE, key.bytes, key.start, key.length);
     if (problem !== undefined) responder.onError(token, problem.code, problem.message, true);
+    else if (!this.#claims.holdsWrite(key.hashLo, length))
+      this.#put(key, value, start, length, expiryMs, w, timeoutMs, responder, token);
+    else
+      this.#putAfterClaims(
+        key.copy(),
+        value?.subarray(start, start + length),
+        expiryMs,
+        w,
+        timeoutMs,
+        responder,
+        token,
+      );
+  }
+
+  #putAfterClaims(
+    key: KeyRef,
+    value: Uint8Array | undefined,
+    expiryMs: number,
+    w: number,
+    timeoutMs: number,
+    responder: Responder,
+    token: number,
+  ): void {
+    const copy = value && copyBytes(value);
+    const length = copy?.length ?? 0;
+    void this.#claims
+      .released(key.hashLo, length)
+      .then(() => this.#put(key, copy, 0, length, expiryMs, w, timeoutMs, responder, token));
+  }
+
+  #put(
+    key: KeyRef,
+    value: Uint8Array | undefined,
+    start: number,
+    length: number,
+    expiryMs: number,
+    w: number,
+    timeoutMs: number,
+    responder: Responder,
+    token: number,
+  ): void {
     // An atomic delete of an absent key writes nothing, and so would have no version of its own.
-    else if (w === 0 && value !== undefined && this.#coordinator.prefersAtomicWrite(key, this.#wantsVersions))
+    if (w === 0 && value !== undefined && this.#coordinator.prefersAtomicWrite(key, this.#wantsVersions))
       this.#putAtomically(key, value.subarray(start, start + length), expiryMs, timeoutMs, responder, token);
     else this.#coordinator.put(key, value, start, length, expiryMs, w, timeoutMs, responder, token);
   }
@@ -181,9 +233,50 @@ export class ServiceSession {
     const { r = this.r, timeoutMs = this.timeoutMs, wantsVersion, identity } = options;
     const execution = { origin: this.origin, timeoutMs, wantsVersion, identity };
     const { executor, forwarding } = this.#backend;
-    return accessOf(operation) === 'read'
-      ? executor.read(key, operation, r, execution)
-      : forwarding.write(key, operation, execution);
+    if (accessOf(operation) === 'read') return executor.read(key, operation, r, execution);
+    const claims = this.#claims;
+    if (claims.isEmpty) return forwarding.write(key, operation, execution);
+    const [{ hashLo }, bytes] = [executor.keyRef(key), encodedBytesMax(operation)];
+    if (!claims.holdsWrite(hashLo, bytes)) return forwarding.write(key, operation, execution);
+    const copy = copyBytes(key);
+    return claims.released(hashLo, bytes).then(() => forwarding.write(copy, operation, execution));
+  }
+
+  /**
+   * Runs a function on any keys as one strictly serializable step. The caller needs some access to each declared key,
+   * and the view checks each use of a key. The keys must not change afterwards.
+   * @throws KvError, or what the function throws.
+   */
+  async transact<R>(request: TransactionRequest<R>): Promise<TransactionOutcome<R>> {
+    const { grants } = this.access.principal;
+    for (const key of [...request.keys, ...[...(request.watched?.keys() ?? [])].map(latin1Bytes)]) {
+      const mayWrite = key.length <= KEY_BYTES_MAX && grants?.allowsKey(WRITE, key) === true;
+      this.#requireKey(mayWrite && request.isReadOnly !== true ? WRITE : READ, key);
+    }
+    const access: ViewAccess = {
+      requireRead: (key) => this.#requireKey(READ, key),
+      requireWrite: (key) => this.#requireKey(WRITE, key),
+      requireOperation: (key, operation) => {
+        const permission = permissions.OF_OPERATION[operation.op];
+        const problem = this.#problemWith(permission, keyAccessOf(operation), key, 0, key.length);
+        if (problem !== undefined) throw problem;
+      },
+    };
+    const timeoutMs = request.timeoutMs ?? this.timeoutMs;
+    return this.#backend.transactions.run({ ...request, timeoutMs }, { origin: this.origin, access });
+  }
+
+  /**
+   * Reads distinct keys so that the result shows no transaction in part.
+   * @param seenMarks the keys' marks in a complete earlier pass, which saves one.
+   */
+  async readTogether(
+    keys: readonly Uint8Array[],
+    seenMarks?: readonly (Version | undefined)[],
+  ): Promise<FoundKey[]> {
+    this.#require(permissions.GET);
+    for (const key of keys) this.#requireKey(READ, key);
+    return this.#backend.transactions.readTogether(keys, seenMarks, this.timeoutMs);
   }
 
   /** One page of the keys that the caller may read. */
@@ -318,6 +411,12 @@ export class ServiceSession {
   ): KvError | undefined {
     const problem = this.#checksCommands ? this.access.commandProblem(permission) : undefined;
     return problem ?? keyLengthProblem(length) ?? this.access.keyProblem(access, bytes, start, length);
+  }
+
+  /** @throws KvError if the key is invalid, or the caller lacks this access to it. */
+  #requireKey(access: KeyAccess, key: Uint8Array): void {
+    const problem = keyLengthProblem(key.length) ?? this.access.keyProblem(access, key);
+    if (problem !== undefined) throw problem;
   }
 
   /** @throws KvError if the caller is not logged in, or lacks the permission. */

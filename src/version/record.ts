@@ -1,7 +1,7 @@
 /**
  * A record is one version of a key. Storage, replica messages and the cache share one layout, so records are copied and never re-encoded:
  *
- *     u32 crc · u64 time · u32 node · u8 flags · [u64 expiry, milliseconds since 1970] · [u16 length · receipts] · value
+ *     u32 crc · u64 time · u32 node · u8 flags · [u64 expiry] · [mark] · [kept version] · [u16 length · receipts] · value
  *
  * This module is the only one that knows the offsets and flags. Accessors take the buffer and the offset of the record in it, and
  * allocate nothing unless they return an object.
@@ -16,12 +16,13 @@ import {
   setU32At,
   u32At,
   u64At,
+  viewOf,
   wholeOf,
   writeU64,
 } from '../base/bytes.js';
 import { crc32 } from '../base/crc32.js';
 import { EXPIRY_MS_MAX } from '../base/limits.js';
-import { EXPIRED_BIT, VERSION_TIME_MAX, type Version } from './version.js';
+import { EXPIRED_BIT, VERSION_BYTES, VERSION_TIME_MAX, type Version } from './version.js';
 
 const TIME_OFFSET = 4;
 const NODE_OFFSET = 12;
@@ -39,10 +40,26 @@ const FLAG_TOMBSTONE = 1;
 const FLAG_EXPIRY = 2;
 /** Retry receipts follow the header (`replication/atomic/receipts/`). Written from feature level 2 on. Clients never see them. */
 const FLAG_RECEIPTS = 0x20;
-const FLAGS_KNOWN = FLAG_TOMBSTONE | FLAG_EXPIRY | FLAG_RECEIPTS;
+/** These three are written from feature level 5 on. See {@link TransactionFields}. */
+const FLAG_PROVISIONAL = 4;
+const FLAG_MARK = 8;
+const FLAG_KEPT_VERSION = 0x40;
+/** The flags of the optional sections between the header and the value. */
+const FLAGS_OF_SECTIONS = FLAG_MARK | FLAG_KEPT_VERSION | FLAG_RECEIPTS;
+const FLAGS_KNOWN = FLAG_TOMBSTONE | FLAG_EXPIRY | FLAG_PROVISIONAL | FLAGS_OF_SECTIONS;
 const RECEIPTS_LENGTH_BYTES = 2;
 
 const NO_BYTES = new Uint8Array(0);
+
+/** What multi-key transactions store in a record (`src/docs/transactions.md`). */
+export interface TransactionFields {
+  /** The value is an intent or, under a system key, a transaction record. It has no expiry. */
+  readonly isProvisional?: boolean | undefined;
+  /** Identifies the last transaction that wrote the key. Atomic operations keep it, and a plain write clears it. */
+  readonly mark?: Version | undefined;
+  /** The version that clients see, if a transaction locked the key and left it unchanged. */
+  readonly keptVersion?: Version | undefined;
+}
 
 /** A record as an object, for code outside the request path. `value` is a view into the record. */
 export interface DecodedRecord {
@@ -54,7 +71,7 @@ export interface DecodedRecord {
 }
 
 /** The fields of a new record. `expiryMs` 0 means none. */
-export interface RecordFields {
+export interface RecordFields extends TransactionFields {
   readonly time: number;
   readonly node: number;
   readonly tombstone: boolean;
@@ -62,7 +79,7 @@ export interface RecordFields {
   readonly value: Uint8Array;
 }
 
-// Reading. Only the accessors of receipts and values look past the first RECORD_HEADER_BYTES_MAX bytes.
+// Reading. Only the accessors of the optional sections and of values look past the first RECORD_HEADER_BYTES_MAX bytes.
 
 export function recordTime(bytes: Uint8Array, start = 0): number {
   return u64At(bytes, start + TIME_OFFSET);
@@ -109,16 +126,58 @@ export function headerBytes(bytes: Uint8Array, start = 0): number {
   return hasExpiry(bytes, start) ? RECORD_HEADER_BYTES_MAX : RECORD_HEADER_BYTES;
 }
 
+export function isProvisional(bytes: Uint8Array, start = 0): boolean {
+  return (bytes[start + FLAGS_OFFSET]! & FLAG_PROVISIONAL) !== 0;
+}
+
+/** Whether any of the {@link TransactionFields} is set. */
+export function hasTransactionFields(bytes: Uint8Array, start = 0): boolean {
+  return (bytes[start + FLAGS_OFFSET]! & (FLAG_PROVISIONAL | FLAG_MARK | FLAG_KEPT_VERSION)) !== 0;
+}
+
+export function recordMark(bytes: Uint8Array, start = 0): Version | undefined {
+  if ((bytes[start + FLAGS_OFFSET]! & FLAG_MARK) === 0) return undefined;
+  return versionAt(bytes, start + headerBytes(bytes, start));
+}
+
+export function recordKeptVersion(bytes: Uint8Array, start = 0): Version | undefined {
+  if ((bytes[start + FLAGS_OFFSET]! & FLAG_KEPT_VERSION) === 0) return undefined;
+  return versionAt(bytes, versionsEnd(bytes, start) - VERSION_BYTES);
+}
+
+/** The version that clients see. It changes with the key's contents, but not with a lock. */
+export function contentVersion(bytes: Uint8Array, start = 0): Version {
+  return recordKeptVersion(bytes, start) ?? recordVersion(bytes, start);
+}
+
+/** The offset after the header, the mark and the kept version. */
+function versionsEnd(bytes: Uint8Array, start: number): number {
+  const flags = bytes[start + FLAGS_OFFSET]!;
+  const count = ((flags & FLAG_MARK) === 0 ? 0 : 1) + ((flags & FLAG_KEPT_VERSION) === 0 ? 0 : 1);
+  return start + headerBytes(bytes, start) + count * VERSION_BYTES;
+}
+
+/** Reads `u64 time · u32 node`. */
+export function versionAt(bytes: Uint8Array, at: number): Version {
+  return { time: u64At(bytes, at), node: u32At(bytes, at + 8) };
+}
+
+export function writeVersion(view: DataView, at: number, { time, node }: Version): void {
+  writeU64(view, at, time);
+  view.setUint32(at + 8, node);
+}
+
 /** Offset of the receipts in `bytes`, or −1 if the record has none. They extend to {@link valueStart}. */
 export function receiptsStart(bytes: Uint8Array, start = 0): number {
   if ((bytes[start + FLAGS_OFFSET]! & FLAG_RECEIPTS) === 0) return -1;
-  return start + headerBytes(bytes, start) + RECEIPTS_LENGTH_BYTES;
+  return versionsEnd(bytes, start) + RECEIPTS_LENGTH_BYTES;
 }
 
 /** Offset of the value in `bytes`. The value extends to the end of the record. */
 export function valueStart(bytes: Uint8Array, start = 0): number {
+  if ((bytes[start + FLAGS_OFFSET]! & FLAGS_OF_SECTIONS) === 0) return start + headerBytes(bytes, start);
   const at = receiptsStart(bytes, start);
-  return at < 0 ? start + headerBytes(bytes, start) : at + ((bytes[at - 2]! << 8) | bytes[at - 1]!);
+  return at < 0 ? versionsEnd(bytes, start) : at + ((bytes[at - 2]! << 8) | bytes[at - 1]!);
 }
 
 /** A view of the value. */
@@ -137,20 +196,22 @@ export function decodeRecord(record: Uint8Array): DecodedRecord {
 }
 
 /**
- * A copy of the header, which has the shape of a record with no receipts and an empty value. It keeps the CRC of the whole record,
+ * A copy of the header, which has the shape of a record with no optional sections and an empty value. It keeps the CRC of the whole record,
  * which the version audit compares between replicas.
  */
 export function headerOf(bytes: Uint8Array, start = 0): Uint8Array {
   const header = new Uint8Array(headerBytes(bytes, start));
-  setU32At(header, 0, recordChecksum(bytes, start));
-  copyClientHeader(header, RECORD_CRC_BYTES, bytes, start);
+  copyRange(header, 0, bytes, start, header.length);
+  header[FLAGS_OFFSET]! &= ~FLAGS_OF_SECTIONS;
   return header;
 }
 
-/** Copies the header as clients receive it, without the CRC and the receipts flag, to `target` at `at`. */
+/** Copies the header as clients receive it, without the CRC and with the {@link contentVersion}, to `target` at `at`. */
 export function copyClientHeader(target: Uint8Array, at: number, bytes: Uint8Array, start: number): void {
   copyRange(target, at, bytes, start + RECORD_CRC_BYTES, headerBytes(bytes, start) - RECORD_CRC_BYTES);
-  target[at + FLAGS_OFFSET - RECORD_CRC_BYTES]! &= ~FLAG_RECEIPTS;
+  target[at + FLAGS_OFFSET - RECORD_CRC_BYTES]! &= ~FLAGS_OF_SECTIONS;
+  const kept = recordKeptVersion(bytes, start);
+  if (kept !== undefined) writeVersion(viewOf(target), at, kept);
 }
 
 // Validating.
@@ -166,6 +227,7 @@ export function isRecordShape(bytes: Uint8Array, start = 0, length = bytes.lengt
   if (length < RECORD_HEADER_BYTES || (bytes[start + FLAGS_OFFSET]! & ~FLAGS_KNOWN) !== 0) return false;
   const valueLength = start + length - valueStart(bytes, start);
   if (valueLength < 0 || (valueLength > 0 && isTombstone(bytes, start))) return false;
+  if (isProvisional(bytes, start) && (isTombstone(bytes, start) || hasExpiry(bytes, start))) return false;
   const time = recordTime(bytes, start);
   return time !== 0 && time <= VERSION_TIME_MAX && recordExpiryMs(bytes, start) <= EXPIRY_MS_MAX;
 }
@@ -179,9 +241,20 @@ export function isClientValueShape(bytes: Uint8Array, start: number, length: num
 // Writing.
 
 /** Size of a record with these fields. */
-export function recordBytes(valueBytes: number, expiryMs: number, receipts?: ByteSlice): number {
+export function recordBytes(
+  valueBytes: number,
+  expiryMs: number,
+  receipts?: ByteSlice,
+  fields?: TransactionFields,
+): number {
   const header = expiryMs === 0 ? RECORD_HEADER_BYTES : RECORD_HEADER_BYTES_MAX;
-  return header + (receipts === undefined ? 0 : RECEIPTS_LENGTH_BYTES + receipts.length) + valueBytes;
+  const versions = (fields?.mark === undefined ? 0 : 1) + (fields?.keptVersion === undefined ? 0 : 1);
+  return (
+    header +
+    versions * VERSION_BYTES +
+    (receipts === undefined ? 0 : RECEIPTS_LENGTH_BYTES + receipts.length) +
+    valueBytes
+  );
 }
 
 /**
@@ -193,16 +266,35 @@ export function writeHeader(
   tombstone: boolean,
   expiryMs: number,
   receipts?: ByteSlice,
+  fields?: TransactionFields,
 ): number {
   const flags = (tombstone ? FLAG_TOMBSTONE : 0) | (expiryMs === 0 ? 0 : FLAG_EXPIRY);
   bytes[start + FLAGS_OFFSET] = flags | (receipts === undefined ? 0 : FLAG_RECEIPTS);
   if (expiryMs !== 0) writeU64(view, start + EXPIRY_OFFSET, expiryMs);
+  if (fields !== undefined) writeTransactionFields(bytes, view, start, fields);
   if (receipts !== undefined) {
     const at = receiptsStart(bytes, start);
     view.setUint16(at - RECEIPTS_LENGTH_BYTES, receipts.length);
     copyBetween(view, at, receipts.view, receipts.start, receipts.length);
   }
   return valueStart(bytes, start);
+}
+
+function writeTransactionFields(
+  bytes: Uint8Array,
+  view: DataView,
+  start: number,
+  { isProvisional, mark, keptVersion }: TransactionFields,
+): void {
+  if (isProvisional === true) bytes[start + FLAGS_OFFSET]! |= FLAG_PROVISIONAL;
+  if (mark !== undefined) {
+    writeVersion(view, versionsEnd(bytes, start), mark);
+    bytes[start + FLAGS_OFFSET]! |= FLAG_MARK;
+  }
+  if (keptVersion !== undefined) {
+    writeVersion(view, versionsEnd(bytes, start), keptVersion);
+    bytes[start + FLAGS_OFFSET]! |= FLAG_KEPT_VERSION;
+  }
 }
 
 /** Gives an otherwise complete record its version and its CRC. */
@@ -220,8 +312,10 @@ export function sealRecord(bytes: Uint8Array, hashLo: number, start = 0, length 
 
 /** A new, sealed record. */
 export function encodeRecord(fields: RecordFields, hashLo: number): Uint8Array {
-  const record = wholeOf(new Uint8Array(recordBytes(fields.value.length, fields.expiryMs)));
-  record.bytes.set(fields.value, writeHeader(record, fields.tombstone, fields.expiryMs));
+  const record = wholeOf(
+    new Uint8Array(recordBytes(fields.value.length, fields.expiryMs, undefined, fields)),
+  );
+  record.bytes.set(fields.value, writeHeader(record, fields.tombstone, fields.expiryMs, undefined, fields));
   sealRecordAs(record, fields.time, fields.node, hashLo);
   return record.bytes;
 }

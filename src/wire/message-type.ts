@@ -77,6 +77,9 @@ export const BACKUP_KEEP = 0x72;
 export const BACKUP_RELEASE = 0x73;
 export const ADVANCE_CLOCK = 0x74;
 
+// Transactions, between peers.
+export const CONTEND = 0x75;
+
 // Replica requests and replies, between peers.
 export const REPLICA_READ = 0x50;
 export const REPLICA_APPLY = 0x51;
@@ -117,6 +120,7 @@ export type PeerRequestType =
   | typeof EXPIRE_SLOTS
   | typeof COUNT_KEYS
   | typeof ADVANCE_CLOCK
+  | typeof CONTEND
   | typeof REMEMBER
   | typeof CALL_NOTE
   | typeof CALL_FATE
@@ -221,6 +225,7 @@ const NAMES: Readonly<Record<number, string>> = {
   [EXPIRE_SLOTS]: 'EXPIRE_SLOTS',
   [COUNT_KEYS]: 'COUNT_KEYS',
   [ADVANCE_CLOCK]: 'ADVANCE_CLOCK',
+  [CONTEND]: 'CONTEND',
   [REMEMBER]: 'REMEMBER',
   [CALL_NOTE]: 'CALL_NOTE',
   [CALL_FATE]: 'CALL_FATE',

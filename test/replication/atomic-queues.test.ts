@@ -14,7 +14,11 @@ function keyOf(name: string): KeyRef {
 t.test('a queued operation times out at its own deadline while the batch ahead still runs', async (t) => {
   const clock = new VirtualClock();
   const batches: AtomicBatch[] = [];
-  const queues = new AtomicQueues(clock, (_key, batch) => batches.push(batch));
+  const queues = new AtomicQueues(
+    clock,
+    (_key, batch) => batches.push(batch),
+    () => {},
+  );
   const said: string[] = [];
   const add = (name: string, budgetMs: number): void =>
     queues.add(
@@ -54,10 +58,14 @@ function queued(count: number, budgetMs: number, localBytes?: number) {
   const clock = new VirtualClock();
   const running: AtomicBatch[] = [];
   const errors: string[] = [];
-  const queues = new AtomicQueues(clock, (_key, batch) => {
-    if (localBytes !== undefined) batch.owner.onResize(localBytes);
-    running.push(batch);
-  });
+  const queues = new AtomicQueues(
+    clock,
+    (_key, batch) => {
+      if (localBytes !== undefined) batch.owner.onResize(localBytes);
+      running.push(batch);
+    },
+    () => {},
+  );
   const operation = { apply: () => undefined, onDone() {}, onError: (code: string) => errors.push(code) };
   for (let i = 0; i < count; i++) queues.add(keyOf(`k${i}`), operation, budgetMs);
   const pass = (ms: number) => {

@@ -53,11 +53,17 @@ class Register {
     const replies: string[] = [];
     const batch = new AtomicBatch(
       attempts.map((each) => ({ operation: operationOf(each, replies), deadlineMs: 1 })),
-      { onResize() {}, onEnd() {} },
+      { onResize() {}, onIntent() {}, onEnd() {} },
     );
     const next = { time: Math.max(this.version.time + 1, batch.highestStamp()), node: 2 };
     const receipts = ReceiptTable.of(this.record, this.version, this.watermark);
-    const state = batch.run({ found: foundIn(this.record, this.version), receipts, next, nowMs: this.nowMs });
+    const state = batch.run({
+      found: foundIn(this.record, this.version),
+      base: this.version,
+      receipts,
+      next,
+      nowMs: this.nowMs,
+    });
     if (state !== undefined) {
       receipts.evict(this.nowMs);
       this.record = new OwnRecord();

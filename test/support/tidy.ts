@@ -25,6 +25,7 @@ const LAYERS: Readonly<Record<string, number>> = {
   scripting: 3,
   replication: 4,
   monitoring: 4,
+  transactions: 5,
   service: 5,
   gateway: 6,
   'legacy-retries': 6,
@@ -32,8 +33,8 @@ const LAYERS: Readonly<Record<string, number>> = {
   server: 8,
 };
 
-/** The one pair of folders on a layer that may meet: messages carry versions and records. */
-const SIBLINGS = new Set(['wire → version']);
+/** The folders on one layer that may meet: messages carry versions and records, and sessions run transactions. */
+const SIBLINGS = new Set(['wire → version', 'service → transactions']);
 
 /** Lower layers that a folder may not import, with the reason. */
 const FORBIDDEN: ReadonlyMap<string, string> = new Map([

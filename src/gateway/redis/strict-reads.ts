@@ -9,8 +9,7 @@ import { copyBytes, latin1 } from '../../base/bytes.js';
 import { KvError } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
 import { KeyRef } from '../../ring/key-ref.js';
-import { PromiseResponder } from '../../service/executor.js';
-import type { Responder, ServiceSession } from '../../service/session.js';
+import { PromiseResponder, type Responder, type ServiceSession } from '../../service/session.js';
 import { recordNode, recordTime } from '../../version/record.js';
 
 /**

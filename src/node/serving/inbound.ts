@@ -226,6 +226,7 @@ export class Inbound {
         credentials,
         isOptional: options.authOptional === true,
       }),
+      transactions: parts.transactions,
       backups: this.#backups,
       hotKeys: coordinator.hotKeys,
       readiness: () => readinessOf(parts),

@@ -3,6 +3,7 @@
  * own reply. Operations with request ids are checked against the record's receipts, and leave receipts of their own.
  */
 
+import { copyBytes } from '../../base/bytes.js';
 import { assert, type ErrorCode, KvError } from '../../base/errors.js';
 import { FROM_NODE } from '../../base/origin.js';
 import { type FoundKey, type KeyState, KeyView } from '../../ops/key-view.js';
@@ -24,6 +25,8 @@ export interface WaitingOperation {
 export interface BatchOwner {
   /** The batch has learned the size of the record that it reads or writes. */
   onResize(bytes: number): void;
+  /** The operation did not run, because the key holds this intent. The owner now answers it. */
+  onIntent(waiting: WaitingOperation, intent: Uint8Array): void;
   /** All operations have been answered. */
   onEnd(hasSucceeded: boolean): void;
 }
@@ -32,6 +35,8 @@ export interface BatchOwner {
 export interface Step {
   /** The base record's state. */
   readonly found: FoundKey;
+  /** The base record's version, which a kept version hides from `found`. */
+  readonly base: Version;
   /** The base record's receipts; undefined below the feature level that has them. */
   readonly receipts: ReceiptTable | undefined;
   /** The version of the record that the run writes, if it writes one. */
@@ -51,7 +56,7 @@ export class AtomicBatch implements Responder {
   readonly origin = FROM_NODE;
   /** The operations that have not been answered. */
   #waiting: readonly WaitingOperation[];
-  /** Operations that the last run failed, refused, or found a receipt for. */
+  /** Operations that the last run failed, refused, blocked, or found a receipt for. */
   #otherReplies: Map<AtomicOperation, OtherReply> | undefined;
   readonly owner: BatchOwner;
 
@@ -78,10 +83,19 @@ export class AtomicBatch implements Responder {
   run(step: Step): KeyState | undefined {
     this.#otherReplies = undefined;
     const view = new KeyView(step.found, step.next);
-    for (const { operation } of this.#waiting) {
+    let intent: { readonly found: FoundKey; readonly copy: Uint8Array } | undefined;
+    for (const waiting of this.#waiting) {
+      const { operation } = waiting;
       const { request } = operation;
       if (request !== undefined && !this.#mayRun(operation, request, step)) continue;
-      const result = attempt(operation, view.found, step);
+      const { found } = view;
+      if (found.isProvisional === true && operation.seesIntents !== true) {
+        if (intent?.found !== found) intent = { found, copy: copyBytes(found.value!) };
+        const { copy } = intent;
+        this.#replyOtherwise(operation, () => this.owner.onIntent(waiting, copy));
+        continue;
+      }
+      const result = attempt(operation, found, step);
       const isFailure = result instanceof KvError;
       if (isFailure)
         this.#replyOtherwise(operation, () => operation.onError(result.code, result.message, true));
@@ -89,7 +103,7 @@ export class AtomicBatch implements Responder {
       if (request === undefined || !this.needsReceipt(request, !isFailure && result !== undefined)) continue;
       step.receipts!.add(
         request,
-        receiptOf(operation, isFailure ? result : undefined, step.next),
+        receiptOf(operation, isFailure ? result : undefined, view.found.keptVersion ?? step.next),
         step.nowMs,
       );
       view.changed ??= view.found;

@@ -28,6 +28,8 @@ export interface AtomicOperation {
    * The caller needs the version of exactly this operation's result, so the operation must be the last of its batch.
    */
   readonly wantsVersion?: boolean;
+  /** {@link apply} handles a provisional state. Any other operation waits until the key's intent is resolved. */
+  readonly seesIntents?: boolean;
   /**
    * Returns the key's new state, or undefined to leave it unchanged. Called again if an attempt definitely did not take
    * effect.
@@ -36,7 +38,7 @@ export interface AtomicOperation {
   apply(found: FoundKey, nowMs: number): KeyState | undefined;
   /**
    * The last call of {@link apply} has taken effect.
-   * @param version the version of the key's record afterwards.
+   * @param version the version of the key's contents afterwards.
    * @param isFast the next operation on the key can take the fast path.
    */
   onDone(version: Version, isFast: boolean): void;

@@ -81,6 +81,8 @@ export class Proposer extends Request {
   #batch!: AtomicBatch;
   #phase: 'new' | 'prepare' | 'accept' = 'new';
   #ballot: Version = NO_VERSION;
+  /** The version that clients see once the proposal is committed. */
+  #contentVersion: Version = NO_VERSION;
   #attempts = 0;
   /** Monotonic. */
   #backoffUntilMs = 0;
@@ -288,7 +290,14 @@ export class Proposer extends Request {
     const { watermark } = this.#prepare.quorum;
     const receipts = hasReceipts ? ReceiptTable.of(base, version, watermark) : undefined;
     const noRoom = hasShortage(this.owners) ? this.#noRoom : undefined;
-    return { found: foundIn(base, version, watermark), receipts, next, nowMs: clock.wallMs(), noRoom };
+    return {
+      found: foundIn(base, version, watermark),
+      base: version,
+      receipts,
+      next,
+      nowMs: clock.wallMs(),
+      noRoom,
+    };
   }
 
   #afterPrepare(): void {
@@ -343,7 +352,7 @@ export class Proposer extends Request {
     const changed = this.#batch.run(step) ?? (this.#canReplyFromBase ? undefined : step.found);
     if (changed !== undefined) return this.#propose(changed, step, 'prepare');
     prepare.release();
-    this.#succeed(base, false);
+    this.#succeed(step.found.version, false);
   }
 
   /**
@@ -361,15 +370,22 @@ export class Proposer extends Request {
     this.#hasNotedContention = true;
   }
 
-  #propose(state: KeyState, { found, receipts, nowMs }: Step, firstRound: FirstRound): void {
+  #propose(state: KeyState, { base, receipts, nowMs }: Step, firstRound: FirstRound): void {
     const { context } = this;
     const { time, node } = this.#ballot;
-    const base = found.version;
     assert(compareVersions(time, node, base.time, base.node) > 0, 'a proposal is above its base');
     const { value } = state;
     const { record } = this.#accept;
     receipts?.evict(nowMs);
-    record.build(value, 0, value?.length ?? 0, value === undefined ? 0 : state.expiryMs, receipts?.encode());
+    record.build(
+      value,
+      0,
+      value?.length ?? 0,
+      value === undefined ? 0 : state.expiryMs,
+      receipts?.encode(),
+      state,
+    );
+    this.#contentVersion = state.keptVersion ?? this.#ballot;
     record.sealAs(time, node, this.key.hashLo);
     this.#trackSize(record.length);
     this.#legacy?.beforePropose();
@@ -388,7 +404,7 @@ export class Proposer extends Request {
     if (decision === DONE) {
       if (!isCrossing && this.#allowsFastPath)
         this.#shared.fastPath.remember(this.key, this.#ballot, this.epoch, this.#ownBase);
-      return this.#succeed(this.#ballot, this.#allowsFastPath);
+      return this.#succeed(this.#contentVersion, this.#allowsFastPath);
     }
     if (isCrossing) return this.#afterCrossing();
     if (decision === WAIT) return;

@@ -66,6 +66,10 @@ class Queue implements BatchOwner {
     this.#queues.onResize(this, bytes);
   }
 
+  onIntent(waiting: WaitingOperation, intent: Uint8Array): void {
+    this.#queues.onIntent(this.key, waiting, intent);
+  }
+
   onEnd(hasSucceeded: boolean): void {
     this.#queues.onEnd(this, hasSucceeded);
   }
@@ -74,6 +78,8 @@ class Queue implements BatchOwner {
 export class AtomicQueues {
   readonly #clock: Clock;
   readonly #start: (key: KeyRef, batch: AtomicBatch, timeoutMs: number) => void;
+  /** Takes over an operation that met an intent. */
+  readonly onIntent: (key: KeyRef, waiting: WaitingOperation, intent: Uint8Array) => void;
   readonly #queues = new Map<string, Queue>();
   readonly #pool: Queue[] = [];
   readonly #window = new BatchWindow();
@@ -95,8 +101,13 @@ export class AtomicQueues {
   };
 
   /** @param start begins a batch, which then answers its own operations. */
-  constructor(clock: Clock, start: (key: KeyRef, batch: AtomicBatch, timeoutMs: number) => void) {
+  constructor(
+    clock: Clock,
+    start: (key: KeyRef, batch: AtomicBatch, timeoutMs: number) => void,
+    onIntent: AtomicQueues['onIntent'],
+  ) {
     this.#clock = clock;
+    this.onIntent = onIntent;
     this.#start = start;
   }
 

@@ -6,7 +6,7 @@
 
 import type { Clock } from '../../ports/clock.js';
 import { KeyRef } from '../../ring/key-ref.js';
-import { isExpired, recordNode, recordTime } from '../../version/record.js';
+import { isExpired, isProvisional, recordNode, recordTime } from '../../version/record.js';
 import type { RecordBytes } from '../../version/record-ref.js';
 import { COMPARED_MAX, isComparedShape, isSame, VersionList } from '../../wire/comparison-messages.js';
 import type { Frame } from '../../wire/frame.js';
@@ -101,7 +101,7 @@ export class Comparison implements InFlight {
     if (this.named.count - this.#lookedUp === LOOKUP_BATCH) this.lookUp();
   }
 
-  /** Looks up the newly added keys locally. A read falls back if the lookup fails or the record has expired. */
+  /** Looks up the newly added keys locally. A read falls back if the lookup fails, or the record has expired or is an intent. */
   lookUp(): void {
     const { named } = this;
     const { count } = named;
@@ -112,7 +112,11 @@ export class Comparison implements InFlight {
     this.#isLookingUp = true;
     named.count = from;
     for (let i = from; i < count; i++) {
-      if (!held.find(this.#keyOf(i)) || isExpired(record.bytes, record.start, this.#clock.wallMs()))
+      if (
+        !held.find(this.#keyOf(i)) ||
+        isExpired(record.bytes, record.start, this.#clock.wallMs()) ||
+        isProvisional(record.bytes, record.start)
+      )
         this.#fallBack(i, false);
       else this.#keep(i, record);
     }

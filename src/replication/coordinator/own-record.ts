@@ -2,7 +2,7 @@
 
 import { type ByteSlice, copyRange, viewOf } from '../../base/bytes.js';
 import { recycleMemory, takeMemory } from '../../base/spare-memory.js';
-import { recordBytes, sealRecordAs, writeHeader } from '../../version/record.js';
+import { recordBytes, sealRecordAs, type TransactionFields, writeHeader } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
 
 const BYTES_FIRST = 256;
@@ -35,9 +35,10 @@ export class OwnRecord extends RecordRef {
     valueLength: number,
     expiryMs: number,
     receipts?: ByteSlice,
+    fields?: TransactionFields,
   ): void {
-    this.reserve(recordBytes(valueLength, expiryMs, receipts));
-    const at = writeHeader(this, value === undefined, expiryMs, receipts);
+    this.reserve(recordBytes(valueLength, expiryMs, receipts, fields));
+    const at = writeHeader(this, value === undefined, expiryMs, receipts, fields);
     if (value !== undefined) copyRange(this.bytes, at, value, from, valueLength);
   }
 

@@ -7,13 +7,21 @@
 import { assert, unreachable } from '../../base/errors.js';
 import { majority, quorumOf } from '../../membership/cluster-config.js';
 import type { KeyRef } from '../../ring/key-ref.js';
-import { expiredForm, isExpired, isTombstone, recordNode, recordTime } from '../../version/record.js';
+import {
+  expiredForm,
+  isExpired,
+  isProvisional,
+  isTombstone,
+  recordNode,
+  recordTime,
+} from '../../version/record.js';
 import type { RecordRef } from '../../version/record-ref.js';
 import { compareVersions, EXPIRED_BIT } from '../../version/version.js';
 import { FLAG_VERSION_ONLY, FLAG_WITHOUT_VOTE } from '../../wire/message-type.js';
 import { writeReplicaApply, writeReplicaRead } from '../../wire/replica-messages.js';
 import { holders, type ReplicaPeer, type Responder } from '../peer.js';
 import type { Reply } from '../reply.js';
+import { AT_LEAST_MAJORITY } from './blocked-requests.js';
 import { hedgeDelayMs, observeLatency } from './latency.js';
 import { OwnRecord } from './own-record.js';
 import { FETCH, RESPOND, ReadQuorum, WAIT, WRITE_BACK } from './read-quorum.js';
@@ -90,7 +98,11 @@ export class ReadRequest extends Request {
     const replicas = this.owners.length;
     switch (this.#purpose) {
       case 'read':
-        return this.#r === 0 ? quorumOf(this.context.placement.readQuorum, replicas) : this.#r;
+        if (this.#r > 0) return this.#r;
+        return Math.max(
+          quorumOf(this.context.placement.readQuorum, replicas),
+          this.#r === AT_LEAST_MAJORITY ? majority(replicas) : 1,
+        );
       case 'enough':
         return replicas - majority(replicas) + 1;
       case 'all':
@@ -414,9 +426,20 @@ export class ReadRequest extends Request {
       if (isBehind && this.owners[i]!.isLive) this.#writeBack(i, NO_REPLY);
     }
     const { bytes, start, length } = this.#record;
-    this.countSuccess(isMissing || isTombstone(bytes, start));
-    this.responder!.onRead(this.token, bytes, start, isMissing ? 0 : length);
+    if (!isMissing && this.#purpose === 'read' && isProvisional(bytes, start)) this.#onIntent();
+    else {
+      this.countSuccess(isMissing || isTombstone(bytes, start));
+      this.responder!.onRead(this.token, bytes, start, isMissing ? 0 : length);
+    }
     this.finish();
+  }
+
+  #onIntent(): void {
+    const { key, deadlineMs, token } = this;
+    const { bytes, start, length } = this.#record;
+    const responder = this.responder!;
+    if (responder.onIntent !== undefined) return responder.onIntent(token, bytes, start, length);
+    this.context.blocked.addRead(key, this.#record, this.#r, deadlineMs, responder, token);
   }
 
   #failUnavailable(): void {

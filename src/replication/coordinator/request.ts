@@ -22,6 +22,7 @@ import type { Placement, ReplicaPeer, Responder } from '../peer.js';
 import type { Replica } from '../replica/replica.js';
 import type { ReplicaClient } from '../replica/replica-client.js';
 import type { Reply } from '../reply.js';
+import type { BlockedRequests } from './blocked-requests.js';
 import type { ContendedKeys } from './contended-keys.js';
 import type { OperationCounts, RequestMeter } from './request-meter.js';
 import type { InFlight } from './request-table.js';
@@ -62,6 +63,7 @@ export interface RequestContext {
   readonly contended: ContendedKeys;
   /** Keys with repeated conflicts that involve a plain write. Their writes never skip the first round. */
   readonly overwritten: ContendedKeys;
+  readonly blocked: BlockedRequests;
   /** Receives the local replica's replies. */
   readonly localClient: ReplicaClient;
   /** The node field of the versions that this node issues. */

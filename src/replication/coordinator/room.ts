@@ -18,9 +18,12 @@ export function hasShortage(owners: readonly ReplicaPeer[]): boolean {
   return false;
 }
 
-/** Undefined if the new state takes no more room than the old one, as after a delete or a change of expiry. */
+/**
+ * Undefined if the new state takes no more room than the old one, as after a delete or a change of expiry.
+ * The release of an intent must always pass, or the key would stay locked.
+ */
 export function growthOf(before: KeyState, after: KeyState): Growth | undefined {
-  if (after.value === undefined) return undefined;
+  if (after.value === undefined || before.isProvisional === true) return undefined;
   if (before.value === undefined) return 'key';
   return after.value.length > before.value.length ? 'bytes' : undefined;
 }

@@ -6,7 +6,7 @@ import { isSystemKey } from '../../base/system-keys.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
 import { CORRUPT, MISSING } from '../../storage/record-store.js';
-import { isTombstone, recordNode, recordTime, recordValue } from '../../version/record.js';
+import { isProvisional, isTombstone, recordNode, recordTime, recordValue } from '../../version/record.js';
 import type { RecordRef } from '../../version/record-ref.js';
 import type { LocalRecords } from './local-records.js';
 import type { ReplicaOptions } from './replica-options.js';
@@ -57,6 +57,8 @@ export class GrowthGate {
     const state = this.#records.findWhole(key);
     if (state === MISSING || state === CORRUPT) return state === MISSING;
     if (isTombstone(store.bytes, store.start)) return true;
+    // The transaction was admitted when it locked the key.
+    if (isProvisional(store.bytes, store.start)) return false;
     return (
       recordValue(bytes, start, length).length > recordValue(store.bytes, store.start, store.length).length
     );

@@ -4,6 +4,7 @@
  */
 
 import { FROM_REDIS } from '../../../src/base/origin.js';
+import { SeededRandom } from '../../../src/base/seeded-random.js';
 import { ConnectionLimit } from '../../../src/gateway/connection-limit.js';
 import { Clients } from '../../../src/gateway/redis/clients.js';
 import { COMMANDS } from '../../../src/gateway/redis/commands/all.js';
@@ -26,6 +27,7 @@ import type { Administration, KeyCount, Keyspace, Monitor } from '../../../src/s
 import { Executor } from '../../../src/service/executor.js';
 import type { Forwarding } from '../../../src/service/forwarding.js';
 import { Service } from '../../../src/service/service.js';
+import { Transactions } from '../../../src/transactions/transactions.js';
 import { encodeRecord } from '../../../src/version/record.js';
 import type { Body } from '../../../src/wire/body.js';
 import { Flusher } from '../../../src/wire/outbox.js';
@@ -188,6 +190,15 @@ export class Rig {
     return new Service({
       executor,
       forwarding: {} as Forwarding,
+      transactions: new Transactions({
+        name: 'n1',
+        clock: this.clock,
+        random: new SeededRandom(1),
+        hasher,
+        coordinator: executor.coordinator,
+        peers: () => [],
+        recentVersionTime: () => 0,
+      }),
       backups: {} as never,
       log: this.log,
       hotKeys: { top: () => ({ requestsPerSecond: 0, keys: [] }) },

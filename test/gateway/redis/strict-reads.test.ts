@@ -4,8 +4,7 @@ import { latin1 } from '../../../src/base/bytes.js';
 import { FROM_REDIS } from '../../../src/base/origin.js';
 import { StrictReads } from '../../../src/gateway/redis/strict-reads.js';
 import { KeyRef } from '../../../src/ring/key-ref.js';
-import { PromiseResponder } from '../../../src/service/executor.js';
-import type { Responder, ServiceSession } from '../../../src/service/session.js';
+import { PromiseResponder, type Responder, type ServiceSession } from '../../../src/service/session.js';
 import { encodeRecord, recordTime } from '../../../src/version/record.js';
 import { VirtualClock } from '../../support/virtual-clock.js';
 

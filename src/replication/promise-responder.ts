@@ -1,0 +1,24 @@
+/** Adapts the coordinator's callbacks to a promise, for requests off the hot path. */
+import { type ErrorCode, KvError } from '../base/errors.js';
+import type { Origin } from '../base/origin.js';
+import type { Responder } from './peer.js';
+
+/** Rejects a promise on an error. Its owner replaces the callback for success. */
+export class PromiseResponder implements Responder {
+  readonly origin: Origin;
+  onIntent: Responder['onIntent'];
+  onRead: Responder['onRead'] = ignore;
+  onWritten: Responder['onWritten'] = ignore;
+  readonly #reject: (error: KvError) => void;
+
+  constructor(origin: Origin, reject: (error: KvError) => void) {
+    this.origin = origin;
+    this.#reject = reject;
+  }
+
+  onError(_token: number, code: ErrorCode, message: string, isDefinite: boolean): void {
+    this.#reject(new KvError(code, message, { definite: isDefinite }));
+  }
+}
+
+function ignore(): void {}

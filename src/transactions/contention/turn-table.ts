@@ -1,0 +1,89 @@
+/**
+ * Orders transactions that want the same keys. A turn covers all its keys at once and is granted in arrival order, so
+ * waits form no cycle and none starves. Keys are 32-bit hashes; a collision only costs a wait.
+ *
+ * A *brief* turn is for a single read or atomic operation. It goes ahead of waiting transactions, and shares its key with
+ * other brief turns.
+ */
+
+export class Turn {
+  readonly hashes: ReadonlySet<number>;
+  readonly isBrief: boolean;
+  readonly granted: Promise<void>;
+  state: 'waiting' | 'granted' | 'released' = 'waiting';
+  /** Another turn was in its way. */
+  hasWaited = false;
+  #resolve: () => void = () => {};
+
+  constructor(hashes: readonly number[], isBrief: boolean) {
+    this.hashes = new Set(hashes);
+    this.isBrief = isBrief;
+    this.granted = new Promise((resolve) => {
+      this.#resolve = resolve;
+    });
+  }
+
+  grant(): void {
+    this.state = 'granted';
+    this.#resolve();
+  }
+}
+
+interface Line {
+  /** In arrival order. Only the first can be granted. */
+  readonly full: Turn[];
+  readonly brief: Set<Turn>;
+}
+
+export class TurnTable {
+  readonly #lines = new Map<number, Line>();
+
+  /** The keys that have a turn. */
+  get size(): number {
+    return this.#lines.size;
+  }
+
+  request(hashes: readonly number[], isBrief: boolean): Turn {
+    const turn = new Turn(hashes, isBrief);
+    for (const hash of turn.hashes) {
+      let line = this.#lines.get(hash);
+      if (line === undefined) {
+        line = { full: [], brief: new Set() };
+        this.#lines.set(hash, line);
+      }
+      if (isBrief) line.brief.add(turn);
+      else line.full.push(turn);
+    }
+    this.#tryGrant(turn);
+    turn.hasWaited = turn.state === 'waiting';
+    return turn;
+  }
+
+  /** Ends a turn, whether or not it was granted. */
+  release(turn: Turn): void {
+    if (turn.state === 'released') return;
+    turn.state = 'released';
+    const next = new Set<Turn>();
+    for (const hash of turn.hashes) {
+      const { full, brief } = this.#lines.get(hash)!;
+      if (turn.isBrief) brief.delete(turn);
+      else {
+        full.splice(full.indexOf(turn), 1);
+        for (const each of brief) next.add(each);
+      }
+      if (full.length > 0) next.add(full[0]!);
+      else if (brief.size === 0) this.#lines.delete(hash);
+    }
+    for (const each of next) this.#tryGrant(each);
+  }
+
+  #tryGrant(turn: Turn): void {
+    if (turn.state !== 'waiting') return;
+    for (const hash of turn.hashes) {
+      const { full, brief } = this.#lines.get(hash)!;
+      const isFree = turn.isBrief ? full[0]?.state !== 'granted' : full[0] === turn && brief.size === 0;
+      if (!isFree) return;
+    }
+    turn.grant();
+  }
+}

@@ -1,0 +1,85 @@
+/** Takes turns from this node's table or from the cluster's arbiter, and serves as the arbiter for other members. */
+import type { Clock, Timer } from '../../ports/clock.js';
+import type { RemotePeer } from '../../replication/peer.js';
+import type { Body } from '../../wire/body.js';
+import { type Deadline, endsWithin } from '../deadline.js';
+import { type Members, PATIENCE_MS, POLL_MS } from './members.js';
+import { type Turn, TurnTable } from './turn-table.js';
+
+/** Another member's turn ends this long after its last request, so that a dead member blocks no one for longer. */
+const LEASE_MS = POLL_MS + PATIENCE_MS;
+
+export interface TakenTurn {
+  readonly hasWaited: boolean;
+  release(): void;
+}
+
+export interface TurnRequest {
+  /** Unique on the requesting node. */
+  readonly id: string;
+  readonly hashes: readonly number[];
+  readonly isBrief: boolean;
+}
+
+export class Turns {
+  readonly #clock: Clock;
+  readonly #members: Members;
+  readonly #table = new TurnTable();
+  /** By member and id. */
+  readonly #leases = new Map<string, { readonly turn: Turn; readonly timer: Timer }>();
+
+  constructor(clock: Clock, members: Members) {
+    this.#clock = clock;
+    this.#members = members;
+  }
+
+  /** Orders the caller among the transactions of this node. @throws KvError at the deadline. */
+  async takeHere({ hashes, isBrief }: TurnRequest, deadline: Deadline): Promise<TakenTurn> {
+    const turn = this.#table.request(hashes, isBrief);
+    const release = (): void => this.#table.release(turn);
+    if (turn.hasWaited)
+      await deadline.wait(turn.granted).catch((error) => {
+        release();
+        throw error;
+      });
+    return { hasWaited: turn.hasWaited, release };
+  }
+
+  /** Orders the caller among the transactions of all members. It goes ahead if the arbiter does not answer. */
+  takeInCluster(request: TurnRequest, deadline: Deadline): Promise<TakenTurn> {
+    const { arbiter } = this.#members;
+    return arbiter === undefined
+      ? this.takeHere(request, deadline)
+      : this.#takeFrom(arbiter, request, deadline);
+  }
+
+  async onTurn(member: string, { id, hashes, isBrief }: TurnRequest): Promise<Body> {
+    const name = `${member} ${id}`;
+    const lease = this.#leases.get(name);
+    if (lease !== undefined) this.#clock.clearTimer(lease.timer);
+    const turn = lease?.turn ?? this.#table.request(hashes, isBrief);
+    this.#leases.set(name, { turn, timer: this.#clock.setTimer(LEASE_MS, () => this.onRelease(member, id)) });
+    if (turn.state === 'waiting') await endsWithin(this.#clock, POLL_MS, turn.granted);
+    return { granted: turn.state === 'granted', waited: turn.hasWaited };
+  }
+
+  onRelease(member: string, id: string): void {
+    const name = `${member} ${id}`;
+    const lease = this.#leases.get(name);
+    if (lease === undefined) return;
+    this.#leases.delete(name);
+    this.#clock.clearTimer(lease.timer);
+    this.#table.release(lease.turn);
+  }
+
+  async #takeFrom(arbiter: RemotePeer, request: TurnRequest, deadline: Deadline): Promise<TakenTurn> {
+    const { id, hashes, isBrief } = request;
+    const release = (): void => this.#members.tell(arbiter, { step: 'release', id });
+    while (deadline.remainingMs > 0) {
+      const reply = await this.#members.ask(arbiter, { step: 'turn', id, hashes, brief: isBrief });
+      if (reply?.granted !== false) return { hasWaited: reply?.waited === true, release };
+    }
+    release();
+    throw deadline.error;
+  }
+}

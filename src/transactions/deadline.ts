@@ -1,0 +1,58 @@
+/** The time that a transaction, or a request that waits for one, has left. */
+import { definite, type KvError } from '../base/errors.js';
+import { REQUEST_TIMEOUT_MS_DEFAULT } from '../base/limits.js';
+import type { Clock } from '../ports/clock.js';
+
+export class Deadline {
+  readonly #clock: Clock;
+  readonly #atMs: number;
+  readonly #message: string;
+
+  /** @param atMs monotonic. */
+  constructor(clock: Clock, atMs: number, message: string) {
+    this.#clock = clock;
+    this.#atMs = atMs;
+    this.#message = message;
+  }
+
+  get remainingMs(): number {
+    return this.#atMs - this.#clock.monotonicMs();
+  }
+
+  /** Definite, so check the deadline only before a step that decides. */
+  get error(): KvError {
+    return definite('QUORUM_TIMEOUT', this.#message);
+  }
+
+  /** @throws {@link error} if it has passed. */
+  check(): void {
+    if (this.remainingMs <= 0) throw this.error;
+  }
+
+  /** The options of the next single-key step. @throws {@link error} if the deadline has passed. */
+  step(): { readonly timeoutMs: number } {
+    this.check();
+    const { remainingMs } = this;
+    return { timeoutMs: remainingMs < REQUEST_TIMEOUT_MS_DEFAULT ? Math.ceil(remainingMs) : 0 };
+  }
+
+  /** Waits for a promise. @throws {@link error} if the deadline comes first. */
+  async wait(pending: Promise<unknown>): Promise<void> {
+    if (!(await endsWithin(this.#clock, this.remainingMs, pending))) throw this.error;
+  }
+
+  /** @throws {@link error} if the deadline has passed afterwards. */
+  async sleep(ms: number): Promise<void> {
+    await new Promise<void>((resolve) => void this.#clock.setTimer(ms, resolve));
+    this.check();
+  }
+}
+
+/** Whether the promise is fulfilled within this time. Its rejection within that time is passed on. */
+export function endsWithin(clock: Clock, ms: number, pending: Promise<unknown>): Promise<boolean> {
+  return new Promise((resolve, reject) => {
+    // After a stall of this node, the reply may be waiting in a socket.
+    const timer = clock.setTimer(Math.max(0, ms), () => clock.defer(() => resolve(false)));
+    pending.then(() => resolve(true), reject).finally(() => clock.clearTimer(timer));
+  });
+}

@@ -1,0 +1,78 @@
+/**
+ * The single-key steps from which transactions are built: a linearizable read and an atomic update. Both use at least a
+ * majority, whatever R and W are.
+ */
+import { KvError } from '../base/errors.js';
+import { FROM_NODE } from '../base/origin.js';
+import { type FoundKey, foundByRead } from '../ops/key-view.js';
+import type { Outcome } from '../ops/operation-type.js';
+import { AT_LEAST_MAJORITY } from '../replication/coordinator/blocked-requests.js';
+import type { Coordinator } from '../replication/coordinator.js';
+import { PromiseResponder } from '../replication/promise-responder.js';
+import type { KeyHasher } from '../ring/hash.js';
+import { KeyRef } from '../ring/key-ref.js';
+
+/** Pure, because it runs again after a dead proposal. Its result must not refer to the bytes of `found`. */
+export type Update<T> = (found: FoundKey, nowMs: number) => Outcome<T>;
+
+export interface StepOptions {
+  /** 0 or absent for the default. */
+  readonly timeoutMs?: number;
+  /** The step waits until the key's intent is resolved, like a client's request. Otherwise it sees the intent. */
+  readonly waitsForIntents?: boolean;
+}
+
+export class Registers {
+  readonly #coordinator: Coordinator;
+  readonly #hasher: KeyHasher;
+  readonly #key = new KeyRef();
+
+  constructor(coordinator: Coordinator, hasher: KeyHasher) {
+    this.#coordinator = coordinator;
+    this.#hasher = hasher;
+  }
+
+  /** The key with its hash. Valid until the next call. */
+  keyRef(key: Uint8Array): KeyRef {
+    this.#hasher.hash(key);
+    this.#key.set(key, 0, key.length, this.#hasher.hi, this.#hasher.lo);
+    return this.#key;
+  }
+
+  /** @param pick its result must not refer to the bytes of `found`. @throws KvError */
+  read<T>(key: Uint8Array, pick: (found: FoundKey) => T, options: StepOptions = {}): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const responder = new PromiseResponder(FROM_NODE, reject);
+      responder.onRead = (_token, bytes, start, length) => {
+        try {
+          resolve(pick(foundByRead(bytes, start, length)));
+        } catch (error) {
+          reject(error);
+        }
+      };
+      if (options.waitsForIntents !== true) responder.onIntent = responder.onRead;
+      this.#coordinator.get(this.keyRef(key), AT_LEAST_MAJORITY, options.timeoutMs ?? 0, responder, 0);
+    });
+  }
+
+  /** @throws KvError, which says whether the update may have taken effect. */
+  update<T>(key: Uint8Array, update: Update<T>, options: StepOptions = {}): Promise<T> {
+    return new Promise((resolve, reject) => {
+      let result: T;
+      this.#coordinator.executeAtomic(
+        this.keyRef(key),
+        {
+          seesIntents: options.waitsForIntents !== true,
+          apply(found, nowMs) {
+            const outcome = update(found, nowMs);
+            result = outcome.result;
+            return outcome.next;
+          },
+          onDone: () => resolve(result),
+          onError: (code, message, definite) => reject(new KvError(code, message, { definite })),
+        },
+        options.timeoutMs ?? 0,
+      );
+    });
+  }
+}

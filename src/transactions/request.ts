@@ -1,0 +1,24 @@
+/** What a caller asks of a transaction, and what it gets back. */
+import type { Watch } from '../ops/sequence.js';
+import type { TransactionView } from './view.js';
+
+export interface TransactionRequest<R> {
+  /** May be empty, or repeat a key. A run that touches another key is repeated with that key added. */
+  readonly keys: readonly Uint8Array[];
+  /** By key in Latin-1. The transaction does nothing if one of them has changed. */
+  readonly watched?: ReadonlyMap<string, Watch> | undefined;
+  /** It runs on a snapshot, and a write throws. */
+  readonly isReadOnly?: boolean | undefined;
+  /** 0 or absent for the default. */
+  readonly timeoutMs?: number | undefined;
+  /**
+   * Pure: it may run several times, and only the last run counts. If that run throws, nothing is written. The result
+   * must not refer to values of the view.
+   */
+  run(view: TransactionView): R;
+}
+
+/** Not committed: a watched key has changed. */
+export type TransactionOutcome<R> =
+  | { readonly isCommitted: true; readonly result: R }
+  | { readonly isCommitted: false };

@@ -1,0 +1,169 @@
+/** Reads several keys without locks: in passes, until a pass agrees with the one before. */
+import { copyBytes } from '../base/bytes.js';
+import { definite } from '../base/errors.js';
+import { allOf } from '../base/key-window.js';
+import { TRANSACTION_KEYS_MAX } from '../base/limits.js';
+import type { FoundKey } from '../ops/key-view.js';
+import { pairOf } from '../ops/keys.js';
+import { isUnchanged, SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED, type Watch } from '../ops/sequence.js';
+import type { Version } from '../version/version.js';
+import type { Contention, Precedence } from './contention/contention.js';
+import type { Deadline } from './deadline.js';
+import type { Registers } from './registers.js';
+import type { Resolver } from './resolver.js';
+import { type Holder, holderOf } from './steps.js';
+
+export interface SnapshotParts {
+  readonly registers: Registers;
+  readonly resolver: Resolver;
+  readonly contention: Contention;
+  /** A version time below those of new writes, and above the tombstones that are being collected. */
+  readonly recentVersionTime: () => number;
+}
+
+/** Before this pass the reader takes a turn, and two passes later it claims the keys. */
+const TURN_PASS = 3;
+const CLAIM_PASS = TURN_PASS + 2;
+
+/** One pass of one key: its state; `same` if that agrees with the last pass; or the transaction that holds it. */
+type Reading = FoundKey | 'same' | Holder;
+
+export class Snapshot {
+  readonly #parts: SnapshotParts;
+  readonly #keys: readonly Uint8Array[];
+  readonly #deadline: Deadline;
+  /** From the last pass; undefined for a key that was locked. */
+  readonly #states: (FoundKey | undefined)[];
+  /** The keys that have differed between passes. */
+  readonly #changed = new Set<Uint8Array>();
+  #bytes = 0;
+
+  /** @param keys distinct. */
+  constructor(parts: SnapshotParts, keys: readonly Uint8Array[], deadline: Deadline) {
+    this.#parts = parts;
+    this.#keys = keys;
+    this.#deadline = deadline;
+    this.#states = keys.map(() => undefined);
+  }
+
+  /**
+   * States that all held at one instant: between two passes that found the same versions.
+   * @param mayWeaken whether to return the result of {@link together} if the keys keep changing.
+   */
+  async atOneInstant(mayWeaken: boolean): Promise<FoundKey[]> {
+    let [earlierTime, time] = [0, 0];
+    const isDone = await this.#repeat(true, mayWeaken ? CLAIM_PASS : Number.POSITIVE_INFINITY, async () => {
+      [earlierTime, time] = [time, this.#parts.recentVersionTime()];
+      return this.#pass((before) => {
+        if (before === undefined) return undefined;
+        return {
+          if: pairOf(before.version),
+          absentSince: before.value === undefined ? earlierTime : undefined,
+        };
+      });
+    });
+    return isDone ? (this.#states as FoundKey[]) : this.together(undefined);
+  }
+
+  /**
+   * States that show no transaction in part: every mark among them was seen before their pass began, so that its
+   * transaction had locked all its keys by then.
+   */
+  async together(seenMarks: readonly (Version | undefined)[] | undefined): Promise<FoundKey[]> {
+    let marks = seenMarks;
+    await this.#repeat(false, Number.POSITIVE_INFINITY, async () => {
+      await this.#pass(() => undefined);
+      let isDone = true;
+      for (const [i, state] of this.#states.entries()) {
+        if (state !== undefined && (state.mark === undefined || isSameVersion(state.mark, marks?.[i])))
+          continue;
+        this.#changed.add(this.#keys[i]!);
+        isDone = false;
+      }
+      marks = this.#states.map((state) => state?.mark);
+      return isDone;
+    });
+    return this.#states as FoundKey[];
+  }
+
+  /** @returns false if no pass up to the last one succeeded. */
+  async #repeat(holdsWrites: boolean, lastPass: number, pass: () => Promise<boolean>): Promise<boolean> {
+    let precedence: Precedence | undefined;
+    try {
+      for (let count = 1; count <= lastPass; count++) {
+        if (count >= TURN_PASS) {
+          this.#deadline.check();
+          precedence ??= this.#parts.contention.precedence(this.#deadline, false);
+          const keys = this.#keys.length <= TRANSACTION_KEYS_MAX ? this.#keys : [...this.#changed];
+          const claimed = keys.slice(0, TRANSACTION_KEYS_MAX);
+          await precedence.takeTurn(claimed, 'cluster');
+          if (count >= CLAIM_PASS) await precedence.claim(claimed, holdsWrites);
+        }
+        if (await pass()) return true;
+      }
+      return false;
+    } finally {
+      precedence?.end();
+    }
+  }
+
+  /**
+   * Reads every key.
+   * @param watchOf the condition under which a key's earlier state still holds.
+   * @returns whether all earlier states still hold.
+   */
+  async #pass(watchOf: (before: FoundKey | undefined) => Watch | undefined): Promise<boolean> {
+    const areSame = await allOf([...this.#keys.keys()], async (i) => {
+      const [key, before] = [this.#keys[i]!, this.#states[i]];
+      const watch = watchOf(before);
+      let reading = await this.#read(key, watch);
+      if (isHolder(reading)) {
+        await this.#deadline.wait(this.#parts.resolver.clear(key, reading));
+        reading = await this.#read(key, watch);
+      }
+      if (reading === 'same') return true;
+      if (watch !== undefined || isHolder(reading)) this.#changed.add(key);
+      this.#keep(i, isHolder(reading) ? undefined : reading);
+      return false;
+    });
+    return areSame.every(Boolean);
+  }
+
+  #read(key: Uint8Array, watch: Watch | undefined): Promise<Reading> {
+    return readWatched(this.#parts.registers, key, watch, false, (found): Reading => {
+      const holder = holderOf(found);
+      if (holder !== undefined) return holder;
+      return watch !== undefined && isUnchanged(found, watch) ? 'same' : copyOf(found);
+    });
+  }
+
+  #keep(i: number, state: FoundKey | undefined): void {
+    this.#bytes += (state?.value?.length ?? 0) - (this.#states[i]?.value?.length ?? 0);
+    if (this.#bytes > SEQUENCE_BYTES_MAX) throw definite('TOO_LARGE', TOO_MUCH_COPIED);
+    this.#states[i] = state;
+  }
+}
+
+/** Reads a key in order to check a watch. For an absent key that takes the GC watermark, which only an update learns. */
+export function readWatched<T>(
+  registers: Registers,
+  key: Uint8Array,
+  watch: Watch | undefined,
+  waitsForIntents: boolean,
+  pick: (found: FoundKey) => T,
+): Promise<T> {
+  if (watch?.absentSince === undefined) return registers.read(key, pick, { waitsForIntents });
+  return registers.update(key, (found) => ({ result: pick(found) }), { waitsForIntents });
+}
+
+export function copyOf(found: FoundKey): FoundKey {
+  return { ...found, value: found.value && copyBytes(found.value) };
+}
+
+function isHolder(reading: Reading): reading is Holder {
+  return reading !== 'same' && 'coordinator' in reading;
+}
+
+function isSameVersion(a: Version, b: Version | undefined): boolean {
+  return a.time === b?.time && a.node === b.node;
+}

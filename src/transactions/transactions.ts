@@ -1,0 +1,219 @@
+/**
+ * Strictly serializable transactions on any keys, built on single-key reads and atomic operations
+ * (`src/docs/transactions.md`). This file connects the parts, and chooses the cheapest way to run each transaction.
+ */
+import { latin1Bytes } from '../base/bytes.js';
+import { definite, KvError } from '../base/errors.js';
+import { allOf } from '../base/key-window.js';
+import { REQUEST_TIMEOUT_MS_MAX, TRANSACTION_KEYS_MAX } from '../base/limits.js';
+import type { Origin } from '../base/origin.js';
+import { TRANSACTIONS_LEVEL } from '../membership/feature-level.js';
+import type { FoundKey } from '../ops/key-view.js';
+import { isUnchanged } from '../ops/sequence.js';
+import type { Clock } from '../ports/clock.js';
+import type { Random } from '../ports/random.js';
+import type { IntentWait } from '../replication/coordinator/blocked-requests.js';
+import type { Coordinator } from '../replication/coordinator.js';
+import { hasSelf, type RemotePeer } from '../replication/peer.js';
+import type { KeyHasher } from '../ring/hash.js';
+import { slotOf } from '../ring/slot.js';
+import type { Version } from '../version/version.js';
+import type { Body } from '../wire/body.js';
+import type { Claims } from './contention/claims.js';
+import { Contention } from './contention/contention.js';
+import { Deadline, endsWithin } from './deadline.js';
+import { decodeIntent } from './intent.js';
+import { Job, type Run, WATCH_CHANGED } from './job.js';
+import { Lanes } from './lanes.js';
+import { Registers } from './registers.js';
+import type { TransactionOutcome, TransactionRequest } from './request.js';
+import { Resolver } from './resolver.js';
+import { copyOf, readWatched, Snapshot, type SnapshotParts } from './snapshot.js';
+import { Steps } from './steps.js';
+import type { ViewAccess } from './view.js';
+import { type TransactionCounters, Writer } from './writer.js';
+
+export interface TransactionsOptions {
+  /** This member's name. */
+  readonly name: string;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly hasher: KeyHasher;
+  readonly coordinator: Coordinator;
+  readonly peers: () => readonly RemotePeer[];
+  readonly recentVersionTime: SnapshotParts['recentVersionTime'];
+}
+
+export interface TransactionCaller {
+  readonly origin: Origin;
+  readonly access: ViewAccess;
+}
+
+const OVERDUE = 'the transaction timed out, and had no effect';
+const STILL_LOCKED = 'timed out waiting for a transaction that has locked the key';
+const NEEDS_LEVEL = `a transaction that writes several keys needs cluster feature level ${TRANSACTIONS_LEVEL}; kvcli status shows which nodes hold it back`;
+/** A blocked request takes a turn at its second intent, and claims the key from its third on. */
+const TURN_AT_INTENT = 2;
+
+export class Transactions {
+  readonly counters: TransactionCounters = { commits: 0, aborts: 0, conflicts: 0, resolved: 0 };
+  readonly claims: Claims;
+  readonly #clock: Clock;
+  readonly #coordinator: Coordinator;
+  readonly #parts: SnapshotParts;
+  readonly #lanes: Lanes;
+  readonly #writer: Writer;
+
+  constructor(options: TransactionsOptions) {
+    const { clock, random, coordinator, recentVersionTime } = options;
+    const { counters } = this;
+    const registers = new Registers(coordinator, options.hasher);
+    const steps = new Steps(registers);
+    const contention = new Contention({
+      ...options,
+      isEnabled: () => this.#isEnabled,
+      hashOf: (key) => registers.keyRef(key).hashLo >>> 0,
+    });
+    const resolver = new Resolver(steps, contention.running, () => counters.resolved++);
+    const lanes = new Lanes({
+      clock,
+      random,
+      isLocal: (key) => hasSelf(coordinator.placement.owners(slotOf(registers.keyRef(key).hashHi))),
+      deleteRecord: (id) => steps.deleteRecord(id),
+    });
+    this.claims = contention.claims;
+    this.#clock = clock;
+    this.#coordinator = coordinator;
+    this.#parts = { registers, resolver, contention, recentVersionTime };
+    this.#lanes = lanes;
+    this.#writer = new Writer({ clock, random, steps, lanes, resolver, contention, counters });
+  }
+
+  /** @throws KvError, or what the request's function throws. */
+  async run<R>(
+    request: TransactionRequest<R>,
+    { origin, access }: TransactionCaller,
+  ): Promise<TransactionOutcome<R>> {
+    const { meter } = this.#coordinator;
+    const startMs = meter.nowMs();
+    const job = new Job(request, access, this.#deadlineIn(request.timeoutMs));
+    let run: Run<R> | undefined;
+    try {
+      for (run = await this.#runOnce(job); run === undefined; run = await this.#runOnce(job))
+        await job.beforeRerun();
+    } catch (error) {
+      if (error instanceof KvError) meter.onAtomic(origin, startMs, error);
+      throw error;
+    }
+    meter.onAtomic(origin, startMs, undefined);
+    return run.outcome();
+  }
+
+  /** See {@link Snapshot.together}. @throws KvError */
+  readTogether(
+    keys: readonly Uint8Array[],
+    seenMarks: readonly (Version | undefined)[] | undefined,
+    timeoutMs: number,
+  ): Promise<FoundKey[]> {
+    return definitely(new Snapshot(this.#parts, keys, this.#deadlineIn(timeoutMs)).together(seenMarks));
+  }
+
+  /** Resolves the intent, or finishes the transaction record, that a key holds, unless its transaction is running. */
+  sweep(key: Uint8Array): Promise<void> {
+    return this.#parts.resolver.sweep(key);
+  }
+
+  /** Serves a read or an atomic operation that has met an intent. */
+  waitFor(key: Uint8Array, deadlineMs: number): IntentWait {
+    const { resolver, contention } = this.#parts;
+    const deadline = new Deadline(this.#clock, deadlineMs, STILL_LOCKED);
+    const precedence = contention.precedence(deadline, true);
+    let intents = 0;
+    return {
+      async pass(intent) {
+        const { id, coordinator } = decodeIntent(intent);
+        deadline.check();
+        if (++intents >= TURN_AT_INTENT) await precedence.takeTurn([key], 'cluster');
+        if (intents > TURN_AT_INTENT) await precedence.claim([key], false);
+        await deadline.wait(resolver.clear(key, { id, coordinator }));
+      },
+      end: () => precedence.end(),
+    };
+  }
+
+  /** Handles CONTEND. */
+  onContend(member: string, body: Body): Promise<Body> {
+    return this.#parts.contention.onContend(member, body);
+  }
+
+  /** For shutdown: lets the running attempts release their keys, and deletes this node's transaction records. */
+  async drain(timeoutMs: number): Promise<void> {
+    const { allEnded } = this.#parts.contention.running;
+    if (allEnded !== undefined) await endsWithin(this.#clock, timeoutMs, allEnded);
+    this.#lanes.close();
+  }
+
+  get #isEnabled(): boolean {
+    return this.#coordinator.placement.featureLevel >= TRANSACTIONS_LEVEL;
+  }
+
+  #deadlineIn(timeoutMs: number | undefined): Deadline {
+    const ms = Math.min(timeoutMs || REQUEST_TIMEOUT_MS_MAX, REQUEST_TIMEOUT_MS_MAX);
+    return new Deadline(this.#clock, this.#clock.monotonicMs() + ms, OVERDUE);
+  }
+
+  /** @returns undefined if the run was void. */
+  #runOnce<R>(job: Job<R>): Promise<Run<R> | undefined> {
+    if (job.isReadOnly || job.keys.size === 0) return definitely(this.#read(job));
+    if (job.keys.size === 1) return this.#updateOneKey(job);
+    // A node that is no member has no feature level, and its first step reports the real cause.
+    if (this.#isEnabled || this.#coordinator.placement.epoch === 0) return this.#writer.run(job);
+    throw definite('BAD_REQUEST', NEEDS_LEVEL);
+  }
+
+  /** The watches are checked after the reads, so they held at the snapshot's instant too. */
+  async #read<R>(job: Job<R>): Promise<Run<R> | undefined> {
+    const { registers } = this.#parts;
+    const [names, keys] = [[...job.keys.keys()], [...job.keys.values()]];
+    // Writers cannot be held back from so many keys, or by older members.
+    const mayWeaken = keys.length > TRANSACTION_KEYS_MAX || !this.#isEnabled;
+    const options = { waitsForIntents: true, timeoutMs: job.timeoutMs };
+    const states =
+      keys.length <= 1
+        ? await Promise.all(keys.map((key) => registers.read(key, copyOf, options)))
+        : await new Snapshot(this.#parts, keys, job.deadline).atOneInstant(mayWeaken);
+    const areUnchanged = await allOf([...job.watched], ([name, watch]) =>
+      readWatched(registers, latin1Bytes(name), watch, true, (found) => isUnchanged(found, watch)),
+    );
+    if (areUnchanged.includes(false)) return WATCH_CHANGED;
+    return job.run(new Map(names.map((name, i) => [name, states[i]!])), this.#clock.wallMs());
+  }
+
+  async #updateOneKey<R>(job: Job<R>): Promise<Run<R> | undefined> {
+    const { registers } = this.#parts;
+    const [name, key] = job.keys.entries().next().value!;
+    if (!this.claims.isEmpty) {
+      const { hashLo } = registers.keyRef(key);
+      if (this.claims.holdsWrite(hashLo, key.length)) await this.claims.released(hashLo, key.length);
+    }
+    const watch = job.watched.get(name);
+    return registers.update<Run<R> | undefined>(
+      key,
+      (found, nowMs) => {
+        if (watch !== undefined && !isUnchanged(found, watch)) return { result: WATCH_CHANGED };
+        const run = job.run(new Map([[name, found]]), nowMs);
+        return { next: run?.writes.get(name), result: run };
+      },
+      { waitsForIntents: true, timeoutMs: job.timeoutMs },
+    );
+  }
+}
+
+/** A reader changes nothing, even if one of its steps may have rewritten a key or resolved an intent. */
+async function definitely<T>(reading: Promise<T>): Promise<T> {
+  try {
+    return await reading;
+  } catch (error) {
+    throw error instanceof KvError && !error.definite ? definite(error.code, error.message, error) : error;
+  }
+}

@@ -1,0 +1,139 @@
+/** A private copy of some keys, on which one run of a transaction reads and writes. */
+import { latin1 } from '../base/bytes.js';
+import { definite, type KvError } from '../base/errors.js';
+import { TRANSACTION_KEYS_MAX } from '../base/limits.js';
+import { requireValueSize } from '../ops/fields.js';
+import { ABSENT, type FoundKey, type KeyState, UNKNOWN_VERSION } from '../ops/key-view.js';
+import { encodedBytesMax, SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED } from '../ops/sequence.js';
+import { accessOf, applyOperation, type Operation, type ResultOf } from '../ops/table.js';
+import { NO_VERSION } from '../version/version.js';
+import type { Writes } from './transaction-record.js';
+
+/** The caller's access. Each method throws a KvError if the key is invalid or the access is denied. */
+export interface ViewAccess {
+  requireRead(key: Uint8Array): void;
+  requireWrite(key: Uint8Array): void;
+  requireOperation(key: Uint8Array, operation: Operation): void;
+}
+
+export interface ViewOptions {
+  /** By key in Latin-1. */
+  readonly states: ReadonlyMap<string, FoundKey>;
+  readonly nowMs: number;
+  readonly access: ViewAccess;
+  readonly isReadOnly: boolean;
+}
+
+export const TOO_MANY_KEYS = `a transaction that writes may use at most ${TRANSACTION_KEYS_MAX} keys; split it`;
+
+const UNREAD: FoundKey = { ...ABSENT, version: NO_VERSION };
+
+export class TransactionView {
+  /** The wall time of this run. */
+  readonly nowMs: number;
+  /** The keys that the run touched and the view lacks, in Latin-1. */
+  readonly missing = new Set<string>();
+  isPostponed = false;
+  /** Fails the whole transaction, even if the run catches it. */
+  limitError: KvError | undefined;
+  readonly #options: ViewOptions;
+  readonly #written = new Map<string, FoundKey>();
+  readonly #undoLog: [key: string, before: FoundKey | undefined][] = [];
+  #copiedBytes = 0;
+
+  constructor(options: ViewOptions) {
+    this.#options = options;
+    this.nowMs = options.nowMs;
+  }
+
+  /** The run does not count: it was postponed, or it touched an undeclared key, which read as absent. */
+  get isVoid(): boolean {
+    return this.isPostponed || this.missing.size > 0;
+  }
+
+  get hasExceededLimit(): boolean {
+    return this.limitError !== undefined;
+  }
+
+  get writes(): Writes {
+    return this.#written;
+  }
+
+  /** Runs an operation of the table. @throws KvError, and then changes nothing. */
+  execute<O extends Operation>(key: Uint8Array, operation: O): ResultOf<O> {
+    this.#options.access.requireOperation(key, operation);
+    if (accessOf(operation) === 'write') this.#requireWritable();
+    const name = latin1(key);
+    const { next, result } = applyOperation(operation, this.#stateOf(name), this.nowMs);
+    this.#charge(encodedBytesMax(result));
+    if (next !== undefined) this.#write(name, next);
+    return result;
+  }
+
+  /** The key's state, including the writes of this run. Its value is valid only during the run. @throws KvError */
+  read(key: Uint8Array): FoundKey {
+    this.#options.access.requireRead(key);
+    return this.#stateOf(latin1(key));
+  }
+
+  /** @param state its value must not change afterwards. @throws KvError */
+  write(key: Uint8Array, state: KeyState): void {
+    this.#options.access.requireWrite(key);
+    this.#requireWritable();
+    requireValueSize(state.value?.length ?? 0);
+    const name = latin1(key);
+    // A key that is only overwritten must be locked too.
+    this.#stateOf(name);
+    this.#write(name, state);
+  }
+
+  savepoint(): number {
+    return this.#undoLog.length;
+  }
+
+  /** Undoes the writes since the savepoint. */
+  rollBack(savepoint: number): void {
+    for (const [name, before] of this.#undoLog.splice(savepoint).reverse()) {
+      if (before === undefined) this.#written.delete(name);
+      else this.#written.set(name, before);
+    }
+  }
+
+  /** Discards this run, and repeats it in a later turn of the event loop. */
+  postpone(): void {
+    this.isPostponed = true;
+  }
+
+  #stateOf(name: string): FoundKey {
+    const { states, isReadOnly } = this.#options;
+    const state = this.#written.get(name) ?? states.get(name);
+    if (state !== undefined) return state;
+    this.missing.add(name);
+    if (!isReadOnly && states.size + this.missing.size > TRANSACTION_KEYS_MAX) this.#exceed(TOO_MANY_KEYS);
+    return UNREAD;
+  }
+
+  #write(name: string, { value, expiryMs }: KeyState): void {
+    this.#charge(value?.length ?? 0);
+    this.#undoLog.push([name, this.#written.get(name)]);
+    this.#written.set(name, {
+      value,
+      expiryMs: value === undefined ? 0 : expiryMs,
+      version: UNKNOWN_VERSION,
+    });
+  }
+
+  #requireWritable(): void {
+    if (this.#options.isReadOnly) throw definite('BAD_REQUEST', 'a read-only transaction cannot write');
+  }
+
+  #charge(bytes: number): void {
+    this.#copiedBytes += bytes;
+    if (this.#copiedBytes > SEQUENCE_BYTES_MAX) this.#exceed(TOO_MUCH_COPIED);
+  }
+
+  #exceed(message: string): never {
+    this.limitError ??= definite('TOO_LARGE', message);
+    throw this.limitError;
+  }
+}

@@ -1,0 +1,33 @@
+/** Transactions through the service layer of a virtual cluster. */
+import { FROM_HTTP } from '../../src/base/origin.js';
+import type { TransactionView } from '../../src/transactions/view.js';
+import type { Cluster } from '../support/cluster.js';
+
+export const bytes = (text: string) => Buffer.from(text);
+export const text = (value: Uint8Array | undefined) => value && Buffer.from(value).toString();
+
+export function sessionOn(cluster: Cluster, name: string) {
+  const { service } = cluster.machine(name).node!.host!;
+  return service.open(service.newCaller(FROM_HTTP, 'test'));
+}
+
+export type Session = ReturnType<typeof sessionOn>;
+
+export const add = (view: TransactionView, key: string, by: number) =>
+  Number(view.execute(bytes(key), { op: 'increment', by: String(by) }).value);
+
+export const transfer = (session: Session, from: string, to: string) =>
+  session.transact({ keys: [from, to].map(bytes), run: (view) => [add(view, from, -1), add(view, to, 1)] });
+
+export async function get(session: Session, key: string) {
+  return text((await session.execute(bytes(key), { op: 'get' })).result.entry?.value);
+}
+
+export async function snapshot(session: Session, keys: readonly string[]) {
+  const outcome = await session.transact({
+    keys: keys.map(bytes),
+    isReadOnly: true,
+    run: (view) => keys.map((key) => text(view.read(bytes(key)).value)),
+  });
+  return outcome.isCommitted ? outcome.result : [];
+}

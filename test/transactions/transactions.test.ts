@@ -1,0 +1,176 @@
+/** Transactions on a virtual cluster: their results, their limits, and progress under contention and failures. */
+import t from 'tap';
+import { TRANSACTION_BYTES_MAX, TRANSACTION_KEYS_MAX } from '../../src/base/limits.js';
+import { TRANSACTIONS_LEVEL } from '../../src/membership/feature-level.js';
+import { pairOf } from '../../src/ops/keys.js';
+import { Steps } from '../../src/transactions/steps.js';
+import { patch } from '../simulation/planted/planted-bug.js';
+import { Cluster } from '../support/cluster.js';
+import { add, bytes, get, sessionOn, snapshot, text, transfer } from './rig.js';
+
+const sum = (values: readonly unknown[]) =>
+  values.reduce((total: number, each) => total + Number(each ?? 0), 0);
+const failureOf = (pending: Promise<unknown>) =>
+  pending.then(
+    () => ({}),
+    ({ code, definite }) => ({ code, definite }),
+  );
+
+t.test('on a healthy cluster', async (t) => {
+  const cluster = await Cluster.formed();
+  const [a, b] = [sessionOn(cluster, 'a'), sessionOn(cluster, 'b')];
+
+  await t.test('a commit is visible through every node', async (t) => {
+    t.strictSame(await cluster.until(transfer(a, 'x', 'y')), { isCommitted: true, result: [-1, 1] });
+    t.strictSame(await cluster.until(snapshot(b, ['x', 'y', 'none'])), ['-1', '1', undefined]);
+    t.equal(await cluster.until(get(b, 'y')), '1');
+  });
+
+  await t.test('a key that is only read keeps its version and its expiry', async (t) => {
+    await cluster.until(a.write(bytes('lock'), bytes('mine'), cluster.clock.wallMs() + 60_000));
+    const describe = () => cluster.until(b.execute(bytes('lock'), { op: 'describe' }));
+    const before = await describe();
+    await cluster.until(a.transact({ keys: ['lock', 'x'].map(bytes), run: (view) => add(view, 'x', 1) }));
+    t.strictSame(await describe(), before);
+    const released = await cluster.until(
+      b.execute(bytes('lock'), { op: 'delete', if: pairOf(before.version) }),
+    );
+    t.equal(released.result.done, true);
+  });
+
+  await t.test('a run that throws writes nothing', async (t) => {
+    const run = (view: Parameters<typeof add>[0]) => {
+      add(view, 'p', 1);
+      throw new Error('no');
+    };
+    await t.rejects(cluster.until(a.transact({ keys: ['p', 'q'].map(bytes), run })), { message: 'no' });
+    t.equal(await cluster.until(get(b, 'p')), undefined);
+  });
+
+  await t.test('undeclared keys are added, also when one names the next', async (t) => {
+    for (const [key, next] of ['12', '23', '34']) await cluster.until(a.write(bytes(key!), bytes(next!)));
+    const run = (view: Parameters<typeof add>[0]) => {
+      let key = '1';
+      for (let i = 0; i < 3; i++) key = text(view.read(bytes(key)).value) ?? 'lost';
+      return add(view, key, 7);
+    };
+    t.strictSame(await cluster.until(b.transact({ keys: [], run })), { isCommitted: true, result: 7 });
+    t.strictSame(await cluster.until(snapshot(a, ['4', 'lost'])), ['7', undefined]);
+  });
+
+  await t.test('a changed watch stops it, and the lock of another transaction is no change', async (t) => {
+    const { version } = await cluster.until(a.execute(bytes('y'), { op: 'describe' }));
+    const watched = new Map([['y', { if: pairOf(version) }]]);
+    const guarded = () =>
+      cluster.until(a.transact({ keys: [bytes('z')], watched, run: (view) => add(view, 'z', 1) }));
+    t.strictSame(
+      [await guarded(), await guarded()].map(({ isCommitted }) => isCommitted),
+      [true, true],
+    );
+    await cluster.until(transfer(b, 'x', 'y'));
+    t.strictSame(await guarded(), { isCommitted: false });
+    t.equal(await cluster.until(get(b, 'z')), '2');
+  });
+
+  await t.test('beyond the limits it is refused, and changes nothing', async (t) => {
+    const keys = Array.from({ length: TRANSACTION_KEYS_MAX + 1 }, (_, i) => bytes(`k${i}`));
+    const refused = { code: 'TOO_LARGE', definite: true };
+    t.strictSame(await cluster.until(failureOf(a.transact({ keys, run: () => {} }))), refused);
+    const state = { value: new Uint8Array(TRANSACTION_BYTES_MAX / 2), expiryMs: 0 };
+    const large = a.transact({
+      keys: keys.slice(0, 2),
+      run: (view) => keys.slice(0, 2).map((key) => view.write(key, state)),
+    });
+    t.strictSame(await cluster.until(failureOf(large)), refused);
+    t.equal(await cluster.until(get(b, 'k0')), undefined);
+  });
+});
+
+t.test('30 clients on 6 accounts all progress, beside readers', async (t) => {
+  const cluster = await Cluster.formed();
+  const accounts = ['0', '1', '2', '3', '4', '5'];
+  const endMs = cluster.clock.monotonicMs() + 2500;
+  const repeat = async (i: number, act: (session: ReturnType<typeof sessionOn>) => Promise<unknown>) => {
+    const session = sessionOn(cluster, cluster.names[i % 3]!);
+    let count = 0;
+    for (; cluster.clock.monotonicMs() < endMs; count++) await act(session);
+    return count;
+  };
+  const writers = Array.from({ length: 30 }, (_, i) =>
+    repeat(i, (session) => {
+      const from = cluster.random.below(6);
+      return transfer(session, accounts[from]!, accounts[(from + 1 + cluster.random.below(5)) % 6]!);
+    }),
+  );
+  const sums = new Set<number>();
+  const readers = [
+    repeat(0, async (session) => sums.add(sum(await snapshot(session, accounts)))),
+    repeat(1, async (session) =>
+      sums.add(sum((await session.readTogether(accounts.map(bytes))).map(({ value }) => text(value)))),
+    ),
+    repeat(2, (session) => get(session, '0')),
+    repeat(1, (session) => session.execute(bytes('1'), { op: 'increment', by: '0' })),
+  ];
+  const counts = await cluster.until(Promise.all([...writers, ...readers]));
+  t.strictSame([...sums], [0]);
+  t.ok(Math.min(...counts) >= sum(counts.slice(0, 30)) / 30 / 4, `operations per client: ${counts}`);
+});
+
+for (const kind of ['plain writes', 'increments'])
+  t.test(`a stream of ${kind} starves neither a transaction nor a snapshot`, async (t) => {
+    const cluster = await Cluster.formed();
+    let isRunning = true;
+    const streams = ['b', 'c'].map(async (name) => {
+      const session = sessionOn(cluster, name);
+      while (isRunning)
+        await (kind === 'increments'
+          ? session.execute(bytes('hot'), { op: 'increment', by: '1' })
+          : session.write(bytes('hot'), bytes('5')));
+    });
+    const a = sessionOn(cluster, 'a');
+    for (let i = 1; i <= 5; i++) {
+      await cluster.until(transfer(a, 'hot', 'other'));
+      t.equal((await cluster.until(snapshot(a, ['hot', 'other'])))[1], String(i));
+    }
+    isRunning = false;
+    await cluster.until(Promise.all(streams));
+  });
+
+for (const [step, expected] of [
+  ['commit', [undefined, undefined]],
+  ['release', ['-1', '1']],
+] as const)
+  for (const fault of ['crash', 'pause'] as const)
+    t.test(
+      `after a ${fault} of the coordinator before its ${step}, its keys are readable within a second`,
+      async (t) => {
+        const cluster = await Cluster.formed();
+        let undo = () => {};
+        await cluster.until(
+          new Promise<void>((reached) => {
+            undo = patch(Steps.prototype, { [step]: () => new Promise(() => reached()) });
+            transfer(sessionOn(cluster, 'a'), 'x', 'y').catch(() => {});
+          }),
+        );
+        undo();
+        cluster[fault]('a');
+        const startMs = cluster.clock.monotonicMs();
+        const b = sessionOn(cluster, 'b');
+        t.strictSame(await cluster.until(Promise.all([get(b, 'x'), get(b, 'y')])), [...expected]);
+        t.ok(
+          cluster.clock.monotonicMs() - startMs < 1000,
+          `${cluster.clock.monotonicMs() - startMs} virtual ms`,
+        );
+      },
+    );
+
+t.test('below its feature level, only transactions on one key and snapshots run', async (t) => {
+  const cluster = await Cluster.formed({ options: { featureLevelMax: TRANSACTIONS_LEVEL - 1 } });
+  const a = sessionOn(cluster, 'a');
+  await t.rejects(cluster.until(transfer(a, 'x', 'y')), {
+    definite: true,
+    message: /needs cluster feature level 5/,
+  });
+  await cluster.until(a.transact({ keys: [bytes('x')], run: (view) => add(view, 'x', 2) }));
+  t.strictSame(await cluster.until(snapshot(a, ['x', 'y'])), ['2', undefined]);
+});
