@@ -1,12 +1,18 @@
-/** Compiles and runs Lua scripts. */
+/** The entry point for compiling and running Lua scripts. `src/docs/scripting.md` describes the sandbox. */
+import { copyBytes } from '../base/bytes.js';
 import type { Crypto } from '../ports/crypto.js';
 import type { LuaBinary } from '../ports/lua-binary.js';
-import { CompileError, type RunRequest, type RunResult, type Script } from './script.js';
+import type { RunRequest, RunResult, Script } from './script.js';
+import { ScriptRunner } from './script-runner.js';
+import { parseShebang } from './shebang.js';
 
 export interface LuaEnginePorts {
   readonly luaBinary: LuaBinary;
   readonly crypto: Pick<Crypto, 'sha1'>;
 }
+
+/** Runs are synchronous and leave no state behind, so all nodes of a process can share one interpreter. */
+const runners = new WeakMap<LuaBinary, ScriptRunner>();
 
 /** Creating an engine costs nothing: the interpreter is loaded on first use. */
 export class LuaEngine {
@@ -17,17 +23,28 @@ export class LuaEngine {
   }
 
   /** The SHA-1 that names a script, as 40 lowercase hex digits. */
-  shaOf(source: Uint8Array): string {
-    return Buffer.from(this.#ports.crypto.sha1(source)).toString('hex');
-  }
+  readonly shaOf = (source: Uint8Array): string =>
+    Buffer.from(this.#ports.crypto.sha1(source)).toString('hex');
 
   /** @throws CompileError */
-  compile(_source: Uint8Array): Script {
-    throw new CompileError('ERR scripts are not supported');
+  compile(source: Uint8Array): Script {
+    const script = { sha: this.shaOf(source), source: copyBytes(source), flags: parseShebang(source).flags };
+    this.#runner().check(script);
+    return script;
   }
 
   /** @throws whatever `request.call` throws. */
-  run(_script: Script, _request: RunRequest): RunResult {
-    return { outcome: 'raised', reply: { type: 'error', text: 'ERR scripts are not supported' }, steps: 0 };
+  run(script: Script, request: RunRequest): RunResult {
+    return this.#runner().run(script, { request, sha1Hex: this.shaOf, protocol: 2, random: undefined });
+  }
+
+  #runner(): ScriptRunner {
+    const { luaBinary } = this.#ports;
+    let runner = runners.get(luaBinary);
+    if (runner === undefined) {
+      runner = new ScriptRunner(luaBinary.read());
+      runners.set(luaBinary, runner);
+    }
+    return runner;
   }
 }

@@ -1,0 +1,120 @@
+/** A Lua state with everything that a script may use and nothing else, to which the interpreter returns before each compilation. */
+import { GC, GLOBALS } from './interpreter/c-api.js';
+import { LuaStack, SCRATCH_BYTES } from './interpreter/lua-stack.js';
+import type { Image, Machine } from './interpreter/machine.js';
+import { BIT } from './libraries/bit.js';
+import { decodeJson } from './libraries/json-decoder.js';
+import { encodeJson } from './libraries/json-encoder.js';
+import {
+  type HostFunction,
+  type Library,
+  NULL_POINTER,
+  type RunState,
+  type Wrapper,
+} from './libraries/library.js';
+import { REDIS } from './libraries/redis.js';
+import { BASE, GLOBALS_GUARD, MATH, STRING } from './libraries/standard.js';
+
+const LIBRARIES: Readonly<Record<string, Library>> = {
+  _G: BASE,
+  string: STRING,
+  math: MATH,
+  redis: REDIS,
+  bit: BIT,
+  cjson: { encode: encodeJson, decode: decodeJson, null: NULL_POINTER },
+};
+
+/** The cost of calling from Lua into the host. */
+const HOST_CALL_STEPS = 20;
+/** The first collection waits until the heap has grown to this percentage, about 1 MiB, so most scripts never collect. */
+const FIRST_GC_PAUSE = 4000;
+
+export class Sandbox {
+  /** The run in progress, which library functions receive. */
+  run: RunState | undefined;
+
+  readonly #machine: Machine;
+  readonly #state: number;
+  readonly #scratch: number;
+  readonly #empty: Image;
+
+  /** @param errorHandler is left as the only value on the stack. */
+  constructor(machine: Machine, errorHandler: HostFunction) {
+    this.#machine = machine;
+    this.#scratch = machine.allocate(SCRATCH_BYTES);
+    this.#state = machine.api.luaL_newstate();
+    const lua = this.stack();
+    this.#openLibraries(lua);
+    this.#pushFunction(lua, errorHandler);
+    const pause = lua.api.lua_gc(lua.state, GC.setPause, FIRST_GC_PAUSE);
+    lua.api.lua_gc(lua.state, GC.collect, 0);
+    lua.api.lua_gc(lua.state, GC.setPause, pause);
+    this.#empty = machine.takeImage();
+  }
+
+  /** The main thread's stack, valid until the machine next restores an image. */
+  stack(): LuaStack {
+    return new LuaStack(this.#machine, this.#state, this.#scratch);
+  }
+
+  /** Returns to the state in which no script has been loaded. */
+  reset(): void {
+    this.#machine.restore(this.#empty);
+  }
+
+  #openLibraries(lua: LuaStack): void {
+    const { api, state } = lua;
+    for (const open of [api.luaopen_base, api.luaopen_table, api.luaopen_string, api.luaopen_math]) {
+      api.lua_pushcclosure(state, this.#machine.addFunction(open), 0);
+      api.lua_call(state, 0, 0);
+    }
+    for (const [name, library] of Object.entries(LIBRARIES)) {
+      lua.pushField(GLOBALS, name);
+      if (!lua.boolean(-1)) {
+        lua.pop();
+        lua.pushTable();
+      }
+      this.#fill(lua, library);
+      lua.setField(GLOBALS, name);
+    }
+    // Each run replaces these.
+    for (const name of ['KEYS', 'ARGV']) {
+      lua.pushBoolean(false);
+      lua.setField(GLOBALS, name);
+    }
+    lua.pushTable();
+    this.#fill(lua, GLOBALS_GUARD);
+    api.lua_setmetatable(state, GLOBALS);
+  }
+
+  /** Sets fields of the last table. */
+  #fill(lua: LuaStack, library: Library): void {
+    const table = lua.top;
+    for (const [name, field] of Object.entries(library)) {
+      if (field === undefined) lua.pushNil();
+      else if (field === NULL_POINTER) lua.api.lua_pushlightuserdata(lua.state, 0);
+      else if (typeof field === 'number') lua.pushNumber(field);
+      else if (typeof field === 'string') lua.pushText(field);
+      else if (typeof field === 'function') this.#pushFunction(lua, field);
+      else this.#pushFunction(lua, this.#wrapped(lua, name, field.wrap));
+      lua.setField(table, name);
+    }
+  }
+
+  /** Wraps the C function in a field of the last table. */
+  #wrapped(lua: LuaStack, name: string, wrap: Wrapper): HostFunction {
+    lua.pushField(lua.top, name);
+    const pointer = lua.api.lua_tocfunction(lua.state, -1);
+    lua.pop();
+    const original = ({ machine, state }: LuaStack) => machine.functionAt(pointer)(state);
+    return (caller) => wrap(caller, original);
+  }
+
+  #pushFunction(lua: LuaStack, host: HostFunction): void {
+    const pointer = this.#machine.addFunction((state) => {
+      this.#machine.charge(HOST_CALL_STEPS);
+      return host(new LuaStack(this.#machine, state, this.#scratch), this.run!);
+    });
+    lua.api.lua_pushcclosure(lua.state, pointer, 0);
+  }
+}

@@ -1,0 +1,155 @@
+/**
+ * Compiles and runs scripts in the sandbox. Each run starts from an image of the interpreter that was taken right after the
+ * script was compiled, so nothing survives from one run to the next.
+ */
+import { assert } from '../base/errors.js';
+import { RecencyMap } from '../base/recency-map.js';
+import { GLOBALS, STATUS, TYPE } from './interpreter/c-api.js';
+import type { LuaStack } from './interpreter/lua-stack.js';
+import { IMAGE_HEAP_BYTES_MAX, type Image, Machine } from './interpreter/machine.js';
+import type { HostFunction, RunState } from './libraries/library.js';
+import { CallFailure } from './libraries/redis.js';
+import { cString, errorReply, lineAt, popReply, pushArray } from './libraries/replies.js';
+import { LimitError } from './limits.js';
+import { Sandbox } from './sandbox.js';
+import { CompileError, type RunResult, type Script } from './script.js';
+import { parseShebang } from './shebang.js';
+
+/** Room for about 250 small scripts. Others are compiled again when they next run. */
+const IMAGES_BYTES_MAX = 16 * 1024 * 1024;
+const CHUNK_NAME = '@user_script';
+const COMPILE_FAILED = 'ERR Error compiling script (new function):';
+/** The sandbox leaves the error handler at this stack index. */
+const ERROR_HANDLER = 1;
+
+type Ending = Pick<RunResult, 'outcome' | 'reply'>;
+
+export class ScriptRunner {
+  readonly #machine: Machine;
+  readonly #sandbox: Sandbox;
+  /** By the script's SHA-1. */
+  readonly #images = new RecencyMap<string, Image>();
+  #imagesBytes = 0;
+
+  constructor(binary: Uint8Array) {
+    this.#machine = new Machine(binary);
+    this.#sandbox = new Sandbox(this.#machine, describeError);
+  }
+
+  /** @throws CompileError */
+  check(script: Script): void {
+    if (this.#images.has(script.sha)) return;
+    this.#assertIdle();
+    try {
+      this.#compile(script);
+    } catch (error) {
+      throw new CompileError(
+        error instanceof CompileError ? error.message : `${COMPILE_FAILED} ${this.#limitOf(error).message}`,
+      );
+    }
+  }
+
+  run(script: Script, run: RunState): RunResult {
+    this.#assertIdle();
+    this.#sandbox.run = run;
+    try {
+      this.#load(script);
+      const { outcome, reply } = execute(this.#sandbox.stack(), script, run);
+      return { outcome, reply, steps: this.#machine.steps };
+    } catch (error) {
+      if (error instanceof CallFailure) throw error.cause;
+      const reply = errorReply(`ERR ${this.#limitOf(error).message}. script: ${script.sha}`);
+      return { outcome: 'stopped', reply, steps: this.#machine.steps };
+    } finally {
+      this.#sandbox.run = undefined;
+    }
+  }
+
+  #assertIdle(): void {
+    assert(this.#sandbox.run === undefined, 'no script is running');
+  }
+
+  /** Rethrows an exception that is no limit. */
+  #limitOf(error: unknown): LimitError {
+    const limit = this.#machine.limitOf(error);
+    if (limit === undefined) throw error;
+    return limit;
+  }
+
+  /** Leaves the script's function on the stack, and the full budget of steps. */
+  #load(script: Script): void {
+    const image = this.#images.get(script.sha);
+    if (image === undefined) this.#compile(script);
+    else {
+      this.#images.set(script.sha, image);
+      this.#machine.restore(image);
+    }
+    this.#machine.resetSteps();
+  }
+
+  #compile({ sha, source }: Script): void {
+    this.#sandbox.reset();
+    const lua = this.#sandbox.stack();
+    if (lua.load(parseShebang(source).code, CHUNK_NAME) !== STATUS.ok)
+      throw new CompileError(errorReply(`${COMPILE_FAILED} ${cString(lineAt(lua, -1))}`).text);
+    if (this.#machine.heapBytes <= IMAGE_HEAP_BYTES_MAX) this.#keep(sha, this.#machine.takeImage());
+  }
+
+  #keep(sha: string, image: Image): void {
+    this.#images.set(sha, image);
+    this.#imagesBytes += bytesOf(image);
+    while (this.#imagesBytes > IMAGES_BYTES_MAX) {
+      const { key, value } = this.#images.oldest!;
+      this.#images.delete(key);
+      this.#imagesBytes -= bytesOf(value);
+    }
+  }
+}
+
+function bytesOf({ staticData, heap }: Image): number {
+  return staticData.length + heap.length;
+}
+
+function execute(lua: LuaStack, script: Script, run: RunState): Ending {
+  setGlobalArray(lua, 'KEYS', run.request.keys);
+  setGlobalArray(lua, 'ARGV', run.request.argv);
+  const status = lua.api.lua_pcall(lua.state, 0, 1, ERROR_HANDLER);
+  if (status === STATUS.ok) return { outcome: 'returned', reply: popReply(lua, run.protocol) };
+  if (status === STATUS.outOfMemory) throw new LimitError('memory');
+  if (status === STATUS.errorInHandler) throw new LimitError('stack');
+  lua.pushItem(-1, 1);
+  lua.pushItem(-2, 2);
+  const message = cString(lineAt(lua, -2));
+  const reply = errorReply(`${message} script: ${script.sha}, on ${lineAt(lua, -1)}.`);
+  // Lua reports its own limits on recursion as ordinary errors.
+  return { outcome: message.endsWith('stack overflow') ? 'stopped' : 'raised', reply };
+}
+
+function setGlobalArray(lua: LuaStack, name: string, items: readonly Uint8Array[]): void {
+  lua.pushText(name);
+  pushArray(lua, items, 2);
+  lua.setEntry(GLOBALS);
+}
+
+/** Runs where an uncaught error was raised, and replaces it with an array of its message and its position. */
+const describeError: HostFunction = (lua) => {
+  const raiser = lua.frame(1);
+  const frame = raiser?.isLua === true ? raiser : (lua.frame(2) ?? raiser);
+  lua.pushTable(2);
+  lua.pushText(messageOf(lua));
+  lua.setItem(-2, 1);
+  lua.pushText(`${frame?.source}:${frame?.line}`);
+  lua.setItem(-2, 2);
+  return 1;
+};
+
+/** The message for the error value in the first argument. */
+function messageOf(lua: LuaStack): string {
+  const type = lua.type(1);
+  if (type === TYPE.boolean) return `ERR ${lua.boolean(1)}`;
+  if (type !== TYPE.table) return `ERR ${lua.isText(1) ? lua.text(1) : lua.typeName(1)}`;
+  lua.pushField(1, 'err');
+  const message = lua.isText(-1) ? lua.text(-1) : 'ERR unknown error';
+  lua.pop();
+  return message;
+}
