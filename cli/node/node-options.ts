@@ -196,6 +196,13 @@ const fields: { [K in OptionKey]: Omit<OptionSpec<K>, 'key' | 'flag' | 'variable
     allowed: 'fenced or strict',
     parse: (given) => oneOf(given, ['fenced', 'strict']),
   },
+  redisMultikey: {
+    placeholder: 'mode',
+    description: 'how Redis MSET, DEL and UNLINK write several keys: independent (faster) or atomic',
+    fallback: 'independent',
+    allowed: 'independent or atomic',
+    parse: (given) => oneOf(given, ['independent', 'atomic']),
+  },
   clusterSecretFile: fileOption(
     'file with the secret that members prove to each other (see kvcli secret new)',
   ),

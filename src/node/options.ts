@@ -1,4 +1,5 @@
 /** The options of a node. `kvd` fills them in from its command line, environment and configuration file. */
+import type { MultiKeyMode } from '../gateway/redis/key-writes.js';
 import type { PipelineMode } from '../gateway/redis/pipeline-rule.js';
 import type { FsyncPolicy } from '../storage/group-committer.js';
 
@@ -62,6 +63,8 @@ export interface NodeOptions {
   readonly clientsMax?: number;
   /** The initial pipeline ordering mode of Redis connections; `fenced` by default. */
   readonly redisPipeline?: PipelineMode;
+  /** Whether MSET and DEL on several keys are atomic on new Redis connections; `independent` by default. */
+  readonly redisMultikey?: MultiKeyMode;
   /** Also accepts peers and clients that present no credentials, for a rolling switch; false by default. */
   readonly authOptional?: boolean;
   /** Whether the node listens on an address other than loopback, for the status; false by default. */

@@ -4,6 +4,8 @@ import type { Exists, OperationType } from './operation-type.js';
 import { EMPTY, GET_RANGE, grownCopy, type Range, rangeWithin } from './strings.js';
 
 type Bit = { readonly bit: number };
+/** A range of bytes, or of bits. */
+export type BitRange = Range & { readonly inBits: boolean };
 
 /** The result is the previous bit. */
 export const SET_BIT: OperationType<{ readonly offset: number } & Bit, Bit> = {
@@ -27,11 +29,8 @@ export const GET_BIT: OperationType<{ readonly offset: number }, Exists & Bit> =
   }),
 };
 
-/** Counts the set bits in a range of bytes, or of bits. */
-export const COUNT_BITS: OperationType<
-  Range & { readonly inBits: boolean },
-  Exists & { readonly count: number }
-> = {
+/** Counts the set bits in a range. */
+export const COUNT_BITS: OperationType<BitRange, Exists & { readonly count: number }> = {
   access: 'read',
   featureLevel: 2,
   parse: (body, nowMs) => ({ ...GET_RANGE.parse(body, nowMs), inBits: body.inBits === true }),
@@ -43,6 +42,33 @@ export const COUNT_BITS: OperationType<
   },
 };
 
+/**
+ * The offset of the first bit in a range that equals `bit`, or −1. An absent key is all zeros, and so is what follows the
+ * value if the range is open-ended.
+ */
+export const FIND_BIT: OperationType<
+  BitRange & Bit & { readonly isOpenEnded: boolean },
+  Exists & { readonly offset: number }
+> = {
+  access: 'read',
+  featureLevel: 5,
+  parse: (body, nowMs) => ({
+    ...COUNT_BITS.parse(body, nowMs),
+    bit: requireInteger(body, 'bit', 0, 1),
+    isOpenEnded: body.isOpenEnded === true,
+  }),
+  apply({ first, last, inBits, bit, isOpenEnded }, { value }) {
+    if (value === undefined) return { result: { exists: false, offset: bit === 1 ? -1 : 0 } };
+    const unit = inBits ? 1 : 8;
+    const length = (value.length * 8) / unit;
+    // Unlike BITCOUNT, Redis's BITPOS clamps both ends before it compares them.
+    const [from, to] = rangeWithin({ first: first < 0 ? Math.max(0, length + first) : first, last }, length);
+    const offset = findBit(value, bit, from * unit, to * unit);
+    const isFound = offset < to * unit || (from < to && bit === 0 && isOpenEnded);
+    return { result: { exists: true, offset: isFound ? offset : -1 } };
+  },
+};
+
 export function writeBit(value: Uint8Array, offset: number, isSet: boolean): void {
   const at = Math.floor(offset / 8);
   const mask = 0x80 >>> (offset % 8);
@@ -51,6 +77,14 @@ export function writeBit(value: Uint8Array, offset: number, isSet: boolean): voi
 
 function bitAt(value: Uint8Array, offset: number): number {
   return ((value[Math.floor(offset / 8)] ?? 0) >>> (7 - (offset % 8))) & 1;
+}
+
+/** The first offset in [from, to) that holds `bit`; at least `to` if there is none. */
+function findBit(value: Uint8Array, bit: number, from: number, to: number): number {
+  const skipped = bit === 1 ? 0 : 0xff;
+  let at = from;
+  while (at < to && bitAt(value, at) !== bit) at += at % 8 === 0 && value[at / 8] === skipped ? 8 : 1;
+  return at;
 }
 
 /** The set bits in [from, to). */

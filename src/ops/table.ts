@@ -6,7 +6,7 @@
 import { definite } from '../base/errors.js';
 import { arrayField, type Body, stringField } from '../wire/body.js';
 import { CHANGE_FIELDS, GET_FIELDS } from './bit-fields.js';
-import { COUNT_BITS, GET_BIT, SET_BIT } from './bits.js';
+import { COUNT_BITS, FIND_BIT, GET_BIT, SET_BIT } from './bits.js';
 import { EXPIRE, PERSIST } from './expiry.js';
 import type { FoundKey } from './key-view.js';
 import { DELETE, DESCRIBE, type Entry, entryOf, GET, SET } from './keys.js';
@@ -34,6 +34,7 @@ const TABLE = {
   setBit: SET_BIT,
   getBit: GET_BIT,
   countBits: COUNT_BITS,
+  findBit: FIND_BIT,
   getFields: GET_FIELDS,
   changeFields: CHANGE_FIELDS,
   sequence: SEQUENCE,

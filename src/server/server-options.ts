@@ -48,6 +48,8 @@ export interface ServerOptions extends AuthOptions, TlsOptions {
   readonly holdFeatureLevel: boolean;
   /** The mode that Redis connections start in. */
   readonly redisPipeline: 'fenced' | 'strict';
+  /** Whether MSET, DEL and UNLINK on several keys are atomic on new Redis connections. */
+  readonly redisMultikey: 'independent' | 'atomic';
   /** The size of the record cache, in MiB. */
   readonly cacheMb: number;
   readonly maxMemory: MaxMemory;

@@ -39,6 +39,7 @@ test('defaults', async (t) => {
     forkCluster: '',
     reclaimIdentity: false,
     redisPipeline: 'fenced',
+    redisMultikey: 'independent',
     clusterSecretFile: '',
     passwordFile: '',
     tlsCert: '',
@@ -88,6 +89,10 @@ const samples: Record<OptionKey, { typed: [string, string, unknown]; parsed: [un
     forkCluster: { typed: ['a', 'b', 'c'], parsed: ['a', 'b', 'c'] },
     reclaimIdentity: { typed: ['true', 'false', true], parsed: [true, false, true] },
     redisPipeline: { typed: ['strict', 'fenced', 'strict'], parsed: ['strict', 'fenced', 'strict'] },
+    redisMultikey: {
+      typed: ['atomic', 'independent', 'atomic'],
+      parsed: ['atomic', 'independent', 'atomic'],
+    },
     clusterSecretFile: { typed: ['/a', '/b', '/c'], parsed: ['/a', '/b', '/c'] },
     passwordFile: { typed: ['/a', '/b', '/c'], parsed: ['/a', '/b', '/c'] },
     tlsCert: { typed: ['/a', '/b', '/c'], parsed: ['/a', '/b', '/c'] },

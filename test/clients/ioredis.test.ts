@@ -141,8 +141,10 @@ t.test('ioredis', async (t) => {
           [null, '2'],
           [null, 'x'],
         ]);
-        if (!IS_AGAINST_REDIS)
-          await t.rejects(client.multi().set('n', '3').set('other', 'y').exec(), /on one and the same key/);
+        t.strictSame(await client.multi().incr('n').set('other', 'y').exec(), [
+          [null, 3],
+          [null, 'OK'],
+        ]);
       });
 
       await t.test('auto-pipelining', async (t) => {

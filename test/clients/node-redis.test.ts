@@ -127,8 +127,7 @@ t.test('node-redis', async (t) => {
         t.strictSame(await client.multi().incr('n').expire('n', 100).exec(), [2, 1]);
         await client.set('other', 'x');
         t.strictSame(await client.multi().get('n').get('other').exec(), ['2', 'x']);
-        if (!IS_AGAINST_REDIS)
-          await t.rejects(client.multi().set('n', '3').set('other', 'y').exec(), /on one and the same key/);
+        t.strictSame(await client.multi().incr('n').set('other', 'y').exec(), [3, 'OK']);
       });
 
       await t.test('scan iterators', async (t) => {

@@ -56,9 +56,7 @@ t.test('popular libraries', async (t) => {
       { key: 'e', value: 1 },
       { key: 'f', value: 2 },
     ]);
-    if (IS_AGAINST_REDIS) return;
-    t.matchStrict(errors, [/^EXECABORT .* on one and the same key/]);
-    t.strictSame(await cache.get(['e', 'f']), [undefined, undefined], 'it has written none of them');
+    t.strictSame([errors, await cache.get(['e', 'f'])], [[], [1, 2]]);
   });
 
   await t.test('cache-manager', async (t) => {

@@ -22,6 +22,8 @@ const OF_NAME: Readonly<Record<string, readonly Category[]>> = {
   getbit: ['bitmap'],
   bitcount: ['bitmap'],
   bitfield: ['bitmap'],
+  bitpos: ['bitmap'],
+  bitop: ['bitmap'],
   keys: ['keyspace', 'dangerous'],
   flushall: ['keyspace', 'dangerous'],
   flushdb: ['keyspace', 'dangerous'],
@@ -35,6 +37,7 @@ const OF_NAME: Readonly<Record<string, readonly Category[]>> = {
   'quoral|set': ['string'],
   'quoral|level': ['connection'],
   'quoral|pipeline': ['connection'],
+  'quoral|multikey': ['connection'],
 };
 
 /** In Redis's order. A container that needs a subcommand is only `slow`. */

@@ -53,9 +53,12 @@ export function userNameAt(args: RequestArguments, i: number): string {
   return Buffer.from(args.view(i)).toString();
 }
 
-/** Copies of the arguments at these indexes. */
-export function copiesAt(args: RequestArguments, indexes: readonly number[]): Uint8Array[] {
-  return indexes.map((i) => args.copy(i));
+/** Copies of the distinct arguments from index `first` on. */
+export function distinctFrom(args: RequestArguments, first: number): Uint8Array[] {
+  if (args.count === first + 1) return [args.copy(first)];
+  const indexes = new Map<string, number>();
+  for (let i = first; i < args.count; i++) indexes.set(args.text(i), i);
+  return Array.from(indexes.values(), (i) => args.copy(i));
 }
 
 /** Argument `i` for an error message: truncated at the first NUL, as in Redis. */

@@ -39,15 +39,19 @@ export function findDenied(
   const { keys } = command;
   if (keys === undefined)
     return command.needsAllKeys && !grants.allowsAllKeys(READ_WRITE) ? ALL_KEYS : NOTHING;
-  const access = keyAccessOf(command, args, offset);
-  const isRestricted = !grants.allowsAllKeys(access);
+  const first = offset + keys.first;
+  const othersAccess = keyAccessOf(command, args, offset);
   const last = lastKeyIndex(keys, args, offset);
-  for (let i = offset + keys.first; i <= last; i += keys.step) {
+  for (let i = first; i <= last; i += keys.step) {
+    const access = i === first ? (command.firstKeyAccess ?? othersAccess) : othersAccess;
     const start = args.start(i);
     const length = args.length(i);
     if (isSystemKey(args.bytes, start, length)) return i;
     // An oversized key is not matched, because that takes time in proportion to its length.
-    if (isRestricted && (length > KEY_BYTES_MAX || !grants.allowsKey(access, args.bytes, start, length)))
+    if (
+      !grants.allowsAllKeys(access) &&
+      (length > KEY_BYTES_MAX || !grants.allowsKey(access, args.bytes, start, length))
+    )
       return i;
   }
   return NOTHING;
@@ -91,8 +95,9 @@ function refuse(
     return NOT_ALL_KEYS;
   }
   const key = args.view(denied);
+  const ownAccess = denied === command.keys!.first ? command.firstKeyAccess : undefined;
   const { code, message } =
-    keyLengthProblem(key.length) ?? access.keyProblem(keyAccessOf(command, args, 0), key)!;
+    keyLengthProblem(key.length) ?? access.keyProblem(ownAccess ?? keyAccessOf(command, args, 0), key)!;
   if (code !== 'PERMISSION_DENIED') return errorText(code, message, true);
   if (wasQueued) return `${RULES_CHANGED} touch the specified keys`;
   return 'NOPERM this user has no permissions to access one of the keys used as arguments';

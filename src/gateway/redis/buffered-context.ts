@@ -1,27 +1,34 @@
-/** The context of a command inside a transaction. It buffers the reply until EXEC has the replies of all commands. */
+/** The context of a command inside MULTI or a script. Its reply goes to a buffer, not to the connection. */
 import { copyBytes } from '../../base/bytes.js';
 import { HeldBytes } from '../../wire/resp/held-bytes.js';
 import { ReplyWriter } from '../../wire/resp/reply-writer.js';
+import type { RequestArguments } from '../../wire/resp/request-parser.js';
 import { hasOneKey } from './command.js';
 import { CommandContext, type Keys, OK } from './command-context.js';
+import type { KnownCommand } from './command-table.js';
 import { replyEntry } from './replies.js';
-import type { QueuedCommand } from './transaction.js';
+import type { RedisSession } from './session.js';
 
 export interface BufferedReply {
-  /** Encoded in the connection's protocol version. */
+  /** Encoded in the requested protocol version. */
   readonly bytes: Uint8Array;
   readonly hasFailed: boolean;
 }
 
+/** A reply is encoded in one synchronous step and then copied, so all contexts can share one buffer. */
+const held = new HeldBytes();
+const writer = new ReplyWriter(held);
+
 export class BufferedContext extends CommandContext {
   readonly #keys: Keys;
-  readonly #held = new HeldBytes();
-  readonly #writer = new ReplyWriter(this.#held);
-  #onReply: (reply: BufferedReply) => void = () => {};
+  readonly #protocol: 2 | 3;
+  readonly #onReply: (reply: BufferedReply) => void;
 
-  constructor(session: CommandContext['session'], keys: Keys = session.store) {
+  constructor(session: RedisSession, keys: Keys, protocol: 2 | 3, onReply: (reply: BufferedReply) => void) {
     super(session);
     this.#keys = keys;
+    this.#protocol = protocol;
+    this.#onReply = onReply;
   }
 
   override get keys(): Keys {
@@ -29,19 +36,16 @@ export class BufferedContext extends CommandContext {
   }
 
   /** @param refusal an error to reply with instead of running the command. */
-  run({ command, name, args }: QueuedCommand, refusal?: string): Promise<BufferedReply> {
+  run(command: KnownCommand, args: RequestArguments, refusal?: string): void {
     this.command = command;
-    this.commandName = name;
+    this.commandName = command.permission.name;
     if (hasOneKey(command, args)) {
       const keyIndex = command.keys!.first;
       // Only the hot path uses the hash, and this class bypasses it.
       this.setKey(args.bytes, args.start(keyIndex), args.length(keyIndex), 0, 0);
     }
-    return new Promise((resolve) => {
-      this.#onReply = resolve;
-      if (refusal === undefined) this.begin(args);
-      else this.fail(refusal);
-    });
+    if (refusal === undefined) this.begin(args);
+    else this.fail(refusal);
   }
 
   override get(): void {
@@ -49,19 +53,27 @@ export class BufferedContext extends CommandContext {
   }
 
   override put(value: Uint8Array | undefined, start: number, length: number, expiryMs: number): void {
-    this.replyWith(
-      this.keys.write(this.key.key(), value?.subarray(start, start + length), expiryMs).then(() => OK),
+    if (value === undefined) return this.execute({ op: 'delete' }, OK);
+    this.execute(
+      { op: 'set', value: this.keep(value.subarray(start, start + length)), expiry: expiryMs || undefined },
+      OK,
     );
   }
 
+  /** The arguments of a queued command stay valid until EXEC has replied. */
+  protected keep(argument: Uint8Array): Uint8Array {
+    return argument;
+  }
+
   protected override beginReply(): ReplyWriter {
-    this.#writer.protocol = this.session.protocol;
-    return this.#writer;
+    held.release();
+    writer.protocol = this.#protocol;
+    return writer;
   }
 
   protected override endReply(hasFailed: boolean): void {
-    const bytes = copyBytes(this.#held.bytes.subarray(0, this.#held.length));
-    this.#held.release();
+    const bytes = copyBytes(held.bytes.subarray(0, held.length));
+    held.release();
     this.#onReply({ bytes, hasFailed });
   }
 }

@@ -2,11 +2,14 @@
  * The context of one Redis command in flight: gives the command access to the store, and writes its reply in request
  * order.
  *
- * The session pools contexts, so GET and SET allocate nothing here. Other commands that use the store reply through a
- * promise.
+ * A command on keys uses only `get`, `put`, `execute`, `failIfExists`, `readKeys`, `writeKeys` and `transact`, once and
+ * before `begin` returns, and takes the time from `nowMs`. It then runs unchanged alone, in a one-key MULTI
+ * (`key-sequence.ts`), and on a transaction's view (`view-commands.ts`).
+ *
+ * The session pools contexts, so GET and SET allocate nothing here.
  */
 
-import { type ErrorCode, KvError } from '../../base/errors.js';
+import { assert, type ErrorCode, KvError } from '../../base/errors.js';
 import type { Origin } from '../../base/origin.js';
 import type { Operation, ResultOf } from '../../ops/table.js';
 import type { LogFields } from '../../ports/log.js';
@@ -18,12 +21,16 @@ import type { Body } from '../../wire/body.js';
 import type { ReplyWriter } from '../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../wire/resp/request-parser.js';
 import type { Command } from './command.js';
-import { errorText, errorTextOf, isIndeterminate, ReplyError } from './errors.js';
+import { errorText, errorTextOf, isIndeterminate } from './errors.js';
 import type { RedisHost } from './host.js';
+import { type KeyWrite, writeAll, writeKey, writeKeyOnView } from './key-writes.js';
+import { type HeldValue, ManyValues } from './many-values.js';
 import type { OrderedStep } from './pipeline-order.js';
 import type { Role } from './pipeline-rule.js';
+import { transactCounted, type ViewRequest } from './run-statistics.js';
 import type { RedisSession } from './session.js';
 import { SharedRead } from './shared-read.js';
+import type { Statistics } from './statistics.js';
 import type { UnknownOutcome } from './unknown-outcomes.js';
 
 /** The target of a command's operations: the service or, in a transaction, its key sequence. */
@@ -32,6 +39,8 @@ export interface Keys {
   /** A plain write; `value` undefined deletes the key. */
   write(key: Uint8Array, value: Uint8Array | undefined, expiryMs?: number): Promise<unknown>;
 }
+
+export type Counters = Pick<Statistics, 'onLookUp' | 'onError'>;
 
 /** Writes a reply. */
 export type Reply = (reply: ReplyWriter) => void;
@@ -81,6 +90,15 @@ export class CommandContext implements Responder, OrderedStep {
 
   get keys(): Keys {
     return this.session.store;
+  }
+
+  /** The wall time from which the command computes expiries. */
+  get nowMs(): number {
+    return this.host.clock.wallMs();
+  }
+
+  get counters(): Counters {
+    return this.host.statistics;
   }
 
   /** Starts {@link command}. */
@@ -148,21 +166,80 @@ export class CommandContext implements Responder, OrderedStep {
     operation: O,
     reply: (reply: ReplyWriter, result: ResultOf<O>) => void,
   ): void {
-    this.#start(this.key.key(), operation).then(
+    this.perform(this.key.key(), operation, (result) => {
+      reply(this.beginReply(), result);
+      this.endReply(false);
+    });
+  }
+
+  /** Redis reports some invalid arguments only if {@link key} exists. */
+  failIfExists(text: string, replyIfAbsent: Reply): void {
+    this.perform(this.key.key(), { op: 'describe' }, ({ exists }) =>
+      exists ? this.fail(text) : this.reply(replyIfAbsent),
+    );
+  }
+
+  /** Reads the keys that follow the command's name, without showing part of a transaction. */
+  readKeys(
+    args: RequestArguments,
+    wanted: 'values' | 'existence',
+    reply: (reply: ReplyWriter, values: readonly HeldValue[]) => void,
+  ): void {
+    const values = new ManyValues(this, args, wanted === 'values');
+    this.readMany(values, (writer) => reply(writer, values.values));
+  }
+
+  /** Writes distinct keys, and passes the number of changed keys to `reply`. */
+  writeKeys(writes: readonly KeyWrite[], reply: (reply: ReplyWriter, changed: number) => void): void {
+    const replyOf =
+      (changed: number): Reply =>
+      (writer) =>
+        reply(writer, changed);
+    if (!this.writesTogether(writes.length))
+      return this.replyWith(writeAll(writes, (write) => writeKey(this.keys, write)).then(replyOf));
+    this.transact({
+      keys: writes.map(({ key }) => key),
+      run: (view) => replyOf(writes.filter((write) => writeKeyOnView(view, write)).length),
+    });
+  }
+
+  /**
+   * Runs the command as a transaction, or as part of the enclosing one. The reply must not refer to the view's bytes.
+   * To fail without writing anything, `run` throws a ReplyError. The command must declare `needsView`.
+   */
+  transact(request: ViewRequest<Reply>): void {
+    assert(this.keys === this.session.store, 'a command that calls transact declares needsView');
+    this.replyWith(transactCounted(this.session, request) as Promise<Reply>);
+  }
+
+  /** Executes an operation on any key. Not available on a view. */
+  async resultOf<const O extends Operation>(key: Uint8Array, operation: O): Promise<ResultOf<O>> {
+    const { result } = await this.#start(key, operation);
+    this.countLookUp(result);
+    return result;
+  }
+
+  /** Executes an operation, and either calls `onResult` or replies with its error. */
+  protected perform<O extends Operation>(
+    key: Uint8Array,
+    operation: O,
+    onResult: (result: ResultOf<O>) => void,
+  ): void {
+    this.#start(key, operation).then(
       ({ result }) => {
-        this.#countLookUp(result);
-        reply(this.beginReply(), result);
-        this.endReply(false);
+        this.countLookUp(result);
+        onResult(result);
       },
       (error: unknown) => this.fail(errorTextOf(error, this.host.log)),
     );
   }
 
-  /** Executes an operation on any key. */
-  async resultOf<const O extends Operation>(key: Uint8Array, operation: O): Promise<ResultOf<O>> {
-    const { result } = await this.#start(key, operation);
-    this.#countLookUp(result);
-    return result;
+  protected readMany(values: ManyValues, reply: Reply): void {
+    this.replyWith(values.read().then(() => reply));
+  }
+
+  protected writesTogether(keyCount: number): boolean {
+    return keyCount > 1 && this.session.multiKeyMode === 'atomic';
   }
 
   #start<O extends Operation>(key: Uint8Array, operation: O): Promise<Executed<ResultOf<O>>> {
@@ -172,18 +249,9 @@ export class CommandContext implements Responder, OrderedStep {
   }
 
   /** A read, or a write that returns the previous value, counts as a hit or a miss. */
-  #countLookUp({ exists, before }: Body): void {
+  protected countLookUp({ exists, before }: Body): void {
     if (exists !== undefined || before !== undefined)
-      this.host.statistics.onLookUp(exists === false || before === null);
-  }
-
-  /** Redis reports some invalid arguments only if {@link key} exists. */
-  failIfExists(text: string, replyIfAbsent: Reply): void {
-    const reply = async (): Promise<Reply> => {
-      if ((await this.resultOf(this.key.key(), { op: 'describe' })).exists) throw new ReplyError(text);
-      return replyIfAbsent;
-    };
-    this.replyWith(reply());
+      this.counters.onLookUp(exists === false || before === null);
   }
 
   /** Logs the command as an administrative action. `fields` must hold no secret. */
@@ -220,7 +288,7 @@ export class CommandContext implements Responder, OrderedStep {
   }
 
   #replyError(text: string): void {
-    this.host.statistics.onError(text);
+    this.counters.onError(text);
     this.beginReply().error(text);
     this.endReply(true);
   }

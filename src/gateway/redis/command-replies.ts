@@ -1,12 +1,12 @@
 /** Writes the replies of COMMAND and COMMAND DOCS in the format of Redis 7. */
+import { type KeyAccess, READ, WRITE } from '../../service/access/key-access.js';
 import type { ReplyWriter } from '../../wire/resp/reply-writer.js';
 import { categoriesOf } from './acl-categories.js';
-import { type ArgumentDoc, type Command, fullName } from './command.js';
+import { type ArgumentDoc, type Command, fullName, type KeyPositions } from './command.js';
 
 const INFO_FIELDS = 10;
 /** The key specification's `limit` when every key in the range counts. */
 const NO_LIMIT = 0;
-const FIRST_KEY_SPEC = 0;
 
 /** Name, arity, flags, first key, last key, step, categories, tips, key specifications, subcommands. */
 export function replyInfo(reply: ReplyWriter, command: Command, container?: Command): void {
@@ -35,14 +35,34 @@ function replyStatuses(reply: ReplyWriter, statuses: readonly string[]): void {
   for (const status of statuses) reply.status(status);
 }
 
-function replyKeySpecs(reply: ReplyWriter, { keys, flags }: Command): void {
+/** A first key with its own access has its own specification. */
+function replyKeySpecs(reply: ReplyWriter, { keys, flags, keyAccess, firstKeyAccess }: Command): void {
   if (keys === undefined) return reply.set(0);
+  if (firstKeyAccess !== undefined) {
+    reply.set(2);
+    replyKeySpec(reply, { ...keys, last: keys.first }, specFlagsOf(firstKeyAccess));
+    return replyKeySpec(
+      reply,
+      { ...keys, first: keys.first + keys.step },
+      specFlagsOf(keyAccess === READ ? READ : WRITE),
+    );
+  }
   reply.set(1);
+  if (keys.countAt !== undefined && !flags.includes('readonly'))
+    replyKeySpec(reply, keys, ['RW', 'access', 'update']);
+  else replyKeySpec(reply, keys, specFlagsOf(flags.includes('write') ? WRITE : READ));
+}
+
+function specFlagsOf(access: KeyAccess): readonly string[] {
+  if (access === READ) return ['RO', 'access'];
+  return access === WRITE ? ['OW', 'update'] : ['RW', 'access', 'delete'];
+}
+
+function replyKeySpec(reply: ReplyWriter, keys: KeyPositions, flags: readonly string[]): void {
+  const { first, step, countAt } = keys;
   reply.map(3);
   reply.text('flags');
-  const { first, step, countAt } = keys;
-  if (countAt !== undefined && !flags.includes('readonly')) replyStatuses(reply, ['RW', 'access', 'update']);
-  else replyStatuses(reply, flags.includes('write') ? ['OW', 'update'] : ['RO', 'access']);
+  replyStatuses(reply, flags);
   reply.text('begin_search');
   reply.value({ type: 'index', spec: { index: countAt ?? first } });
   reply.text('find_keys');
@@ -94,7 +114,7 @@ function replyArgument(
   reply.text(type);
   if (isKey) {
     reply.text('key_spec_index');
-    reply.integer(FIRST_KEY_SPEC);
+    reply.integer(rest.keySpec ?? 0);
   }
   if (token !== undefined) {
     reply.text('token');

@@ -19,6 +19,7 @@ export interface KnownCommand extends Command {
   readonly needsLogin: boolean;
   readonly keyAccess: NonNullable<Command['keyAccess']>;
   readonly needsAllKeys: boolean;
+  readonly needsView: boolean;
   /** Read-only, and uses the connection's quorum. */
   readonly isPlainRead: boolean;
   /** Reads or writes keys, directly or through a transaction. */
@@ -38,6 +39,8 @@ function known(command: Command, container: Command | undefined): KnownCommand {
     permission: { name: fullName(command, container), categories: categoriesOf(command, container) },
     needsLogin: !flags.includes('no_auth'),
     keyAccess: command.keyAccess ?? (flags.includes('write') ? READ_WRITE : READ),
+    firstKeyAccess: command.firstKeyAccess,
+    needsView: command.needsView === true,
     needsAllKeys: command.needsAllKeys === true,
     fence: command.fence,
     abort: command.abort,

@@ -46,6 +46,8 @@ export interface ArgumentDoc {
   readonly type: 'key' | 'string' | 'integer' | 'unix-time' | 'pattern' | 'pure-token' | 'oneof' | 'block';
   /** The keyword that precedes the argument, such as `EX`. */
   readonly token?: string;
+  /** For a key: the index of its key specification, which is 1 after a first key with its own access. */
+  readonly keySpec?: number;
   readonly optional?: boolean;
   readonly multiple?: boolean;
   readonly arguments?: readonly ArgumentDoc[];
@@ -75,6 +77,10 @@ export interface Command {
    * access. A function, which gets the index of the first key, if it depends on the command's options.
    */
   readonly keyAccess?: KeyAccess | ((args: RequestArguments, keyIndex: number) => KeyAccess) | undefined;
+  /** The access to the first key, if it differs from that to the others, as for a source and a destination. */
+  readonly firstKeyAccess?: KeyAccess | undefined;
+  /** It calls `context.transact`, so a MULTI that contains it cannot run as a one-key sequence. */
+  readonly needsView?: boolean;
   /** A user needs to read and write every key. */
   readonly needsAllKeys?: boolean;
   readonly group: CommandGroup;

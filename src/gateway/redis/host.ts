@@ -4,14 +4,16 @@ import type { Random } from '../../ports/random.js';
 import type { GatewayHost } from '../host.js';
 import type { Clients } from './clients.js';
 import type { CommandTable } from './command-table.js';
+import type { MultiKeyMode } from './key-writes.js';
 import type { LatencyMonitor } from './latency-monitor.js';
 import type { PipelineMode } from './pipeline-rule.js';
 import type { Statistics } from './statistics.js';
 
 export interface RedisHost extends GatewayHost {
   readonly commands: CommandTable;
-  /** The mode that a connection starts in. */
+  /** The modes that a connection starts in. */
   readonly pipelineMode: PipelineMode;
+  readonly multiKeyMode: MultiKeyMode;
   readonly random: Random;
   readonly clients: Clients;
   readonly statistics: Statistics;

@@ -1,14 +1,22 @@
-/** Reads the values of an MGET through the callbacks that GET uses, and holds them until all have arrived. */
+/**
+ * The keys of an MGET or EXISTS, and their values. They are read through the callbacks that GET uses, and held until
+ * all have arrived.
+ *
+ * Independent reads could show half a transaction, but only if one of them returns a record that carries a
+ * transaction's mark. Only then are the keys read again, together.
+ */
 import { copyRange } from '../../base/bytes.js';
-import { type ErrorCode, KvError } from '../../base/errors.js';
+import { definite, type ErrorCode, KvError } from '../../base/errors.js';
 import { KeyWindow } from '../../base/key-window.js';
 import type { Origin } from '../../base/origin.js';
+import { EMPTY } from '../../ops/strings.js';
 import { KeyRef } from '../../ring/key-ref.js';
 import type { Responder } from '../../service/session.js';
-import { isAbsent, valueStart } from '../../version/record.js';
+import type { TransactionView } from '../../transactions/view.js';
+import { isAbsent, recordMark, valueStart } from '../../version/record.js';
+import type { Version } from '../../version/version.js';
 import type { RequestArguments } from '../../wire/resp/request-parser.js';
-import type { CommandContext, Reply } from './command-context.js';
-import { ReplyError } from './errors.js';
+import type { CommandContext } from './command-context.js';
 
 /** The maximum total size of the values in one reply. */
 const REPLY_BYTES_MAX = 256 * 1024 * 1024;
@@ -17,41 +25,51 @@ const WINDOW = 128;
 /** Small values share buffers of up to this size. */
 const CHUNK_BYTES_MAX = 64 * 1024;
 
+/** A value, as a range of a buffer. It is empty if only its existence was asked for. */
+export interface HeldValue {
+  /** Undefined if the key is absent. */
+  readonly chunk: Uint8Array | undefined;
+  readonly start: number;
+  readonly length: number;
+}
+
 /** A key that the command names, once or several times. */
 interface Wanted {
   readonly argument: number;
   mentions: number;
-  /** Holds the value; undefined if the key is absent. */
   chunk: Uint8Array | undefined;
   start: number;
   length: number;
+  mark: Version | undefined;
 }
 
 export class ManyValues implements Responder {
   readonly origin: Origin;
   readonly #context: CommandContext;
   readonly #args: RequestArguments;
+  readonly #wantsValues: boolean;
   /** By token. */
   readonly #distinct: Wanted[] = [];
   readonly #inOrder: Wanted[] = [];
   readonly #window: KeyWindow;
   readonly #key = new KeyRef();
-  #chunk = new Uint8Array(0);
+  #chunk = EMPTY;
   #chunkEnd = 0;
   #answered = 0;
   #replyBytes = 0;
 
   /** @param args every argument after the command's name is a key. They are copied. */
-  constructor(context: CommandContext, args: RequestArguments) {
+  constructor(context: CommandContext, args: RequestArguments, wantsValues: boolean) {
     this.origin = context.origin;
     this.#context = context;
     this.#args = args.clone();
+    this.#wantsValues = wantsValues;
     const byKey = new Map<string, Wanted>();
     for (let argument = 1; argument < args.count; argument++) {
       const key = args.text(argument);
       let wanted = byKey.get(key);
       if (wanted === undefined) {
-        wanted = { argument, mentions: 0, chunk: undefined, start: 0, length: 0 };
+        wanted = { argument, mentions: 0, chunk: undefined, start: 0, length: 0, mark: undefined };
         byKey.set(key, wanted);
         this.#distinct.push(wanted);
       }
@@ -62,30 +80,56 @@ export class ManyValues implements Responder {
     this.#window = new KeyWindow({ count: byKey.size, width: WINDOW, stopsOnError: true, start });
   }
 
-  /** @throws the first error of any key. */
-  async read(): Promise<Reply> {
-    if (this.#distinct.length === 1) await this.#readOnlyKey();
-    else {
-      const errors = await this.#window.run();
-      if (errors.length > 0) throw errors[0];
-    }
-    return (reply) => {
-      reply.array(this.#inOrder.length);
-      for (const { chunk, start, length } of this.#inOrder) {
-        if (chunk === undefined) reply.nil();
-        else reply.bulk(chunk, start, length);
-      }
-    };
+  /** One for each argument, once they have been read. */
+  get values(): readonly HeldValue[] {
+    return this.#inOrder;
   }
 
-  /** A command on one key may be part of an atomic transaction, or be ordered within its pipeline. */
+  /** @throws the first error of any key. */
+  async read(): Promise<void> {
+    if (this.#distinct.length === 1) return this.#readOnlyKey();
+    const errors = await this.#window.run();
+    if (errors.length > 0) throw errors[0];
+    if (this.#distinct.some(({ mark }) => mark !== undefined)) {
+      const marks = this.#distinct.map(({ mark }) => mark);
+      const found = await this.#context.session.store.readTogether(this.#keys(), marks);
+      this.#hold(found.map(({ value }) => value));
+    }
+    this.#countLookUps();
+  }
+
+  /** The values are valid only during the run. @throws KvError */
+  readFrom(view: TransactionView): void {
+    this.#hold(this.#keys().map((key) => view.read(key).value));
+    this.#countLookUps();
+  }
+
+  /** A command on one key may be part of a sequence, or be ordered within its pipeline. */
   async #readOnlyKey(): Promise<void> {
-    const wanted = this.#distinct[0]!;
-    const { entry } = await this.#context.resultOf(this.#args.copy(1), { op: 'get' });
-    if (entry === null) return;
-    wanted.chunk = entry.value;
-    wanted.length = entry.value.length;
-    if (wanted.length * wanted.mentions > REPLY_BYTES_MAX) throw tooLarge();
+    const key = this.#args.view(1);
+    if (this.#wantsValues) this.#hold([(await this.#context.resultOf(key, { op: 'get' })).entry?.value]);
+    else this.#hold([(await this.#context.resultOf(key, { op: 'describe' })).exists ? EMPTY : undefined]);
+  }
+
+  #keys(): Uint8Array[] {
+    return this.#distinct.map(({ argument }) => this.#args.view(argument));
+  }
+
+  /** @param values one for each distinct key. They are not copied. */
+  #hold(values: readonly (Uint8Array | undefined)[]): void {
+    let replyBytes = 0;
+    for (const [i, wanted] of this.#distinct.entries()) {
+      wanted.chunk = values[i];
+      wanted.start = 0;
+      wanted.length = this.#wantsValues ? (values[i]?.length ?? 0) : 0;
+      replyBytes += wanted.length * wanted.mentions;
+    }
+    if (replyBytes > REPLY_BYTES_MAX) throw tooLarge();
+  }
+
+  #countLookUps(): void {
+    const { counters } = this.#context;
+    for (const { chunk } of this.#distinct) counters.onLookUp(chunk === undefined);
   }
 
   #get(token: number): void {
@@ -101,15 +145,14 @@ export class ManyValues implements Responder {
   }
 
   onRead(token: number, bytes: Uint8Array, start: number, length: number): void {
-    const isMissing = isAbsent(bytes, start, length);
-    this.#context.host.statistics.onLookUp(isMissing);
-    if (!isMissing) {
-      const wanted = this.#distinct[token]!;
+    const wanted = this.#distinct[token]!;
+    if (length > 0) wanted.mark = recordMark(bytes, start);
+    if (!isAbsent(bytes, start, length)) {
       const at = valueStart(bytes, start);
-      wanted.length = start + length - at;
+      wanted.length = this.#wantsValues ? start + length - at : 0;
       this.#replyBytes += wanted.length * wanted.mentions;
       if (this.#replyBytes > REPLY_BYTES_MAX) return this.#window.onFailed(token, tooLarge());
-      this.#keep(wanted, bytes, at);
+      this.#copy(wanted, bytes, at);
     }
     this.#answered++;
     this.#window.onDone();
@@ -117,11 +160,11 @@ export class ManyValues implements Responder {
 
   onWritten(): void {}
 
-  onError(token: number, code: ErrorCode, message: string, definite: boolean): void {
-    this.#window.onFailed(token, new KvError(code, message, { definite }));
+  onError(token: number, code: ErrorCode, message: string, isDefinite: boolean): void {
+    this.#window.onFailed(token, new KvError(code, message, { definite: isDefinite }));
   }
 
-  #keep(wanted: Wanted, bytes: Uint8Array, at: number): void {
+  #copy(wanted: Wanted, bytes: Uint8Array, at: number): void {
     const { length } = wanted;
     if (this.#chunkEnd + length > this.#chunk.length) {
       const expected = length * (this.#distinct.length - this.#answered);
@@ -135,6 +178,6 @@ export class ManyValues implements Responder {
   }
 }
 
-function tooLarge(): ReplyError {
-  return new ReplyError(`ERR the values exceed ${REPLY_BYTES_MAX} bytes; ask for fewer keys`);
+function tooLarge(): KvError {
+  return definite('TOO_LARGE', `the values exceed ${REPLY_BYTES_MAX} bytes; ask for fewer keys`);
 }

@@ -24,9 +24,11 @@ import { CommandContext, type Reply } from './command-context.js';
 import type { KnownCommand } from './command-table.js';
 import { ABORTED, errorTextOf, wrongArguments } from './errors.js';
 import type { RedisHost } from './host.js';
+import type { MultiKeyMode } from './key-writes.js';
 import { type LookAhead, PipelineOrder } from './pipeline-order.js';
 import { roleOf } from './pipeline-rule.js';
 import { ReplyOrder } from './reply-order.js';
+import type { RunStatistics } from './run-statistics.js';
 import { StrictReads } from './strict-reads.js';
 import { NOT_ALLOWED, Transaction } from './transaction.js';
 
@@ -58,6 +60,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
   readonly pipeline: PipelineOrder<CommandContext>;
   readonly strictReads: StrictReads;
   protocol: 2 | 3 = 2;
+  multiKeyMode: MultiKeyMode;
   name = '';
   libraryName = '';
   libraryVersion = '';
@@ -67,6 +70,8 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
   /** Set by SHUTDOWN, which never replies. */
   hasRequestedShutdown = false;
   readonly transaction = new Transaction();
+  /** Set while one of the connection's transactions runs on its view. */
+  runStatistics: RunStatistics | undefined;
   lastCommand = 'NULL';
   lastCommandMs: number;
   /** Called when the connection has closed. */
@@ -106,6 +111,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
     this.outbox = new Outbox(connection, flusher);
     this.#order = new ReplyOrder(this.outbox);
     this.pipeline = new PipelineOrder(host.pipelineMode, this);
+    this.multiKeyMode = host.multiKeyMode;
     this.strictReads = new StrictReads(this.store, host.clock);
     this.connectedMs = host.clock.monotonicMs();
     this.lastCommandMs = this.connectedMs;
@@ -259,6 +265,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
     this.store.r = 0;
     this.store.w = 0;
     this.pipeline.mode = this.host.pipelineMode;
+    this.multiKeyMode = this.host.multiKeyMode;
     this.protocol = 2;
     this.name = '';
     this.replyMode = 'on';

@@ -289,6 +289,7 @@ export class Inbound {
       hasPublicMetrics: options.publicMetrics === true,
       commands: COMMANDS,
       pipelineMode: options.redisPipeline ?? 'fenced',
+      multiKeyMode: options.redisMultikey ?? 'independent',
       clients,
       statistics: new Statistics(),
       latency: new LatencyMonitor(service.runtimeConfig),

@@ -77,6 +77,7 @@ export const OF_OPERATION: Readonly<Record<OperationName, Permission>> = {
   setBit: permission('setbit', 'write', 'bitmap', 'slow'),
   getBit: permission('getbit', 'read', 'bitmap', 'fast'),
   countBits: permission('bitcount', 'read', 'bitmap', 'slow'),
+  findBit: permission('bitpos', 'read', 'bitmap', 'slow'),
   getFields: GET_FIELDS,
   changeFields: permission('bitfield', 'write', 'bitmap', 'slow'),
   sequence: permission('exec', 'slow', 'transaction'),

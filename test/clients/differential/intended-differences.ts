@@ -28,7 +28,7 @@ const SLEEP_SECONDS_MAX = 1;
 const SOON_MS = 1_800_000;
 const OFFSET_SENT_MAX = 100_000n;
 const ONE_KEY =
-  /^(get|set|strlen|getrange|substr|type|p?ttl|p?expiretime|setnx|p?setex|getset|getdel|getex|incr|decr|incrby|decrby|incrbyfloat|append|setrange|[sg]etbit|bitcount|bitfield|p?expire|p?expireat|persist)$/;
+  /^(get|set|strlen|getrange|substr|type|p?ttl|p?expiretime|setnx|p?setex|getset|getdel|getex|incr|decr|incrby|decrby|incrbyfloat|append|setrange|[sg]etbit|bitcount|bitpos|bitfield|p?expire|p?expireat|persist)$/;
 /** Commands whose second argument is a time, and the option of SET that means the same. */
 const TIME_OPTIONS: ReadonlyMap<string, string> = new Map([
   ['setex', 'ex'],
@@ -219,7 +219,9 @@ function keysOf([name]: readonly string[], raw: readonly Buffer[]): Buffer[] {
   const words = raw.slice(1);
   if (ONE_KEY.test(name!)) return words.slice(0, 1);
   if (MANY_KEYS.test(name!)) return words;
-  if (name === 'mset') return words.filter((_, i) => i % 2 === 0);
+  if (/^(rename|renamenx|copy)$/.test(name!)) return words.slice(0, 2);
+  if (name === 'bitop') return words.slice(1);
+  if (name === 'mset' || name === 'msetnx') return words.filter((_, i) => i % 2 === 0);
   return name === 'object' || name === 'memory' ? words.slice(1, 2) : [];
 }
 

@@ -101,6 +101,20 @@ const DRAWS: readonly (readonly [weight: number, draw: Draw])[] = [
   [3, (r) => ['SETBIT', randomKey(r), randomIndex(r), pick(r, ['0', '1', '1', '2', ''])]],
   [3, (r) => ['GETBIT', randomKey(r), randomIndex(r)]],
   [3, (r) => ['BITCOUNT', randomKey(r), ...bitRange(r)]],
+  [4, (r) => ['BITPOS', randomKey(r), pick(r, ['0', '0', '1', '1', '2', 'x']), ...bitRange(r)]],
+  [1, (r) => ['BITPOS', randomKey(r), pick(r, ['0', '1']), randomIndex(r)]],
+  [
+    4,
+    (r) => [
+      'BITOP',
+      pick(r, ['AND', 'or', 'XOR', 'NOT', 'x']),
+      randomKey(r),
+      ...several(r, () => [randomKey(r)]),
+    ],
+  ],
+  [2, (r) => ['MSETNX', ...several(r, () => [randomKey(r), randomValue(r)])]],
+  [4, (r) => [pick(r, ['RENAME', 'RENAMENX']), randomKey(r), randomKey(r)]],
+  [4, (r) => ['COPY', randomKey(r), randomKey(r), ...copyOptions(r)]],
   [5, (r) => ['BITFIELD', randomKey(r), ...several(r, () => bitField(r))]],
   [6, (r) => ['SET', randomKey(r), randomValue(r), ...setOptions(r)]],
   [5, (r) => [pick(r, ['SETNX', 'GETSET']), randomKey(r), randomValue(r)]],
@@ -292,6 +306,11 @@ function bitRange(random: Random): Words {
   return oneIn(random, 2) ? range : [...range, pick(random, ['BYTE', 'BIT', 'bit', 'x'])];
 }
 
+function copyOptions(random: Random): Words {
+  const database = oneIn(random, 4) ? ['DB', pick(random, ['0', '0', '1', '-1', 'x', '4294967296'])] : [];
+  return oneIn(random, 2) ? database : [...database, anyCase(random, 'REPLACE')];
+}
+
 function cursor(random: Random): string {
   return oneIn(random, 4)
     ? pick(random, [...NO_INTEGERS.filter((text) => !/^[+-]?\d/.test(text)), 'x0'])
@@ -353,6 +372,8 @@ function command(random: Random): Words {
     ['GETKEYS', 'MSET', 'a', '1', 'b', '2'],
     ['GETKEYS', 'get', randomKey(random)],
     ['GETKEYS', 'DEL', 'a', 'b', 'a'],
+    ['GETKEYS', 'BITOP', 'AND', 'a', 'b', 'c'],
+    ['GETKEYS', 'COPY', 'a', 'b', 'REPLACE'],
     ['GETKEYS', 'PING'],
     ['GETKEYS', 'SET', 'a'],
     ['GETKEYS', 'NOTHING', 'a'],

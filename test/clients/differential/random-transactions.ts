@@ -1,6 +1,6 @@
 /**
- * Random transactions on one key, as a node offers them: commands between MULTI and EXEC, often enough with errors among them, and
- * the key watched or not.
+ * Random transactions on one key or on a few: commands between MULTI and EXEC, often with errors among them, and with or without
+ * watched keys.
  */
 
 import { keyIndexes } from '../../../src/gateway/redis/command.js';
@@ -19,14 +19,15 @@ const INEXACT = /^(p?ttl|p?expiretime|object|memory)$/;
 
 /** Commands in their order. After the last one the connection is in no transaction. */
 export function randomTransaction(random: Random): Buffer[][] {
-  const key = randomKey(random);
-  const watching = oneIn(random, 3) ? [['WATCH', key], ...between(random, key)] : [];
-  const queued = Array.from({ length: random.below(COMMANDS_MAX) }, () => commandOn(random, key));
+  const keys = Array.from({ length: pick(random, [1, 1, 2, 3, 5]) }, () => randomKey(random));
+  const key = oneIn(random, 4) ? randomKey(random) : keys[0]!;
+  const watching = oneIn(random, 3) ? [['WATCH', key, ...keys.slice(2)], ...between(random, key)] : [];
+  const queued = Array.from({ length: random.below(COMMANDS_MAX) }, () => commandOn(random, keys));
   const odd = oneIn(random, 8)
     ? [pick(random, [['MULTI'], ['WATCH', key], ['UNWATCH'], ['GET'], ['FOO', 'x']])]
     : [];
   const end = pick(random, [['EXEC'], ['EXEC'], ['EXEC'], ['EXEC'], ['DISCARD'], ['EXEC', 'x'], ['RESET']]);
-  // A command before may have left another key watched, which a node refuses.
+  // An earlier command may have left a key watched. Redis and a node differ in which writes without effect change it.
   const all = [['UNWATCH'], ...watching, [anyCase(random, 'MULTI')], ...queued, ...odd, end];
   return all.map((words) => words.map((word) => Buffer.from(word)));
 }
@@ -39,11 +40,13 @@ function between(random: Random, key: string | Buffer): (string | Buffer)[][] {
     [['GET', key]],
     [['SET', key, randomValue(random)]],
     [['DEL', key]],
+    [['COPY', key, randomKey(random), 'REPLACE']],
+    [['RENAME', randomKey(random), key]],
     [['UNWATCH']],
   ]);
 }
 
-function commandOn(random: Random, key: string | Buffer): Buffer[] {
+function commandOn(random: Random, keys: readonly Buffer[]): Buffer[] {
   for (;;) {
     const words = randomCommand(random);
     const name = words[0]!.toString('latin1').toLowerCase();
@@ -51,7 +54,7 @@ function commandOn(random: Random, key: string | Buffer): Buffer[] {
     if (command === undefined ? !oneIn(random, 10) : INEXACT.test(name)) continue;
     const places = command === undefined ? [] : keyIndexes(command, RequestArguments.of(words));
     if (command !== undefined && places.length === 0 && !KEYLESS.test(name)) continue;
-    for (const place of places) if (place < words.length) words[place] = Buffer.from(key);
+    for (const place of places) if (place < words.length) words[place] = pick(random, keys);
     if (!isNeverSent(words)) return words;
   }
 }

@@ -64,10 +64,17 @@ t.test('commands get responses in the Upstash format', async (t) => {
     ],
     [
       'POST /redis/multi-exec',
-      '[["DEL","t"],["DEL","u"]]',
+      '[["DEL","t"],["DBSIZE"]]',
       {},
       400,
-      { error: /^EXECABORT .*one and the same key/ },
+      { error: /^EXECABORT .*DBSIZE cannot be part of a transaction that writes/ },
+    ],
+    [
+      'POST /redis/multi-exec',
+      '[["COPY","t","u"],["GETDEL","u"]]',
+      {},
+      200,
+      [{ result: 1 }, { result: '2' }],
     ],
     [
       'POST /redis/multi-exec',

@@ -11,7 +11,7 @@ const BEFORE_LOGIN = examples('auth nobody wrong, hello 2, reset, quit');
 
 /** They change nothing but their own connection. */
 const HARMLESS = examples(`
-  get k, mget k, strlen k, getrange k 0 1, substr k 0 1, getbit k 0, bitcount k, exists k, touch k, type k
+  get k, mget k, strlen k, getrange k 0 1, substr k 0 1, getbit k 0, bitcount k, bitpos k 1, exists k, touch k, type k
   ttl k, pttl k, expiretime k, pexpiretime k, object encoding k, object help, memory usage k, memory help
   scan 0, keys *, randomkey, dbsize, watch k, multi, exec, discard, unwatch
   ping, echo x, select 0, readonly, readwrite, asking, info, time
@@ -21,13 +21,14 @@ const HARMLESS = examples(`
   command, command count, command info get, command docs get, command list, command getkeys get k, command help
   cluster info, cluster nodes, cluster slots, cluster shards, cluster links, cluster myid, cluster keyslot k
   cluster countkeysinslot 0, cluster getkeysinslot 0 1, cluster help
-  quoral level 1 1, quoral pipeline strict, quoral get k R 1, quoral owners k, quoral status, quoral help`);
+  quoral level 1 1, quoral pipeline strict, quoral multikey atomic
+  quoral get k R 1, quoral owners k, quoral status, quoral help`);
 
 const WRITES = examples(`
   set k 2, setnx new 2, setex k 9 2, psetex k 9000 2, getset k 2, mset k 2, incr k, decr k, incrby k 2, decrby k 2
   incrbyfloat k 2, append k 2, setrange k 0 2, getdel k, getex k persist, setbit k 0 1, bitfield k set u8 0 1
   del k, unlink k, expire k 9, pexpire k 9, expireat k 9, pexpireat k 9, persist k, flushall, flushdb
-  quoral set k 2 W 1`);
+  msetnx new 2, rename k new, renamenx k new, copy k new, bitop not new k, quoral set k 2 W 1`);
 
 const ADMINISTRATIVE = examples(`
   client list, client kill type normal, client no-evict on, debug sleep 0, shutdown

@@ -158,6 +158,7 @@ export class Rig {
     return {
       commands: COMMANDS,
       pipelineMode: 'fenced',
+      multiKeyMode: 'independent',
       clock: this.clock,
       random: { u32: () => 0 } as unknown as RedisHost['random'],
       log: this.log,

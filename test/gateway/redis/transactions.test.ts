@@ -1,4 +1,4 @@
-/** MULTI and EXEC over a cluster of three nodes: what they answer is what Redis 7 answers, where all keys are one key. */
+/** MULTI and EXEC over a cluster of three nodes, compared with the replies of Redis 7. */
 import t from 'tap';
 import { COMMANDS } from '../../../src/gateway/redis/commands/all.js';
 import { show } from '../../clients/resp-reply.js';
@@ -113,12 +113,31 @@ const TABLES: Readonly<Record<string, readonly (readonly [command: string, reply
     ['EXEC', '["1", +PONG, ["2", $-1], ["a"]]'],
     ['MULTI', '+OK'],
     ['SET a 3', '+QUEUED'],
-    ['GET b', '+QUEUED'],
+    ['KEYS a', '+QUEUED'],
     [
       'EXEC',
-      '-EXECABORT Transaction discarded because of: a transaction that writes must have all its commands on one and the same key',
+      '-EXECABORT Transaction discarded because of: KEYS cannot be part of a transaction that writes; send it before MULTI or after EXEC',
     ],
     ['GET a', '"1"'],
+    ['MULTI', '+OK'],
+    ['SET a x EX 100', '+QUEUED'],
+    ['INCR a', '+QUEUED'],
+    ['INCR b', '+QUEUED'],
+    ['ECHO between', '+QUEUED'],
+    ['RENAME a c', '+QUEUED'],
+    ['RENAME a c', '+QUEUED'],
+    ['PTTL c', '+QUEUED'],
+    ['MSETNX d 1 b 1', '+QUEUED'],
+    ['MSET e 5 f 6', '+QUEUED'],
+    ['DEL f none f', '+QUEUED'],
+    ['EXISTS a b b d', '+QUEUED'],
+    ['BITCOUNT b 1', '+QUEUED'],
+    ['MGET a b c', '+QUEUED'],
+    [
+      'EXEC',
+      `[+OK, ${NO_INTEGER}, :3, "between", +OK, -ERR no such key, :100000, :0, +OK, :1, :2, -ERR syntax error, [$-1, "3", "x"]]`,
+    ],
+    ['MGET a b c d e f', '[$-1, "3", "x", $-1, "5", $-1]'],
   ],
   'watched keys': [
     ['WATCH k', '+OK'],
@@ -147,11 +166,13 @@ const TABLES: Readonly<Record<string, readonly (readonly [command: string, reply
     ['WATCH other', '+OK'],
     ['MULTI', '+OK'],
     ['INCR k', '+QUEUED'],
-    [
-      'EXEC',
-      '-EXECABORT Transaction discarded because of: a transaction that writes can watch only the key that it writes; send UNWATCH before MULTI',
-    ],
-    ['GET k', '"5"'],
+    ['EXEC', '[:6]'],
+    ['WATCH k other', '+OK'],
+    ['SET other 1', '+OK'],
+    ['MULTI', '+OK'],
+    ['INCR k', '+QUEUED'],
+    ['EXEC', '*-1'],
+    ['GET k', '"6"'],
     ['WATCH', NO_ARGUMENTS('watch')],
   ],
 };
@@ -164,7 +185,7 @@ for (const [name, cases] of Object.entries(TABLES)) {
   });
 }
 
-t.test('every command on a key can be in a transaction on that key', async (t) => {
+t.test('every command on keys can be in a transaction, on one key or on several', async (t) => {
   const cluster = await Cluster.formed();
   const client = await RespClient.connect(cluster, cluster.names[0]!);
   const all = COMMANDS.commands.flatMap((command) => [
@@ -177,11 +198,14 @@ t.test('every command on a key can be in a transaction on that key', async (t) =
   t.ok(onKeys.length > 30);
   for (const { words, command } of onKeys) {
     const others = Array.from({ length: Math.abs(command.arity) - words.length }, () => '1');
-    await client.run('MULTI');
-    t.equal(await client.run(...words, ...others), '+QUEUED', words.join(' '));
-    await client.run('INCR', '1');
-    t.matchStrict(await client.run('EXEC'), /^\[(?!.*several steps).*\]$/, words.join(' '));
-    await client.run('DEL', '1');
+    const replies: string[] = [];
+    for (const last of ['STRLEN 1', 'STRLEN 2']) {
+      await client.lines('SET 1 7', 'MULTI');
+      t.equal(await client.run(...words, ...others), '+QUEUED', words.join(' '));
+      replies.push((await client.lines(last, 'EXEC'))[1]!.replace(/, :\d+\]$/, ''));
+    }
+    t.matchStrict(replies[0], /^\[/, words.join(' '));
+    t.equal(replies[1], replies[0], words.join(' '));
   }
 });
 

@@ -10,6 +10,7 @@ const COMMITTED = '[+OK]';
 const WRITE = ['SET k mine'];
 const TRANSACTIONS = {
   'writes the key': WRITE,
+  'writes another key': ['SET other mine'],
   'reads the key': ['GET k'],
   'reads several keys': ['GET k', 'GET other'],
   'is empty': [],

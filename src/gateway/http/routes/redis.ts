@@ -66,7 +66,7 @@ const BODY_ROUTES: readonly Route[] = [
     summary: 'Runs an array of Redis commands as one transaction.',
     responses: {
       200: 'A list of `{"result":…}` and `{"error":"ERR …"}`.',
-      400: '`{"error":"EXECABORT …"}`: no command took effect.',
+      400: '`{"error":"…"}`: no command took effect, unless the text ends in `it may have happened`.',
     },
     result: { anyOf: [listOf(RESULT), RESULT] },
     consumes: { type: JSON_TYPE, schema: { ...listOf(COMMAND), minItems: 1 } },

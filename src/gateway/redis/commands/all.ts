@@ -3,11 +3,13 @@ import type { Command } from '../command.js';
 import { CommandTable } from '../command-table.js';
 import { ACL_COMMANDS } from './acl.js';
 import { BIT_FIELD_COMMANDS } from './bit-fields.js';
+import { BITOP } from './bit-operations.js';
 import { BIT_COMMANDS } from './bits.js';
 import { CLIENT_COMMANDS } from './client.js';
 import { CLUSTER_COMMANDS } from './cluster.js';
 import { CONFIG_COMMANDS } from './config.js';
 import { CONNECTION_COMMANDS } from './connection.js';
+import { COPY_COMMANDS } from './copy.js';
 import { EXPIRE_COMMANDS } from './expire.js';
 import { introspectionCommands } from './introspection.js';
 import { KEY_COMMANDS } from './keys.js';
@@ -24,8 +26,10 @@ const commands: readonly Command[] = [
   ...STRING_COMMANDS,
   ...READ_MODIFY_WRITE_COMMANDS,
   ...BIT_COMMANDS,
+  BITOP,
   ...BIT_FIELD_COMMANDS,
   ...KEY_COMMANDS,
+  ...COPY_COMMANDS,
   ...EXPIRE_COMMANDS,
   ...SCAN_COMMANDS,
   ...TRANSACTION_COMMANDS,

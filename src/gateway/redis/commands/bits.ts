@@ -1,7 +1,7 @@
-/** SETBIT, GETBIT and BITCOUNT. Bit 0 is the most significant bit of the first byte. */
+/** SETBIT, GETBIT, BITCOUNT and BITPOS. Bit 0 is the most significant bit of the first byte. */
 
 import { VALUE_BYTES_MAX } from '../../../base/limits.js';
-import type { Range } from '../../../ops/strings.js';
+import type { BitRange } from '../../../ops/bits.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, keywordAt } from '../arguments.js';
 import { type ArgumentDoc, type Command, keyCommand, tokenDoc } from '../command.js';
@@ -12,6 +12,14 @@ import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
 export const BITS_MAX = 2 ** 32;
 export const BAD_OFFSET = 'ERR bit offset is not an integer or out of range';
 const OFFSET: ArgumentDoc = { name: 'offset', type: 'integer' };
+const START: ArgumentDoc = { name: 'start', type: 'integer' };
+const END: ArgumentDoc = { name: 'end', type: 'integer' };
+const UNIT: ArgumentDoc = {
+  name: 'unit',
+  type: 'oneof',
+  optional: true,
+  arguments: [tokenDoc('byte'), tokenDoc('bit')],
+};
 
 export const BIT_COMMANDS: readonly Command[] = [
   keyCommand({
@@ -46,19 +54,25 @@ export const BIT_COMMANDS: readonly Command[] = [
     summary: 'Counts the set bits in a value or in a range of it.',
     since: '2.6.0',
     complexity: 'O(N) where N is the length of the range',
+    arguments: [{ name: 'range', type: 'block', optional: true, arguments: [START, END, UNIT] }],
+    begin: bitCount,
+  }),
+  keyCommand({
+    name: 'bitpos',
+    flags: ['readonly'],
+    summary: 'Returns the offset of the first set or clear bit in a value or in a range of it, or -1.',
+    since: '2.8.7',
+    complexity: 'O(N) where N is the length of the range',
     arguments: [
+      { name: 'bit', type: 'integer' },
       {
         name: 'range',
         type: 'block',
         optional: true,
-        arguments: [
-          { name: 'start', type: 'integer' },
-          { name: 'end', type: 'integer' },
-          { name: 'unit', type: 'oneof', optional: true, arguments: [tokenDoc('byte'), tokenDoc('bit')] },
-        ],
+        arguments: [START, { name: 'end-unit', type: 'block', optional: true, arguments: [END, UNIT] }],
       },
     ],
-    begin: bitCount,
+    begin: bitPosition,
   }),
 ];
 
@@ -74,7 +88,7 @@ function bitCount(context: CommandContext, args: RequestArguments): void {
 }
 
 /** Returns the requested range, or an error text. */
-function rangeOf(args: RequestArguments): (Range & { readonly inBits: boolean }) | string {
+function rangeOf(args: RequestArguments): BitRange | string {
   if (args.count === 2) return { first: 0, last: -1, inBits: false };
   if (args.count < 4 || args.count > 5) return SYNTAX_ERROR;
   const [first, last] = [integerAt(args, 2), integerAt(args, 3)];
@@ -85,4 +99,27 @@ function rangeOf(args: RequestArguments): (Range & { readonly inBits: boolean })
   return unit === 'BYTE' || unit === 'BIT' || isEmpty
     ? { first, last, inBits: unit === 'BIT' }
     : SYNTAX_ERROR;
+}
+
+function bitPosition(context: CommandContext, args: RequestArguments): void {
+  const bit = integerAt(args, 2);
+  if (bit === undefined) return context.fail(NOT_AN_INTEGER);
+  if (bit !== 0 && bit !== 1) return context.fail('ERR The bit argument must be 1 or 0.');
+  const range = searchRangeOf(args);
+  if (typeof range === 'string')
+    return context.failIfExists(range, (reply) => reply.integer(bit === 1 ? -1 : 0));
+  context.execute({ op: 'findBit', bit, ...range, isOpenEnded: args.count < 5 }, (reply, { offset }) =>
+    reply.integer(offset),
+  );
+}
+
+/** Returns the range of a BITPOS, or the error that Redis finds first. */
+function searchRangeOf(args: RequestArguments): BitRange | string {
+  if (args.count > 6) return SYNTAX_ERROR;
+  const first = args.count > 3 ? integerAt(args, 3) : 0;
+  if (first === undefined) return NOT_AN_INTEGER;
+  const unit = args.count > 5 ? keywordAt(args, 5) : 'BYTE';
+  if (unit !== 'BYTE' && unit !== 'BIT') return SYNTAX_ERROR;
+  const last = args.count > 4 ? integerAt(args, 4) : -1;
+  return last === undefined ? NOT_AN_INTEGER : { first, last, inBits: unit === 'BIT' };
 }

@@ -154,11 +154,16 @@ function echo(context: CommandContext, args: RequestArguments, i: number): void 
 }
 
 function select(context: CommandContext, args: RequestArguments): void {
-  const index = integerAt(args, 1);
-  if (index === undefined) return context.fail(NOT_AN_INTEGER);
-  if (index < INT32_MIN || index > INT32_MAX) {
-    return context.fail(`ERR value is out of range, value must between ${INT32_MIN} and ${INT32_MAX}`);
-  }
-  if (index !== 0) return context.fail('ERR DB index is out of range');
+  const problem = databaseProblem(args, 1);
+  if (problem !== undefined) return context.fail(problem);
   context.reply(OK);
+}
+
+/** The error if argument `i` does not name database 0. */
+export function databaseProblem(args: RequestArguments, i: number): string | undefined {
+  const index = integerAt(args, i);
+  if (index === undefined) return NOT_AN_INTEGER;
+  if (index < INT32_MIN || index > INT32_MAX)
+    return `ERR value is out of range, value must between ${INT32_MIN} and ${INT32_MAX}`;
+  return index === 0 ? undefined : 'ERR DB index is out of range';
 }

@@ -1,126 +1,182 @@
 /**
- * EXEC. If all commands use one key, they run as a single atomic operation. A read-only transaction may use several
- * keys, which are read independently. Any other transaction is rejected before it has an effect.
+ * EXEC. The commands on keys take effect together: as one sequence if they are plain commands on one key, which can be
+ * forwarded while the key is contended, and otherwise on the view of a transaction.
+ *
+ * The other commands run once, outside the transaction. Those that read the whole keyspace, such as KEYS, run before
+ * it, and only if it does not write. The rest run after the commit.
  */
 
 import { latin1Bytes } from '../../../base/bytes.js';
-import { definite } from '../../../base/errors.js';
+import { definite, KvError } from '../../../base/errors.js';
 import { allOf } from '../../../base/key-window.js';
 import { pairOf } from '../../../ops/keys.js';
 import { SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED, type Watch } from '../../../ops/sequence.js';
-import { compareVersions } from '../../../version/version.js';
+import type { TransactionView } from '../../../transactions/view.js';
 import { refusalOf } from '../authorization.js';
 import { BufferedContext, type BufferedReply } from '../buffered-context.js';
 import type { CommandContext, Keys, Reply } from '../command-context.js';
-import { ReplyError } from '../errors.js';
+import { errorText, ReplyError } from '../errors.js';
 import { KeySequence } from '../key-sequence.js';
+import { transactCounted } from '../run-statistics.js';
+import type { RedisSession } from '../session.js';
 import {
   discardedBecause,
   type EndedTransaction,
   type QueuedCommand,
   type WatchedKeys,
 } from '../transaction.js';
+import { runOnView } from '../view-commands.js';
 
-const SEVERAL_KEYS = 'ERR a transaction that writes must have all its commands on one and the same key';
-const OTHER_WATCHED =
-  'ERR a transaction that writes can watch only the key that it writes; send UNWATCH before MULTI';
 /** Redis's reply when a watched key has changed. */
 const CHANGED: Reply = (reply) => reply.nilArray();
+const NO_ROOM_FOR_REPLY = `ERR not executed, because the transaction's replies exceed ${SEQUENCE_BYTES_MAX} bytes; split it`;
+
+type Watches = ReadonlyMap<string, Watch>;
 
 /**
  * Executes the queued commands.
  * @throws KvError or ReplyError if the transaction fails as a whole.
  */
 export async function execute(
-  context: CommandContext,
+  { session }: CommandContext,
   { commands, watched }: EndedTransaction,
 ): Promise<Reply> {
-  const keys = new Set(commands.flatMap((queued) => queued.keys));
-  const isOnOneKey = keys.size === 1 && !commands.some(readsAllKeys);
-  const writes = commands.some(({ command }) => command.flags.includes('write'));
-  if (writes && !isOnOneKey) throw new ReplyError(discardedBecause(SEVERAL_KEYS));
-  const others = new Map([...watched].filter(([key]) => !isOnOneKey || !keys.has(key)));
-  if (writes && others.size > 0) throw new ReplyError(discardedBecause(OTHER_WATCHED));
+  const onKeys = commands.filter(({ command }) => command.keys !== undefined);
+  const scans = commands.filter(readsAllKeys);
+  if (scans.length > 0 && !onKeys.every(isRead))
+    throw new ReplyError(discardedBecause(cannotScan(scans[0]!)));
+  // A watched key that could not be read counts as changed.
+  if (!areAllRead(watched)) return CHANGED;
 
-  const onKeys = commands.filter((queued) => queued.keys.length > 0 || readsAllKeys(queued));
-  const replies = isOnOneKey
-    ? await runAtomically(context, onKeys, watched)
-    : await runIndependently(context, onKeys);
-  if (replies === undefined || !(await areUnchanged(context, others))) return CHANGED;
-  for (const queued of commands) if (!replies.has(queued)) replies.set(queued, await run(context, queued));
+  const replies = new Replies();
+  if (scans.length > 0) await allOf(scans, (queued) => scan(session, queued, replies));
+  const key = onlyKey(onKeys, watched);
+  const committed = await (key === undefined
+    ? runTransaction(session, onKeys, watched, replies.bytes)
+    : runSequence(session, onKeys, key, watched.get(key)));
+  if (committed === undefined) return CHANGED;
+  for (const [i, queued] of onKeys.entries()) replies.set(queued, committed[i]!);
+  for (const queued of commands) {
+    if (replies.has(queued)) continue;
+    const refusal = replies.bytes > SEQUENCE_BYTES_MAX ? NO_ROOM_FOR_REPLY : refusalNow(session, queued);
+    replies.set(queued, await run(session, queued, session.store, refusal));
+  }
   return (reply) => {
     reply.array(commands.length);
-    for (const queued of commands) {
-      const { bytes, hasFailed } = replies.get(queued)!;
-      context.host.statistics.onCommand(queued.name, 0, hasFailed ? 'failed' : 'done');
-      reply.raw(bytes);
-    }
+    for (const queued of commands) reply.raw(replies.get(queued)!.bytes);
   };
 }
 
-type Replies = Map<QueuedCommand, BufferedReply>;
+class Replies extends Map<QueuedCommand, BufferedReply> {
+  /** Their total size. */
+  bytes = 0;
 
-/** The user's rules may have changed since the command was queued. As in Redis, only that command then fails. */
-function run({ session }: CommandContext, queued: QueuedCommand, keys?: Keys): Promise<BufferedReply> {
-  const refusal = refusalOf(session.store.access, queued.command, queued.args, true);
-  return new BufferedContext(session, keys).run(queued, refusal);
+  override set(queued: QueuedCommand, reply: BufferedReply): this {
+    this.bytes += reply.bytes.length;
+    return super.set(queued, reply);
+  }
+}
+
+function isRead({ command }: QueuedCommand): boolean {
+  return command.flags.includes('readonly');
 }
 
 /** Such as KEYS and SCAN. */
-function readsAllKeys({ command, keys }: QueuedCommand): boolean {
-  return keys.length === 0 && command.flags.includes('readonly');
+function readsAllKeys(queued: QueuedCommand): boolean {
+  return queued.command.keys === undefined && isRead(queued);
+}
+
+function cannotScan({ name }: QueuedCommand): string {
+  return `ERR ${name.toUpperCase()} cannot be part of a transaction that writes; send it before MULTI or after EXEC`;
+}
+
+function areAllRead(watched: WatchedKeys): watched is Watches {
+  return ![...watched.values()].includes(undefined);
+}
+
+/** The key on which the commands can run as a sequence, if there is one. */
+function onlyKey(commands: readonly QueuedCommand[], watched: Watches): string | undefined {
+  const key = commands[0]?.keys[0];
+  if (key === undefined || watched.size > Number(watched.has(key))) return undefined;
+  const isPlain = ({ command, keys }: QueuedCommand) =>
+    !command.needsView && keys.length === 1 && keys[0] === key;
+  return commands.every(isPlain) ? key : undefined;
+}
+
+/** The user's rules may have changed since the command was queued. As in Redis, only that command then fails. */
+function refusalNow(session: RedisSession, { command, args }: QueuedCommand): string | undefined {
+  return refusalOf(session.store.access, command, args, true);
+}
+
+function run(
+  session: RedisSession,
+  { command, name, args }: QueuedCommand,
+  keys: Keys,
+  refusal: string | undefined,
+): Promise<BufferedReply> {
+  return new Promise((resolve) => {
+    const onReply = (reply: BufferedReply): void => {
+      session.host.statistics.onCommand(name, 0, reply.hasFailed ? 'failed' : 'done');
+      resolve(reply);
+    };
+    new BufferedContext(session, keys, session.protocol, onReply).run(command, args, refusal);
+  });
+}
+
+async function scan(session: RedisSession, queued: QueuedCommand, replies: Replies): Promise<void> {
+  if (replies.bytes > SEQUENCE_BYTES_MAX) throw definite('TOO_LARGE', TOO_MUCH_COPIED);
+  replies.set(queued, await run(session, queued, session.store, refusalNow(session, queued)));
 }
 
 /** Runs the commands as one atomic operation on their key. Returns undefined if the key was watched and has changed. */
-async function runAtomically(
-  context: CommandContext,
+async function runSequence(
+  session: RedisSession,
   commands: readonly QueuedCommand[],
-  watched: WatchedKeys,
-): Promise<Replies | undefined> {
-  const [key] = commands[0]!.keys as [string];
-  const watch = watched.get(key);
-  // A watched key that could not be read counts as changed.
-  if (watched.has(key) && watch === undefined) return undefined;
+  key: string,
+  watch: Watch | undefined,
+): Promise<readonly BufferedReply[] | undefined> {
   const sequence = new KeySequence();
-  const replies = commands.map((queued) => run(context, queued, sequence));
-  if (!(await sequence.commit(context.keys, latin1Bytes(key), watch))) return undefined;
-  return byCommand(commands, await Promise.all(replies));
-}
-
-function byCommand(commands: readonly QueuedCommand[], replies: readonly BufferedReply[]): Replies {
-  return new Map(commands.map((queued, i) => [queued, replies[i]!]));
-}
-
-/** Runs read-only commands independently. */
-async function runIndependently(
-  context: CommandContext,
-  commands: readonly QueuedCommand[],
-): Promise<Replies> {
-  let bytes = 0;
-  const replies = await allOf(commands, async (queued) => {
-    if (bytes > SEQUENCE_BYTES_MAX) throw definite('TOO_LARGE', TOO_MUCH_COPIED);
-    const reply = await run(context, queued);
-    bytes += reply.bytes.length;
-    return reply;
-  });
-  return byCommand(commands, replies);
+  const replies = commands.map((queued) => run(session, queued, sequence, refusalNow(session, queued)));
+  return (await sequence.commit(session.store, latin1Bytes(key), watch)) ? Promise.all(replies) : undefined;
 }
 
 /**
- * Whether the watched keys are unchanged. This is checked after the transaction's reads, so the values read from those
- * keys all existed at the same instant.
+ * Runs the commands on a view of their keys. Returns undefined if a watched key has changed.
+ * @param earlierBytes the size of the replies that EXEC already holds.
  */
-async function areUnchanged(context: CommandContext, watched: WatchedKeys): Promise<boolean> {
-  const same = await allOf([...watched], ([key, watch]) => isUnchanged(context, key, watch));
-  return same.every(Boolean);
-}
-
-async function isUnchanged(context: CommandContext, key: string, watch: Watch | undefined): Promise<boolean> {
-  if (watch === undefined) return false;
-  // Only an atomic operation obtains the tombstone GC watermark.
-  if (watch.absentSince !== undefined) return new KeySequence().commit(context.keys, latin1Bytes(key), watch);
-  const now = await readWatch(context, key);
-  return compareVersions(...watch.if, ...now.if) === 0;
+async function runTransaction(
+  session: RedisSession,
+  commands: readonly QueuedCommand[],
+  watched: Watches,
+  earlierBytes: number,
+): Promise<readonly BufferedReply[] | undefined> {
+  if (commands.length === 0 && watched.size === 0) return [];
+  const refusals = commands.map((queued) => refusalNow(session, queued));
+  const permitted = commands.filter((_, i) => refusals[i] === undefined);
+  const keys = [...new Set(permitted.flatMap((queued) => queued.keys))].map(latin1Bytes);
+  const runAll = (view: TransactionView): BufferedReply[] => {
+    const replies: BufferedReply[] = [];
+    let bytes = earlierBytes;
+    for (const [i, { command, args }] of commands.entries()) {
+      if (view.hasExceededLimit) break;
+      const reply = runOnView(session, view, command, args, session.protocol, refusals[i]);
+      bytes += reply.bytes.length;
+      if (bytes > SEQUENCE_BYTES_MAX) throw definite('TOO_LARGE', TOO_MUCH_COPIED);
+      replies.push(reply);
+    }
+    return replies;
+  };
+  try {
+    return await transactCounted(session, {
+      keys,
+      watched,
+      isReadOnly: permitted.every(isRead),
+      run: runAll,
+    });
+  } catch (error) {
+    if (!(error instanceof KvError && error.definite)) throw error;
+    throw new ReplyError(discardedBecause(errorText(error.code, error.message, true)));
+  }
 }
 
 /**

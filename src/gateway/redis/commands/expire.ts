@@ -74,7 +74,7 @@ function expiryMsOf(
 ): number | undefined {
   const given = number * unitMs;
   if (given > INT64_MAX || given < -INT64_MAX - 1n) return undefined;
-  const expiryMs = given + (isAbsolute ? 0n : BigInt(context.host.clock.wallMs()));
+  const expiryMs = given + (isAbsolute ? 0n : BigInt(context.nowMs));
   if (expiryMs > EXPIRY_MS_MAX) return undefined;
   return expiryMs < 1n ? 1 : Number(expiryMs);
 }

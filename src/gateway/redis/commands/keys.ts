@@ -4,11 +4,11 @@ import { definite, indefinite, KvError } from '../../../base/errors.js';
 import { READ_WRITE, WRITE } from '../../../service/access/key-access.js';
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { copiesAt, keywordAt, parseInteger } from '../arguments.js';
-import { type Command, type CommandFlag, keyCommand, keyIndexes } from '../command.js';
+import { distinctFrom, keywordAt, parseInteger } from '../arguments.js';
+import { type Command, type CommandFlag, keyCommand } from '../command.js';
 import { type CommandContext, OK, type Reply } from '../command-context.js';
 import { SYNTAX_ERROR } from '../errors.js';
-import { distinct, mapKeys, writeAll } from '../many-keys.js';
+import { writeAll } from '../key-writes.js';
 import { helpCommand } from './help.js';
 import { eachPage } from './scan.js';
 
@@ -33,14 +33,14 @@ export const KEY_COMMANDS: readonly Command[] = [
     '1.0.0',
     ['readonly', 'fast'],
     'Returns how many of the given keys exist.',
-    (context, keys) => countExisting(context, keys),
+    countExisting,
   ),
   manyKeys(
     'touch',
     '3.2.1',
     ['readonly', 'fast'],
     'Returns how many of the given keys exist. Same as EXISTS.',
-    (context, keys) => countExisting(context, keys),
+    countExisting,
   ),
   oneKey('type', '1.0.0', 'Returns the type of a key: string, or none if it is missing.', (context) =>
     context.execute({ op: 'describe' }, (reply, { exists }) => reply.status(exists ? 'string' : 'none')),
@@ -112,7 +112,7 @@ function manyKeys(
   since: string,
   flags: readonly CommandFlag[],
   summary: string,
-  run: (context: CommandContext, keys: readonly Uint8Array[]) => Promise<Reply>,
+  begin: Command['begin'],
 ): Command {
   return {
     name,
@@ -125,8 +125,7 @@ function manyKeys(
     complexity: 'O(N) where N is the number of keys',
     arguments: [{ name: 'key', type: 'key', multiple: true }],
     order: 'keys',
-    begin: (context, args) =>
-      context.replyWith(run(context, copiesAt(args, keyIndexes(context.command!, args)))),
+    begin,
   };
 }
 
@@ -148,43 +147,23 @@ function timeCommand(
     context.execute({ op: 'describe' }, (reply, { exists, expiry }) => {
       if (!exists) return reply.integer(NO_KEY);
       if (expiry === 0) return reply.integer(NO_EXPIRY);
-      const ms = isRelative ? Math.max(0, expiry - context.host.clock.wallMs()) : expiry;
+      const ms = isRelative ? Math.max(0, expiry - context.nowMs) : expiry;
       // Rounded to the nearest second, as in Redis.
       reply.integer(Math.floor((ms + unitMs / 2) / unitMs));
     }),
   );
 }
 
-/** DEL is an atomic operation, so that it returns an exact count and writes no tombstone for a missing key. */
-async function del(context: CommandContext, keys: readonly Uint8Array[]): Promise<Reply> {
-  const count = await writeAll(distinct(keys), async (key) => {
-    try {
-      return (await context.resultOf(key, { op: 'delete' })).done;
-    } catch (error) {
-      if (!isUnreadable(error)) throw error;
-      await context.keys.write(key, undefined);
-      return true;
-    }
-  });
-  return (reply) => reply.integer(count);
-}
-
-/**
- * Whether the key may be unreadable: it is corrupt on most replicas, or they have no room for its write-back. A plain write
- * can still delete it.
- */
-function isUnreadable(error: unknown): boolean {
-  return (
-    error instanceof KvError &&
-    error.definite &&
-    (error.code === 'STORAGE_FAILED' || error.code === 'QUORUM_UNAVAILABLE' || error.code === 'NO_SPACE')
-  );
+function del(context: CommandContext, args: RequestArguments): void {
+  const writes = distinctFrom(args, 1).map((key) => ({ key, value: undefined }));
+  context.writeKeys(writes, (reply, deleted) => reply.integer(deleted));
 }
 
 /** A repeated key is read once, but counted each time. */
-async function countExisting(context: CommandContext, keys: readonly Uint8Array[]): Promise<Reply> {
-  const described = await mapKeys(keys, (key) => context.resultOf(key, { op: 'describe' }));
-  return (reply) => reply.integer(described.filter(({ exists }) => exists).length);
+function countExisting(context: CommandContext, args: RequestArguments): void {
+  context.readKeys(args, 'existence', (reply, values) =>
+    reply.integer(values.filter(({ chunk }) => chunk !== undefined).length),
+  );
 }
 
 /** @param value a prefix of the value, up to one byte longer than the `embstr` limit. */

@@ -1,4 +1,4 @@
-/** QUORAL: extensions for quorums, pipeline mode, replica lookup and node status. */
+/** QUORAL: extensions for quorums, connection modes, replica lookup and node status. */
 
 import { REPLICAS_MAX } from '../../../membership/cluster-config.js';
 import { WRITE } from '../../../service/access/key-access.js';
@@ -9,6 +9,7 @@ import { integerAt, keywordAt } from '../arguments.js';
 import { type ArgumentDoc, type Command, tokenDoc } from '../command.js';
 import { type CommandContext, OK, type Reply } from '../command-context.js';
 import { SYNTAX_ERROR } from '../errors.js';
+import { MULTI_KEY_MODES } from '../key-writes.js';
 import { PIPELINE_MODES } from '../pipeline-rule.js';
 import { helpCommand } from './help.js';
 import { EXPIRY, set } from './set.js';
@@ -22,7 +23,7 @@ export const QUORAL_COMMANDS: readonly Command[] = [
     arity: -2,
     flags: ['readonly'],
     group: 'quoral',
-    summary: 'Quoral extensions: quorums, pipeline mode, replicas and status.',
+    summary: 'Quoral extensions: quorums, connection modes, replicas and status.',
     since: '1.0.0',
     complexity: 'depends on the subcommand',
     order: 'immediate',
@@ -48,7 +49,25 @@ export const QUORAL_COMMANDS: readonly Command[] = [
         summary: 'Sets or returns the ordering mode for pipelined commands on this connection.',
         arguments: [{ name: 'mode', type: 'oneof', optional: true, arguments: PIPELINE_MODES.map(tokenDoc) }],
         order: 'alone',
-        begin: pipeline,
+        begin: (context, args) =>
+          modeCommand(context, args, PIPELINE_MODES, context.session.pipeline.mode, (mode) => {
+            context.session.pipeline.mode = mode;
+          }),
+      }),
+      subcommand({
+        name: 'multikey',
+        arity: -2,
+        flags: ['fast'],
+        summary:
+          'Sets or returns whether MSET, DEL and UNLINK on several keys are atomic on this connection.',
+        arguments: [
+          { name: 'mode', type: 'oneof', optional: true, arguments: MULTI_KEY_MODES.map(tokenDoc) },
+        ],
+        order: 'alone',
+        begin: (context, args) =>
+          modeCommand(context, args, MULTI_KEY_MODES, context.session.multiKeyMode, (mode) => {
+            context.session.multiKeyMode = mode;
+          }),
       }),
       subcommand({
         name: 'get',
@@ -101,6 +120,10 @@ export const QUORAL_COMMANDS: readonly Command[] = [
           'Set or return the read and write quorums of this connection. 0 selects the cluster default.',
         ],
         ['PIPELINE [FENCED | STRICT]', 'Set or return the pipeline mode of this connection.'],
+        [
+          'MULTIKEY [INDEPENDENT | ATOMIC]',
+          'Set or return whether MSET, DEL and UNLINK are atomic on this connection.',
+        ],
         ['GET <key> R <n>', 'Like GET, with a read quorum of n.'],
         [
           'SET <key> <value> [EX seconds | PX ms | EXAT time | PXAT ms-time] W <n>',
@@ -134,12 +157,18 @@ function level(context: CommandContext, args: RequestArguments): void {
   context.reply(OK);
 }
 
-function pipeline(context: CommandContext, args: RequestArguments): void {
-  const order = context.session.pipeline;
-  if (args.count === 2) return context.reply((reply) => reply.text(order.mode));
-  const mode = PIPELINE_MODES.find((each) => each.toUpperCase() === keywordAt(args, 2));
+/** Replies with the current mode, or selects the one that the argument names. */
+function modeCommand<Mode extends string>(
+  context: CommandContext,
+  args: RequestArguments,
+  modes: readonly Mode[],
+  current: Mode,
+  select: (mode: Mode) => void,
+): void {
+  if (args.count === 2) return context.reply((reply) => reply.text(current));
+  const mode = modes.find((each) => each.toUpperCase() === keywordAt(args, 2));
   if (mode === undefined || args.count > 3) return context.fail(SYNTAX_ERROR);
-  order.mode = mode;
+  select(mode);
   context.reply(OK);
 }
 

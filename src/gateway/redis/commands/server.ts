@@ -103,7 +103,7 @@ function info(context: CommandContext, args: RequestArguments): void {
 }
 
 function time(context: CommandContext): void {
-  const us = Math.floor(context.host.clock.wallMs() * 1000);
+  const us = Math.floor(context.nowMs * 1000);
   context.reply((reply) => {
     reply.array(2);
     reply.text(String(Math.floor(us / 1_000_000)));

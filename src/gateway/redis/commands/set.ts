@@ -127,7 +127,7 @@ export function set(
   const isGet = keywords.has('GET');
   const condition = keywords.has('NX') ? 'absent' : keywords.has('XX') ? 'present' : undefined;
   if (condition === undefined && !isGet && !keywords.has('KEEPTTL')) {
-    if (expiryMs > 0 && expiryMs <= context.host.clock.wallMs()) return context.put(undefined, 0, 0, 0, w);
+    if (expiryMs > 0 && expiryMs <= context.nowMs) return context.put(undefined, 0, 0, 0, w);
     return context.put(args.bytes, args.start(value), args.length(value), expiryMs, w);
   }
   if (w !== undefined) return context.fail(NEEDS_MAJORITY);
@@ -213,7 +213,7 @@ function expiryMsOf(
   { ms, isAbsolute }: ExpiryUnit,
 ): number | string {
   if (number === undefined) return NOT_AN_INTEGER;
-  const expiryMs = (isAbsolute ? 0 : context.host.clock.wallMs()) + number * ms;
+  const expiryMs = (isAbsolute ? 0 : context.nowMs) + number * ms;
   return number > 0 && expiryMs <= EXPIRY_MS_MAX ? expiryMs : invalidExpiry(context);
 }
 

@@ -1,14 +1,14 @@
-/** Commands that read string values, and MSET. */
+/** Commands that read string values, and MSET and MSETNX. */
 
 import { WRITE } from '../../../service/access/key-access.js';
+import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt } from '../arguments.js';
 import { type ArgumentDoc, type Command, keyCommand } from '../command.js';
-import { type CommandContext, OK, type Reply } from '../command-context.js';
+import { type CommandContext, OK } from '../command-context.js';
 import { NOT_AN_INTEGER, wrongArguments } from '../errors.js';
-import { writeAll } from '../many-keys.js';
-import { ManyValues } from '../many-values.js';
-import { replyLength } from '../replies.js';
+import type { HeldValue } from '../many-values.js';
+import { replyDone, replyLength } from '../replies.js';
 
 const KEY: ArgumentDoc = { name: 'key', type: 'key' };
 
@@ -26,31 +26,25 @@ export const STRING_COMMANDS: readonly Command[] = [
     flags: ['readonly', 'fast'],
     keys: { first: 1, last: -1, step: 1 },
     group: 'string',
-    summary: 'Returns the values of several keys. Each key is read independently.',
+    summary: 'Returns the values of several keys. Never shows part of a transaction.',
     since: '1.0.0',
     complexity: 'O(N) where N is the number of keys',
     arguments: [{ ...KEY, multiple: true }],
     order: 'keys',
-    begin: (context, args) => context.replyWith(new ManyValues(context, args).read()),
+    begin: (context, args) => context.readKeys(args, 'values', replyValues),
   },
+  pairsCommand(
+    'mset',
+    'Sets several keys. By default, each key is written independently.',
+    (context, pairs) => context.writeKeys(pairs, OK),
+  ),
   {
-    name: 'mset',
-    arity: -3,
-    flags: ['write', 'denyoom'],
-    keys: { first: 1, last: -1, step: 2 },
-    keyAccess: WRITE,
-    group: 'string',
-    summary: 'Sets several keys. Not atomic: each key is written independently.',
-    since: '1.0.1',
-    complexity: 'O(N) where N is the number of keys',
-    arguments: [
-      { name: 'data', type: 'block', multiple: true, arguments: [KEY, { name: 'value', type: 'string' }] },
-    ],
-    order: 'alone',
-    begin: (context, args) => {
-      if (args.count % 2 === 0) return context.fail(wrongArguments('mset'));
-      context.replyWith(mset(context, args));
-    },
+    ...pairsCommand(
+      'msetnx',
+      'Atomically sets several keys, only if all are missing. Returns 1 if they were set.',
+      setIfAllAbsent,
+    ),
+    needsView: true,
   },
   keyCommand({
     name: 'strlen',
@@ -67,15 +61,62 @@ export const STRING_COMMANDS: readonly Command[] = [
   rangeCommand('substr', '1.0.0', 'Deprecated alias of GETRANGE.'),
 ];
 
-async function mset(context: CommandContext, args: RequestArguments): Promise<Reply> {
-  // The writes run concurrently, so keep only the last value of a repeated key.
-  const values = new Map<string, [key: Uint8Array, value: Uint8Array]>();
-  for (let i = 1; i < args.count; i += 2) values.set(args.text(i), [args.copy(i), args.copy(i + 1)]);
-  await writeAll([...values.values()], async ([key, value]) => {
-    await context.keys.write(key, value);
-    return true;
+function replyValues(reply: ReplyWriter, values: readonly HeldValue[]): void {
+  reply.array(values.length);
+  for (const { chunk, start, length } of values) {
+    if (chunk === undefined) reply.nil();
+    else reply.bulk(chunk, start, length);
+  }
+}
+
+interface Pair {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+}
+
+/** Defines a command whose arguments are keys and values. `write` gets only the last value of a repeated key. */
+function pairsCommand(
+  name: string,
+  summary: string,
+  write: (context: CommandContext, pairs: readonly Pair[]) => void,
+): Command {
+  return {
+    name,
+    arity: -3,
+    flags: ['write', 'denyoom'],
+    keys: { first: 1, last: -1, step: 2 },
+    keyAccess: WRITE,
+    group: 'string',
+    summary,
+    since: '1.0.1',
+    complexity: 'O(N) where N is the number of keys',
+    arguments: [
+      { name: 'data', type: 'block', multiple: true, arguments: [KEY, { name: 'value', type: 'string' }] },
+    ],
+    order: 'alone',
+    begin(context, args) {
+      if (args.count % 2 === 0) return context.fail(wrongArguments(name));
+      const pairs = new Map<string, Pair>();
+      for (let i = 1; i < args.count; i += 2)
+        pairs.set(args.text(i), { key: args.copy(i), value: args.copy(i + 1) });
+      write(context, [...pairs.values()]);
+    },
+  };
+}
+
+/** Conditional writes need only write access, as in Redis. Reading the keys first would need more. */
+function setIfAllAbsent(context: CommandContext, pairs: readonly Pair[]): void {
+  context.transact({
+    keys: pairs.map(({ key }) => key),
+    run(view) {
+      const savepoint = view.savepoint();
+      const done = pairs.every(
+        ({ key, value }) => view.execute(key, { op: 'set', value, if: 'absent' }).done,
+      );
+      if (!done) view.rollBack(savepoint);
+      return (reply) => replyDone(reply, { done });
+    },
   });
-  return OK;
 }
 
 function rangeCommand(name: string, since: string, summary: string): Command {

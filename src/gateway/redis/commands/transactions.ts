@@ -25,13 +25,7 @@ export const TRANSACTION_COMMANDS: readonly Command[] = [
     },
   ),
   {
-    ...command(
-      'exec',
-      '1.2.0',
-      'Executes the queued commands, atomically if they all use one key.',
-      'alone',
-      exec,
-    ),
+    ...command('exec', '1.2.0', 'Executes the queued commands as one transaction.', 'alone', exec),
     flags: ['noscript', 'loading', 'stale'],
     complexity: 'depends on the queued commands',
     abort: abortExec,

@@ -1,0 +1,93 @@
+/** Runs Redis commands synchronously on a transaction's view, for EXEC and for scripts. */
+import { copyBytes } from '../../base/bytes.js';
+import { assert, KvError } from '../../base/errors.js';
+import type { Operation, ResultOf } from '../../ops/table.js';
+import type { TransactionView } from '../../transactions/view.js';
+import type { RequestArguments } from '../../wire/resp/request-parser.js';
+import { BufferedContext, type BufferedReply } from './buffered-context.js';
+import type { Counters, Reply } from './command-context.js';
+import type { KnownCommand } from './command-table.js';
+import { errorTextOf, ReplyError } from './errors.js';
+import type { ManyValues } from './many-values.js';
+import { RunStatistics, type ViewRequest } from './run-statistics.js';
+import type { RedisSession } from './session.js';
+
+/**
+ * Runs a command on keys, or one without keys that replies at once, such as PING. The caller has checked its arity and
+ * the user's access. A command that fails changes nothing. The command is counted if this run commits.
+ * @param args not used after the call.
+ * @param refusal an error to reply with instead of running the command.
+ */
+export function runOnView(
+  session: RedisSession,
+  view: TransactionView,
+  command: KnownCommand,
+  args: RequestArguments,
+  protocol: 2 | 3,
+  refusal?: string,
+): BufferedReply {
+  const context = new ViewContext(session, view, protocol);
+  context.run(command, args, refusal);
+  const reply = context.replies[0];
+  assert(reply !== undefined, 'a command on a view replies before it returns');
+  session.runStatistics?.onCommand(context.commandName, reply.hasFailed);
+  return reply;
+}
+
+class ViewContext extends BufferedContext {
+  readonly replies: readonly BufferedReply[];
+  readonly #view: TransactionView;
+
+  constructor(session: RedisSession, view: TransactionView, protocol: 2 | 3) {
+    const replies: BufferedReply[] = [];
+    super(session, session.store, protocol, (reply) => replies.push(reply));
+    this.replies = replies;
+    this.#view = view;
+  }
+
+  override get nowMs(): number {
+    return this.#view.nowMs;
+  }
+
+  override get counters(): Counters {
+    return this.session.runStatistics ?? new RunStatistics();
+  }
+
+  override transact({ run }: ViewRequest<Reply>): void {
+    const savepoint = this.#view.savepoint();
+    let reply: Reply;
+    try {
+      reply = run(this.#view);
+    } catch (error) {
+      if (!(error instanceof KvError || error instanceof ReplyError)) throw error;
+      this.#view.rollBack(savepoint);
+      return this.fail(errorTextOf(error, this.host.log));
+    }
+    this.reply(reply);
+  }
+
+  protected override perform<O extends Operation>(
+    key: Uint8Array,
+    operation: O,
+    onResult: (result: ResultOf<O>) => void,
+  ): void {
+    // `begin` turns a KvError into the reply.
+    const result = this.#view.execute(key, operation);
+    this.countLookUp(result);
+    onResult(result);
+  }
+
+  protected override readMany(values: ManyValues, reply: Reply): void {
+    values.readFrom(this.#view);
+    this.reply(reply);
+  }
+
+  protected override writesTogether(): boolean {
+    return true;
+  }
+
+  /** The view holds a value until the commit, and a script reuses the buffer of its arguments. */
+  protected override keep(argument: Uint8Array): Uint8Array {
+    return copyBytes(argument);
+  }
+}
