@@ -124,6 +124,14 @@ const ALERTS: readonly Alert[] = [
     action: 'Add nodes, or reduce the concurrency of the clients.',
   },
   {
+    name: 'QuoralIntentsUnresolved',
+    expression: 'quoral_transaction_intents_unresolved > 0',
+    duration: '5m',
+    severity: 'warning',
+    summary: `Unfinished transactions keep keys locked on ${NODE}.`,
+    action: 'Bring back the nodes that are down, and check for full disks. "kvcli health" shows both.',
+  },
+  {
     name: 'QuoralCertificateExpiring',
     expression: 'quoral_tls_certificate_expiry_time_seconds - time() < 14 * 86400',
     severity: 'warning',

@@ -172,6 +172,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     backupViews: new BackupViews({
       ...parts,
       log,
+      hasher,
       lastBackup: new LastBackup(engine, committer),
       epoch: () => state.epoch,
     }),

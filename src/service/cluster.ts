@@ -99,7 +99,13 @@ export interface StoreMeters {
   slotLagsMs(): readonly number[];
   /** The estimated number of keys in the cluster; undefined until this node has counted one of its slots. */
   keysEstimate(): number | undefined;
+  transactions(): TransactionCounts;
 }
+
+/** See `gateway/http/metrics/transaction-metrics.ts`. The names are also fields of INFO. */
+export type TransactionCounts = Readonly<
+  Record<'commits' | 'aborts' | 'conflicts' | 'resolved' | 'intents' | 'unresolvedIntents', number>
+>;
 
 export interface KeyCount {
   readonly keys: number;

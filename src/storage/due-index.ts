@@ -11,6 +11,7 @@ import { SLOT_COUNT, slotOf } from '../ring/slot.js';
 import { hasExpiry, isTombstone, recordExpiryMs, recordNode, recordTime } from '../version/record.js';
 import { EXPIRED_BIT } from '../version/version.js';
 import { type DueKey, DueTable } from './due-table.js';
+import { ProvisionalIndex } from './provisional-index.js';
 import type { SlotTrees } from './slot-trees.js';
 import { TableMemory } from './table-memory.js';
 
@@ -127,6 +128,8 @@ export class DueIndex {
   readonly tombstones: DueQueue;
   /** Due by expiry, in milliseconds since 1970. */
   readonly expiring: DueQueue;
+  /** Due for the sweeper once they have stayed for a while. The tree builder refills it, not {@link fill}. */
+  readonly provisional = new ProvisionalIndex();
   /** The expiries and removals that the writes so far will cause, counted since the node started. */
   workCaused = 0;
   /** Per slot, identifies the latest fill. */
@@ -152,6 +155,7 @@ export class DueIndex {
 
   /** Replaces one record with another, as `SlotTrees.replace` does, and after it. */
   replace(key: KeyRef, oldBytes: Uint8Array, oldStart: number, newBytes: Uint8Array, newStart: number): void {
+    this.provisional.replace(key, oldBytes, oldStart, newBytes, newStart);
     const from = this.#queueOf(oldBytes, oldStart);
     const to = this.#queueOf(newBytes, newStart);
     if (from !== to) from?.delete(key);

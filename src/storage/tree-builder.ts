@@ -8,19 +8,22 @@
  *    its other keys update the tree directly.
  * 4. Add the newest buffered write of each key.
  *
- * A slot with a corrupt record gets no tree, because its content is unknown, and is retried later.
+ * A slot with a corrupt record gets no tree, because its content is unknown, and is retried later. The provisional
+ * records that a sweep reads are added to their index.
  */
 
 import { messageOf } from '../base/errors.js';
 import type { Clock } from '../ports/clock.js';
 import type { Log } from '../ports/log.js';
 import type { KeyHasher } from '../ring/hash.js';
+import { KeyRef } from '../ring/key-ref.js';
 import { SLOT_COUNT, type Slot } from '../ring/slot.js';
 import type { Scheduler } from '../scheduling/scheduler.js';
-import { checkRecord } from '../version/record.js';
+import { checkRecord, isProvisional } from '../version/record.js';
 import { ChunkSize } from './chunk-size.js';
 import type { GroupCommitter } from './group-committer.js';
 import { SLOT_BYTES, slotOfEngineKey, slotRange } from './keyspace.js';
+import type { ProvisionalIndex } from './provisional-index.js';
 import type { RecordStore } from './record-store.js';
 import { PAGE_COUNT, PAGE_SLOTS, type SlotTrees } from './slot-trees.js';
 
@@ -33,6 +36,7 @@ export interface TreeBuilderOptions {
   readonly store: RecordStore;
   readonly committer: GroupCommitter;
   readonly trees: SlotTrees;
+  readonly provisional: ProvisionalIndex;
   readonly hasher: KeyHasher;
   /** Called for each corrupt record, to start its repair. */
   readonly onCorrupt: (engineKey: Uint8Array, record: Uint8Array) => void;
@@ -46,6 +50,7 @@ export class TreeBuilder {
   /** Slots with a corrupt record, and the monotonic time at which to retry each. */
   readonly #retryAtMs = new Map<number, number>();
   readonly #chunk = new ChunkSize();
+  readonly #key = new KeyRef();
   #nextPage = 0;
   /** Counters since the node started. */
   builtSlots = 0;
@@ -145,6 +150,8 @@ export class TreeBuilder {
   #add(engineKey: Uint8Array, record: Uint8Array): void {
     const { trees, hasher, onCorrupt, clock } = this.#options;
     const slot = slotOfEngineKey(engineKey);
+    // Also in a slot that gets no tree, which may last for as long as one of its records is corrupt.
+    if (isProvisional(record)) this.#addProvisional(engineKey);
     if (!trees.isBuilding(slot)) return;
     hasher.hashRange(engineKey, SLOT_BYTES, engineKey.length - SLOT_BYTES);
     const { hi, lo } = hasher;
@@ -152,6 +159,14 @@ export class TreeBuilder {
     trees.forget(slot);
     this.#retryAtMs.set(slot, clock.monotonicMs() + RETRY_MS);
     onCorrupt(engineKey, record);
+  }
+
+  #addProvisional(engineKey: Uint8Array): void {
+    const { hasher, provisional } = this.#options;
+    const keyLength = engineKey.length - SLOT_BYTES;
+    hasher.hashRange(engineKey, SLOT_BYTES, keyLength);
+    this.#key.set(engineKey, SLOT_BYTES, keyLength, hasher.hi, hasher.lo);
+    provisional.fill(this.#key);
   }
 
   #abandon(slots: readonly Slot[]): void {

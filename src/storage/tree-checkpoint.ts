@@ -8,9 +8,10 @@
 import { readU64, u32At, viewOf, writeU64 } from '../base/bytes.js';
 import { crc32 } from '../base/crc32.js';
 import type { StorageEngine } from '../ports/storage-engine.js';
-import { SLOT_COUNT } from '../ring/slot.js';
+import { SLOT_COUNT, slotOf } from '../ring/slot.js';
 import type { GroupCommitter } from './group-committer.js';
 import { TREES_KEY, treePageKey } from './keyspace.js';
+import type { ProvisionalIndex } from './provisional-index.js';
 import type { RecordStore } from './record-store.js';
 import { PAGE_COUNT, PAGE_SLOTS, PAGE_WORDS, SlotTrees } from './slot-trees.js';
 import type { YoungHashes } from './young-hashes.js';
@@ -45,8 +46,16 @@ export async function openTrees(
   return trees;
 }
 
-/** Writes the trees, and then the marker. Call it from the committer's `close`. */
-export function writeCheckpoint(trees: SlotTrees, committer: GroupCommitter): void {
+/**
+ * Writes the trees, and then the marker. Call it from the committer's `close`.
+ * @param provisional the trees of its slots are left out, so that the next start reads them and finds these records.
+ */
+export function writeCheckpoint(
+  trees: SlotTrees,
+  provisional: ProvisionalIndex,
+  committer: GroupCommitter,
+): void {
+  for (const { key } of provisional.entries()) trees.forget(slotOf(key.hashHi));
   const marker = new Uint8Array(MARKER_BYTES);
   let crc = 0;
   for (let page = 0; page < PAGE_COUNT; page++) {

@@ -23,6 +23,7 @@ const HEALTHY: Readonly<Record<string, string>> = {
   quoral_sync_slots_left: '600-1x60',
   quoral_convergence_lag_seconds: '20x60',
   quoral_busy_total: '7x60',
+  quoral_transaction_intents_unresolved: '0x57 4 4 4',
   quoral_tls_certificate_expiry_time_seconds: '9000000x60',
   quoral_peer_clock_offset_seconds: '0.2x60',
 };
@@ -44,6 +45,7 @@ const FAULTS: readonly [samples: Record<string, string>, ...alerts: string[]][] 
   [{ quoral_sync_slots_left: '600x60' }, 'QuoralRecoveryStalled'],
   [{ quoral_convergence_lag_seconds: '0+60x60' }, 'QuoralReplicasDiverged'],
   [{ quoral_busy_total: '0+5x60' }, 'QuoralOverloaded'],
+  [{ quoral_transaction_intents_unresolved: '2x60' }, 'QuoralIntentsUnresolved'],
   [{ quoral_tls_certificate_expiry_time_seconds: '900000x60' }, 'QuoralCertificateExpiring'],
   [{ quoral_peer_clock_offset_seconds: '-2x60' }, 'QuoralClockSkew'],
 ];

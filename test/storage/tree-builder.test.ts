@@ -6,6 +6,7 @@ import { SLOT_COUNT, slotOf } from '../../src/ring/slot.js';
 import { Scheduler } from '../../src/scheduling/scheduler.js';
 import { GroupCommitter } from '../../src/storage/group-committer.js';
 import { engineKey, TREES_KEY, treePageKey } from '../../src/storage/keyspace.js';
+import { ProvisionalIndex } from '../../src/storage/provisional-index.js';
 import { RecordCache } from '../../src/storage/record-cache.js';
 import { MISSING, RecordStore } from '../../src/storage/record-store.js';
 import { SlotTrees } from '../../src/storage/slot-trees.js';
@@ -29,6 +30,7 @@ class Rig {
   readonly committer: GroupCommitter;
   readonly store: RecordStore;
   readonly trees = new SlotTrees();
+  readonly provisional = new ProvisionalIndex();
   readonly scheduler: Scheduler;
   readonly builder: TreeBuilder;
   readonly corrupt: string[] = [];
@@ -65,6 +67,7 @@ class Rig {
       store: this.store,
       committer,
       trees,
+      provisional: this.provisional,
       hasher,
       onCorrupt,
       log,
@@ -115,7 +118,7 @@ class Rig {
     const stopped = this.builder.stop();
     while (this.builder.isBusy) await clock.advanceAsync(1);
     await stopped;
-    const closed = committer.close(() => writeCheckpoint(trees, committer));
+    const closed = committer.close(() => writeCheckpoint(trees, this.provisional, committer));
     await clock.advanceAsync(2000);
     await closed;
     await this.engine.close();

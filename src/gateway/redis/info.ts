@@ -3,7 +3,7 @@
  * because tools look for them, and Quoral's own names otherwise. Most Redis fields that do not apply are omitted.
  */
 
-import type { KeyCount } from '../../service/cluster.js';
+import type { KeyCount, Monitor } from '../../service/cluster.js';
 import { type Body, integerField, mapField, stringField } from '../../wire/body.js';
 import type { RedisHost } from './host.js';
 import { REDIS_VERSION, SERVER_NAME, versionOf } from './redis-version.js';
@@ -16,6 +16,7 @@ type Field = readonly [name: string, value: string | number | boolean];
 
 interface InfoInput {
   readonly host: RedisHost;
+  readonly monitor: Monitor;
   readonly status: Body;
   /** Undefined if the keys were not counted. */
   readonly keyCount: KeyCount | undefined;
@@ -66,11 +67,11 @@ export function needsKeyCount(sections: ReadonlySet<string>): boolean {
 /** @param sections the result of {@link infoSections}. */
 export function infoText(
   host: RedisHost,
-  status: Body,
+  monitor: Monitor,
   sections: ReadonlySet<string>,
   keyCount: KeyCount | undefined,
 ): string {
-  const input = { host, status, keyCount };
+  const input = { host, monitor, status: monitor.status(), keyCount };
   return SECTIONS.filter(({ title }) => sections.has(title.toLowerCase()))
     .map(({ title, fields }) => {
       const lines = fields(input).map(([name, value]) => `${name}:${formatValue(value)}\r\n`);
@@ -156,7 +157,7 @@ export function isOnDisk({ storage }: Pick<RedisHost, 'storage'>): boolean {
   return storage !== 'memory';
 }
 
-function statsFields({ host, status }: InfoInput): Field[] {
+function statsFields({ host, monitor, status }: InfoInput): Field[] {
   const { statistics, clients, connectionLimit, clock } = host;
   const { commandsProcessed, inputBytes, commandRate, inputRate, outputRate } = statistics;
   const { sentBytes } = clients;
@@ -179,6 +180,7 @@ function statsFields({ host, status }: InfoInput): Field[] {
     ['pubsub_patterns', 0],
     ['total_error_replies', statistics.errorReplies],
     ...flatten('requests', requests),
+    ...flatten('transactions', monitor.meters.transactions()),
   ];
 }
 

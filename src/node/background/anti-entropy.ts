@@ -17,7 +17,8 @@ export function antiEntropyOf(parts: NodeParts, { clock, random, log, hasher }: 
   const applier = new RecordApplier({ scheduler, hasher, hybridClock, replica });
   const epoch = (): number => state.epoch;
   const ports = { store, committer, trees, hasher, isSound, applier, scheduler, space, epoch };
-  const builder = new TreeBuilder({ ...parts, clock, hasher, onCorrupt: isSound, log });
+  const { provisional } = parts.dueIndex;
+  const builder = new TreeBuilder({ ...parts, provisional, clock, hasher, onCorrupt: isSound, log });
   const antiEntropy = new AntiEntropy({
     clock,
     random,

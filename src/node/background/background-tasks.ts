@@ -28,6 +28,7 @@ import { hintedHandoff } from './hinted-handoff.js';
 import { MemberSearch } from './member-search.js';
 import { RollbackDetection } from './rollback-detection.js';
 import { SlotMoves } from './slot-moves.js';
+import { TransactionSweeper } from './transaction-sweeper.js';
 
 export interface BackgroundTasks {
   readonly detection: FailureDetection;
@@ -40,6 +41,7 @@ export interface BackgroundTasks {
   readonly hintReceiver: HintReceiver;
   readonly moving: SlotMoves;
   readonly levelUpgrade: LevelUpgrade;
+  readonly sweeper: TransactionSweeper;
   /** Must receive each new placement before it takes effect. */
   readonly intake: SlotIntake;
   /** Every task, in start order. */
@@ -99,6 +101,7 @@ export function createBackgroundTasks(
     support: parts.handshake.support,
     supportOf: (member) => peers.levelSupport(member),
   });
+  const sweeper = new TransactionSweeper({ ...parts, log });
   return {
     detection,
     antiEntropy,
@@ -110,6 +113,7 @@ export function createBackgroundTasks(
     hintReceiver: handoff.receiver,
     moving,
     levelUpgrade,
+    sweeper,
     intake: moving.intake,
     tasks: [
       detection,
@@ -126,6 +130,7 @@ export function createBackgroundTasks(
       parts.diskWatch,
       parts.backupViews,
       abandonedPromises(parts),
+      sweeper,
       new MemberSearch({ ...parts, log, address, seeds: options.join }),
       new AddressUpdate({ ...parts, log, address, isIndirect: isIndirect(options), onDuplicate }),
       new AutoRemoval({ ...parts, name, log, afterMs, view: (member) => detection.view(member) }),

@@ -22,6 +22,7 @@ import type { Body } from '../../wire/body.js';
 import { BACKUP_HOLD, BACKUP_KEEP, BACKUP_RELEASE, BACKUP_RESUME } from '../../wire/message-type.js';
 import type { NodeParts, NodePorts } from '../node-parts.js';
 import { randomId } from '../random-id.js';
+import { BackupIntents, type CutViews } from './backup-intents.js';
 import { type ClusterReads, notAMember } from './cluster-reads.js';
 
 const PAGE_RECORDS = 1024;
@@ -33,7 +34,8 @@ const NOTHING_EXPIRES = { wallMs: () => 0 };
 interface Backup {
   readonly id: string;
   readonly cut: Cut;
-  readonly placement: ScanPlacement;
+  readonly views: CutViews;
+  readonly intents: BackupIntents;
   /** The members that still have a view. */
   readonly members: Map<string, ScanMember>;
   /** The start of the latest page requested. */
@@ -68,11 +70,21 @@ export class Backups implements BackupService, BackupMembers {
     const nowMs = clock.monotonicMs();
     const times = { requestedAtMs: nowMs, renewedAtMs: nowMs };
     const cursor = new Uint8Array(SLOT_BYTES);
+    const views: CutViews = {
+      placement: placementOfViews(placement, members),
+      ask: async ({ name }, range) => {
+        const peer = this.#reads.peer(name);
+        // A member that has left the cluster since is looked up as this node.
+        if (peer.name !== name) throw definite('CONNECT_FAILED', 'it is no longer a member');
+        return this.#watch(members, name, this.#reads.fetchRange(peer, { ...range, backup: id }));
+      },
+    };
     this.#running.set(id, {
       id,
       cut,
       members,
-      placement: placementOfViews(placement, members),
+      views,
+      intents: new BackupIntents(views, this.#ports.hasher),
       cursor,
       hasServedAll: false,
       ...times,
@@ -101,15 +113,10 @@ export class Backups implements BackupService, BackupMembers {
     };
     const page = await scanPage(request, {
       clock: NOTHING_EXPIRES,
-      placement: backup.placement,
+      ...backup.views,
       members: [...backup.members.values()],
       recordsPerSlot: this.#reads.recordsPerSlot(cursor),
-      ask: async ({ name }, range) => {
-        const peer = this.#reads.peer(name);
-        // A member that has left the cluster since is looked up as this node.
-        if (peer.name !== name) throw definite('CONNECT_FAILED', 'it is no longer a member');
-        return this.#watch(backup, name, this.#reads.fetchRange(peer, { ...range, backup: id }));
-      },
+      resolveIntent: (key, intent) => backup.intents.resolve(key, intent),
     });
     backup.hasServedAll ||= page.cursor === undefined;
     return {
@@ -150,7 +157,7 @@ export class Backups implements BackupService, BackupMembers {
         backup.renewedAtMs = nowMs;
         for (const name of members.keys())
           this.#watch(
-            backup,
+            members,
             name,
             this.call(name, BACKUP_KEEP, { backup: id, cursor }, VIEW_RENEWAL_MS),
           ).catch(() => {});
@@ -185,9 +192,9 @@ export class Backups implements BackupService, BackupMembers {
   }
 
   /** Stops asking a member once it replies that it has no view. */
-  #watch<T>(backup: Backup, name: string, call: Promise<T>): Promise<T> {
+  #watch<T>(members: Backup['members'], name: string, call: Promise<T>): Promise<T> {
     return call.catch((error: unknown) => {
-      if (asKvError(error).code === 'BAD_REQUEST') backup.members.delete(name);
+      if (asKvError(error).code === 'BAD_REQUEST') members.delete(name);
       throw error;
     });
   }

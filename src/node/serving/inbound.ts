@@ -208,6 +208,7 @@ export class Inbound {
       },
       slotLagsMs: () => antiEntropy.lagsMs(),
       keysEstimate: () => counts.estimate(antiEntropy.ownSlots()),
+      transactions: () => ({ ...parts.transactions.counters, ...background.sweeper.counts() }),
     };
   }
 

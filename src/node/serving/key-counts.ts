@@ -2,15 +2,16 @@
  * Counts the cluster's keys, for DBSIZE. Each replica reports the per-slot counters of its Merkle trees, which needs no
  * disk reads, and the median of each slot's replicas is used.
  *
- * The count is exact while there are no writes, except that expired keys count until they become tombstones. While
- * trees are being built, as after a crash, uncounted slots are extrapolated from the others, because keys spread
- * evenly.
+ * The count is exact while there are no writes, except that expired keys count until they become tombstones. An
+ * intent counts as a key without a TTL until it is resolved. While trees are being built, as after a crash, uncounted
+ * slots are extrapolated from the others, because keys spread evenly.
  */
 import { viewOf } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
 import { SYSTEM_KEYS } from '../../base/system-keys.js';
 import type { Placement, ReplicaPeer } from '../../replication/peer.js';
 import type { KeyHasher } from '../../ring/hash.js';
+import { KeyRef } from '../../ring/key-ref.js';
 import { SLOT_COUNT, type Slot, slotOf } from '../../ring/slot.js';
 import type { KeyCount } from '../../service/cluster.js';
 import { CORRUPT, MISSING } from '../../storage/record-store.js';
@@ -31,13 +32,15 @@ const UNKNOWN_BYTE = 0xff;
 
 export class KeyCounts {
   readonly #parts: NodeParts;
-  readonly #systemKeys: readonly { key: Uint8Array; hi: number; lo: number }[];
+  readonly #systemKeys: readonly KeyRef[];
 
   constructor(parts: NodeParts, hasher: KeyHasher) {
     this.#parts = parts;
     this.#systemKeys = SYSTEM_KEYS.map((key) => {
       hasher.hash(key);
-      return { key, hi: hasher.hi, lo: hasher.lo };
+      const ref = new KeyRef();
+      ref.set(key, 0, key.length, hasher.hi, hasher.lo);
+      return ref;
     });
   }
 
@@ -82,19 +85,22 @@ export class KeyCounts {
   }
 
   #own(): Uint8Array {
-    const { trees, unsynced, committer, store } = this.#parts;
+    const { trees, unsynced, committer, store, dueIndex } = this.#parts;
     const bytes = new Uint8Array(COUNTS_BYTES);
     if (committer.isFailed) return bytes.fill(UNKNOWN_BYTE);
     const view = viewOf(bytes);
     trees.writeLiveCounts(view, UNKNOWN);
     for (let slot = 0; unsynced.count > 0 && slot < SLOT_COUNT; slot++)
       if (unsynced.has(slot)) bytes.fill(UNKNOWN_BYTE, slot * ENTRY_BYTES, (slot + 1) * ENTRY_BYTES);
-    // The trees count system keys too. A corrupt record of one is taken to be live.
-    for (const { key, hi, lo } of this.#systemKeys) {
-      const at = slotOf(hi) * ENTRY_BYTES;
+    // The trees count system keys too, transaction records among them. A corrupt record of one is taken to be live.
+    for (const { bytes: key, hashHi, hashLo } of [
+      ...this.#systemKeys,
+      ...dueIndex.provisional.transactionRecordKeys(),
+    ]) {
+      const at = slotOf(hashHi) * ENTRY_BYTES;
       const keys = view.getUint32(at);
       if (keys === 0 || keys === UNKNOWN) continue;
-      const state = store.find(hi, lo, key, 0, key.length);
+      const state = store.findVersion(hashHi, hashLo, key, 0, key.length);
       if (state === CORRUPT || (state !== MISSING && !isTombstone(store.bytes, store.start)))
         view.setUint32(at, keys - 1);
     }

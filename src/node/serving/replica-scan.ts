@@ -73,7 +73,7 @@ export class ReplicaScan {
       values,
       takesDamaged,
       finishesSlot,
-      ...(backup === undefined ? {} : { backup }),
+      ...(backup === undefined ? {} : { backup, isLookup: body.isLookup === true }),
     };
     return { ...(await this.range(to === undefined ? range : { ...range, to })) };
   }

@@ -2,20 +2,24 @@
 import type { MoveStep, SlotMap, SlotMove, SlotState } from '../../base/slot-map.js';
 import type { SlotOwners } from '../../membership/slot-owners.js';
 import type { AntiEntropy } from '../../replication/anti-entropy/schedule.js';
-import { ALL_SLOTS, type Slot } from '../../ring/slot.js';
+import { ALL_SLOTS, type Slot, slotOf } from '../../ring/slot.js';
 import type { Body } from '../../wire/body.js';
 import type { NodeParts } from '../node-parts.js';
 import { notAMember } from './cluster-reads.js';
 
 export function slotViews(parts: NodeParts, antiEntropy: AntiEntropy): readonly Body[] {
-  const { coordinator, trees } = parts;
+  const { coordinator, trees, dueIndex } = parts;
+  const transactionRecords = new Uint32Array(ALL_SLOTS.length);
+  for (const { hashHi } of dueIndex.provisional.transactionRecordKeys())
+    transactionRecords[slotOf(hashHi)]!++;
   return ALL_SLOTS.map((slot) => {
     const owners = coordinator.placement.owners(slot);
     const names = owners.map(({ name }) => name);
     if (!owners.some(({ isSelf }) => isSelf)) return { slot, owners: names };
     const { records, tombstones } = trees.counts(slot);
     const state = stateOf(parts, antiEntropy, slot);
-    return { slot, owners: names, state, keys: records - tombstones, tombstones };
+    const keys = Math.max(0, records - tombstones - transactionRecords[slot]!);
+    return { slot, owners: names, state, keys, tombstones };
   });
 }
 

@@ -1,12 +1,19 @@
 /**
  * A replica's records as of one moment, pinned for a backup. The engine's snapshot can be read only once and in order,
  * but a scan rereads the end of its last run. So the view buffers the entries from the start of that run on.
+ * System keys can also be looked up out of order.
  */
 import { compareBytes } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
+import { isSystemKey } from '../../base/system-keys.js';
 import type { EngineEntry, EngineIterator } from '../../ports/storage-engine.js';
-import { SLOT_BYTES } from '../../storage/keyspace.js';
+import type { KeyHasher } from '../../ring/hash.js';
+import { keyOfEngineKey, SLOT_BYTES, slotOfEngineKey } from '../../storage/keyspace.js';
+import { CORRUPT, MISSING } from '../../storage/record-store.js';
+import type { SystemSnapshot } from '../../storage/system-snapshot.js';
+import { headerOf } from '../../version/record.js';
 import {
+  after,
   type RecordCheck,
   type ScanRangeRequest,
   type ScanRangeResult,
@@ -16,6 +23,7 @@ import {
 
 export class View {
   readonly #snapshot: EngineIterator;
+  readonly #system: SystemSnapshot;
   readonly #voteless: readonly number[];
   /** The entries before this engine key are gone. */
   #start: Uint8Array = new Uint8Array(SLOT_BYTES);
@@ -25,7 +33,8 @@ export class View {
   #lastTask: Promise<unknown> = Promise.resolve();
 
   /** @param voteless the slots on which the replica could not vote when the snapshot was taken. */
-  constructor(snapshot: EngineIterator, voteless: readonly number[]) {
+  constructor(snapshot: EngineIterator, system: SystemSnapshot, voteless: readonly number[]) {
+    this.#system = system;
     this.#snapshot = snapshot;
     this.#voteless = voteless;
   }
@@ -49,6 +58,20 @@ export class View {
     });
   }
 
+  /** The run that covers only the system key at `from`. */
+  lookUp({ from, values }: ScanRangeRequest, hasher: KeyHasher): ScanRangeResult {
+    const key = keyOfEngineKey(from);
+    if (!isSystemKey(key)) throw definite('BAD_REQUEST', 'only system keys can be looked up in a view');
+    hasher.hash(key);
+    const record = this.#system.read({ key, hashHi: hasher.hi, hashLo: hasher.lo });
+    return {
+      entries: record === MISSING || record === CORRUPT ? [] : [[from, values ? record : headerOf(record)]],
+      damaged: record === CORRUPT ? [from] : [],
+      upTo: after(from),
+      voteless: this.#voteless.filter((slot) => slot === slotOfEngineKey(from)),
+    };
+  }
+
   /** Frees the memory that the entries before this engine key take. */
   discardBefore(start: Uint8Array): Promise<void> {
     return this.#inOrder(async () => this.#discardBefore(start));
@@ -56,6 +79,7 @@ export class View {
 
   async close(): Promise<void> {
     this.#isValid = false;
+    this.#system.close();
     await this.#lastTask;
     await this.#snapshot.close();
   }

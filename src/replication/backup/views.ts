@@ -8,9 +8,11 @@
 import { definite, messageOf, stoppingError } from '../../base/errors.js';
 import type { Timer } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
+import type { KeyHasher } from '../../ring/hash.js';
 import type { Scheduler } from '../../scheduling/scheduler.js';
 import { SLOT_BYTES } from '../../storage/keyspace.js';
 import type { Resource } from '../../storage/space.js';
+import { SystemSnapshot } from '../../storage/system-snapshot.js';
 import type { HybridClock } from '../../version/hybrid-clock.js';
 import { type Body, bytesField, epochMismatch, requireEpoch, stringField } from '../../wire/body.js';
 import type { ReplicaOptions } from '../replica/replica-options.js';
@@ -30,6 +32,7 @@ export interface BackupViewsOptions
     'clock' | 'space' | 'store' | 'committer' | 'unsynced' | 'incoming' | 'promises' | 'accepted'
   > {
   readonly hybridClock: HybridClock;
+  readonly hasher: KeyHasher;
   readonly scheduler: Scheduler;
   readonly isSound: RecordCheck;
   readonly lastBackup: LastBackup;
@@ -79,11 +82,12 @@ export class BackupViews {
     const votelessBefore = votelessSlots(this.#options);
     const hold = { id, epoch, timer: clock.setTimer(HOLD_MS_MAX, () => this.#release(id)) };
     this.#hold = hold;
+    const system = new SystemSnapshot(store, committer.newestSeq);
     try {
       if (!(await committer.hold())) throw definite('STORAGE_FAILED', 'its storage has failed');
       if (this.#hold !== hold) throw definite('BUSY', 'its disk did not commit the queued writes in time');
       const voteless = [...new Set([...votelessBefore, ...votelessSlots(this.#options)])];
-      const view = new View(store.iterate(new Uint8Array(SLOT_BYTES)), voteless);
+      const view = new View(store.iterate(new Uint8Array(SLOT_BYTES)), system, voteless);
       this.#leases.set(id, {
         view,
         failures,
@@ -92,6 +96,7 @@ export class BackupViews {
       });
       return { voteless };
     } catch (error) {
+      system.close();
       this.#release(id);
       throw error;
     }
@@ -126,8 +131,10 @@ export class BackupViews {
   }
 
   async read(id: string, request: ScanRangeRequest): Promise<ScanRangeResult> {
-    const { scheduler, isSound } = this.#options;
-    const result = await this.#renew(id).view.read(request, isSound);
+    const { scheduler, isSound, hasher } = this.#options;
+    const { view } = this.#renew(id);
+    const result =
+      request.isLookup === true ? view.lookUp(request, hasher) : await view.read(request, isSound);
     const bytes = result.entries.reduce((sum, [, record]) => sum + record.length, 0);
     await scheduler.turn('backup', { read: result.entries.length, bytes });
     if (this.#leaseOf(id) === undefined) throw noView();

@@ -9,11 +9,15 @@
  *
  * A key that is corrupt on so many replicas that R can never be reached is listed as unreadable, if the caller accepts
  * that. If an unreachable replica could still complete the quorum, the page fails instead.
+ *
+ * A page has no provisional records: it leaves out transaction records, and resolves intents (`scan-intents.ts`).
  */
 
 import { compareBytes } from '../../base/bytes.js';
 import { definite, type KvError, messageOf } from '../../base/errors.js';
+import { isSystemKey } from '../../base/system-keys.js';
 import { quorumOf } from '../../membership/cluster-config.js';
+import type { KeyState } from '../../ops/key-view.js';
 import type { Clock } from '../../ports/clock.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import {
@@ -24,6 +28,7 @@ import {
   slotRange,
 } from '../../storage/keyspace.js';
 import {
+  isProvisional,
   isRecordShape,
   isTombstone,
   recordExpiryMs,
@@ -40,6 +45,7 @@ import {
   type ScanRangeResult,
 } from '../replica/scan-range.js';
 import { formatKey } from './request.js';
+import { type IntentResolver, resolveIntents } from './scan-intents.js';
 import { planScan, type ScanMember, type ScanPlacement } from './scan-plan.js';
 
 export interface ScanPageRequest {
@@ -55,7 +61,7 @@ export interface ScanPageRequest {
   readonly r: number;
   /** The caller reports unreadable keys to its user. Otherwise such a key fails the page. */
   readonly takesUnreadable?: boolean;
-  /** Whether the caller will drop the key from the page. If such a key is corrupt, it is skipped, so no error names it. */
+  /** Whether the caller will drop the key from the page. If such a key is corrupt or locked, it is skipped, so no error names it. */
   readonly isHidden?: (key: Uint8Array) => boolean;
 }
 
@@ -84,13 +90,14 @@ export interface ScanContext {
   readonly recordsPerSlot: number;
   /** Requests a run from a member, which may be this node. */
   readonly ask: (member: ScanMember, request: ScanRangeRequest) => Promise<ScanRangeResult>;
+  readonly resolveIntent: IntentResolver;
 }
 
 /** Most record bytes in one run, and in one page. */
 const BYTES_MAX = 1024 * 1024;
 const NO_VALUE = new Uint8Array(0);
 
-/** @throws KvError `QUORUM_UNAVAILABLE` if a slot or key in the page has fewer than R responses. */
+/** @throws KvError `QUORUM_UNAVAILABLE` if a slot or key in the page has fewer than R responses, or the error of a locked key. */
 export async function scanPage(request: ScanPageRequest, context: ScanContext): Promise<ScanPage> {
   const from = request.cursor ?? new Uint8Array(SLOT_BYTES);
   const { runs, end, problem } = await collectRuns(request, context, from);
@@ -99,9 +106,14 @@ export async function scanPage(request: ScanPageRequest, context: ScanContext): 
   const nowMs = context.clock.wallMs();
   const live = merge(runs, context, end).filter(
     ([engineKey, record]) =>
-      isLive(record, nowMs) && !(undecided.size > 0 && undecided.has(idOfEngineKey(engineKey))),
+      isLive(record, nowMs) &&
+      !isSkipped(request, engineKey, record) &&
+      !(undecided.size > 0 && undecided.has(idOfEngineKey(engineKey))),
   );
-  const page = cutPage(live, end, request.values);
+  const intents = live.filter(([, record]) => isProvisional(record));
+  const resolved =
+    intents.length === 0 ? undefined : await resolveIntents(intents, context.resolveIntent, BYTES_MAX);
+  const page = cutPage(live, resolved, end, request.values);
   return { ...page, unreadable: unreadable.filter((key) => isBefore(key, page.cursor)).map(keyOfEngineKey) };
 }
 
@@ -241,19 +253,28 @@ function findUndecided(
   return { undecided, unreadable };
 }
 
-/** Each run is bounded but their union is not, so the page is cut at the size limit. */
+/** Each run is bounded but their union is not, so the page is cut at the size limit, or at the first intent that was not resolved. */
 function cutPage(
   records: readonly ScanRangeEntry[],
+  resolved: ReadonlyMap<ScanRangeEntry, KeyState> | undefined,
   end: Uint8Array | undefined,
   hasValues: boolean,
 ): Pick<ScanPage, 'entries' | 'cursor'> {
   const entries: ScanPageEntry[] = [];
   let bytes = 0;
-  for (const [engineKey, record] of records) {
-    const value = hasValues ? record.subarray(valueStart(record)) : NO_VALUE;
+  for (const entry of records) {
+    const [engineKey, record] = entry;
+    const state = resolved?.get(entry);
+    if (state === undefined && isProvisional(record)) return { entries, cursor: engineKey };
+    if (state !== undefined && state.value === undefined) continue;
+    const value = hasValues ? (state?.value ?? record.subarray(valueStart(record))) : NO_VALUE;
     bytes += engineKey.length + value.length;
     if (bytes > BYTES_MAX && entries.length > 0) return { entries, cursor: engineKey };
-    entries.push({ key: keyOfEngineKey(engineKey), expiryMs: recordExpiryMs(record), value });
+    entries.push({
+      key: keyOfEngineKey(engineKey),
+      expiryMs: state?.expiryMs ?? recordExpiryMs(record),
+      value,
+    });
   }
   return { entries, cursor: end };
 }
@@ -298,6 +319,13 @@ function isNewer(x: Uint8Array, y: Uint8Array): boolean {
 function isLive(record: Uint8Array, nowMs: number): boolean {
   const expiryMs = recordExpiryMs(record);
   return !isTombstone(record) && (expiryMs === 0 || expiryMs > nowMs);
+}
+
+/** Whether a record is a transaction record, or an intent that the caller would not see. */
+function isSkipped({ isHidden }: ScanPageRequest, engineKey: Uint8Array, record: Uint8Array): boolean {
+  if (!isProvisional(record)) return false;
+  const key = keyOfEngineKey(engineKey);
+  return isSystemKey(key) || isHidden?.(key) === true;
 }
 
 /** Validates a peer's response to REPLICA_SCAN. */

@@ -28,6 +28,8 @@ export interface ScanRangeRequest {
   readonly isAudit?: boolean;
   /** Read the view that is pinned for the backup with this id, instead of the current records. */
   readonly backup?: string;
+  /** With `backup`: return only the system key at `from`, wherever the view has been read up to. */
+  readonly isLookup?: boolean;
   /** The coordinator accepts a list of keys with corrupt records. Nodes of version 0.1.0 do not. */
   readonly takesDamaged: boolean;
 }

@@ -218,7 +218,7 @@ export class Rig {
         owners: async () => ({}),
         recentVersionTime: () => 0,
       },
-      monitor: { status: () => this.status } as Monitor,
+      monitor: { status: () => this.status, meters: { transactions: () => ({}) } } as Monitor,
       administration: { requestStop: () => void this.stops++ } as Administration,
     });
   }

@@ -4,9 +4,11 @@ import { NODE_METRICS } from './node-metrics.js';
 import { REPLICATION_METRICS } from './replication-metrics.js';
 import { REQUEST_METRICS } from './request-metrics.js';
 import { STORAGE_METRICS } from './storage-metrics.js';
+import { TRANSACTION_METRICS } from './transaction-metrics.js';
 
 export const METRICS: readonly Metric[] = [
   ...REQUEST_METRICS,
+  ...TRANSACTION_METRICS,
   ...NODE_METRICS,
   ...REPLICATION_METRICS,
   ...STORAGE_METRICS,

@@ -96,7 +96,7 @@ function info(context: CommandContext, args: RequestArguments): void {
   const reply =
     (keyCount: KeyCount | undefined): Reply =>
     (writer) =>
-      writer.verbatim(infoText(context.host, monitor.status(), sections, keyCount));
+      writer.verbatim(infoText(context.host, monitor, sections, keyCount));
   if (!needsKeyCount(sections)) return context.reply(reply(undefined));
   // If too few nodes respond to count the keys, still return the other sections: the operator needs them most then.
   context.replyWith(context.session.store.countKeys().then(reply, () => reply(undefined)));

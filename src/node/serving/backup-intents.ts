@@ -1,0 +1,122 @@
+/**
+ * Resolves the intents in a backup from the transaction records of the same cut (`src/docs/backup.md`). The live cluster
+ * is never asked: it may have committed the transaction since, after writes that the cut lacks, or reused its record.
+ *
+ * Each transaction record is fetched once and kept until the backup ends, because replicas may differ, and all keys of a
+ * transaction must get the same outcome. The cut has only the records of the transactions that were in flight.
+ */
+import { latin1 } from '../../base/bytes.js';
+import { definite, type KvError, messageOf } from '../../base/errors.js';
+import { majority } from '../../membership/cluster-config.js';
+import type { KeyState } from '../../ops/key-view.js';
+import type { ScanContext } from '../../replication/coordinator/scan-page.js';
+import type { ScanMember } from '../../replication/coordinator/scan-plan.js';
+import { after } from '../../replication/replica/scan-range.js';
+import type { KeyHasher } from '../../ring/hash.js';
+import { slotOf } from '../../ring/slot.js';
+import { engineKey, slotOfEngineKey } from '../../storage/keyspace.js';
+import { decodeIntent } from '../../transactions/intent.js';
+import {
+  decodeTransactionRecord,
+  recordKeyOf,
+  stateAfter,
+  type TransactionRecord,
+} from '../../transactions/transaction-record.js';
+import { isProvisional, recordValue, recordVersion } from '../../version/record.js';
+import { compareVersions, NO_VERSION, type Version } from '../../version/version.js';
+
+/** The views of one cut. */
+export type CutViews = Pick<ScanContext, 'placement' | 'ask'>;
+
+/** What one view holds under the key of a transaction record. */
+interface Vote {
+  readonly member: ScanMember;
+  readonly version: Version;
+  /** False for a tombstone, or no record at all. */
+  readonly exists: boolean;
+}
+
+const NO_PREFIX = new Uint8Array(0);
+
+export class BackupIntents {
+  readonly #views: CutViews;
+  readonly #hasher: KeyHasher;
+  readonly #records = new Map<string, Promise<TransactionRecord | undefined>>();
+
+  constructor(views: CutViews, hasher: KeyHasher) {
+    this.#views = views;
+    this.#hasher = hasher;
+  }
+
+  /** @throws KvError `QUORUM_UNAVAILABLE` if the transaction's record has no majority of views. */
+  async resolve(key: Uint8Array, record: Uint8Array): Promise<KeyState> {
+    const intent = decodeIntent(recordValue(record, 0, record.length));
+    return stateAfter(intent, key, await this.recordAt(recordKeyOf(intent.id)));
+  }
+
+  /** The transaction record that this key has in the cut. */
+  recordAt(key: Uint8Array): Promise<TransactionRecord | undefined> {
+    const id = latin1(key);
+    let record = this.#records.get(id);
+    if (record === undefined) {
+      this.#hasher.hash(key);
+      record = this.#fetch(engineKey(slotOf(this.#hasher.hi), key));
+      this.#records.set(id, record);
+      // The client may repeat the page.
+      record.catch(() => this.#records.delete(id));
+    }
+    return record;
+  }
+
+  /**
+   * The newest record of any majority is valid. This takes the majority with the oldest records, so that a commit is left
+   * out if the views prove that only a minority had it: the cluster may still abort that transaction.
+   */
+  async #fetch(position: Uint8Array): Promise<TransactionRecord | undefined> {
+    const owners = this.#views.placement.owners(slotOfEngineKey(position));
+    const problems: string[] = [];
+    const votes: Vote[] = [];
+    const asked = owners.map(async (member) => {
+      const header = await this.#lookUp(member, position, false);
+      const version = header === undefined ? NO_VERSION : recordVersion(header);
+      votes.push({ member, version, exists: header !== undefined && isProvisional(header) });
+    });
+    for (const [i, reply] of (await Promise.allSettled(asked)).entries())
+      if (reply.status === 'rejected') problems.push(`${owners[i]!.name}: ${messageOf(reply.reason)}`);
+    const chosen = votes.sort(compareVotes)[majority(owners.length) - 1];
+    if (chosen === undefined) throw unavailable(problems);
+    if (!chosen.exists) return undefined;
+    for (const { member } of votes.filter((vote) => compareVotes(vote, chosen) === 0)) {
+      try {
+        const record = (await this.#lookUp(member, position, true))!;
+        return decodeTransactionRecord(recordValue(record, 0, record.length));
+      } catch (error) {
+        problems.push(`${member.name}: ${messageOf(error)}`);
+      }
+    }
+    throw unavailable(problems);
+  }
+
+  /** @throws KvError if the member's view does not count for this key. */
+  async #lookUp(member: ScanMember, from: Uint8Array, values: boolean): Promise<Uint8Array | undefined> {
+    if (!member.isLive) throw definite('CONNECT_FAILED', 'it is down, or has no view');
+    const range = { from, to: after(from), prefix: NO_PREFIX, limit: 1, bytesMax: 1, takesDamaged: true };
+    const {
+      entries,
+      voteless = [],
+      damaged = [],
+    } = await this.#views.ask(member, { ...range, values, isLookup: true });
+    if (voteless.length > 0) throw definite('SYNCING', 'it was still catching up');
+    if (damaged.length > 0) throw definite('STORAGE_FAILED', 'its record is corrupt');
+    return entries[0]?.[1];
+  }
+}
+
+function compareVotes({ version: x }: Vote, { version: y }: Vote): number {
+  return compareVersions(x.time, x.node, y.time, y.node);
+}
+
+function unavailable(problems: readonly string[]): KvError {
+  const message = `a backup needs a majority of the replicas of the transaction's record (${problems.join('; ')})`;
+  return definite('QUORUM_UNAVAILABLE', message);
+}
