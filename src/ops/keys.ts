@@ -87,13 +87,13 @@ export function hasVersion({ version }: FoundKey, [time, node]: VersionPair): bo
   return version.time === time && version.node === node && time >= 0;
 }
 
-function holds(condition: Condition | undefined, found: FoundKey): boolean {
+export function holds(condition: Condition | undefined, found: FoundKey): boolean {
   if (condition === undefined) return true;
   if (condition === 'absent') return found.value === undefined;
   return found.value !== undefined && (condition === 'present' || hasVersion(found, condition));
 }
 
-function conditionField({ if: condition }: Body): Condition | undefined {
+export function conditionField({ if: condition }: Body): Condition | undefined {
   if (
     condition === undefined ||
     condition === 'absent' ||

@@ -26,6 +26,7 @@ export const CHANGE_CLUSTER = 0x19;
 export const CHANGE = 0x1a;
 export const BACKUP = 0x1b;
 export const RESTORE = 0x1c;
+export const TRANSACT = 0x1d;
 
 // Replies to clients. RESULT is also the reply to a peer RPC.
 export const VALUE = 0x20;
@@ -194,6 +195,7 @@ const NAMES: Readonly<Record<number, string>> = {
   [CHANGE_CLUSTER]: 'CHANGE_CLUSTER',
   [CHANGE]: 'CHANGE',
   [BACKUP]: 'BACKUP',
+  [TRANSACT]: 'TRANSACT',
   [VALUE]: 'VALUE',
   [ABSENT]: 'ABSENT',
   [DONE]: 'DONE',

@@ -232,6 +232,11 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
   'CHANGE (compare and set)': (outbox) =>
     writeBody(outbox, type.CHANGE, ID, { op: 'set', value: text('Ada'), if: [TIME, NODE] }, KEY),
   'RESULT (to CHANGE, a set)': map(type.RESULT, { done: true, version: [TIME, NODE] }),
+  TRANSACT: map(type.TRANSACT, {
+    conditions: [{ key: text('a'), if: 'absent' }],
+    operations: [{ key: text('n'), op: 'increment' }],
+  }),
+  'RESULT (to TRANSACT)': map(type.RESULT, { results: [{ value: '12' }] }),
   VALUE: (outbox) => writeValue(outbox, ID, RECORD, 0, RECORD.length, false),
   'VALUE (with an expiry)': (outbox) => writeValue(outbox, ID, EXPIRING, 0, EXPIRING.length, false),
   'VALUE (without the value)': (outbox) => writeValue(outbox, ID, RECORD, 0, RECORD.length, true),

@@ -51,6 +51,7 @@ const GIVEN_OUT: Readonly<Record<string, number>> = {
   CHANGE_CLUSTER: 0x19,
   CHANGE: 0x1a,
   BACKUP: 0x1b,
+  TRANSACT: 0x1d,
   VALUE: 0x20,
   ABSENT: 0x21,
   DONE: 0x22,

@@ -23,10 +23,12 @@ import {
   RING,
   SCAN,
   STATUS,
+  TRANSACT,
   typeName,
 } from '../../wire/message-type.js';
 import { parseRequestId } from '../../wire/request-id.js';
 import type { GatewayHost } from '../host.js';
+import { transact } from './transact.js';
 
 export interface NativeHost extends GatewayHost {
   /**
@@ -71,6 +73,7 @@ const CURSOR_BYTES_MAX = SLOT_BYTES + KEY_BYTES_MAX + 1;
 /** By message type. Handlers throw or reject with a KvError. */
 export const NATIVE_REQUESTS: ReadonlyMap<number, (request: NativeRequest) => Promise<Body>> = new Map([
   [CHANGE, change],
+  [TRANSACT, async ({ host, store, frame }) => transact(host, store, bodyOf(frame))],
   [SCAN, scan],
   [BACKUP, backup],
   [OWNERS, ({ store, frame }) => store.owners(copyBytes(frame.key()))],

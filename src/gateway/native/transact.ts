@@ -1,0 +1,70 @@
+/** The handler of TRANSACT, which runs a conditional transaction or reserves the keys for one. */
+import { definite } from '../../base/errors.js';
+import { REQUEST_TIMEOUT_MS_MAX, requireKey } from '../../base/limits.js';
+import { conditionField } from '../../ops/keys.js';
+import { areMaps } from '../../ops/sequence.js';
+import { parseOperation, unknownOperation } from '../../ops/table.js';
+import { WRITE } from '../../service/access/key-access.js';
+import {
+  inStep,
+  type KeyCondition,
+  type KeyOperation,
+  requireStepCount,
+  runConditional,
+} from '../../service/conditional-transaction.js';
+import type { ServiceSession } from '../../service/session.js';
+import { arrayField, type Body, integerField } from '../../wire/body.js';
+import type { GatewayHost } from '../host.js';
+
+export async function transact(host: GatewayHost, store: ServiceSession, body: Body): Promise<Body> {
+  if (body.reserve !== undefined) return reserve(host, store, body);
+  const reservation = integerField(body, 'reservation', 0, Number.MAX_SAFE_INTEGER);
+  return host.service.reservations.use(reservation, () => {
+    const [conditions, operations] = [stepsIn(body, 'conditions'), stepsIn(body, 'operations')];
+    requireStepCount(conditions.length + operations.length);
+    const nowMs = host.clock.wallMs();
+    const transaction = {
+      conditions: conditions.map((step, i) => inStep('conditions', i, () => conditionOf(step))),
+      operations: operations.map((step, i) => inStep('operations', i, () => operationOf(step, nowMs))),
+    };
+    return runConditional(store, transaction, integerField(body, 'budget', 0, REQUEST_TIMEOUT_MS_MAX) ?? 0);
+  });
+}
+
+/** A caller may reserve the keys that it may read or write. */
+function reserve(host: GatewayHost, { access }: ServiceSession, body: Body): Promise<Body> {
+  const items = arrayField(body, 'reserve');
+  if (items === undefined) throw definite('BAD_REQUEST', 'reserve must be an array of keys');
+  requireStepCount(items.length);
+  const keys = items.map(keyOf);
+  for (const key of keys) {
+    const problem = access.maySee(key) ? undefined : access.keyProblem(WRITE, key);
+    if (problem !== undefined) throw problem;
+  }
+  return host.service.reservations.reserve(keys, integerField(body, 'age', 0, Number.MAX_SAFE_INTEGER) ?? 0);
+}
+
+function stepsIn(body: Body, name: string): readonly Body[] {
+  const steps = body[name] === undefined ? [] : arrayField(body, name);
+  if (areMaps(steps)) return steps;
+  throw definite('BAD_REQUEST', `${name} must be an array of maps`);
+}
+
+function conditionOf(step: Body): KeyCondition {
+  const [condition, { value }] = [conditionField(step), step];
+  if (condition !== undefined && value === undefined) return { key: keyOf(step.key), expected: condition };
+  if (condition === undefined && value instanceof Uint8Array)
+    return { key: keyOf(step.key), expected: value };
+  throw definite('BAD_REQUEST', 'a condition needs either "if", or "value" as bytes');
+}
+
+function operationOf(step: Body, nowMs: number): KeyOperation {
+  // A sequence continues after a failed operation, and its operations have no permissions of their own.
+  if (step.op === 'sequence') throw unknownOperation(step);
+  return { key: keyOf(step.key), operation: parseOperation(step, nowMs) };
+}
+
+function keyOf(key: unknown): Uint8Array {
+  if (key instanceof Uint8Array) return requireKey(key);
+  throw definite('BAD_REQUEST', 'a key must be bytes');
+}
