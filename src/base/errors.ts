@@ -26,6 +26,7 @@
  * - `AUTH_FAILED`: the user name, password or cluster secret is wrong.
  * - `PERMISSION_DENIED`: the user may not run this command, or may not access this key.
  * - `CONNECTION_LOST`, `CONNECT_FAILED`, `TIMEOUT`, `ABORTED`, `CLOSED`: raised by the client library.
+ * - `CONFLICT`: raised by the client library if every attempt of a transaction conflicted with other writes.
  * - `PROTOCOL`: the other side violated the protocol.
  * - `INTERNAL`: a bug in Quoral. Please report it.
  */
@@ -54,6 +55,7 @@ export type ErrorCode =
   | 'TIMEOUT'
   | 'ABORTED'
   | 'CLOSED'
+  | 'CONFLICT'
   | 'PROTOCOL'
   | 'INTERNAL';
 

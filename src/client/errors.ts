@@ -1,7 +1,7 @@
 /** Builds the client library's errors. Each message names the operation, the key and, if there is one, the node. */
 import { definite, indefinite, KvError, messageOf } from '../base/errors.js';
 import { type Body, stringField } from '../wire/body.js';
-import { CHANGE, typeName } from '../wire/message-type.js';
+import { CHANGE, TRANSACT, typeName } from '../wire/message-type.js';
 import type { Request } from './request.js';
 import { knownCode } from './retry.js';
 
@@ -32,6 +32,7 @@ function showText(text: string, isTruncated: boolean): string {
 
 /** Formats an operation for messages, such as `SET "user:7"` or `INCREMENT "visits"`. */
 export function showRequest(request: Request): string {
+  if (request.type === TRANSACT) return 'the transaction';
   const name = request.type === CHANGE ? String(request.body?.op).toUpperCase() : typeName(request.type);
   return request.key.length === 0 ? name : `${name} ${showKey(request.key)}`;
 }
@@ -40,7 +41,11 @@ export function showRequest(request: Request): string {
 export function replyError(body: Body | undefined, request: Request, node: string): KvError | undefined {
   const parsed = parseError(body);
   if (parsed === undefined) return undefined;
-  const message = `${parsed.message} [${showRequest(request)} at ${node}]`;
+  const isTooOld = request.type === TRANSACT && parsed.code === 'UNKNOWN_TYPE';
+  const cause = isTooOld
+    ? 'this node runs a release without transactions; upgrade all nodes'
+    : parsed.message;
+  const message = `${cause} [${showRequest(request)} at ${node}]`;
   return new KvError(parsed.code, message, { definite: parsed.definite });
 }
 
@@ -115,7 +120,7 @@ function hadNoEffect(request: Request): boolean {
 function indeterminateSuffix(request: Request): string {
   if (request.isRead) return '';
   // Reading the key cannot reveal whether an atomic operation, such as one increment among many, was applied.
-  const canBeRead = request.key.length > 0 && request.type !== CHANGE;
+  const canBeRead = request.key.length > 0 && request.type !== CHANGE && request.type !== TRANSACT;
   return `; it may have taken effect${canBeRead ? ': read the key to find out' : ''}`;
 }
 

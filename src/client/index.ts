@@ -41,11 +41,14 @@ export type {
   ScanOptions,
   SetOptions,
   TlsOptions,
+  TransactionOptions,
+  TransactionSetOptions,
   WriteOptions,
 } from './options.js';
 export type { Updated } from './pending-update.js';
 export type { Entry } from './replies.js';
 export type { ScanEntry } from './scan.js';
+export type { Transaction, TransactionEntry } from './transaction.js';
 export type { OwnersView, RepairView, RingView, StatusView } from './views.js';
 
 /**

@@ -3,6 +3,7 @@ import './async-dispose.js';
 import type { BytesLike } from '../base/bytes.js';
 import { definite, KvError } from '../base/errors.js';
 import type { ChangePlan } from '../membership/change-plan.js';
+import { effectiveReadQuorum, effectiveReplicas, majority } from '../membership/cluster-config.js';
 import type { Clock } from '../ports/clock.js';
 import type { Network } from '../ports/network.js';
 import type { Random } from '../ports/random.js';
@@ -48,6 +49,7 @@ import {
   type ScanOptions,
   type SetOptions,
   signalOf,
+  type TransactionOptions,
   type WriteOptions,
 } from './options.js';
 import {
@@ -64,6 +66,8 @@ import { type RestoreStepOptions, restoreRequest } from './restore-request.js';
 import { RingWatch } from './ring-watch.js';
 import { readPage, type ScanEntry, type ScanPage, scanBody, scanPages } from './scan.js';
 import { resolveSettings, type Settings } from './settings.js';
+import type { Transaction } from './transaction.js';
+import { Transactions } from './transaction-loop.js';
 import {
   type OwnersView,
   type RepairView,
@@ -134,6 +138,7 @@ export class KvClient extends AtomicClient {
   readonly #pool: NodePool;
   readonly #ringWatch: RingWatch;
   readonly #expiryWarning: ExpiryWarning;
+  readonly #transactions: Transactions;
   /** Running `setMany` batches, which may be blocked on their sources. */
   readonly #batches = new Set<Batch>();
   readonly #aborts = new AbortWatch<Batch>((batch) => batch.onCancelled('ABORTED'));
@@ -158,6 +163,13 @@ export class KvClient extends AtomicClient {
     this.#pool = new NodePool(seeds, hasher, { io, random, connectionsPerNode }, this.#dispatcher);
     this.#dispatcher.attach(this.#pool, this.#ringWatch);
     this.#ringWatch.attach(this.#dispatcher, this.#pool);
+    this.#transactions = new Transactions({
+      clock,
+      random,
+      expiryWarning,
+      send: (request) => dispatcher.run(request),
+      readQuorum: () => this.#majorityIfNotDefault(),
+    });
   }
 
   /** Fetches the ring, within `connectTimeoutMs`. */
@@ -217,7 +229,8 @@ export class KvClient extends AtomicClient {
 
   /**
    * Reads many keys as text, in the order of `keys`, with null for absent keys. Each key is a separate pipelined read,
-   * so the result is not a snapshot. `timeoutMs` applies to each key.
+   * so the result is not a snapshot and can show half of a transaction; for a snapshot, read in a {@link transaction}.
+   * `timeoutMs` applies to each key.
    *
    * @throws KvBatchError if any read failed, after all have completed.
    */
@@ -263,6 +276,23 @@ export class KvClient extends AtomicClient {
       this.#batches.delete(batch);
       if (signal !== undefined) this.#aborts.remove(signal, batch);
     }
+  }
+
+  /**
+   * Runs `callback` as a strictly serializable transaction on any keys, and resolves with its result. Its writes are
+   * committed together, and only if nothing that it read has changed. Otherwise it runs again, so it must have no side
+   * effects. An error that it throws is passed on once its reads have proved consistent, and nothing is written.
+   *
+   * `await kv.transaction(async (tx) => tx.set('copy', (await tx.get('original')) ?? ''))`
+   *
+   * @throws KvError `CONFLICT` if all `attempts` conflicted; `TIMEOUT`; `TOO_LARGE` above 4096 keys or 12 MiB. If the error
+   *   is not `definite`, all writes or none have taken effect, and the commit was not sent again.
+   */
+  transaction<T>(
+    callback: (tx: Transaction) => T | Promise<T>,
+    options: TransactionOptions = NONE,
+  ): Promise<T> {
+    return this.#transactions.run(callback, options);
   }
 
   /**
@@ -420,6 +450,14 @@ export class KvClient extends AtomicClient {
 
   #bodyRequest(fields: BodyRequestFields, options: OperationOptions): Request {
     return bodyRequest(fields, options, this.#settings.timeoutMs);
+  }
+
+  /** A majority of a key's replicas, if the cluster's default R is smaller. */
+  #majorityIfNotDefault(): number | undefined {
+    const { config } = this.#pool;
+    if (config === undefined) return undefined;
+    const quorum = majority(effectiveReplicas(config));
+    return effectiveReadQuorum(config) < quorum ? quorum : undefined;
   }
 
   #nodeOf(nameOrAddress: string) {

@@ -18,6 +18,7 @@ import type {
   ReplaceOptions,
   ScanOptions,
   SetOptions,
+  TransactionOptions,
   WriteOptions,
 } from './options.js';
 
@@ -31,6 +32,7 @@ const SET: Names<SetOptions> = { ...WRITE, ttlMs: true, expiresAtMs: true };
 const REPLACE: Names<ReplaceOptions> = { ...OPERATION, ttlMs: true, expiresAtMs: true, keepExpiry: true };
 const EXPIRE: Names<ExpireOptions> = { ttlMs: true, expiresAtMs: true, if: true, ...OPERATION };
 const LOCK: Names<LockOptions> = { ttlMs: true, waitMs: true, ...OPERATION };
+const TRANSACTION: Names<TransactionOptions> = { attempts: true, ...OPERATION };
 const SCAN: Names<ScanOptions> = { ...READ, prefix: true, values: true, pageSize: true, retryPage: true };
 const LOG_LEVEL: Names<LogLevelOptions> = { ...OPERATION, level: true };
 const REPAIR: Names<RepairOptions> = { slot: true, signal: true };
@@ -55,6 +57,7 @@ const NAMES = {
   replace: REPLACE,
   expire: EXPIRE,
   lock: LOCK,
+  transaction: TRANSACTION,
   scan: SCAN,
   logLevel: LOG_LEVEL,
   repair: REPAIR,
@@ -70,6 +73,7 @@ const REJECTED: Partial<Record<keyof typeof NAMES, readonly string[]>> = {
   replace: ['if'],
   add: ['if', 'keepExpiry', 'ttlMs', 'expiresAtMs'],
   remove: ['if'],
+  transaction: ['if', 'keepExpiry', 'ttlMs', 'expiresAtMs'],
 };
 
 /** The options of all operations. */

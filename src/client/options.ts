@@ -115,6 +115,19 @@ export interface LockOptions extends OperationOptions {
   readonly waitMs?: number | undefined;
 }
 
+/** Options of `transaction`. */
+export interface TransactionOptions {
+  /** The most times that the callback runs: 1 to 1,000,000. Default: 100. */
+  readonly attempts?: number | undefined;
+  /** Timeout in ms of the whole transaction, including its callback and all attempts: 1 to 3,600,000. Default: 30,000. */
+  readonly timeoutMs?: number | undefined;
+  /** Rejects the transaction with `ABORTED` when it fires. A commit that was already sent may still take effect. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Options of `set` in a transaction. Specify at most one. With none, the value does not expire. */
+export type TransactionSetOptions = Pick<ReplaceOptions, 'ttlMs' | 'expiresAtMs' | 'keepExpiry'>;
+
 /** Options of `logLevel`. */
 export interface LogLevelOptions extends OperationOptions {
   /** The level to set: `debug`, `info`, `warn` or `error`. Omit it to read the current level. */
@@ -174,10 +187,15 @@ export function checkAddress(address: string): void {
 }
 
 /** Validates a timeout in ms; returns `fallback` if it is undefined. */
-export function timeoutOr(value: number | undefined, fallback: number, name = 'timeoutMs'): number {
+export function timeoutOr(
+  value: number | undefined,
+  fallback: number,
+  name = 'timeoutMs',
+  max = REQUEST_TIMEOUT_MS_MAX,
+): number {
   if (value === undefined) return fallback;
-  if (typeof value === 'number' && value >= 1 && value <= REQUEST_TIMEOUT_MS_MAX) return value;
-  throw outOfRange(name, `1 to ${REQUEST_TIMEOUT_MS_MAX}`, value);
+  if (typeof value === 'number' && value >= 1 && value <= max) return value;
+  throw outOfRange(name, `1 to ${max}`, value);
 }
 
 /** @throws KvError `BAD_REQUEST` if `signal` is not an AbortSignal, for example if it is the AbortController. */

@@ -1,9 +1,15 @@
 /** Writes a request's frame into a connection's outbox. */
 import { type Body, writeBody } from '../wire/body.js';
 import { writeDelete, writeGet, writeSet } from '../wire/client-messages.js';
-import { CHANGE, DELETE, GET, SET } from '../wire/message-type.js';
+import { CHANGE, DELETE, GET, SET, TRANSACT } from '../wire/message-type.js';
 import type { Outbox } from '../wire/outbox.js';
 import type { Request } from './request.js';
+
+/**
+ * The share of its time that a transaction's node gets. A commit is never resent, so the node's own timeout error, which may
+ * be definite, should arrive before the client gives up.
+ */
+const TRANSACT_BUDGET_SHARE = 0.9;
 
 /** Reused for every SET to avoid an allocation. */
 const setFields = { w: 0, budgetMs: 0, expiry: 0, absolute: false };
@@ -33,6 +39,12 @@ export function writeRequest(outbox: Outbox, request: Request, leftMs: number, i
     case CHANGE:
       writeBody(outbox, CHANGE, request.id, { budget: budgetMs, ...request.body, ...idFields }, request.key);
       break;
+    case TRANSACT: {
+      // The request's key only routes it.
+      const budget = Math.ceil(budgetMs * TRANSACT_BUDGET_SHARE);
+      writeBody(outbox, TRANSACT, request.id, { budget, ...request.body });
+      break;
+    }
     default:
       writeBody(
         outbox,

@@ -10,7 +10,7 @@
 import type { KvError } from '../base/errors.js';
 import type { Body } from '../wire/body.js';
 import type { Frame } from '../wire/frame.js';
-import { CHANGE, CHANGE_CLUSTER, DELETE, RESTORE, SET } from '../wire/message-type.js';
+import { CHANGE, CHANGE_CLUSTER, DELETE, RESTORE, SET, TRANSACT } from '../wire/message-type.js';
 import type { OpenRequest } from '../wire/request-issuer.js';
 import type { ClientNode } from './client-node.js';
 import type { LegacyId } from './legacy-id.js';
@@ -37,7 +37,7 @@ export interface RequestSink {
 export const NO_SLOT = -1;
 
 const NO_BYTES = new Uint8Array(0);
-const WRITES: readonly number[] = [SET, DELETE, CHANGE, CHANGE_CLUSTER, RESTORE];
+const WRITES: readonly number[] = [SET, DELETE, CHANGE, CHANGE_CLUSTER, RESTORE, TRANSACT];
 
 export class Request {
   // Arguments.
@@ -56,6 +56,10 @@ export class Request {
   noValue = false;
   /** The MessagePack body, for message types that have one. */
   body: Body | undefined = undefined;
+  /** TRANSACT: the size of the body, which counts towards the in-flight byte limit. */
+  bodyBytes = 0;
+  /** TRANSACT: it writes nothing. */
+  isReadOnly = false;
   /** If set, the request may be sent only to this node. */
   pinned: ClientNode | undefined = undefined;
   /**
@@ -115,7 +119,7 @@ export class Request {
 
   /** Reads have no effects, so they can always be retried and their errors are always definite. */
   get isRead(): boolean {
-    return !WRITES.includes(this.type);
+    return this.isReadOnly || !WRITES.includes(this.type);
   }
 
   /** Safe to resend even if the outcome of an earlier attempt is unknown. */
@@ -130,6 +134,6 @@ export class Request {
 
   /** The size that counts towards `inFlightBytesMax`. */
   get bytes(): number {
-    return this.key.length + this.value.length;
+    return this.key.length + this.value.length + this.bodyBytes;
   }
 }

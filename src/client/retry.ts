@@ -26,6 +26,7 @@ const RETRY_CLASS: Readonly<Record<ErrorCode, RetryClass>> = {
   TIMEOUT: 'never',
   ABORTED: 'never',
   CLOSED: 'never',
+  CONFLICT: 'never',
   QUORUM_UNAVAILABLE: 'elsewhere',
   QUORUM_TIMEOUT: 'elsewhere',
   QUORUM_CONTESTED: 'elsewhere',
@@ -54,6 +55,8 @@ const STALE_RING_CODES: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
 
 const RETRY_DELAY_MS_FIRST = 10;
 const RETRY_DELAY_MS_MAX = 250;
+const CONFLICT_DELAY_MS_FIRST = 2;
+const CONFLICT_DELAY_MS_MAX = 100;
 const RECONNECT_DELAY_MS_FIRST = 50;
 const RECONNECT_DELAY_MS_MAX = 3000;
 /** The longest backoff after a refused login for a request that has no other node. The password may have changed since. */
@@ -96,6 +99,11 @@ export function suggestsStaleRing(error: KvError): boolean {
 /** The delay before attempt `failures` + 1: exponential up to 250 ms, with up to 50% jitter. */
 export function retryDelayMs(failures: number, random: Random): number {
   return jittered(RETRY_DELAY_MS_FIRST, RETRY_DELAY_MS_MAX, failures, random);
+}
+
+/** The delay of a transaction after `conflicts` conflicts: exponential up to 100 ms, with up to 50% jitter. */
+export function conflictDelayMs(conflicts: number, random: Random): number {
+  return jittered(CONFLICT_DELAY_MS_FIRST, CONFLICT_DELAY_MS_MAX, conflicts, random);
 }
 
 /** The reconnect delay after `failures` consecutive failures: exponential up to 3 s, with up to 50% jitter. */

@@ -15,6 +15,7 @@ const TABLE: Readonly<Record<ErrorCode, 'never' | 'elsewhere' | 'soon'>> = {
   TIMEOUT: 'never',
   ABORTED: 'never',
   CLOSED: 'never',
+  CONFLICT: 'never',
   QUORUM_UNAVAILABLE: 'elsewhere',
   QUORUM_TIMEOUT: 'elsewhere',
   QUORUM_CONTESTED: 'elsewhere',

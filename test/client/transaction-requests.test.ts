@@ -1,0 +1,85 @@
+/** What `transaction` sends, and what it sends again, against scripted nodes. */
+import t from 'tap';
+import type { KvError } from '../../src/base/errors.js';
+import type { Transaction } from '../../src/client/transaction.js';
+import { GET, TRANSACT } from '../../src/wire/message-type.js';
+import { bodyOf, type Received, ScriptedCluster } from './scripted-cluster.js';
+
+/** The nodes answer the n-th TRANSACT with the n-th script. */
+async function scripted(...scripts: ((request: Received) => void)[]) {
+  const cluster = new ScriptedCluster();
+  const kv = await cluster.connect();
+  await cluster.warm(kv);
+  const sent: Received[] = [];
+  for (const node of cluster.nodes)
+    node.script = (request) => {
+      if (request.type !== TRANSACT) return false;
+      scripts[sent.push(request) - 1]?.(request);
+      return true;
+    };
+  return { cluster, kv, sent };
+}
+
+const copy = async (tx: Transaction) => tx.set('to', String(await tx.get('from')));
+const commit = (request: Received) => request.result({ results: [] });
+
+for (const [code, script] of Object.entries({
+  QUORUM_TIMEOUT: (request: Received) => request.error('QUORUM_TIMEOUT', false),
+  CONNECTION_LOST: (request: Received) => request.node.drop(),
+  PROTOCOL: (request: Received) => request.result({ failed: 7 }),
+  TIMEOUT: () => {},
+}))
+  t.test(`a commit that ends with ${code} may have happened, and is not sent again`, async (t) => {
+    const { cluster, kv, sent } = await scripted(script, commit);
+    const error = await cluster.failure<KvError>(kv.transaction(copy, { timeoutMs: 1500 }));
+    t.strictSame([error.code, error.definite, sent.length], [code, false, 1]);
+  });
+
+t.test('a commit is sent again after a definite error, or if it writes nothing', async (t) => {
+  const refused = await scripted((request) => request.error('BUSY', true), commit);
+  await refused.cluster.run(refused.kv.transaction(copy));
+  const lost = await scripted((request) => request.node.drop(), commit);
+  await lost.cluster.run(lost.kv.transaction((tx) => tx.get('from')));
+  t.strictSame([refused.sent.length, lost.sent.length], [2, 2]);
+});
+
+t.test(
+  'after a conflict, the client asks for its keys until it has them, or the request fails',
+  async (t) => {
+    const conflict = (request: Received) => request.result({ failed: 0 });
+    const { cluster, kv, sent } = await scripted(
+      conflict,
+      (request) => request.result({ waited: true }),
+      (request) => request.result({ waited: false, reservation: 7 }),
+      conflict,
+      (request) => request.error('BUSY', true),
+      commit,
+    );
+    await cluster.run(kv.transaction(copy));
+    t.strictSame(
+      sent.map(bodyOf).map(({ reserve, reservation }) => (reserve ? 'reserve' : (reservation ?? 'commit'))),
+      ['commit', 'reserve', 'reserve', 7, 'reserve', 'commit'],
+    );
+    t.equal(sent[3]!.node, sent[2]!.node);
+  },
+);
+
+t.test('reads use a majority where the default R is smaller', async (t) => {
+  const cluster = new ScriptedCluster({ nodes: 5, replicas: 5 });
+  cluster.config = { ...cluster.config, readQuorum: 1 };
+  const kv = await cluster.connect();
+  await cluster.failure(kv.transaction(copy));
+  t.strictSame(
+    cluster.received.filter(({ type }) => type === GET).map(({ quorum }) => quorum),
+    [3],
+  );
+});
+
+t.test('a node of an older release is named as the cause', async (t) => {
+  const { cluster, kv } = await scripted((request) => request.error('UNKNOWN_TYPE', true));
+  t.matchStrict(await cluster.failure(kv.transaction(copy)), {
+    code: 'UNKNOWN_TYPE',
+    definite: true,
+    message: /a release without transactions; upgrade all nodes \[the transaction at n\d/,
+  });
+});
