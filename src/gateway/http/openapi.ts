@@ -11,6 +11,7 @@ const PROBLEM: Schema = fields({
   code: { type: 'string', description: 'A stable error code.' },
   definite: { type: 'boolean', description: 'True if the request did not take effect and never will.' },
   detail: { type: 'string', description: 'A human-readable message.' },
+  'condition?': { type: 'integer', description: 'The index of the condition of a transaction that failed.' },
   'error?': { type: 'string', description: 'The code and the message, for Upstash clients.' },
 });
 const PROBLEM_CONTENT = { [PROBLEM_TYPE]: { schema: { $ref: '#/components/schemas/Problem' } } };

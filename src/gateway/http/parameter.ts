@@ -84,7 +84,12 @@ export const BY: Parameter<string> = {
   },
 };
 
-export function isInteger(number: string): boolean {
+/** The operation that adds a valid value of {@link BY}. */
+export function additionOf(by: string): { readonly op: 'increment' | 'add'; readonly by: string } {
+  return isInteger(by) ? { op: 'increment', by: String(BigInt(by)) } : { op: 'add', by };
+}
+
+function isInteger(number: string): boolean {
   return /^-?\d{1,20}$/.test(number);
 }
 

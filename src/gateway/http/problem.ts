@@ -11,7 +11,7 @@ import { jsonBody } from './responses.js';
  * - `KEY_ABSENT`: the key does not exist.
  * - `UNKNOWN_ROUTE`, `UNKNOWN_METHOD`: no route matches the path, or the method.
  * - `FORBIDDEN`: a cross-site request, or a Host header that is not allowed.
- * - `CONDITION_FAILED`: the key does not satisfy If-Match or If-None-Match.
+ * - `CONDITION_FAILED`: the key does not satisfy If-Match or If-None-Match, or a condition of a transaction.
  */
 export type HttpCode = 'KEY_ABSENT' | 'UNKNOWN_ROUTE' | 'UNKNOWN_METHOD' | 'FORBIDDEN' | 'CONDITION_FAILED';
 
@@ -34,6 +34,16 @@ export class HttpError extends Error {
     this.status = status;
     this.code = code;
     this.headers = headers;
+  }
+}
+
+/** A condition of a transaction does not hold. */
+export class FailedCondition extends HttpError {
+  readonly index: number;
+
+  constructor(index: number) {
+    super(412, 'CONDITION_FAILED', `conditions[${index}] does not hold; nothing was written`);
+    this.index = index;
   }
 }
 
@@ -61,12 +71,15 @@ export interface Problem {
   readonly code: ErrorCode | HttpCode;
   readonly definite: boolean;
   readonly detail: string;
+  /** The index of the condition of a transaction that failed. */
+  readonly condition?: number;
 }
 
 export function problemOf(error: unknown): Problem {
   if (error instanceof HttpError) {
     const { status, code, message } = error;
-    return { status, code, definite: true, detail: message };
+    const condition = error instanceof FailedCondition ? { condition: error.index } : {};
+    return { status, code, definite: true, detail: message, ...condition };
   }
   if (!(error instanceof KvError))
     return { status: 500, code: 'INTERNAL', definite: false, detail: messageOf(error) };

@@ -31,6 +31,12 @@ export const EXAMPLES: readonly Example[] = [
     status: 200,
     answer: /^{"status":200,"key":"n","value":"7".*\n{"status":204,"existed":true}\n$/,
   },
+  {
+    line: 'POST /v1/txn',
+    body: '{"conditions":[{"key":"n","exists":false}],"operations":[{"op":"increment","key":"n"}]}',
+    status: 200,
+    answer: /^{"results":\[{"value":"1"}\]}\n$/,
+  },
   { line: 'GET /set?key=s&value=1', status: 200, answer: /^ok\n$/ },
   { line: 'GET /get?key=s', status: 200, answer: /^1$/ },
   { line: 'GET /get/key=s', status: 200, answer: /^1$/ },

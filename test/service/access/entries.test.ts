@@ -36,6 +36,11 @@ const change =
   (client) =>
     client.call(type.CHANGE, { op, ...fields }, 'k');
 const value = Buffer.from('1');
+const key = Buffer.from('k');
+const transact =
+  (body: Record<string, unknown>): Send =>
+  (client) =>
+    client.call(type.TRANSACT, body);
 const NATIVE: Record<string, [need: Need, hasKey: boolean, ...sends: Send[]]> = {
   PING: ['login', false, (client) => client.call(type.PING, {})],
   RING: ['login', false, (client) => client.call(type.RING, {})],
@@ -57,6 +62,19 @@ const NATIVE: Record<string, [need: Need, hasKey: boolean, ...sends: Send[]]> = 
     change('overwrite', { value, offset: 0 }),
     change('expire', { ttl: 1000 }),
     change('persist'),
+  ],
+  TRANSACT: [
+    'more',
+    true,
+    transact({ operations: [{ key, op: 'set', value }] }),
+    transact({ conditions: [{ key, if: 'absent' }], operations: [{ key, op: 'delete' }] }),
+  ],
+  'TRANSACT that only reads': [
+    'read',
+    true,
+    transact({ conditions: [{ key, value }] }),
+    transact({ operations: [{ key, op: 'get' }] }),
+    transact({ reserve: [key] }),
   ],
   REPAIR: ['more', false, (client) => client.call(type.REPAIR, { slot: 0 })],
   RESTORE: ['more', true, (client) => client.call(type.RESTORE, { step: 'inspect' })],
@@ -160,6 +178,11 @@ const HTTP: Record<string, [need: Need, hasKey: boolean, target: string, body?: 
   'POST /v1/kv/batch': [
     ['read', true, '/v1/kv/batch', '{"op":"get","key":"k"}'],
     ['more', true, '/v1/kv/batch', '{"op":"delete","key":"k"}'],
+  ],
+  'POST /v1/txn': [
+    ['read', true, '/v1/txn', '{"conditions":[{"key":"k","value":"7"}]}'],
+    ['read', true, '/v1/txn', '{"operations":[{"op":"get","key":"k"}]}'],
+    ['more', true, '/v1/txn', '{"operations":[{"op":"get","key":"k"},{"op":"delete","key":"k"}]}'],
   ],
   'POST /v1/repair': [['more', false, '/v1/repair?slot=0']],
   'GET /v1/log-level': [['more', false, '/v1/log-level']],

@@ -18,6 +18,7 @@ import { OVERVIEW_ROUTES } from './overview.js';
 import { REDIS_ROUTES } from './redis.js';
 import { SHORT_ROUTES } from './short.js';
 import { SLOW_LOG_ROUTE } from './slow-log.js';
+import { TRANSACTION_ROUTE } from './transaction.js';
 import { WHOAMI_ROUTE } from './whoami.js';
 
 const OPENAPI_ROUTE: Route = {
@@ -33,6 +34,7 @@ export const ROUTES: readonly Route[] = [
   ...KV_ROUTES,
   LISTING_ROUTE,
   BATCH_ROUTE,
+  TRANSACTION_ROUTE,
   ...HEALTH_ROUTES,
   METRICS_ROUTE,
   ...ADMIN_ROUTES,

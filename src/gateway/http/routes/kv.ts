@@ -11,7 +11,17 @@ import { etagOf } from '../etag.js';
 import { expiryMsOf } from '../expiry.js';
 import { KeyWriter } from '../key-writer.js';
 import { JSON_TYPE, prefers } from '../negotiation.js';
-import { BY, EXPIRES_AT, isInteger, KEY_BASE64, R, TIMEOUT, TTL_HEADER, TTL_QUERY, W } from '../parameter.js';
+import {
+  additionOf,
+  BY,
+  EXPIRES_AT,
+  KEY_BASE64,
+  R,
+  TIMEOUT,
+  TTL_HEADER,
+  TTL_QUERY,
+  W,
+} from '../parameter.js';
 import { REDIRECT, REDIRECTS, withRedirect } from '../redirect.js';
 import { jsonResponse, NO_BODY, textResponse } from '../responses.js';
 import type { Route } from '../route.js';
@@ -118,10 +128,7 @@ async function remove(context: HttpContext): Promise<HttpResponse> {
 
 async function increment(context: HttpContext): Promise<HttpResponse> {
   const [writer, by] = [new KeyWriter(context, context.key()), context.param(BY)];
-  const sum = await writer.add(
-    isInteger(by) ? { op: 'increment', by: String(BigInt(by)) } : { op: 'add', by },
-  );
-  return textResponse(200, sum);
+  return textResponse(200, await writer.add(additionOf(by)));
 }
 
 /** The requested expiry in ms since 1970; 0 for none. */

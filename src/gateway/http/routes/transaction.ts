@@ -1,0 +1,60 @@
+/** `POST /v1/txn`: conditions and operations on any keys, as one transaction. */
+import { REQUEST_TIMEOUT_MS_MAX, VALUE_BYTES_MAX } from '../../../base/limits.js';
+import type { HttpResponse } from '../../../ports/http.js';
+import { runConditional } from '../../../service/conditional-transaction.js';
+import type { HttpContext } from '../context.js';
+import { JSON_TYPE } from '../negotiation.js';
+import { EXPIRES_AT, TIMEOUT } from '../parameter.js';
+import { FailedCondition } from '../problem.js';
+import { jsonResponse } from '../responses.js';
+import type { Route } from '../route.js';
+import { bytesFields, fields, listOf, TEXT } from '../schema.js';
+import { JSON_OPERATIONS, parseTransaction } from '../transaction-steps.js';
+
+const FLAG = { type: 'boolean' };
+const INTEGER = { type: 'integer' };
+const KEY_AND_VALUE = { ...bytesFields('key'), ...bytesFields('value') };
+
+const CONDITION = fields({ ...KEY_AND_VALUE, 'version?': TEXT, 'exists?': FLAG });
+const OPERATION = fields({
+  op: { type: 'string', enum: Object.keys(JSON_OPERATIONS) },
+  ...KEY_AND_VALUE,
+  'ttl?': { type: ['number', 'string'] },
+  'expiresAt?': { ...EXPIRES_AT.schema, type: ['integer', 'string'] },
+  'by?': { type: ['number', 'string'] },
+});
+const RESULT = fields({
+  ...KEY_AND_VALUE,
+  'exists?': FLAG,
+  'version?': TEXT,
+  'expiresAt?': INTEGER,
+  'existed?': FLAG,
+  'length?': INTEGER,
+  'changed?': FLAG,
+});
+
+export const TRANSACTION_ROUTE: Route = {
+  method: 'POST',
+  path: '/v1/txn',
+  summary: 'Runs `operations` on any keys as one transaction, if all `conditions` hold.',
+  parameters: [{ ...TIMEOUT, description: `request timeout (default ${REQUEST_TIMEOUT_MS_MAX / 1000} s)` }],
+  responses: {
+    200: 'The transaction is committed. There is one result per operation.',
+    412: 'A condition does not hold, and `condition` is its index. Nothing was written.',
+  },
+  result: fields({ results: listOf(RESULT) }),
+  consumes: {
+    type: JSON_TYPE,
+    schema: fields({ 'conditions?': listOf(CONDITION), 'operations?': listOf(OPERATION) }),
+  },
+  run: transact,
+};
+
+async function transact(context: HttpContext): Promise<HttpResponse> {
+  const [store, { clock }] = [context.store(), context.host];
+  const transaction = parseTransaction(await context.request.readBody(VALUE_BYTES_MAX), clock);
+  const outcome = await runConditional(store, transaction, store.timeoutMs);
+  if ('failed' in outcome) throw new FailedCondition(outcome.failed);
+  const results = transaction.operations.map(({ key, type }, i) => type.resultJson(outcome.results[i]!, key));
+  return jsonResponse({ results });
+}
