@@ -11,8 +11,8 @@ import { brief } from '../support/frame-client.js';
 import { impostor } from '../support/impostor.js';
 
 const OLD = { featureLevelMax: 1, holdFeatureLevel: false };
-const NEW = { featureLevelMax: 4, holdFeatureLevel: false };
-const HELD = { featureLevelMax: 4, holdFeatureLevel: true };
+const NEW = { featureLevelMax: 5, holdFeatureLevel: false };
+const HELD = { featureLevelMax: 5, holdFeatureLevel: true };
 /** Much longer than a rise takes. */
 const LONG_MS = 15_000;
 
@@ -39,7 +39,7 @@ function levels(cluster: Cluster, names = cluster.names): number[] {
 }
 
 function risen(cluster: Cluster, names = cluster.names): Promise<void> {
-  return cluster.eventually(() => levels(cluster, names).every((level) => level === 4));
+  return cluster.eventually(() => levels(cluster, names).every((level) => level === 5));
 }
 
 async function heldBackBy(cluster: Cluster, name: string): Promise<unknown> {
@@ -69,12 +69,12 @@ async function runUntil(cluster: Cluster, condition: () => boolean): Promise<voi
 t.test('a new cluster starts at the highest level, and every member guards its storage', async (t) => {
   const cluster = new Cluster();
   await cluster.until(cluster.start('a'));
-  t.strictSame([storedConfig(cluster, 'a')?.epoch, levels(cluster, ['a'])], [1, [4]]);
+  t.strictSame([storedConfig(cluster, 'a')?.epoch, levels(cluster, ['a'])], [1, [5]]);
   for (const name of ['b', 'c']) await cluster.until(cluster.start(name));
   await cluster.settled();
-  t.strictSame(levels(cluster), [4, 4, 4]);
+  t.strictSame(levels(cluster), [5, 5, 5]);
   t.strictSame(guarded(cluster), ['a', 'b', 'c']);
-  const expected = { current: 4, supported: 4, stored: 4, hold: false, heldBackBy: [] };
+  const expected = { current: 5, supported: 5, stored: 5, hold: false, heldBackBy: [] };
   t.strictSame((await cluster.status('b')).featureLevel, expected);
 });
 
@@ -87,10 +87,10 @@ for (const storage of ['level', 'log'] as const) {
     const before = storedConfig(cluster, 'a')!;
     await restartAs(cluster, 'c', NEW);
     await risen(cluster);
-    const after = { ...before, epoch: before.epoch + 1, featureLevel: 4, acceptors: ['a', 'b', 'c'] };
+    const after = { ...before, epoch: before.epoch + 1, featureLevel: 5, acceptors: ['a', 'b', 'c'] };
     t.strictSame(storedConfig(cluster, 'c'), after, 'no slot has another `since` epoch');
     t.strictSame(guarded(cluster), ['a', 'b', 'c']);
-    await t.rejects(restartAs(cluster, 'b', OLD), /feature level 4.*only level 1.*newer version of kvd/);
+    await t.rejects(restartAs(cluster, 'b', OLD), /feature level 5.*only level 1.*newer version of kvd/);
     await restartAs(cluster, 'b', NEW);
     await cluster.linked();
   });
@@ -127,12 +127,12 @@ t.test('a member guards its storage at LEVEL_PREPARE, unless it is held or lacks
   const prepare = async (level: unknown) =>
     brief(await cluster.until((await impostor(cluster)).call(LEVEL_PREPARE, { level })));
   cluster.crash('c');
-  t.equal(await prepare(4), 'BAD_REQUEST!');
+  t.equal(await prepare(5), 'BAD_REQUEST!');
   await restartAs(cluster, 'a', NEW);
   t.equal(await prepare(5), 'BAD_REQUEST!');
   t.equal(await prepare('two'), 'BAD_REQUEST!');
   t.strictSame(guarded(cluster), []);
-  await prepare(4);
+  await prepare(5);
   t.strictSame([levels(cluster), guarded(cluster)], [[1, 1, 1], ['a']]);
 });
 
@@ -183,7 +183,7 @@ t.test('an older node that joins during the rise is either refused or keeps the 
     outcomes.add(`${joined}, level ${levels(cluster, ['a'])}, ${guard}`);
   }
   t.strictSame([...outcomes].sort(), [
-    'JOIN_REFUSED, level 4, guarded',
+    'JOIN_REFUSED, level 5, guarded',
     'joined, level 1, guarded',
     'joined, level 1, unguarded',
   ]);
@@ -194,14 +194,14 @@ t.test('a replaced disk is refused with an older version, and guarded with this 
   cluster.loseDisk('c');
   await t.rejects(restartAs(cluster, 'c', OLD), {
     code: 'JOIN_REFUSED',
-    message: 'the cluster is at feature level 4, but c supports only level 1: upgrade kvd on c',
+    message: 'the cluster is at feature level 5, but c supports only level 1: upgrade kvd on c',
   });
   t.notOk(isGuarded(cluster, 'c'));
   await restartAs(cluster, 'c', HELD);
   t.strictSame(
     [levels(cluster), guarded(cluster)],
     [
-      [4, 4, 4],
+      [5, 5, 5],
       ['a', 'b', 'c'],
     ],
   );
@@ -220,7 +220,7 @@ t.test('an older version on a backup from before the rise gets no link in either
   await restartAs(cluster, 'b', OLD);
   await cluster.run(LONG_MS);
   const links = cluster.log.slice(sinceLine).filter((line) => /^[ac] info peer connected/.test(line));
-  t.strictSame([links, levels(cluster)], [[], [4, 1, 4]]);
+  t.strictSame([links, levels(cluster)], [[], [5, 1, 5]]);
   const hello = {
     protocol: 1,
     role: 'peer',
@@ -230,7 +230,7 @@ t.test('an older version on a backup from before the rise gets no link in either
   };
   t.matchStrict(await cluster.until(cluster.client('c').call(HELLO, hello)), {
     code: 'PROTOCOL',
-    message: /feature level 4.*upgrade kvd on b/,
+    message: /feature level 5.*upgrade kvd on b/,
   });
 });
 
@@ -283,6 +283,6 @@ t.test('the level survives every kind of configuration change', async (t) => {
   const logged = cluster.log.filter((line) => line.includes('cluster feature level'));
   t.strictSame(
     logged,
-    cluster.names.map((name) => `${name} info cluster feature level {"featureLevel":4,"supported":4}`),
+    cluster.names.map((name) => `${name} info cluster feature level {"featureLevel":5,"supported":5}`),
   );
 });
