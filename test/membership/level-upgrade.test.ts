@@ -129,7 +129,7 @@ t.test('a member guards its storage at LEVEL_PREPARE, unless it is held or lacks
   cluster.crash('c');
   t.equal(await prepare(5), 'BAD_REQUEST!');
   await restartAs(cluster, 'a', NEW);
-  t.equal(await prepare(5), 'BAD_REQUEST!');
+  t.equal(await prepare(6), 'BAD_REQUEST!');
   t.equal(await prepare('two'), 'BAD_REQUEST!');
   t.strictSame(guarded(cluster), []);
   await prepare(5);

@@ -1,0 +1,129 @@
+/** Intents, transaction records and the transaction fields of a record survive their encodings. */
+import assert from 'node:assert/strict';
+import t from 'tap';
+import { wholeOf } from '../../src/base/bytes.js';
+import { foundByRead } from '../../src/ops/key-view.js';
+import { OwnRecord } from '../../src/replication/coordinator/own-record.js';
+import { decodeIntent, encodeIntent, ID_BYTES } from '../../src/transactions/intent.js';
+import {
+  decodeTransactionRecord,
+  encodeTransactionRecord,
+  stateAfter,
+} from '../../src/transactions/transaction-record.js';
+import {
+  copyClientHeader,
+  headerOf,
+  isClientValueShape,
+  isRecordShape,
+  receiptsStart,
+  recordVersion,
+  valueStart,
+} from '../../src/version/record.js';
+import { fc } from '../support/fast-check.js';
+
+const optional = <T>(arbitrary: fc.Arbitrary<T>) => fc.option(arbitrary, { nil: undefined });
+const time = fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER });
+const version = fc
+  .tuple(time, fc.integer({ min: 0, max: 2 ** 32 - 1 }))
+  .map(([time, node]) => ({ time, node }));
+const id = fc.uint8Array({ minLength: ID_BYTES, maxLength: ID_BYTES });
+const state = fc
+  .tuple(optional(fc.uint8Array()), fc.nat(2 ** 31 - 1))
+  .map(([value, expiryMs]) => ({ value, expiryMs: value === undefined ? 0 : expiryMs }));
+
+t.test('an intent', async (t) => {
+  fc.assert(
+    fc.property(
+      id,
+      fc.string({ unit: 'grapheme-ascii' }),
+      state,
+      version,
+      optional(version),
+      time,
+      (id, coordinator, state, version, mark, time) => {
+        const previous = { ...state, version, mark, watermark: state.value === undefined ? time : undefined };
+        assert.deepEqual(decodeIntent(encodeIntent({ id, coordinator, previous }).value!), {
+          id,
+          coordinator,
+          previous,
+        });
+      },
+    ),
+  );
+  t.throws(() => decodeIntent(new Uint8Array(30)), { code: 'STORAGE_FAILED' });
+});
+
+t.test('a transaction record', async (t) => {
+  const writes = fc.array(
+    fc.tuple(
+      fc.uint8Array({ minLength: 1 }).map((key) => String.fromCharCode(...key)),
+      state,
+    ),
+  );
+  fc.assert(
+    fc.property(id, writes, (id, writes) => {
+      for (const state of ['pending', 'committed', 'aborted'] as const) {
+        const record = { id, state, writes: new Map(state === 'committed' ? writes : []) };
+        assert.deepEqual(decodeTransactionRecord(encodeTransactionRecord(record).value!), record);
+      }
+    }),
+  );
+  for (const tail of [[], [3], [1], [1, 0x80]])
+    t.throws(() => decodeTransactionRecord(Uint8Array.of(...new Uint8Array(ID_BYTES), ...tail)), {
+      code: 'STORAGE_FAILED',
+    });
+});
+
+t.test('only the record of the same transaction decides an intent', async (t) => {
+  const [own, other] = [new Uint8Array(ID_BYTES), new Uint8Array(ID_BYTES).fill(1)];
+  const previous = { value: undefined, expiryMs: 0, version: { time: 1, node: 2 } };
+  const written = { value: Uint8Array.of(7), expiryMs: 0 };
+  const after = (key: string, id?: Uint8Array) =>
+    stateAfter(
+      { id: own, coordinator: 'a', previous },
+      Buffer.from(key),
+      id && { id, state: 'committed', writes: new Map([['k', written]]) },
+    );
+  t.strictSame(
+    [after('k', own), after('j', own), after('k', other), after('k')],
+    [written, previous, previous, previous],
+  );
+});
+
+t.test('a record with any optional sections', async () => {
+  fc.assert(
+    fc.property(
+      state,
+      version,
+      optional(version),
+      optional(version),
+      optional(fc.uint8Array()),
+      (state, own, mark, keptVersion, receipts) => {
+        const record = new OwnRecord();
+        record.build(
+          state.value,
+          0,
+          state.value?.length ?? 0,
+          state.expiryMs,
+          receipts && wholeOf(receipts),
+          { mark, keptVersion },
+        );
+        record.sealAs(own.time, own.node, 0);
+        const bytes = Uint8Array.from(record.bytes.subarray(0, record.length));
+        const found = foundByRead(bytes, 0, bytes.length);
+        assert.ok(isRecordShape(bytes) && isRecordShape(headerOf(bytes)));
+        assert.deepEqual(
+          [found.value, found.expiryMs, found.mark, found.version],
+          [state.value, state.expiryMs, mark, keptVersion ?? own],
+        );
+        assert.deepEqual(recordVersion(headerOf(bytes)), own);
+        if (receipts !== undefined)
+          assert.deepEqual(bytes.subarray(receiptsStart(bytes), valueStart(bytes)), receipts);
+        const sent = new Uint8Array(headerOf(bytes).length);
+        copyClientHeader(sent, 4, bytes, 0);
+        assert.deepEqual(recordVersion(sent), found.version);
+        assert.equal(isClientValueShape(sent, 0, sent.length), state.value !== undefined);
+      },
+    ),
+  );
+});
