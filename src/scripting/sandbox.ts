@@ -3,6 +3,7 @@ import { GC, GLOBALS } from './interpreter/c-api.js';
 import { LuaStack, SCRATCH_BYTES } from './interpreter/lua-stack.js';
 import type { Image, Machine } from './interpreter/machine.js';
 import { BIT } from './libraries/bit.js';
+import { CMSGPACK } from './libraries/cmsgpack.js';
 import { decodeJson } from './libraries/json-decoder.js';
 import { encodeJson } from './libraries/json-encoder.js';
 import {
@@ -14,6 +15,7 @@ import {
 } from './libraries/library.js';
 import { REDIS } from './libraries/redis.js';
 import { BASE, GLOBALS_GUARD, MATH, STRING } from './libraries/standard.js';
+import { STRUCT } from './libraries/struct.js';
 
 const LIBRARIES: Readonly<Record<string, Library>> = {
   _G: BASE,
@@ -21,11 +23,13 @@ const LIBRARIES: Readonly<Record<string, Library>> = {
   math: MATH,
   redis: REDIS,
   bit: BIT,
+  cmsgpack: CMSGPACK,
+  struct: STRUCT,
   cjson: { encode: encodeJson, decode: decodeJson, null: NULL_POINTER },
 };
 
 /** The cost of calling from Lua into the host. */
-const HOST_CALL_STEPS = 20;
+const HOST_CALL_STEPS = 30;
 /** The first collection waits until the heap has grown to this percentage, about 1 MiB, so most scripts never collect. */
 const FIRST_GC_PAUSE = 4000;
 

@@ -14,6 +14,15 @@ export const SCRATCH_BYTES = 1024;
 const EXPORTED_BYTES_PER_STEP = 4;
 /** The cost of allocating a JavaScript object or string. */
 const OBJECT_STEPS = 30;
+/** V8 allocates a longer array outside of its heap, which is slow. */
+const INLINE_ARRAY_BYTES_MAX = 64;
+const EXTERNAL_ARRAY_STEPS = 200;
+/** Deep recursion in the host is charged for the exception that may have to unwind it. */
+const FREE_DEPTH_MAX = 4;
+const DEEP_LEVEL_STEPS = 400;
+/** The stack slots that one level of a nested value needs. */
+const LEVEL_SLOTS = 8;
+const COMPILATION_STEPS = 200;
 /** Up to this length a loop is faster than a call into the runtime. */
 const LOOP_BYTES_MAX = 32;
 
@@ -43,6 +52,12 @@ export class LuaStack {
   /** Makes room for more values. @throws LimitError */
   reserve(count: number): void {
     if (this.api.lua_checkstack(this.state, count) === 0) throw new LimitError('stack');
+  }
+
+  /** Prepares to read or build a table that is nested `depth` deep. @throws LimitError */
+  descend(depth: number): void {
+    if (depth > FREE_DEPTH_MAX) this.machine.charge(DEEP_LEVEL_STEPS);
+    this.reserve(LEVEL_SLOTS);
   }
 
   /** Pops the last value into `index`. */
@@ -85,11 +100,19 @@ export class LuaStack {
     return this.machine.bytes.subarray(start, start + this.#exportedLength());
   }
 
+  /** Where a string is in the interpreter's memory. It does not move while it is on the stack. */
+  locate(index: number): { start: number; length: number } {
+    const start = this.api.lua_tolstring(this.state, index, this.#scratch);
+    return { start, length: this.machine.words[this.#scratch / 4]! };
+  }
+
   /** An owned copy of a string; empty for a value that is no text. */
   bytes(index: number): Uint8Array {
     const start = this.api.lua_tolstring(this.state, index, this.#scratch);
-    const bytes = new Uint8Array(this.#exportedLength());
-    copyRange(bytes, 0, this.machine.bytes, start, bytes.length);
+    const length = this.#exportedLength();
+    if (length > INLINE_ARRAY_BYTES_MAX) this.machine.charge(EXTERNAL_ARRAY_STEPS);
+    const bytes = new Uint8Array(length);
+    copyRange(bytes, 0, this.machine.bytes, start, length);
     return bytes;
   }
 
@@ -102,6 +125,13 @@ export class LuaStack {
   /** Raises Lua's usual error unless the argument is numeric. */
   numberArgument(index: number): number {
     return this.api.luaL_checknumber(this.state, index);
+  }
+
+  /** Like {@link numberArgument}, without the fraction. A number that is not finite counts as zero. */
+  integerArgument(index: number, byDefault?: number): number {
+    if (byDefault !== undefined && this.type(index) <= TYPE.nil) return byDefault;
+    const x = this.numberArgument(index);
+    return Number.isFinite(x) ? Math.trunc(x) : 0;
   }
 
   /** Raises Lua's usual error unless the argument is a text. */
@@ -189,8 +219,9 @@ export class LuaStack {
 
   /** Compiles source text, pushes the function or the error message, and returns the status. */
   load(source: Uint8Array, name: string): number {
-    // Lua takes a chunk that begins with an escape character for bytecode, so a space goes first.
+    this.machine.charge(COMPILATION_STEPS);
     const pointer = this.machine.allocate(1 + source.length + name.length + 1);
+    // Lua takes a chunk that begins with an escape character for bytecode, so a space goes first.
     this.#write(pointer, ' ');
     this.machine.chargeCopy(source.length + name.length);
     this.machine.bytes.set(source, pointer + 1);

@@ -32,14 +32,18 @@ export const IMAGE_HEAP_BYTES_MAX = 4 * 1024 * 1024;
 const HEAP_END_ADDRESS = 26556;
 /** A function that calls no other may use this much stack without moving the stack pointer. */
 const RED_ZONE_BYTES = 128;
+/** How deeply C functions may nest. Lua's own limits stay below it, except in patterns, and Node's stack has room for it. */
+const C_CALLS_MAX = 3000;
 /** A memory cannot shrink, so an instance that has grown is replaced after this many runs that did not need the space. */
 const SMALL_RUNS_BEFORE_SHRINKING = 100;
 
 /** The host's steps are passed to the instance in batches, because accessing its counter is slow. */
 const STEPS_PER_BATCH = 10_000;
 const COPIED_BYTES_PER_STEP = 16;
-const PROTECTED_CALL_STEPS = 30;
-const LONGJMP_STEPS = 1500;
+const PROTECTED_CALL_STEPS = 50;
+const LONGJMP_STEPS = 1000;
+/** An exception costs far more to pass through a call than a return does. */
+const UNWOUND_CALL_STEPS = 200;
 
 const ENOSYS = 52;
 
@@ -76,7 +80,7 @@ export class Machine {
 
   /** The steps taken since {@link resetSteps}. */
   get steps(): number {
-    return SCRIPT_STEPS_MAX - Math.max(0, this.#exports.stepsLeft.value - this.#unpaidSteps);
+    return SCRIPT_STEPS_MAX - Math.max(0, this.#exports.stepsLeft.value - Math.floor(this.#unpaidSteps));
   }
 
   get heapBytes(): number {
@@ -139,13 +143,14 @@ export class Machine {
   restore({ staticData, heap }: Image): void {
     this.#shrinkIfUnused();
     const { bytes } = this;
-    const { stackLow } = this.#exports;
+    const { stackLow, callsLeft } = this.#exports;
     const erase = Uint8Array.prototype.fill;
     erase.call(bytes, 0, Math.max(0, stackLow.value - RED_ZONE_BYTES), this.#heapStart);
     erase.call(bytes, 0, this.#heapStart + heap.length, this.#heapEnd);
     bytes.set(staticData);
     bytes.set(heap, this.#heapStart);
     stackLow.value = this.#heapStart;
+    callsLeft.value = C_CALLS_MAX;
     this.resetSteps();
     this.api.stackRestore(this.#heapStart);
   }
@@ -156,6 +161,7 @@ export class Machine {
     if (error instanceof RangeError && /call stack/.test(error.message))
       return new LimitError('stack', error);
     if (!(error instanceof wasm.RuntimeError)) return undefined;
+    if (this.#exports.callsLeft.value < 0) return new LimitError('stack', error);
     return new LimitError(this.#exports.stepsLeft.value < 0 ? 'steps' : 'crash', error);
   }
 
@@ -173,6 +179,7 @@ export class Machine {
     for (const added of this.#added) this.#exports.__indirect_function_table.grow(1, added);
     this.#viewMemory();
     this.resetSteps();
+    this.#exports.callsLeft.value = C_CALLS_MAX;
     this.api.emscripten_stack_init();
     this.#staticEnd = this.api.emscripten_stack_get_end();
     this.#heapStart = this.api.emscripten_stack_get_base();
@@ -195,7 +202,6 @@ export class Machine {
       ...imports.env,
       invoke_vii: (pointer, a, b) => this.#callCatchingLongjmp(pointer, a, b),
       _emscripten_throw_longjmp: () => {
-        this.charge(LONGJMP_STEPS);
         throw LONGJMP;
       },
       emscripten_memcpy_js: (target, source, length) => {
@@ -213,10 +219,14 @@ export class Machine {
   #callCatchingLongjmp(pointer: number, a: number, b: number): void {
     this.charge(PROTECTED_CALL_STEPS);
     const stack = this.api.stackSave();
+    const { callsLeft } = this.#exports;
+    const calls = callsLeft.value;
     try {
       this.functionAt(pointer)(a, b);
     } catch (error) {
       if (error !== LONGJMP) throw error;
+      this.charge(LONGJMP_STEPS + UNWOUND_CALL_STEPS * (calls - callsLeft.value));
+      callsLeft.value = calls;
       this.api.stackRestore(stack);
       this.api.setThrew(1, 0);
     }

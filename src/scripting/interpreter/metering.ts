@@ -3,7 +3,7 @@
  *
  * Code can run long only by looping or by calling, so every loop iteration and every function call takes one step from a counter,
  * and traps if none is left. Unlike Lua's instruction hook, this also covers the C code of patterns, sorting, the parser and the
- * garbage collector. The rewritten module also records how far its C stack has grown.
+ * garbage collector. The rewritten module also bounds the depth of its calls, and records how far its C stack has grown.
  */
 import { latin1Bytes } from '../../base/bytes.js';
 import { assert } from '../../base/errors.js';
@@ -13,9 +13,14 @@ import type { WasmGlobal } from './web-assembly.js';
 export interface MeterExports {
   /** Negative after the module has trapped for lack of steps. */
   readonly stepsLeft: WasmGlobal;
+  /** How many more calls may nest. Negative after the module has trapped for lack of them. */
+  readonly callsLeft: WasmGlobal;
   /** The lowest value of the C stack pointer since this was last set. */
   readonly stackLow: WasmGlobal;
 }
+
+/** In the order of their indexes. */
+const METERS = ['stepsLeft', 'callsLeft', 'stackLow'] as const satisfies readonly (keyof MeterExports)[];
 
 const HEADER_BYTES = 8;
 const SECTION = { global: 6, export: 7, code: 10 } as const;
@@ -31,12 +36,15 @@ const LOOP = 0x03;
 const IF = 0x04;
 const END = 0x0b;
 const BR_TABLE = 0x0e;
+const CALL = 0x10;
+const CALL_INDIRECT = 0x11;
 const GLOBAL_GET = 0x23;
 const GLOBAL_SET = 0x24;
 const I32_CONST = 0x41;
 const F32_CONST = 0x43;
 const F64_CONST = 0x44;
 const I32_LT_S = 0x48;
+const I32_ADD = 0x6a;
 const I32_SUB = 0x6b;
 
 /** How many LEB128 operands follow each opcode. Opcodes with a prefix are missing: bulk memory operations would not be metered. */
@@ -65,6 +73,8 @@ function operandCounts(ranges: readonly [first: number, last: number, count: num
 /** The code to insert. */
 interface Probes {
   readonly takeStep: Uint8Array;
+  readonly enterCall: Uint8Array;
+  readonly leaveCall: Uint8Array;
   readonly trackStack: Uint8Array;
 }
 
@@ -73,41 +83,51 @@ export function addMetering(binary: Uint8Array): Uint8Array {
   const reader = new Reader(binary);
   const parts = [reader.take(HEADER_BYTES)];
   // The new globals follow the module's own, and the global section precedes the two that refer to them.
-  let stepsLeft = 0;
+  let firstMeter = 0;
   while (!reader.isDone) {
     const id = reader.byte();
     let content = reader.take(reader.unsigned());
     if (id === SECTION.global) {
-      stepsLeft = new Reader(content).unsigned();
+      firstMeter = new Reader(content).unsigned();
       const global = [I32, MUTABLE, I32_CONST, 0, END];
-      content = appended(content, [global, global]);
+      content = appended(
+        content,
+        METERS.map(() => global),
+      );
     } else if (id === SECTION.export) {
-      content = appended(content, [exported('stepsLeft', stepsLeft), exported('stackLow', stepsLeft + 1)]);
+      content = appended(
+        content,
+        METERS.map((name, i) => exported(name, firstMeter + i)),
+      );
     } else if (id === SECTION.code) {
-      content = meteredCode(content, probesFor(stepsLeft, stepsLeft + 1));
+      content = meteredCode(content, probesFor(firstMeter, firstMeter + 1, firstMeter + 2));
     }
     parts.push(Uint8Array.of(id, ...leb128(content.length)), content);
   }
   return Buffer.concat(parts);
 }
 
-function probesFor(stepsLeft: number, stackLow: number): Probes {
+function probesFor(stepsLeft: number, callsLeft: number, stackLow: number): Probes {
   const get = (global: number) => [GLOBAL_GET, ...leb128(global)];
   const set = (global: number) => [GLOBAL_SET, ...leb128(global)];
-  const ifLess = (a: number[], b: number[], then: number[]) => [
-    ...a,
-    ...b,
-    I32_LT_S,
-    IF,
-    NO_RESULT,
-    ...then,
-    END,
+  const ifLess = (operands: number[], then: number[]) => [...operands, I32_LT_S, IF, NO_RESULT, ...then, END];
+  const byOne = (global: number, operator: number) => [
+    ...get(global),
+    I32_CONST,
+    1,
+    operator,
+    ...set(global),
   ];
-  const decrement = [...get(stepsLeft), I32_CONST, 1, I32_SUB, ...set(stepsLeft)];
+  const take = (global: number) => [
+    ...byOne(global, I32_SUB),
+    ...ifLess([...get(global), I32_CONST, 0], [UNREACHABLE]),
+  ];
   const pointer = get(STACK_POINTER);
   return {
-    takeStep: Uint8Array.from([...decrement, ...ifLess(get(stepsLeft), [I32_CONST, 0], [UNREACHABLE])]),
-    trackStack: Uint8Array.from(ifLess(pointer, get(stackLow), [...pointer, ...set(stackLow)])),
+    takeStep: Uint8Array.from(take(stepsLeft)),
+    enterCall: Uint8Array.from(take(callsLeft)),
+    leaveCall: Uint8Array.from(byOne(callsLeft, I32_ADD)),
+    trackStack: Uint8Array.from(ifLess([...pointer, ...get(stackLow)], [...pointer, ...set(stackLow)])),
   };
 }
 
@@ -132,7 +152,10 @@ function meteredCode(section: Uint8Array, probes: Probes): Uint8Array {
   return Buffer.concat(parts);
 }
 
-function meteredFunction(body: Uint8Array, { takeStep, trackStack }: Probes): Uint8Array {
+function meteredFunction(
+  body: Uint8Array,
+  { takeStep, enterCall, leaveCall, trackStack }: Probes,
+): Uint8Array {
   const reader = new Reader(body);
   const parts: Uint8Array[] = [];
   let copied = 0;
@@ -144,10 +167,13 @@ function meteredFunction(body: Uint8Array, { takeStep, trackStack }: Probes): Ui
   reader.skipNumbers(2 * reader.unsigned());
   insert(takeStep);
   while (!reader.isDone) {
-    const opcode = reader.byte();
-    const operand = body[reader.at];
-    skipOperands(reader, opcode);
-    if (opcode === LOOP) insert(takeStep);
+    const opcode = body[reader.at]!;
+    const operand = body[reader.at + 1];
+    const isCall = opcode === CALL || opcode === CALL_INDIRECT;
+    if (isCall) insert(enterCall);
+    skipOperands(reader, reader.byte());
+    if (isCall) insert(leaveCall);
+    else if (opcode === LOOP) insert(takeStep);
     else if (opcode === GLOBAL_SET && operand === STACK_POINTER) insert(trackStack);
   }
   return Buffer.concat([...parts, body.subarray(copied)]);

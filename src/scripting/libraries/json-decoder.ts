@@ -4,7 +4,7 @@ import { JSON_DEPTH_MAX } from './json-encoder.js';
 import type { HostFunction } from './library.js';
 import { Output } from './output.js';
 
-const TOKEN_STEPS = 25;
+const TOKEN_STEPS = 35;
 const ESCAPE_STEPS = 10;
 const UNICODE_ESCAPE_STEPS = 100;
 
@@ -70,7 +70,7 @@ class JsonDecoder {
     if (token !== 'T_OBJ_BEGIN' && token !== 'T_ARR_BEGIN') this.#expected('value');
     if (depth === JSON_DEPTH_MAX)
       this.#lua.raise(`Found too many nested data structures (${depth + 1}) at character ${this.#at}`);
-    this.#lua.reserve(3);
+    this.#lua.descend(depth);
     this.#lua.pushTable();
     if (token === 'T_OBJ_BEGIN') this.#fillObject(depth + 1);
     else this.#fillArray(depth + 1);

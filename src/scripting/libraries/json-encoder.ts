@@ -4,6 +4,7 @@ import type { LuaStack } from '../interpreter/lua-stack.js';
 import type { HostFunction } from './library.js';
 import { formatGeneral, formattingSteps } from './numbers.js';
 import { Output } from './output.js';
+import { integerKeys } from './table-keys.js';
 
 export const JSON_DEPTH_MAX = 1000;
 
@@ -75,7 +76,7 @@ function writeNumber(lua: LuaStack, output: Output, index: number): void {
 
 function writeTable(lua: LuaStack, output: Output, depth: number): void {
   if (depth > JSON_DEPTH_MAX) lua.raise(`Cannot serialise, excessive nesting (${depth})`);
-  lua.reserve(3);
+  lua.descend(depth);
   const length = arrayLength(lua);
   if (length === 0) return writeObject(lua, output, depth);
   for (let position = 1; position <= length; position++) {
@@ -114,24 +115,6 @@ function arrayLength(lua: LuaStack): number {
   const { count, largest } = integerKeys(lua) ?? { count: 0, largest: 0 };
   if (largest > SPARSE_LENGTH_MAX && largest > 2 * count) refuse(lua, -1, 'excessively sparse array');
   return largest;
-}
-
-/** Describes the keys of the last table; undefined unless all are positive integers. */
-export function integerKeys(lua: LuaStack): { count: number; largest: number } | undefined {
-  const keys = { count: 0, largest: 0 };
-  lua.pushNil();
-  while (lua.next(-2)) {
-    lua.machine.charge(VALUE_STEPS);
-    const key = lua.type(-2) === TYPE.number ? lua.number(-2) : 0;
-    if (!Number.isInteger(key) || key < 1) {
-      lua.pop(2);
-      return undefined;
-    }
-    keys.count++;
-    keys.largest = Math.max(keys.largest, key);
-    lua.pop();
-  }
-  return keys;
 }
 
 function refuse(lua: LuaStack, index: number, reason: string): never {

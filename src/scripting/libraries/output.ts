@@ -1,9 +1,13 @@
 /** A growing byte string that an encoder builds for a script, which pays for each byte before it is stored. */
-import { copyRange } from '../../base/bytes.js';
+import { copyRange, viewOf } from '../../base/bytes.js';
 import type { LuaStack } from '../interpreter/lua-stack.js';
 
 const INITIAL_BYTES = 64;
 const GROWTH_STEPS = 100;
+const NUMBER_BYTE_STEPS = 15;
+
+const floatBytes = new Uint8Array(8);
+const floatView = viewOf(floatBytes);
 
 export class Output {
   length = 0;
@@ -29,6 +33,19 @@ export class Output {
     this.#reserve(end - start);
     copyRange(this.#bytes, this.length, bytes, start, end - start);
     this.length += end - start;
+  }
+
+  /** The low `size` bytes of an integer in two's complement. */
+  integer(value: bigint, size: number, isLittleEndian = false): void {
+    this.#lua.machine.charge(NUMBER_BYTE_STEPS * size);
+    for (let i = 0; i < size; i++)
+      this.byte(Number((value >> BigInt(8 * (isLittleEndian ? i : size - 1 - i))) & 0xffn));
+  }
+
+  float(value: number, size: 4 | 8, isLittleEndian = false): void {
+    if (size === 4) floatView.setFloat32(0, value, isLittleEndian);
+    else floatView.setFloat64(0, value, isLittleEndian);
+    this.bytes(floatBytes, 0, size);
   }
 
   /** Pushes the bytes as a Lua string. */

@@ -8,8 +8,8 @@ import { toInt64 } from './numbers.js';
 
 /** The cost of converting a value, and of writing or parsing it in the caller. */
 const VALUE_STEPS = 30;
-/** The stack slots that one level of nesting needs. */
-const LEVEL_SLOTS = 8;
+/** The cost of looking for the fields that give a table's type. */
+const TABLE_STEPS = 200;
 const VERBATIM_FORMAT_LENGTH = 3;
 
 type Tagged = Extract<ScriptValue, { type: string }>;
@@ -28,7 +28,7 @@ export function pushReply(lua: LuaStack, value: ScriptValue, protocol: 2 | 3): v
 }
 
 export function pushArray(lua: LuaStack, items: readonly ScriptValue[], protocol: 2 | 3): void {
-  lua.reserve(LEVEL_SLOTS);
+  lua.descend(0);
   lua.pushTable(items.length);
   for (let i = 0; i < items.length; i++) {
     pushReply(lua, items[i]!, protocol);
@@ -48,7 +48,7 @@ const FIELDS = {
 
 /** Pushes a table with one field, whose name gives the type. */
 function pushTagged(lua: LuaStack, value: Tagged, protocol: 2 | 3): void {
-  lua.reserve(LEVEL_SLOTS);
+  lua.descend(0);
   lua.pushTable();
   lua.pushText(FIELDS[value.type]);
   pushContent(lua, value, protocol);
@@ -105,7 +105,8 @@ function replyOf(lua: LuaStack, protocol: 2 | 3, depth: number): ScriptValue {
       return lua.boolean(-1) ? 1 : null;
     case TYPE.table:
       if (depth === REPLY_DEPTH_MAX) throw new LimitError('replyDepth');
-      lua.reserve(LEVEL_SLOTS);
+      lua.descend(depth);
+      lua.machine.charge(TABLE_STEPS);
       return taggedOf(lua, protocol, depth + 1) ?? arrayOf(lua, protocol, depth + 1);
     default:
       return null;

@@ -1,7 +1,6 @@
 /** What the sandbox changes in Lua's own libraries: it removes what is unsafe, and makes the rest behave as in Redis. */
 import { SeededRandom } from '../../base/seeded-random.js';
 import { STATUS, TYPE } from '../interpreter/c-api.js';
-import type { LuaStack } from '../interpreter/lua-stack.js';
 import type { HostFunction, Library, Wrapper } from './library.js';
 import { format, tonumber } from './wide-integers.js';
 
@@ -48,7 +47,7 @@ export const GLOBALS_GUARD: Library = {
 /** Lua's own takes several steps per byte, too many for a large value. */
 const rep: HostFunction = (lua) => {
   lua.checkText(1);
-  const count = Math.max(0, integerArgument(lua, 2));
+  const count = Math.max(0, lua.integerArgument(2));
   const pattern = lua.bytes(1);
   lua.pushRepeated(pattern, pattern.length * count);
   return 1;
@@ -65,22 +64,16 @@ const random: HostFunction = (lua, run) => {
     lua.pushNumber(fraction);
     return 1;
   }
-  const low = count === 2 ? integerArgument(lua, 1) : 1;
-  const high = integerArgument(lua, count);
+  const low = count === 2 ? lua.integerArgument(1) : 1;
+  const high = lua.integerArgument(count);
   if (low > high) lua.raiseArgumentError(count, 'interval is empty');
   lua.pushNumber(low + Math.floor(fraction * (high - low + 1)));
   return 1;
 };
 
 const randomseed: HostFunction = (lua, run) => {
-  run.random = new SeededRandom(integerArgument(lua, 1));
+  run.random = new SeededRandom(lua.integerArgument(1));
   return 0;
 };
 
 export const MATH: Library = { random, randomseed };
-
-/** Zero for a number that is not finite. */
-function integerArgument(lua: LuaStack, index: number): number {
-  const x = lua.numberArgument(index);
-  return Number.isFinite(x) ? Math.trunc(x) : 0;
-}

@@ -1,5 +1,6 @@
 /** `string.format` and `tonumber` with 64-bit integers. Lua's own use C's `long`, which has 32 bits in WebAssembly. */
 import { TYPE } from '../interpreter/c-api.js';
+import type { LuaStack } from '../interpreter/lua-stack.js';
 import type { Wrapper } from './library.js';
 import { toInt64, toUint64 } from './numbers.js';
 
@@ -8,6 +9,7 @@ const RADIXES: Readonly<Record<string, number>> = { d: 10, i: 10, u: 10, o: 8, x
 const DIRECTIVE_STEPS = 60;
 const BIGINT_STEPS = 150;
 const DIGIT_STEPS = 30;
+const PLAIN_DECIMAL = /^-?\d{1,20}(?:\.\d{1,20})?$/;
 const UINT64_MAX = 2n ** 64n - 1n;
 
 interface Directive {
@@ -20,24 +22,31 @@ interface Directive {
 /** Formats the integers itself, and passes them to Lua's `format` as strings. */
 export const format: Wrapper = (lua, original) => {
   if (lua.type(1) !== TYPE.string) return original(lua);
+  const template = lua.text(1);
+  let rewritten = '';
+  let copied = 0;
   let index = 1;
-  const template = lua.text(1).replace(DIRECTIVE, (whole, flags, width, precision, conversion) => {
+  for (const match of template.matchAll(DIRECTIVE)) {
     lua.machine.charge(DIRECTIVE_STEPS);
-    if (whole === '%%') return whole;
-    index++;
-    if (RADIXES[conversion] === undefined || index > lua.top || !lua.isNumeric(index)) return whole;
-    lua.machine.charge(BIGINT_STEPS);
-    const digits = precision === undefined ? undefined : Number(precision);
-    lua.pushText(
-      formatInteger(lua.number(index), { flags, width: Number(width), precision: digits, conversion }),
-    );
-    lua.replace(index);
-    return '%s';
-  });
-  lua.pushText(template);
+    if (match[0] === '%%' || !replaceInteger(lua, ++index, match)) continue;
+    rewritten += `${template.slice(copied, match.index)}%s`;
+    copied = match.index + match[0].length;
+  }
+  lua.pushText(rewritten + template.slice(copied));
   lua.replace(1);
   return original(lua);
 };
+
+/** Replaces an argument with its text, if it is a number and its directive is for an integer. */
+function replaceInteger(lua: LuaStack, index: number, match: RegExpExecArray): boolean {
+  const [, flags = '', width, digits, conversion = ''] = match;
+  if (RADIXES[conversion] === undefined || index > lua.top || !lua.isNumeric(index)) return false;
+  lua.machine.charge(BIGINT_STEPS);
+  const precision = digits === undefined ? undefined : Number(digits);
+  lua.pushText(formatInteger(lua.number(index), { flags, width: Number(width), precision, conversion }));
+  lua.replace(index);
+  return true;
+}
 
 function formatInteger(x: number, directive: Directive): string {
   const { flags, width, precision, conversion } = directive;
@@ -64,6 +73,12 @@ function prefixOf(value: bigint, { flags, conversion }: Directive): string {
 }
 
 export const tonumber: Wrapper = (lua, original) => {
+  // The C library parses with emulated 128-bit floats, which takes microseconds for a timestamp.
+  const decimal = lua.top === 1 && lua.type(1) === TYPE.string ? lua.text(1) : '';
+  if (PLAIN_DECIMAL.test(decimal)) {
+    lua.pushNumber(Number(decimal));
+    return 1;
+  }
   const base = lua.top < 2 || lua.type(2) === TYPE.nil ? 10 : Math.trunc(lua.number(2));
   // Lua's own checks the arguments and the syntax.
   const count = original(lua);
