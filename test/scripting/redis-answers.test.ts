@@ -1,0 +1,12 @@
+/** The engine answers as Redis 7.0 does. */
+import t from 'tap';
+import { REDIS_ANSWERS } from './redis-answers.js';
+import { answer } from './rig.js';
+
+for (const [topic, cases] of Object.entries(REDIS_ANSWERS))
+  t.test(topic, async (t) => {
+    t.strictSame(
+      cases.map(([script]) => [script, answer(script)]),
+      cases,
+    );
+  });
