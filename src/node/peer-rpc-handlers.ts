@@ -1,5 +1,6 @@
 /** The dispatch table of peer RPCs: maps each request type to the component that handles it. */
 
+import type { Scripts } from '../gateway/redis/scripts/scripts.js';
 import type { Forwarding } from '../service/forwarding.js';
 import {
   ADVANCE_CLOCK,
@@ -33,6 +34,7 @@ import {
   RECORDS_PUSH,
   REMEMBER,
   REPLICA_SCAN,
+  SCRIPTS,
   TREE_DIGEST,
   TREE_KEYS,
   TREE_LEAVES,
@@ -61,6 +63,7 @@ export interface PeerRpcTargets
   readonly counts: KeyCounts;
   readonly scan: ReplicaScan;
   readonly forwarding: Forwarding;
+  readonly scripts: Scripts;
 }
 
 export function peerRpcHandlers(targets: PeerRpcTargets): PeerRpcHandlers {
@@ -102,6 +105,7 @@ export function peerRpcHandlers(targets: PeerRpcTargets): PeerRpcHandlers {
     [CALL_FATE]: (_link, body) => targets.legacy.onCallFate(body),
     [CHANGES]: (_link, body) => targets.forwarding.onChanges(body),
     [CONTEND]: (link, body) => targets.transactions.onContend(link.name, body),
+    [SCRIPTS]: (_link, body) => targets.scripts.shared.onRequest(body),
     [REMEMBER]: async (link, body) => targets.handshake.onRemember(link.member, body),
     [ADVANCE_CLOCK]: (_link, body) => onAdvanceClock(targets, body),
     [COUNT_KEYS]: (_link, body) => targets.counts.onCount(body),

@@ -52,14 +52,17 @@ export class ScriptRunner {
   run(script: Script, run: RunState): RunResult {
     this.#assertIdle();
     this.#sandbox.run = run;
+    let loadSteps = 0;
     try {
       this.#load(script);
+      loadSteps = this.#machine.steps;
+      this.#machine.resetSteps(run.request.stepsMax);
       const { outcome, reply } = execute(this.#sandbox.stack(), script, run);
-      return { outcome, reply, steps: this.#machine.steps };
+      return { outcome, reply, steps: loadSteps + this.#machine.steps };
     } catch (error) {
       if (error instanceof CallFailure) throw error.cause;
       const reply = errorReply(`ERR ${this.#limitOf(error).message}. script: ${script.sha}`);
-      return { outcome: 'stopped', reply, steps: this.#machine.steps };
+      return { outcome: 'stopped', reply, steps: loadSteps + this.#machine.steps };
     } finally {
       this.#sandbox.run = undefined;
     }
@@ -76,7 +79,7 @@ export class ScriptRunner {
     return limit;
   }
 
-  /** Leaves the script's function on the stack, and the full budget of steps. */
+  /** Leaves the script's function on the stack. */
   #load(script: Script): void {
     const image = this.#images.get(script.sha);
     if (image === undefined) this.#compile(script);
@@ -84,7 +87,6 @@ export class ScriptRunner {
       this.#images.set(script.sha, image);
       this.#machine.restore(image);
     }
-    this.#machine.resetSteps();
   }
 
   #compile({ sha, source }: Script): void {

@@ -46,17 +46,25 @@ export type ScriptValue =
   /** A map's items alternate between keys and values. */
   | { readonly type: 'map' | 'set'; readonly items: readonly ScriptValue[] };
 
+export interface StepMeter {
+  /** Counts work towards the run's limit. @throws LimitError */
+  charge(steps: number): void;
+}
+
 export interface RunRequest {
   readonly keys: readonly Uint8Array[];
   readonly argv: readonly Uint8Array[];
   /** Seeds `math.random`. Equal requests with equal replies from `call` give equal results. */
   readonly seed: number;
+  /** An integer, if the limit is below `SCRIPT_STEPS_MAX`. */
+  readonly stepsMax?: number;
   /**
    * Executes a command for `redis.call` or `redis.pcall`, and returns the reply that a client of `protocol` would get: a failed
    * command returns an `error` value. `args` is not empty, and the callee may keep it. The engine copies the reply at once.
-   * An exception ends the script, whatever `pcall` surrounds the call, and `run` rethrows it. It must not use the engine.
+   * An exception ends the script, whatever `pcall` surrounds the call, and `run` rethrows it, except that a
+   * `LimitError` gives the outcome `stopped`. It must not use the engine.
    */
-  call(args: Uint8Array[], protocol: 2 | 3): ScriptValue;
+  call(args: Uint8Array[], protocol: 2 | 3, meter: StepMeter): ScriptValue;
 }
 
 export interface RunResult {
@@ -68,6 +76,6 @@ export interface RunResult {
   readonly outcome: 'returned' | 'raised' | 'stopped';
   /** The reply for the client, which owns its bytes. It is an `error` value unless the script returned. */
   readonly reply: ScriptValue;
-  /** The steps that the run took, at most `SCRIPT_STEPS_MAX`. */
+  /** The steps that the run took. They exceed its limit only by those of compiling the script again. */
   readonly steps: number;
 }

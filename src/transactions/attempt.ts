@@ -28,6 +28,8 @@ export interface Blocker {
 export type AttemptResult<R> =
   | { readonly kind: 'done'; readonly run: Run<R> }
   | { readonly kind: 'conflict'; readonly blockers: readonly Blocker[] }
+  /** The wait may be long, so the keys are released first. */
+  | { readonly kind: 'postponed' }
   | { readonly kind: 'failed' | 'unknown'; readonly error: KvError };
 
 const TOO_MUCH_WRITTEN = `a transaction on several keys may write at most ${TRANSACTION_BYTES_MAX} bytes of keys and values; split it`;
@@ -68,6 +70,7 @@ export class Attempt<R> {
         if (this.#blockers.length > 0) return this.#conflict;
         run = job.run(this.states, this.#clock.wallMs());
         if (run !== undefined) break;
+        if (job.isPostponed) return { kind: 'postponed' };
         await job.beforeRerun();
       }
       if (bytesOf(run.writes) > TRANSACTION_BYTES_MAX) throw definite('TOO_LARGE', TOO_MUCH_WRITTEN);

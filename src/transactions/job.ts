@@ -30,7 +30,9 @@ export class Job<R> {
   readonly timeoutMs: number;
   readonly #request: TransactionRequest<R>;
   readonly #access: ViewAccess;
-  #isPostponed = false;
+  /** Whether the last run was postponed. */
+  isPostponed = false;
+  #postponedUntil: Promise<unknown> | undefined;
 
   constructor(request: TransactionRequest<R>, access: ViewAccess, deadline: Deadline) {
     this.#request = request;
@@ -55,15 +57,17 @@ export class Job<R> {
       run = failedRun(error);
     }
     if (view.limitError !== undefined) return failedRun(view.limitError);
-    this.#isPostponed = view.isPostponed;
+    this.isPostponed = view.isPostponed;
+    this.#postponedUntil = view.postponedUntil;
     this.#add(view.missing);
     return view.isVoid ? undefined : run;
   }
 
   /** @throws KvError if the time is up. */
   async beforeRerun(): Promise<void> {
-    if (!this.#isPostponed) return this.deadline.check();
-    await this.deadline.sleep(POSTPONED_MS).catch(() => {
+    if (!this.isPostponed) return this.deadline.check();
+    const until = this.#postponedUntil;
+    await (until === undefined ? this.deadline.sleep(POSTPONED_MS) : this.deadline.wait(until)).catch(() => {
       throw definite('BUSY', 'this node is busy with other scripts; try again after a pause');
     });
   }

@@ -26,6 +26,8 @@ export interface ViewOptions {
 
 export const TOO_MANY_KEYS = `a transaction that writes may use at most ${TRANSACTION_KEYS_MAX} keys; split it`;
 
+/** Operations whose time grows with the value, although their result is small. */
+const SCANS: ReadonlySet<string> = new Set(['countBits', 'findBit']);
 const UNREAD: FoundKey = { ...ABSENT, version: NO_VERSION };
 
 export class TransactionView {
@@ -34,12 +36,15 @@ export class TransactionView {
   /** The keys that the run touched and the view lacks, in Latin-1. */
   readonly missing = new Set<string>();
   isPostponed = false;
+  /** When a postponed run may be repeated; undefined for as soon as possible. */
+  postponedUntil: Promise<unknown> | undefined;
   /** Fails the whole transaction, even if the run catches it. */
   limitError: KvError | undefined;
   readonly #options: ViewOptions;
   readonly #written = new Map<string, FoundKey>();
   readonly #undoLog: [key: string, before: FoundKey | undefined][] = [];
   #copiedBytes = 0;
+  #scannedBytes = 0;
 
   constructor(options: ViewOptions) {
     this.#options = options;
@@ -55,6 +60,11 @@ export class TransactionView {
     return this.limitError !== undefined;
   }
 
+  /** The bytes that the run has copied or may have scanned, as a measure of its work. */
+  get processedBytes(): number {
+    return this.#copiedBytes + this.#scannedBytes;
+  }
+
   get writes(): Writes {
     return this.#written;
   }
@@ -64,7 +74,9 @@ export class TransactionView {
     this.#options.access.requireOperation(key, operation);
     if (accessOf(operation) === 'write') this.#requireWritable();
     const name = latin1(key);
-    const { next, result } = applyOperation(operation, this.#stateOf(name), this.nowMs);
+    const found = this.#stateOf(name);
+    if (SCANS.has(operation.op)) this.#scannedBytes += found.value?.length ?? 0;
+    const { next, result } = applyOperation(operation, found, this.nowMs);
     this.#charge(encodedBytesMax(result));
     if (next !== undefined) this.#write(name, next);
     return result;
@@ -73,7 +85,9 @@ export class TransactionView {
   /** The key's state, including the writes of this run. Its value is valid only during the run. @throws KvError */
   read(key: Uint8Array): FoundKey {
     this.#options.access.requireRead(key);
-    return this.#stateOf(latin1(key));
+    const found = this.#stateOf(latin1(key));
+    this.#scannedBytes += found.value?.length ?? 0;
+    return found;
   }
 
   /** @param state its value must not change afterwards. @throws KvError */
@@ -99,8 +113,9 @@ export class TransactionView {
     }
   }
 
-  /** Discards this run, and repeats it in a later turn of the event loop. */
-  postpone(): void {
+  /** Discards this run, and repeats it in a later turn of the event loop. @param until never rejects. */
+  postpone(until?: Promise<unknown>): void {
+    this.postponedUntil = until;
     this.isPostponed = true;
   }
 

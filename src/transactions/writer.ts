@@ -52,8 +52,11 @@ export class Writer {
     this.#parts = parts;
   }
 
-  /** @throws KvError, which is definite unless the commit may have happened. */
-  async run<R>(job: Job<R>): Promise<Run<R>> {
+  /**
+   * @returns undefined if the run was postponed.
+   * @throws KvError, which is definite unless the commit may have happened.
+   */
+  async run<R>(job: Job<R>): Promise<Run<R> | undefined> {
     const { clock, contention, counters } = this.#parts;
     if (job.keys.size > TRANSACTION_KEYS_MAX) throw definite('TOO_LARGE', TOO_MANY_KEYS);
     const precedence = contention.precedence(job.deadline, false);
@@ -76,6 +79,7 @@ export class Writer {
         if (result.kind === 'failed' && (!isTransient(result.error) || failures++ === FAILURES_MAX))
           throw definite(result.error.code, result.error.message, result.error);
         await job.deadline.wait(cleanUp);
+        if (result.kind === 'postponed') return undefined;
         if (result.kind !== 'conflict') continue;
         counters.conflicts++;
         await this.#afterConflict(job, result, ++conflicts);

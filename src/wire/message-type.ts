@@ -81,6 +81,9 @@ export const ADVANCE_CLOCK = 0x74;
 // Transactions, between peers.
 export const CONTEND = 0x75;
 
+// The script cache, between peers.
+export const SCRIPTS = 0x76;
+
 // Replica requests and replies, between peers.
 export const REPLICA_READ = 0x50;
 export const REPLICA_APPLY = 0x51;
@@ -122,6 +125,7 @@ export type PeerRequestType =
   | typeof COUNT_KEYS
   | typeof ADVANCE_CLOCK
   | typeof CONTEND
+  | typeof SCRIPTS
   | typeof REMEMBER
   | typeof CALL_NOTE
   | typeof CALL_FATE
@@ -228,6 +232,7 @@ const NAMES: Readonly<Record<number, string>> = {
   [COUNT_KEYS]: 'COUNT_KEYS',
   [ADVANCE_CLOCK]: 'ADVANCE_CLOCK',
   [CONTEND]: 'CONTEND',
+  [SCRIPTS]: 'SCRIPTS',
   [REMEMBER]: 'REMEMBER',
   [CALL_NOTE]: 'CALL_NOTE',
   [CALL_FATE]: 'CALL_FATE',

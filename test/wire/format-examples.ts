@@ -223,6 +223,7 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
   RESTORE: map(type.RESTORE, { step: 'progress', run: '5e1f', blocks: 41 }),
   ADVANCE_CLOCK: map(type.ADVANCE_CLOCK, { time: 4096 }),
   CONTEND: map(type.CONTEND, { step: 'release', id: '9' }),
+  SCRIPTS: map(type.SCRIPTS, { step: 'flush' }),
   LOG_LEVEL: map(type.LOG_LEVEL, { level: 'debug' }),
   'RESULT (to LOG_LEVEL)': map(type.RESULT, { level: 'debug' }),
   CHANGE_CLUSTER: map(type.CHANGE_CLUSTER, { change: 'leave', name: 'n2' }),

@@ -84,6 +84,7 @@ const GIVEN_OUT: Readonly<Record<string, number>> = {
   COUNT_KEYS: 0x6a,
   ADVANCE_CLOCK: 0x74,
   CONTEND: 0x75,
+  SCRIPTS: 0x76,
   REMEMBER: 0x6b,
   CALL_NOTE: 0x6c,
   CALL_FATE: 0x6d,

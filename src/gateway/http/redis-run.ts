@@ -6,7 +6,10 @@
 import { FROM_REDIS } from '../../base/origin.js';
 import type { Connection } from '../../ports/network.js';
 import { Flusher } from '../../wire/outbox.js';
-import { type Reply, ReplyReader } from '../../wire/resp/reply-reader.js';
+import { type Reply, REPLY_LIMITS, type ReplyLimits, ReplyReader } from '../../wire/resp/reply-reader.js';
+import { messageOf } from '../../base/errors.js';
+import { REPLY_DEPTH_MAX } from '../../scripting/limits.js';
+import { errorText } from '../redis/errors.js';
 import { RedisSession } from '../redis/session.js';
 import type { HttpContext } from './context.js';
 
@@ -14,6 +17,14 @@ import type { HttpContext } from './context.js';
 export type CommandArgs = readonly Uint8Array[];
 
 const LINE_END = Buffer.from('\r\n');
+/** A script's reply may be deeper, and its status or error longer, than those of any command. */
+const LIMITS: ReplyLimits = {
+  ...REPLY_LIMITS,
+  depthMax: 2 * REPLY_DEPTH_MAX,
+  itemsMax: Number.POSITIVE_INFINITY,
+  lineBytesMax: REPLY_LIMITS.replyBytesMax,
+};
+const NO_BYTES = new Uint8Array(0);
 
 /** Returns the replies in command order. There are fewer replies than commands if a command closed the connection. */
 export async function runRedis(
@@ -42,7 +53,7 @@ class MemoryConnection implements Connection {
   readonly remote: string;
   readonly bufferedBytes = 0;
   readonly replies: Promise<readonly Reply[]>;
-  readonly #reader = new ReplyReader();
+  readonly #reader = new ReplyReader(LIMITS);
   readonly #count: number;
   readonly #read: Reply[] = [];
   #finish: (replies: readonly Reply[]) => void = () => {};
@@ -57,7 +68,15 @@ class MemoryConnection implements Connection {
   }
 
   write(bytes: Uint8Array): boolean {
-    this.#read.push(...this.#reader.read(bytes));
+    try {
+      this.#read.push(...this.#reader.read(bytes));
+      // An error that follows complete replies is thrown by the next call.
+      this.#reader.read(NO_BYTES);
+    } catch (error) {
+      // In RESP3 a script can return a malformed reply, such as a big number with letters.
+      const text = errorText('PROTOCOL', messageOf(error), false);
+      while (this.#read.length < this.#count) this.#read.push({ type: 'error', bytes: Buffer.from(text) });
+    }
     if (this.#read.length >= this.#count) this.end();
     return true;
   }

@@ -7,6 +7,7 @@ const OF_GROUP: Partial<Record<CommandGroup, readonly Category[]>> = {
   string: ['string'],
   connection: ['connection'],
   transactions: ['transaction'],
+  scripting: ['scripting'],
 };
 
 const OF_FLAG: Partial<Record<CommandFlag, readonly Category[]>> = {
@@ -46,6 +47,8 @@ export function categoriesOf(command: Command, container?: Command): Category[] 
   if (subcommands !== undefined && arity < -1) return ['slow'];
   const own = OF_NAME[fullName(command, container)] ?? OF_NAME[container?.name ?? ''] ?? OF_GROUP[group];
   const found = new Set<Category>([...flags.flatMap((flag) => OF_FLAG[flag] ?? []), ...(own ?? [])]);
+  // A user with `+@read` may not run EVAL_RO.
+  if (group === 'scripting') found.delete('read');
   if (!found.has('fast')) found.add('slow');
   return CATEGORIES.filter((category) => found.has(category));
 }

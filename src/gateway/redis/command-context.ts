@@ -43,7 +43,16 @@ export interface Keys {
 export type Counters = Pick<Statistics, 'onLookUp' | 'onError'>;
 
 /** Writes a reply. */
-export type Reply = (reply: ReplyWriter) => void;
+export interface Reply {
+  (reply: ReplyWriter): void;
+  /** See {@link errorReply}. */
+  readonly errorText?: string;
+}
+
+/** The reply of a command that fails but keeps its writes, as a script may. */
+export function errorReply(errorText: string): Reply {
+  return Object.assign((reply: ReplyWriter) => reply.error(errorText), { errorText });
+}
 
 export const OK: Reply = (reply) => reply.status('OK');
 
@@ -58,6 +67,7 @@ export class CommandContext implements Responder, OrderedStep {
   commandName = '';
   hasKey = false;
   role: Role = 'alone';
+  variant = 0;
   usesData = false;
   startOffset = 0;
   endOffset = 0;
@@ -276,6 +286,7 @@ export class CommandContext implements Responder, OrderedStep {
   }
 
   reply(write: Reply): void {
+    if (write.errorText !== undefined) return this.#replyError(write.errorText);
     write(this.beginReply());
     this.endReply(false);
   }

@@ -20,7 +20,7 @@ export interface KnownCommand extends Command {
   readonly keyAccess: NonNullable<Command['keyAccess']>;
   readonly needsAllKeys: boolean;
   readonly needsView: boolean;
-  /** Read-only, and uses the connection's quorum. */
+  /** Reads a key once, with the connection's quorum. */
   readonly isPlainRead: boolean;
   /** Reads or writes keys, directly or through a transaction. */
   readonly usesData: boolean;
@@ -43,9 +43,15 @@ function known(command: Command, container: Command | undefined): KnownCommand {
     needsView: command.needsView === true,
     needsAllKeys: command.needsAllKeys === true,
     fence: command.fence,
+    variantAt: command.variantAt,
+    prepare: command.prepare,
     abort: command.abort,
-    isPlainRead: flags.includes('readonly') && command.hasOwnQuorum !== true,
-    usesData: flags.includes('readonly') || flags.includes('write') || command.abort !== undefined,
+    isPlainRead: flags.includes('readonly') && command.hasOwnQuorum !== true && command.needsView !== true,
+    usesData:
+      flags.includes('readonly') ||
+      flags.includes('write') ||
+      keys !== undefined ||
+      command.abort !== undefined,
     table: subcommands === undefined ? undefined : new CommandTable(subcommands, command),
     flags,
     group,

@@ -6,6 +6,7 @@ import type { KeyAccess } from '../../service/access/key-access.js';
 import type { RequestArguments } from '../../wire/resp/request-parser.js';
 import { integerAt } from './arguments.js';
 import type { CommandContext } from './command-context.js';
+import type { Prepare } from './preparation.js';
 
 /** The subset of Redis's command flags that applies to Quoral. */
 export type CommandFlag =
@@ -26,6 +27,7 @@ export type CommandGroup =
   | 'generic'
   | 'string'
   | 'transactions'
+  | 'scripting'
   | 'server'
   | 'cluster'
   | 'quoral';
@@ -92,6 +94,10 @@ export interface Command {
   readonly order: CommandOrder;
   /** Only for the order `keys`. A function if the fence depends on the command's options. */
   readonly fence?: Fence | ((args: RequestArguments) => Fence | undefined) | undefined;
+  /** Uses of the command form a long run in a pipeline only if the argument at this index is the same. */
+  readonly variantAt?: number | undefined;
+  /** Set together with `begin`, by `preparing`. */
+  readonly prepare?: Prepare | undefined;
   /** A read whose arguments name its quorum, so it cannot share another command's result. */
   readonly hasOwnQuorum?: boolean;
   /**

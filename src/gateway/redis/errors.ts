@@ -34,6 +34,13 @@ export function errorText(code: ErrorCode, message: string, definite: boolean): 
   return definite ? `${prefix} ${message}` : `${prefix} ${message}${MAY_HAVE_HAPPENED}`;
 }
 
+/** The code of an error reply. A script's error may start with anything, and then counts as `ERR`. */
+export function errorCodeOf(text: string): string {
+  const code = /^\w{1,32}(?= |$)/.exec(text)?.[0] ?? 'ERR';
+  // A substring would keep the whole text in memory.
+  return Buffer.from(code).toString();
+}
+
 /** Whether an error reply reports an indeterminate outcome. */
 export function isIndeterminate(text: string): boolean {
   return text.endsWith(MAY_HAVE_HAPPENED);

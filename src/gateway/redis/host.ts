@@ -7,6 +7,7 @@ import type { CommandTable } from './command-table.js';
 import type { MultiKeyMode } from './key-writes.js';
 import type { LatencyMonitor } from './latency-monitor.js';
 import type { PipelineMode } from './pipeline-rule.js';
+import type { Scripts } from './scripts/scripts.js';
 import type { Statistics } from './statistics.js';
 
 export interface RedisHost extends GatewayHost {
@@ -15,6 +16,7 @@ export interface RedisHost extends GatewayHost {
   readonly pipelineMode: PipelineMode;
   readonly multiKeyMode: MultiKeyMode;
   readonly random: Random;
+  readonly scripts: Scripts;
   readonly clients: Clients;
   readonly statistics: Statistics;
   readonly latency: LatencyMonitor;

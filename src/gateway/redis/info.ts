@@ -114,6 +114,7 @@ function memoryFields({ host, status }: InfoInput): Field[] {
   const { rssBytes, peakRssBytes = rssBytes, machineBytes } = host.usage();
   const storage = mapField(status, 'storage') ?? {};
   const memory = mapField(status, 'memory') ?? {};
+  const { cache } = host.scripts.shared;
   const bytesOf = (field: string) => integerField(memory, field, 0, Number.MAX_SAFE_INTEGER);
   // Dashboards divide `used_memory` by `maxmemory`, so it must be what counts against the limit.
   const usedBytes = host.memoryLimitBytes > 0 ? (bytesOf('usedBytes') ?? rssBytes) : rssBytes;
@@ -126,6 +127,9 @@ function memoryFields({ host, status }: InfoInput): Field[] {
     ['used_memory_peak_human', humanBytes(peakRssBytes)],
     ['mem_fragmentation_ratio', '1.00'],
     ...(machineBytes === undefined ? [] : ([['total_system_memory', machineBytes]] satisfies Field[])),
+    ['number_of_cached_scripts', cache.count],
+    ['used_memory_scripts', cache.bytes],
+    ['used_memory_scripts_human', humanBytes(cache.bytes)],
     ['maxmemory', host.memoryLimitBytes],
     ['maxmemory_human', humanBytes(host.memoryLimitBytes)],
     ['maxmemory_policy', 'noeviction'],
@@ -176,6 +180,7 @@ function statsFields({ host, monitor, status }: InfoInput): Field[] {
     ['keyspace_misses', statistics.misses],
     ['expired_keys', integerField(requests, 'expired', 0, Number.MAX_SAFE_INTEGER) ?? 0],
     ['evicted_keys', 0],
+    ['evicted_scripts', host.scripts.shared.cache.evictions],
     ['pubsub_channels', 0],
     ['pubsub_patterns', 0],
     ['total_error_replies', statistics.errorReplies],

@@ -26,7 +26,7 @@ export interface OrderedStep extends Step {
 }
 
 export interface LookAhead<S> {
-  /** Whether the `count` requests after `step` have arrived, and all have its command and role. */
+  /** Whether the `count` requests after `step` have arrived, and all have its command, variant and role. */
   isRepeated(step: S, count: number): boolean;
 }
 
@@ -53,6 +53,7 @@ export class PipelineOrder<S extends OrderedStep> {
   #keyCount = 0;
   /** The current run of consecutive identical fences. Its first fence has already waited for its predecessors. */
   #runCommand: unknown;
+  #runVariant: number | undefined;
   #runRole = '';
   #runLength = 0;
   #runReceivedOffset = 0;
@@ -113,9 +114,9 @@ export class PipelineOrder<S extends OrderedStep> {
    * The 1-based position in its run, or 0 if it is not a fence. A request that arrives after the previous one has
    * started begins a new run.
    */
-  #positionInRun({ command, role, endOffset }: S): number {
+  #positionInRun({ command, variant, role, endOffset }: S): number {
     if (!isFence(role)) return 0;
-    const isSame = command === this.#runCommand && role === this.#runRole;
+    const isSame = command === this.#runCommand && variant === this.#runVariant && role === this.#runRole;
     return isSame && endOffset <= this.#runReceivedOffset ? this.#runLength + 1 : 1;
   }
 
@@ -162,6 +163,7 @@ export class PipelineOrder<S extends OrderedStep> {
     this.#runLength = runLength;
     if (runLength === 0) return;
     this.#runCommand = step.command;
+    this.#runVariant = step.variant;
     this.#runRole = step.role;
     this.#runReceivedOffset = step.receivedOffset;
   }

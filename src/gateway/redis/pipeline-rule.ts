@@ -46,6 +46,8 @@ export interface Step {
   readonly role: Role;
   /** Compared by identity. */
   readonly command: unknown;
+  /** Tells apart uses of one command that do not form a long run together, such as different scripts. */
+  readonly variant?: number;
   /** It reads or writes keys. Other commands are never aborted. */
   readonly usesData: boolean;
   readonly hasKey: boolean;

@@ -4,6 +4,7 @@
  */
 import type { Watch } from '../../ops/sequence.js';
 import type { TransactionView } from '../../transactions/view.js';
+import { errorCodeOf } from './errors.js';
 import type { RedisSession } from './session.js';
 import type { Statistics } from './statistics.js';
 
@@ -27,7 +28,7 @@ export class RunStatistics {
   }
 
   onError(text: string): void {
-    const code = text.split(' ', 1)[0]!;
+    const code = errorCodeOf(text);
     this.#errors ??= new Map();
     this.#errors.set(code, (this.#errors.get(code) ?? 0) + 1);
   }

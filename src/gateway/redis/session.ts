@@ -317,6 +317,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
     const role = roleOf(command, args);
     context.command = command;
     context.role = role;
+    context.variant = this.#variantOf(command, args);
     context.usesData = command.usesData;
     context.startOffset = this.#parser.startOffset;
     context.endOffset = this.#parser.endOffset;
@@ -333,14 +334,23 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
     return undefined;
   }
 
-  isRepeated({ command, role }: CommandContext, count: number): boolean {
+  #variantOf({ variantAt }: KnownCommand, args: RequestArguments): number {
+    if (variantAt === undefined) return 0;
+    const { hasher } = this.host;
+    hasher.hashRange(args.bytes, args.start(variantAt), args.length(variantAt));
+    // Small enough for V8 to store it without allocating.
+    return hasher.lo >> 1;
+  }
+
+  isRepeated({ command, variant, role }: CommandContext, count: number): boolean {
     return this.#parser.isFollowedBy(count, (args) => {
       const next = this.host.commands.find(args.bytes, args.start(0), args.length(0));
       return (
         next !== undefined &&
         next === command &&
         takesArguments(next, args.count) &&
-        roleOf(next, args) === role
+        roleOf(next, args) === role &&
+        this.#variantOf(next, args) === variant
       );
     });
   }

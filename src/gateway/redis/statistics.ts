@@ -1,4 +1,5 @@
 /** Per-node statistics of Redis commands, for INFO and LATENCY HISTOGRAM. */
+import { errorCodeOf } from './errors.js';
 import { LatencyHistogram } from './latency-histogram.js';
 import { Rate } from './rate.js';
 
@@ -16,7 +17,7 @@ export interface CommandCounts {
   readonly latency: LatencyHistogram;
 }
 
-/** Bounds the number of distinct error codes, so that a bug cannot exhaust memory. */
+/** Bounds the number of distinct error codes, so that scripts cannot exhaust memory. */
 const ERROR_CODES_MAX = 128;
 
 export class Statistics {
@@ -65,8 +66,7 @@ export class Statistics {
   /** Records an error reply. `text` starts with the code. */
   onError(text: string): void {
     this.errorReplies++;
-    const end = text.indexOf(' ');
-    const code = end < 0 ? text : text.slice(0, end);
+    const code = errorCodeOf(text);
     const count = this.errors.get(code);
     if (count !== undefined || this.errors.size < ERROR_CODES_MAX) this.errors.set(code, (count ?? 0) + 1);
   }

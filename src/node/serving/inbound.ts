@@ -10,6 +10,7 @@ import { Clients } from '../../gateway/redis/clients.js';
 import { COMMANDS } from '../../gateway/redis/commands/all.js';
 import type { RedisHost } from '../../gateway/redis/host.js';
 import { LatencyMonitor } from '../../gateway/redis/latency-monitor.js';
+import type { Scripts } from '../../gateway/redis/scripts/scripts.js';
 import { Statistics } from '../../gateway/redis/statistics.js';
 import { StallGuard } from '../../gateway/stall-guard.js';
 import { NO_CREDENTIALS } from '../../ports/credentials.js';
@@ -53,6 +54,7 @@ export interface InboundOptions {
   readonly scan: ReplicaScan;
   readonly executor: Executor;
   readonly forwarding: Forwarding;
+  readonly scripts: Scripts;
   readonly flusher: Flusher;
   readonly address: () => string;
   /** Called with the address of a member of another cluster that lists this node as a member. */
@@ -289,6 +291,7 @@ export class Inbound {
       parseLegacyId: parts.legacy.parseId,
       hasPublicMetrics: options.publicMetrics === true,
       commands: COMMANDS,
+      scripts: this.#options.scripts,
       pipelineMode: options.redisPipeline ?? 'fenced',
       multiKeyMode: options.redisMultikey ?? 'independent',
       clients,

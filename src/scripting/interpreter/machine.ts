@@ -72,6 +72,7 @@ export class Machine {
   #initialBytes = 0;
   #smallRuns = 0;
   #unpaidSteps = 0;
+  #stepsMax = SCRIPT_STEPS_MAX;
 
   constructor(binary: Uint8Array) {
     this.#module = new wasm.Module(addMetering(binary));
@@ -80,7 +81,7 @@ export class Machine {
 
   /** The steps taken since {@link resetSteps}. */
   get steps(): number {
-    return SCRIPT_STEPS_MAX - Math.max(0, this.#exports.stepsLeft.value - Math.floor(this.#unpaidSteps));
+    return this.#stepsMax - Math.max(0, this.#exports.stepsLeft.value - Math.floor(this.#unpaidSteps));
   }
 
   get heapBytes(): number {
@@ -91,8 +92,9 @@ export class Machine {
     return this.words[HEAP_END_ADDRESS / 4]!;
   }
 
-  resetSteps(): void {
-    this.#exports.stepsLeft.value = SCRIPT_STEPS_MAX;
+  resetSteps(stepsMax = SCRIPT_STEPS_MAX): void {
+    this.#stepsMax = stepsMax;
+    this.#exports.stepsLeft.value = stepsMax;
     this.#unpaidSteps = 0;
   }
 

@@ -2,7 +2,7 @@
 import { latin1Bytes } from '../../base/bytes.js';
 import { TYPE } from '../interpreter/c-api.js';
 import type { LuaStack } from '../interpreter/lua-stack.js';
-import { COMMAND_STEPS } from '../limits.js';
+import { LimitError, COMMAND_STEPS } from '../limits.js';
 import type { ScriptValue } from '../script.js';
 import type { HostFunction, Library, RunState } from './library.js';
 import { formatGeneral, formattingSteps } from './numbers.js';
@@ -49,9 +49,9 @@ function execute(lua: LuaStack, run: RunState): ScriptValue {
   }
   lua.machine.charge(COMMAND_STEPS);
   try {
-    return run.request.call(args, run.protocol);
+    return run.request.call(args, run.protocol, lua.machine);
   } catch (cause) {
-    throw new CallFailure(cause);
+    throw cause instanceof LimitError ? cause : new CallFailure(cause);
   }
 }
 

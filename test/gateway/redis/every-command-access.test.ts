@@ -21,6 +21,8 @@ const HARMLESS = examples(`
   command, command count, command info get, command docs get, command list, command getkeys get k, command help
   cluster info, cluster nodes, cluster slots, cluster shards, cluster links, cluster myid, cluster keyslot k
   cluster countkeysinslot 0, cluster getkeysinslot 0 1, cluster help
+  eval return 0, evalsha x 0, eval_ro return 0, evalsha_ro x 0
+  script load return, script exists x, script flush, script kill, script help
   quoral level 1 1, quoral pipeline strict, quoral multikey atomic
   quoral get k R 1, quoral owners k, quoral status, quoral help`);
 

@@ -10,6 +10,7 @@ const GROUPS: readonly [CommandGroup, string][] = [
   ['string', 'Strings'],
   ['generic', 'Keys'],
   ['transactions', 'Transactions'],
+  ['scripting', 'Scripts'],
   ['connection', 'Connection'],
   ['server', 'Server'],
   ['cluster', 'Cluster'],

@@ -154,7 +154,7 @@ t.test('each entry of the table is complete', async (t) => {
   const seen = new Set<string>();
   const check = (command: Command, container = ''): void => {
     const name = `${container}${command.name}`;
-    t.matchStrict(command.name, /^[a-z-]+$/, name);
+    t.matchStrict(command.name, /^[a-z_-]+$/, name);
     t.notOk(seen.has(name), `${name} is there once`);
     seen.add(name);
     t.matchStrict(command.summary, /^[A-Z].*\.$/, `the summary of ${name} is a sentence`);

@@ -10,6 +10,9 @@ import { Clients } from '../../../src/gateway/redis/clients.js';
 import { COMMANDS } from '../../../src/gateway/redis/commands/all.js';
 import type { RedisHost } from '../../../src/gateway/redis/host.js';
 import { LatencyMonitor } from '../../../src/gateway/redis/latency-monitor.js';
+import { Scripts } from '../../../src/gateway/redis/scripts/scripts.js';
+import { installedLuaBinary } from '../../../src/os/lua-binary.js';
+import { LuaEngine } from '../../../src/scripting/lua-engine.js';
 import { RedisSession } from '../../../src/gateway/redis/session.js';
 import { Statistics } from '../../../src/gateway/redis/statistics.js';
 import { systemCrypto } from '../../../src/os/system-crypto.js';
@@ -157,6 +160,7 @@ export class Rig {
     const rig = this;
     return {
       commands: COMMANDS,
+      scripts: new Scripts(new LuaEngine({ luaBinary: installedLuaBinary, crypto: systemCrypto }), this.clock, () => []),
       pipelineMode: 'fenced',
       multiKeyMode: 'independent',
       clock: this.clock,

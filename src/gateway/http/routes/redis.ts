@@ -161,12 +161,13 @@ async function pathArgs(context: HttpContext): Promise<CommandArgs> {
   return [...args, body];
 }
 
-/** A command with neither flag affects at most its own connection, which ends with the request. */
+/** Any other command affects at most its own connection, which ends with the request. */
 function requireReadOnly({ host }: HttpContext, args: CommandArgs): CommandArgs {
   const [name = NO_BODY, subcommand = NO_BODY] = args;
   const command = host.redis.commands.find(name, 0, name.length);
-  const flags = (command?.table?.find(subcommand, 0, subcommand.length) ?? command)?.flags ?? [];
-  if (!flags.includes('write') && !flags.includes('admin')) return args;
+  const { flags = [], group } = command?.table?.find(subcommand, 0, subcommand.length) ?? command ?? {};
+  const mayWrite = flags.includes('write') || (group === 'scripting' && !flags.includes('readonly'));
+  if (!mayWrite && !flags.includes('admin')) return args;
   const message = 'HEAD cannot run a command that changes data or the node; use POST';
   throw new HttpError(405, 'UNKNOWN_METHOD', message, { Allow: 'GET, POST, PUT' });
 }

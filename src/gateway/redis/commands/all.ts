@@ -16,6 +16,7 @@ import { KEY_COMMANDS } from './keys.js';
 import { QUORAL_COMMANDS } from './quoral.js';
 import { READ_MODIFY_WRITE_COMMANDS } from './read-modify-write.js';
 import { SCAN_COMMANDS } from './scan.js';
+import { SCRIPT_COMMANDS } from './scripts.js';
 import { SERVER_COMMANDS } from './server.js';
 import { SET_COMMANDS } from './set.js';
 import { STRING_COMMANDS } from './strings.js';
@@ -33,6 +34,7 @@ const commands: readonly Command[] = [
   ...EXPIRE_COMMANDS,
   ...SCAN_COMMANDS,
   ...TRANSACTION_COMMANDS,
+  ...SCRIPT_COMMANDS,
   ...CONNECTION_COMMANDS,
   ...CLIENT_COMMANDS,
   ...SERVER_COMMANDS,

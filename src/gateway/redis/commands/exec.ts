@@ -39,8 +39,11 @@ type Watches = ReadonlyMap<string, Watch>;
  */
 export async function execute(
   { session }: CommandContext,
-  { commands, watched }: EndedTransaction,
+  { commands: queuedCommands, watched }: EndedTransaction,
 ): Promise<Reply> {
+  const commands = [...queuedCommands];
+  for (const [i, queued] of commands.entries())
+    if (queued.command.prepare !== undefined) commands[i] = await prepared(session, queued);
   const onKeys = commands.filter(({ command }) => command.keys !== undefined);
   const scans = commands.filter(readsAllKeys);
   if (scans.length > 0 && !onKeys.every(isRead))
@@ -75,6 +78,17 @@ class Replies extends Map<QueuedCommand, BufferedReply> {
     this.bytes += reply.bytes.length;
     return super.set(queued, reply);
   }
+}
+
+/** Takes the command's preparatory step (`preparation.ts`), unless the user may no longer run it. */
+async function prepared(session: RedisSession, queued: QueuedCommand): Promise<QueuedCommand> {
+  const { command, args } = queued;
+  const refusal = refusalNow(session, queued);
+  if (refusal === undefined)
+    return { ...queued, command: { ...command, begin: await command.prepare!(session, args) } };
+  // The refusal is final, and has been recorded.
+  const begin = (context: CommandContext) => context.fail(refusal);
+  return { ...queued, keys: [], command: { ...command, needsLogin: false, begin } };
 }
 
 function isRead({ command }: QueuedCommand): boolean {

@@ -1,0 +1,62 @@
+/** `redis.call` for one request: decides whether a script may run a command, with Redis 7.0's errors, and runs it on a view. */
+import type { ScriptValue } from '../../../scripting/script.js';
+import type { TransactionView } from '../../../transactions/view.js';
+import { RequestArguments } from '../../../wire/resp/request-parser.js';
+import { findDenied, NOTHING, refusalOf, THE_COMMAND } from '../authorization.js';
+import { takesArguments } from '../command.js';
+import type { KnownCommand } from '../command-table.js';
+import type { RedisSession } from '../session.js';
+import { runOnView } from '../view-commands.js';
+import { valueOfReply } from './script-values.js';
+
+const UNKNOWN = 'ERR Unknown Redis command called from script';
+const WRONG_ARGUMENTS = 'ERR Wrong number of args calling Redis command from script';
+const NOT_ALLOWED = 'ERR This Redis command is not allowed from script';
+const NEEDS_KEYS = `${NOT_ALLOWED}, because it is not a command on named keys; send it outside the script`;
+const READ_ONLY = 'ERR Write commands are not allowed from read-only scripts.';
+const COMMAND_DENIED = "ERR The user executing the script can't run this command or subcommand";
+const KEY_DENIED =
+  "ERR The user executing the script can't access at least one of the keys mentioned in the command arguments";
+/** The commands without keys that reply at once and have no effect. */
+const KEYLESS: ReadonlySet<string> = new Set(['ping', 'echo', 'time', 'select']);
+
+export class ScriptCalls {
+  readonly #session: RedisSession;
+  readonly #isReadOnly: boolean;
+  /** The ACL log gets a request's first denial, however often the script runs. */
+  #hasLoggedDenial = false;
+
+  constructor(session: RedisSession, isReadOnly: boolean) {
+    this.#session = session;
+    this.#isReadOnly = isReadOnly;
+  }
+
+  run(view: TransactionView, words: readonly Uint8Array[], protocol: 2 | 3): ScriptValue {
+    const args = RequestArguments.of(words);
+    const command = this.#session.host.commands.resolve(args, 0);
+    if (command === undefined) return { type: 'error', text: UNKNOWN };
+    const text = this.#refusalOf(view, command, args);
+    if (text !== undefined) return { type: 'error', text };
+    return valueOfReply(runOnView(this.#session, view, command, args, protocol).bytes);
+  }
+
+  #refusalOf(view: TransactionView, command: KnownCommand, args: RequestArguments): string | undefined {
+    const { flags, keys, group, permission } = command;
+    if (!takesArguments(command, args.count)) return WRONG_ARGUMENTS;
+    if (flags.includes('noscript')) return NOT_ALLOWED;
+    const { access } = this.#session.store;
+    const { grants } = access.principal;
+    const denied = grants === undefined ? THE_COMMAND : findDenied(grants, command, args);
+    if (denied !== NOTHING) {
+      // A void run may have taken a path that the real one will not.
+      if (!this.#hasLoggedDenial && !view.isVoid) {
+        this.#hasLoggedDenial = true;
+        refusalOf(access, command, args);
+      }
+      return denied === THE_COMMAND ? COMMAND_DENIED : KEY_DENIED;
+    }
+    if (this.#isReadOnly && flags.includes('write')) return READ_ONLY;
+    if (group === 'quoral') return NOT_ALLOWED;
+    return keys !== undefined || KEYLESS.has(permission.name) ? undefined : NEEDS_KEYS;
+  }
+}

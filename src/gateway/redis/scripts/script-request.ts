@@ -1,0 +1,83 @@
+/** One call of a script, as the function of a transaction. It may run several times, each time with the same random seed. */
+import { LimitError, SCRIPT_STEPS_MAX } from '../../../scripting/limits.js';
+import type { RunRequest, RunResult, Script, ScriptValue } from '../../../scripting/script.js';
+import type { TransactionView } from '../../../transactions/view.js';
+import { errorReply, OK, type Reply } from '../command-context.js';
+import { ReplyError } from '../errors.js';
+import type { ViewRequest } from '../run-statistics.js';
+import type { RedisSession } from '../session.js';
+import { ScriptCalls } from './script-calls.js';
+import type { Ticket } from './script-pacer.js';
+import { writeValue } from './script-values.js';
+
+/** Commands may copy or scan this many bytes for the price of one step. */
+const BYTES_PER_STEP = 8;
+/** A void run is useful only for the keys that it discovers, so it ends after this many calls without a new one. */
+const FRUITLESS_CALLS_MAX = 100;
+/** The cost of preparing the interpreter for a run. */
+const RUN_STEPS = 1000;
+const NO_STEPS_LEFT: RunResult = {
+  outcome: 'stopped',
+  reply: {
+    type: 'error',
+    text: `ERR the scripts of this transaction exceeded their common limit of ${SCRIPT_STEPS_MAX} steps; split it`,
+  },
+  steps: 0,
+};
+
+export interface ScriptArguments {
+  readonly keys: readonly Uint8Array[];
+  readonly argv: readonly Uint8Array[];
+  readonly isReadOnly: boolean;
+}
+
+export function scriptRequest(
+  session: RedisSession,
+  script: Script,
+  { keys, argv, isReadOnly }: ScriptArguments,
+): ViewRequest<Reply> {
+  const { random, scripts } = session.host;
+  const { engine, pacer } = scripts;
+  const seed = random.u32();
+  const ticket: Ticket = { isLong: false };
+  const calls = new ScriptCalls(session, isReadOnly);
+
+  function execute(view: TransactionView, stepsMax: number): RunResult {
+    let fruitlessCalls = 0;
+    const call: RunRequest['call'] = (words, protocol, meter) => {
+      const [missing, bytes] = [view.missing.size, view.processedBytes];
+      const value = calls.run(view, words, protocol);
+      meter.charge((view.processedBytes - bytes) / BYTES_PER_STEP);
+      fruitlessCalls = missing > 0 && view.missing.size === missing ? fruitlessCalls + 1 : 0;
+      // Neither run counts, so nobody sees this error.
+      if (view.hasExceededLimit || fruitlessCalls > FRUITLESS_CALLS_MAX) throw new LimitError('steps');
+      return value;
+    };
+    return engine.run(script, { keys, argv, seed, stepsMax, call });
+  }
+
+  function run(view: TransactionView): Reply {
+    const allowance = view.isPostponed ? undefined : pacer.admit(view, ticket);
+    if (allowance === undefined) return OK;
+    const { stepsLeft } = allowance;
+    const result = stepsLeft > 0 ? execute(view, stepsLeft) : NO_STEPS_LEFT;
+    pacer.charge(allowance, RUN_STEPS + result.steps);
+    if (result.outcome !== 'stopped') return replyOf(result.reply);
+    // A void run that stopped early is simply repeated.
+    if (allowance.isTrial && (!view.isVoid || allowance.stepsLeft === 0)) pacer.enqueue(view, allowance);
+    throw new ReplyError(errorTextIn(result.reply));
+  }
+
+  return { keys, isReadOnly, run };
+}
+
+function replyOf(value: ScriptValue): Reply {
+  const text = errorTextIn(value);
+  return text === undefined ? (reply) => writeValue(reply, value) : errorReply(text);
+}
+
+function errorTextIn(value: ScriptValue): string | undefined {
+  return typeof value === 'object' && value !== null && 'type' in value && value.type === 'error'
+    ? value.text
+    : undefined;
+}
