@@ -52,10 +52,10 @@ export async function execute(
   if (!areAllRead(watched)) return CHANGED;
 
   const replies = new Replies();
-  if (scans.length > 0) await allOf(scans, (queued) => scan(session, queued, replies));
+  if (scans.length > 0) await allOf(scans, (queued) => readAlone(session, queued, replies));
   const key = onlyKey(onKeys, watched);
   const committed = await (key === undefined
-    ? runTransaction(session, onKeys, watched, replies.bytes)
+    ? runTransaction(session, onKeys, watched, replies)
     : runSequence(session, onKeys, key, watched.get(key)));
   if (committed === undefined) return CHANGED;
   for (const [i, queued] of onKeys.entries()) replies.set(queued, committed[i]!);
@@ -75,7 +75,7 @@ class Replies extends Map<QueuedCommand, BufferedReply> {
   bytes = 0;
 
   override set(queued: QueuedCommand, reply: BufferedReply): this {
-    this.bytes += reply.bytes.length;
+    if (!this.has(queued)) this.bytes += reply.bytes.length;
     return super.set(queued, reply);
   }
 }
@@ -137,7 +137,8 @@ function run(
   });
 }
 
-async function scan(session: RedisSession, queued: QueuedCommand, replies: Replies): Promise<void> {
+/** Runs a read-only command outside the transaction, and adds its reply. */
+async function readAlone(session: RedisSession, queued: QueuedCommand, replies: Replies): Promise<void> {
   if (replies.bytes > SEQUENCE_BYTES_MAX) throw definite('TOO_LARGE', TOO_MUCH_COPIED);
   replies.set(queued, await run(session, queued, session.store, refusalNow(session, queued)));
 }
@@ -156,21 +157,27 @@ async function runSequence(
 
 /**
  * Runs the commands on a view of their keys. Returns undefined if a watched key has changed.
- * @param earlierBytes the size of the replies that EXEC already holds.
+ *
+ * A snapshot holds the whole values of its keys, even for STRLEN. If they are too large, the commands read independently,
+ * and the watched keys are checked afterwards.
+ * @param earlier the replies that EXEC already holds.
  */
 async function runTransaction(
   session: RedisSession,
   commands: readonly QueuedCommand[],
   watched: Watches,
-  earlierBytes: number,
+  earlier: Replies,
 ): Promise<readonly BufferedReply[] | undefined> {
   if (commands.length === 0 && watched.size === 0) return [];
   const refusals = commands.map((queued) => refusalNow(session, queued));
   const permitted = commands.filter((_, i) => refusals[i] === undefined);
   const keys = [...new Set(permitted.flatMap((queued) => queued.keys))].map(latin1Bytes);
+  const isReadOnly = permitted.every(isRead);
+  let hasRun = false;
   const runAll = (view: TransactionView): BufferedReply[] => {
+    hasRun = true;
     const replies: BufferedReply[] = [];
-    let bytes = earlierBytes;
+    let bytes = earlier.bytes;
     for (const [i, { command, args }] of commands.entries()) {
       if (view.hasExceededLimit) break;
       const reply = runOnView(session, view, command, args, session.protocol, refusals[i]);
@@ -184,13 +191,18 @@ async function runTransaction(
     return await transactCounted(session, {
       keys,
       watched,
-      isReadOnly: permitted.every(isRead),
+      isReadOnly,
       run: runAll,
     });
   } catch (error) {
     if (!(error instanceof KvError && error.definite)) throw error;
-    throw new ReplyError(discardedBecause(errorText(error.code, error.message, true)));
+    const areValuesTooLarge = error.code === 'TOO_LARGE' && isReadOnly && !hasRun && commands.length > 0;
+    if (!areValuesTooLarge || commands.some(({ command }) => command.needsView))
+      throw new ReplyError(discardedBecause(errorText(error.code, error.message, true)));
   }
+  await allOf(commands, (queued) => readAlone(session, queued, earlier));
+  const isUnchanged = (await runTransaction(session, [], watched, earlier)) !== undefined;
+  return isUnchanged ? commands.map((queued) => earlier.get(queued)!) : undefined;
 }
 
 /**
