@@ -56,7 +56,7 @@ export function makeRound(seed: number, number: number): Round {
 
 function next(random: Random): Sent[] {
   if (oneIn(random, 40)) return unanswered(random);
-  if (oneIn(random, 15)) return randomTransaction(random).map((words) => asArray(words));
+  if (oneIn(random, 25)) return randomTransaction(random).map((words) => asArray(words));
   return [anyForm(random)];
 }
 

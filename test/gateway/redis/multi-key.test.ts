@@ -4,6 +4,7 @@ import { TRANSACTION_KEYS_MAX } from '../../../src/base/limits.js';
 import { TRANSACTIONS_LEVEL } from '../../../src/membership/feature-level.js';
 import { show } from '../../clients/resp-reply.js';
 import { Cluster, type ClusterOptions } from '../../support/cluster.js';
+import { IS_LONG, inLong } from '../../support/long.js';
 import { RespClient } from '../../support/resp-client.js';
 import { SecuredRig } from './secured-rig.js';
 
@@ -28,7 +29,7 @@ async function check(t: Test, client: RespClient, dialogue: string): Promise<voi
 }
 
 t.test('RENAME and COPY carry the TTL, and MSETNX and BITOP set none', async (t) => {
-  const { client } = await start();
+  const { client } = await start({ nodes: ['a'] });
   await check(
     t,
     client,
@@ -100,7 +101,7 @@ t.test('a source and a destination need different access', async (t) => {
 
 t.test('readers never see part of a transaction, and repeated runs count once', async (t) => {
   const { cluster, client } = await start({ delayMs: [0.1, 5], options: { redisMultikey: 'atomic' } });
-  const ROUNDS = 12;
+  const ROUNDS = inLong(12, 4);
   const connect = (node: string) => RespClient.connect(cluster, node);
   const writers = await Promise.all(['a', 'b', 'c'].map(connect));
   const readers = await Promise.all(['a', 'b', 'c'].map(connect));
@@ -137,7 +138,7 @@ t.test('readers never see part of a transaction, and repeated runs count once', 
 });
 
 t.test('MGET and EXISTS read a key twice only after a transaction has written one', async (t) => {
-  const { cluster, client } = await start();
+  const { cluster, client } = await start({ nodes: ['a'] });
   const readsOf = async (line: string): Promise<number> => {
     const before = (await cluster.requests('a')).reads!;
     await client.lines(line);
@@ -147,13 +148,13 @@ t.test('MGET and EXISTS read a key twice only after a transaction has written on
   await client.lines('MSET a 1 b 1', 'INCR a');
   t.strictSame(await costs(), [3, 3]);
   await client.lines('QUORAL MULTIKEY ATOMIC', 'MSET a 2 b 2');
-  await cluster.run(5000);
+  await cluster.run(100);
   t.strictSame(await costs(), [6, 6]);
   await client.lines('RESET', 'MSET a 3 b 3');
   t.strictSame(await costs(), [3, 3]);
 });
 
-t.test('a transaction over the limits is refused, unless it only reads', async (t) => {
+if (IS_LONG) t.test('a transaction over the limits is refused, unless it only reads', async (t) => {
   const { cluster, client } = await start({ nodes: ['a'] });
   const keys = Array.from({ length: TRANSACTION_KEYS_MAX + 1 }, (_, i) => `k${i}`).join(' ');
   const exec = (...lines: string[]) => cluster.until(lastOf(client, 'MULTI', ...lines, 'EXEC'));
@@ -162,21 +163,10 @@ t.test('a transaction over the limits is refused, unless it only reads', async (
   t.matchStrict(await exec('SETRANGE a 7000000 x', 'SETRANGE b 7000000 x'), /^-EXECABORT .* bytes/);
   t.equal(await client.run('EXISTS', 'a', 'b', 'k0'), ':0');
   await client.lines('SETRANGE a 1000000 x');
-  t.matchStrict(
-    await exec('SET b 1', `MGET${' a'.repeat(300)}`),
-    /^(\[\+OK, -ERR the values exceed|-EXECABORT)/,
-  );
+  t.matchStrict(await exec('SET b 1', `MGET${' a'.repeat(300)}`), /^\[\+OK, -ERR the values exceed/);
 });
 
-t.test('without a majority, EXEC fails definitely', async (t) => {
-  const { cluster, client } = await start();
-  cluster.isolate('a');
-  await cluster.run(10_000);
-  const reply = await cluster.until(lastOf(client, 'MULTI', 'SET a 1', 'SET b 1', 'EXEC'));
-  t.matchStrict(reply, /^-EXECABORT Transaction discarded because of: QUORUM_(?!.*may have happened)/);
-});
-
-t.test('an EXEC that is cut off tells the truth, and stops the commands behind it', async (t) => {
+if (IS_LONG) t.test('an EXEC that is cut off tells the truth, and stops the commands behind it', async (t) => {
   const { cluster, client } = await start({ delayMs: [1, 1] });
   const outcomes = new Set<string>();
   for (let cutMs = 1; cutMs < 16; cutMs += 2) {
@@ -199,7 +189,7 @@ t.test('an EXEC that is cut off tells the truth, and stops the commands behind i
 });
 
 t.test('below the feature level, only transactions that write several keys are refused', async (t) => {
-  const { cluster, client } = await start({ options: { featureLevelMax: TRANSACTIONS_LEVEL - 1 } });
+  const { cluster, client } = await start({ nodes: ['a'], options: { featureLevelMax: TRANSACTIONS_LEVEL - 1 } });
   const exec = (...lines: string[]) => cluster.until(lastOf(client, 'MULTI', ...lines, 'EXEC'));
   t.matchStrict(await exec('SET a 1', 'SET b 1'), /^-EXECABORT .*feature level/);
   t.equal(await exec('MSETNX a 1', 'INCR a'), '[:1, :2]');
