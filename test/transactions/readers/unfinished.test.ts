@@ -13,6 +13,7 @@ import { RESTORE } from '../../../src/wire/message-type.js';
 import { patch } from '../../simulation/planted/planted-bug.js';
 import { BackupClient } from '../../support/backup-client.js';
 import { Cluster } from '../../support/cluster.js';
+import { IS_LONG, sampleOf } from '../../support/long.js';
 import { RespClient } from '../../support/resp-client.js';
 import { sessionOn } from '../rig.js';
 import { leaveCommitted, leavePending, numbered, provisionalOn, transact } from './rig.js';
@@ -51,7 +52,7 @@ async function leaveBoth(cluster: Cluster): Promise<{ content: string[]; resume:
   return { content, resume: () => void resumes.map((resume) => resume()) };
 }
 
-for (const end of ['crash', 'stop'] as const)
+for (const end of sampleOf(['stop', 'crash'] as const, 2))
   t.test(`the sweeper finishes what a dead coordinator left, after a ${end} of the replicas`, async (t) => {
     const cluster = await Cluster.formed();
     const { content } = await leaveBoth(cluster);
@@ -89,74 +90,76 @@ t.test('healthy transactions are counted, are not swept, and leave exact key cou
   t.strictSame([sweeps().length, provisionalOn(cluster), await redis.run('DBSIZE')], [0, 0, ':2']);
 });
 
-t.test('the sweeper limits its concurrency, retries, and reports the intents that stay', async (t) => {
-  const cluster = await Cluster.formed();
-  const count = 2 * SWEEPS_MAX;
-  await leavePending(cluster, numbered('k', count, 'v'));
-  cluster.crash('a');
-  const metricOf = (node: string, name: string) =>
-    METRICS.find((metric) => metric.name === `transaction_${name}`)!.read({
-      monitor: sessionOn(cluster, node).monitor(),
-    } as MetricSource);
-  const gauges = () => [metricOf('b', 'intents'), metricOf('b', 'intents_unresolved')];
-  t.strictSame(gauges(), [count, 0]);
-  const failures: (() => void)[] = [];
-  const undo = patch(Transactions.prototype, {
-    sweep: () => new Promise((_, reject) => failures.push(() => reject(new Error('no quorum')))),
-  });
-  await cluster.run(4000).finally(undo);
-  t.equal(failures.length, 2 * SWEEPS_MAX, 'of two nodes');
-  t.strictSame(gauges(), [count, count]);
-  for (const fail of failures) fail();
-  await cluster.eventually(() => provisionalOn(cluster, ['b', 'c']) === 0);
-  t.strictSame(gauges(), [0, 0]);
-  t.ok(
-    Number(metricOf('b', 'intents_resolved_total')) + Number(metricOf('c', 'intents_resolved_total')) >=
-      count,
-  );
-});
-
-t.test('scans show committed transactions and no intents', async (t) => {
-  t.teardown(patch(Transactions.prototype, { async sweep() {} }));
-  const cluster = await Cluster.formed();
-  const probe = () =>
-    cluster.until(cluster.client('b').call(RESTORE, { step: 'probe', prefix: new Uint8Array(0) }));
-  const crashCoordinator = async () => {
-    await cluster.restart('a');
-    await cluster.linked();
-  };
-  await leavePending(cluster, { x: 'new', y: 'new' });
-  await t.rejects(scanPages(cluster), { definite: true, message: /cannot scan past .*[xy].* has locked/ });
-  await crashCoordinator();
-  t.matchStrict(await probe(), { body: { found: false } }, 'a restore finds the cluster empty');
-
-  const { content } = await leaveBoth(cluster);
-  await crashCoordinator();
-  t.strictSame((await scanPages(cluster)).flat().sort(), content);
-
-  await leaveBoth(cluster).then(async ({ content }) => {
-    await crashCoordinator();
-    t.strictSame(
-      (await scanPages(cluster, { values: false, r: 1 })).flat().sort(),
-      content.map((text) => text.replace(/=\w+/, '=')),
-      'without values, and with R = 1',
+if (IS_LONG)
+  t.test('the sweeper limits its concurrency, retries, and reports the intents that stay', async (t) => {
+    const cluster = await Cluster.formed();
+    const count = 2 * SWEEPS_MAX;
+    await leavePending(cluster, numbered('k', count, 'v'));
+    cluster.crash('a');
+    const metricOf = (node: string, name: string) =>
+      METRICS.find((metric) => metric.name === `transaction_${name}`)!.read({
+        monitor: sessionOn(cluster, node).monitor(),
+      } as MetricSource);
+    const gauges = () => [metricOf('b', 'intents'), metricOf('b', 'intents_unresolved')];
+    t.strictSame(gauges(), [count, 0]);
+    const failures: (() => void)[] = [];
+    const undo = patch(Transactions.prototype, {
+      sweep: () => new Promise((_, reject) => failures.push(() => reject(new Error('no quorum')))),
+    });
+    await cluster.run(4000).finally(undo);
+    t.equal(failures.length, 2 * SWEEPS_MAX, 'of two nodes');
+    t.strictSame(gauges(), [count, count]);
+    for (const fail of failures) fail();
+    await cluster.eventually(() => provisionalOn(cluster, ['b', 'c']) === 0);
+    t.strictSame(gauges(), [0, 0]);
+    t.ok(
+      Number(metricOf('b', 'intents_resolved_total')) + Number(metricOf('c', 'intents_resolved_total')) >=
+        count,
     );
   });
 
-  const many = numbered('k', PAGE_INTENTS_MAX + 10, 'v');
-  await leaveCommitted(cluster, many);
-  await crashCoordinator();
-  const pages = await scanPages(cluster, { prefix: Buffer.from('k') });
-  t.strictSame(
-    pages.flat().sort(),
-    Object.keys(many)
-      .map((key) => `${key}=v@0`)
-      .sort(),
-  );
-  t.equal(pages.length, 2, 'a page resolves a bounded number of intents');
-});
+if (IS_LONG)
+  t.test('scans show committed transactions and no intents', async (t) => {
+    t.teardown(patch(Transactions.prototype, { async sweep() {} }));
+    const cluster = await Cluster.formed();
+    const probe = () =>
+      cluster.until(cluster.client('b').call(RESTORE, { step: 'probe', prefix: new Uint8Array(0) }));
+    const crashCoordinator = async () => {
+      await cluster.restart('a');
+      await cluster.linked();
+    };
+    await leavePending(cluster, { x: 'new', y: 'new' });
+    await t.rejects(scanPages(cluster), { definite: true, message: /cannot scan past .*[xy].* has locked/ });
+    await crashCoordinator();
+    t.matchStrict(await probe(), { body: { found: false } }, 'a restore finds the cluster empty');
 
-for (const storage of ['level', 'log'] as const)
+    const { content } = await leaveBoth(cluster);
+    await crashCoordinator();
+    t.strictSame((await scanPages(cluster)).flat().sort(), content);
+
+    await leaveBoth(cluster).then(async ({ content }) => {
+      await crashCoordinator();
+      t.strictSame(
+        (await scanPages(cluster, { values: false, r: 1 })).flat().sort(),
+        content.map((text) => text.replace(/=\w+/, '=')),
+        'without values, and with R = 1',
+      );
+    });
+
+    const many = numbered('k', PAGE_INTENTS_MAX + 10, 'v');
+    await leaveCommitted(cluster, many);
+    await crashCoordinator();
+    const pages = await scanPages(cluster, { prefix: Buffer.from('k') });
+    t.strictSame(
+      pages.flat().sort(),
+      Object.keys(many)
+        .map((key) => `${key}=v@0`)
+        .sort(),
+    );
+    t.equal(pages.length, 2, 'a page resolves a bounded number of intents');
+  });
+
+for (const storage of sampleOf(['level', 'log'] as const, 2))
   t.test(`${storage}: a backup resolves intents as of its cut, and fetches each record once`, async (t) => {
     const cluster = await Cluster.formed({ storage, options: { tombstoneGraceMs: 1000 } });
     const { content, resume } = await leaveBoth(cluster);
