@@ -1,9 +1,10 @@
 /** Rolling upgrades from the last release to this build, and back, under load. */
 import { join } from 'node:path';
+import { Redis } from 'ioredis';
 import t, { type Test } from 'tap';
 import { projectRoot } from '../support/project-root.js';
 import { type Launch, ProxiedCluster } from '../support/proxied-cluster.js';
-import { RealCluster } from '../support/real-cluster.js';
+import { PATIENT, RealCluster } from '../support/real-cluster.js';
 import { testWithRelease } from '../support/released-build.js';
 import { CounterLoad } from './counter-load.js';
 import { expectLoad, type ProgramName, until } from './program.js';
@@ -23,8 +24,15 @@ await testWithRelease(
     const { cluster, load } = await startUnderLoad(t, release);
     await restartEach(cluster, load, CURRENT, ['n1', 'n2']);
     t.strictSame(await levelsOf(cluster, ['n1', 'n2']), [1, 1], 'the level stays while a released node runs');
+    await t.rejects(setBoth(cluster, 'early'), { message: /needs cluster feature level 5/ });
     await restartEach(cluster, load, CURRENT, ['n3']);
-    await until('the level is 4', async () => (await levelsOf(cluster, NAMES)).every((level) => level === 4));
+    await until('the level is 5', async () => (await levelsOf(cluster, NAMES)).every((level) => level === 5));
+    await until('a transaction commits', () => setBoth(cluster, 'late'));
+    const client = await cluster.real.client(PATIENT);
+    const values = await until('its keys are read', () =>
+      client.getMany(['early:1', 'early:2', 'late:1', 'late:2']),
+    );
+    t.strictSame(values, [null, null, 'v', 'v'], 'only the transaction after the upgrade took effect');
     await load.progress();
     await load.progress();
     await load.verify(t);
@@ -35,7 +43,7 @@ await testWithRelease(
     t.equal((await downgraded.program.ended()).code, 1, 'the release refuses the data directory');
     t.matchStrict(downgraded.program.stderr, /feature level/, 'and its message names the feature level');
     await cluster.start('n1', CURRENT);
-    t.strictSame(await levelsOf(cluster, ['n1']), [4], 'this build still opens the directory');
+    t.strictSame(await levelsOf(cluster, ['n1']), [5], 'this build still opens the directory');
   },
 );
 
@@ -125,6 +133,16 @@ async function restartEach(
     await cluster.start(name, launch);
     await cluster.healthy();
     await load.progress();
+  }
+}
+
+/** Writes two keys in one transaction, through the first node to be upgraded. */
+async function setBoth(cluster: ProxiedCluster, prefix: string): Promise<unknown> {
+  const redis = new Redis(`redis://${cluster.real.node('n1').address}`, { enableReadyCheck: false });
+  try {
+    return await redis.multi().set(`${prefix}:1`, 'v').set(`${prefix}:2`, 'v').exec();
+  } finally {
+    redis.disconnect();
   }
 }
 
