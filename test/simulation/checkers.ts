@@ -1,14 +1,22 @@
 /** What must hold after every run. One checker, one promise. */
-import { findViolation } from '../support/linearizability.js';
+import { findViolation, type Operation } from '../support/linearizability.js';
 import { findBackupProblems } from './checkers/backups.js';
 import { findGrowth } from './checkers/growth.js';
 import { findLostWrites } from './checkers/lost-writes.js';
 import { findReplicaDifferences } from './checkers/replicas.js';
 import { findScanProblems } from './checkers/scans.js';
 import { findReturned } from './checkers/stay-away.js';
+import {
+  findExposedIntents,
+  findFracturedReads,
+  findTornBackup,
+  findUnserializable,
+  historiesByKey,
+} from './checkers/transactions.js';
 import { findSetbacks } from './checkers/version-order.js';
 import { findStaleReads } from './checkers/weak-reads.js';
 import type { Checker, Settled } from './finished-run.js';
+import { GROUPS } from './transactions/groups.js';
 
 const linearizability: Checker = {
   name: 'linearizability',
@@ -67,12 +75,34 @@ const stayAway: Checker = {
 
 const scans: Checker = {
   name: 'scans',
-  check: (run) => run.scans.flatMap((scan) => findScanProblems(scan, run.histories, run.damagedSince)),
+  check(run) {
+    const histories = new Map<string, readonly Operation[]>([
+      ...run.histories,
+      ...historiesByKey(run.transactions),
+    ]);
+    return run.scans.flatMap((scan) => findScanProblems(scan, histories, run.damagedSince));
+  },
 };
 
 const backups: Checker = {
   name: 'backups',
   check: (run) => run.backups.flatMap((backup) => findBackupProblems(backup, run.histories, run.replicas)),
+};
+
+const serializability: Checker = {
+  name: 'serializability',
+  check({ transactions, backups }) {
+    const problems = [...findUnserializable(transactions), ...findFracturedReads(transactions, GROUPS)];
+    // Every later backup would repeat a violation.
+    return problems.length > 0
+      ? problems
+      : backups.flatMap((backup) => findTornBackup(backup, transactions, GROUPS));
+  },
+};
+
+const intents: Checker = {
+  name: 'intents',
+  check: ({ glimpses, unresolved }) => [...findExposedIntents(glimpses), ...unresolved],
 };
 
 const replicas: Checker = {
@@ -106,6 +136,8 @@ export const ALL_CHECKERS: readonly Checker[] = [
   stayAway,
   scans,
   backups,
+  serializability,
+  intents,
   replicas,
   repairs,
   liveness,

@@ -6,6 +6,7 @@ import type { TakenBackup } from './checkers/backups.js';
 import type { Growth } from './checkers/growth.js';
 import type { StoredRecords } from './checkers/replicas.js';
 import type { Scan } from './checkers/scans.js';
+import type { Glimpse, RecordedTransaction } from './checkers/transactions.js';
 import type { Circumstances, Sighting } from './checkers/version-order.js';
 import type { QuorumOperation } from './checkers/weak-reads.js';
 
@@ -44,6 +45,11 @@ export interface FinishedRun extends Circumstances {
   readonly weakReads: ReadonlyMap<string, readonly QuorumOperation[]>;
   /** Of all these operations those whose version is known. */
   readonly sightings: ReadonlyMap<string, readonly Sighting[]>;
+  /** All operations on the keys that transactions use. */
+  readonly transactions: readonly RecordedTransaction[];
+  readonly glimpses: readonly Glimpse[];
+  /** Intents and transaction records that outlasted the load, a sentence each. */
+  readonly unresolved: readonly string[];
   /** Scans that ran to their end. */
   readonly scans: readonly Scan[];
   /** Backups that were read completely. */

@@ -6,6 +6,7 @@ import type { GaugeSample, Gauges, Growth } from './checkers/growth.js';
 import type { History } from './history.js';
 import type { Keys } from './keys.js';
 import type { SimulationOptions } from './options.js';
+import { TRANSACTION_CLIENTS } from './transactions/workload.js';
 import { BATCH_MAX } from './workload.js';
 
 const EVERY_MS = 1000;
@@ -73,8 +74,9 @@ export class GaugeWatch {
 
 /** What the clients of a run can explain. It does not grow with the length of the run: longer ones are stricter. */
 export function limitsOf(options: SimulationOptions, keys: Keys, history: History): Gauges {
-  const { clients, nodes } = options;
-  const perKey = keys.all.length;
+  const { nodes } = options;
+  const clients = options.clients + (options.transactions ? TRANSACTION_CLIENTS : 0);
+  const perKey = keys.stored.length;
   // A client gives up and asks again, elsewhere or there, while a node that stands still has not seen what it asked first.
   const asked = clients * BATCH_MAX * ROUNDS_MAX;
   const written = clients * BATCH_MAX * (options.engine === 'log' ? ROUNDS_OF_LOG_MAX : ROUNDS_MAX);

@@ -4,6 +4,7 @@ import { NO_VERSION, type Version } from '../../src/version/version.js';
 import type { Answer } from '../support/frame-client.js';
 import type { Operation } from '../support/linearizability.js';
 import type { Scan } from './checkers/scans.js';
+import type { Glimpse, RecordedTransaction } from './checkers/transactions.js';
 import type { Sighting } from './checkers/version-order.js';
 import type { QuorumOperation } from './checkers/weak-reads.js';
 
@@ -21,6 +22,9 @@ export class History {
   /** Of all of them those whose version is known, and that have ended. */
   readonly sightings = new Map<string, Sighting[]>();
   readonly scans: Scan[] = [];
+  /** All operations on the keys that transactions use. Those keys are in none of the maps above. */
+  readonly transactions: RecordedTransaction[] = [];
+  readonly glimpses: Glimpse[] = [];
   /** How often each kind of operation ended in each way. */
   readonly outcomes = new Map<string, number>();
   readonly #majority: number;

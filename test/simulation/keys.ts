@@ -1,5 +1,6 @@
 /** The keys of a run, by what is done to them. */
 import type { SimulationOptions } from './options.js';
+import { GROUPS } from './transactions/groups.js';
 
 export interface Keys {
   /** Used by everybody. */
@@ -14,7 +15,12 @@ export interface Keys {
   readonly large: readonly string[];
   /** Appended to, among other things. */
   readonly growing: readonly string[];
+  /** All of the above: the keys of the ordinary clients. */
   readonly all: readonly string[];
+  /** The keys of the transaction clients. */
+  readonly transactional: readonly string[];
+  /** Both: every key that a disk may hold. */
+  readonly stored: readonly string[];
 }
 
 export function keysOf(options: SimulationOptions): Keys {
@@ -26,5 +32,6 @@ export function keysOf(options: SimulationOptions): Keys {
   const large = names('large', options.largeKeys);
   const growing = names('growing', options.growingKeys);
   const all = [...hot, ...cold, ...brief, ...still, ...large, ...growing];
-  return { hot, cold, brief, still, large, growing, all };
+  const transactional = options.transactions ? GROUPS.flatMap(({ keys }) => keys) : [];
+  return { hot, cold, brief, still, large, growing, all, transactional, stored: [...all, ...transactional] };
 }

@@ -63,6 +63,8 @@ export interface SimulationOptions {
   /** Mean time between two faults, and how long one lasts on average, in milliseconds. */
   readonly faultEveryMs: number;
   readonly faultForMs: number;
+  /** Adds the clients of `transactions/`, and leaves fewer ordinary ones. It is never drawn. */
+  readonly transactions?: true;
 }
 
 export const ENGINES = ['level', 'log'] as const;
@@ -101,6 +103,15 @@ const CONTENDED = {
   clients: 9,
   delayMs: [0.1, 60],
   faultEveryMs: 5000,
+} as const;
+/** A transaction costs as much as ten plain requests, so the rest of the run is smaller. */
+const TRANSACTIONAL = {
+  clients: 3,
+  thinkMs: 400,
+  coldKeys: 3,
+  stillKeys: 3,
+  largeKeys: 0,
+  virtualSeconds: 30,
 } as const;
 const DELAYS_MS = [
   [0.1, 1],
@@ -155,7 +166,13 @@ export function drawOptions(seed: number, given: GivenOptions = {}): SimulationO
     backupEveryMs: pick(BACKUP_EVERY_MS),
   };
   const known = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined));
-  const options = { seed, ...drawn, ...(isContended ? CONTENDED : {}), ...(known as GivenOptions) };
+  const options = {
+    seed,
+    ...drawn,
+    ...(isContended ? CONTENDED : {}),
+    ...(given.transactions ? TRANSACTIONAL : {}),
+    ...(known as GivenOptions),
+  };
   const storing = options.weights.slice(0, options.nodes).filter((weight) => weight > 0).length;
   return { ...options, replicas: Math.min(options.replicas, storing) };
 }

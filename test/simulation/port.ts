@@ -169,13 +169,7 @@ export class LibraryPort implements Port {
   }
 
   static async open(cluster: Cluster, random: SeededRandom, host: string): Promise<LibraryPort> {
-    const ports = {
-      clock: cluster.clock,
-      network: cluster.network.host(host),
-      random,
-      hasher: await loadKeyHasher(),
-    };
-    return new LibraryPort(await openClient(ports, cluster.names.map(addressOf)));
+    return new LibraryPort(await openLibrary(cluster, random, host));
   }
 
   get(key: string, options: AskOptions): Promise<Answer> {
@@ -231,6 +225,17 @@ export class LibraryPort implements Port {
   close(): Promise<void> {
     return this.#client.close();
   }
+}
+
+/** Connects the client library to a virtual cluster; needs time to pass. */
+export async function openLibrary(cluster: Cluster, random: SeededRandom, host: string): Promise<KvClient> {
+  const ports = {
+    clock: cluster.clock,
+    network: cluster.network.host(host),
+    random,
+    hasher: await loadKeyHasher(),
+  };
+  return openClient(ports, cluster.names.map(addressOf));
 }
 
 const NONE = { time: 0, node: 0 };

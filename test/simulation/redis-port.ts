@@ -85,6 +85,16 @@ export class RedisPort implements Port {
     return undefined;
   }
 
+  /** Sends any command. @returns its reply, unless that is an error or does not come. */
+  async command(words: readonly string[]): Promise<Reply | Extract<Answer, { kind: 'error' }>> {
+    let received: Reply | undefined;
+    const answer = await this.#ask(words, (reply) => {
+      received = reply;
+      return { kind: 'absent' };
+    });
+    return answer.kind === 'error' ? answer : received!;
+  }
+
   async close(): Promise<void> {
     this.#drop();
   }
@@ -131,17 +141,17 @@ function valueAnswer(reply: Reply): Answer {
   return { kind: 'value', value: textOf(reply), version: NO_VERSION, expiryMs: 0 };
 }
 
-function textOf(reply: Reply): string {
+export function textOf(reply: Reply): string {
   if (reply.kind !== 'bulk') throw new Error(`a ${reply.kind} in the place of a string`);
   return reply.bytes.toString();
 }
 
-function numberOf(reply: Reply): number {
+export function numberOf(reply: Reply): number {
   if (reply.kind !== 'integer') throw new Error(`a ${reply.kind} in the place of a number`);
   return Number(reply.text);
 }
 
-function itemsOf(reply: Reply): readonly Reply[] {
+export function itemsOf(reply: Reply): readonly Reply[] {
   if (reply.kind !== 'array') throw new Error(`a ${reply.kind} in the place of a list`);
   return reply.items;
 }

@@ -46,6 +46,7 @@ t.test('a run that fails says what is wrong, and its command repeats it', async 
 t.test('the shortest command', async (t) => {
   const table: [GivenOptions, string][] = [
     [{}, '--seed 7'],
+    [{ transactions: true }, '--seed 7 --transactions'],
     [{ faults: [] }, '--seed 7 --faults none'],
     [{ faults: FAULT_NAMES }, '--seed 7 --faults all'],
     [{ virtualSeconds: 60 }, '--seed 7'],

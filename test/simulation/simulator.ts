@@ -23,6 +23,8 @@ import { History } from './history.js';
 import { type Keys, keysOf } from './keys.js';
 import { Operator } from './operator.js';
 import { drawOptions, type GivenOptions, replicasMax, type SimulationOptions } from './options.js';
+import { findProvisional, provisionalKeys } from './transactions/at-rest.js';
+import { TransactionWorkload } from './transactions/workload.js';
 import { type LineSink, MessageWatch, Transcript } from './transcript.js';
 import { named, nameOf, Values, valueNamed } from './values.js';
 import { Client, type Protocol, type WorkloadContext } from './workload.js';
@@ -190,20 +192,32 @@ class Simulation {
     const watch = new GaugeWatch(cluster);
     watch.start();
     const backups = new BackupTaker(context);
-    await this.#trouble(context, backups);
+    const transactions = this.#options.transactions
+      ? new TransactionWorkload(context, this.#values)
+      : undefined;
+    if (transactions !== undefined) await cluster.until(transactions.open());
+    await this.#trouble(context, transactions === undefined ? [backups] : [backups, transactions]);
     const all = this.#keys.all;
     const read = all.filter((_, i) => i % 3 === 0);
     await this.#everywhere(read, async (name, client, key) => {
       await this.#readAgain(name, client, key);
     });
     await this.#converge();
+    const unresolved = await this.#awaitSweep();
     const settled = [await this.#settle('after the faults')];
+    if (transactions !== undefined)
+      await cluster.until(
+        transactions.useEverywhere((problem) => this.#isTooLate(problem)),
+        RECOVERY_MS * 4,
+      );
     await this.#everywhere(all, (name, client, key) => this.#writeAgain(name, client, key));
     await cluster.run(QUIET_MS);
     settled.push(await this.#settle('in the end'));
     await cluster.run(CALM_MS);
     const growth = watch.finish(limitsOf(this.#options, this.#keys, this.#history));
-    const isSound = all.every((key) => cluster.names.every((name) => cluster.isSound(name, key)));
+    const isSound = this.#keys.stored.every((key) =>
+      cluster.names.every((name) => cluster.isSound(name, key)),
+    );
     // What is damaged on a disk, and was read from memory until now, is a difference.
     const repair = () => cluster.until(new Operator(context).repairInTheEnd(), CLIENT_PATIENCE_MS);
     const repaired = isSound ? await repair() : [];
@@ -214,6 +228,9 @@ class Simulation {
       histories: this.#history.byKey,
       weakReads: this.#history.weakReads,
       sightings: this.#history.sightings,
+      transactions: this.#history.transactions,
+      glimpses: this.#history.glimpses,
+      unresolved: [...unresolved, ...(transactions === undefined ? [] : findProvisional(cluster))],
       scans: this.#history.scans,
       backups: backups.taken,
       damagedSince: this.#damagedSince,
@@ -231,7 +248,7 @@ class Simulation {
   async #prepare(context: WorkloadContext): Promise<void> {
     const cluster = this.#cluster;
     const asker = cluster.client(cluster.names[0]!);
-    for (const key of this.#keys.all) {
+    for (const key of this.#keys.stored) {
       const answer = await cluster.until(asker.call(OWNERS, {}, key));
       const owners = answer.kind === 'result' ? (answer.body.owners as { name: string }[]) : [];
       this.#owners.set(
@@ -249,16 +266,17 @@ class Simulation {
     await writer.close();
   }
 
-  async #trouble(context: WorkloadContext, backups: BackupTaker): Promise<void> {
+  async #trouble(context: WorkloadContext, others: readonly { run(): Promise<void> }[]): Promise<void> {
     const cluster = this.#cluster;
     const options = this.#options;
     const stage: Stage = {
       cluster,
       random: new SeededRandom(options.seed + 7),
-      keys: this.#keys.all,
+      keys: this.#keys.stored,
       isSynced: options.fsync === 'always',
       owners: (key) => this.#owners.get(key)!,
-      isAnyoneAlone: options.replicas === 1 && options.changeEveryMs > 0,
+      // A transaction record may be on any node.
+      isAnyoneAlone: options.replicas === 1 && (options.changeEveryMs > 0 || options.transactions === true),
       lost: this.#lost,
       off: new Set(),
       damagedSince: this.#damagedSince,
@@ -280,7 +298,7 @@ class Simulation {
     });
     const patienceMs = context.endMs + CLIENT_PATIENCE_MS;
     await cluster.until(
-      Promise.all([...clients, operator, admin, backups].map((each) => each.run())),
+      Promise.all([...clients, operator, admin, ...others].map((each) => each.run())),
       patienceMs,
     );
     this.#unrecovered.push(...operator.unanswered, ...(await cluster.until(admin.restore(), patienceMs)));
@@ -349,7 +367,7 @@ class Simulation {
     let differences: string[];
     do {
       await this.#cluster.run(CALM_MS);
-      const { stored, owners } = this.#look('', this.#keys.all);
+      const { stored, owners } = this.#look('', this.#keys.stored);
       differences = findReplicaDifferences(stored, owners);
       if (differences.length === 0) {
         this.#convergedMs = this.#now - this.#healedAt;
@@ -361,6 +379,16 @@ class Simulation {
       }
     } while (this.#now < this.#healedAt + CONVERGENCE_MS);
     this.#divergent.push(...differences.map((text) => `${text}, ${CONVERGENCE_MS} ms after the last fault`));
+  }
+
+  /** Lets time pass until the sweeper has resolved the intents that no client has met. @returns those that remain. */
+  async #awaitSweep(): Promise<string[]> {
+    for (;;) {
+      const locked = provisionalKeys(this.#cluster, this.#keys.transactional);
+      if (locked.length === 0 || this.#now >= this.#healedAt + CONVERGENCE_MS)
+        return locked.map((text) => `${text} ${CONVERGENCE_MS} ms after the last fault`);
+      await this.#cluster.run(CALM_MS);
+    }
   }
 
   /** Reads every key from all of its replicas, and looks at what is on the disks then. */
@@ -394,7 +422,7 @@ class Simulation {
 
   #storedAt(node: string): Map<string, DecodedRecord> {
     const records = new Map<string, DecodedRecord>();
-    for (const key of this.#keys.all) {
+    for (const key of this.#keys.stored) {
       const record = this.#cluster.isSound(node, key) ? this.#cluster.stored(node, key) : undefined;
       if (record !== undefined) records.set(key, this.#keys.large.includes(key) ? shortened(record) : record);
     }

@@ -354,9 +354,7 @@ export class Client {
   }
 
   #budget(): number {
-    const [min, max] = this.#context.options.budgetMs;
-    // As many short ones as long ones, whatever the bounds.
-    return Math.round(min * (max / min) ** this.#random.next());
+    return drawBudget(this.#context.options, this.#random);
   }
 
   #pick<T>(items: readonly T[]): T {
@@ -374,6 +372,11 @@ export class Client {
   get #now(): number {
     return this.#context.cluster.clock.monotonicMs();
   }
+}
+
+/** A request's timeout: as many short ones as long ones, whatever the bounds. */
+export function drawBudget({ budgetMs: [min, max] }: SimulationOptions, random: SeededRandom): number {
+  return Math.round(min * (max / min) ** random.next());
 }
 
 const SCAN_FAILED: Answer = { kind: 'error', code: 'FAILED', message: '', definite: true };

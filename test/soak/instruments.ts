@@ -29,7 +29,7 @@ const TORTURE_SECONDS = 60;
 function simulator(name: string, ...options: string[]): Instrument {
   return {
     name,
-    seedFile: 'simulator',
+    seedFile: options.includes('--transactions') ? 'transactions' : 'simulator',
     weight: 2,
     batch: 4,
     failingSeed: /^FAIL seed (\d+)/gm,
@@ -86,6 +86,8 @@ export const TORTURE: Instrument = {
 export const INSTRUMENTS: readonly Instrument[] = [
   simulator('simulator'),
   simulator('simulator-all-faults', '--faults', 'all'),
+  simulator('simulator-transactions', '--transactions'),
+  simulator('simulator-transactions-all-faults', '--transactions', '--faults', 'all'),
   EXPLORER,
   DIFFERENTIAL,
   FUZZ,

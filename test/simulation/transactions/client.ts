@@ -1,0 +1,128 @@
+/** A client that runs random transactions and single-key operations on the keys of {@link GROUPS}, and records them. */
+import type { SeededRandom } from '../../../src/base/seeded-random.js';
+import { markOf } from '../../support/appends.js';
+import { describeTransaction } from '../../support/transaction-history.js';
+import { pick, shuffled } from '../fault.js';
+import type { Values } from '../values.js';
+import type { WorkloadContext } from '../workload.js';
+import type { Group } from './groups.js';
+import { isFailure, type Outcome, recordOf, type Step, type TransactionPort } from './port.js';
+
+const TTL_MS_MAX = 1500;
+/** The values of lists and ledgers are long, and differ at their ends. */
+const LONG_VALUE = /=[^\s,]{40,}?([^\s,]{30})(?=[,\]])/g;
+
+export class TransactionClient {
+  readonly #name: string;
+  readonly #port: TransactionPort;
+  readonly #random: SeededRandom;
+  readonly #context: WorkloadContext;
+  readonly #values: Values;
+
+  constructor(
+    name: string,
+    port: TransactionPort,
+    random: SeededRandom,
+    context: WorkloadContext,
+    values: Values,
+  ) {
+    this.#name = name;
+    this.#port = port;
+    this.#random = random;
+    this.#context = context;
+    this.#values = values;
+  }
+
+  /** Runs one random operation on the group. */
+  step(group: Group): Promise<Outcome> {
+    const random = this.#random;
+    const keys = shuffled(group.keys, random).slice(0, 2 + random.below(group.keys.length - 1));
+    const choice = random.below(10);
+    if (choice === 0) return this.#runAlone({ kind: 'get', key: keys[0]! });
+    if (choice === 1) return this.#getMany(group, keys);
+    if (choice === 2) return this.#transact('snapshot', keys.map(get));
+    if (choice < 6 && group.kind !== 'bank')
+      return this.#runAlone(this.#write(group, keys[0]!, this.#values.next()));
+    return this.update(group, keys);
+  }
+
+  /** Runs a transaction that uses these keys and writes at least one. In a bank it is a transfer. */
+  update(group: Group, keys = group.keys): Promise<Outcome> {
+    const name = this.#values.next();
+    if (group.kind === 'bank') return this.#transact('transfer', this.#transfer(group, name));
+    // Each key is read, written, or both. Reads come first, because WATCH cannot read a transaction's own writes.
+    const roles = keys.map((_, i) => this.#random.below(i === 0 ? 2 : 3));
+    const reads = keys.filter((_, i) => roles[i]! > 0).map(get);
+    const writes = keys.filter((_, i) => roles[i]! < 2).map((key) => this.#write(group, key, name));
+    return this.#transact('update', [...reads, ...writes]);
+  }
+
+  readAll({ keys }: Group): Promise<Outcome> {
+    return this.#transact('snapshot', keys.map(get));
+  }
+
+  close(): Promise<void> {
+    return this.#port.close();
+  }
+
+  /** The mark in the ledger tells the checker whether an indeterminate transfer happened. */
+  #transfer({ keys }: Group, name: string): Step[] {
+    const [from, to] = shuffled(keys.slice(0, -1), this.#random);
+    const amount = 1 + this.#random.below(50);
+    return [
+      get(from!),
+      { kind: 'increment', key: from!, by: -amount },
+      { kind: 'increment', key: to!, by: amount },
+      { kind: 'append', key: keys.at(-1)!, value: markOf(name) },
+    ];
+  }
+
+  #write({ kind }: Group, key: string, name: string): Step {
+    const choice = kind === 'list' ? 0 : this.#random.below(8);
+    if (choice < 3) return { kind: 'append', key, value: markOf(name) };
+    if (choice === 3) return { kind: 'delete', key };
+    return {
+      kind: 'set',
+      key,
+      value: `${name};`,
+      ttlMs: choice === 4 ? 1 + this.#random.below(TTL_MS_MAX) : 0,
+    };
+  }
+
+  #runAlone(step: Step): Promise<Outcome> {
+    return this.#record(`single ${step.kind}`, [step], () => this.#port.runAlone(step));
+  }
+
+  #transact(what: string, steps: readonly Step[]): Promise<Outcome> {
+    const { name, run } = pick(this.#port.methods, this.#random);
+    return this.#record(`${what} by ${name}`, steps, () => run(steps));
+  }
+
+  #getMany(group: Group, keys: readonly string[]): Promise<Outcome> {
+    if (this.#port.getMany === undefined) return this.readAll(group);
+    return this.#record('mget', [], () => this.#port.getMany!(keys), group.kind === 'bank');
+  }
+
+  async #record(
+    what: string,
+    steps: readonly Step[],
+    run: () => Promise<Outcome>,
+    isAtomic = true,
+  ): Promise<Outcome> {
+    const { cluster, history, transcript } = this.#context;
+    const by = `${this.#name}@${this.#port.where}`;
+    const calledAt = cluster.clock.monotonicMs();
+    const outcome = await run();
+    const returnedAt = cluster.clock.monotonicMs();
+    const transaction = recordOf(steps, outcome, { isAtomic, calledAt, returnedAt, by });
+    history.transactions.push(transaction);
+    history.count(what, isFailure(outcome) ? outcome : { kind: 'absent' }, returnedAt);
+    const text = describeTransaction({ ...transaction, by: what }).replace(LONG_VALUE, '=…$1');
+    transcript.tell(by, isFailure(outcome) ? `${text}: ${outcome.code} ${outcome.message}` : text);
+    return outcome;
+  }
+}
+
+function get(key: string): Step {
+  return { kind: 'get', key };
+}

@@ -1,0 +1,21 @@
+/** The keys that transactions use, in independent groups. The kind of a group says which operations its keys receive. */
+
+export interface Group {
+  /**
+   * - `bank`: accounts, then a ledger. Only transfers write them, so that even MGET must return a snapshot.
+   * - `list`: appends only, by transactions and by atomic operations, so that a value shows all its writers.
+   * - `mixed`: every kind of write, including blind writes, deletes and expiry.
+   */
+  readonly kind: 'bank' | 'list' | 'mixed';
+  readonly keys: readonly string[];
+}
+
+/** The prefix of every key of a group. */
+export const GROUP_PREFIX = 'tx';
+
+export const GROUPS: readonly Group[] = [
+  { kind: 'bank', keys: ['txAccount0', 'txAccount1', 'txAccount2', 'txLedger'] },
+  { kind: 'list', keys: ['txList0', 'txList1', 'txList2'] },
+  { kind: 'mixed', keys: ['txA0', 'txA1'] },
+  { kind: 'mixed', keys: ['txB0', 'txB1', 'txB2', 'txB3'] },
+];

@@ -1,0 +1,131 @@
+/** Transactions over the Redis protocol: MULTI, WATCH, and scripts that declare all their keys or only the first. */
+import type { Reply } from '../../clients/resp-reply.js';
+import type { Access } from '../../support/transaction-history.js';
+import { itemsOf, numberOf, type RedisPort, textOf } from '../redis-port.js';
+import {
+  type Failure,
+  isFailure,
+  type Method,
+  type Outcome,
+  type Step,
+  type TransactionPort,
+  writesOf,
+} from './port.js';
+
+const WATCH_FIRED: Failure = { kind: 'error', code: 'CHANGED', message: '', definite: true };
+
+/** Runs each argument as a command of words, and returns the replies. */
+const SCRIPT = `local replies = {}
+for i, line in ipairs(ARGV) do
+  local words = {}
+  for word in string.gmatch(line, '%S+') do words[#words + 1] = word end
+  replies[i] = redis.call(unpack(words))
+end
+return replies`;
+
+export class RedisTransactionPort implements TransactionPort {
+  readonly methods: readonly Method[] = [
+    { name: 'multi', run: (steps) => this.multi(steps) },
+    { name: 'watch', run: (steps) => this.#watch(steps) },
+    { name: 'script', run: (steps) => this.#script(steps, steps) },
+    { name: 'script with undeclared keys', run: (steps) => this.#script(steps, steps.slice(0, 1)) },
+  ];
+  readonly #port: RedisPort;
+
+  constructor(port: RedisPort) {
+    this.#port = port;
+  }
+
+  get where(): string {
+    return this.#port.where;
+  }
+
+  runAlone(step: Step): Promise<Outcome> {
+    return this.#ask(commandOf(step), (reply) => accessesOf([step], [reply]));
+  }
+
+  getMany(keys: readonly string[]): Promise<Outcome> {
+    const steps = keys.map((key): Step => ({ kind: 'get', key }));
+    return this.#ask(['MGET', ...keys], (reply) => accessesOf(steps, itemsOf(reply)));
+  }
+
+  close(): Promise<void> {
+    return this.#port.close();
+  }
+
+  async multi(steps: readonly Step[]): Promise<Outcome> {
+    // If MULTI were refused, pipelined commands would run one by one.
+    const begun = await this.#ask(['MULTI']);
+    if (isFailure(begun)) return { ...begun, definite: true };
+    for (const step of steps) void this.#ask(commandOf(step));
+    return this.#ask(['EXEC'], (reply) =>
+      reply.kind === 'null' ? WATCH_FIRED : accessesOf(steps, itemsOf(reply)),
+    );
+  }
+
+  /** Reads outside of MULTI, so that only WATCH makes the reads part of the transaction. */
+  async #watch(steps: readonly Step[]): Promise<Outcome> {
+    const gets = steps.filter(({ kind }) => kind === 'get');
+    if (gets.length === 0) return this.multi(steps);
+    const reads: Access[] = [];
+    for (const get of gets) {
+      const watched = await this.#ask(['WATCH', get.key]);
+      const read = isFailure(watched) ? watched : await this.runAlone(get);
+      if (isFailure(read)) {
+        await this.#ask(['UNWATCH']);
+        return { ...read, definite: true };
+      }
+      reads.push(...read);
+    }
+    const written = await this.multi(steps.filter(({ kind }) => kind !== 'get'));
+    return isFailure(written) ? written : [...reads, ...written];
+  }
+
+  #script(steps: readonly Step[], declared: readonly Step[]): Promise<Outcome> {
+    const keys = declared.map(({ key }) => key);
+    const lines = steps.map((step) => commandOf(step).join(' '));
+    return this.#ask(['EVAL', SCRIPT, `${keys.length}`, ...keys, ...lines], (reply) =>
+      accessesOf(steps, itemsOf(reply)),
+    );
+  }
+
+  async #ask(words: readonly string[], read: (reply: Reply) => Outcome = () => []): Promise<Outcome> {
+    const reply = await this.#port.command(words);
+    return 'code' in reply ? reply : read(reply);
+  }
+}
+
+function commandOf(step: Step): string[] {
+  switch (step.kind) {
+    case 'get':
+      return ['GET', step.key];
+    case 'delete':
+      return ['DEL', step.key];
+    case 'set':
+      return ['SET', step.key, step.value, ...(step.ttlMs === 0 ? [] : ['PX', `${step.ttlMs}`])];
+    case 'append':
+      return ['APPEND', step.key, step.value];
+    case 'increment':
+      return ['INCRBY', step.key, `${step.by}`];
+  }
+}
+
+function accessesOf(steps: readonly Step[], replies: readonly Reply[]): Access[] {
+  return steps.flatMap((step, i): Access[] => {
+    const reply = replies[i]!;
+    const { key } = step;
+    if (reply.kind === 'error') throw new Error(`${commandOf(step).join(' ')} failed alone: ${reply.text}`);
+    switch (step.kind) {
+      case 'get':
+        return [{ kind: 'read', key, value: reply.kind === 'null' ? '' : textOf(reply) }];
+      case 'delete':
+        return [{ kind: 'exists', key, isPresent: numberOf(reply) === 1 }, ...writesOf(step)];
+      case 'set':
+        return writesOf(step);
+      case 'append':
+        return [{ ...step, length: numberOf(reply) }];
+      default:
+        return [{ ...step, result: numberOf(reply) }];
+    }
+  });
+}

@@ -1,0 +1,138 @@
+/** The transaction clients of a run, a reader that looks for intents, and the final transactions through every node. */
+import { SeededRandom } from '../../../src/base/seeded-random.js';
+import { SCAN } from '../../../src/wire/message-type.js';
+import type { Answer, FrameClient } from '../../support/frame-client.js';
+import { pick } from '../fault.js';
+import { openLibrary, withPatience } from '../port.js';
+import { RedisPort } from '../redis-port.js';
+import type { Values } from '../values.js';
+import { drawBudget, type WorkloadContext } from '../workload.js';
+import { TransactionClient } from './client.js';
+import { GROUP_PREFIX, GROUPS, type Group } from './groups.js';
+import { LibraryTransactionPort } from './library-port.js';
+import { isFailure, type Outcome, type TransactionPort } from './port.js';
+import { RedisTransactionPort } from './redis-port.js';
+
+export const TRANSACTION_CLIENTS = 6;
+/** The longest pause of a client between two operations. */
+const THINK_MS = [100, 300, 1000] as const;
+const RETRY_MS = 200;
+const PATIENCE_MS = 6000;
+
+export class TransactionWorkload {
+  readonly #context: WorkloadContext;
+  readonly #values: Values;
+  readonly #random: SeededRandom;
+  readonly #clients: TransactionClient[] = [];
+
+  constructor(context: WorkloadContext, values: Values) {
+    this.#context = context;
+    this.#values = values;
+    this.#random = new SeededRandom(context.options.seed + 19);
+  }
+
+  /** Connects the clients; needs time to pass. Every third one uses the library. */
+  async open(): Promise<void> {
+    const { cluster } = this.#context;
+    for (let i = 1; i <= TRANSACTION_CLIENTS; i++) {
+      const name = `t${i}`;
+      const port =
+        i % 3 === 0
+          ? await this.#libraryPort(name)
+          : this.#redisPort(name, pick(cluster.names, this.#random));
+      this.#clients.push(this.#client(name, port));
+    }
+  }
+
+  /** Resolves when the clients' time is over. */
+  async run(): Promise<void> {
+    const random = this.#random;
+    const thinkMs = pick(THINK_MS, random);
+    // Half of the runs crowd all clients into one group at a time.
+    const isCrowded = random.below(2) === 0;
+    const nextGroup = (): Group =>
+      isCrowded ? GROUPS[Math.floor(this.#now / 2500) % GROUPS.length]! : pick(GROUPS, random);
+    const clients = this.#clients.map(async (client) => {
+      await this.#repeat(thinkMs, () => client.step(nextGroup()));
+      await client.close();
+    });
+    await Promise.all([...clients, this.#repeat(4 * thinkMs, () => this.#glimpse())]);
+  }
+
+  /**
+   * Reads and updates every group through every node.
+   * @param isTooLate is given each failure, and says whether to give up.
+   */
+  async useEverywhere(isTooLate: (problem: string) => boolean): Promise<void> {
+    for (const node of this.#context.cluster.names) {
+      const client = this.#client('last', this.#redisPort('last', node));
+      for (const group of GROUPS)
+        for (const run of [() => client.readAll(group), () => client.update(group)])
+          await this.#retry(run, (error) =>
+            isTooLate(`${node} cannot use ${group.keys.join(', ')}: ${error}`),
+          );
+      await client.close();
+    }
+  }
+
+  async #retry(run: () => Promise<Outcome>, isTooLate: (error: string) => boolean): Promise<void> {
+    for (let outcome = await run(); isFailure(outcome); outcome = await run()) {
+      if (isTooLate(`${outcome.code} ${outcome.message}`)) return;
+      await this.#pause(RETRY_MS);
+    }
+  }
+
+  /** Reads values in the ways that bypass quorum reads: a page of a scan, and a read of one replica. */
+  async #glimpse(): Promise<void> {
+    const { cluster, history } = this.#context;
+    const node = pick(cluster.names, this.#random);
+    const key = pick(pick(GROUPS, this.#random).keys, this.#random);
+    const prefix = Buffer.from(GROUP_PREFIX);
+    const page = await this.#ask(node, (client) => client.call(SCAN, { prefix, limit: 100, values: true }));
+    history.count('scan with values', page, this.#now);
+    for (const entry of page.kind === 'result' ? (page.body.entries as Uint8Array[][]) : []) {
+      const [listed, value] = [entry[0]!, entry[2]!].map((bytes) => Buffer.from(bytes).toString());
+      history.glimpses.push({ by: `a scan through ${node}`, key: listed!, value: value! });
+    }
+    const read = await this.#ask(node, (client) => client.get(key, { quorum: 1 }));
+    if (read.kind === 'value')
+      history.glimpses.push({ by: `a read with R = 1 through ${node}`, key, value: read.value });
+  }
+
+  async #ask(node: string, send: (client: FrameClient) => Promise<Answer>): Promise<Answer> {
+    const { cluster } = this.#context;
+    const client = cluster.client(node);
+    const answer = await withPatience(cluster.clock, PATIENCE_MS, send(client));
+    client.close();
+    return answer;
+  }
+
+  #redisPort(host: string, node: string): TransactionPort {
+    return new RedisTransactionPort(new RedisPort(this.#context.cluster, this.#random, host, node));
+  }
+
+  async #libraryPort(host: string): Promise<TransactionPort> {
+    const { cluster, options } = this.#context;
+    const client = await openLibrary(cluster, this.#random, host);
+    return new LibraryTransactionPort(client, () => drawBudget(options, this.#random));
+  }
+
+  #client(name: string, port: TransactionPort): TransactionClient {
+    return new TransactionClient(name, port, this.#random, this.#context, this.#values);
+  }
+
+  async #repeat(pauseMsMax: number, act: () => Promise<unknown>): Promise<void> {
+    while (this.#now < this.#context.endMs) {
+      await act();
+      await this.#pause(this.#random.next() * pauseMsMax);
+    }
+  }
+
+  #pause(ms: number): Promise<void> {
+    return new Promise((resolve) => this.#context.cluster.clock.setTimer(ms, resolve));
+  }
+
+  get #now(): number {
+    return this.#context.cluster.clock.monotonicMs();
+  }
+}
