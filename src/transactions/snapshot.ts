@@ -54,7 +54,7 @@ export class Snapshot {
     let [earlierTime, time] = [0, 0];
     const isDone = await this.#repeat(true, mayWeaken ? CLAIM_PASS : Number.POSITIVE_INFINITY, async () => {
       [earlierTime, time] = [time, this.#parts.recentVersionTime()];
-      return this.#pass((before) => {
+      return this.pass((before) => {
         if (before === undefined) return undefined;
         return {
           if: pairOf(before.version),
@@ -72,7 +72,7 @@ export class Snapshot {
   async together(seenMarks: readonly (Version | undefined)[] | undefined): Promise<FoundKey[]> {
     let marks = seenMarks;
     await this.#repeat(false, Number.POSITIVE_INFINITY, async () => {
-      await this.#pass(() => undefined);
+      await this.pass(() => undefined);
       let isDone = true;
       for (const [i, state] of this.#states.entries()) {
         if (state !== undefined && (state.mark === undefined || isSameVersion(state.mark, marks?.[i])))
@@ -112,7 +112,7 @@ export class Snapshot {
    * @param watchOf the condition under which a key's earlier state still holds.
    * @returns whether all earlier states still hold.
    */
-  async #pass(watchOf: (before: FoundKey | undefined) => Watch | undefined): Promise<boolean> {
+  async pass(watchOf: (before: FoundKey | undefined) => Watch | undefined): Promise<boolean> {
     const areSame = await allOf([...this.#keys.keys()], async (i) => {
       const [key, before] = [this.#keys[i]!, this.#states[i]];
       const watch = watchOf(before);

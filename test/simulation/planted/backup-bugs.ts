@@ -9,19 +9,13 @@ import type { Body } from '../../../src/wire/body.js';
 import { backupBesideARecoveringReplica } from '../scenarios/backup-beside-a-recovering-replica.js';
 import { backupWithALateReplica } from '../scenarios/backup-with-a-late-replica.js';
 import { SHORT } from './checked-bugs.js';
-import { type PlantedBug, patch, playing, simulated } from './planted-bug.js';
+import { type PlantedBug, patch, playing, simulated, undoAll } from './planted-bug.js';
 
 const { onHold, onResume } = BackupViews.prototype;
 const { read } = View.prototype;
 const { range } = ReplicaScan.prototype;
 const { apply } = Replica.prototype;
 const { putWithin, whenCommitted } = GroupCommitter.prototype;
-
-function all(...undo: (() => void)[]): () => void {
-  return () => {
-    for (const each of undo) each();
-  };
-}
 
 const noHold: PlantedBug = {
   name: 'a replica pins its view for a backup, but does not hold writes',
@@ -58,7 +52,7 @@ const repairsPass: PlantedBug = {
     const committers = new WeakMap<Replica | BackupViews, GroupCommitter>();
     const holds = new WeakMap<BackupViews, Body>();
     const heldWrites = new Map<GroupCommitter | undefined, (() => void)[]>();
-    return all(
+    return undoAll(
       patch(GroupCommitter.prototype, {
         putWithin(key, value) {
           if (caller instanceof Replica) committers.set(caller, this);
@@ -107,7 +101,7 @@ const recoveringCounts: PlantedBug = {
   run: playing(backupBesideARecoveringReplica),
   seedsMax: 1,
   plant: () =>
-    all(
+    undoAll(
       patch(BackupViews.prototype, {
         async onHold(body) {
           return { ...(await onHold.call(this, body)), voteless: [] };

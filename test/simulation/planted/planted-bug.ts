@@ -68,3 +68,10 @@ export function patch<T extends object>(prototype: T, methods: Partial<T> & This
     for (const [name, descriptor] of own) Object.defineProperty(prototype, name, descriptor);
   };
 }
+
+/** Combines the results of several calls of {@link patch}, which must change different methods. */
+export function undoAll(...undo: (() => void)[]): () => void {
+  return () => {
+    for (const each of undo) each();
+  };
+}
