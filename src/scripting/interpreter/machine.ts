@@ -103,7 +103,8 @@ export class Machine {
    * @throws LimitError
    */
   charge(steps: number): void {
-    this.#unpaidSteps += steps;
+    // An amount that was read from corrupted memory must not refund steps.
+    if (steps > 0) this.#unpaidSteps += steps;
     if (this.#unpaidSteps < STEPS_PER_BATCH) return;
     const left = this.#exports.stepsLeft.value - Math.floor(this.#unpaidSteps);
     if (left < 0) throw new LimitError('steps');

@@ -25,6 +25,16 @@ const pcall: Wrapper = (lua, original) => {
   return count;
 };
 
+/** Lua's own overflows an `int` for a range of 2^31 entries, and then writes past its stack. */
+const unpack: Wrapper = (lua, original) => {
+  const bound = (index: number) => {
+    const x = lua.number(index);
+    return Math.abs(x) < 2 ** 31 ? x : -(2 ** 31);
+  };
+  if (lua.top > 1 && bound(3) - bound(2) >= 2 ** 30) lua.raise('too many results to unpack');
+  return original(lua);
+};
+
 export const BASE: Library = {
   dofile: undefined,
   getfenv: undefined,
@@ -36,6 +46,7 @@ export const BASE: Library = {
   loadstring,
   pcall: { wrap: pcall },
   tonumber: { wrap: tonumber },
+  unpack: { wrap: unpack },
 };
 
 /** The metatable of the globals. It reports mistakes as Redis does; isolation does not depend on it. */
