@@ -130,6 +130,9 @@ export const REDIS_ANSWERS: Readonly<Record<string, readonly [script: string, an
     ],
   ],
   'standard libraries': [
+    ['return {unpack({1, 2, 3}, 2, 3)}', '[2 3]'],
+    ['return unpack({1}, 0, 2^31 - 1)', '-ERR user_script:1: too many results to unpack @1'],
+    ['return unpack({1}, -2^31 + 1)', '-ERR user_script:1: too many results to unpack @1'],
     ['return {_VERSION, tostring(10/2), tostring(1e15), unpack({1, 2})}', '[<Lua 5.1> <5> <1e+15> 1 2]'],
     [
       "return string.format('%d %5.2f %s %x %%d %q', 1798198177123, 1.5, 'a', 2^40, 'b')",
