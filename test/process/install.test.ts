@@ -85,6 +85,11 @@ async function serves(
     });
   kvcli('set', 'greeting', 'hello');
   t.equal(kvcli('get', 'greeting'), 'hello');
+  t.matchStrict(
+    kvcli('redis', 'EVAL', 'return redis.call("GET", KEYS[1])', '1', 'greeting'),
+    /hello/,
+    'it finds Lua',
+  );
   const page = await (await fetch(`http://${http}/`)).text();
   const files = [...page.matchAll(/(?:href|src)="(.*?)"/g)].map(([, path]) => `http://${http}/${path}`);
   const statuses = await Promise.all(files.map(async (url) => (await fetch(url, { method: 'HEAD' })).status));
