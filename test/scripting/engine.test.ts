@@ -43,6 +43,9 @@ t.test('a script still runs after many others have displaced its image', async (
   const request = { keys: [], argv: [], seed: 1, call: () => null };
   const before = engine.run(first, request);
   for (let i = 0; i < 400; i++) engine.compile(latin1Bytes(`return ${i}`));
+  const recompiled = engine.run(first, request);
+  t.strictSame(recompiled.reply, before.reply);
+  t.ok(recompiled.steps > before.steps, 'compiling it again counts as work');
   t.strictSame(engine.run(first, request), before);
 });
 

@@ -154,8 +154,10 @@ export class Machine {
     bytes.set(heap, this.#heapStart);
     stackLow.value = this.#heapStart;
     callsLeft.value = C_CALLS_MAX;
+    // The call needs a step, which does not count as work.
     this.resetSteps();
     this.api.stackRestore(this.#heapStart);
+    this.resetSteps();
   }
 
   /** The limit that an exception out of the instance stands for; undefined if the exception is a bug of the host. */

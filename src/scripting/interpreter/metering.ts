@@ -5,7 +5,7 @@
  * and traps if none is left. Unlike Lua's instruction hook, this also covers the C code of patterns, sorting, the parser and the
  * garbage collector. The rewritten module also bounds the depth of its calls, and records how far its C stack has grown.
  */
-import { latin1Bytes } from '../../base/bytes.js';
+import { copyRange, latin1Bytes } from '../../base/bytes.js';
 import { assert } from '../../base/errors.js';
 import type { WasmGlobal } from './web-assembly.js';
 
@@ -152,31 +152,40 @@ function meteredCode(section: Uint8Array, probes: Probes): Uint8Array {
   return Buffer.concat(parts);
 }
 
-function meteredFunction(
-  body: Uint8Array,
-  { takeStep, enterCall, leaveCall, trackStack }: Probes,
-): Uint8Array {
-  const reader = new Reader(body);
-  const parts: Uint8Array[] = [];
+function meteredFunction(body: Uint8Array, probes: Probes): Uint8Array {
+  const insertions = insertionsFor(body, probes);
+  const metered = new Uint8Array(insertions.reduce((sum, { probe }) => sum + probe.length, body.length));
   let copied = 0;
-  const insert = (probe: Uint8Array) => {
-    parts.push(body.subarray(copied, reader.at), probe);
-    copied = reader.at;
-  };
+  let added = 0;
+  for (const { at, probe } of insertions) {
+    copyRange(metered, copied + added, body, copied, at - copied);
+    metered.set(probe, at + added);
+    copied = at;
+    added += probe.length;
+  }
+  metered.set(body.subarray(copied), copied + added);
+  return metered;
+}
+
+/** The probes that a function needs, in the order of their offsets in its body. */
+function insertionsFor(body: Uint8Array, probes: Probes): { at: number; probe: Uint8Array }[] {
+  const reader = new Reader(body);
   // Each declaration of locals is a count and a type.
   reader.skipNumbers(2 * reader.unsigned());
-  insert(takeStep);
-  while (!reader.isDone) {
-    const opcode = body[reader.at]!;
-    const operand = body[reader.at + 1];
-    const isCall = opcode === CALL || opcode === CALL_INDIRECT;
-    if (isCall) insert(enterCall);
-    skipOperands(reader, reader.byte());
-    if (isCall) insert(leaveCall);
-    else if (opcode === LOOP) insert(takeStep);
-    else if (opcode === GLOBAL_SET && operand === STACK_POINTER) insert(trackStack);
+  const insertions = [{ at: reader.at, probe: probes.takeStep }];
+  while (reader.at < body.length) {
+    const start = reader.at++;
+    const opcode = body[start]!;
+    if (OPERAND_COUNTS[opcode] === 0) continue;
+    skipOperands(reader, opcode);
+    const { at } = reader;
+    if (opcode === CALL || opcode === CALL_INDIRECT)
+      insertions.push({ at: start, probe: probes.enterCall }, { at, probe: probes.leaveCall });
+    else if (opcode === LOOP) insertions.push({ at, probe: probes.takeStep });
+    else if (opcode === GLOBAL_SET && body[start + 1] === STACK_POINTER)
+      insertions.push({ at, probe: probes.trackStack });
   }
-  return Buffer.concat([...parts, body.subarray(copied)]);
+  return insertions;
 }
 
 function skipOperands(reader: Reader, opcode: number): void {
@@ -214,7 +223,7 @@ class Reader {
   }
 
   skipNumbers(count: number): void {
-    for (let left = count; left > 0; ) if (!(this.byte() >= 0x80)) left--;
+    for (let left = count; left > 0; ) if (!(this.#bytes[this.at++]! >= 0x80)) left--;
   }
 
   take(length: number): Uint8Array {
