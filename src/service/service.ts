@@ -28,7 +28,8 @@ export class Service {
     this.#backend = { ...options, slowLog: this.slowLog };
     this.authenticator = options.authenticator;
     this.readiness = options.readiness;
-    this.reservations = new Reservations(options.executor.clock);
+    const { executor } = options;
+    this.reservations = new Reservations(executor.clock, (key) => executor.keyRef(key).hashLo);
   }
 
   /** A client that has not logged in. */

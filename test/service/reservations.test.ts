@@ -5,7 +5,7 @@ import { VirtualClock } from '../support/virtual-clock.js';
 
 function rig() {
   const clock = new VirtualClock();
-  const reservations = new Reservations(clock);
+  const reservations = new Reservations(clock, (key) => Buffer.from(key).readUIntBE(0, key.length));
   const grants = new Map<string, Grant>();
   return {
     clock,
@@ -73,9 +73,9 @@ t.test('an unused reservation expires, but one in use lasts until its commit end
 
 t.test('memory is bounded, and is free again after the reservations end', async (t) => {
   const { reservations, clock } = rig();
-  const keys = Array.from({ length: 2100 }, (_, i) => Buffer.from(String(i).padEnd(8192)));
+  const keys = Array.from({ length: 20_000 }, (_, i) => Uint8Array.of(i >> 8, i));
   await reservations.reserve(keys, 0);
-  t.throws(() => reservations.reserve(keys, 0), { code: 'BUSY' });
+  await t.rejects(reservations.reserve(keys, 0), { code: 'BUSY' });
   await clock.advanceAsync(1000);
   t.equal((await reservations.reserve(keys, 0)).waited, false);
 });

@@ -34,7 +34,8 @@ export async function transact(host: GatewayHost, store: ServiceSession, body: B
 /** A caller may reserve the keys that it may read or write. */
 function reserve(host: GatewayHost, { access }: ServiceSession, body: Body): Promise<Body> {
   const items = arrayField(body, 'reserve');
-  if (items === undefined) throw definite('BAD_REQUEST', 'reserve must be an array of keys');
+  if (items === undefined || items.length === 0)
+    throw definite('BAD_REQUEST', 'reserve must be an array of at least one key');
   requireStepCount(items.length);
   const keys = items.map(keyOf);
   for (const key of keys) {

@@ -1,6 +1,6 @@
 /**
- * Orders transactions that want the same keys. A turn covers all its keys at once and is granted in arrival order, so
- * waits form no cycle and none starves. Keys are 32-bit hashes; a collision only costs a wait.
+ * Orders transactions that want the same keys. A turn covers all its keys at once and is granted by rank and then in arrival
+ * order, so waits form no cycle and none starves. Keys are 32-bit hashes; a collision only costs a wait.
  *
  * A *brief* turn is for a single read or atomic operation. It goes ahead of waiting transactions, and shares its key with
  * other brief turns.
@@ -9,15 +9,18 @@
 export class Turn {
   readonly hashes: ReadonlySet<number>;
   readonly isBrief: boolean;
+  /** Goes ahead of waiting turns with a higher rank. */
+  readonly rank: number;
   readonly granted: Promise<void>;
   state: 'waiting' | 'granted' | 'released' = 'waiting';
   /** Another turn was in its way. */
   hasWaited = false;
   #resolve: () => void = () => {};
 
-  constructor(hashes: readonly number[], isBrief: boolean) {
+  constructor(hashes: readonly number[], isBrief: boolean, rank: number) {
     this.hashes = new Set(hashes);
     this.isBrief = isBrief;
+    this.rank = rank;
     this.granted = new Promise((resolve) => {
       this.#resolve = resolve;
     });
@@ -30,7 +33,7 @@ export class Turn {
 }
 
 interface Line {
-  /** In arrival order. Only the first can be granted. */
+  /** In the order of service. Only the first can be granted. */
   readonly full: Turn[];
   readonly brief: Set<Turn>;
 }
@@ -43,8 +46,9 @@ export class TurnTable {
     return this.#lines.size;
   }
 
-  request(hashes: readonly number[], isBrief: boolean): Turn {
-    const turn = new Turn(hashes, isBrief);
+  request(hashes: readonly number[], isBrief: boolean, rank = 0): Turn {
+    const turn = new Turn(hashes, isBrief, rank);
+    const staysAhead = (other: Turn): boolean => other.rank <= rank || other.state === 'granted';
     for (const hash of turn.hashes) {
       let line = this.#lines.get(hash);
       if (line === undefined) {
@@ -52,7 +56,7 @@ export class TurnTable {
         this.#lines.set(hash, line);
       }
       if (isBrief) line.brief.add(turn);
-      else line.full.push(turn);
+      else line.full.splice(line.full.findLastIndex(staysAhead) + 1, 0, turn);
     }
     this.#tryGrant(turn);
     turn.hasWaited = turn.state === 'waiting';

@@ -119,6 +119,7 @@ t.test('a malformed TRANSACT is refused, and writes nothing', async (t) => {
     { operations: [write], conditions: [{ key, if: 'absent', value: key }] },
     { operations: [write], conditions: [null] },
     { reserve: 7 },
+    { reserve: [] },
     { reserve: [new Uint8Array(0)] },
   ])
     t.equal(brief(await rig.cluster.until(client.call(TRANSACT, body))), 'BAD_REQUEST!');
