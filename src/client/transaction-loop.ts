@@ -88,7 +88,7 @@ class TransactionLoop<T> {
   #conflicts = 0;
   /** The key of the latest conflict. */
   #changed: Uint8Array | undefined;
-  /** How long the latest commit took. */
+  /** The time to allow for a commit, judging by the latest one. */
   #commitMs = 0;
 
   constructor(shared: Shared, callback: Callback<T>, options: TransactionOptions) {
@@ -175,18 +175,24 @@ class TransactionLoop<T> {
     }
   }
 
-  /** Returns false after a conflict. */
+  /** Returns false if the transaction should run again. */
   async #commit(commit: Commit, reservation: number | undefined): Promise<boolean> {
     if (commit.conditions.length + commit.operations.length === 0) return true;
     // A commit that the deadline cuts short has an unknown outcome, which is worse than a timeout.
-    this.#requireTime(2 * this.#commitMs);
+    this.#requireTime(this.#commitMs);
     const sentAtMs = this.#ageMs;
-    const committed = (await this.#shared.send(
-      commitRequest(commit, reservation, this.#limits()),
-    )) as Committed;
-    if (committed === true) return true;
-    this.#commitMs = this.#ageMs - sentAtMs;
-    this.#changed = committed.changed;
+    try {
+      const request = commitRequest(commit, reservation, this.#limits());
+      const committed = (await this.#shared.send(request)) as Committed;
+      if (committed === true) return true;
+      this.#changed = committed.changed;
+    } catch (error) {
+      // On a slow cluster, a commit can spend all its time in the node's queue behind its rivals.
+      const wasQueued = error instanceof KvError && error.definite && error.code === 'QUORUM_TIMEOUT';
+      const mayRepeat = this.#attempts < this.#attemptsMax && this.#leftMs > REQUEST_TIMEOUT_MS_MAX;
+      if (!wasQueued || !mayRepeat) throw error;
+    }
+    this.#commitMs = Math.min(2 * (this.#ageMs - sentAtMs), REQUEST_TIMEOUT_MS_DEFAULT);
     this.#conflicts++;
     this.#shared.isContended = true;
     return false;
@@ -215,7 +221,7 @@ class TransactionLoop<T> {
     const reason =
       this.#changed === undefined
         ? 'its callback, or the wait for other transactions on its keys, took too long'
-        : `it conflicted with other writes ${this.#conflicts} times, last on ${showKey(this.#changed)}`;
+        : `it conflicted with other writes in ${this.#conflicts} attempts, last on ${showKey(this.#changed)}`;
     const message = `the transaction did not commit within ${this.#timeoutMs} ms: ${reason}`;
     return definite('TIMEOUT', `${message}; nothing was written`);
   }

@@ -31,7 +31,7 @@ for (const [code, script] of Object.entries({
 }))
   t.test(`a commit that ends with ${code} may have happened, and is not sent again`, async (t) => {
     const { cluster, kv, sent } = await scripted(script, commit);
-    const error = await cluster.failure<KvError>(kv.transaction(copy, { timeoutMs: 1500 }));
+    const error = await cluster.failure<KvError>(kv.transaction(copy, { timeoutMs: 700 }));
     t.strictSame([error.code, error.definite, sent.length], [code, false, 1]);
   });
 
@@ -61,6 +61,27 @@ t.test(
       ['commit', 'reserve', 'reserve', 7, 'reserve', 'commit'],
     );
     t.equal(sent[3]!.node, sent[2]!.node);
+  },
+);
+
+t.test(
+  'a commit that timed out without effect is not hurried, but reserves its keys and runs again',
+  async (t) => {
+    const { cluster, kv, sent } = await scripted(
+      (request) => cluster.clock.setTimer(1100, () => request.error('QUORUM_TIMEOUT', true)),
+      (request) => cluster.clock.setTimer(5100, () => request.error('QUORUM_TIMEOUT', true)),
+      (request) => request.result({ waited: false, reservation: 7 }),
+      commit,
+    );
+    const hurried = await cluster.failure(kv.transaction(copy, { timeoutMs: 2000 }));
+    t.matchStrict(hurried, { code: 'QUORUM_TIMEOUT', definite: true });
+    const done = kv.transaction(copy);
+    await cluster.pass(5100);
+    await cluster.run(done);
+    t.strictSame(
+      sent.map((request) => bodyOf(request).reservation),
+      [undefined, undefined, undefined, 7],
+    );
   },
 );
 

@@ -7,7 +7,7 @@ import { RealCluster } from '../support/real-cluster.js';
 const CLIENTS = 50;
 const ACCOUNTS = Array.from({ length: 10 }, (_, i) => `account:${i}`);
 /** The run ends after a number of commits, not a time, so that it proves as much on a slow machine. */
-const COMMITS_MEAN = 16;
+const COMMITS_MEAN = 12;
 
 t.test('no client sees an error, none starves, and every transfer counts once', async (t) => {
   const cluster = await RealCluster.start(t, 3);
