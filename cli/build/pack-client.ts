@@ -11,6 +11,8 @@ const NAME = 'quoral-client';
 const ENTRY = 'src/client/index';
 /** Matches at the start of a line only, which excludes examples in comments. */
 const IMPORT = /^(?:import|export)\b(?:[^;']*\bfrom)?\s*'([^']+)'/gm;
+/** A documentation comment that has its lines to itself. */
+const DOC_COMMENT = /^ *\/\*\*(?:(?!\*\/)[\s\S])*\*\/\n/gm;
 
 interface Manifest {
   readonly dependencies: Readonly<Record<string, string>>;
@@ -29,7 +31,9 @@ const { files, packages } = closureOf([`${ENTRY}.js`, `${ENTRY}.d.ts`]);
 rmSync(folder, { recursive: true, force: true });
 for (const file of files) {
   mkdirSync(dirname(join(folder, file)), { recursive: true });
-  cpSync(join(DIST, file), join(folder, file));
+  const text = readFileSync(join(DIST, file), 'utf8');
+  // Editors show the documentation from the declaration files, so the code needs no second copy.
+  writeFileSync(join(folder, file), file.endsWith('.js') ? text.replace(DOC_COMMENT, '') : text);
 }
 // This page becomes the package's only document, so it must not link to other pages.
 const page = readFileSync(join(ROOT, 'cli/docs/client.md'), 'utf8');
