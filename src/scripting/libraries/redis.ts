@@ -2,7 +2,7 @@
 import { latin1Bytes } from '../../base/bytes.js';
 import { TYPE } from '../interpreter/c-api.js';
 import type { LuaStack } from '../interpreter/lua-stack.js';
-import { LimitError, COMMAND_STEPS } from '../limits.js';
+import { COMMAND_STEPS, LimitError } from '../limits.js';
 import type { ScriptValue } from '../script.js';
 import type { HostFunction, Library, RunState } from './library.js';
 import { formatGeneral, formattingSteps } from './numbers.js';
