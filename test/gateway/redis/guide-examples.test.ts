@@ -34,7 +34,9 @@ class Shell {
     const actual = this.ports.get(port);
     if (actual === undefined) throw new Error(`the test has no server for port ${port}`);
     const all = ['-h', HOST, '-p', actual, '--no-raw', ...args];
-    return (await runTool(this.#t, 'redis-cli', all, { input })).stdout.trimEnd();
+    const { stdout } = await runTool(this.#t, 'redis-cli', all, { input });
+    // redis-cli prints the duration of a command that takes half a second or more.
+    return stdout.replace(/^\(\d+\.\d+s\)\n/gm, '').trimEnd();
   }
 
   /** Sends the commands over one connection. */
