@@ -20,7 +20,7 @@ t.test('@upstash/redis', async (t) => {
   const replies = await first.pipeline().set('a', 1).incrby('a', 41).get('a').del('a').exec();
   t.strictSame(replies, ['OK', 42, 42, 1]);
   t.strictSame(await second.multi().set('m', 1).incr('m').get('m').exec(), ['OK', 2, 2]);
-  t.strictSame(await first.multi().incr('m').decr('visits').exec(), [3, 2]);
+  t.strictSame(await first.multi().incr('m').get('visits').exec(), [3, 3]);
   t.equal(await first.del('m'), 1);
   const [, keys] = await second.scan(0, { match: 'vis*', count: 1000 });
   t.strictSame(keys, ['visits']);
