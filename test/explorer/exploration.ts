@@ -12,6 +12,7 @@ import type { ExploredEngine } from './formation.js';
 import { STEPS, takeStep } from './steps/all.js';
 import type { Offer } from './steps/step-kind.js';
 import { type Bias, BRIEF_GRACE_MS, STRATEGIES, type Strategy } from './strategies.js';
+import { awaitRest, findTransactionProblems, readAllLast } from './transaction-checks.js';
 import { World, type WorldOptions } from './world.js';
 
 export interface Plan {
@@ -57,8 +58,11 @@ export type GivenPlan = Partial<Omit<WorldOptions, 'seed' | 'skewsMs'>> & {
   readonly weights?: Readonly<Record<string, number>>;
 };
 
-/** What is given changes nothing of what else is drawn. */
-export function planOf(seed: number, given: GivenPlan = {}): Plan {
+/**
+ * What is given changes nothing of what else is drawn.
+ * @param undrawn further strategies that `given` may name.
+ */
+export function planOf(seed: number, given: GivenPlan = {}, undrawn: readonly Strategy[] = []): Plan {
   const random = new SeededRandom(seed);
   const pick = <T>(...values: readonly T[]): T => values[random.below(values.length)]!;
   const drawn = {
@@ -79,7 +83,7 @@ export function planOf(seed: number, given: GivenPlan = {}): Plan {
   const drawnWeights = pick<Readonly<Record<string, number>>>(ORDER_ONLY, ORDER_AND_TIME, CRASHES, {});
   const drawnStrategy = pickWeighted(STRATEGIES, random);
   const skewsMs = Array.from({ length: NODES_MAX }, () => Math.round((random.next() - 0.5) * 2 * skewMs));
-  const chosen = STRATEGIES.find(({ name }) => name === strategy) ?? drawnStrategy;
+  const chosen = [...STRATEGIES, ...undrawn].find(({ name }) => name === strategy) ?? drawnStrategy;
   const drawnEngine = pick<ExploredEngine>('level', 'log', 'log');
   const isChanging = random.below(4) === 0;
   const graceMs = pick(60_000, 60_000, BRIEF_GRACE_MS);
@@ -201,8 +205,12 @@ async function finish(world: World): Promise<readonly string[]> {
     await world.calm(() => isOver() || hasEnded() || isRemoving || sites.some((site) => site.isRemoved));
   }
   await world.libraries.drain();
+  const { hasTransactions } = world.options;
+  if (hasTransactions) await awaitRest(world);
   for (const { name } of world.members) for (const key of world.keys) await readLast(world, name, key);
+  if (hasTransactions) await readAllLast(world, world.members[0]!);
   if (world.isWrong) return world.holdings.problems;
+  if (hasTransactions) return findTransactionProblems(world.histories);
   const histories = new Map([...world.histories.byKey].map(([key, history]) => [key, [...history]]));
   const problems = world.histories.scans.flatMap((scan) => findScanProblems(scan, histories));
   for (const [key, history] of histories) {

@@ -1,5 +1,6 @@
 /** What frames say, in words. Versions are named by the values that they brought. */
-import { decodeRecord } from '../../src/version/record.js';
+import { isSystemKey } from '../../src/base/system-keys.js';
+import { decodeRecord, isProvisional } from '../../src/version/record.js';
 import { EXPIRED_BIT } from '../../src/version/version.js';
 import { isSame, readReplicaCompare, VersionList } from '../../src/wire/comparison-messages.js';
 import { readError } from '../../src/wire/error-message.js';
@@ -45,7 +46,7 @@ export class FrameText {
   }
 
   #text(frame: Frame): string {
-    const key = Buffer.from(frame.key()).toString();
+    const key = keyText(frame.key());
     switch (frame.type) {
       case REPLICA_READ:
         return `what do you have of ${key}? I have ${this.#name(readHaveTimeField(frame), readHaveNodeField(frame))}`;
@@ -91,9 +92,14 @@ export class FrameText {
 
   #record(bytes: Uint8Array): string {
     const { version, tombstone, value } = decodeRecord(Uint8Array.from(bytes));
-    const text = tombstone ? 'a tombstone' : Buffer.from(value).toString();
+    const isNumbered = tombstone || isProvisional(bytes, 0);
+    const text = tombstone
+      ? 'a tombstone'
+      : isNumbered
+        ? 'a provisional record'
+        : Buffer.from(value).toString();
     const id = `${version.time}.${version.node}`;
-    const known = this.#names.get(id) ?? (tombstone ? `${text} (${this.#names.size})` : text);
+    const known = this.#names.get(id) ?? (isNumbered ? `${text} (${this.#names.size})` : text);
     this.#names.set(id, known);
     return known;
   }
@@ -105,6 +111,13 @@ export class FrameText {
     const ended = this.#names.get(`${time}.${(node & ~EXPIRED_BIT) >>> 0}`);
     return ended === undefined ? `version ${time}.${node}` : `${ended}, expired`;
   }
+}
+
+function keyText(key: Uint8Array): string {
+  const bytes = Buffer.from(key);
+  return isSystemKey(key, 0, key.length)
+    ? `system key …${bytes.toString('hex').slice(-8)}`
+    : bytes.toString();
 }
 
 export function answerText(answer: Answer): string {

@@ -3,12 +3,14 @@ import { arrayField } from '../../src/wire/body.js';
 import type { Scan } from '../simulation/checkers/scans.js';
 import type { Answer } from '../support/frame-client.js';
 import type { Operation } from '../support/linearizability.js';
+import { RecordedTransaction } from '../support/recorded-transaction.js';
 import type { Effect, RequestKind } from './requests.js';
 
 export class Histories {
   readonly byKey: ReadonlyMap<string, Set<Operation>>;
   /** Those that have ended, and gave all keys. */
   readonly scans: Scan[] = [];
+  readonly transactions: RecordedTransaction[] = [];
   /** Calls and answers are in one order, each with a moment of its own. */
   #moment = 0;
 
@@ -42,6 +44,12 @@ export class Histories {
         history.add({ kind: 'read', value: effect.before, calledAt, returnedAt, by });
       return effect;
     };
+  }
+
+  beginTransaction(by: string): RecordedTransaction {
+    const transaction = new RecordedTransaction(by, () => this.#moment++);
+    this.transactions.push(transaction);
+    return transaction;
   }
 
   /** Somebody asks which keys there are. @returns what the answer is given to. */

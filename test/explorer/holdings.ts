@@ -8,7 +8,7 @@ import { equalBytes } from '../../src/base/bytes.js';
 import { majority } from '../../src/membership/cluster-config.js';
 import { type Slot, slotOf } from '../../src/ring/slot.js';
 import { engineKey } from '../../src/storage/keyspace.js';
-import { checkRecord, decodeRecord } from '../../src/version/record.js';
+import { checkRecord, decodeRecord, isProvisional } from '../../src/version/record.js';
 import { compareVersions, NO_VERSION, type Version } from '../../src/version/version.js';
 import type { Answer } from '../support/frame-client.js';
 import { hasher } from './formation.js';
@@ -65,6 +65,12 @@ export class Holdings {
   /** Whether no node has anything of a key. */
   isGone(key: string): boolean {
     return this.#keys.find((each) => each.key === key)!.held.size === 0;
+  }
+
+  /** How many nodes have an intent on a key. */
+  intents(key: string): number {
+    const { held } = this.#keys.find((each) => each.key === key)!;
+    return [...held.values()].filter(({ bytes }) => isProvisional(bytes, 0)).length;
   }
 
   /** What every node holds of a key, for people. */
@@ -193,6 +199,7 @@ function hasTold({ held, told, collected }: KeyHoldings, name: string): boolean 
 
 function contentOf(held: { readonly bytes: Uint8Array } | undefined): string {
   if (held === undefined) return 'nothing';
+  if (isProvisional(held.bytes, 0)) return 'an intent';
   const { tombstone, value } = decodeRecord(held.bytes);
   return tombstone ? 'a tombstone' : new TextDecoder().decode(value);
 }

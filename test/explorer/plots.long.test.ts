@@ -6,6 +6,7 @@ import t from 'tap';
 import { collectGarbage } from '../support/collect-garbage.js';
 import { explore, type GivenPlan, ORDER_ONLY, planOf, replay } from './exploration.js';
 import { STEPS } from './steps/all.js';
+import { TRANSACTION_STEPS } from './steps/transactions.js';
 import { PLAYING } from './strategies.js';
 
 t.setTimeout(600_000);
@@ -35,7 +36,9 @@ for (const { name } of PLAYING)
 
 t.test('every kind of step is taken', async (t) => {
   await isTakenWith({ strategy: 'chance', steps: 600, isChanging: true, weights: { damage: 0.05 } }, 'none');
-  const counts = STEPS.map(({ name }) => [name, taken.get(name) ?? 0] as const);
+  const counts = STEPS.filter((kind) => !TRANSACTION_STEPS.includes(kind)).map(
+    ({ name }) => [name, taken.get(name) ?? 0] as const,
+  );
   t.comment(counts.map(([name, count]) => `${name} ${count}`).join(', '));
   const missing = counts.filter(([name, count]) => count === 0 && name !== 'point');
   t.strictSame(missing, []);

@@ -2,6 +2,7 @@
 import { collectGarbage } from '../support/collect-garbage.js';
 import { explore, type GivenPlan, type Plan, planOf, replay } from './exploration.js';
 import { shrink } from './shrink.js';
+import { transactionPlanOf } from './transaction-plan.js';
 
 /** Lines between two counts. */
 const COUNT_EVERY = 1000;
@@ -26,7 +27,7 @@ export async function exploreSeeds(
 ): Promise<Tally> {
   let [runs, failed, steps] = [0, 0, 0];
   for (const seed of seeds) {
-    const plan = planOf(seed, given);
+    const plan = (given.hasTransactions ? transactionPlanOf : planOf)(seed, given);
     const outcome = await explore(plan);
     runs++;
     if (isTold) await replay(plan, outcome.schedule, print);
@@ -50,12 +51,12 @@ export async function failureText(plan: Plan, schedule: readonly string[]): Prom
   const shortest = await shrink(schedule, fails);
   const story: string[] = [];
   const problems = await replay(plan, shortest, (line) => story.push(line));
-  const { seed, engine } = plan.world;
+  const { seed, engine, hasTransactions } = plan.world;
   return [
     `FAIL exploration ${seed} (${plan.strategy.name}), ${shortest.length} of ${schedule.length} steps:`,
     ...story.map((line) => `  ${line}`),
     ...problems.map((problem) => `  → ${problem}`),
     `the steps: ${shortest.join(' · ')}`,
-    `repeat it with: npm run sim -- --explore --seed ${seed} --engine ${engine}`,
+    `repeat it with: npm run sim -- --explore${hasTransactions ? ' --transactions' : ''} --seed ${seed} --engine ${engine}`,
   ].join('\n');
 }

@@ -9,6 +9,7 @@ import type { NodeOptions } from '../../src/node/options.js';
 import { installedLuaBinary } from '../../src/os/lua-binary.js';
 import { systemCrypto } from '../../src/os/system-crypto.js';
 import type { Clock } from '../../src/ports/clock.js';
+import type { StorageEngine } from '../../src/ports/storage-engine.js';
 import { NonVotingSlots } from '../../src/replication/replica/non-voting-slots.js';
 import type { KeyHasher } from '../../src/ring/hash.js';
 import { SLOT_COUNT } from '../../src/ring/slot.js';
@@ -45,6 +46,8 @@ export class Site {
   #runs = 0;
   clock: ExploredClock;
   node: QuoralNode | undefined;
+  /** The storage engine of its latest run. */
+  engine: StorageEngine | undefined;
   /** It has started, and is a member of the cluster. */
   isServing = false;
   /** It stands still, as after SIGSTOP or within a long callback: what comes due or arrives waits. */
@@ -83,13 +86,14 @@ export class Site {
     const clock = new ExploredClock(time);
     clock.skewMs = skewMs;
     this.clock = clock;
+    this.engine = this.disk.engine(this.#logClock(clock));
     const node = new QuoralNode(
       { ...this.#options.node, weight },
       {
         clock,
         random: new SeededRandom(seed + 16 * this.#runs++),
         network: network.host(this.name),
-        engine: this.disk.engine(this.#logClock(clock)),
+        engine: this.engine,
         log: { ...SILENT, info: onInfo },
         hasher,
         memory: new VirtualMemory(),

@@ -140,7 +140,7 @@ const priorities: Strategy = {
 };
 
 /** Now and then a story is played that somebody has thought out. */
-function playing(name: string, plot: Plot, needs: Needs): Strategy {
+export function playing(name: string, plot: Plot, needs: Needs): Strategy {
   return {
     name,
     weight: 1,
@@ -252,11 +252,6 @@ export const PLAYING: readonly Strategy[] = [
   ...RETRYING,
 ];
 
-export const STRATEGIES: readonly Strategy[] = [
-  chance,
-  lateNode,
-  lateLinks,
-  aroundWriteBacks,
-  priorities,
-  ...PLAYING,
-];
+export const UNSCRIPTED: readonly Strategy[] = [chance, lateNode, lateLinks, aroundWriteBacks, priorities];
+
+export const STRATEGIES: readonly Strategy[] = [...UNSCRIPTED, ...PLAYING];

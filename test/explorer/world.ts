@@ -58,6 +58,8 @@ export interface WorldOptions {
   readonly graceMs: number;
   /** There is one machine more than nodes, and somebody has members join, leave and take other shares. */
   readonly isChanging: boolean;
+  /** Redis clients run transactions on several keys; see `transaction-plan.ts`. */
+  readonly hasTransactions?: boolean;
 }
 
 /** Longer than any request can live. */
@@ -308,7 +310,7 @@ export class World {
   async quiet(): Promise<void> {
     this.openTurns.clear();
     await this.breathe();
-    while (!this.isWrong && (await this.#takeCalmStep(this.time.nowMs)));
+    await this.advance(() => false);
   }
 
   /**
@@ -324,6 +326,12 @@ export class World {
     if (isOver()) return true;
     this.time.nowMs = Math.max(this.time.nowMs, untilMs);
     return false;
+  }
+
+  /** Takes calm steps until `isOver`, or until only timers are left that are not due yet. */
+  async advance(isOver: () => boolean): Promise<void> {
+    this.openTurns.clear();
+    while (!this.isWrong && !isOver() && (await this.#takeCalmStep(this.time.nowMs)));
   }
 
   /** @returns false when there was none. */

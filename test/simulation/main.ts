@@ -69,7 +69,7 @@ async function main(): Promise<void> {
     console.error(
       `seed ${running}: nobody handles`,
       error,
-      `\nrepeat it with: ${explore ? `npm run sim -- --explore --seed ${running}` : commandOf(running, given)}`,
+      `\nrepeat it with: ${explore ? `${commandOf(running, given)} --explore` : commandOf(running, given)}`,
     );
     process.exit(1);
   });
@@ -79,7 +79,10 @@ async function main(): Promise<void> {
   if (explore) {
     const { failed } = await exploreSeeds(seedsToRun(seeds), (text) => console.log(text), {
       isTold: trace,
-      given: given.engine === undefined ? {} : { engine: given.engine },
+      given: {
+        ...(given.engine === undefined ? {} : { engine: given.engine }),
+        hasTransactions: given.transactions === true,
+      },
     });
     process.exitCode = failed === 0 ? 0 : 1;
     return;

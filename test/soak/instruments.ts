@@ -50,6 +50,13 @@ const EXPLORER: Instrument = {
   command: (first, last) => ({ args: [SIM, '--explore', ...seedOptions(first, last)] }),
 };
 
+const EXPLORER_TRANSACTIONS: Instrument = {
+  ...EXPLORER,
+  name: 'explorer-transactions',
+  seedFile: 'explorer-transactions',
+  command: (first, last) => ({ args: [SIM, '--explore', '--transactions', ...seedOptions(first, last)] }),
+};
+
 const DIFFERENTIAL: Instrument = {
   name: 'differential',
   seedFile: 'differential',
@@ -89,6 +96,7 @@ export const INSTRUMENTS: readonly Instrument[] = [
   simulator('simulator-transactions', '--transactions'),
   simulator('simulator-transactions-all-faults', '--transactions', '--faults', 'all'),
   EXPLORER,
+  EXPLORER_TRANSACTIONS,
   DIFFERENTIAL,
   FUZZ,
   TORTURE,

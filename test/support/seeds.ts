@@ -3,7 +3,14 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { projectRoot } from './project-root.js';
 
-export type SeedFile = 'simulator' | 'transactions' | 'explorer' | 'differential' | 'fuzz' | 'torture';
+export type SeedFile =
+  | 'simulator'
+  | 'transactions'
+  | 'explorer'
+  | 'explorer-transactions'
+  | 'differential'
+  | 'fuzz'
+  | 'torture';
 
 /** The seed of the fuzz and property tests. `npm test -- --fuzz` runs the files that import it, or `fast-check.ts`. */
 export const FUZZ_SEED = Number(process.env.QUORAL_FUZZ_SEED ?? fixedSeeds('fuzz')[0]);

@@ -8,6 +8,7 @@ import { bury, crash, damage, disk, fail, mend, power, start, unearth } from './
 import { attempt, call, complete, late, reply, retry } from './library.js';
 import type { StepKind } from './step-kind.js';
 import { point, until } from './stories.js';
+import { TRANSACTION_STEPS } from './transactions.js';
 
 export const STEPS: readonly StepKind[] = [
   message,
@@ -17,6 +18,7 @@ export const STEPS: readonly StepKind[] = [
   request,
   scan,
   redis,
+  ...TRANSACTION_STEPS,
   call,
   attempt,
   late,

@@ -1,16 +1,20 @@
 /** What goes wrong with nodes and their disks, and how they come back. */
+import { SLOT_COUNT } from '../../../src/ring/slot.js';
 import { RECORD_HEADER_BYTES } from '../../../src/version/record.js';
-import { placeOf } from '../holdings.js';
+import { keySlot, placeOf } from '../holdings.js';
 import type { World } from '../world.js';
 import { offerAt, type StepKind } from './step-kind.js';
 
 /** With fewer there may be nobody else who has something. */
 const REPLICAS_MIN = 3;
+const ALL_SLOTS = Array.from({ length: SLOT_COUNT }, (_, slot) => slot);
 
 /** Whether everybody else still has what this one may be about to forget. */
 function mayForget(world: World, name: string): boolean {
   const haveVotes = world.members.every((site) => site.name === name || site.hasVote);
-  const areEnough = world.keys.every((key) => world.holdings.owners(key).length >= REPLICAS_MIN);
+  // A transaction record may be in any slot.
+  const slots = world.options.hasTransactions ? ALL_SLOTS : world.keys.map(keySlot);
+  const areEnough = slots.every((slot) => world.ownership.owners(slot).length >= REPLICAS_MIN);
   return haveVotes && areEnough && world.isWhole && !world.ownership.isSettling;
 }
 
@@ -20,6 +24,8 @@ function mayForget(world: World, name: string): boolean {
  */
 function mayLoseAll(world: World, name: string): boolean {
   if (mayForget(world, name)) return true;
+  // The holdings do not know the versions that transactions have written.
+  if (world.options.hasTransactions) return false;
   const areInformed = world.members.every(
     (site) => site.name === name || site.hasForgotten || world.ownership.isInformed(site.name),
   );

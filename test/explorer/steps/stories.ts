@@ -1,6 +1,6 @@
 /** What only plots do: they wait until somebody is so far, and say that they have come to their point. */
 import { LENGTH_BYTES } from '../../../src/wire/frame.js';
-import { CHANGES } from '../../../src/wire/message-type.js';
+import { CHANGES, REPLICA_COMPARE, REPLICA_READ } from '../../../src/wire/message-type.js';
 import { keySlot } from '../holdings.js';
 import type { World } from '../world.js';
 import { isWriteBack } from './course.js';
@@ -26,6 +26,11 @@ const CONDITIONS: Readonly<Record<string, (world: World, ...words: string[]) => 
   alone: (world, node, key) => world.holdings.owners(key!).join() === node,
   voteless: (world, node, key) => !world.ownership.voters(keySlot(key!)).includes(node!),
   gone: (world, key) => world.holdings.isGone(key!),
+  locked: (world, key) => world.holdings.intents(key!) > 0,
+  // A coordinator that is a replica stores its own intent at once.
+  unlocked: (world, key) => world.holdings.intents(key!) <= 1,
+  reading: (world, from) => world.members.some(({ name }) => isOnItsWay(world, from!, name, isRead)),
+  transacting: (world) => world.redis.waiting.size > 0,
   dead: (world, node) => world.ownership.isBeingRemoved(node!),
   settling: (world) => world.ownership.isSettling,
   settled: (world) => !world.ownership.isChanging,
@@ -39,6 +44,10 @@ function isOnItsWay(
 ): boolean {
   const ends = world.network.deliverable().filter(({ peerHost, host }) => peerHost === from && host === to);
   return ends.some(({ travelling }) => travelling.some(({ frame }) => matches(frame)));
+}
+
+function isRead(frame: Uint8Array | undefined): boolean {
+  return frame?.[LENGTH_BYTES] === REPLICA_READ || frame?.[LENGTH_BYTES] === REPLICA_COMPARE;
 }
 
 function holds(world: World, condition: string): boolean {

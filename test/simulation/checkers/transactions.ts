@@ -79,7 +79,7 @@ export function findExposedIntents(glimpses: readonly Glimpse[]): string[] {
 }
 
 /** The history of each key by itself, for the checker of scans, which asks only whether keys exist. */
-export function historiesByKey(history: readonly RecordedTransaction[]): Map<string, Operation[]> {
+export function historiesByKey(history: readonly Transaction[]): Map<string, Operation[]> {
   const histories = new Map<string, Operation[]>();
   for (const { accesses, outcome, calledAt, returnedAt } of history) {
     if (outcome === 'failed') continue;
