@@ -69,6 +69,7 @@ export async function runConditional(
   const outcome = await session.transact({
     keys: [...conditions, ...operations].map(({ key }) => key),
     isReadOnly: operations.every(({ operation }) => accessOf(operation) === 'read'),
+    returnsVersions: operations.some(({ operation }) => operation.op === 'get'),
     timeoutMs,
     run: (view) => evaluate(view, transaction),
   });

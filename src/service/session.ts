@@ -157,9 +157,10 @@ export class ServiceSession {
   ): void {
     const copy = value && copyBytes(value);
     const length = copy?.length ?? 0;
-    void this.#claims
-      .released(key.hashLo, length)
-      .then(() => this.#put(key, copy, 0, length, expiryMs, w, timeoutMs, responder, token));
+    void this.#claims.released(key.hashLo, length, timeoutMs).then(
+      () => this.#put(key, copy, 0, length, expiryMs, w, timeoutMs, responder, token),
+      (error: KvError) => responder.onError(token, error.code, error.message, true),
+    );
   }
 
   #put(
@@ -239,7 +240,7 @@ export class ServiceSession {
     const [{ hashLo }, bytes] = [executor.keyRef(key), encodedBytesMax(operation)];
     if (!claims.holdsWrite(hashLo, bytes)) return forwarding.write(key, operation, execution);
     const copy = copyBytes(key);
-    return claims.released(hashLo, bytes).then(() => forwarding.write(copy, operation, execution));
+    return claims.released(hashLo, bytes, timeoutMs).then(() => forwarding.write(copy, operation, execution));
   }
 
   /**

@@ -25,6 +25,7 @@ export class Job<R> {
   readonly keys = new Map<string, Uint8Array>();
   readonly watched: ReadonlyMap<string, Watch>;
   readonly isReadOnly: boolean;
+  readonly returnsVersions: boolean;
   readonly deadline: Deadline;
   /** The caller's timeout for a transaction that is a single step; 0 for the default. */
   readonly timeoutMs: number;
@@ -41,6 +42,7 @@ export class Job<R> {
     this.timeoutMs = request.timeoutMs ?? 0;
     this.watched = request.watched ?? NOTHING_WATCHED;
     this.isReadOnly = request.isReadOnly === true;
+    this.returnsVersions = request.returnsVersions === true;
     for (const key of request.keys) this.keys.set(latin1(key), key);
     // A snapshot checks its watches afterwards, and needs no values of those keys.
     if (!this.isReadOnly) this.#add(this.watched.keys());

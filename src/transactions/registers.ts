@@ -20,6 +20,8 @@ export interface StepOptions {
   readonly timeoutMs?: number;
   /** The step waits until the key's intent is resolved, like a client's request. Otherwise it sees the intent. */
   readonly waitsForIntents?: boolean;
+  /** The result of an update contains the version that it found. */
+  readonly wantsFoundVersion?: boolean;
 }
 
 export class Registers {
@@ -63,6 +65,7 @@ export class Registers {
         this.keyRef(key),
         {
           seesIntents: options.waitsForIntents !== true,
+          wantsFoundVersion: options.wantsFoundVersion === true,
           apply(found, nowMs) {
             const outcome = update(found, nowMs);
             result = outcome.result;

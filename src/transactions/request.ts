@@ -9,6 +9,8 @@ export interface TransactionRequest<R> {
   readonly watched?: ReadonlyMap<string, Watch> | undefined;
   /** It runs on a snapshot, and a write throws. */
   readonly isReadOnly?: boolean | undefined;
+  /** Its result contains versions that it has read. On one key, it then shares its step with no earlier write. */
+  readonly returnsVersions?: boolean | undefined;
   /** 0 or absent for the default. */
   readonly timeoutMs?: number | undefined;
   /**

@@ -7,7 +7,8 @@ import type { FoundKey } from '../ops/key-view.js';
 import { pairOf } from '../ops/keys.js';
 import { isUnchanged, SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED, type Watch } from '../ops/sequence.js';
 import type { Version } from '../version/version.js';
-import type { Contention, Precedence } from './contention/contention.js';
+import type { Contention } from './contention/contention.js';
+import { Precedence } from './contention/precedence.js';
 import type { Deadline } from './deadline.js';
 import type { Registers } from './registers.js';
 import type { Resolver } from './resolver.js';
@@ -93,7 +94,7 @@ export class Snapshot {
       for (let count = 1; count <= lastPass; count++) {
         if (count >= TURN_PASS) {
           this.#deadline.check();
-          precedence ??= this.#parts.contention.precedence(this.#deadline, false);
+          precedence ??= new Precedence(this.#parts.contention, this.#deadline);
           const keys = this.#keys.length <= TRANSACTION_KEYS_MAX ? this.#keys : [...this.#changed];
           const claimed = keys.slice(0, TRANSACTION_KEYS_MAX);
           await precedence.takeTurn(claimed, 'cluster');
@@ -153,7 +154,10 @@ export function readWatched<T>(
   pick: (found: FoundKey) => T,
 ): Promise<T> {
   if (watch?.absentSince === undefined) return registers.read(key, pick, { waitsForIntents });
-  return registers.update(key, (found) => ({ result: pick(found) }), { waitsForIntents });
+  return registers.update(key, (found) => ({ result: pick(found) }), {
+    waitsForIntents,
+    wantsFoundVersion: true,
+  });
 }
 
 export function copyOf(found: FoundKey): FoundKey {

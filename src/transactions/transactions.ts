@@ -21,6 +21,7 @@ import type { Version } from '../version/version.js';
 import type { Body } from '../wire/body.js';
 import type { Claims } from './contention/claims.js';
 import { Contention } from './contention/contention.js';
+import { Precedence } from './contention/precedence.js';
 import { Deadline, endsWithin } from './deadline.js';
 import { decodeIntent } from './intent.js';
 import { Job, type Run, WATCH_CHANGED } from './job.js';
@@ -127,7 +128,7 @@ export class Transactions {
   waitFor(key: Uint8Array, deadlineMs: number): IntentWait {
     const { resolver, contention } = this.#parts;
     const deadline = new Deadline(this.#clock, deadlineMs, STILL_LOCKED);
-    const precedence = contention.precedence(deadline, true);
+    const precedence = new Precedence(contention, deadline, true);
     let intents = 0;
     return {
       async pass(intent) {
@@ -194,7 +195,8 @@ export class Transactions {
     const [name, key] = job.keys.entries().next().value!;
     if (!this.claims.isEmpty) {
       const { hashLo } = registers.keyRef(key);
-      if (this.claims.holdsWrite(hashLo, key.length)) await this.claims.released(hashLo, key.length);
+      if (this.claims.holdsWrite(hashLo, key.length))
+        await this.claims.released(hashLo, key.length, job.timeoutMs);
     }
     const watch = job.watched.get(name);
     return registers.update<Run<R> | undefined>(
@@ -204,7 +206,7 @@ export class Transactions {
         const run = job.run(new Map([[name, found]]), nowMs);
         return { next: run?.writes.get(name), result: run };
       },
-      { waitsForIntents: true, timeoutMs: job.timeoutMs },
+      { waitsForIntents: true, timeoutMs: job.timeoutMs, wantsFoundVersion: job.returnsVersions },
     );
   }
 }

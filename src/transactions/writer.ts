@@ -7,6 +7,7 @@ import type { Clock } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
 import { Attempt, type AttemptResult } from './attempt.js';
 import type { Contention } from './contention/contention.js';
+import { Precedence } from './contention/precedence.js';
 import { endsWithin } from './deadline.js';
 import { type Job, type Run, WATCH_CHANGED } from './job.js';
 import type { Lanes } from './lanes.js';
@@ -38,6 +39,8 @@ export interface WriterParts {
 
 /** The reply waits this long for the cleanup, so that the client's next request meets no intent. */
 const CLEANUP_WAIT_MS = 50;
+/** After this much of its cleanup, an attempt counts as ended, so that other nodes help to release its keys. */
+const CLEANUP_MS_MAX = 1000;
 /** Conflicts before the transaction claims its keys, and before it pauses between attempts. */
 const CLAIM_AFTER = 2;
 const BACKOFF_AFTER = 4;
@@ -59,7 +62,7 @@ export class Writer {
   async run<R>(job: Job<R>): Promise<Run<R> | undefined> {
     const { clock, contention, counters } = this.#parts;
     if (job.keys.size > TRANSACTION_KEYS_MAX) throw definite('TOO_LARGE', TOO_MANY_KEYS);
-    const precedence = contention.precedence(job.deadline, false);
+    const precedence = new Precedence(contention, job.deadline);
     let cleanUp: Promise<unknown> = Promise.resolve();
     try {
       for (let [conflicts, failures] = [0, 0]; ; ) {
@@ -94,9 +97,10 @@ export class Writer {
     const id = lanes.take();
     const attempt = new Attempt(job, { id, coordinator: contention.members.ownName }, steps, clock);
     const result = attempt.decide();
-    const cleanUp = result.then(async () => {
+    const releaseAll = async (): Promise<void> => {
       if (await attempt.cleanUp()) lanes.free(id);
-    });
+    };
+    const cleanUp = result.then(() => endsWithin(clock, CLEANUP_MS_MAX, releaseAll()));
     contention.running.add(id, cleanUp);
     return { result, cleanUp };
   }

@@ -3,6 +3,9 @@ import t from 'tap';
 import { TRANSACTION_BYTES_MAX, TRANSACTION_KEYS_MAX } from '../../src/base/limits.js';
 import { TRANSACTIONS_LEVEL } from '../../src/membership/feature-level.js';
 import { pairOf } from '../../src/ops/keys.js';
+import { runConditional } from '../../src/service/conditional-transaction.js';
+import { Attempt } from '../../src/transactions/attempt.js';
+import { Registers } from '../../src/transactions/registers.js';
 import { Steps } from '../../src/transactions/steps.js';
 import { patch } from '../simulation/planted/planted-bug.js';
 import { Cluster } from '../support/cluster.js';
@@ -173,4 +176,74 @@ t.test('below its feature level, only transactions on one key and snapshots run'
   });
   await cluster.until(a.transact({ keys: [bytes('x')], run: (view) => add(view, 'x', 2) }));
   t.strictSame(await cluster.until(snapshot(a, ['x', 'y'])), ['2', undefined]);
+});
+
+t.test('a version that a transaction returns belongs to the value that it read', async (t) => {
+  const cluster = await Cluster.formed();
+  const a = sessionOn(cluster, 'a');
+  const key = bytes('k');
+  const operations = [{ op: 'get' } as const, { op: 'increment', by: '1' } as const].map((operation) => ({
+    key,
+    operation,
+  }));
+  const outcomes = await cluster.until(
+    Promise.all([1, 2, 3, 4].map(() => runConditional(a, { conditions: [], operations }, 0))),
+  );
+  const seen = outcomes
+    .slice(1)
+    .map((outcome) => String('results' in outcome && outcome.results[0]!.version));
+  const { version } = await cluster.until(a.execute(key, { op: 'get' }));
+  t.equal(new Set([...seen, String(pairOf(version))]).size, 4, 'one version for each of the values 1 to 4');
+});
+
+t.test('the check of an absent key never sees a state from the middle of a batch', async (t) => {
+  const cluster = await Cluster.formed();
+  const a = sessionOn(cluster, 'a');
+  const increment = () => a.execute(bytes('k'), { op: 'increment', by: '1' });
+  const { update } = Registers.prototype;
+  const undo = patch(Registers.prototype, {
+    update(...args) {
+      undo();
+      // The first increment runs alone, and the others queue up around the snapshot's step.
+      void Promise.all([increment(), increment()]);
+      const step = update.apply(this, args);
+      void increment();
+      return step;
+    },
+  } as Partial<Registers>);
+  t.strictSame(await cluster.until(snapshot(a, ['k', 'other'])), ['3', undefined]);
+});
+
+t.test('a slow transaction keeps its claim against a stream of plain writes', async (t) => {
+  const cluster = await Cluster.formed();
+  const { validate } = Attempt.prototype;
+  t.teardown(
+    patch(Attempt.prototype, {
+      async validate() {
+        await new Promise<void>((resolve) => void cluster.clock.setTimer(1500, resolve));
+        return validate.call(this);
+      },
+    }),
+  );
+  let isRunning = true;
+  const a = sessionOn(cluster, 'a');
+  const stream = (async () => {
+    while (isRunning) {
+      await a.write(bytes('hot'), bytes('5'));
+      await new Promise<void>((resolve) => void cluster.clock.setTimer(50, resolve));
+    }
+  })();
+  t.strictSame(await cluster.until(transfer(sessionOn(cluster, 'c'), 'hot', 'other')), {
+    isCommitted: true,
+    result: [4, 1],
+  });
+  isRunning = false;
+  await cluster.until(stream);
+});
+
+t.test('other nodes release the keys of a live coordinator whose cleanup is stuck', async (t) => {
+  const cluster = await Cluster.formed();
+  t.teardown(patch(Attempt.prototype, { cleanUp: () => new Promise(() => {}) }));
+  await cluster.until(transfer(sessionOn(cluster, 'a'), 'x', 'y'));
+  t.equal(await cluster.until(get(sessionOn(cluster, 'b'), 'y')), '1');
 });

@@ -28,6 +28,11 @@ export interface AtomicOperation {
    * The caller needs the version of exactly this operation's result, so the operation must be the last of its batch.
    */
   readonly wantsVersion?: boolean;
+  /**
+   * The caller needs the version of exactly the state that {@link apply} finds, so the operation must be the first of
+   * its batch. All states that a batch writes share one version.
+   */
+  readonly wantsFoundVersion?: boolean;
   /** {@link apply} handles a provisional state. Any other operation waits until the key's intent is resolved. */
   readonly seesIntents?: boolean;
   /**

@@ -251,7 +251,8 @@ function batchLength(waiting: readonly WaitingOperation[]): number {
   if (waiting.length <= 1) return waiting.length;
   const ids = new Set<string>();
   for (const [i, { operation }] of waiting.entries()) {
-    const { legacyId, wantsVersion } = operation;
+    const { legacyId, wantsVersion, wantsFoundVersion } = operation;
+    if (wantsFoundVersion === true && i > 0) return i;
     if (legacyId !== undefined) {
       if (ids.has(legacyId.text)) return i;
       ids.add(legacyId.text);

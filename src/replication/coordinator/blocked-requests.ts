@@ -137,6 +137,7 @@ function operationStandIn(operation: AtomicOperation, done: () => void): AtomicO
     request: operation.request,
     legacyId: operation.legacyId,
     wantsVersion: operation.wantsVersion === true,
+    wantsFoundVersion: operation.wantsFoundVersion === true,
     apply: (found, nowMs) => operation.apply(found, nowMs),
     replyBytes: () => operation.replyBytes!(),
     onDuplicate: thenDone((reply, version) => operation.onDuplicate!(reply, version)),

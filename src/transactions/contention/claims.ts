@@ -2,19 +2,22 @@
  * The claims in force on this node. A transaction that keeps losing to other writes *claims* its keys on all members,
  * which then hold back their clients' single-key writes to those keys for a moment.
  */
+import { definite } from '../../base/errors.js';
+import { REQUEST_TIMEOUT_MS_DEFAULT } from '../../base/limits.js';
 import type { Clock, Timer } from '../../ports/clock.js';
+import { endsWithin } from '../deadline.js';
 
-/** A claim ends by itself after this long, in case its transaction has died. */
+/** A claim ends by itself this long after its last renewal, in case its transaction has died. */
 const CLAIM_MS = 1000;
 /** Beyond this much memory, further writes are not held back. */
 const HELD_BYTES_MAX = 32 * 1024 * 1024;
 const WRITE_OVERHEAD_BYTES = 1024;
 
 interface Claim {
-  readonly hashes: ReadonlySet<number>;
+  readonly hashes: Set<number>;
   readonly ended: Promise<void>;
   readonly end: () => void;
-  readonly timer: Timer;
+  timer?: Timer;
 }
 
 export class Claims {
@@ -36,31 +39,37 @@ export class Claims {
     return !this.isEmpty && this.#byHash.has(hashLo >>> 0) && this.#heldBytes + bytes < HELD_BYTES_MAX;
   }
 
-  /** Resolves when the key's present claims have ended. Later ones do not count, so that a write cannot starve. */
-  async released(hashLo: number, bytes: number): Promise<void> {
+  /**
+   * Resolves when the key's present claims have ended. Later ones do not count, so that a write cannot starve.
+   * @param timeoutMs the write's; 0 for the default.
+   * @throws KvError, which is definite, if that time passes first.
+   */
+  async released(hashLo: number, bytes: number, timeoutMs: number): Promise<void> {
+    const ended = Promise.all([...(this.#byHash.get(hashLo >>> 0) ?? [])].map((claim) => claim.ended));
     this.#heldBytes += bytes + WRITE_OVERHEAD_BYTES;
-    await Promise.all([...(this.#byHash.get(hashLo >>> 0) ?? [])].map(({ ended }) => ended));
+    const hasEnded = await endsWithin(this.#clock, timeoutMs || REQUEST_TIMEOUT_MS_DEFAULT, ended);
     this.#heldBytes -= bytes + WRITE_OVERHEAD_BYTES;
+    if (!hasEnded)
+      throw definite('QUORUM_TIMEOUT', 'timed out waiting for a transaction that has claimed the key');
   }
 
-  /** Does nothing while a claim of this name is in force. */
+  /** Starts a claim, or renews it and adds these keys. */
   add(name: string, hashes: readonly number[]): void {
-    if (this.#byName.has(name)) return;
-    let end = (): void => {};
-    const ended = new Promise<void>((resolve) => {
-      end = resolve;
-    });
-    const timer = this.#clock.setTimer(CLAIM_MS, () => this.remove(name));
-    const claim = { hashes: new Set(hashes), ended, end, timer };
+    const claim = this.#byName.get(name) ?? newClaim();
     this.#byName.set(name, claim);
-    for (const hash of claim.hashes) this.#byHash.set(hash, (this.#byHash.get(hash) ?? new Set()).add(claim));
+    if (claim.timer !== undefined) this.#clock.clearTimer(claim.timer);
+    claim.timer = this.#clock.setTimer(CLAIM_MS, () => this.remove(name));
+    for (const hash of hashes) {
+      claim.hashes.add(hash);
+      this.#byHash.set(hash, (this.#byHash.get(hash) ?? new Set()).add(claim));
+    }
   }
 
   remove(name: string): void {
     const claim = this.#byName.get(name);
     if (claim === undefined) return;
     this.#byName.delete(name);
-    this.#clock.clearTimer(claim.timer);
+    this.#clock.clearTimer(claim.timer!);
     for (const hash of claim.hashes) {
       const claims = this.#byHash.get(hash)!;
       claims.delete(claim);
@@ -68,4 +77,12 @@ export class Claims {
     }
     claim.end();
   }
+}
+
+function newClaim(): Claim {
+  let end = (): void => {};
+  const ended = new Promise<void>((resolve) => {
+    end = resolve;
+  });
+  return { hashes: new Set(), ended, end };
 }

@@ -12,6 +12,8 @@ const LEASE_MS = POLL_MS + PATIENCE_MS;
 export interface TakenTurn {
   readonly hasWaited: boolean;
   release(): void;
+  /** Extends the lease of a turn from another member. */
+  renew?(): void;
 }
 
 export interface TurnRequest {
@@ -75,9 +77,11 @@ export class Turns {
   async #takeFrom(arbiter: RemotePeer, request: TurnRequest, deadline: Deadline): Promise<TakenTurn> {
     const { id, hashes, isBrief } = request;
     const release = (): void => this.#members.tell(arbiter, { step: 'release', id });
+    const body = { step: 'turn', id, hashes, brief: isBrief };
+    const renew = (): void => this.#members.tell(arbiter, body);
     while (deadline.remainingMs > 0) {
-      const reply = await this.#members.ask(arbiter, { step: 'turn', id, hashes, brief: isBrief });
-      if (reply?.granted !== false) return { hasWaited: reply?.waited === true, release };
+      const reply = await this.#members.ask(arbiter, body);
+      if (reply?.granted !== false) return { hasWaited: reply?.waited === true, release, renew };
     }
     release();
     throw deadline.error;

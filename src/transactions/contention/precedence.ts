@@ -1,0 +1,114 @@
+/** The turn and the claim of one request. It keeps them across its retries, and renews their leases until it ends. */
+import type { Timer } from '../../ports/clock.js';
+import type { RemotePeer } from '../../replication/peer.js';
+import type { Deadline } from '../deadline.js';
+import type { Contention } from './contention.js';
+import type { TakenTurn } from './turns.js';
+
+const RENEW_MS = 300;
+/** A claim that has not helped in this many tries is replaced, so that the writes that it holds back get through. */
+const TRIES_PER_CLAIM = 3;
+
+interface OwnClaim {
+  readonly id: string;
+  readonly peers: Set<RemotePeer>;
+  tries: number;
+}
+
+export class Precedence {
+  readonly #contention: Contention;
+  readonly #deadline: Deadline;
+  readonly #isBrief: boolean;
+  #turn: (TakenTurn & { readonly isInCluster: boolean; readonly keyCount: number }) | undefined;
+  /** Only a claim that holds back writes. */
+  #claim: OwnClaim | undefined;
+  #timer: Timer | undefined;
+
+  /** @param isBrief for a single read or atomic operation. */
+  constructor(contention: Contention, deadline: Deadline, isBrief = false) {
+    this.#contention = contention;
+    this.#deadline = deadline;
+    this.#isBrief = isBrief;
+  }
+
+  /** Whether other transactions were ahead of the present turn. */
+  get hasWaited(): boolean {
+    return this.#turn?.hasWaited === true;
+  }
+
+  /**
+   * Waits until no other holder of a turn uses these keys.
+   * @param keys those of any earlier call, and possibly more.
+   * @param scope `node` means the cluster too, if one of the keys is known to be contended.
+   * @throws KvError at the deadline.
+   */
+  async takeTurn(keys: readonly Uint8Array[], scope: 'node' | 'cluster'): Promise<void> {
+    const contention = this.#contention;
+    const hashes = keys.map(contention.hashOf);
+    const isInCluster = scope === 'cluster' || contention.isContended(hashes);
+    if (this.#turn?.keyCount === keys.length && (this.#turn.isInCluster || !isInCluster)) return;
+    // A claim must not hold back writes while its owner only waits.
+    this.end();
+    const request = { id: contention.nextId(), hashes, isBrief: this.#isBrief };
+    const { turns } = contention;
+    const turn = await (isInCluster
+      ? turns.takeInCluster(request, this.#deadline)
+      : turns.takeHere(request, this.#deadline));
+    this.#turn = { ...turn, isInCluster, keyCount: keys.length };
+    if (turn.renew !== undefined) this.#renewLater();
+    if (scope === 'cluster' || (isInCluster && turn.hasWaited)) contention.noteContended(hashes);
+  }
+
+  /**
+   * Makes the transactions of all members take turns for these keys. Call it before each try.
+   * @param holdsWrites also holds back single-key writes.
+   */
+  async claim(keys: readonly Uint8Array[], holdsWrites: boolean): Promise<void> {
+    const contention = this.#contention;
+    const { members } = contention;
+    const [hashes, peers] = [keys.map(contention.hashOf), members.live];
+    if (this.#claim?.tries === TRIES_PER_CLAIM) this.#unclaim();
+    const claim = this.#claim ?? { id: contention.nextId(), peers: new Set(), tries: 0 };
+    claim.tries++;
+    for (const peer of peers) claim.peers.add(peer);
+    if (holdsWrites) {
+      this.#claim = claim;
+      this.#renewLater();
+    }
+    contention.onClaim(members.ownName, claim.id, hashes, holdsWrites);
+    const body = { step: 'claim', id: claim.id, hashes, hold: holdsWrites };
+    await Promise.all(
+      peers.map((peer) => (peer.replyTimes.isStalled ? members.tell(peer, body) : members.ask(peer, body))),
+    );
+  }
+
+  end(): void {
+    if (this.#timer !== undefined) this.#contention.clock.clearTimer(this.#timer);
+    this.#turn?.release();
+    this.#turn = this.#timer = undefined;
+    this.#unclaim();
+  }
+
+  #unclaim(): void {
+    const { members } = this.#contention;
+    const claim = this.#claim;
+    if (claim === undefined) return;
+    this.#claim = undefined;
+    this.#contention.onUnclaim(members.ownName, claim.id);
+    for (const peer of claim.peers) members.tell(peer, { step: 'unclaim', id: claim.id });
+  }
+
+  #renewLater(): void {
+    const contention = this.#contention;
+    const { members } = contention;
+    this.#timer ??= contention.clock.setTimer(RENEW_MS, () => {
+      this.#timer = undefined;
+      this.#renewLater();
+      this.#turn?.renew?.();
+      const claim = this.#claim;
+      if (claim === undefined) return;
+      contention.onClaim(members.ownName, claim.id, [], true);
+      for (const peer of claim.peers) members.tell(peer, { step: 'claim', id: claim.id, hold: true });
+    });
+  }
+}
