@@ -1,7 +1,4 @@
-/**
- * Libraries that applications use on top of a Redis client, unchanged: caches, sessions, rate limits, and a lock. What one of them
- * needs that is not offered, transactions over several keys or scripts, is refused before anything has happened.
- */
+/** Libraries that applications use on top of a Redis client, with their default settings: caches, sessions, rate limits and locks. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { createRequire } from 'node:module';
@@ -15,7 +12,7 @@ import { createClient } from 'redis';
 import t, { type Test } from 'tap';
 import { HOST } from '../process/ports.js';
 import { until } from '../process/program.js';
-import { IS_AGAINST_REDIS, startServers } from './servers.js';
+import { startServers } from './servers.js';
 
 t.test('popular libraries', async (t) => {
   const { addresses } = await startServers(t);
@@ -51,12 +48,15 @@ t.test('popular libraries', async (t) => {
     for (const name of ['c', 'd']) await cache.set(name, name);
     await cache.clear();
     t.strictSame(await cache.get(['c', 'd']), [undefined, undefined]);
-    t.strictSame(errors, []);
     await cache.setMany([
       { key: 'e', value: 1 },
-      { key: 'f', value: 2 },
+      { key: 'f', value: 2, ttl: 600_000 },
     ]);
-    t.strictSame([errors, await cache.get(['e', 'f'])], [[], [1, 2]]);
+    t.strictSame(await cache.getMany(['e', 'f']), [1, 2]);
+    t.strictSame(await cache.hasMany(['e', 'none', 'f']), [true, false, true]);
+    t.equal(await cache.deleteMany(['e', 'f']), true);
+    t.strictSame(await cache.getMany(['e', 'f']), [undefined, undefined]);
+    t.strictSame(errors, []);
   });
 
   await t.test('cache-manager', async (t) => {
@@ -70,6 +70,13 @@ t.test('popular libraries', async (t) => {
     t.ok(ttl !== undefined && ttl > Date.now(), `it expires at ${ttl}`);
     t.equal(await cache.del('a'), true);
     t.equal(await cache.wrap('a', make), 2);
+    await cache.mset([
+      { key: 'b', value: 'B' },
+      { key: 'c', value: 'C', ttl: 600_000 },
+    ]);
+    t.strictSame(await cache.mget(['b', 'c']), ['B', 'C']);
+    await cache.mdel(['b', 'c']);
+    t.strictSame((await cache.mget(['a', 'b', 'c'])).filter(Boolean), [2]);
     await cache.clear();
     t.notOk(await cache.get('a'));
     t.strictSame(errors, []);
@@ -105,9 +112,47 @@ t.test('popular libraries', async (t) => {
     const { consumedPoints, msBeforeNext } = (await limits[0]!.get('somebody')) as RateLimiterRes;
     t.equal(consumedPoints, 4);
     t.ok(msBeforeNext > 0 && msBeforeNext <= 60_000, `${msBeforeNext} ms are left`);
-    if (IS_AGAINST_REDIS) return;
-    const scripted = new RateLimiterRedis({ storeClient: open(t), points: 3, duration: 60 });
-    await t.rejects(scripted.consume('somebody'), { message: /unknown command/i });
+  });
+
+  await t.test('rate-limiter-flexible with its script', async (t) => {
+    const limits = addresses.map(
+      () => new RateLimiterRedis({ storeClient: open(t), points: 3, duration: 600 }),
+    );
+    const left: number[] = [];
+    for (let i = 0; i < 3; i++)
+      left.push((await limits[i % limits.length]!.consume('somebody')).remainingPoints);
+    t.strictSame(left, [2, 1, 0]);
+    const refused = await limits[0]!.consume('somebody').catch((reason: unknown) => ({ reason }));
+    t.matchStrict(refused, { reason: { remainingPoints: 0, consumedPoints: 4 } });
+    const { consumedPoints, msBeforeNext } = (await limits[0]!.get('somebody')) as RateLimiterRes;
+    t.equal(consumedPoints, 4);
+    t.ok(msBeforeNext > 0 && msBeforeNext <= 600_000, `${msBeforeNext} ms are left`);
+    t.equal(await limits[0]!.delete('somebody'), true);
+    t.equal((await limits[0]!.consume('somebody', 2)).remainingPoints, 1);
+  });
+
+  await t.test('redlock', async (t) => {
+    const Redlock = createRequire(import.meta.url)('redlock') as RedlockClass;
+    const observer = open(t);
+    const holder = new Redlock([open(t)]);
+    const rival = new Redlock([open(t)], { retryCount: 0 });
+    const errors: unknown[] = [];
+    for (const redlock of [holder, rival]) redlock.on('clientError', (error) => errors.push(error));
+    for (const resources of [['redlock:a'], ['redlock:b', 'redlock:c']]) {
+      const last = resources.at(-1)!;
+      const lock = await holder.lock(resources, 300_000);
+      t.strictSame(
+        await observer.mget(resources),
+        resources.map(() => lock.value),
+      );
+      await t.rejects(rival.lock(last, 300_000), { name: 'LockError' });
+      await lock.extend(900_000);
+      t.ok((await observer.pttl(last)) > 300_000, 'the lock is extended');
+      await lock.unlock();
+      t.equal(await observer.exists(resources), 0);
+      await (await rival.lock(last, 300_000)).unlock();
+    }
+    t.strictSame(errors, []);
   });
 
   await t.test('a lock: SET NX PX, and a release by whoever holds it', async (t) => {
@@ -130,6 +175,21 @@ t.test('popular libraries', async (t) => {
     t.equal(await clients[2]!.get('lock'), 'mine');
   });
 });
+
+/** The parts of redlock that the test uses; the package has no types. */
+type RedlockClass = new (
+  clients: Redis[],
+  options?: { retryCount: number },
+) => {
+  lock(resources: string | string[], ttlMs: number): Promise<HeldLock>;
+  on(event: 'clientError', listener: (error: Error) => void): void;
+};
+
+interface HeldLock {
+  readonly value: string;
+  extend(ttlMs: number): Promise<HeldLock>;
+  unlock(): Promise<void>;
+}
 
 /** Deletes the lock only if it still holds this token. */
 async function release(client: Redis, lock: string, token: string): Promise<boolean> {

@@ -1,18 +1,10 @@
 /** The Python library upstash-redis against a cluster. The test installs it from PyPI into a virtual environment. */
-import { join } from 'node:path';
 import t from 'tap';
 import { formHttpCluster } from '../process/http-cluster.js';
-import { skip } from '../support/skip.js';
+import { installPythonLibrary } from './python.js';
 import { runTool, testWith } from './tools.js';
 
 const PACKAGE = 'upstash-redis==1.8.0';
-const INSTALL_MS_MAX = 180_000;
-
-const INSTALL = `
-import subprocess, sys, venv
-venv.create(sys.argv[1], with_pip=True)
-subprocess.run([sys.argv[1] + "/bin/pip", "install", "--quiet", "--target", sys.argv[2], sys.argv[3]], check=True)
-`;
 
 /** Prints the `ascii()` of each result, which shows its type. */
 const PROGRAM = `
@@ -34,14 +26,9 @@ show(redis.multi().set("n", 0.1).incrbyfloat("n", 1).exec())
 `;
 
 testWith(t, ['python3'], 'upstash-redis for Python', async (t) => {
-  const { urls, cluster } = await formHttpCluster(t);
-  const [environment, packages] = [join(cluster.directory, 'venv'), join(cluster.directory, 'packages')];
-  const installed = await runTool(t, 'python3', ['-c', INSTALL, environment, packages, PACKAGE], {
-    boundMs: INSTALL_MS_MAX,
-  });
-  if (installed.code !== 0 && process.env.QUORAL_CLIENT_TOOLS !== 'required')
-    return skip(t, `cannot install ${PACKAGE}`);
-  t.equal(installed.code, 0, 'the library is installed', { stderr: installed.stderr });
+  const packages = await installPythonLibrary(t, PACKAGE);
+  if (packages === undefined) return;
+  const { urls } = await formHttpCluster(t);
   for (const path of ['/redis', '/redis/'])
     for (const encoding of ['base64', '']) {
       const { stdout, stderr } = await runTool(t, 'python3', [
