@@ -1,4 +1,5 @@
 /** The record of every operation: what a client asked, when, and what it was told. */
+import { RecordedTransaction } from '../support/recorded-transaction.js';
 import type { Command, Reply } from './model.js';
 
 export type Outcome =
@@ -30,6 +31,8 @@ const VALUE_CHARS_SHOWN = 48;
 export class History {
   readonly byKey = new Map<string, Operation[]>();
   readonly pipelines: Pipeline[] = [];
+  /** Everything that was done to the keys of transactions, plain commands included. None of it is in {@link byKey}. */
+  readonly transactions: RecordedTransaction[] = [];
   /** Operations that have ended. */
   count = 0;
   readonly #originMs = performance.now();
@@ -40,6 +43,12 @@ export class History {
 
   get operations(): Operation[] {
     return [...this.byKey.values()].flat();
+  }
+
+  beginTransaction(client: string): RecordedTransaction {
+    const transaction = new RecordedTransaction(client, () => this.nowMs());
+    this.transactions.push(transaction);
+    return transaction;
   }
 
   /** Runs `send`, and records it as one operation on `key`. */

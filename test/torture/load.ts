@@ -3,16 +3,18 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import type { ConnectOptions } from '../../src/client/index.js';
 import type { ProxiedCluster } from '../support/proxied-cluster.js';
+import { snapshotOf } from '../support/transaction-program.js';
 import type { Client } from './clients/client.js';
 import { HttpClient } from './clients/http.js';
 import { type Library, LibraryClient } from './clients/library.js';
 import { RedisClient } from './clients/redis.js';
 import type { History } from './history.js';
+import { groupOf } from './transaction-workloads.js';
 import { Worker } from './worker.js';
 import { isLockKey, type Protocol, type Workload } from './workloads.js';
 
 export interface LoadOptions {
-  readonly cluster: ProxiedCluster;
+  readonly cluster: Pick<ProxiedCluster, 'endpoints'>;
   readonly library: Library;
   readonly libraryOptions?: ConnectOptions;
   readonly history: History;
@@ -64,6 +66,19 @@ export class Load {
       unread = unread.filter((key) => byKey.get(key)!.at(-1)!.outcome.status !== 'ok');
     }
     if (unread.length > 0) throw new Error(`${unread.length} keys cannot be read, such as ${unread[0]}`);
+    await this.#readAllGroups(reader);
+  }
+
+  /** Takes a snapshot of each group of keys that transactions have used. */
+  async #readAllGroups(reader: Worker): Promise<void> {
+    const keys = reader.history.transactions.flatMap(({ accesses }) => accesses.map(({ key }) => key));
+    for (const first of new Set(keys.map((key) => groupOf(key)[0]!)))
+      for (let attempt = 1; ; attempt++) {
+        const { outcome, error } = await reader.transact(snapshotOf(groupOf(first)));
+        if (outcome === 'ok') break;
+        if (attempt === FINAL_READ_ATTEMPTS)
+          throw new Error(`the group of ${first} cannot be read: ${error}`);
+      }
   }
 
   async close(): Promise<void> {

@@ -22,6 +22,8 @@ export interface Options {
   readonly build: string;
   readonly clientBuild: string;
   readonly nodeOptions: readonly string[];
+  /** False if the feature level is held, or a build has no multi-key transactions. */
+  readonly hasTransactions: boolean;
   readonly repeatCommand: string;
 }
 
@@ -49,12 +51,15 @@ export function parseOptions(args: string[]): Options | undefined {
   );
   if (values['hold-feature-level'] === true) nodeOptions.push('--hold-feature-level');
   const seedWords = values.seed === undefined ? ['--seed', seed] : [];
+  const [build, clientBuild] = [builtCheckout(values.build), builtCheckout(values['client-build'])];
+  const areCapable = [build, clientBuild].every((root) => existsSync(join(root, 'dist/src/transactions')));
   return {
     seed,
     seconds: wholeNumber('seconds', values.seconds ?? '60'),
-    build: builtCheckout(values.build),
-    clientBuild: builtCheckout(values['client-build']),
+    build,
+    clientBuild,
     nodeOptions,
+    hasTransactions: areCapable && values['hold-feature-level'] !== true,
     repeatCommand: ['npm run torture --', ...seedWords, ...args].join(' '),
   };
 }

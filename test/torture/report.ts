@@ -1,5 +1,6 @@
 /** Checks a finished run and formats the result. */
-import { checkAvailability } from './availability.js';
+import { findSerializabilityProblem } from '../support/serializability.js';
+import { checkAvailability, checkTransactionErrors } from './availability.js';
 import { formatOperation, type Operation } from './history.js';
 import type { Options } from './options.js';
 import { checkPipelines } from './pipeline-order.js';
@@ -15,9 +16,9 @@ export interface Report {
   readonly lines: readonly string[];
 }
 
-export function reportOf(run: Run, { seed, repeatCommand }: Options): Report {
+export function reportOf(run: Run, { seed, repeatCommand, hasTransactions }: Options): Report {
   const { history, episodes, period, abortReason } = run;
-  const { operations, byKey } = history;
+  const { operations, byKey, transactions } = history;
   const violations: (Violation & { key: string })[] = [];
   for (const [key, ofKey] of byKey) {
     const violation = checkKey(ofKey);
@@ -25,13 +26,19 @@ export function reportOf(run: Run, { seed, repeatCommand }: Options): Report {
   }
   const availability =
     abortReason === undefined
-      ? checkAvailability(operations, episodes, period)
-      : { summary: 'aborted', problems: [abortReason] };
-  const summary = `${operations.length} operations on ${byKey.size} keys, ${history.pipelines.length} pipelines, ${episodes.length} faults; ${availability.summary}`;
+      ? [checkAvailability(operations, episodes, period)]
+      : [{ summary: 'aborted', problems: [abortReason] }];
+  if (abortReason === undefined && hasTransactions)
+    availability.push(checkTransactionErrors(transactions, episodes, period));
+  const unserializable = findSerializabilityProblem(transactions);
+  const summary = `${operations.length} operations on ${byKey.size} keys, ${history.pipelines.length} pipelines, ${episodes.length} faults; ${availability.map((each) => each.summary).join('; ')}`;
   const problems = [
     ...violations.map(({ key, reason }) => `${key}: ${reason}`),
     ...checkPipelines(history.pipelines),
-    ...availability.problems,
+    ...(unserializable === undefined
+      ? []
+      : [`transactions are not strictly serializable\n    ${unserializable}`]),
+    ...availability.flatMap((each) => each.problems),
   ];
   if (problems.length === 0) return { isOk: true, lines: [`ok   torture seed ${seed}: ${summary}`] };
   const [first] = violations;

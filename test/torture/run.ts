@@ -9,8 +9,10 @@ import { CALM_OPERATIONS_MIN, type Episode } from './availability.js';
 import { loadLibrary } from './clients/library.js';
 import { faultSchedule, NODES_AT_START } from './faults.js';
 import { formatTime, History } from './history.js';
+import { awaitNoIntents } from './intents.js';
 import { Load } from './load.js';
 import type { Options } from './options.js';
+import { createTransactionWorkloads } from './transaction-workloads.js';
 import { CACHE_MB, createWorkloads } from './workloads.js';
 
 /** After the nodes are healthy, the time for delayed traffic to drain and for clients to reconnect. It counts as part of the episode. */
@@ -53,7 +55,7 @@ export class Run {
   }
 
   async #execute(): Promise<void> {
-    const { seed, build, clientBuild, nodeOptions } = this.#options;
+    const { seed, build, clientBuild, nodeOptions, hasTransactions } = this.#options;
     expectLoad();
     const program = join(build, 'dist/cli/kvd.js') as ProgramName;
     const cluster = await ProxiedCluster.create({
@@ -65,12 +67,13 @@ export class Run {
     const random = new SeededRandom(seed);
     const library = await loadLibrary(clientBuild);
     this.#load = new Load({ cluster, library, history: this.history, seed: random.u32() });
-    await this.#load.start(createWorkloads());
+    await this.#load.start([...createWorkloads(), ...(hasTransactions ? createTransactionWorkloads() : [])]);
     await this.#runWithoutFaults(WARM_UP_OPERATIONS);
     this.period.startMs = this.history.nowMs();
     await this.#injectFaults(cluster, random);
     this.period.endMs = this.history.nowMs();
     await this.#load.stop();
+    if (hasTransactions) await awaitNoIntents(cluster.endpoints);
     await this.#load.readAllKeys();
     await cluster.healthy();
   }

@@ -2,6 +2,8 @@
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { pickWeighted } from '../simulation/weighted.js';
 import { markOf } from '../support/appends.js';
+import type { RecordedTransaction } from '../support/recorded-transaction.js';
+import type { Program } from '../support/transaction-program.js';
 import type { Client, Request } from './clients/client.js';
 import type { History, Outcome, PipelineMode } from './history.js';
 import type { Command } from './model.js';
@@ -29,7 +31,18 @@ export class Worker {
 
   /** A token that no other operation of the run writes. */
   uniqueValue(): string {
-    return markOf(`${this.#id}.${(this.#values++).toString(36).padStart(3, '0')}`);
+    return markOf(this.uniqueName());
+  }
+
+  uniqueName(): string {
+    return `${this.#id}.${(this.#values++).toString(36).padStart(3, '0')}`;
+  }
+
+  /** Runs a program as one transaction, or a single instruction as a plain command. */
+  async transact(program: Program): Promise<RecordedTransaction> {
+    const record = this.history.beginTransaction(this.name);
+    await this.client.transact(program, record, this.random);
+    return record;
   }
 
   send(key: string, command: Command): Promise<Outcome> {

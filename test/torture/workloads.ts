@@ -68,7 +68,7 @@ export function isLockKey(key: string): boolean {
 export function hotKey(
   name: string,
   workers: readonly Protocol[],
-  step: (worker: Worker, key: string) => Promise<Outcome>,
+  step: (worker: Worker, key: string) => Promise<Pick<Outcome, 'status'>>,
 ): Workload {
   let current = { generation: 0, steps: 0, unknown: 0 };
   return {

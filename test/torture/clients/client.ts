@@ -1,4 +1,7 @@
 /** What the workloads need from a client of any protocol. */
+import type { Random } from '../../../src/ports/random.js';
+import type { RecordedTransaction } from '../../support/recorded-transaction.js';
+import type { Program } from '../../support/transaction-program.js';
 import type { Outcome, PipelineMode } from '../history.js';
 import type { Command, Reply } from '../model.js';
 
@@ -13,6 +16,8 @@ export interface Client {
   send(key: string, command: Command): Promise<Outcome>;
   /** Sends all commands in one write, and returns an outcome for each. Only the Redis client can. */
   pipeline?(mode: PipelineMode, requests: readonly Request[]): Promise<Outcome>[];
+  /** Runs a program in one of the protocol's forms, and notes the outcome in `record`. Rejects as {@link send} does. */
+  transact(program: Program, record: RecordedTransaction, random: Random): Promise<void>;
   close(): Promise<void>;
 }
 

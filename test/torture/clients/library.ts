@@ -3,6 +3,15 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { unreachable } from '../../../src/base/errors.js';
 import type * as Quoral from '../../../src/client/index.js';
+import type { RecordedTransaction } from '../../support/recorded-transaction.js';
+import {
+  accessesOf,
+  type Instruction,
+  keysOf,
+  type Program,
+  type Result,
+  runOptimistically,
+} from '../../support/transaction-program.js';
 import type { Outcome } from '../history.js';
 import type { Command } from '../model.js';
 import { type Client, errorOutcome, ok } from './client.js';
@@ -11,6 +20,9 @@ export type Library = typeof Quoral;
 
 /** Longer than any run, because the model has no expiry. */
 const LOCK_TTL_MS = 86_400_000;
+
+/** The default of 30 s would outlast most faults. */
+const TRANSACTION_TIMEOUT_MS = 5000;
 
 /** @param checkout the root of a built checkout. */
 export function loadLibrary(checkout: string): Promise<Library> {
@@ -53,8 +65,53 @@ export class LibraryClient implements Client {
     }
   }
 
+  async transact(program: Program, record: RecordedTransaction): Promise<void> {
+    try {
+      if (program.length > 1) return await this.#runTransaction(program, record);
+      record.sending(accessesOf(program));
+      record.succeeded(accessesOf(program, [await this.#runPlain(program[0]!)]));
+    } catch (error) {
+      if (!(error instanceof this.#library.KvError)) throw error;
+      record.failed(`${error.code} ${error.message}`, error.definite);
+    }
+  }
+
   close(): Promise<void> {
     return this.#kv.close();
+  }
+
+  /** The record keeps the last run of the callback, because the library repeats only a run that had no effect. */
+  async #runTransaction(program: Program, record: RecordedTransaction): Promise<void> {
+    const callback = async (tx: Quoral.Transaction): Promise<void> => {
+      const values = (await tx.getMany(keysOf(program))).map((value) => value ?? '');
+      const { writes, accesses } = runOptimistically(program, values);
+      for (const write of writes)
+        if (write.kind === 'set') tx.set(write.key, write.value, { ttlMs: write.ttlMs });
+        else tx.delete(write.key);
+      record.sending(accesses);
+    };
+    await this.#kv.transaction(callback, { timeoutMs: TRANSACTION_TIMEOUT_MS });
+    record.succeeded();
+  }
+
+  async #runPlain(instruction: Instruction): Promise<Result> {
+    const [kv, { key }] = [this.#kv, instruction];
+    switch (instruction.kind) {
+      case 'get':
+        return (await kv.get(key)) ?? '';
+      case 'delete':
+        await kv.delete(key);
+        return '';
+      case 'set':
+        await kv.set(key, instruction.value, { ttlMs: instruction.ttlMs });
+        return '';
+      case 'append':
+        return kv.append(key, instruction.value);
+      case 'increment':
+        return kv.increment(key, instruction.by);
+      default:
+        return unreachable(instruction);
+    }
   }
 
   async #execute(key: string, command: Command): Promise<Outcome> {

@@ -1,7 +1,11 @@
 /** A Redis client that sends each command once, to the node that `pickAddress` names. */
 import { messageOf } from '../../../src/base/errors.js';
+import type { Random } from '../../../src/ports/random.js';
 import { encodeCommand, RespClient } from '../../clients/resp-client.js';
 import { type Reply, show } from '../../clients/resp-reply.js';
+import type { RecordedTransaction } from '../../support/recorded-transaction.js';
+import { drawRedisForm, type Exchange, runOverRedis } from '../../support/redis-program.js';
+import type { Program } from '../../support/transaction-program.js';
 import type { Outcome, PipelineMode } from '../history.js';
 import type { Command } from '../model.js';
 import { type Client, errorOutcome, ok, REPLY_TIMEOUT_MS, type Request } from './client.js';
@@ -39,6 +43,29 @@ export class RedisClient implements Client {
     return this.#sendAll([['QUORAL', 'PIPELINE', mode]], requests);
   }
 
+  async transact(program: Program, record: RecordedTransaction, random: Random): Promise<void> {
+    const address = this.#pickAddress();
+    // One connection throughout, because a new one would have lost the WATCH.
+    const connecting = this.#connect(address);
+    let isBroken = false;
+    const exchange: Exchange = async (commands) => {
+      isBroken = true;
+      const connection = await connecting;
+      connection.send(Buffer.concat(commands.map((words) => encodeCommand(words))));
+      const replies: Reply[] = [];
+      for (const _ of commands) replies.push(await connection.reply(REPLY_TIMEOUT_MS));
+      isBroken = false;
+      return replies;
+    };
+    try {
+      await runOverRedis(drawRedisForm(program, random), program, exchange, record);
+    } catch (error) {
+      if (!isBroken) throw error;
+      this.#disconnect(address);
+      record.failed(messageOf(error), false);
+    }
+  }
+
   /** The replies to `prelude` are ignored. A release without pipeline modes refuses it, and is checked all the same. */
   #sendAll(prelude: readonly string[][], requests: readonly Request[]): Promise<Outcome>[] {
     const address = this.#pickAddress();
@@ -59,8 +86,7 @@ export class RedisClient implements Client {
       return reply.then(
         (received) => outcomeOf(command, received),
         (error: unknown) => {
-          this.#connections.get(address)?.close();
-          this.#connections.delete(address);
+          this.#disconnect(address);
           return errorOutcome(command, messageOf(error), !isSent);
         },
       );
@@ -69,6 +95,11 @@ export class RedisClient implements Client {
 
   async close(): Promise<void> {
     for (const connection of this.#connections.values()) connection.close();
+  }
+
+  #disconnect(address: string): void {
+    this.#connections.get(address)?.close();
+    this.#connections.delete(address);
   }
 
   async #connect(address: string): Promise<RespClient> {

@@ -1,0 +1,65 @@
+/** The workloads of multi-key transactions. Each uses a small group of keys, on which plain commands run too. */
+import {
+  ACCOUNT,
+  drawKeys,
+  drawTransfer,
+  drawUpdate,
+  drawWrite,
+  type Program,
+  snapshotOf,
+} from '../support/transaction-program.js';
+import type { Worker } from './worker.js';
+import { hotKey, type Protocol, type Workload } from './workloads.js';
+
+const GROUP_KEYS = 4;
+const INTERVAL_MS = 100;
+
+export function createTransactionWorkloads(intervalMs = INTERVAL_MS): Workload[] {
+  const workloads = [
+    onGroup(ACCOUNT, ['redis', 'redis', 'library', 'http'], bank),
+    onGroup('lists', ['redis', 'redis', 'redis', 'library', 'http'], lists),
+  ];
+  return workloads.map((workload) => ({ ...workload, intervalMs }));
+}
+
+/** All keys of the group that this key belongs to. */
+export function groupOf(key: string): string[] {
+  return keysWith(key.slice(0, key.lastIndexOf(':')));
+}
+
+function keysWith(prefix: string): string[] {
+  return Array.from({ length: GROUP_KEYS }, (_, i) => `${prefix}:${i}`);
+}
+
+/** @param draw the programs of one step, which run one after the other. */
+function onGroup(
+  name: string,
+  workers: readonly Protocol[],
+  draw: (worker: Worker, keys: readonly string[]) => Program[],
+): Workload {
+  return hotKey(name, workers, async (worker, prefix) => {
+    for (const program of draw(worker, keysWith(prefix))) {
+      const { outcome } = await worker.transact(program);
+      if (outcome === 'unknown') return { status: outcome };
+    }
+    return { status: 'ok' };
+  });
+}
+
+/** Transfers, snapshots, and plain reads of one account after the other. */
+function bank({ random }: Worker, accounts: readonly string[]): Program[] {
+  const choice = random.below(8);
+  if (choice < 2) return [snapshotOf(accounts)];
+  if (choice === 2) return drawKeys(accounts, random).map((key) => snapshotOf([key]));
+  return [drawTransfer(accounts, random)];
+}
+
+/** Multi-key appends and overwrites, snapshots, and plain writes. The read after a plain write orders it before other transactions. */
+function lists(worker: Worker, keys: readonly string[]): Program[] {
+  const { random } = worker;
+  const choice = random.below(6);
+  if (choice < 3) return [drawUpdate(keys, worker.uniqueName(), random)];
+  const chosen = drawKeys(keys, random);
+  if (choice === 3) return [snapshotOf(chosen)];
+  return [[drawWrite(chosen[0]!, worker.uniqueName(), random)], snapshotOf([chosen[1]!])];
+}
