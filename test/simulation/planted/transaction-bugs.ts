@@ -22,9 +22,10 @@ import {
 import { decodeRecord, encodeRecord, recordValue } from '../../../src/version/record.js';
 import { NO_VERSION } from '../../../src/version/version.js';
 import { markOf } from '../../support/appends.js';
+import type { GivenOptions } from '../options.js';
 import type { Step } from '../transactions/port.js';
 import { type HeldStep, type Interleaving, interleaved } from './interleaving.js';
-import { type PlantedBug, patch, undoAll } from './planted-bug.js';
+import { type PlantedBug, patch, simulated, undoAll } from './planted-bug.js';
 
 const { begin, lock, commit, release } = Steps.prototype;
 const { lockAll, validate, settle, cleanUp } = Attempt.prototype;
@@ -449,6 +450,36 @@ const unconditionalDelete = bug(
     }),
 );
 
+/** A calm, small run, for the two bugs that show that the checkers of a whole run see transactions. */
+const SMALL_RUN: GivenOptions = {
+  transactions: true,
+  nodes: 3,
+  engine: 'level',
+  virtualSeconds: 10,
+  faults: [],
+  changeEveryMs: 0,
+  repairEveryMs: 0,
+};
+
+const watchIgnored: PlantedBug = {
+  name: 'a transaction locks a key without checking its WATCH',
+  run: simulated('serializability', { ...SMALL_RUN, delayMs: [1, 10] }),
+  seedsMax: 3,
+  plant: () =>
+    patch(Steps.prototype, {
+      lock(key, owner, _watch, options) {
+        return lock.call(this, key, owner, undefined, options);
+      },
+    }),
+};
+
+const recordsStay: PlantedBug = {
+  name: 'the record of a finished transaction is never deleted',
+  run: simulated('intents', { ...SMALL_RUN, virtualSeconds: 2 }),
+  seedsMax: 1,
+  plant: () => patch(Steps.prototype, { async deleteRecord() {} }),
+};
+
 export const TRANSACTION_BUGS: readonly PlantedBug[] = [
   noValidation,
   overwritesNotValidated,
@@ -471,4 +502,6 @@ export const TRANSACTION_BUGS: readonly PlantedBug[] = [
   rewriteDropsFlag,
   laneReusedEarly,
   unconditionalDelete,
+  watchIgnored,
+  recordsStay,
 ];
