@@ -154,42 +154,47 @@ t.test('MGET and EXISTS read a key twice only after a transaction has written on
   t.strictSame(await costs(), [3, 3]);
 });
 
-if (IS_LONG) t.test('a transaction over the limits is refused, unless it only reads', async (t) => {
-  const { cluster, client } = await start({ nodes: ['a'] });
-  const keys = Array.from({ length: TRANSACTION_KEYS_MAX + 1 }, (_, i) => `k${i}`).join(' ');
-  const exec = (...lines: string[]) => cluster.until(lastOf(client, 'MULTI', ...lines, 'EXEC'));
-  t.matchStrict(await exec('SET k0 1', `DEL ${keys}`), /^-EXECABORT .*4096 keys/);
-  t.equal(await exec(`EXISTS ${keys}`), '[:0]');
-  t.matchStrict(await exec('SETRANGE a 7000000 x', 'SETRANGE b 7000000 x'), /^-EXECABORT .* bytes/);
-  t.equal(await client.run('EXISTS', 'a', 'b', 'k0'), ':0');
-  await client.lines('SETRANGE a 1000000 x');
-  t.matchStrict(await exec('SET b 1', `MGET${' a'.repeat(300)}`), /^\[\+OK, -ERR the values exceed/);
-});
+if (IS_LONG)
+  t.test('a transaction over the limits is refused, unless it only reads', async (t) => {
+    const { cluster, client } = await start({ nodes: ['a'] });
+    const keys = Array.from({ length: TRANSACTION_KEYS_MAX + 1 }, (_, i) => `k${i}`).join(' ');
+    const exec = (...lines: string[]) => cluster.until(lastOf(client, 'MULTI', ...lines, 'EXEC'));
+    t.matchStrict(await exec('SET k0 1', `DEL ${keys}`), /^-EXECABORT .*4096 keys/);
+    t.equal(await exec(`EXISTS ${keys}`), '[:0]');
+    t.matchStrict(await exec('SETRANGE a 7000000 x', 'SETRANGE b 7000000 x'), /^-EXECABORT .* bytes/);
+    t.equal(await client.run('EXISTS', 'a', 'b', 'k0'), ':0');
+    await client.lines('SETRANGE a 1000000 x');
+    t.matchStrict(await exec('SET b 1', `MGET${' a'.repeat(300)}`), /^\[\+OK, -ERR the values exceed/);
+  });
 
-if (IS_LONG) t.test('an EXEC that is cut off tells the truth, and stops the commands behind it', async (t) => {
-  const { cluster, client } = await start({ delayMs: [1, 1] });
-  const outcomes = new Set<string>();
-  for (let cutMs = 1; cutMs < 16; cutMs += 2) {
-    const [a, b] = [`a${cutMs}`, `b${cutMs}`];
-    const sent = ['MULTI', `SET ${a} 1`, `SET ${b} 1`, 'EXEC', 'GET other'].map((line) =>
-      lastOf(client, line),
-    );
-    await cluster.run(cutMs);
-    cluster.isolate('a');
-    const [exec, next] = (await cluster.until(Promise.all(sent))).slice(3) as [string, string];
-    cluster.heal();
-    await cluster.linked();
-    const values = await client.run('MGET', a, b);
-    const outcome = exec.endsWith('; it may have happened') ? 'unknown' : exec.split(/[ ,]/)[0]!;
-    outcomes.add(outcome);
-    if (outcome === 'unknown') t.matchStrict([next, values], [/^-ABORTED/, /^\[(.*), \1\]$/]);
-    else t.equal(values, outcome === '[+OK' ? '["1", "1"]' : '[$-1, $-1]', exec);
-  }
-  t.strictSame([...outcomes].sort(), ['-EXECABORT', '[+OK', 'unknown']);
-});
+if (IS_LONG)
+  t.test('an EXEC that is cut off tells the truth, and stops the commands behind it', async (t) => {
+    const { cluster, client } = await start({ delayMs: [1, 1] });
+    const outcomes = new Set<string>();
+    for (let cutMs = 1; cutMs < 16; cutMs += 2) {
+      const [a, b] = [`a${cutMs}`, `b${cutMs}`];
+      const sent = ['MULTI', `SET ${a} 1`, `SET ${b} 1`, 'EXEC', 'GET other'].map((line) =>
+        lastOf(client, line),
+      );
+      await cluster.run(cutMs);
+      cluster.isolate('a');
+      const [exec, next] = (await cluster.until(Promise.all(sent))).slice(3) as [string, string];
+      cluster.heal();
+      await cluster.linked();
+      const values = await client.run('MGET', a, b);
+      const outcome = exec.endsWith('; it may have happened') ? 'unknown' : exec.split(/[ ,]/)[0]!;
+      outcomes.add(outcome);
+      if (outcome === 'unknown') t.matchStrict([next, values], [/^-ABORTED/, /^\[(.*), \1\]$/]);
+      else t.equal(values, outcome === '[+OK' ? '["1", "1"]' : '[$-1, $-1]', exec);
+    }
+    t.strictSame([...outcomes].sort(), ['-EXECABORT', '[+OK', 'unknown']);
+  });
 
 t.test('below the feature level, only transactions that write several keys are refused', async (t) => {
-  const { cluster, client } = await start({ nodes: ['a'], options: { featureLevelMax: TRANSACTIONS_LEVEL - 1 } });
+  const { cluster, client } = await start({
+    nodes: ['a'],
+    options: { featureLevelMax: TRANSACTIONS_LEVEL - 1 },
+  });
   const exec = (...lines: string[]) => cluster.until(lastOf(client, 'MULTI', ...lines, 'EXEC'));
   t.matchStrict(await exec('SET a 1', 'SET b 1'), /^-EXECABORT .*feature level/);
   t.equal(await exec('MSETNX a 1', 'INCR a'), '[:1, :2]');
