@@ -135,11 +135,11 @@ t.test('illegal histories are violations', async (t) => {
 });
 
 t.test('a report names the transactions that conflict', async (t) => {
-  t.match(
+  t.matchStrict(
     findSerializabilityProblem(ILLEGAL['a snapshot shows half a transaction']!),
     '([write a=1, write b=1] 0.000–9.000; [read a=1, read b=absent] 1.000–2.000)',
   );
-  t.match(
+  t.matchStrict(
     findSerializabilityProblem(ILLEGAL['a failed transaction happens']!),
     'failed with a definite error',
   );
