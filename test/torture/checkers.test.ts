@@ -3,7 +3,8 @@ import t from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { isLinearizable, type Operation as RegisterOperation } from '../support/linearizability.js';
 import { registerHistory } from '../support/linearizability-histories.js';
-import { checkAvailability } from './availability.js';
+import { RecordedTransaction } from '../support/recorded-transaction.js';
+import { checkAvailability, checkTransactionErrors } from './availability.js';
 import { faultSchedule } from './faults.js';
 import type { Operation, Outcome } from './history.js';
 import type { Command, Reply } from './model.js';
@@ -219,4 +220,20 @@ t.test('a seed fixes the fault schedule, and each round has every fault', async 
   t.strictNotSame(scheduleOf(1), scheduleOf(2));
   const verbs = [...new Set(scheduleOf(1).map((description) => description.split(' ')[0]))].sort();
   t.strictSame(verbs, ['delay', 'drop', 'hold', 'join', 'kill', 'leave', 'pause', 'reset', 'wipe']);
+});
+
+t.test('errors of transactions count against availability, and conflicts do not', async (t) => {
+  const problemsAfter = (end: (transaction: RecordedTransaction) => void) => {
+    const transaction = new RecordedTransaction('c', () => 1);
+    end(transaction);
+    return checkTransactionErrors([transaction], [], { startMs: 0, endMs: 2 }).problems;
+  };
+  t.strictSame(
+    problemsAfter((transaction) => transaction.conflicted()),
+    [],
+  );
+  t.matchStrict(
+    problemsAfter((transaction) => transaction.failed('BUSY', true)).join(),
+    /1 of 1 between faults\n.* -> BUSY$/,
+  );
 });

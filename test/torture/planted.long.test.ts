@@ -21,6 +21,7 @@ const BUGS = ['read-only transaction makes no second pass', 'does not lock the k
   (part) => TRANSACTION_BUGS.find(({ name }) => name.includes(part))!,
 );
 const INTERVAL_MS = 5;
+const COMMITS_MIN = 100;
 const CATCH_MS_MAX = 300_000;
 
 /** Runs the workloads on a fresh cluster until the history is conclusive. Then it ends as a torture run does. */
@@ -50,16 +51,14 @@ for (const { name, plant } of BUGS)
     t.ok(isCaught(await historyOnce(t, isCaught)));
   });
 
-t.test('without a bug, the same load commits and is strictly serializable', async (t) => {
-  const hasCommitted = ({ transactions }: History) =>
-    ['redis', 'library', 'http'].every(
-      (protocol) =>
-        transactions.filter(
-          ({ by, outcome, accesses }) =>
-            by.startsWith(protocol) && outcome === 'ok' && accesses.filter(isWriting).length > 1,
-        ).length >= 30,
+t.test('without a bug, every protocol commits, and the history is strictly serializable', async (t) => {
+  const isConclusive = ({ transactions }: History) => {
+    const commits = transactions.filter(
+      ({ outcome, accesses }) => outcome === 'ok' && accesses.filter(isWriting).length > 1,
     );
-  const { transactions } = await historyOnce(t, hasCommitted);
+    const hasCommitted = (protocol: string) => commits.some(({ by }) => by.startsWith(protocol));
+    return commits.length >= COMMITS_MIN && ['redis', 'library', 'http'].every(hasCommitted);
+  };
+  const { transactions } = await historyOnce(t, isConclusive);
   t.equal(findSerializabilityProblem(transactions), undefined);
-  t.comment([...new Set(transactions.map(({ error }) => error))].join('\n'));
 });
