@@ -13,6 +13,7 @@ import { OK, type Reply } from '../command-context.js';
 import { NOT_AN_INTEGER, ReplyError } from '../errors.js';
 import { type Prepare, type Prepared, preparing } from '../preparation.js';
 import { type ScriptArguments, scriptRequest } from '../scripts/script-request.js';
+import { NO_SCRIPT } from '../scripts/scripts.js';
 import type { RedisSession } from '../session.js';
 import { helpCommand } from './help.js';
 
@@ -20,7 +21,6 @@ const SCRIPT_INDEX = 1;
 const COUNT_INDEX = 2;
 const FIRST_KEY_INDEX = 3;
 const SHA_LENGTH = 40;
-const NO_SCRIPT = 'NOSCRIPT No matching script. Please use EVAL.';
 const MAY_WRITE = 'ERR Can not execute a script with write flag using *_ro command.';
 
 const SOURCE: ArgumentDoc = { name: 'script', type: 'string' };
@@ -82,7 +82,7 @@ export const SCRIPT_COMMANDS: readonly Command[] = [
 ];
 
 function evalCommand(name: string, summary: string, script: ArgumentDoc, isReadOnly: boolean): Command {
-  const prepare = script === SOURCE ? prepareEval : prepareEvalSha;
+  const form = { isSha: script === SHA, isReadOnly };
   return {
     name,
     arity: -3,
@@ -104,7 +104,7 @@ function evalCommand(name: string, summary: string, script: ArgumentDoc, isReadO
     order: 'keys',
     fence: 'both',
     variantAt: SCRIPT_INDEX,
-    ...preparing((session, args) => prepare(session, args, isReadOnly)),
+    ...preparing((session, args) => prepareEval(session, args, form)),
   };
 }
 
@@ -123,26 +123,21 @@ function subcommand(
   };
 }
 
-function prepareEval(session: RedisSession, args: RequestArguments, isReadOnly: boolean): Prepared {
-  const parsed = parseArguments(args, isReadOnly);
-  return runner(session, session.host.scripts.fromSource(args.view(SCRIPT_INDEX)), parsed);
-}
-
-function prepareEvalSha(
+function prepareEval(
   session: RedisSession,
   args: RequestArguments,
-  isReadOnly: boolean,
+  { isSha, isReadOnly }: { readonly isSha: boolean; readonly isReadOnly: boolean },
 ): Prepared | Promise<Prepared> {
   const { scripts } = session.host;
-  const sha = shaAt(args, SCRIPT_INDEX);
-  if (sha === '') throw new ReplyError(NO_SCRIPT);
+  // Redis reports this before an invalid number of keys.
+  if (isSha && args.length(SCRIPT_INDEX) !== SHA_LENGTH) throw new ReplyError(NO_SCRIPT);
   const parsed = parseArguments(args, isReadOnly);
-  const cached = scripts.shared.cache.get(sha);
-  if (cached !== undefined) return runner(session, scripts.compiled(cached), parsed);
-  return scripts.shared.find(sha).then((found) => {
-    if (found === undefined) throw new ReplyError(NO_SCRIPT);
-    return runner(session, scripts.compiled(found), parsed);
-  });
+  const script = isSha
+    ? scripts.fromSha(shaAt(args, SCRIPT_INDEX))
+    : scripts.fromSource(args.view(SCRIPT_INDEX));
+  return script instanceof Promise
+    ? script.then((found) => runner(session, found, parsed))
+    : runner(session, script, parsed);
 }
 
 /** In lower case; empty if the argument has the wrong length. */
@@ -176,7 +171,7 @@ function replying(reply: Reply): Prepared {
 }
 
 async function load({ host: { scripts } }: RedisSession, args: RequestArguments): Promise<Prepared> {
-  const script = scripts.fromSource(args.view(2));
+  const script = await scripts.fromSource(args.view(2));
   await scripts.shared.load(script);
   return replying((reply) => reply.text(script.sha));
 }

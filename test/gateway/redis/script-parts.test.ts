@@ -1,0 +1,116 @@
+/** The script cache, its exchange with peers, and the pacers, each on its own. */
+import t from 'tap';
+import { CompilePacer } from '../../../src/gateway/redis/scripts/compile-pacer.js';
+import {
+  POOL_BYTES_MAX,
+  POOL_SCRIPTS_MAX,
+  SCRIPT_BYTES_MAX,
+  ScriptCache,
+} from '../../../src/gateway/redis/scripts/script-cache.js';
+import { ScriptPacer, TRIAL_STEPS, TURN_STEPS } from '../../../src/gateway/redis/scripts/script-pacer.js';
+import { type ScriptPeer, SharedScripts } from '../../../src/gateway/redis/scripts/shared-scripts.js';
+import { SCRIPT_STEPS_MAX } from '../../../src/scripting/limits.js';
+import { VirtualClock } from '../../support/virtual-clock.js';
+
+const SOURCE = Uint8Array.of(1);
+const shaOf = (source: Uint8Array) => String(source[0]).repeat(40);
+const SHA = shaOf(SOURCE);
+
+function sharedWith(...calls: readonly ScriptPeer['call'][]): SharedScripts {
+  return new SharedScripts({ shaOf, peers: () => calls.map((call, i) => ({ name: `n${i}`, call })) });
+}
+
+t.test('each pool drops its least recently used scripts, by count and by size', async (t) => {
+  const cache = new ScriptCache();
+  cache.add({ sha: 'loaded', source: SOURCE }, 'evaluated');
+  cache.add({ sha: 'loaded', source: SOURCE }, 'loaded');
+  for (let i = 0; i <= POOL_SCRIPTS_MAX; i++) {
+    cache.add({ sha: `${i}`, source: SOURCE }, 'evaluated');
+    cache.get('0');
+  }
+  t.strictSame(
+    ['loaded', '0', '1', '2'].map((sha) => cache.get(sha) !== undefined),
+    [true, true, false, true],
+  );
+  t.strictSame([cache.count, cache.bytes, cache.evictions], [POOL_SCRIPTS_MAX + 1, POOL_SCRIPTS_MAX + 1, 1]);
+  const source = new Uint8Array(SCRIPT_BYTES_MAX);
+  for (let i = 0; i < 40; i++) cache.add({ sha: `large${i}`, source }, 'evaluated');
+  t.equal(cache.bytes, POOL_BYTES_MAX + 1);
+});
+
+t.test('a miss takes the first correct source, whatever the other peers do', async (t) => {
+  const wrong = async () => ({ source: Uint8Array.of(2) });
+  const others = [wrong, () => Promise.reject(new Error('down')), async () => ({})];
+  t.equal(await sharedWith(...others).find(SHA), undefined);
+  const stalled = () => new Promise<never>(() => {});
+  const shared = sharedWith(...others, stalled, async () => ({ source: SOURCE }));
+  t.strictSame(await shared.find(SHA), { sha: SHA, source: SOURCE });
+  t.equal(shared.cache.count, 1);
+});
+
+t.test('a flush is not undone by a reply in flight, and names a peer that did not confirm it', async (t) => {
+  const shared = sharedWith(async () => ({ source: SOURCE }));
+  const finding = shared.find(SHA);
+  await shared.onRequest({ step: 'flush' });
+  await finding;
+  t.equal(shared.cache.count, 0);
+  await t.rejects(sharedWith(() => Promise.reject(new Error('down'))).flush(), { message: /^n0 may still/ });
+});
+
+t.test('a malformed SCRIPTS is refused', async (t) => {
+  const tooLarge = new Uint8Array(SCRIPT_BYTES_MAX + 1);
+  for (const body of [
+    {},
+    { step: 'fetch' },
+    { step: 'store', source: 'text' },
+    { step: 'store', source: tooLarge },
+  ])
+    await t.rejects(sharedWith().onRequest(body), { code: 'BAD_REQUEST' });
+});
+
+t.test('endless scripts run one per turn, and all get their turn', async (t) => {
+  const clock = new VirtualClock();
+  const pacer = new ScriptPacer(clock);
+  let [turnSteps, turnStepsMax, ended] = [0, 0, 0];
+  const loop = async (): Promise<void> => {
+    const ticket = { isLong: false };
+    for (;;) {
+      let postponed: Promise<unknown> | undefined;
+      const postpone = (until?: Promise<unknown>) => {
+        postponed = until ?? new Promise<void>((resolve) => void clock.setTimer(1, resolve));
+      };
+      const view = { postpone };
+      const allowance = pacer.admit(view, ticket);
+      if (allowance !== undefined) {
+        if (turnSteps === 0)
+          clock.defer(() => {
+            turnSteps = 0;
+          });
+        turnSteps += allowance.stepsLeft;
+        turnStepsMax = Math.max(turnStepsMax, turnSteps);
+        pacer.charge(allowance, allowance.stepsLeft);
+        if (!allowance.isTrial) return void ended++;
+        pacer.enqueue(view, allowance);
+      }
+      await postponed;
+    }
+  };
+  for (let i = 0; i < 100; i++) void loop();
+  t.equal(ended, 1);
+  await clock.runUntil(clock.monotonicMs() + 10_000, () => ended === 100);
+  t.equal(ended, 100);
+  t.ok(turnStepsMax <= SCRIPT_STEPS_MAX + TURN_STEPS + TRIAL_STEPS, `${turnStepsMax} steps`);
+});
+
+t.test('large sources are compiled in separate turns, in order', async (t) => {
+  const deferred: (() => void)[] = [];
+  const pacer = new CompilePacer({ defer: (callback) => void deferred.push(callback) });
+  const compiled: string[] = [];
+  t.equal(pacer.admit(SCRIPT_BYTES_MAX), undefined);
+  for (const name of ['a', 'b']) void pacer.admit(SCRIPT_BYTES_MAX)!.then(() => compiled.push(name));
+  for (const expected of [['a'], ['a', 'b'], ['a', 'b']]) {
+    await deferred.shift()!();
+    t.strictSame(compiled, expected);
+  }
+  t.equal(pacer.admit(0), undefined);
+});
