@@ -8,6 +8,9 @@ import t from 'tap';
 import { inLong } from '../support/long.js';
 import { fixedSeeds } from '../support/seeds.js';
 import { runRounds } from './differential/run.js';
+import { SCRIPT_CASES } from './differential/script-cases.js';
+import { encodeCommand, RespClient } from './resp-client.js';
+import { show } from './resp-reply.js';
 import { startRedis, startServers } from './servers.js';
 import { testWith } from './tools.js';
 
@@ -36,3 +39,20 @@ for (const seed of SEEDS)
       t.equal(result.rounds, ROUNDS, `all rounds were run (QUORAL_DIFFERENTIAL_SEED=${seed})`);
     },
   );
+
+testWith(t, ['redis-server'], 'a table of scripts is answered as Redis answers it', async (t) => {
+  const servers = await Promise.all([startRedis(t), startServers(t)]);
+  for (const protocol of [2, 3]) {
+    const [redis, quoral] = await Promise.all(
+      servers.map(async ({ addresses }) => {
+        const client = await RespClient.open(t, addresses[0]!);
+        await client.command('HELLO', protocol);
+        await client.command('MSET', 's:text', 'text', 's:number', '9007199254740993');
+        client.send(Buffer.concat(SCRIPT_CASES.map(encodeCommand)));
+        const replies = await client.replies(SCRIPT_CASES.length);
+        return replies.map((reply, i) => `${SCRIPT_CASES[i]!.join(' ')} => ${show(reply)}`);
+      }),
+    );
+    t.strictSame(quoral, redis, `RESP${protocol}`);
+  }
+});

@@ -46,7 +46,8 @@ function between(random: Random, key: string | Buffer): (string | Buffer)[][] {
   ]);
 }
 
-function commandOn(random: Random, keys: readonly Buffer[]): Buffer[] {
+/** A command on some of these keys, whose reply must be the same byte for byte. */
+export function commandOn(random: Random, keys: readonly Buffer[]): Buffer[] {
   for (;;) {
     const words = randomCommand(random);
     const name = words[0]!.toString('latin1').toLowerCase();

@@ -7,6 +7,7 @@ import type { Random } from '../../../src/ports/random.js';
 import { encodeCommand } from '../resp-client.js';
 import { canBeInline, encodeInline, randomEndless, randomMalformed } from './encoding.js';
 import { randomCommand, randomDataCommand } from './random-commands.js';
+import { randomScript } from './random-scripts.js';
 import { randomTransaction } from './random-transactions.js';
 import { oneIn, pick, randomPattern } from './random-words.js';
 
@@ -57,6 +58,7 @@ export function makeRound(seed: number, number: number): Round {
 function next(random: Random): Sent[] {
   if (oneIn(random, 40)) return unanswered(random);
   if (oneIn(random, 25)) return randomTransaction(random).map((words) => asArray(words));
+  if (oneIn(random, 25)) return randomScript(random).map((words) => asArray(words));
   return [anyForm(random)];
 }
 

@@ -1,0 +1,102 @@
+/** Scripts on real nodes: a hot key, a flood of endless loops, and the HTTP routes. */
+import { createHash } from 'node:crypto';
+import t from 'tap';
+import { encodeCommand, RespClient } from '../clients/resp-client.js';
+import { show } from '../clients/resp-reply.js';
+import { formHttpCluster } from './http-cluster.js';
+import { until } from './program.js';
+
+const LIMITER = `local n = redis.call('incr', KEYS[1])
+  if n == 1 then redis.call('pexpire', KEYS[1], ARGV[1]) end
+  return n`;
+const LIMITER_SHA = createHash('sha1').update(LIMITER).digest('hex');
+const HOUR_MS = 3_600_000;
+const PATIENCE_MS = 60_000;
+
+const { cluster, urls } = await formHttpCluster(t);
+const connect = (node: number) => RespClient.open(t, cluster.addresses[node % 3]!);
+const first = await connect(0);
+await until('the cluster has the feature level of transactions', async () => {
+  return show(await first.command('EVAL', 'return 1', 2, 'a', 'b')) === ':1';
+});
+
+async function post(path: string, body: unknown, node = 0): Promise<unknown> {
+  return (await fetch(`${urls[node]}/redis${path}`, { method: 'POST', body: JSON.stringify(body) })).json();
+}
+
+/** How often any node has suspected another. */
+async function suspicions(): Promise<number[]> {
+  const pages = await Promise.all(urls.map(async (url) => (await fetch(`${url}/metrics`)).text()));
+  return pages.map((page) => Number(/^\w+_suspicions_total\S* (\d+)$/m.exec(page)![1]));
+}
+
+t.test('30 clients count on one key through all nodes, without an error or a gap', async (t) => {
+  const [clients, calls] = [30, 40];
+  await first.command('SCRIPT', 'LOAD', LIMITER);
+  const replies: string[] = [];
+  const count = async (node: number): Promise<void> => {
+    const client = await connect(node);
+    for (let i = 0; i < calls; i++)
+      replies.push(show(await client.command('EVALSHA', LIMITER_SHA, 1, 'hot', HOUR_MS)));
+  };
+  await Promise.all(Array.from({ length: clients }, (_, i) => count(i)));
+  t.strictSame(replies.sort(), Array.from({ length: clients * calls }, (_, i) => `:${i + 1}`).sort());
+});
+
+t.test('scripts run over HTTP, also in a pipeline and in a transaction', async (t) => {
+  const limit = (key: string) => ['EVALSHA', LIMITER_SHA, 1, key, HOUR_MS];
+  t.strictSame(await post('', limit('web'), 1), { result: 1 });
+  t.strictSame(await post('/pipeline', [limit('web'), ['EVAL', 'return {err = "NO way"}', 0]], 2), [
+    { result: 2 },
+    { error: 'NO way' },
+  ]);
+  t.strictSame(await post('/multi-exec', [limit('web'), limit('other')]), [{ result: 3 }, { result: 1 }]);
+  const status = async (name: string) =>
+    (await fetch(`${urls[0]}/redis/${name}/return/0`, { method: 'HEAD' })).status;
+  t.strictSame([await status('eval'), await status('eval_ro')], [405, 200]);
+});
+
+t.test('HTTP copes with replies that only a script can give', async (t) => {
+  const deep = await post('', ['EVAL', 'local r = 1 for _ = 1, 90 do r = {r} end return r', 0]);
+  t.equal(JSON.stringify(deep), `{"result":${'['.repeat(90)}1${']'.repeat(90)}}`);
+  t.strictSame(await post('', ['EVAL', "return {ok = ('x'):rep(1e5)}", 0]), { result: 'x'.repeat(1e5) });
+  const malformed = await post('/pipeline', [
+    ['HELLO', 3],
+    ['EVAL', "return {big_number = 'x'}", 0],
+  ]);
+  t.matchStrict((malformed as unknown[])[1], { error: /^PROTOCOL .* big number/ });
+});
+
+t.test('a node keeps serving under a flood of endless scripts', async (t) => {
+  const before = await suspicions();
+  const endless = (...keys: string[]) =>
+    encodeCommand(['EVAL', "redis.call('set', KEYS[1], 1) while true do end", keys.length, ...keys]);
+  const clients = await Promise.all(Array.from({ length: 203 }, () => connect(0)));
+  const [pipelined, queued, severalKeys, ...onOneKey] = clients;
+  for (const client of onOneKey) client.send(endless('loop'));
+  pipelined!.send(Buffer.concat(Array.from({ length: 100 }, (_, i) => endless(`loop${i}`))));
+  queued!.send(
+    Buffer.concat([encodeCommand(['MULTI']), ...Array(100).fill(endless('loop')), encodeCommand(['EXEC'])]),
+  );
+  severalKeys!.send(endless('loop', 'loop0'));
+  let ended = 0;
+  const outcomes = onOneKey.map(async (client) => {
+    const reply = show(await client.reply(PATIENCE_MS));
+    ended++;
+    return reply;
+  });
+  for (let i = 1; i <= 5; i++)
+    t.equal(
+      show(await first.command('EVALSHA', LIMITER_SHA, 1, 'beside', HOUR_MS)),
+      `:${i}`,
+      'a short script',
+    );
+  t.ok(ended < onOneKey.length, 'did not wait for the endless ones');
+  const unexpected = (await Promise.all(outcomes)).filter(
+    (reply) => !/^-(ERR Script exceeded|BUSY|QUORUM_TIMEOUT)/.test(reply),
+  );
+  t.strictSame(unexpected, []);
+  await Promise.all([pipelined!.replies(99), severalKeys!.reply(PATIENCE_MS)]);
+  t.equal(show(await first.command('EXISTS', 'loop', 'loop0', 'loop1')), ':0');
+  t.strictSame(await suspicions(), before, 'no node was suspected');
+});
