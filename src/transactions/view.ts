@@ -5,7 +5,7 @@ import { TRANSACTION_KEYS_MAX } from '../base/limits.js';
 import { requireValueSize } from '../ops/fields.js';
 import { ABSENT, type FoundKey, type KeyState, UNKNOWN_VERSION } from '../ops/key-view.js';
 import { encodedBytesMax, SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED } from '../ops/sequence.js';
-import { accessOf, applyOperation, type Operation, type ResultOf } from '../ops/table.js';
+import { accessOf, applyOperation, type Operation, type OperationName, type ResultOf } from '../ops/table.js';
 import { NO_VERSION } from '../version/version.js';
 import type { Writes } from './transaction-record.js';
 
@@ -26,8 +26,13 @@ export interface ViewOptions {
 
 export const TOO_MANY_KEYS = `a transaction that writes may use at most ${TRANSACTION_KEYS_MAX} keys; split it`;
 
-/** Operations whose time grows with the value, although their result is small. */
-const SCANS: ReadonlySet<string> = new Set(['countBits', 'findBit']);
+/** Operations whose time grows with the value although their result is small, and their cost relative to copying it. */
+const SCAN_WEIGHTS: Partial<Record<OperationName, number>> = {
+  countBits: 8,
+  findBit: 4,
+  increment: 2,
+  add: 8,
+};
 const UNREAD: FoundKey = { ...ABSENT, version: NO_VERSION };
 
 export class TransactionView {
@@ -60,7 +65,7 @@ export class TransactionView {
     return this.limitError !== undefined;
   }
 
-  /** The bytes that the run has copied or may have scanned, as a measure of its work. */
+  /** A measure of the run's work: the bytes that it has copied, and those that it may have scanned, by their weight. */
   get processedBytes(): number {
     return this.#copiedBytes + this.#scannedBytes;
   }
@@ -75,7 +80,7 @@ export class TransactionView {
     if (accessOf(operation) === 'write') this.#requireWritable();
     const name = latin1(key);
     const found = this.#stateOf(name);
-    if (SCANS.has(operation.op)) this.#scannedBytes += found.value?.length ?? 0;
+    this.#scannedBytes += (SCAN_WEIGHTS[operation.op] ?? 0) * (found.value?.length ?? 0);
     const { next, result } = applyOperation(operation, found, this.nowMs);
     this.#charge(encodedBytesMax(result));
     if (next !== undefined) this.#write(name, next);

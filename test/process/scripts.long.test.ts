@@ -24,7 +24,7 @@ async function post(path: string, body: unknown, node = 0): Promise<unknown> {
   return (await fetch(`${urls[node]}/redis${path}`, { method: 'POST', body: JSON.stringify(body) })).json();
 }
 
-/** How often any node has suspected another. */
+/** How often each node has suspected another. */
 async function suspicions(): Promise<number[]> {
   const pages = await Promise.all(urls.map(async (url) => (await fetch(`${url}/metrics`)).text()));
   return pages.map((page) => Number(/^\w+_suspicions_total\S* (\d+)$/m.exec(page)![1]));

@@ -1,5 +1,5 @@
 /** `redis.call` for one request: decides whether a script may run a command, with Redis 7.0's errors, and runs it on a view. */
-import type { ScriptValue } from '../../../scripting/script.js';
+import type { ScriptValue, StepMeter } from '../../../scripting/script.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { findDenied, NOTHING, refusalOf, THE_COMMAND } from '../authorization.js';
@@ -20,6 +20,13 @@ const KEY_DENIED =
 /** The commands without keys that reply at once and have no effect. */
 const KEYLESS: ReadonlySet<string> = new Set(['ping', 'echo', 'time', 'select']);
 
+// The engine charges a fixed price for each call. These cover the commands that can take much longer.
+const BYTES_PER_STEP = 8;
+/** An exception captures a stack trace. */
+const FAILURE_STEPS = 2000;
+/** These commands use arbitrary-precision arithmetic. */
+const STEPS_PER_WORD: Readonly<Record<string, number>> = { incrbyfloat: 3000, bitfield: 150 };
+
 export class ScriptCalls {
   readonly #session: RedisSession;
   readonly #isReadOnly: boolean;
@@ -31,13 +38,17 @@ export class ScriptCalls {
     this.#isReadOnly = isReadOnly;
   }
 
-  run(view: TransactionView, words: readonly Uint8Array[], protocol: 2 | 3): ScriptValue {
+  run(view: TransactionView, words: readonly Uint8Array[], protocol: 2 | 3, meter: StepMeter): ScriptValue {
     const args = RequestArguments.of(words);
     const command = this.#session.host.commands.resolve(args, 0);
     if (command === undefined) return { type: 'error', text: UNKNOWN };
     const text = this.#refusalOf(view, command, args);
     if (text !== undefined) return { type: 'error', text };
-    return valueOfReply(runOnView(this.#session, view, command, args, protocol).bytes);
+    meter.charge((STEPS_PER_WORD[command.name] ?? 0) * words.length);
+    const before = view.processedBytes;
+    const { bytes, hasFailed } = runOnView(this.#session, view, command, args, protocol);
+    meter.charge((view.processedBytes - before) / BYTES_PER_STEP + (hasFailed ? FAILURE_STEPS : 0));
+    return valueOfReply(bytes);
   }
 
   #refusalOf(view: TransactionView, command: KnownCommand, args: RequestArguments): string | undefined {

@@ -10,8 +10,6 @@ import { ScriptCalls } from './script-calls.js';
 import type { Ticket } from './script-pacer.js';
 import { writeValue } from './script-values.js';
 
-/** Commands may copy or scan this many bytes for the price of one step. */
-const BYTES_PER_STEP = 8;
 /** A void run is useful only for the keys that it discovers, so it ends after this many calls without a new one. */
 const FRUITLESS_CALLS_MAX = 100;
 /** The cost of preparing the interpreter for a run. */
@@ -45,9 +43,8 @@ export function scriptRequest(
   function execute(view: TransactionView, stepsMax: number): RunResult {
     let fruitlessCalls = 0;
     const call: RunRequest['call'] = (words, protocol, meter) => {
-      const [missing, bytes] = [view.missing.size, view.processedBytes];
-      const value = calls.run(view, words, protocol);
-      meter.charge((view.processedBytes - bytes) / BYTES_PER_STEP);
+      const missing = view.missing.size;
+      const value = calls.run(view, words, protocol, meter);
       fruitlessCalls = missing > 0 && view.missing.size === missing ? fruitlessCalls + 1 : 0;
       // Neither run counts, so nobody sees this error.
       if (view.hasExceededLimit || fruitlessCalls > FRUITLESS_CALLS_MAX) throw new LimitError('steps');

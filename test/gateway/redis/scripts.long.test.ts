@@ -80,9 +80,10 @@ t.test('an error keeps the earlier writes, and a limit discards them', async (t)
 });
 
 t.test('the bytes that commands scan count as steps', async (t) => {
-  const count =
-    "redis.call('setbit', KEYS[1], 8e6, 1) for _ = 1, 500 do redis.call('exists', KEYS[1], 'o') end";
-  t.matchStrict(await a.run('EVAL', count, '2', 'bits', 'o'), OVER_LIMIT);
+  const count = "redis.call('setbit', KEYS[1], 8e6, 1) for _ = 1, 500 do redis.pcall(ARGV[1], KEYS[1]) end";
+  for (const name of ['mget', 'bitcount', 'incr'])
+    t.matchStrict(await a.run('EVAL', count, '1', 'bits', name), OVER_LIMIT, name);
+  t.equal(await a.run('EVAL', count, '1', 'bits', 'strlen'), '$-1');
 });
 
 t.test('commands that cannot run on a view are refused', async (t) => {
