@@ -1,4 +1,5 @@
 /** One call of a script, as the function of a transaction. It may run several times, each time with the same random seed. */
+import { REQUEST_TIMEOUT_MS_MAX } from '../../../base/limits.js';
 import { LimitError, SCRIPT_STEPS_MAX } from '../../../scripting/limits.js';
 import type { RunRequest, RunResult, Script, ScriptValue } from '../../../scripting/script.js';
 import type { TransactionView } from '../../../transactions/view.js';
@@ -65,7 +66,8 @@ export function scriptRequest(
     throw new ReplyError(errorTextIn(result.reply));
   }
 
-  return { keys, isReadOnly, run };
+  // Unlike an INCR, a script is not forwarded while nodes contend for its key, and it may wait behind long scripts.
+  return { keys, isReadOnly, timeoutMs: REQUEST_TIMEOUT_MS_MAX, run };
 }
 
 function replyOf(value: ScriptValue): Reply {
