@@ -62,8 +62,7 @@ t.test('HTTP copes with replies that only a script can give', async (t) => {
 });
 
 t.test('a node keeps serving under a flood of endless scripts', async (t) => {
-  const faultyVerdicts = () => cluster.logs().match(/"member":"n1".*member is faulty/g)?.length;
-  const verdictsBefore = faultyVerdicts();
+  const startTime = new Date().toISOString();
   const endless = (...keys: string[]) =>
     encodeCommand(['EVAL', "redis.call('set', KEYS[1], 1) while true do end", keys.length, ...keys]);
   const clients = await Promise.all(Array.from({ length: 203 }, () => connect(0)));
@@ -95,5 +94,9 @@ t.test('a node keeps serving under a flood of endless scripts', async (t) => {
     async () => show(await first.command('EXISTS', 'loop', 'loop0', 'loop1')) === ':0',
   );
   // A mere suspicion can also come from a starved machine.
-  t.equal(faultyVerdicts(), verdictsBefore);
+  const verdicts = [...cluster.logs().matchAll(/"time":"([^"]+)".*"member":"n1".*member is faulty/g)];
+  t.strictSame(
+    verdicts.map(([, time]) => time!).filter((time) => time > startTime),
+    [],
+  );
 });

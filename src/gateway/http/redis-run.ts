@@ -3,12 +3,12 @@
  * every command is supported and appears in the Redis statistics.
  */
 
+import { messageOf } from '../../base/errors.js';
 import { FROM_REDIS } from '../../base/origin.js';
 import type { Connection } from '../../ports/network.js';
-import { Flusher } from '../../wire/outbox.js';
-import { type Reply, REPLY_LIMITS, type ReplyLimits, ReplyReader } from '../../wire/resp/reply-reader.js';
-import { messageOf } from '../../base/errors.js';
 import { REPLY_DEPTH_MAX } from '../../scripting/limits.js';
+import { Flusher } from '../../wire/outbox.js';
+import { REPLY_LIMITS, type Reply, type ReplyLimits, ReplyReader } from '../../wire/resp/reply-reader.js';
 import { errorText } from '../redis/errors.js';
 import { RedisSession } from '../redis/session.js';
 import type { HttpContext } from './context.js';

@@ -11,10 +11,9 @@ import { COMMANDS } from '../../../src/gateway/redis/commands/all.js';
 import type { RedisHost } from '../../../src/gateway/redis/host.js';
 import { LatencyMonitor } from '../../../src/gateway/redis/latency-monitor.js';
 import { Scripts } from '../../../src/gateway/redis/scripts/scripts.js';
-import { installedLuaBinary } from '../../../src/os/lua-binary.js';
-import { LuaEngine } from '../../../src/scripting/lua-engine.js';
 import { RedisSession } from '../../../src/gateway/redis/session.js';
 import { Statistics } from '../../../src/gateway/redis/statistics.js';
+import { installedLuaBinary } from '../../../src/os/lua-binary.js';
 import { systemCrypto } from '../../../src/os/system-crypto.js';
 import { NO_CREDENTIALS } from '../../../src/ports/credentials.js';
 import type { Log, LogLevel } from '../../../src/ports/log.js';
@@ -24,6 +23,7 @@ import type { Coordinator } from '../../../src/replication/coordinator.js';
 import type { Responder } from '../../../src/replication/peer.js';
 import { KeyHasher } from '../../../src/ring/hash.js';
 import type { KeyRef } from '../../../src/ring/key-ref.js';
+import { LuaEngine } from '../../../src/scripting/lua-engine.js';
 import { Authenticator } from '../../../src/service/access/authenticator.js';
 import { DEFAULT_PRINCIPAL } from '../../../src/service/access/principal.js';
 import type { Administration, KeyCount, Keyspace, Monitor } from '../../../src/service/cluster.js';
@@ -160,7 +160,11 @@ export class Rig {
     const rig = this;
     return {
       commands: COMMANDS,
-      scripts: new Scripts(new LuaEngine({ luaBinary: installedLuaBinary, crypto: systemCrypto }), this.clock, () => []),
+      scripts: new Scripts(
+        new LuaEngine({ luaBinary: installedLuaBinary, crypto: systemCrypto }),
+        this.clock,
+        () => [],
+      ),
       pipelineMode: 'fenced',
       multiKeyMode: 'independent',
       clock: this.clock,

@@ -76,7 +76,11 @@ export function valueOfReply(bytes: Uint8Array): ScriptValue {
         return number < 0 ? null : content(number);
       case '=': {
         const whole = latin1(content(number));
-        return { type: 'verbatim', format: whole.slice(0, FORMAT_LENGTH), text: whole.slice(FORMAT_LENGTH + 1) };
+        return {
+          type: 'verbatim',
+          format: whole.slice(0, FORMAT_LENGTH),
+          text: whole.slice(FORMAT_LENGTH + 1),
+        };
       }
       case '*':
         return number < 0 ? null : items(number);

@@ -48,7 +48,9 @@ export class SharedScripts {
     const own = this.cache.get(sha);
     if (own !== undefined || !SHA.test(sha)) return own;
     const { generation } = this.cache;
-    const script = await Promise.any(this.#peers().map((peer) => this.#fetch(peer, sha))).catch(() => undefined);
+    const script = await Promise.any(this.#peers().map((peer) => this.#fetch(peer, sha))).catch(
+      () => undefined,
+    );
     // A reply that a flush has overtaken must not bring the script back.
     if (script !== undefined && generation === this.cache.generation) this.cache.add(script, 'loaded');
     return script;
@@ -73,7 +75,8 @@ export class SharedScripts {
       const own = this.cache.get(sha);
       return own === undefined ? {} : { source: own.source };
     }
-    if (body.step === 'store' && source !== undefined) this.cache.add({ sha: this.#shaOf(source), source }, 'loaded');
+    if (body.step === 'store' && source !== undefined)
+      this.cache.add({ sha: this.#shaOf(source), source }, 'loaded');
     else if (body.step === 'flush') this.cache.flush();
     else throw definite('BAD_REQUEST', 'malformed SCRIPTS');
     return {};
