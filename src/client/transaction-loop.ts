@@ -157,8 +157,12 @@ class TransactionLoop<T> {
     return (await this.#shared.send(request)) as Entry | null;
   }
 
-  /** Undefined after a failure. A reservation only improves the odds, so the transaction then goes on without one. */
+  /**
+   * Undefined after a failure, or after half of the remaining time. A reservation only improves the odds, so the
+   * transaction then goes on without one.
+   */
   async #reserve(keys: readonly Uint8Array[]): Promise<Grant | undefined> {
+    const leftMsMin = this.#leftMs / 2;
     for (let waited = false; ; waited = true) {
       this.#requireTime();
       let grant: Grant;
@@ -172,6 +176,7 @@ class TransactionLoop<T> {
       }
       this.#shared.isContended = waited || grant.waited || this.#conflicts > 0;
       if (grant.reservation !== undefined) return { ...grant, waited: waited || grant.waited };
+      if (this.#leftMs < leftMsMin) return undefined;
     }
   }
 

@@ -104,3 +104,19 @@ t.test('a node of an older release is named as the cause', async (t) => {
     message: /a release without transactions; upgrade all nodes \[the transaction at n\d/,
   });
 });
+
+t.test('a transaction that never gets its reservation commits without one', async (t) => {
+  const cluster = new ScriptedCluster();
+  const kv = await cluster.connect();
+  await cluster.warm(kv);
+  let commits = 0;
+  for (const node of cluster.nodes)
+    node.script = (request) => {
+      if (request.type !== TRANSACT) return false;
+      if (bodyOf(request).reserve) cluster.clock.setTimer(250, () => request.result({ waited: true }));
+      else request.result(++commits === 1 ? { failed: 0 } : { results: [] });
+      return true;
+    };
+  await cluster.run(kv.transaction(copy, { timeoutMs: 4000 }));
+  t.equal(commits, 2);
+});
