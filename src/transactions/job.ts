@@ -19,6 +19,8 @@ export const WATCH_CHANGED: Run<never> = { writes: NO_WRITES, outcome: () => ({ 
 
 const NOTHING_WATCHED: ReadonlyMap<string, Watch> = new Map();
 const POSTPONED_MS = 1;
+/** A rerun with more keys keeps the time of the void run, which may be part of their names, unless that is this old. */
+const SAME_TIME_MS_MAX = 250;
 
 export class Job<R> {
   /** By key in Latin-1. */
@@ -33,6 +35,8 @@ export class Job<R> {
   readonly #access: ViewAccess;
   /** Whether the last run was postponed. */
   isPostponed = false;
+  /** The time of the last run, if it missed keys. */
+  #voidAtMs = Number.NEGATIVE_INFINITY;
   #postponedUntil: Promise<unknown> | undefined;
 
   constructor(request: TransactionRequest<R>, access: ViewAccess, deadline: Deadline) {
@@ -49,7 +53,8 @@ export class Job<R> {
   }
 
   /** Never throws. @returns undefined if the run is void. Then call {@link beforeRerun}, and include any new {@link keys}. */
-  run(states: ReadonlyMap<string, FoundKey>, nowMs: number): Run<R> | undefined {
+  run(states: ReadonlyMap<string, FoundKey>, wallMs: number): Run<R> | undefined {
+    const nowMs = Math.abs(wallMs - this.#voidAtMs) < SAME_TIME_MS_MAX ? this.#voidAtMs : wallMs;
     const view = new TransactionView({ states, nowMs, access: this.#access, isReadOnly: this.isReadOnly });
     let run: Run<R>;
     try {
@@ -61,6 +66,7 @@ export class Job<R> {
     if (view.limitError !== undefined) return failedRun(view.limitError);
     this.isPostponed = view.isPostponed;
     this.#postponedUntil = view.postponedUntil;
+    this.#voidAtMs = view.missing.size > 0 ? nowMs : Number.NEGATIVE_INFINITY;
     this.#add(view.missing);
     return view.isVoid ? undefined : run;
   }

@@ -33,12 +33,14 @@ const SCAN_WEIGHTS: Partial<Record<OperationName, number>> = {
   increment: 2,
   add: 8,
 };
+/** A run may add this many keys, or as many as it already has. */
+const MISSING_MIN = 16;
 const UNREAD: FoundKey = { ...ABSENT, version: NO_VERSION };
 
 export class TransactionView {
   /** The wall time of this run. */
   readonly nowMs: number;
-  /** The keys that the run touched and the view lacks, in Latin-1. */
+  /** The first keys that the run touched and the view lacks, in Latin-1. */
   readonly missing = new Set<string>();
   isPostponed = false;
   /** When a postponed run may be repeated; undefined for as soon as possible. */
@@ -128,8 +130,10 @@ export class TransactionView {
     const { states, isReadOnly } = this.#options;
     const state = this.#written.get(name) ?? states.get(name);
     if (state !== undefined) return state;
-    this.missing.add(name);
-    if (!isReadOnly && states.size + this.missing.size > TRANSACTION_KEYS_MAX) this.#exceed(TOO_MANY_KEYS);
+    const room = isReadOnly ? Number.POSITIVE_INFINITY : TRANSACTION_KEYS_MAX - states.size;
+    if (room <= 0) this.#exceed(TOO_MANY_KEYS);
+    // Only the first missing key is certainly needed: the run may touch the others because that one read as absent.
+    if (this.missing.size < Math.min(room, Math.max(MISSING_MIN, states.size))) this.missing.add(name);
     return UNREAD;
   }
 

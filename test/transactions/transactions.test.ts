@@ -61,6 +61,28 @@ t.test('on a healthy cluster', async (t) => {
     t.strictSame(await cluster.until(snapshot(a, ['4', 'lost'])), ['7', undefined]);
   });
 
+  await t.test('a search among undeclared keys locks few of those that it does not need', async (t) => {
+    await cluster.until(a.write(bytes('slot:0'), bytes('x')));
+    let keysSeen = 0;
+    const run = (view: Parameters<typeof add>[0]) => {
+      let i = 0;
+      while (i < 10_000 && view.read(bytes(`slot:${i}`)).value === undefined) i++;
+      keysSeen += view.missing.size;
+      return i;
+    };
+    t.strictSame(await cluster.until(b.transact({ keys: [], run })), { isCommitted: true, result: 0 });
+    t.equal(keysSeen, 16);
+  });
+
+  await t.test('an undeclared key may be named after the time', async (t) => {
+    let runs = 0;
+    const run = (view: Parameters<typeof add>[0]) => [++runs, add(view, `log:${view.nowMs}`, 1)];
+    t.strictSame(await cluster.until(b.transact({ keys: ['x', 'y'].map(bytes), run })), {
+      isCommitted: true,
+      result: [2, 1],
+    });
+  });
+
   await t.test('a changed watch stops it, and the lock of another transaction is no change', async (t) => {
     const { version } = await cluster.until(a.execute(bytes('y'), { op: 'describe' }));
     const watched = new Map([['y', { if: pairOf(version) }]]);
