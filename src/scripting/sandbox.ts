@@ -68,7 +68,8 @@ export class Sandbox {
 
   #openLibraries(lua: LuaStack): void {
     const { api, state } = lua;
-    for (const open of [api.luaopen_base, api.luaopen_table, api.luaopen_string, api.luaopen_math]) {
+    for (const name of ['base', 'table', 'string', 'math'] as const) {
+      const open = (caller: number) => this.#machine.api[`luaopen_${name}`](caller);
       api.lua_pushcclosure(state, this.#machine.addFunction(open), 0);
       api.lua_call(state, 0, 0);
     }

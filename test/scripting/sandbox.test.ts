@@ -1,9 +1,11 @@
 /** A script reaches nothing outside of its own run. */
+import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
 import { latin1Bytes } from '../../src/base/bytes.js';
 import { installedLuaBinary } from '../../src/os/lua-binary.js';
 import { Machine } from '../../src/scripting/interpreter/machine.js';
 import { Sandbox } from '../../src/scripting/sandbox.js';
+import { collectGarbage } from '../support/collect-garbage.js';
 import { answer, run } from './rig.js';
 
 t.test('these are all the globals', async (t) => {
@@ -62,4 +64,19 @@ t.test('restoring an image erases the heap and the C stack, and at last returns 
   next.load(latin1Bytes('return bit.bor(1, 2)'), '=test');
   next.api.lua_call(next.state, 0, 1);
   t.equal(next.number(-1), 3, 'the new instance has the host functions');
+});
+
+t.test('a replaced instance is freed', async (t) => {
+  const machine = new Machine(installedLuaBinary.read());
+  const sandbox = new Sandbox(machine, () => 1);
+  machine.allocate(25e6);
+  const memory = new WeakRef(machine.bytes.buffer);
+  for (let i = 0; i <= 100; i++) sandbox.reset();
+  // A WeakRef holds its target until the turn ends, and a compiler thread may hold it for a while.
+  for (let i = 0; i < 100 && memory.deref() !== undefined; i++) {
+    await setImmediate();
+    collectGarbage();
+  }
+  t.ok(memory.deref() === undefined);
+  t.equal(sandbox.stack().top, 1, 'the sandbox is still in use');
 });

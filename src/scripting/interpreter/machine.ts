@@ -124,7 +124,7 @@ export class Machine {
     return pointer;
   }
 
-  /** Returns a C function pointer for `f`. */
+  /** Returns a C function pointer for `f`, which outlives the instance and so must not refer to its exports. */
   addFunction(f: (argument: number) => number): number {
     const added = toWasmFunction(f);
     this.#added.push(added);
