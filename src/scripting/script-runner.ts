@@ -17,10 +17,14 @@ import { parseShebang } from './shebang.js';
 
 /** Room for about 250 small scripts. Others are compiled again when they next run. */
 const IMAGES_BYTES_MAX = 16 * 1024 * 1024;
+/** Restoring this much of an image is part of the fixed cost of a run. */
+const FREE_IMAGE_BYTES = 128 * 1024;
 const CHUNK_NAME = '@user_script';
 const COMPILE_FAILED = 'ERR Error compiling script (new function):';
 /** The sandbox leaves the error handler at this stack index. */
 const ERROR_HANDLER = 1;
+/** Lua reports its own limits on recursion as ordinary errors, with this message. */
+const STACK_OVERFLOW = /(^|:\d+: )(C )?stack overflow$/;
 
 type Ending = Pick<RunResult, 'outcome' | 'reply'>;
 
@@ -86,6 +90,7 @@ export class ScriptRunner {
     else {
       this.#images.set(script.sha, image);
       this.#machine.restore(image);
+      this.#machine.chargeCopy(Math.max(0, bytesOf(image) - FREE_IMAGE_BYTES));
     }
   }
 
@@ -123,8 +128,8 @@ function execute(lua: LuaStack, script: Script, run: RunState): Ending {
   lua.pushItem(-2, 2);
   const message = cString(lineAt(lua, -2));
   const reply = errorReply(`${message} script: ${script.sha}, on ${lineAt(lua, -1)}.`);
-  // Lua reports its own limits on recursion as ordinary errors.
-  return { outcome: message.endsWith('stack overflow') ? 'stopped' : 'raised', reply };
+  lua.pushItem(-3, 3);
+  return { outcome: lua.boolean(-1) ? 'stopped' : 'raised', reply };
 }
 
 function setGlobalArray(lua: LuaStack, name: string, items: readonly Uint8Array[]): void {
@@ -133,17 +138,31 @@ function setGlobalArray(lua: LuaStack, name: string, items: readonly Uint8Array[
   lua.setEntry(GLOBALS);
 }
 
-/** Runs where an uncaught error was raised, and replaces it with an array of its message and its position. */
+/** Runs where an uncaught error was raised, and replaces it with an array: its message, its position, and whether it is a limit. */
 const describeError: HostFunction = (lua) => {
   const raiser = lua.frame(1);
   const frame = raiser?.isLua === true ? raiser : (lua.frame(2) ?? raiser);
-  lua.pushTable(2);
+  const isLimit = isStackOverflow(lua);
+  lua.pushTable(3);
   lua.pushText(messageOf(lua));
   lua.setItem(-2, 1);
   lua.pushText(`${frame?.source}:${frame?.line}`);
   lua.setItem(-2, 2);
+  lua.pushBoolean(isLimit);
+  lua.setItem(-2, 3);
   return 1;
 };
+
+/** Whether the error in the first argument is Lua's own stack overflow, and not one that the script raised in the same words. */
+function isStackOverflow(lua: LuaStack): boolean {
+  if (lua.type(1) !== TYPE.string || !STACK_OVERFLOW.test(lua.text(1))) return false;
+  lua.pushCaller(1);
+  lua.pushField(GLOBALS, 'error');
+  lua.pushField(GLOBALS, 'assert');
+  const [raiser, ...explicit] = [-3, -2, -1].map((index) => lua.api.lua_tocfunction(lua.state, index));
+  lua.pop(3);
+  return raiser === 0 || !explicit.includes(raiser!);
+}
 
 /** The message for the error value in the first argument. */
 function messageOf(lua: LuaStack): string {

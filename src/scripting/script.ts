@@ -76,6 +76,6 @@ export interface RunResult {
   readonly outcome: 'returned' | 'raised' | 'stopped';
   /** The reply for the client, which owns its bytes. It is an `error` value unless the script returned. */
   readonly reply: ScriptValue;
-  /** The steps that the run took. They exceed its limit only by those of compiling the script again. */
+  /** The steps that the run took. They exceed its limit only by those of restoring a large script or compiling it again. */
   readonly steps: number;
 }

@@ -22,6 +22,7 @@ const ALWAYS: Case[] = [
   ['local function f() return 1 + f() end return f()', STACK],
   [`local function f() string.gsub('a', 'a', f) end f()`, STACK],
   ['local function f() coroutine.wrap(f)() end f()', STACK],
+  ['local function f() return 1 + f() end coroutine.wrap(f)()', STACK],
   [`return pcall(string.find, string.rep('a', 1e5), string.rep('a?', 1e5))`, STACK],
   [`return cmsgpack.unpack(string.rep('\\145', 1e5))`, STACK],
   ['local t = {} t[1] = t return t', /nested more than 100 deep/],
@@ -66,6 +67,24 @@ for (const [script, message] of inLong([...ALWAYS, ...LONG], ALWAYS))
     t.ok(steps <= SCRIPT_STEPS_MAX);
     t.equal(answer(`return redis.call('echo', 'next')`), '<next>');
   });
+
+t.test("a script's own error is no limit, whatever it says", async (t) => {
+  for (const script of [
+    `error('undo stack overflow')`,
+    `error('stack overflow')`,
+    `local fail = error return fail('C stack overflow', 0)`,
+    `assert(false, 'stack overflow')`,
+    `error({err = 'stack overflow'})`,
+    `coroutine.wrap(function() error('undo stack overflow') end)()`,
+  ])
+    t.equal(run(script).outcome, 'raised', script);
+});
+
+t.test('restoring a large script is charged', async (t) => {
+  const stepsWith = (bytes: number) => run(`local s = '${'x'.repeat(bytes)}'`).steps;
+  t.ok(stepsWith(1000) < 1000);
+  t.ok(stepsWith(300_000) > 300_000 / 16);
+});
 
 t.test('commands are charged', async (t) => {
   let calls = 0;

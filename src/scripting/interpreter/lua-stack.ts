@@ -269,6 +269,14 @@ export class LuaStack {
     };
   }
 
+  /** Pushes the function `level` calls up the stack, or nil. */
+  pushCaller(level: number): void {
+    const options = this.#scratch + DEBUG_RECORD.bytes;
+    if (this.api.lua_getstack(this.state, level, this.#scratch) === 0) return this.pushNil();
+    this.#write(options, 'f\0');
+    this.api.lua_getinfo(this.state, options, this.#scratch);
+  }
+
   /** The length that `lua_tolstring` has just reported, which is charged. */
   #exportedLength(): number {
     const length = this.machine.words[this.#scratch / 4]!;
