@@ -104,6 +104,11 @@ export class ManyValues implements Responder {
     this.#countLookUps();
   }
 
+  /** The total size of {@link values}, in which a key counts as often as it is named. */
+  get valuesBytes(): number {
+    return this.#distinct.reduce((sum, { length, mentions }) => sum + length * mentions, 0);
+  }
+
   /** A command on one key may be part of a sequence, or be ordered within its pipeline. */
   async #readOnlyKey(): Promise<void> {
     const key = this.#args.view(1);
@@ -117,14 +122,12 @@ export class ManyValues implements Responder {
 
   /** @param values one for each distinct key. They are not copied. */
   #hold(values: readonly (Uint8Array | undefined)[]): void {
-    let replyBytes = 0;
     for (const [i, wanted] of this.#distinct.entries()) {
       wanted.chunk = values[i];
       wanted.start = 0;
       wanted.length = this.#wantsValues ? (values[i]?.length ?? 0) : 0;
-      replyBytes += wanted.length * wanted.mentions;
     }
-    if (replyBytes > REPLY_BYTES_MAX) throw tooLarge();
+    if (this.valuesBytes > REPLY_BYTES_MAX) throw tooLarge();
   }
 
   #countLookUps(): void {

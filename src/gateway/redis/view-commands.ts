@@ -12,11 +12,17 @@ import type { ManyValues } from './many-values.js';
 import { RunStatistics, type ViewRequest } from './run-statistics.js';
 import type { RedisSession } from './session.js';
 
+export interface ViewRunOptions {
+  /** An error to reply with instead of running the command. */
+  readonly refusal?: string | undefined;
+  /** Receives the size of the values of a reply such as MGET's before they are encoded, and may throw to prevent that. */
+  readonly beforeValues?: (bytes: number) => void;
+}
+
 /**
  * Runs a command on keys, or one without keys that replies at once, such as PING. The caller has checked its arity and
  * the user's access. A command that fails changes nothing. The command is counted if this run commits.
  * @param args not used after the call.
- * @param refusal an error to reply with instead of running the command.
  */
 export function runOnView(
   session: RedisSession,
@@ -24,9 +30,9 @@ export function runOnView(
   command: KnownCommand,
   args: RequestArguments,
   protocol: 2 | 3,
-  refusal?: string,
+  { refusal, beforeValues }: ViewRunOptions,
 ): BufferedReply {
-  const context = new ViewContext(session, view, protocol);
+  const context = new ViewContext(session, view, protocol, beforeValues);
   context.run(command, args, refusal);
   const reply = context.replies[0];
   assert(reply !== undefined, 'a command on a view replies before it returns');
@@ -37,12 +43,19 @@ export function runOnView(
 class ViewContext extends BufferedContext {
   readonly replies: readonly BufferedReply[];
   readonly #view: TransactionView;
+  readonly #beforeValues: ViewRunOptions['beforeValues'];
 
-  constructor(session: RedisSession, view: TransactionView, protocol: 2 | 3) {
+  constructor(
+    session: RedisSession,
+    view: TransactionView,
+    protocol: 2 | 3,
+    beforeValues: ViewRunOptions['beforeValues'],
+  ) {
     const replies: BufferedReply[] = [];
     super(session, session.store, protocol, (reply) => replies.push(reply));
     this.replies = replies;
     this.#view = view;
+    this.#beforeValues = beforeValues;
   }
 
   override get nowMs(): number {
@@ -79,6 +92,7 @@ class ViewContext extends BufferedContext {
 
   protected override readMany(values: ManyValues, reply: Reply): void {
     values.readFrom(this.#view);
+    this.#beforeValues?.(values.valuesBytes);
     this.reply(reply);
   }
 

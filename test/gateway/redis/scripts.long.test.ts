@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import t from 'tap';
 import { SCRIPT_BYTES_MAX } from '../../../src/gateway/redis/scripts/script-cache.js';
+import { ReplyWriter } from '../../../src/wire/resp/reply-writer.js';
 import { Cluster } from '../../support/cluster.js';
 import { encodeCommand, RespClient } from '../../support/resp-client.js';
 import { SecuredRig } from './secured-rig.js';
@@ -84,6 +85,18 @@ t.test('the bytes that commands scan count as steps', async (t) => {
   for (const name of ['mget', 'bitcount', 'incr'])
     t.matchStrict(await a.run('EVAL', count, '1', 'bits', name), OVER_LIMIT, name);
   t.equal(await a.run('EVAL', count, '1', 'bits', 'strlen'), '$-1');
+});
+
+t.test('MGET pays for every mention of a key, and its reply must fit into the memory', async (t) => {
+  await a.run('SETRANGE', 'wide', `${256 * 1024 - 1}`, 'x');
+  const mget = `local keys = {} for i = 1, ARGV[1] do keys[i] = KEYS[1] end
+    for _ = 1, ARGV[2] do redis.pcall('mget', unpack(keys)) end`;
+  const reply = t.capture(ReplyWriter.prototype, 'array', ReplyWriter.prototype.array);
+  const encoded = (count: number) => reply().filter(({ args }) => args[0] === count).length;
+  t.matchStrict(await a.run('EVAL', mget, '1', 'wide', '900', '1'), /^-ERR Script exceeded the memory limit/);
+  t.equal(encoded(900), 0);
+  t.matchStrict(await a.run('EVAL', mget, '1', 'wide', '20', '30'), OVER_LIMIT);
+  t.equal(await a.run('EVAL', mget, '1', 'wide', '20', '2'), '$-1');
 });
 
 t.test('commands that cannot run on a view are refused', async (t) => {

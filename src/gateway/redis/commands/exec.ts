@@ -180,7 +180,7 @@ async function runTransaction(
     let bytes = earlier.bytes;
     for (const [i, { command, args }] of commands.entries()) {
       if (view.hasExceededLimit) break;
-      const reply = runOnView(session, view, command, args, session.protocol, refusals[i]);
+      const reply = runOnView(session, view, command, args, session.protocol, { refusal: refusals[i] });
       bytes += reply.bytes.length;
       if (bytes > SEQUENCE_BYTES_MAX) throw definite('TOO_LARGE', TOO_MUCH_COPIED);
       replies.push(reply);

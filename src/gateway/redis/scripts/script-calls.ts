@@ -1,4 +1,5 @@
 /** `redis.call` for one request: decides whether a script may run a command, with Redis 7.0's errors, and runs it on a view. */
+import { LimitError, SCRIPT_MEMORY_BYTES_MAX } from '../../../scripting/limits.js';
 import type { ScriptValue, StepMeter } from '../../../scripting/script.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import { RequestArguments } from '../../../wire/resp/request-parser.js';
@@ -46,8 +47,16 @@ export class ScriptCalls {
     if (text !== undefined) return { type: 'error', text };
     meter.charge((STEPS_PER_WORD[command.name] ?? 0) * words.length);
     const before = view.processedBytes;
-    const { bytes, hasFailed } = runOnView(this.#session, view, command, args, protocol);
-    meter.charge((view.processedBytes - before) / BYTES_PER_STEP + (hasFailed ? FAILURE_STEPS : 0));
+    let paidBytes = 0;
+    // A key that is named many times makes a reply far larger than what the view has processed.
+    const beforeValues = (valuesBytes: number): void => {
+      if (valuesBytes > SCRIPT_MEMORY_BYTES_MAX) throw new LimitError('memory');
+      meter.charge(valuesBytes / BYTES_PER_STEP);
+      paidBytes = valuesBytes;
+    };
+    const { bytes, hasFailed } = runOnView(this.#session, view, command, args, protocol, { beforeValues });
+    const unpaidBytes = Math.max(0, view.processedBytes - before - paidBytes);
+    meter.charge(unpaidBytes / BYTES_PER_STEP + (hasFailed ? FAILURE_STEPS : 0));
     return valueOfReply(bytes);
   }
 
