@@ -2,7 +2,7 @@
 import { copyBytes } from '../base/bytes.js';
 import type { Crypto } from '../ports/crypto.js';
 import type { LuaBinary } from '../ports/lua-binary.js';
-import type { RunRequest, RunResult, Script } from './script.js';
+import type { CompileBudget, RunRequest, RunResult, Script } from './script.js';
 import { ScriptRunner } from './script-runner.js';
 import { parseShebang } from './shebang.js';
 
@@ -27,9 +27,9 @@ export class LuaEngine {
     Buffer.from(this.#ports.crypto.sha1(source)).toString('hex');
 
   /** @throws CompileError */
-  compile(source: Uint8Array): Script {
+  compile(source: Uint8Array, budget?: CompileBudget): Script {
     const script = { sha: this.shaOf(source), source: copyBytes(source), flags: parseShebang(source).flags };
-    this.#runner().check(script);
+    this.#runner().check(script, budget);
     return script;
   }
 

@@ -12,7 +12,7 @@ import { CallFailure } from './libraries/redis.js';
 import { cString, errorReply, lineAt, popReply, pushArray } from './libraries/replies.js';
 import { LimitError } from './limits.js';
 import { Sandbox } from './sandbox.js';
-import { CompileError, type RunResult, type Script } from './script.js';
+import { type CompileBudget, CompileError, type RunResult, type Script } from './script.js';
 import { parseShebang } from './shebang.js';
 
 /** Room for about 250 small scripts. Others are compiled again when they next run. */
@@ -41,15 +41,17 @@ export class ScriptRunner {
   }
 
   /** @throws CompileError */
-  check(script: Script): void {
+  check(script: Script, budget?: CompileBudget): void {
     if (this.#images.has(script.sha)) return;
     this.#assertIdle();
     try {
-      this.#compile(script);
+      this.#compile(script, budget?.stepsMax);
     } catch (error) {
       throw new CompileError(
         error instanceof CompileError ? error.message : `${COMPILE_FAILED} ${this.#limitOf(error).message}`,
       );
+    } finally {
+      budget?.spend(this.#machine.steps);
     }
   }
 
@@ -94,8 +96,9 @@ export class ScriptRunner {
     }
   }
 
-  #compile({ sha, source }: Script): void {
+  #compile({ sha, source }: Script, stepsMax?: number): void {
     this.#sandbox.reset();
+    this.#machine.resetSteps(stepsMax);
     const lua = this.#sandbox.stack();
     if (lua.load(parseShebang(source).code, CHUNK_NAME) !== STATUS.ok)
       throw new CompileError(errorReply(`${COMPILE_FAILED} ${cString(lineAt(lua, -1))}`).text);

@@ -51,6 +51,13 @@ export interface StepMeter {
   charge(steps: number): void;
 }
 
+export interface CompileBudget {
+  /** An integer, at most `SCRIPT_STEPS_MAX`. */
+  readonly stepsMax: number;
+  /** Receives the steps that the compilation took, even if it failed. */
+  spend(steps: number): void;
+}
+
 export interface RunRequest {
   readonly keys: readonly Uint8Array[];
   readonly argv: readonly Uint8Array[];

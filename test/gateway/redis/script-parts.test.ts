@@ -1,6 +1,7 @@
-/** The script cache, its exchange with peers, and the pacers, each on its own. */
+/** The script cache, its exchange with peers, and the pacer, each on its own. */
 import t from 'tap';
-import { CompilePacer } from '../../../src/gateway/redis/scripts/compile-pacer.js';
+import { latin1Bytes } from '../../../src/base/bytes.js';
+import { messageOf } from '../../../src/base/errors.js';
 import {
   POOL_BYTES_MAX,
   POOL_SCRIPTS_MAX,
@@ -8,8 +9,10 @@ import {
   ScriptCache,
 } from '../../../src/gateway/redis/scripts/script-cache.js';
 import { ScriptPacer, TRIAL_STEPS, TURN_STEPS } from '../../../src/gateway/redis/scripts/script-pacer.js';
+import { Scripts } from '../../../src/gateway/redis/scripts/scripts.js';
 import { type ScriptPeer, SharedScripts } from '../../../src/gateway/redis/scripts/shared-scripts.js';
 import { SCRIPT_STEPS_MAX } from '../../../src/scripting/limits.js';
+import { engine } from '../../scripting/rig.js';
 import { VirtualClock } from '../../support/virtual-clock.js';
 
 const SOURCE = Uint8Array.of(1);
@@ -102,15 +105,24 @@ t.test('endless scripts run one per turn, and all get their turn', async (t) => 
   t.ok(turnStepsMax <= SCRIPT_STEPS_MAX + TURN_STEPS + TRIAL_STEPS, `${turnStepsMax} steps`);
 });
 
-t.test('large sources are compiled in separate turns, in order', async (t) => {
-  const deferred: (() => void)[] = [];
-  const pacer = new CompilePacer({ defer: (callback) => void deferred.push(callback) });
-  const compiled: string[] = [];
-  t.equal(pacer.admit(SCRIPT_BYTES_MAX), undefined);
-  for (const name of ['a', 'b']) void pacer.admit(SCRIPT_BYTES_MAX)!.then(() => compiled.push(name));
-  for (const expected of [['a'], ['a', 'b'], ['a', 'b']]) {
-    await deferred.shift()!();
-    t.strictSame(compiled, expected);
-  }
-  t.equal(pacer.admit(0), undefined);
+t.test('slow compilations get a turn each, even if they fail, and do not delay a quick one', async (t) => {
+  const clock = new VirtualClock();
+  const scripts = new Scripts(engine, clock, () => []);
+  const slow = `local a return ${'a or '.repeat(2500)}`;
+  const endings: string[] = [];
+  const compile = async (source: string): Promise<void> => {
+    try {
+      await scripts.fromSource(latin1Bytes(source));
+      endings.push('compiled');
+    } catch (error) {
+      endings.push(/unexpected symbol/.test(messageOf(error)) ? 'invalid' : messageOf(error));
+    }
+  };
+  for (const source of [`${slow}a +`, `${slow}a`, `${slow}a +`]) void compile(source);
+  await compile('return 1');
+  t.strictSame(endings, ['invalid', 'compiled']);
+  await clock.runUntil(clock.monotonicMs() + 10_000, () => endings.length > 2);
+  t.equal(endings.length, 3);
+  await clock.runUntil(clock.monotonicMs() + 10_000, () => endings.length > 3);
+  t.strictSame(endings.slice(2), ['compiled', 'invalid']);
 });

@@ -1,28 +1,29 @@
-/** A node's scripting services: the engine, the cache that it shares with its peers, and the pacers. */
+/** A node's scripting services: the engine, the cache that it shares with its peers, and the pacer. */
 import { copyBytes } from '../../../base/bytes.js';
 import type { Clock } from '../../../ports/clock.js';
 import type { LuaEngine } from '../../../scripting/lua-engine.js';
 import { CompileError, type Script } from '../../../scripting/script.js';
 import { ReplyError } from '../errors.js';
-import { CompilePacer } from './compile-pacer.js';
 import { type CachedScript, SCRIPT_BYTES_MAX } from './script-cache.js';
-import { ScriptPacer } from './script-pacer.js';
+import { ScriptPacer, type Ticket } from './script-pacer.js';
 import { SharedScripts, type SharedScriptsOptions } from './shared-scripts.js';
 
 export const NO_SCRIPT = 'NOSCRIPT No matching script. Please use EVAL.';
 const TOO_LARGE = `ERR the script is over the limit of ${SCRIPT_BYTES_MAX} bytes; pass its data as arguments`;
+/** The cost of preparing the interpreter for a compilation, and of keeping its result. */
+const COMPILE_STEPS = 10_000;
 
 export class Scripts {
   readonly engine: LuaEngine;
   readonly shared: SharedScripts;
   readonly pacer: ScriptPacer;
-  readonly #compilePacer: CompilePacer;
+  readonly #clock: Clock;
 
   constructor(engine: LuaEngine, clock: Clock, peers: SharedScriptsOptions['peers']) {
     this.engine = engine;
     this.shared = new SharedScripts({ peers, shaOf: (source) => engine.shaOf(source) });
     this.pacer = new ScriptPacer(clock);
-    this.#compilePacer = new CompilePacer(clock);
+    this.#clock = clock;
   }
 
   /**
@@ -53,16 +54,33 @@ export class Scripts {
     return this.#compile(cached.source, (script) => this.shared.cache.update(script));
   }
 
-  #compile(source: Uint8Array, keep: (script: Script) => void): Script | Promise<Script> {
-    const compile = (): Script => {
+  /** The pacer treats a compilation like a run, because the parser too can take the whole limit. */
+  #compile(
+    source: Uint8Array,
+    keep: (script: Script) => void,
+    ticket: Ticket = { isLong: false },
+  ): Script | Promise<Script> {
+    let postponed: Promise<unknown> | undefined;
+    const attempt = {
+      postpone: (until?: Promise<unknown>) => {
+        postponed = until ?? new Promise<void>((resolve) => void this.#clock.defer(resolve));
+      },
+    };
+    const allowance = this.pacer.admit(attempt, ticket);
+    if (allowance !== undefined) {
       try {
-        const script = this.engine.compile(source);
+        const spend = (steps: number) => this.pacer.charge(allowance, steps);
+        const script = this.engine.compile(source, { stepsMax: allowance.stepsLeft, spend });
         keep(script);
         return script;
       } catch (error) {
-        throw error instanceof CompileError ? new ReplyError(error.message) : error;
+        if (!(error instanceof CompileError)) throw error;
+        if (!allowance.isTrial || allowance.stepsLeft > 0) throw new ReplyError(error.message);
+        this.pacer.enqueue(attempt, allowance);
+      } finally {
+        this.pacer.charge(allowance, COMPILE_STEPS);
       }
-    };
-    return this.#compilePacer.admit(source.length)?.then(compile) ?? compile();
+    }
+    return postponed!.then(() => this.#compile(source, keep, ticket));
   }
 }
