@@ -70,6 +70,7 @@ t.test('an invalid cluster change is rejected with advice and has no effect', as
     ['["leave","a"]', /the body must be JSON such as/],
     [{}, /unknown change: expected one of leave, remove/],
     [{ change: 'destroy' }, /unknown change: expected one of leave, remove/],
+    [{ change: { toString: 1 } }, /unknown change/],
     [{ change: 'leave' }, /requires "name"/],
     [{ change: 'leave', nam: 'c' }, /takes name, force, not "nam"/],
     [{ change: 'leave', name: 'z' }, /there is no member "z"; the members are a, b, c/],

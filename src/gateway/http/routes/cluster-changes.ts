@@ -5,7 +5,7 @@ import { textOf } from '../../../base/text-bytes.js';
 import { CHANGE_FIELDS } from '../../../membership/change-request.js';
 import { REPLICAS_MAX, WEIGHT_MAX } from '../../../membership/cluster-config.js';
 import type { HttpResponse } from '../../../ports/http.js';
-import { type Body, mapField } from '../../../wire/body.js';
+import { type Body, mapField, stringField } from '../../../wire/body.js';
 import type { HttpContext } from '../context.js';
 import { parseObject } from '../json-object.js';
 import { JSON_TYPE } from '../negotiation.js';
@@ -62,7 +62,7 @@ function parseChange(text: string): Body {
   const requested = parseObject(text);
   if (requested === undefined)
     throw definite('BAD_REQUEST', 'the body must be JSON such as {"change":"leave","name":"n2"}');
-  const known: readonly string[] | undefined = CHANGE_FIELDS.get(String(requested.change));
+  const known: readonly string[] | undefined = CHANGE_FIELDS.get(stringField(requested, 'change') ?? '');
   const unknownField = Object.keys(requested).find(
     (field) => field !== 'change' && known?.includes(field) === false,
   );
