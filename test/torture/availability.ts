@@ -18,7 +18,7 @@ interface ErrorRates {
 /** Not zero, because a busy machine can stall a node for longer than a request's timeout. */
 const OPERATION_ERROR_RATES_MAX: ErrorRates = { calm: 0.01, fault: 0.25 };
 /** A transaction has the same timeout for several round trips, and a run has too few of them to measure 1 %. */
-const TRANSACTION_ERROR_RATES_MAX: ErrorRates = { calm: 0.25, fault: 0.75 };
+const TRANSACTION_ERROR_RATES_MAX: ErrorRates = { calm: 0.1, fault: 0.4 };
 const WRITE_GAP_MS_MAX = 5000;
 const ERRORS_SHOWN = 15;
 /** Fewer operations say too little about the error rate. */
