@@ -16,6 +16,7 @@ export type ToolName =
   | 'chromium'
   | 'curl'
   | 'nginx'
+  | 'npm'
   | 'python3'
   | 'promtool'
   | 'docker-compose'

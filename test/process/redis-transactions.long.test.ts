@@ -123,6 +123,7 @@ async function startBank(t: Test) {
       await until(`${wanted} transfers have committed`, () => total() >= wanted, 300_000);
     },
     async stop(): Promise<void> {
+      await until('an audit has succeeded', () => sums.length > 0, 300_000);
       isRunning = false;
       await Promise.all([...transferring, ...auditing]);
     },

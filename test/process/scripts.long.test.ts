@@ -27,6 +27,8 @@ async function post(path: string, body: unknown, node = 0): Promise<unknown> {
 t.test('30 clients count on one key through all nodes, without an error or a gap', async (t) => {
   const [clients, calls] = [30, 20];
   await first.command('SCRIPT', 'LOAD', LIMITER);
+  // Each node loads Lua on first use.
+  for (const node of [1, 2]) await (await connect(node)).command('EVALSHA', LIMITER_SHA, 1, 'cold', HOUR_MS);
   const replies: string[] = [];
   const count = async (node: number): Promise<void> => {
     const client = await connect(node);
@@ -84,7 +86,10 @@ t.test('a node keeps serving under a flood of endless scripts', async (t) => {
   );
   const stopped = replies.filter((reply) => reply.startsWith('-ERR Script exceeded')).length;
   t.ok(stopped < onOneKey.length / 2, `the short script waited for ${stopped} endless ones`);
-  await Promise.all([ended, pipelined!.replies(99), severalKeys!.reply(PATIENCE_MS)]);
+  const readAll = async (client: RespClient, count: number) => {
+    for (let i = 0; i < count; i++) await client.reply(PATIENCE_MS);
+  };
+  await Promise.all([ended, readAll(pipelined!, 100), readAll(queued!, 102), readAll(severalKeys!, 1)]);
   t.strictSame(
     replies.filter((reply) => !/^-(ERR Script exceeded|BUSY|QUORUM_)/.test(reply)),
     [],
@@ -94,7 +99,8 @@ t.test('a node keeps serving under a flood of endless scripts', async (t) => {
     async () => show(await first.command('EXISTS', 'loop', 'loop0', 'loop1')) === ':0',
   );
   // A mere suspicion can also come from a starved machine.
-  const verdicts = [...cluster.logs().matchAll(/"time":"([^"]+)".*"member":"n1".*member is faulty/g)];
+  const logs = cluster.nodes.map(({ program }) => `${program.stdout}${program.stderr}`).join('\n');
+  const verdicts = [...logs.matchAll(/"time":"([^"]+)".*"member":"n1".*member is faulty/g)];
   t.strictSame(
     verdicts.map(([, time]) => time!).filter((time) => time > startTime),
     [],
