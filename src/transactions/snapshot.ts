@@ -25,6 +25,9 @@ export interface SnapshotParts {
 /** Before this pass the reader takes a turn, and two passes later it claims the keys. */
 const TURN_PASS = 3;
 const CLAIM_PASS = TURN_PASS + 2;
+/** If the keys change in spite of the claim, the reader pauses between passes. */
+const BACKOFF_PASS = CLAIM_PASS + 3;
+const BACKOFF_MS_MAX = 128;
 
 /** One pass of one key: its state; `same` if that agrees with the last pass; or the transaction that holds it. */
 type Reading = FoundKey | 'same' | Holder;
@@ -92,6 +95,8 @@ export class Snapshot {
     let precedence: Precedence | undefined;
     try {
       for (let count = 1; count <= lastPass; count++) {
+        if (count >= BACKOFF_PASS)
+          await this.#deadline.sleep(Math.min(2 ** (count - BACKOFF_PASS), BACKOFF_MS_MAX));
         if (count >= TURN_PASS) {
           this.#deadline.check();
           precedence ??= new Precedence(this.#parts.contention, this.#deadline);

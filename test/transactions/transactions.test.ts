@@ -3,6 +3,7 @@ import t from 'tap';
 import { TRANSACTION_BYTES_MAX, TRANSACTION_KEYS_MAX } from '../../src/base/limits.js';
 import { TRANSACTIONS_LEVEL } from '../../src/membership/feature-level.js';
 import { pairOf } from '../../src/ops/keys.js';
+import { Request } from '../../src/replication/coordinator/request.js';
 import { runConditional } from '../../src/service/conditional-transaction.js';
 import { Attempt } from '../../src/transactions/attempt.js';
 import { Registers } from '../../src/transactions/registers.js';
@@ -268,4 +269,18 @@ t.test('other nodes release the keys of a live coordinator whose cleanup is stuc
   t.teardown(patch(Attempt.prototype, { cleanUp: () => new Promise(() => {}) }));
   await cluster.until(transfer(sessionOn(cluster, 'a'), 'x', 'y'));
   t.equal(await cluster.until(get(sessionOn(cluster, 'b'), 'y')), '1');
+});
+
+t.test('a snapshot of absent keys finishes while every atomic operation rewrites its key', async (t) => {
+  const cluster = await Cluster.formed();
+  const catchingUp = Object.getOwnPropertyDescriptor(Request.prototype, 'isCatchingUp')!;
+  Object.defineProperty(Request.prototype, 'isCatchingUp', { ...catchingUp, get: () => true });
+  t.teardown(() => Object.defineProperty(Request.prototype, 'isCatchingUp', catchingUp));
+  const a = sessionOn(cluster, 'a');
+  await cluster.until(a.write(bytes('x'), bytes('1')));
+  const describe = async () => (await cluster.until(a.execute(bytes('y'), { op: 'describe' }))).version;
+  const before = await describe();
+  t.strictSame(await cluster.until(snapshot(a, ['x', 'y'])), ['1', undefined]);
+  t.strictSame(await describe(), before);
+  t.ok(cluster.storedBytes('a', 'y'), 'the key was rewritten');
 });

@@ -69,6 +69,11 @@ export class AtomicBatch implements Responder {
     return this.#waiting.length === 0;
   }
 
+  /** Whether an operation has told its caller the version that it found. */
+  get exposesFoundVersion(): boolean {
+    return this.#waiting.some(({ operation }) => operation.wantsFoundVersion === true);
+  }
+
   /** The record must be written at or above this time, so that whatever replaces it has a horizon that covers these requests. */
   highestStamp(): number {
     let stamp = 0;

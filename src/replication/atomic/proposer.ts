@@ -34,8 +34,8 @@
  */
 import { assert, type ErrorCode } from '../../base/errors.js';
 import { majority, quorumOf } from '../../membership/cluster-config.js';
-import { RECEIPTS_LEVEL } from '../../membership/feature-level.js';
-import { foundIn, type KeyState } from '../../ops/key-view.js';
+import { RECEIPTS_LEVEL, TRANSACTIONS_LEVEL } from '../../membership/feature-level.js';
+import { type FoundKey, foundIn, type KeyState } from '../../ops/key-view.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import type { RecordBytes } from '../../version/record-ref.js';
 import { COUNTER_LIMIT, compareVersions, NO_VERSION, type Version } from '../../version/version.js';
@@ -349,7 +349,8 @@ export class Proposer extends Request {
     const step = this.#stepOn(prepare.base, base, this.#ballot);
     // A reply that changes nothing, including a receipt or a refusal, needs a committed base. Otherwise the base is
     // written again.
-    const changed = this.#batch.run(step) ?? (this.#canReplyFromBase ? undefined : step.found);
+    const changed =
+      this.#batch.run(step) ?? (this.#canReplyFromBase ? undefined : this.#rewritten(step.found));
     if (changed !== undefined) return this.#propose(changed, step, 'prepare');
     prepare.release();
     this.#succeed(step.found.version, false);
@@ -362,6 +363,15 @@ export class Proposer extends Request {
    */
   get #canReplyFromBase(): boolean {
     return this.#prepare.quorum.isBaseCommitted && this.#legacy?.mustWrite !== true && !this.isCatchingUp;
+  }
+
+  /** The base's state, to be written again. A snapshot that saw its own rewrite as a change would never finish. */
+  #rewritten(found: FoundKey): KeyState {
+    const mayKeepVersion =
+      this.context.placement.featureLevel >= TRANSACTIONS_LEVEL && found.isProvisional !== true;
+    return mayKeepVersion && this.#batch.exposesFoundVersion
+      ? { ...found, keptVersion: found.version }
+      : found;
   }
 
   /** The immediate retries of a batch count as one conflict. */
