@@ -70,6 +70,8 @@ const ALONE = [
 const BACKGROUND = [
   'simulation/planted/planted',
   'simulation/seeds',
+  'simulation/seeds-all-faults',
+  'simulation/seeds-transactions',
   'explorer/seeds',
   'explorer/plots.long',
   'simulation/scenarios',

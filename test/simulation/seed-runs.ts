@@ -1,0 +1,27 @@
+/** Runs the simulator on fixed seeds. Each kind of run has its own test file, because together they would exceed a file's time limit. */
+import type { Test } from 'tap';
+import { inLong } from '../support/long.js';
+import { fixedSeeds } from '../support/seeds.js';
+import { FAULT_NAMES } from './faults.js';
+import type { GivenOptions } from './options.js';
+import { failureText, Report } from './report.js';
+import { simulate } from './simulator.js';
+
+/** Those of `simulator.txt`; the short form has only the first. */
+export const SEEDS = fixedSeeds('simulator').slice(0, inLong(undefined, 1));
+export const LENGTH: GivenOptions = inLong({}, { virtualSeconds: 20 });
+export const ALL_FAULTS: GivenOptions = { ...LENGTH, faults: FAULT_NAMES };
+/** What a run has at least, whatever goes wrong in it: less would say that it tests nothing. */
+const OPERATIONS_MIN = 100;
+
+export async function runAll(t: Test, seeds: readonly number[], given: GivenOptions): Promise<void> {
+  const report = new Report(() => performance.now());
+  for (const seed of seeds) {
+    const result = await simulate(seed, given);
+    report.add(result);
+    if (!result.ok) t.fail(failureText(result, given));
+    if (result.operations < OPERATIONS_MIN) t.fail(`seed ${seed} had ${result.operations} operations`);
+  }
+  t.comment(report.summary());
+  t.equal(report.runs - report.failed.length, seeds.length, 'seeds that passed');
+}

@@ -1,0 +1,39 @@
+/** Runs of the simulator with transactions: with the seeds of `transactions.txt` in the long form, and without faults. */
+import t from 'tap';
+import { IS_LONG, inLong } from '../support/long.js';
+import { fixedSeeds } from '../support/seeds.js';
+import type { GivenOptions } from './options.js';
+import { ALL_FAULTS, runAll } from './seed-runs.js';
+import { simulate } from './simulator.js';
+
+if (IS_LONG) {
+  const seeds = fixedSeeds('transactions');
+  t.test('transactions, some faults each', (t) => runAll(t, seeds, { transactions: true }));
+  t.test('transactions, all faults', (t) => runAll(t, seeds, { ...ALL_FAULTS, transactions: true }));
+}
+
+t.test('transactions without faults: none fails, except that WATCH fires', async (t) => {
+  const ample: GivenOptions = {
+    budgetMs: [1800, 1800],
+    delayMs: [0.1, 1],
+    requestsMax: 100_000,
+    repairEveryMs: 0,
+  };
+  const result = await simulate(1, {
+    transactions: true,
+    faults: [],
+    nodes: 3,
+    virtualSeconds: inLong(20, 5),
+    ...ample,
+  });
+  t.strictSame(result.failures, []);
+  const outcomes = [...result.outcomes.keys()];
+  t.strictSame(
+    outcomes.filter((name) => !/ (ok|CHANGED!)$/.test(name)),
+    [],
+  );
+  t.ok(
+    outcomes.some((name) => name.startsWith('transfer by')),
+    'transfers have run',
+  );
+});
