@@ -151,7 +151,7 @@ export function plannedJoin(body: Body): (config: ClusterConfig) => ClusterConfi
 
 /** Rejects unknown fields. Ignoring a typo would be harmful: `throttle` without its rate removes the limit. */
 function requireFields(body: Body): void {
-  const known = CHANGE_FIELDS.get(String(body.change));
+  const known = CHANGE_FIELDS.get(stringField(body, 'change') ?? '');
   const unknownField = Object.keys(body).find((field) => !isKnown(body, field, known));
   if (unknownField === undefined || known === undefined) return;
   const message = `unknown field ${JSON.stringify(unknownField)} in change "${String(body.change)}" (allowed: ${known.join(', ')})`;
