@@ -95,7 +95,7 @@ t.test('every command has a syntax that is balanced, and begins with its name', 
   ]);
   t.ok(all.length > commands.length);
   for (const syntax of all) {
-    t.matchStrict(syntax, /^[A-Z-]+( |$)/);
+    t.matchStrict(syntax, /^[A-Z_-]+( |$)/);
     t.notMatch(syntax, /undefined|\[\]|<>| {2}/);
     for (const pair of ['[]', '<>']) {
       const [opened, closed] = [...pair].map((sign) => syntax.split(sign).length);
