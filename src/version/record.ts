@@ -145,11 +145,6 @@ export function recordKeptVersion(bytes: Uint8Array, start = 0): Version | undef
   return versionAt(bytes, versionsEnd(bytes, start) - VERSION_BYTES);
 }
 
-/** The version that clients see. It changes with the key's contents, but not with a lock. */
-export function contentVersion(bytes: Uint8Array, start = 0): Version {
-  return recordKeptVersion(bytes, start) ?? recordVersion(bytes, start);
-}
-
 /** The offset after the header, the mark and the kept version. */
 function versionsEnd(bytes: Uint8Array, start: number): number {
   const flags = bytes[start + FLAGS_OFFSET]!;
@@ -206,7 +201,7 @@ export function headerOf(bytes: Uint8Array, start = 0): Uint8Array {
   return header;
 }
 
-/** Copies the header as clients receive it, without the CRC and with the {@link contentVersion}, to `target` at `at`. */
+/** Copies the header as clients receive it, without the CRC and with any kept version, to `target` at `at`. */
 export function copyClientHeader(target: Uint8Array, at: number, bytes: Uint8Array, start: number): void {
   copyRange(target, at, bytes, start + RECORD_CRC_BYTES, headerBytes(bytes, start) - RECORD_CRC_BYTES);
   target[at + FLAGS_OFFSET - RECORD_CRC_BYTES]! &= ~FLAGS_OF_SECTIONS;
