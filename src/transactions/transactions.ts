@@ -110,6 +110,11 @@ export class Transactions {
     return run.outcome();
   }
 
+  /** Reads one key from at least a majority, after any transaction that holds it. See {@link Registers.read}. */
+  read<T>(key: Uint8Array, pick: (found: FoundKey) => T): Promise<T> {
+    return this.#parts.registers.read(key, pick, { waitsForIntents: true });
+  }
+
   /** See {@link Snapshot.together}. @throws KvError */
   readTogether(
     keys: readonly Uint8Array[],

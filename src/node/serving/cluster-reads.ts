@@ -1,19 +1,14 @@
 /** Cluster-wide queries for all client protocols: pages of a scan, and the replicas of a key. */
 import { copyBytes } from '../../base/bytes.js';
 import { definite, type KvError } from '../../base/errors.js';
-import { FROM_NODE } from '../../base/origin.js';
 import { holdersOf } from '../../membership/cluster-config.js';
-import { ABSENT, type KeyState } from '../../ops/key-view.js';
-import { AT_LEAST_MAJORITY } from '../../replication/coordinator/blocked-requests.js';
+import type { KeyState } from '../../ops/key-view.js';
 import { type ScanPage, type ScanPageRequest, scanPage } from '../../replication/coordinator/scan-page.js';
 import type { ScanMember } from '../../replication/coordinator/scan-plan.js';
 import { hasSelf, type ReplicaPeer } from '../../replication/peer.js';
-import { PromiseResponder } from '../../replication/promise-responder.js';
 import type { ScanRangeRequest, ScanRangeResult } from '../../replication/replica/scan-range.js';
-import { KeyRef } from '../../ring/key-ref.js';
 import { SLOT_COUNT, slotOf } from '../../ring/slot.js';
 import { slotOfEngineKey } from '../../storage/keyspace.js';
-import { isAbsent, recordExpiryMs, recordValue } from '../../version/record.js';
 import type { Body } from '../../wire/body.js';
 import { httpField } from '../links/handshake.js';
 import { PeerLink } from '../links/peer-link.js';
@@ -103,20 +98,10 @@ export class ClusterReads {
 
   /** An ordinary read, which waits for the key's transaction. It asks a majority, because fewer may all lack the intent. */
   #readLocked(key: Uint8Array, hasValues: boolean): Promise<KeyState> {
-    const { coordinator } = this.#parts;
-    const { hasher } = this.#ports;
-    hasher.hash(key);
-    const ref = new KeyRef();
-    ref.set(key, 0, key.length, hasher.hi, hasher.lo);
-    return new Promise((resolve, reject) => {
-      const responder = new PromiseResponder(FROM_NODE, reject);
-      responder.onRead = (_token, bytes, start, length) => {
-        if (isAbsent(bytes, start, length)) return resolve(ABSENT);
-        const value = hasValues ? copyBytes(recordValue(bytes, start, length)) : NO_VALUE;
-        resolve({ value, expiryMs: recordExpiryMs(bytes, start) });
-      };
-      coordinator.get(ref, AT_LEAST_MAJORITY, 0, responder, 0);
-    });
+    return this.#parts.transactions.read(key, ({ value, expiryMs }) => ({
+      value: value && (hasValues ? copyBytes(value) : NO_VALUE),
+      expiryMs,
+    }));
   }
 
   /** Averages this node's first slots from the cursor on. Keys are hashed, so all slots are about the same size. */
