@@ -14,6 +14,7 @@ export interface Finding {
 const LAYERS: Readonly<Record<string, number>> = {
   base: 0,
   ports: 1,
+  collections: 1,
   version: 2,
   ring: 2,
   scheduling: 2,
@@ -41,7 +42,7 @@ const FORBIDDEN: ReadonlyMap<string, string> = new Map([
   ['gateway → replication', 'go through src/service/'],
 ]);
 
-const CLIENT_IMPORTS = new Set(['base', 'ports', 'version', 'ring', 'wire', 'membership']);
+const CLIENT_IMPORTS = new Set(['base', 'ports', 'collections', 'version', 'ring', 'wire', 'membership']);
 
 /** The only file below the entries that may reach for the real clock and network. */
 const CLIENT_ENTRY = 'src/client/index.ts';

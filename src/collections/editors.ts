@@ -1,0 +1,179 @@
+/**
+ * The four types of collections, as mutable objects. An editor starts from a {@link Collection}, which it never changes,
+ * or empty. All strings are Latin-1, one character per byte.
+ */
+import { Collection, type CollectionType, WIDTHS } from './collection.js';
+import { EMPTY_SECTION, Entries } from './entries.js';
+import { SCORE_BYTES, scoreIn, scoreKey } from './score-key.js';
+
+/** Sorts after every string of bytes. */
+export const AFTER_ALL = '\u0100';
+
+export abstract class Editor {
+  readonly type: CollectionType;
+  protected readonly entries: Entries;
+  protected readonly sections: readonly Entries[];
+
+  /** @param from must have this type. */
+  constructor(type: CollectionType, from: Collection | undefined) {
+    this.type = type;
+    this.sections = WIDTHS[type].map((width, i) => new Entries(from?.sections[i] ?? EMPTY_SECTION, width));
+    this.entries = this.sections[0]!;
+  }
+
+  get size(): number {
+    return this.entries.count;
+  }
+
+  get isChanged(): boolean {
+    return this.entries.isChanged;
+  }
+
+  /** See {@link Entries.work}. */
+  get work(): number {
+    return this.sections.reduce((sum, { work }) => sum + work, 0);
+  }
+
+  /** The current contents; undefined if there are none, because an empty collection is never stored. */
+  seal(): Collection | undefined {
+    const sections = this.sections.map((entries) => entries.seal());
+    return this.size === 0 ? undefined : Collection.of(this.type, sections);
+  }
+}
+
+/** Entries of a field and its value, sorted by field. */
+export class HashEditor extends Editor {
+  constructor(from?: Collection) {
+    super('hash', from);
+  }
+
+  get(field: string): string | undefined {
+    return this.entries.get(field);
+  }
+
+  /** @returns whether the field is new. */
+  set(field: string, value: string): boolean {
+    return this.entries.put([field, value]);
+  }
+
+  delete(field: string): boolean {
+    return this.entries.delete(field);
+  }
+
+  /** The fields with ranks in [from, to), and their values. */
+  pairs(from?: number, to?: number): [field: string, value: string][] {
+    const strings = this.entries.slice(from, to);
+    const pairs: [string, string][] = [];
+    for (let i = 0; i < strings.length; i += 2) pairs.push([strings[i]!, strings[i + 1]!]);
+    return pairs;
+  }
+}
+
+/** Sorted members. */
+export class SetEditor extends Editor {
+  constructor(from?: Collection) {
+    super('set', from);
+  }
+
+  has(member: string): boolean {
+    return this.entries.get(member) !== undefined;
+  }
+
+  /** @returns whether the member is new. */
+  add(member: string): boolean {
+    return this.entries.put([member]);
+  }
+
+  delete(member: string): boolean {
+    return this.entries.delete(member);
+  }
+
+  /** Those with ranks in [from, to). */
+  members(from?: number, to?: number): string[] {
+    return this.entries.slice(from, to);
+  }
+}
+
+export class ListEditor extends Editor {
+  constructor(from?: Collection) {
+    super('list', from);
+  }
+
+  /** Those with indexes in [from, to). */
+  elements(from?: number, to?: number): string[] {
+    return this.entries.slice(from, to);
+  }
+
+  /** @param index from 0 to the size. */
+  insert(index: number, element: string): void {
+    this.entries.insertAt(index, [element]);
+  }
+
+  /** @param index below the size. */
+  replace(index: number, element: string): void {
+    this.entries.replaceAt(index, [element]);
+  }
+
+  removeRange(from: number, to: number): void {
+    this.entries.removeRange(from, to);
+  }
+}
+
+export type Scored = readonly [member: string, score: number];
+
+/** Two sorted sections: entries of a member and its score key, and entries of the score key followed by the member. */
+export class SortedSetEditor extends Editor {
+  readonly #byScore: Entries;
+
+  constructor(from?: Collection) {
+    super('zset', from);
+    this.#byScore = this.sections[1]!;
+  }
+
+  scoreOf(member: string): number | undefined {
+    const key = this.entries.get(member);
+    return key === undefined ? undefined : scoreIn(key);
+  }
+
+  rankOf(member: string): number | undefined {
+    const key = this.entries.get(member);
+    return key === undefined ? undefined : this.#byScore.countBelow(key + member);
+  }
+
+  /** @param score not NaN. */
+  set(member: string, score: number): void {
+    const [key, previous] = [scoreKey(score), this.entries.get(member)];
+    if (key === previous) return;
+    if (previous !== undefined) this.#byScore.delete(previous + member);
+    this.entries.put([member, key]);
+    this.#byScore.put([key + member]);
+  }
+
+  delete(member: string): boolean {
+    const key = this.entries.get(member);
+    return key !== undefined && this.entries.delete(member) && this.#byScore.delete(key + member);
+  }
+
+  /** The members with ranks in [from, to), ordered by score and then by member. */
+  range(from?: number, to?: number): Scored[] {
+    return this.#byScore.slice(from, to).map((key) => [key.slice(SCORE_BYTES), scoreIn(key)]);
+  }
+
+  removeRange(from: number, to: number): void {
+    for (const [member] of this.range(from, to)) this.entries.delete(member);
+    this.#byScore.removeRange(from, to);
+  }
+
+  /** The number of members that sort before this score and member. */
+  countBelow(score: number, member: string): number {
+    return this.#byScore.countBelow(scoreKey(score) + member);
+  }
+
+  /** The number of members that sort before this one, whatever their scores. */
+  countMembersBelow(member: string): number {
+    return this.entries.countBelow(member);
+  }
+}
+
+export const EDITORS = { hash: HashEditor, set: SetEditor, zset: SortedSetEditor, list: ListEditor } as const;
+export type EditorOf<Type extends CollectionType> = InstanceType<(typeof EDITORS)[Type]>;

@@ -1,0 +1,235 @@
+/**
+ * Reads and edits one section of a collection: a sequence of entries, by rank or, if it is sorted, by their first string.
+ *
+ * Edits are copy-on-write, page by page. The section that an editor starts from never changes, so a failed command
+ * needs no undo, and a batch of commands shares all the pages that it does not touch.
+ */
+import { DraftPage, PAGE_BYTES_MAX, PAGE_ENTRIES_MAX, type Page, type Width } from './page.js';
+
+/** Immutable. No page is empty. */
+export interface Section {
+  readonly pages: readonly Page[];
+  /** The totals of the pages. */
+  readonly count: number;
+  readonly bytes: number;
+}
+
+export const EMPTY_SECTION: Section = { pages: [], count: 0, bytes: 0 };
+
+/** The index of a page, and of an entry in it. The latter may equal the page's count. */
+type Position = readonly [page: number, index: number];
+
+const POINTER_BYTES = 8;
+const NOTHING: readonly string[] = [];
+
+export class Entries {
+  count: number;
+  /** An estimate of the bytes that this editor has read and copied. */
+  work = 0;
+  readonly #width: Width;
+  #bytes: number;
+  #pages: readonly Page[];
+  /** The same array as `#pages`, once this editor has its own. */
+  #ownPages: Page[] | undefined;
+  #owner = {};
+
+  constructor({ pages, count, bytes }: Section, width: Width) {
+    this.#pages = pages;
+    this.count = count;
+    this.#bytes = bytes;
+    this.#width = width;
+  }
+
+  /** Whether it has been edited since it was created or sealed. */
+  get isChanged(): boolean {
+    return this.#ownPages !== undefined;
+  }
+
+  /** The current contents. Later edits do not affect the result. */
+  seal(): Section {
+    this.#ownPages = undefined;
+    this.#owner = {};
+    return { pages: this.#pages, count: this.count, bytes: this.#bytes };
+  }
+
+  // By rank.
+
+  /** The strings of the entries with ranks in [from, to), in one array. */
+  slice(from = 0, to = this.count): string[] {
+    const strings: string[] = [];
+    let left = (Math.min(to, this.count) - from) * this.#width;
+    for (let [at, index] = this.#locate(from); left > 0; at++, index = 0) {
+      const page = this.#pages[at]!;
+      const source = page.strings();
+      this.work += page.bytes + page.count * POINTER_BYTES;
+      for (let i = index * this.#width; i < source.length && left > 0; i++, left--) strings.push(source[i]!);
+    }
+    return strings;
+  }
+
+  /** @param entry the strings of one entry. */
+  insertAt(rank: number, entry: readonly string[]): void {
+    this.#splice(this.#locate(rank), 0, entry);
+  }
+
+  replaceAt(rank: number, entry: readonly string[]): void {
+    this.#splice(this.#locate(rank), 1, entry);
+  }
+
+  /** Removes the entries with ranks in [from, to). Pages that lie within the range are not decoded. */
+  removeRange(from: number, to: number): void {
+    for (let left = Math.min(to, this.count) - from; left > 0; ) {
+      const [at, index] = this.#locate(from);
+      const before = this.count;
+      if (index === 0 && this.#pages[at]!.count <= left) this.#dropPages(at, left);
+      else this.#splice([at, index], Math.min(left, this.#pages[at]!.count - index), NOTHING);
+      left -= before - this.count;
+    }
+  }
+
+  // By the first string, in a sorted section.
+
+  /** The last string of the entry with this key; undefined if there is none. */
+  get(key: string): string | undefined {
+    const position = this.#search(key);
+    if (!this.#holds(position, key)) return undefined;
+    return this.#pages[position[0]]!.strings()[(position[1] + 1) * this.#width - 1];
+  }
+
+  /** Adds the entry, or replaces the one with its key. @returns whether it was added. */
+  put(entry: readonly string[]): boolean {
+    const position = this.#search(entry[0]!);
+    const isNew = !this.#holds(position, entry[0]!);
+    if (isNew || this.#width > 1) this.#splice(position, isNew ? 0 : 1, entry);
+    return isNew;
+  }
+
+  /** @returns whether there was such an entry. */
+  delete(key: string): boolean {
+    const position = this.#search(key);
+    const isFound = this.#holds(position, key);
+    if (isFound) this.#splice(position, 1, NOTHING);
+    return isFound;
+  }
+
+  /** The number of entries whose key is below this one. */
+  countBelow(key: string): number {
+    const [at, index] = this.#search(key);
+    let rank = index;
+    for (let i = 0; i < at; i++) rank += this.#pages[i]!.count;
+    this.work += at;
+    return rank;
+  }
+
+  /** Counts from the nearer end, so that both ends of a list are found at once. */
+  #locate(rank: number): Position {
+    const pages = this.#pages;
+    if (rank * 2 < this.count || pages.length === 0) {
+      let [at, index] = [0, rank];
+      for (; at < pages.length && index >= pages[at]!.count; at++) index -= pages[at]!.count;
+      this.work += at;
+      return [at, index];
+    }
+    let at = pages.length - 1;
+    let start = this.count - pages[at]!.count;
+    while (start > rank) start -= pages[--at]!.count;
+    this.work += pages.length - at;
+    return [at, rank - start];
+  }
+
+  /** The position of the first entry whose key is not below this one. */
+  #search(key: string): Position {
+    const pages = this.#pages;
+    if (pages.length === 0) return [0, 0];
+    let [at, last] = [0, pages.length - 1];
+    while (at < last) {
+      const middle = (at + last + 1) >>> 1;
+      if (pages[middle]!.first() <= key) at = middle;
+      else last = middle - 1;
+    }
+    const strings = pages[at]!.strings();
+    let [index, end] = [0, pages[at]!.count];
+    while (index < end) {
+      const middle = (index + end) >>> 1;
+      if (strings[middle * this.#width]! < key) index = middle + 1;
+      else end = middle;
+    }
+    this.work += key.length + POINTER_BYTES;
+    return [at, index];
+  }
+
+  #holds([at, index]: Position, key: string): boolean {
+    return this.#pages[at]?.strings()[index * this.#width] === key;
+  }
+
+  #splice([at, index]: Position, removed: number, added: readonly string[]): void {
+    const page = this.#draftAt(at);
+    const { count, bytes } = page;
+    page.splice(index, removed, added);
+    this.count += page.count - count;
+    this.#bytes += page.bytes - bytes;
+    if (page.count === 0) this.#editPages().splice(at, 1);
+    else if (added.length > 0) this.#split(at);
+    else if (!this.#mergeWithNext(at) && at > 0) this.#mergeWithNext(at - 1);
+  }
+
+  /** Drops as many whole pages from `at` on as have at most `countMax` entries together. */
+  #dropPages(at: number, countMax: number): void {
+    const pages = this.#editPages();
+    let end = at;
+    for (let left = countMax; end < pages.length && pages[end]!.count <= left; end++) {
+      const { count, bytes } = pages[end]!;
+      left -= count;
+      this.count -= count;
+      this.#bytes -= bytes;
+    }
+    pages.splice(at, end - at);
+  }
+
+  #split(at: number): void {
+    const page = this.#pages[at]!;
+    if (page.count <= PAGE_ENTRIES_MAX && (page.bytes <= PAGE_BYTES_MAX || page.count === 1)) return;
+    const [strings, middle] = [page.strings(), (page.count >>> 1) * this.#width];
+    this.#editPages().splice(
+      at,
+      1,
+      this.#draft(strings.slice(0, middle)),
+      this.#draft(strings.slice(middle)),
+    );
+    this.#split(at + 1);
+    this.#split(at);
+  }
+
+  /** Keeps deletions from leaving many tiny pages. */
+  #mergeWithNext(at: number): boolean {
+    const [page, next] = [this.#pages[at]!, this.#pages[at + 1]];
+    if (next === undefined) return false;
+    if (page.count + next.count > PAGE_ENTRIES_MAX / 2 || page.bytes + next.bytes > PAGE_BYTES_MAX / 2)
+      return false;
+    this.#editPages().splice(at, 2, this.#draft([...page.strings(), ...next.strings()]));
+    return true;
+  }
+
+  #draftAt(at: number): DraftPage {
+    const pages = this.#editPages();
+    const page = pages[at];
+    if (page instanceof DraftPage && page.owner === this.#owner) return page;
+    const draft = this.#draft(page?.strings().slice() ?? [], page?.bytes);
+    pages[at] = draft;
+    return draft;
+  }
+
+  #draft(strings: string[], bytes?: number): DraftPage {
+    this.work += strings.length * POINTER_BYTES;
+    return new DraftPage(this.#owner, strings, this.#width, bytes);
+  }
+
+  #editPages(): Page[] {
+    if (this.#ownPages === undefined) {
+      this.#ownPages = this.#pages.slice();
+      this.#pages = this.#ownPages;
+      this.work += this.#pages.length * POINTER_BYTES;
+    }
+    return this.#ownPages;
+  }
+}

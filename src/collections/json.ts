@@ -1,0 +1,113 @@
+/**
+ * The JSON form of a collection, which kvcli, HTTP, the console, export and import share:
+ *
+ *     { "type": "hash", "value": { "field": "value" } }
+ *     { "type": "set", "value": ["member"] }           likewise for "list"
+ *     { "type": "zset", "value": { "member": 1.5 } }   infinite scores are "inf" and "-inf"
+ *
+ * If any string is not UTF-8, all are in base64, and the field is named `valueBase64`.
+ */
+import { latin1 } from '../base/bytes.js';
+import { definite, type KvError } from '../base/errors.js';
+import { fromBase64, jsonBytes, textOf, toBase64, utf8Of } from '../base/text-bytes.js';
+import { type Collection, type CollectionType, isCollection, type Value } from './collection.js';
+import { type Editor, HashEditor, ListEditor, SetEditor, SortedSetEditor } from './editors.js';
+
+export type CollectionContents = readonly string[] | Readonly<Record<string, string | number>>;
+
+export type CollectionJson = { readonly type: CollectionType } & (
+  | { readonly value: CollectionContents }
+  | { readonly valueBase64: CollectionContents }
+);
+
+const NOT_ASCII = /[\u0080-\uffff]/;
+const INFINITIES: ReadonlyMap<unknown, number> = new Map([
+  ['inf', Number.POSITIVE_INFINITY],
+  ['+inf', Number.POSITIVE_INFINITY],
+  ['-inf', Number.NEGATIVE_INFINITY],
+]);
+
+/** A string has no `type`. */
+export function valueJson(value: Value): CollectionJson | Record<string, string> {
+  return isCollection(value) ? collectionToJson(value) : jsonBytes('value', value);
+}
+
+export function collectionToJson(collection: Collection): CollectionJson {
+  const { type } = collection;
+  let isText = true;
+  const value = contentsOf(collection, (bytes) => {
+    const text = isText && NOT_ASCII.test(bytes) ? textOf(Buffer.from(bytes, 'latin1')) : bytes;
+    if (text === undefined) isText = false;
+    return text ?? '';
+  });
+  if (isText) return { type, value };
+  return { type, valueBase64: contentsOf(collection, (bytes) => toBase64(Buffer.from(bytes, 'latin1'))) };
+}
+
+/**
+ * @param contents the parsed `value` or, with `isBase64`, `valueBase64`.
+ * @throws KvError `BAD_REQUEST` that names the cause.
+ */
+export function collectionFromJson(type: CollectionType, contents: unknown, isBase64: boolean): Collection {
+  const collection = editorOf(type, contents, (text) => bytesOf(text, isBase64)).seal();
+  if (collection === undefined) throw invalid(`a ${type} must have at least one element`);
+  return collection;
+}
+
+function contentsOf(collection: Collection, convert: (bytes: string) => string): CollectionContents {
+  switch (collection.type) {
+    case 'hash':
+      return Object.fromEntries(new HashEditor(collection).pairs().map((pair) => pair.map(convert)));
+    case 'set':
+      return new SetEditor(collection).members().map(convert);
+    case 'list':
+      return new ListEditor(collection).elements().map(convert);
+    case 'zset':
+      return Object.fromEntries(
+        new SortedSetEditor(collection).range().map(([member, score]) => [convert(member), scoreJson(score)]),
+      );
+  }
+}
+
+function scoreJson(score: number): number | string {
+  return Number.isFinite(score) ? score : score > 0 ? 'inf' : '-inf';
+}
+
+function editorOf(type: CollectionType, contents: unknown, convert: (text: unknown) => string): Editor {
+  if (type === 'set' || type === 'list') {
+    if (!Array.isArray(contents)) throw invalid(`the value of a ${type} must be an array of strings`);
+    const [set, list] = [new SetEditor(), new ListEditor()];
+    for (const text of contents) {
+      if (type === 'set') set.add(convert(text));
+      else list.insert(list.size, convert(text));
+    }
+    return type === 'set' ? set : list;
+  }
+  if (typeof contents !== 'object' || contents === null || Array.isArray(contents))
+    throw invalid(`the value of a ${type} must be an object`);
+  const [hash, sortedSet] = [new HashEditor(), new SortedSetEditor()];
+  for (const [name, value] of Object.entries(contents)) {
+    if (type === 'hash') hash.set(convert(name), convert(value));
+    else sortedSet.set(convert(name), scoreOf(value));
+  }
+  return type === 'hash' ? hash : sortedSet;
+}
+
+function scoreOf(value: unknown): number {
+  const score = typeof value === 'number' ? value : INFINITIES.get(value);
+  if (score === undefined || Number.isNaN(score)) throw invalid('a score must be a number, "inf" or "-inf"');
+  return score;
+}
+
+function bytesOf(text: unknown, isBase64: boolean): string {
+  if (typeof text !== 'string') throw invalid('the elements of a collection must be strings');
+  if (!isBase64 && !NOT_ASCII.test(text)) return text;
+  const bytes = isBase64 ? fromBase64(text) : utf8Of(text);
+  if (bytes === undefined)
+    throw invalid(isBase64 ? 'an element is not valid base64' : 'an element has a lone surrogate');
+  return latin1(bytes);
+}
+
+function invalid(message: string): KvError {
+  return definite('BAD_REQUEST', message);
+}

@@ -1,0 +1,31 @@
+/** Validates the encoding of a collection that comes from outside the cluster, as in an import or a restore. */
+import { Collection, WIDTHS } from './collection.js';
+import { Entries } from './entries.js';
+import { malformed } from './page.js';
+import { scoreIn, scoreKey } from './score-key.js';
+
+/** The result refers to `bytes`. @throws KvError `BAD_REQUEST` */
+export function parseCollection(bytes: Uint8Array): Collection {
+  const collection = Collection.decode(bytes);
+  const { type, size, sections } = collection;
+  if (size === 0) throw malformed('it is empty');
+  const [first, second] = WIDTHS[type].map((width, i) => {
+    const entries = new Entries(sections[i]!, width);
+    const strings = entries.slice();
+    for (let at = width; type !== 'list' && at < strings.length; at += width)
+      if (strings[at - width]! >= strings[at]!) throw malformed('its entries are not sorted');
+    return { entries, strings };
+  });
+  if (second !== undefined) requireSameMembers(first!.strings, second.entries);
+  return collection;
+}
+
+function requireSameMembers(byMember: readonly string[], byScore: Entries): void {
+  if (byMember.length !== 2 * byScore.count) throw malformed('its two sections differ');
+  for (let at = 0; at < byMember.length; at += 2) {
+    const key = byMember[at + 1]!;
+    const score = scoreIn(key);
+    if (Number.isNaN(score) || scoreKey(score) !== key) throw malformed('a score is invalid');
+    if (byScore.get(key + byMember[at]!) === undefined) throw malformed('its two sections differ');
+  }
+}
