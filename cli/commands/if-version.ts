@@ -68,7 +68,7 @@ class VersionedOperations implements AtomicOperations {
   ): Promise<ResultOf<O>> {
     const found = { ...(await this.#entry(key, options)), version: this.#version ?? NO_VERSION };
     const { next, result } = applyOperation(operation, found, this.#wallMs());
-    if (next?.value !== undefined)
+    if (next?.value instanceof Uint8Array)
       await this.#store(key, next.value, {
         ...options,
         ...(next.expiryMs === 0 ? {} : { expiresAtMs: next.expiryMs }),

@@ -5,10 +5,12 @@
  * Nodes refuse writes for a block that the marker counts as complete, and writes of an earlier run. A run that may have
  * such a write in flight waits for it to end before it finishes, so that no write of a restore follows its success.
  */
+
 import { setMaxListeners } from 'node:events';
 import { copyBytes, equalBytes, hasPrefix } from '../../src/base/bytes.js';
 import { definite } from '../../src/base/errors.js';
 import { isSystemKey, USERS_KEY } from '../../src/base/system-keys.js';
+import { encodeValue } from '../../src/collections/collection.js';
 import { type BackupRecord, packRecords } from '../../src/wire/backup-records.js';
 import { type Body, integerField } from '../../src/wire/body.js';
 import { RESTORE_SETTLE_MS } from '../../src/wire/restore-timing.js';
@@ -121,7 +123,7 @@ export class RestoreRun {
     return records.filter(({ key, value }) => {
       if (!isSystemKey(key)) return hasPrefix(key, prefix);
       if (withUsers && prefix.length === 0 && equalBytes(key, USERS_KEY))
-        this.#usersRecord = copyBytes(value);
+        this.#usersRecord = copyBytes(encodeValue(value));
       return false;
     });
   }

@@ -8,6 +8,7 @@
  *
  * - `BAD_REQUEST`: the request is malformed or out of range. Retrying it fails again.
  * - `TOO_LARGE`: a key, value or frame exceeds its limit.
+ * - `WRONG_TYPE`: the key holds another type of value than the operation needs, such as a hash for `get`.
  * - `UNKNOWN_TYPE`: the node does not support this message type.
  * - `QUORUM_UNAVAILABLE`: fewer than R or W replicas are available. Indeterminate if the write was already sent to some.
  * - `QUORUM_TIMEOUT`: too few replicas responded before the deadline.
@@ -33,6 +34,7 @@
 export type ErrorCode =
   | 'BAD_REQUEST'
   | 'TOO_LARGE'
+  | 'WRONG_TYPE'
   | 'UNKNOWN_TYPE'
   | 'QUORUM_UNAVAILABLE'
   | 'QUORUM_TIMEOUT'
@@ -87,6 +89,13 @@ export function definite(code: ErrorCode, message: string, cause?: unknown): KvE
 /** The error for requests that arrive during a graceful shutdown. */
 export function stoppingError(): KvError {
   return definite('BUSY', 'this node is stopping; try another node');
+}
+
+/** The text is Redis's. */
+export const WRONG_TYPE_MESSAGE = 'Operation against a key holding the wrong kind of value';
+
+export function wrongType(): KvError {
+  return definite('WRONG_TYPE', WRONG_TYPE_MESSAGE);
 }
 
 /** An indeterminate error: the operation may have happened. */

@@ -17,6 +17,7 @@ export type RetryClass = 'never' | 'elsewhere' | 'soon';
 const RETRY_CLASS: Readonly<Record<ErrorCode, RetryClass>> = {
   BAD_REQUEST: 'never',
   TOO_LARGE: 'never',
+  WRONG_TYPE: 'never',
   UNKNOWN_TYPE: 'never',
   JOIN_REFUSED: 'never',
   AUTH_REQUIRED: 'never',

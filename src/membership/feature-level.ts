@@ -3,6 +3,7 @@
  * members may use. It never falls. This file holds the levels and the pure decisions about them; `level-upgrade.ts`
  * raises the level.
  */
+import { definite } from '../base/errors.js';
 import { type Body, integerField } from '../wire/body.js';
 
 /** The level that every release supports, and the default for a configuration without one. */
@@ -15,8 +16,10 @@ export const SYSTEM_KEYSPACE_LEVEL = 3;
 export const STORED_ACCEPTORS_LEVEL = 4;
 /** Records may hold the intents and marks of multi-key transactions, and members exchange scripts. */
 export const TRANSACTIONS_LEVEL = 5;
+/** Records may hold collections, keys may belong to databases 1 to 15, and members exchange watch and pub/sub messages. */
+export const COLLECTIONS_LEVEL = 6;
 /** The highest level that this version supports. */
-export const FEATURE_LEVEL_MAX = TRANSACTIONS_LEVEL;
+export const FEATURE_LEVEL_MAX = COLLECTIONS_LEVEL;
 /** The highest number that is valid as a level, in any version. */
 const LEVEL_NUMBER_MAX = 0xffff;
 
@@ -43,6 +46,16 @@ export interface LevelBlocker {
 /** The level of a configuration; {@link BASE_LEVEL} without one. */
 export function featureLevelOf(config: { readonly featureLevel?: number } | undefined): number {
   return config?.featureLevel ?? BASE_LEVEL;
+}
+
+/**
+ * @param features a plural noun, for the message.
+ * @throws KvError `BAD_REQUEST` if the cluster is below the level that the features need.
+ */
+export function requireLevel(features: string, needed: number, current: number): void {
+  if (current >= needed) return;
+  const remedy = 'kvcli status shows which nodes must be upgraded first';
+  throw definite('BAD_REQUEST', `${features} need cluster feature level ${needed}; ${remedy}`);
 }
 
 /** The level in a field of a message or of stored metadata; undefined when the field is absent or invalid. */

@@ -46,6 +46,8 @@ export interface NodeOptions {
   readonly autoRemoveAfterMs?: number;
   /** Keeps the cluster at its current feature level, so that the nodes can be rolled back; false by default. */
   readonly holdFeatureLevel?: boolean;
+  /** The largest encoded size to which a command may grow a collection; 8 MiB by default. */
+  readonly collectionBytesMax?: number | undefined;
   /** The highest feature level that the node supports; `FEATURE_LEVEL_MAX` by default. Tests lower it to model an older version. */
   readonly featureLevelMax?: number;
   /** The maximum number of stored hints; 1,000,000 by default. Anti-entropy repairs writes beyond it. */

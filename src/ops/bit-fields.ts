@@ -3,7 +3,7 @@ import { definite } from '../base/errors.js';
 import { arrayField, type Body } from '../wire/body.js';
 import { writeBit } from './bits.js';
 import { requireInt64, requireInteger } from './fields.js';
-import type { Exists, OperationType } from './operation-type.js';
+import type { Exists, StringOperation } from './operation-type.js';
 import { EMPTY, grownCopy } from './strings.js';
 
 /** On overflow: wrap around, saturate, or skip the write. */
@@ -30,7 +30,7 @@ export type FieldNumbers = { readonly numbers: readonly (string | null)[] };
 const KINDS = ['get', 'set', 'add'] as const;
 const OVERFLOWS = ['WRAP', 'SAT', 'FAIL'] as const;
 
-export const GET_FIELDS: OperationType<Fields, Exists & FieldNumbers> = {
+export const GET_FIELDS: StringOperation<Fields, Exists & FieldNumbers> = {
   access: 'read',
   featureLevel: 2,
   parse: parseFields,
@@ -43,7 +43,7 @@ export const GET_FIELDS: OperationType<Fields, Exists & FieldNumbers> = {
 };
 
 /** Applies the field operations in order. The value is first extended to cover every field that may be written. */
-export const CHANGE_FIELDS: OperationType<Fields, FieldNumbers> = {
+export const CHANGE_FIELDS: StringOperation<Fields, FieldNumbers> = {
   access: 'write',
   featureLevel: 2,
   parse: parseFields,

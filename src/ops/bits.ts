@@ -1,6 +1,6 @@
 /** Bit operations. Bit 0 is the most significant bit of the first byte, and bits past the end are 0. */
 import { requireInteger } from './fields.js';
-import type { Exists, OperationType } from './operation-type.js';
+import type { Exists, StringOperation } from './operation-type.js';
 import { EMPTY, GET_RANGE, grownCopy, type Range, rangeWithin } from './strings.js';
 
 type Bit = { readonly bit: number };
@@ -8,7 +8,7 @@ type Bit = { readonly bit: number };
 export type BitRange = Range & { readonly inBits: boolean };
 
 /** The result is the previous bit. */
-export const SET_BIT: OperationType<{ readonly offset: number } & Bit, Bit> = {
+export const SET_BIT: StringOperation<{ readonly offset: number } & Bit, Bit> = {
   access: 'write',
   featureLevel: 2,
   parse: (body) => ({ offset: requireInteger(body, 'offset', 0), bit: requireInteger(body, 'bit', 0, 1) }),
@@ -20,7 +20,7 @@ export const SET_BIT: OperationType<{ readonly offset: number } & Bit, Bit> = {
   },
 };
 
-export const GET_BIT: OperationType<{ readonly offset: number }, Exists & Bit> = {
+export const GET_BIT: StringOperation<{ readonly offset: number }, Exists & Bit> = {
   access: 'read',
   featureLevel: 2,
   parse: (body) => ({ offset: requireInteger(body, 'offset', 0) }),
@@ -30,7 +30,7 @@ export const GET_BIT: OperationType<{ readonly offset: number }, Exists & Bit> =
 };
 
 /** Counts the set bits in a range. */
-export const COUNT_BITS: OperationType<BitRange, Exists & { readonly count: number }> = {
+export const COUNT_BITS: StringOperation<BitRange, Exists & { readonly count: number }> = {
   access: 'read',
   featureLevel: 2,
   parse: (body, nowMs) => ({ ...GET_RANGE.parse(body, nowMs), inBits: body.inBits === true }),
@@ -46,7 +46,7 @@ export const COUNT_BITS: OperationType<BitRange, Exists & { readonly count: numb
  * The offset of the first bit in a range that equals `bit`, or −1. An absent key is all zeros, and so is what follows the
  * value if the range is open-ended.
  */
-export const FIND_BIT: OperationType<
+export const FIND_BIT: StringOperation<
   BitRange & Bit & { readonly isOpenEnded: boolean },
   Exists & { readonly offset: number }
 > = {

@@ -4,6 +4,7 @@ import { EXPIRY_MS_MAX, VALUE_BYTES_MAX } from '../base/limits.js';
 import { type Body, bytesField, integerField } from '../wire/body.js';
 
 const INT64 = /^-?\d{1,19}$/;
+const CANONICAL_INTEGER = /^(?:0|-?[1-9]\d{0,18})$/;
 
 export const NOT_AN_INTEGER = 'value is not an integer or out of range';
 
@@ -34,6 +35,12 @@ export function requireInteger(
 export function requireInt64(text: unknown): string {
   if (typeof text === 'string' && INT64.test(text) && isInt64(BigInt(text))) return text;
   throw definite('BAD_REQUEST', NOT_AN_INTEGER);
+}
+
+/** Parses as Redis does: without a plus sign, leading zeros or spaces. Undefined if the text is invalid or out of range. */
+export function parseInt64(text: string): bigint | undefined {
+  const value = CANONICAL_INTEGER.test(text) ? BigInt(text) : undefined;
+  return value !== undefined && isInt64(value) ? value : undefined;
 }
 
 export function isInt64(value: bigint): boolean {

@@ -1,4 +1,6 @@
 /** The state of a key as operations see it, and a view that applies several operations in order. */
+import { wrongType } from '../base/errors.js';
+import { isCollection, type Value } from '../collections/collection.js';
 import {
   hasTransactionFields,
   isProvisional,
@@ -6,16 +8,16 @@ import {
   recordExpiryMs,
   recordKeptVersion,
   recordMark,
-  recordValue,
   recordVersion,
   type TransactionFields,
+  typedValue,
 } from '../version/record.js';
 import { NO_VERSION, type Version } from '../version/version.js';
 
 /** The current or next contents of a key. Only `transactions/` sets the inherited fields. */
 export interface KeyState extends TransactionFields {
   /** Undefined: the key is absent. A value that was read is a view, valid only during the operation. */
-  readonly value: Uint8Array | undefined;
+  readonly value: Value | undefined;
   /** Unix time in ms, or 0 for no expiry. */
   readonly expiryMs: number;
 }
@@ -28,6 +30,27 @@ export interface FoundKey extends KeyState {
    * the key absent, and cleared by a write that changes the version.
    */
   readonly watermark?: number | undefined;
+}
+
+/** The state of a key that holds no collection. */
+export interface FoundString extends FoundKey {
+  readonly value: Uint8Array | undefined;
+}
+
+/** @throws KvError `WRONG_TYPE` */
+export function requireString(found: FoundKey): FoundString {
+  if (isCollection(found.value)) throw wrongType();
+  return found as FoundString;
+}
+
+/** The value of an intent or of a transaction record, which is never a collection. */
+export function provisionalBytes({ value }: KeyState): Uint8Array {
+  return value as Uint8Array;
+}
+
+/** The bytes that an operation has copied to produce this state. A collection shares most pages with its predecessor. */
+export function copiedBytesOf(state: KeyState | undefined): number {
+  return isCollection(state?.value) ? 0 : (state?.value?.length ?? 0);
 }
 
 export const ABSENT: KeyState = { value: undefined, expiryMs: 0 };
@@ -48,7 +71,7 @@ export function foundIn(
   const found: FoundKey =
     version.time === 0 || isTombstone(bytes, start)
       ? { value: undefined, expiryMs: 0, version, watermark }
-      : { value: recordValue(bytes, start, length), expiryMs: recordExpiryMs(bytes, start), version };
+      : { value: typedValue(bytes, start, length), expiryMs: recordExpiryMs(bytes, start), version };
   if (version.time === 0 || !hasTransactionFields(bytes, start)) return found;
   const keptVersion = recordKeptVersion(bytes, start);
   return {

@@ -1,20 +1,30 @@
 /** Operations on a key as a whole: read it, replace it, delete it. */
+
 import { copyBytes } from '../base/bytes.js';
-import { definite } from '../base/errors.js';
+import { definite, wrongType } from '../base/errors.js';
+import { type CollectionType, isCollection, type Value } from '../collections/collection.js';
 import type { Version } from '../version/version.js';
 import type { Body } from '../wire/body.js';
 import { expiryField, valueField } from './fields.js';
 import { ABSENT, type FoundKey } from './key-view.js';
-import type { Done, Exists, NoArgs, OperationType } from './operation-type.js';
+import type { Done, Exists, NoArgs, OperationType, Outcome } from './operation-type.js';
 
 export type VersionPair = readonly [time: number, node: number];
 /** A write happens only if the key is absent, present, or present at this version. */
 export type Condition = 'absent' | 'present' | VersionPair;
 
 /** A value, and its expiry as Unix time in ms (0 for none). */
-export type Entry = { readonly value: Uint8Array; readonly expiry: number };
+export type Entry = {
+  /** With `isCollection`, the collection's encoding. */
+  readonly value: Uint8Array;
+  readonly expiry: number;
+  /** Only if the operation had `anyType`. Without it, reading a collection fails. */
+  readonly isCollection?: true;
+};
 
-type SetArgs = {
+export type AnyType = { readonly anyType?: boolean | undefined };
+
+export type SetArgs = {
   readonly value: Uint8Array;
   /** Unix time in ms. A time in the past deletes the key. */
   readonly expiry?: number | undefined;
@@ -22,23 +32,30 @@ type SetArgs = {
   readonly if?: Condition | undefined;
 };
 
-export const GET: OperationType<NoArgs, Exists & { readonly entry: Entry | null }> = {
+export const GET: OperationType<AnyType, Exists & { readonly entry: Entry | null }> = {
   access: 'read',
   featureLevel: 2,
   parse: () => ({}),
-  apply: (_args, found) => ({ result: { exists: found.value !== undefined, entry: entryOf(found) } }),
+  apply: (args, found) => ({ result: { exists: found.value !== undefined, entry: entryOf(found, args) } }),
 };
 
-/** Returns a key's existence, length and expiry, without its value. */
-export const DESCRIBE: OperationType<NoArgs, Exists & { readonly length: number; readonly expiry: number }> =
-  {
-    access: 'read',
-    featureLevel: 2,
-    parse: () => ({}),
-    apply: (_args, { value, expiryMs }) => ({
-      result: { exists: value !== undefined, length: value?.length ?? 0, expiry: expiryMs },
-    }),
-  };
+/** Returns a key's existence, length in bytes and expiry, and the type of a collection, without its value. */
+export const DESCRIBE: OperationType<
+  NoArgs,
+  Exists & { readonly type?: CollectionType; readonly length: number; readonly expiry: number }
+> = {
+  access: 'read',
+  featureLevel: 2,
+  parse: () => ({}),
+  apply: (_args, { value, expiryMs }) => ({
+    result: {
+      exists: value !== undefined,
+      length: value?.length ?? 0,
+      expiry: expiryMs,
+      ...(isCollection(value) && { type: value.type }),
+    },
+  }),
+};
 
 export const SET: OperationType<SetArgs, Done> = {
   access: 'write',
@@ -52,12 +69,14 @@ export const SET: OperationType<SetArgs, Done> = {
       if: conditionField(body),
     };
   },
-  apply({ value, expiry = 0, keepExpiry, if: condition }, found, nowMs) {
-    if (!holds(condition, found)) return { result: { done: false } };
-    const expiryMs = keepExpiry === true ? found.expiryMs : expiry;
-    return { next: expiryMs > 0 && expiryMs <= nowMs ? ABSENT : { value, expiryMs }, result: { done: true } };
-  },
+  apply: (args, found, nowMs) => setValue(args.value, args, found, nowMs),
 };
+
+export function setValue(value: Value, args: SetArgs, found: FoundKey, nowMs: number): Outcome<Done> {
+  if (!holds(args.if, found)) return { result: { done: false } };
+  const expiryMs = args.keepExpiry === true ? found.expiryMs : (args.expiry ?? 0);
+  return { next: expiryMs > 0 && expiryMs <= nowMs ? ABSENT : { value, expiryMs }, result: { done: true } };
+}
 
 /** Deleting an absent key writes no tombstone. */
 export const DELETE: OperationType<{ readonly if?: Condition | undefined }, Done> = {
@@ -70,9 +89,12 @@ export const DELETE: OperationType<{ readonly if?: Condition | undefined }, Done
   },
 };
 
-/** A copy of the key's value; null if it is absent. */
-export function entryOf({ value, expiryMs }: FoundKey): Entry | null {
-  return value === undefined ? null : { value: copyBytes(value), expiry: expiryMs };
+/** A copy of the key's value; null if it is absent. @throws KvError `WRONG_TYPE` */
+export function entryOf({ value, expiryMs }: FoundKey, { anyType }: AnyType): Entry | null {
+  if (value === undefined) return null;
+  if (!isCollection(value)) return { value: copyBytes(value), expiry: expiryMs };
+  if (anyType !== true) throw wrongType();
+  return { value: copyBytes(value.encode()), expiry: expiryMs, isCollection: true };
 }
 
 export function pairOf({ time, node }: Version): VersionPair {

@@ -1,15 +1,17 @@
 /** The interface that every entry in the operation table implements. */
 import type { Body } from '../wire/body.js';
-import type { FoundKey, KeyState } from './key-view.js';
+import type { FoundKey, FoundString, KeyState } from './key-view.js';
 
 export interface Outcome<Result> {
   /** The state to store; undefined leaves the key as it is. */
   readonly next?: KeyState | undefined;
   readonly result: Result;
+  /** For an operation on a collection: an estimate of the bytes that it has read and copied. */
+  readonly work?: number | undefined;
 }
 
 /** Arguments and results are MessagePack maps, so that an operation can be forwarded and its result kept for a retry. */
-export interface OperationType<Args extends Body, Result extends Body> {
+export interface OperationType<Args extends Body, Result extends Body, Found = FoundKey> {
   /** A read runs on the result of a quorum read. A write runs as an atomic operation. */
   readonly access: 'read' | 'write';
   /** The lowest cluster feature level at which every node can execute it for a peer. */
@@ -23,8 +25,15 @@ export interface OperationType<Args extends Body, Result extends Body> {
    * Must be pure, because it runs again after a failed attempt. The result must not refer to the bytes of `found`.
    * @throws KvError if the key's value is invalid for the operation. The key is then unchanged.
    */
-  apply(args: Args, found: FoundKey, nowMs: number): Outcome<Result>;
+  apply(args: Args, found: Found, nowMs: number): Outcome<Result>;
 }
+
+/** An operation that the table applies only to strings and absent keys. */
+export type StringOperation<Args extends Body, Result extends Body> = OperationType<
+  Args,
+  Result,
+  FoundString
+>;
 
 export type NoArgs = Record<never, never>;
 export type Done = { readonly done: boolean };

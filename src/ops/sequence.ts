@@ -1,7 +1,7 @@
 /** Several operations on one key as a single atomic operation: a Redis transaction, or a batch that a peer has forwarded. */
 import { definite, KvError } from '../base/errors.js';
 import { arrayField, type Body, integerField } from '../wire/body.js';
-import { type FoundKey, KeyView } from './key-view.js';
+import { copiedBytesOf, type FoundKey, KeyView } from './key-view.js';
 import { hasVersion, isVersionPair, type VersionPair } from './keys.js';
 import type { OperationType, Outcome } from './operation-type.js';
 
@@ -63,9 +63,9 @@ export function sequenceOf(
       const answers: Body[] = [];
       let [answerBytes, copiedBytes] = [0, 0];
       for (const operation of operations) {
-        const { next, result } = attempt(operation, view.found, nowMs);
+        const { next, result, work = 0 } = attempt(operation, view.found, nowMs);
         answerBytes += encodedBytesMax(result);
-        copiedBytes += next?.value?.length ?? 0;
+        copiedBytes += copiedBytesOf(next) + work;
         const isTooMuch = answerBytes + copiedBytes > SEQUENCE_BYTES_MAX;
         if (answerBytesMax !== undefined && (isTooMuch || answerBytes > answerBytesMax)) break;
         if (isTooMuch) throw definite('TOO_LARGE', TOO_MUCH_COPIED);

@@ -7,13 +7,14 @@ import { addDecimals, formatDecimal, parseDecimal } from './decimal.js';
 import {
   isInt64,
   NOT_AN_INTEGER,
+  parseInt64,
   requireInt64,
   requireInteger,
   requireValueSize,
   valueField,
 } from './fields.js';
-import type { KeyState } from './key-view.js';
-import type { Exists, OperationType, Outcome } from './operation-type.js';
+import type { FoundString } from './key-view.js';
+import type { Exists, Outcome, StringOperation } from './operation-type.js';
 
 type Addend = { readonly by: string };
 /** The sum, as it is stored. */
@@ -22,18 +23,16 @@ type Length = { readonly length: number };
 /** Inclusive. Negative positions count from the end. */
 export type Range = { readonly first: number; readonly last: number };
 
-const INTEGER = /^(?:0|-?[1-9]\d{0,18})$/;
 export const EMPTY = new Uint8Array(0);
 
 /** Adds to a 64-bit integer. */
-export const INCREMENT: OperationType<Addend, Sum> = {
+export const INCREMENT: StringOperation<Addend, Sum> = {
   access: 'write',
   featureLevel: 1,
   parse: (body) => ({ by: requireInt64(stringField(body, 'by') ?? '1') }),
   apply({ by }, found) {
-    const text = numberIn(found);
-    const current = INTEGER.test(text) ? BigInt(text) : undefined;
-    if (current === undefined || !isInt64(current)) throw definite('BAD_REQUEST', NOT_AN_INTEGER);
+    const current = parseInt64(numberIn(found));
+    if (current === undefined) throw definite('BAD_REQUEST', NOT_AN_INTEGER);
     const sum = current + BigInt(by);
     if (!isInt64(sum)) throw definite('BAD_REQUEST', 'increment or decrement would overflow');
     return storeSum(String(sum), found);
@@ -41,7 +40,7 @@ export const INCREMENT: OperationType<Addend, Sum> = {
 };
 
 /** Adds to a decimal number. */
-export const ADD: OperationType<Addend, Sum> = {
+export const ADD: StringOperation<Addend, Sum> = {
   access: 'write',
   featureLevel: 1,
   parse: (body) => ({ by: stringField(body, 'by') ?? '' }),
@@ -55,7 +54,7 @@ export const ADD: OperationType<Addend, Sum> = {
   },
 };
 
-export const APPEND: OperationType<{ readonly value: Uint8Array }, Length> = {
+export const APPEND: StringOperation<{ readonly value: Uint8Array }, Length> = {
   access: 'write',
   featureLevel: 1,
   parse: (body) => ({ value: valueField(body) }),
@@ -63,7 +62,7 @@ export const APPEND: OperationType<{ readonly value: Uint8Array }, Length> = {
 };
 
 /** Overwrites bytes from an offset on, after padding a shorter value with zeros. */
-export const OVERWRITE: OperationType<{ readonly offset: number; readonly value: Uint8Array }, Length> = {
+export const OVERWRITE: StringOperation<{ readonly offset: number; readonly value: Uint8Array }, Length> = {
   access: 'write',
   featureLevel: 1,
   parse: (body) => ({ offset: requireInteger(body, 'offset', 0, VALUE_BYTES_MAX), value: valueField(body) }),
@@ -71,7 +70,7 @@ export const OVERWRITE: OperationType<{ readonly offset: number; readonly value:
     value.length === 0 ? { result: { length: found.value?.length ?? 0 } } : writeAt(offset, value, found),
 };
 
-export const GET_RANGE: OperationType<Range, Exists & { readonly value: Uint8Array }> = {
+export const GET_RANGE: StringOperation<Range, Exists & { readonly value: Uint8Array }> = {
   access: 'read',
   featureLevel: 2,
   parse: (body) => ({ first: requirePosition(body.first), last: requirePosition(body.last) }),
@@ -90,7 +89,7 @@ export function rangeWithin({ first, last }: Range, length: number): [from: numb
 }
 
 /** A copy of the key's value, padded with zeros to at least `length` bytes. @throws KvError `TOO_LARGE` */
-export function grownCopy({ value = EMPTY }: KeyState, length: number): Uint8Array {
+export function grownCopy({ value = EMPTY }: FoundString, length: number): Uint8Array {
   const copy = new Uint8Array(Math.max(value.length, requireValueSize(length)));
   copy.set(value);
   return copy;
@@ -104,16 +103,16 @@ function requirePosition(position: unknown): number {
   throw definite('BAD_REQUEST', NOT_AN_INTEGER);
 }
 
-function writeAt(offset: number, bytes: Uint8Array, found: KeyState): Outcome<Length> {
+function writeAt(offset: number, bytes: Uint8Array, found: FoundString): Outcome<Length> {
   const value = grownCopy(found, offset + bytes.length);
   value.set(bytes, offset);
   return { next: { value, expiryMs: found.expiryMs }, result: { length: value.length } };
 }
 
-function numberIn({ value }: KeyState): string {
+function numberIn({ value }: FoundString): string {
   return value === undefined ? '0' : latin1(value);
 }
 
-function storeSum(sum: string, { expiryMs }: KeyState): Outcome<Sum> {
+function storeSum(sum: string, { expiryMs }: FoundString): Outcome<Sum> {
   return { next: { value: latin1Bytes(sum), expiryMs }, result: { value: sum } };
 }

@@ -3,14 +3,16 @@
  * plain data, so that they can be authorized, forwarded and run in sequence. To add one, add an entry here and bind it
  * in the gateways.
  */
+
 import { definite } from '../base/errors.js';
 import { arrayField, type Body, stringField } from '../wire/body.js';
 import { CHANGE_FIELDS, GET_FIELDS } from './bit-fields.js';
 import { COUNT_BITS, FIND_BIT, GET_BIT, SET_BIT } from './bits.js';
+import { CHANGE_COLLECTION, READ_COLLECTION, SET_COLLECTION } from './collections/operations.js';
 import { EXPIRE, PERSIST } from './expiry.js';
-import type { FoundKey } from './key-view.js';
-import { DELETE, DESCRIBE, type Entry, entryOf, GET, SET } from './keys.js';
-import type { OperationType, Outcome } from './operation-type.js';
+import { type FoundKey, requireString } from './key-view.js';
+import { type AnyType, DELETE, DESCRIBE, type Entry, entryOf, GET, SET } from './keys.js';
+import type { OperationType, Outcome, StringOperation } from './operation-type.js';
 import { type SequenceArgs, type SequenceResult, sequenceOf } from './sequence.js';
 import { ADD, APPEND, GET_RANGE, INCREMENT, OVERWRITE } from './strings.js';
 
@@ -26,28 +28,36 @@ const TABLE = {
   delete: DELETE,
   expire: EXPIRE,
   persist: PERSIST,
-  increment: INCREMENT,
-  add: ADD,
-  append: APPEND,
-  overwrite: OVERWRITE,
-  getRange: GET_RANGE,
-  setBit: SET_BIT,
-  getBit: GET_BIT,
-  countBits: COUNT_BITS,
-  findBit: FIND_BIT,
-  getFields: GET_FIELDS,
-  changeFields: CHANGE_FIELDS,
+  increment: onString(INCREMENT),
+  add: onString(ADD),
+  append: onString(APPEND),
+  overwrite: onString(OVERWRITE),
+  getRange: onString(GET_RANGE),
+  setBit: onString(SET_BIT),
+  getBit: onString(GET_BIT),
+  countBits: onString(COUNT_BITS),
+  findBit: onString(FIND_BIT),
+  getFields: onString(GET_FIELDS),
+  changeFields: onString(CHANGE_FIELDS),
+  readCollection: READ_COLLECTION,
+  changeCollection: CHANGE_COLLECTION,
+  setCollection: SET_COLLECTION,
   sequence: SEQUENCE,
 };
+
+function onString<Args extends Body, Result extends Body>(
+  type: StringOperation<Args, Result>,
+): OperationType<Args, Result> {
+  return { ...type, apply: (args, found, nowMs) => type.apply(args, requireString(found), nowMs) };
+}
 
 type Table = typeof TABLE;
 export type OperationName = keyof Table;
 
 /** A name and its arguments. With `get`, the result also has the key's previous value. */
 export type Operation = {
-  [Name in OperationName]: { readonly op: Name; readonly get?: boolean | undefined } & ReturnType<
-    Table[Name]['parse']
-  >;
+  [Name in OperationName]: { readonly op: Name; readonly get?: boolean | undefined } & AnyType &
+    ReturnType<Table[Name]['parse']>;
 }[OperationName];
 
 export type ResultOf<O extends Operation> = ReturnType<Table[O['op']]['apply']>['result'] &
@@ -61,7 +71,12 @@ export const OPERATION_NAMES = Object.keys(TABLE) as readonly OperationName[];
 export function parseOperation(body: Body, nowMs: number): Operation {
   const type = TYPES.get(body.op);
   if (type === undefined) throw unknownOperation(body);
-  return { op: body.op, get: body.get === true || undefined, ...type.parse(body, nowMs) } as Operation;
+  return {
+    op: body.op,
+    get: body.get === true || undefined,
+    anyType: body.anyType === true || undefined,
+    ...type.parse(body, nowMs),
+  } as Operation;
 }
 
 export function unknownOperation(body: Body): Error {
@@ -76,7 +91,10 @@ export function applyOperation<O extends Operation>(
 ): Outcome<ResultOf<O>> {
   const outcome = TYPES.get(operation.op)!.apply(operation, found, nowMs);
   if (operation.get !== true) return outcome as Outcome<ResultOf<O>>;
-  return { next: outcome.next, result: { before: entryOf(found), ...outcome.result } as Body as ResultOf<O> };
+  return {
+    ...outcome,
+    result: { before: entryOf(found, operation), ...outcome.result } as Body as ResultOf<O>,
+  };
 }
 
 export function accessOf({ op }: Operation): 'read' | 'write' {

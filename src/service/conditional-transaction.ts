@@ -13,7 +13,7 @@ import type { TransactionView } from '../transactions/view.js';
 import type { Body } from '../wire/body.js';
 import type { CallerAccess } from './access/caller-access.js';
 import { type KeyAccess, keyAccessOf, READ } from './access/key-access.js';
-import { GET, OF_OPERATION, type Permission } from './access/permission.js';
+import { GET, type Permission, permissionOf } from './access/permission.js';
 import type { ServiceSession } from './session.js';
 
 export interface KeyCondition {
@@ -88,7 +88,7 @@ function authorize(caller: CallerAccess, { conditions, operations }: Conditional
   };
   for (const [i, { key }] of conditions.entries()) inStep('conditions', i, () => check(GET, READ, key));
   for (const [i, { key, operation }] of operations.entries())
-    inStep('operations', i, () => check(OF_OPERATION[operation.op], keyAccessOf(operation), key));
+    inStep('operations', i, () => check(permissionOf(operation), keyAccessOf(operation), key));
 }
 
 function evaluate(view: TransactionView, transaction: ConditionalTransaction): ConditionalOutcome {
@@ -108,7 +108,7 @@ function evaluate(view: TransactionView, transaction: ConditionalTransaction): C
 
 function isMet(expected: KeyCondition['expected'], found: FoundKey): boolean {
   if (!(expected instanceof Uint8Array)) return holds(expected, found);
-  return found.value !== undefined && equalBytes(found.value, expected);
+  return found.value instanceof Uint8Array && equalBytes(found.value, expected);
 }
 
 function execute(view: TransactionView, { key, operation }: KeyOperation): Body {

@@ -5,6 +5,7 @@ import type { Body } from '../wire/body.js';
 import type { Authenticator } from './access/authenticator.js';
 import type { Caller } from './access/principal.js';
 import type { ReadyCheck } from './cluster.js';
+import type { Collections } from './collections.js';
 import { Reservations } from './reservations.js';
 import { RuntimeConfig } from './runtime-config.js';
 import { type Backend, ServiceSession } from './session.js';
@@ -21,12 +22,14 @@ export class Service {
   /** Whether this node takes requests, check by check. Probes need no session. */
   readonly readiness: () => readonly ReadyCheck[];
   readonly authenticator: Authenticator;
+  readonly collections: Collections;
   readonly reservations: Reservations;
   readonly #backend: Backend;
 
   constructor(options: ServiceOptions) {
     this.#backend = { ...options, slowLog: this.slowLog };
     this.authenticator = options.authenticator;
+    this.collections = options.collections;
     this.readiness = options.readiness;
     const { executor } = options;
     this.reservations = new Reservations(executor.clock, (key) => executor.keyRef(key).hashLo);

@@ -41,6 +41,7 @@ import type {
   ScanPage,
   ScanPageRequest,
 } from './cluster.js';
+import type { Collections } from './collections.js';
 import type { Executed, Executor, RetryIdentity } from './executor.js';
 import type { Forwarding } from './forwarding.js';
 import { RestoreSteps } from './restore/restore-steps.js';
@@ -52,6 +53,7 @@ export { PromiseResponder };
 
 export interface Backend {
   readonly executor: Executor;
+  readonly collections: Collections;
   readonly forwarding: Forwarding;
   readonly transactions: Pick<Transactions, 'run' | 'readTogether' | 'claims'>;
   readonly keyspace: Keyspace;
@@ -194,6 +196,7 @@ export class ServiceSession {
       value: copyBytes(value),
       expiry: expiryMs || undefined,
       get: wantsVersion,
+      anyType: wantsVersion || undefined,
     };
     const execution = { origin: this.origin, timeoutMs, wantsVersion };
     this.#backend.forwarding.write(copyBytes(key.key()), operation, execution).then(
@@ -228,7 +231,7 @@ export class ServiceSession {
     operation: O,
     options: ExecuteOptions = {},
   ): Promise<Executed<ResultOf<O>>> {
-    const permission = permissions.OF_OPERATION[operation.op];
+    const permission = permissions.permissionOf(operation);
     const problem = this.#problemWith(permission, keyAccessOf(operation), key, 0, key.length);
     if (problem !== undefined) return Promise.reject(problem);
     const { r = this.r, timeoutMs = this.timeoutMs, wantsVersion, identity } = options;
@@ -258,7 +261,7 @@ export class ServiceSession {
       requireRead: (key) => this.#requireKey(READ, key),
       requireWrite: (key) => this.#requireKey(WRITE, key),
       requireOperation: (key, operation) => {
-        const permission = permissions.OF_OPERATION[operation.op];
+        const permission = permissions.permissionOf(operation);
         const problem = this.#problemWith(permission, keyAccessOf(operation), key, 0, key.length);
         if (problem !== undefined) throw problem;
       },

@@ -1,6 +1,8 @@
 /** Removes the intents and records of other transactions: waits for a live coordinator, and finishes the work of a dead one. */
+
 import { latin1, latin1Bytes } from '../base/bytes.js';
 import { allOf } from '../base/key-window.js';
+import { provisionalBytes } from '../ops/key-view.js';
 import type { Running } from './contention/running.js';
 import type { TransactionId } from './intent.js';
 import { type Holder, holderOf, type Steps } from './steps.js';
@@ -44,7 +46,10 @@ export class Resolver {
       const holder = await registers.read(key, holderOf);
       return holder === undefined ? undefined : this.clear(key, holder);
     }
-    const id = await registers.read(key, ({ value }) => value && decodeTransactionRecord(value).id);
+    const id = await registers.read(
+      key,
+      (found) => found.value && decodeTransactionRecord(provisionalBytes(found)).id,
+    );
     if (id !== undefined && !(await this.#running.isRunningAnywhere(id))) await this.#finish(id).done;
   }
 

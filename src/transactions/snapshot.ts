@@ -1,8 +1,9 @@
 /** Reads several keys without locks: in passes, until a pass agrees with the one before. */
-import { copyBytes } from '../base/bytes.js';
+
 import { definite } from '../base/errors.js';
 import { allOf } from '../base/key-window.js';
 import { TRANSACTION_KEYS_MAX } from '../base/limits.js';
+import { copyValue } from '../collections/collection.js';
 import type { FoundKey } from '../ops/key-view.js';
 import { pairOf } from '../ops/keys.js';
 import { isUnchanged, SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED, type Watch } from '../ops/sequence.js';
@@ -166,7 +167,7 @@ export function readWatched<T>(
 }
 
 export function copyOf(found: FoundKey): FoundKey {
-  return { ...found, value: found.value && copyBytes(found.value) };
+  return { ...found, value: found.value && copyValue(found.value) };
 }
 
 function isHolder(reading: Reading): reading is Holder {

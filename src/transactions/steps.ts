@@ -1,6 +1,6 @@
 /** The atomic steps of the transaction protocol (`src/docs/transactions.md`). Each reads or updates one key. */
 import { latin1 } from '../base/bytes.js';
-import { ABSENT, type FoundKey } from '../ops/key-view.js';
+import { ABSENT, type FoundKey, provisionalBytes } from '../ops/key-view.js';
 import { isUnchanged, type Watch } from '../ops/sequence.js';
 import { belongsTo, decodeIntent, encodeIntent, type TransactionId } from './intent.js';
 import type { Registers, StepOptions } from './registers.js';
@@ -46,7 +46,7 @@ export class Steps {
         if (holder !== undefined) return { result: { kind: 'held', holder } };
         if (watch !== undefined && !isUnchanged(found, watch)) return { result: { kind: 'changed' } };
         const next = encodeIntent({ ...owner, previous: found });
-        return { next, result: { kind: 'locked', previous: decodeIntent(next.value!).previous } };
+        return { next, result: { kind: 'locked', previous: decodeIntent(provisionalBytes(next)).previous } };
       },
       options,
     );
@@ -94,7 +94,7 @@ export class Steps {
           next: { value: written.value, expiryMs: written.expiryMs, mark: found.version },
           result: true,
         };
-      const { previous } = decodeIntent(found.value!);
+      const { previous } = decodeIntent(provisionalBytes(found));
       return { next: { ...previous, keptVersion: previous.version }, result: true };
     });
   }
@@ -109,12 +109,12 @@ export class Steps {
 }
 
 /** Undefined if the state is no intent. */
-export function holderOf({ isProvisional, value }: FoundKey): Holder | undefined {
-  if (isProvisional !== true) return undefined;
-  const { id, coordinator } = decodeIntent(value!);
+export function holderOf(found: FoundKey): Holder | undefined {
+  if (found.isProvisional !== true) return undefined;
+  const { id, coordinator } = decodeIntent(provisionalBytes(found));
   return { id, coordinator };
 }
 
 function recordIn(found: FoundKey, id: TransactionId): TransactionRecord | undefined {
-  return belongsTo(found, id) ? decodeTransactionRecord(found.value!) : undefined;
+  return belongsTo(found, id) ? decodeTransactionRecord(provisionalBytes(found)) : undefined;
 }

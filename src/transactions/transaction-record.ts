@@ -2,11 +2,13 @@
  * A transaction record: the one key whose state decides a transaction. It is a provisional record in the system
  * keyspace, under the transaction's lane.
  *
- *     id · u8 state · [MessagePack { writes: [[key, value or nil, expiry], …] }, if committed]
+ *     id · u8 state · [MessagePack { writes: [[key, value or nil, expiry, [true for a collection]], …] }, if committed]
  */
+
 import { copyBytes, equalBytes, hasPrefix, latin1, latin1Bytes } from '../base/bytes.js';
 import { definite } from '../base/errors.js';
 import { TRANSACTION_KEY_PREFIX } from '../base/system-keys.js';
+import { decodeValue, isCollection } from '../collections/collection.js';
 import type { KeyState } from '../ops/key-view.js';
 import { arrayField, decodeBody, encodeBody } from '../wire/body.js';
 import { ID_BYTES, type Intent, LANE_BYTES, type TransactionId } from './intent.js';
@@ -40,7 +42,11 @@ export function isRecordKey(key: Uint8Array): boolean {
 }
 
 export function encodeTransactionRecord({ id, state, writes }: TransactionRecord): KeyState {
-  const list = [...writes].map(([key, { value, expiryMs }]) => [latin1Bytes(key), value ?? null, expiryMs]);
+  const list = [...writes].map(([key, { value, expiryMs }]) =>
+    isCollection(value)
+      ? [latin1Bytes(key), value.encode(), expiryMs, true]
+      : [latin1Bytes(key), value ?? null, expiryMs],
+  );
   const body = state === 'committed' ? encodeBody({ writes: list }) : NO_BYTES;
   const value = new Uint8Array(ID_BYTES + 1 + body.length);
   value.set(id);
@@ -56,9 +62,9 @@ export function decodeTransactionRecord(bytes: Uint8Array): TransactionRecord {
     state === 'committed' ? arrayField(decodeBody(bytes.subarray(ID_BYTES + 1)) ?? {}, 'writes') : [];
   if (state === undefined || list === undefined || !list.every(isWrite))
     throw definite('STORAGE_FAILED', 'the record of a transaction is malformed');
-  const writes = list.map(([key, value, expiryMs]): [string, KeyState] => [
+  const writes = list.map(([key, value, expiryMs, holdsCollection]): [string, KeyState] => [
     latin1(key),
-    { value: value ?? undefined, expiryMs },
+    { value: value === null ? undefined : decodeValue(value, holdsCollection === true), expiryMs },
   ]);
   return { id: copyBytes(bytes.subarray(0, ID_BYTES)), state, writes: new Map(writes) };
 }
@@ -72,7 +78,9 @@ export function stateAfter(intent: Intent, key: Uint8Array, record: TransactionR
   return (isOwn ? record.writes.get(latin1(key)) : undefined) ?? intent.previous;
 }
 
-function isWrite(entry: unknown): entry is [key: Uint8Array, value: Uint8Array | null, expiryMs: number] {
+function isWrite(
+  entry: unknown,
+): entry is [key: Uint8Array, value: Uint8Array | null, expiryMs: number, holdsCollection?: unknown] {
   if (!Array.isArray(entry)) return false;
   const [key, value, expiryMs] = entry;
   return (

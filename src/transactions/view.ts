@@ -3,7 +3,7 @@ import { latin1 } from '../base/bytes.js';
 import { definite, type KvError } from '../base/errors.js';
 import { TRANSACTION_KEYS_MAX } from '../base/limits.js';
 import { requireValueSize } from '../ops/fields.js';
-import { ABSENT, type FoundKey, type KeyState, UNKNOWN_VERSION } from '../ops/key-view.js';
+import { ABSENT, copiedBytesOf, type FoundKey, type KeyState, UNKNOWN_VERSION } from '../ops/key-view.js';
 import { encodedBytesMax, SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED } from '../ops/sequence.js';
 import { accessOf, applyOperation, type Operation, type OperationName, type ResultOf } from '../ops/table.js';
 import { NO_VERSION } from '../version/version.js';
@@ -83,8 +83,8 @@ export class TransactionView {
     const name = latin1(key);
     const found = this.#stateOf(name);
     this.#scannedBytes += (SCAN_WEIGHTS[operation.op] ?? 0) * (found.value?.length ?? 0);
-    const { next, result } = applyOperation(operation, found, this.nowMs);
-    this.#charge(encodedBytesMax(result));
+    const { next, result, work = 0 } = applyOperation(operation, found, this.nowMs);
+    this.charge(encodedBytesMax(result) + work);
     if (next !== undefined) this.#write(name, next);
     return result;
   }
@@ -93,8 +93,14 @@ export class TransactionView {
   read(key: Uint8Array): FoundKey {
     this.#options.access.requireRead(key);
     const found = this.#stateOf(latin1(key));
-    this.#scannedBytes += found.value?.length ?? 0;
+    this.#scannedBytes += copiedBytesOf(found);
     return found;
+  }
+
+  /** {@link read} with only write access, for a command that adds to a key and reveals nothing of it. @throws KvError */
+  readForWrite(key: Uint8Array): FoundKey {
+    this.#options.access.requireWrite(key);
+    return this.#stateOf(latin1(key));
   }
 
   /** @param state its value must not change afterwards. @throws KvError */
@@ -137,8 +143,9 @@ export class TransactionView {
     return UNREAD;
   }
 
-  #write(name: string, { value, expiryMs }: KeyState): void {
-    this.#charge(value?.length ?? 0);
+  #write(name: string, state: KeyState): void {
+    const { value, expiryMs } = state;
+    this.charge(copiedBytesOf(state));
     this.#undoLog.push([name, this.#written.get(name)]);
     this.#written.set(name, {
       value,
@@ -151,7 +158,8 @@ export class TransactionView {
     if (this.#options.isReadOnly) throw definite('BAD_REQUEST', 'a read-only transaction cannot write');
   }
 
-  #charge(bytes: number): void {
+  /** Counts bytes that the run has copied against its limit. @throws KvError */
+  charge(bytes: number): void {
     this.#copiedBytes += bytes;
     if (this.#copiedBytes > SEQUENCE_BYTES_MAX) this.#exceed(TOO_MUCH_COPIED);
   }

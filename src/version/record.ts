@@ -9,6 +9,7 @@
  * The CRC-32 covers everything after it, seeded with the low half of the key's hash. The coordinator computes it once, and it travels
  * with the record to the replicas' disks.
  */
+
 import {
   type ByteSlice,
   copyBetween,
@@ -22,6 +23,7 @@ import {
 } from '../base/bytes.js';
 import { crc32 } from '../base/crc32.js';
 import { EXPIRY_MS_MAX } from '../base/limits.js';
+import { decodeValue, type Value } from '../collections/collection.js';
 import { EXPIRED_BIT, VERSION_BYTES, VERSION_TIME_MAX, type Version } from './version.js';
 
 const TIME_OFFSET = 4;
@@ -44,9 +46,11 @@ const FLAG_RECEIPTS = 0x20;
 const FLAG_PROVISIONAL = 4;
 const FLAG_MARK = 8;
 const FLAG_KEPT_VERSION = 0x40;
+/** The value is a collection, whose first byte is its type (`collections/FORMAT.md`). Written from feature level 6 on. */
+const FLAG_COLLECTION = 0x10;
 /** The flags of the optional sections between the header and the value. */
 const FLAGS_OF_SECTIONS = FLAG_MARK | FLAG_KEPT_VERSION | FLAG_RECEIPTS;
-const FLAGS_KNOWN = FLAG_TOMBSTONE | FLAG_EXPIRY | FLAG_PROVISIONAL | FLAGS_OF_SECTIONS;
+const FLAGS_KNOWN = FLAG_TOMBSTONE | FLAG_EXPIRY | FLAG_PROVISIONAL | FLAG_COLLECTION | FLAGS_OF_SECTIONS;
 const RECEIPTS_LENGTH_BYTES = 2;
 
 const NO_BYTES = new Uint8Array(0);
@@ -130,6 +134,10 @@ export function isProvisional(bytes: Uint8Array, start = 0): boolean {
   return (bytes[start + FLAGS_OFFSET]! & FLAG_PROVISIONAL) !== 0;
 }
 
+export function holdsCollection(bytes: Uint8Array, start = 0): boolean {
+  return (bytes[start + FLAGS_OFFSET]! & FLAG_COLLECTION) !== 0;
+}
+
 /** Whether any of the {@link TransactionFields} is set. */
 export function hasTransactionFields(bytes: Uint8Array, start = 0): boolean {
   return (bytes[start + FLAGS_OFFSET]! & (FLAG_PROVISIONAL | FLAG_MARK | FLAG_KEPT_VERSION)) !== 0;
@@ -180,6 +188,11 @@ export function recordValue(bytes: Uint8Array, start: number, length: number): U
   return bytes.subarray(valueStart(bytes, start), start + length);
 }
 
+/** {@link recordValue} as a string or a collection. */
+export function typedValue(bytes: Uint8Array, start: number, length: number): Value {
+  return decodeValue(recordValue(bytes, start, length), holdsCollection(bytes, start));
+}
+
 /** The bytes must have the shape of a record. */
 export function decodeRecord(record: Uint8Array): DecodedRecord {
   return {
@@ -201,10 +214,16 @@ export function headerOf(bytes: Uint8Array, start = 0): Uint8Array {
   return header;
 }
 
-/** Copies the header as clients receive it, without the CRC and with any kept version, to `target` at `at`. */
+/** {@link headerOf} a whole record. For a collection, the byte with its type follows. */
+export function typedHeaderOf(record: Uint8Array): Uint8Array {
+  const header = headerOf(record);
+  return holdsCollection(record) ? Uint8Array.of(...header, record[valueStart(record)]!) : header;
+}
+
+/** Copies the header as clients receive it: without the CRC and the collection flag, and with any kept version, to `target` at `at`. */
 export function copyClientHeader(target: Uint8Array, at: number, bytes: Uint8Array, start: number): void {
   copyRange(target, at, bytes, start + RECORD_CRC_BYTES, headerBytes(bytes, start) - RECORD_CRC_BYTES);
-  target[at + FLAGS_OFFSET - RECORD_CRC_BYTES]! &= ~FLAGS_OF_SECTIONS;
+  target[at + FLAGS_OFFSET - RECORD_CRC_BYTES]! &= ~(FLAGS_OF_SECTIONS | FLAG_COLLECTION);
   const kept = recordKeptVersion(bytes, start);
   if (kept !== undefined) writeVersion(viewOf(target), at, kept);
 }
@@ -223,6 +242,8 @@ export function isRecordShape(bytes: Uint8Array, start = 0, length = bytes.lengt
   const valueLength = start + length - valueStart(bytes, start);
   if (valueLength < 0 || (valueLength > 0 && isTombstone(bytes, start))) return false;
   if (isProvisional(bytes, start) && (isTombstone(bytes, start) || hasExpiry(bytes, start))) return false;
+  if (holdsCollection(bytes, start) && (isTombstone(bytes, start) || isProvisional(bytes, start)))
+    return false;
   const time = recordTime(bytes, start);
   return time !== 0 && time <= VERSION_TIME_MAX && recordExpiryMs(bytes, start) <= EXPIRY_MS_MAX;
 }
@@ -290,6 +311,11 @@ function writeTransactionFields(
     writeVersion(view, versionsEnd(bytes, start), keptVersion);
     bytes[start + FLAGS_OFFSET]! |= FLAG_KEPT_VERSION;
   }
+}
+
+/** Call it after {@link writeHeader}. */
+export function flagAsCollection({ bytes, start }: ByteSlice): void {
+  bytes[start + FLAGS_OFFSET]! |= FLAG_COLLECTION;
 }
 
 /** Gives an otherwise complete record its version and its CRC. */

@@ -6,6 +6,7 @@ import { knownCode, mayRetry, reconnectDelayMs, retryDelayMs } from '../../src/c
 const TABLE: Readonly<Record<ErrorCode, 'never' | 'elsewhere' | 'soon'>> = {
   BAD_REQUEST: 'never',
   TOO_LARGE: 'never',
+  WRONG_TYPE: 'never',
   UNKNOWN_TYPE: 'never',
   JOIN_REFUSED: 'never',
   AUTH_REQUIRED: 'never',

@@ -11,8 +11,8 @@ import { brief } from '../support/frame-client.js';
 import { impostor } from '../support/impostor.js';
 
 const OLD = { featureLevelMax: 1, holdFeatureLevel: false };
-const NEW = { featureLevelMax: 5, holdFeatureLevel: false };
-const HELD = { featureLevelMax: 5, holdFeatureLevel: true };
+const NEW = { featureLevelMax: 6, holdFeatureLevel: false };
+const HELD = { featureLevelMax: 6, holdFeatureLevel: true };
 /** Much longer than a rise takes. */
 const LONG_MS = 15_000;
 
@@ -39,7 +39,7 @@ function levels(cluster: Cluster, names = cluster.names): number[] {
 }
 
 function risen(cluster: Cluster, names = cluster.names): Promise<void> {
-  return cluster.eventually(() => levels(cluster, names).every((level) => level === 5));
+  return cluster.eventually(() => levels(cluster, names).every((level) => level === 6));
 }
 
 async function heldBackBy(cluster: Cluster, name: string): Promise<unknown> {
@@ -72,7 +72,7 @@ t.test('a new cluster starts at the highest level, and every member guards its s
   t.strictSame([storedConfig(cluster, 'a')?.epoch, levels(cluster, ['a'])], [1, [5]]);
   for (const name of ['b', 'c']) await cluster.until(cluster.start(name));
   await cluster.settled();
-  t.strictSame(levels(cluster), [5, 5, 5]);
+  t.strictSame(levels(cluster), [6, 6, 6]);
   t.strictSame(guarded(cluster), ['a', 'b', 'c']);
   const expected = { current: 5, supported: 5, stored: 5, hold: false, heldBackBy: [] };
   t.strictSame((await cluster.status('b')).featureLevel, expected);
@@ -87,10 +87,10 @@ for (const storage of ['level', 'log'] as const) {
     const before = storedConfig(cluster, 'a')!;
     await restartAs(cluster, 'c', NEW);
     await risen(cluster);
-    const after = { ...before, epoch: before.epoch + 1, featureLevel: 5, acceptors: ['a', 'b', 'c'] };
+    const after = { ...before, epoch: before.epoch + 1, featureLevel: 6, acceptors: ['a', 'b', 'c'] };
     t.strictSame(storedConfig(cluster, 'c'), after, 'no slot has another `since` epoch');
     t.strictSame(guarded(cluster), ['a', 'b', 'c']);
-    await t.rejects(restartAs(cluster, 'b', OLD), /feature level 5.*only level 1.*newer version of kvd/);
+    await t.rejects(restartAs(cluster, 'b', OLD), /feature level 6.*only level 1.*newer version of kvd/);
     await restartAs(cluster, 'b', NEW);
     await cluster.linked();
   });
@@ -183,7 +183,7 @@ t.test('an older node that joins during the rise is either refused or keeps the 
     outcomes.add(`${joined}, level ${levels(cluster, ['a'])}, ${guard}`);
   }
   t.strictSame([...outcomes].sort(), [
-    'JOIN_REFUSED, level 5, guarded',
+    'JOIN_REFUSED, level 6, guarded',
     'joined, level 1, guarded',
     'joined, level 1, unguarded',
   ]);
@@ -194,14 +194,14 @@ t.test('a replaced disk is refused with an older version, and guarded with this 
   cluster.loseDisk('c');
   await t.rejects(restartAs(cluster, 'c', OLD), {
     code: 'JOIN_REFUSED',
-    message: 'the cluster is at feature level 5, but c supports only level 1: upgrade kvd on c',
+    message: 'the cluster is at feature level 6, but c supports only level 1: upgrade kvd on c',
   });
   t.notOk(isGuarded(cluster, 'c'));
   await restartAs(cluster, 'c', HELD);
   t.strictSame(
     [levels(cluster), guarded(cluster)],
     [
-      [5, 5, 5],
+      [6, 6, 6],
       ['a', 'b', 'c'],
     ],
   );
@@ -220,7 +220,7 @@ t.test('an older version on a backup from before the rise gets no link in either
   await restartAs(cluster, 'b', OLD);
   await cluster.run(LONG_MS);
   const links = cluster.log.slice(sinceLine).filter((line) => /^[ac] info peer connected/.test(line));
-  t.strictSame([links, levels(cluster)], [[], [5, 1, 5]]);
+  t.strictSame([links, levels(cluster)], [[], [6, 1, 6]]);
   const hello = {
     protocol: 1,
     role: 'peer',
@@ -230,7 +230,7 @@ t.test('an older version on a backup from before the rise gets no link in either
   };
   t.matchStrict(await cluster.until(cluster.client('c').call(HELLO, hello)), {
     code: 'PROTOCOL',
-    message: /feature level 5.*upgrade kvd on b/,
+    message: /feature level 6.*upgrade kvd on b/,
   });
 });
 
@@ -283,6 +283,6 @@ t.test('the level survives every kind of configuration change', async (t) => {
   const logged = cluster.log.filter((line) => line.includes('cluster feature level'));
   t.strictSame(
     logged,
-    cluster.names.map((name) => `${name} info cluster feature level {"featureLevel":5,"supported":5}`),
+    cluster.names.map((name) => `${name} info cluster feature level {"featureLevel":6,"supported":6}`),
   );
 });

@@ -1,7 +1,9 @@
 /** Backups of real processes during bank transfers: each file has whole transactions, and restores with the right sum. */
+
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import t from 'tap';
+import { encodeValue } from '../../src/collections/collection.js';
 import { recordsIn } from '../cli/backup/backup-files.js';
 import { PATIENT, RealCluster } from '../support/real-cluster.js';
 import { run, until } from './program.js';
@@ -51,7 +53,9 @@ t.test('backups during transfers have the right sum', async (t) => {
     ]);
     t.equal(backup.code, 0, backup.stderr);
     const records = await recordsIn(file);
-    balances = new Map(records.map(({ key, value }) => [`${Buffer.from(key)}`, `${Buffer.from(value)}`]));
+    balances = new Map(
+      records.map(({ key, value }) => [`${Buffer.from(key)}`, `${Buffer.from(encodeValue(value))}`]),
+    );
     const others = [...balances.keys()].filter((key) => !key.startsWith('account:'));
     t.strictSame([balances.size > 0, others, sumOf([...balances.values()])], [true, [], 0]);
   }

@@ -26,7 +26,7 @@ await testWithRelease(
     t.strictSame(await levelsOf(cluster, ['n1', 'n2']), [1, 1], 'the level stays while a released node runs');
     await t.rejects(setBoth(cluster, 'early'), { message: /needs cluster feature level 5/ });
     await restartEach(cluster, load, CURRENT, ['n3']);
-    await until('the level is 5', async () => (await levelsOf(cluster, NAMES)).every((level) => level === 5));
+    await until('the level is 6', async () => (await levelsOf(cluster, NAMES)).every((level) => level === 6));
     await until('a transaction commits', () => setBoth(cluster, 'late'));
     const client = await cluster.real.client(PATIENT);
     const values = await until('its keys are read', () =>

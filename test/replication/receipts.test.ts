@@ -4,7 +4,8 @@ import assert from 'node:assert/strict';
 import t from 'tap';
 import { wholeOf } from '../../src/base/bytes.js';
 import { definite } from '../../src/base/errors.js';
-import { foundIn } from '../../src/ops/key-view.js';
+import { encodeValue } from '../../src/collections/collection.js';
+import { foundIn, requireString } from '../../src/ops/key-view.js';
 import { AtomicBatch } from '../../src/replication/atomic/batch.js';
 import type { AtomicOperation } from '../../src/replication/atomic/operation.js';
 import {
@@ -35,7 +36,7 @@ class Register {
   nowMs = 1_000_000;
 
   get value(): string {
-    return TEXT.decode(foundIn(this.record, this.version).value);
+    return TEXT.decode(requireString(foundIn(this.record, this.version)).value);
   }
 
   get receiptsBytes(): number {
@@ -67,7 +68,7 @@ class Register {
     if (state !== undefined) {
       receipts.evict(this.nowMs);
       this.record = new OwnRecord();
-      this.record.build(state.value, 0, state.value?.length ?? 0, 0, receipts.encode());
+      this.record.buildFrom(state, receipts.encode());
       this.version = next;
     }
     batch.succeed(this.version, false);
@@ -85,7 +86,8 @@ function operationOf({ kind = 'count', hasId, ...id }: Attempt, replies: string[
         : { client: 1, sequence, acknowledged: 1, stamp: 100, isRetry: false, ...id },
     apply({ value }) {
       if (kind === 'fail') throw definite('BAD_REQUEST', 'not an integer');
-      answer = kind === 'nothing' ? 'unchanged' : String(Number(TEXT.decode(value)) + 1);
+      answer =
+        kind === 'nothing' ? 'unchanged' : String(Number(TEXT.decode(value && encodeValue(value))) + 1);
       if (kind === 'nothing') return undefined;
       return { value: kind === 'delete' ? undefined : TEXT.encode(answer), expiryMs: 0 };
     },

@@ -5,6 +5,7 @@ import { definite, indefinite, type KvError } from '../../src/base/errors.js';
 import { EXPIRY_MS_MAX } from '../../src/base/limits.js';
 import { FROM_REDIS } from '../../src/base/origin.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
+import { encodeValue } from '../../src/collections/collection.js';
 import { LegacyRetries } from '../../src/legacy-retries/legacy-retries.js';
 import { BASE_LEVEL, RECEIPTS_LEVEL } from '../../src/membership/feature-level.js';
 import type { KeyState } from '../../src/ops/key-view.js';
@@ -67,7 +68,13 @@ async function node(
   const forwarding = new Forwarding(executor, new ReceiptForwarder(executor, random), legacy);
   const write: Node['write'] = async (operation = COUNT, execution = {}) =>
     (await forwarding.write(KEY, operation, { origin: FROM_REDIS, timeoutMs: 0, ...execution })).result;
-  return { clock, write, forwarding, operations, value: () => new TextDecoder().decode(held.value) };
+  return {
+    clock,
+    write,
+    forwarding,
+    operations,
+    value: () => new TextDecoder().decode(held.value && encodeValue(held.value)),
+  };
 }
 
 const failing =

@@ -1,5 +1,7 @@
 /** Takes backups through random nodes during a run. It reads each one slowly, so that faults and moves overlap it. */
+
 import { SeededRandom } from '../../src/base/seeded-random.js';
+import { encodeValue } from '../../src/collections/collection.js';
 import { unpackRecords } from '../../src/wire/backup-records.js';
 import type { Body } from '../../src/wire/body.js';
 import { BACKUP } from '../../src/wire/message-type.js';
@@ -61,7 +63,7 @@ export class BackupTaker {
         continue;
       }
       for (const { key, value } of unpackRecords(answer.body.records as Uint8Array))
-        entries.push([Buffer.from(key).toString(), nameOf(Buffer.from(value).toString())]);
+        entries.push([Buffer.from(key).toString(), nameOf(Buffer.from(encodeValue(value)).toString())]);
       cursor = answer.body.cursor;
       if (cursor === null) return answer;
     }

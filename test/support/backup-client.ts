@@ -1,4 +1,5 @@
 /** Takes a backup of a virtual cluster through the native protocol, one step at a time. */
+import { encodeValue } from '../../src/collections/collection.js';
 import { unpackRecords } from '../../src/wire/backup-records.js';
 import type { Body } from '../../src/wire/body.js';
 import { BACKUP } from '../../src/wire/message-type.js';
@@ -29,7 +30,7 @@ export class BackupClient {
       for (const record of unpackRecords(page.records as Uint8Array)) {
         const key = Buffer.from(record.key).toString();
         if (this.content.has(key)) throw new Error(`${key} is listed twice`);
-        this.content.set(key, Buffer.from(record.value).toString());
+        this.content.set(key, Buffer.from(encodeValue(record.value)).toString());
       }
       this.cursor = page.cursor;
     }

@@ -1,8 +1,9 @@
 /** Intents, transaction records and the transaction fields of a record survive their encodings. */
+
 import assert from 'node:assert/strict';
 import t from 'tap';
 import { wholeOf } from '../../src/base/bytes.js';
-import { foundByRead } from '../../src/ops/key-view.js';
+import { foundByRead, provisionalBytes } from '../../src/ops/key-view.js';
 import { OwnRecord } from '../../src/replication/coordinator/own-record.js';
 import { decodeIntent, encodeIntent, ID_BYTES } from '../../src/transactions/intent.js';
 import {
@@ -42,7 +43,7 @@ t.test('an intent', async (t) => {
       time,
       (id, coordinator, state, version, mark, time) => {
         const previous = { ...state, version, mark, watermark: state.value === undefined ? time : undefined };
-        assert.deepEqual(decodeIntent(encodeIntent({ id, coordinator, previous }).value!), {
+        assert.deepEqual(decodeIntent(provisionalBytes(encodeIntent({ id, coordinator, previous }))), {
           id,
           coordinator,
           previous,
@@ -64,7 +65,7 @@ t.test('a transaction record', async (t) => {
     fc.property(id, writes, (id, writes) => {
       for (const state of ['pending', 'committed', 'aborted'] as const) {
         const record = { id, state, writes: new Map(state === 'committed' ? writes : []) };
-        assert.deepEqual(decodeTransactionRecord(encodeTransactionRecord(record).value!), record);
+        assert.deepEqual(decodeTransactionRecord(provisionalBytes(encodeTransactionRecord(record))), record);
       }
     }),
   );

@@ -1,10 +1,12 @@
 /** Transactions through the service layer of a virtual cluster. */
+
 import { FROM_HTTP } from '../../src/base/origin.js';
+import { encodeValue, type Value } from '../../src/collections/collection.js';
 import type { TransactionView } from '../../src/transactions/view.js';
 import type { Cluster } from '../support/cluster.js';
 
 export const bytes = (text: string) => Buffer.from(text);
-export const text = (value: Uint8Array | undefined) => value && Buffer.from(value).toString();
+export const text = (value: Value | undefined) => value && Buffer.from(encodeValue(value)).toString();
 
 export function sessionOn(cluster: Cluster, name: string) {
   const { service } = cluster.machine(name).node!.host!;

@@ -174,7 +174,7 @@ t.test('the shape of a record', async (t) => {
     ['a mark, a kept version, receipts and a value', true, `${version} 68 ${version} ${version} 0001 bb aa`],
     ['a tombstone with a kept version', true, `${version} 41 ${version}`],
     ['a kept version cut short', false, `${version} 48 ${version} 00`],
-    ['an unknown flag', false, `${version} 10`],
+    ['an unknown flag', false, `${version} 80`],
     ['all flags', false, `${version} ff 0000000000000005`],
     ['no version', false, '0000000000000000 00000002 00'],
     ['a time past the largest', false, '0020000000000000 00000002 00'],

@@ -57,6 +57,7 @@ const DEFINITE: Partial<Record<ErrorCode, number>> = {
   UNKNOWN_TYPE: 501,
   JOIN_REFUSED: 409,
   PROTOCOL: 500,
+  WRONG_TYPE: 409,
   INTERNAL: 500,
   NO_SPACE: 507,
 };

@@ -2,9 +2,11 @@
  * Handlers for native protocol requests with MessagePack bodies. Each parses the body, calls the service and returns a
  * map.
  */
+
 import { copyBytes } from '../../base/bytes.js';
-import { definite } from '../../base/errors.js';
+import { definite, wrongType } from '../../base/errors.js';
 import { KEY_BYTES_MAX, REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
+import { isCollection } from '../../collections/collection.js';
 import { REPLICAS_MAX } from '../../membership/cluster-config.js';
 import { type OperationName, parseOperation, unknownOperation } from '../../ops/table.js';
 import { type RetryIdentity, replyOf } from '../../service/executor.js';
@@ -154,6 +156,7 @@ async function scan({ store, frame }: NativeRequest): Promise<Body> {
   const takesUnreadable = body.takesUnreadable === true;
   const request = { cursor, prefix, limit, values, r: r ?? 0, takesUnreadable };
   const page = await store.scan(request);
+  if (page.entries.some(({ value }) => isCollection(value))) throw wrongType();
   const entries = page.entries.map((e) => (values ? [e.key, e.expiryMs, e.value] : [e.key, e.expiryMs]));
   const unreadable = page.unreadable.length === 0 ? {} : { unreadable: page.unreadable };
   return { cursor: page.cursor ?? null, entries, ...unreadable };

@@ -6,14 +6,14 @@
  */
 
 import { copyBytes, toBytes } from '../../base/bytes.js';
-import { asKvError, definite, type ErrorCode, stoppingError } from '../../base/errors.js';
+import { asKvError, definite, type ErrorCode, stoppingError, WRONG_TYPE_MESSAGE } from '../../base/errors.js';
 import { EXPIRY_MS_MAX, VALUE_BYTES_MAX } from '../../base/limits.js';
 import { FROM_FRAME } from '../../base/origin.js';
 import { KeyRef } from '../../ring/key-ref.js';
 import type { CallerAccess } from '../../service/access/caller-access.js';
 import { DEFAULT_PRINCIPAL } from '../../service/access/principal.js';
 import type { Responder, ServiceSession } from '../../service/session.js';
-import { isAbsent } from '../../version/record.js';
+import { holdsCollection, isAbsent } from '../../version/record.js';
 import { type Body, writeBody } from '../../wire/body.js';
 import {
   REQUEST_BODY_BYTES,
@@ -209,6 +209,8 @@ export class NativeSession implements FrameConsumer, Responder {
     const noValue = token >= NO_VALUE_TOKEN;
     const id = noValue ? token - NO_VALUE_TOKEN : token;
     if (isAbsent(bytes, start, length)) writeAbsent(this.channel.outbox, id);
+    else if (!noValue && holdsCollection(bytes, start))
+      writeError(this.channel.outbox, id, 'WRONG_TYPE', WRONG_TYPE_MESSAGE, true);
     else writeValue(this.channel.outbox, id, bytes, start, length, noValue);
     this.#onResponded();
   }

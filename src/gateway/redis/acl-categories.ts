@@ -1,10 +1,11 @@
 /** A command's ACL categories. They follow from its flags and group, except where Redis departs from that rule. */
-import { CATEGORIES, type Category } from '../../service/access/permission.js';
+import { CATEGORIES, CATEGORY_OF_GROUP, type Category } from '../../service/access/permission.js';
 import { type Command, type CommandFlag, type CommandGroup, fullName } from './command.js';
 
 const OF_GROUP: Partial<Record<CommandGroup, readonly Category[]>> = {
   generic: ['keyspace'],
   string: ['string'],
+  ...Object.fromEntries(Object.entries(CATEGORY_OF_GROUP).map(([group, category]) => [group, [category]])),
   connection: ['connection'],
   transactions: ['transaction'],
   scripting: ['scripting'],

@@ -43,6 +43,7 @@ export function findDenied(
   const othersAccess = keyAccessOf(command, args, offset);
   const last = lastKeyIndex(keys, args, offset);
   for (let i = first; i <= last; i += keys.step) {
+    if (i - offset === keys.countAt) continue;
     const access = i === first ? (command.firstKeyAccess ?? othersAccess) : othersAccess;
     const start = args.start(i);
     const length = args.length(i);

@@ -35,6 +35,10 @@ export class BufferedContext extends CommandContext {
     return this.#keys;
   }
 
+  override get protocol(): 2 | 3 {
+    return this.#protocol;
+  }
+
   /** @param refusal an error to reply with instead of running the command. */
   run(command: KnownCommand, args: RequestArguments, refusal?: string): void {
     this.command = command;

@@ -16,12 +16,12 @@ import type { LogFields } from '../../ports/log.js';
 import { KeyRef } from '../../ring/key-ref.js';
 import { applyToRead, type Executed } from '../../service/executor.js';
 import type { Responder } from '../../service/session.js';
-import { isAbsent, valueStart } from '../../version/record.js';
+import { holdsCollection, isAbsent, valueStart } from '../../version/record.js';
 import type { Body } from '../../wire/body.js';
 import type { ReplyWriter } from '../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../wire/resp/request-parser.js';
 import type { Command } from './command.js';
-import { errorText, errorTextOf, isIndeterminate } from './errors.js';
+import { errorText, errorTextOf, isIndeterminate, WRONG_TYPE } from './errors.js';
 import type { RedisHost } from './host.js';
 import { type KeyWrite, writeAll, writeKey, writeKeyOnView } from './key-writes.js';
 import { type HeldValue, ManyValues } from './many-values.js';
@@ -105,6 +105,11 @@ export class CommandContext implements Responder, OrderedStep {
   /** The wall time from which the command computes expiries. */
   get nowMs(): number {
     return this.host.clock.wallMs();
+  }
+
+  /** The RESP version of the reply. */
+  get protocol(): 2 | 3 {
+    return this.session.protocol;
   }
 
   get counters(): Counters {
@@ -307,6 +312,7 @@ export class CommandContext implements Responder, OrderedStep {
   onRead(_token: number, bytes: Uint8Array, start: number, length: number): void {
     const isMissing = isAbsent(bytes, start, length);
     this.host.statistics.onLookUp(isMissing);
+    if (!isMissing && holdsCollection(bytes, start)) return this.fail(WRONG_TYPE);
     if (isMissing) this.beginReply().nil();
     else {
       const at = valueStart(bytes, start);

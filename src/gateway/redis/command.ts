@@ -2,6 +2,7 @@
  * The definition of a Redis command. Dispatch, COMMAND, COMMAND DOCS, the list in `cli/docs/redis.md` and the
  * completion in `kvcli` are all derived from these definitions.
  */
+import type { CollectionGroup } from '../../ops/collections/command.js';
 import type { KeyAccess } from '../../service/access/key-access.js';
 import type { RequestArguments } from '../../wire/resp/request-parser.js';
 import { integerAt } from './arguments.js';
@@ -26,6 +27,7 @@ export type CommandGroup =
   | 'connection'
   | 'generic'
   | 'string'
+  | CollectionGroup
   | 'transactions'
   | 'scripting'
   | 'server'
@@ -38,7 +40,7 @@ export interface KeyPositions {
   /** −1 means the last argument. */
   readonly last: number;
   readonly step: number;
-  /** The index of an argument that gives the number of keys, as in EVAL. It replaces `last`. */
+  /** The index of an argument that gives the number of keys after it, as in EVAL. It replaces `last`. A key may precede it. */
   readonly countAt?: number;
 }
 
@@ -145,17 +147,13 @@ export function takesArguments({ arity }: Command, count: number): boolean {
 }
 
 /**
- * The index in `args` of a request's last key. It is below the first key's index if the number of keys is 0 or invalid.
+ * The index in `args` of a request's last key. If the number of keys is 0 or invalid, it is the index of that number, which is no key.
  * @param offset the index of the command's name in `args`.
  */
-export function lastKeyIndex(
-  { first, last, countAt }: KeyPositions,
-  args: RequestArguments,
-  offset = 0,
-): number {
+export function lastKeyIndex({ last, countAt }: KeyPositions, args: RequestArguments, offset = 0): number {
   if (countAt === undefined) return last + (last < 0 ? args.count : offset);
-  const end = offset + first + (integerAt(args, offset + countAt) ?? 0);
-  return end > args.count ? -1 : end - 1;
+  const end = offset + countAt + Math.max(0, integerAt(args, offset + countAt) ?? 0);
+  return end >= args.count ? offset + countAt : end;
 }
 
 /** Whether the request has exactly one key, and so can run concurrently with others. */
@@ -168,7 +166,8 @@ export function keyIndexes({ keys }: Command, args: RequestArguments, offset = 0
   if (keys === undefined) return [];
   const last = lastKeyIndex(keys, args, offset);
   const indexes: number[] = [];
-  for (let i = offset + keys.first; i <= last; i += keys.step) indexes.push(i);
+  for (let i = offset + keys.first; i <= last; i += keys.step)
+    if (i - offset !== keys.countAt) indexes.push(i);
   return indexes;
 }
 

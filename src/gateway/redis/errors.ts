@@ -2,11 +2,12 @@
  * Error replies: Redis's texts where clients depend on them, and Quoral's error codes for failures that Redis does not
  * have.
  */
-import { type ErrorCode, KvError, messageOf } from '../../base/errors.js';
+import { type ErrorCode, KvError, messageOf, WRONG_TYPE_MESSAGE } from '../../base/errors.js';
 import type { Log } from '../../ports/log.js';
 
 export const SYNTAX_ERROR = 'ERR syntax error';
 export const NOT_AN_INTEGER = 'ERR value is not an integer or out of range';
+export const WRONG_TYPE = `WRONGTYPE ${WRONG_TYPE_MESSAGE}`;
 /** Definite: the command did not run. */
 export const ABORTED =
   'ABORTED not executed, because it was pipelined behind a command whose outcome is unknown';
@@ -15,6 +16,7 @@ const MAY_HAVE_HAPPENED = '; it may have happened';
 const REDIS_CODES: Partial<Record<ErrorCode, string>> = {
   BAD_REQUEST: 'ERR',
   TOO_LARGE: 'ERR',
+  WRONG_TYPE: 'WRONGTYPE',
   AUTH_REQUIRED: 'NOAUTH',
   AUTH_FAILED: 'WRONGPASS',
   PERMISSION_DENIED: 'NOPERM',

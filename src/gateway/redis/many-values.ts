@@ -5,15 +5,17 @@
  * Independent reads could show half a transaction, but only if one of them returns a record that carries a
  * transaction's mark. Only then are the keys read again, together.
  */
+
 import { copyRange } from '../../base/bytes.js';
 import { definite, type ErrorCode, KvError } from '../../base/errors.js';
 import { KeyWindow } from '../../base/key-window.js';
 import type { Origin } from '../../base/origin.js';
+import { isCollection, type Value } from '../../collections/collection.js';
 import { EMPTY } from '../../ops/strings.js';
 import { KeyRef } from '../../ring/key-ref.js';
 import type { Responder } from '../../service/session.js';
 import type { TransactionView } from '../../transactions/view.js';
-import { isAbsent, recordMark, valueStart } from '../../version/record.js';
+import { holdsCollection, isAbsent, recordMark, valueStart } from '../../version/record.js';
 import type { Version } from '../../version/version.js';
 import type { RequestArguments } from '../../wire/resp/request-parser.js';
 import type { CommandContext } from './command-context.js';
@@ -27,7 +29,7 @@ const CHUNK_BYTES_MAX = 64 * 1024;
 
 /** A value, as a range of a buffer. It is empty if only its existence was asked for. */
 export interface HeldValue {
-  /** Undefined if the key is absent. */
+  /** Undefined if the key is absent or, for MGET, holds a collection. */
   readonly chunk: Uint8Array | undefined;
   readonly start: number;
   readonly length: number;
@@ -112,8 +114,10 @@ export class ManyValues implements Responder {
   /** A command on one key may be part of a sequence, or be ordered within its pipeline. */
   async #readOnlyKey(): Promise<void> {
     const key = this.#args.view(1);
-    if (this.#wantsValues) this.#hold([(await this.#context.resultOf(key, { op: 'get' })).entry?.value]);
-    else this.#hold([(await this.#context.resultOf(key, { op: 'describe' })).exists ? EMPTY : undefined]);
+    if (this.#wantsValues) {
+      const { entry } = await this.#context.resultOf(key, { op: 'get', anyType: true });
+      this.#hold([entry?.isCollection === true ? undefined : entry?.value]);
+    } else this.#hold([(await this.#context.resultOf(key, { op: 'describe' })).exists ? EMPTY : undefined]);
   }
 
   #keys(): Uint8Array[] {
@@ -121,11 +125,12 @@ export class ManyValues implements Responder {
   }
 
   /** @param values one for each distinct key. They are not copied. */
-  #hold(values: readonly (Uint8Array | undefined)[]): void {
+  #hold(values: readonly (Value | undefined)[]): void {
     for (const [i, wanted] of this.#distinct.entries()) {
-      wanted.chunk = values[i];
+      const value = values[i];
+      wanted.chunk = isCollection(value) ? (this.#wantsValues ? undefined : EMPTY) : value;
       wanted.start = 0;
-      wanted.length = this.#wantsValues ? (values[i]?.length ?? 0) : 0;
+      wanted.length = this.#wantsValues ? (wanted.chunk?.length ?? 0) : 0;
     }
     if (this.valuesBytes > REPLY_BYTES_MAX) throw tooLarge();
   }
@@ -150,7 +155,7 @@ export class ManyValues implements Responder {
   onRead(token: number, bytes: Uint8Array, start: number, length: number): void {
     const wanted = this.#distinct[token]!;
     if (length > 0) wanted.mark = recordMark(bytes, start);
-    if (!isAbsent(bytes, start, length)) {
+    if (!isAbsent(bytes, start, length) && !(this.#wantsValues && holdsCollection(bytes, start))) {
       const at = valueStart(bytes, start);
       wanted.length = this.#wantsValues ? start + length - at : 0;
       this.#replyBytes += wanted.length * wanted.mentions;

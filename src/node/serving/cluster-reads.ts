@@ -1,6 +1,7 @@
 /** Cluster-wide queries for all client protocols: pages of a scan, and the replicas of a key. */
-import { copyBytes } from '../../base/bytes.js';
+
 import { definite, type KvError } from '../../base/errors.js';
+import { copyValue, withoutContents } from '../../collections/collection.js';
 import { holdersOf } from '../../membership/cluster-config.js';
 import type { KeyState } from '../../ops/key-view.js';
 import { type ScanPage, type ScanPageRequest, scanPage } from '../../replication/coordinator/scan-page.js';
@@ -24,8 +25,6 @@ const WARNING_PAUSE_MS = 60_000;
 /** The size of a slot is estimated from this many records, if they are within this many slots. */
 const SAMPLE_RECORDS = 256;
 const SAMPLE_SLOTS_MAX = 256;
-
-const NO_VALUE = new Uint8Array(0);
 
 export class ClusterReads {
   readonly #parts: NodeParts;
@@ -99,7 +98,7 @@ export class ClusterReads {
   /** An ordinary read, which waits for the key's transaction. It asks a majority, because fewer may all lack the intent. */
   #readLocked(key: Uint8Array, hasValues: boolean): Promise<KeyState> {
     return this.#parts.transactions.read(key, ({ value, expiryMs }) => ({
-      value: value && (hasValues ? copyBytes(value) : NO_VALUE),
+      value: value && (hasValues ? copyValue(value) : withoutContents(value)),
       expiryMs,
     }));
   }

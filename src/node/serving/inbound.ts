@@ -1,6 +1,7 @@
 /** Accepts inbound connections from clients and peers, and builds the service that the gateways call. */
 
 import { Histogram } from '../../base/histogram.js';
+import { COLLECTION_BYTES_MAX_DEFAULT } from '../../base/limits.js';
 import { ClientScheduler } from '../../gateway/client-scheduler.js';
 import { ConnectionLimit } from '../../gateway/connection-limit.js';
 import type { HttpHost } from '../../gateway/http/context.js';
@@ -17,6 +18,7 @@ import { NO_CREDENTIALS } from '../../ports/credentials.js';
 import type { Connection, ConnectionHandler } from '../../ports/network.js';
 import { Authenticator } from '../../service/access/authenticator.js';
 import type { StoreMeters } from '../../service/cluster.js';
+import { Collections } from '../../service/collections.js';
 import type { Executor } from '../../service/executor.js';
 import type { Forwarding } from '../../service/forwarding.js';
 import { Service } from '../../service/service.js';
@@ -228,6 +230,11 @@ export class Inbound {
         log,
         credentials,
         isOptional: options.authOptional === true,
+      }),
+      collections: new Collections({
+        bytesMax: options.collectionBytesMax ?? COLLECTION_BYTES_MAX_DEFAULT,
+        random: this.#options.ports.random,
+        featureLevel: () => coordinator.placement.featureLevel,
       }),
       transactions: parts.transactions,
       backups: this.#backups,

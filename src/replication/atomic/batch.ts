@@ -6,7 +6,7 @@
 import { copyBytes } from '../../base/bytes.js';
 import { assert, type ErrorCode, KvError } from '../../base/errors.js';
 import { FROM_NODE } from '../../base/origin.js';
-import { type FoundKey, type KeyState, KeyView } from '../../ops/key-view.js';
+import { type FoundKey, type KeyState, KeyView, provisionalBytes } from '../../ops/key-view.js';
 import type { Version } from '../../version/version.js';
 import { decodeBody, encodeBody } from '../../wire/body.js';
 import type { RequestId } from '../../wire/request-id.js';
@@ -95,7 +95,7 @@ export class AtomicBatch implements Responder {
       if (request !== undefined && !this.#mayRun(operation, request, step)) continue;
       const { found } = view;
       if (found.isProvisional === true && operation.seesIntents !== true) {
-        if (intent?.found !== found) intent = { found, copy: copyBytes(found.value!) };
+        if (intent?.found !== found) intent = { found, copy: copyBytes(provisionalBytes(found)) };
         const { copy } = intent;
         this.#replyOtherwise(operation, () => this.owner.onIntent(waiting, copy));
         continue;

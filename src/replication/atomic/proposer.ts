@@ -384,17 +384,9 @@ export class Proposer extends Request {
     const { context } = this;
     const { time, node } = this.#ballot;
     assert(compareVersions(time, node, base.time, base.node) > 0, 'a proposal is above its base');
-    const { value } = state;
     const { record } = this.#accept;
     receipts?.evict(nowMs);
-    record.build(
-      value,
-      0,
-      value?.length ?? 0,
-      value === undefined ? 0 : state.expiryMs,
-      receipts?.encode(),
-      state,
-    );
+    record.buildFrom(state, receipts?.encode());
     this.#contentVersion = state.keptVersion ?? this.#ballot;
     record.sealAs(time, node, this.key.hashLo);
     this.#trackSize(record.length);

@@ -2,7 +2,15 @@
 
 import { type ByteSlice, copyRange, viewOf } from '../../base/bytes.js';
 import { recycleMemory, takeMemory } from '../../base/spare-memory.js';
-import { recordBytes, sealRecordAs, type TransactionFields, writeHeader } from '../../version/record.js';
+import { encodeValue, isCollection } from '../../collections/collection.js';
+import type { KeyState } from '../../ops/key-view.js';
+import {
+  flagAsCollection,
+  recordBytes,
+  sealRecordAs,
+  type TransactionFields,
+  writeHeader,
+} from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
 
 const BYTES_FIRST = 256;
@@ -40,6 +48,20 @@ export class OwnRecord extends RecordRef {
     this.reserve(recordBytes(valueLength, expiryMs, receipts, fields));
     const at = writeHeader(this, value === undefined, expiryMs, receipts, fields);
     if (value !== undefined) copyRange(this.bytes, at, value, from, valueLength);
+  }
+
+  /** {@link build} from the result of an atomic operation. */
+  buildFrom(state: KeyState, receipts: ByteSlice | undefined): void {
+    const { value, expiryMs } = state;
+    this.build(
+      value && encodeValue(value),
+      0,
+      value?.length ?? 0,
+      value === undefined ? 0 : expiryMs,
+      receipts,
+      state,
+    );
+    if (isCollection(value)) flagAsCollection(this);
   }
 
   /** Writes the version and the checksum, which covers the low half of the key's hash. */

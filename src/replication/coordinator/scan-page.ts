@@ -16,6 +16,7 @@
 import { compareBytes } from '../../base/bytes.js';
 import { definite, type KvError, messageOf } from '../../base/errors.js';
 import { isSystemKey } from '../../base/system-keys.js';
+import { typeOf, type Value, type ValueType } from '../../collections/collection.js';
 import { quorumOf } from '../../membership/cluster-config.js';
 import type { KeyState } from '../../ops/key-view.js';
 import type { Clock } from '../../ports/clock.js';
@@ -28,13 +29,14 @@ import {
   slotRange,
 } from '../../storage/keyspace.js';
 import {
+  holdsCollection,
   isProvisional,
   isRecordShape,
   isTombstone,
   recordExpiryMs,
   recordNode,
   recordTime,
-  valueStart,
+  typedValue,
 } from '../../version/record.js';
 import { compareVersions } from '../../version/version.js';
 import type { Body } from '../../wire/body.js';
@@ -69,7 +71,9 @@ export interface ScanPageEntry {
   readonly key: Uint8Array;
   /** Milliseconds since 1970, 0 for none. */
   readonly expiryMs: number;
-  readonly value: Uint8Array;
+  readonly type: ValueType;
+  /** Empty unless the request has `values`. */
+  readonly value: Value;
 }
 
 export interface ScanPage {
@@ -267,12 +271,16 @@ function cutPage(
     const state = resolved?.get(entry);
     if (state === undefined && isProvisional(record)) return { entries, cursor: engineKey };
     if (state !== undefined && state.value === undefined) continue;
-    const value = hasValues ? (state?.value ?? record.subarray(valueStart(record))) : NO_VALUE;
+    const held =
+      state?.value ??
+      (hasValues || holdsCollection(record) ? typedValue(record, 0, record.length) : NO_VALUE);
+    const value = hasValues ? held : NO_VALUE;
     bytes += engineKey.length + value.length;
     if (bytes > BYTES_MAX && entries.length > 0) return { entries, cursor: engineKey };
     entries.push({
       key: keyOfEngineKey(engineKey),
       expiryMs: state?.expiryMs ?? recordExpiryMs(record),
+      type: typeOf(held),
       value,
     });
   }

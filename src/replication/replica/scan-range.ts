@@ -7,7 +7,7 @@ import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { ChunkSize } from '../../storage/chunk-size.js';
 import { SLOT_BYTES, slotOfEngineKey, slotRange } from '../../storage/keyspace.js';
 import type { RecordStore } from '../../storage/record-store.js';
-import { headerOf } from '../../version/record.js';
+import { typedHeaderOf } from '../../version/record.js';
 import type { ReplicaOptions } from './replica-options.js';
 
 export interface ScanRangeRequest {
@@ -162,7 +162,7 @@ class Run {
       this.#bytes += key.length;
       return this.#bytes > request.bytesMax ? after(key) : undefined;
     }
-    const returned = request.values ? record : headerOf(record);
+    const returned = request.values ? record : typedHeaderOf(record);
     this.#bytes += key.length + returned.length;
     // One record may be as large as a frame, and is then returned alone.
     if (this.#bytes > request.bytesMax && this.entries.length > 0) return key;

@@ -1,4 +1,6 @@
 /** What a request does with a key, in the terms of the `%R~` and `%W~` rules. */
+import { COLLECTION_COMMANDS } from '../../ops/collections/all.js';
+import type { CollectionCommand } from '../../ops/collections/command.js';
 import { accessOf, OPERATION_NAMES, type Operation, type OperationName } from '../../ops/table.js';
 import type { Body } from '../../wire/body.js';
 
@@ -16,6 +18,7 @@ const BLIND_WRITES: ReadonlySet<OperationName> = new Set([
   'persist',
   'append',
   'overwrite',
+  'setCollection',
 ]);
 
 export function keyAccessOf(operation: Operation): KeyAccess {
@@ -24,7 +27,16 @@ export function keyAccessOf(operation: Operation): KeyAccess {
     return (operation.get === true || access === 0 ? access | READ : access) as KeyAccess;
   }
   if (accessOf(operation) === 'read') return READ;
-  return BLIND_WRITES.has(operation.op) && operation.get !== true ? WRITE : READ_WRITE;
+  const isBlind =
+    operation.op === 'changeCollection'
+      ? COLLECTION_COMMANDS.get(operation.command)?.access === 'blind'
+      : BLIND_WRITES.has(operation.op);
+  return isBlind && operation.get !== true ? WRITE : READ_WRITE;
+}
+
+/** For a command on one collection. */
+export function keyAccessOfCommand({ access }: CollectionCommand): KeyAccess {
+  return access === 'read' ? READ : access === 'blind' ? WRITE : READ_WRITE;
 }
 
 /** The operations in a sequence are not validated until they run. */

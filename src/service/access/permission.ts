@@ -2,7 +2,9 @@
  * Permissions: the names that access rules allow or deny. Each Redis command is one. A native or HTTP request needs the
  * permission of the Redis command that does the same, so one set of rules covers all protocols.
  */
-import type { OperationName } from '../../ops/table.js';
+import { COLLECTION_COMMANDS } from '../../ops/collections/all.js';
+import type { CollectionGroup } from '../../ops/collections/command.js';
+import type { Operation, OperationName } from '../../ops/table.js';
 
 /** Redis's ACL categories, in its order. Some have no commands in Quoral, but rules written for Redis may name them. */
 export const CATEGORIES = [
@@ -62,10 +64,39 @@ const GET_FIELDS = permission('bitfield_ro', 'read', 'bitmap', 'fast');
 /** The permissions that are not Redis commands. */
 export const OWN_PERMISSIONS: readonly Permission[] = [REPAIR, BACKUP, RESTORE, CHANGE_CLUSTER, GET_FIELDS];
 
-export const OF_OPERATION: Readonly<Record<OperationName, Permission>> = {
+export const CATEGORY_OF_GROUP: Readonly<Record<CollectionGroup, Category>> = {
+  hash: 'hash',
+  set: 'set',
+  'sorted-set': 'sortedset',
+  list: 'list',
+};
+
+const OF_COLLECTION_COMMAND: ReadonlyMap<string, Permission> = new Map(
+  [...COLLECTION_COMMANDS.values()].map(({ name, access, group, isFast }) => [
+    name,
+    permission(
+      name,
+      access === 'read' ? 'read' : 'write',
+      CATEGORY_OF_GROUP[group],
+      isFast === true ? 'fast' : 'slow',
+    ),
+  ]),
+);
+
+export function permissionOf(operation: Operation): Permission {
+  return operation.op === 'readCollection' || operation.op === 'changeCollection'
+    ? OF_COLLECTION_COMMAND.get(operation.command)!
+    : OF_OPERATION[operation.op];
+}
+
+/** Reading or replacing a whole value needs the permission of GET or SET, whatever its type. */
+export const OF_OPERATION: Readonly<
+  Record<Exclude<OperationName, 'readCollection' | 'changeCollection'>, Permission>
+> = {
   get: GET,
   describe: GET,
   set: SET,
+  setCollection: SET,
   delete: DEL,
   expire: permission('pexpireat', 'keyspace', 'write', 'fast'),
   persist: permission('persist', 'keyspace', 'write', 'fast'),

@@ -1,9 +1,11 @@
 /**
- * Stores the records of one RESTORE request as plain writes, a bounded number at a time. It starts no write after the
+ * Stores the records of one RESTORE request, a bounded number at a time. It starts no write after the
  * first failure or after its lease has ended, and reports how far it got. The client sends the rest again.
  */
+
 import { type ErrorCode, KvError } from '../../base/errors.js';
 import { FROM_FRAME } from '../../base/origin.js';
+import { type Collection, isCollection } from '../../collections/collection.js';
 import type { Responder } from '../../replication/peer.js';
 import type { BackupRecord } from '../../wire/backup-records.js';
 import { RESTORE_WRITE_MS } from '../../wire/restore-timing.js';
@@ -90,18 +92,29 @@ class RecordWriter implements Responder {
         continue;
       }
       this.#inFlight++;
-      coordinator.put(
-        executor.keyRef(key),
-        value,
-        0,
-        value.length,
-        expiryMs,
-        0,
-        RESTORE_WRITE_MS,
-        this,
-        index,
-      );
+      if (isCollection(value)) this.#writeCollection(key, value, expiryMs, index);
+      else
+        coordinator.put(
+          executor.keyRef(key),
+          value,
+          0,
+          value.length,
+          expiryMs,
+          0,
+          RESTORE_WRITE_MS,
+          this,
+          index,
+        );
     }
+  }
+
+  /** Only an atomic operation can write a collection. */
+  #writeCollection(key: Uint8Array, value: Collection, expiryMs: number, index: number): void {
+    const operation = { op: 'setCollection', value: value.encode(), expiry: expiryMs } as const;
+    this.#executor.write(key, operation, { origin: this.origin, timeoutMs: RESTORE_WRITE_MS }).then(
+      () => this.onWritten(),
+      (error: KvError) => this.onError(index, error.code, error.message, error.definite),
+    );
   }
 
   #finish(): void {

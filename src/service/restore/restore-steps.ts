@@ -2,9 +2,11 @@
  * The steps of a RESTORE request (`wire/FORMAT.md`). The client decides what to restore and in which order; a node keeps
  * no state between requests, so each may go to any node, and each is safe to repeat.
  */
+
 import { definite, type KvError } from '../../base/errors.js';
 import { KEY_BYTES_MAX } from '../../base/limits.js';
 import { isSystemKey } from '../../base/system-keys.js';
+import { isCollection } from '../../collections/collection.js';
 import { SYSTEM_KEYSPACE_LEVEL } from '../../membership/feature-level.js';
 import { isVersionPair, pairOf } from '../../ops/keys.js';
 import { SLOT_BYTES } from '../../storage/keyspace.js';
@@ -17,11 +19,13 @@ import { WRITE } from '../access/key-access.js';
 import { RESTORE, SET_USER } from '../access/permission.js';
 import { UserAdmin } from '../access/user-admin.js';
 import type { Keyspace } from '../cluster.js';
+import type { Collections } from '../collections.js';
 import type { Executor } from '../executor.js';
 import { type FoundMarker, type Marker, parseMarker, readMarker, replaceMarker } from './marker.js';
 import { writeRecords } from './record-writer.js';
 
 export interface RestoreBackend {
+  readonly collections: Collections;
   readonly executor: Executor;
   readonly keyspace: Keyspace;
   readonly authenticator: Authenticator;
@@ -127,6 +131,9 @@ export class RestoreSteps {
     const records = unpackRecords(bytesOf(body, 'records'));
     if (records.some(({ key }) => isSystemKey(key)))
       throw definite('BAD_REQUEST', 'a key in the system keyspace cannot be restored as a record');
+    // The size limit does not apply: the backup may come from a cluster with a higher one.
+    for (const { value } of records)
+      if (isCollection(value)) this.#backend.collections.requireStorable(value.encode());
     const leaseEndMs = executor.clock.monotonicMs() + RESTORE_LEASE_MS;
     const { marker } = await this.#ownMarker(body);
     if (block < marker.blocks) throw definite('BAD_REQUEST', `block ${block} is already restored`);

@@ -98,6 +98,15 @@ export class ReplyWriter {
     writeUtf8(this.sink.bytes, at, text, length);
   }
 
+  /** A bulk string with one byte per character. */
+  latin1(text: string): void {
+    const at = this.#beginBulk(BULK, text.length);
+    const { bytes } = this.sink;
+    if (text.length > TEXT_LOOP_MAX)
+      Buffer.from(bytes.buffer, bytes.byteOffset + at, text.length).write(text, 'latin1');
+    else for (let i = 0; i < text.length; i++) bytes[at + i] = text.charCodeAt(i);
+  }
+
   /** A null bulk string. */
   nil(): void {
     this.#constant(this.protocol === 3 ? NIL_3 : NIL);

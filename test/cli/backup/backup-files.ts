@@ -1,7 +1,9 @@
 /** Builds backup files in memory, and reads them back. */
+
 import type { BackupOrigin } from '../../../cli/backup/layout.js';
 import { type BackupInput, openBackup } from '../../../cli/backup/reader.js';
 import { BackupWriter } from '../../../cli/backup/writer.js';
+import { encodeValue } from '../../../src/collections/collection.js';
 import { type BackupRecord, packRecords } from '../../../src/wire/backup-records.js';
 
 export const ORIGIN: BackupOrigin = { clusterId: 'c1', takenAtMs: 1_800_000_000_000, versionTime: 2 ** 50 };
@@ -45,7 +47,7 @@ export async function recordsIn(input: BackupInput, key?: string): Promise<Backu
   try {
     const all: BackupRecord[] = [];
     for await (const { records } of backup.blocks())
-      for (const each of records) all.push(record(each.key, each.value, each.expiryMs));
+      for (const each of records) all.push(record(each.key, encodeValue(each.value), each.expiryMs));
     return all;
   } finally {
     backup.close();

@@ -1,4 +1,5 @@
 /** The backup file: round trips, damage, encryption, and files that are not backups. */
+
 import { deepStrictEqual, rejects } from 'node:assert';
 import { join } from 'node:path';
 import { brotliCompressSync, constants, crc32, gzipSync } from 'node:zlib';
@@ -10,6 +11,7 @@ import { BackupWriter } from '../../../cli/backup/writer.js';
 import { WRITERS } from '../../../cli/transfer/export-format.js';
 import { EXPIRY_MS_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../../src/base/limits.js';
 import { USERS_KEY } from '../../../src/base/system-keys.js';
+import { encodeValue } from '../../../src/collections/collection.js';
 import { systemCrypto } from '../../../src/os/system-crypto.js';
 import { fc } from '../../support/fast-check.js';
 import { backupBytes, backupParts, KEY, ORIGIN, record, recordsIn, streamOf } from './backup-files.js';
@@ -106,7 +108,7 @@ t.test('any pages are read back, in chunks of any size', async (t) => {
 t.test('the largest record fits, even if it does not compress', async (t) => {
   const largest = record(Buffer.alloc(KEY_BYTES_MAX, 1), systemCrypto.randomBytes(VALUE_BYTES_MAX));
   const [read] = await recordsIn(streamOf(await backupBytes([[largest]], KEY)), KEY);
-  t.equal(Buffer.compare(read!.value, largest.value), 0);
+  t.equal(Buffer.compare(encodeValue(read!.value), encodeValue(largest.value)), 0);
 });
 
 t.test('the writer refuses records that could not be read back', async (t) => {

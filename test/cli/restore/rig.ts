@@ -1,9 +1,11 @@
 /** Runs restores of backups in memory against a virtual cluster. */
+
 import { RestoreRun, type RunOptions } from '../../../cli/restore/restore-run.js';
 import { toBytes } from '../../../src/base/bytes.js';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
 import { type KvClient, openClient } from '../../../src/client/kv-client.js';
 import type { ConnectOptions } from '../../../src/client/options.js';
+import { encodeValue } from '../../../src/collections/collection.js';
 import { loadKeyHasher } from '../../../src/ring/hash.js';
 import type { BackupRecord } from '../../../src/wire/backup-records.js';
 import { addressOf, type Cluster } from '../../support/cluster.js';
@@ -24,7 +26,7 @@ export function numbered(blocks: number, size: number): BackupRecord[][] {
 
 export function textsOf(blocks: readonly BackupRecord[][]): Record<string, string> {
   const text = (bytes: Uint8Array) => Buffer.from(bytes).toString();
-  return Object.fromEntries(blocks.flat().map(({ key, value }) => [text(key), text(value)]));
+  return Object.fromEntries(blocks.flat().map(({ key, value }) => [text(key), text(encodeValue(value))]));
 }
 
 export function clientOf(cluster: Cluster, options: ConnectOptions = {}, node = 'a'): Promise<KvClient> {

@@ -86,7 +86,7 @@ t.test('every command and subcommand is classified once', async (t) => {
 });
 
 t.test('the permissions of the other protocols agree with the table', async (t) => {
-  const constants = Object.values(permissions).filter((value) => 'name' in value);
+  const constants = Object.values(permissions).filter((value) => 'categories' in value);
   for (const permission of new Set([...constants, ...Object.values(permissions.OF_OPERATION)])) {
     const expected = permissions.OWN_PERMISSIONS.includes(permission) ? undefined : permission;
     t.strictSame(BY_NAME.get(permission.name)?.permission, expected, permission.name);

@@ -3,6 +3,7 @@
  * are in a map, and a read answers at once.
  */
 
+import { COLLECTION_BYTES_MAX_DEFAULT } from '../../../src/base/limits.js';
 import { FROM_REDIS } from '../../../src/base/origin.js';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
 import { ConnectionLimit } from '../../../src/gateway/connection-limit.js';
@@ -13,6 +14,7 @@ import { LatencyMonitor } from '../../../src/gateway/redis/latency-monitor.js';
 import { Scripts } from '../../../src/gateway/redis/scripts/scripts.js';
 import { RedisSession } from '../../../src/gateway/redis/session.js';
 import { Statistics } from '../../../src/gateway/redis/statistics.js';
+import { FEATURE_LEVEL_MAX } from '../../../src/membership/feature-level.js';
 import { installedLuaBinary } from '../../../src/os/lua-binary.js';
 import { systemCrypto } from '../../../src/os/system-crypto.js';
 import { NO_CREDENTIALS } from '../../../src/ports/credentials.js';
@@ -27,6 +29,7 @@ import { LuaEngine } from '../../../src/scripting/lua-engine.js';
 import { Authenticator } from '../../../src/service/access/authenticator.js';
 import { DEFAULT_PRINCIPAL } from '../../../src/service/access/principal.js';
 import type { Administration, KeyCount, Keyspace, Monitor } from '../../../src/service/cluster.js';
+import { Collections } from '../../../src/service/collections.js';
 import { Executor } from '../../../src/service/executor.js';
 import type { Forwarding } from '../../../src/service/forwarding.js';
 import { Service } from '../../../src/service/service.js';
@@ -198,6 +201,11 @@ export class Rig {
     const executor = new Executor(this.clock, hasher, this.#coordinator());
     return new Service({
       executor,
+      collections: new Collections({
+        bytesMax: COLLECTION_BYTES_MAX_DEFAULT,
+        random: new SeededRandom(1),
+        featureLevel: () => FEATURE_LEVEL_MAX,
+      }),
       forwarding: {} as Forwarding,
       transactions: new Transactions({
         name: 'n1',

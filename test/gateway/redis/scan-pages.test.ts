@@ -20,7 +20,9 @@ function emptied(left?: string) {
     const next = slot + SLOTS_PER_PAGE;
     const after = next < SLOTS ? Uint8Array.of(next >>> 8, next & 255) : undefined;
     const isIn = left !== undefined && slot <= SLOT_LEFT && SLOT_LEFT < next;
-    const entries = isIn ? [{ key: Buffer.from(left), expiryMs: 0, value: new Uint8Array(0) }] : [];
+    const entries = isIn
+      ? [{ key: Buffer.from(left), expiryMs: 0, type: 'string' as const, value: new Uint8Array(0) }]
+      : [];
     return { entries, unreadable: [], cursor: after };
   };
   rig.countKeys = async () => ({

@@ -1,5 +1,7 @@
 /** Rules of the transaction protocol (`src/docs/transactions.md`), each with the interleaving that needs it. */
+
 import { latin1 } from '../../../src/base/bytes.js';
+import { encodeValue } from '../../../src/collections/collection.js';
 import { ManyValues } from '../../../src/gateway/redis/many-values.js';
 import { BackupIntents } from '../../../src/node/serving/backup-intents.js';
 import { ABSENT, type KeyState, KeyView } from '../../../src/ops/key-view.js';
@@ -289,7 +291,7 @@ const releasesAnyIntent = bug(
         const update: Registers['update'] = (_, change) =>
           this.registers.update(key, (found, nowMs) => {
             if (found.isProvisional !== true) return change(found, nowMs);
-            const value = Uint8Array.from(found.value!);
+            const value = Uint8Array.from(encodeValue(found.value!));
             value.set(id);
             return change({ ...found, value }, nowMs);
           });
@@ -317,7 +319,7 @@ const noReread = bug(
           const writes = (await live().readRecord(id))?.writes;
           const { value } = writes?.get(name) ?? previous;
           const fields = { time: 1, node: 1, expiryMs: 0, tombstone: value === undefined };
-          const record = encodeRecord({ ...fields, value: value ?? new Uint8Array(0) }, 0);
+          const record = encodeRecord({ ...fields, value: encodeValue(value ?? new Uint8Array(0)) }, 0);
           responder.onRead(token, record, 0, record.length);
         },
       }),
@@ -380,7 +382,8 @@ const backupAsksCluster = bug(
   () =>
     withLiveSteps((live) =>
       patch(BackupIntents.prototype, {
-        recordAt: (key) => live().registers.read(key, ({ value }) => value && decodeTransactionRecord(value)),
+        recordAt: (key) =>
+          live().registers.read(key, ({ value }) => value && decodeTransactionRecord(encodeValue(value))),
       }),
     ),
 );

@@ -1,6 +1,8 @@
 /** Which transaction record a backup takes when the views of its cut differ. */
+
 import t from 'tap';
 import { latin1, toBytes } from '../../../src/base/bytes.js';
+import { encodeValue } from '../../../src/collections/collection.js';
 import { BackupIntents } from '../../../src/node/serving/backup-intents.js';
 import type { KeyState } from '../../../src/ops/key-view.js';
 import type { ScanRangeResult } from '../../../src/replication/replica/scan-range.js';
@@ -17,7 +19,7 @@ const previous = { value: toBytes('old'), expiryMs: 0, version: { time: 1, node:
 
 function recordOf(time: number, { value, isProvisional }: KeyState): Uint8Array {
   const fields = { time, node: 2, tombstone: value === undefined, expiryMs: 0, isProvisional };
-  return encodeRecord({ ...fields, value: value ?? new Uint8Array(0) }, 0);
+  return encodeRecord({ ...fields, value: encodeValue(value ?? new Uint8Array(0)) }, 0);
 }
 
 const INTENT = recordOf(2, encodeIntent({ id, coordinator: 'a', previous }));
@@ -51,7 +53,8 @@ function intentsOver(views: string[]): BackupIntents {
   );
 }
 
-const resolve = async (intents: BackupIntents) => latin1((await intents.resolve(KEY, INTENT)).value!);
+const resolve = async (intents: BackupIntents) =>
+  latin1(encodeValue((await intents.resolve(KEY, INTENT)).value!));
 
 t.test('a commit counts unless the views prove that no majority had it', async (t) => {
   const cases = {

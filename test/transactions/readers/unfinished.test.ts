@@ -1,6 +1,8 @@
 /** The sweeper, scans, key counts, backups and metrics, on clusters with unfinished transactions. */
+
 import t from 'tap';
 import { latin1 } from '../../../src/base/bytes.js';
+import { encodeValue, type Value } from '../../../src/collections/collection.js';
 import { METRICS } from '../../../src/gateway/http/metrics/all.js';
 import type { MetricSource } from '../../../src/gateway/http/metrics/metric.js';
 import { SWEEPS_MAX } from '../../../src/node/background/transaction-sweeper.js';
@@ -33,8 +35,8 @@ async function scanPages(cluster: Cluster, request: Partial<ScanPageRequest> = {
   return pages;
 }
 
-function textOf({ key, value, expiryMs }: { key: Uint8Array; value: Uint8Array; expiryMs: number }): string {
-  return `${latin1(key)}=${latin1(value)}@${expiryMs}`;
+function textOf({ key, value, expiryMs }: { key: Uint8Array; value: Value; expiryMs: number }): string {
+  return `${latin1(key)}=${latin1(encodeValue(value))}@${expiryMs}`;
 }
 
 /** The keys `p…` have a pending transaction, and the keys `c…` a committed one. @returns the true content. */

@@ -3,6 +3,7 @@
 import { definite } from '../../../base/errors.js';
 import { KEY_BYTES_MAX } from '../../../base/limits.js';
 import { jsonBytes } from '../../../base/text-bytes.js';
+import { valueJson } from '../../../collections/json.js';
 import type { HttpResponse } from '../../../ports/http.js';
 import { SLOT_COUNT, slotOf } from '../../../ring/slot.js';
 import type { ScanPageEntry, ScanPageRequest } from '../../../service/cluster.js';
@@ -163,7 +164,7 @@ async function jsonPageOf(first: Part, rest: AsyncIterable<Part>): Promise<Recor
 
 function entryJson({ key, value, expiryMs }: ScanPageEntry, values: boolean): Record<string, unknown> {
   const expiry = expiryMs === 0 ? {} : { expiresAt: expiryMs };
-  return { ...jsonBytes('key', key), ...(values ? jsonBytes('value', value) : {}), ...expiry };
+  return { ...jsonBytes('key', key), ...(values ? valueJson(value) : {}), ...expiry };
 }
 
 function endOf(cursor: Uint8Array | undefined): Record<string, unknown> {

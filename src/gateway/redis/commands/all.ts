@@ -1,4 +1,5 @@
 /** The table of all Redis commands. */
+
 import type { Command } from '../command.js';
 import { CommandTable } from '../command-table.js';
 import { ACL_COMMANDS } from './acl.js';
@@ -7,6 +8,7 @@ import { BITOP } from './bit-operations.js';
 import { BIT_COMMANDS } from './bits.js';
 import { CLIENT_COMMANDS } from './client.js';
 import { CLUSTER_COMMANDS } from './cluster.js';
+import { COLLECTION_TYPE_COMMANDS } from './collections.js';
 import { CONFIG_COMMANDS } from './config.js';
 import { CONNECTION_COMMANDS } from './connection.js';
 import { COPY_COMMANDS } from './copy.js';
@@ -29,6 +31,7 @@ const commands: readonly Command[] = [
   ...BIT_COMMANDS,
   BITOP,
   ...BIT_FIELD_COMMANDS,
+  ...COLLECTION_TYPE_COMMANDS,
   ...KEY_COMMANDS,
   ...COPY_COMMANDS,
   ...EXPIRE_COMMANDS,

@@ -1,5 +1,6 @@
 /** RENAME, RENAMENX and COPY. Each is one transaction, and gives the destination the source's expiry. */
 
+import { copyValue, isCollection } from '../../../collections/collection.js';
 import { READ, READ_WRITE, WRITE } from '../../../service/access/key-access.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
@@ -98,20 +99,16 @@ function copy(context: CommandContext, args: RequestArguments): void {
   });
 }
 
-/** Returns whether the key was copied. The conditional write needs no read access to the destination. */
+/** Returns whether the key was copied. It needs no read access to the destination. */
 function copyKey(
   view: TransactionView,
   source: Uint8Array,
   destination: Uint8Array,
   replaces: boolean,
 ): boolean {
-  const { entry } = view.execute(source, { op: 'get' });
-  if (entry === null) return false;
-  const condition = replaces ? undefined : 'absent';
-  return view.execute(destination, {
-    op: 'set',
-    value: entry.value,
-    expiry: entry.expiry || undefined,
-    if: condition,
-  }).done;
+  const { value, expiryMs } = view.read(source);
+  if (value === undefined || (!replaces && view.readForWrite(destination).value !== undefined)) return false;
+  view.write(destination, { value: copyValue(value), expiryMs });
+  if (isCollection(value)) view.charge(value.length);
+  return true;
 }

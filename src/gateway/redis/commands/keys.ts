@@ -42,8 +42,14 @@ export const KEY_COMMANDS: readonly Command[] = [
     'Returns how many of the given keys exist. Same as EXISTS.',
     countExisting,
   ),
-  oneKey('type', '1.0.0', 'Returns the type of a key: string, or none if it is missing.', (context) =>
-    context.execute({ op: 'describe' }, (reply, { exists }) => reply.status(exists ? 'string' : 'none')),
+  oneKey(
+    'type',
+    '1.0.0',
+    'Returns the type of a key: string, hash, set, zset or list, or none if it is missing.',
+    (context) =>
+      context.execute({ op: 'describe' }, (reply, { exists, type }) =>
+        reply.status(type ?? (exists ? 'string' : 'none')),
+      ),
   ),
   timeCommand(
     'ttl',

@@ -82,8 +82,8 @@ interface ScanRequest {
   readonly from: number;
   readonly count: number;
   readonly pattern: Uint8Array | undefined;
-  /** False if TYPE names a type other than string, so that no key matches. */
-  readonly isTypeKnown: boolean;
+  /** In lower case. An unknown type matches no key. */
+  readonly type: string | undefined;
 }
 
 function beginScan(context: CommandContext, args: RequestArguments): void {
@@ -98,7 +98,7 @@ function parseScan(args: RequestArguments): ScanRequest | string {
   if (from === undefined) return 'ERR invalid cursor';
   let count = COUNT_DEFAULT;
   let pattern: Uint8Array | undefined;
-  let isTypeKnown = true;
+  let type: string | undefined;
   for (let i = 2; i < args.count; i += 2) {
     const keyword = keywordAt(args, i);
     if (i + 1 === args.count) return SYNTAX_ERROR;
@@ -108,19 +108,19 @@ function parseScan(args: RequestArguments): ScanRequest | string {
       if (requested < 1) return SYNTAX_ERROR;
       count = Math.min(requested, PAGE_KEYS_MAX);
     } else if (keyword === 'MATCH') pattern = args.copy(i + 1);
-    else if (keyword === 'TYPE') isTypeKnown = keywordAt(args, i + 1) === 'STRING';
+    else if (keyword === 'TYPE') type = args.text(i + 1).toLowerCase();
     else return SYNTAX_ERROR;
   }
-  return { from, count, pattern, isTypeKnown };
+  return { from, count, pattern, type };
 }
 
 async function scan(context: CommandContext, request: ScanRequest): Promise<Reply> {
-  const { from, count, pattern, isTypeKnown } = request;
+  const { from, count, pattern, type } = request;
   const part = isPastEnd(from)
     ? { keys: [], next: 0 }
-    : await readPart(context, from, count, prefixOf(pattern));
+    : await readPart(context, from, count, prefixOf(pattern), type);
   const glob = pattern === undefined ? undefined : new Glob(pattern);
-  const keys = part.keys.filter((key) => isTypeKnown && glob?.matches(key) !== false);
+  const keys = part.keys.filter((key) => glob?.matches(key) !== false);
   return (reply) => {
     reply.array(2);
     reply.text(String(part.next));
@@ -145,6 +145,7 @@ async function readPart(
   from: number,
   count: number,
   prefix: Uint8Array,
+  type?: string,
 ): Promise<Part> {
   const { host } = context;
   const limit = Math.min(Math.max(count, PAGE_KEYS_MIN), PAGE_KEYS_MAX);
@@ -152,7 +153,7 @@ async function readPart(
   let cursor: Uint8Array | undefined = slotCursor(slotAt(from));
   let next = 0;
   for (let pages = 1; ; pages++) {
-    const page = await keysOf(context, cursor, prefix, limit);
+    const page = await keysOf(context, cursor, prefix, limit, type);
     for (const key of page.keys) {
       host.hasher.hash(key);
       const position = keyPosition(host.hasher.hi, host.hasher.lo);
@@ -221,6 +222,7 @@ async function keysOf(
   cursor: Uint8Array | undefined,
   prefix: Uint8Array,
   limit: number,
+  type?: string,
 ): Promise<{ keys: Uint8Array[]; cursor: Uint8Array | undefined }> {
   const request = {
     cursor,
@@ -232,7 +234,10 @@ async function keysOf(
     finishesSlot: true,
   };
   const page = await store.scan(request);
-  return { keys: [...page.entries.map(({ key }) => key), ...page.unreadable], cursor: page.cursor };
+  const keys = page.entries
+    .filter((entry) => type === undefined || entry.type === type)
+    .map(({ key }) => key);
+  return { keys: type === undefined ? [...keys, ...page.unreadable] : keys, cursor: page.cursor };
 }
 
 /** Yields all keys in the cluster, one page at a time. */

@@ -1,0 +1,237 @@
+/** The commands on hashes. */
+import { addDecimals, formatDecimal, parseDecimal } from '../decimal.js';
+import { isInt64, NOT_AN_INTEGER, parseInt64 } from '../fields.js';
+import { badArgument, wrongArity } from './arguments.js';
+import { inGroup } from './command.js';
+import { mapReply, OK, pairsReply, type Reply } from './reply.js';
+import { parseSample, sample } from './sampling.js';
+import { SCAN_SYNTAX, scanAll } from './scanning.js';
+import type { Workspace } from './workspace.js';
+
+export const HASH_COMMANDS = inGroup('hash', [
+  {
+    name: 'hset',
+    syntax: 'key field value [field value ...]',
+    arity: -4,
+    access: 'blind',
+    isFast: true,
+    grows: true,
+    since: '2.0.0',
+    summary: 'Sets fields of a hash. Returns how many are new.',
+    run: (args, keys) => setFields('hset', args, keys),
+  },
+  {
+    name: 'hmset',
+    syntax: 'key field value [field value ...]',
+    arity: -4,
+    access: 'blind',
+    isFast: true,
+    grows: true,
+    since: '2.0.0',
+    summary: 'Sets fields of a hash. Prefer HSET.',
+    run: (args, keys) => {
+      setFields('hmset', args, keys);
+      return OK;
+    },
+  },
+  {
+    name: 'hsetnx',
+    syntax: 'key field value',
+    arity: 4,
+    access: 'blind',
+    isFast: true,
+    grows: true,
+    since: '2.0.0',
+    summary: 'Sets a field only if it is missing. Returns 1 if it was set.',
+    run: ([key, field, value], keys) => {
+      const hash = keys.open(key!, 'hash');
+      return Number(hash.get(field!) === undefined && hash.set(field!, value!));
+    },
+  },
+  {
+    name: 'hget',
+    syntax: 'key field',
+    arity: 3,
+    access: 'read',
+    isFast: true,
+    since: '2.0.0',
+    summary: 'Returns the value of a field.',
+    run: ([key, field], keys) => keys.open(key!, 'hash').get(field!),
+  },
+  {
+    name: 'hmget',
+    syntax: 'key field [field ...]',
+    arity: -3,
+    access: 'read',
+    isFast: true,
+    since: '2.0.0',
+    summary: 'Returns the values of several fields.',
+    run: ([key, ...fields], keys) => {
+      const hash = keys.open(key!, 'hash');
+      return fields.map((field) => hash.get(field));
+    },
+  },
+  {
+    name: 'hgetall',
+    syntax: 'key',
+    arity: 2,
+    access: 'read',
+    since: '2.0.0',
+    summary: 'Returns all fields and values, sorted by field.',
+    run: ([key], keys) => mapReply(keys.open(key!, 'hash').pairs()),
+  },
+  {
+    name: 'hkeys',
+    syntax: 'key',
+    arity: 2,
+    access: 'read',
+    since: '2.0.0',
+    summary: 'Returns all fields, sorted.',
+    run: ([key], keys) =>
+      keys
+        .open(key!, 'hash')
+        .pairs()
+        .map(([field]) => field),
+  },
+  {
+    name: 'hvals',
+    syntax: 'key',
+    arity: 2,
+    access: 'read',
+    since: '2.0.0',
+    summary: 'Returns all values, in the order of their fields.',
+    run: ([key], keys) =>
+      keys
+        .open(key!, 'hash')
+        .pairs()
+        .map(([, value]) => value),
+  },
+  {
+    name: 'hlen',
+    syntax: 'key',
+    arity: 2,
+    access: 'read',
+    isFast: true,
+    since: '2.0.0',
+    summary: 'Returns the number of fields.',
+    run: ([key], keys) => keys.open(key!, 'hash').size,
+  },
+  {
+    name: 'hexists',
+    syntax: 'key field',
+    arity: 3,
+    access: 'read',
+    isFast: true,
+    since: '2.0.0',
+    summary: 'Returns 1 if the field exists.',
+    run: ([key, field], keys) => Number(keys.open(key!, 'hash').get(field!) !== undefined),
+  },
+  {
+    name: 'hstrlen',
+    syntax: 'key field',
+    arity: 3,
+    access: 'read',
+    isFast: true,
+    since: '3.2.0',
+    summary: "Returns the length of a field's value in bytes.",
+    run: ([key, field], keys) => keys.open(key!, 'hash').get(field!)?.length ?? 0,
+  },
+  {
+    name: 'hdel',
+    syntax: 'key field [field ...]',
+    arity: -3,
+    access: 'blind',
+    isFast: true,
+    since: '2.0.0',
+    summary: 'Deletes fields. Returns how many existed.',
+    run: ([key, ...fields], keys) => {
+      const hash = keys.open(key!, 'hash');
+      return fields.filter((field) => hash.delete(field)).length;
+    },
+  },
+  {
+    name: 'hincrby',
+    syntax: 'key field increment',
+    arity: 4,
+    access: 'write',
+    isFast: true,
+    grows: true,
+    since: '2.0.0',
+    summary: 'Adds to the integer in a field. Returns the sum.',
+    run: incrementField,
+  },
+  {
+    name: 'hincrbyfloat',
+    syntax: 'key field increment',
+    arity: 4,
+    access: 'write',
+    isFast: true,
+    grows: true,
+    since: '2.6.0',
+    summary: 'Adds to the decimal number in a field. Returns the sum.',
+    run: addToField,
+  },
+  {
+    name: 'hrandfield',
+    syntax: 'key [count [WITHVALUES]]',
+    arity: -2,
+    access: 'read',
+    since: '6.2.0',
+    summary: 'Returns random fields. With a negative count, they may repeat.',
+    run: randomFields,
+  },
+  {
+    name: 'hscan',
+    syntax: SCAN_SYNTAX,
+    arity: -3,
+    access: 'read',
+    since: '2.8.0',
+    summary: 'Returns all matching fields and their values, in one call.',
+    run: ([key, ...args], keys) => scanAll(args, () => keys.open(key!, 'hash').pairs()),
+  },
+]);
+
+function setFields(name: string, args: readonly string[], keys: Workspace): number {
+  if (args.length % 2 === 0) throw wrongArity(name);
+  const hash = keys.open(args[0]!, 'hash');
+  let added = 0;
+  for (let i = 1; i < args.length; i += 2) if (hash.set(args[i]!, args[i + 1]!)) added++;
+  return added;
+}
+
+function incrementField([key, field, increment]: readonly string[], keys: Workspace): Reply {
+  const addend = parseInt64(increment!);
+  if (addend === undefined) throw badArgument(NOT_AN_INTEGER);
+  const hash = keys.open(key!, 'hash');
+  const current = parseInt64(hash.get(field!) ?? '0');
+  if (current === undefined) throw badArgument('hash value is not an integer');
+  const sum = current + addend;
+  if (!isInt64(sum)) throw badArgument('increment or decrement would overflow');
+  hash.set(field!, String(sum));
+  return sum;
+}
+
+function addToField([key, field, increment]: readonly string[], keys: Workspace): Reply {
+  const addend = parseDecimal(increment!);
+  if (addend === undefined) throw badArgument('value is not a valid float');
+  if (addend === 'infinite') throw badArgument('value is NaN or Infinity');
+  const hash = keys.open(key!, 'hash');
+  const current = parseDecimal(hash.get(field!) ?? '0');
+  if (current === undefined) throw badArgument('hash value is not a float');
+  if (current === 'infinite') throw badArgument('increment would produce NaN or Infinity');
+  const sum = formatDecimal(addDecimals(current, addend));
+  hash.set(field!, sum);
+  return sum;
+}
+
+function randomFields([key, ...args]: readonly string[], keys: Workspace): Reply {
+  const options = args.length === 0 ? undefined : parseSample(args, 'WITHVALUES');
+  const hash = keys.open(key!, 'hash');
+  const pairs = sample(
+    { size: hash.size, slice: (from, to) => hash.pairs(from, to) },
+    options?.count ?? 1,
+    keys.random,
+  );
+  if (options === undefined) return pairs[0]?.[0];
+  return options.hasOption ? pairsReply(pairs) : pairs.map(([field]) => field);
+}

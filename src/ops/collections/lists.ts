@@ -1,0 +1,349 @@
+/** The commands on lists. The left end is the head, at index 0. */
+import type { ListEditor } from '../../collections/editors.js';
+import {
+  atLeast,
+  badArgument,
+  integer,
+  keyword,
+  parseMultiPop,
+  popCount,
+  ranksWithin,
+  syntaxError,
+  wrongArity,
+} from './arguments.js';
+import { inGroup } from './command.js';
+import { NIL_ARRAY, OK, type Reply } from './reply.js';
+import type { Workspace } from './workspace.js';
+
+type End = 'LEFT' | 'RIGHT';
+
+export const LIST_COMMANDS = inGroup('list', [
+  {
+    name: 'lpush',
+    syntax: 'key element [element ...]',
+    arity: -3,
+    access: 'blind',
+    isFast: true,
+    grows: true,
+    since: '1.0.0',
+    summary: 'Adds elements at the head of a list. Returns its length.',
+    run: ([key, ...elements], keys) => push(keys.open(key!, 'list'), 'LEFT', elements),
+  },
+  {
+    name: 'lpushx',
+    syntax: 'key element [element ...]',
+    arity: -3,
+    access: 'blind',
+    isFast: true,
+    grows: true,
+    since: '2.2.0',
+    summary: 'Adds elements at the head, only if the list exists.',
+    run: ([key, ...elements], keys) => {
+      const list = keys.open(key!, 'list');
+      return list.size === 0 ? 0 : push(list, 'LEFT', elements);
+    },
+  },
+  {
+    name: 'lpop',
+    syntax: 'key [count]',
+    arity: -2,
+    access: 'write',
+    isFast: true,
+    since: '1.0.0',
+    summary: 'Removes and returns elements from the head.',
+    run: (args, keys) => popFromKey('LEFT', args, keys),
+  },
+  {
+    name: 'rpush',
+    syntax: 'key element [element ...]',
+    arity: -3,
+    access: 'blind',
+    isFast: true,
+    grows: true,
+    since: '1.0.0',
+    summary: 'Adds elements at the tail of a list. Returns its length.',
+    run: ([key, ...elements], keys) => push(keys.open(key!, 'list'), 'RIGHT', elements),
+  },
+  {
+    name: 'rpushx',
+    syntax: 'key element [element ...]',
+    arity: -3,
+    access: 'blind',
+    isFast: true,
+    grows: true,
+    since: '2.2.0',
+    summary: 'Adds elements at the tail, only if the list exists.',
+    run: ([key, ...elements], keys) => {
+      const list = keys.open(key!, 'list');
+      return list.size === 0 ? 0 : push(list, 'RIGHT', elements);
+    },
+  },
+  {
+    name: 'rpop',
+    syntax: 'key [count]',
+    arity: -2,
+    access: 'write',
+    isFast: true,
+    since: '1.0.0',
+    summary: 'Removes and returns elements from the tail.',
+    run: (args, keys) => popFromKey('RIGHT', args, keys),
+  },
+  {
+    name: 'llen',
+    syntax: 'key',
+    arity: 2,
+    access: 'read',
+    isFast: true,
+    since: '1.0.0',
+    summary: 'Returns the length of a list.',
+    run: ([key], keys) => keys.open(key!, 'list').size,
+  },
+  {
+    name: 'lindex',
+    syntax: 'key index',
+    arity: 3,
+    access: 'read',
+    since: '1.0.0',
+    summary: 'Returns the element at an index. A negative index counts from the tail.',
+    run: ([key, index], keys) => {
+      const list = keys.open(key!, 'list');
+      const at = list.size === 0 ? undefined : indexIn(list, index!);
+      return at === undefined ? undefined : list.elements(at, at + 1)[0];
+    },
+  },
+  {
+    name: 'lrange',
+    syntax: 'key start stop',
+    arity: 4,
+    access: 'read',
+    since: '1.0.0',
+    summary: 'Returns the elements from start to stop, inclusive.',
+    run: ([key, start, stop], keys) => {
+      const [first, last] = [integer(start!), integer(stop!)];
+      const list = keys.open(key!, 'list');
+      return list.elements(...ranksWithin(first, last, list.size));
+    },
+  },
+  {
+    name: 'lpos',
+    syntax: 'key element [RANK rank] [COUNT num-matches] [MAXLEN len]',
+    arity: -3,
+    access: 'read',
+    since: '6.0.6',
+    summary: 'Returns the indexes of matching elements.',
+    run: findPositions,
+  },
+  {
+    name: 'lset',
+    syntax: 'key index element',
+    arity: 4,
+    access: 'blind',
+    grows: true,
+    since: '1.0.0',
+    summary: 'Replaces the element at an index.',
+    run: replace,
+  },
+  {
+    name: 'linsert',
+    syntax: 'key BEFORE|AFTER pivot element',
+    arity: 5,
+    access: 'blind',
+    grows: true,
+    since: '2.2.0',
+    summary: 'Inserts an element next to another. Returns the length, or -1 without a pivot.',
+    run: insert,
+  },
+  {
+    name: 'lrem',
+    syntax: 'key count element',
+    arity: 4,
+    access: 'blind',
+    since: '1.0.0',
+    summary: 'Removes matching elements: all for 0, and from the tail for a negative count.',
+    run: remove,
+  },
+  {
+    name: 'ltrim',
+    syntax: 'key start stop',
+    arity: 4,
+    access: 'blind',
+    since: '1.0.0',
+    summary: 'Keeps only the elements from start to stop, inclusive.',
+    run: trim,
+  },
+  {
+    name: 'lmove',
+    syntax: 'source destination LEFT|RIGHT LEFT|RIGHT',
+    arity: 5,
+    access: 'write',
+    grows: true,
+    keys: { last: 2, use: 'move' },
+    since: '6.2.0',
+    summary: 'Atomically moves an element from one list to another, and returns it.',
+    run: ([source, destination, from, to], keys) =>
+      move([source!, endOf(from!)], [destination!, endOf(to!)], keys),
+  },
+  {
+    name: 'rpoplpush',
+    syntax: 'source destination',
+    arity: 3,
+    access: 'write',
+    grows: true,
+    keys: { last: 2, use: 'move' },
+    since: '1.2.0',
+    summary: 'Same as LMOVE with RIGHT LEFT.',
+    run: ([source, destination], keys) => move([source!, 'RIGHT'], [destination!, 'LEFT'], keys),
+  },
+  {
+    name: 'lmpop',
+    syntax: 'numkeys key [key ...] LEFT|RIGHT [COUNT count]',
+    arity: -4,
+    access: 'write',
+    keys: { countAt: 1, use: 'pop' },
+    since: '7.0.0',
+    summary: 'Removes and returns elements from the first list that exists.',
+    run: popFromFirst,
+  },
+]);
+
+function endOf(text: string): End {
+  const end = keyword(text);
+  if (end === 'LEFT' || end === 'RIGHT') return end;
+  throw syntaxError();
+}
+
+/** Undefined if it is out of range. */
+function indexIn({ size }: ListEditor, text: string): number | undefined {
+  const index = integer(text);
+  return index < -size || index >= size ? undefined : (index + size) % size;
+}
+
+function push(list: ListEditor, end: End, elements: readonly string[]): number {
+  for (const element of elements) list.insert(end === 'LEFT' ? 0 : list.size, element);
+  return list.size;
+}
+
+/** The elements, in the order of their removal. */
+function pop(list: ListEditor, end: End, count: number): string[] {
+  const [from, to] = end === 'LEFT' ? [0, count] : [Math.max(0, list.size - count), list.size];
+  const elements = list.elements(from, to);
+  list.removeRange(from, to);
+  return end === 'LEFT' ? elements : elements.reverse();
+}
+
+function popFromKey(end: End, [key, countText, extra]: readonly string[], keys: Workspace): Reply {
+  if (extra !== undefined) throw wrongArity(end === 'LEFT' ? 'lpop' : 'rpop');
+  const count = countText === undefined ? undefined : popCount(countText);
+  const list = keys.open(key!, 'list');
+  if (count === undefined) return pop(list, end, 1)[0];
+  return list.size === 0 ? NIL_ARRAY : pop(list, end, count);
+}
+
+function popFromFirst(args: readonly string[], keys: Workspace): Reply {
+  const { names, isFromLast, count } = parseMultiPop(args, ['LEFT', 'RIGHT']);
+  const name = names.find((each) => keys.open(each, 'list').size > 0);
+  return name === undefined
+    ? NIL_ARRAY
+    : [name, pop(keys.open(name, 'list'), isFromLast ? 'RIGHT' : 'LEFT', count)];
+}
+
+function move([source, from]: [string, End], [destination, to]: [string, End], keys: Workspace): Reply {
+  const elements = pop(keys.open(source, 'list'), from, 1);
+  if (elements.length > 0) push(keys.open(destination, 'list'), to, elements);
+  return elements[0];
+}
+
+function replace([key, index, element]: readonly string[], keys: Workspace): Reply {
+  const list = keys.open(key!, 'list');
+  if (list.size === 0) throw badArgument('no such key');
+  const at = indexIn(list, index!);
+  if (at === undefined) throw badArgument('index out of range');
+  list.replace(at, element!);
+  return OK;
+}
+
+function insert([key, where, pivot, element]: readonly string[], keys: Workspace): Reply {
+  const offset = ['BEFORE', 'AFTER'].indexOf(keyword(where));
+  if (offset < 0) throw syntaxError();
+  const list = keys.open(key!, 'list');
+  if (list.size === 0) return 0;
+  const [at] = indexesOf(list, pivot!, { isFromTail: false, countMax: 1, lengthMax: 0 });
+  if (at === undefined) return -1;
+  list.insert(at + offset, element!);
+  return list.size;
+}
+
+/** With more matches, rebuilding the list is cheaper than finding the page of each. */
+const SINGLE_REMOVALS_MAX = 256;
+
+function remove([key, countText, element]: readonly string[], keys: Workspace): Reply {
+  const count = integer(countText!);
+  const list = keys.open(key!, 'list');
+  const indexes = indexesOf(list, element!, {
+    isFromTail: count < 0,
+    countMax: Math.abs(count),
+    lengthMax: 0,
+  });
+  if (indexes.length <= SINGLE_REMOVALS_MAX) {
+    for (const at of count < 0 ? indexes : indexes.reverse()) list.removeRange(at, at + 1);
+  } else {
+    const removed = new Set(indexes);
+    const kept = list.elements().filter((_, at) => !removed.has(at));
+    list.removeRange(0, list.size);
+    push(list, 'RIGHT', kept);
+  }
+  return indexes.length;
+}
+
+function trim([key, start, stop]: readonly string[], keys: Workspace): Reply {
+  const [first, last] = [integer(start!), integer(stop!)];
+  const list = keys.open(key!, 'list');
+  const [from, to] = ranksWithin(first, last, list.size);
+  list.removeRange(to, list.size);
+  list.removeRange(0, from);
+  return OK;
+}
+
+const RANK_IS_ZERO =
+  "RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to start from the end of the list";
+
+function findPositions([key, element, ...args]: readonly string[], keys: Workspace): Reply {
+  let [rank, lengthMax] = [1, 0];
+  let count: number | undefined;
+  for (let i = 0; i < args.length; i += 2) {
+    const [option, value] = [keyword(args[i]), args[i + 1]];
+    if (value === undefined) throw syntaxError();
+    if (option === 'RANK') rank = integer(value);
+    else if (option === 'COUNT') count = atLeast(0, value, "COUNT can't be negative");
+    else if (option === 'MAXLEN') lengthMax = atLeast(0, value, "MAXLEN can't be negative");
+    else throw syntaxError();
+    if (rank === 0) throw badArgument(RANK_IS_ZERO);
+  }
+  const skipped = Math.abs(rank) - 1;
+  const search = { isFromTail: rank < 0, countMax: count === 0 ? 0 : skipped + (count ?? 1), lengthMax };
+  const indexes = indexesOf(keys.open(key!, 'list'), element!, search).slice(skipped);
+  return count === undefined ? indexes[0] : indexes;
+}
+
+/** A maximum of 0 means no limit. */
+interface Search {
+  readonly isFromTail: boolean;
+  readonly countMax: number;
+  /** How many elements are compared. */
+  readonly lengthMax: number;
+}
+
+/** Decodes the list in growing parts, so that a match near the end from which it starts costs little. */
+function indexesOf(list: ListEditor, element: string, { isFromTail, countMax, lengthMax }: Search): number[] {
+  const indexes: number[] = [];
+  const { size } = list;
+  const length = Math.min(size, lengthMax || size);
+  for (let done = 0; done < length; ) {
+    const end = Math.min(length, 2 * done + 64);
+    const part = isFromTail ? list.elements(size - end, size - done).reverse() : list.elements(done, end);
+    for (let i = part.indexOf(element); i >= 0; i = part.indexOf(element, i + 1))
+      if (indexes.push(isFromTail ? size - 1 - done - i : done + i) === countMax) return indexes;
+    done = end;
+  }
+  return indexes;
+}

@@ -1,0 +1,81 @@
+/**
+ * The entries of the operation table for collections: two that run a command on one key, and one that stores a whole
+ * collection. Gateways get them from `service/collections.ts`, and never take them from a client as they are.
+ */
+import { latin1 } from '../../base/bytes.js';
+import { definite } from '../../base/errors.js';
+import { VALUE_BYTES_MAX } from '../../base/limits.js';
+import { Collection } from '../../collections/collection.js';
+import { arrayField } from '../../wire/body.js';
+import { requireInteger } from '../fields.js';
+import { SET, type SetArgs, setValue } from '../keys.js';
+import type { Done, OperationType } from '../operation-type.js';
+import { COLLECTION_COMMANDS } from './all.js';
+import { wrongArity } from './arguments.js';
+import type { CollectionCommand } from './command.js';
+import { encodeReply } from './reply.js';
+import { type RunSettings, Workspace } from './workspace.js';
+
+export type CommandArgs = RunSettings & {
+  /** The name of a command whose only key is its first argument. */
+  readonly command: string;
+  /** The arguments after the key. */
+  readonly args: readonly Uint8Array[];
+  readonly protocol: 2 | 3;
+};
+
+/** `reply` is encoded in the requested version of RESP. Only a read has `exists`. */
+export type CommandResult = { readonly reply: Uint8Array; readonly exists?: boolean };
+
+/** An operation does not know its key, and these commands only pass it to the workspace. */
+const THE_KEY = '';
+
+export const READ_COLLECTION = commandOperation('read');
+export const CHANGE_COLLECTION = commandOperation('write');
+
+/** Like `set`, with an encoded collection as the value. */
+export const SET_COLLECTION: OperationType<SetArgs, Done> = {
+  access: 'write',
+  featureLevel: 6,
+  parse: SET.parse,
+  apply: (args, found, nowMs) => setValue(Collection.decode(args.value), args, found, nowMs),
+};
+
+/** @param count the number of arguments after the name. @throws KvError */
+export function requireArity({ name, arity }: CollectionCommand, count: number): void {
+  if (arity >= 0 ? count + 1 !== arity : count + 1 < -arity) throw wrongArity(name);
+}
+
+function commandOperation(access: 'read' | 'write'): OperationType<CommandArgs, CommandResult> {
+  return {
+    access,
+    featureLevel: 6,
+    parse(body) {
+      const [command, args] = [COLLECTION_COMMANDS.get(body.command), arrayField(body, 'args')];
+      const isValid =
+        command !== undefined &&
+        command.keys === undefined &&
+        (command.access === 'read') === (access === 'read');
+      if (!isValid || !args?.every((arg) => arg instanceof Uint8Array))
+        throw definite('BAD_REQUEST', 'malformed command on a collection');
+      requireArity(command, 1 + args.length);
+      return {
+        command: command.name,
+        args,
+        protocol: body.protocol === 2 ? 2 : 3,
+        bytesMax: requireInteger(body, 'bytesMax', 0, VALUE_BYTES_MAX),
+        seed: requireInteger(body, 'seed', 0),
+      };
+    },
+    apply(operation, found) {
+      const keys = new Workspace(() => found, operation);
+      const args = [THE_KEY, ...operation.args.map((arg) => latin1(arg))];
+      const reply = encodeReply(
+        COLLECTION_COMMANDS.get(operation.command)!.run(args, keys),
+        operation.protocol,
+      );
+      const result = access === 'read' ? { reply, exists: found.value !== undefined } : { reply };
+      return { next: keys.changes()[0]?.[1], result, work: keys.work };
+    },
+  };
+}

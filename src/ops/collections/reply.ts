@@ -1,0 +1,72 @@
+/** The reply of a command on collections, and its encoding in RESP2 or RESP3. */
+import { copyBytes } from '../../base/bytes.js';
+import { definite } from '../../base/errors.js';
+import { HeldBytes } from '../../wire/resp/held-bytes.js';
+import { ReplyWriter } from '../../wire/resp/reply-writer.js';
+
+/** A string is a bulk string in Latin-1, a number or a bigint is an integer, and undefined is nil. */
+export type Reply = string | number | bigint | undefined | readonly Reply[] | ((reply: ReplyWriter) => void);
+
+export type Pair = readonly [Reply, Reply];
+
+/** Only a command that repeats elements, such as SRANDMEMBER or HMGET, can reach it. */
+export const REPLY_BYTES_MAX = 128 * 1024 * 1024;
+
+export const OK: Reply = (reply) => reply.status('OK');
+export const NIL_ARRAY: Reply = (reply) => reply.nilArray();
+
+const held = new HeldBytes();
+const writer = new ReplyWriter(held);
+
+/** @throws KvError `TOO_LARGE` */
+export function encodeReply(reply: Reply, protocol: 2 | 3): Uint8Array {
+  writer.protocol = protocol;
+  try {
+    write(reply);
+    return copyBytes(held.bytes.subarray(0, held.length));
+  } finally {
+    held.release();
+  }
+}
+
+export function doubleReply(value: number | undefined): Reply {
+  return value === undefined ? undefined : (reply) => reply.double(value);
+}
+
+export function setReply(members: readonly Reply[]): Reply {
+  return (reply) => {
+    reply.set(members.length);
+    writeAll(members);
+  };
+}
+
+export function mapReply(pairs: readonly Pair[]): Reply {
+  return (reply) => {
+    reply.map(pairs.length);
+    for (const pair of pairs) writeAll(pair);
+  };
+}
+
+/** An array of pairs in RESP3, and a flat array in RESP2. */
+export function pairsReply(pairs: readonly Pair[]): Reply {
+  return (reply) => write(reply.protocol === 3 ? pairs : mapReply(pairs));
+}
+
+function writeAll(replies: readonly Reply[]): void {
+  for (const reply of replies) write(reply);
+}
+
+function write(reply: Reply): void {
+  if (typeof reply === 'string') {
+    if (held.length + reply.length > REPLY_BYTES_MAX)
+      throw definite('TOO_LARGE', `the reply exceeds ${REPLY_BYTES_MAX} bytes; ask for fewer elements`);
+    writer.latin1(reply);
+  } else if (typeof reply === 'number') writer.integer(reply);
+  else if (typeof reply === 'bigint') writer.wideInteger(reply);
+  else if (typeof reply === 'function') reply(writer);
+  else if (reply === undefined) writer.nil();
+  else {
+    writer.array(reply.length);
+    writeAll(reply);
+  }
+}

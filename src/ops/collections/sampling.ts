@@ -1,0 +1,46 @@
+/** Chooses elements at random, for SPOP, SRANDMEMBER, HRANDFIELD and ZRANDMEMBER. */
+import { definite } from '../../base/errors.js';
+import type { SeededRandom } from '../../base/seeded-random.js';
+import { badArgument, keyword, negatable, syntaxError } from './arguments.js';
+
+/** The most elements that a negative count may ask for. */
+const REPEATS_MAX = 1_000_000;
+/** For more elements, decoding the whole collection once is cheaper than finding each. */
+const LOOKUPS_MAX = 32;
+
+export interface Population<T> {
+  readonly size: number;
+  /** The elements with ranks in [from, to). */
+  slice(from: number, to: number): T[];
+}
+
+/** Up to `count` distinct elements or, if it is negative, exactly −`count` that may repeat. */
+export function sample<T>({ size, slice }: Population<T>, count: number, random: SeededRandom): T[] {
+  if (size === 0 || count >= size) return slice(0, size);
+  if (count < -REPEATS_MAX)
+    throw definite('TOO_LARGE', `value is out of range, the count must be at least -${REPEATS_MAX}`);
+  const ranks =
+    count < 0 ? Array.from({ length: -count }, () => random.below(size)) : distinctRanks(size, count, random);
+  if (ranks.length <= LOOKUPS_MAX) return ranks.map((rank) => slice(rank, rank + 1)[0]!);
+  const all = slice(0, size);
+  return ranks.map((rank) => all[rank]!);
+}
+
+/** `count [WITH…]`, as in HRANDFIELD and ZRANDMEMBER. */
+export function parseSample(args: readonly string[], option: string): { count: number; hasOption: boolean } {
+  const count = negatable(args[0]!);
+  if (args.length > 2 || (args.length === 2 && keyword(args[1]) !== option)) throw syntaxError();
+  if (args.length === 2 && Math.abs(count) > 2 ** 62) throw badArgument('value is out of range');
+  return { count, hasOption: args.length === 2 };
+}
+
+/** The first steps of a Fisher–Yates shuffle, which stores only the ranks that it has moved. */
+function distinctRanks(size: number, count: number, random: SeededRandom): number[] {
+  const moved = new Map<number, number>();
+  return Array.from({ length: count }, (_, i) => {
+    const at = i + random.below(size - i);
+    const rank = moved.get(at) ?? at;
+    moved.set(at, moved.get(i) ?? i);
+    return rank;
+  });
+}

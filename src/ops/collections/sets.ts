@@ -1,0 +1,273 @@
+/** The commands on sets. */
+import type { SetEditor } from '../../collections/editors.js';
+import {
+  atLeast,
+  badArgument,
+  cardinalityLimit,
+  keyword,
+  negatable,
+  popCount,
+  syntaxError,
+} from './arguments.js';
+import { inGroup } from './command.js';
+import { type Reply, setReply } from './reply.js';
+import { sample } from './sampling.js';
+import { SCAN_SYNTAX, scanAll } from './scanning.js';
+import type { Workspace } from './workspace.js';
+
+export const SET_COMMANDS = inGroup('set', [
+  {
+    name: 'sadd',
+    syntax: 'key member [member ...]',
+    arity: -3,
+    access: 'blind',
+    isFast: true,
+    grows: true,
+    since: '1.0.0',
+    summary: 'Adds members to a set. Returns how many are new.',
+    run: ([key, ...members], keys) => {
+      const set = keys.open(key!, 'set');
+      return members.filter((member) => set.add(member)).length;
+    },
+  },
+  {
+    name: 'srem',
+    syntax: 'key member [member ...]',
+    arity: -3,
+    access: 'blind',
+    isFast: true,
+    since: '1.0.0',
+    summary: 'Removes members. Returns how many existed.',
+    run: ([key, ...members], keys) => {
+      const set = keys.open(key!, 'set');
+      return members.filter((member) => set.delete(member)).length;
+    },
+  },
+  {
+    name: 'scard',
+    syntax: 'key',
+    arity: 2,
+    access: 'read',
+    isFast: true,
+    since: '1.0.0',
+    summary: 'Returns the number of members.',
+    run: ([key], keys) => keys.open(key!, 'set').size,
+  },
+  {
+    name: 'sismember',
+    syntax: 'key member',
+    arity: 3,
+    access: 'read',
+    isFast: true,
+    since: '1.0.0',
+    summary: 'Returns 1 if the set has the member.',
+    run: ([key, member], keys) => Number(keys.open(key!, 'set').has(member!)),
+  },
+  {
+    name: 'smismember',
+    syntax: 'key member [member ...]',
+    arity: -3,
+    access: 'read',
+    isFast: true,
+    since: '6.2.0',
+    summary: 'Returns 1 or 0 for each member.',
+    run: ([key, ...members], keys) => {
+      const set = keys.open(key!, 'set');
+      return members.map((member) => Number(set.has(member)));
+    },
+  },
+  {
+    name: 'smembers',
+    syntax: 'key',
+    arity: 2,
+    access: 'read',
+    since: '1.0.0',
+    summary: 'Returns all members, sorted.',
+    run: ([key], keys) => setReply(keys.open(key!, 'set').members()),
+  },
+  {
+    name: 'spop',
+    syntax: 'key [count]',
+    arity: -2,
+    access: 'write',
+    isFast: true,
+    since: '1.0.0',
+    summary: 'Removes and returns random members.',
+    run: pop,
+  },
+  {
+    name: 'srandmember',
+    syntax: 'key [count]',
+    arity: -2,
+    access: 'read',
+    since: '1.0.0',
+    summary: 'Returns random members. With a negative count, they may repeat.',
+    run: randomMembers,
+  },
+  {
+    name: 'sscan',
+    syntax: SCAN_SYNTAX,
+    arity: -3,
+    access: 'read',
+    since: '2.8.0',
+    summary: 'Returns all matching members, in one call.',
+    run: ([key, ...args], keys) =>
+      scanAll(args, () =>
+        keys
+          .open(key!, 'set')
+          .members()
+          .map((member) => [member]),
+      ),
+  },
+  {
+    name: 'smove',
+    syntax: 'source destination member',
+    arity: 4,
+    access: 'write',
+    isFast: true,
+    keys: { last: 2, use: 'move' },
+    since: '1.0.0',
+    summary: 'Atomically moves a member to another set. Returns 1 if it was moved.',
+    run: move,
+  },
+  {
+    name: 'sinter',
+    syntax: 'key [key ...]',
+    arity: -2,
+    access: 'read',
+    keys: { last: -1, use: 'read' },
+    since: '1.0.0',
+    summary: 'Returns the members that all sets have.',
+    run: (names, keys) => setReply(intersection(openAll(names, keys))),
+  },
+  {
+    name: 'sinterstore',
+    syntax: 'destination key [key ...]',
+    arity: -3,
+    access: 'write',
+    grows: true,
+    keys: { last: -1, use: 'store' },
+    since: '1.0.0',
+    summary: 'Stores the members that all sets have. Returns their number.',
+    run: ([destination, ...names], keys) => store(destination!, intersection(openAll(names, keys)), keys),
+  },
+  {
+    name: 'sunion',
+    syntax: 'key [key ...]',
+    arity: -2,
+    access: 'read',
+    keys: { last: -1, use: 'read' },
+    since: '1.0.0',
+    summary: 'Returns the members that any set has.',
+    run: (names, keys) => setReply(union(openAll(names, keys))),
+  },
+  {
+    name: 'sunionstore',
+    syntax: 'destination key [key ...]',
+    arity: -3,
+    access: 'write',
+    grows: true,
+    keys: { last: -1, use: 'store' },
+    since: '1.0.0',
+    summary: 'Stores the members that any set has. Returns their number.',
+    run: ([destination, ...names], keys) => store(destination!, union(openAll(names, keys)), keys),
+  },
+  {
+    name: 'sdiff',
+    syntax: 'key [key ...]',
+    arity: -2,
+    access: 'read',
+    keys: { last: -1, use: 'read' },
+    since: '1.0.0',
+    summary: 'Returns the members that only the first set has.',
+    run: (names, keys) => setReply(difference(openAll(names, keys))),
+  },
+  {
+    name: 'sdiffstore',
+    syntax: 'destination key [key ...]',
+    arity: -3,
+    access: 'write',
+    grows: true,
+    keys: { last: -1, use: 'store' },
+    since: '1.0.0',
+    summary: 'Stores the members that only the first set has. Returns their number.',
+    run: ([destination, ...names], keys) => store(destination!, difference(openAll(names, keys)), keys),
+  },
+  {
+    name: 'sintercard',
+    syntax: 'numkeys key [key ...] [LIMIT limit]',
+    arity: -3,
+    access: 'read',
+    keys: { countAt: 1, use: 'read' },
+    since: '7.0.0',
+    summary: 'Returns the number of members that all sets have.',
+    run: countIntersection,
+  },
+]);
+
+function pop([key, count, extra]: readonly string[], keys: Workspace): Reply {
+  if (extra !== undefined) throw syntaxError();
+  const members = choose(key!, count === undefined ? 1 : popCount(count), keys);
+  const set = keys.open(key!, 'set');
+  for (const member of members) set.delete(member);
+  return count === undefined ? members[0] : setReply(members);
+}
+
+function randomMembers([key, count, extra]: readonly string[], keys: Workspace): Reply {
+  if (extra !== undefined) throw syntaxError();
+  return count === undefined ? choose(key!, 1, keys)[0] : choose(key!, negatable(count), keys);
+}
+
+function choose(key: string, count: number, keys: Workspace): string[] {
+  const set = keys.open(key, 'set');
+  return sample({ size: set.size, slice: (from, to) => set.members(from, to) }, count, keys.random);
+}
+
+function move([source, destination, member]: readonly string[], keys: Workspace): Reply {
+  const from = keys.open(source!, 'set');
+  if (from.size === 0) return 0;
+  const to = keys.open(destination!, 'set');
+  if (from === to) return Number(from.has(member!));
+  if (!from.delete(member!)) return 0;
+  to.add(member!);
+  return 1;
+}
+
+function countIntersection(args: readonly string[], keys: Workspace): Reply {
+  const end = 1 + atLeast(1, args[0]!, 'numkeys should be greater than 0');
+  if (end > args.length) throw badArgument("Number of keys can't be greater than number of args");
+  let limit = Number.POSITIVE_INFINITY;
+  for (let i = end; i < args.length; i += 2) {
+    if (keyword(args[i]) !== 'LIMIT' || i + 1 === args.length) throw syntaxError();
+    limit = cardinalityLimit(args[i + 1]!);
+  }
+  return Math.min(limit, intersection(openAll(args.slice(1, end), keys)).length);
+}
+
+function openAll(names: readonly string[], keys: Workspace): SetEditor[] {
+  return names.map((name) => keys.open(name, 'set'));
+}
+
+function intersection(sets: readonly SetEditor[]): string[] {
+  const [smallest, ...others] = [...new Set(sets)].sort((a, b) => a.size - b.size);
+  return smallest!.members().filter((member) => others.every((set) => set.has(member)));
+}
+
+function union(sets: readonly SetEditor[]): string[] {
+  return [...new Set([...new Set(sets)].flatMap((set) => set.members()))].sort();
+}
+
+/** Each set costs the smaller of its own size and that of the result so far. */
+function difference([first, ...others]: readonly SetEditor[]): string[] {
+  const rest = new Set(first!.members());
+  for (const set of new Set(others))
+    for (const member of set.size < rest.size ? set.members() : rest)
+      if (set.has(member)) rest.delete(member);
+  return [...rest];
+}
+
+function store(destination: string, members: readonly string[], keys: Workspace): number {
+  const set = keys.replace(destination, 'set');
+  for (const member of members) set.add(member);
+  return set.size;
+}

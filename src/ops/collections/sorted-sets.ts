@@ -1,0 +1,237 @@
+/** The commands on single members of sorted sets, and the pops. */
+import type { Scored, SortedSetEditor } from '../../collections/editors.js';
+import { doubleText } from '../../wire/resp/double-text.js';
+import { badArgument, keyword, parseMultiPop, popCount, syntaxError } from './arguments.js';
+import { inGroup } from './command.js';
+import { doubleReply, NIL_ARRAY, type Reply } from './reply.js';
+import { parseSample, sample } from './sampling.js';
+import { SCAN_SYNTAX, scanAll } from './scanning.js';
+import { membersReply, score, scoredPair } from './scores.js';
+import type { Workspace } from './workspace.js';
+
+const ADD_OPTIONS = ['NX', 'XX', 'GT', 'LT', 'CH', 'INCR'];
+
+export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
+  {
+    name: 'zadd',
+    syntax: 'key [NX|XX] [GT|LT] [CH] [INCR] score member [score member ...]',
+    arity: -4,
+    access: 'blind',
+    isFast: true,
+    grows: true,
+    since: '1.2.0',
+    summary: 'Adds members to a sorted set, or updates their scores. Returns how many are new.',
+    run: (args, keys) => add(args, [], keys),
+  },
+  {
+    name: 'zincrby',
+    syntax: 'key increment member',
+    arity: 4,
+    access: 'write',
+    isFast: true,
+    grows: true,
+    since: '1.2.0',
+    summary: "Adds to a member's score. Returns the sum.",
+    run: (args, keys) => add(args, ['INCR'], keys),
+  },
+  {
+    name: 'zrem',
+    syntax: 'key member [member ...]',
+    arity: -3,
+    access: 'blind',
+    isFast: true,
+    since: '1.2.0',
+    summary: 'Removes members. Returns how many existed.',
+    run: ([key, ...members], keys) => {
+      const set = keys.open(key!, 'zset');
+      return members.filter((member) => set.delete(member)).length;
+    },
+  },
+  {
+    name: 'zcard',
+    syntax: 'key',
+    arity: 2,
+    access: 'read',
+    isFast: true,
+    since: '1.2.0',
+    summary: 'Returns the number of members.',
+    run: ([key], keys) => keys.open(key!, 'zset').size,
+  },
+  {
+    name: 'zscore',
+    syntax: 'key member',
+    arity: 3,
+    access: 'read',
+    isFast: true,
+    since: '1.2.0',
+    summary: "Returns a member's score.",
+    run: ([key, member], keys) => doubleReply(keys.open(key!, 'zset').scoreOf(member!)),
+  },
+  {
+    name: 'zmscore',
+    syntax: 'key member [member ...]',
+    arity: -3,
+    access: 'read',
+    isFast: true,
+    since: '6.2.0',
+    summary: 'Returns the scores of several members.',
+    run: ([key, ...members], keys) => {
+      const set = keys.open(key!, 'zset');
+      return members.map((member) => doubleReply(set.scoreOf(member)));
+    },
+  },
+  {
+    name: 'zrank',
+    syntax: 'key member',
+    arity: 3,
+    access: 'read',
+    isFast: true,
+    since: '2.0.0',
+    summary: "Returns a member's rank, counted from the lowest score.",
+    run: ([key, member], keys) => keys.open(key!, 'zset').rankOf(member!),
+  },
+  {
+    name: 'zrevrank',
+    syntax: 'key member',
+    arity: 3,
+    access: 'read',
+    isFast: true,
+    since: '2.0.0',
+    summary: "Returns a member's rank, counted from the highest score.",
+    run: ([key, member], keys) => {
+      const set = keys.open(key!, 'zset');
+      const rank = set.rankOf(member!);
+      return rank === undefined ? undefined : set.size - 1 - rank;
+    },
+  },
+  {
+    name: 'zpopmin',
+    syntax: 'key [count]',
+    arity: -2,
+    access: 'write',
+    isFast: true,
+    since: '5.0.0',
+    summary: 'Removes and returns the members with the lowest scores.',
+    run: (args, keys) => popFromKey(false, args, keys),
+  },
+  {
+    name: 'zpopmax',
+    syntax: 'key [count]',
+    arity: -2,
+    access: 'write',
+    isFast: true,
+    since: '5.0.0',
+    summary: 'Removes and returns the members with the highest scores.',
+    run: (args, keys) => popFromKey(true, args, keys),
+  },
+  {
+    name: 'zmpop',
+    syntax: 'numkeys key [key ...] MIN|MAX [COUNT count]',
+    arity: -4,
+    access: 'write',
+    keys: { countAt: 1, use: 'pop' },
+    since: '7.0.0',
+    summary: 'Removes and returns members from the first sorted set that exists.',
+    run: popFromFirst,
+  },
+  {
+    name: 'zrandmember',
+    syntax: 'key [count [WITHSCORES]]',
+    arity: -2,
+    access: 'read',
+    since: '6.2.0',
+    summary: 'Returns random members. With a negative count, they may repeat.',
+    run: randomMembers,
+  },
+  {
+    name: 'zscan',
+    syntax: SCAN_SYNTAX,
+    arity: -3,
+    access: 'read',
+    since: '2.8.0',
+    summary: 'Returns all matching members and their scores, in one call.',
+    run: ([key, ...args], keys) =>
+      scanAll(args, () =>
+        keys
+          .open(key!, 'zset')
+          .range()
+          .map(([member, value]) => [member, doubleText(value)]),
+      ),
+  },
+]);
+
+function add(args: readonly string[], implied: readonly string[], keys: Workspace): Reply {
+  const { options, members } = parseAdd(args, implied);
+  const set = keys.open(args[0]!, 'zset');
+  let counted = 0;
+  let stored: number | undefined;
+  for (const [member, given] of members) {
+    const current = set.scoreOf(member);
+    if (options.has(current === undefined ? 'XX' : 'NX')) continue;
+    const next = options.has('INCR') ? given + (current ?? 0) : given;
+    if (Number.isNaN(next)) throw badArgument('resulting score is not a number (NaN)');
+    if (
+      current !== undefined &&
+      ((options.has('GT') && next <= current) || (options.has('LT') && next >= current))
+    )
+      continue;
+    if (current === undefined || (options.has('CH') && next !== current)) counted++;
+    set.set(member, next);
+    stored = next;
+  }
+  return options.has('INCR') ? doubleReply(stored) : counted;
+}
+
+function parseAdd(
+  args: readonly string[],
+  implied: readonly string[],
+): { options: Set<string>; members: Scored[] } {
+  const options = new Set(implied);
+  let at = 1;
+  for (; ADD_OPTIONS.includes(keyword(args[at])); at++) options.add(keyword(args[at]));
+  const left = args.length - at;
+  if (left === 0 || left % 2 === 1) throw syntaxError();
+  if (options.has('NX') && options.has('XX'))
+    throw badArgument('XX and NX options at the same time are not compatible');
+  if (['GT', 'LT', 'NX'].filter((option) => options.has(option)).length > 1)
+    throw badArgument('GT, LT, and/or NX options at the same time are not compatible');
+  if (options.has('INCR') && left > 2)
+    throw badArgument('INCR option supports a single increment-element pair');
+  const members: Scored[] = [];
+  for (; at < args.length; at += 2) members.push([args[at + 1]!, score(args[at]!)]);
+  return { options, members };
+}
+
+/** The members, in the order of their removal. */
+function pop(set: SortedSetEditor, isFromMax: boolean, count: number): Scored[] {
+  const [from, to] = isFromMax ? [Math.max(0, set.size - count), set.size] : [0, count];
+  const members = set.range(from, to);
+  set.removeRange(from, to);
+  return isFromMax ? members.reverse() : members;
+}
+
+function popFromKey(isFromMax: boolean, [key, countText, extra]: readonly string[], keys: Workspace): Reply {
+  if (extra !== undefined) throw syntaxError();
+  const count = countText === undefined ? undefined : popCount(countText);
+  const members = pop(keys.open(key!, 'zset'), isFromMax, count ?? 1);
+  return count === undefined ? members.flatMap(scoredPair) : membersReply(members, true);
+}
+
+function popFromFirst(args: readonly string[], keys: Workspace): Reply {
+  const { names, isFromLast, count } = parseMultiPop(args, ['MIN', 'MAX']);
+  const name = names.find((each) => keys.open(each, 'zset').size > 0);
+  return name === undefined
+    ? NIL_ARRAY
+    : [name, pop(keys.open(name, 'zset'), isFromLast, count).map(scoredPair)];
+}
+
+function randomMembers([key, ...args]: readonly string[], keys: Workspace): Reply {
+  const options = args.length === 0 ? undefined : parseSample(args, 'WITHSCORES');
+  const set = keys.open(key!, 'zset');
+  const members = sample(
+    { size: set.size, slice: (from, to) => set.range(from, to) },
+    options?.count ?? 1,
+    keys.random,
+  );
+  return options === undefined ? members[0]?.[0] : membersReply(members, options.hasOption);
+}

@@ -1,0 +1,101 @@
+/** The keys of one run of a command. The command edits their collections, and the caller stores the changes if it succeeds. */
+import { definite, wrongType } from '../../base/errors.js';
+import { SeededRandom } from '../../base/seeded-random.js';
+import { type CollectionType, isCollection, typeOf, type ValueType } from '../../collections/collection.js';
+import { EDITORS, type Editor, type EditorOf } from '../../collections/editors.js';
+import { ABSENT, type KeyState } from '../key-view.js';
+
+/** What a run takes from the node that received the command, so that it gives the same result anywhere. */
+export type RunSettings = {
+  /** No collection may grow beyond this encoded size. */
+  readonly bytesMax: number;
+  /** For the commands that choose elements at random. */
+  readonly seed: number;
+};
+
+interface OpenKey {
+  readonly before: KeyState;
+  readonly editor: Editor;
+  readonly isReplaced: boolean;
+}
+
+export class Workspace {
+  readonly #load: (key: string) => KeyState;
+  readonly #settings: RunSettings;
+  readonly #open = new Map<string, OpenKey>();
+  #replacedWork = 0;
+  #random: SeededRandom | undefined;
+
+  /** @param load called with keys in Latin-1. */
+  constructor(load: (key: string) => KeyState, settings: RunSettings) {
+    this.#load = load;
+    this.#settings = settings;
+  }
+
+  get random(): SeededRandom {
+    this.#random ??= new SeededRandom(this.#settings.seed);
+    return this.#random;
+  }
+
+  /** An estimate of the bytes that the run has read and copied. */
+  get work(): number {
+    let work = this.#replacedWork;
+    for (const { editor } of this.#open.values()) work += editor.work;
+    return work;
+  }
+
+  /** The type before this run; undefined if the key is absent. */
+  typeOf(key: string): ValueType | undefined {
+    const { value } = this.#load(key);
+    return value && typeOf(value);
+  }
+
+  /** An absent key is an empty collection. @throws KvError `WRONG_TYPE` */
+  open<Type extends CollectionType>(key: string, type: Type): EditorOf<Type> {
+    let open = this.#open.get(key);
+    if (open === undefined) {
+      const before = this.#load(key);
+      const { value } = before;
+      if (value !== undefined && !(isCollection(value) && value.type === type)) throw wrongType();
+      open = { before, editor: new EDITORS[type](value), isReplaced: false };
+      this.#open.set(key, open);
+    }
+    if (open.editor.type !== type) throw wrongType();
+    return open.editor as EditorOf<Type>;
+  }
+
+  /** Discards the key's value and expiry, whatever its type. */
+  replace<Type extends CollectionType>(key: string, type: Type): EditorOf<Type> {
+    const editor = new EDITORS[type]();
+    this.#replacedWork += this.#open.get(key)?.editor.work ?? 0;
+    this.#open.set(key, { before: this.#load(key), editor, isReplaced: true });
+    return editor as EditorOf<Type>;
+  }
+
+  /** The new states of the keys that have changed. @throws KvError `TOO_LARGE` */
+  changes(): [key: string, state: KeyState][] {
+    const changes: [string, KeyState][] = [];
+    for (const [key, { before, editor, isReplaced }] of this.#open) {
+      if (!editor.isChanged && !(isReplaced && before.value !== undefined)) continue;
+      const value = editor.seal();
+      // A collection above a lowered limit can still shrink.
+      if (value !== undefined && (isReplaced || value.length > (before.value?.length ?? 0)))
+        requireCollectionSize(value.length, this.#settings.bytesMax);
+      changes.push([
+        key,
+        value === undefined ? ABSENT : { value, expiryMs: isReplaced ? 0 : before.expiryMs },
+      ]);
+    }
+    return changes;
+  }
+}
+
+/** @throws KvError `TOO_LARGE` */
+export function requireCollectionSize(bytes: number, bytesMax: number): void {
+  if (bytes <= bytesMax) return;
+  const limit = `the limit is ${bytesMax} (kvd --max-collection-size)`;
+  throw definite(
+    'TOO_LARGE',
+    `the collection would have ${bytes} bytes, and ${limit}; split it over several keys`,
+  );
+}

@@ -1,0 +1,66 @@
+/** Builds the operations on collections for all gateways, with this node's size limit and only at their feature level. */
+
+import { parseCollection } from '../collections/parse.js';
+import { COLLECTIONS_LEVEL, requireLevel } from '../membership/feature-level.js';
+import type { CollectionCommand } from '../ops/collections/command.js';
+import { requireArity } from '../ops/collections/operations.js';
+import { type RunSettings, requireCollectionSize } from '../ops/collections/workspace.js';
+import type { SetArgs } from '../ops/keys.js';
+import type { Operation } from '../ops/table.js';
+import type { Random } from '../ports/random.js';
+
+export type CommandOperation = Extract<Operation, { readonly op: 'readCollection' | 'changeCollection' }>;
+
+export interface CollectionsOptions {
+  readonly bytesMax: number;
+  readonly random: Random;
+  readonly featureLevel: () => number;
+}
+
+export class Collections {
+  readonly bytesMax: number;
+  readonly #options: CollectionsOptions;
+
+  constructor(options: CollectionsOptions) {
+    this.bytesMax = options.bytesMax;
+    this.#options = options;
+  }
+
+  /** For one run of a command. @throws KvError if it writes, and older nodes may still be members. */
+  settingsFor({ access }: CollectionCommand): RunSettings {
+    if (access !== 'read') this.#requireLevel();
+    return { bytesMax: this.bytesMax, seed: this.#options.random.u32() };
+  }
+
+  /**
+   * @param command one whose only key is its first argument.
+   * @param args those after the key. They must not change afterwards.
+   * @throws KvError
+   */
+  commandOperation(
+    command: CollectionCommand,
+    args: readonly Uint8Array[],
+    protocol: 2 | 3,
+  ): CommandOperation {
+    requireArity(command, 1 + args.length);
+    const op = command.access === 'read' ? 'readCollection' : 'changeCollection';
+    return { op, command: command.name, args, protocol, ...this.settingsFor(command) };
+  }
+
+  /** Stores a whole collection that a client has encoded. @throws KvError if it is malformed or too large. */
+  setOperation(args: SetArgs): Extract<Operation, { readonly op: 'setCollection' }> {
+    requireCollectionSize(args.value.length, this.bytesMax);
+    this.requireStorable(args.value);
+    return { ...args, op: 'setCollection' };
+  }
+
+  /** @throws KvError if the encoding is malformed, or older nodes may still be members. */
+  requireStorable(encoded: Uint8Array): void {
+    this.#requireLevel();
+    parseCollection(encoded);
+  }
+
+  #requireLevel(): void {
+    requireLevel('hashes, sets, sorted sets and lists', COLLECTIONS_LEVEL, this.#options.featureLevel());
+  }
+}
