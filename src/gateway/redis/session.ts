@@ -16,12 +16,11 @@ import { looksLikeHttp } from '../../wire/resp/http.js';
 import { REQUEST_LIMITS } from '../../wire/resp/limits.js';
 import { ReplyWriter } from '../../wire/resp/reply-writer.js';
 import { type RequestArguments, type RequestHandler, RequestParser } from '../../wire/resp/request-parser.js';
-import { ReadProgress, STUCK_CHECKS_MAX } from '../read-progress.js';
-import { errorArgumentAt } from './arguments.js';
 import { refusalOf } from './authorization.js';
-import { type Command, takesArguments } from './command.js';
+import { takesArguments } from './command.js';
 import { CommandContext, type Reply } from './command-context.js';
 import type { KnownCommand } from './command-table.js';
+import { recordCommand } from './command-timing.js';
 import { ABORTED, errorTextOf, wrongArguments } from './errors.js';
 import type { RedisHost } from './host.js';
 import type { MultiKeyMode } from './key-writes.js';
@@ -30,7 +29,9 @@ import { roleOf } from './pipeline-rule.js';
 import { ReplyOrder } from './reply-order.js';
 import type { RunStatistics } from './run-statistics.js';
 import { StrictReads } from './strict-reads.js';
+import { StuckCheck } from './stuck-check.js';
 import { NOT_ALLOWED, Transaction } from './transaction.js';
+import { unknownCommand, unknownSubcommand } from './unknown-commands.js';
 
 /**
  * The limit is high because some libraries write a whole pipeline before they read the first reply, so pausing after a
@@ -38,8 +39,6 @@ import { NOT_ALLOWED, Transaction } from './transaction.js';
  */
 const UNREAD_BYTES_MAX = 64 * 1024 * 1024;
 const UNREAD_BYTES_MAX_UNDER_PRESSURE = 4 * 1024 * 1024;
-/** An incomplete request that grows by less than this between two checks counts as stuck. */
-const PROGRESS_BYTES_MIN = 1024;
 const CONTEXT_POOL_MAX = 32;
 /** Before an indeterminate outcome is reported, requests are received until none arrives for one interval, within these limits. */
 const BACKLOG_INTERVAL_MS = 20;
@@ -99,10 +98,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
   #isWaiting = false;
   #isSocketPaused = false;
   #isRecheckScheduled = false;
-  #received = 0;
-  #progressEvents = 0;
-  #stuckChecks = 0;
-  readonly #readProgress = new ReadProgress();
+  readonly #stuckCheck = new StuckCheck();
 
   constructor(connection: Connection, flusher: Flusher, host: RedisHost, caller: Caller) {
     this.host = host;
@@ -136,8 +132,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
 
   onData(bytes: Uint8Array): void {
     if (this.#isClosing) return;
-    this.#progressEvents++;
-    this.#received += bytes.length;
+    this.#stuckCheck.onProgress(bytes.length);
     this.#receivedOffset += bytes.length;
     this.host.statistics.inputBytes += bytes.length;
     this.#parser.push(bytes);
@@ -149,7 +144,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
   }
 
   onDrain(): void {
-    this.#progressEvents++;
+    this.#stuckCheck.onProgress(0);
     this.#resumeRequests();
   }
 
@@ -207,7 +202,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
 
   endReply(context: CommandContext, failed: boolean): void {
     if (context.command !== undefined) {
-      this.#count(context, context.command, failed);
+      recordCommand(context, context.command, failed);
       this.pipeline.onEnd(context);
     }
     this.#order.end(context, this.#onDequeued);
@@ -278,15 +273,11 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
    * Called every ten seconds. Closes the connection if the client has stopped sending mid-request or stopped reading.
    */
   checkStuck(): void {
-    const isRequestStuck =
-      this.#parser.hasPartialRequest && !this.#isWaiting && this.#received < PROGRESS_BYTES_MIN;
-    const isStalled = this.#readProgress.isStalled(this.outbox, this.connection);
-    const isUnread = isStalled && this.#order.running === 0 && this.#progressEvents === 0;
-    this.#stuckChecks = isRequestStuck || isUnread ? this.#stuckChecks + 1 : 0;
-    this.#received = 0;
-    this.#progressEvents = 0;
-    if (this.#stuckChecks < STUCK_CHECKS_MAX) return;
-    const reason = isUnread ? 'it is not reading its replies' : 'it did not finish sending a request';
+    const reason = this.#stuckCheck.check(this.outbox, this.connection, {
+      isReceivingRequest: this.#parser.hasPartialRequest && !this.#isWaiting,
+      isIdle: this.#order.running === 0,
+    });
+    if (reason === undefined) return;
     this.host.log.warn('disconnected a Redis client', { from: this.connection.remote, reason });
     this.kill();
   }
@@ -386,27 +377,6 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
     this.#order.push(context);
   }
 
-  #count(context: CommandContext, { flags }: Command, failed: boolean): void {
-    const { clock, statistics, service, latency } = this.host;
-    const { slowLog } = service;
-    const nowMs = clock.monotonicMs();
-    const elapsedMs = nowMs - context.startMs;
-    statistics.onCommand(context.commandName, elapsedMs, failed ? 'failed' : 'done');
-    if (slowLog.wants(elapsedMs) && slowLog.hasRoom(nowMs)) {
-      slowLog.add({
-        command: context.commandName,
-        key: context.slowLogKey,
-        elapsedMs,
-        wallMs: clock.wallMs(),
-        address: this.connection.remote,
-        clientName: this.name,
-      });
-    }
-    if (latency.wants(elapsedMs)) {
-      latency.add(flags.includes('fast') ? 'fast-command' : 'command', elapsedMs, clock.wallMs());
-    }
-  }
-
   /** Rejects a request with an error, in reply order. */
   #refuse(text: string, name = ''): boolean {
     if (this.#order.isFull) return this.#wait();
@@ -473,20 +443,3 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
 }
 
 const QUEUED: Reply = (reply) => reply.status('QUEUED');
-const ARGUMENTS_SHOWN_BYTES = 128;
-
-/** Matches Redis's error, which quotes the name and a prefix of the arguments. Before a login, they may be a password. */
-function unknownCommand(args: RequestArguments, isLoggedIn: boolean): string {
-  if (!isLoggedIn) return 'ERR unknown command; log in with AUTH first';
-  let shown = '';
-  for (let i = 1; i < args.count && shown.length < ARGUMENTS_SHOWN_BYTES; i++) {
-    shown += `'${errorArgumentAt(args, i).slice(0, ARGUMENTS_SHOWN_BYTES - shown.length)}' `;
-  }
-  const name = errorArgumentAt(args, 0).slice(0, ARGUMENTS_SHOWN_BYTES);
-  return `ERR unknown command '${name}', with args beginning with: ${shown}`;
-}
-
-function unknownSubcommand(container: Command, args: RequestArguments, isLoggedIn: boolean): string {
-  const name = isLoggedIn ? errorArgumentAt(args, 1).slice(0, ARGUMENTS_SHOWN_BYTES) : '...';
-  return `ERR unknown subcommand '${name}'. Try ${container.name.toUpperCase()} HELP.`;
-}
