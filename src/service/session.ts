@@ -47,6 +47,8 @@ import type { Forwarding } from './forwarding.js';
 import { RestoreSteps } from './restore/restore-steps.js';
 import type { SlowEntry, SlowLog } from './slow-log.js';
 import { scanVisible, visibleKeys } from './visible-scan.js';
+import type { Watch, WatchOptions, WatchSink, WatchTarget } from './watch/events.js';
+import { poll } from './watch/polling.js';
 
 export type { Responder } from '../replication/peer.js';
 export { PromiseResponder };
@@ -55,7 +57,7 @@ export interface Backend {
   readonly executor: Executor;
   readonly collections: Collections;
   readonly forwarding: Forwarding;
-  readonly transactions: Pick<Transactions, 'run' | 'readTogether' | 'claims'>;
+  readonly transactions: Pick<Transactions, 'run' | 'read' | 'readTogether' | 'claims'>;
   readonly keyspace: Keyspace;
   readonly monitor: Monitor;
   readonly administration: Administration;
@@ -297,6 +299,18 @@ export class ServiceSession {
       isPrefixVisible: grants?.allowsPrefix(READ, request.prefix) === true,
       slotOf: (key) => slotOf(executor.keyRef(key).hashHi),
     });
+  }
+
+  /**
+   * Delivers the target's current state, and then its changes. A prefix shows only the keys that the caller may read.
+   * The target is copied.
+   * @throws KvError if access is denied, or the node has too many watches.
+   */
+  watch(target: WatchTarget, sink: WatchSink, { values = true }: WatchOptions = {}): Watch {
+    this.#require('key' in target ? permissions.GET : permissions.SCAN);
+    if ('key' in target) this.#requireKey(READ, target.key);
+    const own = 'key' in target ? { key: copyBytes(target.key) } : { prefix: copyBytes(target.prefix) };
+    return poll(this.#backend, this, own, sink, values);
   }
 
   /** Counts all keys, also those that the caller may not read. */
