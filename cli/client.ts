@@ -4,6 +4,7 @@
 
 import type { RunningBackup } from '../src/client/backup.js';
 import type { ChangePlan, ClusterChange, ImaginedJoin } from '../src/client/index.js';
+import type { Collection, ValueType } from '../src/collections/collection.js';
 import type { StatusMap } from '../src/monitoring/status-fields.js';
 import type { Version } from '../src/version/version.js';
 import type { Body } from '../src/wire/body.js';
@@ -28,6 +29,8 @@ export interface SetOptions extends RequestOptions {
 export interface ScanOptions extends RequestOptions {
   readonly prefix?: Uint8Array;
   readonly values?: boolean;
+  /** Without it, a scan with values fails at a collection. */
+  readonly anyType?: boolean;
   readonly pageSize?: number;
   /** Decides whether a page that failed is requested again. */
   readonly retryPage?: (error: unknown, attempts: number) => Promise<boolean>;
@@ -39,9 +42,17 @@ export interface Entry {
   readonly expiresAtMs: number | null;
 }
 
-export interface ScanEntry {
-  readonly key: Uint8Array;
+/** A string has a `value`, and any other type a `collection`. */
+export interface TypedValue {
+  readonly type: ValueType;
   readonly value?: Uint8Array;
+  readonly collection?: Collection;
+}
+
+export interface AnyEntry extends TypedValue, Omit<Entry, 'value'> {}
+
+export interface ScanEntry extends TypedValue {
+  readonly key: Uint8Array;
   readonly expiresAtMs: number | null;
 }
 
@@ -95,6 +106,14 @@ export type { StatusMap };
 
 export interface CliClient {
   getEntry(key: Uint8Array, options?: RequestOptions): Promise<Entry | null>;
+  getAny(key: Uint8Array, options?: RequestOptions): Promise<AnyEntry | null>;
+  type(key: Uint8Array, options?: RequestOptions): Promise<ValueType | null>;
+  /** Replaces the value atomically. Returns the new version, or null if the condition is not met. */
+  setCollection(
+    key: Uint8Array,
+    collection: Collection,
+    options?: SetOptions & { readonly if?: 'absent' | 'present' | Version },
+  ): Promise<Version | null>;
   /** Remaining TTL in milliseconds: null if the key is missing, `Infinity` if it does not expire. */
   ttl(key: Uint8Array, options?: RequestOptions): Promise<number | null>;
   set(key: Uint8Array, value: Uint8Array, options?: SetOptions): Promise<unknown>;

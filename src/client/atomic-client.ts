@@ -107,7 +107,7 @@ export class AtomicClient {
     by: number | bigint = 1,
     options: OperationOptions = NONE,
   ): Promise<number | bigint> {
-    const sum = await this.#run<string>(() => incrementRequest(this.#target(key, options), by));
+    const sum = await this.runRequest<string>(() => incrementRequest(this.targetOf(key, options), by));
     if (typeof by === 'bigint') return BigInt(sum);
     if (Number.isSafeInteger(Number(sum))) return Number(sum);
     const message = `${showKey(keyBytes(key))} is now ${sum}, which is not a safe integer; increment by a bigint such as 1n`;
@@ -119,7 +119,7 @@ export class AtomicClient {
    * kept.
    */
   append(key: BytesLike, value: BytesLike, options: OperationOptions = NONE): Promise<number> {
-    return this.#run(() => appendRequest(this.#target(key, options), value));
+    return this.runRequest(() => appendRequest(this.targetOf(key, options), value));
   }
 
   /** Stores a value if the key is absent. Resolves with the new version, or null if the key exists. */
@@ -159,7 +159,7 @@ export class AtomicClient {
    * Deletes the key if it still has the given version. Resolves with true if it was deleted; see {@link compareAndSet}.
    */
   compareAndDelete(key: BytesLike, version: Version, options: OperationOptions = NONE): Promise<boolean> {
-    return this.#run(() => removeRequest(this.#target(key, options), conditionOf(version), readDone));
+    return this.runRequest(() => removeRequest(this.targetOf(key, options), conditionOf(version), readDone));
   }
 
   /** Stores a value and resolves with the previous value as text, or null. For bytes, use {@link getAndSetBuffer}. */
@@ -173,7 +173,9 @@ export class AtomicClient {
     value: BytesLike,
     options: ReplaceOptions = NONE,
   ): Promise<Uint8Array | null> {
-    return this.#run(() => replaceRequest(this.#target(key, options), value, 'always', readPrevious, true));
+    return this.runRequest(() =>
+      replaceRequest(this.targetOf(key, options), value, 'always', readPrevious, true),
+    );
   }
 
   /** Deletes a key and resolves with its value as text, or null. For bytes, use {@link getAndDeleteBuffer}. */
@@ -183,7 +185,7 @@ export class AtomicClient {
 
   /** Deletes a key and resolves with its value as bytes, or null. */
   getAndDeleteBuffer(key: BytesLike, options: OperationOptions = NONE): Promise<Uint8Array | null> {
-    return this.#run(() => removeRequest(this.#target(key, options), 'always', readPrevious, true));
+    return this.runRequest(() => removeRequest(this.targetOf(key, options), 'always', readPrevious, true));
   }
 
   /**
@@ -191,12 +193,12 @@ export class AtomicClient {
    * the `if` condition is not met.
    */
   expire(key: BytesLike, options: ExpireOptions): Promise<boolean> {
-    return this.#run(() => expireRequest(this.#target(key, options)));
+    return this.runRequest(() => expireRequest(this.targetOf(key, options)));
   }
 
   /** Removes the expiry. Resolves with true if the key had one. */
   persist(key: BytesLike, options: OperationOptions = NONE): Promise<boolean> {
-    return this.#run(() => persistRequest(this.#target(key, options)));
+    return this.runRequest(() => persistRequest(this.targetOf(key, options)));
   }
 
   /**
@@ -266,7 +268,7 @@ export class AtomicClient {
   }
 
   #entry(key: BytesLike, options: ReadOptions): Promise<Entry | null> {
-    return this.#run(() => getRequest(key, options, readEntry, this.#timeoutMs));
+    return this.runRequest(() => getRequest(key, options, readEntry, this.#timeoutMs));
   }
 
   #replace(
@@ -275,16 +277,19 @@ export class AtomicClient {
     options: ReplaceOptions,
     condition: () => Condition,
   ): Promise<Version | null> {
-    return this.#run(() => replaceRequest(this.#target(key, options), value, condition(), readStored));
+    return this.runRequest(() => replaceRequest(this.targetOf(key, options), value, condition(), readStored));
   }
 
-  #target<O extends OperationOptions>(key: BytesLike, options: O): AtomicTarget & { readonly options: O } {
+  protected targetOf<O extends OperationOptions>(
+    key: BytesLike,
+    options: O,
+  ): AtomicTarget & { readonly options: O } {
     this.#expiryWarning.check(options);
     return { key, options, timeoutMs: this.#timeoutMs };
   }
 
   /** Builds and runs a request, turning validation errors into rejections. `T` is the result type of its reader. */
-  async #run<T>(make: () => Request): Promise<T> {
+  protected async runRequest<T>(make: () => Request): Promise<T> {
     return (await this.#dispatcher.run(make())) as T;
   }
 }

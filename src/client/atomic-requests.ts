@@ -12,6 +12,7 @@ import {
   flagOf,
   type OperationOptions,
   type ReplaceOptions,
+  type SetCollectionOptions,
 } from './options.js';
 import { readResult } from './replies.js';
 import type { Request, ResultParser } from './request.js';
@@ -45,15 +46,40 @@ export function replaceRequest(
   parseResult: ResultParser<unknown>,
   wantsPrevious = false,
 ): Request {
-  const { options } = target;
-  checkNames(options, 'replace');
+  checkNames(target.options, 'replace');
+  const fields = { op: 'set', ...storeFields(target, value, condition), ...previousFields(wantsPrevious) };
+  return atomicRequest(target, fields, parseResult);
+}
+
+export function setCollectionRequest(
+  target: AtomicTarget & { readonly options: SetCollectionOptions },
+  encoded: Uint8Array,
+): Request {
+  checkNames(target.options, 'setCollection');
+  const given = target.options.if;
+  if (typeof given === 'string' && given !== 'absent' && given !== 'present')
+    throw definite(
+      'BAD_REQUEST',
+      `if must be "absent", "present" or a version, not ${JSON.stringify(given)}`,
+    );
+  const condition = given === undefined ? 'always' : typeof given === 'string' ? given : conditionOf(given);
+  return atomicRequest(
+    target,
+    { op: 'setCollection', ...storeFields(target, encoded, condition) },
+    readStored,
+  );
+}
+
+function storeFields(
+  { key, options }: AtomicTarget & { readonly options: ReplaceOptions },
+  value: BytesLike,
+  condition: Condition,
+): Body {
   const keepExpiry = flagOf(options.keepExpiry, 'keepExpiry');
   const expiry = expiryFields(options);
   if (keepExpiry === true && expiry !== undefined) throw definite('BAD_REQUEST', CONFLICTING_EXPIRY);
-  const bytes = valueBytes(value, keyBytes(target.key));
-  const fields = { op: 'set', value: bytes, ...conditionFields(condition), ...expiry };
   const kept = keepExpiry === true ? { keepExpiry } : {};
-  return atomicRequest(target, { ...fields, ...kept, ...previousFields(wantsPrevious) }, parseResult);
+  return { value: valueBytes(value, keyBytes(key)), ...conditionFields(condition), ...expiry, ...kept };
 }
 
 export function removeRequest(

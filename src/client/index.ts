@@ -21,6 +21,8 @@ import { tlsOf } from './tls-option.js';
 
 export type { BytesLike } from '../base/bytes.js';
 export { type ErrorCode, KvError } from '../base/errors.js';
+export type { Collection, CollectionType, ValueType } from '../collections/collection.js';
+export type { CollectionContents, CollectionJson } from '../collections/json.js';
 export type { ChangePlan, MemberPlan } from '../membership/change-plan.js';
 export type { ClusterConfig, Member } from '../membership/cluster-config.js';
 export { formatVersion, type Version } from '../version/version.js';
@@ -39,6 +41,7 @@ export type {
   RepairOptions,
   ReplaceOptions,
   ScanOptions,
+  SetCollectionOptions,
   SetOptions,
   TlsOptions,
   TransactionOptions,
@@ -49,6 +52,7 @@ export type { Updated } from './pending-update.js';
 export type { Entry } from './replies.js';
 export type { ScanEntry } from './scan.js';
 export type { Transaction, TransactionEntry } from './transaction.js';
+export type { AnyEntry } from './typed-value.js';
 export type { OwnersView, RepairView, RingView, StatusView } from './views.js';
 
 /**

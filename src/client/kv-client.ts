@@ -13,7 +13,6 @@ import type { Body } from '../wire/body.js';
 import { LOG_LEVEL, OWNERS, SCAN, STATUS } from '../wire/message-type.js';
 import { Flusher } from '../wire/outbox.js';
 import { AbortWatch } from './abort-watch.js';
-import { AtomicClient } from './atomic-client.js';
 import { beginBackup, type RunningBackup } from './backup.js';
 import { Batch } from './batch.js';
 import {
@@ -22,6 +21,7 @@ import {
   type ImaginedJoin,
   planRequest,
 } from './cluster-changes.js';
+import { CollectionClient } from './collection-client.js';
 import { Dispatcher } from './dispatcher.js';
 import { ExpiryWarning } from './expiry-warning.js';
 import { NodePool } from './node-pool.js';
@@ -131,7 +131,7 @@ export async function openClient(
  * Reads and atomic operations are retried on other nodes after most failures, plain writes only after definite
  * failures. See the `retries` option.
  */
-export class KvClient extends AtomicClient {
+export class KvClient extends CollectionClient {
   readonly #ports: ClientPorts;
   readonly #settings: Settings;
   readonly #dispatcher: Dispatcher;

@@ -17,6 +17,7 @@ import type {
   RepairOptions,
   ReplaceOptions,
   ScanOptions,
+  SetCollectionOptions,
   SetOptions,
   TransactionOptions,
   WriteOptions,
@@ -30,10 +31,18 @@ const READ: Names<ReadOptions> = { ...OPERATION, r: true };
 const WRITE: Names<WriteOptions> = { ...OPERATION, w: true };
 const SET: Names<SetOptions> = { ...WRITE, ttlMs: true, expiresAtMs: true };
 const REPLACE: Names<ReplaceOptions> = { ...OPERATION, ttlMs: true, expiresAtMs: true, keepExpiry: true };
+const SET_COLLECTION: Names<SetCollectionOptions> = { ...REPLACE, if: true };
 const EXPIRE: Names<ExpireOptions> = { ttlMs: true, expiresAtMs: true, if: true, ...OPERATION };
 const LOCK: Names<LockOptions> = { ttlMs: true, waitMs: true, ...OPERATION };
 const TRANSACTION: Names<TransactionOptions> = { attempts: true, ...OPERATION };
-const SCAN: Names<ScanOptions> = { ...READ, prefix: true, values: true, pageSize: true, retryPage: true };
+const SCAN: Names<ScanOptions> = {
+  ...READ,
+  prefix: true,
+  values: true,
+  anyType: true,
+  pageSize: true,
+  retryPage: true,
+};
 const LOG_LEVEL: Names<LogLevelOptions> = { ...OPERATION, level: true };
 const REPAIR: Names<RepairOptions> = { slot: true, signal: true };
 const CONNECT: Names<ConnectOptions> = {
@@ -55,6 +64,7 @@ const NAMES = {
   set: SET,
   delete: WRITE,
   replace: REPLACE,
+  setCollection: SET_COLLECTION,
   expire: EXPIRE,
   lock: LOCK,
   transaction: TRANSACTION,

@@ -2,10 +2,12 @@
  * The client's option types and their validation. An invalid option fails with a definite `BAD_REQUEST` before anything
  * is sent.
  */
+
 import type { BytesLike } from '../base/bytes.js';
 import { definite, type KvError } from '../base/errors.js';
 import { EXPIRY_MS_MAX, REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
 import { addressProblem, REPLICAS_MAX } from '../membership/cluster-config.js';
+import type { Version } from '../version/version.js';
 import { isUrlLike } from './url.js';
 
 /** Options of `connect`. */
@@ -94,6 +96,12 @@ export interface ReplaceOptions extends OperationOptions {
   readonly keepExpiry?: boolean | undefined;
 }
 
+/** Options of `setCollection`. */
+export interface SetCollectionOptions extends ReplaceOptions {
+  /** Store only if the key is absent, is present, or has this version. Default: always. */
+  readonly if?: 'absent' | 'present' | Version | undefined;
+}
+
 /** Options of `expire`. Specify exactly one of `ttlMs` and `expiresAtMs`. */
 export interface ExpireOptions extends OperationOptions {
   /** Time to live from now in ms, at least 1, measured by the clock of the node that receives the request. */
@@ -147,6 +155,8 @@ export interface ScanOptions extends ReadOptions {
   readonly prefix?: string | Uint8Array | undefined;
   /** Return values too. Default: false. */
   readonly values?: boolean | undefined;
+  /** With `values`, return hashes, sets, sorted sets and lists too. Default: the scan throws `WRONG_TYPE` at the first. */
+  readonly anyType?: boolean | undefined;
   /** Entries fetched per request: 1 to 10,000. Default: 256. */
   readonly pageSize?: number | undefined;
   /**

@@ -5,11 +5,14 @@
 
 import { readU64 } from '../base/bytes.js';
 import { EXPIRY_MS_MAX } from '../base/limits.js';
+import { decodeValue, VALUE_TYPES, type ValueType } from '../collections/collection.js';
 import { isClientValueShape, RECORD_CRC_BYTES, recordExpiryMs, valueStart } from '../version/record.js';
 import { VERSION_BYTES, VERSION_TIME_MAX, type Version } from '../version/version.js';
 import { type Body, frameBody } from '../wire/body.js';
+import { TYPE_SHIFT } from '../wire/client-messages.js';
 import type { Frame } from '../wire/frame.js';
 import { ABSENT, DONE, FLAG_EXISTED, FLAG_NO_VALUE, RESULT, VALUE } from '../wire/message-type.js';
+import { AnyEntry } from './typed-value.js';
 
 /** A value with its version and expiry. */
 export interface Entry {
@@ -47,6 +50,20 @@ export function readEntry(frame: Frame): Entry | null | undefined {
   if (version === undefined || expiryMs === undefined) return undefined;
   const value = frame.bytes.slice(from, frame.bodyStart + frame.bodyLength);
   return { value, version, expiresAtMs: expiryMs === 0 ? null : expiryMs };
+}
+
+/** For a GET with FLAG_ANY_TYPE. */
+export function readAnyEntry(frame: Frame): AnyEntry | null | undefined {
+  const [entry, type] = [readEntry(frame), VALUE_TYPES[frame.flags >> TYPE_SHIFT]];
+  if (entry === null) return null;
+  if (entry === undefined || type === undefined) return undefined;
+  return new AnyEntry(type, decodeValue(entry.value, type !== 'string'), entry.version, entry.expiresAtMs);
+}
+
+/** For a GET with FLAG_ANY_TYPE and FLAG_NO_VALUE. */
+export function readType(frame: Frame): ValueType | null | undefined {
+  if (frame.type === ABSENT) return null;
+  return valueOffset(frame, FLAG_NO_VALUE) < 0 ? undefined : VALUE_TYPES[frame.flags >> TYPE_SHIFT];
 }
 
 /** For a GET with FLAG_NO_VALUE: whether the key exists. */

@@ -24,7 +24,7 @@ export function writeRequest(outbox: Outbox, request: Request, leftMs: number, i
   const budgetMs = Math.max(1, Math.floor(leftMs));
   switch (request.type) {
     case GET:
-      writeGet(outbox, request.id, request.key, request.quorum, budgetMs, request.noValue);
+      writeGet(outbox, request.id, request.key, request.quorum, budgetMs, request.noValue, request.anyType);
       break;
     case SET:
       setFields.w = request.quorum;

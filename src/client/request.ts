@@ -54,6 +54,8 @@ export class Request {
   expiryAbsolute = false;
   /** GET: omit the value from the reply. */
   noValue = false;
+  /** GET: accept a collection. */
+  anyType = false;
   /** The MessagePack body, for message types that have one. */
   body: Body | undefined = undefined;
   /** TRANSACT: the size of the body, which counts towards the in-flight byte limit. */

@@ -2,36 +2,36 @@
 
 import { definite, type KvError } from '../base/errors.js';
 import { EXPIRY_MS_MAX } from '../base/limits.js';
+import { decodeValue, VALUE_TYPES, type Value, type ValueType } from '../collections/collection.js';
 import { arrayField, type Body, bytesField } from '../wire/body.js';
 import type { Frame } from '../wire/frame.js';
 import { showKey } from './errors.js';
-import type { ScanOptions } from './options.js';
+import { flagOf, type ScanOptions } from './options.js';
 import { readResult } from './replies.js';
+import { TypedValue } from './typed-value.js';
 
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
-/** An entry returned by `scan`. */
-export class ScanEntry {
+/** An entry returned by `scan`. It has a `value` or a `collection` only if the scan's `values` option is set. */
+export class ScanEntry extends TypedValue {
   readonly key: Uint8Array;
-  /** Present only if the scan's `values` option is set. */
-  readonly value?: Uint8Array;
   /** Expiry time in ms since 1970; null if the value does not expire. */
   readonly expiresAtMs: number | null;
 
-  constructor(key: Uint8Array, value: Uint8Array | undefined, expiresAtMs: number | null) {
+  constructor(
+    key: Uint8Array,
+    value: Value | undefined,
+    expiresAtMs: number | null,
+    type: ValueType = 'string',
+  ) {
+    super(type, value);
     this.key = key;
-    if (value !== undefined) this.value = value;
     this.expiresAtMs = expiresAtMs;
   }
 
   /** The key decoded as UTF-8, on each access. Invalid bytes become U+FFFD. */
   get keyText(): string {
     return decoder.decode(this.key);
-  }
-
-  /** The value decoded as UTF-8. */
-  get valueText(): string | undefined {
-    return this.value === undefined ? undefined : decoder.decode(this.value);
   }
 }
 
@@ -46,7 +46,7 @@ export interface ScanPage {
 /**
  * Yields the entries of all pages, prefetching one page ahead.
  * @throws KvError `QUORUM_UNAVAILABLE` after the last entry if any keys were unreadable, so that none is skipped
- *   silently.
+ *   silently; `WRONG_TYPE` at the first collection that the caller would take for a key without a value.
  */
 export async function* scanPages(
   fetchPage: (cursor: Uint8Array | undefined) => Promise<ScanPage>,
@@ -56,6 +56,7 @@ export async function* scanPages(
   const retryPage = options?.retryPage;
   if (retryPage !== undefined && typeof retryPage !== 'function')
     throw definite('BAD_REQUEST', 'retryPage must be a function');
+  const anyType = flagOf(options?.anyType, 'anyType') === true;
   // Retries start only when the caller needs the page, so none outlives an abandoned scan.
   const withRetries = async (first: Promise<ScanPage>, cursor: Uint8Array | undefined) => {
     for (let attempts = 1; ; attempts += 1) {
@@ -72,12 +73,22 @@ export async function* scanPages(
     const next = fetchPage(page.cursor);
     // Avoids an unhandled rejection if the caller stops iterating before the page is awaited.
     next.catch(() => {});
-    yield* page.entries;
+    yield* anyType ? page.entries : untilCollection(page.entries);
     page = await withRetries(next, page.cursor);
     unreadable.push(...page.unreadable);
   }
-  yield* page.entries;
+  yield* anyType ? page.entries : untilCollection(page.entries);
   if (unreadable.length > 0) throw unreadableError(unreadable);
+}
+
+function* untilCollection(entries: readonly ScanEntry[]): Generator<ScanEntry> {
+  for (const entry of entries) {
+    if (entry.collection !== undefined) {
+      const advice = 'scan with { anyType: true } to read collections too';
+      throw definite('WRONG_TYPE', `${showKey(entry.key)} holds a ${entry.type}, not a string; ${advice}`);
+    }
+    yield entry;
+  }
 }
 
 function unreadableError(keys: readonly Uint8Array[]): KvError {
@@ -107,19 +118,19 @@ export function scanBody(fields: {
   readonly r: number;
 }): Body {
   const { prefix, cursor, limit, values, r } = fields;
-  return { prefix, cursor, limit, values, r: r === 0 ? undefined : r, takesUnreadable: true };
+  return { prefix, cursor, limit, values, r: r === 0 ? undefined : r, takesUnreadable: true, anyType: true };
 }
 
 function parseEntries(items: readonly unknown[], hasValues: boolean): ScanEntry[] | undefined {
   const entries: ScanEntry[] = [];
   for (const item of items) {
     if (!Array.isArray(item)) return undefined;
-    const [key, expiryMs, value] = item as unknown[];
-    if (!(key instanceof Uint8Array) || !isExpiry(expiryMs)) return undefined;
-    if (hasValues && !(value instanceof Uint8Array)) return undefined;
-    entries.push(
-      new ScanEntry(key, hasValues ? (value as Uint8Array) : undefined, expiryMs === 0 ? null : expiryMs),
-    );
+    const [key, expiryMs, bytes, name = 'string'] = item as unknown[];
+    const type = VALUE_TYPES.find((each) => each === name);
+    if (!(key instanceof Uint8Array) || !isExpiry(expiryMs) || type === undefined) return undefined;
+    if (hasValues && !(bytes instanceof Uint8Array)) return undefined;
+    const value = hasValues ? decodeValue(bytes as Uint8Array, type !== 'string') : undefined;
+    entries.push(new ScanEntry(key, value, expiryMs === 0 ? null : expiryMs, type));
   }
   return entries;
 }

@@ -14,6 +14,7 @@ import {
   ABSENT,
   DELETE,
   DONE,
+  FLAG_ANY_TYPE,
   FLAG_EXPIRY_ABSOLUTE,
   FLAG_NO_VALUE,
   GET,
@@ -28,6 +29,8 @@ export const REQUEST_BODY_BYTES = 4;
 export const SET_BODY_BYTES = 12;
 /** VALUE: a record without its CRC. */
 export const VALUE_BODY_BYTES_MIN = 13;
+/** VALUE, in reply to FLAG_ANY_TYPE: the code of the value's type is in the flag bits from this one up. */
+export const TYPE_SHIFT = 1;
 
 export function writeGet(
   outbox: Outbox,
@@ -36,8 +39,10 @@ export function writeGet(
   r: number,
   budgetMs: number,
   noValue: boolean,
+  anyType = false,
 ): void {
-  const at = outbox.begin(GET, noValue ? FLAG_NO_VALUE : 0, id, key.length, REQUEST_BODY_BYTES);
+  const flags = (noValue ? FLAG_NO_VALUE : 0) | (anyType ? FLAG_ANY_TYPE : 0);
+  const at = outbox.begin(GET, flags, id, key.length, REQUEST_BODY_BYTES);
   writeRequest(outbox, at, key, r, budgetMs);
 }
 
@@ -103,11 +108,13 @@ export function writeValue(
   from: number,
   length: number,
   noValue: boolean,
+  typeCode = 0,
 ): void {
   const head = headerBytes(record, from) - RECORD_CRC_BYTES;
   const valueFrom = valueStart(record, from);
   const valueLength = noValue ? 0 : from + length - valueFrom;
-  const at = outbox.begin(VALUE, noValue ? FLAG_NO_VALUE : 0, id, 0, head + valueLength);
+  const flags = (noValue ? FLAG_NO_VALUE : 0) | (typeCode << TYPE_SHIFT);
+  const at = outbox.begin(VALUE, flags, id, 0, head + valueLength);
   copyClientHeader(outbox.bytes, at, record, from);
   copyRange(outbox.bytes, at + head, record, valueFrom, valueLength);
 }

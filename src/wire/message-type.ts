@@ -143,6 +143,8 @@ export const PROTOCOL_VERSION = 1;
 
 /** GET, VALUE: omit the value's bytes. */
 export const FLAG_NO_VALUE = 1;
+/** GET: return a collection too, instead of an error. */
+export const FLAG_ANY_TYPE = 2;
 /** SET: the expiry field is a Unix time in milliseconds, not a TTL. */
 export const FLAG_EXPIRY_ABSOLUTE = 1;
 /** DONE, APPLIED: the write replaced a live record. */

@@ -4,6 +4,7 @@
  */
 
 import type {
+  AnyEntry,
   ChangePlan,
   CliClient,
   ClusterChange,
@@ -17,9 +18,17 @@ import type {
   ScanOptions,
   SetOptions,
   StatusMap,
+  TypedValue,
 } from '../../cli/client.js';
-import { definite, type KvError } from '../../src/base/errors.js';
+import { definite, type KvError, wrongType } from '../../src/base/errors.js';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/base/limits.js';
+import {
+  type Collection,
+  encodeValue,
+  isCollection,
+  type Value,
+  type ValueType,
+} from '../../src/collections/collection.js';
 import type { Clock } from '../../src/ports/clock.js';
 import type { Version } from '../../src/version/version.js';
 
@@ -28,7 +37,9 @@ export type Fault = { readonly error: KvError; readonly isApplied: boolean } | u
 
 interface Stored {
   readonly key: Uint8Array;
+  /** A string, or the encoding of `collection`. */
   readonly value: Uint8Array;
+  readonly collection?: Collection;
   readonly expiresAtMs: number | null;
 }
 
@@ -71,8 +82,13 @@ export class FakeClient implements CliClient {
   }
 
   /** Puts a record in place without any of the faults. */
-  put(key: string | Uint8Array, value: string | Uint8Array, expiresAtMs: number | null = null): void {
-    const stored = { key: Buffer.from(key as string), value: Buffer.from(value as string), expiresAtMs };
+  put(key: string | Uint8Array, value: string | Value, expiresAtMs: number | null = null): void {
+    const stored = {
+      key: Buffer.from(key as string),
+      value: typeof value === 'string' ? Buffer.from(value) : Buffer.from(encodeValue(value)),
+      ...(typeof value !== 'string' && isCollection(value) && { collection: value }),
+      expiresAtMs,
+    };
     this.#versions.set(nameOf(stored.key), { time: ++this.#time, node: 2 });
     this.#records.set(nameOf(stored.key), stored);
   }
@@ -84,7 +100,31 @@ export class FakeClient implements CliClient {
 
   async getEntry(key: Uint8Array, options: RequestOptions = {}): Promise<Entry | null> {
     await this.#read('getEntry', key, options);
+    return stringEntry(this.#entryOf(key));
+  }
+
+  async getAny(key: Uint8Array, options: RequestOptions = {}): Promise<AnyEntry | null> {
+    await this.#read('getAny', key, options);
     return this.#entryOf(key);
+  }
+
+  async type(key: Uint8Array, options: RequestOptions = {}): Promise<ValueType | null> {
+    await this.#read('type', key, options);
+    return this.#entryOf(key)?.type ?? null;
+  }
+
+  setCollection(
+    key: Uint8Array,
+    collection: Collection,
+    options: Parameters<CliClient['setCollection']>[2] = {},
+  ): Promise<Version | null> {
+    return this.#change('setCollection', key, options, (entry) => {
+      const { if: condition, ttlMs, expiresAtMs = null } = options;
+      if (condition === (entry === null ? 'present' : 'absent')) return null;
+      if (typeof condition === 'object' && entry?.version.time !== condition.time) return null;
+      this.put(key, collection, ttlMs === undefined ? expiresAtMs : this.clock.wallMs() + ttlMs);
+      return this.#versions.get(nameOf(key))!;
+    });
   }
 
   async ttl(key: Uint8Array, options: RequestOptions = {}): Promise<number | null> {
@@ -116,7 +156,7 @@ export class FakeClient implements CliClient {
 
   increment(key: Uint8Array, by: bigint, options: RequestOptions = {}): Promise<bigint> {
     return this.#change('increment', key, options, (entry) => {
-      const before = entry === null ? '0' : String(entry.value);
+      const before = entry === null ? '0' : String(stringEntry(entry)!.value);
       if (!/^-?\d+$/.test(before)) throw definite('BAD_REQUEST', 'value is not an integer or out of range');
       const sum = BigInt(before) + by;
       this.put(key, String(sum), entry?.expiresAtMs);
@@ -126,7 +166,7 @@ export class FakeClient implements CliClient {
 
   append(key: Uint8Array, value: Uint8Array, options: RequestOptions = {}): Promise<number> {
     return this.#change('append', key, options, (entry) => {
-      const joined = Buffer.concat([entry?.value ?? Buffer.alloc(0), value]);
+      const joined = Buffer.concat([stringEntry(entry)?.value ?? Buffer.alloc(0), value]);
       this.put(key, joined, entry?.expiresAtMs);
       return joined.length;
     });
@@ -154,21 +194,23 @@ export class FakeClient implements CliClient {
 
   getAndDeleteBuffer(key: Uint8Array, options: RequestOptions = {}): Promise<Uint8Array | null> {
     return this.#change('getAndDelete', key, options, (entry) => {
+      const value = stringEntry(entry)?.value ?? null;
       this.#records.delete(nameOf(key));
-      return entry?.value ?? null;
+      return value;
     });
   }
 
   expire(key: Uint8Array, options: SetOptions): Promise<boolean> {
     return this.#change('expire', key, options, (entry) => {
-      if (entry !== null) this.put(key, entry.value, this.clock.wallMs() + options.ttlMs!);
+      if (entry !== null)
+        this.put(key, entry.collection ?? entry.value!, this.clock.wallMs() + options.ttlMs!);
       return entry !== null;
     });
   }
 
   persist(key: Uint8Array, options: RequestOptions = {}): Promise<boolean> {
     return this.#change('persist', key, options, (entry) => {
-      if (entry !== null) this.put(key, entry.value);
+      if (entry !== null) this.put(key, entry.collection ?? entry.value!);
       return entry !== null && entry.expiresAtMs !== null;
     });
   }
@@ -180,9 +222,11 @@ export class FakeClient implements CliClient {
     for (const record of records) {
       await turn();
       if (this.readError !== undefined) throw this.readError;
-      const { key, value, expiresAtMs } = record;
+      const { key, expiresAtMs } = record;
       if (!this.#isVisible(record) || !Buffer.from(key.subarray(0, prefix.length)).equals(prefix)) continue;
-      yield options.values ? { key, value, expiresAtMs } : { key, expiresAtMs };
+      const typed = typedValue(record);
+      if (options.values && !options.anyType && typed.type !== 'string') throw wrongType();
+      yield options.values ? { key, ...typed, expiresAtMs } : { key, type: typed.type, expiresAtMs };
     }
   }
 
@@ -240,11 +284,14 @@ export class FakeClient implements CliClient {
     this.isClosed = true;
   }
 
-  #entryOf(key: Uint8Array): Entry | null {
+  #entryOf(key: Uint8Array): AnyEntry | null {
     const stored = this.peek(key);
     if (stored === null) return null;
-    const { value, expiresAtMs } = stored;
-    return { value, version: this.#versions.get(nameOf(key))!, expiresAtMs };
+    return {
+      ...typedValue(stored),
+      version: this.#versions.get(nameOf(key))!,
+      expiresAtMs: stored.expiresAtMs,
+    };
   }
 
   /** A write that looks at what is there first. */
@@ -252,7 +299,7 @@ export class FakeClient implements CliClient {
     name: string,
     key: Uint8Array,
     options: SetOptions,
-    apply: (entry: Entry | null) => T,
+    apply: (entry: AnyEntry | null) => T,
   ): Promise<T> {
     let result: T | undefined;
     await this.#write(name, key, options, () => {
@@ -292,6 +339,17 @@ export class FakeClient implements CliClient {
   #isVisible({ expiresAtMs }: Stored): boolean {
     return expiresAtMs === null || expiresAtMs > this.clock.wallMs();
   }
+}
+
+function typedValue({ value, collection }: Stored): TypedValue {
+  return collection === undefined ? { type: 'string', value } : { type: collection.type, collection };
+}
+
+function stringEntry(entry: AnyEntry | null): Entry | null {
+  if (entry === null) return null;
+  const { value, version, expiresAtMs } = entry;
+  if (value === undefined) throw wrongType();
+  return { value, version, expiresAtMs };
 }
 
 function nameOf(key: Uint8Array): string {

@@ -4,11 +4,12 @@
  */
 
 import { copyBytes } from '../../base/bytes.js';
-import { definite, wrongType } from '../../base/errors.js';
+import { definite } from '../../base/errors.js';
 import { KEY_BYTES_MAX, REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import { isCollection } from '../../collections/collection.js';
+import { encodeValue } from '../../collections/collection.js';
 import { REPLICAS_MAX } from '../../membership/cluster-config.js';
-import { type OperationName, parseOperation, unknownOperation } from '../../ops/table.js';
+import { type OperationName, unknownOperation } from '../../ops/table.js';
+import type { ScanPageEntry } from '../../service/cluster.js';
 import { type RetryIdentity, replyOf } from '../../service/executor.js';
 import type { ServiceSession } from '../../service/session.js';
 import { SLOT_BYTES } from '../../storage/keyspace.js';
@@ -30,6 +31,7 @@ import {
 } from '../../wire/message-type.js';
 import { parseRequestId } from '../../wire/request-id.js';
 import type { GatewayHost } from '../host.js';
+import { operationFrom } from './operations.js';
 import { transact } from './transact.js';
 
 export interface NativeHost extends GatewayHost {
@@ -57,6 +59,7 @@ export interface NativeRequest {
 /** The operations that a CHANGE request may name. */
 const CHANGE_OPERATIONS: ReadonlySet<unknown> = new Set<OperationName>([
   'set',
+  'setCollection',
   'delete',
   'increment',
   'add',
@@ -103,7 +106,7 @@ async function status({ store, frame }: NativeRequest): Promise<Body> {
 async function change({ host, store, frame, arrivedMs }: NativeRequest): Promise<Body> {
   const [key, body] = [frame.key(), bodyOf(frame)];
   if (!CHANGE_OPERATIONS.has(body.op)) throw unknownOperation(body);
-  const operation = parseOperation(body, host.clock.wallMs());
+  const operation = operationFrom(host, body, host.clock.wallMs());
   const requestedTimeoutMs = integerField(body, 'budget', 0, REQUEST_TIMEOUT_MS_MAX) ?? 0;
   const legacy =
     body.id === undefined ? undefined : host.parseLegacyId(body, key, arrivedMs, requestedTimeoutMs);
@@ -113,7 +116,7 @@ async function change({ host, store, frame, arrivedMs }: NativeRequest): Promise
     : request && { request, answerBytesMax: RESULT_BYTES_MAX };
   const options = {
     timeoutMs: legacy?.timeoutMs ?? requestedTimeoutMs,
-    wantsVersion: operation.op === 'set',
+    wantsVersion: operation.op === 'set' || operation.op === 'setCollection',
     identity,
   };
   try {
@@ -156,8 +159,19 @@ async function scan({ store, frame }: NativeRequest): Promise<Body> {
   const takesUnreadable = body.takesUnreadable === true;
   const request = { cursor, prefix, limit, values, r: r ?? 0, takesUnreadable };
   const page = await store.scan(request);
-  if (page.entries.some(({ value }) => isCollection(value))) throw wrongType();
-  const entries = page.entries.map((e) => (values ? [e.key, e.expiryMs, e.value] : [e.key, e.expiryMs]));
+  const entries = page.entries.map((entry) => scanItem(entry, values, body.anyType === true));
   const unreadable = page.unreadable.length === 0 ? {} : { unreadable: page.unreadable };
   return { cursor: page.cursor ?? null, entries, ...unreadable };
+}
+
+/** @throws KvError `WRONG_TYPE` if the client would take a collection for a string. */
+function scanItem(
+  { key, expiryMs, type, value }: ScanPageEntry,
+  hasValues: boolean,
+  anyType: boolean,
+): unknown[] {
+  if (type !== 'string' && anyType) return [key, expiryMs, hasValues ? encodeValue(value) : null, type];
+  if (!hasValues) return [key, expiryMs];
+  if (type === 'string') return [key, expiryMs, value];
+  throw definite('WRONG_TYPE', `the scan found a ${type}, whose value is not a string`);
 }

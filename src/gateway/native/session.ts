@@ -6,14 +6,15 @@
  */
 
 import { copyBytes, toBytes } from '../../base/bytes.js';
-import { asKvError, definite, type ErrorCode, stoppingError, WRONG_TYPE_MESSAGE } from '../../base/errors.js';
+import { asKvError, definite, type ErrorCode, stoppingError } from '../../base/errors.js';
 import { EXPIRY_MS_MAX, VALUE_BYTES_MAX } from '../../base/limits.js';
 import { FROM_FRAME } from '../../base/origin.js';
+import { VALUE_TYPES } from '../../collections/collection.js';
 import { KeyRef } from '../../ring/key-ref.js';
 import type { CallerAccess } from '../../service/access/caller-access.js';
 import { DEFAULT_PRINCIPAL } from '../../service/access/principal.js';
 import type { Responder, ServiceSession } from '../../service/session.js';
-import { holdsCollection, isAbsent } from '../../version/record.js';
+import { holdsCollection, isAbsent, valueStart } from '../../version/record.js';
 import { type Body, writeBody } from '../../wire/body.js';
 import {
   REQUEST_BODY_BYTES,
@@ -31,6 +32,7 @@ import type { FrameConnection, FrameConsumer } from '../../wire/frame-connection
 import {
   CHANGE,
   DELETE,
+  FLAG_ANY_TYPE,
   FLAG_EXISTED,
   FLAG_EXPIRY_ABSOLUTE,
   FLAG_NO_VALUE,
@@ -46,8 +48,10 @@ import { NATIVE_REQUESTS, type NativeHost } from './requests.js';
 const IN_FLIGHT_MAX = 4096;
 const UNREAD_BYTES_MAX = 4 * 1024 * 1024;
 
-/** A token is the frame id, plus this offset if the request does not want the value. */
-const NO_VALUE_TOKEN = 0x100000000;
+/** A token is the frame id, plus the flags of a GET times this. */
+const TOKEN_FLAGS_UNIT = 0x100000000;
+
+const UPGRADE_ADVICE = 'upgrade this client to read hashes, sets, sorted sets and lists';
 
 /** Handles and answers frames of all other types, including unknown ones. */
 export type OtherFrames = (session: NativeSession, frame: Frame) => void;
@@ -65,6 +69,8 @@ export class NativeSession implements FrameConsumer, Responder {
   /** The client has closed its side of the connection. */
   #hasEnded = false;
   #isShuttingDown = false;
+  /** The client's HELLO said that it knows the code `WRONG_TYPE`. */
+  #knowsCollections = false;
   #heldSinceMs = Number.POSITIVE_INFINITY;
 
   constructor(channel: FrameConnection, host: NativeHost, onOtherFrame: OtherFrames) {
@@ -138,6 +144,7 @@ export class NativeSession implements FrameConsumer, Responder {
    */
   logIn(id: number, hello: Body, welcome: () => void): void {
     const { access, channel } = this;
+    this.#knowsCollections = hello.collections === true;
     const { username = DEFAULT_PRINCIPAL.name, password } = hello;
     if (password === undefined) {
       const problem = access.loginProblem();
@@ -180,7 +187,7 @@ export class NativeSession implements FrameConsumer, Responder {
       (result) => writeBody(outbox, RESULT, id, result),
       (error: unknown) => {
         const known = asKvError(error);
-        writeError(outbox, id, known.code, known.message, known.definite);
+        this.#writeError(id, known.code, known.message, known.definite);
       },
     );
     void written.finally(() => {
@@ -206,12 +213,17 @@ export class NativeSession implements FrameConsumer, Responder {
   // Responder callbacks, called by the service.
 
   onRead(token: number, bytes: Uint8Array, start: number, length: number): void {
-    const noValue = token >= NO_VALUE_TOKEN;
-    const id = noValue ? token - NO_VALUE_TOKEN : token;
-    if (isAbsent(bytes, start, length)) writeAbsent(this.channel.outbox, id);
-    else if (!noValue && holdsCollection(bytes, start))
-      writeError(this.channel.outbox, id, 'WRONG_TYPE', WRONG_TYPE_MESSAGE, true);
-    else writeValue(this.channel.outbox, id, bytes, start, length, noValue);
+    const id = token % TOKEN_FLAGS_UNIT;
+    const flags = (token - id) / TOKEN_FLAGS_UNIT;
+    const noValue = (flags & FLAG_NO_VALUE) !== 0;
+    const { outbox } = this.channel;
+    if (isAbsent(bytes, start, length)) writeAbsent(outbox, id);
+    else {
+      const typeCode = holdsCollection(bytes, start) ? bytes[valueStart(bytes, start)]! : 0;
+      if ((flags & FLAG_ANY_TYPE) !== 0) writeValue(outbox, id, bytes, start, length, noValue, typeCode);
+      else if (typeCode === 0 || noValue) writeValue(outbox, id, bytes, start, length, noValue);
+      else this.#writeError(id, 'WRONG_TYPE', `the key holds a ${VALUE_TYPES[typeCode]}, not a string`, true);
+    }
     this.#onResponded();
   }
 
@@ -221,9 +233,15 @@ export class NativeSession implements FrameConsumer, Responder {
   }
 
   onError(token: number, code: ErrorCode, message: string, definite: boolean): void {
-    const id = token >= NO_VALUE_TOKEN ? token - NO_VALUE_TOKEN : token;
-    writeError(this.channel.outbox, id, code, message, definite);
+    this.#writeError(token % TOKEN_FLAGS_UNIT, code, message, definite);
     this.#onResponded();
+  }
+
+  /** A client that does not know `WRONG_TYPE` would report an internal error, after trying other nodes. */
+  #writeError(id: number, code: ErrorCode, message: string, definite: boolean): void {
+    const { outbox } = this.channel;
+    if (code !== 'WRONG_TYPE' || this.#knowsCollections) writeError(outbox, id, code, message, definite);
+    else writeError(outbox, id, 'BAD_REQUEST', `${message}; ${UPGRADE_ADVICE}`, definite);
   }
 
   onElapsed(elapsedMs: number, operation: string, key: KeyRef): void {
@@ -246,8 +264,8 @@ export class NativeSession implements FrameConsumer, Responder {
 
   #onGet(frame: Frame): void {
     if (!this.#parseKey(frame, REQUEST_BODY_BYTES, false)) return;
-    const noValue = (frame.flags & FLAG_NO_VALUE) !== 0;
-    const token = noValue ? frame.id + NO_VALUE_TOKEN : frame.id;
+    const flags = frame.flags & (FLAG_NO_VALUE | FLAG_ANY_TYPE);
+    const token = flags === 0 ? frame.id : frame.id + flags * TOKEN_FLAGS_UNIT;
     this.#inFlight++;
     this.#store.get(this.#key, readQuorumField(frame), readTimeoutField(frame), this, token);
   }

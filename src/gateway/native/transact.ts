@@ -3,7 +3,6 @@ import { definite } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX, requireKey } from '../../base/limits.js';
 import { conditionField } from '../../ops/keys.js';
 import { areMaps } from '../../ops/sequence.js';
-import { parseOperation, unknownOperation } from '../../ops/table.js';
 import { WRITE } from '../../service/access/key-access.js';
 import {
   inStep,
@@ -15,6 +14,7 @@ import {
 import type { ServiceSession } from '../../service/session.js';
 import { arrayField, type Body, integerField } from '../../wire/body.js';
 import type { GatewayHost } from '../host.js';
+import { operationFrom } from './operations.js';
 
 export async function transact(host: GatewayHost, store: ServiceSession, body: Body): Promise<Body> {
   if (body.reserve !== undefined) return reserve(host, store, body);
@@ -25,7 +25,7 @@ export async function transact(host: GatewayHost, store: ServiceSession, body: B
     const nowMs = host.clock.wallMs();
     const transaction = {
       conditions: conditions.map((step, i) => inStep('conditions', i, () => conditionOf(step))),
-      operations: operations.map((step, i) => inStep('operations', i, () => operationOf(step, nowMs))),
+      operations: operations.map((step, i) => inStep('operations', i, () => operationOf(host, step, nowMs))),
     };
     return runConditional(store, transaction, integerField(body, 'budget', 0, REQUEST_TIMEOUT_MS_MAX) ?? 0);
   });
@@ -59,10 +59,9 @@ function conditionOf(step: Body): KeyCondition {
   throw definite('BAD_REQUEST', 'a condition needs either "if", or "value" as bytes');
 }
 
-function operationOf(step: Body, nowMs: number): KeyOperation {
-  // A sequence continues after a failed operation, and its operations have no permissions of their own.
-  if (step.op === 'sequence') throw unknownOperation(step);
-  return { key: keyOf(step.key), operation: parseOperation(step, nowMs) };
+function operationOf(host: GatewayHost, step: Body, nowMs: number): KeyOperation {
+  const operation = operationFrom(host, step, nowMs);
+  return { key: keyOf(step.key), operation };
 }
 
 function keyOf(key: unknown): Uint8Array {

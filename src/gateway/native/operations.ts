@@ -1,0 +1,17 @@
+/** The operations that a native client may send in a CHANGE or a TRANSACT. */
+import { type Operation, parseOperation, unknownOperation } from '../../ops/table.js';
+import type { Body } from '../../wire/body.js';
+import type { GatewayHost } from '../host.js';
+
+/**
+ * A sequence continues after a failed operation, and its operations have no permissions of their own. The other two carry
+ * limits, which only a node may choose.
+ */
+const BETWEEN_NODES: ReadonlySet<unknown> = new Set(['sequence', 'readCollection', 'changeCollection']);
+
+/** @throws KvError */
+export function operationFrom({ service }: GatewayHost, body: Body, nowMs: number): Operation {
+  if (BETWEEN_NODES.has(body.op)) throw unknownOperation(body);
+  const operation = parseOperation(body, nowMs);
+  return operation.op === 'setCollection' ? service.collections.setOperation(operation) : operation;
+}
