@@ -24,7 +24,7 @@ t.test('@upstash/redis', async (t) => {
   t.equal(await first.del('m'), 1);
   const [, keys] = await second.scan(0, { match: 'vis*', count: 1000 });
   t.strictSame(keys, ['visits']);
-  await t.rejects(first.lpush('list', 1), { message: /unknown command/ });
+  await t.rejects(first.lpush('visits', 1), { message: /WRONGTYPE/ });
   await first.mset({ ok: 'OK', big: '9007199254740992' });
   const base64 = new Redis({
     url: `${urls[1]}/redis`,

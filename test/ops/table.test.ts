@@ -3,9 +3,12 @@ import assert from 'node:assert/strict';
 import t from 'tap';
 import { latin1Bytes } from '../../src/base/bytes.js';
 import { KvError } from '../../src/base/errors.js';
+import { decodeValue, encodeValue, isCollection, type Value } from '../../src/collections/collection.js';
+import type { Outcome } from '../../src/ops/operation-type.js';
 import { encodedBytesMax } from '../../src/ops/sequence.js';
 import { accessOf, applyOperation, OPERATION_NAMES, parseOperation } from '../../src/ops/table.js';
 import { type Body, decodeBody, encodeBody } from '../../src/wire/body.js';
+import { COLLECTION_EXAMPLES, SMALL_COLLECTIONS } from '../support/collection-examples.js';
 import { fc } from '../support/fast-check.js';
 
 const NOW_MS = 1_000_000;
@@ -33,8 +36,17 @@ const FIELDS = {
   bit: fc.nat(1),
   fields: fc.array(field, { maxLength: 2 }),
   get: fc.boolean(),
+  anyType: fc.boolean(),
+  protocol: fc.constantFrom(2, 3),
+  bytesMax: fc.constantFrom(0, 1000, 1000),
+  seed: fc.nat(),
 };
-const simple = fc.record({ op: fc.constantFrom(...OPERATION_NAMES), ...FIELDS });
+const command = fc
+  .constantFrom(...COLLECTION_EXAMPLES.filter(({ command }) => command.keys === undefined))
+  .map(({ command, line }) => ({ command: command.name, args: line.split(' ').slice(2).map(latin1Bytes) }));
+const simple = fc
+  .tuple(fc.record({ op: fc.constantFrom(...OPERATION_NAMES), ...FIELDS }), command)
+  .map(([fields, command]) => ({ ...fields, ...command }));
 const condition = fc.constantFrom(undefined, undefined, 'absent', 'present', 'GT', [5, 2]);
 /** Plausible arguments, of which one may be replaced by anything. */
 const bodyOf = (op: string) =>
@@ -43,7 +55,12 @@ const bodyOf = (op: string) =>
       simple,
       fc.array(simple, { maxLength: 3 }),
       condition,
-      fc.option(fc.tuple(fc.constantFrom(...Object.keys(FIELDS), 'if', 'operations'), fc.jsonValue())),
+      fc.option(
+        fc.tuple(
+          fc.constantFrom(...Object.keys(FIELDS), 'if', 'operations', 'command', 'args'),
+          fc.jsonValue(),
+        ),
+      ),
     )
     .map(
       ([fields, operations, given, junk]): Body => ({
@@ -55,7 +72,10 @@ const bodyOf = (op: string) =>
       }),
     );
 const state = fc.record({
-  value: fc.option(bytes, { nil: undefined }),
+  value: fc.option(fc.oneof(bytes, fc.constantFrom<Value>(...SMALL_COLLECTIONS)), {
+    nil: undefined,
+    freq: 3,
+  }),
   expiryMs: fc.constantFrom(0, 2 * NOW_MS),
 });
 
@@ -69,6 +89,15 @@ function attempt<T>(run: () => T): T | undefined {
   }
 }
 
+/** `deepEqual` does not see the private fields of a collection. */
+function plain(outcome: Outcome<Body> | undefined) {
+  const value = outcome?.next?.value;
+  return {
+    result: outcome?.result,
+    next: { ...outcome?.next, value: value && [isCollection(value), ...encodeValue(value)] },
+  };
+}
+
 for (const name of OPERATION_NAMES)
   t.test(`${name} is pure, and has the same outcome after it was forwarded`, async (t) => {
     let applied = 0;
@@ -76,25 +105,30 @@ for (const name of OPERATION_NAMES)
       fc.property(bodyOf(name), state, (body, held) => {
         const operation = attempt(() => parseOperation(body, NOW_MS));
         if (operation === undefined) return;
-        const value = held.value?.slice();
+        const stored = held.value && encodeValue(held.value).slice();
+        const value = stored && decodeValue(stored, isCollection(held.value));
         const outcome = attempt(() =>
           applyOperation(operation, { ...held, value, version: VERSION }, NOW_MS),
         );
-        assert.deepEqual(value, held.value, 'the value that was found is unchanged');
+        assert.deepEqual(
+          stored,
+          held.value && encodeValue(held.value),
+          'the value that was found is unchanged',
+        );
         const forwarded = parseOperation(decodeBody(encodeBody(operation))!, NOW_MS + 1);
         assert.deepEqual(
-          attempt(() => applyOperation(forwarded, { ...held, version: VERSION }, NOW_MS)),
-          outcome,
+          plain(attempt(() => applyOperation(forwarded, { ...held, version: VERSION }, NOW_MS))),
+          plain(outcome),
         );
         if (outcome === undefined) return;
         applied++;
         if (accessOf(operation) === 'read') assert.equal(outcome.next, undefined);
         const encoded = encodeBody(outcome.result);
-        value?.fill(255);
+        stored?.fill(255);
         assert.deepEqual(encodeBody(outcome.result), encoded, 'the result does not refer to the value');
         assert.ok(encoded.length <= encodedBytesMax(outcome.result));
       }),
-      { numRuns: 200 },
+      { numRuns: 300 },
     );
     t.ok(applied > 10, `applied ${applied} times`);
   });

@@ -3,7 +3,8 @@
 import assert from 'node:assert/strict';
 import t from 'tap';
 import { wholeOf } from '../../src/base/bytes.js';
-import { foundByRead, provisionalBytes } from '../../src/ops/key-view.js';
+import { encodeValue, isCollection, type Value } from '../../src/collections/collection.js';
+import { foundByRead, type KeyState, provisionalBytes } from '../../src/ops/key-view.js';
 import { OwnRecord } from '../../src/replication/coordinator/own-record.js';
 import { decodeIntent, encodeIntent, ID_BYTES } from '../../src/transactions/intent.js';
 import {
@@ -20,6 +21,7 @@ import {
   recordVersion,
   valueStart,
 } from '../../src/version/record.js';
+import { SMALL_COLLECTIONS } from '../support/collection-examples.js';
 import { fc } from '../support/fast-check.js';
 
 const optional = <T>(arbitrary: fc.Arbitrary<T>) => fc.option(arbitrary, { nil: undefined });
@@ -28,9 +30,15 @@ const version = fc
   .tuple(time, fc.integer({ min: 0, max: 2 ** 32 - 1 }))
   .map(([time, node]) => ({ time, node }));
 const id = fc.uint8Array({ minLength: ID_BYTES, maxLength: ID_BYTES });
+const value = fc.oneof(fc.uint8Array(), fc.constantFrom<Value>(...SMALL_COLLECTIONS));
 const state = fc
-  .tuple(optional(fc.uint8Array()), fc.nat(2 ** 31 - 1))
+  .tuple(optional(value), fc.nat(2 ** 31 - 1))
   .map(([value, expiryMs]) => ({ value, expiryMs: value === undefined ? 0 : expiryMs }));
+
+/** `deepEqual` does not see the private fields of a collection. */
+function plain<State extends KeyState>({ value, ...rest }: State) {
+  return { ...rest, value: value && [...encodeValue(value)], isCollection: isCollection(value) };
+}
 
 t.test('an intent', async (t) => {
   fc.assert(
@@ -43,11 +51,11 @@ t.test('an intent', async (t) => {
       time,
       (id, coordinator, state, version, mark, time) => {
         const previous = { ...state, version, mark, watermark: state.value === undefined ? time : undefined };
-        assert.deepEqual(decodeIntent(provisionalBytes(encodeIntent({ id, coordinator, previous }))), {
-          id,
-          coordinator,
-          previous,
-        });
+        const decoded = decodeIntent(provisionalBytes(encodeIntent({ id, coordinator, previous })));
+        assert.deepEqual(
+          { ...decoded, previous: plain(decoded.previous) },
+          { id, coordinator, previous: plain(previous) },
+        );
       },
     ),
   );
@@ -65,7 +73,12 @@ t.test('a transaction record', async (t) => {
     fc.property(id, writes, (id, writes) => {
       for (const state of ['pending', 'committed', 'aborted'] as const) {
         const record = { id, state, writes: new Map(state === 'committed' ? writes : []) };
-        assert.deepEqual(decodeTransactionRecord(provisionalBytes(encodeTransactionRecord(record))), record);
+        const decoded = decodeTransactionRecord(provisionalBytes(encodeTransactionRecord(record)));
+        const [actual, expected] = [decoded, record].map((each) => ({
+          ...each,
+          writes: [...each.writes].map(([key, state]) => [key, plain(state)]),
+        }));
+        assert.deepEqual(actual, expected);
       }
     }),
   );
@@ -101,21 +114,14 @@ t.test('a record with any optional sections', async () => {
       optional(fc.uint8Array()),
       (state, own, mark, keptVersion, receipts) => {
         const record = new OwnRecord();
-        record.build(
-          state.value,
-          0,
-          state.value?.length ?? 0,
-          state.expiryMs,
-          receipts && wholeOf(receipts),
-          { mark, keptVersion },
-        );
+        record.buildFrom({ ...state, mark, keptVersion }, receipts && wholeOf(receipts));
         record.sealAs(own.time, own.node, 0);
         const bytes = Uint8Array.from(record.bytes.subarray(0, record.length));
         const found = foundByRead(bytes, 0, bytes.length);
         assert.ok(isRecordShape(bytes) && isRecordShape(headerOf(bytes)));
         assert.deepEqual(
-          [found.value, found.expiryMs, found.mark, found.version],
-          [state.value, state.expiryMs, mark, keptVersion ?? own],
+          [plain(found).value, isCollection(found.value), found.expiryMs, found.mark, found.version],
+          [plain(state).value, isCollection(state.value), state.expiryMs, mark, keptVersion ?? own],
         );
         assert.deepEqual(recordVersion(headerOf(bytes)), own);
         if (receipts !== undefined)

@@ -174,6 +174,10 @@ t.test('the shape of a record', async (t) => {
     ['a mark, a kept version, receipts and a value', true, `${version} 68 ${version} ${version} 0001 bb aa`],
     ['a tombstone with a kept version', true, `${version} 41 ${version}`],
     ['a kept version cut short', false, `${version} 48 ${version} 00`],
+    ['a collection', true, `${version} 10 01`],
+    ['a collection with an expiry and a mark', true, `${version} 1a 0000000000000005 ${version} 01`],
+    ['a collection that is a tombstone', false, `${version} 11`],
+    ['a collection that is an intent', false, `${version} 14 01`],
     ['an unknown flag', false, `${version} 80`],
     ['all flags', false, `${version} ff 0000000000000005`],
     ['no version', false, '0000000000000000 00000002 00'],
@@ -210,14 +214,30 @@ t.test('random bytes are judged without a throw', async () => {
   );
 });
 
+t.test(
+  'the shape agrees with the rules for each combination of the tombstone, expiry, collection and receipts flags',
+  async (t) => {
+    const wrong: string[] = [];
+    for (let flags = 0; flags < 0x40; flags++) {
+      for (let length = RECORD_HEADER_BYTES; length < 30 && (flags & 0x0c) === 0; length++) {
+        const bytes = new Uint8Array(length);
+        [bytes[11], bytes[16]] = [1, flags];
+        if (hasShape(bytes) !== isExpectedShape(bytes)) wrong.push(`flags ${flags}, ${length} bytes`);
+      }
+    }
+    t.strictSame(wrong, []);
+  },
+);
+
 /** The rules in another form, so that neither hides a mistake of the other. */
 function isExpectedShape(bytes: Uint8Array): boolean {
   const view = viewOf(bytes);
-  const flags = bytes[16]! & ~0x20;
+  const flags = bytes[16]! & ~0x30;
   const at = view.getBigUint64(4);
   if (flags > 3 || at < 1n || at > BigInt(VERSION_TIME_MAX)) return false;
+  if ((bytes[16]! & 0x11) === 0x11) return false;
   let header = flags >= 2 ? 25 : 17;
-  if (flags !== bytes[16]) header += 2 + (bytes.length < header + 2 ? 0 : view.getUint16(header));
+  if ((bytes[16]! & 0x20) !== 0) header += 2 + (bytes.length < header + 2 ? 0 : view.getUint16(header));
   if (bytes.length < header || (flags % 2 === 1 && bytes.length > header)) return false;
   return flags < 2 || view.getBigUint64(17) <= BigInt(EXPIRY_MS_MAX);
 }

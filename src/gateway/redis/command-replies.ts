@@ -15,7 +15,7 @@ export function replyInfo(reply: ReplyWriter, command: Command, container?: Comm
   reply.text(fullName(command, container));
   reply.integer(arity);
   replyStatuses(reply, flags);
-  const fixed = keys?.countAt === undefined ? keys : undefined;
+  const fixed = keys && fixedKeysOf(keys);
   reply.integer(fixed?.first ?? 0);
   reply.integer(fixed?.last ?? 0);
   reply.integer(fixed?.step ?? 0);
@@ -35,22 +35,34 @@ function replyStatuses(reply: ReplyWriter, statuses: readonly string[]): void {
   for (const status of statuses) reply.status(status);
 }
 
+/** The keys whose positions do not depend on the arguments. */
+function fixedKeysOf(keys: KeyPositions): KeyPositions | undefined {
+  const { first, step, countAt } = keys;
+  if (countAt === undefined) return keys;
+  return first < countAt ? { first, last: first, step } : undefined;
+}
+
 /** A first key with its own access has its own specification. */
-function replyKeySpecs(reply: ReplyWriter, { keys, flags, keyAccess, firstKeyAccess }: Command): void {
+function replyKeySpecs(reply: ReplyWriter, command: Command): void {
+  const { keys, keyFlags = keyFlagsOf(command) } = command;
   if (keys === undefined) return reply.set(0);
-  if (firstKeyAccess !== undefined) {
-    reply.set(2);
-    replyKeySpec(reply, { ...keys, last: keys.first }, specFlagsOf(firstKeyAccess));
-    return replyKeySpec(
-      reply,
-      { ...keys, first: keys.first + keys.step },
-      specFlagsOf(keyAccess === READ ? READ : WRITE),
-    );
-  }
-  reply.set(1);
-  if (keys.countAt !== undefined && !flags.includes('readonly'))
-    replyKeySpec(reply, keys, ['RW', 'access', 'update']);
-  else replyKeySpec(reply, keys, specFlagsOf(flags.includes('write') ? WRITE : READ));
+  const { first, step } = keys;
+  const specs =
+    keyFlags.length === 1
+      ? [keys]
+      : [
+          { first, last: first, step },
+          { ...keys, first: first + step },
+        ];
+  reply.set(specs.length);
+  for (const [i, spec] of specs.entries()) replyKeySpec(reply, spec, keyFlags[i]!);
+}
+
+function keyFlagsOf({ keys, flags, keyAccess, firstKeyAccess }: Command): (readonly string[])[] {
+  if (firstKeyAccess !== undefined)
+    return [specFlagsOf(firstKeyAccess), specFlagsOf(keyAccess === READ ? READ : WRITE)];
+  if (keys?.countAt !== undefined && !flags.includes('readonly')) return [['RW', 'access', 'update']];
+  return [specFlagsOf(flags.includes('write') ? WRITE : READ)];
 }
 
 function specFlagsOf(access: KeyAccess): readonly string[] {
@@ -67,7 +79,7 @@ function replyKeySpec(reply: ReplyWriter, keys: KeyPositions, flags: readonly st
   reply.value({ type: 'index', spec: { index: countAt ?? first } });
   reply.text('find_keys');
   if (countAt !== undefined)
-    return reply.value({ type: 'keynum', spec: { keynumidx: 0, firstkey: first - countAt, keystep: step } });
+    return reply.value({ type: 'keynum', spec: { keynumidx: 0, firstkey: 1, keystep: step } });
   // `lastkey` is relative to the first key or, if negative, to the end.
   const lastkey = keys.last < 0 ? keys.last : keys.last - first;
   reply.value({ type: 'range', spec: { lastkey, keystep: step, limit: NO_LIMIT } });

@@ -83,6 +83,8 @@ export interface Command {
   readonly keyAccess?: KeyAccess | ((args: RequestArguments, keyIndex: number) => KeyAccess) | undefined;
   /** The access to the first key, if it differs from that to the others, as for a source and a destination. */
   readonly firstKeyAccess?: KeyAccess | undefined;
+  /** The flags of each key specification in COMMAND INFO. By default they follow from the access and the `write` flag. */
+  readonly keyFlags?: readonly (readonly string[])[];
   /** It calls `context.transact`, so a MULTI that contains it cannot run as a one-key sequence. */
   readonly needsView?: boolean;
   /** A user needs to read and write every key. */

@@ -2,10 +2,14 @@
 import t from 'tap';
 import { COMMANDS } from '../../../src/gateway/redis/commands/all.js';
 import * as permissions from '../../../src/service/access/permission.js';
+import { COLLECTION_EXAMPLES } from '../../support/collection-examples.js';
 import { SecuredRig } from './secured-rig.js';
 
 /** Each example is valid, so that only the access check can stop it. */
 const examples = (text: string): string[] => text.trim().split(/\s*[,\n]\s*/);
+
+const onCollections = (isRead: boolean): string[] =>
+  COLLECTION_EXAMPLES.filter(({ command }) => (command.access === 'read') === isRead).map(({ line }) => line);
 
 const BEFORE_LOGIN = examples('auth nobody wrong, hello 2, reset, quit');
 
@@ -24,13 +28,15 @@ const HARMLESS = examples(`
   eval return 0, evalsha x 0, eval_ro return 0, evalsha_ro x 0
   script load return, script exists x, script flush, script kill, script help
   quoral level 1 1, quoral pipeline strict, quoral multikey atomic
-  quoral get k R 1, quoral owners k, quoral status, quoral help`);
+  quoral get k R 1, quoral owners k, quoral status, quoral help`).concat(onCollections(true));
 
 const WRITES = examples(`
   set k 2, setnx new 2, setex k 9 2, psetex k 9000 2, getset k 2, mset k 2, incr k, decr k, incrby k 2, decrby k 2
   incrbyfloat k 2, append k 2, setrange k 0 2, getdel k, getex k persist, setbit k 0 1, bitfield k set u8 0 1
   del k, unlink k, expire k 9, pexpire k 9, expireat k 9, pexpireat k 9, persist k, flushall, flushdb
-  msetnx new 2, rename k new, renamenx k new, copy k new, bitop not new k, quoral set k 2 W 1`);
+  msetnx new 2, rename k new, renamenx k new, copy k new, bitop not new k, quoral set k 2 W 1`).concat(
+  onCollections(false),
+);
 
 const ADMINISTRATIVE = examples(`
   client list, client kill type normal, client no-evict on, debug sleep 0, shutdown

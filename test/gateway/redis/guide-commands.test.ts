@@ -8,6 +8,10 @@ import { projectRoot } from '../../support/project-root.js';
 
 const GROUPS: readonly [CommandGroup, string][] = [
   ['string', 'Strings'],
+  ['hash', 'Hashes'],
+  ['set', 'Sets'],
+  ['sorted-set', 'Sorted sets'],
+  ['list', 'Lists'],
   ['generic', 'Keys'],
   ['transactions', 'Transactions'],
   ['scripting', 'Scripts'],

@@ -119,11 +119,11 @@ t.test('unknown commands and wrong arguments are answered in turn, and the conne
   t.equal(await client.run('SET', '', 'v'), '-ERR a key must be 1 to 8192 bytes long, got 0');
   t.equal(await client.run('GET', 'x'.repeat(8193)), '-ERR a key must be 1 to 8192 bytes long, got 8193');
   t.strictSame(
-    await client.lines('GET', 'GET a b', 'LPUSH k', 'SET k v NX XX', 'SET k v EX 0', 'SET k v EX abc'),
+    await client.lines('GET', 'GET a b', 'FETCH k', 'SET k v NX XX', 'SET k v EX 0', 'SET k v EX abc'),
     [
       "-ERR wrong number of arguments for 'get' command",
       "-ERR wrong number of arguments for 'get' command",
-      "-ERR unknown command 'LPUSH', with args beginning with: 'k' ",
+      "-ERR unknown command 'FETCH', with args beginning with: 'k' ",
       '-ERR syntax error',
       "-ERR invalid expire time in 'set' command",
       '-ERR value is not an integer or out of range',

@@ -28,6 +28,19 @@ const KEY_ACCESS: Readonly<
   pop: { keyAccess: READ_WRITE },
 };
 
+const READS = ['RO', 'access'];
+const POPS = ['RW', 'access', 'delete'];
+
+/** By the use of several keys, or by the access to one. */
+const KEY_FLAGS = {
+  read: [READS],
+  blind: [['RW', 'update']],
+  write: [['RW', 'access', 'update']],
+  store: [['OW', 'update'], READS],
+  move: [POPS, ['RW', 'insert']],
+  pop: [POPS],
+};
+
 export const COLLECTION_TYPE_COMMANDS: readonly Command[] = [...COLLECTION_COMMANDS.values()].map(commandOf);
 
 function commandOf(definition: CollectionCommand): Command {
@@ -36,6 +49,7 @@ function commandOf(definition: CollectionCommand): Command {
   const common = {
     ...{ name, arity, group, since, summary, ...access },
     flags: flagsOf(definition),
+    keyFlags: KEY_FLAGS[keys?.use ?? definition.access],
     complexity: `O(N) where N is the size of the ${keys === undefined ? 'collection' : 'collections'}`,
     arguments: argumentDocs(syntax, 'firstKeyAccess' in access),
   };
