@@ -28,6 +28,8 @@ export interface SetOptions extends RequestOptions {
 
 export interface ScanOptions extends RequestOptions {
   readonly prefix?: Uint8Array;
+  /** Covers every database instead of the client's. */
+  readonly allDatabases?: boolean;
   readonly values?: boolean;
   /** Without it, a scan with values fails at a collection. */
   readonly anyType?: boolean;
@@ -52,6 +54,8 @@ export interface TypedValue {
 export interface AnyEntry extends TypedValue, Omit<Entry, 'value'> {}
 
 export interface ScanEntry extends TypedValue {
+  /** Default: 0. */
+  readonly db?: number;
   readonly key: Uint8Array;
   readonly expiresAtMs: number | null;
 }
@@ -162,5 +166,5 @@ export interface CliClient {
 /** Connects to the first of `addresses` that responds. */
 export type Connect = (
   addresses: string[],
-  options: Access & { timeoutMs?: number; connectTimeoutMs?: number; allowJoining?: boolean },
+  options: Access & { timeoutMs?: number; connectTimeoutMs?: number; allowJoining?: boolean; db?: number },
 ) => Promise<CliClient>;

@@ -193,7 +193,7 @@ async function runCommand(
   const output = csv ?? world.output;
   const client = () => connection.client(signal, settings);
   try {
-    const { hosts, access } = connection;
+    const { hosts, db, access } = connection;
     const exitCode = await command({
       settings,
       output,
@@ -205,6 +205,7 @@ async function runCommand(
       isPiped: endsAnswers,
       client,
       hosts,
+      db,
       access,
     });
     await csv?.end();

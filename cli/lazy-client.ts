@@ -9,14 +9,16 @@ import type { Settings } from './session.js';
 /** Connects on first use. After a failure, the next use tries again. */
 export class LazyClient {
   readonly hosts: readonly string[];
+  readonly db: Endpoint['db'];
   readonly access: Endpoint['access'];
   readonly #connect: Connect;
   #client: Promise<CliClient> | undefined;
   #label: string | undefined;
 
-  constructor(connect: Connect, { hosts, access }: Endpoint) {
+  constructor(connect: Connect, { hosts, db, access }: Endpoint) {
     this.#connect = connect;
     this.hosts = hosts;
+    this.db = db;
     this.access = access;
   }
 
@@ -27,6 +29,7 @@ export class LazyClient {
     // A joining node can already report its status and log level. It rejects other requests itself.
     const options = {
       allowJoining: true,
+      ...(this.db === undefined ? {} : { db: this.db }),
       ...(timeoutMs === undefined ? {} : { timeoutMs, connectTimeoutMs }),
     };
     this.#client ??= this.access().then((access) =>
@@ -43,11 +46,11 @@ export class LazyClient {
     }
   }
 
-  /** The prompt text, which names the connected node. */
+  /** The prompt text, which names the connected node and, as in redis-cli, a database other than 0. */
   async label(): Promise<string> {
     if (this.#client === undefined) return 'not connected> ';
     this.#label ??= await this.#client.then(nodeLabel).catch(() => undefined);
-    return `${this.#label ?? this.hosts[0]}> `;
+    return `${this.#label ?? this.hosts[0]}${this.db ? `[${this.db}]` : ''}> `;
   }
 
   async close(): Promise<void> {

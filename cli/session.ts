@@ -38,6 +38,8 @@ export interface Session {
   readonly output: Output;
   /** The addresses given by the user, in the order in which they are tried. */
   readonly hosts: readonly string[];
+  /** The database from `--db`, the URL or `$QUORAL_DB`, which `client` applies by itself. Undefined if none is named. */
+  readonly db?: number | undefined;
   /** Connects at the first call; later calls get the same client. */
   readonly client: () => Promise<CliClient>;
   /** Standard input. Undefined when it carries the commands themselves. */

@@ -98,6 +98,10 @@ async function sendCommand(
   const { connection } = opened;
   try {
     if (resp3 && opened.reply.type === 'error') return opened.reply;
+    if (session.db) {
+      const selected = await connection.request(['SELECT', String(session.db)], timeoutMs);
+      if (selected.type === 'error') return selected;
+    }
     if (r !== undefined || w !== undefined) {
       const set = await connection.request(['QUORAL', 'LEVEL', String(r ?? 0), String(w ?? 0)], timeoutMs);
       if (set.type === 'error') return set;

@@ -1,5 +1,7 @@
 /** The options that every kvcli command accepts. */
+
 import { isIPv6 } from 'node:net';
+import { DATABASE_COUNT } from '../../src/base/databases.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
 import { REPLICAS_MAX } from '../../src/membership/cluster-config.js';
 import { ACCESS_OPTIONS, type AccessFlags } from '../access.js';
@@ -12,6 +14,7 @@ import { UsageError } from '../usage-error.js';
 export interface GlobalOptions extends AccessFlags {
   readonly host?: string;
   readonly port?: number;
+  readonly db?: number;
   readonly json?: true;
   readonly output?: 'table' | 'json' | 'csv';
   readonly r?: number;
@@ -48,6 +51,7 @@ export function withoutEndpoint(args: readonly string[]): string[] {
   const withValue = [
     '--host',
     '--port',
+    '--db',
     ...ACCESS_OPTIONS.flatMap(({ name, value }) => (value ? `--${name}` : [])),
   ];
   const kept: string[] = [];
@@ -65,13 +69,18 @@ function hostOf({ host, port }: GlobalOptions): string | undefined {
   return host !== undefined && isIPv6(host) ? `[${host}]:${port}` : `${host ?? '127.0.0.1'}:${port}`;
 }
 
-/** The prompt has no -h, login or TLS options, because it keeps its connection. */
+/** The prompt has no -h, --db, login or TLS options, because it keeps its connection. */
 export function addGlobalOptions(program: Command, mode: 'shell' | 'prompt'): void {
   if (mode === 'shell') {
     const hosts = 'nodes to connect to, or a URL; one is enough (default: $QUORAL_HOSTS or 127.0.0.1:7400)';
     program.option('-h, --host <host:port,…>', hosts);
     program.addOption(
       new Option('-p, --port <port>', 'as in redis-cli').argParser(integerParser(1, 65_535)).hideHelp(),
+    );
+    program.option(
+      '--db <n>',
+      'database, 0 to 15 (default: $QUORAL_DB or 0)',
+      integerParser(0, DATABASE_COUNT - 1),
     );
     for (const { name, value, help } of ACCESS_OPTIONS)
       program.option(value === undefined ? `--${name}` : `--${name} <${value}>`, help);

@@ -5,8 +5,13 @@
  * Every byte string was a legal key before databases existed, so the prefix is 0xfe and seven random bytes.
  */
 import { hasPrefix } from './bytes.js';
+import { definite, type KvError } from './errors.js';
+import { KEY_BYTES_MAX, keyLengthProblem } from './limits.js';
 
 export const DATABASE_COUNT = 16;
+
+/** The feature in a node's WELCOME to a client. A node without it would take every stored key for one of database 0. */
+export const DATABASES_FEATURE = 'databases';
 
 const PREFIX = Uint8Array.from(Buffer.from('fe9c41d7b2086ea5', 'hex'));
 
@@ -33,4 +38,36 @@ export function databaseOf(bytes: Uint8Array, start = 0, length = bytes.length):
 /** A view of a stored key without its database. */
 export function userKey(stored: Uint8Array): Uint8Array {
   return databaseOf(stored) === 0 ? stored : stored.subarray(DATABASE_PREFIX_BYTES);
+}
+
+/** The database that a decimal number names; undefined if there is none. */
+export function parseDatabase(text: string): number | undefined {
+  return /^(0|[1-9]\d?)$/.test(text) && Number(text) < DATABASE_COUNT ? Number(text) : undefined;
+}
+
+/** The error for a stored key of this length whose user key is empty or too long. */
+export function storedLengthProblem(database: number, length: number): KvError | undefined {
+  if (database === 0) return keyLengthProblem(length);
+  const [own, max] = [length - DATABASE_PREFIX_BYTES, KEY_BYTES_MAX - DATABASE_PREFIX_BYTES];
+  if (own > 0 && own <= max) return undefined;
+  const message = `a key in databases 1 to ${DATABASE_COUNT - 1} must be 1 to ${max} bytes long, got ${own}`;
+  return definite(own === 0 ? 'BAD_REQUEST' : 'TOO_LARGE', message);
+}
+
+/** Formats a stored key for a message, such as `"user:7" in database 1`. @param show formats the user key. */
+export function showStoredKey(stored: Uint8Array, show: (key: Uint8Array) => string): string {
+  const database = databaseOf(stored);
+  return database === 0 ? show(stored) : `${show(userKey(stored))} in database ${database}`;
+}
+
+/** The `db` field of JSON about a stored key. Database 0 is the default, and has none. */
+export function databaseField(stored: Uint8Array): { db?: number } {
+  const db = databaseOf(stored);
+  return db === 0 ? {} : { db };
+}
+
+/** Whether the user key of the stored key at `bytes[start…]` has this prefix. */
+export function hasUserPrefix(bytes: Uint8Array, prefix: Uint8Array, start = 0): boolean {
+  const skipped = databaseOf(bytes, start, bytes.length - start) === 0 ? 0 : DATABASE_PREFIX_BYTES;
+  return hasPrefix(bytes, prefix, start + skipped);
 }

@@ -2,6 +2,7 @@
  * Runs many single-key requests under one promise. They are pipelined in a bounded window, which applies backpressure
  * to the source, so the source may be larger than memory. Nothing is atomic across keys.
  */
+import { userKey } from '../base/databases.js';
 import { definite, KvError } from '../base/errors.js';
 import type { Dispatcher } from './dispatcher.js';
 import { showKey } from './errors.js';
@@ -136,7 +137,7 @@ export class Batch implements RequestSink {
   }
 
   onFailed(request: Request, error: KvError): void {
-    this.#fail(request.key, error);
+    this.#fail(userKey(request.key), error);
     this.#onEnd();
   }
 

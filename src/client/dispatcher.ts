@@ -9,6 +9,7 @@
  *
  * A successful request allocates only its promise, its `Request` and its bytes. It needs no timer of its own.
  */
+
 import { readU64 } from '../base/bytes.js';
 import { assert, definite, type KvError } from '../base/errors.js';
 import type { Clock } from '../ports/clock.js';
@@ -19,6 +20,7 @@ import { CHANGE, DONE, ERROR, RESULT, typeName } from '../wire/message-type.js';
 import { AbortWatch } from './abort-watch.js';
 import { Alarm } from './alarm.js';
 import type { ClientNode, NodeListener } from './client-node.js';
+import { enterDatabase, noDatabasesError } from './database.js';
 import {
   abortedError,
   closedError,
@@ -109,6 +111,8 @@ export class Dispatcher implements NodeListener {
   start(request: Request): void {
     const nowMs = this.#clock.monotonicMs();
     const { signal } = request;
+    const problem = enterDatabase(request, this.#settings.db);
+    if (problem !== undefined) return this.#reject(request, problem);
     if (this.#onDrained !== undefined || signal?.aborted) {
       this.#reject(request, signal?.aborted ? abortedError(request) : closedError(request));
       return;
@@ -252,6 +256,8 @@ export class Dispatcher implements NodeListener {
   #dispatch(request: Request, nowMs: number): void {
     const connection = this.#pool.route(request, nowMs);
     if (connection === undefined) this.#park(request, nowMs);
+    else if (request.needsDatabases && !connection.hasDatabases)
+      this.#fail(request, noDatabasesError(request, connection.label));
     else this.#send(request, connection, nowMs);
   }
 

@@ -1,4 +1,5 @@
 /** Builds the client library's errors. Each message names the operation, the key and, if there is one, the node. */
+import { showStoredKey } from '../base/databases.js';
 import { definite, indefinite, KvError, messageOf } from '../base/errors.js';
 import { type Body, stringField } from '../wire/body.js';
 import { CHANGE, TRANSACT, typeName } from '../wire/message-type.js';
@@ -11,6 +12,10 @@ const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /** Formats a key for messages: quoted and truncated, or in hex if it is not valid UTF-8. */
 export function showKey(key: Uint8Array): string {
+  return showStoredKey(key, showUserKey);
+}
+
+function showUserKey(key: Uint8Array): string {
   const head = key.length > KEY_BYTES_SHOWN ? key.subarray(0, KEY_BYTES_SHOWN) : key;
   // Truncating in the middle of a character would make valid text look binary.
   for (let cut = 0; cut < (head === key ? 1 : 4); cut++) {

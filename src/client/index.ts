@@ -60,7 +60,7 @@ export type { OwnersView, RepairView, RingView, StatusView } from './views.js';
  * replicas of each key on demand.
  *
  * @param addresses one or more nodes as `host:port`, in an array or separated by commas; or a URL such as
- *   `quorals://user:password@a:7400,b:7400`. One reachable node is enough.
+ *   `quorals://user:password@a:7400,b:7400/1`, where `/1` is the database. One reachable node is enough.
  * @throws KvError `BAD_REQUEST` for an invalid address or option; `CONNECT_FAILED` or `TIMEOUT` if no node responds
  *   within `connectTimeoutMs`; `AUTH_REQUIRED` or `AUTH_FAILED` if no node accepts the login.
  */

@@ -442,6 +442,7 @@ export class KvClient extends CollectionClient {
       limit: pageSizeOr(options.pageSize),
       values,
       r: quorumOr(options.r, 'r'),
+      allDatabases: flagOf(options.allDatabases, 'allDatabases'),
     });
     return this.#run(() =>
       this.#bodyRequest({ type: SCAN, body, readReply: (frame) => readPage(frame, values) }, options),

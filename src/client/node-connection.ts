@@ -8,12 +8,13 @@
  * alone takes about 15 minutes to detect a dead machine.
  */
 
+import { DATABASES_FEATURE } from '../base/databases.js';
 import { definite, type KvError } from '../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
 import { SOFTWARE } from '../base/software.js';
 import type { Clock, Timer } from '../ports/clock.js';
 import type { Address, Connection, ConnectionHandler, Network } from '../ports/network.js';
-import { type Body, frameBody, integerField, stringField, writeBody } from '../wire/body.js';
+import { arrayField, type Body, frameBody, integerField, stringField, writeBody } from '../wire/body.js';
 import type { Frame } from '../wire/frame.js';
 import { FrameDecoder, type FrameHandler } from '../wire/frame-decoder.js';
 import { ERROR, HELLO, PING, PONG, PROTOCOL_VERSION, typeName, WELCOME } from '../wire/message-type.js';
@@ -59,6 +60,8 @@ export class NodeConnection implements ConnectionHandler, FrameHandler {
   lastReceivedMs = 0;
   /** Undefined until the node reports that it accepts request ids. */
   nodeClock: NodeClock | undefined;
+  /** The node knows databases 1 to 15. */
+  hasDatabases = false;
   /** Whether the attempt is waiting for the lookup of the host name. */
   isLookingUp = false;
   #state: 'connecting' | 'handshake' | 'up' | 'closed' = 'connecting';
@@ -219,6 +222,7 @@ export class NodeConnection implements ConnectionHandler, FrameHandler {
     }
     const reading = parseClock(body!);
     this.nodeClock = reading && new NodeClock(reading, this.lastReceivedMs);
+    this.hasDatabases = arrayField(body!, 'features')?.includes(DATABASES_FEATURE) === true;
     this.label = `${welcome.node} (${this.address})`;
     this.#clearTimer();
     this.#state = 'up';

@@ -4,7 +4,7 @@
  * - An unknown option is rejected: ignoring `{ ttl: 60 }` would store a value that never expires.
  * - An option of another operation is ignored, because programs pass one object such as `{ r: 2, w: 2 }` to every call.
  * - The exception is an option that would control what is stored, or whether: ignoring `{ if: 'NX' }` on `set` would
- *   overwrite an existing value.
+ *   overwrite an existing value. So is `db`, which only `connect` takes.
  */
 import { definite, type KvError } from '../base/errors.js';
 import type {
@@ -42,6 +42,7 @@ const SCAN: Names<ScanOptions> = {
   anyType: true,
   pageSize: true,
   retryPage: true,
+  allDatabases: true,
 };
 const LOG_LEVEL: Names<LogLevelOptions> = { ...OPERATION, level: true };
 const REPAIR: Names<RepairOptions> = { slot: true, signal: true };
@@ -56,6 +57,7 @@ const CONNECT: Names<ConnectOptions> = {
   username: true,
   password: true,
   tls: true,
+  db: true,
 };
 
 const NAMES = {
@@ -109,6 +111,7 @@ const ALIASES: Readonly<Record<string, string>> = {
   user: 'username',
   pass: 'password',
   ssl: 'tls',
+  database: 'db',
   match: 'prefix',
   count: 'pageSize',
   limit: 'pageSize',
@@ -126,6 +129,8 @@ export function checkNames(options: object, operation: keyof typeof NAMES): void
   }
   const rejected = REJECTED[operation];
   for (const name in options) {
+    if (name === 'db' && operation !== 'connect' && Reflect.get(options, name) !== undefined)
+      throw definite('BAD_REQUEST', 'db is an option of connect; use one client for each database');
     const isRejected = rejected?.includes(name) === true && Reflect.get(options, name) !== undefined;
     if (isRejected || !KNOWN.has(name)) throw unknownOption(name, names);
   }

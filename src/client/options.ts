@@ -12,6 +12,8 @@ import { isUrlLike } from './url.js';
 
 /** Options of `connect`. */
 export interface ConnectOptions {
+  /** The database of all keys: 0 to 15. Default: the path of the URL, or 0. */
+  readonly db?: number | undefined;
   /** Timeout of each operation in ms, including queueing and retries: 1 to 10,000. Default: 2000. */
   readonly timeoutMs?: number | undefined;
   /** Timeout in ms for opening one connection, and for `connect` as a whole: 1 to 10,000. Default: 3000. */
@@ -153,6 +155,8 @@ export interface RepairOptions {
 export interface ScanOptions extends ReadOptions {
   /** Return only keys with this prefix. Default: all keys. */
   readonly prefix?: string | Uint8Array | undefined;
+  /** Return the keys of all databases, instead of the client's. Each entry has its `db`. Default: false. */
+  readonly allDatabases?: boolean | undefined;
   /** Return values too. Default: false. */
   readonly values?: boolean | undefined;
   /** With `values`, return hashes, sets, sorted sets and lists too. Default: the scan throws `WRONG_TYPE` at the first. */

@@ -42,7 +42,8 @@ const WRITES: readonly number[] = [SET, DELETE, CHANGE, CHANGE_CLUSTER, RESTORE,
 export class Request {
   // Arguments.
   readonly type: number;
-  readonly key: Uint8Array;
+  /** A stored key once the request has started (`database.ts`). */
+  key: Uint8Array;
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
   /** SET: the value, not copied. CHANGE: the value in the body, so that it counts towards the in-flight byte limit. */
@@ -62,6 +63,8 @@ export class Request {
   bodyBytes = 0;
   /** TRANSACT: it writes nothing. */
   isReadOnly = false;
+  /** It names a key of databases 1 to 15, so it must not reach a node that predates them. */
+  needsDatabases = false;
   /** If set, the request may be sent only to this node. */
   pinned: ClientNode | undefined = undefined;
   /**

@@ -1,5 +1,6 @@
 /** Scans: fetches pages from the cluster and yields their entries one at a time. */
 
+import { databaseOf, userKey } from '../base/databases.js';
 import { definite, type KvError } from '../base/errors.js';
 import { EXPIRY_MS_MAX } from '../base/limits.js';
 import { decodeValue, VALUE_TYPES, type Value, type ValueType } from '../collections/collection.js';
@@ -17,7 +18,9 @@ export class ScanEntry extends TypedValue {
   readonly key: Uint8Array;
   /** Expiry time in ms since 1970; null if the value does not expire. */
   readonly expiresAtMs: number | null;
+  readonly #db: number;
 
+  /** @param key a stored key. */
   constructor(
     key: Uint8Array,
     value: Value | undefined,
@@ -25,8 +28,14 @@ export class ScanEntry extends TypedValue {
     type: ValueType = 'string',
   ) {
     super(type, value);
-    this.key = key;
+    this.key = userKey(key);
+    this.#db = databaseOf(key);
     this.expiresAtMs = expiresAtMs;
+  }
+
+  /** The key's database. */
+  get db(): number {
+    return this.#db;
   }
 
   /** The key decoded as UTF-8, on each access. Invalid bytes become U+FFFD. */
@@ -116,9 +125,19 @@ export function scanBody(fields: {
   readonly values: boolean;
   /** 0 for the cluster's default. */
   readonly r: number;
+  readonly allDatabases?: boolean | undefined;
 }): Body {
   const { prefix, cursor, limit, values, r } = fields;
-  return { prefix, cursor, limit, values, r: r === 0 ? undefined : r, takesUnreadable: true, anyType: true };
+  return {
+    prefix,
+    cursor,
+    limit,
+    values,
+    r: r === 0 ? undefined : r,
+    takesUnreadable: true,
+    anyType: true,
+    ...(fields.allDatabases === true && { allDatabases: true }),
+  };
 }
 
 function parseEntries(items: readonly unknown[], hasValues: boolean): ScanEntry[] | undefined {

@@ -1,4 +1,5 @@
 /** The settings of a client: the options of `connect`, validated and with defaults applied. */
+import { DATABASE_COUNT } from '../base/databases.js';
 import { REQUEST_TIMEOUT_MS_DEFAULT, VALUE_BYTES_MAX } from '../base/limits.js';
 import { type Login, loginOf } from './login.js';
 import { checkNames } from './option-names.js';
@@ -7,6 +8,7 @@ import { REQUESTS_MAX } from './request-table.js';
 
 /** {@link ConnectOptions} with every default filled in. */
 export interface Settings {
+  readonly db: number;
   readonly timeoutMs: number;
   readonly connectTimeoutMs: number;
   readonly inFlightMax: number;
@@ -25,6 +27,7 @@ const RETRIES_DEFAULT = 2;
 export function resolveSettings(options: ConnectOptions): Settings {
   checkNames(options, 'connect');
   return {
+    db: integerOr(options.db, 0, 0, DATABASE_COUNT - 1, 'db'),
     timeoutMs: timeoutOr(options.timeoutMs, REQUEST_TIMEOUT_MS_DEFAULT, 'timeoutMs'),
     connectTimeoutMs: timeoutOr(options.connectTimeoutMs, CONNECT_TIMEOUT_MS_DEFAULT, 'connectTimeoutMs'),
     inFlightMax: integerOr(options.inFlightMax, IN_FLIGHT_MAX_DEFAULT, 1, REQUESTS_MAX, 'inFlightMax'),

@@ -21,6 +21,8 @@ export function resolveTarget(addresses: string | readonly string[], options: Co
   if (url === undefined) return { addresses, options };
   if (urls.some((other) => other !== undefined && !haveSameAccess(url, other)))
     throw definite('BAD_REQUEST', 'all URLs must have the same scheme, user and password');
+  if (urls.some((other) => other !== undefined && other.db !== url.db))
+    throw definite('BAD_REQUEST', 'all URLs must name the same database');
   if (url.isTls && options.tls === false)
     throw definite('BAD_REQUEST', 'a quorals:// URL requires TLS; remove tls: false, or use quoral://');
   return {
@@ -30,6 +32,7 @@ export function resolveTarget(addresses: string | readonly string[], options: Co
       username: options.username ?? url.username,
       password: options.password ?? url.password,
       tls: options.tls ?? url.isTls,
+      ...(url.db === undefined ? {} : { db: options.db ?? url.db }),
     },
   };
 }

@@ -1,5 +1,7 @@
 /** Builds the TRANSACT requests behind `transaction`, and parses their replies. */
+
 import { toBytes } from '../base/bytes.js';
+import { DATABASE_PREFIX_BYTES } from '../base/databases.js';
 import { definite } from '../base/errors.js';
 import { FRAME_BYTES_MAX } from '../base/limits.js';
 import { type Body, integerField } from '../wire/body.js';
@@ -36,8 +38,8 @@ export interface RequestLimits {
  * then also have one coordinator, which can use the fast path of atomic operations.
  */
 const RESERVATIONS_KEY = toBytes('reservations');
-/** An upper bound on the encoded size of a step without its key and value, and of the fields around the steps. */
-const STEP_OVERHEAD_BYTES = 64;
+/** An upper bound on the encoded size of a step without its user key and value, and of the fields around the steps. */
+const STEP_OVERHEAD_BYTES = 64 + DATABASE_PREFIX_BYTES;
 const FRAME_OVERHEAD_BYTES = 128;
 
 /** Resolves with {@link Committed}. A commit that writes has no request id, so only definite failures are retried. */

@@ -1,8 +1,9 @@
 /**
- * Parses connection URLs: `quoral[s]://[USER][:PASSWORD]@HOST[:PORT],…`. The standard URL parser accepts only one host.
+ * Parses connection URLs: `quoral[s]://[USER][:PASSWORD]@HOST[:PORT],…[/DB]`. The standard URL parser accepts only one host.
  *
  * No error quotes any part of a URL, because in a malformed one the password can be anywhere.
  */
+import { DATABASE_COUNT, parseDatabase } from '../base/databases.js';
 import { definite, type KvError } from '../base/errors.js';
 
 export const PORT_DEFAULT = 7400;
@@ -13,10 +14,13 @@ export interface ClusterUrl {
   readonly isTls: boolean;
   readonly username: string | undefined;
   readonly password: Uint8Array | undefined;
+  /** Absent if the URL has no path. */
+  readonly db?: number;
 }
 
 /** The credentials end at the last `@`, so only `%`, and a `:` in the user name, have to be escaped. */
-const URL_PATTERN = /^quoral(?<secure>s?):\/\/(?:(?<credentials>.*)@)?(?<hosts>[^@]*?)\/?$/is;
+const URL_PATTERN =
+  /^quoral(?<secure>s?):\/\/(?:(?<credentials>.*)@)?(?<hosts>[^@]*?)(?:\/(?<db>\d+))?\/?$/is;
 const HOST_PATTERN = /^(?<host>\[[0-9a-f:.]+\]|[\w.-]+)(?::(?<port>\d{1,5}))?$/i;
 
 /** Whether the text is meant as a URL, valid or not. Such text may hold a password, so it must never be shown. */
@@ -34,11 +38,19 @@ export function parseUrl(text: string): ClusterUrl {
     isTls: parts.secure !== '',
     username: username === '' ? undefined : percentDecoded(username).toString(),
     password: rest.length === 0 ? undefined : percentDecoded(rest.join(':')),
+    ...(parts.db === undefined ? {} : { db: databaseIn(parts.db) }),
   };
 }
 
+function databaseIn(path: string): number {
+  const db = parseDatabase(path);
+  if (db === undefined) throw malformed(`the database must be from 0 to ${DATABASE_COUNT - 1}`);
+  return db;
+}
+
 function addressOf(text: string, index: number): string {
-  if (/[/?#]/.test(text)) throw malformed('it cannot have a path, a query or a fragment');
+  if (/[/?#]/.test(text))
+    throw malformed('it cannot have a query, a fragment, or a path other than a database number');
   const { host, port = PORT_DEFAULT } = HOST_PATTERN.exec(text.trim())?.groups ?? {};
   if (host === undefined || Number(port) > 65_535)
     throw malformed(`host ${index + 1} is not HOST or HOST:PORT`);

@@ -2,7 +2,9 @@
  * A transaction as data: conditions and operations on any keys, which the native protocol and HTTP both offer. The operations
  * run in order if all conditions hold. If one of them fails, nothing is written.
  */
+
 import { equalBytes } from '../base/bytes.js';
+import { storedKey } from '../base/databases.js';
 import { definite, KvError } from '../base/errors.js';
 import { FRAME_BYTES_MAX, requireKey, TRANSACTION_STEPS_MAX } from '../base/limits.js';
 import type { FoundKey } from '../ops/key-view.js';
@@ -11,7 +13,6 @@ import { encodedBytesMax } from '../ops/sequence.js';
 import { accessOf, type Operation } from '../ops/table.js';
 import type { TransactionView } from '../transactions/view.js';
 import type { Body } from '../wire/body.js';
-import type { CallerAccess } from './access/caller-access.js';
 import { type KeyAccess, keyAccessOf, READ } from './access/key-access.js';
 import { GET, type Permission, permissionOf } from './access/permission.js';
 import type { ServiceSession } from './session.js';
@@ -65,7 +66,7 @@ export async function runConditional(
   timeoutMs: number,
 ): Promise<ConditionalOutcome> {
   const { conditions, operations } = transaction;
-  authorize(session.access, transaction);
+  authorize(session, transaction);
   const outcome = await session.transact({
     keys: [...conditions, ...operations].map(({ key }) => key),
     isReadOnly: operations.every(({ operation }) => accessOf(operation) === 'read'),
@@ -81,9 +82,13 @@ export async function runConditional(
  * Checks every step before any key is locked, so that a denial does not depend on the data. A condition counts as a `get`,
  * because its outcome tells something about the value.
  */
-function authorize(caller: CallerAccess, { conditions, operations }: ConditionalTransaction): void {
+function authorize(
+  { access: caller, database }: ServiceSession,
+  { conditions, operations }: ConditionalTransaction,
+): void {
   const check = (permission: Permission, access: KeyAccess, key: Uint8Array): void => {
-    const problem = caller.commandProblem(permission) ?? caller.keyProblem(access, requireKey(key));
+    const problem =
+      caller.commandProblem(permission) ?? caller.keyProblem(access, storedKey(database, requireKey(key)));
     if (problem !== undefined) throw problem;
   };
   for (const [i, { key }] of conditions.entries()) inStep('conditions', i, () => check(GET, READ, key));

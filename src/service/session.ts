@@ -2,18 +2,20 @@
  * One caller's access to the store, with its default quorums and timeout. Every method validates the key and checks
  * the caller's access first.
  *
- * `get` and `put` are the hot path: they respond through callbacks and allocate nothing. The other data methods return
+ * `get` and `put` are the hot path: they respond through callbacks, and in database 0 allocate nothing. The other data methods return
  * promises.
  */
 
 import { copyBytes, latin1Bytes } from '../base/bytes.js';
+import { databaseOf, storedKey, storedLengthProblem, userKey } from '../base/databases.js';
 import { assert, type KvError } from '../base/errors.js';
-import { KEY_BYTES_MAX, keyLengthProblem, requireKey } from '../base/limits.js';
+import { KEY_BYTES_MAX } from '../base/limits.js';
 import { FROM_REDIS, type Origin } from '../base/origin.js';
+import { COLLECTIONS_LEVEL, levelProblem } from '../membership/feature-level.js';
 import type { FoundKey } from '../ops/key-view.js';
 import { encodedBytesMax } from '../ops/sequence.js';
 import { accessOf, type Operation, type ResultOf } from '../ops/table.js';
-import type { Log, LogFields } from '../ports/log.js';
+import type { Log } from '../ports/log.js';
 import type { HotKeyView } from '../replication/coordinator/hot-keys.js';
 import type { Coordinator } from '../replication/coordinator.js';
 import type { Responder } from '../replication/peer.js';
@@ -32,6 +34,7 @@ import { type KeyAccess, keyAccessOf, READ, WRITE } from './access/key-access.js
 import * as permissions from './access/permission.js';
 import type { Caller } from './access/principal.js';
 import { UserAdmin } from './access/user-admin.js';
+import { checkedAdministration, checkedBackups } from './checked-administration.js';
 import type {
   Administration,
   BackupService,
@@ -46,7 +49,7 @@ import type { Executed, Executor, RetryIdentity } from './executor.js';
 import type { Forwarding } from './forwarding.js';
 import { RestoreSteps } from './restore/restore-steps.js';
 import type { SlowEntry, SlowLog } from './slow-log.js';
-import { scanVisible, visibleKeys } from './visible-scan.js';
+import { scanVisible, withUserKeys } from './visible-scan.js';
 import type { Watch, WatchOptions, WatchSink, WatchTarget } from './watch/events.js';
 import { poll } from './watch/polling.js';
 
@@ -90,6 +93,11 @@ export class ServiceSession {
   r = 0;
   w = 0;
   timeoutMs = 0;
+  /**
+   * The database of the keys that the methods take and that `scan` returns. In database 0 they are stored keys, which can
+   * name any database. Watched keys, hot keys and the slow log always have stored keys.
+   */
+  database = 0;
   readonly #backend: Backend;
   readonly #coordinator: Coordinator;
   readonly #claims: Claims;
@@ -112,7 +120,8 @@ export class ServiceSession {
   }
 
   /** Reads a key's record. The key is copied. */
-  get(key: KeyRef, r: number, timeoutMs: number, responder: Responder, token: number): void {
+  get(given: KeyRef, r: number, timeoutMs: number, responder: Responder, token: number): void {
+    const key = this.#storedRef(given);
     const problem = this.#problemWith(permissions.GET, READ, key.bytes, key.start, key.length);
     if (problem === undefined) this.#coordinator.get(key, r, timeoutMs, responder, token);
     else responder.onError(token, problem.code, problem.message, true);
@@ -123,7 +132,7 @@ export class ServiceSession {
    * @param expiryMs milliseconds since 1970, 0 for none.
    */
   put(
-    key: KeyRef,
+    given: KeyRef,
     value: Uint8Array | undefined,
     start: number,
     length: number,
@@ -133,6 +142,7 @@ export class ServiceSession {
     responder: Responder,
     token: number,
   ): void {
+    const key = this.#storedRef(given);
     const permission = value === undefined ? permissions.DEL : permissions.SET;
     const problem = this.#problemWith(permission, WRITE, key.bytes, key.start, key.length);
     if (problem !== undefined) responder.onError(token, problem.code, problem.message, true);
@@ -229,10 +239,11 @@ export class ServiceSession {
 
   /** Executes an operation of the table. The key is copied; the operation must not change afterwards. */
   execute<O extends Operation>(
-    key: Uint8Array,
+    given: Uint8Array,
     operation: O,
     options: ExecuteOptions = {},
   ): Promise<Executed<ResultOf<O>>> {
+    const key = storedKey(this.database, given);
     const permission = permissions.permissionOf(operation);
     const problem = this.#problemWith(permission, keyAccessOf(operation), key, 0, key.length);
     if (problem !== undefined) return Promise.reject(problem);
@@ -255,8 +266,10 @@ export class ServiceSession {
    */
   async transact<R>(request: TransactionRequest<R>): Promise<TransactionOutcome<R>> {
     const { grants } = this.access.principal;
-    for (const key of [...request.keys, ...[...(request.watched?.keys() ?? [])].map(latin1Bytes)]) {
-      const mayWrite = key.length <= KEY_BYTES_MAX && grants?.allowsKey(WRITE, key) === true;
+    const { database } = this;
+    const keys = request.keys.map((key) => storedKey(database, key));
+    for (const key of [...keys, ...[...(request.watched?.keys() ?? [])].map(latin1Bytes)]) {
+      const mayWrite = key.length <= KEY_BYTES_MAX && grants?.allowsKey(WRITE, userKey(key)) === true;
       this.#requireKey(mayWrite && request.isReadOnly !== true ? WRITE : READ, key);
     }
     const access: ViewAccess = {
@@ -269,7 +282,11 @@ export class ServiceSession {
       },
     };
     const timeoutMs = request.timeoutMs ?? this.timeoutMs;
-    return this.#backend.transactions.run({ ...request, timeoutMs }, { origin: this.origin, access });
+    const run: typeof request.run = (view) => view.inDatabase(database, () => request.run(view));
+    return this.#backend.transactions.run(
+      { ...request, keys, run, timeoutMs },
+      { origin: this.origin, access },
+    );
   }
 
   /**
@@ -277,28 +294,38 @@ export class ServiceSession {
    * @param seenMarks the keys' marks in a complete earlier pass, which saves one.
    */
   async readTogether(
-    keys: readonly Uint8Array[],
+    given: readonly Uint8Array[],
     seenMarks?: readonly (Version | undefined)[],
   ): Promise<FoundKey[]> {
     this.#require(permissions.GET);
+    const keys = given.map((key) => storedKey(this.database, key));
     for (const key of keys) this.#requireKey(READ, key);
     return this.#backend.transactions.readTogether(keys, seenMarks, this.timeoutMs);
   }
 
-  /** One page of the keys that the caller may read. */
+  /** One page of the keys that the caller may read. With `inAnyDatabase` it has the stored keys of all databases. */
   async scan(request: ScanPageRequest): Promise<ScanPage> {
     this.#require(permissions.SCAN);
     const { keyspace, executor } = this.#backend;
-    const isVisible = (key: Uint8Array): boolean => this.access.maySee(key);
-    const scan = (page: ScanPageRequest) => keyspace.scan({ ...page, isHidden: (key) => !isVisible(key) });
-    const { grants } = this.access.principal;
-    if (grants?.allowsAllKeys(READ) === true) return visibleKeys(await scan(request), isVisible);
-    return scanVisible(request, {
-      scan,
-      isVisible,
-      isPrefixVisible: grants?.allowsPrefix(READ, request.prefix) === true,
-      slotOf: (key) => slotOf(executor.keyRef(key).hashHi),
-    });
+    const database = request.inAnyDatabase === true ? 0 : this.database;
+    const prefix = storedKey(database, request.prefix);
+    this.requireDatabase(databaseOf(prefix));
+    const page = await scanVisible(
+      { ...request, prefix },
+      {
+        scan: (each) => keyspace.scan(each),
+        access: this.access,
+        slotOf: (key) => slotOf(executor.keyRef(key).hashHi),
+      },
+    );
+    return database === 0 ? page : withUserKeys(page);
+  }
+
+  /** @throws KvError if the caller may not use the database, or older nodes may still be members. */
+  requireDatabase(database: number): void {
+    const problem =
+      database === 0 ? undefined : (this.access.commandProblem(permissions.SELECT) ?? this.#levelProblem());
+    if (problem !== undefined) throw problem;
   }
 
   /**
@@ -322,7 +349,10 @@ export class ServiceSession {
   /** Clients route by this, so it needs only a login. */
   async owners(key: Uint8Array): Promise<Body> {
     this.#require();
-    return this.#backend.keyspace.owners(requireKey(key));
+    const stored = storedKey(this.database, key);
+    const problem = storedLengthProblem(databaseOf(stored), stored.length);
+    if (problem !== undefined) throw problem;
+    return this.#backend.keyspace.owners(stored);
   }
 
   /** Clients route by this, so it needs only a login. */
@@ -358,34 +388,10 @@ export class ServiceSession {
 
   /** Each method checks its own permission, and logs the action if it changes anything. */
   admin(): Administration {
-    const { administration } = this.#backend;
-    const begin = (permission: permissions.Permission, fields?: Body): void => {
+    return checkedAdministration(this.#backend.administration, (permission, fields) => {
       this.#require(permission);
-      if (fields !== undefined && this.#checksCommands)
-        this.access.audit(permission.name, shortFields(fields));
-    };
-    return {
-      repair: async (slot) => {
-        begin(permissions.REPAIR, { slot });
-        return administration.repair(slot);
-      },
-      changeCluster: async (body) => {
-        begin(
-          permissions.CHANGE_CLUSTER,
-          body.plan === true ? undefined : { change: body.change, member: body.name },
-        );
-        return administration.changeCluster(body);
-      },
-      logLevel: async (level) => {
-        if (level === undefined) begin(permissions.GET_CONFIG);
-        else begin(permissions.SET_CONFIG, { logLevel: level });
-        return administration.logLevel(level);
-      },
-      requestStop: () => {
-        begin(permissions.SHUTDOWN, {});
-        administration.requestStop();
-      },
-    };
+      if (fields !== undefined && this.#checksCommands) this.access.audit(permission.name, fields);
+    });
   }
 
   /**
@@ -393,19 +399,7 @@ export class ServiceSession {
    * @throws KvError if access is denied.
    */
   backups(): BackupService {
-    const { access } = this;
-    const problem = access.commandProblem(permissions.BACKUP) ?? access.allKeysProblem(READ);
-    if (problem !== undefined) throw problem;
-    const { backups } = this.#backend;
-    return {
-      begin: () => {
-        access.audit(permissions.BACKUP.name, {});
-        return backups.begin();
-      },
-      page: (id, cursor) => backups.page(id, cursor),
-      keep: (id) => backups.keep(id),
-      end: (id, isComplete) => backups.end(id, isComplete),
-    };
+    return checkedBackups(this.#backend.backups, this.access);
   }
 
   /** One step of a restore. Resolves with the reply to RESTORE. */
@@ -428,12 +422,29 @@ export class ServiceSession {
     length: number,
   ): KvError | undefined {
     const problem = this.#checksCommands ? this.access.commandProblem(permission) : undefined;
-    return problem ?? keyLengthProblem(length) ?? this.access.keyProblem(access, bytes, start, length);
+    return problem ?? this.#keyProblem(access, bytes, start, length);
+  }
+
+  #keyProblem(access: KeyAccess, bytes: Uint8Array, start: number, length: number): KvError | undefined {
+    const database = databaseOf(bytes, start, length);
+    const problem =
+      storedLengthProblem(database, length) ?? this.access.keyProblem(access, bytes, start, length);
+    return problem ?? (database === 0 ? undefined : this.#levelProblem());
+  }
+
+  /** A node that is no member has no feature level, and its requests report the real cause. */
+  #levelProblem(): KvError | undefined {
+    const { epoch, featureLevel } = this.#coordinator.placement;
+    return epoch === 0 ? undefined : levelProblem('databases 1 to 15', COLLECTIONS_LEVEL, featureLevel);
+  }
+
+  #storedRef(key: KeyRef): KeyRef {
+    return this.database === 0 ? key : this.#backend.executor.keyRef(storedKey(this.database, key.key()));
   }
 
   /** @throws KvError if the key is invalid, or the caller lacks this access to it. */
   #requireKey(access: KeyAccess, key: Uint8Array): void {
-    const problem = keyLengthProblem(key.length) ?? this.access.keyProblem(access, key);
+    const problem = this.#keyProblem(access, key, 0, key.length);
     if (problem !== undefined) throw problem;
   }
 
@@ -446,12 +457,4 @@ export class ServiceSession {
         : access.loginProblem();
     if (problem !== undefined) throw problem;
   }
-}
-
-/** The numbers and strings among a request's fields, which are not validated yet, in a size fit for a log line. */
-function shortFields(fields: Body): LogFields {
-  const entries = Object.entries(fields).filter(
-    ([, value]) => typeof value === 'string' || typeof value === 'number',
-  );
-  return Object.fromEntries(entries.map(([name, value]) => [name, String(value).slice(0, 64)]));
 }

@@ -14,7 +14,7 @@ export const SLOW_KEY_BYTES_MAX = 128;
 export interface SlowCommand {
   /** The full name, such as `client|list`. */
   readonly command: string;
-  /** The start of the key; undefined if the command has none or it is unknown. */
+  /** The start of the stored key; undefined if the command has none or it is unknown. */
   readonly key?: Uint8Array | undefined;
   readonly elapsedMs: number;
   /** When the command finished, in milliseconds since 1970. */

@@ -5,35 +5,63 @@
  * key or at the start of a slot. A prefix that hidden keys may have is applied here and not on the replicas, because the
  * end of the page would tell whether any key has it.
  */
+
 import { compareBytes, hasPrefix } from '../base/bytes.js';
+import { databaseOf, hasUserPrefix, storedKey, userKey } from '../base/databases.js';
 import type { Slot } from '../ring/slot.js';
 import { engineKey, SLOT_BYTES, slotOfEngineKey } from '../storage/keyspace.js';
+import type { CallerAccess } from './access/caller-access.js';
+import { READ } from './access/key-access.js';
+import { SELECT } from './access/permission.js';
 import type { ScanPage, ScanPageRequest } from './cluster.js';
 
 export interface VisibleScan {
   readonly scan: (request: ScanPageRequest) => Promise<ScanPage>;
-  readonly isVisible: (key: Uint8Array) => boolean;
-  /** Every key with the request's prefix is visible. */
-  readonly isPrefixVisible: boolean;
+  readonly access: CallerAccess;
   readonly slotOf: (key: Uint8Array) => Slot;
 }
 
-/** Filters the keys, and leaves the cursor as it is. */
-export function visibleKeys(page: ScanPage, isVisible: VisibleScan['isVisible']): ScanPage {
-  const entries = page.entries.filter(({ key }) => isVisible(key));
-  return { entries, unreadable: page.unreadable.filter(isVisible), cursor: page.cursor };
+/** A page of the stored keys that the request covers: those in the database of its prefix, or with `inAnyDatabase` in all. */
+export async function scanVisible(request: ScanPageRequest, parts: VisibleScan): Promise<ScanPage> {
+  const { access } = parts;
+  const { prefix, inAnyDatabase = false } = request;
+  const database = databaseOf(prefix);
+  const isCovered = (key: Uint8Array): boolean =>
+    inAnyDatabase ? hasUserPrefix(key, prefix) : hasPrefix(key, prefix) && databaseOf(key) === database;
+  const isWanted = (key: Uint8Array): boolean => isCovered(key) && access.maySee(key);
+  const scan = async (page: ScanPageRequest): Promise<ScanPage> => {
+    const { entries, unreadable, cursor } = await parts.scan({ ...page, isHidden: (key) => !isWanted(key) });
+    return {
+      entries: entries.filter(({ key }) => isWanted(key)),
+      unreadable: unreadable.filter(isWanted),
+      cursor,
+    };
+  };
+  const { grants } = access.principal;
+  if (grants?.allowsAllKeys(READ) === true && grants.allows(SELECT)) return scan(request);
+  const isPrefixVisible = grants?.allowsPrefix(READ, inAnyDatabase ? prefix : userKey(prefix)) === true;
+  const widest = storedKey(inAnyDatabase ? 0 : database, new Uint8Array(0));
+  return withSafeCursor({ ...request, prefix: isPrefixVisible ? prefix : widest }, scan, parts.slotOf);
+}
+
+/** The page with user keys. */
+export function withUserKeys({ entries, unreadable, cursor }: ScanPage): ScanPage {
+  return {
+    entries: entries.map((entry) => ({ ...entry, key: userKey(entry.key) })),
+    unreadable: unreadable.map(userKey),
+    cursor,
+  };
 }
 
 /** Reads at most one slot beyond the page that was asked for. */
-export async function scanVisible(
+async function withSafeCursor(
   request: ScanPageRequest,
-  { scan, isVisible, isPrefixVisible, slotOf }: VisibleScan,
+  scan: VisibleScan['scan'],
+  slotOf: VisibleScan['slotOf'],
 ): Promise<ScanPage> {
   const from = request.cursor ?? new Uint8Array(SLOT_BYTES);
-  const prefix = isPrefixVisible ? request.prefix : new Uint8Array(0);
-  const isWanted = (key: Uint8Array): boolean => hasPrefix(key, request.prefix) && isVisible(key);
   for (let { cursor } = request; ; ) {
-    const page = visibleKeys(await scan({ ...request, prefix, cursor }), isWanted);
+    const page = await scan({ ...request, cursor });
     cursor = page.cursor;
     if (cursor === undefined) return page;
     // The furthest safe position is after every visible key of the page, and not after the page's own cursor.

@@ -5,7 +5,7 @@ import type { TransactionView } from './view.js';
 export interface TransactionRequest<R> {
   /** May be empty, or repeat a key. A run that touches another key is repeated with that key added. */
   readonly keys: readonly Uint8Array[];
-  /** By key in Latin-1. The transaction does nothing if one of them has changed. */
+  /** By stored key in Latin-1. The transaction does nothing if one of them has changed. */
   readonly watched?: ReadonlyMap<string, Watch> | undefined;
   /** It runs on a snapshot, and a write throws. */
   readonly isReadOnly?: boolean | undefined;

@@ -1,5 +1,7 @@
 /** A private copy of some keys, on which one run of a transaction reads and writes. */
+
 import { latin1 } from '../base/bytes.js';
+import { storedKey } from '../base/databases.js';
 import { definite, type KvError } from '../base/errors.js';
 import { TRANSACTION_KEYS_MAX } from '../base/limits.js';
 import { requireValueSize } from '../ops/fields.js';
@@ -9,7 +11,7 @@ import { accessOf, applyOperation, type Operation, type OperationName, type Resu
 import { NO_VERSION } from '../version/version.js';
 import type { Writes } from './transaction-record.js';
 
-/** The caller's access. Each method throws a KvError if the key is invalid or the access is denied. */
+/** The caller's access. Each method takes a stored key, and throws a KvError if the key is invalid or the access is denied. */
 export interface ViewAccess {
   requireRead(key: Uint8Array): void;
   requireWrite(key: Uint8Array): void;
@@ -42,6 +44,8 @@ export class TransactionView {
   readonly nowMs: number;
   /** The first keys that the run touched and the view lacks, in Latin-1. */
   readonly missing = new Set<string>();
+  /** The database of the keys that the methods take. A run may change it. */
+  database = 0;
   isPostponed = false;
   /** When a postponed run may be repeated; undefined for as soon as possible. */
   postponedUntil: Promise<unknown> | undefined;
@@ -78,9 +82,10 @@ export class TransactionView {
 
   /** Runs an operation of the table. @throws KvError, and then changes nothing. */
   execute<O extends Operation>(key: Uint8Array, operation: O): ResultOf<O> {
-    this.#options.access.requireOperation(key, operation);
+    const stored = storedKey(this.database, key);
+    this.#options.access.requireOperation(stored, operation);
     if (accessOf(operation) === 'write') this.#requireWritable();
-    const name = latin1(key);
+    const name = latin1(stored);
     const found = this.#stateOf(name);
     this.#scannedBytes += (SCAN_WEIGHTS[operation.op] ?? 0) * (found.value?.length ?? 0);
     const { next, result, work = 0 } = applyOperation(operation, found, this.nowMs);
@@ -91,27 +96,41 @@ export class TransactionView {
 
   /** The key's state, including the writes of this run. Its value is valid only during the run. @throws KvError */
   read(key: Uint8Array): FoundKey {
-    this.#options.access.requireRead(key);
-    const found = this.#stateOf(latin1(key));
+    const stored = storedKey(this.database, key);
+    this.#options.access.requireRead(stored);
+    const found = this.#stateOf(latin1(stored));
     this.#scannedBytes += copiedBytesOf(found);
     return found;
   }
 
   /** {@link read} with only write access, for a command that adds to a key and reveals nothing of it. @throws KvError */
   readForWrite(key: Uint8Array): FoundKey {
-    this.#options.access.requireWrite(key);
-    return this.#stateOf(latin1(key));
+    const stored = storedKey(this.database, key);
+    this.#options.access.requireWrite(stored);
+    return this.#stateOf(latin1(stored));
   }
 
   /** @param state its value must not change afterwards. @throws KvError */
   write(key: Uint8Array, state: KeyState): void {
-    this.#options.access.requireWrite(key);
+    const stored = storedKey(this.database, key);
+    this.#options.access.requireWrite(stored);
     this.#requireWritable();
     requireValueSize(state.value?.length ?? 0);
-    const name = latin1(key);
+    const name = latin1(stored);
     // A key that is only overwritten must be locked too.
     this.#stateOf(name);
     this.#write(name, state);
+  }
+
+  /** Runs `work` on the keys of a database, and then returns to the current one. */
+  inDatabase<T>(database: number, work: () => T): T {
+    const current = this.database;
+    this.database = database;
+    try {
+      return work();
+    } finally {
+      this.database = current;
+    }
   }
 
   savepoint(): number {

@@ -1,5 +1,6 @@
 /** The context passed to a route handler: the request, its parsed parameters and key, and the node that serves it. */
 
+import { parseDatabase, storedKey } from '../../base/databases.js';
 import { definite, type KvError, stoppingError } from '../../base/errors.js';
 import { requireKey } from '../../base/limits.js';
 import type { HttpRequest } from '../../ports/http.js';
@@ -10,7 +11,7 @@ import type { GatewayHost } from '../host.js';
 import type { RedisHost } from '../redis/host.js';
 import type { ConsoleAssets } from './console-assets.js';
 import { unescapeBytes } from './escapes.js';
-import { asciiOf, KEY_BASE64, type Parameter, TIMEOUT } from './parameter.js';
+import { asciiOf, DB, KEY_BASE64, type Parameter, TIMEOUT } from './parameter.js';
 import type { Match } from './router.js';
 
 /** Maximum bytes of an invalid value quoted in an error. */
@@ -143,9 +144,15 @@ export class HttpContext {
     return this.requestKey;
   }
 
-  /** Access to the store for this request's caller, with these quorums and the request's timeout. */
+  /** The stored form of {@link requestKey}. */
+  get storedRequestKey(): Uint8Array | undefined {
+    return this.requestKey && storedKey(parseDatabase(this.#query.get(DB.name) ?? '') ?? 0, this.requestKey);
+  }
+
+  /** Access to the store for this request's caller, with these quorums and the request's database and timeout. */
   store(r = 0, w = 0): ServiceSession {
     const store = this.session();
+    store.database = this.param(DB);
     store.r = r;
     store.w = w;
     store.timeoutMs = this.param(TIMEOUT);

@@ -1,6 +1,7 @@
 /** Query and header parameters: their parsers, defaults and OpenAPI descriptions. */
 
 import { latin1 } from '../../base/bytes.js';
+import { DATABASE_COUNT, parseDatabase } from '../../base/databases.js';
 import { durationMs } from '../../base/duration.js';
 import {
   EXPIRY_MS_MAX,
@@ -36,6 +37,16 @@ const DURATION: Schema = {
 
 export const R: Parameter<number> = quorum('r', 'read quorum');
 export const W: Parameter<number> = quorum('w', 'write quorum');
+
+export const DB: Parameter<number> = {
+  name: 'db',
+  in: 'query',
+  description: 'database (default 0)',
+  allowed: `a whole number from 0 to ${DATABASE_COUNT - 1}`,
+  schema: { type: 'integer', minimum: 0, maximum: DATABASE_COUNT - 1 },
+  fallback: 0,
+  parse: (bytes) => parseDatabase(asciiOf(bytes)),
+};
 
 export const TIMEOUT: Parameter<number> = {
   name: 'timeout',

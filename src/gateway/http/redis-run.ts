@@ -12,6 +12,7 @@ import { REPLY_LIMITS, type Reply, type ReplyLimits, ReplyReader } from '../../w
 import { errorText } from '../redis/errors.js';
 import { RedisSession } from '../redis/session.js';
 import type { HttpContext } from './context.js';
+import { DB } from './parameter.js';
 
 /** A command's name and arguments. */
 export type CommandArgs = readonly Uint8Array[];
@@ -28,14 +29,18 @@ const NO_BYTES = new Uint8Array(0);
 
 /** Returns the replies in command order. There are fewer replies than commands if a command closed the connection. */
 export async function runRedis(
-  { host, request, caller }: HttpContext,
+  context: HttpContext,
   commands: readonly CommandArgs[],
 ): Promise<readonly Reply[]> {
+  const { host, request, caller } = context;
+  const database = context.param(DB);
+  context.session().requireDatabase(database);
   const connection = new MemoryConnection(request.remote, commands.length);
   const session = new RedisSession(connection, new Flusher(host.clock), host.redis, {
     ...caller,
     origin: FROM_REDIS,
   });
+  session.store.database = database;
   session.onData(Buffer.concat(commands.flatMap(encode)));
   try {
     return await connection.replies;

@@ -9,15 +9,17 @@ import type { Route } from './route.js';
 export function recordIfSlow(
   { clock, service: { slowLog } }: HttpHost,
   startMs: number,
-  { request: { remote, headers }, requestKey }: HttpContext,
+  context: HttpContext,
   route: Route,
 ): void {
   const nowMs = clock.monotonicMs();
   const elapsedMs = nowMs - startMs;
   if (!slowLog.wants(elapsedMs) || !slowLog.hasRoom(nowMs)) return;
+  const { remote, headers } = context.request;
+  const key = context.storedRequestKey;
   slowLog.add({
     command: `${route.method} ${route.path}`,
-    key: requestKey && copyBytes(requestKey.subarray(0, SLOW_KEY_BYTES_MAX)),
+    key: key && copyBytes(key.subarray(0, SLOW_KEY_BYTES_MAX)),
     elapsedMs,
     wallMs: clock.wallMs(),
     address: remote,

@@ -157,7 +157,15 @@ async function scan({ store, frame }: NativeRequest): Promise<Body> {
     throw definite('TOO_LARGE', `the prefix is over the limit of ${KEY_BYTES_MAX} bytes`);
   const values = body.values === true;
   const takesUnreadable = body.takesUnreadable === true;
-  const request = { cursor, prefix, limit, values, r: r ?? 0, takesUnreadable };
+  const request = {
+    cursor,
+    prefix,
+    limit,
+    values,
+    r: r ?? 0,
+    takesUnreadable,
+    inAnyDatabase: body.allDatabases === true,
+  };
   const page = await store.scan(request);
   const entries = page.entries.map((entry) => scanItem(entry, values, body.anyType === true));
   const unreadable = page.unreadable.length === 0 ? {} : { unreadable: page.unreadable };

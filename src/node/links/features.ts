@@ -2,6 +2,7 @@
  * Protocol features added after the first release. Nodes advertise them in the handshake, and use one only if the peer
  * has it.
  */
+import { DATABASES_FEATURE } from '../../base/databases.js';
 import type { Body } from '../../wire/body.js';
 
 /** The node handles REPLICA_COMPARE. */
@@ -17,6 +18,9 @@ export const EXPIRES = 'expire';
 export const BACKS_UP = 'backup';
 
 export const FEATURES: readonly string[] = [COMPARES, READS_REPLACED, EXPIRES, BACKS_UP];
+
+/** Advertised to clients. */
+export const CLIENT_FEATURES: readonly string[] = [...FEATURES, DATABASES_FEATURE];
 
 /** Whether the sender of this HELLO or WELCOME advertises the feature. */
 export function hasFeature({ features }: Body, feature: string): boolean {

@@ -20,7 +20,7 @@ import {
   typeName,
   WELCOME,
 } from '../../wire/message-type.js';
-import { FEATURES } from '../links/features.js';
+import { CLIENT_FEATURES, FEATURES } from '../links/features.js';
 import { httpField } from '../links/handshake.js';
 import type { NodeParts } from '../node-parts.js';
 import type { NodeOptions } from '../options.js';
@@ -77,6 +77,7 @@ export class MembershipFrames {
     session.logIn(id, body, () =>
       writeBody(session.channel.outbox, WELCOME, id, {
         ...this.#welcome(),
+        features: CLIENT_FEATURES,
         ...this.#options.service.clockField(),
       }),
     );

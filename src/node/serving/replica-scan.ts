@@ -68,6 +68,7 @@ export class ReplicaScan {
     const range = {
       from,
       prefix,
+      inAnyDatabase: body.inAnyDatabase === true,
       limit,
       bytesMax,
       values,

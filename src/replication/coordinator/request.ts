@@ -5,6 +5,7 @@
  * no promise, closure or timer.
  */
 
+import { showStoredKey } from '../../base/databases.js';
 import type { ErrorCode, KvError } from '../../base/errors.js';
 import { FROM_NODE } from '../../base/origin.js';
 import { isSystemKey } from '../../base/system-keys.js';
@@ -323,7 +324,10 @@ const textDecoder = new TextDecoder('utf-8');
 
 /** A key as quoted text, truncated if long. */
 export function formatKey(key: Uint8Array): string {
-  if (isSystemKey(key)) return 'a system key';
+  return isSystemKey(key) ? 'a system key' : showStoredKey(key, formatUserKey);
+}
+
+function formatUserKey(key: Uint8Array): string {
   const text = JSON.stringify(textDecoder.decode(key.subarray(0, KEY_TEXT_MAX)));
   return key.length > KEY_TEXT_MAX ? `${text}… (${key.length} bytes)` : text;
 }

@@ -54,6 +54,8 @@ export interface ScanPageRequest {
   /** The engine key to resume at; undefined for the first page. */
   readonly cursor: Uint8Array | undefined;
   readonly prefix: Uint8Array;
+  /** The prefix applies to the user keys of all databases. */
+  readonly inAnyDatabase?: boolean;
   /** The approximate number of keys wanted. */
   readonly limit: number;
   /** The page may exceed `limit` in order to end at the start of a slot. */
@@ -140,6 +142,7 @@ async function collectRuns(request: ScanPageRequest, context: ScanContext, from:
     from,
     ...bound,
     prefix,
+    ...(request.inAnyDatabase === true && prefix.length > 0 ? { inAnyDatabase: true } : {}),
     limit,
     finishesSlot,
     bytesMax: BYTES_MAX,

@@ -1,6 +1,7 @@
 /** The replica's side of a scan: a bounded run of its records, ordered by slot and key. */
 
 import { compareBytes, copyBytes, hasPrefix } from '../../base/bytes.js';
+import { hasUserPrefix } from '../../base/databases.js';
 import { definite } from '../../base/errors.js';
 import type { EngineIterator } from '../../ports/storage-engine.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
@@ -17,6 +18,8 @@ export interface ScanRangeRequest {
   readonly to?: Uint8Array;
   /** Only keys with this prefix are returned. */
   readonly prefix: Uint8Array;
+  /** The prefix applies to the user keys of all databases. Older nodes ignore it, and have only database 0. */
+  readonly inAnyDatabase?: boolean;
   /** The maximum number of records, and their approximate maximum size. */
   readonly limit: number;
   readonly bytesMax: number;
@@ -154,7 +157,8 @@ class Run {
     this.#examined++;
     this.#examinedBytes += record.length;
     this.#slot = slotOfEngineKey(key);
-    if (!hasPrefix(key, request.prefix, SLOT_BYTES)) return undefined;
+    const matches = request.inAnyDatabase === true ? hasUserPrefix : hasPrefix;
+    if (!matches(key, request.prefix, SLOT_BYTES)) return undefined;
     if (!this.#isIntact(key, record)) {
       // End the run before the corrupt record, or fail if it is the first.
       if (!request.takesDamaged) return requireProgress(request, key);

@@ -1,11 +1,13 @@
 /** One caller's login state, and the checks on its requests. Every protocol is authorized here. */
+
 import { latin1 } from '../../base/bytes.js';
+import { DATABASE_PREFIX_BYTES, databaseOf, userKey } from '../../base/databases.js';
 import { definite, type KvError } from '../../base/errors.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import type { Log, LogFields } from '../../ports/log.js';
 import type { Authenticator } from './authenticator.js';
 import { type KeyAccess, READ, WRITE } from './key-access.js';
-import type { Permission } from './permission.js';
+import { type Permission, SELECT } from './permission.js';
 import { ANONYMOUS, type Caller, OBSERVER, type Principal } from './principal.js';
 
 /** Of a denied key, in the denial log. */
@@ -79,10 +81,23 @@ export class CallerAccess {
     return this.loginProblem() ?? this.#deny('command', name, `to run the '${name}' command`);
   }
 
-  /** The error for a caller that may not access the key `bytes[start, start + length)`. The denial is recorded. */
+  /**
+   * The error for a caller that may not access the stored key `bytes[start, start + length)`. As in Redis, a pattern
+   * matches the user key in every database. The denial is recorded.
+   */
   keyProblem(access: KeyAccess, bytes: Uint8Array, start = 0, length = bytes.length): KvError | undefined {
-    if (this.principal.grants?.allowsKey(access, bytes, start, length) === true)
-      return isSystemKey(bytes, start, length) ? reservedKey() : undefined;
+    if (databaseOf(bytes, start, length) !== 0) {
+      const skipped = DATABASE_PREFIX_BYTES;
+      return (
+        this.commandProblem(SELECT) ?? this.#patternProblem(access, bytes, start + skipped, length - skipped)
+      );
+    }
+    const problem = this.#patternProblem(access, bytes, start, length);
+    return problem ?? (isSystemKey(bytes, start, length) ? reservedKey() : undefined);
+  }
+
+  #patternProblem(access: KeyAccess, bytes: Uint8Array, start: number, length: number): KvError | undefined {
+    if (this.principal.grants?.allowsKey(access, bytes, start, length) === true) return undefined;
     const verb = access === READ ? 'read' : access === WRITE ? 'write' : 'read and write';
     const key = latin1(bytes, start, Math.min(length, KEY_BYTES_LOGGED));
     return this.loginProblem() ?? this.#deny('key', key, `to ${verb} this key`);
@@ -94,9 +109,11 @@ export class CallerAccess {
     return this.loginProblem() ?? this.#deny('key', '*', `to ${access === READ ? 'read' : 'write'} all keys`);
   }
 
-  /** Whether a listing may show the key to this caller. */
+  /** Whether a listing may show the stored key to this caller. */
   maySee(key: Uint8Array): boolean {
-    return this.principal.grants?.allowsKey(READ, key) === true && !isSystemKey(key);
+    const { grants } = this.principal;
+    if (grants === undefined || isSystemKey(key)) return false;
+    return grants.allowsKey(READ, userKey(key)) && (databaseOf(key) === 0 || grants.allows(SELECT));
   }
 
   /** Logs an administrative action, as a warning so that a quiet log keeps it. `fields` must hold no secret. */

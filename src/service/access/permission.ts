@@ -46,6 +46,8 @@ export const GET = permission('get', 'read', 'string', 'fast');
 export const SET = permission('set', 'write', 'string', 'slow');
 export const DEL = permission('del', 'keyspace', 'write', 'slow');
 export const SCAN = permission('scan', 'keyspace', 'read', 'slow');
+/** Every use of databases 1 to 15 needs it. */
+export const SELECT = permission('select', 'fast', 'connection');
 export const COUNT_KEYS = permission('dbsize', 'keyspace', 'read', 'fast');
 /** Everything that describes the node or the cluster without changing it, including metrics. */
 export const STATUS = permission('quoral|status', 'read', 'slow');

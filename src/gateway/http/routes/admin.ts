@@ -8,7 +8,7 @@ import { SLOT_COUNT } from '../../../ring/slot.js';
 import { mapField } from '../../../wire/body.js';
 import { clusterView } from '../cluster-view.js';
 import type { HttpContext } from '../context.js';
-import { asciiOf, flag, KEY_BASE64, type Parameter, TIMEOUT } from '../parameter.js';
+import { asciiOf, DB, flag, KEY_BASE64, type Parameter, TIMEOUT } from '../parameter.js';
 import { within } from '../pause.js';
 import { jsonResponse } from '../responses.js';
 import type { Route } from '../route.js';
@@ -93,7 +93,7 @@ export const ADMIN_ROUTES: readonly Route[] = [
     method: 'GET',
     path: '/v1/owners/{key}',
     summary: 'Returns the slot of a key and its replicas in preference order, like `kvcli --json owners`.',
-    parameters: [KEY_BASE64],
+    parameters: [DB, KEY_BASE64],
     responses: { 200: 'Slot, hash and replicas.' },
     run: async (context) => {
       const key = context.key();

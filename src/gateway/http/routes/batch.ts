@@ -11,7 +11,7 @@ import type { HttpContext } from '../context.js';
 import { entryJson, readEntry } from '../entry.js';
 import { expiryMsOf } from '../expiry.js';
 import { LINES_TYPE } from '../negotiation.js';
-import { R, TIMEOUT, W } from '../parameter.js';
+import { DB, R, TIMEOUT, W } from '../parameter.js';
 import { problemOf } from '../problem.js';
 import { jsonLines } from '../responses.js';
 import type { Route } from '../route.js';
@@ -25,7 +25,7 @@ export const BATCH_ROUTE: Route = {
   path: '/v1/kv/batch',
   summary:
     'Runs one operation per line, such as `{"op":"set","key":"a","value":"b"}`, and returns one result per line, in order.',
-  parameters: [R, W, TIMEOUT],
+  parameters: [DB, R, W, TIMEOUT],
   responses: { 200: 'One line per operation, each with its own status.' },
   produces: [LINES_TYPE],
   consumes: { type: LINES_TYPE, schema: TEXT },

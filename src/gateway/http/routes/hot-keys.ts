@@ -1,4 +1,5 @@
 /** `/v1/hotkeys`: the most requested keys on this node, across all protocols. */
+import { databaseField, userKey } from '../../../base/databases.js';
 import { jsonBytes } from '../../../base/text-bytes.js';
 import type { HttpResponse } from '../../../ports/http.js';
 import type { HttpContext } from '../context.js';
@@ -22,7 +23,9 @@ export const HOT_KEYS_ROUTE: Route = {
   result: fields({
     node: TEXT,
     requestsPerSecond: RATE,
-    keys: listOf(fields({ ...bytesFields('key'), requestsPerSecond: RATE, share: SHARE })),
+    keys: listOf(
+      fields({ 'db?': { type: 'integer' }, ...bytesFields('key'), requestsPerSecond: RATE, share: SHARE }),
+    ),
   }),
   run: hotKeys,
 };
@@ -37,7 +40,8 @@ function hotKeys(context: HttpContext): HttpResponse {
     node: name,
     requestsPerSecond: rounded(requestsPerSecond, 1),
     keys: keys.map((hot) => ({
-      ...jsonBytes('key', hot.key),
+      ...databaseField(hot.key),
+      ...jsonBytes('key', userKey(hot.key)),
       requestsPerSecond: rounded(hot.requestsPerSecond, 1),
       share: rounded(hot.share, 4),
     })),

@@ -14,6 +14,7 @@ import { JSON_TYPE, prefers } from '../negotiation.js';
 import {
   additionOf,
   BY,
+  DB,
   EXPIRES_AT,
   KEY_BASE64,
   R,
@@ -44,7 +45,7 @@ export const KV_ROUTES: readonly Route[] = [
     method: 'GET',
     path: PATH,
     summary: 'Returns the value of a key as raw bytes, or as JSON with `Accept: application/json`.',
-    parameters: [R, TIMEOUT, REDIRECT, KEY_BASE64],
+    parameters: [DB, R, TIMEOUT, REDIRECT, KEY_BASE64],
     responses: {
       200: 'The value.',
       ...CONDITIONAL_READ,
@@ -60,7 +61,7 @@ export const KV_ROUTES: readonly Route[] = [
     method: 'PUT',
     path: PATH,
     summary: 'Stores the body as the value of a key.',
-    parameters: [W, TIMEOUT, TTL_QUERY, EXPIRES_AT, REDIRECT, TTL_HEADER, KEY_BASE64],
+    parameters: [DB, W, TIMEOUT, TTL_QUERY, EXPIRES_AT, REDIRECT, TTL_HEADER, KEY_BASE64],
     responses: {
       204: 'W replicas have logged the write.',
       ...REDIRECTS,
@@ -75,7 +76,7 @@ export const KV_ROUTES: readonly Route[] = [
     method: 'DELETE',
     path: PATH,
     summary: 'Deletes a key.',
-    parameters: [W, TIMEOUT, REDIRECT, KEY_BASE64],
+    parameters: [DB, W, TIMEOUT, REDIRECT, KEY_BASE64],
     responses: {
       204: 'The key is deleted. Quoral-Existed reports whether it existed.',
       ...REDIRECTS,
@@ -88,7 +89,7 @@ export const KV_ROUTES: readonly Route[] = [
     method: 'POST',
     path: `${PATH}/incr`,
     summary: 'Atomically adds to a number and returns the sum. An absent key counts as 0.',
-    parameters: [BY, TIMEOUT, REDIRECT, KEY_BASE64],
+    parameters: [DB, BY, TIMEOUT, REDIRECT, KEY_BASE64],
     responses: { 200: 'The sum.', ...REDIRECTS, ...CONDITIONAL_WRITE },
     produces: ['text/plain'],
     isConditional: true,

@@ -1,5 +1,6 @@
 /** `GET /v1/kv`: lists the cluster's keys, as an NDJSON stream with backpressure or as JSON pages. */
 
+import { storedKey } from '../../../base/databases.js';
 import { definite } from '../../../base/errors.js';
 import { KEY_BYTES_MAX } from '../../../base/limits.js';
 import { jsonBytes } from '../../../base/text-bytes.js';
@@ -12,7 +13,7 @@ import { engineKey, SLOT_BYTES, slotOfEngineKey } from '../../../storage/keyspac
 import type { GatewayHost } from '../../host.js';
 import type { HttpContext } from '../context.js';
 import { JSON_TYPE, LINES_TYPE, prefers } from '../negotiation.js';
-import { bytesFromBase64, flag, LIMIT, type Parameter, R } from '../parameter.js';
+import { bytesFromBase64, DB, flag, LIMIT, type Parameter, R } from '../parameter.js';
 import { problemOf } from '../problem.js';
 import { jsonLines, jsonResponse } from '../responses.js';
 import type { Route } from '../route.js';
@@ -64,7 +65,7 @@ export const LISTING_ROUTE: Route = {
   method: 'GET',
   path: '/v1/kv',
   summary: 'Lists keys, one JSON object per line. The last line has an end marker or a cursor.',
-  parameters: [PREFIX, VALUES, LIMIT, CURSOR, R],
+  parameters: [DB, PREFIX, VALUES, LIMIT, CURSOR, R],
   responses: { 200: 'The keys, in slot order.' },
   produces: [LINES_TYPE, JSON_TYPE],
   result: PAGE,
@@ -120,14 +121,14 @@ async function* partsOf(
     // Merging the results of diverged replicas can yield more keys than requested.
     const entries = page.entries.slice(0, left);
     const next = page.entries[left];
-    cursor = next === undefined ? page.cursor : cursorAt(host, next);
+    cursor = next === undefined ? page.cursor : cursorAt(host, storedKey(store.database, next.key));
     left -= entries.length;
     const bytes = entries.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
     yield { entries: entries.map((entry) => entryJson(entry, request.values)), bytes, cursor };
   } while (cursor !== undefined && left > 0);
 }
 
-function cursorAt({ hasher }: GatewayHost, { key }: ScanPageEntry): Uint8Array {
+function cursorAt({ hasher }: GatewayHost, key: Uint8Array): Uint8Array {
   hasher.hash(key);
   return engineKey(slotOf(hasher.hi), key);
 }

@@ -9,7 +9,7 @@ import { discardedBecause, NEVER_QUEUED } from '../../redis/transaction.js';
 import type { HttpContext } from '../context.js';
 import { unescapeBytes } from '../escapes.js';
 import { JSON_TYPE } from '../negotiation.js';
-import { TOKEN } from '../parameter.js';
+import { DB, TOKEN } from '../parameter.js';
 import { HttpError, problemOf } from '../problem.js';
 import { parseCommand, parseCommands } from '../redis-json.js';
 import { type Result, resultOf } from '../redis-result.js';
@@ -32,7 +32,7 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 const [MULTI, EXEC] = [encoder.encode('MULTI'), encoder.encode('EXEC')] as const;
 
-const COMMON = { parameters: [TOKEN], hasOwnErrors: true } as const;
+const COMMON = { parameters: [DB, TOKEN], hasOwnErrors: true } as const;
 
 /** Clients append to the configured URL, which may end in a slash. */
 const BODY_ROUTES: readonly Route[] = [

@@ -2,6 +2,7 @@
  * Short routes that take the key in the query or in a small JSON body, for shell use and for clients written for
  * simpler stores. They behave like `/v1/kv/{key}` with the cluster's defaults.
  */
+
 import { definite } from '../../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../../base/limits.js';
 import { textOf, utf8Of } from '../../../base/text-bytes.js';
@@ -13,7 +14,7 @@ import { etagOf } from '../etag.js';
 import { parseObject } from '../json-object.js';
 import { KeyWriter } from '../key-writer.js';
 import { JSON_TYPE } from '../negotiation.js';
-import type { Parameter } from '../parameter.js';
+import { DB, type Parameter } from '../parameter.js';
 import { HttpError } from '../problem.js';
 import { REDIRECT, REDIRECTS, withRedirect } from '../redirect.js';
 import { jsonResponse, textResponse } from '../responses.js';
@@ -34,7 +35,7 @@ const ROUTES: readonly Route[] = [
     method: 'GET',
     path: '/get',
     summary: 'Returns the value of a key.',
-    parameters: [KEY, REDIRECT],
+    parameters: [DB, KEY, REDIRECT],
     responses: { ...VALUE_RESPONSES, ...REDIRECTS },
     produces: TEXT,
     run: withRedirect(keyOf, (context) => get(context, keyOf(context))),
@@ -43,7 +44,7 @@ const ROUTES: readonly Route[] = [
     method: 'GET',
     path: '/get/key={key}',
     summary: 'Returns the value of a key.',
-    parameters: [REDIRECT],
+    parameters: [DB, REDIRECT],
     responses: { ...VALUE_RESPONSES, ...REDIRECTS },
     produces: TEXT,
     run: withRedirect(pathKeyOf, (context) => get(context, pathKeyOf(context))),
@@ -53,7 +54,7 @@ const ROUTES: readonly Route[] = [
       method,
       path: '/set',
       summary: 'Stores a value.',
-      parameters: [KEY, VALUE, REDIRECT],
+      parameters: [DB, KEY, VALUE, REDIRECT],
       responses: { ...DONE, ...REDIRECTS },
       produces: TEXT,
       isWrite: true,
@@ -66,7 +67,7 @@ const ROUTES: readonly Route[] = [
     method: 'POST',
     path: '/set/{key}/{value}',
     summary: 'Stores a value.',
-    parameters: [REDIRECT],
+    parameters: [DB, REDIRECT],
     responses: { ...DONE, ...REDIRECTS },
     produces: TEXT,
     run: withRedirect(pathKeyOf, (context) => set(context, pathKeyOf(context), context.pathParam(1))),
@@ -75,7 +76,7 @@ const ROUTES: readonly Route[] = [
     method: 'DELETE',
     path: '/delete',
     summary: 'Deletes a key.',
-    parameters: [KEY, REDIRECT],
+    parameters: [DB, KEY, REDIRECT],
     responses: { ...DONE, ...REDIRECTS },
     produces: TEXT,
     run: withRedirect(keyOf, async (context) => {
@@ -93,7 +94,7 @@ const ROUTES: readonly Route[] = [
       method: 'PUT',
       path,
       summary: `Stores the key and value in a body such as \`${JSON.stringify({ [names[0]]: 'a', [names[1]]: 'b' })}\`.`,
-      parameters: [],
+      parameters: [DB],
       responses: DONE,
       produces: TEXT,
       consumes: { type: JSON_TYPE, schema: fields({ [names[0]]: KEY_SCHEMA, [names[1]]: TEXT_SCHEMA }) },
@@ -107,7 +108,7 @@ const ROUTES: readonly Route[] = [
     method: 'GET',
     path: '/GET',
     summary: 'Takes a body such as `{"Key":"a"}` and returns the value as a JSON string.',
-    parameters: [],
+    parameters: [DB],
     responses: { ...VALUE_RESPONSES, 406: 'The value is not valid UTF-8.' },
     result: TEXT_SCHEMA,
     consumes: { type: JSON_TYPE, schema: fields({ Key: KEY_SCHEMA }) },

@@ -1,4 +1,5 @@
 /** `/v1/slowlog`: this node's slow requests, across all protocols. */
+import { databaseField, userKey } from '../../../base/databases.js';
 import { jsonBytes } from '../../../base/text-bytes.js';
 import type { HttpResponse } from '../../../ports/http.js';
 import type { HttpContext } from '../context.js';
@@ -21,6 +22,7 @@ export const SLOW_LOG_ROUTE: Route = {
       fields({
         id: { type: 'integer' },
         command: TEXT,
+        'db?': { type: 'integer' },
         ...bytesFields('key'),
         elapsedMs: { type: 'number' },
         at: { type: 'integer', description: 'Completion time, in milliseconds since 1970.' },
@@ -40,7 +42,7 @@ function slowLog(context: HttpContext): HttpResponse {
   const entries = latest.map(({ id, command, key, elapsedMs, wallMs, address, clientName }) => ({
     id,
     command,
-    ...(key === undefined ? {} : jsonBytes('key', key)),
+    ...(key === undefined ? {} : { ...databaseField(key), ...jsonBytes('key', userKey(key)) }),
     elapsedMs: Math.round(elapsedMs * 1000) / 1000,
     at: Math.round(wallMs),
     client: address,

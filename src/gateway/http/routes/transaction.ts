@@ -4,7 +4,7 @@ import type { HttpResponse } from '../../../ports/http.js';
 import { runConditional } from '../../../service/conditional-transaction.js';
 import type { HttpContext } from '../context.js';
 import { JSON_TYPE } from '../negotiation.js';
-import { EXPIRES_AT, TIMEOUT } from '../parameter.js';
+import { DB, EXPIRES_AT, TIMEOUT } from '../parameter.js';
 import { FailedCondition } from '../problem.js';
 import { jsonResponse } from '../responses.js';
 import type { Route } from '../route.js';
@@ -37,7 +37,10 @@ export const TRANSACTION_ROUTE: Route = {
   method: 'POST',
   path: '/v1/txn',
   summary: 'Runs `operations` on any keys as one transaction, if all `conditions` hold.',
-  parameters: [{ ...TIMEOUT, description: `request timeout (default ${REQUEST_TIMEOUT_MS_MAX / 1000} s)` }],
+  parameters: [
+    DB,
+    { ...TIMEOUT, description: `request timeout (default ${REQUEST_TIMEOUT_MS_MAX / 1000} s)` },
+  ],
   responses: {
     200: 'The transaction is committed. There is one result per operation.',
     412: 'A condition does not hold, and `condition` is its index. Nothing was written.',

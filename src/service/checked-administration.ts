@@ -1,0 +1,61 @@
+/** The administrative interfaces as one caller sees them: each action is authorized, and logged if it changes anything. */
+import type { LogFields } from '../ports/log.js';
+import type { Body } from '../wire/body.js';
+import type { CallerAccess } from './access/caller-access.js';
+import { READ } from './access/key-access.js';
+import * as permissions from './access/permission.js';
+import type { Administration, BackupService } from './cluster.js';
+
+/** @param authorize throws if access is denied. An action that changes something has `fields` for the log. */
+export function checkedAdministration(
+  administration: Administration,
+  authorize: (permission: permissions.Permission, fields?: LogFields) => void,
+): Administration {
+  const begin = (permission: permissions.Permission, fields?: Body): void =>
+    authorize(permission, fields && shortFields(fields));
+  return {
+    repair: async (slot) => {
+      begin(permissions.REPAIR, { slot });
+      return administration.repair(slot);
+    },
+    changeCluster: async (body) => {
+      begin(
+        permissions.CHANGE_CLUSTER,
+        body.plan === true ? undefined : { change: body.change, member: body.name },
+      );
+      return administration.changeCluster(body);
+    },
+    logLevel: async (level) => {
+      if (level === undefined) begin(permissions.GET_CONFIG);
+      else begin(permissions.SET_CONFIG, { logLevel: level });
+      return administration.logLevel(level);
+    },
+    requestStop: () => {
+      begin(permissions.SHUTDOWN, {});
+      administration.requestStop();
+    },
+  };
+}
+
+/** @throws KvError if access is denied. */
+export function checkedBackups(backups: BackupService, access: CallerAccess): BackupService {
+  const problem = access.commandProblem(permissions.BACKUP) ?? access.allKeysProblem(READ);
+  if (problem !== undefined) throw problem;
+  return {
+    begin: () => {
+      access.audit(permissions.BACKUP.name, {});
+      return backups.begin();
+    },
+    page: (id, cursor) => backups.page(id, cursor),
+    keep: (id) => backups.keep(id),
+    end: (id, isComplete) => backups.end(id, isComplete),
+  };
+}
+
+/** The numbers and strings among a request's fields, which are not validated yet, in a size fit for a log line. */
+function shortFields(fields: Body): LogFields {
+  const entries = Object.entries(fields).filter(
+    ([, value]) => typeof value === 'string' || typeof value === 'number',
+  );
+  return Object.fromEntries(entries.map(([name, value]) => [name, String(value).slice(0, 64)]));
+}
