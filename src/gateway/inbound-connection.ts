@@ -177,6 +177,8 @@ export class InboundConnection implements ConnectionHandler {
     this.#held = [];
     this.#gate?.onClose();
     this.#frames?.onClose(error);
+    // A link may have taken the connection over from a session that had watches.
+    if (!this.#isClient) this.#client?.onClosed();
     this.#redis?.onClose();
     this.#options.host.connectionLimit.leave();
     this.#options.onEnded(this);

@@ -27,12 +27,15 @@ export const CHANGE = 0x1a;
 export const BACKUP = 0x1b;
 export const RESTORE = 0x1c;
 export const TRANSACT = 0x1d;
+export const WATCH = 0x1e;
+export const UNWATCH = 0x1f;
 
 // Replies to clients. RESULT is also the reply to a peer RPC.
 export const VALUE = 0x20;
 export const ABSENT = 0x21;
 export const DONE = 0x22;
 export const RESULT = 0x23;
+export const EVENT = 0x24;
 
 // Cluster configuration, between peers.
 export const JOIN = 0x40;
@@ -206,6 +209,9 @@ const NAMES: Readonly<Record<number, string>> = {
   [ABSENT]: 'ABSENT',
   [DONE]: 'DONE',
   [RESULT]: 'RESULT',
+  [WATCH]: 'WATCH',
+  [UNWATCH]: 'UNWATCH',
+  [EVENT]: 'EVENT',
   [JOIN]: 'JOIN',
   [FORM]: 'FORM',
   [CONFIG_PUSH]: 'CONFIG_PUSH',

@@ -87,6 +87,11 @@ export class Outbox {
     return this.#length + (this.#connection?.bufferedBytes ?? 0);
   }
 
+  /** The total bytes of all frames so far, sent or not. */
+  get writtenBytes(): number {
+    return this.sentBytes + this.#length;
+  }
+
   /** Whether the last write was incomplete or much is buffered. Otherwise {@link pendingBytes} is known to be small. */
   get isCongested(): boolean {
     return this.#isBackedUp || this.#length >= EARLY_FLUSH_BYTES;

@@ -45,6 +45,7 @@ import {
   writeStale,
   writeUnsure,
 } from '../../src/wire/replica-messages.js';
+import { stateBody } from '../../src/wire/watch-event.js';
 import { VIRTUAL_START_MS } from '../support/virtual-clock.js';
 
 const text = (value: string) => new TextEncoder().encode(value);
@@ -212,6 +213,13 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
   DELETE: (outbox) => writeDelete(outbox, ID, KEY, 0, 2000),
   SCAN: map(type.SCAN, SCAN),
   'RESULT (to SCAN)': map(type.RESULT, SCAN_RESULT),
+  WATCH: map(type.WATCH, { prefix: text('user:'), credit: 65536 }),
+  'EVENT (a reset)': map(type.EVENT, { kind: 'reset' }),
+  'EVENT (a state)': map(
+    type.EVENT,
+    stateBody({ key: KEY, value: text('Ada'), expiryMs: 0, version: { time: TIME, node: NODE } }, true),
+  ),
+  UNWATCH: (outbox) => void outbox.begin(type.UNWATCH, 0, ID, 0, 0),
   STATUS: map(type.STATUS, {}),
   'RESULT (to STATUS)': map(type.RESULT, { name: 'n1', address: '10.0.0.1:7400' }),
   RING: map(type.RING, {}),

@@ -42,8 +42,11 @@ import {
   RESULT,
   SET,
   typeName,
+  UNWATCH,
+  WATCH,
 } from '../../wire/message-type.js';
 import { NATIVE_REQUESTS, type NativeHost } from './requests.js';
+import { NativeWatches } from './watches.js';
 
 const IN_FLIGHT_MAX = 4096;
 const UNREAD_BYTES_MAX = 4 * 1024 * 1024;
@@ -63,6 +66,8 @@ export class NativeSession implements FrameConsumer, Responder {
   readonly #store: ServiceSession;
   readonly #onOtherFrame: OtherFrames;
   readonly #key = new KeyRef();
+  /** Created by the first WATCH. */
+  #watches: NativeWatches | undefined;
   #inFlight = 0;
   #isPaused = false;
   #isRecheckScheduled = false;
@@ -92,6 +97,7 @@ export class NativeSession implements FrameConsumer, Responder {
   /** For graceful shutdown: rejects new requests, and closes with an error frame once those in flight are answered. */
   finish(): void {
     this.#isShuttingDown = true;
+    this.#watches?.closeAll();
     this.#endIfDone();
   }
 
@@ -124,6 +130,13 @@ export class NativeSession implements FrameConsumer, Responder {
       case PING:
         if (this.#refuseWithoutLogin(frame)) return;
         this.channel.outbox.begin(PONG, 0, frame.id, 0, 0);
+        return;
+      case WATCH:
+        if (this.#refuseWithoutLogin(frame)) return;
+        this.#watches ??= new NativeWatches(this.channel, this.#store, this.#host.clock);
+        return this.#watches.onWatch(frame);
+      case UNWATCH:
+        if (!this.#refuseWithoutLogin(frame)) this.#watches?.close(frame.id);
         return;
       default:
         this.#onRequest(frame);
@@ -198,6 +211,7 @@ export class NativeSession implements FrameConsumer, Responder {
 
   onDrain(): void {
     this.#resumeIfIdle();
+    this.#watches?.onDrain();
   }
 
   /** The client has half-closed the connection. It is closed once all requests are answered. */
@@ -208,6 +222,7 @@ export class NativeSession implements FrameConsumer, Responder {
 
   onClosed(): void {
     // Requests in flight continue. The outbox drops their responses.
+    this.#watches?.closeAll();
   }
 
   // Responder callbacks, called by the service.
@@ -335,6 +350,7 @@ export class NativeSession implements FrameConsumer, Responder {
     // This is the final frame. The client may resend any unanswered request to another node.
     if (this.#isShuttingDown && this.#inFlight === 0) return this.channel.refuse(0, stoppingError());
     if (!this.#hasEnded || this.#isPaused || this.#inFlight > 0) return;
+    this.#watches?.closeAll();
     this.channel.outbox.flush();
     this.channel.connection.end();
   }
