@@ -45,6 +45,7 @@ import { type Entry, readEntry } from './replies.js';
 import type { Request } from './request.js';
 import type { Settings } from './settings.js';
 import { Updates } from './updates.js';
+import { WatchClient } from './watch-client.js';
 
 /** A value and its version, for {@link AtomicClient.compareAndSet}. Both are null if the key is absent. */
 export interface Versioned {
@@ -61,7 +62,7 @@ const strictDecoder = new TextDecoder('utf-8', { ignoreBOM: true, fatal: true })
  * reply. After an error that is not `definite` the operation may have taken effect, so calling it again could apply it
  * twice.
  */
-export class AtomicClient {
+export class AtomicClient extends WatchClient {
   readonly #dispatcher: Dispatcher;
   readonly #clock: Clock;
   readonly #random: Random;
@@ -77,6 +78,7 @@ export class AtomicClient {
     settings: Settings,
     expiryWarning: ExpiryWarning,
   ) {
+    super(clock, random, settings.db);
     this.#expiryWarning = expiryWarning;
     this.#dispatcher = dispatcher;
     this.#clock = clock;
@@ -242,7 +244,7 @@ export class AtomicClient {
 
   /**
    * Acquires a lock: a key that expires after `ttlMs` unless it is extended or released. Resolves with null if another
-   * holder still has it after `waitMs`.
+   * holder still has it after `waitMs`. A waiter watches the key, and tries again when the lock is released or expires.
    *
    * A lock prevents duplicate work, but does not by itself guarantee mutual exclusion: a stalled holder can resume
    * after its TTL, and clock skew between nodes can expire the lock early. Where that matters, have the protected

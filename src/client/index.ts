@@ -37,6 +37,7 @@ export type {
   LockOptions,
   LogLevelOptions,
   OperationOptions,
+  PrefixWatchOptions,
   ReadOptions,
   RepairOptions,
   ReplaceOptions,
@@ -46,6 +47,7 @@ export type {
   TlsOptions,
   TransactionOptions,
   TransactionSetOptions,
+  WatchOptions,
   WriteOptions,
 } from './options.js';
 export type { Updated } from './pending-update.js';
@@ -54,6 +56,8 @@ export type { ScanEntry } from './scan.js';
 export type { Transaction, TransactionEntry } from './transaction.js';
 export type { AnyEntry } from './typed-value.js';
 export type { OwnersView, RepairView, RingView, StatusView } from './views.js';
+export type { WatchEvent } from './watch-event.js';
+export type { Watch } from './watch-stream.js';
 
 /**
  * Connects to a cluster. The client fetches the ring from the first reachable address, and then connects to the

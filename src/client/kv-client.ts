@@ -163,6 +163,7 @@ export class KvClient extends CollectionClient {
     this.#pool = new NodePool(seeds, hasher, { io, random, connectionsPerNode }, this.#dispatcher);
     this.#dispatcher.attach(this.#pool, this.#ringWatch);
     this.#ringWatch.attach(this.#dispatcher, this.#pool);
+    this.watches.attach(this.#pool, this.#ringWatch);
     this.#transactions = new Transactions({
       clock,
       random,
@@ -392,11 +393,12 @@ export class KvClient extends CollectionClient {
   }
 
   /**
-   * Rejects new operations with `CLOSED`, waits for pending operations to complete or time out, and closes all
-   * connections. Idempotent; never rejects.
+   * Ends all watches, rejects new operations with `CLOSED`, waits for pending operations to complete or time out, and
+   * closes all connections. Idempotent; never rejects.
    */
   close(): Promise<void> {
     for (const batch of this.#batches) batch.onCancelled('CLOSED');
+    this.watches.close();
     this.#closing ??= new Promise<void>((resolve) => this.#dispatcher.drain(resolve)).then(() => {
       this.#dispatcher.stop();
       this.#pool.close(definite('CLOSED', 'the client is closed'));

@@ -8,19 +8,18 @@
 import './async-dispose.js';
 import { type BytesLike, copyBytes, equalBytes, toBytes } from '../base/bytes.js';
 import { definite, KvError } from '../base/errors.js';
-import type { Clock } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
 import type { Version } from '../version/version.js';
+import { LockWait, type LockWaitPorts } from './lock-wait.js';
 import { keyBytes } from './operations.js';
 import { checkNames } from './option-names.js';
 import { expiryOf, type LockOptions, type OperationOptions, type ReplaceOptions, waitOr } from './options.js';
-import type { Pauses } from './pauses.js';
 import type { Entry } from './replies.js';
 import { retryDelayMs } from './retry.js';
 
 /** The client functions that locks use. */
-export interface LockPorts {
-  readonly client: {
+export interface LockPorts extends LockWaitPorts {
+  readonly client: LockWaitPorts['client'] & {
     setIfAbsent(key: BytesLike, value: BytesLike, options: ReplaceOptions): Promise<Version | null>;
     updateBuffer(
       key: BytesLike,
@@ -29,9 +28,7 @@ export interface LockPorts {
     ): Promise<unknown>;
   };
   readonly entryOf: (key: BytesLike, options: OperationOptions) => Promise<Entry | null>;
-  readonly clock: Clock;
   readonly random: Random;
-  readonly pauses: Pauses;
 }
 
 const ENDED = Number.NEGATIVE_INFINITY;
@@ -144,15 +141,21 @@ export async function acquireLock(
   if (ttlMs === 0) throw definite('BAD_REQUEST', 'lock requires ttlMs, the time until the lock expires');
   const deadlineMs = clock.monotonicMs() + waitOr(options.waitMs);
   const holder = toBytes([0, 0, 0, 0].map(() => random.u32().toString(16).padStart(8, '0')).join(''));
-  for (let attempt = 1; ; attempt++) {
-    const startMs = clock.monotonicMs();
-    const version = await tryOnce(key, holder, options, ports);
-    const endsAtMs = startMs + ttlMs;
-    if (version !== null && clock.monotonicMs() < endsAtMs)
-      return new Lock(key, holder, { token: version.time, endsAtMs }, options, ports);
-    const pauseMs = retryDelayMs(attempt, random);
-    if (clock.monotonicMs() + pauseMs > deadlineMs) return null;
-    await ports.pauses.wait(pauseMs, options.signal);
+  let wait: LockWait | undefined;
+  try {
+    for (let attempt = 1; ; attempt++) {
+      const startMs = clock.monotonicMs();
+      const version = await tryOnce(key, holder, options, ports);
+      const endsAtMs = startMs + ttlMs;
+      if (version !== null && clock.monotonicMs() < endsAtMs)
+        return new Lock(key, holder, { token: version.time, endsAtMs }, options, ports);
+      const pauseMs = retryDelayMs(attempt, random);
+      if (clock.monotonicMs() + pauseMs > deadlineMs) return null;
+      wait ??= new LockWait(key, options.signal, ports);
+      await wait.untilFree(pauseMs, deadlineMs);
+    }
+  } finally {
+    wait?.close();
   }
 }
 

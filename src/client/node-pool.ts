@@ -57,6 +57,16 @@ export class NodePool {
     return this.#config;
   }
 
+  /** The members, then the seeds that are not members. */
+  get nodes(): readonly ClientNode[] {
+    return this.#all;
+  }
+
+  /** A node with one connection of its own. The pool neither routes to it nor closes it. */
+  separateNode(address: Address, listener: NodeListener): ClientNode {
+    return new ClientNode(address, { ...this.#settings, connectionsPerNode: 1 }, listener);
+  }
+
   /** The connection for `request`; undefined if no eligible node is connected. */
   route(request: Request, nowMs: number): NodeConnection | undefined {
     if (request.pinned !== undefined) return request.pinned.connection();

@@ -20,6 +20,7 @@ import type {
   SetCollectionOptions,
   SetOptions,
   TransactionOptions,
+  WatchOptions,
   WriteOptions,
 } from './options.js';
 
@@ -44,6 +45,7 @@ const SCAN: Names<ScanOptions> = {
   retryPage: true,
   allDatabases: true,
 };
+const WATCH: Names<WatchOptions> = { values: true, signal: true, onSynced: true };
 const LOG_LEVEL: Names<LogLevelOptions> = { ...OPERATION, level: true };
 const REPAIR: Names<RepairOptions> = { slot: true, signal: true };
 const CONNECT: Names<ConnectOptions> = {
@@ -71,6 +73,8 @@ const NAMES = {
   lock: LOCK,
   transaction: TRANSACTION,
   scan: SCAN,
+  watch: WATCH,
+  watchPrefix: { prefix: true, ...WATCH },
   logLevel: LOG_LEVEL,
   repair: REPAIR,
   add: OPERATION,
@@ -85,6 +89,7 @@ const REJECTED: Partial<Record<keyof typeof NAMES, readonly string[]>> = {
   replace: ['if'],
   add: ['if', 'keepExpiry', 'ttlMs', 'expiresAtMs'],
   remove: ['if'],
+  watch: ['prefix'],
   transaction: ['if', 'keepExpiry', 'ttlMs', 'expiresAtMs'],
 };
 

@@ -170,6 +170,22 @@ export interface ScanOptions extends ReadOptions {
   readonly retryPage?: ((error: KvError, attempts: number) => boolean | Promise<boolean>) | undefined;
 }
 
+/** Options of `watch`. */
+export interface WatchOptions {
+  /** False omits values, so that events only say which keys have changed. Default: true. */
+  readonly values?: boolean | undefined;
+  /** Ends the watch with `ABORTED` when it fires. */
+  readonly signal?: AbortSignal | undefined;
+  /** Called once, when the loop has handled the events of the initial state, even if there were none. */
+  readonly onSynced?: (() => void) | undefined;
+}
+
+/** The argument of `watch` for all keys with a prefix. */
+export interface PrefixWatchOptions extends WatchOptions {
+  /** An empty prefix matches all keys. */
+  readonly prefix: BytesLike;
+}
+
 const PAGE_SIZE_DEFAULT = 256;
 const PAGE_SIZE_MAX = 10_000;
 

@@ -87,6 +87,11 @@ export function mayRetry(attempt: Attempt): boolean {
   return retryClass === 'soon' || attempt.failures <= attempt.retries;
 }
 
+/** Whether a retry would fail again, on any node. */
+export function isPermanent(error: KvError): boolean {
+  return RETRY_CLASS[error.code] === 'never';
+}
+
 /** Maps codes that this library does not know, such as those of a newer node, to `INTERNAL`. */
 export function knownCode(code: string): ErrorCode {
   return Object.hasOwn(RETRY_CLASS, code) ? (code as ErrorCode) : 'INTERNAL';

@@ -1,0 +1,60 @@
+/** The client's `watch` method. */
+import { type BytesLike, copyBytes } from '../base/bytes.js';
+import { storedKey, storedLengthProblem } from '../base/databases.js';
+import { definite } from '../base/errors.js';
+import type { Clock } from '../ports/clock.js';
+import type { Random } from '../ports/random.js';
+import { showKey } from './errors.js';
+import { keyBytes } from './operations.js';
+import { checkNames } from './option-names.js';
+import { flagOf, type PrefixWatchOptions, signalOf, type WatchOptions } from './options.js';
+import { type Watch, type WatchSpec, WatchStream } from './watch-stream.js';
+import { Watches } from './watches.js';
+
+export class WatchClient {
+  protected readonly watches: Watches;
+  readonly #db: number;
+
+  protected constructor(clock: Clock, random: Random, db: number) {
+    this.#db = db;
+    this.watches = new Watches(clock, random);
+  }
+
+  /**
+   * Yields the current state of a key, or of all keys with a prefix, and then their changes, including deletes and expiry.
+   * Each key's events are committed states in version order. Intermediate states may be skipped, but never the latest.
+   * The watch continues on another node if its node fails.
+   *
+   * `for await (const { keyText, valueText } of kv.watch({ prefix: 'config:' })) …`
+   *
+   * Leaving the loop ends the watch, and so do its `close` and the client's.
+   *
+   * @throws KvError at once for invalid arguments. The loop throws `ABORTED` when the signal fires, `PERMISSION_DENIED`, an
+   *   error of the login, an error that asks for an upgrade of the cluster, or the last error if no node starts the watch.
+   */
+  watch(target: BytesLike | PrefixWatchOptions, options: WatchOptions = {}): Watch {
+    return new WatchStream(watchSpec(target, options, this.#db), this.watches);
+  }
+}
+
+function watchSpec(target: BytesLike | PrefixWatchOptions, given: WatchOptions, db: number): WatchSpec {
+  checkNames(given, 'watch');
+  const isPrefix = typeof target === 'object' && target !== null && !ArrayBuffer.isView(target);
+  const options = isPrefix ? { ...target, ...given } : given;
+  if (isPrefix) checkNames(target, 'watchPrefix');
+  if (isPrefix && target.prefix === undefined)
+    throw definite('BAD_REQUEST', "watch requires a key or a prefix; { prefix: '' } watches all keys");
+  const { onSynced } = options;
+  if (onSynced !== undefined && typeof onSynced !== 'function')
+    throw definite('BAD_REQUEST', 'onSynced must be a function');
+  const bytes = storedKey(db, copyBytes(keyBytes(isPrefix ? target.prefix : target)));
+  const problem = isPrefix ? undefined : storedLengthProblem(db, bytes.length);
+  if (problem !== undefined) throw problem;
+  const values = flagOf(options.values, 'values') ?? true;
+  return {
+    label: `WATCH ${isPrefix ? 'prefix ' : ''}${showKey(bytes)}`,
+    body: isPrefix ? { prefix: bytes, values } : { key: bytes, values },
+    signal: signalOf(options),
+    onSynced,
+  };
+}

@@ -1,0 +1,117 @@
+/** The library's watches, on real nodes that run on a virtual clock. */
+import t from 'tap';
+import { Cluster } from '../support/cluster.js';
+import { connected } from './on-cluster.js';
+import { Follower } from './watch-rig.js';
+
+const cluster = await Cluster.formed();
+const kv = await connected(cluster);
+const settle = async (write?: Promise<unknown>): Promise<void> => {
+  await cluster.until(write ?? Promise.resolve());
+  await cluster.run(200);
+};
+
+t.test('a key watch yields the current state, then writes, deletes and expiry', async (t) => {
+  const watch = kv.watch('k');
+  const follower = new Follower(watch);
+  await settle();
+  t.strictSame(follower.news(), ['k=null']);
+  const version = await cluster.until(kv.set('k', 'one'));
+  await settle();
+  t.matchStrict(follower.events.at(-1), { type: 'string', version, expiresAtMs: null });
+  await settle(kv.delete('k'));
+  await settle(kv.set('k', '', { ttlMs: 500 }));
+  t.type(follower.events.at(-1)!.expiresAtMs, 'number');
+  await cluster.run(1300);
+  t.strictSame(follower.news(), ['k=one', 'k=null', 'k=', 'k=null']);
+  watch.close();
+  await settle(kv.set('k', 'late'));
+  t.strictSame([follower.outcome, follower.news()], ['ended', []]);
+});
+
+t.test('a prefix watch lists its keys, reports the end of the listing, and shows collections', async (t) => {
+  await settle(Promise.all([kv.set('p:1', 'a'), kv.set('q:1', 'b')]));
+  const synced: number[] = [];
+  const watch = kv.watch({ prefix: 'p:', onSynced: () => synced.push(follower.events.length) });
+  const bare = kv.watch({ prefix: 'p:' }, { values: false });
+  const [follower, names] = [new Follower(watch), new Follower(bare)];
+  await settle();
+  const hash = { type: 'hash', value: { name: 'Ada' } } as const;
+  await settle(kv.setCollection('p:2', hash));
+  await settle(kv.delete('p:1'));
+  t.strictSame(synced, [1]);
+  const shown = ({ events }: Follower) => events.map((e) => [e.keyText, e.type, e.valueText, e.contents]);
+  t.strictSame(shown(follower), [
+    ['p:1', 'string', 'a', undefined],
+    ['p:2', 'hash', undefined, hash],
+    ['p:1', null, null, undefined],
+  ]);
+  t.strictSame(shown(names), [
+    ['p:1', 'string', undefined, undefined],
+    ['p:2', 'hash', undefined, undefined],
+    ['p:1', null, null, undefined],
+  ]);
+  watch.close();
+  bare.close();
+});
+
+t.test('a watch sees only the database of its client', async (t) => {
+  const first = await connected(cluster, 'first', { db: 1 });
+  const watches = [first.watch('d:k'), first.watch({ prefix: '' }), kv.watch({ prefix: 'd:' })];
+  const followers = watches.map((watch) => new Follower(watch));
+  await settle();
+  await settle(Promise.all([first.set('d:k', 'one'), kv.set('d:k', 'zero')]));
+  t.strictSame(
+    followers.map((follower) => follower.news()),
+    [['d:k=null', 'd:k=one'], ['d:k=one'], ['d:k=zero']],
+  );
+  t.throws(() => first.watch(''), { code: 'BAD_REQUEST' });
+  for (const watch of watches) watch.close();
+});
+
+t.test('a listing of many windows reaches a slow consumer once, and blocks nothing else', async (t) => {
+  const keys = Array.from({ length: 40 }, (_, i) => `big:${i}`);
+  await settle(kv.setMany(keys.map((key) => [key, 'x'.repeat(50_000)] as const)));
+  const watch = kv.watch({ prefix: 'big:' });
+  const seen = [(await cluster.until(watch.next())).value.keyText];
+  await settle();
+  const other = kv.watch('other');
+  const follower = new Follower(other);
+  await settle();
+  await settle(kv.set('other', '1'));
+  t.strictSame(follower.news(), ['other=null', 'other=1']);
+  while (seen.length < keys.length) seen.push((await cluster.until(watch.next())).value.keyText);
+  t.strictSame(seen.sort(), keys.sort());
+  watch.close();
+  other.close();
+});
+
+t.test('a watch reports only the differences after it was cut off from every node', async (t) => {
+  const watcher = await connected(cluster, 'watcher');
+  await settle(kv.setMany(['same', 'changed', 'deleted'].map((name) => [`c:${name}`, '1'] as const)));
+  const follower = new Follower(watcher.watch({ prefix: 'c:' }));
+  await settle();
+  t.equal(follower.news().length, 3);
+  for (const name of cluster.names) cluster.cut(name, 'watcher');
+  await cluster.run(5000);
+  await settle(Promise.all([kv.set('c:changed', '2'), kv.delete('c:deleted'), kv.set('c:new', '1')]));
+  cluster.heal();
+  await cluster.run(5000);
+  t.strictSame(follower.news().sort(), ['c:changed=2', 'c:deleted=null', 'c:new=1']);
+  await cluster.until(watcher.close());
+  await settle();
+  t.equal(follower.outcome, 'ended');
+});
+
+t.test('a watch survives the graceful shutdown of each node, and does not delay it', async (t) => {
+  const follower = new Follower(kv.watch('rolling'));
+  await settle();
+  for (const name of cluster.names) {
+    await cluster.stop(name);
+    await settle(kv.set('rolling', name));
+    await cluster.run(1000);
+    await cluster.until(cluster.start(name));
+    await cluster.linked();
+  }
+  t.strictSame(follower.news(), ['rolling=null', ...cluster.names.map((name) => `rolling=${name}`)]);
+});
