@@ -1,16 +1,39 @@
-/** Server-sent event streams of the cluster's state: their limit, their headers, and when they end. */
+/** Server-sent events: their encoding and headers, and the streams that poll the cluster's state. */
 import { definite } from '../../base/errors.js';
-import type { HttpResponse } from '../../ports/http.js';
+import type { HttpRequest, HttpResponse } from '../../ports/http.js';
 import { STATUS } from '../../service/access/permission.js';
 import type { HttpContext } from './context.js';
 import { EVENTS_TYPE } from './negotiation.js';
 import { pause } from './pause.js';
+import { problemOf } from './problem.js';
 
 const LISTENERS_MAX = 1000;
 const POLL_MS = 1000;
 
-export function eventOf(name: string, data: unknown): Uint8Array {
-  return Buffer.from(`event: ${name}\ndata: ${JSON.stringify(data)}\n\n`);
+/** Asks an EventSource to reconnect after one second. */
+export const RETRY_FIELD = Buffer.from('retry: 1000\n');
+
+/** @param id an EventSource sends the last one that it has seen as `Last-Event-ID` when it reconnects. */
+export function eventOf(name: string, data: unknown, id?: string): Uint8Array {
+  return Buffer.from(
+    `event: ${name}\n${id === undefined ? '' : `id: ${id}\n`}data: ${JSON.stringify(data)}\n\n`,
+  );
+}
+
+export function eventResponse(body: HttpResponse['body']): HttpResponse {
+  // Without X-Accel-Buffering, nginx holds events back until its buffer is full.
+  const headers = { 'Content-Type': EVENTS_TYPE, 'Cache-Control': 'no-store', 'X-Accel-Buffering': 'no' };
+  return { status: 200, headers, body };
+}
+
+/**
+ * An EventSource stops for good at any status but 200. One that reconnects while the node is restarting therefore gets
+ * the temporary error as an event, and tries again. Undefined for all other requests and errors.
+ */
+export function reconnectResponse({ headers }: HttpRequest, error: unknown): HttpResponse | undefined {
+  const problem = problemOf(error);
+  if (headers['last-event-id'] === undefined || problem.status !== 503) return undefined;
+  return eventResponse(Buffer.concat([RETRY_FIELD, eventOf('problem', problem)]));
 }
 
 /**
@@ -36,10 +59,5 @@ export function eventStream(context: HttpContext, poll: () => Promise<Uint8Array
       node.listeners--;
     }
   }
-  return {
-    status: 200,
-    // Without X-Accel-Buffering, nginx holds events back until its buffer is full.
-    headers: { 'Content-Type': EVENTS_TYPE, 'Cache-Control': 'no-store', 'X-Accel-Buffering': 'no' },
-    body: events(),
-  };
+  return eventResponse(events());
 }

@@ -9,7 +9,9 @@ import { ANONYMOUS, type Caller, OBSERVER } from '../../service/access/principal
 import { ConsoleAssets } from './console-assets.js';
 import { HttpContext, type HttpHost, type HttpNode, startingError } from './context.js';
 import { hostNameOf, rejectCrossSite } from './cross-site.js';
+import { reconnectResponse } from './event-stream.js';
 import { logIn } from './login.js';
+import { EVENTS_TYPE } from './negotiation.js';
 import { statusesOf } from './openapi.js';
 import { HttpError, problemResponse } from './problem.js';
 import type { Route } from './route.js';
@@ -76,11 +78,11 @@ export class HttpGateway implements HttpHandler, HttpNode {
   }
 
   async #respond(request: HttpRequest): Promise<HttpResponse> {
-    let hasOwnErrors = false;
+    let route: Route | undefined;
     try {
       const { path, query } = parseTarget(request.target);
       const match = this.#router.find(request.method, path);
-      hasOwnErrors = match.route.hasOwnErrors === true;
+      route = match.route;
       rejectCrossSite(request, match.route, this.#names);
       rejectUnsupportedHeaders(request, match.route);
       const released = this.#options.clientsReleased?.();
@@ -97,7 +99,8 @@ export class HttpGateway implements HttpHandler, HttpNode {
     } catch (error) {
       if (!(error instanceof HttpError || error instanceof KvError))
         this.#options.log.error('an HTTP request failed', { error: messageOf(error) });
-      return problemResponse(error, hasOwnErrors);
+      const retry = route?.produces?.includes(EVENTS_TYPE) ? reconnectResponse(request, error) : undefined;
+      return retry ?? problemResponse(error, route?.hasOwnErrors === true);
     }
   }
 

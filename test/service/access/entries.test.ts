@@ -47,6 +47,14 @@ const NATIVE: Record<string, [need: Need, hasKey: boolean, ...sends: Send[]]> = 
   OWNERS: ['login', false, (client) => client.call(type.OWNERS, {}, 'k')],
   GET: ['read', true, (client) => client.get('k'), (client) => client.exists('k')],
   SCAN: ['read', false, (client) => client.call(type.SCAN, {})],
+  WATCH: ['read', true, (client) => client.call(type.WATCH, { key })],
+  'WATCH of a prefix': ['read', false, (client) => client.call(type.WATCH, { prefix: key })],
+  // It has no reply of its own.
+  UNWATCH: [
+    'login',
+    false,
+    (client) => Promise.race([client.call(type.UNWATCH, {}), client.call(type.PING, {})]),
+  ],
   STATUS: ['read', false, (client) => client.call(type.STATUS, {})],
   SET: ['more', true, (client) => client.set('k', 'x')],
   DELETE: ['more', true, (client) => client.delete('k')],
@@ -157,6 +165,10 @@ const HTTP: Record<string, [need: Need, hasKey: boolean, target: string, body?: 
   'GET /v1/owners/{key}': [['login', false, '/v1/owners/k']],
   'GET /v1/kv/{key}': [['read', true, '/v1/kv/k']],
   'GET /v1/kv': [['read', false, '/v1/kv']],
+  'GET /v1/watch': [
+    ['read', true, '/v1/watch?key=k'],
+    ['read', false, '/v1/watch?prefix=k'],
+  ],
   'GET /metrics': [['read', false, '/metrics']],
   'GET /v1/status': [['read', false, '/v1/status']],
   'GET /v1/cluster': [['read', false, '/v1/cluster']],
@@ -227,7 +239,7 @@ for (const [route, samples] of Object.entries(HTTP))
         rig.http.ask(`${route.split(' ')[0]} ${target}`, {
           headers,
           body,
-          isEndless: target.endsWith('events'),
+          isEndless: /events$|watch/.test(target),
         });
       await reset();
       for (const headers of [{}, basic('default', 'wrong')])

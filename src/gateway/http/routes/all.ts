@@ -19,6 +19,7 @@ import { REDIS_ROUTES } from './redis.js';
 import { SHORT_ROUTES } from './short.js';
 import { SLOW_LOG_ROUTE } from './slow-log.js';
 import { TRANSACTION_ROUTE } from './transaction.js';
+import { WATCH_ROUTE } from './watch.js';
 import { WHOAMI_ROUTE } from './whoami.js';
 
 const OPENAPI_ROUTE: Route = {
@@ -33,6 +34,7 @@ const OPENAPI_ROUTE: Route = {
 export const ROUTES: readonly Route[] = [
   ...KV_ROUTES,
   LISTING_ROUTE,
+  WATCH_ROUTE,
   BATCH_ROUTE,
   TRANSACTION_ROUTE,
   ...HEALTH_ROUTES,

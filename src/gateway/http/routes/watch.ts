@@ -1,0 +1,99 @@
+/** `GET /v1/watch`: streams the state of a key or a prefix, and then its changes, as server-sent events. */
+
+import { storedKey, userKey } from '../../../base/databases.js';
+import { definite } from '../../../base/errors.js';
+import { KEY_BYTES_MAX, requireKey } from '../../../base/limits.js';
+import { jsonBytes } from '../../../base/text-bytes.js';
+import { typeOf } from '../../../collections/collection.js';
+import { valueJson } from '../../../collections/json.js';
+import type { HttpResponse } from '../../../ports/http.js';
+import type { StateEvent, WatchEvent, WatchTarget } from '../../../service/watch/events.js';
+import { compareVersions } from '../../../version/version.js';
+import { parseVersionText, versionText } from '../../../version/version-text.js';
+import type { HttpContext } from '../context.js';
+import { eventOf, eventResponse } from '../event-stream.js';
+import { EVENTS_TYPE } from '../negotiation.js';
+import { DB, flag, type Parameter } from '../parameter.js';
+import type { Route } from '../route.js';
+import { KEY } from '../schema.js';
+import { WatchStream } from '../watch-stream.js';
+
+/** Begins the event id of an absent key. */
+const ABSENT = 'absent:';
+
+const BYTES = {
+  in: 'query',
+  allowed: `at most ${KEY_BYTES_MAX} bytes`,
+  fallback: undefined,
+  parse: (bytes: Uint8Array) => (bytes.length <= KEY_BYTES_MAX ? bytes : undefined),
+} as const;
+const WATCHED_KEY: Parameter<Uint8Array | undefined> = {
+  ...BYTES,
+  name: 'key',
+  description: 'watch this key',
+  schema: KEY,
+};
+const PREFIX: Parameter<Uint8Array | undefined> = {
+  ...BYTES,
+  name: 'prefix',
+  description: 'watch all keys with this prefix',
+};
+const VALUES: Parameter<boolean> = { ...flag('values', 'include the values (default true)'), fallback: true };
+
+export const WATCH_ROUTE: Route = {
+  method: 'GET',
+  path: '/v1/watch',
+  summary: 'Streams server-sent `state` events for a key or a prefix: the current state, then each change.',
+  parameters: [DB, WATCHED_KEY, PREFIX, VALUES],
+  responses: { 200: 'An endless event stream.' },
+  produces: [EVENTS_TYPE],
+  result: {},
+  run: watch,
+};
+
+function watch(context: HttpContext): HttpResponse {
+  const [target, values, store] = [targetOf(context), context.param(VALUES), context.session()];
+  const stream = new WatchStream(context, (sink) => store.watch(target, sink, { values }));
+  const encode = 'key' in target ? keyEvents(values, context.header('last-event-id')) : prefixEvents(values);
+  return eventResponse(stream.body(encode));
+}
+
+function targetOf(context: HttpContext): WatchTarget {
+  const [key, prefix] = [context.param(WATCHED_KEY), context.param(PREFIX)];
+  const database = context.param(DB);
+  if (key !== undefined && prefix === undefined) return { key: storedKey(database, requireKey(key)) };
+  if (prefix !== undefined && key === undefined) return { prefix: storedKey(database, prefix) };
+  throw definite('BAD_REQUEST', 'specify either ?key=… or ?prefix=…');
+}
+
+/** The client sees every listing, because only it knows which keys it has. Any id marks its next request as a reconnect. */
+function prefixEvents(values: boolean): (event: WatchEvent) => Uint8Array {
+  return (event) =>
+    event.kind === 'state' ? eventOf('state', stateJson(event, values)) : eventOf(event.kind, {}, event.kind);
+}
+
+/** The event id records what the client has seen, so that neither a reset nor a reconnect repeats a state. */
+function keyEvents(values: boolean, lastId = ''): (event: WatchEvent) => Uint8Array | undefined {
+  let wasAbsent = lastId.startsWith(ABSENT);
+  let last = parseVersionText(wasAbsent ? lastId.slice(ABSENT.length) : lastId);
+  return (event) => {
+    if (event.kind !== 'state') return undefined;
+    const isAbsent = event.value === undefined;
+    const version = event.version.time === 0 ? (last ?? event.version) : event.version;
+    if (last !== undefined) {
+      const order = compareVersions(version.time, version.node, last.time, last.node);
+      if (order < 0 || (isAbsent === wasAbsent && (isAbsent || order === 0))) return undefined;
+    }
+    [last, wasAbsent] = [version, isAbsent];
+    return eventOf('state', stateJson(event, values), `${isAbsent ? ABSENT : ''}${versionText(version)}`);
+  };
+}
+
+function stateJson({ key, value, expiryMs, version }: StateEvent, values: boolean): object {
+  return {
+    ...jsonBytes('key', userKey(key)),
+    ...(value === undefined ? { value: null } : values ? valueJson(value) : { type: typeOf(value) }),
+    version: version.time === 0 ? null : versionText(version),
+    ...(value === undefined || expiryMs === 0 ? {} : { expiresAt: expiryMs }),
+  };
+}
