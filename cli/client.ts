@@ -3,7 +3,13 @@
  */
 
 import type { RunningBackup } from '../src/client/backup.js';
-import type { ChangePlan, ClusterChange, ImaginedJoin } from '../src/client/index.js';
+import type {
+  ChangePlan,
+  ClusterChange,
+  ImaginedJoin,
+  WatchEvent,
+  WatchOptions,
+} from '../src/client/index.js';
 import type { Collection, ValueType } from '../src/collections/collection.js';
 import type { StatusMap } from '../src/monitoring/status-fields.js';
 import type { Version } from '../src/version/version.js';
@@ -11,7 +17,7 @@ import type { Body } from '../src/wire/body.js';
 import type { Access } from './access.js';
 
 export type { BackupCut, BackupPage, RunningBackup } from '../src/client/backup.js';
-export type { ChangePlan, ClusterChange, ImaginedJoin } from '../src/client/index.js';
+export type { ChangePlan, ClusterChange, ImaginedJoin, WatchEvent } from '../src/client/index.js';
 
 export interface RequestOptions {
   readonly r?: number;
@@ -144,6 +150,7 @@ export interface CliClient {
   /** Returns whether the key had a TTL. */
   persist(key: Uint8Array, options?: RequestOptions): Promise<boolean>;
   scan(options?: ScanOptions): AsyncIterable<ScanEntry>;
+  watch(target: Uint8Array | { prefix: Uint8Array }, options?: WatchOptions): AsyncIterable<WatchEvent>;
   ring(): RingInfo | Promise<RingInfo>;
   /** The status of the node with this name or address; by default, of any node. */
   status(node?: string, options?: RequestOptions): Promise<StatusMap>;

@@ -117,7 +117,7 @@ async function runLines(world: World, connection: LazyClient, args: readonly str
     note: (line: string) => output.note(`kvcli: ${line}`),
   };
   try {
-    if (!isInteractive) return await runPipedLines(input, lines);
+    if (!isInteractive) return await runPipedLines(input, lines, world.signal);
     await greet(connection, output);
     const program = buildProgram({ mode: 'prompt', write: () => {}, run: async () => {} });
     await runPrompt({

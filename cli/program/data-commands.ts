@@ -4,6 +4,7 @@ import { compareAndDelete, compareAndSet } from '../commands/atomic.js';
 import { get, set, ttl } from '../commands/data.js';
 import { exists, getMany, remove, setMany } from '../commands/multi-key.js';
 import { scan } from '../commands/scan.js';
+import { type WatchCommandOptions, watch } from '../commands/watch.js';
 import { parseDurationMs } from '../text/duration.js';
 import type { ActionMaker } from './action.js';
 
@@ -75,4 +76,11 @@ export function addDataCommands(program: Command, action: ActionMaker): void {
         scan(session, prefix, { values: values ?? false, limit }),
       ),
     );
+  program
+    .command('watch [key]')
+    .description('print the state of a key, and then its changes, until Ctrl-C')
+    .option('--prefix <prefix>', 'watch all keys that start with the prefix instead')
+    .option('--no-values', 'omit the values')
+    .option('--limit <n>', 'stop after this many events', integerParser(1, Number.MAX_SAFE_INTEGER))
+    .action(action<WatchCommandOptions>('reads', (session, [key], options) => watch(session, key, options)));
 }

@@ -215,6 +215,10 @@ export class FakeClient implements CliClient {
     });
   }
 
+  watch(): never {
+    throw definite('UNKNOWN_TYPE', 'the fake client has no watches');
+  }
+
   async *scan(options: ScanOptions = {}): AsyncGenerator<ScanEntry> {
     this.calls.push({ name: 'scan', options });
     const prefix = Buffer.from(options.prefix ?? []);

@@ -1,0 +1,72 @@
+/** `kvcli watch KEY` and `kvcli watch --prefix PREFIX`: prints the current state, and then one line per change. */
+
+import { valueJson } from '../../src/collections/json.js';
+import { versionText } from '../../src/version/version-text.js';
+import type { WatchEvent } from '../client.js';
+import { writeJson, writeLine } from '../output/output.js';
+import { DONE, type ExitCode, type Session } from '../session.js';
+import { decodeArgument, jsonBytes, showBytes } from '../text/byte-encoding.js';
+import { UsageError } from '../usage-error.js';
+import { keyOf } from './arguments.js';
+
+export interface WatchCommandOptions {
+  readonly prefix?: string;
+  readonly values: boolean;
+  /** Exit after this many events. */
+  readonly limit?: number;
+}
+
+export async function watch(
+  session: Session,
+  key: string | undefined,
+  { prefix, values, limit = Number.POSITIVE_INFINITY }: WatchCommandOptions,
+): Promise<ExitCode> {
+  const { output, settings, signal } = session;
+  if ((key === undefined) === (prefix === undefined))
+    throw new UsageError('watch takes either a key or --prefix', { advice: 'for all keys, use --prefix ""' });
+  const target =
+    key === undefined ? { prefix: decodeArgument(prefix!, settings.keys, 'prefix') } : keyOf(key, settings);
+  const onSynced = (): void => {
+    if (output.isTerminal && !settings.json)
+      output.note(output.errorColour.dim('(waiting for changes; Ctrl-C stops)'));
+  };
+  let shown = 0;
+  try {
+    for await (const event of (await session.client()).watch(target, { values, signal, onSynced })) {
+      if (settings.json) await writeJson(output, eventJson(event));
+      else await writeLine(output, eventLine(session, event));
+      if (++shown >= limit) break;
+    }
+  } catch (error) {
+    // Ctrl-C is the normal way to end a watch.
+    if (!signal.aborted) throw error;
+  }
+  return DONE;
+}
+
+/** A present key has the fields of an export. An absent one has the value null. */
+function eventJson({ key, type, value, collection, version, expiresAtMs }: WatchEvent): object {
+  const contents = collection ?? value;
+  return {
+    ...jsonBytes('key', key),
+    ...(contents === null ? { value: null } : contents === undefined ? { type } : valueJson(contents)),
+    ...(expiresAtMs === null ? {} : { expiresAt: expiresAtMs }),
+    version: version === null ? null : versionText(version),
+  };
+}
+
+/** The key's type or `absent`, the key and the value, separated by tabs. */
+function eventLine({ output, settings }: Session, { key, type, value, contents }: WatchEvent): string {
+  const fields = [output.colour.dim(type ?? 'absent'), showBytes(key, settings.keys)];
+  if (value) fields.push(showBytes(value, settings.values));
+  else if (contents !== undefined) {
+    const json = JSON.stringify('value' in contents ? contents.value : { base64: contents.valueBase64 });
+    // JSON leaves the C1 controls and the bidirectional overrides as they are, and a terminal would obey them.
+    fields.push(json.replace(/[\p{Cc}\p{Bidi_Control}]/gu, jsonEscape));
+  }
+  return fields.join('\t');
+}
+
+function jsonEscape(character: string): string {
+  return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+}
