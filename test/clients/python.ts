@@ -1,4 +1,4 @@
-/** Installs a Python library from PyPI for the duration of a test. */
+/** Installs Python libraries from PyPI for the duration of a test. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,22 +11,22 @@ const INSTALL_MS_MAX = 180_000;
 const INSTALL = `
 import subprocess, sys, venv
 venv.create(sys.argv[1], with_pip=True)
-subprocess.run([sys.argv[1] + "/bin/pip", "install", "--quiet", "--no-compile", "--target", sys.argv[2], sys.argv[3]], check=True)
+subprocess.run([sys.argv[1] + "/bin/pip", "install", "--quiet", "--no-compile", "--target", *sys.argv[2:]], check=True)
 `;
 
 /**
  * Returns the folder to add to `sys.path`. If the installation fails, it returns undefined and skips the test, or fails it
  * where tools are required.
- * @param requirement a name and an exact version, such as `redis==8.2.1`.
+ * @param requirements each a name and an exact version, such as `redis==8.2.1`.
  */
-export async function installPythonLibrary(t: Test, requirement: string): Promise<string | undefined> {
+export async function installPythonLibrary(t: Test, ...requirements: string[]): Promise<string | undefined> {
   const directory = await mkdtemp(join(tmpdir(), 'quoral-python-'));
   t.teardown(() => rm(directory, { recursive: true, force: true }));
   const packages = join(directory, 'packages');
-  const args = ['-c', INSTALL, join(directory, 'venv'), packages, requirement];
+  const args = ['-c', INSTALL, join(directory, 'venv'), packages, ...requirements];
   const { code, stderr } = await runTool(t, 'python3', args, { boundMs: INSTALL_MS_MAX });
   if (code === 0) return packages;
-  if (process.env.QUORAL_CLIENT_TOOLS === 'required') t.fail(`cannot install ${requirement}`, { stderr });
-  else skip(t, `cannot install ${requirement}`);
+  if (process.env.QUORAL_CLIENT_TOOLS === 'required') t.fail(`cannot install ${requirements}`, { stderr });
+  else skip(t, `cannot install ${requirements}`);
   return undefined;
 }

@@ -47,10 +47,10 @@ t.test('rate limiters', async (t) => {
 
   const clients = urls.map((url) => new UpstashRedis({ url: `${url}/redis`, token: 'any' }));
 
-  for (const algorithm of ['fixedWindow', 'slidingWindow'] as const) {
+  for (const algorithm of ['fixedWindow', 'slidingWindow', 'tokenBucket'] as const) {
     await t.test(`@upstash/ratelimit, ${algorithm}`, async (t) => {
       const limits = clients.map(
-        (redis) => new Ratelimit({ redis, limiter: Ratelimit[algorithm](LIMIT, LONG_WINDOW) }),
+        (redis) => new Ratelimit({ redis, limiter: Ratelimit[algorithm](LIMIT, LONG_WINDOW, LIMIT) }),
       );
       const outcomes: string[] = [];
       for (let i = 0; i <= LIMIT; i++) {
