@@ -14,6 +14,14 @@ import { Writers } from './writers.js';
 const NAMES = ['n1', 'n2', 'n3'];
 const CURRENT: Launch = { program: 'kvd', options: [] };
 const HOLDING: Launch = { program: 'kvd', options: ['--hold-feature-level'] };
+const LEVEL_6_COMMANDS = [
+  'HSET hash f v',
+  'SADD set m',
+  'ZADD zset 1 m',
+  'RPUSH list e',
+  'SELECT 1',
+  'PUBLISH channel m',
+].map((line) => line.split(' '));
 
 expectLoad();
 
@@ -25,6 +33,12 @@ await testWithRelease(
     await restartEach(cluster, load, CURRENT, ['n1', 'n2']);
     t.strictSame(await levelsOf(cluster, ['n1', 'n2']), [1, 1], 'the level stays while a released node runs');
     await t.rejects(setBoth(cluster, 'early'), { message: /needs cluster feature level 5/ });
+    for (const command of LEVEL_6_COMMANDS)
+      await t.rejects(
+        send(cluster, command),
+        { message: /cluster feature level 6/ },
+        `${command[0]} is refused`,
+      );
     await restartEach(cluster, load, CURRENT, ['n3']);
     await until('the level is 6', async () => (await levelsOf(cluster, NAMES)).every((level) => level === 6));
     await until('a transaction commits', () => setBoth(cluster, 'late'));
@@ -33,6 +47,10 @@ await testWithRelease(
       client.getMany(['early:1', 'early:2', 'late:1', 'late:2']),
     );
     t.strictSame(values, [null, null, 'v', 'v'], 'only the transaction after the upgrade took effect');
+    const replies = [];
+    for (const command of LEVEL_6_COMMANDS)
+      replies.push(await until(`${command[0]} works`, async () => [await send(cluster, command)]));
+    t.strictSame(replies.flat(), [1, 1, 1, 1, 'OK', 0], 'the refused commands had no effect, and work now');
     await load.progress();
     await load.progress();
     await load.verify(t);
@@ -43,7 +61,7 @@ await testWithRelease(
     t.equal((await downgraded.program.ended()).code, 1, 'the release refuses the data directory');
     t.matchStrict(downgraded.program.stderr, /feature level/, 'and its message names the feature level');
     await cluster.start('n1', CURRENT);
-    t.strictSame(await levelsOf(cluster, ['n1']), [5], 'this build still opens the directory');
+    t.strictSame(await levelsOf(cluster, ['n1']), [6], 'this build still opens the directory');
   },
 );
 
@@ -136,11 +154,20 @@ async function restartEach(
   }
 }
 
-/** Writes two keys in one transaction, through the first node to be upgraded. */
-async function setBoth(cluster: ProxiedCluster, prefix: string): Promise<unknown> {
+/** Writes two keys in one transaction. */
+function setBoth(cluster: ProxiedCluster, prefix: string): Promise<unknown> {
+  return withRedis(cluster, (redis) => redis.multi().set(`${prefix}:1`, 'v').set(`${prefix}:2`, 'v').exec());
+}
+
+function send(cluster: ProxiedCluster, [name, ...args]: readonly string[]): Promise<unknown> {
+  return withRedis(cluster, (redis) => redis.call(name!, ...args));
+}
+
+/** Connects to the first node to be upgraded. */
+async function withRedis(cluster: ProxiedCluster, use: (redis: Redis) => Promise<unknown>): Promise<unknown> {
   const redis = new Redis(`redis://${cluster.real.node('n1').address}`, { enableReadyCheck: false });
   try {
-    return await redis.multi().set(`${prefix}:1`, 'v').set(`${prefix}:2`, 'v').exec();
+    return await use(redis);
   } finally {
     redis.disconnect();
   }
