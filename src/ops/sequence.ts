@@ -1,4 +1,4 @@
-/** Several operations on one key as a single atomic operation: a Redis transaction, or a batch that a peer has forwarded. */
+/** Several operations on one key as a single atomic operation: a Redis transaction, a pipeline's batch, or forwarded writes. */
 import { definite, KvError } from '../base/errors.js';
 import { arrayField, type Body, integerField } from '../wire/body.js';
 import { copiedBytesOf, type FoundKey, KeyView } from './key-view.js';
@@ -23,7 +23,7 @@ export type SequenceArgs = {
   /** This field and the next are those of a {@link Watch}. */
   readonly if?: VersionPair | undefined;
   readonly absentSince?: number | undefined;
-  /** The sequence ends early, before the operation whose result would exceed this total. */
+  /** The sequence may end early. It does before the operation that would exceed this total of results, or the copy limit. */
   readonly answerBytesMax?: number | undefined;
 };
 
@@ -72,7 +72,8 @@ export function sequenceOf(
         view.write(next);
         answers.push(result);
       }
-      return { next: view.changed, result: { answers } };
+      // An enclosing sequence counts these copies against its own limit.
+      return { next: view.changed, result: { answers }, work: answerBytesMax && copiedBytes };
     },
   };
 }

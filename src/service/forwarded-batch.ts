@@ -10,6 +10,9 @@ import { type Executor, type RetryIdentity, replyOf } from './executor.js';
 /** How long the sender waits for a reply at most, and how long the receiver tries. */
 export const FORWARD_TIMEOUT_MS = 500;
 
+/** A batch with a request id ends before its answers exceed this, so that they fit in a receipt. */
+export const ANSWER_BYTES_MAX = 16 * 1024;
+
 export interface Batch {
   readonly key: Uint8Array;
   readonly changes: readonly Body[];

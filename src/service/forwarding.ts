@@ -13,7 +13,7 @@ import { areMaps, encodedBytesMax } from '../ops/sequence.js';
 import { featureLevelFor, type Operation, type ResultOf } from '../ops/table.js';
 import { arrayField, type Body } from '../wire/body.js';
 import type { Executed, Execution, Executor } from './executor.js';
-import { FORWARD_TIMEOUT_MS, type Forwarder, forwardingTarget } from './forwarded-batch.js';
+import { ANSWER_BYTES_MAX, FORWARD_TIMEOUT_MS, type Forwarder, forwardingTarget } from './forwarded-batch.js';
 
 interface Waiting {
   readonly operation: Operation;
@@ -30,6 +30,8 @@ interface Waiting {
 const TIME_LEFT_MS_MIN = 200;
 /** Larger operations run locally too, because sending them twice costs more than the contention. */
 const OPERATION_BYTES_MAX = 4096;
+/** Room for the fields around a sequence's operations, or around its answers. */
+const SEQUENCE_ENVELOPE_BYTES = 128;
 const BATCH_MAX = 500;
 /** Beyond this many waiting writes, further ones run locally, where they count against the coordinator's limits. */
 const WAITING_MAX = 20_000;
@@ -81,13 +83,14 @@ export class Forwarding {
   /** Undefined if the write should run here. */
   #forward(
     key: Uint8Array,
-    operation: Operation,
+    whole: Operation,
     execution: Execution,
     deadlineMs: number,
   ): Promise<Executed> | undefined {
     if (forwardingTarget(this.#executor, key) === undefined || this.#unanswered.size >= WAITING_MAX)
       return undefined;
     if (deadlineMs - this.#executor.clock.monotonicMs() < TIME_LEFT_MS_MIN) return undefined;
+    const operation = partToForward(whole, this.#featureLevel);
     if (featureLevelFor(operation) > this.#featureLevel || encodedBytesMax(operation) > OPERATION_BYTES_MAX)
       return undefined;
     // A released node returns every result, however large.
@@ -174,6 +177,22 @@ export class Forwarding {
     if (this.#unanswered.delete(waiting))
       waiting.reject((waiting.isSent ? indefinite : definite)('QUORUM_TIMEOUT', OVERDUE));
   }
+}
+
+/** A sequence that may end early is cut to what can be forwarded, unless nothing of it can. */
+function partToForward(operation: Operation, featureLevel: number): Operation {
+  if (operation.op !== 'sequence' || operation.answerBytesMax === undefined) return operation;
+  let bytes = SEQUENCE_ENVELOPE_BYTES;
+  const end = operation.operations.findIndex((each) => {
+    bytes += encodedBytesMax(each);
+    return bytes > OPERATION_BYTES_MAX || featureLevelFor(each) > featureLevel;
+  });
+  if (end === 0) return operation;
+  return {
+    ...operation,
+    operations: end < 0 ? operation.operations : operation.operations.slice(0, end),
+    answerBytesMax: Math.min(operation.answerBytesMax, ANSWER_BYTES_MAX - SEQUENCE_ENVELOPE_BYTES),
+  };
 }
 
 /** A batch ends with the first write that needs a version of its own. */

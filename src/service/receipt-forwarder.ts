@@ -7,6 +7,7 @@ import { parseRequestId, type RequestId, requestIdField } from '../wire/request-
 import { type OpenRequest, REFUSALS_MAX, RequestIssuer, stampAbove } from '../wire/request-issuer.js';
 import type { Executor, RetryIdentity } from './executor.js';
 import {
+  ANSWER_BYTES_MAX,
   type Batch,
   executeBatch,
   type Forwarder,
@@ -15,8 +16,6 @@ import {
   retryBatch,
 } from './forwarded-batch.js';
 
-/** A batch ends before its answers exceed this, so that they fit in a receipt. */
-const ANSWER_BYTES_MAX = 16 * 1024;
 /** Room for the map around the answers. */
 const ENVELOPE_BYTES = 32;
 

@@ -214,6 +214,23 @@ for (const [title, operation, featureLevel, isForwarded] of [
     },
   );
 
+t.test(
+  'a sequence that may end early is cut to the operations and answers that can be forwarded',
+  async (t) => {
+    const { sender, target } = await pair();
+    const answersTo = async (operations: readonly Operation[]) =>
+      ((await sender.write({ op: 'sequence', operations, answerBytesMax: 1_000_000 })).answers as Body[])
+        .length;
+    const append = { op: 'append', value: new Uint8Array(1200) } as const;
+    t.equal(await answersTo([append, append, append, append]), 3);
+    t.equal(await answersTo(new Array(10).fill({ op: 'get' })), 4);
+    t.equal(await answersTo([append, { op: 'setCollection', value: new Uint8Array(1) }]), 1, 'a later level');
+    t.strictSame([target.value().length, sender.operations.length], [4800, 0]);
+    t.equal(await answersTo([{ op: 'append', value: new Uint8Array(5000) }, append]), 2);
+    t.equal(sender.operations.length, 1, 'it runs here if its first operation would');
+  },
+);
+
 t.test('a write that needs its own version ends its batch', async (t) => {
   const { sender, target, sizes } = await pair();
   await Promise.all([false, false, true, false].map((wantsVersion) => sender.write(COUNT, { wantsVersion })));
