@@ -1,6 +1,8 @@
 /** The only way from a gateway to the store. It opens sessions, and signals when gateways must apply backpressure. */
 
 import type { Origin } from '../base/origin.js';
+import { majority, quorumOf } from '../membership/cluster-config.js';
+import { RECEIPTS_LEVEL } from '../membership/feature-level.js';
 import type { Body } from '../wire/body.js';
 import type { Authenticator } from './access/authenticator.js';
 import type { Caller } from './access/principal.js';
@@ -52,6 +54,17 @@ export class Service {
   /** A new request would be refused as BUSY. */
   get isOverloaded(): boolean {
     return this.#backend.executor.coordinator.isOverloaded;
+  }
+
+  /**
+   * Whether a session's requests on one key may run as a sequence instead. It must be possible to forward one, and its majority must be at
+   * least the session's quorums.
+   */
+  mayBatch({ r, w }: ServiceSession): boolean {
+    const { placement } = this.#backend.executor.coordinator;
+    if (placement.featureLevel < RECEIPTS_LEVEL) return false;
+    const replicas = placement.owners(0).length;
+    return Math.max(r || quorumOf(placement.readQuorum, replicas), w) <= majority(replicas);
   }
 
   /** Runs `begin`, whose requests have already spent this much of their time waiting. */

@@ -4,9 +4,8 @@ import { HeldBytes } from '../../wire/resp/held-bytes.js';
 import { ReplyWriter } from '../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../wire/resp/request-parser.js';
 import { hasOneKey } from './command.js';
-import { CommandContext, type Keys, OK } from './command-context.js';
+import { CommandContext, type Keys } from './command-context.js';
 import type { KnownCommand } from './command-table.js';
-import { replyEntry } from './replies.js';
 import type { RedisSession } from './session.js';
 
 export interface BufferedReply {
@@ -53,15 +52,11 @@ export class BufferedContext extends CommandContext {
   }
 
   override get(): void {
-    this.execute({ op: 'get' }, (reply, { entry }) => replyEntry(reply, entry));
+    this.getByOperation();
   }
 
   override put(value: Uint8Array | undefined, start: number, length: number, expiryMs: number): void {
-    if (value === undefined) return this.execute({ op: 'delete' }, OK);
-    this.execute(
-      { op: 'set', value: this.keep(value.subarray(start, start + length)), expiry: expiryMs || undefined },
-      OK,
-    );
+    this.putByOperation(value && this.keep(value.subarray(start, start + length)), expiryMs);
   }
 
   /** The arguments of a queued command stay valid until EXEC has replied. */

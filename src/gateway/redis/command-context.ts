@@ -3,8 +3,9 @@
  * order.
  *
  * A command on keys uses only `get`, `put`, `execute`, `failIfExists`, `readKeys`, `writeKeys` and `transact`, once and
- * before `begin` returns, and takes the time from `nowMs`. It then runs unchanged alone, in a one-key MULTI
- * (`key-sequence.ts`), and on a transaction's view (`view-commands.ts`).
+ * before `begin` returns, and takes the time from `nowMs`. It then runs unchanged alone, in a one-key MULTI or a
+ * pipeline's batch (`key-sequence.ts`), and on a transaction's view (`view-commands.ts`). Until it has its result it has no other
+ * effect, because it may begin several times.
  *
  * The session pools contexts, so GET and SET allocate nothing here.
  */
@@ -20,13 +21,15 @@ import { holdsCollection, isAbsent, valueStart } from '../../version/record.js';
 import type { Body } from '../../wire/body.js';
 import type { ReplyWriter } from '../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../wire/resp/request-parser.js';
-import type { Command } from './command.js';
+import type { KnownCommand } from './command-table.js';
 import { errorText, errorTextOf, isIndeterminate, WRONG_TYPE } from './errors.js';
 import type { RedisHost } from './host.js';
 import { type KeyWrite, writeAll, writeKey, writeKeyOnView } from './key-writes.js';
 import { type HeldValue, ManyValues } from './many-values.js';
+import type { BatchMember } from './pipeline-batches.js';
 import type { OrderedStep } from './pipeline-order.js';
 import type { Role } from './pipeline-rule.js';
+import { replyEntry } from './replies.js';
 import { transactCounted, type ViewRequest } from './run-statistics.js';
 import type { RedisSession } from './session.js';
 import { SharedRead } from './shared-read.js';
@@ -62,7 +65,7 @@ export class CommandContext implements Responder, OrderedStep {
   /** The key by which the command is ordered, with its hash. The bytes are valid only during `begin`. */
   readonly key = new KeyRef();
   /** Undefined if the request is answered without running a command. */
-  command: Command | undefined;
+  command: KnownCommand | undefined;
   /** `name` or `container|name`. */
   commandName = '';
   hasKey = false;
@@ -73,6 +76,12 @@ export class CommandContext implements Responder, OrderedStep {
   endOffset = 0;
   receivedOffset = 0;
   keyIndex = -1;
+  earlierOnKey: this | undefined;
+  laterOnKey: this | undefined;
+  /** Set if it was admitted for a batch. */
+  member: BatchMember | undefined;
+  /** During `begin`, the batch that collects its operation. */
+  #sequence: Keys | undefined;
   /** The earlier read whose result it shares. */
   leader: CommandContext | undefined;
   /** Set from its "may have happened" error until that is sent. */
@@ -99,7 +108,7 @@ export class CommandContext implements Responder, OrderedStep {
   }
 
   get keys(): Keys {
-    return this.session.store;
+    return this.#sequence ?? this.session.store;
   }
 
   /** The wall time from which the command computes expiries. */
@@ -116,14 +125,16 @@ export class CommandContext implements Responder, OrderedStep {
     return this.host.statistics;
   }
 
-  /** Starts {@link command}. */
-  begin(args: RequestArguments): void {
+  /** Starts {@link command}. @param sequence collects its operation, in place of the store. */
+  begin(args: RequestArguments, sequence?: Keys): void {
+    this.#sequence = sequence;
     try {
       this.command!.begin(this, args);
     } catch (error) {
       if (!(error instanceof KvError)) throw error;
       this.fail(errorText(error.code, error.message, error.definite));
     }
+    this.#sequence = undefined;
   }
 
   /** Sets {@link key}. `bytes` must stay valid during `begin`. */
@@ -135,9 +146,19 @@ export class CommandContext implements Responder, OrderedStep {
     else for (let i = 0; i < length; i++) this.#keyCopy[i] = bytes[start + i]!;
   }
 
-  isReadingKeyOf(other: CommandContext): boolean {
+  /** Makes the bytes of {@link key} valid until the command ends. */
+  retainKey(): void {
+    this.key.bytes = this.#keyCopy;
+    this.key.start = 0;
+  }
+
+  get isReading(): boolean {
+    return this.#read.isInFlight;
+  }
+
+  hasKeyOf(other: CommandContext): boolean {
     const { length } = this.key;
-    if (!this.#read.isInFlight || other.key.length !== length) return false;
+    if (other.key.length !== length) return false;
     for (let i = 0; i < length; i++) if (this.#keyCopy[i] !== other.#keyCopy[i]) return false;
     return true;
   }
@@ -151,8 +172,13 @@ export class CommandContext implements Responder, OrderedStep {
 
   /** Replies with the value of {@link key}, or nil. */
   get(r = this.session.store.r): void {
-    if (this.role === 'read') this.#readInOrder(this);
+    if (this.#sequence !== undefined) this.getByOperation();
+    else if (this.role === 'read') this.#readInOrder(this);
     else this.session.store.get(this.key, r, 0, this, 0);
+  }
+
+  protected getByOperation(): void {
+    this.execute({ op: 'get' }, (reply, { entry }) => replyEntry(reply, entry));
   }
 
   /** Performs the single store access of a command whose role is `read`. */
@@ -173,7 +199,14 @@ export class CommandContext implements Responder, OrderedStep {
     expiryMs: number,
     w = this.session.store.w,
   ): void {
-    this.session.store.put(this.key, value, start, length, expiryMs, w, 0, this, 0);
+    if (this.#sequence !== undefined) this.putByOperation(value?.subarray(start, start + length), expiryMs);
+    else this.session.store.put(this.key, value, start, length, expiryMs, w, 0, this, 0);
+  }
+
+  /** @param value must not change afterwards. */
+  protected putByOperation(value: Uint8Array | undefined, expiryMs: number): void {
+    if (value === undefined) this.execute({ op: 'delete' }, OK);
+    else this.execute({ op: 'set', value, expiry: expiryMs || undefined }, OK);
   }
 
   /** Executes an operation on {@link key}, and passes its result to `reply`. */
@@ -258,7 +291,7 @@ export class CommandContext implements Responder, OrderedStep {
   }
 
   #start<O extends Operation>(key: Uint8Array, operation: O): Promise<Executed<ResultOf<O>>> {
-    return this.role === 'read'
+    return this.role === 'read' && this.#sequence === undefined
       ? applyToRead(operation, this.origin, this.host.clock, (responder) => this.#readInOrder(responder))
       : this.keys.execute(key, operation);
   }

@@ -22,6 +22,11 @@ export interface KnownCommand extends Command {
   readonly needsView: boolean;
   /** Reads a key once, with the connection's quorum. */
   readonly isPlainRead: boolean;
+  /**
+   * Its part in the batches of a pipeline. An atomic operation `leads`. A read or a plain write is cheaper than one, and so only `joins`
+   * a batch that is waiting anyway.
+   */
+  readonly batching: 'leads' | 'joins' | 'never';
   /** Reads or writes keys, directly or through a transaction. */
   readonly usesData: boolean;
   /** The subcommands, if this is a container command. */
@@ -47,6 +52,7 @@ function known(command: Command, container: Command | undefined): KnownCommand {
     prepare: command.prepare,
     abort: command.abort,
     isPlainRead: flags.includes('readonly') && command.hasOwnQuorum !== true && command.needsView !== true,
+    batching: batchingOf(command),
     usesData:
       flags.includes('readonly') ||
       flags.includes('write') ||
@@ -61,6 +67,11 @@ function known(command: Command, container: Command | undefined): KnownCommand {
     arguments: command.arguments,
     subcommands,
   };
+}
+
+function batchingOf({ flags, needsView, hasOwnQuorum, isPlainWrite }: Command): KnownCommand['batching'] {
+  if (needsView === true || hasOwnQuorum === true) return 'never';
+  return flags.includes('write') && isPlainWrite !== true ? 'leads' : 'joins';
 }
 
 /** Upper and lower case letters differ in this bit. */

@@ -102,8 +102,10 @@ export interface Command {
   readonly variantAt?: number | undefined;
   /** Set together with `begin`, by `preparing`. */
   readonly prepare?: Prepare | undefined;
-  /** A read whose arguments name its quorum, so it cannot share another command's result. */
+  /** Its arguments name its quorum, so it cannot share another command's result or batch. */
   readonly hasOwnQuorum?: boolean;
+  /** A write that usually needs no atomic operation. */
+  readonly isPlainWrite?: boolean;
   /**
    * Makes this a container command, such as `CLIENT` for `CLIENT ID`. Its own `begin` runs only without a subcommand.
    */
@@ -120,7 +122,7 @@ export interface Command {
 }
 
 type KeyCommandParts = Pick<Command, 'name' | 'since' | 'summary' | 'flags' | 'begin'> &
-  Partial<Pick<Command, 'group' | 'complexity' | 'arguments' | 'fence' | 'keyAccess'>>;
+  Partial<Pick<Command, 'group' | 'complexity' | 'arguments' | 'fence' | 'keyAccess' | 'isPlainWrite'>>;
 
 /**
  * Defines a command whose first argument is its only key. `arguments` are those after the key, and determine the arity.

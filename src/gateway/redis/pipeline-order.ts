@@ -8,8 +8,18 @@
  *   then take effect at one instant, which lies between the request and the reply of each.
  * - In `fenced` mode, a fence in a long run of one command skips the other fences of the run, unless it is the last.
  * - In `strict` mode, a read joins the reads in flight, which `strict-reads.ts` keeps in order.
+ *
+ * A command that need only follow commands on its key may also be admitted to the end of that key's *chain*, where it does not block later
+ * requests. It counts as in flight, and `pipeline-batches.ts` begins it in its turn.
  */
-import { followsAll, isFence, type PipelineMode, precedesAll, type Step } from './pipeline-rule.js';
+import {
+  followsAll,
+  isFence,
+  mayBeBatched,
+  type PipelineMode,
+  precedesAll,
+  type Step,
+} from './pipeline-rule.js';
 import { PIPELINE_DEPTH_MAX } from './reply-order.js';
 import { type UnknownOutcome, UnknownOutcomes } from './unknown-outcomes.js';
 
@@ -19,19 +29,30 @@ export const LONG_RUN_MIN = 8;
 export interface OrderedStep extends Step {
   /** The number of bytes that the connection had received when the step started. */
   readonly receivedOffset: number;
-  /** Its index among the keys in flight, or −1. Managed by {@link PipelineOrder}. */
+  /** If it is the last of its chain, the index among the keys in flight; otherwise −1. Managed by {@link PipelineOrder}. */
   keyIndex: number;
-  /** Whether it is still reading exactly the key of `other`. Compares the bytes, because hashes can collide. */
-  isReadingKeyOf(other: this): boolean;
+  /** Its neighbors in the chain. Managed by {@link PipelineOrder}. */
+  earlierOnKey: this | undefined;
+  laterOnKey: this | undefined;
+  /** It has a read in flight, whose result can be shared. */
+  readonly isReading: boolean;
+  /** Compares the bytes, because hashes can collide. */
+  hasKeyOf(other: this): boolean;
 }
 
 export interface LookAhead<S> {
   /** Whether the `count` requests after `step` have arrived, and all have its command, variant and role. */
   isRepeated(step: S, count: number): boolean;
+  /** Whether `step` should enter the chain that ends with `last`, rather than wait. Either is safe. */
+  shouldFollow(step: S, last: S): boolean;
 }
 
-/** `share`: start it, and answer it from the record of {@link PipelineOrder.leader}. `abort`: fail it without running it. */
-export type Decision = 'start' | 'share' | 'wait' | 'abort';
+/**
+ * - `share`: start it, and answer it from the record of {@link PipelineOrder.leader}.
+ * - `follow`: it must not take effect before the earlier steps of its chain, and must be aborted if one has an indeterminate outcome.
+ * - `abort`: fail it without running it.
+ */
+export type Decision = 'start' | 'share' | 'follow' | 'wait' | 'abort';
 
 export class PipelineOrder<S extends OrderedStep> {
   /** May change only while no other command is in flight. */
@@ -47,7 +68,7 @@ export class PipelineOrder<S extends OrderedStep> {
   #alone = 0;
   /** A read that started before this offset is too old to share: a later command follows the acquire there. */
   #lastAcquireOffset = -1;
-  /** One command for each key in flight. Lookups scan the hashes, and touch a step only on a match. */
+  /** The last command of each key's chain. Lookups scan the hashes, and touch a step only on a match. */
   readonly #keySteps: (S | undefined)[] = new Array(PIPELINE_DEPTH_MAX).fill(undefined);
   readonly #keyHashes = new Int32Array(PIPELINE_DEPTH_MAX);
   #keyCount = 0;
@@ -72,6 +93,9 @@ export class PipelineOrder<S extends OrderedStep> {
   admit(step: S): Decision {
     const isAfterAll = followsAll(this.mode, step.role);
     const cause = step.role === 'immediate' ? undefined : this.#unknown.before(step, isAfterAll);
+    // In `strict` mode, a chain holds all commands in flight.
+    if (this.mode === 'strict' && this.#keyCount > 0)
+      return cause === undefined ? this.#follow(this.#keySteps[0]!, step) : 'wait';
     const isBlocked = this.#isBlocked(step, isAfterAll);
     if (!isBlocked && cause === undefined) return this.#admitOnKey(step);
     if (this.#isInsideLongRun(step) && this.#unknown.onKeyOf(step) === undefined)
@@ -84,12 +108,16 @@ export class PipelineOrder<S extends OrderedStep> {
 
   onEnd(step: S): void {
     this.#count(step, -1);
-    const index = step.keyIndex;
+    const { keyIndex: index, earlierOnKey, laterOnKey } = step;
+    if (earlierOnKey !== undefined) earlierOnKey.laterOnKey = laterOnKey;
+    if (laterOnKey !== undefined) laterOnKey.earlierOnKey = earlierOnKey;
+    step.earlierOnKey = undefined;
+    step.laterOnKey = undefined;
     if (index < 0) return;
+    if (earlierOnKey !== undefined) return this.#setLast(index, earlierOnKey);
     const last = this.#keySteps[--this.#keyCount]!;
-    this.#keySteps[index] = last;
     this.#keyHashes[index] = this.#keyHashes[this.#keyCount]!;
-    last.keyIndex = index;
+    this.#setLast(index, last);
   }
 
   /** Call before {@link onEnd}. The caller sets `untilOffset` of the result when it sends the error. */
@@ -121,22 +149,38 @@ export class PipelineOrder<S extends OrderedStep> {
   }
 
   #admitOnKey(step: S): Decision {
-    if (!step.hasKey || this.mode === 'strict') {
+    const isStrict = this.mode === 'strict';
+    if (!step.hasKey || (isStrict && step.role === 'read')) {
       this.#enter(step, 0);
       return 'start';
     }
     const earlier = this.#inFlightOn(step);
     if (earlier === undefined) {
-      this.#enter(step, this.#positionInRun(step));
-      step.keyIndex = this.#keyCount++;
-      this.#keySteps[step.keyIndex] = step;
+      this.#enter(step, isStrict ? 0 : this.#positionInRun(step));
+      this.#setLast(this.#keyCount++, step);
       this.#keyHashes[step.keyIndex] = step.key.hashLo;
       return 'start';
     }
-    if (!this.#canShare(earlier, step)) return 'wait';
+    if (!this.#canShare(earlier, step)) return this.#follow(earlier, step);
     this.#enter(step, 0);
     this.leader = earlier;
     return 'share';
+  }
+
+  #follow(last: S, step: S): Decision {
+    if (!mayBeBatched(step.role) || !this.#ahead.shouldFollow(step, last) || !last.hasKeyOf(step))
+      return 'wait';
+    this.#enter(step, 0);
+    this.#setLast(last.keyIndex, step);
+    last.keyIndex = -1;
+    last.laterOnKey = step;
+    step.earlierOnKey = last;
+    return 'follow';
+  }
+
+  #setLast(index: number, step: S): void {
+    this.#keySteps[index] = step;
+    step.keyIndex = index;
   }
 
   #inFlightOn({ key }: S): S | undefined {
@@ -152,7 +196,8 @@ export class PipelineOrder<S extends OrderedStep> {
       step.role === 'read' &&
       step.endOffset <= earlier.receivedOffset &&
       earlier.startOffset > this.#lastAcquireOffset &&
-      earlier.isReadingKeyOf(step)
+      earlier.isReading &&
+      earlier.hasKeyOf(step)
     );
   }
 

@@ -41,6 +41,11 @@ export function isFence(role: Role): boolean {
   return role === 'acquire' || role === 'release' || role === 'both';
 }
 
+/** A fence never shares a batch, so a batch orders nothing but its own key. */
+export function mayBeBatched(role: Role): boolean {
+  return role === 'keyed' || role === 'read';
+}
+
 /** The properties of a request that determine its order. Offsets are byte positions in the connection's input. */
 export interface Step {
   readonly role: Role;

@@ -24,6 +24,7 @@ import { recordCommand } from './command-timing.js';
 import { ABORTED, errorTextOf, wrongArguments } from './errors.js';
 import type { RedisHost } from './host.js';
 import type { MultiKeyMode } from './key-writes.js';
+import { PipelineBatches } from './pipeline-batches.js';
 import { type LookAhead, PipelineOrder } from './pipeline-order.js';
 import { roleOf } from './pipeline-rule.js';
 import { ReplyOrder } from './reply-order.js';
@@ -79,6 +80,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
   hasHeldInput: () => boolean = () => false;
   readonly #parser = new RequestParser(this, REQUEST_LIMITS);
   readonly #order: ReplyOrder;
+  readonly #batches: PipelineBatches;
   readonly #reply = new ReplyWriter();
   readonly #pool: CommandContext[] = [];
   readonly #onDequeued = (context: CommandContext) => {
@@ -107,6 +109,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
     this.outbox = new Outbox(connection, flusher);
     this.#order = new ReplyOrder(this.outbox);
     this.pipeline = new PipelineOrder(host.pipelineMode, this);
+    this.#batches = new PipelineBatches(this, this.#parser, this.#order);
     this.multiKeyMode = host.multiKeyMode;
     this.strictReads = new StrictReads(this.store, host.clock);
     this.connectedMs = host.clock.monotonicMs();
@@ -123,7 +126,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
 
   /** Bytes of requests that have not run. */
   get pendingBytes(): number {
-    return this.#parser.pendingBytes + this.#parser.heldBytes;
+    return this.#parser.pendingBytes + this.#parser.heldBytes + this.#batches.bytes;
   }
 
   get unreadBytes(): number {
@@ -203,7 +206,9 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
   endReply(context: CommandContext, failed: boolean): void {
     if (context.command !== undefined) {
       recordCommand(context, context.command, failed);
+      const next = context.laterOnKey;
       this.pipeline.onEnd(context);
+      this.#batches.onEnd(context, next);
     }
     this.#order.end(context, this.#onDequeued);
     if (this.#isClosing && this.#order.count === 0) this.#endConnection();
@@ -219,6 +224,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
   onUnknownOutcome(context: CommandContext, sendError: () => void): void {
     context.unknownOutcome = this.pipeline.onUnknownOutcome(context);
     this.#unsentUnknownOutcomes++;
+    this.#batches.abortBehind(context);
     if (this.#isReadingBacklog()) this.#resumeSocket();
     const awaitSilence = (intervals: number, offset: number): void => {
       this.host.clock.setTimer(BACKLOG_INTERVAL_MS, () => {
@@ -297,7 +303,9 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
     }
     context.leader = decision === 'share' ? this.pipeline.leader : undefined;
     this.#begin(context, name);
-    if (decision !== 'abort') context.begin(args);
+    if (decision === 'follow' || (decision === 'start' && this.#batches.shouldLead(context, args)))
+      this.#batches.hold(context, args);
+    else if (decision !== 'abort') context.begin(args);
     else if (command.abort === undefined) context.fail(ABORTED);
     else command.abort(context, args, ABORTED);
     return true;
@@ -344,6 +352,10 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
         this.#variantOf(next, args) === variant
       );
     });
+  }
+
+  shouldFollow(context: CommandContext, last: CommandContext): boolean {
+    return this.#batches.shouldFollow(context, last);
   }
 
   /** Queues the command for EXEC. */

@@ -13,7 +13,7 @@ interface TestStep extends OrderedStep {
 
 /** Each request is one byte long. Keys that begin with the same letter have the same hash. */
 function stepOf(text: string, index: number, receivedOffset: number): TestStep {
-  const words = text.replace('?', '').split(' ');
+  const words = text.replace(/[?+]/g, '').split(' ');
   const args = new RequestArguments();
   args.setBuffer(Buffer.from(words.join('')), 0);
   for (const [i, word] of words.entries()) args.add(words.slice(0, i).join('').length, word.length);
@@ -34,17 +34,21 @@ function stepOf(text: string, index: number, receivedOffset: number): TestStep {
     endOffset: index + 1,
     receivedOffset,
     keyIndex: -1,
-    isReadingKeyOf: (other) => role === 'read' && other.name === name,
+    earlierOnKey: undefined,
+    laterOnKey: undefined,
+    isReading: role === 'read',
+    hasKeyOf: (other) => other.name === name,
   };
 }
 
 /**
  * Runs the commands in rounds: all that may start do, and then all end. `?` marks one whose outcome is unknown.
- * @param schedule the commands, separated by `;` or `|`. Those after `~` arrive later, once those before it have started.
- * @returns the same commands with `|` between rounds, `=` before a shared read and `!` before an aborted command.
+ * @param schedule the commands, separated by `;` or `|`. Those after `~` arrive later, once those before it have started. Those with `+`
+ *   ask to enter the chain of their key.
+ * @returns the same commands with `|` between rounds, `=` before a shared read, `>` before one in a chain, and `!` before an aborted command.
  */
 function run(mode: PipelineMode, schedule: string): string {
-  const texts = schedule.replace(/[=!]/g, '').split(/; | \| /);
+  const texts = schedule.replace(/[=!>]/g, '').split(/; | \| /);
   const late = texts.findIndex((text) => text.startsWith('~'));
   const steps = texts.map((text, i) => stepOf(text.replace('~', ''), i, i < late ? late : texts.length));
   const order = new PipelineOrder<TestStep>(mode, {
@@ -53,6 +57,7 @@ function run(mode: PipelineMode, schedule: string): string {
       steps
         .slice(endOffset, endOffset + count)
         .every((next) => next.command === command && next.role === role),
+    shouldFollow: ({ text }) => text.includes('+'),
   });
   const rounds: string[] = [];
   for (let next = 0; next < steps.length; ) {
@@ -62,7 +67,7 @@ function run(mode: PipelineMode, schedule: string): string {
       const step = steps[next]!;
       const decision = order.admit(step);
       if (decision === 'wait') break;
-      shown.push({ start: '', share: '=', abort: '!' }[decision] + texts[next]);
+      shown.push({ start: '', share: '=', follow: '>', abort: '!' }[decision] + texts[next]);
       if (decision === 'abort') order.onEnd(step);
       else started.push(step);
     }
@@ -90,6 +95,17 @@ const FENCED: Record<string, readonly string[]> = {
     'GET a; SETNX l 1 | GET a',
     'GET a | QUORAL GET a R 3 | GET a',
     'GET a1 | GET a2',
+  ],
+  'a command in the chain of its key does not block later requests': [
+    'INCR a; >+INCR a; INCR b; >+GET a; >+INCR b | INCR a',
+    'DEL a; >+INCR a; GET b',
+    'INCR a1 | +INCR a2',
+  ],
+  'a chain passes no fence': [
+    'INCR a; SETNX l 1 | +INCR a',
+    'INCR a; >+INCR a | +DEL a',
+    'INCR a | +SETNX a 1 | +INCR a',
+    'INCR a; >+INCR a | DEL l',
   ],
   'later commands wait for an acquire': [
     'SET a 1; SET l t NX | GET n',
@@ -127,6 +143,7 @@ const FENCED: Record<string, readonly string[]> = {
   'a command that must follow an unknown outcome is aborted': [
     'SET n 1? | !DEL l; !GET n; GET a; PING',
     'SET n 1? | !DEL l; !SETNX l 1; !GET a',
+    'INCR n? | !INCR n; !+INCR n',
     'SETNX l 1? | !GET n; !SET a 1; PING',
     'SET n 1? | !EXEC; !GET a; QUIT',
     `SET n 1? | ${each('!DEL _', 'abcdefghi')}`,
@@ -139,6 +156,10 @@ const STRICT: Record<string, readonly string[]> = {
   'only consecutive reads run together': [
     'SET a 1 | SET b 1 | GET a; GET b; TTL a | INCR c | PING | GET a | MGET a b',
     'GET a | QUORAL GET b R 1 | GET c',
+  ],
+  'only consecutive commands on one key form a chain': [
+    'INCR a; >+GET a; >+INCR a | +INCR b | +INCR a | PING | +INCR a',
+    'INCR a; >+GET a | +GET b | +INCR b',
   ],
   'a long run stays in order': [each('DEL _', 'abcdefghi').replaceAll(';', ' |')],
   'an unknown outcome aborts all that has arrived': ['SET a 1? | !SET b 1; !GET c; PING | !GET d; ~SET b 1'],
@@ -154,3 +175,20 @@ for (const [mode, table] of [
     });
   }
 }
+
+for (const mode of ['fenced', 'strict'] as const)
+  t.test(`${mode}: a key stays in flight until its whole chain has ended, in any order`, async (t) => {
+    for (const endings of ['012', '021', '102', '120', '201', '210']) {
+      const order = new PipelineOrder<TestStep>(mode, {
+        isRepeated: () => false,
+        shouldFollow: ({ text }) => text.includes('+'),
+      });
+      const steps = ['INCR a', '+GET a', '+INCR a', 'SET a 1'].map((text, i) => stepOf(text, i, 4));
+      const decisions = steps.slice(0, 3).map((step) => order.admit(step));
+      for (const i of endings) {
+        order.onEnd(steps[Number(i)]!);
+        decisions.push(order.admit(steps[3]!));
+      }
+      t.strictSame(decisions, ['start', 'follow', 'follow', 'wait', 'wait', 'start'], endings);
+    }
+  });

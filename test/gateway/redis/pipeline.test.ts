@@ -14,8 +14,9 @@ function randomCommand(random: SeededRandom, model: Map<string, string>): { word
   const key = () => KEYS[random.below(KEYS.length)]!;
   const shown = (k: string) => (model.has(k) ? JSON.stringify(model.get(k)) : '$-1');
   const value = `v${random.below(1000)}`;
-  const k = key();
-  switch (random.below(9)) {
+  // Half of the commands are on one key, so that they form batches.
+  const k = random.below(2) === 0 ? KEYS[0]! : key();
+  switch (random.below(13)) {
     case 0:
     case 1:
     case 2:
@@ -36,6 +37,14 @@ function randomCommand(random: SeededRandom, model: Map<string, string>): { word
       model.set(other, 'm');
       return { words: ['MSET', k, value, other, 'm'], reply: '+OK' };
     }
+    case 8:
+    case 9:
+    case 10:
+      model.set(k, (model.get(k) ?? '') + value);
+      return { words: ['APPEND', k, value], reply: `:${model.get(k)!.length}` };
+    case 11:
+      if (!model.has(k)) return { words: ['PERSIST', k], reply: ':0' };
+      return { words: ['INCR', k], reply: '-ERR value is not an integer or out of range' };
     default:
       return { words: ['PING', value], reply: JSON.stringify(value) };
   }
@@ -44,7 +53,8 @@ function randomCommand(random: SeededRandom, model: Map<string, string>): { word
 t.test('a pipeline is answered as if its commands ran one by one, however it is cut', async (t) => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const random = new SeededRandom(seed);
-    const cluster = await Cluster.formed({ seed, delayMs: [0.1, 20] });
+    const redisPipeline = seed % 3 === 0 ? 'strict' : 'fenced';
+    const cluster = await Cluster.formed({ seed, delayMs: [0.1, 20], options: { redisPipeline } });
     const client = await RespClient.connect(cluster, 'a');
     const model = new Map<string, string>();
     const commands = Array.from({ length: 200 }, () => randomCommand(random, model));

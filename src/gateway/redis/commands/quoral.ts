@@ -94,6 +94,7 @@ export const QUORAL_COMMANDS: readonly Command[] = [
           { name: 'w', type: 'integer', token: 'W' },
         ],
         order: 'keys',
+        hasOwnQuorum: true,
         begin: setWith,
       }),
       subcommand({
