@@ -2,6 +2,7 @@
  * `npm run bench`: measures a cluster and reports. Progress and problems go to standard error, the report to standard
  * output. Exit code 0 when every run went to its end, 1 when something failed, 2 when the command line is wrong.
  */
+
 import { readFile, writeFile } from 'node:fs/promises';
 import { cpus, totalmem } from 'node:os';
 import { adviceOnAccess } from '../cli/output/access-advice.js';
@@ -13,6 +14,7 @@ import { TcpNetwork } from '../src/os/tcp-network.js';
 import type { Address } from '../src/ports/network.js';
 import { withAccess } from './access.js';
 import type { ClusterOptions } from './cluster.js';
+import { collections } from './collections/command.js';
 import {
   type Command,
   type CommandHost,
@@ -54,6 +56,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   overload,
   http,
   scale,
+  collections,
   compare,
 };
 
