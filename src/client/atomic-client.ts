@@ -21,6 +21,7 @@ import {
   readStored,
   removeRequest,
   replaceRequest,
+  sumLike,
 } from './atomic-requests.js';
 import type { Dispatcher } from './dispatcher.js';
 import { showKey } from './errors.js';
@@ -110,10 +111,7 @@ export class AtomicClient extends WatchClient {
     options: OperationOptions = NONE,
   ): Promise<number | bigint> {
     const sum = await this.runRequest<string>(() => incrementRequest(this.targetOf(key, options), by));
-    if (typeof by === 'bigint') return BigInt(sum);
-    if (Number.isSafeInteger(Number(sum))) return Number(sum);
-    const message = `${showKey(keyBytes(key))} is now ${sum}, which is not a safe integer; increment by a bigint such as 1n`;
-    throw new KvError('TOO_LARGE', message, { definite: false });
+    return sumLike(by, BigInt(sum), key);
   }
 
   /**

@@ -1,9 +1,11 @@
 /** Validates the arguments of atomic operations, builds their requests, and parses their results. */
+
 import type { BytesLike } from '../base/bytes.js';
-import { definite } from '../base/errors.js';
+import { definite, indefinite } from '../base/errors.js';
 import { VERSION_TIME_MAX, type Version } from '../version/version.js';
 import { arrayField, type Body, bytesField, integerField, mapField, stringField } from '../wire/body.js';
 import { CHANGE } from '../wire/message-type.js';
+import { showKey } from './errors.js';
 import { bodyRequest, keyBytes, valueBytes } from './operations.js';
 import { checkNames } from './option-names.js';
 import {
@@ -95,11 +97,23 @@ export function removeRequest(
 
 export function incrementRequest(target: AtomicTarget, by: number | bigint): Request {
   checkNames(target.options, 'add');
+  return atomicRequest(target, { op: 'increment', by: incrementText(by) }, readSum);
+}
+
+export function incrementText(by: number | bigint): string {
   if (typeof by !== 'bigint' && !Number.isSafeInteger(by))
     throw definite('BAD_REQUEST', `the increment must be a safe integer or a bigint, not ${String(by)}`);
   if (by > INT64_MAX || by < -INT64_MAX - 1n)
     throw definite('BAD_REQUEST', `the increment ${by} does not fit in 64 bits`);
-  return atomicRequest(target, { op: 'increment', by: String(by) }, readSum);
+  return String(by);
+}
+
+/** The sum in the type of the increment. @throws KvError `TOO_LARGE`, which is indeterminate because the sum is stored. */
+export function sumLike(by: number | bigint, sum: bigint, key: BytesLike): number | bigint {
+  if (typeof by === 'bigint') return sum;
+  if (Number.isSafeInteger(Number(sum))) return Number(sum);
+  const message = `${showKey(keyBytes(key))} is now ${sum}, which is not a safe integer; increment by a bigint such as 1n`;
+  throw indefinite('TOO_LARGE', message);
 }
 
 export function appendRequest(target: AtomicTarget, value: BytesLike): Request {

@@ -2,10 +2,12 @@
  * Puts requests into the client's database. The rest of the library builds them with user keys, and the protocol carries
  * stored keys (`base/databases.ts`). A client of database 0 passes keys unchanged, so kvcli can give it stored keys.
  */
+
 import { databaseOf, storedKey, storedLengthProblem } from '../base/databases.js';
 import { definite, type KvError } from '../base/errors.js';
 import type { Body } from '../wire/body.js';
-import { CHANGE, DELETE, GET, OWNERS, SCAN, SET, TRANSACT } from '../wire/message-type.js';
+import { CHANGE, COMMAND, DELETE, GET, OWNERS, SCAN, SET, TRANSACT } from '../wire/message-type.js';
+import { commandKeyIndexes } from './command-request.js';
 import { showRequest } from './errors.js';
 import type { Request } from './request.js';
 import type { Step } from './transaction-requests.js';
@@ -24,6 +26,8 @@ export function enterDatabase(request: Request, db: number): KvError | undefined
       return noteKey(request, request.key);
     case TRANSACT:
       return enterTransaction(request, db);
+    case COMMAND:
+      return enterCommand(request, db);
     case SCAN:
       return enterScan(request, db);
     default:
@@ -58,6 +62,19 @@ function enterTransaction(request: Request, db: number): KvError | undefined {
     body.reserve === undefined
       ? { ...body, conditions: steps(body.conditions), operations: steps(body.operations) }
       : { ...body, reserve: (body.reserve as readonly Uint8Array[]).map(stored) };
+  return problem;
+}
+
+function enterCommand(request: Request, db: number): KvError | undefined {
+  let problem: KvError | undefined;
+  const body: Body = request.body!;
+  const args = [...(body.args as readonly Uint8Array[])];
+  for (const i of commandKeyIndexes(body.command as string, args)) {
+    args[i] = storedKey(db, args[i]!);
+    problem ??= noteKey(request, args[i]);
+  }
+  request.key = storedKey(db, request.key);
+  request.body = { ...body, args };
   return problem;
 }
 

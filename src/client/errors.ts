@@ -2,7 +2,7 @@
 import { showStoredKey } from '../base/databases.js';
 import { definite, indefinite, KvError, messageOf } from '../base/errors.js';
 import { type Body, stringField } from '../wire/body.js';
-import { CHANGE, TRANSACT, typeName } from '../wire/message-type.js';
+import { CHANGE, COMMAND, TRANSACT, typeName } from '../wire/message-type.js';
 import type { Request } from './request.js';
 import { knownCode } from './retry.js';
 
@@ -38,7 +38,9 @@ function showText(text: string, isTruncated: boolean): string {
 /** Formats an operation for messages, such as `SET "user:7"` or `INCREMENT "visits"`. */
 export function showRequest(request: Request): string {
   if (request.type === TRANSACT) return 'the transaction';
-  const name = request.type === CHANGE ? String(request.body?.op).toUpperCase() : typeName(request.type);
+  const { command, op } = request.body ?? {};
+  const hasName = request.type === CHANGE || request.type === COMMAND;
+  const name = hasName ? String(command ?? op).toUpperCase() : typeName(request.type);
   return request.key.length === 0 ? name : `${name} ${showKey(request.key)}`;
 }
 
@@ -46,12 +48,18 @@ export function showRequest(request: Request): string {
 export function replyError(body: Body | undefined, request: Request, node: string): KvError | undefined {
   const parsed = parseError(body);
   if (parsed === undefined) return undefined;
-  const isTooOld = request.type === TRANSACT && parsed.code === 'UNKNOWN_TYPE';
-  const cause = isTooOld
-    ? 'this node runs a release without transactions; upgrade all nodes'
-    : parsed.message;
+  const missing = missingFeature(request, parsed);
+  const cause = missing ? `this node runs a release without ${missing}; upgrade all nodes` : parsed.message;
   const message = `${cause} [${showRequest(request)} at ${node}]`;
   return new KvError(parsed.code, message, { definite: parsed.definite });
+}
+
+/** What a node lacks, if its error shows that it is older than this library. */
+function missingFeature({ type, body }: Request, { code, message }: KvError): string | undefined {
+  if (type === TRANSACT && code === 'UNKNOWN_TYPE') return 'transactions';
+  const isUnknown = code === 'UNKNOWN_TYPE' || message.startsWith('unknown atomic operation');
+  const isOnCollection = body?.command !== undefined || body?.op === 'setCollection';
+  return isUnknown && isOnCollection ? 'hashes, sets, sorted sets and lists' : undefined;
 }
 
 /** Parses a node's ERROR frame; undefined if the body is malformed. */
@@ -125,7 +133,7 @@ function hadNoEffect(request: Request): boolean {
 function indeterminateSuffix(request: Request): string {
   if (request.isRead) return '';
   // Reading the key cannot reveal whether an atomic operation, such as one increment among many, was applied.
-  const canBeRead = request.key.length > 0 && request.type !== CHANGE && request.type !== TRANSACT;
+  const canBeRead = request.key.length > 0 && ![CHANGE, TRANSACT, COMMAND].includes(request.type);
   return `; it may have taken effect${canBeRead ? ': read the key to find out' : ''}`;
 }
 

@@ -29,6 +29,9 @@ export { formatVersion, type Version } from '../version/version.js';
 export type { Versioned } from './atomic-client.js';
 export { type KeyFailure, KvBatchError } from './batch.js';
 export type { ClusterChange, ImaginedJoin } from './cluster-changes.js';
+export type { CommandArguments, HashFields } from './collection-client.js';
+export type { CommandBufferReply, CommandReply } from './command-reply.js';
+export type { CommandArgument } from './command-request.js';
 export type { KvClient } from './kv-client.js';
 export type { Lock } from './lock.js';
 export type {

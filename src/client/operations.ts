@@ -118,7 +118,7 @@ function newRequest(
 }
 
 /** Also accepts byte arrays from another realm, which some test runners create. */
-function isBytesLike(value: unknown): value is BytesLike {
+export function isBytesLike(value: unknown): value is BytesLike {
   if (typeof value === 'string' || value instanceof Uint8Array) return true;
   return Object.prototype.toString.call(value) === '[object Uint8Array]';
 }

@@ -9,7 +9,7 @@ import { LEGACY_REQUEST_MS_MAX } from '../base/limits.js';
 import type { Clock } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
 import type { Body } from '../wire/body.js';
-import { TRANSACT } from '../wire/message-type.js';
+import { COMMAND, TRANSACT } from '../wire/message-type.js';
 import { parseClock, replyTime, requestIdField } from '../wire/request-id.js';
 import { REFUSALS_MAX, RequestIssuer } from '../wire/request-issuer.js';
 import { legacyIdFields, newLegacyId } from './legacy-id.js';
@@ -68,8 +68,15 @@ export class RequestIds {
  * The latest time (monotonic) at which a request may be resent. Nodes remember legacy ids only for a limited time. A
  * transaction has no id, so an attempt with little time left would risk turning a definite error into an unknown outcome.
  */
-export function lastAttemptMs({ type, isInDoubt, legacyId, deadlineMs, timeoutMs }: Request): number {
-  if (type === TRANSACT) return deadlineMs - timeoutMs / 2;
+export function lastAttemptMs({
+  type,
+  isReadOnly,
+  isInDoubt,
+  legacyId,
+  deadlineMs,
+  timeoutMs,
+}: Request): number {
+  if (type === TRANSACT || (type === COMMAND && !isReadOnly)) return deadlineMs - timeoutMs / 2;
   return isInDoubt && legacyId !== undefined
     ? Math.min(deadlineMs, legacyId.sinceMs + LEGACY_REQUEST_MS_MAX)
     : deadlineMs;

@@ -1,7 +1,7 @@
 /** Writes a request's frame into a connection's outbox. */
 import { type Body, writeBody } from '../wire/body.js';
 import { writeDelete, writeGet, writeSet } from '../wire/client-messages.js';
-import { CHANGE, DELETE, GET, SET, TRANSACT } from '../wire/message-type.js';
+import { CHANGE, COMMAND, DELETE, GET, SET, TRANSACT } from '../wire/message-type.js';
 import type { Outbox } from '../wire/outbox.js';
 import type { Request } from './request.js';
 
@@ -39,10 +39,11 @@ export function writeRequest(outbox: Outbox, request: Request, leftMs: number, i
     case CHANGE:
       writeBody(outbox, CHANGE, request.id, { budget: budgetMs, ...request.body, ...idFields }, request.key);
       break;
+    case COMMAND:
     case TRANSACT: {
       // The request's key only routes it.
       const budget = Math.ceil(budgetMs * TRANSACT_BUDGET_SHARE);
-      writeBody(outbox, TRANSACT, request.id, { budget, ...request.body });
+      writeBody(outbox, request.type, request.id, { budget, ...request.body });
       break;
     }
     default:

@@ -10,7 +10,7 @@
 import type { KvError } from '../base/errors.js';
 import type { Body } from '../wire/body.js';
 import type { Frame } from '../wire/frame.js';
-import { CHANGE, CHANGE_CLUSTER, DELETE, RESTORE, SET, TRANSACT } from '../wire/message-type.js';
+import { CHANGE, CHANGE_CLUSTER, COMMAND, DELETE, RESTORE, SET, TRANSACT } from '../wire/message-type.js';
 import type { OpenRequest } from '../wire/request-issuer.js';
 import type { ClientNode } from './client-node.js';
 import type { LegacyId } from './legacy-id.js';
@@ -37,7 +37,7 @@ export interface RequestSink {
 export const NO_SLOT = -1;
 
 const NO_BYTES = new Uint8Array(0);
-const WRITES: readonly number[] = [SET, DELETE, CHANGE, CHANGE_CLUSTER, RESTORE, TRANSACT];
+const WRITES: readonly number[] = [SET, DELETE, CHANGE, CHANGE_CLUSTER, RESTORE, TRANSACT, COMMAND];
 
 export class Request {
   // Arguments.
@@ -59,9 +59,9 @@ export class Request {
   anyType = false;
   /** The MessagePack body, for message types that have one. */
   body: Body | undefined = undefined;
-  /** TRANSACT: the size of the body, which counts towards the in-flight byte limit. */
+  /** TRANSACT and commands: the size of the body, which counts towards the in-flight byte limit. */
   bodyBytes = 0;
-  /** TRANSACT: it writes nothing. */
+  /** TRANSACT, COMMAND: it writes nothing. */
   isReadOnly = false;
   /** It names a key of databases 1 to 15, so it must not reach a node that predates them. */
   needsDatabases = false;

@@ -6,6 +6,7 @@
  * conflict a transaction reserves its keys (`service/reservations.ts`) before it runs again. The client's later transactions
  * queue up too, until one of them finds no rival.
  */
+
 import { definite, KvError } from '../base/errors.js';
 import { REQUEST_TIMEOUT_MS_DEFAULT, REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
 import type { Clock } from '../ports/clock.js';
@@ -17,7 +18,7 @@ import { getRequest } from './operations.js';
 import { checkNames } from './option-names.js';
 import { integerOr, signalOf, type TransactionOptions, timeoutOr } from './options.js';
 import { Pauses } from './pauses.js';
-import { type Entry, readEntry } from './replies.js';
+import { readAnyEntry } from './replies.js';
 import type { Request } from './request.js';
 import { conflictDelayMs } from './retry.js';
 import { type Transaction, TransactionAttempt } from './transaction.js';
@@ -29,6 +30,7 @@ import {
   type RequestLimits,
   reserveRequest,
 } from './transaction-requests.js';
+import type { AnyEntry } from './typed-value.js';
 
 const ATTEMPTS_DEFAULT = 100;
 const ATTEMPTS_MAX = 1_000_000;
@@ -151,10 +153,11 @@ class TransactionLoop<T> {
     });
   }
 
-  async #read(key: Uint8Array): Promise<Entry | null> {
+  async #read(key: Uint8Array): Promise<AnyEntry | null> {
     const { timeoutMs, signal } = this.#limits();
-    const request = getRequest(key, { r: this.#shared.readQuorum(), signal }, readEntry, timeoutMs);
-    return (await this.#shared.send(request)) as Entry | null;
+    const request = getRequest(key, { r: this.#shared.readQuorum(), signal }, readAnyEntry, timeoutMs);
+    request.anyType = true;
+    return (await this.#shared.send(request)) as AnyEntry | null;
   }
 
   /**

@@ -1,16 +1,19 @@
 /** One run of a transaction's callback: the reads that its commit must validate, and the writes that it buffers. */
+
 import { type BytesLike, copyBytes, latin1 } from '../base/bytes.js';
 import { definite, type KvError } from '../base/errors.js';
 import { TRANSACTION_KEYS_MAX } from '../base/limits.js';
 import type { Clock } from '../ports/clock.js';
 import type { Version } from '../version/version.js';
 import { CONFLICTING_EXPIRY } from './atomic-requests.js';
+import { showKey } from './errors.js';
 import type { ExpiryWarning } from './expiry-warning.js';
 import { keyBytes, valueBytes } from './operations.js';
 import { checkNames } from './option-names.js';
 import { expiryOf, flagOf, type TransactionSetOptions } from './options.js';
 import type { Entry } from './replies.js';
 import type { Commit, Step } from './transaction-requests.js';
+import type { AnyEntry } from './typed-value.js';
 
 /** An {@link Entry} as a transaction sees it. */
 export interface TransactionEntry extends Omit<Entry, 'version'> {
@@ -41,7 +44,7 @@ export interface Transaction {
 export interface AttemptPorts {
   readonly clock: Clock;
   readonly expiryWarning: ExpiryWarning;
-  readonly read: (key: Uint8Array) => Promise<Entry | null>;
+  readonly read: (key: Uint8Array) => Promise<AnyEntry | null>;
 }
 
 /** The expiry fields of a `set` operation. With none, the value does not expire. */
@@ -49,7 +52,7 @@ type Expiry = { readonly ttl?: number; readonly expiry?: number; readonly keepEx
 
 interface TouchedKey {
   readonly key: Uint8Array;
-  reading?: Promise<Entry | null>;
+  reading?: Promise<AnyEntry | null>;
   /** The version that was read, or null for an absent key. Undefined until a read has completed. */
   version?: Version | null;
   /** Null deletes the key. */
@@ -71,17 +74,17 @@ export class TransactionAttempt implements Transaction {
   }
 
   async get(key: BytesLike): Promise<string | null> {
-    const entry = await this.#entry(key);
+    const entry = await this.#string(key);
     return entry && decoder.decode(entry.value);
   }
 
   async getBuffer(key: BytesLike): Promise<Uint8Array | null> {
-    const entry = await this.#entry(key);
+    const entry = await this.#string(key);
     return entry && copyBytes(entry.value);
   }
 
   async getEntry(key: BytesLike): Promise<TransactionEntry | null> {
-    const entry = await this.#entry(key);
+    const entry = await this.#string(key);
     return entry && { ...entry, value: copyBytes(entry.value) };
   }
 
@@ -139,7 +142,17 @@ export class TransactionAttempt implements Transaction {
   }
 
   /** The value is not copied. */
-  async #entry(key: BytesLike): Promise<TransactionEntry | null> {
+  async #string(key: BytesLike): Promise<TransactionEntry | null> {
+    const entry = await this.#entry(key);
+    if (entry === null) return null;
+    const { type, value, version, expiresAtMs } = entry;
+    if (value !== undefined) return { value, version, expiresAtMs };
+    throw definite('WRONG_TYPE', `${showKey(keyBytes(key))} holds a ${type}, not a string`);
+  }
+
+  async #entry(
+    key: BytesLike,
+  ): Promise<(Pick<AnyEntry, 'type' | 'value'> & Omit<TransactionEntry, 'value'>) | null> {
     const touched = this.#touch(key);
     const { written } = touched;
     if (written === undefined) return this.#stored(touched);
@@ -149,13 +162,14 @@ export class TransactionAttempt implements Transaction {
     if (expiry !== null && expiry <= nowMs) return null;
     const kept = keepExpiry ? (await this.#stored(touched))?.expiresAtMs : undefined;
     return {
+      type: 'string',
       value: written.value,
       version: null,
       expiresAtMs: kept ?? (ttl === undefined ? expiry : nowMs + ttl),
     };
   }
 
-  #stored(touched: TouchedKey): Promise<Entry | null> {
+  #stored(touched: TouchedKey): Promise<AnyEntry | null> {
     touched.reading ??= this.#ports.read(touched.key).then(
       (entry) => {
         touched.version = entry && { ...entry.version };

@@ -1,6 +1,6 @@
 /**
  * Message types and header flags. A type is one byte, and its number is never changed or reused. Client requests are
- * 0x10–0x1f, their replies 0x20–0x2f, and peer messages 0x40–0x7f. FORMAT.md has the body and an example of each.
+ * 0x10–0x1f and 0x30–0x3f, their replies 0x20–0x2f, and peer messages 0x40–0x7f. FORMAT.md has the body and an example of each.
  */
 
 // Connection.
@@ -29,6 +29,7 @@ export const RESTORE = 0x1c;
 export const TRANSACT = 0x1d;
 export const WATCH = 0x1e;
 export const UNWATCH = 0x1f;
+export const COMMAND = 0x30;
 
 // Replies to clients. RESULT is also the reply to a peer RPC.
 export const VALUE = 0x20;
@@ -205,6 +206,7 @@ const NAMES: Readonly<Record<number, string>> = {
   [CHANGE]: 'CHANGE',
   [BACKUP]: 'BACKUP',
   [TRANSACT]: 'TRANSACT',
+  [COMMAND]: 'COMMAND',
   [VALUE]: 'VALUE',
   [ABSENT]: 'ABSENT',
   [DONE]: 'DONE',

@@ -117,6 +117,8 @@ t.test('methods on a key as a whole work on a collection', async (t) => {
     [() => kv.exists('h'), true, 'hash'],
     [() => kv.ttl('h'), Number.POSITIVE_INFINITY, 'hash'],
     [() => kv.expire('h', { ttlMs: 60_000 }).then(() => kv.persist('h')), true, 'hash'],
+    [() => kv.transaction((tx) => tx.exists('h')), true, 'hash'],
+    [() => kv.transaction(async (tx) => (await tx.ttl('h')) && tx.delete('h')), undefined, null],
     [() => kv.setIfAbsent('h', 'x'), null, 'hash'],
     [() => kv.lock('h', { ttlMs: 1000 }), null, 'hash'],
     [() => kv.delete('h'), true, null],

@@ -245,6 +245,8 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
     conditions: [{ key: text('a'), if: 'absent' }],
     operations: [{ key: text('n'), op: 'increment' }],
   }),
+  COMMAND: map(type.COMMAND, { command: 'sinter', args: [text('a'), text('b')] }),
+  'RESULT (to COMMAND)': map(type.RESULT, { reply: text('~0\r\n') }),
   'RESULT (to TRANSACT)': map(type.RESULT, { results: [{ value: '12' }] }),
   VALUE: (outbox) => writeValue(outbox, ID, RECORD, 0, RECORD.length, false),
   'VALUE (with an expiry)': (outbox) => writeValue(outbox, ID, EXPIRING, 0, EXPIRING.length, false),

@@ -52,6 +52,7 @@ const GIVEN_OUT: Readonly<Record<string, number>> = {
   CHANGE: 0x1a,
   BACKUP: 0x1b,
   TRANSACT: 0x1d,
+  COMMAND: 0x30,
   VALUE: 0x20,
   ABSENT: 0x21,
   DONE: 0x22,

@@ -1,7 +1,9 @@
 /** The operations that a native client may send in a CHANGE or a TRANSACT. */
+
 import { type Operation, parseOperation, unknownOperation } from '../../ops/table.js';
 import type { Body } from '../../wire/body.js';
 import type { GatewayHost } from '../host.js';
+import { commandOperation } from './command.js';
 
 /**
  * A sequence continues after a failed operation, and its operations have no permissions of their own. The other two carry
@@ -10,8 +12,9 @@ import type { GatewayHost } from '../host.js';
 const BETWEEN_NODES: ReadonlySet<unknown> = new Set(['sequence', 'readCollection', 'changeCollection']);
 
 /** @throws KvError */
-export function operationFrom({ service }: GatewayHost, body: Body, nowMs: number): Operation {
+export function operationFrom(host: GatewayHost, body: Body, nowMs: number): Operation {
   if (BETWEEN_NODES.has(body.op)) throw unknownOperation(body);
+  if (body.op === 'command') return commandOperation(host, body);
   const operation = parseOperation(body, nowMs);
-  return operation.op === 'setCollection' ? service.collections.setOperation(operation) : operation;
+  return operation.op === 'setCollection' ? host.service.collections.setOperation(operation) : operation;
 }

@@ -19,6 +19,7 @@ import {
   BACKUP,
   CHANGE,
   CHANGE_CLUSTER,
+  COMMAND,
   LOG_LEVEL,
   OWNERS,
   REPAIR,
@@ -31,6 +32,7 @@ import {
 } from '../../wire/message-type.js';
 import { parseRequestId } from '../../wire/request-id.js';
 import type { GatewayHost } from '../host.js';
+import { command } from './command.js';
 import { operationFrom } from './operations.js';
 import { transact } from './transact.js';
 
@@ -57,7 +59,8 @@ export interface NativeRequest {
 }
 
 /** The operations that a CHANGE request may name. */
-const CHANGE_OPERATIONS: ReadonlySet<unknown> = new Set<OperationName>([
+const CHANGE_OPERATIONS: ReadonlySet<unknown> = new Set<OperationName | 'command'>([
+  'command',
   'set',
   'setCollection',
   'delete',
@@ -79,6 +82,7 @@ const CURSOR_BYTES_MAX = SLOT_BYTES + KEY_BYTES_MAX + 1;
 export const NATIVE_REQUESTS: ReadonlyMap<number, (request: NativeRequest) => Promise<Body>> = new Map([
   [CHANGE, change],
   [TRANSACT, async ({ host, store, frame }) => transact(host, store, bodyOf(frame))],
+  [COMMAND, async ({ host, store, frame }) => command(host, store, bodyOf(frame))],
   [SCAN, scan],
   [BACKUP, backup],
   [OWNERS, ({ store, frame }) => store.owners(copyBytes(frame.key()))],

@@ -2,17 +2,14 @@
  * The definition of a command on collections. The operation table, the Redis command table and the access rules are all
  * derived from these definitions. Names, arities, replies and error texts are those of Redis 7.0.
  */
+import type { KeyPositions } from '../../collections/key-positions.js';
 import type { Reply } from './reply.js';
 import type { Workspace } from './workspace.js';
 
 export type CollectionGroup = 'hash' | 'set' | 'sorted-set' | 'list';
 
-/** The keys of a command that can have several. Indexes count the command's name as argument 0. */
-export interface SeveralKeys {
-  /** The index of the last key; −1 for the last argument. The first key is argument 1, unless that is `countAt`. */
-  readonly last?: number;
-  /** The index of an argument that gives the number of keys after it. */
-  readonly countAt?: number;
+/** The keys of a command that can have several. */
+export interface SeveralKeys extends KeyPositions {
   /** `store` writes the first key and reads the others, `move` changes the first and adds to the second, `pop` changes any. */
   readonly use: 'read' | 'store' | 'move' | 'pop';
 }

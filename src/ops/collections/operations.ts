@@ -6,14 +6,14 @@ import { latin1 } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../base/limits.js';
 import { Collection } from '../../collections/collection.js';
-import { arrayField } from '../../wire/body.js';
+import { arrayField, integerField } from '../../wire/body.js';
 import { requireInteger } from '../fields.js';
 import { SET, type SetArgs, setValue } from '../keys.js';
 import type { Done, OperationType } from '../operation-type.js';
 import { COLLECTION_COMMANDS } from './all.js';
 import { wrongArity } from './arguments.js';
 import type { CollectionCommand } from './command.js';
-import { encodeReply } from './reply.js';
+import { encodeReply, REPLY_BYTES_MAX } from './reply.js';
 import { type RunSettings, Workspace } from './workspace.js';
 
 export type CommandArgs = RunSettings & {
@@ -22,6 +22,8 @@ export type CommandArgs = RunSettings & {
   /** The arguments after the key. */
   readonly args: readonly Uint8Array[];
   readonly protocol: 2 | 3;
+  /** A larger reply could not reach the client, so the command fails and changes nothing. */
+  readonly replyBytesMax?: number | undefined;
 };
 
 /** `reply` is encoded in the requested version of RESP. Only a read has `exists`. */
@@ -63,6 +65,7 @@ function commandOperation(access: 'read' | 'write'): OperationType<CommandArgs, 
         command: command.name,
         args,
         protocol: body.protocol === 2 ? 2 : 3,
+        replyBytesMax: integerField(body, 'replyBytesMax', 0, REPLY_BYTES_MAX),
         bytesMax: requireInteger(body, 'bytesMax', 0, VALUE_BYTES_MAX),
         seed: requireInteger(body, 'seed', 0),
       };
@@ -73,6 +76,7 @@ function commandOperation(access: 'read' | 'write'): OperationType<CommandArgs, 
       const reply = encodeReply(
         COLLECTION_COMMANDS.get(operation.command)!.run(args, keys),
         operation.protocol,
+        operation.replyBytesMax,
       );
       const result = access === 'read' ? { reply, exists: found.value !== undefined } : { reply };
       return { next: keys.changes()[0]?.[1], result, work: keys.work };

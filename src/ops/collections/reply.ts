@@ -17,12 +17,15 @@ export const NIL_ARRAY: Reply = (reply) => reply.nilArray();
 
 const held = new HeldBytes();
 const writer = new ReplyWriter(held);
+let heldBytesMax = REPLY_BYTES_MAX;
 
 /** @throws KvError `TOO_LARGE` */
-export function encodeReply(reply: Reply, protocol: 2 | 3): Uint8Array {
+export function encodeReply(reply: Reply, protocol: 2 | 3, bytesMax = REPLY_BYTES_MAX): Uint8Array {
   writer.protocol = protocol;
+  heldBytesMax = bytesMax;
   try {
     write(reply);
+    requireRoom(0);
     return copyBytes(held.bytes.subarray(0, held.length));
   } finally {
     held.release();
@@ -52,14 +55,18 @@ export function pairsReply(pairs: readonly Pair[]): Reply {
   return (reply) => write(reply.protocol === 3 ? pairs : mapReply(pairs));
 }
 
+function requireRoom(bytes: number): void {
+  if (held.length + bytes > heldBytesMax)
+    throw definite('TOO_LARGE', `the reply exceeds ${heldBytesMax} bytes; ask for fewer elements`);
+}
+
 function writeAll(replies: readonly Reply[]): void {
   for (const reply of replies) write(reply);
 }
 
 function write(reply: Reply): void {
   if (typeof reply === 'string') {
-    if (held.length + reply.length > REPLY_BYTES_MAX)
-      throw definite('TOO_LARGE', `the reply exceeds ${REPLY_BYTES_MAX} bytes; ask for fewer elements`);
+    requireRoom(reply.length);
     writer.latin1(reply);
   } else if (typeof reply === 'number') writer.integer(reply);
   else if (typeof reply === 'bigint') writer.wideInteger(reply);

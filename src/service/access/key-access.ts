@@ -1,6 +1,6 @@
 /** What a request does with a key, in the terms of the `%R~` and `%W~` rules. */
 import { COLLECTION_COMMANDS } from '../../ops/collections/all.js';
-import type { CollectionCommand } from '../../ops/collections/command.js';
+import type { CollectionCommand, SeveralKeys } from '../../ops/collections/command.js';
 import { accessOf, OPERATION_NAMES, type Operation, type OperationName } from '../../ops/table.js';
 import type { Body } from '../../wire/body.js';
 
@@ -33,6 +33,16 @@ export function keyAccessOf(operation: Operation): KeyAccess {
       : BLIND_WRITES.has(operation.op);
   return isBlind && operation.get !== true ? WRITE : READ_WRITE;
 }
+
+/** For a command on several collections. `firstKeyAccess` is present if the first key differs from the others. */
+export const SEVERAL_KEYS_ACCESS: Readonly<
+  Record<SeveralKeys['use'], { readonly firstKeyAccess?: KeyAccess; readonly keyAccess: KeyAccess }>
+> = {
+  read: { keyAccess: READ },
+  store: { firstKeyAccess: WRITE, keyAccess: READ },
+  move: { firstKeyAccess: READ_WRITE, keyAccess: WRITE },
+  pop: { keyAccess: READ_WRITE },
+};
 
 /** For a command on one collection. */
 export function keyAccessOfCommand({ access }: CollectionCommand): KeyAccess {

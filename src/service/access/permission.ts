@@ -3,7 +3,7 @@
  * permission of the Redis command that does the same, so one set of rules covers all protocols.
  */
 import { COLLECTION_COMMANDS } from '../../ops/collections/all.js';
-import type { CollectionGroup } from '../../ops/collections/command.js';
+import type { CollectionCommand, CollectionGroup } from '../../ops/collections/command.js';
 import type { Operation, OperationName } from '../../ops/table.js';
 
 /** Redis's ACL categories, in its order. Some have no commands in Quoral, but rules written for Redis may name them. */
@@ -84,6 +84,10 @@ const OF_COLLECTION_COMMAND: ReadonlyMap<string, Permission> = new Map(
     ),
   ]),
 );
+
+export function permissionOfCommand({ name }: CollectionCommand): Permission {
+  return OF_COLLECTION_COMMAND.get(name)!;
+}
 
 export function permissionOf(operation: Operation): Permission {
   return operation.op === 'readCollection' || operation.op === 'changeCollection'

@@ -2,7 +2,9 @@
  * Generated from the tables of native messages and HTTP routes: each entry is refused without credentials, and each write
  * or administrative one for a read-only user. An entry that is missing from the tables here fails the test.
  */
+
 import t from 'tap';
+import { collectionFromJson } from '../../../src/collections/json.js';
 import { ROUTES } from '../../../src/gateway/http/routes/all.js';
 import { OPERATION_NAMES } from '../../../src/ops/table.js';
 import * as type from '../../../src/wire/message-type.js';
@@ -70,6 +72,12 @@ const NATIVE: Record<string, [need: Need, hasKey: boolean, ...sends: Send[]]> = 
     change('overwrite', { value, offset: 0 }),
     change('expire', { ttl: 1000 }),
     change('persist'),
+    change('setCollection', { value: collectionFromJson('set', ['a'], false).encode() }),
+  ],
+  COMMAND: [
+    'more',
+    true,
+    (client) => client.call(type.COMMAND, { command: 'sdiffstore', args: [key, value] }),
   ],
   TRANSACT: [
     'more',
@@ -147,7 +155,7 @@ t.test('a client HELLO is refused without the right password', async (t) => {
 t.test('every operation needs a permission', async (t) => {
   const session = await rig.logIn('nobody', 'n');
   for (const op of OPERATION_NAMES) {
-    const denied = session.execute(Buffer.from('k'), { op, operations: [] } as never);
+    const denied = session.execute(Buffer.from('k'), { op, operations: [], command: 'hset' } as never);
     await t.rejects(denied, /no permission to run/, op);
   }
 });

@@ -2,31 +2,14 @@
  * The Redis commands on hashes, sets, sorted sets and lists, derived from their definitions in `ops/collections/`. A command
  * on one key is one operation. A command that can have several keys is a transaction.
  */
-import { latin1Bytes } from '../../../base/bytes.js';
 import { COLLECTION_COMMANDS } from '../../../ops/collections/all.js';
-import type { CollectionCommand, SeveralKeys } from '../../../ops/collections/command.js';
-import { encodeReply } from '../../../ops/collections/reply.js';
-import { Workspace } from '../../../ops/collections/workspace.js';
-import {
-  type KeyAccess,
-  keyAccessOfCommand,
-  READ,
-  READ_WRITE,
-  WRITE,
-} from '../../../service/access/key-access.js';
+import type { CollectionCommand } from '../../../ops/collections/command.js';
+import { keyAccessOfCommand, SEVERAL_KEYS_ACCESS } from '../../../service/access/key-access.js';
+import { collectionTransaction } from '../../../service/collection-transaction.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { type Command, type CommandFlag, keyIndexes } from '../command.js';
+import type { Command, CommandFlag } from '../command.js';
 import type { CommandContext } from '../command-context.js';
 import { argumentDocs } from '../syntax-docs.js';
-
-const KEY_ACCESS: Readonly<
-  Record<SeveralKeys['use'], Pick<Command, 'firstKeyAccess'> & { keyAccess: KeyAccess }>
-> = {
-  read: { keyAccess: READ },
-  store: { firstKeyAccess: WRITE, keyAccess: READ },
-  move: { firstKeyAccess: READ_WRITE, keyAccess: WRITE },
-  pop: { keyAccess: READ_WRITE },
-};
 
 const READS = ['RO', 'access'];
 const POPS = ['RW', 'access', 'delete'];
@@ -45,7 +28,8 @@ export const COLLECTION_TYPE_COMMANDS: readonly Command[] = [...COLLECTION_COMMA
 
 function commandOf(definition: CollectionCommand): Command {
   const { name, arity, group, since, summary, keys, syntax } = definition;
-  const access = keys === undefined ? { keyAccess: keyAccessOfCommand(definition) } : KEY_ACCESS[keys.use];
+  const access =
+    keys === undefined ? { keyAccess: keyAccessOfCommand(definition) } : SEVERAL_KEYS_ACCESS[keys.use];
   const common = {
     ...{ name, arity, group, since, summary, ...access },
     flags: flagsOf(definition),
@@ -85,22 +69,17 @@ function runOnKey(definition: CollectionCommand, context: CommandContext, args: 
 }
 
 function runOnKeys(definition: CollectionCommand, context: CommandContext, args: RequestArguments): void {
-  const { protocol } = context;
-  const settings = context.host.service.collections.settingsFor(definition);
-  const words = Array.from({ length: args.count - 1 }, (_, i) => args.text(1 + i));
-  const names = keyIndexes(context.command!, args).map((i) => args.text(i));
-  const { keyAccess, firstKeyAccess = keyAccess } = KEY_ACCESS[definition.keys!.use];
-  const readable = new Set(names.filter((_, i) => ((i === 0 ? firstKeyAccess : keyAccess) & READ) !== 0));
+  const settings = {
+    ...context.host.service.collections.settingsFor(definition),
+    protocol: context.protocol,
+  };
+  const copies = Array.from({ length: args.count - 1 }, (_, i) => args.copy(1 + i));
+  const { keys, run } = collectionTransaction(definition, copies, settings);
   context.transact({
-    keys: [...new Set(names)].map(latin1Bytes),
+    keys,
     isReadOnly: definition.access === 'read',
     run(view) {
-      const load = (name: string) =>
-        readable.has(name) ? view.read(latin1Bytes(name)) : view.readForWrite(latin1Bytes(name));
-      const keys = new Workspace(load, settings);
-      const reply = encodeReply(definition.run(words, keys), protocol);
-      view.charge(keys.work + reply.length);
-      for (const [name, state] of keys.changes()) view.write(latin1Bytes(name), state);
+      const reply = run(view);
       return (writer) => writer.raw(reply);
     },
   });

@@ -1,0 +1,78 @@
+/** Commands on collections in the native protocol: the handler of COMMAND, and the operation `command`. */
+import { definite } from '../../base/errors.js';
+import { FRAME_BYTES_MAX, REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
+import { REPLICAS_MAX } from '../../membership/cluster-config.js';
+import { COLLECTION_COMMANDS } from '../../ops/collections/all.js';
+import type { CollectionCommand } from '../../ops/collections/command.js';
+import { requireArity } from '../../ops/collections/operations.js';
+import { permissionOfCommand } from '../../service/access/permission.js';
+import { collectionTransaction } from '../../service/collection-transaction.js';
+import type { CommandOperation } from '../../service/collections.js';
+import type { ServiceSession } from '../../service/session.js';
+import { arrayField, type Body, integerField, stringField } from '../../wire/body.js';
+import type { GatewayHost } from '../host.js';
+
+/** Leaves room in the frame for the other fields of the reply. */
+const REPLY_LIMIT = { replyBytesMax: FRAME_BYTES_MAX - 1024 };
+const RESP3 = 3;
+const NAME_SHOWN_MAX = 64;
+
+export async function command(host: GatewayHost, store: ServiceSession, body: Body): Promise<Body> {
+  const [definition, args] = commandIn(body);
+  const denial = store.access.commandProblem(permissionOfCommand(definition));
+  if (denial !== undefined) throw denial;
+  requireArity(definition, args.length);
+  const timeoutMs = integerField(body, 'budget', 0, REQUEST_TIMEOUT_MS_MAX) ?? 0;
+  if (definition.keys === undefined) {
+    const r = body.r === undefined ? 0 : integerField(body, 'r', 0, REPLICAS_MAX);
+    if (r === undefined) throw definite('BAD_REQUEST', `r must be from 0 to ${REPLICAS_MAX}`);
+    const operation = operationOf(host, definition, args.slice(1));
+    return { reply: (await store.execute(args[0]!, operation, { r, timeoutMs })).result.reply };
+  }
+  const settings = {
+    ...host.service.collections.settingsFor(definition),
+    protocol: RESP3,
+    ...REPLY_LIMIT,
+  } as const;
+  const { access, ...transaction } = collectionTransaction(definition, args, settings);
+  for (const [i, key] of transaction.keys.entries()) {
+    const problem = store.access.keyProblem(access[i]!, key);
+    if (problem !== undefined) throw problem;
+  }
+  const outcome = await store.transact({ ...transaction, timeoutMs });
+  if (!outcome.isCommitted) throw new Error('a transaction without watched keys was not committed');
+  return { reply: outcome.result };
+}
+
+/** For a CHANGE or a step of TRANSACT, whose key is not among the arguments. @throws KvError */
+export function commandOperation(host: GatewayHost, body: Body): CommandOperation {
+  const [definition, args] = commandIn(body);
+  if (definition.keys === undefined) return operationOf(host, definition, args);
+  throw definite(
+    'BAD_REQUEST',
+    `${definition.name.toUpperCase()} can have several keys, so send it as a COMMAND`,
+  );
+}
+
+function operationOf(
+  { service }: GatewayHost,
+  definition: CollectionCommand,
+  args: readonly Uint8Array[],
+): CommandOperation {
+  return { ...service.collections.commandOperation(definition, args, RESP3), ...REPLY_LIMIT };
+}
+
+function commandIn(body: Body): [CollectionCommand, readonly Uint8Array[]] {
+  const [name, args] = [
+    stringField(body, 'command')?.slice(0, NAME_SHOWN_MAX) ?? '',
+    arrayField(body, 'args'),
+  ];
+  const definition = COLLECTION_COMMANDS.get(name.toLowerCase());
+  if (definition === undefined) {
+    const known = 'the non-blocking commands on hashes, sets, sorted sets and lists';
+    throw definite('BAD_REQUEST', `${JSON.stringify(name)} is not one of ${known}`);
+  }
+  if (!args?.every((arg) => arg instanceof Uint8Array))
+    throw definite('BAD_REQUEST', 'args must be an array of bytes');
+  return [definition, args];
+}

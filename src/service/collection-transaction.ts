@@ -1,0 +1,49 @@
+/** A command that can name several collections, as a transaction. */
+import { latin1, latin1Bytes } from '../base/bytes.js';
+import { definite } from '../base/errors.js';
+import { keyIndexesIn } from '../collections/key-positions.js';
+import type { CollectionCommand } from '../ops/collections/command.js';
+import { encodeReply } from '../ops/collections/reply.js';
+import { type RunSettings, Workspace } from '../ops/collections/workspace.js';
+import type { TransactionRequest } from '../transactions/request.js';
+import { type KeyAccess, READ, SEVERAL_KEYS_ACCESS } from './access/key-access.js';
+
+export interface CollectionTransaction extends TransactionRequest<Uint8Array> {
+  /** What the caller needs for each of `keys`, whatever they hold. */
+  readonly access: readonly KeyAccess[];
+}
+
+/**
+ * The result of the transaction is the reply, in RESP.
+ * @param args those after the name. Their number must fit the command's arity.
+ */
+export function collectionTransaction(
+  command: CollectionCommand,
+  args: readonly Uint8Array[],
+  settings: RunSettings & { readonly protocol: 2 | 3; readonly replyBytesMax?: number },
+): CollectionTransaction {
+  const words = args.map((arg) => latin1(arg));
+  const { keyAccess, firstKeyAccess = keyAccess } = SEVERAL_KEYS_ACCESS[command.keys!.use];
+  const accessOf = new Map<string, KeyAccess>();
+  for (const [i, at] of keyIndexesIn(command.keys!, args).entries()) {
+    const earlier = accessOf.get(words[at]!) ?? 0;
+    accessOf.set(words[at]!, (earlier | (i === 0 ? firstKeyAccess : keyAccess)) as KeyAccess);
+  }
+  return {
+    keys: [...accessOf.keys()].map(latin1Bytes),
+    access: [...accessOf.values()],
+    isReadOnly: command.access === 'read',
+    run(view) {
+      const load = (name: string) => {
+        const access = accessOf.get(name);
+        if (access === undefined) throw definite('BAD_REQUEST', 'syntax error');
+        return (access & READ) === 0 ? view.readForWrite(latin1Bytes(name)) : view.read(latin1Bytes(name));
+      };
+      const keys = new Workspace(load, settings);
+      const reply = encodeReply(command.run(words, keys), settings.protocol, settings.replyBytesMax);
+      view.charge(keys.work + reply.length);
+      for (const [name, state] of keys.changes()) view.write(latin1Bytes(name), state);
+      return reply;
+    },
+  };
+}

@@ -1,0 +1,180 @@
+/** The library's hash operations and `command`, on real nodes on a virtual clock. */
+
+import t from 'tap';
+import { toBytes } from '../../src/base/bytes.js';
+import { READ_COMMANDS, SEVERAL_KEYS } from '../../src/client/command-table.js';
+import type { CommandArgument, CommandArguments } from '../../src/client/index.js';
+import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.js';
+import type { Connection, Network } from '../../src/ports/network.js';
+import { Cluster } from '../support/cluster.js';
+import { connected, outcome } from './on-cluster.js';
+
+const cluster = await Cluster.formed();
+const kv = await connected(cluster);
+const see = (promise: Promise<unknown>) => outcome(cluster, promise);
+const BINARY = Uint8Array.of(0xff, 0);
+
+t.test("the library's table agrees with the definitions of the commands", async (t) => {
+  const commands = [...COLLECTION_COMMANDS.values()];
+  t.strictSame(
+    READ_COMMANDS,
+    new Set(commands.filter(({ access }) => access === 'read').map(({ name }) => name)),
+  );
+  const several = commands.flatMap(({ name, keys }) => {
+    const { use, ...positions } = keys ?? {};
+    return use === undefined ? [] : [[name, positions] as const];
+  });
+  t.strictSame(Object.fromEntries(SEVERAL_KEYS), Object.fromEntries(several));
+});
+
+t.test('hash operations on text', async (t) => {
+  t.strictSame(await see(kv.hashGetAll('u')), {});
+  t.equal(await see(kv.hashSet('u', 'name', 'Zoë')), 1);
+  t.equal(await see(kv.hashSet('u', { name: 'Ada', visits: 1 }, { timeoutMs: 500 })), 1);
+  t.equal(await see(kv.hashSet('u', new Map([['__proto__', 'x']]))), 1);
+  t.equal(JSON.stringify(await see(kv.hashGetAll('u'))), '{"__proto__":"x","name":"Ada","visits":"1"}');
+  t.strictSame(
+    [await see(kv.hashGet('u', 'name', { r: 1 })), await see(kv.hashGet('u', 'no'))],
+    ['Ada', null],
+  );
+  t.strictSame(await see(kv.hashGetMany('u', ['no', 'name'])), [null, 'Ada']);
+  t.strictSame([await see(kv.hashExists('u', 'name')), await see(kv.hashExists('u', 'no'))], [true, false]);
+  t.equal(await see(kv.hashLength('u')), 3);
+  t.strictSame(
+    await see(Promise.all([kv.hashSet('u', {}), kv.hashDelete('u', []), kv.hashGetMany('u', [])])),
+    [0, 0, []],
+  );
+  t.equal(await see(kv.hashDelete('u', 'name')), 1);
+  t.equal(await see(kv.hashDelete('u', new Set(['name', 'visits', '__proto__']))), 2);
+  t.equal(await see(kv.exists('u')), false);
+});
+
+t.test('hash operations on bytes', async (t) => {
+  await see(kv.hashSet('b', [[BINARY, BINARY]]));
+  t.strictSame(await see(kv.hashGetBuffer('b', BINARY)), BINARY);
+  t.strictSame(await see(kv.hashGetManyBuffers('b', [BINARY, 'no'])), [BINARY, null]);
+  t.strictSame(await see(kv.hashGetAllBuffers('b')), [[BINARY, BINARY]]);
+});
+
+t.test('hashIncrement returns a number, and needs a bigint beyond the safe range', async (t) => {
+  t.equal(await see(kv.hashIncrement('n', 'f')), 1);
+  t.equal(await see(kv.hashIncrement('n', 'f', 1n)), 2n);
+  t.matchStrict(
+    await see(kv.hashIncrement('n', 'f', Number.MAX_SAFE_INTEGER)),
+    /^TOO_LARGE\?: .*9007199254740993/,
+  );
+  t.equal(await see(kv.command('HINCRBY', 'n', 'f', 2)), 9007199254740995n);
+});
+
+t.test('replies become JavaScript values', async (t) => {
+  const steps: [command: [string, ...(CommandArgument | { r: number })[]], reply: unknown][] = [
+    [['ZADD', 'z', 1.5, 'a', Number.NEGATIVE_INFINITY, 'b', 7n, 'c'], 3],
+    [['zscore', 'z', 'b', { r: 1 }], Number.NEGATIVE_INFINITY],
+    [['ZRANGE', 'z', 1, 1, 'WITHSCORES'], [['a', 1.5]]],
+    [['ZRANK', 'z', 'no'], null],
+    [['SADD', 's', 'a', 'x'], 2],
+    [
+      ['SMEMBERS', 's'],
+      ['a', 'x'],
+    ],
+    [['ZINTERSTORE', 'both', 2, 'z', 's'], 1],
+    [
+      ['ZMPOP', 2, 'none', 'both', 'MIN'],
+      ['both', [['a', 2.5]]],
+    ],
+    [['RPUSH', 'l', 'one', 'two'], 2],
+    [['LSET', 'l', 0, 'first'], 'OK'],
+    [['LMOVE', 'l', 'm', 'LEFT', 'LEFT'], 'first'],
+    [['LMPOP', 1, 'none', 'LEFT'], null],
+  ];
+  for (const [[name, ...args], reply] of steps)
+    t.strictSame(await see(kv.command(name, ...(args as CommandArguments))), reply, name);
+  t.strictSame(await see(kv.commandBuffer('LMPOP', 1, 'l', 'LEFT')), [toBytes('l'), [toBytes('two')]]);
+});
+
+t.test('mistakes fail definitely, and name the cause', async (t) => {
+  await see(kv.set('text', 'v'));
+  const calls: [() => Promise<unknown>, RegExp][] = [
+    [() => kv.hashGet('text', 'f'), /^WRONG_TYPE: .*\[HGET "text"\]$/],
+    [() => kv.hashSet('text', 'f', 'v'), /^WRONG_TYPE: .*\[HSET "text"\]$/],
+    [() => kv.command('SUNION', 'none', 'text'), /^WRONG_TYPE: /],
+    [() => kv.command('BLPOP', 'k', 0), /^BAD_REQUEST: "blpop" is not one of the non-blocking/],
+    [() => kv.command('ZADD k 1 a'), /^BAD_REQUEST: the name of a command must be one word/],
+    [() => kv.command('SADD'), /^BAD_REQUEST: wrong number of arguments/],
+    [() => kv.command('SADD', 'k'), /^BAD_REQUEST: wrong number of arguments/],
+    [() => kv.command('SADD', '', 'a'), /^BAD_REQUEST: /],
+    [() => kv.command('ZUNIONSTORE', 'k', 3, 'a'), /^BAD_REQUEST: syntax error/],
+    [() => kv.command('ZADD', 'k', Number.NaN, 'a'), /^BAD_REQUEST: argument 2 .* not NaN/],
+    [() => kv.command('RPUSH', 'k', 'a', new Date(0) as never), /^BAD_REQUEST: argument 3/],
+    [() => kv.command('RPUSH', 'k', ['a'] as never), /^BAD_REQUEST: argument 2/],
+    [() => kv.command('RPUSH', 'k', new Uint8Array(2 ** 24)), /^TOO_LARGE: the command/],
+    [() => kv.hashSet('k', { f: 'v' }, { ttlMs: 1 } as never), /^BAD_REQUEST: unknown option "ttlMs"/],
+    [() => kv.hashSet('k', ['ab', 'cd'] as never), /^BAD_REQUEST: expected a field/],
+    [() => kv.hashSet('k', { f: undefined } as never), /^BAD_REQUEST: argument 3/],
+    [() => kv.hashGetMany('k', 'field'), /^BAD_REQUEST: expected an array/],
+  ];
+  for (const [call, error] of calls) t.matchStrict(await see(call()), error, String(call));
+  t.equal(await see(kv.exists('k')), false);
+});
+
+t.test('a reply that does not fit a frame fails, and the connection stays usable', async (t) => {
+  await see(kv.hashSet('large', 'f', new Uint8Array(2 ** 20)));
+  t.matchStrict(await see(kv.hashGetMany('large', Array(16).fill('f'))), /^TOO_LARGE: the reply exceeds/);
+  t.equal(await see(kv.hashLength('large')), 1);
+});
+
+t.test("every key of a command is in the client's database", async (t) => {
+  const other = await connected(cluster, 'other', { db: 3 });
+  await see(Promise.all([kv.command('ZADD', 'd1', 1, 'zero'), other.command('ZADD', 'd1', 2, 'three')]));
+  await see(other.setCollection('d2', { type: 'set', value: ['d1'] }));
+  t.equal(await see(other.command('ZUNIONSTORE', 'd3', 2, 'd1', 'd2', 'WEIGHTS', 1, 5)), 2);
+  t.strictSame(await see(other.command('ZMPOP', 2, 'none', 'd3', 'MIN')), ['d3', [['three', 2]]]);
+  t.equal(await see(other.command('SMOVE', 'd2', 'd4', 'd1')), 1);
+  t.strictSame(await see(other.command('SUNION', 'd2', 'd4')), ['d1']);
+  t.strictSame(await see(other.command('ZRANGE', 'd1', 0, -1)), ['three']);
+  const types = (client: typeof kv) => see(Promise.all(['d3', 'd4'].map((key) => client.type(key))));
+  t.strictSame(
+    [await types(other), await types(kv)],
+    [
+      ['zset', 'set'],
+      [null, null],
+    ],
+  );
+});
+
+t.test('after a lost reply', async (t) => {
+  const inner = cluster.network.host('lossy');
+  let losesReply = false;
+  const network: Network = Object.create(inner, {
+    connect: {
+      value: ((address, handler, onConnect, options) => {
+        let connection: Connection;
+        const onData = (bytes: Uint8Array): void => {
+          if (losesReply) connection.destroy();
+          else handler.onData(bytes);
+          losesReply = false;
+        };
+        const lossy = { onData, onDrain: () => handler.onDrain(), onClose: () => handler.onClose() };
+        const onOpen = (opened: Connection): void => {
+          connection = opened;
+          onConnect(opened);
+        };
+        inner.connect(address, lossy, onOpen, options);
+      }) satisfies Network['connect'],
+    },
+  });
+  const client = await connected(cluster, 'lossy', { network });
+  const withLoss = async (name: string, key: string, ...args: string[]) => {
+    // The first request opens the connection to the key's replica.
+    await see(client.exists(key));
+    await cluster.run(1000);
+    losesReply = true;
+    return see(client.command(name, key, ...args));
+  };
+  t.equal(await withLoss('RPUSH', 'q', 'x'.repeat(2000), 'b', 'c', 'd'), 4, 'a write to one key runs once');
+  t.equal(await withLoss('LLEN', 'q'), 4, 'a read is repeated');
+  t.equal(await withLoss('RPOP', 'q'), 'd', 'a small reply is recovered');
+  t.matchStrict(await withLoss('LPOP', 'q'), /^QUORUM_CONTESTED\?/, 'a large reply is not');
+  t.matchStrict(await withLoss('RPOPLPUSH', 'q', 'r'), /^CONNECTION_LOST\?/, 'a transaction is not repeated');
+  t.strictSame(await see(kv.command('LRANGE', 'q', 0, -1)), ['b']);
+});
