@@ -24,11 +24,13 @@ import {
   GOSSIP,
   HINT,
   HINTS_OFFER,
+  INTEREST,
   JOIN,
   LEVEL_PREPARE,
   MOVE_PROGRESS,
   PROBE,
   PROBE_REQUEST,
+  PUBLISH,
   PUSH_PULL,
   RECORDS,
   RECORDS_PUSH,
@@ -95,6 +97,9 @@ export function peerRpcHandlers(targets: PeerRpcTargets): PeerRpcHandlers {
     [COLLECT_PROMISE]: (_link, body) => collector.onPromise(body),
     [COLLECT]: (_link, body) => collector.onCollect(body),
     [EXPIRE_SLOTS]: (_link, body) => collector.onExpire(body),
+
+    [INTEREST]: (link, body) => targets.pubsub.onInterest(link, body),
+    [PUBLISH]: (link, body) => targets.pubsub.onPublish(link, body),
 
     [BACKUP_HOLD]: (_link, body) => targets.backupViews.onHold(body),
     [BACKUP_RESUME]: (_link, body) => targets.backupViews.onResume(body),

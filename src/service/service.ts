@@ -8,6 +8,7 @@ import type { Authenticator } from './access/authenticator.js';
 import type { Caller } from './access/principal.js';
 import type { ReadyCheck } from './cluster.js';
 import type { Collections } from './collections.js';
+import type { PubSub } from './pubsub/pubsub.js';
 import { Reservations } from './reservations.js';
 import { RuntimeConfig } from './runtime-config.js';
 import { type Backend, ServiceSession } from './session.js';
@@ -15,6 +16,7 @@ import { SlowLog } from './slow-log.js';
 
 export interface ServiceOptions extends Omit<Backend, 'slowLog'> {
   readonly readiness: () => readonly ReadyCheck[];
+  readonly pubsub: PubSub;
 }
 
 export class Service {
@@ -25,6 +27,7 @@ export class Service {
   readonly readiness: () => readonly ReadyCheck[];
   readonly authenticator: Authenticator;
   readonly collections: Collections;
+  readonly pubsub: PubSub;
   readonly reservations: Reservations;
   readonly #backend: Backend;
 
@@ -32,6 +35,7 @@ export class Service {
     this.#backend = { ...options, slowLog: this.slowLog };
     this.authenticator = options.authenticator;
     this.collections = options.collections;
+    this.pubsub = options.pubsub;
     this.readiness = options.readiness;
     const { executor } = options;
     this.reservations = new Reservations(executor.clock, (key) => executor.keyRef(key).hashLo);

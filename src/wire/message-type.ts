@@ -88,6 +88,10 @@ export const CONTEND = 0x75;
 // The script cache, between peers.
 export const SCRIPTS = 0x76;
 
+// Pub/sub, between peers.
+export const INTEREST = 0x7b;
+export const PUBLISH = 0x7c;
+
 // Replica requests and replies, between peers.
 export const REPLICA_READ = 0x50;
 export const REPLICA_APPLY = 0x51;
@@ -131,6 +135,8 @@ export type PeerRequestType =
   | typeof CONTEND
   | typeof SCRIPTS
   | typeof REMEMBER
+  | typeof INTEREST
+  | typeof PUBLISH
   | typeof CALL_NOTE
   | typeof CALL_FATE
   | typeof CHANGES
@@ -244,6 +250,8 @@ const NAMES: Readonly<Record<number, string>> = {
   [CONTEND]: 'CONTEND',
   [SCRIPTS]: 'SCRIPTS',
   [REMEMBER]: 'REMEMBER',
+  [INTEREST]: 'INTEREST',
+  [PUBLISH]: 'PUBLISH',
   [CALL_NOTE]: 'CALL_NOTE',
   [CALL_FATE]: 'CALL_FATE',
   [CHANGES]: 'CHANGES',

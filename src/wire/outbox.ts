@@ -133,6 +133,13 @@ export class Outbox {
     return at;
   }
 
+  /** Sends the buffered bytes and then these, now and without copying them. They must never change. */
+  sendShared(bytes: Uint8Array): void {
+    this.#send();
+    this.sentBytes += bytes.length;
+    this.#isBackedUp = !(this.#connection?.write(bytes) ?? true);
+  }
+
   /** Writes the buffered bytes. Apart from the flusher, call this only before closing the connection. */
   flush(): void {
     this.#dirty = false;

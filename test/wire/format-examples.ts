@@ -9,6 +9,7 @@ import {
   packVersions,
 } from '../../src/replication/anti-entropy/packed.js';
 import type { Slot } from '../../src/ring/slot.js';
+import { encodeInterests, encodeMessages } from '../../src/service/pubsub/peer-messages.js';
 import { SlotTrees } from '../../src/storage/slot-trees.js';
 import { encodeRecord } from '../../src/version/record.js';
 import { RecordRef } from '../../src/version/record-ref.js';
@@ -232,6 +233,8 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
   ADVANCE_CLOCK: map(type.ADVANCE_CLOCK, { time: 4096 }),
   CONTEND: map(type.CONTEND, { step: 'release', id: '9' }),
   SCRIPTS: map(type.SCRIPTS, { step: 'flush' }),
+  INTEREST: map(type.INTEREST, encodeInterests([{ kind: 'channel', name: 'news', count: 2 }])),
+  PUBLISH: map(type.PUBLISH, encodeMessages([{ kind: 'channel', channel: 'news', payload: text('hi') }])),
   LOG_LEVEL: map(type.LOG_LEVEL, { level: 'debug' }),
   'RESULT (to LOG_LEVEL)': map(type.RESULT, { level: 'debug' }),
   CHANGE_CLUSTER: map(type.CHANGE_CLUSTER, { change: 'leave', name: 'n2' }),

@@ -90,6 +90,8 @@ const GIVEN_OUT: Readonly<Record<string, number>> = {
   CONTEND: 0x75,
   SCRIPTS: 0x76,
   REMEMBER: 0x6b,
+  INTEREST: 0x7b,
+  PUBLISH: 0x7c,
   CALL_NOTE: 0x6c,
   CALL_FATE: 0x6d,
   CHANGES: 0x6e,

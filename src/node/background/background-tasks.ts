@@ -2,6 +2,7 @@
  * Builds the node's background tasks from its components. The node notifies them of ticks, link changes and new
  * configurations.
  */
+
 import { LevelUpgrade } from '../../membership/level-upgrade.js';
 import { COPY } from '../../replication/anti-entropy/exchange.js';
 import type { AntiEntropyHandlers } from '../../replication/anti-entropy/handlers.js';
@@ -13,6 +14,7 @@ import type { PullSlots } from '../../replication/recovery/recovery-reports.js';
 import { ReplicaRecovery } from '../../replication/recovery/replica-recovery.js';
 import { VersionAudit } from '../../replication/recovery/version-audit.js';
 import { TombstoneCollector } from '../../replication/tombstones/tombstone-collector.js';
+import { PubSub } from '../../service/pubsub/pubsub.js';
 import { slotsLost } from '../last-run.js';
 import { fetchRange } from '../links/remote-range.js';
 import { isIndirect } from '../links/startup-checks.js';
@@ -41,6 +43,7 @@ export interface BackgroundTasks {
   readonly hintReceiver: HintReceiver;
   readonly moving: SlotMoves;
   readonly levelUpgrade: LevelUpgrade;
+  readonly pubsub: PubSub;
   readonly sweeper: TransactionSweeper;
   /** Must receive each new placement before it takes effect. */
   readonly intake: SlotIntake;
@@ -93,6 +96,13 @@ export function createBackgroundTasks(
   });
   const detection = new FailureDetection(parts, ports, name);
   const handoff = hintedHandoff(parts, ports);
+  const pubsub = new PubSub({
+    clock,
+    log,
+    flusher: parts.links.flusher,
+    links: () => peers.links(),
+    placement: () => parts.coordinator.placement,
+  });
   const moving = new SlotMoves(parts, ports, name, antiEntropy);
   const levelUpgrade = new LevelUpgrade({
     ...parts,
@@ -111,6 +121,7 @@ export function createBackgroundTasks(
     scrub,
     collector,
     hintReceiver: handoff.receiver,
+    pubsub,
     moving,
     levelUpgrade,
     sweeper,
@@ -127,6 +138,7 @@ export function createBackgroundTasks(
       handoff,
       moving,
       levelUpgrade,
+      pubsub,
       parts.diskWatch,
       parts.backupViews,
       abandonedPromises(parts),

@@ -239,6 +239,7 @@ export class Inbound {
       transactions: parts.transactions,
       backups: this.#backups,
       hotKeys: coordinator.hotKeys,
+      pubsub: background.pubsub,
       readiness: () => readinessOf(parts),
       keyspace: {
         scan: (request) => this.#reads.scan(request),

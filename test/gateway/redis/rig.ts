@@ -32,6 +32,7 @@ import type { Administration, KeyCount, Keyspace, Monitor } from '../../../src/s
 import { Collections } from '../../../src/service/collections.js';
 import { Executor } from '../../../src/service/executor.js';
 import type { Forwarding } from '../../../src/service/forwarding.js';
+import { PubSub } from '../../../src/service/pubsub/pubsub.js';
 import { Service } from '../../../src/service/service.js';
 import { Transactions } from '../../../src/transactions/transactions.js';
 import { encodeRecord } from '../../../src/version/record.js';
@@ -217,6 +218,13 @@ export class Rig {
         recentVersionTime: () => 0,
       }),
       backups: {} as never,
+      pubsub: new PubSub({
+        clock: this.clock,
+        log: this.log,
+        flusher: new Flusher(this.clock),
+        links: () => [],
+        placement: () => ({ epoch: 1, featureLevel: FEATURE_LEVEL_MAX }),
+      }),
       log: this.log,
       hotKeys: { top: () => ({ requestsPerSecond: 0, keys: [] }) },
       authenticator: new Authenticator({

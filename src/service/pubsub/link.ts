@@ -1,0 +1,33 @@
+/** A peer link as pub/sub uses it. */
+import { SILENCE_SUSPECT_MS } from '../../membership/heartbeat.js';
+import type { Clock } from '../../ports/clock.js';
+import type { Log } from '../../ports/log.js';
+import type { Body } from '../../wire/body.js';
+import type { INTEREST, PUBLISH } from '../../wire/message-type.js';
+import type { Flusher } from '../../wire/outbox.js';
+
+/** A stalled peer delays a subscription or a publisher by this much, plus at most one heartbeat interval. */
+export const ACKNOWLEDGE_TIMEOUT_MS = 1000;
+
+export interface Link {
+  readonly name: string;
+  readonly isUp: boolean;
+  readonly isLive: boolean;
+  /** The member has been removed or has moved. A new link may have replaced this one. */
+  readonly isClosed: boolean;
+  readonly heardAtMs: number;
+  /** Only while the link is up. */
+  readonly outbox: { readonly pendingBytes: number };
+  call(type: typeof INTEREST | typeof PUBLISH, body: Body, timeoutMs: number): Promise<Body>;
+}
+
+export interface LinkPorts {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly flusher: Pick<Flusher, 'beforeFlush'>;
+}
+
+/** Whether to wait for the peer and count its subscribers. A peer whose storage has failed is not live, but still serves them. */
+export function isResponding(link: Link, clock: Clock): boolean {
+  return link.isLive || (link.isUp && clock.monotonicMs() - link.heardAtMs < SILENCE_SUSPECT_MS);
+}

@@ -1,0 +1,73 @@
+/** What a client can subscribe to, and a table that finds the subscriptions that a message matches. */
+import { latin1Bytes } from '../../base/bytes.js';
+import { definite } from '../../base/errors.js';
+import { Glob } from '../../base/glob.js';
+
+/** `shard` is the separate namespace of SPUBLISH, which no pattern matches. The index of a kind is its number on the wire. */
+export const TOPIC_KINDS = ['channel', 'pattern', 'shard'] as const;
+export type TopicKind = (typeof TOPIC_KINDS)[number];
+export type ChannelKind = Exclude<TopicKind, 'pattern'>;
+
+/** Matching a pattern takes up to the product of the two lengths. */
+export const NAME_BYTES_MAX: Readonly<Record<TopicKind, number>> = {
+  channel: 1024,
+  pattern: 256,
+  shard: 1024,
+};
+
+/** Its bytes never change, so all receivers share them. */
+export interface Message {
+  readonly kind: ChannelKind;
+  /** One character per byte, like every name of a channel or pattern in this folder. */
+  readonly channel: string;
+  readonly payload: Uint8Array;
+}
+
+/** Stands for a message's framing and bookkeeping, so that a limit in bytes also bounds the number of messages. */
+const MESSAGE_OVERHEAD_BYTES = 64;
+
+/** The size with which a message counts against a buffer's limit. */
+export function sizeOf({ channel, payload }: Message): number {
+  return MESSAGE_OVERHEAD_BYTES + channel.length + payload.length;
+}
+
+/** @throws KvError `TOO_LARGE` */
+export function requireNameLength(kind: TopicKind, length: number): void {
+  if (length <= NAME_BYTES_MAX[kind]) return;
+  const noun = kind === 'pattern' ? 'pattern' : 'channel name';
+  throw definite('TOO_LARGE', `a ${noun} may have at most ${NAME_BYTES_MAX[kind]} bytes, got ${length}`);
+}
+
+export function byKind<T>(create: () => T): Readonly<Record<TopicKind, T>> {
+  return { channel: create(), pattern: create(), shard: create() };
+}
+
+export class TopicTable<V> {
+  readonly #values = byKind(() => new Map<string, V>());
+  readonly #globs = new Map<string, Glob>();
+
+  of(kind: TopicKind): ReadonlyMap<string, V> {
+    return this.#values[kind];
+  }
+
+  set(kind: TopicKind, name: string, value: V): void {
+    this.#values[kind].set(name, value);
+    if (kind === 'pattern' && !this.#globs.has(name)) this.#globs.set(name, new Glob(latin1Bytes(name)));
+  }
+
+  delete(kind: TopicKind, name: string): void {
+    this.#values[kind].delete(name);
+    if (kind === 'pattern') this.#globs.delete(name);
+  }
+
+  /** Adds up `count` over the message's channel and then each matching pattern. `count` may delete entries. */
+  sum({ kind, channel }: Message, count: (value: V, pattern: string | undefined) => number): number {
+    const exact = this.#values[kind].get(channel);
+    let total = exact === undefined ? 0 : count(exact, undefined);
+    if (kind === 'shard' || this.#globs.size === 0) return total;
+    const bytes = latin1Bytes(channel);
+    for (const [pattern, glob] of this.#globs)
+      if (glob.matches(bytes)) total += count(this.#values.pattern.get(pattern)!, pattern);
+    return total;
+  }
+}

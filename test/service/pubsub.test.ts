@@ -1,0 +1,105 @@
+/** The pub/sub service against a peer link that a test controls. */
+import t from 'tap';
+import { FEATURE_LEVEL_MAX } from '../../src/membership/feature-level.js';
+import { encodeInterests, encodeMessages } from '../../src/service/pubsub/peer-messages.js';
+import { PubSub } from '../../src/service/pubsub/pubsub.js';
+import { LINK_BACKLOG_BYTES_MAX } from '../../src/service/pubsub/remote-node.js';
+import type { Message } from '../../src/service/pubsub/topics.js';
+import type { Body } from '../../src/wire/body.js';
+import { Flusher } from '../../src/wire/outbox.js';
+import { VirtualClock } from '../support/virtual-clock.js';
+
+const MESSAGE: Message = { kind: 'channel', channel: 'c', payload: Buffer.from('m') };
+const INTEREST = encodeInterests([{ kind: 'channel', name: 'c', count: 1 }]);
+
+function rig() {
+  const clock = new VirtualClock();
+  const [sent, warnings]: [Body[], string[]] = [[], []];
+  const link = {
+    name: 'b',
+    isUp: true,
+    isLive: true,
+    isClosed: false,
+    heardAtMs: 0,
+    outbox: { pendingBytes: 0 },
+    async call(_type: number, body: Body): Promise<Body> {
+      sent.push(body);
+      return { receivers: [1] };
+    },
+  };
+  const ignore = (): void => {};
+  const pubsub = new PubSub({
+    clock,
+    log: {
+      level: 'info',
+      debug: ignore,
+      info: ignore,
+      error: ignore,
+      warn: (line) => void warnings.push(line),
+    },
+    flusher: new Flusher(clock),
+    links: () => [link],
+    placement: () => ({ epoch: 1, featureLevel: FEATURE_LEVEL_MAX }),
+  });
+  const publish = async (): Promise<number> =>
+    (await Promise.all([pubsub.publish(MESSAGE), clock.settle()]))[0];
+  return { clock, sent, warnings, link, pubsub, publish };
+}
+
+t.test('without subscribers, nothing is sent to a peer', async (t) => {
+  const { pubsub, link, sent, publish } = rig();
+  pubsub.onLinkUp(link);
+  t.equal(await publish(), 0);
+  t.strictSame(sent, []);
+});
+
+t.test('messages for a congested link are dropped, with one warning', async (t) => {
+  const { pubsub, link, sent, warnings, publish } = rig();
+  await pubsub.onInterest(link, INTEREST);
+  link.outbox.pendingBytes = LINK_BACKLOG_BYTES_MAX;
+  t.strictSame([await publish(), await publish(), sent.length, pubsub.counters.dropped], [0, 0, 0, 2]);
+  t.strictSame(warnings, ['dropping pub/sub messages for a slow peer']);
+  link.outbox.pendingBytes = 0;
+  t.equal(await publish(), 1);
+});
+
+t.test('a message does not move to the next connection of its link', async (t) => {
+  const { pubsub, link, sent, clock } = rig();
+  await pubsub.onInterest(link, INTEREST);
+  const published = pubsub.publish(MESSAGE);
+  pubsub.onLinkDown(link);
+  pubsub.onLinkUp(link);
+  await clock.settle();
+  t.strictSame([await published, sent], [0, []]);
+});
+
+t.test('a closed link loses its subscribers, and its late frames are refused', async (t) => {
+  const { pubsub, link } = rig();
+  await pubsub.onInterest(link, INTEREST);
+  link.isClosed = true;
+  pubsub.onClusterChange();
+  await t.rejects(pubsub.onInterest(link, INTEREST), { code: 'CLOSED' });
+  await t.rejects(pubsub.onPublish(link, encodeMessages([MESSAGE])), { code: 'CLOSED' });
+  t.equal(pubsub.subscriberCount('channel', 'c'), 0);
+});
+
+t.test('a malformed peer message is refused as a whole', async (t) => {
+  const { pubsub, link } = rig();
+  const name = Buffer.from('c');
+  const invalid = [
+    null,
+    [],
+    [3, name, 1],
+    ['length', name, 1],
+    [0, 'c', 1],
+    [0, name, -1],
+    [1, Buffer.alloc(257), 1],
+  ];
+  for (const entry of invalid) {
+    await t.rejects(pubsub.onInterest(link, { topics: [[0, name, 1], entry] }), { code: 'BAD_REQUEST' });
+    await t.rejects(pubsub.onPublish(link, { messages: [entry] }), { code: 'BAD_REQUEST' });
+  }
+  await t.rejects(pubsub.onPublish(link, { messages: [[1, name, name]] }), { code: 'BAD_REQUEST' });
+  await t.rejects(pubsub.onInterest(link, {}), { code: 'BAD_REQUEST' });
+  t.equal(pubsub.subscriberCount('channel', 'c'), 0);
+});
