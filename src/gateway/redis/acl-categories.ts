@@ -15,6 +15,7 @@ const OF_FLAG: Partial<Record<CommandFlag, readonly Category[]>> = {
   readonly: ['read'],
   write: ['write'],
   admin: ['admin', 'dangerous'],
+  pubsub: ['pubsub'],
   fast: ['fast'],
 };
 

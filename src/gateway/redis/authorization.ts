@@ -1,14 +1,16 @@
 /**
- * Decides whether a user may run a request: first its command, then all of its keys, so that a command on several keys
+ * Decides whether a user may run a request: first its command, then all of its keys or channels, so that a command on several keys
  * is refused as a whole. A permitted request allocates nothing here.
  */
+import { latin1 } from '../../base/bytes.js';
 import { KEY_BYTES_MAX, keyLengthProblem } from '../../base/limits.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import type { CallerAccess } from '../../service/access/caller-access.js';
 import type { Grants } from '../../service/access/grants.js';
 import { type KeyAccess, READ_WRITE } from '../../service/access/key-access.js';
+import { NAME_BYTES_MAX } from '../../service/pubsub/topics.js';
 import type { RequestArguments } from '../../wire/resp/request-parser.js';
-import { lastKeyIndex } from './command.js';
+import { type Command, lastKeyIndex } from './command.js';
 import type { KnownCommand } from './command-table.js';
 import { errorText } from './errors.js';
 
@@ -21,12 +23,14 @@ const NO_LOGIN = 'NOAUTH Authentication required.';
 const RULES_CHANGED =
   'NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. ' +
   'This command is no longer allowed for the following reason: no permission to';
+const ACCESS_CHANNELS = 'access one of the channels used as arguments';
+const CHANNEL_BYTES_LOGGED = 128;
 const NOT_ALL_KEYS = 'NOPERM this user has no permissions to read and write all keys';
 
 /**
  * What the grants deny of a request with a valid number of arguments.
  * @param offset the index of the command's name in `args`.
- * @returns {@link NOTHING}, {@link THE_COMMAND}, {@link ALL_KEYS}, or the index of the first denied key in `args`.
+ * @returns {@link NOTHING}, {@link THE_COMMAND}, {@link ALL_KEYS}, or the index of the first denied key or channel in `args`.
  */
 export function findDenied(
   grants: Grants,
@@ -36,7 +40,8 @@ export function findDenied(
 ): number {
   if (!command.needsLogin) return NOTHING;
   if (!grants.allows(command.permission)) return THE_COMMAND;
-  const { keys } = command;
+  const { keys, topics } = command;
+  if (topics !== undefined) return findDeniedTopic(grants, topics, args, offset);
   if (keys === undefined)
     return command.needsAllKeys && !grants.allowsAllKeys(READ_WRITE) ? ALL_KEYS : NOTHING;
   const first = offset + keys.first;
@@ -55,6 +60,19 @@ export function findDenied(
     )
       return i;
   }
+  return NOTHING;
+}
+
+function findDeniedTopic(
+  grants: Grants,
+  { kind, last }: NonNullable<Command['topics']>,
+  args: RequestArguments,
+  offset: number,
+): number {
+  if (grants.allowsAllTopics) return NOTHING;
+  const end = last < 0 ? args.count : offset + last + 1;
+  for (let i = offset + 1; i < end; i++)
+    if (args.length(i) > NAME_BYTES_MAX[kind] || !grants.allowsTopic(kind, args.text(i))) return i;
   return NOTHING;
 }
 
@@ -94,6 +112,12 @@ function refuse(
   if (denied === ALL_KEYS) {
     access.recordDenial('key', '*');
     return NOT_ALL_KEYS;
+  }
+  if (command.topics !== undefined) {
+    access.recordDenial('channel', latin1(args.view(denied).subarray(0, CHANNEL_BYTES_LOGGED)));
+    return wasQueued
+      ? `${RULES_CHANGED} ${ACCESS_CHANNELS}`
+      : `NOPERM this user has no permissions to ${ACCESS_CHANNELS}`;
   }
   const key = args.view(denied);
   const ownAccess = denied === command.keys!.first ? command.firstKeyAccess : undefined;

@@ -12,7 +12,7 @@ export interface ClientContext {
 
 /** One line of CLIENT LIST, including the line feed. */
 export function clientLine(session: RedisSession, { nowMs, localAddress }: ClientContext): string {
-  const { pendingBytes, unreadBytes, transaction } = session;
+  const { pendingBytes, unreadBytes, transaction, subscriptions } = session;
   const fields: readonly [name: string, value: string | number][] = [
     ['id', session.id],
     ['addr', session.connection.remote],
@@ -23,9 +23,9 @@ export function clientLine(session: RedisSession, { nowMs, localAddress }: Clien
     ['idle', wholeSeconds(nowMs - session.lastCommandMs)],
     ['flags', flagsOf(session)],
     ['db', 0],
-    ['sub', 0],
-    ['psub', 0],
-    ['ssub', 0],
+    ['sub', subscriptions?.countOf('channel') ?? 0],
+    ['psub', subscriptions?.countOf('pattern') ?? 0],
+    ['ssub', subscriptions?.countOf('shard') ?? 0],
     ['multi', transaction.isOpen ? transaction.count : -1],
     ['qbuf', pendingBytes],
     ['qbuf-free', 0],
@@ -48,8 +48,8 @@ export function clientLine(session: RedisSession, { nowMs, localAddress }: Clien
   return `${fields.map(([name, value]) => `${name}=${value}`).join(' ')}\n`;
 }
 
-function flagsOf({ isNoEvict, isNoTouch, transaction }: RedisSession): string {
-  const flags = `${transaction.isOpen ? 'x' : ''}${isNoEvict ? 'e' : ''}${isNoTouch ? 'T' : ''}`;
+function flagsOf({ isNoEvict, isNoTouch, transaction, subscriptions }: RedisSession): string {
+  const flags = `${subscriptions?.isActive === true ? 'P' : ''}${transaction.isOpen ? 'x' : ''}${isNoEvict ? 'e' : ''}${isNoTouch ? 'T' : ''}`;
   return flags === '' ? 'N' : flags;
 }
 
@@ -57,8 +57,12 @@ function wholeSeconds(ms: number): number {
   return Math.floor(ms / 1000);
 }
 
-/** Redis's client types. Every Quoral client is `normal`. */
+/** Redis's client types. Every Quoral client is `normal` or `pubsub`. */
 export type ClientType = 'normal' | 'master' | 'replica' | 'pubsub';
+
+export function typeOfClient({ subscriptions }: RedisSession): ClientType {
+  return subscriptions?.isActive === true ? 'pubsub' : 'normal';
+}
 
 export function clientTypeOf(text: string): ClientType | undefined {
   const name = text.toLowerCase();
@@ -87,7 +91,7 @@ export function matchesFilter(
 ): boolean {
   if (filter.skipMe && session === me) return false;
   if (filter.id !== undefined && filter.id !== session.id) return false;
-  if (filter.type !== undefined && filter.type !== 'normal') return false;
+  if (filter.type !== undefined && filter.type !== typeOfClient(session)) return false;
   if (filter.address !== undefined && filter.address !== session.connection.remote) return false;
   if (filter.localAddress !== undefined && filter.localAddress !== localAddress) return false;
   if (filter.user !== undefined && filter.user !== session.store.access.principal.name) return false;

@@ -67,6 +67,11 @@ export class Clients {
       if (session.store.access.principal === principal) session.closeAfterReplies();
   }
 
+  /** Closes the connections of subscribers that have lost access to a channel. */
+  checkSubscriptions(): void {
+    for (const { subscriptions } of this.all()) subscriptions?.checkAccess();
+  }
+
   /** Oldest connection first. */
   all(): RedisSession[] {
     return [...this.#byId.values()];

@@ -16,6 +16,7 @@ import type { Operation, ResultOf } from '../../ops/table.js';
 import type { LogFields } from '../../ports/log.js';
 import { KeyRef } from '../../ring/key-ref.js';
 import { applyToRead, type Executed } from '../../service/executor.js';
+import type { Message } from '../../service/pubsub/topics.js';
 import type { Responder } from '../../service/session.js';
 import { holdsCollection, isAbsent, valueStart } from '../../version/record.js';
 import type { Body } from '../../wire/body.js';
@@ -258,6 +259,13 @@ export class CommandContext implements Responder, OrderedStep {
   transact(request: ViewRequest<Reply>): void {
     assert(this.keys === this.session.store, 'a command that calls transact declares needsView');
     this.replyWith(transactCounted(this.session, request) as Promise<Reply>);
+  }
+
+  /** Publishes the message, in a script after the commit, and replies with the number of receivers. */
+  publish(message: Message): void {
+    void this.host.service.pubsub
+      .publish(message)
+      .then((count) => this.reply((reply) => reply.integer(count)));
   }
 
   /** Executes an operation on any key. Not available on a view. */

@@ -27,7 +27,7 @@ export interface KnownCommand extends Command {
    * a batch that is waiting anyway.
    */
   readonly batching: 'leads' | 'joins' | 'never';
-  /** Reads or writes keys, directly or through a transaction. */
+  /** Reads or writes keys, directly or through a transaction, or publishes a message that may announce a write. */
   readonly usesData: boolean;
   /** The subcommands, if this is a container command. */
   readonly table: CommandTable | undefined;
@@ -47,6 +47,7 @@ function known(command: Command, container: Command | undefined): KnownCommand {
     firstKeyAccess: command.firstKeyAccess,
     needsView: command.needsView === true,
     needsAllKeys: command.needsAllKeys === true,
+    topics: command.topics,
     fence: command.fence,
     variantAt: command.variantAt,
     prepare: command.prepare,
@@ -57,6 +58,7 @@ function known(command: Command, container: Command | undefined): KnownCommand {
       flags.includes('readonly') ||
       flags.includes('write') ||
       keys !== undefined ||
+      order === 'publish' ||
       command.abort !== undefined,
     table: subcommands === undefined ? undefined : new CommandTable(subcommands, command),
     flags,

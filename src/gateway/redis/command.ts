@@ -2,8 +2,10 @@
  * The definition of a Redis command. Dispatch, COMMAND, COMMAND DOCS, the list in `cli/docs/redis.md` and the
  * completion in `kvcli` are all derived from these definitions.
  */
+
 import type { CollectionGroup } from '../../ops/collections/command.js';
 import type { KeyAccess } from '../../service/access/key-access.js';
+import type { TopicKind } from '../../service/pubsub/topics.js';
 import type { RequestArguments } from '../../wire/resp/request-parser.js';
 import { integerAt } from './arguments.js';
 import type { CommandContext } from './command-context.js';
@@ -14,6 +16,7 @@ export type CommandFlag =
   | 'write'
   | 'readonly'
   | 'admin'
+  | 'pubsub'
   | 'fast'
   | 'loading'
   | 'stale'
@@ -28,6 +31,7 @@ export type CommandGroup =
   | 'generic'
   | 'string'
   | CollectionGroup
+  | 'pubsub'
   | 'transactions'
   | 'scripting'
   | 'server'
@@ -62,9 +66,10 @@ export interface ArgumentDoc {
  *
  * - `immediate`: touches no key, and waits only for acquires. Its reply is still sent in order.
  * - `keys`: follows earlier commands on its key, and obeys its {@link Fence}. With several keys, it is `alone`.
+ * - `publish`: runs after all earlier commands, but need not wait for other messages, which keep their order anyway.
  * - `alone`: runs after all earlier commands and before all later ones, which implies both fences.
  */
-export type CommandOrder = 'immediate' | 'keys' | 'alone';
+export type CommandOrder = 'immediate' | 'keys' | 'publish' | 'alone';
 
 /** Later commands wait for an `acquire`. A `release` waits for all earlier commands. */
 export type Fence = 'acquire' | 'release' | 'both';
@@ -89,6 +94,8 @@ export interface Command {
   readonly needsView?: boolean;
   /** A user needs to read and write every key. */
   readonly needsAllKeys?: boolean;
+  /** The channels or patterns that a user needs access to: from argument 1 to `last`, where −1 is the last argument. */
+  readonly topics?: { readonly kind: TopicKind; readonly last: 1 | -1 } | undefined;
   readonly group: CommandGroup;
   readonly summary: string;
   /** The Redis version that introduced it. */
@@ -143,6 +150,11 @@ export function keyCommand({ arguments: others = [], ...parts }: KeyCommandParts
 /** Documents a keyword that takes no value. */
 export function tokenDoc(name: string): ArgumentDoc {
   return { name, type: 'pure-token', token: name.toUpperCase() };
+}
+
+/** SUBSCRIBE, UNSUBSCRIBE and their variants. They reply once per channel, which neither EXEC nor HTTP can represent. */
+export function changesSubscriptions({ group, order }: Command): boolean {
+  return group === 'pubsub' && order === 'alone';
 }
 
 /** Whether `count` arguments, including the name, satisfy the command's arity. */

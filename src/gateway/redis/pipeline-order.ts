@@ -2,12 +2,13 @@
  * Decides when the next command of a connection starts, by the rule in `pipeline-rule.ts`. Commands start in request
  * order, so a waiting command blocks all later ones. Nothing is allocated unless an outcome is indeterminate.
  *
- * In three cases, a command starts although it must follow a command in flight:
+ * In four cases, a command starts although it must follow a command in flight:
  *
  * - In `fenced` mode, a read shares the result of a read of its key that started after this request had arrived. Both
  *   then take effect at one instant, which lies between the request and the reply of each.
  * - In `fenced` mode, a fence in a long run of one command skips the other fences of the run, unless it is the last.
  * - In `strict` mode, a read joins the reads in flight, which `strict-reads.ts` keeps in order.
+ * - A message joins the messages in flight, because every receiver gets them in the order in which they started.
  *
  * A command that need only follow commands on its key may also be admitted to the end of that key's *chain*, where it does not block later
  * requests. It counts as in flight, and `pipeline-batches.ts` begins it in its turn.
@@ -61,9 +62,10 @@ export class PipelineOrder<S extends OrderedStep> {
   leader: S | undefined;
   readonly #ahead: LookAhead<S>;
   readonly #unknown = new UnknownOutcomes();
-  /** Commands in flight: all of them, the reads, those that precede all others, and those that run alone. */
+  /** Commands in flight: all of them, the reads, the messages, those that precede all others, and those that run alone. */
   #running = 0;
   #reads = 0;
+  #messages = 0;
   #blocking = 0;
   #alone = 0;
   /** A read that started before this offset is too old to share: a later command follows the acquire there. */
@@ -129,7 +131,7 @@ export class PipelineOrder<S extends OrderedStep> {
 
   #isBlocked({ role }: S, isAfterAll: boolean): boolean {
     if (!isAfterAll) return this.#blocking > 0;
-    return this.#running > (role === 'read' ? this.#reads : 0);
+    return this.#running > (role === 'read' ? this.#reads : role === 'publish' ? this.#messages : 0);
   }
 
   /** A request whose successor has not arrived may be the last of its run. */
@@ -216,6 +218,7 @@ export class PipelineOrder<S extends OrderedStep> {
   #count({ role }: S, change: number): void {
     this.#running += change;
     if (role === 'read') this.#reads += change;
+    else if (role === 'publish') this.#messages += change;
     else if (precedesAll(role)) this.#blocking += change;
     if (role === 'alone') this.#alone += change;
   }

@@ -13,14 +13,18 @@ export type PipelineMode = (typeof PIPELINE_MODES)[number];
  * How one request is ordered.
  *
  * - `immediate`, `alone`: see `CommandOrder`. A command with several keys is `alone`.
+ * - `publish`: see `CommandOrder`. A large message is `alone`, which bounds the bytes that a connection has in flight.
  * - `read`: reads one key with the connection's quorum, so it can be answered from a record that was read for another command.
  * - `keyed`: any other command on one key that is not a fence.
  * - `acquire`, `release`, `both`: a fence on one key.
  */
-export type Role = 'immediate' | 'read' | 'keyed' | 'acquire' | 'release' | 'both' | 'alone';
+export type Role = 'immediate' | 'read' | 'keyed' | 'acquire' | 'release' | 'both' | 'publish' | 'alone';
+
+const PIPELINED_MESSAGE_BYTES_MAX = 64 * 1024;
 
 export function roleOf(command: KnownCommand, args: RequestArguments): Role {
   const { order, fence } = command;
+  if (order === 'publish' && args.length(2) > PIPELINED_MESSAGE_BYTES_MAX) return 'alone';
   if (order !== 'keys') return order;
   if (!hasOneKey(command, args)) return 'alone';
   if (command.isPlainRead) return 'read';
@@ -29,7 +33,7 @@ export function roleOf(command: KnownCommand, args: RequestArguments): Role {
 
 /** Whether it follows every earlier command. If not, it follows those on its key, and those for which {@link precedesAll} holds. */
 export function followsAll(mode: PipelineMode, role: Role): boolean {
-  return mode === 'strict' || role === 'release' || role === 'both' || role === 'alone';
+  return mode === 'strict' || role === 'release' || role === 'both' || role === 'publish' || role === 'alone';
 }
 
 /** Whether every later command follows it, in either mode. */

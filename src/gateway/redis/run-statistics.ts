@@ -2,13 +2,16 @@
  * Counts the commands of a transaction once, although the transaction may run several times: each run collects its own
  * statistics, and only those of the run that commits reach the node's.
  */
+
 import type { Watch } from '../../ops/sequence.js';
 import type { TransactionView } from '../../transactions/view.js';
 import { errorCodeOf } from './errors.js';
+import { RunMessages } from './run-messages.js';
 import type { RedisSession } from './session.js';
 import type { Statistics } from './statistics.js';
 
 export class RunStatistics {
+  readonly messages = new RunMessages();
   #hits = 0;
   #misses = 0;
   /** By full name. */
@@ -53,7 +56,7 @@ export interface ViewRequest<R> {
 }
 
 /**
- * Runs a transaction for a connection, and counts the commands of its last run.
+ * Runs a transaction for a connection, and counts the commands and sends the messages of its last run.
  * @returns undefined if a watched key has changed.
  * @throws KvError, or what `run` throws.
  */
@@ -61,7 +64,7 @@ export async function transactCounted<R>(
   session: RedisSession,
   request: ViewRequest<R> & { readonly watched?: ReadonlyMap<string, Watch> },
 ): Promise<R | undefined> {
-  const outcome = await session.store.transact({
+  const running = session.store.transact({
     ...request,
     run(view) {
       const statistics = new RunStatistics();
@@ -73,6 +76,11 @@ export async function transactCounted<R>(
       }
     },
   });
+  const messages = running.then((outcome) =>
+    outcome.isCommitted ? outcome.result.statistics.messages.list : [],
+  );
+  await session.messageOrder.publish(session.host.service.pubsub, messages);
+  const outcome = await running;
   if (!outcome.isCommitted) return undefined;
   outcome.result.statistics.addTo(session.host.statistics);
   return outcome.result.value;

@@ -28,9 +28,11 @@ import { PipelineBatches } from './pipeline-batches.js';
 import { type LookAhead, PipelineOrder } from './pipeline-order.js';
 import { roleOf } from './pipeline-rule.js';
 import { ReplyOrder } from './reply-order.js';
+import { MessageOrder } from './run-messages.js';
 import type { RunStatistics } from './run-statistics.js';
 import { StrictReads } from './strict-reads.js';
 import { StuckCheck } from './stuck-check.js';
+import type { Subscriptions } from './subscriptions.js';
 import { NOT_ALLOWED, Transaction } from './transaction.js';
 import { unknownCommand, unknownSubcommand } from './unknown-commands.js';
 
@@ -72,6 +74,9 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
   readonly transaction = new Transaction();
   /** Set while one of the connection's transactions runs on its view. */
   runStatistics: RunStatistics | undefined;
+  readonly messageOrder = new MessageOrder();
+  /** Undefined until the connection first subscribes. */
+  subscriptions: Subscriptions | undefined;
   lastCommand = 'NULL';
   lastCommandMs: number;
   /** Called when the connection has closed. */
@@ -157,8 +162,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
   }
 
   onClose(): void {
-    this.#isClosing = true;
-    this.#parser.stop();
+    this.#stopRequests();
     this.outbox.close();
     this.host.clients.remove(this.id);
     this.onEnded();
@@ -247,17 +251,21 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
 
   /** Stops accepting requests, and closes the connection once those in flight are answered. */
   closeAfterReplies(): void {
-    this.#isClosing = true;
-    this.#parser.stop();
+    this.#stopRequests();
     if (this.#order.count === 0) this.#endConnection();
   }
 
   /** Closes the connection immediately, dropping pending replies. */
   kill(): void {
-    this.#isClosing = true;
-    this.#parser.stop();
+    this.#stopRequests();
     this.outbox.close();
     this.connection.destroy();
+  }
+
+  #stopRequests(): void {
+    this.#isClosing = true;
+    this.#parser.stop();
+    this.subscriptions?.clear();
   }
 
   /** Restores the initial connection state, for RESET. */
@@ -273,6 +281,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
     this.isNoEvict = false;
     this.isNoTouch = false;
     this.transaction.end();
+    this.subscriptions?.clear();
   }
 
   /**
@@ -291,7 +300,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
   #run(command: KnownCommand, args: RequestArguments): boolean {
     const { name } = command.permission;
     if (!takesArguments(command, args.count)) return this.#refuse(wrongArguments(name), name);
-    const refusal = refusalOf(this.store.access, command, args);
+    const refusal = refusalOf(this.store.access, command, args) ?? this.subscriptions?.refusalOf(name);
     if (refusal !== undefined) return this.#refuse(refusal, name);
     if (this.transaction.queues(name)) return this.#queue(command, name, args);
     const context = this.#pool.pop() ?? new CommandContext(this);
@@ -322,7 +331,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
     context.endOffset = this.#parser.endOffset;
     context.receivedOffset = this.#receivedOffset;
     context.hasKey = false;
-    if (role === 'immediate' || role === 'alone') return undefined;
+    if (role === 'immediate' || role === 'publish' || role === 'alone') return undefined;
     const start = args.start(command.keys!.first);
     const length = args.length(command.keys!.first);
     const problem = keyLengthProblem(length);

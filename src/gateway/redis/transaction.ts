@@ -6,7 +6,7 @@ import { keyLengthProblem } from '../../base/limits.js';
 import type { Watch } from '../../ops/sequence.js';
 import { REQUEST_LIMITS } from '../../wire/resp/limits.js';
 import type { RequestArguments } from '../../wire/resp/request-parser.js';
-import { keyIndexes } from './command.js';
+import { changesSubscriptions, keyIndexes } from './command.js';
 import type { KnownCommand } from './command-table.js';
 import { ReplyError } from './errors.js';
 
@@ -87,7 +87,8 @@ export class Transaction {
 
   /** Queues a command. Returns an error text if it cannot be queued. */
   add(command: KnownCommand, name: string, args: RequestArguments): string | undefined {
-    if (command.group === 'quoral' || FORBIDDEN_IN_MULTI.has(name)) return NOT_ALLOWED;
+    if (command.group === 'quoral' || FORBIDDEN_IN_MULTI.has(name) || changesSubscriptions(command))
+      return NOT_ALLOWED;
     const keys = new Set<string>();
     for (const index of keyIndexes(command, args)) {
       const problem = keyLengthProblem(args.length(index));

@@ -1,7 +1,9 @@
 /** Runs Redis commands synchronously on a transaction's view, for EXEC and for scripts. */
+
 import { copyBytes } from '../../base/bytes.js';
 import { assert, KvError } from '../../base/errors.js';
 import type { Operation, ResultOf } from '../../ops/table.js';
+import type { Message } from '../../service/pubsub/topics.js';
 import type { TransactionView } from '../../transactions/view.js';
 import type { RequestArguments } from '../../wire/resp/request-parser.js';
 import { BufferedContext, type BufferedReply } from './buffered-context.js';
@@ -63,17 +65,29 @@ class ViewContext extends BufferedContext {
   }
 
   override get counters(): Counters {
+    return this.#run;
+  }
+
+  get #run(): RunStatistics {
     return this.session.runStatistics ?? new RunStatistics();
+  }
+
+  override publish(message: Message): void {
+    this.#run.messages.add(message);
+    this.reply((reply) => reply.integer(this.host.service.pubsub.expectedReceivers(message)));
   }
 
   override transact({ run }: ViewRequest<Reply>): void {
     const savepoint = this.#view.savepoint();
+    const { messages } = this.#run;
+    const messageCount = messages.list.length;
     let reply: Reply;
     try {
       reply = run(this.#view);
     } catch (error) {
       if (!(error instanceof KvError || error instanceof ReplyError)) throw error;
       this.#view.rollBack(savepoint);
+      messages.rollBack(messageCount);
       return this.fail(errorTextOf(error, this.host.log));
     }
     this.reply(reply);

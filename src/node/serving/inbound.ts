@@ -280,6 +280,7 @@ export class Inbound {
     let runId: string | undefined;
     const clients = new Clients();
     service.authenticator.onRevoked = (principal) => clients.closeAllOf(principal);
+    service.authenticator.onRulesChanged = () => clients.checkSubscriptions();
     return {
       service,
       clock,

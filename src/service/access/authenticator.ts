@@ -43,6 +43,8 @@ export class Authenticator {
   readonly credentials: Credentials;
   /** Called after a user has been deleted or disabled, so that gateways can close its connections. */
   onRevoked: (principal: Principal) => void = () => {};
+  /** Called after the rules of any user may have changed. */
+  onRulesChanged: () => void = () => {};
   readonly #clock: Clock;
   readonly #isOptional: boolean;
   readonly #guesses = new GuessLimit();
@@ -146,6 +148,7 @@ export class Authenticator {
       this.#active.delete(name);
       this.onRevoked(principal);
     }
+    this.onRulesChanged();
   }
 
   /** A client may swap the name and the password, and an HTTP token is split at its first colon. */

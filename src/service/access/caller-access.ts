@@ -127,7 +127,7 @@ export class CallerAccess {
   }
 
   /** Adds an entry to the denial log. */
-  recordDenial(reason: 'command' | 'key', object: string): void {
+  recordDenial(reason: 'command' | 'key' | 'channel', object: string): void {
     this.#authenticator.denials.add({ reason, object, user: this.principal.name, address: this.address });
   }
 

@@ -4,8 +4,8 @@ import type { Log } from '../../ports/log.js';
 
 export interface Denial {
   /** `peer` is a failed peer login. */
-  readonly reason: 'auth' | 'peer' | 'command' | 'key';
-  /** `AUTH`, why the peer was refused, the permission, or the start of the key with one character per byte. */
+  readonly reason: 'auth' | 'peer' | 'command' | 'key' | 'channel';
+  /** `AUTH`, why the peer was refused, the permission, or the start of the key or channel with one character per byte. */
   readonly object: string;
   readonly user: string;
   /** The client's `host:port`. */
@@ -26,7 +26,7 @@ const LINES_PER_SECOND_MAX = 10;
 
 export class DenialLog {
   /** Totals since the start. */
-  readonly counts = { auth: 0, peer: 0, command: 0, key: 0 };
+  readonly counts = { auth: 0, peer: 0, command: 0, key: 0, channel: 0 };
   readonly #clock: Clock;
   readonly #log: Log;
   /** Newest first. */

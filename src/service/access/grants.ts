@@ -1,6 +1,8 @@
 /** A user's rules, compiled for the checks that every request makes. */
+
 import { hasPrefix, latin1Bytes } from '../../base/bytes.js';
 import { Glob } from '../../base/glob.js';
+import type { TopicKind } from '../pubsub/topics.js';
 import type { KeyAccess } from './key-access.js';
 import type { Permission } from './permission.js';
 import type { User } from './user.js';
@@ -20,8 +22,14 @@ export class Grants {
   /** For each kind of access, whether one rule grants it on every key. */
   readonly #onAllKeys = [false, false, false, false];
   readonly #patterns: readonly KeyPattern[];
+  readonly #channels: ReadonlyMap<string, Glob>;
 
-  constructor({ commands, keys }: Pick<User, 'commands' | 'keys'>) {
+  constructor({
+    commands,
+    keys,
+    channels = [],
+  }: Pick<User, 'commands' | 'keys'> & Partial<Pick<User, 'channels'>>) {
+    this.#channels = new Map(channels.map((pattern) => [pattern, new Glob(latin1Bytes(pattern))]));
     this.#commands = commands;
     this.hasAllCommands = commands[0] === '+@all' && commands.every((rule) => rule[0] === '+');
     this.#patterns = keys.map(({ pattern, access }) => ({
@@ -42,6 +50,18 @@ export class Grants {
       this.#decisions.set(permission, decision);
     }
     return decision;
+  }
+
+  get allowsAllTopics(): boolean {
+    return this.#channels.has('*');
+  }
+
+  /** As in Redis, a subscriber's pattern must be one of the user's patterns, literally. `name` has one character per byte. */
+  allowsTopic(kind: TopicKind, name: string): boolean {
+    if (this.allowsAllTopics) return true;
+    if (kind === 'pattern') return this.#channels.has(name);
+    const bytes = latin1Bytes(name);
+    return [...this.#channels.values()].some((glob) => glob.matches(bytes));
   }
 
   allowsAllKeys(access: KeyAccess): boolean {

@@ -30,7 +30,7 @@ export interface User {
   /** scrypt of the SHA-256 of each password. The inner hash lets Redis's `#hash` rule add a password. */
   readonly passwords: readonly Uint8Array[];
   readonly keys: readonly KeyRule[];
-  /** Globs, one character per byte. They are stored for Redis tools, but nothing uses channels. */
+  /** Globs for pub/sub channels, one character per byte. */
   readonly channels: readonly string[];
   /** Rules such as `+@read` and `-keys`. The last one that matches decides; by default a command is denied. */
   readonly commands: readonly string[];

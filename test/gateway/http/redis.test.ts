@@ -92,6 +92,15 @@ t.test('commands get responses in the Upstash format', async (t) => {
     ['POST /redis/pipeline', '["PING"]', {}, 400, { error: /a pipeline an array/ }],
     ['POST /redis', ' [ ] ', {}, 400, { error: /a pipeline an array/ }],
     ['POST /redis', '["CLIENT","reply","OFF"]', {}, 400, { error: /CLIENT REPLY is not supported/ }],
+    ['POST /redis', '["PUBLISH","c","m"]', {}, 200, { result: 0 }],
+    ['POST /redis/subscribe/c', '', {}, 400, { error: /SUBSCRIBE is not supported over HTTP/ }],
+    [
+      'POST /redis/pipeline',
+      '[["punsubscribe"]]',
+      {},
+      400,
+      { error: /PUNSUBSCRIBE is not supported over HTTP/ },
+    ],
     ['POST /redis', '{"a":1}', {}, 400, { error: /^BAD_REQUEST a command must be an array/ }],
     ['POST /redis', 'nonsense', {}, 400, { error: /not valid JSON/ }],
     ['POST /redis/pipeline', '[]', {}, 400, { error: /a pipeline an array/ }],
@@ -102,6 +111,7 @@ t.test('commands get responses in the Upstash format', async (t) => {
     t.matchStrict(answer.json(), expected as object);
   }
   t.equal((await rig.ask('GET /redis/set/a/b', { headers: { 'sec-fetch-site': 'cross-site' } })).status, 403);
+  t.equal((await rig.ask('HEAD /redis/publish/c/m')).status, 405);
   const { text } = await rig.ask('POST /redis', { body: '["CLIENT","LIST"]' });
   t.equal(text.match(/id=/g)?.length, 1, 'sessions end with their requests');
   t.strictSame(rig.defects, []);

@@ -27,8 +27,13 @@ const HARMLESS = examples(`
   cluster countkeysinslot 0, cluster getkeysinslot 0 1, cluster help
   eval return 0, evalsha x 0, eval_ro return 0, evalsha_ro x 0
   script load return, script exists x, script flush, script kill, script help
+  publish c m, spublish c m, unsubscribe c, punsubscribe c, sunsubscribe c
+  pubsub channels, pubsub numsub c, pubsub numpat, pubsub shardchannels, pubsub shardnumsub c, pubsub help
   quoral level 1 1, quoral pipeline strict, quoral multikey atomic
   quoral get k R 1, quoral owners k, quoral status, quoral help`).concat(onCollections(true));
+
+/** Harmless too, but a RESP2 connection can run little else afterwards. */
+const SUBSCRIBING = examples('subscribe c, psubscribe c, ssubscribe c');
 
 const WRITES = examples(`
   set k 2, setnx new 2, setex k 9 2, psetex k 9000 2, getset k 2, mset k 2, incr k, decr k, incrby k 2, decrby k 2
@@ -82,7 +87,7 @@ t.test('every command and subcommand is classified once', async (t) => {
   // A container that needs a subcommand never runs itself.
   const runnable = [...BY_NAME].filter(([, { table, arity }]) => table === undefined || arity === -1);
   t.strictSame(
-    [...BEFORE_LOGIN, ...HARMLESS, ...WRITES, ...ADMINISTRATIVE].map(nameOf).sort(),
+    [...BEFORE_LOGIN, ...HARMLESS, ...SUBSCRIBING, ...WRITES, ...ADMINISTRATIVE].map(nameOf).sort(),
     runnable.map(([name]) => name).sort(),
   );
   const inCategory = (category: permissions.Category) =>
@@ -101,7 +106,7 @@ t.test('the permissions of the other protocols agree with the table', async (t) 
 
 t.test('without a login, only the login commands run', async (t) => {
   const [client, before] = [await rig.connect(), await state()];
-  const lines = [...HARMLESS, ...WRITES, ...ADMINISTRATIVE];
+  const lines = [...HARMLESS, ...SUBSCRIBING, ...WRITES, ...ADMINISTRATIVE];
   const replies = await rig.pipeline(client, ...lines);
   for (const [i, line] of lines.entries())
     t.matchStrict(replies[i], /^-(EXECABORT .*: )?NOAUTH Authentication required\.$/, line);
@@ -137,8 +142,8 @@ t.test('a user with every command but only read access to keys cannot write', as
 });
 
 t.test('the commands outside @write and @admin change nothing', async (t) => {
-  const [client, before] = [await rig.user('other', '~* +@all -@write -@admin'), await state()];
-  for (const line of HARMLESS)
+  const [client, before] = [await rig.user('other', '~* &* +@all -@write -@admin'), await state()];
+  for (const line of [...HARMLESS, ...SUBSCRIBING])
     t.notMatch((await client.lines(line))[0], /^-(NOPERM|NOAUTH|ERR (wrong number|syntax|unknown))/, line);
   t.strictSame(await state(), before);
 });

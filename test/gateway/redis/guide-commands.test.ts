@@ -13,6 +13,7 @@ const GROUPS: readonly [CommandGroup, string][] = [
   ['sorted-set', 'Sorted sets'],
   ['list', 'Lists'],
   ['generic', 'Keys'],
+  ['pubsub', 'Pub/sub'],
   ['transactions', 'Transactions'],
   ['scripting', 'Scripts'],
   ['connection', 'Connection'],

@@ -1,6 +1,8 @@
 /** The table of all metrics. A test checks that `cli/docs/metrics.md` matches it. */
+
 import type { Metric } from './metric.js';
 import { NODE_METRICS } from './node-metrics.js';
+import { PUBSUB_METRICS } from './pubsub-metrics.js';
 import { REPLICATION_METRICS } from './replication-metrics.js';
 import { REQUEST_METRICS } from './request-metrics.js';
 import { STORAGE_METRICS } from './storage-metrics.js';
@@ -9,6 +11,7 @@ import { TRANSACTION_METRICS } from './transaction-metrics.js';
 export const METRICS: readonly Metric[] = [
   ...REQUEST_METRICS,
   ...TRANSACTION_METRICS,
+  ...PUBSUB_METRICS,
   ...NODE_METRICS,
   ...REPLICATION_METRICS,
   ...STORAGE_METRICS,

@@ -186,7 +186,7 @@ export const NODE_METRICS: readonly Metric[] = [
     name: 'access_denied_total',
     type: 'counter',
     labels: ['reason'],
-    help: 'Failed logins of clients (auth) and of nodes (peer), and requests denied for their command or key.',
+    help: 'Failed logins of clients (auth) and of nodes (peer), and requests denied for their command, key or channel.',
     read: ({ host }) =>
       samplesOf(
         Object.entries(host.service.authenticator.denials.counts),

@@ -2,9 +2,11 @@
  * Redis commands over HTTP, compatible with Upstash's REST API (https://upstash.com/docs/redis/features/restapi). Its
  * client libraries suit environments that cannot keep a TCP connection open.
  */
+
 import { definite } from '../../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../../base/limits.js';
 import type { HttpResponse } from '../../../ports/http.js';
+import { changesSubscriptions } from '../../redis/command.js';
 import { discardedBecause, NEVER_QUEUED } from '../../redis/transaction.js';
 import type { HttpContext } from '../context.js';
 import { unescapeBytes } from '../escapes.js';
@@ -108,6 +110,7 @@ function runCommands(
   return withOwnErrors(async () => {
     const commands = await read();
     commands.forEach(rejectClientReply);
+    for (const command of commands) rejectSubscription(context, command);
     const replies = await runRedis(context, commands);
     const results = commands.map((_, i) => resultOf(replies[i], wantsBase64(context)));
     return isPipeline ? jsonResponse(results) : single(results[0]!);
@@ -165,8 +168,13 @@ async function pathArgs(context: HttpContext): Promise<CommandArgs> {
 function requireReadOnly({ host }: HttpContext, args: CommandArgs): CommandArgs {
   const [name = NO_BODY, subcommand = NO_BODY] = args;
   const command = host.redis.commands.find(name, 0, name.length);
-  const { flags = [], group } = command?.table?.find(subcommand, 0, subcommand.length) ?? command ?? {};
-  const mayWrite = flags.includes('write') || (group === 'scripting' && !flags.includes('readonly'));
+  const {
+    flags = [],
+    group,
+    order,
+  } = command?.table?.find(subcommand, 0, subcommand.length) ?? command ?? {};
+  const mayWrite =
+    flags.includes('write') || order === 'publish' || (group === 'scripting' && !flags.includes('readonly'));
   if (!mayWrite && !flags.includes('admin')) return args;
   const message = 'HEAD cannot run a command that changes data or the node; use POST';
   throw new HttpError(405, 'UNKNOWN_METHOD', message, { Allow: 'GET, POST, PUT' });
@@ -176,6 +184,16 @@ function requireReadOnly({ host }: HttpContext, args: CommandArgs): CommandArgs 
 function rejectClientReply([name, subcommand]: CommandArgs): void {
   if (/^client reply$/i.test(`${decoder.decode(name)} ${decoder.decode(subcommand)}`))
     throw definite('BAD_REQUEST', 'CLIENT REPLY is not supported over HTTP');
+}
+
+/** The session ends with the request, so a subscriber would never receive a message. */
+function rejectSubscription({ host }: HttpContext, [name = NO_BODY]: CommandArgs): void {
+  const command = host.redis.commands.find(name, 0, name.length);
+  if (command !== undefined && changesSubscriptions(command))
+    throw definite(
+      'BAD_REQUEST',
+      `${command.name.toUpperCase()} is not supported over HTTP; subscribe with a Redis client`,
+    );
 }
 
 /** A command that MULTI does not queue could end the transaction before the commands that follow it. */

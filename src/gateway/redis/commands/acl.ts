@@ -289,8 +289,9 @@ async function dryRun(context: CommandContext, args: RequestArguments): Promise<
   if (denied === NOTHING) return OK;
   const refusal = (what: string) => replyOf(latin1Bytes(`This user has no permissions to ${what}`));
   if (denied === THE_COMMAND) return refusal(`run the '${name}' command`);
+  const noun = command.topics === undefined ? 'key' : 'channel';
   return refusal(
-    denied === ALL_KEYS ? 'read and write all keys' : `access the '${errorArgumentAt(args, denied)}' key`,
+    denied === ALL_KEYS ? 'read and write all keys' : `access the '${errorArgumentAt(args, denied)}' ${noun}`,
   );
 }
 

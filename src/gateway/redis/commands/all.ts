@@ -15,6 +15,7 @@ import { COPY_COMMANDS } from './copy.js';
 import { EXPIRE_COMMANDS } from './expire.js';
 import { introspectionCommands } from './introspection.js';
 import { KEY_COMMANDS } from './keys.js';
+import { PUBSUB_COMMANDS } from './pubsub.js';
 import { QUORAL_COMMANDS } from './quoral.js';
 import { READ_MODIFY_WRITE_COMMANDS } from './read-modify-write.js';
 import { SCAN_COMMANDS } from './scan.js';
@@ -36,6 +37,7 @@ const commands: readonly Command[] = [
   ...COPY_COMMANDS,
   ...EXPIRE_COMMANDS,
   ...SCAN_COMMANDS,
+  ...PUBSUB_COMMANDS,
   ...TRANSACTION_COMMANDS,
   ...SCRIPT_COMMANDS,
   ...CONNECTION_COMMANDS,

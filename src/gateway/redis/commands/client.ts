@@ -8,6 +8,7 @@ import {
   clientTypeOf,
   type KillFilter,
   matchesFilter,
+  typeOfClient,
 } from '../client-list.js';
 import { CLIENT_NAME_ERROR, fieldTextError, isFieldText } from '../client-text.js';
 import { type ArgumentDoc, type Command, type CommandFlag, tokenDoc } from '../command.js';
@@ -225,7 +226,7 @@ function clientsToList({ host }: CommandContext, args: RequestArguments): RedisS
   if (filter === 'TYPE' && args.count === 4) {
     const type = clientTypeOf(args.text(3));
     if (type === undefined) return unknownType(args.text(3));
-    return type === 'normal' ? host.clients.all() : [];
+    return host.clients.all().filter((session) => typeOfClient(session) === type);
   }
   if (filter !== 'ID' || args.count === 3) return SYNTAX_ERROR;
   const sessions: RedisSession[] = [];

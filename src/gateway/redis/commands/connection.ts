@@ -145,6 +145,8 @@ function replicaMode(name: string, summary: string): Command {
 
 function ping(context: CommandContext, args: RequestArguments): void {
   if (args.count > 2) return context.fail(wrongArguments('ping'));
+  if (context.session.subscriptions?.isRestricted === true)
+    return context.reply((reply) => reply.value(['pong', args.count === 2 ? args.view(1) : '']));
   if (args.count === 2) return echo(context, args, 1);
   context.reply((reply) => reply.status('PONG'));
 }

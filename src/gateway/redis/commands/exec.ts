@@ -3,7 +3,8 @@
  * forwarded while the key is contended, and otherwise on the view of a transaction.
  *
  * The other commands run once, outside the transaction. Those that read the whole keyspace, such as KEYS, run before
- * it, and only if it does not write. The rest run after the commit.
+ * it, and only if it does not write. The rest run after the commit. Beside a script, PUBLISH runs on the view too, so
+ * that its message keeps its place among the script's (`run-messages.ts`).
  */
 
 import { latin1Bytes } from '../../../base/bytes.js';
@@ -44,7 +45,10 @@ export async function execute(
   const commands = [...queuedCommands];
   for (const [i, queued] of commands.entries())
     if (queued.command.prepare !== undefined) commands[i] = await prepared(session, queued);
-  const onKeys = commands.filter(({ command }) => command.keys !== undefined);
+  const hasScript = commands.some(({ command }) => command.group === 'scripting' && command.needsView);
+  const onKeys = commands.filter(
+    ({ command }) => command.keys !== undefined || (hasScript && command.order === 'publish'),
+  );
   const scans = commands.filter(readsAllKeys);
   if (scans.length > 0 && !onKeys.every(isRead))
     throw new ReplyError(discardedBecause(cannotScan(scans[0]!)));
@@ -59,11 +63,7 @@ export async function execute(
     : runSequence(session, onKeys, key, watched.get(key)));
   if (committed === undefined) return CHANGED;
   for (const [i, queued] of onKeys.entries()) replies.set(queued, committed[i]!);
-  for (const queued of commands) {
-    if (replies.has(queued)) continue;
-    const refusal = replies.bytes > SEQUENCE_BYTES_MAX ? NO_ROOM_FOR_REPLY : refusalNow(session, queued);
-    replies.set(queued, await run(session, queued, session.store, refusal));
-  }
+  await runAfterCommit(session, commands, replies);
   return (reply) => {
     reply.array(commands.length);
     for (const queued of commands) reply.raw(replies.get(queued)!.bytes);
@@ -78,6 +78,23 @@ class Replies extends Map<QueuedCommand, BufferedReply> {
     if (!this.has(queued)) this.bytes += reply.bytes.length;
     return super.set(queued, reply);
   }
+}
+
+/** Runs the commands that have no reply yet, in order. Messages keep their order without waiting, and so share a round trip. */
+async function runAfterCommit(
+  session: RedisSession,
+  commands: readonly QueuedCommand[],
+  replies: Replies,
+): Promise<void> {
+  const publishing: Promise<unknown>[] = [];
+  for (const queued of commands) {
+    if (replies.has(queued)) continue;
+    const refusal = replies.bytes > SEQUENCE_BYTES_MAX ? NO_ROOM_FOR_REPLY : refusalNow(session, queued);
+    const done = run(session, queued, session.store, refusal).then((reply) => replies.set(queued, reply));
+    if (queued.command.order === 'publish') publishing.push(done);
+    else await done;
+  }
+  await Promise.all(publishing);
 }
 
 /** Takes the command's preparatory step (`preparation.ts`), unless the user may no longer run it. */

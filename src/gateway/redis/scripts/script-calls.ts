@@ -18,13 +18,16 @@ const READ_ONLY = 'ERR Write commands are not allowed from read-only scripts.';
 const COMMAND_DENIED = "ERR The user executing the script can't run this command or subcommand";
 const KEY_DENIED =
   "ERR The user executing the script can't access at least one of the keys mentioned in the command arguments";
-/** The commands without keys that reply at once and have no effect. */
-const KEYLESS: ReadonlySet<string> = new Set(['ping', 'echo', 'time', 'select']);
+const CHANNEL_DENIED = "ERR The user executing the script can't publish to the specified channel";
+/** The commands without keys that reply at once, and have no effect before the commit. */
+const KEYLESS: ReadonlySet<string> = new Set(['ping', 'echo', 'time', 'select', 'publish', 'spublish']);
 
 // The engine charges a fixed price for each call. These cover the commands that can take much longer.
 const BYTES_PER_STEP = 8;
 /** An exception captures a stack trace. */
 const FAILURE_STEPS = 2000;
+/** Counting a message's receivers tries every pattern. */
+const STEPS_PER_PATTERN = 4;
 /** These commands use arbitrary-precision arithmetic. */
 const STEPS_PER_WORD: Readonly<Record<string, number>> = { incrbyfloat: 3000, bitfield: 150 };
 
@@ -46,6 +49,8 @@ export class ScriptCalls {
     const text = this.#refusalOf(view, command, args);
     if (text !== undefined) return { type: 'error', text };
     meter.charge((STEPS_PER_WORD[command.name] ?? 0) * words.length);
+    if (command.order === 'publish')
+      meter.charge(this.#session.host.service.pubsub.patternsTried * STEPS_PER_PATTERN);
     const before = view.processedBytes;
     let paidBytes = 0;
     // A key that is named many times makes a reply far larger than what the view has processed.
@@ -73,9 +78,10 @@ export class ScriptCalls {
         this.#hasLoggedDenial = true;
         refusalOf(access, command, args);
       }
-      return denied === THE_COMMAND ? COMMAND_DENIED : KEY_DENIED;
+      if (denied === THE_COMMAND) return COMMAND_DENIED;
+      return command.topics === undefined ? KEY_DENIED : CHANNEL_DENIED;
     }
-    if (this.#isReadOnly && flags.includes('write')) return READ_ONLY;
+    if (this.#isReadOnly && (flags.includes('write') || command.order === 'publish')) return READ_ONLY;
     if (group === 'quoral') return NOT_ALLOWED;
     return keys !== undefined || KEYLESS.has(permission.name) ? undefined : NEEDS_KEYS;
   }

@@ -1,0 +1,175 @@
+/**
+ * The subscriptions of one Redis connection, and the delivery of its messages.
+ *
+ * A message goes straight to the outbox, where it falls between two whole replies. The commands that change
+ * subscriptions run alone, so their replies do too. No message therefore follows the confirmation of UNSUBSCRIBE, and
+ * messages are held back until SUBSCRIBE has been confirmed.
+ */
+import { latin1Bytes } from '../../base/bytes.js';
+import type { Grants } from '../../service/access/grants.js';
+import type { Subscriber } from '../../service/pubsub/pubsub.js';
+import { byKind, type Message, sizeOf, TOPIC_KINDS, type TopicKind } from '../../service/pubsub/topics.js';
+import { ReplyWriter } from '../../wire/resp/reply-writer.js';
+import type { RedisSession } from './session.js';
+
+/** Redis's hard and soft limits for a subscriber. The lower one applies while the total across all clients is high. */
+export const SUBSCRIBER_BYTES_MAX = 32 * 1024 * 1024;
+const SUBSCRIBER_BYTES_MAX_UNDER_PRESSURE = 8 * 1024 * 1024;
+/** A larger payload is not copied for each subscriber. */
+const COPIED_BYTES_MAX = 16 * 1024;
+const LINE_END = latin1Bytes('\r\n');
+
+const ALLOWED_IN_RESP2 = /^([ps]?(un)?subscribe|ping|quit|reset)$/;
+const ONLY_THESE = 'only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context';
+
+/** A channel or pattern, and the connection's number of subscriptions after it was added or removed. */
+export type Confirmation = readonly [name: string | undefined, count: number];
+
+export class Subscriptions implements Subscriber {
+  readonly #session: RedisSession;
+  readonly #names = byKind(() => new Set<string>());
+  readonly #writer: ReplyWriter;
+  /** Defined while SUBSCRIBE waits for the peers. */
+  #held: [message: Message, pattern: string | undefined][] | undefined;
+  #heldBytes = 0;
+  /** The rules that last allowed all subscriptions. */
+  #checkedGrants: Grants | undefined;
+
+  constructor(session: RedisSession) {
+    this.#session = session;
+    this.#writer = new ReplyWriter(session.outbox);
+  }
+
+  get isActive(): boolean {
+    return this.#confirmedCount('channel') + this.#confirmedCount('shard') > 0;
+  }
+
+  /** In RESP2 a client cannot tell a message from a reply, so a subscriber may run only a few commands. */
+  get isRestricted(): boolean {
+    return this.#session.protocol === 2 && this.isActive;
+  }
+
+  countOf(kind: TopicKind): number {
+    return this.#names[kind].size;
+  }
+
+  /** @param name the command's full name. */
+  refusalOf(name: string): string | undefined {
+    return this.isRestricted && !ALLOWED_IN_RESP2.test(name)
+      ? `ERR Can't execute '${name}': ${ONLY_THESE}`
+      : undefined;
+  }
+
+  /** Calls `confirm`, which must reply, once the peers know. @throws KvError, and then changes nothing. */
+  add(
+    kind: TopicKind,
+    names: readonly string[],
+    confirm: (confirmations: readonly Confirmation[]) => void,
+  ): void {
+    const own = this.#names[kind];
+    const added = [...new Set(names)].filter((name) => !own.has(name));
+    const announced = this.#session.host.service.pubsub.subscribe(this, kind, added);
+    const confirmations = names.map((name): Confirmation => {
+      own.add(name);
+      return [name, this.#confirmedCount(kind)];
+    });
+    // The caller has checked the new names against the current rules only.
+    if (this.#checkedGrants !== this.#session.store.access.principal.grants) this.#checkedGrants = undefined;
+    this.#held = [];
+    void announced.then(() => confirm(confirmations));
+  }
+
+  /** Sends the messages that arrived during {@link add}. Call it right after writing the confirmations. */
+  release(): void {
+    for (const [message, pattern] of this.#held ?? []) this.#write(message, pattern);
+    this.#held = undefined;
+    this.#heldBytes = 0;
+  }
+
+  /** Without names, it removes all of the kind. Resolves once the peers know. */
+  async remove(kind: TopicKind, given: readonly string[]): Promise<readonly Confirmation[]> {
+    const own = this.#names[kind];
+    const names = given.length > 0 ? given : [...own];
+    if (names.length === 0) return [[undefined, this.#confirmedCount(kind)]];
+    const confirmations = names.map((name): Confirmation => {
+      own.delete(name);
+      return [name, this.#confirmedCount(kind)];
+    });
+    await this.#session.host.service.pubsub.unsubscribe(this, kind, names);
+    return confirmations;
+  }
+
+  /** Ends all subscriptions, without confirmations. */
+  clear(): void {
+    for (const kind of TOPIC_KINDS) {
+      void this.#session.host.service.pubsub.unsubscribe(this, kind, this.#names[kind]);
+      this.#names[kind].clear();
+    }
+  }
+
+  /** Closes the connection, and returns false, if its user may no longer have one of its subscriptions. */
+  checkAccess(): boolean {
+    const { principal } = this.#session.store.access;
+    const { grants } = principal;
+    if (grants !== undefined && grants === this.#checkedGrants) return true;
+    const isAllowed = TOPIC_KINDS.every((kind) =>
+      [...this.#names[kind]].every((name) => grants?.allowsTopic(kind, name) === true),
+    );
+    if (isAllowed) this.#checkedGrants = grants;
+    else {
+      this.#logDisconnect(`the user ${principal.name} may no longer use one of its channels`);
+      this.#session.closeAfterReplies();
+    }
+    return isAllowed;
+  }
+
+  onMessage(message: Message, pattern: string | undefined): boolean {
+    // In RESP3 a subscriber can log in as another user.
+    if (!this.checkAccess()) return false;
+    if (!this.#hasRoomFor(message)) {
+      this.#session.host.service.pubsub.counters.slowSubscribers++;
+      this.#logDisconnect('it is not reading its messages fast enough');
+      this.#session.kill();
+      return false;
+    }
+    if (this.#held === undefined) this.#write(message, pattern);
+    else {
+      this.#held.push([message, pattern]);
+      this.#heldBytes += sizeOf(message);
+    }
+    return true;
+  }
+
+  /** As in Redis, channels and patterns count together, and shard channels separately. */
+  #confirmedCount(kind: TopicKind): number {
+    const { channel, pattern, shard } = this.#names;
+    return kind === 'shard' ? shard.size : channel.size + pattern.size;
+  }
+
+  #hasRoomFor(message: Message): boolean {
+    const { unreadBytes, host } = this.#session;
+    const bytes = unreadBytes + this.#heldBytes;
+    if (bytes + sizeOf(message) > SUBSCRIBER_BYTES_MAX) return false;
+    return (
+      bytes < SUBSCRIBER_BYTES_MAX_UNDER_PRESSURE || !host.clients.isOverUnreadLimit(host.clock.monotonicMs())
+    );
+  }
+
+  #write({ kind, channel, payload }: Message, pattern: string | undefined): void {
+    const writer = this.#writer;
+    writer.protocol = this.#session.protocol;
+    writer.push(pattern === undefined ? 3 : 4);
+    writer.latin1(pattern !== undefined ? 'pmessage' : kind === 'shard' ? 'smessage' : 'message');
+    if (pattern !== undefined) writer.latin1(pattern);
+    writer.latin1(channel);
+    if (payload.length <= COPIED_BYTES_MAX) return writer.bulk(payload, 0, payload.length);
+    writer.raw(latin1Bytes(`$${payload.length}\r\n`));
+    this.#session.outbox.sendShared(payload);
+    writer.raw(LINE_END);
+  }
+
+  #logDisconnect(reason: string): void {
+    const { host, connection } = this.#session;
+    host.log.warn('disconnected a subscriber', { from: connection.remote, reason });
+  }
+}
