@@ -1,8 +1,9 @@
 /**
- * `redis COMMAND [ARG...]`: sends one command to a node over the Redis protocol and prints the reply. kvcli does not
- * interpret the command; the node rejects unknown ones. Each command uses a new connection, so connection state does
- * not carry over.
+ * `redis COMMAND [ARG...]`: sends one command to a node over the Redis protocol and prints the reply. Apart from following
+ * a subscription, kvcli does not interpret the command; the node rejects unknown ones. Each command uses a new connection, so
+ * connection state does not carry over.
  */
+
 import { REQUEST_TIMEOUT_MS_DEFAULT } from '../../src/base/limits.js';
 import type { Reply } from '../../src/wire/resp/reply-reader.js';
 import { adviceOnAccess } from '../output/access-advice.js';
@@ -12,6 +13,7 @@ import { type CommandHint, hintOf, namesText, redisCommands } from '../redis/com
 import { errorOfReply, INDEFINITE } from '../redis/error-reply.js';
 import { openSessionRedis } from '../redis/open.js';
 import { replyBytes, replyJson, replyText } from '../redis/reply-text.js';
+import { followSubscription, isSubscription } from '../redis/subscription.js';
 import { ABSENT, DONE, type ExitCode, FAILED, type Session, type Settings } from '../session.js';
 import { showBytes } from '../text/byte-encoding.js';
 import { UsageError } from '../usage-error.js';
@@ -49,7 +51,10 @@ export async function redis(
 ): Promise<ExitCode> {
   checkSettings(session.settings);
   if (args.length === 0) throw new UsageError('missing Redis command', { advice: SEE_HELP });
-  const reply = await sendCommand(session, args, options);
+  const reply = await (isSubscription(args)
+    ? followSubscription(session, args, { ...options, show: (push) => show(session, push, false) })
+    : sendCommand(session, args, options));
+  if (reply === undefined) return DONE;
   if (reply.type === 'error') return printError(session, args, reply);
   await show(session, reply, hasMultilineReply(args));
   return reply.type === 'nil' ? ABSENT : DONE;

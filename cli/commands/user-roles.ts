@@ -11,22 +11,51 @@ const COMMAND_RULES: Readonly<Record<Role, string>> = {
   admin: '+@all',
 };
 
-/** @param patterns the keys that the user may access; all keys if there are none. @throws UsageError */
-export function rulesOf(role: Role, patterns: readonly string[]): string[] {
-  if (role === 'admin' && patterns.length > 0)
-    throw new UsageError('--keys cannot restrict an admin, who can change any user', {
+/** Added for a read-only user with channels. Nodes without pub/sub reject these rules, so they are not part of the preset. */
+const SUBSCRIBER_RULES = '+@pubsub -publish -spublish';
+
+/** The globs of `--keys` and `--channels`. */
+export interface Scope {
+  /** All keys if there are none. */
+  readonly keys: readonly string[];
+  /** If there are none, only a user that may write all keys gets channels, and then all of them. */
+  readonly channels: readonly string[];
+}
+
+/** @throws UsageError */
+export function rulesOf(role: Role, scope: Scope): string[] {
+  const keys = patternsOf(role, '--keys', scope.keys, ['*']);
+  const mayWriteAll = role !== 'read-only' && keys.includes('*');
+  const channels = patternsOf(role, '--channels', scope.channels, mayWriteAll ? ['*'] : []);
+  const prefix = role === 'read-only' ? '%R~' : '~';
+  return [
+    ...keys.map((pattern) => `${prefix}${pattern}`),
+    ...channels.map((pattern) => `&${pattern}`),
+    ...COMMAND_RULES[role].split(' '),
+    ...(role === 'read-only' && channels.length > 0 ? SUBSCRIBER_RULES.split(' ') : []),
+  ];
+}
+
+function patternsOf(
+  role: Role,
+  option: string,
+  given: readonly string[],
+  byDefault: readonly string[],
+): readonly string[] {
+  if (role === 'admin' && given.length > 0)
+    throw new UsageError(`${option} cannot restrict an admin, who can change any user`, {
       advice: 'use --role read-write',
     });
-  if (patterns.some((pattern) => pattern === '' || /[ \t-\r]/.test(pattern)))
-    throw new UsageError('a --keys pattern must not be empty or contain spaces', {
-      advice: 'repeat --keys for each pattern, and use ? to match a space',
+  if (given.some((pattern) => pattern === '' || /[ \t-\r]/.test(pattern)))
+    throw new UsageError(`a ${option} pattern must not be empty or contain spaces`, {
+      advice: `repeat ${option} for each pattern, and use ? to match a space`,
     });
-  const keys = patterns.length === 0 || patterns.includes('*') ? ['*'] : patterns;
-  const prefix = role === 'read-only' ? '%R~' : '~';
-  return [...keys.map((pattern) => `${prefix}${pattern}`), ...COMMAND_RULES[role].split(' ')];
+  if (given.includes('*')) return ['*'];
+  return given.length === 0 ? byDefault : given;
 }
 
 /** The preset with exactly these command rules, if there is one. */
 export function roleOf(commands: string): Role | undefined {
+  if (commands === `${COMMAND_RULES['read-only']} ${SUBSCRIBER_RULES}`) return 'read-only';
   return ROLES.find((role) => COMMAND_RULES[role] === commands);
 }

@@ -18,6 +18,7 @@ import { type Role, roleOf, rulesOf } from './user-roles.js';
 export interface AddFlags {
   readonly role: Role;
   readonly keys?: readonly string[];
+  readonly channels?: readonly string[];
   readonly newPasswordFile?: string;
 }
 
@@ -28,15 +29,15 @@ export interface PasswdFlags {
 }
 
 const DEFAULT_USER = 'default';
-const COLUMNS = ['USER', 'ROLE', 'STATE', 'PASSWORDS', 'KEYS', 'COMMANDS'].map((title) => ({
+const COLUMNS = ['USER', 'ROLE', 'STATE', 'PASSWORDS', 'KEYS', 'CHANNELS', 'COMMANDS'].map((title) => ({
   title,
   isOptional: title === 'COMMANDS',
 }));
 
 export async function addUser(session: Session, name: string, flags: AddFlags): Promise<ExitCode> {
-  const { role, keys = [], newPasswordFile } = flags;
+  const { role, keys = [], channels = [], newPasswordFile } = flags;
   requireChangeable(name);
-  const rules = rulesOf(role, keys);
+  const rules = rulesOf(role, { keys, channels });
   const password = await newPassword(session, newPasswordFile);
   await AclClient.with(session, async (acl) => {
     if ((await acl.find(name)) !== undefined)
@@ -101,19 +102,28 @@ export async function listUsers(session: Session): Promise<ExitCode> {
     for (const user of users) await writeJson(output, user);
     return DONE;
   }
-  const rows = users.map(({ user, role, enabled, passwords, nopass, keys, commands }) => [
+  const rows = users.map(({ user, role, enabled, passwords, nopass, keys, channels, commands }) => [
     user,
     role ?? 'custom',
     enabled ? 'on' : 'off',
     nopass ? 'not required' : String(passwords ?? 'in file'),
     keys.join(' ') || 'none',
+    channels.join(' ') || 'none',
     role === null ? commands : '',
   ]);
   await output.write(renderTable(COLUMNS, rows, styleOf(output)));
   return DONE;
 }
 
-function viewOf({ name, isEnabled, acceptsAnyPassword, passwordHashes, keys, commands }: ListedUser) {
+function viewOf({
+  name,
+  isEnabled,
+  acceptsAnyPassword,
+  passwordHashes,
+  keys,
+  channels,
+  commands,
+}: ListedUser) {
   return {
     user: name,
     role: roleOf(commands) ?? null,
@@ -122,6 +132,7 @@ function viewOf({ name, isEnabled, acceptsAnyPassword, passwordHashes, keys, com
     passwords: name === DEFAULT_USER ? null : passwordHashes.length,
     nopass: acceptsAnyPassword,
     keys,
+    channels,
     commands,
   };
 }

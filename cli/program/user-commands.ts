@@ -44,6 +44,11 @@ export function addUserCommands(program: Command, action: ActionMaker): void {
       'allow only keys that match this glob; repeatable (default: all keys)',
       (pattern, earlier: string[] = []) => [...earlier, pattern],
     )
+    .option(
+      '--channels <pattern>',
+      'allow the pub/sub channels that match this glob; repeatable (default: all if the user may write all keys, otherwise none)',
+      (pattern, earlier: string[] = []) => [...earlier, pattern],
+    )
     .option(...NEW_PASSWORD)
     .action(action<AddFlags>('users', (session, [name], flags) => addUser(session, name!, flags)));
   user.command('list').description('list the users and what they may do').action(action('reads', listUsers));

@@ -16,6 +16,8 @@ export interface ListedUser {
   readonly passwordHashes: readonly string[];
   /** Rules such as `%R~app:*`. */
   readonly keys: readonly string[];
+  /** Rules such as `&app:*`. */
+  readonly channels: readonly string[];
   readonly commands: string;
 }
 
@@ -76,6 +78,7 @@ function parseUser(line: string): ListedUser {
     acceptsAnyPassword: rules.includes('nopass'),
     passwordHashes: rules.filter((rule) => rule.startsWith('#')).map((rule) => rule.slice(1)),
     keys: rules.filter((rule) => /^[~%]/.test(rule)),
+    channels: rules.filter((rule) => rule.startsWith('&')),
     commands: rules.filter((rule) => /^[+-]/.test(rule)).join(' '),
   };
 }

@@ -88,6 +88,7 @@ export class RedisConnection implements ConnectionHandler {
   #unsent: Uint8Array | undefined;
   #failure: KvError | undefined;
   #pushes = 0;
+  #isSubscriber = false;
   /** The number of unsolicited replies. */
   #extra = 0;
 
@@ -110,7 +111,10 @@ export class RedisConnection implements ConnectionHandler {
     const { clock, signal } = this.#options;
     return new Promise((resolve, reject) => {
       const onAbort = () => this.#fail(this.#error('ABORTED', 'interrupted before the node replied'));
-      const onTime = () => this.#fail(this.#error('TIMEOUT', this.#timeoutMessage(timeoutMs)));
+      const onTime = () => {
+        if (!this.#isSubscriber || this.#pushes === 0)
+          this.#fail(this.#error('TIMEOUT', this.#timeoutMessage(timeoutMs)));
+      };
       const timer = clock.setTimer(timeoutMs, onTime);
       signal.addEventListener('abort', onAbort);
       const end = () => {
@@ -132,6 +136,25 @@ export class RedisConnection implements ConnectionHandler {
       this.#send(requestOf(args));
       if (signal.aborted) onAbort();
     });
+  }
+
+  /**
+   * Sends a command such as SUBSCRIBE. Its confirmations and all messages count as pushes, also in RESP2, and the timeout
+   * applies only to the first. Resolves only if the node refuses the command.
+   * @throws KvError as {@link request} does.
+   */
+  subscribe(args: readonly string[], timeoutMs: number): Promise<Reply> {
+    this.#isSubscriber = true;
+    return this.request(args, timeoutMs);
+  }
+
+  /** Stops reading until {@link resume}. */
+  pause(): void {
+    this.#connection?.pause();
+  }
+
+  resume(): void {
+    this.#connection?.resume();
   }
 
   close(): void {
@@ -173,7 +196,7 @@ export class RedisConnection implements ConnectionHandler {
   }
 
   #onReply(reply: Reply): void {
-    if (reply.type === 'push') {
+    if (reply.type === 'push' || (this.#isSubscriber && reply.type === 'array')) {
       this.#pushes++;
       this.#options.onPush(reply);
     } else if (this.#pending === undefined) this.#extra++;
