@@ -16,7 +16,7 @@ export class WatchEvent {
   readonly value: Uint8Array | null | undefined;
   /** A hash, set, sorted set or list in its stored form. See {@link contents}. */
   declare readonly collection?: Collection;
-  /** Increases with each event of the key. Null for an absent key of which the cluster has no record. */
+  /** Increases with each event of the key. Null for an absent key if the version of its delete is unknown. */
   readonly version: Version | null;
   /** Expiry time in ms since 1970; null if the value does not expire. */
   readonly expiresAtMs: number | null;

@@ -27,21 +27,26 @@ export class WatchHistory {
     this.#listing++;
   }
 
-  /** Records the state, and returns whether it is a change to report. */
-  onState({ key, type, version }: WatchedState): boolean {
+  /** Records the state. @returns the change to report, if it is one. */
+  onState(state: WatchedState): WatchedState | undefined {
+    const { key, type, version } = state;
     const id = latin1(key);
     const present = this.#present.get(id);
     if (present !== undefined) present.listing = this.#listing;
     const last = present?.version ?? this.#deleted.get(id) ?? this.#deletedEarlier?.get(id) ?? NO_VERSION;
-    // An absent key has no version once its tombstone is collected. The node has still read it after the last event.
-    const known = version.time === 0 ? last : version;
-    const order = compareVersions(known.time, known.node, last.time, last.node);
-    if (order < 0 || (order === 0 && present !== undefined && type !== undefined)) return false;
-    const isChange = type !== undefined || present !== undefined || this.#reportsAbsence;
+    const order = compareVersions(version.time, version.node, last.time, last.node);
+    const reportsAbsence = this.#reportsAbsence || present !== undefined;
     this.#reportsAbsence = false;
-    if (type !== undefined) this.#present.set(id, { version, listing: this.#listing });
-    else if (isChange) this.#onDeleted(id, known);
-    return isChange;
+    if (type !== undefined) {
+      // A key that was hidden from the user for a while returns with the version that it had.
+      if (order < 0 || (order === 0 && present !== undefined)) return undefined;
+      this.#present.set(id, { version, listing: this.#listing });
+      return state;
+    }
+    if (!reportsAbsence) return undefined;
+    // A node reads a key after the watch has arrived, so an absence is current even if its tombstone was collected.
+    this.#onDeleted(id, order > 0 ? version : last);
+    return order > 0 ? state : absence(key);
   }
 
   /** Returns the deletes of the keys that the listing did not have. */
@@ -50,8 +55,7 @@ export class WatchHistory {
     for (const [id, { version, listing }] of this.#present) {
       if (listing === this.#listing) continue;
       this.#onDeleted(id, version);
-      const key = latin1Bytes(id);
-      deletes.push({ key, type: undefined, value: undefined, expiryMs: 0, version: NO_VERSION });
+      deletes.push(absence(latin1Bytes(id)));
     }
     return deletes;
   }
@@ -63,4 +67,8 @@ export class WatchHistory {
     this.#deletedEarlier = this.#deleted;
     this.#deleted = new Map();
   }
+}
+
+function absence(key: Uint8Array): WatchedState {
+  return { key, type: undefined, value: undefined, expiryMs: 0, version: NO_VERSION };
 }

@@ -126,7 +126,8 @@ export class WatchStream implements Watch {
     else if (body.kind === 'state') {
       const state = parseState(body);
       if (state === undefined) return false;
-      if (this.#history.onState(state)) this.#enqueue(state, bytes);
+      const change = this.#history.onState(state);
+      if (change !== undefined) this.#enqueue(change, bytes);
     }
     this.#grantCredit();
     if (this.#queue.size > 0) this.#wake();

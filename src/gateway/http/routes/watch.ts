@@ -8,7 +8,7 @@ import { typeOf } from '../../../collections/collection.js';
 import { valueJson } from '../../../collections/json.js';
 import type { HttpResponse } from '../../../ports/http.js';
 import type { StateEvent, WatchEvent, WatchTarget } from '../../../service/watch/events.js';
-import { compareVersions } from '../../../version/version.js';
+import { compareVersions, NO_VERSION } from '../../../version/version.js';
 import { parseVersionText, versionText } from '../../../version/version-text.js';
 import type { HttpContext } from '../context.js';
 import { eventOf, eventResponse } from '../event-stream.js';
@@ -79,13 +79,13 @@ function keyEvents(values: boolean, lastId = ''): (event: WatchEvent) => Uint8Ar
   return (event) => {
     if (event.kind !== 'state') return undefined;
     const isAbsent = event.value === undefined;
-    const version = event.version.time === 0 ? (last ?? event.version) : event.version;
-    if (last !== undefined) {
-      const order = compareVersions(version.time, version.node, last.time, last.node);
-      if (order < 0 || (isAbsent === wasAbsent && (isAbsent || order === 0))) return undefined;
-    }
-    [last, wasAbsent] = [version, isAbsent];
-    return eventOf('state', stateJson(event, values), `${isAbsent ? ABSENT : ''}${versionText(version)}`);
+    const { time, node } = event.version;
+    const isNewer = last === undefined || compareVersions(time, node, last.time, last.node) > 0;
+    // An absence is current whatever its version, because its tombstone may have been collected.
+    if (isAbsent ? wasAbsent : !isNewer) return undefined;
+    const state = isNewer ? event : { ...event, version: NO_VERSION };
+    [last, wasAbsent] = [isNewer ? event.version : last!, isAbsent];
+    return eventOf('state', stateJson(state, values), `${isAbsent ? ABSENT : ''}${versionText(last)}`);
   };
 }
 
