@@ -42,6 +42,7 @@ import {
 import { loadKeys, runLoad, type Target } from './run.js';
 import { scale } from './scale/command.js';
 import type { Shell } from './shell.js';
+import { watch } from './watch/command.js';
 import { needsKeys } from './workload.js';
 
 const EXIT_FAILED = 1;
@@ -56,6 +57,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   overload,
   http,
   scale,
+  watch,
   collections,
   compare,
 };

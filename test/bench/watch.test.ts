@@ -1,0 +1,24 @@
+import t from 'tap';
+import { parseWatchOptions } from '../../bench/watch/options.js';
+import { runScenario } from '../../bench/watch/scenario.js';
+import { connected } from '../client/on-cluster.js';
+import { Cluster } from '../support/cluster.js';
+
+t.test('the default is 10,000 watchers', async (t) => {
+  t.equal(parseWatchOptions([]).settings.watchers, 10_000);
+  t.throws(() => parseWatchOptions(['--rate', '0']), { code: 'BAD_REQUEST' });
+});
+
+t.test('a scenario times one event for each measured write and each watcher of its key', async (t) => {
+  const cluster = await Cluster.formed({ nodes: ['a'] });
+  const client = await connected(cluster);
+  const scenario = { name: 'k', keys: 2, watchers: 6, rate: 10, durationMs: 1000, valueBytes: 10 };
+  const result = runScenario(scenario, { clock: cluster.clock, writer: client, clients: [client] });
+  t.matchStrict(await cluster.until(result), {
+    writeUs: { count: 10 },
+    eventUs: { count: 30 },
+    skipped: 0,
+    failures: 0,
+    stale: 0,
+  });
+});
