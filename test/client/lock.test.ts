@@ -56,6 +56,17 @@ t.test('it ends by itself, can be extended, and is not released by who has lost 
   t.equal(await see(a!.exists('l')), false, 'nothing stays behind');
 });
 
+t.test('a waiter takes a lock that expires, without polling', async (t) => {
+  const cluster = await Cluster.formed({ nodes: ['a'] });
+  const kv = await connected(cluster);
+  await cluster.until(kv.lock('l', { ttlMs: 5000 }));
+  const setIfAbsent = t.capture(kv, 'setIfAbsent', kv.setIfAbsent);
+  const startMs = cluster.clock.monotonicMs();
+  t.ok(await cluster.until(kv.lock('l', { ttlMs: 1000, waitMs: 9000 })));
+  t.ok(cluster.clock.monotonicMs() - startMs < 6000, 'on the virtual clock');
+  t.ok(setIfAbsent.calls.length <= 3, `${setIfAbsent.calls.length} attempts`);
+});
+
 t.test('an answer that was lost is looked up', async (t) => {
   const cluster = new ScriptedCluster();
   const kv = await cluster.connect({ timeoutMs: 300 });
