@@ -1,5 +1,7 @@
 /** Allocation-free ways to refer to a key. */
+
 import { copyBytes, latin1 } from '../base/bytes.js';
+import { databaseOf } from '../base/databases.js';
 
 /** 53 bits of a key's hash as a safe integer, which is a cheaper map key than a string. Different keys may collide. */
 export function keyNumber(hashHi: number, hashLo: number): number {
@@ -41,6 +43,11 @@ export class KeyRef {
   /** The key as a Latin-1 string, for use in maps. */
   id(): string {
     return latin1(this.bytes, this.start, this.length);
+  }
+
+  /** The database of a stored key. */
+  get database(): number {
+    return databaseOf(this.bytes, this.start, this.length);
   }
 
   /** A view of the key. */

@@ -19,8 +19,10 @@ export type { Placement, ReplicaPeer } from '../replication/peer.js';
 export interface Keyspace {
   /** One page of the cluster's keys. @throws KvError `QUORUM_UNAVAILABLE`. */
   scan(request: ScanPageRequest): Promise<ScanPage>;
-  /** The number of keys: exact while nothing is written, otherwise an estimate. */
-  countKeys(): Promise<KeyCount>;
+  /** The number of keys in a database: exact while nothing is written, otherwise an estimate. */
+  countKeys(database: number): Promise<KeyCount>;
+  /** {@link countKeys} for all databases at once. */
+  countDatabases(): Promise<DatabaseKeyCounts>;
   /** The reply to OWNERS: a key's slot, hash and replicas. */
   owners(key: Uint8Array): Promise<Body>;
   /** A version time below those of new writes, and above the tombstones that are being collected. */
@@ -106,6 +108,9 @@ export interface StoreMeters {
 export type TransactionCounts = Readonly<
   Record<'commits' | 'aborts' | 'conflicts' | 'resolved' | 'intents' | 'unresolvedIntents', number>
 >;
+
+/** By database, ascending. An empty database may be missing. */
+export type DatabaseKeyCounts = ReadonlyMap<number, KeyCount>;
 
 export interface KeyCount {
   readonly keys: number;

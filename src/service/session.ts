@@ -38,6 +38,7 @@ import { checkedAdministration, checkedBackups } from './checked-administration.
 import type {
   Administration,
   BackupService,
+  DatabaseKeyCounts,
   KeyCount,
   Keyspace,
   Monitor,
@@ -321,10 +322,16 @@ export class ServiceSession {
     return database === 0 ? page : withUserKeys(page);
   }
 
-  /** @throws KvError if the caller may not use the database, or older nodes may still be members. */
+  /** The error if the caller may not use the database, or older nodes may still be members. */
+  databaseProblem(database: number): KvError | undefined {
+    return database === 0
+      ? undefined
+      : (this.access.commandProblem(permissions.SELECT) ?? this.#levelProblem());
+  }
+
+  /** @throws the {@link databaseProblem}, if any. */
   requireDatabase(database: number): void {
-    const problem =
-      database === 0 ? undefined : (this.access.commandProblem(permissions.SELECT) ?? this.#levelProblem());
+    const problem = this.databaseProblem(database);
     if (problem !== undefined) throw problem;
   }
 
@@ -340,10 +347,15 @@ export class ServiceSession {
     return poll(this.#backend, this, own, sink, values);
   }
 
-  /** Counts all keys, also those that the caller may not read. */
+  /** Counts all keys of the database, also those that the caller may not read. */
   async countKeys(): Promise<KeyCount> {
     this.#require(permissions.COUNT_KEYS);
-    return this.#backend.keyspace.countKeys();
+    return this.#backend.keyspace.countKeys(this.database);
+  }
+
+  async countDatabases(): Promise<DatabaseKeyCounts> {
+    this.#require(permissions.COUNT_KEYS);
+    return this.#backend.keyspace.countDatabases();
   }
 
   /** Clients route by this, so it needs only a login. */

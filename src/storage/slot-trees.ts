@@ -21,6 +21,8 @@ import {
   recordNode,
   recordTime,
 } from '../version/record.js';
+import { DatabaseCounts } from './database-counts.js';
+import { finish, mixLaneA, mixLaneB } from './tree-hash.js';
 import type { YoungHashes } from './young-hashes.js';
 
 /** Leaves of a slot's tree, and groups of leaves. */
@@ -62,6 +64,7 @@ const SEED_B = 0x5bd1e995;
 interface BufferedWrite {
   readonly hashHi: number;
   readonly hashLo: number;
+  readonly database: number;
   /** Undefined if the record was removed. */
   readonly header: Uint8Array | undefined;
 }
@@ -80,6 +83,7 @@ export interface SlotCounts {
 }
 
 export class SlotTrees {
+  readonly databases = new DatabaseCounts();
   readonly #pages: (Uint32Array | undefined)[] = new Array(PAGE_COUNT).fill(undefined);
   readonly #states = new Uint8Array(SLOT_COUNT);
   /** Slots whose groups and root must be recomputed from their leaves. */
@@ -108,10 +112,16 @@ export class SlotTrees {
     return this.#builtCount;
   }
 
-  /** Memory used: at most 3.3 MB, regardless of the number of keys. */
+  /** Memory used: at most 3.3 MB and the counts of {@link databases}, regardless of the number of keys. */
   get bytes(): number {
     const pages = this.#pages.reduce((sum, page) => sum + (page?.byteLength ?? 0), 0);
-    return pages + this.#states.byteLength + this.#lowestExpiryMs.byteLength + (this.#young?.bytes ?? 0);
+    return (
+      pages +
+      this.databases.bytes +
+      this.#states.byteLength +
+      this.#lowestExpiryMs.byteLength +
+      (this.#young?.bytes ?? 0)
+    );
   }
 
   isBuilt(slot: number): boolean {
@@ -129,6 +139,7 @@ export class SlotTrees {
     oldStart: number,
     newBytes: Uint8Array,
     newStart: number,
+    database = 0,
   ): void {
     const slot = slotOf(hashHi);
     const state = this.#states[slot];
@@ -136,8 +147,8 @@ export class SlotTrees {
     // Once records are being added, the snapshot holds exactly the old record of a key without a buffered write. It may
     // have been added already, so it must be taken out; the order does not matter.
     if (state === BUILDING && (this.#hasAdded[slot] === 0 || this.#isBuffered(slot, hashHi, hashLo)))
-      this.#bufferWrite(slot, hashHi, hashLo, newBytes, newStart);
-    else this.#swap(slot, hashHi, hashLo, oldBytes, oldStart, newBytes, newStart);
+      this.#bufferWrite(slot, hashHi, hashLo, newBytes, newStart, database);
+    else this.#swap(slot, hashHi, hashLo, oldBytes, oldStart, newBytes, newStart, database);
   }
 
   #isBuffered(slot: number, hashHi: number, hashLo: number): boolean {
@@ -254,6 +265,7 @@ export class SlotTrees {
     this.#page(slot)?.fill(0, rowOf(slot), rowOf(slot) + ROW_WORDS);
     this.#lowestExpiryMs[slot] = Infinity;
     this.#young?.clear(slot);
+    this.databases.clear(slot);
   }
 
   isBuilding(slot: number): boolean {
@@ -261,12 +273,12 @@ export class SlotTrees {
   }
 
   /** Adds a stored record to a slot that is being built, unless a buffered write supersedes it. */
-  add(hashHi: number, hashLo: number, bytes: Uint8Array, start: number): void {
+  add(hashHi: number, hashLo: number, bytes: Uint8Array, start: number, database = 0): void {
     const slot = slotOf(hashHi);
     if (this.#states[slot] !== BUILDING) return; // The tree was invalidated in the meantime.
     this.#hasAdded[slot] = 1;
     if (this.#isBuffered(slot, hashHi, hashLo)) return;
-    this.#swap(slot, hashHi, hashLo, bytes, -1, bytes, start);
+    this.#swap(slot, hashHi, hashLo, bytes, -1, bytes, start, database);
   }
 
   /**
@@ -275,8 +287,8 @@ export class SlotTrees {
    */
   finishBuilding(slot: number): boolean {
     if (this.#states[slot] !== BUILDING) return false;
-    for (const { hashHi, hashLo, header } of this.#bufferedWrites.get(slot)?.values() ?? []) {
-      if (header !== undefined) this.#swap(slot, hashHi, hashLo, header, -1, header, 0);
+    for (const { hashHi, hashLo, header, database } of this.#bufferedWrites.get(slot)?.values() ?? []) {
+      if (header !== undefined) this.#swap(slot, hashHi, hashLo, header, -1, header, 0, database);
     }
     this.#bufferedWrites.delete(slot);
     this.#states[slot] = BUILT;
@@ -320,6 +332,7 @@ export class SlotTrees {
     oldStart: number,
     newBytes: Uint8Array,
     newStart: number,
+    database: number,
   ): void {
     let a = 0;
     let b = 0;
@@ -333,12 +346,14 @@ export class SlotTrees {
       a = this.#hashA;
       b = this.#hashB;
       count(words, row, oldBytes, oldStart, -1);
+      if (database !== 0) this.databases.count(database, slot, oldBytes, oldStart, -1);
     }
     if (newStart >= 0) {
       this.#toggleRecord(slot, keyA, keyB, newBytes, newStart);
       a ^= this.#hashA;
       b ^= this.#hashB;
       count(words, row, newBytes, newStart, 1);
+      if (database !== 0) this.databases.count(database, slot, newBytes, newStart, 1);
       if (hasExpiry(newBytes, newStart)) this.#trackExpiry(slot, newBytes, newStart);
     }
     this.#changeLeaf(hashHi, a, b);
@@ -414,14 +429,21 @@ export class SlotTrees {
     this.#young?.toggle(slot, time, this.#hashA, this.#hashB);
   }
 
-  #bufferWrite(slot: number, hashHi: number, hashLo: number, bytes: Uint8Array, start: number): void {
+  #bufferWrite(
+    slot: number,
+    hashHi: number,
+    hashLo: number,
+    bytes: Uint8Array,
+    start: number,
+    database: number,
+  ): void {
     let keys = this.#bufferedWrites.get(slot);
     if (keys === undefined) {
       keys = new Map();
       this.#bufferedWrites.set(slot, keys);
     }
     const header = start < 0 ? undefined : headerOf(bytes, start);
-    keys.set(idOf(hashHi, hashLo), { hashHi, hashLo, header });
+    keys.set(idOf(hashHi, hashLo), { hashHi, hashLo, header, database });
   }
 
   /** Hashes five words to 64 bits in two lanes, finalized like the 128-bit variant of MurmurHash3. */
@@ -493,26 +515,4 @@ function count(words: Uint32Array, row: number, bytes: Uint8Array, start: number
   words[row + RECORDS_AT]! += change;
   if (isTombstone(bytes, start)) words[row + TOMBSTONES_AT]! += change;
   if (hasExpiry(bytes, start)) words[row + EXPIRING_AT]! += change;
-}
-
-function mixLaneA(h: number, word: number): number {
-  let k = Math.imul(word, 0xcc9e2d51);
-  k = (k << 15) | (k >>> 17);
-  const mixed = h ^ Math.imul(k, 0x1b873593);
-  return (Math.imul((mixed << 13) | (mixed >>> 19), 5) + 0xe6546b64) | 0;
-}
-
-function mixLaneB(h: number, word: number): number {
-  let k = Math.imul(word, 0xab0e9789);
-  k = (k << 16) | (k >>> 16);
-  const mixed = h ^ Math.imul(k, 0x38b34ae5);
-  return (Math.imul((mixed << 17) | (mixed >>> 15), 5) + 0x0bcaa747) | 0;
-}
-
-function finish(h: number): number {
-  let mixed = h ^ (h >>> 16);
-  mixed = Math.imul(mixed, 0x85ebca6b);
-  mixed ^= mixed >>> 13;
-  mixed = Math.imul(mixed, 0xc2b2ae35);
-  return mixed ^ (mixed >>> 16);
 }

@@ -12,6 +12,7 @@
  * records that a sweep reads are added to their index.
  */
 
+import { databaseOf } from '../base/databases.js';
 import { messageOf } from '../base/errors.js';
 import type { Clock } from '../ports/clock.js';
 import type { Log } from '../ports/log.js';
@@ -153,9 +154,11 @@ export class TreeBuilder {
     // Also in a slot that gets no tree, which may last for as long as one of its records is corrupt.
     if (isProvisional(record)) this.#addProvisional(engineKey);
     if (!trees.isBuilding(slot)) return;
-    hasher.hashRange(engineKey, SLOT_BYTES, engineKey.length - SLOT_BYTES);
+    const keyLength = engineKey.length - SLOT_BYTES;
+    hasher.hashRange(engineKey, SLOT_BYTES, keyLength);
     const { hi, lo } = hasher;
-    if (checkRecord(record, lo)) return trees.add(hi, lo, record, 0);
+    if (checkRecord(record, lo))
+      return trees.add(hi, lo, record, 0, databaseOf(engineKey, SLOT_BYTES, keyLength));
     trees.forget(slot);
     this.#retryAtMs.set(slot, clock.monotonicMs() + RETRY_MS);
     onCorrupt(engineKey, record);

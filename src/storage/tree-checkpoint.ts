@@ -5,10 +5,12 @@
  * complete. The next start deletes the marker, with an fsync, before it accepts any record. After a crash there is thus
  * no marker, and the trees are rebuilt from the records. `FORMAT.md` has the layout.
  */
+
 import { readU64, u32At, viewOf, writeU64 } from '../base/bytes.js';
 import { crc32 } from '../base/crc32.js';
 import type { StorageEngine } from '../ports/storage-engine.js';
 import { SLOT_COUNT, slotOf } from '../ring/slot.js';
+import { decodeCountTables } from './database-counts.js';
 import type { GroupCommitter } from './group-committer.js';
 import { TREES_KEY, treePageKey } from './keyspace.js';
 import type { ProvisionalIndex } from './provisional-index.js';
@@ -56,8 +58,10 @@ export function writeCheckpoint(
   committer: GroupCommitter,
 ): void {
   for (const { key } of provisional.entries()) trees.forget(slotOf(key.hashHi));
-  const marker = new Uint8Array(MARKER_BYTES);
-  let crc = 0;
+  const counts = trees.databases.encode();
+  const marker = new Uint8Array(MARKER_BYTES + counts.length);
+  marker.set(counts, MARKER_BYTES);
+  let crc = crc32(counts, 0);
   for (let page = 0; page < PAGE_COUNT; page++) {
     const bytes = encodePage(trees, page);
     if (bytes === undefined) continue;
@@ -88,9 +92,11 @@ export async function loadCheckpoint(
   await new Promise<void>((resolve, reject) => {
     committer.deleteDurable(TREES_KEY, (error) => (error === undefined ? resolve() : reject(error)));
   });
-  if (marker.length !== MARKER_BYTES || marker[0] !== FORMAT) return false;
+  const counts = decodeCountTables(marker.subarray(MARKER_BYTES));
+  if (marker.length < MARKER_BYTES || marker[0] !== FORMAT || counts === undefined) return false;
   const pages = await readPages(marker, engine);
   if (pages === undefined) return false;
+  trees.databases.restore(counts);
   for (const [page, bytes] of pages) restorePage(trees, page, bytes);
   for (let slot = 0; slot < SLOT_COUNT; slot++) {
     if ((marker[5 + PAGES_BYTES + (slot >>> 3)]! & (1 << (slot & 7))) !== 0) trees.declareBuilt(slot);
@@ -108,7 +114,7 @@ async function readPages(
   for (let page = 0; page < PAGE_COUNT; page++) {
     if ((marker[5 + (page >>> 3)]! & (1 << (page & 7))) !== 0) present.push(page);
   }
-  let crc = 0;
+  let crc = crc32(marker.subarray(MARKER_BYTES), 0);
   for (let i = 0; i < present.length; i += READ_PAGES) {
     const chunk = present.slice(i, i + READ_PAGES);
     const stored = await engine.getMany(chunk.map((page) => treePageKey(page)));

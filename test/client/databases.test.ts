@@ -1,4 +1,5 @@
 /** Databases 1 to 15 in the client library, on real nodes with a virtual clock. */
+
 import t from 'tap';
 import { toBytes } from '../../src/base/bytes.js';
 import { storedKey } from '../../src/base/databases.js';
@@ -6,8 +7,10 @@ import type { KvBatchError } from '../../src/client/batch.js';
 import type { KvClient } from '../../src/client/kv-client.js';
 import type { ScanOptions } from '../../src/client/options.js';
 import { resolveTarget } from '../../src/client/target.js';
+import { SCAN, SET, TRANSACT } from '../../src/wire/message-type.js';
 import { Cluster } from '../support/cluster.js';
 import { connected, outcome } from './on-cluster.js';
+import { ScriptedCluster } from './scripted-cluster.js';
 
 async function listed(kv: KvClient, options: ScanOptions = {}): Promise<string[]> {
   const found: string[] = [];
@@ -76,4 +79,25 @@ t.test('the path of a URL is the database, unless the option names one', async (
   t.equal(resolveTarget('quoral://a/3', { db: 0 }).options.db, 0);
   t.throws(() => resolveTarget('quoral://a/16'), /the database must be from 0 to 15/);
   t.throws(() => resolveTarget(['quoral://a/1', 'quoral://b/2']), /the same database/);
+});
+
+t.test('no key of another database is sent to a node that predates them', async (t) => {
+  const cluster = new ScriptedCluster();
+  const kv = await cluster.connect({ db: 1 });
+  const seen: number[] = [];
+  for (const node of cluster.nodes) {
+    node.script = ({ type }) => {
+      seen.push(type);
+      return false;
+    };
+  }
+  const requests = [kv.set('k', 'v'), kv.transaction((tx) => tx.set('k', 'v')), kv.scan().next()];
+  const errors = Promise.all(requests.map((request) => request.catch((error: unknown) => error)));
+  await cluster.pass(100);
+  for (const error of await errors)
+    t.match(error, { code: 'BAD_REQUEST', definite: true, message: /has only database 0/ });
+  t.strictSame(
+    seen.filter((type) => [SET, TRANSACT, SCAN].includes(type)),
+    [],
+  );
 });

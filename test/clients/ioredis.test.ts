@@ -178,7 +178,7 @@ t.test('ioredis', async (t) => {
         await t.rejects(client.call('NOTHING', 'a'), /ERR unknown command 'NOTHING', with args beginning/);
         await t.rejects(client.call('GET'), /ERR wrong number of arguments for 'get' command/);
         await t.rejects(client.call('SET', 'k', 'v', 'EX', '0'), /ERR invalid expire time in 'set' command/);
-        await t.rejects(client.select(1), /ERR DB index is out of range/);
+        await t.rejects(client.select(16), /ERR DB index is out of range/);
         t.equal(await client.ping(), 'PONG', 'and the connection serves on');
       });
 

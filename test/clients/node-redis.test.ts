@@ -154,7 +154,7 @@ t.test('node-redis', async (t) => {
           client.set('k', 'v', { expiration: { type: 'EX', value: 0 } }),
           /ERR invalid expire time/,
         );
-        await t.rejects(client.select(1), /ERR DB index is out of range/);
+        await t.rejects(client.select(16), /ERR DB index is out of range/);
         t.equal(await client.ping(), 'PONG', 'and the connection serves on');
       });
 

@@ -76,8 +76,8 @@ testWith(t, ['redis-cli'], 'redis-cli', async (t) => {
       t.matchStrict(stderr, printed);
     }
     t.matchStrict(
-      (await cli(t, ['-n', '3', 'PING'])).stderr,
-      /SELECT 3 failed: ERR DB index is out of range/,
+      (await cli(t, ['-n', '16', 'PING'])).stderr,
+      /SELECT 16 failed: ERR DB index is out of range/,
     );
     t.matchStrict(
       (await cli(t, ['-a', 'secret', 'PING'])).stderr,

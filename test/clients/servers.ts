@@ -58,7 +58,7 @@ export async function startServers(t: Test): Promise<Servers> {
 }
 
 /**
- * One `redis-server` on a free port of this machine, with what our nodes offer too: one database, and DEBUG. Nothing that
+ * One `redis-server` on a free port of this machine, with what our nodes offer too: DEBUG. Nothing that
  * it acknowledged is lost by kill -9.
  */
 export async function startRedis(t: Test): Promise<Servers> {
@@ -77,7 +77,7 @@ export async function startRedis(t: Test): Promise<Servers> {
 }
 
 async function startOne(t: Test, directory: string, port: number): Promise<Tool> {
-  const args = ['--bind', HOST, '--port', `${port}`, '--dir', directory, '--save', '', '--databases', '1'];
+  const args = ['--bind', HOST, '--port', `${port}`, '--dir', directory, '--save', ''];
   args.push('--appendonly', 'yes', '--appendfsync', 'no', '--enable-debug-command', 'yes');
   for (let attempt = 1; ; attempt++) {
     const tool = new Tool(t, 'redis-server', args);

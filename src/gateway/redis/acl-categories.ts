@@ -30,6 +30,7 @@ const OF_NAME: Readonly<Record<string, readonly Category[]>> = {
   keys: ['keyspace', 'dangerous'],
   flushall: ['keyspace', 'dangerous'],
   flushdb: ['keyspace', 'dangerous'],
+  swapdb: ['keyspace', 'dangerous'],
   dbsize: ['keyspace'],
   info: ['dangerous'],
   command: ['connection'],

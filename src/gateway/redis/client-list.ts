@@ -22,7 +22,7 @@ export function clientLine(session: RedisSession, { nowMs, localAddress }: Clien
     ['age', wholeSeconds(nowMs - session.connectedMs)],
     ['idle', wholeSeconds(nowMs - session.lastCommandMs)],
     ['flags', flagsOf(session)],
-    ['db', 0],
+    ['db', session.store.database],
     ['sub', subscriptions?.countOf('channel') ?? 0],
     ['psub', subscriptions?.countOf('pattern') ?? 0],
     ['ssub', subscriptions?.countOf('shard') ?? 0],

@@ -126,6 +126,15 @@ export class CommandContext implements Responder, OrderedStep {
     return this.host.statistics;
   }
 
+  get database(): number {
+    return this.session.store.database;
+  }
+
+  /** Changes the database of the commands that follow. */
+  select(database: number): void {
+    this.session.store.database = database;
+  }
+
   /** Starts {@link command}. @param sequence collects its operation, in place of the store. */
   begin(args: RequestArguments, sequence?: Keys): void {
     this.#sequence = sequence;

@@ -1,4 +1,5 @@
 /** Records a finished command in the statistics, the slow log and the latency monitor. */
+import { storedKey } from '../../base/databases.js';
 import type { Command } from './command.js';
 import type { CommandContext } from './command-context.js';
 
@@ -10,9 +11,10 @@ export function recordCommand(context: CommandContext, { flags }: Command, faile
   const elapsedMs = nowMs - context.startMs;
   statistics.onCommand(context.commandName, elapsedMs, failed ? 'failed' : 'done');
   if (slowLog.wants(elapsedMs) && slowLog.hasRoom(nowMs)) {
+    const key = context.slowLogKey;
     slowLog.add({
       command: context.commandName,
-      key: context.slowLogKey,
+      key: key && storedKey(session.store.database, key),
       elapsedMs,
       wallMs: clock.wallMs(),
       address: session.connection.remote,

@@ -2,6 +2,7 @@
  * The parameters of CONFIG: the node's settings under the Redis names that clients and tools query. {@link
  * RuntimeConfig} and the log level can change at runtime. The others are constants or come from `kvd` options.
  */
+import { DATABASE_COUNT } from '../../base/databases.js';
 import type { LogLevel } from '../../ports/log.js';
 import type { RuntimeConfig } from '../../service/runtime-config.js';
 import { REQUEST_LIMITS } from '../../wire/resp/limits.js';
@@ -27,7 +28,7 @@ export interface Parameter {
 export const PARAMETERS: readonly Parameter[] = [
   fixed('bind', (host) => splitAt(host.address()).host),
   fixed('port', (host) => splitAt(host.address()).port),
-  fixed('databases', () => '1'),
+  fixed('databases', () => String(DATABASE_COUNT)),
   fixed('maxclients', ({ connectionLimit }) => String(connectionLimit.max)),
   fixed('maxmemory', ({ memoryLimitBytes }) => String(memoryLimitBytes)),
   fixed('maxmemory-policy', () => 'noeviction'),

@@ -3,7 +3,7 @@
  * because tools look for them, and Quoral's own names otherwise. Most Redis fields that do not apply are omitted.
  */
 
-import type { KeyCount, Monitor } from '../../service/cluster.js';
+import type { DatabaseKeyCounts, Monitor } from '../../service/cluster.js';
 import { type Body, integerField, mapField, stringField } from '../../wire/body.js';
 import type { RedisHost } from './host.js';
 import { REDIS_VERSION, SERVER_NAME, versionOf } from './redis-version.js';
@@ -19,7 +19,7 @@ interface InfoInput {
   readonly monitor: Monitor;
   readonly status: Body;
   /** Undefined if the keys were not counted. */
-  readonly keyCount: KeyCount | undefined;
+  readonly keyCounts: DatabaseKeyCounts | undefined;
 }
 
 interface Section {
@@ -69,9 +69,9 @@ export function infoText(
   host: RedisHost,
   monitor: Monitor,
   sections: ReadonlySet<string>,
-  keyCount: KeyCount | undefined,
+  keyCounts: DatabaseKeyCounts | undefined,
 ): string {
-  const input = { host, monitor, status: monitor.status(), keyCount };
+  const input = { host, monitor, status: monitor.status(), keyCounts };
   return SECTIONS.filter(({ title }) => sections.has(title.toLowerCase()))
     .map(({ title, fields }) => {
       const lines = fields(input).map(([name, value]) => `${name}:${formatValue(value)}\r\n`);
@@ -243,9 +243,10 @@ function percentiles({ latency }: CommandCounts): string {
 }
 
 /** As in Redis, an empty database has no line. */
-function keyspaceFields({ keyCount }: InfoInput): Field[] {
-  if (keyCount === undefined || keyCount.keys === 0) return [];
-  return [['db0', `keys=${keyCount.keys},expires=${keyCount.expiring},avg_ttl=0`]];
+function keyspaceFields({ keyCounts }: InfoInput): Field[] {
+  return [...(keyCounts ?? [])]
+    .filter(([, { keys }]) => keys > 0)
+    .map(([database, { keys, expiring }]) => [`db${database}`, `keys=${keys},expires=${expiring},avg_ttl=0`]);
 }
 
 function byName<T>(entries: ReadonlyMap<string, T>): [string, T][] {

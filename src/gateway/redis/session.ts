@@ -271,6 +271,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
   /** Restores the initial connection state, for RESET. */
   reset(): void {
     this.store.access.logOut();
+    this.store.database = 0;
     this.store.r = 0;
     this.store.w = 0;
     this.pipeline.mode = this.host.pipelineMode;

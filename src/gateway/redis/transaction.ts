@@ -19,7 +19,7 @@ export interface QueuedCommand {
   readonly keys: readonly string[];
 }
 
-/** The state of each key (in Latin-1) when it was first watched, or undefined if it could not be read. */
+/** The state of each stored key (in Latin-1) when it was first watched, or undefined if it could not be read. */
 export type WatchedKeys = ReadonlyMap<string, Watch | undefined>;
 
 export interface EndedTransaction {

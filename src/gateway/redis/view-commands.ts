@@ -77,6 +77,14 @@ class ViewContext extends BufferedContext {
     this.reply((reply) => reply.integer(this.host.service.pubsub.expectedReceivers(message)));
   }
 
+  override get database(): number {
+    return this.#view.database;
+  }
+
+  override select(database: number): void {
+    this.#view.database = database;
+  }
+
   override transact({ run }: ViewRequest<Reply>): void {
     const savepoint = this.#view.savepoint();
     const { messages } = this.#run;

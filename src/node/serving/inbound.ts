@@ -244,7 +244,8 @@ export class Inbound {
       keyspace: {
         scan: (request) => this.#reads.scan(request),
         advanceClocks: (time) => advanceClocks(parts, time),
-        countKeys: () => counts.count(),
+        countKeys: (database) => counts.count(database),
+        countDatabases: () => counts.countDatabases(),
         owners: (key) => this.#reads.owners(key),
         recentVersionTime: () => background.collector.horizon.recentVersionTime(),
       },

@@ -1,11 +1,12 @@
 /**
- * Counts the cluster's keys, for DBSIZE. Each replica reports the per-slot counters of its Merkle trees, which needs no
+ * Counts the keys of each database, for DBSIZE and INFO. Each replica reports the per-slot counters of its Merkle trees, which needs no
  * disk reads, and the median of each slot's replicas is used.
  *
  * The count is exact while there are no writes, except that expired keys count until they become tombstones. An
  * intent counts as a key without a TTL until it is resolved. While trees are being built, as after a crash, uncounted
  * slots are extrapolated from the others, because keys spread evenly.
  */
+
 import { viewOf } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
 import { SYSTEM_KEYS } from '../../base/system-keys.js';
@@ -13,7 +14,8 @@ import type { Placement, ReplicaPeer } from '../../replication/peer.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { KeyRef } from '../../ring/key-ref.js';
 import { SLOT_COUNT, type Slot, slotOf } from '../../ring/slot.js';
-import type { KeyCount } from '../../service/cluster.js';
+import type { DatabaseKeyCounts, KeyCount } from '../../service/cluster.js';
+import { COUNT_TABLE_BYTES, decodeCountTables, SLOT_COUNTS_BYTES } from '../../storage/database-counts.js';
 import { CORRUPT, MISSING } from '../../storage/record-store.js';
 import { isTombstone } from '../../version/record.js';
 import { type Body, bytesField, requireEpoch } from '../../wire/body.js';
@@ -23,12 +25,19 @@ import type { NodeParts } from '../node-parts.js';
 
 /** A stalled member must not delay INFO, which clients send when they connect. */
 const TIMEOUT_MS = 500;
-/** Two u32 per slot: all keys, and keys with a TTL. */
-const ENTRY_BYTES = 8;
-const COUNTS_BYTES = SLOT_COUNT * ENTRY_BYTES;
 /** Sent for a slot that the replica cannot count. */
 const UNKNOWN = 0xffffffff;
 const UNKNOWN_BYTE = 0xff;
+
+/** A member's tables (`storage/database-counts.ts`). */
+interface Report {
+  /** For all databases together. Only this table marks the slots that are {@link UNKNOWN}. */
+  readonly total: DataView;
+  /** By database, from 1 on. */
+  readonly others: ReadonlyMap<number, DataView>;
+}
+
+type Reports = Map<ReplicaPeer, Report>;
 
 export class KeyCounts {
   readonly #parts: NodeParts;
@@ -45,15 +54,32 @@ export class KeyCounts {
   }
 
   /** @throws KvError `QUORUM_UNAVAILABLE` if no replica of some slot responds, or no slot has been counted yet. */
-  async count(): Promise<KeyCount> {
-    const { coordinator, peers, state } = this.#parts;
-    const { epoch } = state;
-    const counts = new Map<ReplicaPeer, DataView>([[this.#parts.self, viewOf(this.#own())]]);
+  async count(database: number): Promise<KeyCount> {
+    return this.#sum(await this.#collect(), database);
+  }
+
+  /** @throws KvError as {@link count} does. */
+  async countDatabases(): Promise<DatabaseKeyCounts> {
+    const reports = await this.#collect();
+    const used = new Set([0, ...[...reports.values()].flatMap(({ others }) => [...others.keys()])]);
+    return new Map(
+      [...used].sort((a, b) => a - b).map((database) => [database, this.#sum(reports, database)]),
+    );
+  }
+
+  async #collect(): Promise<Reports> {
+    const { peers, state, self } = this.#parts;
+    const reports: Reports = new Map([[self, reportOf(this.#ownReport())!]]);
     const requests = [...peers.links()]
       .filter((link) => link.isLive)
-      .map((link) => this.#fetchCounts(link, epoch, counts));
+      .map((link) => this.#fetchCounts(link, state.epoch, reports));
     await Promise.all(requests);
-    return sumOfMedians(coordinator.placement, counts);
+    return reports;
+  }
+
+  #sum(reports: Reports, database: number): KeyCount {
+    const tables = new Map([...reports].map(([member, report]) => [member, tableOf(report, database)]));
+    return sumOfMedians(this.#parts.coordinator.placement, tables);
   }
 
   /**
@@ -64,7 +90,7 @@ export class KeyCounts {
     const view = viewOf(this.#own());
     let [keys, counted] = [0, 0];
     for (const slot of own) {
-      const inSlot = view.getUint32(slot * ENTRY_BYTES);
+      const inSlot = view.getUint32(slot * SLOT_COUNTS_BYTES);
       if (inSlot === UNKNOWN) continue;
       keys += inSlot;
       counted++;
@@ -73,31 +99,37 @@ export class KeyCounts {
   }
 
   /** A member that does not respond is skipped, because its slots have other replicas. */
-  async #fetchCounts(link: PeerLink, epoch: number, counts: Map<ReplicaPeer, DataView>): Promise<void> {
+  async #fetchCounts(link: PeerLink, epoch: number, reports: Reports): Promise<void> {
     const response = await link.call(COUNT_KEYS, { epoch }, TIMEOUT_MS).catch(() => undefined);
-    const bytes = response === undefined ? undefined : bytesField(response, 'counts');
-    if (bytes?.length === COUNTS_BYTES) counts.set(link, viewOf(bytes));
+    const report = response && reportOf(response);
+    if (report !== undefined) reports.set(link, report);
   }
 
   async onCount(body: Body): Promise<Body> {
     requireEpoch(body, this.#parts.state.epoch);
-    return { counts: this.#own() };
+    return this.#ownReport();
+  }
+
+  #ownReport(): Body {
+    const databases = this.#parts.trees.databases.encode();
+    return { counts: this.#own(), ...(databases.length === 0 ? {} : { databases }) };
   }
 
   #own(): Uint8Array {
     const { trees, unsynced, committer, store, dueIndex } = this.#parts;
-    const bytes = new Uint8Array(COUNTS_BYTES);
+    const bytes = new Uint8Array(COUNT_TABLE_BYTES);
     if (committer.isFailed) return bytes.fill(UNKNOWN_BYTE);
     const view = viewOf(bytes);
     trees.writeLiveCounts(view, UNKNOWN);
     for (let slot = 0; unsynced.count > 0 && slot < SLOT_COUNT; slot++)
-      if (unsynced.has(slot)) bytes.fill(UNKNOWN_BYTE, slot * ENTRY_BYTES, (slot + 1) * ENTRY_BYTES);
+      if (unsynced.has(slot))
+        bytes.fill(UNKNOWN_BYTE, slot * SLOT_COUNTS_BYTES, (slot + 1) * SLOT_COUNTS_BYTES);
     // The trees count system keys too, transaction records among them. A corrupt record of one is taken to be live.
     for (const { bytes: key, hashHi, hashLo } of [
       ...this.#systemKeys,
       ...dueIndex.provisional.transactionRecordKeys(),
     ]) {
-      const at = slotOf(hashHi) * ENTRY_BYTES;
+      const at = slotOf(hashHi) * SLOT_COUNTS_BYTES;
       const keys = view.getUint32(at);
       if (keys === 0 || keys === UNKNOWN) continue;
       const state = store.findVersion(hashHi, hashLo, key, 0, key.length);
@@ -106,6 +138,28 @@ export class KeyCounts {
     }
     return bytes;
   }
+}
+
+/** Undefined if the body is malformed. */
+function reportOf(body: Body): Report | undefined {
+  const total = bytesField(body, 'counts');
+  const others = decodeCountTables(bytesField(body, 'databases') ?? new Uint8Array(0));
+  return total?.length === COUNT_TABLE_BYTES && others !== undefined
+    ? { total: viewOf(total), others }
+    : undefined;
+}
+
+/** A member's counts for one database. Database 0 has the keys that are in no other. */
+function tableOf({ total, others }: Report, database: number): DataView {
+  if (database === 0 && others.size === 0) return total;
+  const table = new DataView(new ArrayBuffer(COUNT_TABLE_BYTES));
+  const [own, subtracted] = database === 0 ? [total, [...others.values()]] : [others.get(database), []];
+  for (let at = 0; at < COUNT_TABLE_BYTES; at += 4) {
+    let count = own?.getUint32(at) ?? 0;
+    for (const other of subtracted) count -= other.getUint32(at);
+    table.setUint32(at, total.getUint32(at) === UNKNOWN ? UNKNOWN : Math.max(0, count));
+  }
+  return table;
 }
 
 /** Allocates nothing per slot. @param counts those of the members that responded. */
@@ -125,7 +179,7 @@ function sumOfMedians(placement: Placement, counts: ReadonlyMap<ReplicaPeer, Dat
     }
     if (views.length === 0)
       throw definite('QUORUM_UNAVAILABLE', `no replica of slot ${slot} is available to count its keys`);
-    const at = slot * ENTRY_BYTES;
+    const at = slot * SLOT_COUNTS_BYTES;
     sortByCount(views, at);
     let known = views.length;
     while (known > 0 && views[known - 1]!.getUint32(at) === UNKNOWN) known--;

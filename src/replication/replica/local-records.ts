@@ -88,7 +88,7 @@ export class LocalRecords {
     if (this.corruptKeys.size > 0) this.corruptKeys.delete(key);
     // These come first, because the put overwrites what the lookup found.
     const heldStart = this.heldTime === 0 ? -1 : store.start;
-    trees.replace(key.hashHi, key.hashLo, store.bytes, heldStart, bytes, start);
+    trees.replace(key.hashHi, key.hashLo, store.bytes, heldStart, bytes, start, key.database);
     dueIndex.replace(key, store.bytes, heldStart, bytes, start);
     const seq = store.put(key.hashHi, key.hashLo, key.bytes, key.start, key.length, record);
     if (seq === 0) trees.forget(slotOf(key.hashHi));

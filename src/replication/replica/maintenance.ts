@@ -51,7 +51,7 @@ export class Maintenance {
   dropDead(key: KeyRef, time: number, node: number): number {
     if (this.#records.find(key) !== COMMITTED || this.#records.compareToHeld(time, node) !== 0) return 0;
     const { store, trees, dueIndex } = this.#parts;
-    trees.replace(key.hashHi, key.hashLo, store.bytes, store.start, store.bytes, -1);
+    trees.replace(key.hashHi, key.hashLo, store.bytes, store.start, store.bytes, -1, key.database);
     dueIndex.replace(key, store.bytes, store.start, store.bytes, -1);
     const seq = store.remove(key.hashHi, key.hashLo, key.bytes, key.start, key.length);
     if (seq === 0) trees.forget(slotOf(key.hashHi));

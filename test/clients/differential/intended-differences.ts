@@ -3,6 +3,7 @@
  * both, since the answers have nothing in common; and pairs of replies that count as the same although their bytes differ.
  * Anything that is on neither list is a defect.
  */
+import { DATABASE_PREFIX_BYTES } from '../../../src/base/databases.js';
 import { EXPIRY_MS_MAX, KEY_BYTES_MAX } from '../../../src/base/limits.js';
 import { type Reply, show } from '../resp-reply.js';
 
@@ -28,7 +29,7 @@ const SLEEP_SECONDS_MAX = 1;
 const SOON_MS = 1_800_000;
 const OFFSET_SENT_MAX = 100_000n;
 const ONE_KEY =
-  /^(get|set|strlen|getrange|substr|type|p?ttl|p?expiretime|setnx|p?setex|getset|getdel|getex|incr|decr|incrby|decrby|incrbyfloat|append|setrange|[sg]etbit|bitcount|bitpos|bitfield|p?expire|p?expireat|persist)$/;
+  /^(get|set|strlen|getrange|substr|type|p?ttl|p?expiretime|setnx|p?setex|getset|getdel|getex|incr|decr|incrby|decrby|incrbyfloat|append|setrange|[sg]etbit|bitcount|bitpos|bitfield|p?expire|p?expireat|persist|move)$/;
 /** Commands whose second argument is a time, and the option of SET that means the same. */
 const TIME_OPTIONS: ReadonlyMap<string, string> = new Map([
   ['setex', 'ex'],
@@ -42,9 +43,11 @@ const MANY_KEYS = /^(mget|del|unlink|exists|touch|watch)$/;
 
 export const NEVER_SENT: readonly NeverSent[] = [
   {
-    name: 'keys of no bytes or of more than 8192',
-    reason: 'A key has 1 to 8192 bytes here: a longer one is almost always a mistake.',
-    matches: (words, raw) => keysOf(words, raw).some(({ length }) => length === 0 || length > KEY_BYTES_MAX),
+    name: 'keys of no bytes or of more than 8183',
+    reason:
+      'A key has 1 to 8192 bytes here, and 9 fewer outside database 0: a longer one is almost always a mistake.',
+    matches: (words, raw) =>
+      keysOf(words, raw).some(({ length }) => length === 0 || length > KEY_BYTES_MAX - DATABASE_PREFIX_BYTES),
   },
   {
     name: 'an expiry after the year 2109',

@@ -133,7 +133,8 @@ const DRAWS: readonly (readonly [weight: number, draw: Draw])[] = [
   [2, (r) => ['CLIENT', ...client(r)]],
   [2, (r) => pick(r, ADMINISTRATION)],
   [1, (r) => ['COMMAND', ...command(r)]],
-  [1, (r) => ['SELECT', oneIn(r, 3) ? pick(r, ['1', '-1', ...NO_INTEGERS]) : '0']],
+  [4, (r) => ['SELECT', randomDatabase(r)]],
+  [3, (r) => ['MOVE', randomKey(r), randomDatabase(r)]],
   [1, (r) => ['AUTH', ...several(r, () => [pick(r, ['default', 'x', ''])])]],
   [4, (r) => [pick(r, NAMES_UNKNOWN), ...(oneIn(r, 2) ? several(r, () => [randomValue(r)]) : [])]],
 ];
@@ -306,8 +307,12 @@ function bitRange(random: Random): Words {
   return oneIn(random, 2) ? range : [...range, pick(random, ['BYTE', 'BIT', 'bit', 'x'])];
 }
 
+function randomDatabase(random: Random): string {
+  return pick(random, oneIn(random, 5) ? ['16', '-1', '4294967296', ...NO_INTEGERS] : ['0', '0', '1', '15']);
+}
+
 function copyOptions(random: Random): Words {
-  const database = oneIn(random, 4) ? ['DB', pick(random, ['0', '0', '1', '-1', 'x', '4294967296'])] : [];
+  const database = oneIn(random, 4) ? ['DB', randomDatabase(random)] : [];
   return oneIn(random, 2) ? database : [...database, anyCase(random, 'REPLACE')];
 }
 

@@ -30,10 +30,10 @@ const ODD_KEYS: readonly Buffer[] = [
   Buffer.from("'"),
   Buffer.from('%s%n'),
   Buffer.from('-1'),
-  Buffer.alloc(8192, 'k'),
+  Buffer.alloc(8183, 'k'),
 ];
 
-/** A key of 1 to 8192 bytes. */
+/** A key of 1 to 8183 bytes, which fits every database. */
 export function randomKey(random: Random): Buffer {
   if (oneIn(random, 6)) return pick(random, ODD_KEYS);
   return Buffer.from(`key:${random.below(PLAIN_KEYS)}`);

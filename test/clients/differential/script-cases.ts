@@ -37,7 +37,8 @@ const RETURNED = lines(String.raw`
   redis.call('select', 0)
   #redis.call('time')
   type(redis.call('get', 's:none'))
-  redis.call('select', 1)
+  redis.call('select', 16)
+  {redis.call('select', 1), redis.call('get', KEYS[1]), redis.call('incr', KEYS[1])}
   redis.call('incr', KEYS[1])
   redis.pcall('incr', KEYS[1])
   select(2, pcall(redis.call, 'incr', KEYS[1]))

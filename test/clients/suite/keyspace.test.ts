@@ -151,10 +151,10 @@ const CASES: readonly Case[] = [
     ],
   },
   {
-    name: 'there is one database',
+    name: 'there are 16 databases',
     steps: [
       ['SELECT 0', '+OK'],
-      ['SELECT 1', '-ERR DB index is out of range'],
+      ['SELECT 16', '-ERR DB index is out of range'],
       ['SELECT -1', '-ERR DB index is out of range'],
       ['SELECT x', '-ERR value is not an integer or out of range'],
     ],
@@ -218,3 +218,43 @@ async function randomKeys(t: Test, server: Server): Promise<void> {
     [],
   );
 }
+
+const DATABASE_CASES: readonly Case[] = [
+  {
+    name: 'each database has its own keys',
+    steps: [
+      ['MSET a zero b zero', '+OK'],
+      ['SELECT 15', '+OK'],
+      ['RPUSH a x y', ':2'],
+      ['KEYS *', '["a"]'],
+      ['RANDOMKEY', '"a"'],
+      ['LMPOP 2 b a LEFT', '["a", ["x"]]'],
+      ['MOVE a 0', ':0'],
+      ['MOVE a 15', '-ERR source and destination objects are the same'],
+      ['COPY a a DB 3', ':1'],
+      ['MOVE a 2', ':1'],
+      ['EXISTS a b', ':0'],
+      ['SELECT 2', '+OK'],
+      ['LRANGE a 0 -1', '["y"]'],
+      ['FLUSHDB', '+OK'],
+      ['KEYS *', '[]'],
+      ['SELECT 3', '+OK'],
+      ['TYPE a', '+list'],
+      ['MULTI', '+OK'],
+      ['SET b three', '+QUEUED'],
+      ['SELECT 0', '+QUEUED'],
+      ['SELECT 16', '+QUEUED'],
+      ['GET b', '+QUEUED'],
+      ['EXEC', '[+OK, +OK, -ERR DB index is out of range, "zero"]'],
+      ['GET a', '"zero"'],
+      ['FLUSHALL', '+OK'],
+      ['SELECT 3', '+OK'],
+      ['EXISTS a b', ':0'],
+      ['SELECT 0', '+OK'],
+    ],
+  },
+];
+
+t.test('databases', (t) =>
+  onEachServer(t, (t, server) => runCases(t, server, DATABASE_CASES, { ownConnection: true })),
+);

@@ -24,10 +24,10 @@ const CASES: readonly Case[] = [
   {
     name: 'CONFIG GET',
     steps: [
-      ['CONFIG GET databases', '["databases", "1"]', '{"databases": "1"}'],
+      ['CONFIG GET databases', '["databases", "16"]', '{"databases": "16"}'],
       ['config get DATABASES', '["DATABASES", "1"]', '{"DATABASES": "1"}'],
-      ['CONFIG GET databases databases', '["databases", "1"]', '{"databases": "1"}'],
-      ['CONFIG GET data?ases', '["databases", "1"]', '{"databases": "1"}'],
+      ['CONFIG GET databases databases', '["databases", "16"]', '{"databases": "16"}'],
+      ['CONFIG GET data?ases', '["databases", "16"]', '{"databases": "16"}'],
       ['CONFIG GET slowlog-max-l[e]n', '["slowlog-max-len", "128"]', '{"slowlog-max-len": "128"}'],
       ['CONFIG GET foo', '[]', '{}'],
       ['CONFIG GET foo*', '[]', '{}'],

@@ -14,7 +14,7 @@ t.test('parameters say what is true of the node', async (t) => {
   const expected: Readonly<Record<string, string>> = {
     port: '7400',
     bind: '127.0.0.1',
-    databases: '1',
+    databases: '16',
     maxclients: '100',
     maxmemory: '0',
     'maxmemory-policy': 'noeviction',
@@ -99,7 +99,7 @@ t.test('what cannot be set is refused in the words of Redis, and nothing is set'
   ];
   for (const [line, reply] of cases) t.equal(await client.line(`CONFIG SET ${line}`), reply, line);
   t.strictSame({ ...rig.runtimeConfig }, before);
-  t.equal(await client.line('CONFIG SET databases 1'), '+OK\r\n', 'which is so already');
+  t.equal(await client.line('CONFIG SET databases 16'), '+OK\r\n', 'which is so already');
   t.equal(await client.ask('CONFIG', 'SET', 'save', ''), '+OK\r\n');
 });
 

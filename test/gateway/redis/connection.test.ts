@@ -47,7 +47,7 @@ t.test(
   },
 );
 
-t.test('there is one user, without a password, and one database', async (t) => {
+t.test('there is one user, without a password, and 16 databases', async (t) => {
   const client = new Rig().connect();
   const outOfRange = '-ERR DB index is out of range\r\n';
   const notAnInteger = '-ERR value is not an integer or out of range\r\n';
@@ -61,7 +61,7 @@ t.test('there is one user, without a password, and one database', async (t) => {
     ['AUTH bob x', WRONG_PASSWORD],
     ['AUTH a b c', '-ERR syntax error\r\n'],
     ['SELECT 0', '+OK\r\n'],
-    ['SELECT 1', outOfRange],
+    ['SELECT 16', outOfRange],
     ['SELECT -1', outOfRange],
     ['SELECT x', notAnInteger],
     ['SELECT 99999999999', '-ERR value is out of range, value must between -2147483648 and 2147483647\r\n'],

@@ -42,7 +42,7 @@ t.test('RENAME and COPY carry the TTL, and MSETNX and BITOP set none', async (t)
     RENAMENX a b => :0
     COPY a b => :0
     COPY a a => -ERR source and destination objects are the same
-    COPY a b DB 1 => -ERR DB index is out of range
+    COPY a b DB 16 => -ERR DB index is out of range
     COPY a b DB 0 REPLACE => :1
     PEXPIRETIME b => :4000000000000
     RENAMENX b c => :1

@@ -239,6 +239,7 @@ export class Rig {
         advanceClocks: async () => [],
         scan: (request) => this.scan(request),
         countKeys: () => this.countKeys(),
+        countDatabases: async () => new Map([[0, await this.countKeys()]]),
         owners: async () => ({}),
         recentVersionTime: () => 0,
       },

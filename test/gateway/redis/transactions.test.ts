@@ -200,7 +200,7 @@ t.test('every command on keys can be in a transaction, on one key or on several'
     const others = Array.from({ length: Math.abs(command.arity) - words.length }, () => '1');
     const replies: string[] = [];
     for (const last of ['STRLEN 1', 'STRLEN 2']) {
-      await client.lines('SET 1 7', 'MULTI');
+      await client.lines(...(command.name === 'move' ? ['FLUSHALL'] : []), 'SET 1 7', 'MULTI');
       t.equal(await client.run(...words, ...others), '+QUEUED', words.join(' '));
       replies.push((await client.lines(last, 'EXEC'))[1]!.replace(/, :\d+\]$/, ''));
     }

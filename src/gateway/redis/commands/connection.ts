@@ -1,14 +1,12 @@
 /** Connection commands: protocol negotiation, authentication, PING and the like. */
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { integerAt } from '../arguments.js';
 import type { Command, CommandFlag } from '../command.js';
 import { type CommandContext, OK } from '../command-context.js';
-import { NOT_AN_INTEGER, wrongArguments } from '../errors.js';
+import { databaseAt } from '../databases.js';
+import { wrongArguments } from '../errors.js';
 import { auth, hello } from './login.js';
 
 const NO_CLUSTER = 'ERR This instance has cluster support disabled';
-const INT32_MIN = -(2 ** 31);
-const INT32_MAX = 2 ** 31 - 1;
 const FAST_FLAGS: readonly CommandFlag[] = ['noscript', 'loading', 'stale', 'fast'];
 const BEFORE_AUTH: readonly CommandFlag[] = [...FAST_FLAGS, 'no_auth', 'allow_busy'];
 
@@ -89,11 +87,11 @@ export const CONNECTION_COMMANDS: readonly Command[] = [
     arity: 2,
     flags: ['loading', 'stale', 'fast'],
     group: 'connection',
-    summary: 'Selects the database. Only database 0 exists.',
+    summary: 'Selects the database of the connection, from 0 to 15.',
     since: '1.0.0',
     complexity: 'O(1)',
     arguments: [{ name: 'index', type: 'integer' }],
-    order: 'immediate',
+    order: 'alone',
     begin: select,
   },
   {
@@ -156,16 +154,9 @@ function echo(context: CommandContext, args: RequestArguments, i: number): void 
 }
 
 function select(context: CommandContext, args: RequestArguments): void {
-  const problem = databaseProblem(args, 1);
-  if (problem !== undefined) return context.fail(problem);
+  const database = databaseAt(args, 1);
+  if (typeof database === 'string') return context.fail(database);
+  context.session.store.requireDatabase(database);
+  context.select(database);
   context.reply(OK);
-}
-
-/** The error if argument `i` does not name database 0. */
-export function databaseProblem(args: RequestArguments, i: number): string | undefined {
-  const index = integerAt(args, i);
-  if (index === undefined) return NOT_AN_INTEGER;
-  if (index < INT32_MIN || index > INT32_MAX)
-    return `ERR value is out of range, value must between ${INT32_MIN} and ${INT32_MAX}`;
-  return index === 0 ? undefined : 'ERR DB index is out of range';
 }

@@ -1,4 +1,4 @@
-/** RENAME, RENAMENX and COPY. Each is one transaction, and gives the destination the source's expiry. */
+/** RENAME, RENAMENX, COPY and MOVE. Each is one transaction, and gives the destination the source's expiry. */
 
 import { copyValue, isCollection } from '../../../collections/collection.js';
 import { READ, READ_WRITE, WRITE } from '../../../service/access/key-access.js';
@@ -7,9 +7,11 @@ import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { keywordAt } from '../arguments.js';
 import { type Command, tokenDoc } from '../command.js';
 import { type CommandContext, OK } from '../command-context.js';
+import { databaseAt } from '../databases.js';
 import { ReplyError, SYNTAX_ERROR } from '../errors.js';
 import { replyDone } from '../replies.js';
-import { databaseProblem } from './connection.js';
+
+const SAME_OBJECTS = 'ERR source and destination objects are the same';
 
 const SOURCE_AND_DESTINATION = {
   keys: { first: 1, last: 2, step: 1 },
@@ -62,6 +64,21 @@ export const COPY_COMMANDS: readonly Command[] = [
     ],
     begin: copy,
   },
+  {
+    ...SOURCE_AND_DESTINATION,
+    name: 'move',
+    arity: 3,
+    keys: { first: 1, last: 1, step: 1 },
+    keyAccess: READ_WRITE,
+    flags: ['write', 'fast'],
+    summary: 'Atomically moves a key to another database, unless it exists there. Returns 1 if it was moved.',
+    since: '1.0.0',
+    arguments: [
+      { name: 'key', type: 'key' },
+      { name: 'db', type: 'integer' },
+    ],
+    begin: move,
+  },
 ];
 
 function rename(context: CommandContext, args: RequestArguments, replaces: boolean): void {
@@ -71,7 +88,7 @@ function rename(context: CommandContext, args: RequestArguments, replaces: boole
     keys: [source, destination],
     run(view) {
       if (view.read(source).value === undefined) throw new ReplyError('ERR no such key');
-      const done = !isSame && copyKey(view, source, destination, replaces);
+      const done = !isSame && copyKey(view, source, { key: destination, database: view.database, replaces });
       if (done) view.execute(source, { op: 'delete' });
       return replaces ? OK : (reply) => replyDone(reply, { done });
     },
@@ -80,35 +97,62 @@ function rename(context: CommandContext, args: RequestArguments, replaces: boole
 
 function copy(context: CommandContext, args: RequestArguments): void {
   let replaces = false;
+  let { database } = context;
   for (let i = 3; i < args.count; i++) {
     const keyword = keywordAt(args, i);
     if (keyword === 'REPLACE') replaces = true;
     else {
-      const problem = keyword === 'DB' && i + 1 < args.count ? databaseProblem(args, ++i) : SYNTAX_ERROR;
-      if (problem !== undefined) return context.fail(problem);
+      const named = keyword === 'DB' && i + 1 < args.count ? databaseAt(args, ++i) : SYNTAX_ERROR;
+      if (typeof named === 'string') return context.fail(named);
+      database = named;
     }
   }
-  if (args.text(1) === args.text(2)) return context.fail('ERR source and destination objects are the same');
-  const [source, destination] = [args.copy(1), args.copy(2)];
+  const isLocal = database === context.database;
+  if (isLocal && args.text(1) === args.text(2)) return context.fail(SAME_OBJECTS);
+  const [source, key] = [args.copy(1), args.copy(2)];
   context.transact({
-    keys: [source, destination],
+    // The first run discovers a destination in another database.
+    keys: isLocal ? [source, key] : [source],
     run(view) {
-      const done = copyKey(view, source, destination, replaces);
+      const done = copyKey(view, source, { key, database, replaces });
       return (reply) => replyDone(reply, { done });
     },
   });
+}
+
+function move(context: CommandContext, args: RequestArguments): void {
+  const database = databaseAt(args, 2);
+  if (typeof database === 'string') return context.fail(database);
+  if (database === context.database) return context.fail(SAME_OBJECTS);
+  const key = args.copy(1);
+  context.transact({
+    keys: [key],
+    run(view) {
+      const done = copyKey(view, key, { key, database, replaces: false });
+      if (done) view.execute(key, { op: 'delete' });
+      return (reply) => replyDone(reply, { done });
+    },
+  });
+}
+
+interface Destination {
+  readonly key: Uint8Array;
+  readonly database: number;
+  readonly replaces: boolean;
 }
 
 /** Returns whether the key was copied. It needs no read access to the destination. */
 function copyKey(
   view: TransactionView,
   source: Uint8Array,
-  destination: Uint8Array,
-  replaces: boolean,
+  { key, database, replaces }: Destination,
 ): boolean {
   const { value, expiryMs } = view.read(source);
-  if (value === undefined || (!replaces && view.readForWrite(destination).value !== undefined)) return false;
-  view.write(destination, { value: copyValue(value), expiryMs });
-  if (isCollection(value)) view.charge(value.length);
-  return true;
+  if (value === undefined) return false;
+  return view.inDatabase(database, () => {
+    if (!replaces && view.readForWrite(key).value !== undefined) return false;
+    view.write(key, { value: copyValue(value), expiryMs });
+    if (isCollection(value)) view.charge(value.length);
+    return true;
+  });
 }

@@ -5,6 +5,8 @@
  * The other commands run once, outside the transaction. Those that read the whole keyspace, such as KEYS, run before
  * it, and only if it does not write. The rest run after the commit. Beside a script, PUBLISH runs on the view too, so
  * that its message keeps its place among the script's (`run-messages.ts`).
+ *
+ * Each command runs in the database that the queued SELECTs before it choose, so a transaction can span databases.
  */
 
 import { latin1Bytes } from '../../../base/bytes.js';
@@ -12,10 +14,13 @@ import { definite, KvError } from '../../../base/errors.js';
 import { allOf } from '../../../base/key-window.js';
 import { pairOf } from '../../../ops/keys.js';
 import { SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED, type Watch } from '../../../ops/sequence.js';
+import { SELECT } from '../../../service/access/permission.js';
+import type { ServiceSession } from '../../../service/session.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import { refusalOf } from '../authorization.js';
 import { BufferedContext, type BufferedReply } from '../buffered-context.js';
 import type { CommandContext, Keys, Reply } from '../command-context.js';
+import { databaseAt, inDatabase, storedName } from '../databases.js';
 import { errorText, ReplyError } from '../errors.js';
 import { KeySequence } from '../key-sequence.js';
 import { transactCounted } from '../run-statistics.js';
@@ -34,6 +39,11 @@ const NO_ROOM_FOR_REPLY = `ERR not executed, because the transaction's replies e
 
 type Watches = ReadonlyMap<string, Watch>;
 
+/** A queued command in its database. Its `keys` are stored keys. */
+interface PlacedCommand extends QueuedCommand {
+  readonly database: number;
+}
+
 /**
  * Executes the queued commands.
  * @throws KvError or ReplyError if the transaction fails as a whole.
@@ -42,7 +52,7 @@ export async function execute(
   { session }: CommandContext,
   { commands: queuedCommands, watched }: EndedTransaction,
 ): Promise<Reply> {
-  const commands = [...queuedCommands];
+  const { commands, lastDatabase } = placed(session, queuedCommands);
   for (const [i, queued] of commands.entries())
     if (queued.command.prepare !== undefined) commands[i] = await prepared(session, queued);
   const hasScript = commands.some(({ command }) => command.group === 'scripting' && command.needsView);
@@ -56,7 +66,7 @@ export async function execute(
   if (!areAllRead(watched)) return CHANGED;
 
   const replies = new Replies();
-  if (scans.length > 0) await allOf(scans, (queued) => readAlone(session, queued, replies));
+  if (scans.length > 0) await readEachAlone(session, scans, replies);
   const key = onlyKey(onKeys, watched);
   const committed = await (key === undefined
     ? runTransaction(session, onKeys, watched, replies)
@@ -64,17 +74,44 @@ export async function execute(
   if (committed === undefined) return CHANGED;
   for (const [i, queued] of onKeys.entries()) replies.set(queued, committed[i]!);
   await runAfterCommit(session, commands, replies);
+  session.store.database = lastDatabase;
   return (reply) => {
     reply.array(commands.length);
     for (const queued of commands) reply.raw(replies.get(queued)!.bytes);
   };
 }
 
-class Replies extends Map<QueuedCommand, BufferedReply> {
+/** Follows the SELECTs. As in Redis, one with an invalid index fails alone. */
+function placed(
+  { store }: RedisSession,
+  queuedCommands: readonly QueuedCommand[],
+): { commands: PlacedCommand[]; lastDatabase: number } {
+  let { database } = store;
+  const commands = queuedCommands.map((queued) => {
+    const keys = queued.keys.map((key) => storedName(database, key));
+    const command = { ...queued, keys, database };
+    const next = queued.name === 'select' ? databaseAt(queued.args, 1) : undefined;
+    if (typeof next === 'number') {
+      requireSelectable(store, next);
+      database = next;
+    }
+    return command;
+  });
+  return { commands, lastDatabase: database };
+}
+
+/** If only the SELECT failed, the commands after it would use the wrong database. */
+function requireSelectable(store: ServiceSession, database: number): void {
+  const problem = store.access.commandProblem(SELECT) ?? store.databaseProblem(database);
+  if (problem !== undefined)
+    throw new ReplyError(discardedBecause(errorText(problem.code, problem.message, true)));
+}
+
+class Replies extends Map<PlacedCommand, BufferedReply> {
   /** Their total size. */
   bytes = 0;
 
-  override set(queued: QueuedCommand, reply: BufferedReply): this {
+  override set(queued: PlacedCommand, reply: BufferedReply): this {
     if (!this.has(queued)) this.bytes += reply.bytes.length;
     return super.set(queued, reply);
   }
@@ -83,13 +120,14 @@ class Replies extends Map<QueuedCommand, BufferedReply> {
 /** Runs the commands that have no reply yet, in order. Messages keep their order without waiting, and so share a round trip. */
 async function runAfterCommit(
   session: RedisSession,
-  commands: readonly QueuedCommand[],
+  commands: readonly PlacedCommand[],
   replies: Replies,
 ): Promise<void> {
   const publishing: Promise<unknown>[] = [];
   for (const queued of commands) {
     if (replies.has(queued)) continue;
     const refusal = replies.bytes > SEQUENCE_BYTES_MAX ? NO_ROOM_FOR_REPLY : refusalNow(session, queued);
+    session.store.database = queued.database;
     const done = run(session, queued, session.store, refusal).then((reply) => replies.set(queued, reply));
     if (queued.command.order === 'publish') publishing.push(done);
     else await done;
@@ -98,7 +136,7 @@ async function runAfterCommit(
 }
 
 /** Takes the command's preparatory step (`preparation.ts`), unless the user may no longer run it. */
-async function prepared(session: RedisSession, queued: QueuedCommand): Promise<QueuedCommand> {
+async function prepared(session: RedisSession, queued: PlacedCommand): Promise<PlacedCommand> {
   const { command, args } = queued;
   const refusal = refusalNow(session, queued);
   if (refusal === undefined)
@@ -108,16 +146,16 @@ async function prepared(session: RedisSession, queued: QueuedCommand): Promise<Q
   return { ...queued, keys: [], command: { ...command, needsLogin: false, begin } };
 }
 
-function isRead({ command }: QueuedCommand): boolean {
+function isRead({ command }: PlacedCommand): boolean {
   return command.flags.includes('readonly');
 }
 
 /** Such as KEYS and SCAN. */
-function readsAllKeys(queued: QueuedCommand): boolean {
+function readsAllKeys(queued: PlacedCommand): boolean {
   return queued.command.keys === undefined && isRead(queued);
 }
 
-function cannotScan({ name }: QueuedCommand): string {
+function cannotScan({ name }: PlacedCommand): string {
   return `ERR ${name.toUpperCase()} cannot be part of a transaction that writes; send it before MULTI or after EXEC`;
 }
 
@@ -126,22 +164,22 @@ function areAllRead(watched: WatchedKeys): watched is Watches {
 }
 
 /** The key on which the commands can run as a sequence, if there is one. */
-function onlyKey(commands: readonly QueuedCommand[], watched: Watches): string | undefined {
+function onlyKey(commands: readonly PlacedCommand[], watched: Watches): string | undefined {
   const key = commands[0]?.keys[0];
   if (key === undefined || watched.size > Number(watched.has(key))) return undefined;
-  const isPlain = ({ command, keys }: QueuedCommand) =>
+  const isPlain = ({ command, keys }: PlacedCommand) =>
     !command.needsView && keys.length === 1 && keys[0] === key;
   return commands.every(isPlain) ? key : undefined;
 }
 
 /** The user's rules may have changed since the command was queued. As in Redis, only that command then fails. */
-function refusalNow(session: RedisSession, { command, args }: QueuedCommand): string | undefined {
+function refusalNow(session: RedisSession, { command, args }: PlacedCommand): string | undefined {
   return refusalOf(session.store.access, command, args, true);
 }
 
 function run(
   session: RedisSession,
-  { command, name, args }: QueuedCommand,
+  { command, name, args }: PlacedCommand,
   keys: Keys,
   refusal: string | undefined,
 ): Promise<BufferedReply> {
@@ -154,8 +192,21 @@ function run(
   });
 }
 
-/** Runs a read-only command outside the transaction, and adds its reply. */
-async function readAlone(session: RedisSession, queued: QueuedCommand, replies: Replies): Promise<void> {
+/** Runs read-only commands outside the transaction, and adds their replies. */
+async function readEachAlone(
+  session: RedisSession,
+  commands: readonly PlacedCommand[],
+  replies: Replies,
+): Promise<void> {
+  for (const database of new Set(commands.map((queued) => queued.database))) {
+    const own = commands.filter((queued) => queued.database === database);
+    await inDatabase(session.store, database, () =>
+      allOf(own, (queued) => readAlone(session, queued, replies)),
+    );
+  }
+}
+
+async function readAlone(session: RedisSession, queued: PlacedCommand, replies: Replies): Promise<void> {
   if (replies.bytes > SEQUENCE_BYTES_MAX) throw definite('TOO_LARGE', TOO_MUCH_COPIED);
   replies.set(queued, await run(session, queued, session.store, refusalNow(session, queued)));
 }
@@ -163,13 +214,15 @@ async function readAlone(session: RedisSession, queued: QueuedCommand, replies: 
 /** Runs the commands as one atomic operation on their key. Returns undefined if the key was watched and has changed. */
 async function runSequence(
   session: RedisSession,
-  commands: readonly QueuedCommand[],
+  commands: readonly PlacedCommand[],
   key: string,
   watch: Watch | undefined,
 ): Promise<readonly BufferedReply[] | undefined> {
   const sequence = new KeySequence();
   const replies = commands.map((queued) => run(session, queued, sequence, refusalNow(session, queued)));
-  return (await sequence.commit(session.store, latin1Bytes(key), watch)) ? Promise.all(replies) : undefined;
+  const { store } = session;
+  const isCommitted = await inDatabase(store, 0, () => sequence.commit(store, latin1Bytes(key), watch));
+  return isCommitted ? Promise.all(replies) : undefined;
 }
 
 /**
@@ -181,7 +234,7 @@ async function runSequence(
  */
 async function runTransaction(
   session: RedisSession,
-  commands: readonly QueuedCommand[],
+  commands: readonly PlacedCommand[],
   watched: Watches,
   earlier: Replies,
 ): Promise<readonly BufferedReply[] | undefined> {
@@ -195,8 +248,9 @@ async function runTransaction(
     hasRun = true;
     const replies: BufferedReply[] = [];
     let bytes = earlier.bytes;
-    for (const [i, { command, args }] of commands.entries()) {
+    for (const [i, { command, args, database }] of commands.entries()) {
       if (view.hasExceededLimit) break;
+      view.database = database;
       const reply = runOnView(session, view, command, args, session.protocol, { refusal: refusals[i] });
       bytes += reply.bytes.length;
       if (bytes > SEQUENCE_BYTES_MAX) throw definite('TOO_LARGE', TOO_MUCH_COPIED);
@@ -205,19 +259,16 @@ async function runTransaction(
     return replies;
   };
   try {
-    return await transactCounted(session, {
-      keys,
-      watched,
-      isReadOnly,
-      run: runAll,
-    });
+    return await inDatabase(session.store, 0, () =>
+      transactCounted(session, { keys, watched, isReadOnly, run: runAll }),
+    );
   } catch (error) {
     if (!(error instanceof KvError && error.definite)) throw error;
     const areValuesTooLarge = error.code === 'TOO_LARGE' && isReadOnly && !hasRun && commands.length > 0;
     if (!areValuesTooLarge || commands.some(({ command }) => command.needsView))
       throw new ReplyError(discardedBecause(errorText(error.code, error.message, true)));
   }
-  await allOf(commands, (queued) => readAlone(session, queued, earlier));
+  await readEachAlone(session, commands, earlier);
   const isUnchanged = (await runTransaction(session, [], watched, earlier)) !== undefined;
   return isUnchanged ? commands.map((queued) => earlier.get(queued)!) : undefined;
 }

@@ -2,16 +2,20 @@
 
 import { definite, indefinite, KvError } from '../../../base/errors.js';
 import { READ_WRITE, WRITE } from '../../../service/access/key-access.js';
+import { SELECT } from '../../../service/access/permission.js';
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { distinctFrom, keywordAt, parseInteger } from '../arguments.js';
 import { type Command, type CommandFlag, keyCommand } from '../command.js';
 import { type CommandContext, OK, type Reply } from '../command-context.js';
+import { inDatabase } from '../databases.js';
 import { SYNTAX_ERROR } from '../errors.js';
 import { writeAll } from '../key-writes.js';
 import { helpCommand } from './help.js';
 import { eachPage } from './scan.js';
 
+const NO_SWAP =
+  'ERR SWAPDB is not supported, because the database determines which nodes store a key; use SELECT, or MOVE each key';
 const NO_KEY = -2;
 const NO_EXPIRY = -1;
 /** The longest value that Redis encodes as `embstr`. */
@@ -110,7 +114,23 @@ export const KEY_COMMANDS: readonly Command[] = [
     ],
   },
   flush('flushall', '1.0.0', 'Deletes all keys, one by one. Keys written concurrently may remain.'),
-  flush('flushdb', '1.0.0', 'Same as FLUSHALL, because there is only one database.'),
+  flush('flushdb', '1.0.0', 'Deletes all keys of the database, one by one.'),
+  {
+    name: 'swapdb',
+    arity: 3,
+    flags: ['write', 'fast'],
+    needsAllKeys: true,
+    group: 'server',
+    summary: 'Swaps two databases. Not supported, because the database determines where a key is stored.',
+    since: '4.0.0',
+    complexity: 'O(1)',
+    arguments: [
+      { name: 'index1', type: 'integer' },
+      { name: 'index2', type: 'integer' },
+    ],
+    order: 'immediate',
+    begin: (context) => context.fail(NO_SWAP),
+  },
 ];
 
 function manyKeys(
@@ -205,7 +225,7 @@ function flush(name: string, since: string, summary: string): Command {
     begin: (context, args) => {
       if (!isFlushType(args)) return context.fail(SYNTAX_ERROR);
       context.audit();
-      context.replyWith(flushAll(context));
+      context.replyWith(name === 'flushall' ? flushAll(context) : deleteKeys(context, false));
     },
   };
 }
@@ -217,12 +237,22 @@ function isFlushType(args: RequestArguments): boolean {
 /** Concurrent deletes. They are small, and those that start together share their messages and log writes. */
 const FLUSH_WINDOW = 512;
 
+/** A scan would hide the other databases from a user who may not select them, and their keys would remain. */
 async function flushAll(context: CommandContext): Promise<Reply> {
+  const { store } = context.session;
+  if (store.access.principal.grants?.allows(SELECT) !== true) {
+    for (const [database, { keys }] of await store.countDatabases())
+      if (keys > 0) store.requireDatabase(database);
+  }
+  return inDatabase(store, 0, () => deleteKeys(context, true));
+}
+
+async function deleteKeys(context: CommandContext, inAnyDatabase: boolean): Promise<Reply> {
   // A plain delete needs no prepare round, and is allowed on a full disk.
   const remove = (key: Uint8Array): Promise<boolean> => context.keys.write(key, undefined).then(() => true);
   let deleted = 0;
   try {
-    for await (const keys of eachPage(context)) {
+    for await (const keys of eachPage(context, { inAnyDatabase })) {
       if (context.session.store.access.principal.grants?.allowsAllKeys(READ_WRITE) !== true)
         throw definite('PERMISSION_DENIED', 'this user may no longer read and write all keys');
       deleted += await writeAll(keys, remove, FLUSH_WINDOW);

@@ -1,12 +1,14 @@
 /**
- * Commands that iterate over the keys of the whole cluster: SCAN, KEYS and RANDOMKEY.
+ * Commands that iterate over the keys of a database, across the whole cluster: SCAN, KEYS and RANDOMKEY.
  *
  * SCAN returns whole slots, so a key that exists throughout the scan appears in exactly one reply, regardless of
  * concurrent writes. A very large slot is split by key hash. It is read again for each part, so there are few parts.
  */
 
+import { storedKey } from '../../../base/databases.js';
 import { Glob } from '../../../base/glob.js';
 import { SLOT_COUNT } from '../../../ring/slot.js';
+import type { ScanPageRequest } from '../../../service/cluster.js';
 import { SLOT_BYTES, slotOfEngineKey } from '../../../storage/keyspace.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, keywordAt } from '../arguments.js';
@@ -40,7 +42,7 @@ export const SCAN_COMMANDS: readonly Command[] = [
     arity: -2,
     flags: ['readonly'],
     group: 'generic',
-    summary: 'Iterates over the keys of the cluster with a cursor.',
+    summary: 'Iterates over the keys of the database with a cursor.',
     since: '2.8.0',
     complexity: 'O(1) for each call, O(N) for all keys',
     arguments: [
@@ -57,7 +59,7 @@ export const SCAN_COMMANDS: readonly Command[] = [
     arity: 2,
     flags: ['readonly'],
     group: 'generic',
-    summary: 'Returns all keys in the cluster that match a pattern. Prefer SCAN.',
+    summary: 'Returns all keys of the database that match a pattern. Prefer SCAN.',
     since: '1.0.0',
     complexity: 'O(N) where N is the number of keys',
     arguments: [{ name: 'pattern', type: 'pattern' }],
@@ -69,7 +71,7 @@ export const SCAN_COMMANDS: readonly Command[] = [
     arity: 1,
     flags: ['readonly'],
     group: 'generic',
-    summary: 'Returns a random key from the cluster.',
+    summary: 'Returns a random key of the database.',
     since: '1.0.0',
     complexity: 'O(1)',
     order: 'alone',
@@ -153,9 +155,9 @@ async function readPart(
   let cursor: Uint8Array | undefined = slotCursor(slotAt(from));
   let next = 0;
   for (let pages = 1; ; pages++) {
-    const page = await keysOf(context, cursor, prefix, limit, type);
+    const page = await keysOf(context, { cursor, prefix, limit }, type);
     for (const key of page.keys) {
-      host.hasher.hash(key);
+      host.hasher.hash(storedKey(context.database, key));
       const position = keyPosition(host.hasher.hi, host.hasher.lo);
       if (position >= from) found.push({ key, position });
     }
@@ -205,7 +207,7 @@ async function keys(context: CommandContext, pattern: Uint8Array): Promise<Reply
   const glob = new Glob(pattern);
   const matching: Uint8Array[] = [];
   let bytes = 0;
-  for await (const page of eachPage(context, prefixOf(pattern))) {
+  for await (const page of eachPage(context, { prefix: prefixOf(pattern) })) {
     for (const key of page) {
       if (!glob.matches(key)) continue;
       matching.push(key);
@@ -219,15 +221,11 @@ async function keys(context: CommandContext, pattern: Uint8Array): Promise<Reply
 /** Includes keys whose records are corrupt on every replica, so that a client can find and delete them. */
 async function keysOf(
   { session: { store } }: CommandContext,
-  cursor: Uint8Array | undefined,
-  prefix: Uint8Array,
-  limit: number,
+  range: Pick<ScanPageRequest, 'cursor' | 'prefix' | 'limit' | 'inAnyDatabase'>,
   type?: string,
 ): Promise<{ keys: Uint8Array[]; cursor: Uint8Array | undefined }> {
   const request = {
-    cursor,
-    prefix,
-    limit,
+    ...range,
     values: false,
     r: store.r,
     takesUnreadable: true,
@@ -240,14 +238,14 @@ async function keysOf(
   return { keys: type === undefined ? [...keys, ...page.unreadable] : keys, cursor: page.cursor };
 }
 
-/** Yields all keys in the cluster, one page at a time. */
+/** Yields the keys of the connection's database, or with `inAnyDatabase` all stored keys, one page at a time. */
 export async function* eachPage(
   context: CommandContext,
-  prefix: Uint8Array = NO_PREFIX,
+  { prefix = NO_PREFIX, inAnyDatabase = false }: { prefix?: Uint8Array; inAnyDatabase?: boolean } = {},
 ): AsyncGenerator<Uint8Array[]> {
   let cursor: Uint8Array | undefined;
   do {
-    const page = await keysOf(context, cursor, prefix, PAGE_KEYS);
+    const page = await keysOf(context, { cursor, prefix, limit: PAGE_KEYS, inAnyDatabase });
     yield page.keys;
     cursor = page.cursor;
   } while (cursor !== undefined);
@@ -275,7 +273,7 @@ async function keysAnywhere(context: CommandContext, start: number): Promise<rea
   for (const slot of [...slots.filter((at) => at >= start), ...slots.filter((at) => at < start)]) {
     let cursor: Uint8Array | undefined = slotCursor(slot);
     while (cursor !== undefined && slotOfEngineKey(cursor) === slot) {
-      const page = await keysOf(context, cursor, NO_PREFIX, PAGE_KEYS);
+      const page = await keysOf(context, { cursor, prefix: NO_PREFIX, limit: PAGE_KEYS });
       if (page.keys.length > 0) return page.keys;
       cursor = page.cursor;
     }

@@ -1,6 +1,6 @@
 /** Server commands: INFO, TIME, DBSIZE, DEBUG and SHUTDOWN. */
 
-import type { KeyCount } from '../../../service/cluster.js';
+import type { DatabaseKeyCounts } from '../../../service/cluster.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { keywordAt } from '../arguments.js';
 import { type Command, tokenDoc } from '../command.js';
@@ -43,7 +43,7 @@ export const SERVER_COMMANDS: readonly Command[] = [
     arity: 1,
     flags: ['readonly', 'fast'],
     group: 'server',
-    summary: 'Returns the number of keys in the cluster. Approximate while keys are written or expire.',
+    summary: 'Returns the number of keys in the database. Approximate while keys are written or expire.',
     since: '1.0.0',
     complexity: 'O(N) where N is the number of nodes',
     order: 'alone',
@@ -94,12 +94,12 @@ function info(context: CommandContext, args: RequestArguments): void {
   const sections = infoSections(names);
   const monitor = context.session.store.monitor();
   const reply =
-    (keyCount: KeyCount | undefined): Reply =>
+    (keyCounts: DatabaseKeyCounts | undefined): Reply =>
     (writer) =>
-      writer.verbatim(infoText(context.host, monitor, sections, keyCount));
+      writer.verbatim(infoText(context.host, monitor, sections, keyCounts));
   if (!needsKeyCount(sections)) return context.reply(reply(undefined));
   // If too few nodes respond to count the keys, still return the other sections: the operator needs them most then.
-  context.replyWith(context.session.store.countKeys().then(reply, () => reply(undefined)));
+  context.replyWith(context.session.store.countDatabases().then(reply, () => reply(undefined)));
 }
 
 function time(context: CommandContext): void {

@@ -1,5 +1,6 @@
 /** SLOWLOG: the most recent slow commands. */
 
+import { userKey } from '../../../base/databases.js';
 import type { SlowEntry } from '../../../service/slow-log.js';
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
@@ -86,7 +87,8 @@ function get(context: CommandContext, args: RequestArguments): void {
 }
 
 function replyEntry(reply: ReplyWriter, entry: SlowEntry): void {
-  const { id, wallMs, elapsedMs, command, key, address, clientName } = entry;
+  const { id, wallMs, elapsedMs, command, address, clientName } = entry;
+  const key = entry.key && userKey(entry.key);
   const nameParts = command.split('|');
   reply.array(6);
   reply.integer(id);

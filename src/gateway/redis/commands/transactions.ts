@@ -4,6 +4,7 @@ import { allOf } from '../../../base/key-window.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { type Command, type CommandFlag, type CommandOrder, keyIndexes } from '../command.js';
 import { type CommandContext, OK, type Reply } from '../command-context.js';
+import { storedName } from '../databases.js';
 import { ReplyError } from '../errors.js';
 import { discardedBecause } from '../transaction.js';
 import { execute, readWatch } from './exec.js';
@@ -92,10 +93,12 @@ function abortExec(context: CommandContext, _args: RequestArguments, error: stri
 
 /** The keys count as changed, as after any failed WATCH. Otherwise a later EXEC would run unguarded. */
 function abortWatch(context: CommandContext, args: RequestArguments, error: string): void {
-  const { transaction } = context.session;
+  const { transaction, store } = context.session;
   if (transaction.isOpen) return watch(context, args);
   const fail = () => Promise.reject(new ReplyError(error));
-  const watched = keyIndexes(context.command!, args).map((i) => transaction.watch(args.text(i), fail));
+  const watched = keyIndexes(context.command!, args).map((i) =>
+    transaction.watch(storedName(store.database, args.text(i)), fail),
+  );
   context.replyWith(Promise.all(watched).then(fail));
 }
 
@@ -105,7 +108,9 @@ function watch(context: CommandContext, args: RequestArguments): void {
 }
 
 async function watchKeys(context: CommandContext, keys: ReadonlySet<string>): Promise<Reply> {
-  const { transaction } = context.session;
-  await allOf([...keys], (key) => transaction.watch(key, () => readWatch(context, key)));
+  const { transaction, store } = context.session;
+  await allOf([...keys], (key) =>
+    transaction.watch(storedName(store.database, key), () => readWatch(context, key)),
+  );
   return OK;
 }

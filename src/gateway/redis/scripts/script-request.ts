@@ -51,7 +51,8 @@ export function scriptRequest(
       if (view.hasExceededLimit || fruitlessCalls > FRUITLESS_CALLS_MAX) throw new LimitError('steps');
       return value;
     };
-    return engine.run(script, { keys, argv, seed, stepsMax, call });
+    // As in Redis, a SELECT lasts only until the end of the script.
+    return view.inDatabase(view.database, () => engine.run(script, { keys, argv, seed, stepsMax, call }));
   }
 
   function run(view: TransactionView): Reply {

@@ -1,0 +1,43 @@
+/**
+ * Databases in the Redis gateway. Commands see only user keys: the connection's service session maps them, and in a
+ * transaction the view does. The session's database changes only in a command that runs alone.
+ */
+
+import { latin1, latin1Bytes } from '../../base/bytes.js';
+import { DATABASE_COUNT, storedKey } from '../../base/databases.js';
+import type { ServiceSession } from '../../service/session.js';
+import type { RequestArguments } from '../../wire/resp/request-parser.js';
+import { integerAt } from './arguments.js';
+import { NOT_AN_INTEGER } from './errors.js';
+
+const INT32_MIN = -(2 ** 31);
+const INT32_MAX = 2 ** 31 - 1;
+
+/** The database that argument `i` names, or an error text. */
+export function databaseAt(args: RequestArguments, i: number): number | string {
+  const index = integerAt(args, i);
+  if (index === undefined) return NOT_AN_INTEGER;
+  if (index < INT32_MIN || index > INT32_MAX)
+    return `ERR value is out of range, value must between ${INT32_MIN} and ${INT32_MAX}`;
+  return index >= 0 && index < DATABASE_COUNT ? index : 'ERR DB index is out of range';
+}
+
+/** The stored key of a user key, both in Latin-1. */
+export function storedName(database: number, name: string): string {
+  return database === 0 ? name : latin1(storedKey(database, latin1Bytes(name)));
+}
+
+/** Runs `work` with the session in another database. In database 0, the session takes stored keys. */
+export async function inDatabase<T>(
+  store: ServiceSession,
+  database: number,
+  work: () => Promise<T>,
+): Promise<T> {
+  const current = store.database;
+  store.database = database;
+  try {
+    return await work();
+  } finally {
+    store.database = current;
+  }
+}
