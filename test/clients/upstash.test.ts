@@ -35,6 +35,30 @@ t.test('@upstash/redis', async (t) => {
   t.strictSame(await base64.mget('ok'), ['OK']);
   t.equal(await base64.incr('big'), '9007199254740993');
 
+  for (const [prefix, redis] of Object.entries({
+    plain: new Redis({
+      url: `${urls[0]}/redis`,
+      token: 'any',
+      enableTelemetry: false,
+      responseEncoding: false,
+    }),
+    base64,
+  })) {
+    const [h, s, z, l] = [`${prefix}:h`, `${prefix}:s`, `${prefix}:z`, `${prefix}:l`];
+    t.equal(await redis.hset(h, { name: 'é', profile: { age: 36 } }), 2);
+    t.strictSame(await redis.hgetall(h), { name: 'é', profile: { age: 36 } });
+    t.strictSame(await redis.hmget(h, 'name', 'none'), { name: 'é', none: null });
+    t.strictSame([await redis.hgetall('nothing'), await redis.hincrbyfloat(h, 'n', 1.5)], [null, 1.5]);
+    t.strictSame([await redis.sadd(s, 'a', 'b'), await redis.smismember(s, ['a', 'c'])], [2, [1, 0]]);
+    t.strictSame(await redis.sscan(s, 0), ['0', ['a', 'b']]);
+    t.equal(await redis.zadd(z, { score: 1.5, member: 'a' }, { score: 2, member: 'b' }), 2);
+    t.strictSame(await redis.zrange(z, 0, -1, { withScores: true }), ['a', 1.5, 'b', 2]);
+    t.strictSame([await redis.zscore(z, 'a'), await redis.zpopmax(z)], [1.5, ['b', 2]]);
+    const listed = await redis.multi().rpush(l, 'x', 'y').lpop(l, 1).lrange(l, 0, -1).type(l).exec();
+    t.strictSame(listed, [2, ['x'], ['y'], 'list']);
+    t.strictSame([await redis.lmpop(1, [l], 'LEFT'), await redis.lpop(l, 1)], [[l, ['y']], null]);
+  }
+
   await cluster.kill('n3');
   t.equal(await first.incr('visits'), 4, 'a node less makes no difference');
 });

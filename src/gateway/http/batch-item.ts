@@ -7,6 +7,7 @@
  */
 
 import { KvError } from '../../base/errors.js';
+import type { Value } from '../../collections/collection.js';
 import {
   bodyText,
   EXPIRY_FIELDS,
@@ -14,8 +15,8 @@ import {
   invalid,
   keyIn,
   opIn,
-  VALUE_FIELDS,
-  valueIn,
+  TYPED_VALUE_FIELDS,
+  typedValueIn,
 } from './json-fields.js';
 import { parseObject } from './json-object.js';
 
@@ -23,7 +24,7 @@ export interface BatchItem {
   readonly op: 'get' | 'set' | 'delete';
   readonly key: Uint8Array;
   /** Empty unless `op` is `set`. */
-  readonly value: Uint8Array;
+  readonly value: Value;
   /** For `set`: the TTL in ms, or the expiry time in ms since 1970. Each is 0 if not given. */
   readonly ttlMs: number;
   readonly expiresAtMs: number;
@@ -31,7 +32,7 @@ export interface BatchItem {
 
 const OPERATIONS = {
   get: { fields: [] },
-  set: { fields: [...VALUE_FIELDS, ...EXPIRY_FIELDS] },
+  set: { fields: [...TYPED_VALUE_FIELDS, ...EXPIRY_FIELDS] },
   delete: { fields: [] },
 };
 const NONE = new Uint8Array(0);
@@ -54,5 +55,5 @@ function parseItem(line: string): BatchItem {
   const fields = parseObject(line);
   if (fields === undefined) throw invalid('expected a JSON object such as {"op":"get","key":"k"}');
   const op = opIn(fields, OPERATIONS);
-  return { op, key: keyIn(fields), value: op === 'set' ? valueIn(fields) : NONE, ...expiryIn(fields) };
+  return { op, key: keyIn(fields), value: op === 'set' ? typedValueIn(fields) : NONE, ...expiryIn(fields) };
 }

@@ -1,22 +1,30 @@
 /** Reads a key's entry and converts it to JSON. */
 
 import { jsonBytes } from '../../base/text-bytes.js';
+import { decodeValue, type Value } from '../../collections/collection.js';
+import { valueJson } from '../../collections/json.js';
 import type { Entry } from '../../ops/keys.js';
 import type { ServiceSession } from '../../service/session.js';
 import type { Version } from '../../version/version.js';
 import { versionText } from '../../version/version-text.js';
 import { HttpError } from './problem.js';
 
-export interface VersionedEntry extends Entry {
+/** The operation that reads a value of any type. */
+export const GET_ANY = { op: 'get', anyType: true } as const;
+
+export interface VersionedEntry {
+  readonly value: Value;
+  /** Milliseconds since 1970; 0 for none. */
+  readonly expiry: number;
   readonly version: Version;
 }
 
 /** Undefined if the key is absent. @throws KvError */
 export async function findEntry(store: ServiceSession, key: Uint8Array): Promise<VersionedEntry | undefined> {
-  const { result, version } = await store.execute(key, { op: 'get' });
+  const { result, version } = await store.execute(key, GET_ANY);
   return result.entry === null
     ? undefined
-    : { value: result.entry.value, expiry: result.entry.expiry, version };
+    : { value: valueInEntry(result.entry), expiry: result.entry.expiry, version };
 }
 
 /** @throws HttpError when the key is absent; KvError. */
@@ -31,5 +39,9 @@ export function entryJson(
   { value, version, expiry: expiryMs }: VersionedEntry,
 ): Record<string, unknown> {
   const expiry = expiryMs === 0 ? {} : { expiresAt: expiryMs };
-  return { ...jsonBytes('key', key), ...jsonBytes('value', value), version: versionText(version), ...expiry };
+  return { ...jsonBytes('key', key), ...valueJson(value), version: versionText(version), ...expiry };
+}
+
+export function valueInEntry({ value, isCollection }: Entry): Value {
+  return decodeValue(value, isCollection === true);
 }

@@ -1,13 +1,22 @@
 /** Parses the fields that the JSON operations of batches and transactions share. Each function throws `BAD_REQUEST`. */
+
 import { definite, type KvError } from '../../base/errors.js';
 import { keyLengthProblem, VALUE_BYTES_MAX } from '../../base/limits.js';
 import { fromBase64, textOf, utf8Of } from '../../base/text-bytes.js';
+import {
+  type Collection,
+  type CollectionType,
+  VALUE_TYPES,
+  type Value,
+} from '../../collections/collection.js';
+import { collectionFromJson } from '../../collections/json.js';
 import { parseTimestampMs, parseTtlMs } from './expiry.js';
 
 export type Fields = Readonly<Record<string, unknown>>;
 
 export const KEY_FIELDS = ['key', 'keyBase64'];
 export const VALUE_FIELDS = ['value', 'valueBase64'];
+export const TYPED_VALUE_FIELDS = ['type', ...VALUE_FIELDS];
 export const EXPIRY_FIELDS = ['ttl', 'expiresAt'];
 
 export function invalid(message: string): KvError {
@@ -51,6 +60,21 @@ export function valueIn(fields: Fields): Uint8Array {
   if (value.length > VALUE_BYTES_MAX)
     throw invalid(`the value exceeds the limit of ${VALUE_BYTES_MAX} bytes`);
   return value;
+}
+
+/** A string, or the collection that `type` names. */
+export function typedValueIn(fields: Fields): Value {
+  const { type: name = 'string' } = fields;
+  const type = VALUE_TYPES.find((each) => each === name);
+  if (type === undefined)
+    throw invalid(`"type" is ${shown(name)}, but must be one of ${VALUE_TYPES.join(', ')}`);
+  return type === 'string' ? valueIn(fields) : collectionIn(fields, type);
+}
+
+export function collectionIn({ value, valueBase64 }: Fields, type: CollectionType): Collection {
+  if ((value === undefined) === (valueBase64 === undefined))
+    throw invalid('specify either "value" or "valueBase64"');
+  return collectionFromJson(type, value ?? valueBase64, value === undefined);
 }
 
 /** The TTL in ms, or the expiry time in ms since 1970. Each is 0 if not given. */

@@ -2,8 +2,10 @@
  * Writes one key, under the request's precondition if it has one. A precondition that the store can check itself takes
  * one atomic operation. Any other is evaluated on a read, followed by a compare-and-set on the version that was read.
  */
+
 import { definite } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_DEFAULT } from '../../base/limits.js';
+import { isCollection, type Value } from '../../collections/collection.js';
 import { type Condition, pairOf } from '../../ops/keys.js';
 import { applyOperation, type Operation } from '../../ops/table.js';
 import type { ServiceSession } from '../../service/session.js';
@@ -13,6 +15,7 @@ import type { HttpContext } from './context.js';
 import { findEntry, type VersionedEntry } from './entry.js';
 import { versionOfEtag } from './etag.js';
 import { W } from './parameter.js';
+import { setOperation } from './set-operation.js';
 
 type Addition = Extract<Operation, { op: 'increment' | 'add' }>;
 
@@ -36,10 +39,13 @@ export class KeyWriter {
   }
 
   /** @param expiryMs 0 for none. */
-  async set(value: Uint8Array, expiryMs = 0): Promise<Version> {
+  async set(value: Value, expiryMs = 0): Promise<Version> {
     const precondition = this.#precondition;
-    if (precondition === undefined) return this.#store.write(this.#key, value, expiryMs);
-    return this.#writeIf(precondition, (condition) => this.#trySet(value, expiryMs, condition));
+    if (precondition !== undefined)
+      return this.#writeIf(precondition, (condition) => this.#trySet(value, expiryMs, condition));
+    if (!isCollection(value)) return this.#store.write(this.#key, value, expiryMs);
+    if (this.#store.w !== 0) throw definite('BAD_REQUEST', 'w is not allowed on a write of a collection');
+    return (await this.#trySet(value, expiryMs))!;
   }
 
   /** @returns whether the key existed. */
@@ -70,8 +76,11 @@ export class KeyWriter {
     });
   }
 
-  async #trySet(value: Uint8Array, expiryMs: number, condition: Condition): Promise<Version | undefined> {
-    const operation = { op: 'set', value, expiry: expiryMs || undefined, if: condition } as const;
+  async #trySet(value: Value, expiryMs: number, condition?: Condition): Promise<Version | undefined> {
+    const operation = setOperation(this.#context.host, value, {
+      expiry: expiryMs || undefined,
+      if: condition,
+    });
     const { result, version } = await this.#store.execute(this.#key, operation, { wantsVersion: true });
     return result.done ? version : undefined;
   }

@@ -10,9 +10,10 @@ import {
   TIMESTAMP_MS_MIN,
 } from '../../base/limits.js';
 import { fromBase64 } from '../../base/text-bytes.js';
+import { VALUE_TYPES, type ValueType } from '../../collections/collection.js';
 import { REPLICAS_MAX } from '../../membership/cluster-config.js';
 import { parseTimestampMs, parseTtlMs } from './expiry.js';
-import { BASE64, type Schema } from './schema.js';
+import { BASE64, type Schema, VALUE_TYPE } from './schema.js';
 
 export interface Parameter<T> {
   readonly name: string;
@@ -70,6 +71,17 @@ const TTL = {
 };
 export const TTL_QUERY: Parameter<number> = { ...TTL, name: 'ttl', in: 'query' };
 export const TTL_HEADER: Parameter<number> = { ...TTL, name: 'Quoral-TTL', in: 'header' };
+
+const TYPE = {
+  description:
+    'type of the value (default string); for any other, the body is JSON with `value` or `valueBase64`',
+  allowed: `one of ${VALUE_TYPES.join(', ')}`,
+  schema: VALUE_TYPE,
+  fallback: undefined,
+  parse: (bytes: Uint8Array) => VALUE_TYPES.find((name) => name === asciiOf(bytes)),
+};
+export const TYPE_QUERY: Parameter<ValueType | undefined> = { ...TYPE, name: 'type', in: 'query' };
+export const TYPE_HEADER: Parameter<ValueType | undefined> = { ...TYPE, name: 'Quoral-Type', in: 'header' };
 
 export const EXPIRES_AT: Parameter<number> = {
   name: 'expires_at',

@@ -102,3 +102,6 @@ export function problemResponse(error: unknown, hasErrorField = false): HttpResp
     body: jsonBody(hasErrorField ? { ...problem, error: `${problem.code} ${problem.detail}` } : problem),
   };
 }
+
+/** The response that a route adds if it needs a string. */
+export const NEEDS_STRING = { 409: 'The key holds a hash, set, sorted set or list.' };

@@ -1,5 +1,7 @@
 /** JSON Schema building blocks for the OpenAPI document. */
+
 import { KEY_BYTES_MAX } from '../../base/limits.js';
+import { VALUE_TYPES } from '../../collections/collection.js';
 
 export type Schema = Readonly<Record<string, unknown>>;
 
@@ -31,4 +33,18 @@ export function listOf(items: Schema): Schema {
 /** The fields for bytes in JSON: text, or base64 if they are not valid UTF-8. */
 export function bytesFields(name: string): Readonly<Record<string, Schema>> {
   return { [`${name}?`]: TEXT, [`${name}Base64?`]: BASE64 };
+}
+
+export const VALUE_TYPE: Schema = { type: 'string', enum: VALUE_TYPES };
+
+/** The fields for a value of any type (`collections/json.ts`). Without `type`, it is a string. */
+export const TYPED_VALUE: Readonly<Record<string, Schema>> = {
+  'type?': VALUE_TYPE,
+  'value?': stringOrCollection(TEXT),
+  'valueBase64?': stringOrCollection(BASE64),
+};
+
+function stringOrCollection(string: Schema): Schema {
+  const fieldOrScore = { type: ['string', 'number'] };
+  return { anyOf: [string, listOf(string), { type: 'object', additionalProperties: fieldOrScore }] };
 }

@@ -5,9 +5,9 @@
  *      "operations":[{"op":"set","key":"b","value":"x","ttl":"10m"},{"op":"increment","key":"n","by":5}]}
  */
 import { jsonBytes } from '../../base/text-bytes.js';
+import { valueJson } from '../../collections/json.js';
 import { type Entry, pairOf, type VersionPair } from '../../ops/keys.js';
 import type { Operation } from '../../ops/table.js';
-import type { Clock } from '../../ports/clock.js';
 import {
   type ConditionalTransaction,
   inStep,
@@ -17,6 +17,8 @@ import {
 } from '../../service/conditional-transaction.js';
 import { parseVersionText, versionText } from '../../version/version-text.js';
 import type { Body } from '../../wire/body.js';
+import type { GatewayHost } from '../host.js';
+import { GET_ANY, valueInEntry } from './entry.js';
 import { expiryMsOf } from './expiry.js';
 import {
   bodyText,
@@ -29,16 +31,19 @@ import {
   opIn,
   requireKnown,
   scalarText,
+  TYPED_VALUE_FIELDS,
+  typedValueIn,
   VALUE_FIELDS,
   valueIn,
 } from './json-fields.js';
 import { isObject, parseObject } from './json-object.js';
 import { additionOf, BY } from './parameter.js';
+import { setOperation } from './set-operation.js';
 
 interface JsonOperation {
   /** Besides `op` and the key. */
   readonly fields: readonly string[];
-  parse(fields: Fields, clock: Clock): Operation;
+  parse(fields: Fields, host: GatewayHost): Operation;
   /** Converts the result of the operation that `parse` returned. */
   resultJson(result: Body, key: Uint8Array): Fields;
 }
@@ -50,10 +55,10 @@ export interface JsonTransaction extends ConditionalTransaction {
 const EXPECTATIONS = ['version', 'exists', ...VALUE_FIELDS];
 
 export const JSON_OPERATIONS: Readonly<Record<string, JsonOperation>> = {
-  get: { fields: [], parse: () => ({ op: 'get' }), resultJson: foundJson },
+  get: { fields: [], parse: () => GET_ANY, resultJson: foundJson },
   set: {
-    fields: [...VALUE_FIELDS, ...EXPIRY_FIELDS],
-    parse: (fields, clock) => ({ op: 'set', value: valueIn(fields), expiry: expiryOf(fields, clock) }),
+    fields: [...TYPED_VALUE_FIELDS, ...EXPIRY_FIELDS],
+    parse: (fields, host) => setOperation(host, typedValueIn(fields), { expiry: expiryOf(fields, host) }),
     resultJson: () => ({}),
   },
   delete: { fields: [], parse: () => ({ op: 'delete' }), resultJson: ({ done }) => ({ existed: done }) },
@@ -68,7 +73,7 @@ export const JSON_OPERATIONS: Readonly<Record<string, JsonOperation>> = {
 };
 
 /** @throws KvError that names the first invalid step. */
-export function parseTransaction(body: Uint8Array, clock: Clock): JsonTransaction {
+export function parseTransaction(body: Uint8Array, host: GatewayHost): JsonTransaction {
   const fields = parseObject(bodyText(body));
   if (fields === undefined)
     throw invalid('the body must be JSON such as {"conditions":[],"operations":[{"op":"get","key":"k"}]}');
@@ -80,7 +85,7 @@ export function parseTransaction(body: Uint8Array, clock: Clock): JsonTransactio
     operations: operations.map((step, i) =>
       inStep('operations', i, () => {
         const type = JSON_OPERATIONS[opIn(step, JSON_OPERATIONS)]!;
-        return { key: keyIn(step), operation: type.parse(step, clock), type };
+        return { key: keyIn(step), operation: type.parse(step, host), type };
       }),
     ),
   };
@@ -118,13 +123,13 @@ function parseIncrement({ by = 1 }: Fields): Operation {
   return additionOf(text);
 }
 
-function parseExpire(fields: Fields, clock: Clock): Operation {
-  const expiry = expiryOf(fields, clock);
+function parseExpire(fields: Fields, host: GatewayHost): Operation {
+  const expiry = expiryOf(fields, host);
   if (expiry === undefined) throw invalid('specify "ttl" or "expiresAt"');
   return { op: 'expire', expiry };
 }
 
-function expiryOf(fields: Fields, clock: Clock): number | undefined {
+function expiryOf(fields: Fields, { clock }: GatewayHost): number | undefined {
   const { ttlMs, expiresAtMs } = expiryIn(fields);
   return expiryMsOf(clock, ttlMs, expiresAtMs) || undefined;
 }
@@ -135,7 +140,7 @@ function foundJson(result: Body, key: Uint8Array): Fields {
   return {
     ...jsonBytes('key', key),
     exists: true,
-    ...jsonBytes('value', entry.value),
+    ...valueJson(valueInEntry(entry)),
     version: version && versionText({ time: version[0], node: version[1] }),
     expiresAt: entry.expiry || undefined,
   };

@@ -2,6 +2,7 @@
 
 import { latin1 } from '../../../base/bytes.js';
 import { VALUE_BYTES_MAX } from '../../../base/limits.js';
+import { isCollection } from '../../../collections/collection.js';
 import type { HttpResponse } from '../../../ports/http.js';
 import type { ServiceSession } from '../../../service/session.js';
 import { versionText } from '../../../version/version-text.js';
@@ -16,6 +17,7 @@ import { problemOf } from '../problem.js';
 import { jsonLines } from '../responses.js';
 import type { Route } from '../route.js';
 import { TEXT } from '../schema.js';
+import { setOperation } from '../set-operation.js';
 
 /** Concurrent operations. Kept low because each may read a 16 MiB value. */
 const PARALLEL = 16;
@@ -70,6 +72,10 @@ async function run(
   const { op, key, value, ttlMs, expiresAtMs } = item;
   if (op === 'get') return { status: 200, ...entryJson(key, await readEntry(store, key)) };
   if (op === 'delete') return { status: 204, existed: (await store.write(key, undefined)).existed };
-  const written = await store.write(key, value, expiryMsOf(host.clock, ttlMs, expiresAtMs));
-  return { status: 204, version: versionText(written) };
+  const expiryMs = expiryMsOf(host.clock, ttlMs, expiresAtMs);
+  if (!isCollection(value))
+    return { status: 204, version: versionText(await store.write(key, value, expiryMs)) };
+  const operation = setOperation(host, value, { expiry: expiryMs || undefined });
+  const { version } = await store.execute(key, operation, { wantsVersion: true });
+  return { status: 204, version: versionText(version) };
 }

@@ -1,7 +1,9 @@
-/** `/v1/kv/{key}`: operations on one key. The request or response body is the raw value. */
+/** `/v1/kv/{key}`: operations on one key. The request or response body is the raw value, or the JSON of a collection. */
 
 import { definite } from '../../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../../base/limits.js';
+import { isCollection, type Value, type ValueType } from '../../../collections/collection.js';
+import { collectionToJson } from '../../../collections/json.js';
 import type { HttpResponse } from '../../../ports/http.js';
 import { timeToWallMs } from '../../../version/version.js';
 import { CONDITIONAL_READ, CONDITIONAL_WRITE, conditionalResponse } from '../condition.js';
@@ -9,6 +11,8 @@ import type { HttpContext } from '../context.js';
 import { entryJson, readEntry } from '../entry.js';
 import { etagOf } from '../etag.js';
 import { expiryMsOf } from '../expiry.js';
+import { bodyText, collectionIn, invalid, requireKnown, TYPED_VALUE_FIELDS } from '../json-fields.js';
+import { parseObject } from '../json-object.js';
 import { KeyWriter } from '../key-writer.js';
 import { JSON_TYPE, prefers } from '../negotiation.js';
 import {
@@ -21,19 +25,22 @@ import {
   TIMEOUT,
   TTL_HEADER,
   TTL_QUERY,
+  TYPE_HEADER,
+  TYPE_QUERY,
   W,
 } from '../parameter.js';
+import { NEEDS_STRING } from '../problem.js';
 import { REDIRECT, REDIRECTS, withRedirect } from '../redirect.js';
-import { jsonResponse, NO_BODY, textResponse } from '../responses.js';
+import { jsonBody, jsonResponse, NO_BODY, textResponse } from '../responses.js';
 import type { Route } from '../route.js';
-import { bytesFields, fields, TEXT } from '../schema.js';
+import { bytesFields, fields, TEXT, TYPED_VALUE } from '../schema.js';
 import { requireVerbatimBody } from '../unsupported-headers.js';
 
 const PATH = '/v1/kv/{key}';
 const BYTES_TYPE = 'application/octet-stream';
 const ENTRY = fields({
   ...bytesFields('key'),
-  ...bytesFields('value'),
+  ...TYPED_VALUE,
   version: TEXT,
   'expiresAt?': { type: 'integer' },
 });
@@ -47,13 +54,13 @@ export const KV_ROUTES: readonly Route[] = [
     summary: 'Returns the value of a key as raw bytes, or as JSON with `Accept: application/json`.',
     parameters: [DB, R, TIMEOUT, REDIRECT, KEY_BASE64],
     responses: {
-      200: 'The value.',
+      200: 'The value. A hash, set, sorted set or list is always JSON, and Quoral-Type names its type.',
       ...CONDITIONAL_READ,
       ...REDIRECTS,
       404: 'The key does not exist.',
     },
     produces: [BYTES_TYPE, JSON_TYPE],
-    result: ENTRY,
+    result: { anyOf: [ENTRY, fields(TYPED_VALUE)] },
     isConditional: true,
     run: withRedirect(keyOf, get),
   },
@@ -61,7 +68,18 @@ export const KV_ROUTES: readonly Route[] = [
     method: 'PUT',
     path: PATH,
     summary: 'Stores the body as the value of a key.',
-    parameters: [DB, W, TIMEOUT, TTL_QUERY, EXPIRES_AT, REDIRECT, TTL_HEADER, KEY_BASE64],
+    parameters: [
+      DB,
+      W,
+      TIMEOUT,
+      TTL_QUERY,
+      EXPIRES_AT,
+      TYPE_QUERY,
+      REDIRECT,
+      TTL_HEADER,
+      TYPE_HEADER,
+      KEY_BASE64,
+    ],
     responses: {
       204: 'W replicas have logged the write.',
       ...REDIRECTS,
@@ -90,7 +108,7 @@ export const KV_ROUTES: readonly Route[] = [
     path: `${PATH}/incr`,
     summary: 'Atomically adds to a number and returns the sum. An absent key counts as 0.',
     parameters: [DB, BY, TIMEOUT, REDIRECT, KEY_BASE64],
-    responses: { 200: 'The sum.', ...REDIRECTS, ...CONDITIONAL_WRITE },
+    responses: { 200: 'The sum.', ...REDIRECTS, ...NEEDS_STRING, ...CONDITIONAL_WRITE },
     produces: ['text/plain'],
     isConditional: true,
     run: withRedirect(keyOf, increment),
@@ -101,24 +119,35 @@ async function get(context: HttpContext): Promise<HttpResponse> {
   const key = context.key();
   const entry = await readEntry(context.store(context.quorum(R), 0), key);
   const { version, value, expiry: expiryMs } = entry;
-  if (prefers(JSON_TYPE, BYTES_TYPE, context.header('accept')))
-    return conditionalResponse(context, version, jsonResponse(entryJson(key, entry)));
+  const typeHeader = isCollection(value) ? { [TYPE_HEADER.name]: value.type } : {};
+  if (prefers(JSON_TYPE, BYTES_TYPE, context.header('accept'))) {
+    const response = jsonResponse(entryJson(key, entry));
+    return conditionalResponse(context, version, {
+      ...response,
+      headers: { ...response.headers, ...typeHeader },
+    });
+  }
   const headers: Record<string, string> = {
-    'Content-Type': BYTES_TYPE,
+    'Content-Type': isCollection(value) ? JSON_TYPE : BYTES_TYPE,
+    ...typeHeader,
     'Last-Modified': new Date(timeToWallMs(version.time)).toUTCString(),
     // Caches must revalidate. Without this header, they would guess a freshness lifetime.
     'Cache-Control': 'no-cache',
     Vary: 'Accept',
   };
   if (expiryMs !== 0) headers['Quoral-Expires-At'] = String(expiryMs);
-  return conditionalResponse(context, version, { status: 200, headers, body: value });
+  const body = isCollection(value) ? jsonBody(collectionToJson(value)) : value;
+  return conditionalResponse(context, version, { status: 200, headers, body });
 }
 
 async function put(context: HttpContext): Promise<HttpResponse> {
   const writer = new KeyWriter(context, context.key());
   requireVerbatimBody(context.request);
-  const expiryMs = expiryOf(context);
-  const version = await writer.set(await context.request.readBody(VALUE_BYTES_MAX), expiryMs);
+  const [expiryMs, type] = [expiryOf(context), requestedType(context)];
+  const version = await writer.set(
+    valueInBody(await context.request.readBody(VALUE_BYTES_MAX), type),
+    expiryMs,
+  );
   return { status: 204, headers: { ETag: etagOf(version) }, body: NO_BODY };
 }
 
@@ -139,4 +168,22 @@ function expiryOf(context: HttpContext): number {
     throw definite('BAD_REQUEST', 'specify only one of ttl, expires_at and Quoral-TTL');
   const [ttlMs, headerTtlMs, expiresAtMs] = given as [number, number, number];
   return expiryMsOf(context.host.clock, ttlMs + headerTtlMs, expiresAtMs);
+}
+
+function requestedType(context: HttpContext): ValueType {
+  const [inQuery, inHeader] = [context.param(TYPE_QUERY), context.param(TYPE_HEADER)];
+  if (inQuery !== undefined && inHeader !== undefined && inQuery !== inHeader)
+    throw invalid('type and Quoral-Type name different types');
+  return inQuery ?? inHeader ?? 'string';
+}
+
+/** The body for a collection is the one that a GET returns. Its `type` is optional. */
+function valueInBody(body: Uint8Array, type: ValueType): Value {
+  if (type === 'string') return body;
+  const fields = parseObject(bodyText(body));
+  if (fields === undefined)
+    throw invalid('the body must be JSON such as {"value":{"field":"a"}} or {"value":["a"]}');
+  requireKnown(fields, TYPED_VALUE_FIELDS);
+  if ((fields.type ?? type) !== type) throw invalid(`"type" in the body must be ${type}, as in the request`);
+  return collectionIn(fields, type);
 }

@@ -17,7 +17,7 @@ import { bytesFromBase64, DB, flag, LIMIT, type Parameter, R } from '../paramete
 import { problemOf } from '../problem.js';
 import { jsonLines, jsonResponse } from '../responses.js';
 import type { Route } from '../route.js';
-import { BASE64, bytesFields, fields, listOf, TEXT } from '../schema.js';
+import { BASE64, bytesFields, fields, listOf, TEXT, TYPED_VALUE } from '../schema.js';
 
 /** Keys per scan request. */
 const PAGE_KEYS_MAX = 500;
@@ -54,9 +54,7 @@ const CURSOR: Parameter<Uint8Array | undefined> = {
 const VALUES: Parameter<boolean> = flag('values', 'include the values');
 
 const PAGE = fields({
-  entries: listOf(
-    fields({ ...bytesFields('key'), ...bytesFields('value'), 'expiresAt?': { type: 'integer' } }),
-  ),
+  entries: listOf(fields({ ...bytesFields('key'), ...TYPED_VALUE, 'expiresAt?': { type: 'integer' } })),
   'cursor?': TEXT,
   'end?': { type: 'boolean' },
 });
@@ -163,9 +161,13 @@ async function jsonPageOf(first: Part, rest: AsyncIterable<Part>): Promise<Recor
   return { entries, ...endOf(cursor) };
 }
 
-function entryJson({ key, value, expiryMs }: ScanPageEntry, values: boolean): Record<string, unknown> {
+function entryJson({ key, type, value, expiryMs }: ScanPageEntry, values: boolean): Record<string, unknown> {
   const expiry = expiryMs === 0 ? {} : { expiresAt: expiryMs };
-  return { ...jsonBytes('key', key), ...(values ? valueJson(value) : {}), ...expiry };
+  return {
+    ...jsonBytes('key', key),
+    ...(values ? valueJson(value) : type === 'string' ? {} : { type }),
+    ...expiry,
+  };
 }
 
 function endOf(cursor: Uint8Array | undefined): Record<string, unknown> {

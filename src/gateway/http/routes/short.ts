@@ -6,7 +6,9 @@
 import { definite } from '../../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../../base/limits.js';
 import { textOf, utf8Of } from '../../../base/text-bytes.js';
+import { isCollection } from '../../../collections/collection.js';
 import type { HttpResponse } from '../../../ports/http.js';
+import type { Version } from '../../../version/version.js';
 import { CONDITIONAL_READ, CONDITIONAL_WRITE, conditionalResponse } from '../condition.js';
 import type { HttpContext } from '../context.js';
 import { readEntry } from '../entry.js';
@@ -15,7 +17,7 @@ import { parseObject } from '../json-object.js';
 import { KeyWriter } from '../key-writer.js';
 import { JSON_TYPE } from '../negotiation.js';
 import { DB, type Parameter } from '../parameter.js';
-import { HttpError } from '../problem.js';
+import { HttpError, NEEDS_STRING } from '../problem.js';
 import { REDIRECT, REDIRECTS, withRedirect } from '../redirect.js';
 import { jsonResponse, textResponse } from '../responses.js';
 import type { Route } from '../route.js';
@@ -24,7 +26,12 @@ import { fields, KEY as KEY_SCHEMA, type Schema, TEXT as TEXT_SCHEMA } from '../
 const KEY = bytesParameter('key', 'the key', KEY_SCHEMA);
 const VALUE = bytesParameter('value', 'the value', TEXT_SCHEMA);
 const DONE = { 200: 'Done.', ...CONDITIONAL_WRITE };
-const VALUE_RESPONSES = { 200: 'The value.', 404: 'The key does not exist.', ...CONDITIONAL_READ };
+const VALUE_RESPONSES = {
+  200: 'The value.',
+  404: 'The key does not exist.',
+  ...NEEDS_STRING,
+  ...CONDITIONAL_READ,
+};
 const TEXT = ['text/plain'];
 
 const keyOf = (context: HttpContext): Uint8Array => context.requiredParam(KEY);
@@ -114,8 +121,7 @@ const ROUTES: readonly Route[] = [
     consumes: { type: JSON_TYPE, schema: fields({ Key: KEY_SCHEMA }) },
     run: async (context) => {
       const [key] = await fieldsOf(context, 'Key');
-      context.requestKey = key;
-      const { value, version } = await readEntry(context.store(), key!);
+      const { value, version } = await readString(context, key!);
       const text = textOf(value);
       if (text !== undefined) return conditionalResponse(context, version, jsonResponse(text));
       throw new HttpError(406, 'BAD_REQUEST', 'the value is not valid UTF-8; read its bytes at /v1/kv/KEY');
@@ -142,9 +148,19 @@ function bytesParameter(
   };
 }
 
-async function get(context: HttpContext, key: Uint8Array): Promise<HttpResponse> {
+/** These routes have no way to name a type, so their clients would take the JSON of a collection for a string. */
+async function readString(
+  context: HttpContext,
+  key: Uint8Array,
+): Promise<{ value: Uint8Array; version: Version }> {
   context.requestKey = key;
   const { value, version } = await readEntry(context.store(), key);
+  if (!isCollection(value)) return { value, version };
+  throw definite('WRONG_TYPE', `the key holds a ${value.type}, not a string; read it at /v1/kv/KEY`);
+}
+
+async function get(context: HttpContext, key: Uint8Array): Promise<HttpResponse> {
+  const { value, version } = await readString(context, key);
   return conditionalResponse(context, version, { ...textResponse(200, ''), body: value });
 }
 

@@ -8,14 +8,19 @@ import { DB, EXPIRES_AT, TIMEOUT } from '../parameter.js';
 import { FailedCondition } from '../problem.js';
 import { jsonResponse } from '../responses.js';
 import type { Route } from '../route.js';
-import { bytesFields, fields, listOf, TEXT } from '../schema.js';
+import { bytesFields, fields, listOf, TEXT, TYPED_VALUE } from '../schema.js';
 import { JSON_OPERATIONS, parseTransaction } from '../transaction-steps.js';
 
 const FLAG = { type: 'boolean' };
 const INTEGER = { type: 'integer' };
-const KEY_AND_VALUE = { ...bytesFields('key'), ...bytesFields('value') };
+const KEY_AND_VALUE = { ...bytesFields('key'), ...TYPED_VALUE };
 
-const CONDITION = fields({ ...KEY_AND_VALUE, 'version?': TEXT, 'exists?': FLAG });
+const CONDITION = fields({
+  ...bytesFields('key'),
+  ...bytesFields('value'),
+  'version?': TEXT,
+  'exists?': FLAG,
+});
 const OPERATION = fields({
   op: { type: 'string', enum: Object.keys(JSON_OPERATIONS) },
   ...KEY_AND_VALUE,
@@ -43,6 +48,7 @@ export const TRANSACTION_ROUTE: Route = {
   ],
   responses: {
     200: 'The transaction is committed. There is one result per operation.',
+    409: 'An operation on a string met a hash, set, sorted set or list. Nothing was written.',
     412: 'A condition does not hold, and `condition` is its index. Nothing was written.',
   },
   result: fields({ results: listOf(RESULT) }),
@@ -54,8 +60,8 @@ export const TRANSACTION_ROUTE: Route = {
 };
 
 async function transact(context: HttpContext): Promise<HttpResponse> {
-  const [store, { clock }] = [context.store(), context.host];
-  const transaction = parseTransaction(await context.request.readBody(VALUE_BYTES_MAX), clock);
+  const [store, host] = [context.store(), context.host];
+  const transaction = parseTransaction(await context.request.readBody(VALUE_BYTES_MAX), host);
   const outcome = await runConditional(store, transaction, store.timeoutMs);
   if ('failed' in outcome) throw new FailedCondition(outcome.failed);
   const results = transaction.operations.map(({ key, type }, i) => type.resultJson(outcome.results[i]!, key));

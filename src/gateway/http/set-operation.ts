@@ -1,0 +1,16 @@
+/** Builds the atomic operation that stores a value of any type. */
+import { isCollection, type Value } from '../../collections/collection.js';
+import type { SetArgs } from '../../ops/keys.js';
+import type { Operation } from '../../ops/table.js';
+import type { GatewayHost } from '../host.js';
+
+/** @throws KvError if the cluster cannot store this collection. */
+export function setOperation(
+  { service }: GatewayHost,
+  value: Value,
+  options: Omit<SetArgs, 'value'>,
+): Extract<Operation, { readonly op: 'set' | 'setCollection' }> {
+  return isCollection(value)
+    ? service.collections.setOperation({ ...options, value: value.encode() })
+    : { op: 'set', value, ...options };
+}

@@ -1,0 +1,127 @@
+/** Every HTTP route for keys, on keys that hold collections. */
+import t from 'tap';
+import { HttpRig } from './rig.js';
+
+const rig = await HttpRig.formed({ nodes: ['a'], options: { collectionBytesMax: 1000 } });
+const HASH = { type: 'hash', value: { name: 'Zoë' } };
+const post = (target: string, body: unknown) => rig.ask(`POST ${target}`, { body: JSON.stringify(body) });
+const linesOf = (text: string) =>
+  text
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line));
+
+/** @returns the ETag. */
+async function storeHash(query = ''): Promise<string> {
+  return (await rig.ask(`PUT /v1/kv/h?type=hash${query}`, { body: JSON.stringify(HASH) })).headers.ETag!;
+}
+
+t.test('GET returns a collection as JSON with its type, and PUT accepts that response', async (t) => {
+  const collections = [
+    HASH,
+    { type: 'zset', value: { a: '-inf', b: 2 } },
+    { type: 'list', valueBase64: ['/w=='] },
+  ];
+  for (const json of collections) {
+    const put = await rig.ask('PUT /v1/kv/c', {
+      headers: { 'quoral-type': json.type },
+      body: JSON.stringify(json),
+    });
+    const { headers, json: body } = await rig.ask('GET /v1/kv/c');
+    t.hasStrict(headers, {
+      'Content-Type': 'application/json',
+      'Quoral-Type': json.type,
+      ETag: put.headers.ETag,
+    });
+    t.strictSame(body(), json);
+  }
+  const etag = await storeHash('&expires_at=4000000000000');
+  const entry = await rig.ask('GET /v1/kv/h', { headers: { accept: 'application/json' } });
+  t.strictSame(entry.json(), { key: 'h', ...HASH, version: etag.slice(1, -1), expiresAt: 4e12 });
+  t.equal(entry.headers['Quoral-Type'], 'hash');
+  t.hasStrict(await rig.ask('HEAD /v1/kv/h'), { status: 200, headers: { 'Quoral-Type': 'hash' } });
+  t.equal((await rig.ask('GET /v1/kv/h', { headers: { 'if-none-match': etag } })).status, 304);
+});
+
+t.test('a body without a requested type stays text, whatever it looks like', async (t) => {
+  const body = JSON.stringify(HASH);
+  await rig.ask('PUT /v1/kv/text', { headers: { 'content-type': 'application/json' }, body });
+  const { headers, text } = await rig.ask('GET /v1/kv/text');
+  t.strictSame([headers['Quoral-Type'], text], [undefined, body]);
+});
+
+t.test('an invalid collection is refused, and changes nothing', async (t) => {
+  const etag = await storeHash();
+  const requests: [query: string, body: string, status: number][] = [
+    ['type=set', '["a"]', 400],
+    ['type=set', '{"value":[]}', 400],
+    ['type=set', '{"value":["a"],"ttl":5}', 400],
+    ['type=set', '{"type":"list","value":["a"]}', 400],
+    ['type=hash', '{"value":{"a":1}}', 400],
+    ['type=stream', '{"value":["a"]}', 400],
+    ['type=set&w=1', '{"value":["a"]}', 400],
+    ['type=set', `{"value":["${'a'.repeat(1000)}"]}`, 413],
+  ];
+  for (const [query, body, status] of requests)
+    t.equal(
+      (await rig.ask(`PUT /v1/kv/h?${query}`, { body })).status,
+      status,
+      `${query} ${body.slice(0, 40)}`,
+    );
+  t.equal((await rig.ask('GET /v1/kv/h')).headers.ETag, etag);
+});
+
+t.test('conditional writes see the version of a collection', async (t) => {
+  const status = async (line: string, headers: Record<string, string>) =>
+    (await rig.ask(line, { headers, body: line.startsWith('PUT') ? '{"value":["a"]}' : '' })).status;
+  for (const line of ['PUT /v1/kv/h', 'PUT /v1/kv/h?type=set', 'DELETE /v1/kv/h']) {
+    t.equal(await status(line, { 'if-none-match': await storeHash() }), 412, line);
+    t.equal(await status(line, { 'if-none-match': '*' }), 412, line);
+    t.equal(await status(line, { 'if-match': await storeHash() }), 204, line);
+    t.equal(await status(line, { 'if-match': `"other", ${await storeHash()}` }), 204, line);
+  }
+  await storeHash();
+  t.equal((await rig.ask('DELETE /v1/kv/h')).headers['Quoral-Existed'], 'true');
+});
+
+t.test('routes that need a string respond with 409', async (t) => {
+  const etag = await storeHash();
+  const answers = [
+    await rig.ask('POST /v1/kv/h/incr'),
+    await rig.ask('POST /v1/kv/h/incr', { headers: { 'if-match': etag } }),
+    await rig.ask('GET /get?key=h'),
+    await rig.ask('GET /get/key=h'),
+    await rig.ask('GET /GET', { body: '{"Key":"h"}' }),
+    await post('/v1/txn', { operations: [{ op: 'append', key: 'h', value: 'x' }] }),
+  ];
+  for (const answer of answers)
+    t.hasStrict(answer.json(), { status: 409, code: 'WRONG_TYPE', definite: true });
+  t.equal((await rig.ask('GET /v1/kv/h')).headers.ETag, etag);
+});
+
+t.test('listings, batches and transactions name the type', async (t) => {
+  const set = { key: 'set', type: 'set', value: ['a'] };
+  const body = [
+    { op: 'set', ...set },
+    { op: 'get', key: 'set' },
+  ]
+    .map((line) => JSON.stringify(line))
+    .join('\n');
+  const [written, read] = linesOf((await rig.ask('POST /v1/kv/batch?db=2', { body })).text);
+  t.strictSame(read, { status: 200, ...set, version: written.version });
+  t.strictSame(linesOf((await rig.ask('GET /v1/kv?db=2')).text), [
+    { key: 'set', type: 'set' },
+    { end: true },
+  ]);
+  t.strictSame(linesOf((await rig.ask('GET /v1/kv?db=2&values')).text), [set, { end: true }]);
+  const transaction = await post('/v1/txn?db=2', {
+    conditions: [{ key: 'set', version: written.version }],
+    operations: [
+      { op: 'expire', key: 'set', ttl: 60 },
+      { op: 'set', key: 'h', ...HASH },
+      { op: 'get', key: 'h' },
+    ],
+  });
+  t.strictSame(transaction.json(), { results: [{ changed: true }, {}, { key: 'h', exists: true, ...HASH }] });
+  t.strictSame(rig.defects, []);
+});
