@@ -109,6 +109,39 @@ await consoleTest(t, 'changing keys', { count: 1 }, async (t, rig) => {
     t.strictSame(await stored(rig, key), { value: '\xc3\r\0\xfe', expiresAt: null });
   });
 
+  await t.test(
+    'a collection is shown, keeps its type when its TTL changes, and is never overwritten',
+    async (t) => {
+      const json = '{"type":"hash","value":{"name":"Ada"}}\n';
+      await put(rig, 'user', 'text');
+      await keys.open('user');
+      await edit('mine');
+      await put(rig, 'user', json, '&type=hash');
+      await keys.button('Save').click();
+      await keys.shows('the key now holds a hash');
+      t.equal(await keys.button('Overwrite with mine').getAttribute('aria-disabled'), 'true');
+      await keys.button('Discard mine').click();
+      await keys.shows('1 element');
+      t.strictSame(JSON.parse(await keys.value()), JSON.parse(json));
+      t.equal(await keys.button('Edit').getAttribute('aria-disabled'), 'true');
+      await rig.screenshot(page, 'keys-collection');
+      await keys.button('Change TTL').click();
+      await keys.button('Set TTL').click();
+      await keys.shows('TTL changed.');
+      await keys.shows('1 element');
+      t.matchStrict(await stored(rig, 'user'), { expiresAt: /^\d+$/ });
+      await keys.button('Change TTL').click();
+      await keys.select('TTL').selectOption('none');
+      await keys.button('Remove TTL').click();
+      await page.getByRole('definition').getByText('never').waitFor();
+      await keys.shows('1 element');
+      t.strictSame(await stored(rig, 'user'), { value: json, expiresAt: null });
+      await keys.button('Delete').click();
+      await keys.button('Delete key').click();
+      await keys.shows('This key does not exist');
+    },
+  );
+
   await t.test('a delete asks first, and spares a value that the user has not seen', async (t) => {
     await keys.link('fresh').click();
     await keys.isOpen('fresh');

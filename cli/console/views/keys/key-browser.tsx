@@ -18,6 +18,7 @@ import type { Listing } from './use-listing.js';
 
 const COLUMNS: readonly Column<ListedKey>[] = [
   { header: 'Key', cell: ({ key }) => <KeyLink bytes={key} /> },
+  { header: 'Type', cell: ({ type = 'string' }) => <span class="muted">{type}</span> },
   {
     header: 'Expires',
     isNumeric: true,

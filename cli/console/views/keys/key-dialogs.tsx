@@ -5,7 +5,7 @@ import { ConfirmDialog } from '../../ui/dialog.js';
 import { escapeKey } from './escapes.js';
 import { TtlFields } from './expiry.js';
 import { KeyName } from './key-name.js';
-import { deleteKey, type Entry, writeKey } from './key-requests.js';
+import { deleteKey, type Entry, writeExpiry } from './key-requests.js';
 import { expiryQueryOf, type TtlChoice } from './ttl-choice.js';
 import { startOf } from './value-formats.js';
 
@@ -27,7 +27,7 @@ export function TtlDialog({ bytes, entry, onResult, onClose }: KeyDialogProps) {
       title="Change the TTL"
       confirmLabel={choice.mode === 'after' ? 'Set TTL' : 'Remove TTL'}
       disabledReason={expiry.problem}
-      onConfirm={async () => onResult(await writeKey(bytes, entry, entry.value, expiry.value!))}
+      onConfirm={async () => onResult(await writeExpiry(bytes, entry, expiry.value!))}
       onClose={onClose}
     >
       <p>
@@ -48,8 +48,9 @@ export function DeleteDialog({ bytes, entry, onResult, onClose }: KeyDialogProps
       onClose={onClose}
     >
       <p>
-        <KeyName name={shortName(bytes)} /> and its value of {formatBytes(entry.value.length)} will be deleted
-        from all replicas. This cannot be undone.
+        <KeyName name={shortName(bytes)} /> and its{' '}
+        {entry.type === 'string' ? `value of ${formatBytes(entry.value.length)}` : `whole ${entry.type}`} will
+        be deleted from all replicas. This cannot be undone.
       </p>
     </ConfirmDialog>
   );

@@ -62,6 +62,8 @@ export function KeyEditor({ edit, onEdit, isNew = false, onSaved, onCancel }: Ke
   };
   // Overwriting has a button of its own, so that a repeated Enter or click cannot replace a value that the user has not seen.
   const mustOverwrite = hasConflict && base !== null;
+  const cannotOverwrite =
+    base !== null && base.type !== 'string' ? `A ${base.type} cannot be replaced here.` : undefined;
   const onSubmit = (event: Event): void => {
     event.preventDefault();
     if (!mustOverwrite) void submit();
@@ -138,6 +140,7 @@ export function KeyEditor({ edit, onEdit, isNew = false, onSaved, onCancel }: Ke
           <Button
             key="overwrite"
             variant="danger"
+            disabledReason={cannotOverwrite}
             isBusy={isBusy}
             onClick={({ detail }) => detail <= 1 && submit()}
           >
@@ -166,9 +169,11 @@ function Conflict({ edit: { base, draft } }: { edit: Edit }) {
         <Notice tone="warn">
           {base === null
             ? 'Not saved: the key was deleted or has expired. Your text is kept, and you can create the key again.'
-            : mine !== undefined && equalBytes(mine, base.value)
-              ? 'The key has changed, and now has the same value as yours. An earlier attempt may have saved it.'
-              : 'Not saved: the key has changed since you opened it. Your text is kept above, and the current value is below.'}
+            : base.type !== 'string'
+              ? `Not saved: the key now holds a ${base.type}, which is shown below. To store your text, delete the key first.`
+              : mine !== undefined && equalBytes(mine, base.value)
+                ? 'The key has changed, and now has the same value as yours. An earlier attempt may have saved it.'
+                : 'Not saved: the key has changed since you opened it. Your text is kept above, and the current value is below.'}
         </Notice>
       </div>
       {base !== null && <ValueView label="Current value" value={base.value} />}

@@ -1,7 +1,8 @@
 /** One key: its value, and the actions on it. */
-import { useEffect, useState } from 'preact/hooks';
+
+import { useEffect, useMemo, useState } from 'preact/hooks';
 import { useResource } from '../../api/use-resource.js';
-import { formatBytes } from '../../format.js';
+import { formatBytes, plural } from '../../format.js';
 import { useDenial } from '../../session/session.js';
 import { announce } from '../../ui/announce.js';
 import { Button } from '../../ui/button.js';
@@ -15,6 +16,7 @@ import { KeyName } from './key-name.js';
 import { type Entry, readKey } from './key-requests.js';
 import { newEdit, useEdit } from './open-edits.js';
 import type { Listing } from './use-listing.js';
+import { elementCount } from './value-formats.js';
 import { ValueView } from './value-view.js';
 
 interface KeyPanelProps {
@@ -104,11 +106,18 @@ interface StoredProps {
 }
 
 function Stored({ bytes, entry, onEdit, onOutcome }: StoredProps) {
-  const { value, expiresAtMs } = entry;
+  const { type, value, expiresAtMs } = entry;
+  const isString = type === 'string';
+  const size = useMemo(
+    () => (isString ? formatBytes(value.length) : plural(elementCount(value), 'element')),
+    [entry],
+  );
   const [dialog, setDialog] = useState<'ttl' | 'delete'>();
   const [writeDenial, deleteDenial] = [useDenial('set'), useDenial('delete')];
   const tooLarge = `A value above ${formatBytes(EDITABLE_BYTES_MAX)} cannot be edited here. Replace it with kvcli set.`;
-  const editDenial = writeDenial ?? (value.length > EDITABLE_BYTES_MAX ? tooLarge : undefined);
+  const notString = `A ${type} cannot be edited here. Change it with kvcli redis.`;
+  const obstacle = !isString ? notString : value.length > EDITABLE_BYTES_MAX ? tooLarge : undefined;
+  const editDenial = writeDenial ?? obstacle;
   const reasons = [editDenial, deleteDenial].filter(Boolean).join(' ');
   const dialogProps = (done: string, notDone: string) => ({
     bytes,
@@ -128,8 +137,12 @@ function Stored({ bytes, entry, onEdit, onOutcome }: StoredProps) {
     <>
       <dl class="key-facts">
         <div>
+          <dt>Type</dt>
+          <dd>{type}</dd>
+        </div>
+        <div>
           <dt>Size</dt>
-          <dd>{formatBytes(value.length)}</dd>
+          <dd>{size}</dd>
         </div>
         <div>
           <dt>Expires</dt>
@@ -148,7 +161,7 @@ function Stored({ bytes, entry, onEdit, onOutcome }: StoredProps) {
         <Button disabledReason={writeDenial} onClick={() => setDialog('ttl')}>
           Change TTL
         </Button>
-        <Button onClick={() => download(escapeKey(bytes), value)}>Download</Button>
+        <Button onClick={() => download(escapeKey(bytes), value, isString ? 'bin' : 'json')}>Download</Button>
         <Button
           variant="danger"
           class="keys-last"
@@ -166,9 +179,9 @@ function Stored({ bytes, entry, onEdit, onOutcome }: StoredProps) {
 }
 
 /** The fixed type and extension keep a stored page or program from being opened as one. */
-function download(name: string, value: Entry['value']): void {
+function download(name: string, value: Entry['value'], extension: 'bin' | 'json'): void {
   const href = URL.createObjectURL(new Blob([value], { type: 'application/octet-stream' }));
-  const file = `${name.replace(/[^\w-]+/g, '_').slice(0, 100)}.bin`;
+  const file = `${name.replace(/[^\w-]+/g, '_').slice(0, 100)}.${extension}`;
   Object.assign(document.createElement('a'), { href, download: file }).click();
   setTimeout(() => URL.revokeObjectURL(href), 60_000);
 }

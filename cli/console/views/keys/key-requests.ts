@@ -8,6 +8,9 @@ import type { KeyPage } from './key-search.js';
 import type { ExpiryQuery } from './ttl-choice.js';
 
 export interface Entry {
+  /** `string`, `hash`, `set`, `zset` or `list`. */
+  readonly type: string;
+  /** For a collection, its JSON form, which must never be stored as a value. */
   readonly value: Uint8Array<ArrayBuffer>;
   readonly etag: string;
   readonly expiresAtMs: number | undefined;
@@ -20,7 +23,7 @@ export interface KeyFields {
 }
 
 interface Listing {
-  readonly entries: readonly (KeyFields & { readonly expiresAt?: number })[];
+  readonly entries: readonly (KeyFields & { readonly type?: string; readonly expiresAt?: number })[];
   readonly cursor?: string;
 }
 
@@ -41,7 +44,11 @@ export async function listKeys(
   const path = `v1/kv?prefix=${Array.from(prefix, (byte) => `%${hexByte(byte)}`).join('')}`;
   const headers = { Accept: 'application/json' };
   const { entries, cursor } = await requestJson<Listing>(path, { query, headers, signal });
-  const keys = entries.map((entry) => ({ key: keyOf(entry), expiresAtMs: entry.expiresAt }));
+  const keys = entries.map((entry) => ({
+    key: keyOf(entry),
+    type: entry.type,
+    expiresAtMs: entry.expiresAt,
+  }));
   return { keys, cursor, isEnd: cursor === undefined };
 }
 
@@ -51,6 +58,7 @@ export async function readKey(key: Uint8Array, signal?: AbortSignal): Promise<En
     const response = await request(PATH, { query: queryOf(key), ...(signal && { signal }) });
     const body = await response.arrayBuffer().catch(() => Promise.reject(unreachableError()));
     return {
+      type: response.headers.get('Quoral-Type') ?? 'string',
       value: new Uint8Array(body),
       // A proxy that compresses the response marks its ETag as weak, and a weak one never satisfies If-Match.
       etag: (response.headers.get('ETag') ?? '').replace(/^W\//, ''),
@@ -71,6 +79,19 @@ export function writeKey(
 ): Promise<boolean> {
   const headers = seen === null ? { 'If-None-Match': '*' } : { 'If-Match': seen.etag };
   return isDone(request(PATH, { method: 'PUT', query: { ...queryOf(key), ...expiry }, headers, body }));
+}
+
+/** Changes the expiry only if the key is still as `seen`. Resolves with whether it was. */
+export function writeExpiry(key: Uint8Array, seen: Entry, expiry: ExpiryQuery): Promise<boolean> {
+  if (seen.type === 'string') return writeKey(key, seen, seen.value, expiry);
+  const { keyBase64, ...query } = queryOf(key);
+  const { ttl, expires_at: expiresAt } = expiry;
+  const op = ttl === undefined && expiresAt === undefined ? 'persist' : 'expire';
+  const json = {
+    conditions: [{ keyBase64, version: seen.etag.replaceAll('"', '') }],
+    operations: [{ op, keyBase64, ttl, expiresAt }],
+  };
+  return isDone(request('v1/txn', { method: 'POST', query, json }));
 }
 
 /** Deletes only if the key is still as `seen`. Resolves with whether it was. */

@@ -6,6 +6,8 @@ import { SLOT_COUNT } from '../../../../src/ring/slot.js';
 
 export interface ListedKey {
   readonly key: Uint8Array;
+  /** Undefined stands for `string`. */
+  readonly type?: string | undefined;
   readonly expiresAtMs: number | undefined;
 }
 

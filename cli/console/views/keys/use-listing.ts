@@ -71,7 +71,7 @@ export class Listing {
 
   /** Brings the pages up to date with a key that was read or deleted, which saves searching again. */
   note(key: Uint8Array, entry: Entry | null): void {
-    const listed = entry === null ? [] : [{ key, expiresAtMs: entry.expiresAtMs }];
+    const listed = entry === null ? [] : [{ key, type: entry.type, expiresAtMs: entry.expiresAtMs }];
     const pages = this.state.value.pages.map((page) => ({
       ...page,
       keys: page.keys.flatMap((each) => (equalBytes(each.key, key) ? listed : [each])),
