@@ -1,12 +1,14 @@
 /** Argument parsing and JSON formatting shared by the data commands: keys, values, TTLs and versions. */
+
 import { definite, type KvError } from '../../src/base/errors.js';
 import { EXPIRY_MS_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/base/limits.js';
 import { formatCount } from '../../src/base/quantity.js';
 import type { Version } from '../../src/version/version.js';
 import { parseVersionText } from '../../src/version/version-text.js';
-import type { Entry } from '../client.js';
+import type { AnyEntry } from '../client.js';
 import type { Session, Settings } from '../session.js';
 import { decodeArgument, jsonBytes } from '../text/byte-encoding.js';
+import { typedJson } from '../text/typed-value.js';
 import { UsageError } from '../usage-error.js';
 
 /** @throws UsageError if the key is empty or badly encoded; KvError `TOO_LARGE`. */
@@ -50,8 +52,8 @@ export function versionOf(text: string): Version | null {
 }
 
 /** A record in export format, so that it can be imported. The value is null if the key is missing. */
-export function entryJson(key: Uint8Array, entry: Entry | null): Record<string, unknown> {
+export function entryJson(key: Uint8Array, entry: AnyEntry | null): Record<string, unknown> {
   if (entry === null) return { ...jsonBytes('key', key), value: null };
   const expiry = entry.expiresAtMs === null ? {} : { expiresAt: entry.expiresAtMs };
-  return { ...jsonBytes('key', key), ...jsonBytes('value', entry.value), ...expiry };
+  return { ...jsonBytes('key', key), ...typedJson(entry), ...expiry };
 }

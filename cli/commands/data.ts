@@ -1,4 +1,4 @@
-/** Single-key commands: get, set and ttl. */
+/** Single-key commands: get, set, type and ttl. */
 
 import { formatDuration } from '../../src/base/duration.js';
 import { VALUE_BYTES_MAX } from '../../src/base/limits.js';
@@ -7,25 +7,27 @@ import { versionText } from '../../src/version/version-text.js';
 import { writeJson, writeLine } from '../output/output.js';
 import { ABSENT, DONE, type ExitCode, readOptions, type Session, writeOptions } from '../session.js';
 import { decodeArgument, isSafeOnTerminal, jsonBytes, shortKey, showBytes } from '../text/byte-encoding.js';
+import { showCollection } from '../text/typed-value.js';
 import { UsageError } from '../usage-error.js';
 import { checkSize, entryJson, keyOf, tooLarge, ttlOption } from './arguments.js';
 
 /**
  * `get KEY`: writes exactly the value's bytes. On a terminal it adds a newline and escapes unsafe characters. With
- * `--version`, a line with the version comes first.
+ * `--version`, a line with the version comes first. A collection is one line of JSON.
  */
 export async function get(session: Session, keyText: string, withVersion = false): Promise<ExitCode> {
   const { output, settings } = session;
   const key = keyOf(keyText, settings);
   const client = await session.client();
-  const entry = await client.getEntry(key, readOptions(settings, session.signal));
+  const entry = await client.getAny(key, readOptions(settings, session.signal));
   if (settings.json) {
     const version = withVersion ? { version: entry === null ? null : versionText(entry.version) } : {};
     await writeJson(output, { ...entryJson(key, entry), ...version });
   } else if (entry === null) await reportMissingKey(session, key);
   else {
     if (withVersion) await writeLine(output, versionText(entry.version));
-    await writeValue(session, entry.value);
+    if (entry.collection === undefined) await writeValue(session, entry.value!);
+    else await writeLine(output, showCollection(entry.collection));
   }
   return entry === null ? ABSENT : DONE;
 }
@@ -46,6 +48,18 @@ export async function set(
   if (settings.json) await writeJson(output, { ...jsonBytes('key', key), done: true });
   else if (output.isTerminal) await writeLine(output, output.colour.green('OK'));
   return DONE;
+}
+
+/** `type KEY`: prints the type of the value, as Redis names it. */
+export async function showType(session: Session, keyText: string): Promise<ExitCode> {
+  const { output, settings } = session;
+  const key = keyOf(keyText, settings);
+  const client = await session.client();
+  const type = await client.type(key, readOptions(settings, session.signal));
+  if (settings.json) await writeJson(output, { ...jsonBytes('key', key), exists: type !== null, type });
+  else if (type === null) await reportMissingKey(session, key);
+  else await writeLine(output, type);
+  return type === null ? ABSENT : DONE;
 }
 
 /** `ttl KEY`: prints the remaining TTL. */

@@ -2,6 +2,7 @@
  * `--if-version` for read-modify-write commands. kvcli reads the key, computes the result locally, and stores it with
  * compare-and-set. A version identifies exactly one value, so a successful write is based on the value that was read.
  */
+import { isCollection, type Value } from '../../src/collections/collection.js';
 import { applyOperation, type Operation, type ResultOf } from '../../src/ops/table.js';
 import { NO_VERSION, type Version } from '../../src/version/version.js';
 import type { CliClient, RequestOptions, SetOptions } from '../client.js';
@@ -68,7 +69,7 @@ class VersionedOperations implements AtomicOperations {
   ): Promise<ResultOf<O>> {
     const found = { ...(await this.#entry(key, options)), version: this.#version ?? NO_VERSION };
     const { next, result } = applyOperation(operation, found, this.#wallMs());
-    if (next?.value instanceof Uint8Array)
+    if (next?.value !== undefined)
       await this.#store(key, next.value, {
         ...options,
         ...(next.expiryMs === 0 ? {} : { expiresAtMs: next.expiryMs }),
@@ -78,8 +79,10 @@ class VersionedOperations implements AtomicOperations {
     return result;
   }
 
-  async #store(key: Uint8Array, value: Uint8Array, options: SetOptions | undefined): Promise<void> {
-    const stored = await this.#client.compareAndSet(key, this.#version, value, options);
+  async #store(key: Uint8Array, value: Value, options: SetOptions | undefined): Promise<void> {
+    const stored = isCollection(value)
+      ? await this.#client.setCollection(key, value, { ...options, if: this.#version ?? 'absent' })
+      : await this.#client.compareAndSet(key, this.#version, value, options);
     if (stored === null) throw new VersionMismatch();
   }
 
@@ -87,11 +90,11 @@ class VersionedOperations implements AtomicOperations {
   async #entry(
     key: Uint8Array,
     { timeoutMs, signal }: RequestOptions = {},
-  ): Promise<{ value: Uint8Array | undefined; expiryMs: number }> {
+  ): Promise<{ value: Value | undefined; expiryMs: number }> {
     const options = { ...(timeoutMs === undefined ? {} : { timeoutMs }), ...(signal && { signal }) };
-    const entry = await this.#client.getEntry(key, options);
+    const entry = await this.#client.getAny(key, options);
     const isSame = entry?.version.time === this.#version?.time && entry?.version.node === this.#version?.node;
     if (!isSame) throw new VersionMismatch();
-    return { value: entry?.value, expiryMs: entry?.expiresAtMs ?? 0 };
+    return { value: entry?.collection ?? entry?.value, expiryMs: entry?.expiresAtMs ?? 0 };
   }
 }

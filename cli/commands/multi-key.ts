@@ -2,7 +2,8 @@
  * Multi-key commands: mget, mset, del and exists. All keys are requested concurrently. Failures are reported per key
  * and do not affect the other keys.
  */
-import type { CliClient, Entry, SetOptions } from '../client.js';
+
+import type { AnyEntry, CliClient, SetOptions } from '../client.js';
 import { type Effect, viewError, writeError } from '../output/error-view.js';
 import { writeJson, writeLine } from '../output/output.js';
 import { renderTable } from '../output/table.js';
@@ -17,6 +18,7 @@ import {
   writeOptions,
 } from '../session.js';
 import { decodeArgument, jsonBytes, shortKey, showBytes } from '../text/byte-encoding.js';
+import { showValue } from '../text/typed-value.js';
 import { UsageError } from '../usage-error.js';
 import { checkSize, entryJson, keyOf, ttlOption } from './arguments.js';
 
@@ -71,7 +73,7 @@ export async function getMany(session: Session, keyTexts: readonly string[]): Pr
   const keys = keyTexts.map((text) => keyOf(text, settings));
   const client = await session.client();
   const options = readOptions(settings, session.signal);
-  const outcomes = await forEachKey(keys, (key) => client.getEntry(key, options));
+  const outcomes = await forEachKey(keys, (key) => client.getAny(key, options));
   const succeeded = outcomes.filter(({ result }) => result !== undefined);
   const entries = succeeded.map(({ key, result }) => ({ key, entry: result ?? null }));
   if (settings.json) {
@@ -158,11 +160,11 @@ function pairsOf(args: readonly string[], settings: Settings): { key: Uint8Array
   return [...pairs.values()];
 }
 
-function tabbed(key: Uint8Array, entry: Entry | null, settings: Settings): string {
+function tabbed(key: Uint8Array, entry: AnyEntry | null, settings: Settings): string {
   const name = showBytes(key, settings.keys);
-  return entry === null ? name : `${name}\t${showBytes(entry.value, settings.values)}`;
+  return entry === null ? name : `${name}\t${showValue(entry, settings.values)}`;
 }
 
-function valueCell(entry: Entry | null, { output, settings }: Session): string {
-  return entry === null ? output.colour.dim('(absent)') : showBytes(entry.value, settings.values);
+function valueCell(entry: AnyEntry | null, { output, settings }: Session): string {
+  return entry === null ? output.colour.dim('(absent)') : showValue(entry, settings.values);
 }

@@ -3,11 +3,11 @@
  * copies may be stale, so falling back to them requires the operator's `--accept-loss`.
  */
 import { definite, KvError } from '../../src/base/errors.js';
-import type { CliClient, Entry, KeyOwners } from '../client.js';
+import type { AnyEntry, CliClient, KeyOwners } from '../client.js';
 import { writeJson, writeLine } from '../output/output.js';
 import { DONE, type ExitCode, readOptions, type Session, writeOptions } from '../session.js';
 import { jsonBytes, shortKey } from '../text/byte-encoding.js';
-import { keyOf } from './arguments.js';
+import { entryJson, keyOf } from './arguments.js';
 
 type Outcome = 'readable' | 'written again' | 'deleted';
 
@@ -65,9 +65,9 @@ async function tryRead(
   client: CliClient,
   key: Uint8Array,
   options: ReturnType<typeof readOptions>,
-): Promise<Entry | null | 'unreadable'> {
+): Promise<AnyEntry | null | 'unreadable'> {
   try {
-    return await client.getEntry(key, options);
+    return await client.getAny(key, options);
   } catch (error) {
     if (error instanceof KvError && error.code === 'QUORUM_UNAVAILABLE') return 'unreadable';
     throw error;
@@ -75,15 +75,25 @@ async function tryRead(
 }
 
 async function write(
-  { settings, signal }: Session,
+  session: Session,
   client: CliClient,
   key: Uint8Array,
-  entry: Entry | null,
+  entry: AnyEntry | null,
 ): Promise<void> {
-  const options = writeOptions(settings, signal);
-  if (entry === null) await client.delete(key, options);
-  else {
-    const { value, expiresAtMs } = entry;
-    await client.set(key, value, { ...options, ...(expiresAtMs === null ? {} : { expiresAtMs }) });
+  const options = writeOptions(session.settings, session.signal);
+  // Only a plain write can replace a record that no quorum can read, and no plain write stores a collection.
+  if (entry?.value === undefined) await client.delete(key, options);
+  if (entry === null) return;
+  const { value, collection, expiresAtMs } = entry;
+  const withExpiry = { ...options, ...(expiresAtMs === null ? {} : { expiresAtMs }) };
+  if (collection === undefined) return void (await client.set(key, value!, withExpiry));
+  try {
+    await client.setCollection(key, collection, { ...withExpiry, if: 'absent' });
+  } catch (error) {
+    await writeJson(session.output, entryJson(key, entry));
+    session.output.note(
+      'kvcli: the key was deleted and may not be stored again; import the record on standard output',
+    );
+    throw error;
   }
 }

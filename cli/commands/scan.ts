@@ -6,6 +6,7 @@ import { writeJson, writeLine } from '../output/output.js';
 import { DONE, type ExitCode, FAILED, readOptions, type Session } from '../session.js';
 import { decodeArgument, jsonBytes, showBytes } from '../text/byte-encoding.js';
 import { shellWord } from '../text/shell-word.js';
+import { showCollection, showValue, typedJson } from '../text/typed-value.js';
 
 export interface ScanCommandOptions {
   readonly values: boolean;
@@ -27,6 +28,7 @@ export async function scan(
     ...readOptions(settings),
     ...(prefix === undefined ? {} : { prefix: decodeArgument(prefix, settings.keys, 'prefix') }),
     values: options.values,
+    anyType: true,
     pageSize: Math.min(limit, PAGE_SIZE_MAX),
   });
   let shown = 0;
@@ -44,21 +46,26 @@ export async function scan(
   return DONE;
 }
 
-function entryJson({ key, value, expiresAtMs }: ScanEntry): Record<string, unknown> {
+function entryJson(entry: ScanEntry): Record<string, unknown> {
+  const { key, expiresAtMs } = entry;
   return {
     ...jsonBytes('key', key),
-    ...(value === undefined ? {} : jsonBytes('value', value)),
+    ...typedJson(entry),
     ...(expiresAtMs === null ? {} : { expiresAt: expiresAtMs }),
   };
 }
 
 /** The key, or the key and value separated by a tab. On a terminal the value is truncated to fit the line. */
-function entryLine({ output, settings }: Session, { key, value }: ScanEntry): string {
+function entryLine({ output, settings }: Session, entry: ScanEntry): string {
+  const { key, value, collection } = entry;
   const name = showBytes(key, settings.keys);
-  if (value === undefined) return name;
-  if (!output.isTerminal) return `${name}\t${showBytes(value, settings.values)}`;
+  if (value === undefined && collection === undefined) return name;
+  if (!output.isTerminal) return `${name}\t${showValue(entry, settings.values)}`;
   const room = Math.max(20, output.columns - name.length - 3);
-  const text = showBytes(truncate(value, room * 4), settings.values);
+  const text =
+    collection === undefined
+      ? showBytes(truncate(value!, room * 4), settings.values)
+      : showCollection(collection);
   return `${name}  ${text.length > room ? `${text.slice(0, room - 1)}${output.colour.dim('…')}` : text}`;
 }
 

@@ -2,7 +2,9 @@
  * `--output csv`: converts a command's JSON output to CSV rows. Records are streamed with the export header, so that
  * they can be imported. Other output is small, so it is buffered and its header is the union of all field names.
  */
+
 import { EXPORT_HEADER, escapeFormula, formatRow } from '../transfer/csv-row.js';
+import { UsageError } from '../usage-error.js';
 import type { Output } from './output.js';
 
 /** Keys listed without values get no value column, so that an import cannot store them as empty values. */
@@ -51,7 +53,7 @@ export class CsvOutput implements Output {
       .toString()
       .split('\n')
       .slice(0, -1);
-    const rows = lines.flatMap((line) => rowsOf(JSON.parse(line)));
+    const rows = lines.flatMap((line) => rowsOf(withoutType(JSON.parse(line))));
     // Skip missing keys, which would look like empty values. The exit code reports them.
     const records = rows.filter((row) => isRecord(row) && row.value !== null);
     this.#waiting.push(...rows.filter((row) => !isRecord(row)));
@@ -70,6 +72,15 @@ export class CsvOutput implements Output {
     const cells = rows.map((row) => formatRow(header.map((title) => cellOf(row[title]))));
     return this.#output.write([...head, ...cells].map((line) => `${line}\n`).join(''));
   }
+}
+
+/** Records have no column for a type. @throws UsageError for the value of a collection, which an import would store as text. */
+function withoutType(value: unknown): unknown {
+  const { type, ...record } = Object(value) as Fields;
+  if (type === undefined || !isRecord(record)) return value;
+  if (!('value' in record || 'valueBase64' in record)) return record;
+  const key = JSON.stringify(record.key ?? record.keyBase64);
+  throw new UsageError(`a table holds only strings, but ${key} is a ${type}`, { advice: 'use --json' });
 }
 
 /** One row per JSON value, or one per element of its `members` or `owners` list. */

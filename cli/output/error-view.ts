@@ -41,6 +41,7 @@ const OTHER_NODE = 'use another node with -h';
 
 const ADVICE: Partial<Record<ErrorCode, string>> = {
   TOO_LARGE: `the limits are ${formatCount(KEY_BYTES_MAX)} bytes per key and ${formatCount(VALUE_BYTES_MAX)} bytes per value`,
+  WRONG_TYPE: 'read any type with "kvcli get", and change a collection with "kvcli redis"',
   UNKNOWN_TYPE: 'the node is older than this kvcli: use matching versions',
   QUORUM_UNAVAILABLE: `${SEE_STATUS}; start them, or lower -r or -w`,
   QUORUM_TIMEOUT: `${SEE_STATUS} or slow, or increase --timeout`,

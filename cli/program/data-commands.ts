@@ -1,7 +1,7 @@
 /** Defines `get`, `set` and the other commands that read and write keys. */
 import { argument, type Command, integerParser, Option } from '../command-line.js';
 import { compareAndDelete, compareAndSet } from '../commands/atomic.js';
-import { get, set, ttl } from '../commands/data.js';
+import { get, set, showType, ttl } from '../commands/data.js';
 import { exists, getMany, remove, setMany } from '../commands/multi-key.js';
 import { scan } from '../commands/scan.js';
 import { type WatchCommandOptions, watch } from '../commands/watch.js';
@@ -62,6 +62,10 @@ export function addDataCommands(program: Command, action: ActionMaker): void {
     .description('set several keys, given as KEY VALUE pairs; not atomic')
     .addOption(ttlOption())
     .action(action<Ttl>('writes', (session, words, { ttl: ttlMs }) => setMany(session, words, ttlMs)));
+  program
+    .command('type <key>')
+    .description('print the type of a key: string, hash, set, zset or list')
+    .action(action('reads', (session, [key]) => showType(session, key!)));
   program
     .command('ttl <key>')
     .description('show when a key expires')

@@ -63,6 +63,12 @@ export function showBytes(bytes: Uint8Array, encoding: ByteEncoding): string {
   return encoding === 'text' ? escapeBytes(bytes) : bufferOf(bytes).toString(encoding);
 }
 
+/** JSON on one line, with every character escaped that is unsafe on a terminal. */
+export function showJson(value: unknown): string {
+  const escaped = (character: string) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  return JSON.stringify(value).replace(UNSAFE, (found) => (found === '\\' ? found : escaped(found)));
+}
+
 /** Whether the bytes can be written to a terminal unescaped. */
 export function isSafeOnTerminal(bytes: Uint8Array): boolean {
   const text = textOf(bytes);

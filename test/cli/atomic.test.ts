@@ -88,9 +88,9 @@ test('--if-version changes nothing that was written after it was read', async (t
     ['getdel', 'n'],
   ]) {
     const client = withKeys({ n: '7' });
-    const { getEntry } = client;
-    client.getEntry = async (key, options) => {
-      const entry = await getEntry.call(client, key, options);
+    const { getAny } = client;
+    client.getAny = async (key, options) => {
+      const entry = await getAny.call(client, key, options);
       client.put('n', '100');
       return entry;
     };

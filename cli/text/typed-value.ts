@@ -1,0 +1,23 @@
+/** Formats a value of any type. */
+import type { Collection } from '../../src/collections/collection.js';
+import { collectionToJson, valueJson } from '../../src/collections/json.js';
+import type { TypedValue } from '../client.js';
+import { type ByteEncoding, showBytes, showJson } from './byte-encoding.js';
+
+/** The fields of a value in JSON output. A string has no `type`. */
+export function typedJson({ type, value, collection }: TypedValue): Record<string, unknown> {
+  const held = collection ?? value;
+  if (held !== undefined) return valueJson(held);
+  return type === 'string' ? {} : { type };
+}
+
+/** One line. @param typed must have its value. */
+export function showValue({ value, collection }: TypedValue, encoding: ByteEncoding): string {
+  return collection === undefined ? showBytes(value!, encoding) : showCollection(collection);
+}
+
+/** The elements as JSON. If they are in base64, they stay inside `valueBase64`, so that the reader can tell. */
+export function showCollection(collection: Collection): string {
+  const json = collectionToJson(collection);
+  return showJson('value' in json ? json.value : json);
+}
