@@ -102,7 +102,7 @@ t.test('an invalid request is rejected with a reason and changes nothing', async
       {},
       400,
       'BAD_REQUEST',
-      /unknown parameter "tll"; valid parameters are w, timeout, ttl/,
+      /unknown parameter "tll"; valid parameters are db, w, timeout, ttl/,
     ],
     ['PUT /v1/kv/k?ttl=5&ttl=6', {}, 400, 'BAD_REQUEST', /"ttl" appears twice in the query/],
     ['PUT /v1/kv/k?ttl=soon', {}, 400, 'BAD_REQUEST', /ttl is "soon", but must be a number of seconds/],
