@@ -77,8 +77,23 @@ export class Collection {
 
   /** The caller must not change the result. */
   encode(): Uint8Array {
-    this.#encoded ??= writeSections(this.#code, this.sections, this.length);
+    if (this.#encoded === undefined) {
+      const target = Buffer.allocUnsafe(this.length);
+      writeSections(target, this.#code, this.sections);
+      this.#encoded = new Uint8Array(target.buffer, target.byteOffset, this.length);
+    }
     return this.#encoded;
+  }
+
+  /** Writes the encoding to `target`, without an intermediate copy. */
+  encodeTo(target: Uint8Array, at: number): void {
+    if (this.#encoded !== undefined) target.set(this.#encoded, at);
+    else
+      writeSections(
+        Buffer.from(target.buffer, target.byteOffset + at, this.length),
+        this.#code,
+        this.sections,
+      );
   }
 }
 
@@ -135,8 +150,7 @@ function readSections(bytes: Uint8Array, widths: readonly Width[]): Section[] {
   return sections;
 }
 
-function writeSections(code: number, sections: readonly Section[], length: number): Uint8Array {
-  const target = Buffer.allocUnsafe(length);
+function writeSections(target: Buffer, code: number, sections: readonly Section[]): void {
   target[0] = code;
   let at = TYPE_BYTES;
   for (const { pages } of sections) {
@@ -151,5 +165,4 @@ function writeSections(code: number, sections: readonly Section[], length: numbe
       at += page.bytes;
     }
   }
-  return new Uint8Array(target.buffer, target.byteOffset, length);
 }

@@ -2,7 +2,7 @@
 
 import { type ByteSlice, copyRange, viewOf } from '../../base/bytes.js';
 import { recycleMemory, takeMemory } from '../../base/spare-memory.js';
-import { encodeValue, isCollection } from '../../collections/collection.js';
+import { isCollection } from '../../collections/collection.js';
 import type { KeyState } from '../../ops/key-view.js';
 import {
   flagAsCollection,
@@ -53,15 +53,11 @@ export class OwnRecord extends RecordRef {
   /** {@link build} from the result of an atomic operation. */
   buildFrom(state: KeyState, receipts: ByteSlice | undefined): void {
     const { value, expiryMs } = state;
-    this.build(
-      value && encodeValue(value),
-      0,
-      value?.length ?? 0,
-      value === undefined ? 0 : expiryMs,
-      receipts,
-      state,
-    );
-    if (isCollection(value)) flagAsCollection(this);
+    if (!isCollection(value))
+      return this.build(value, 0, value?.length ?? 0, value === undefined ? 0 : expiryMs, receipts, state);
+    this.reserve(recordBytes(value.length, expiryMs, receipts, state));
+    value.encodeTo(this.bytes, writeHeader(this, false, expiryMs, receipts, state));
+    flagAsCollection(this);
   }
 
   /** Writes the version and the checksum, which covers the low half of the key's hash. */
