@@ -41,6 +41,8 @@ export class PipelineBatches {
   /** The request being delivered, while the next one is compared with it. */
   #current: RequestArguments | undefined;
   readonly #hasCurrentKey = (next: RequestArguments): boolean => haveSameKey(this.#current!, next);
+  /** A closure in {@link #offer} would make every command allocate a scope. */
+  readonly #onMicrotask = (): void => this.#startReady();
   /** The size of all members' requests. */
   bytes = 0;
 
@@ -109,7 +111,7 @@ export class PipelineBatches {
       this.#ready.add(context.member);
     if (this.#isScheduled || this.#ready.size === 0) return;
     this.#isScheduled = true;
-    void Promise.resolve().then(() => this.#startReady());
+    void Promise.resolve().then(this.#onMicrotask);
   }
 
   #startReady(): void {
