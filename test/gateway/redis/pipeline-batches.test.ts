@@ -127,6 +127,11 @@ for (const redisPipeline of PIPELINE_MODES)
       });
     });
 
+    t.test('a batch runs in the database that was selected for it', async (t) => {
+      const lines = ['SELECT 1', 'INCR d', 'INCR d', 'EXISTS d', 'SELECT 0', 'INCR d', 'GET d'];
+      t.matchStrict(await run(lines), { replies: ['+OK', ':1', ':2', ':1', '+OK', ':1', '"1"'], atomics: 2 });
+    });
+
     t.test('each command keeps its reply mode, protocol, statistics and slow log entry', async (t) => {
       await run(['CONFIG RESETSTAT', 'CONFIG SET slowlog-log-slower-than 0', 'SLOWLOG RESET']);
       const lines = [
@@ -148,7 +153,7 @@ for (const redisPipeline of PIPELINE_MODES)
         /cmdstat_incr:calls=1,[^\\]*failed_calls=1/,
         /keyspace_hits:2\\/,
       ])
-        t.match(stats, line);
+        t.matchStrict(stats, line);
       t.equal(log!.match(/"zadd", "z"/gi)?.length, 2);
     });
 

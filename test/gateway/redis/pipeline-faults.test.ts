@@ -92,5 +92,5 @@ t.test('the check catches held commands that run behind an indeterminate outcome
   let problems: string[] = [];
   for (let seed = 1; seed <= 10 && problems.length === 0; seed++)
     ({ problems } = await simulate('fenced', seed));
-  t.match(problems[0], /ran behind an unknown outcome/);
+  t.matchStrict(problems[0], /ran behind an unknown outcome/);
 });
