@@ -49,6 +49,12 @@ const USERS = `
   AUTH u two; AUTH u abc; MULTI; GET b; EXEC; MULTI; GET a; ACL SETUSER u -ping; PING; EXEC; AUTH ${PASSWORD}
   ACL SETUSER u off; AUTH u abc; ACL DELUSER u u nobody; ACL USERS`;
 
+const CHANNELS = `
+  ACL SETUSER c on nopass +@all &news:*; ACL DRYRUN c PUBLISH x m; ACL DRYRUN c SUBSCRIBE news:1 x; ACL DRYRUN c PSUBSCRIBE news:*
+  ACL DRYRUN c PSUBSCRIBE news:1*; ACL DRYRUN c SSUBSCRIBE x; ACL DRYRUN c UNSUBSCRIBE x; AUTH c x; PUBLISH news:1 x; PUBLISH x m
+  SPUBLISH x m; SUBSCRIBE news:1 x; PSUBSCRIBE *; UNSUBSCRIBE x; EVAL return(redis.pcall('publish','x','m')) 0
+  MULTI; ACL SETUSER c resetchannels; PUBLISH news:1 m; EXEC; AUTH ${PASSWORD}; ACL DELUSER c`;
+
 /** A connection to Redis and one to a node. */
 type Pair = readonly [redis: RespClient, quoral: RespClient];
 
@@ -99,7 +105,7 @@ await testWith(t, ['redis-server'], 'AUTH and ACL', async (t) => {
 
   await t.test('fixed dialogues have the same replies', async (t) => {
     const pair = await connect(0);
-    for (const line of `${BEFORE_LOGIN}${USERS}`.trim().split(/\s*[;\n]\s*/)) {
+    for (const line of `${BEFORE_LOGIN}${USERS}${CHANNELS}`.trim().split(/\s*[;\n]\s*/)) {
       const [theirs, ours] = await shown(pair, ...line.split(' '));
       t.equal(ours, theirs, line);
     }

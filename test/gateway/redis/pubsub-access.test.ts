@@ -20,7 +20,7 @@ t.test('a user without channel rules has no channels', async (t) => {
   );
   t.matchStrict(
     await client.run('EVAL', "return redis.call('publish', 'c', 'm')", '0'),
-    /can't publish to the specified channel/,
+    /can't publish to the channel mentioned in the command/,
   );
   t.matchStrict(
     await admin.run('ACL', 'LOG', '1'),

@@ -18,7 +18,8 @@ const READ_ONLY = 'ERR Write commands are not allowed from read-only scripts.';
 const COMMAND_DENIED = "ERR The user executing the script can't run this command or subcommand";
 const KEY_DENIED =
   "ERR The user executing the script can't access at least one of the keys mentioned in the command arguments";
-const CHANNEL_DENIED = "ERR The user executing the script can't publish to the specified channel";
+const CHANNEL_DENIED =
+  "ERR The user executing the script can't publish to the channel mentioned in the command";
 /** The commands without keys that reply at once, and have no effect before the commit. */
 const KEYLESS: ReadonlySet<string> = new Set(['ping', 'echo', 'time', 'select', 'publish', 'spublish']);
 
