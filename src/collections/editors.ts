@@ -25,6 +25,11 @@ export abstract class Editor {
     return this.entries.count;
   }
 
+  /** The encoded size of the entries in the first section. */
+  get bytes(): number {
+    return this.entries.bytes;
+  }
+
   get isChanged(): boolean {
     return this.entries.isChanged;
   }
@@ -133,6 +138,21 @@ export class SortedSetEditor extends Editor {
   scoreOf(member: string): number | undefined {
     const key = this.entries.get(member);
     return key === undefined ? undefined : scoreIn(key);
+  }
+
+  has(member: string): boolean {
+    return this.entries.get(member) !== undefined;
+  }
+
+  /** In byte order. */
+  members(): string[] {
+    return this.entries.slice().filter((_, i) => i % 2 === 0);
+  }
+
+  /** The members in byte order, and their scores. */
+  byMember(): Scored[] {
+    const strings = this.entries.slice();
+    return Array.from({ length: this.size }, (_, i) => [strings[2 * i]!, scoreIn(strings[2 * i + 1]!)]);
   }
 
   rankOf(member: string): number | undefined {

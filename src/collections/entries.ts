@@ -4,7 +4,7 @@
  * Edits are copy-on-write, page by page. The section that an editor starts from never changes, so a failed command
  * needs no undo, and a batch of commands shares all the pages that it does not touch.
  */
-import { DraftPage, PAGE_BYTES_MAX, PAGE_ENTRIES_MAX, type Page, type Width } from './page.js';
+import { DraftPage, isOversized, PAGE_BYTES_MAX, PAGE_ENTRIES_MAX, type Page, type Width } from './page.js';
 
 /** Immutable. No page is empty. */
 export interface Section {
@@ -16,6 +16,11 @@ export interface Section {
 
 export const EMPTY_SECTION: Section = { pages: [], count: 0, bytes: 0 };
 
+/** Whether a section has more pages than the format allows. Every operation pays for each page. */
+export function isFragmented({ pages, count, bytes }: Section): boolean {
+  return pages.length > 2 + count / 16 + bytes / 1024;
+}
+
 /** The index of a page, and of an entry in it. The latter may equal the page's count. */
 type Position = readonly [page: number, index: number];
 
@@ -24,10 +29,11 @@ const NOTHING: readonly string[] = [];
 
 export class Entries {
   count: number;
+  /** The encoded size of the pages. */
+  bytes: number;
   /** An estimate of the bytes that this editor has read and copied. */
   work = 0;
   readonly #width: Width;
-  #bytes: number;
   #pages: readonly Page[];
   /** The same array as `#pages`, once this editor has its own. */
   #ownPages: Page[] | undefined;
@@ -36,7 +42,7 @@ export class Entries {
   constructor({ pages, count, bytes }: Section, width: Width) {
     this.#pages = pages;
     this.count = count;
-    this.#bytes = bytes;
+    this.bytes = bytes;
     this.#width = width;
   }
 
@@ -47,9 +53,10 @@ export class Entries {
 
   /** The current contents. Later edits do not affect the result. */
   seal(): Section {
+    if (isFragmented({ pages: this.#pages, count: this.count, bytes: this.bytes })) this.#mergeAll();
     this.#ownPages = undefined;
     this.#owner = {};
-    return { pages: this.#pages, count: this.count, bytes: this.#bytes };
+    return { pages: this.#pages, count: this.count, bytes: this.bytes };
   }
 
   // By rank.
@@ -167,7 +174,7 @@ export class Entries {
     const { count, bytes } = page;
     page.splice(index, removed, added);
     this.count += page.count - count;
-    this.#bytes += page.bytes - bytes;
+    this.bytes += page.bytes - bytes;
     if (page.count === 0) this.#editPages().splice(at, 1);
     else if (added.length > 0) this.#split(at);
     else if (!this.#mergeWithNext(at) && at > 0) this.#mergeWithNext(at - 1);
@@ -181,14 +188,14 @@ export class Entries {
       const { count, bytes } = pages[end]!;
       left -= count;
       this.count -= count;
-      this.#bytes -= bytes;
+      this.bytes -= bytes;
     }
     pages.splice(at, end - at);
   }
 
   #split(at: number): void {
     const page = this.#pages[at]!;
-    if (page.count <= PAGE_ENTRIES_MAX && (page.bytes <= PAGE_BYTES_MAX || page.count === 1)) return;
+    if (!isOversized(page)) return;
     const [strings, middle] = [page.strings(), (page.count >>> 1) * this.#width];
     this.#editPages().splice(
       at,
@@ -208,6 +215,12 @@ export class Entries {
       return false;
     this.#editPages().splice(at, 2, this.#draft([...page.strings(), ...next.strings()]));
     return true;
+  }
+
+  /** Leaves half as many pages as {@link isFragmented} allows, or fewer. Only unusual edits make it necessary. */
+  #mergeAll(): void {
+    const pages = this.#editPages();
+    for (const page of pages.splice(0)) if (pages.push(page) > 1) this.#mergeWithNext(pages.length - 2);
   }
 
   #draftAt(at: number): DraftPage {

@@ -136,6 +136,10 @@ export class DraftPage implements Page {
   }
 }
 
+export function isOversized({ count, bytes }: Page): boolean {
+  return count > PAGE_ENTRIES_MAX || (bytes > PAGE_BYTES_MAX && count > 1);
+}
+
 export function malformed(problem: string): KvError {
   return definite('BAD_REQUEST', `malformed collection: ${problem}`);
 }

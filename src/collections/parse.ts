@@ -1,7 +1,7 @@
 /** Validates the encoding of a collection that comes from outside the cluster, as in an import or a restore. */
 import { Collection, WIDTHS } from './collection.js';
-import { Entries } from './entries.js';
-import { malformed } from './page.js';
+import { Entries, isFragmented } from './entries.js';
+import { isOversized, malformed } from './page.js';
 import { scoreIn, scoreKey } from './score-key.js';
 
 /** The result refers to `bytes`. @throws KvError `BAD_REQUEST` */
@@ -9,6 +9,8 @@ export function parseCollection(bytes: Uint8Array): Collection {
   const collection = Collection.decode(bytes);
   const { type, size, sections } = collection;
   if (size === 0) throw malformed('it is empty');
+  if (sections.some(isFragmented)) throw malformed('it has too many pages');
+  if (sections.some(({ pages }) => pages.some(isOversized))) throw malformed('a page is too large');
   const [first, second] = WIDTHS[type].map((width, i) => {
     const entries = new Entries(sections[i]!, width);
     const strings = entries.slice();
