@@ -18,7 +18,7 @@ export interface LogEntry {
 
 /** The options of `kvd`, named as in its configuration file. */
 export interface DaemonOptions
-  extends Optional<Omit<ServerOptions, 'name' | 'listen' | 'data' | 'maxMemory'>> {
+  extends Optional<Omit<ServerOptions, 'name' | 'listen' | 'data' | 'maxMemory' | 'maxCollectionSize'>> {
   /** Unique in the cluster, and permanent. By default random in memory, and `n1` in a directory. */
   readonly name?: string | undefined;
   /** `host:port`; by default `127.0.0.1:0`, where port 0 means a free port. */
@@ -27,6 +27,8 @@ export interface DaemonOptions
   readonly data?: string | undefined;
   /** A limit for the whole process: bytes, a size such as `'2GiB'`, `'off'`, or `'auto'` for the container's limit. */
   readonly maxMemory?: number | string | undefined;
+  /** The largest size of a hash, set, sorted set or list: bytes, or a size such as `'1MiB'`. 8 MiB by default. */
+  readonly maxCollectionSize?: number | string | undefined;
 }
 
 /** The options that `kvd` does not have. */

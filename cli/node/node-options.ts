@@ -4,6 +4,7 @@
  * error names the source and the allowed values.
  */
 
+import { COLLECTION_BYTES_MAX_DEFAULT, VALUE_BYTES_MAX } from '../../src/base/limits.js';
 import { parseBytes } from '../../src/base/quantity.js';
 import {
   addressProblem,
@@ -37,6 +38,8 @@ export interface OptionSpec<K extends OptionKey = OptionKey> {
 const ZONE_PATTERN = /^[A-Za-z0-9._-]{0,64}$/;
 /** Under load, a node without any keys needs most of this. */
 const MAX_MEMORY_MIN = 128 * 1024 * 1024;
+/** A smaller number probably lacks its unit. */
+const MAX_COLLECTION_SIZE_MIN = 1024;
 
 const fields: { [K in OptionKey]: Omit<OptionSpec<K>, 'key' | 'flag' | 'variable'> } = {
   name: {
@@ -233,6 +236,13 @@ const fields: { [K in OptionKey]: Omit<OptionSpec<K>, 'key' | 'flag' | 'variable
     allowed: 'auto, off, or a size of at least 128MiB, such as 512MiB or 2GB',
     parse: maxMemoryOf,
   },
+  maxCollectionSize: {
+    placeholder: 'size',
+    description: 'largest size of a hash, set, sorted set or list, such as 1MiB',
+    fallback: COLLECTION_BYTES_MAX_DEFAULT,
+    allowed: `a size from 1KiB to ${VALUE_BYTES_MAX / 1024}KiB, such as 512KiB or 12MiB`,
+    parse: (given) => integerOf(sizeOf(given), MAX_COLLECTION_SIZE_MIN, VALUE_BYTES_MAX),
+  },
   logLevel: {
     placeholder: 'level',
     description: 'minimum log level: debug, info, warn or error',
@@ -359,8 +369,14 @@ function maxMemoryOf(given: unknown): NodeOptions['maxMemory'] | undefined {
   if (typeof given !== 'string' && typeof given !== 'number') return undefined;
   const text = String(given).trim().toLowerCase();
   if (text === 'auto') return text;
-  const bytes = text === 'off' ? 0 : text.endsWith('/s') ? undefined : parseBytes(text);
+  const bytes = text === 'off' ? 0 : sizeOf(text);
   return bytes === 0 ? 0 : integerOf(bytes, MAX_MEMORY_MIN, Number.MAX_SAFE_INTEGER);
+}
+
+function sizeOf(given: unknown): number | undefined {
+  if (typeof given !== 'string' && typeof given !== 'number') return undefined;
+  const text = String(given).trim().toLowerCase();
+  return text.endsWith('/s') ? undefined : parseBytes(text);
 }
 
 function booleanOf(given: unknown): boolean | undefined {

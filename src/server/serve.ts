@@ -171,6 +171,7 @@ async function makeNode(
       storage,
       cacheBytes: options.cacheMb * MIB,
       memoryLimitBytes,
+      collectionBytesMax: options.maxCollectionSize,
       founderWaitMs: options.founderWait * 1000,
       tombstoneGraceMs: options.tombstoneGrace * 1000,
       autoRemoveAfterMs: options.autoRemoveAfter * 1000,

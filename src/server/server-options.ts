@@ -53,6 +53,8 @@ export interface ServerOptions extends AuthOptions, TlsOptions {
   /** The size of the record cache, in MiB. */
   readonly cacheMb: number;
   readonly maxMemory: MaxMemory;
+  /** The largest encoded size of a hash, set, sorted set or list, in bytes. */
+  readonly maxCollectionSize: number;
   readonly logLevel: LogLevel;
   /** `host:port` for HTTP; empty: none. */
   readonly http: string;

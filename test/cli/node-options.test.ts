@@ -51,6 +51,7 @@ test('defaults', async (t) => {
     tlsOptional: false,
     cacheMb: 64,
     maxMemory: 'auto',
+    maxCollectionSize: 8 * 2 ** 20,
     logLevel: 'info',
   });
 });
@@ -104,6 +105,7 @@ const samples: Record<OptionKey, { typed: [string, string, unknown]; parsed: [un
     tlsOptional: { typed: ['true', 'false', true], parsed: [true, false, true] },
     cacheMb: { typed: ['0', '1', 2], parsed: [0, 1, 2] },
     maxMemory: { typed: ['1.5GiB', 'off', 200_000_000], parsed: [1.5 * 2 ** 30, 0, 200_000_000] },
+    maxCollectionSize: { typed: ['16320KiB', '1.5MB', 1024], parsed: [16_320 * 1024, 1_500_000, 1024] },
     logLevel: { typed: ['debug', 'warn', 'error'], parsed: ['debug', 'warn', 'error'] },
   };
 
@@ -158,6 +160,13 @@ test('--max-memory takes sizes as people type them, and refuses those too small 
   for (const text of ['512', '64MiB', '-1', '50%', '1GB/s', 'much', '']) {
     const message = `--max-memory is "${text}", but must be auto, off, or a size of at least 128MiB, such as 512MiB or 2GB`;
     t.throws(() => parse(text), { message });
+  }
+});
+
+test('--max-collection-size refuses a size that a record cannot hold, or that lacks its unit', async (t) => {
+  for (const maxCollectionSize of ['16MiB', '16711681', '8', 'off', '1MB/s']) {
+    const message = `--max-collection-size is "${maxCollectionSize}", but must be a size from 1KiB to 16320KiB, such as 512KiB or 12MiB`;
+    t.throws(() => resolve({ commandLine: { maxCollectionSize } }), { message });
   }
 });
 

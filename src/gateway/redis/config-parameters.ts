@@ -37,6 +37,7 @@ export const PARAMETERS: readonly Parameter[] = [
   fixed('appendonly', (host) => (isOnDisk(host) ? 'yes' : 'no')),
   fixed('appendfsync', ({ fsync }) => (fsync === 'never' ? 'no' : fsync)),
   fixed('proto-max-bulk-len', () => String(REQUEST_LIMITS.bulkBytesMax)),
+  fixed('max-collection-size', ({ service }) => String(service.collections.bytesMax)),
   fixed('requirepass', ({ service }) => (service.authenticator.hasPassword ? '(redacted)' : '')),
   fixed('notify-keyspace-events', () => ''),
   fixed('cluster-enabled', () => 'no'),

@@ -22,6 +22,7 @@ t.test('parameters say what is true of the node', async (t) => {
     save: '',
     appendonly: 'yes',
     appendfsync: 'everysec',
+    'max-collection-size': '8388608',
     requirepass: '',
     'slowlog-log-slower-than': '10000',
     'slowlog-max-len': '128',
