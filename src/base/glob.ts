@@ -26,8 +26,11 @@ export class Glob {
     for (let at = 0; at < pattern.length; ) at = this.#read(pattern, at);
   }
 
-  /** Whether the pattern matches the whole text. */
-  matches(text: Uint8Array): boolean {
+  /**
+   * Whether the pattern matches the whole text.
+   * @param onRetry receives the number of steps that a mismatch has wasted, and may throw to end the match.
+   */
+  matches(text: Uint8Array, onRetry?: (steps: number) => void): boolean {
     const elements = this.#elements;
     let at = 0;
     let inText = 0;
@@ -43,6 +46,7 @@ export class Glob {
         at++;
         inText++;
       } else if (afterStar >= 0) {
+        onRetry?.(at - afterStar);
         at = afterStar;
         inText = ++triedAt;
       } else {
@@ -66,6 +70,8 @@ export class Glob {
       this.#elements.push(pattern[at + 1]!);
       return at + 2;
     }
+    // A run of stars is one element, so that a match costs no more than its text unless it backtracks.
+    if (byte === STAR && this.#elements.at(-1) === ANY_TEXT) return at + 1;
     this.#elements.push(byte === STAR ? ANY_TEXT : byte === QUESTION ? ANY_BYTE : byte);
     return at + 1;
   }

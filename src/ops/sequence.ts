@@ -1,6 +1,7 @@
 /** Several operations on one key as a single atomic operation: a Redis transaction, a pipeline's batch, or forwarded writes. */
 import { definite, KvError } from '../base/errors.js';
 import { arrayField, type Body, integerField } from '../wire/body.js';
+import { workOf } from './failed-work.js';
 import { copiedBytesOf, type FoundKey, KeyView } from './key-view.js';
 import { hasVersion, isVersionPair, type VersionPair } from './keys.js';
 import type { OperationType, Outcome } from './operation-type.js';
@@ -39,7 +40,7 @@ export function sequenceOf(
       return run(body, found, nowMs);
     } catch (error) {
       if (!(error instanceof KvError)) throw error;
-      return { result: { code: error.code, message: error.message } };
+      return { result: { code: error.code, message: error.message }, work: workOf(error) };
     }
   };
   return {

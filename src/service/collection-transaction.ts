@@ -3,7 +3,7 @@ import { latin1, latin1Bytes } from '../base/bytes.js';
 import { definite } from '../base/errors.js';
 import { keyIndexesIn } from '../collections/key-positions.js';
 import type { CollectionCommand } from '../ops/collections/command.js';
-import { encodeReply } from '../ops/collections/reply.js';
+import { runCommand } from '../ops/collections/operations.js';
 import { type RunSettings, Workspace } from '../ops/collections/workspace.js';
 import type { TransactionRequest } from '../transactions/request.js';
 import { type KeyAccess, READ, SEVERAL_KEYS_ACCESS } from './access/key-access.js';
@@ -40,9 +40,9 @@ export function collectionTransaction(
         return (access & READ) === 0 ? view.readForWrite(latin1Bytes(name)) : view.read(latin1Bytes(name));
       };
       const keys = new Workspace(load, settings);
-      const reply = encodeReply(command.run(words, keys), settings.protocol, settings.replyBytesMax);
+      const { reply, changes } = view.chargingFailure(() => runCommand(command, words, keys, settings));
       view.charge(keys.work + reply.length);
-      for (const [name, state] of keys.changes()) view.write(latin1Bytes(name), state);
+      for (const [name, state] of changes) view.write(latin1Bytes(name), state);
       return reply;
     },
   };

@@ -4,6 +4,7 @@ import { latin1 } from '../base/bytes.js';
 import { storedKey } from '../base/databases.js';
 import { definite, type KvError } from '../base/errors.js';
 import { TRANSACTION_KEYS_MAX } from '../base/limits.js';
+import { workOf } from '../ops/failed-work.js';
 import { requireValueSize } from '../ops/fields.js';
 import { ABSENT, copiedBytesOf, type FoundKey, type KeyState, UNKNOWN_VERSION } from '../ops/key-view.js';
 import { encodedBytesMax, SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED } from '../ops/sequence.js';
@@ -88,7 +89,11 @@ export class TransactionView {
     const name = latin1(stored);
     const found = this.#stateOf(name);
     this.#scannedBytes += (SCAN_WEIGHTS[operation.op] ?? 0) * (found.value?.length ?? 0);
-    const { next, result, work = 0 } = applyOperation(operation, found, this.nowMs);
+    const {
+      next,
+      result,
+      work = 0,
+    } = this.chargingFailure(() => applyOperation(operation, found, this.nowMs));
     this.charge(encodedBytesMax(result) + work);
     if (next !== undefined) this.#write(name, next);
     return result;
@@ -181,6 +186,16 @@ export class TransactionView {
   charge(bytes: number): void {
     this.#copiedBytes += bytes;
     if (this.#copiedBytes > SEQUENCE_BYTES_MAX) this.#exceed(TOO_MUCH_COPIED);
+  }
+
+  /** Runs a step, and charges its work if it fails. @throws KvError */
+  chargingFailure<T>(step: () => T): T {
+    try {
+      return step();
+    } catch (error) {
+      this.charge(workOf(error));
+      throw error;
+    }
   }
 
   #exceed(message: string): never {

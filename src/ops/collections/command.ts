@@ -14,6 +14,9 @@ export interface SeveralKeys extends KeyPositions {
   readonly use: 'read' | 'store' | 'move' | 'pop';
 }
 
+/** Returns an argument by its index after the key; undefined past the last. */
+export type ArgumentAt = (index: number) => Uint8Array | undefined;
+
 export interface CollectionCommand {
   /** Lower case. */
   readonly name: string;
@@ -24,6 +27,8 @@ export interface CollectionCommand {
   readonly arity: number;
   /** `blind` is a write whose reply reveals no element, so it needs no read access. */
   readonly access: 'read' | 'write' | 'blind';
+  /** For a `blind` write: whether its options make it reveal an element after all. */
+  readonly reveals?: (argumentAt: ArgumentAt) => boolean;
   /** It is in Redis's category `@fast`. */
   readonly isFast?: boolean;
   /** It can add data. */

@@ -187,7 +187,13 @@ export const HASH_COMMANDS = inGroup('hash', [
     access: 'read',
     since: '2.8.0',
     summary: 'Returns all matching fields and their values, in one call.',
-    run: ([key, ...args], keys) => scanAll(args, () => keys.open(key!, 'hash').pairs()),
+    run: ([key, ...args], keys) =>
+      scanAll(
+        args,
+        keys,
+        () => keys.open(key!, 'hash'),
+        (hash) => hash.pairs(),
+      ),
   },
 ]);
 
@@ -216,7 +222,9 @@ function addToField([key, field, increment]: readonly string[], keys: Workspace)
   if (addend === undefined) throw badArgument('value is not a valid float');
   if (addend === 'infinite') throw badArgument('value is NaN or Infinity');
   const hash = keys.open(key!, 'hash');
-  const current = parseDecimal(hash.get(field!) ?? '0');
+  const text = hash.get(field!) ?? '0';
+  keys.charge(text.length);
+  const current = parseDecimal(text);
   if (current === undefined) throw badArgument('hash value is not a float');
   if (current === 'infinite') throw badArgument('increment would produce NaN or Infinity');
   const sum = formatDecimal(addDecimals(current, addend));

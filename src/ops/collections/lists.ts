@@ -5,6 +5,7 @@ import {
   badArgument,
   integer,
   keyword,
+  negatable,
   parseMultiPop,
   popCount,
   ranksWithin,
@@ -287,8 +288,9 @@ function remove([key, countText, element]: readonly string[], keys: Workspace): 
   if (indexes.length <= SINGLE_REMOVALS_MAX) {
     for (const at of count < 0 ? indexes : indexes.reverse()) list.removeRange(at, at + 1);
   } else {
-    const removed = new Set(indexes);
-    const kept = list.elements().filter((_, at) => !removed.has(at));
+    const removed = new Uint8Array(list.size);
+    for (const at of indexes) removed[at] = 1;
+    const kept = list.elements().filter((_, at) => removed[at] === 0);
     list.removeRange(0, list.size);
     push(list, 'RIGHT', kept);
   }
@@ -313,7 +315,7 @@ function findPositions([key, element, ...args]: readonly string[], keys: Workspa
   for (let i = 0; i < args.length; i += 2) {
     const [option, value] = [keyword(args[i]), args[i + 1]];
     if (value === undefined) throw syntaxError();
-    if (option === 'RANK') rank = integer(value);
+    if (option === 'RANK') rank = negatable(value);
     else if (option === 'COUNT') count = atLeast(0, value, "COUNT can't be negative");
     else if (option === 'MAXLEN') lengthMax = atLeast(0, value, "MAXLEN can't be negative");
     else throw syntaxError();

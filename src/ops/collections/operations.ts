@@ -2,11 +2,13 @@
  * The entries of the operation table for collections: two that run a command on one key, and one that stores a whole
  * collection. Gateways get them from `service/collections.ts`, and never take them from a client as they are.
  */
+
 import { latin1 } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../base/limits.js';
 import { Collection } from '../../collections/collection.js';
 import { arrayField, integerField } from '../../wire/body.js';
+import { withWork } from '../failed-work.js';
 import { requireInteger } from '../fields.js';
 import { SET, type SetArgs, setValue } from '../keys.js';
 import type { Done, OperationType } from '../operation-type.js';
@@ -48,6 +50,24 @@ export function requireArity({ name, arity }: CollectionCommand, count: number):
   if (arity >= 0 ? count + 1 !== arity : count + 1 < -arity) throw wrongArity(name);
 }
 
+/**
+ * @param args those after the name, in Latin-1.
+ * @returns the encoded reply, and the states for the caller to store.
+ * @throws KvError, which carries the work done so far.
+ */
+export function runCommand(
+  command: CollectionCommand,
+  args: readonly string[],
+  keys: Workspace,
+  { protocol, replyBytesMax }: Pick<CommandArgs, 'protocol' | 'replyBytesMax'>,
+): { readonly reply: Uint8Array; readonly changes: ReturnType<Workspace['changes']> } {
+  try {
+    return { reply: encodeReply(command.run(args, keys), protocol, replyBytesMax), changes: keys.changes() };
+  } catch (error) {
+    throw withWork(error, keys.work);
+  }
+}
+
 function commandOperation(access: 'read' | 'write'): OperationType<CommandArgs, CommandResult> {
   return {
     access,
@@ -73,13 +93,14 @@ function commandOperation(access: 'read' | 'write'): OperationType<CommandArgs, 
     apply(operation, found) {
       const keys = new Workspace(() => found, operation);
       const args = [THE_KEY, ...operation.args.map((arg) => latin1(arg))];
-      const reply = encodeReply(
-        COLLECTION_COMMANDS.get(operation.command)!.run(args, keys),
-        operation.protocol,
-        operation.replyBytesMax,
+      const { reply, changes } = runCommand(
+        COLLECTION_COMMANDS.get(operation.command)!,
+        args,
+        keys,
+        operation,
       );
       const result = access === 'read' ? { reply, exists: found.value !== undefined } : { reply };
-      return { next: keys.changes()[0]?.[1], result, work: keys.work };
+      return { next: changes[0]?.[1], result, work: keys.work };
     },
   };
 }

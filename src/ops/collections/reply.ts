@@ -1,16 +1,18 @@
 /** The reply of a command on collections, and its encoding in RESP2 or RESP3. */
+
 import { copyBytes } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
 import { HeldBytes } from '../../wire/resp/held-bytes.js';
 import { ReplyWriter } from '../../wire/resp/reply-writer.js';
+import { withWork } from '../failed-work.js';
 
 /** A string is a bulk string in Latin-1, a number or a bigint is an integer, and undefined is nil. */
 export type Reply = string | number | bigint | undefined | readonly Reply[] | ((reply: ReplyWriter) => void);
 
 export type Pair = readonly [Reply, Reply];
 
-/** Only a command that repeats elements, such as SRANDMEMBER or HMGET, can reach it. */
-export const REPLY_BYTES_MAX = 128 * 1024 * 1024;
+/** It leaves room for the framing of a whole collection, and bounds commands that repeat elements, such as HMGET. */
+export const REPLY_BYTES_MAX = 32 * 1024 * 1024;
 
 export const OK: Reply = (reply) => reply.status('OK');
 export const NIL_ARRAY: Reply = (reply) => reply.nilArray();
@@ -27,6 +29,8 @@ export function encodeReply(reply: Reply, protocol: 2 | 3, bytesMax = REPLY_BYTE
     write(reply);
     requireRoom(0);
     return copyBytes(held.bytes.subarray(0, held.length));
+  } catch (error) {
+    throw withWork(error, held.length);
   } finally {
     held.release();
   }

@@ -30,7 +30,9 @@ export function sample<T>({ size, slice }: Population<T>, count: number, random:
 export function parseSample(args: readonly string[], option: string): { count: number; hasOption: boolean } {
   const count = negatable(args[0]!);
   if (args.length > 2 || (args.length === 2 && keyword(args[1]) !== option)) throw syntaxError();
-  if (args.length === 2 && Math.abs(count) > 2 ** 62) throw badArgument('value is out of range');
+  // Twice the count must have 64 bits.
+  if (args.length === 2 && BigInt(args[0]!.replace('-', '')) >= 2n ** 62n)
+    throw badArgument('value is out of range');
   return { count, hasOption: args.length === 2 };
 }
 

@@ -18,7 +18,10 @@ export function parseDouble(text: string): number | undefined {
 export function score(text: string, message = 'value is not a valid float'): number {
   const value = parseDouble(text);
   const isExtreme = value === 0 || !Number.isFinite(value);
-  if (value === undefined || (isExtreme && /[1-9]/.test(DECIMAL.exec(text)?.[1] ?? '')))
+  if (
+    value === undefined ||
+    (isExtreme && /[1-9a-f]/i.test((DECIMAL.exec(text) ?? HEXADECIMAL.exec(text))?.[1] ?? ''))
+  )
     throw badArgument(message);
   return value;
 }

@@ -1,4 +1,5 @@
 /** The commands on sets. */
+
 import type { SetEditor } from '../../collections/editors.js';
 import {
   atLeast,
@@ -13,6 +14,7 @@ import { inGroup } from './command.js';
 import { type Reply, setReply } from './reply.js';
 import { sample } from './sampling.js';
 import { SCAN_SYNTAX, scanAll } from './scanning.js';
+import { difference, intersection, union } from './set-algebra.js';
 import type { Workspace } from './workspace.js';
 
 export const SET_COMMANDS = inGroup('set', [
@@ -112,11 +114,11 @@ export const SET_COMMANDS = inGroup('set', [
     since: '2.8.0',
     summary: 'Returns all matching members, in one call.',
     run: ([key, ...args], keys) =>
-      scanAll(args, () =>
-        keys
-          .open(key!, 'set')
-          .members()
-          .map((member) => [member]),
+      scanAll(
+        args,
+        keys,
+        () => keys.open(key!, 'set'),
+        (set) => set.members().map((member) => [member]),
       ),
   },
   {
@@ -138,7 +140,7 @@ export const SET_COMMANDS = inGroup('set', [
     keys: { last: -1, use: 'read' },
     since: '1.0.0',
     summary: 'Returns the members that all sets have.',
-    run: (names, keys) => setReply(intersection(openAll(names, keys))),
+    run: (names, keys) => setReply(intersection(openAll(names, keys), keys)),
   },
   {
     name: 'sinterstore',
@@ -149,7 +151,8 @@ export const SET_COMMANDS = inGroup('set', [
     keys: { last: -1, use: 'store' },
     since: '1.0.0',
     summary: 'Stores the members that all sets have. Returns their number.',
-    run: ([destination, ...names], keys) => store(destination!, intersection(openAll(names, keys)), keys),
+    run: ([destination, ...names], keys) =>
+      store(destination!, intersection(openAll(names, keys), keys), keys),
   },
   {
     name: 'sunion',
@@ -159,7 +162,7 @@ export const SET_COMMANDS = inGroup('set', [
     keys: { last: -1, use: 'read' },
     since: '1.0.0',
     summary: 'Returns the members that any set has.',
-    run: (names, keys) => setReply(union(openAll(names, keys))),
+    run: (names, keys) => setReply(union(openAll(names, keys), keys)),
   },
   {
     name: 'sunionstore',
@@ -170,7 +173,7 @@ export const SET_COMMANDS = inGroup('set', [
     keys: { last: -1, use: 'store' },
     since: '1.0.0',
     summary: 'Stores the members that any set has. Returns their number.',
-    run: ([destination, ...names], keys) => store(destination!, union(openAll(names, keys)), keys),
+    run: ([destination, ...names], keys) => store(destination!, union(openAll(names, keys), keys), keys),
   },
   {
     name: 'sdiff',
@@ -180,7 +183,7 @@ export const SET_COMMANDS = inGroup('set', [
     keys: { last: -1, use: 'read' },
     since: '1.0.0',
     summary: 'Returns the members that only the first set has.',
-    run: (names, keys) => setReply(difference(openAll(names, keys))),
+    run: (names, keys) => setReply(difference(openAll(names, keys), keys)),
   },
   {
     name: 'sdiffstore',
@@ -191,7 +194,7 @@ export const SET_COMMANDS = inGroup('set', [
     keys: { last: -1, use: 'store' },
     since: '1.0.0',
     summary: 'Stores the members that only the first set has. Returns their number.',
-    run: ([destination, ...names], keys) => store(destination!, difference(openAll(names, keys)), keys),
+    run: ([destination, ...names], keys) => store(destination!, difference(openAll(names, keys), keys), keys),
   },
   {
     name: 'sintercard',
@@ -241,32 +244,15 @@ function countIntersection(args: readonly string[], keys: Workspace): Reply {
     if (keyword(args[i]) !== 'LIMIT' || i + 1 === args.length) throw syntaxError();
     limit = cardinalityLimit(args[i + 1]!);
   }
-  return Math.min(limit, intersection(openAll(args.slice(1, end), keys)).length);
+  return Math.min(limit, intersection(openAll(args.slice(1, end), keys), keys).length);
 }
 
 function openAll(names: readonly string[], keys: Workspace): SetEditor[] {
   return names.map((name) => keys.open(name, 'set'));
 }
 
-function intersection(sets: readonly SetEditor[]): string[] {
-  const [smallest, ...others] = [...new Set(sets)].sort((a, b) => a.size - b.size);
-  return smallest!.members().filter((member) => others.every((set) => set.has(member)));
-}
-
-function union(sets: readonly SetEditor[]): string[] {
-  return [...new Set([...new Set(sets)].flatMap((set) => set.members()))].sort();
-}
-
-/** Each set costs the smaller of its own size and that of the result so far. */
-function difference([first, ...others]: readonly SetEditor[]): string[] {
-  const rest = new Set(first!.members());
-  for (const set of new Set(others))
-    for (const member of set.size < rest.size ? set.members() : rest)
-      if (set.has(member)) rest.delete(member);
-  return [...rest];
-}
-
 function store(destination: string, members: readonly string[], keys: Workspace): number {
+  keys.chargeElements(members.length, 0);
   const set = keys.replace(destination, 'set');
   for (const member of members) set.add(member);
   return set.size;

@@ -1,17 +1,18 @@
 /** Unions, intersections and differences of sorted sets. A plain set counts as a sorted set whose scores are all 1. */
-import type { Scored } from '../../collections/editors.js';
+
+import { type Scored, SetEditor, type SortedSetEditor } from '../../collections/editors.js';
 import { badArgument, cardinalityLimit, integer, keyword, syntaxError } from './arguments.js';
 import { inGroup } from './command.js';
 import type { Reply } from './reply.js';
 import { membersReply, score } from './scores.js';
+import { intersection as commonMembers, difference as ownMembers } from './set-algebra.js';
 import { storeMembers } from './sorted-set-ranges.js';
 import type { Workspace } from './workspace.js';
 
 interface Source {
-  readonly size: number;
+  /** A key that is named twice has the same object here. */
+  readonly set: SetEditor | SortedSetEditor;
   weight: number;
-  members(): readonly Scored[];
-  scoreOf(member: string): number | undefined;
 }
 
 interface Request {
@@ -21,7 +22,8 @@ interface Request {
   limit: number;
 }
 
-type Combine = (request: Request) => Map<string, number>;
+/** Returns the members in byte order. */
+type Combine = (request: Request, keys: Workspace) => Scored[];
 
 const sum = (a: number, b: number): number => a + b || 0;
 const AGGREGATES = new Map([
@@ -104,14 +106,15 @@ export const SORTED_SET_ALGEBRA_COMMANDS = inGroup('sorted-set', [
     summary: 'Returns the number of members that all sorted sets have.',
     run: (args, keys) => {
       const request = parse('zintercard', args, ['LIMIT'], keys);
-      return Math.min(request.limit, intersection(request).size);
+      return Math.min(request.limit, commonMembers(setsOf(request), keys).length);
     },
   },
 ]);
 
 function read(name: string, combine: Combine, args: readonly string[], keys: Workspace): Reply {
   const request = parse(name, args, [...optionsOf(combine), 'WITHSCORES'], keys);
-  const members = [...combine(request)].sort(([a, x], [b, y]) => (x === y ? (a < b ? -1 : 1) : x - y));
+  // The sort is stable, so equal scores stay in the order of their members.
+  const members = combine(request, keys).sort((a, b) => (a[1] === b[1] ? 0 : a[1] - b[1]));
   return membersReply(members, request.hasScores);
 }
 
@@ -121,7 +124,7 @@ function store(
   [destination, ...args]: readonly string[],
   keys: Workspace,
 ): Reply {
-  return storeMembers(destination!, [...combine(parse(name, args, optionsOf(combine), keys))], keys);
+  return storeMembers(destination!, combine(parse(name, args, optionsOf(combine), keys), keys), keys);
 }
 
 function optionsOf(combine: Combine): string[] {
@@ -154,57 +157,60 @@ function aggregateOf(text: string): Request['aggregate'] {
 }
 
 function sourceOf(key: string, keys: Workspace): Source {
-  if (keys.typeOf(key) === 'set') {
-    const set = keys.open(key, 'set');
-    return {
-      size: set.size,
-      weight: 1,
-      members: () => set.members().map((member) => [member, 1]),
-      scoreOf: (member) => (set.has(member) ? 1 : undefined),
-    };
-  }
-  const set = keys.open(key, 'zset');
-  return { size: set.size, weight: 1, members: () => set.range(), scoreOf: (member) => set.scoreOf(member) };
+  return { set: keys.typeOf(key) === 'set' ? keys.open(key, 'set') : keys.open(key, 'zset'), weight: 1 };
+}
+
+function setsOf({ sources }: Request): Source['set'][] {
+  return sources.map(({ set }) => set);
 }
 
 /** Redis adds scores in this order, and floating-point addition is not associative. */
 function smallestFirst(sources: readonly Source[]): Source[] {
-  return [...sources].sort((a, b) => a.size - b.size);
+  return [...sources].sort((a, b) => a.set.size - b.set.size);
 }
 
-function union({ sources, aggregate }: Request): Map<string, number> {
-  const scores = new Map<string, number>();
-  for (const { members, weight } of smallestFirst(sources)) {
-    for (const [member, value] of members()) {
-      const [total, weighted] = [scores.get(member), value * weight || 0];
-      scores.set(member, total === undefined ? weighted : aggregate(total, weighted));
-    }
+function scoreIn(set: Source['set'], member: string): number | undefined {
+  if (set instanceof SetEditor) return set.has(member) ? 1 : undefined;
+  return set.scoreOf(member);
+}
+
+/** In byte order. 0 × ∞ counts as 0. */
+function weighted({ set, weight }: Source, keys: Workspace): [member: string, score: number][] {
+  keys.chargeElements(set.size, set.bytes);
+  if (set instanceof SetEditor) return set.members().map((member) => [member, weight || 0]);
+  return set.byMember().map(([member, value]) => [member, value * weight || 0]);
+}
+
+function union({ sources, aggregate }: Request, keys: Workspace): Scored[] {
+  const all = smallestFirst(sources).flatMap((source) => weighted(source, keys));
+  const members: typeof all = [];
+  // The sort is stable, so the scores of a member stay in the order of the sources.
+  for (const entry of all.sort((a, b) => (a[0] === b[0] ? 0 : a[0] < b[0] ? -1 : 1))) {
+    const last = members.at(-1);
+    if (last?.[0] === entry[0]) last[1] = aggregate(last[1], entry[1]);
+    else members.push(entry);
   }
-  return scores;
+  return members;
 }
 
-function intersection({ sources, aggregate }: Request): Map<string, number> {
+function intersection({ sources, aggregate }: Request, keys: Workspace): Scored[] {
   const [smallest, ...others] = smallestFirst(sources);
-  const scores = new Map(
-    smallest!.members().map(([member, value]) => [member, value * smallest!.weight || 0]),
-  );
-  for (const { scoreOf, weight } of others) {
-    for (const [member, total] of scores) {
-      const value = scoreOf(member);
-      if (value === undefined) scores.delete(member);
+  let members = weighted(smallest!, keys);
+  for (const { set, weight } of others) {
+    members = members.filter((entry) => {
+      keys.chargeElements(1, entry[0].length);
+      const value = scoreIn(set, entry[0]);
+      if (value === undefined) return false;
       // As in Redis, 0 × ∞ resets a sum, and leaves a minimum or maximum as it is.
-      else if (aggregate === sum || !Number.isNaN(value * weight))
-        scores.set(member, aggregate(total, value * weight));
-    }
+      if (aggregate === sum || !Number.isNaN(value * weight))
+        entry[1] = aggregate(entry[1], value * weight) || 0;
+      return true;
+    });
   }
-  return scores;
+  return members;
 }
 
-/** Each source costs the smaller of its own size and that of the result so far. */
-function difference({ sources: [first, ...others] }: Request): Map<string, number> {
-  const scores = new Map(first!.members());
-  for (const { size, members, scoreOf } of others)
-    for (const [member] of size < scores.size ? members() : scores)
-      if (scoreOf(member) !== undefined) scores.delete(member);
-  return scores;
+function difference(request: Request, keys: Workspace): Scored[] {
+  const sets = setsOf(request);
+  return ownMembers(sets, keys).map((member) => [member, scoreIn(sets[0]!, member)!]);
 }

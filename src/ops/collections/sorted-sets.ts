@@ -1,8 +1,9 @@
 /** The commands on single members of sorted sets, and the pops. */
+import { latin1 } from '../../base/bytes.js';
 import type { Scored, SortedSetEditor } from '../../collections/editors.js';
 import { doubleText } from '../../wire/resp/double-text.js';
 import { badArgument, keyword, parseMultiPop, popCount, syntaxError } from './arguments.js';
-import { inGroup } from './command.js';
+import { type ArgumentAt, inGroup } from './command.js';
 import { doubleReply, NIL_ARRAY, type Reply } from './reply.js';
 import { parseSample, sample } from './sampling.js';
 import { SCAN_SYNTAX, scanAll } from './scanning.js';
@@ -17,6 +18,7 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
     syntax: 'key [NX|XX] [GT|LT] [CH] [INCR] score member [score member ...]',
     arity: -4,
     access: 'blind',
+    reveals: hasIncrementOption,
     isFast: true,
     grows: true,
     since: '1.2.0',
@@ -151,11 +153,11 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
     since: '2.8.0',
     summary: 'Returns all matching members and their scores, in one call.',
     run: ([key, ...args], keys) =>
-      scanAll(args, () =>
-        keys
-          .open(key!, 'zset')
-          .range()
-          .map(([member, value]) => [member, doubleText(value)]),
+      scanAll(
+        args,
+        keys,
+        () => keys.open(key!, 'zset'),
+        (set) => set.range().map(([member, value]) => [member, doubleText(value)]),
       ),
   },
 ]);
@@ -180,6 +182,15 @@ function add(args: readonly string[], implied: readonly string[], keys: Workspac
     stored = next;
   }
   return options.has('INCR') ? doubleReply(stored) : counted;
+}
+
+function hasIncrementOption(argumentAt: ArgumentAt): boolean {
+  for (let i = 0; ; i++) {
+    const bytes = argumentAt(i);
+    const option = bytes === undefined || bytes.length > 'INCR'.length ? '' : keyword(latin1(bytes));
+    if (option === 'INCR') return true;
+    if (!ADD_OPTIONS.includes(option)) return false;
+  }
 }
 
 function parseAdd(

@@ -1,8 +1,8 @@
 /** What a request does with a key, in the terms of the `%R~` and `%W~` rules. */
 import { COLLECTION_COMMANDS } from '../../ops/collections/all.js';
-import type { CollectionCommand, SeveralKeys } from '../../ops/collections/command.js';
+import type { ArgumentAt, CollectionCommand, SeveralKeys } from '../../ops/collections/command.js';
 import { accessOf, OPERATION_NAMES, type Operation, type OperationName } from '../../ops/table.js';
-import type { Body } from '../../wire/body.js';
+import { arrayField, type Body } from '../../wire/body.js';
 
 /** A bit set. */
 export type KeyAccess = 1 | 2 | 3;
@@ -27,11 +27,9 @@ export function keyAccessOf(operation: Operation): KeyAccess {
     return (operation.get === true || access === 0 ? access | READ : access) as KeyAccess;
   }
   if (accessOf(operation) === 'read') return READ;
-  const isBlind =
-    operation.op === 'changeCollection'
-      ? COLLECTION_COMMANDS.get(operation.command)?.access === 'blind'
-      : BLIND_WRITES.has(operation.op);
-  return isBlind && operation.get !== true ? WRITE : READ_WRITE;
+  if (operation.get === true) return READ_WRITE;
+  if (operation.op === 'changeCollection') return keyAccessOfChange(operation);
+  return BLIND_WRITES.has(operation.op) ? WRITE : READ_WRITE;
 }
 
 /** For a command on several collections. `firstKeyAccess` is present if the first key differs from the others. */
@@ -45,8 +43,18 @@ export const SEVERAL_KEYS_ACCESS: Readonly<
 };
 
 /** For a command on one collection. */
-export function keyAccessOfCommand({ access }: CollectionCommand): KeyAccess {
-  return access === 'read' ? READ : access === 'blind' ? WRITE : READ_WRITE;
+export function keyAccessOfCommand(
+  { access, reveals }: CollectionCommand,
+  argumentAt: ArgumentAt,
+): KeyAccess {
+  if (access === 'read') return READ;
+  return access === 'blind' && reveals?.(argumentAt) !== true ? WRITE : READ_WRITE;
+}
+
+function keyAccessOfChange(body: Body): KeyAccess {
+  const [command, args] = [COLLECTION_COMMANDS.get(body.command), arrayField(body, 'args') ?? []];
+  if (command === undefined || command.access === 'read') return READ_WRITE;
+  return keyAccessOfCommand(command, (i) => (args[i] instanceof Uint8Array ? args[i] : undefined));
 }
 
 /** The operations in a sequence are not validated until they run. */

@@ -28,8 +28,7 @@ export const COLLECTION_TYPE_COMMANDS: readonly Command[] = [...COLLECTION_COMMA
 
 function commandOf(definition: CollectionCommand): Command {
   const { name, arity, group, since, summary, keys, syntax } = definition;
-  const access =
-    keys === undefined ? { keyAccess: keyAccessOfCommand(definition) } : SEVERAL_KEYS_ACCESS[keys.use];
+  const access = keys === undefined ? { keyAccess: accessToKey(definition) } : SEVERAL_KEYS_ACCESS[keys.use];
   const common = {
     ...{ name, arity, group, since, summary, ...access },
     flags: flagsOf(definition),
@@ -52,6 +51,14 @@ function commandOf(definition: CollectionCommand): Command {
     order: 'alone',
     begin: (context, args) => runOnKeys(definition, context, args),
   };
+}
+
+function accessToKey(definition: CollectionCommand): Command['keyAccess'] {
+  if (definition.reveals === undefined) return keyAccessOfCommand(definition, () => undefined);
+  return (args, keyIndex) =>
+    keyAccessOfCommand(definition, (i) =>
+      keyIndex + 1 + i < args.count ? args.view(keyIndex + 1 + i) : undefined,
+    );
 }
 
 function flagsOf({ access, grows, isFast, keys }: CollectionCommand): CommandFlag[] {
