@@ -2,8 +2,8 @@
  * The context of one Redis command in flight: gives the command access to the store, and writes its reply in request
  * order.
  *
- * A command on keys uses only `get`, `put`, `execute`, `failIfExists`, `readKeys`, `writeKeys` and `transact`, once and
- * before `begin` returns, and takes the time from `nowMs`. It then runs unchanged alone, in a one-key MULTI or a
+ * A command on keys uses only `get`, `put`, `execute`, `failIfExists`, `describeString`, `readKeys`, `writeKeys` and `transact`,
+ * once and before `begin` returns, and takes the time from `nowMs`. It then runs unchanged alone, in a one-key MULTI or a
  * pipeline's batch (`key-sequence.ts`), and on a transaction's view (`view-commands.ts`). Until it has its result it has no other
  * effect, because it may begin several times.
  *
@@ -230,10 +230,15 @@ export class CommandContext implements Responder, OrderedStep {
     });
   }
 
-  /** Redis reports some invalid arguments only if {@link key} exists. */
+  /** Redis reports some invalid arguments only if {@link key} holds a string. */
   failIfExists(text: string, replyIfAbsent: Reply): void {
-    this.perform(this.key.key(), { op: 'describe' }, ({ exists }) =>
-      exists ? this.fail(text) : this.reply(replyIfAbsent),
+    this.describeString(({ exists }) => (exists ? this.fail(text) : this.reply(replyIfAbsent)));
+  }
+
+  /** Fails if {@link key} holds a collection. Otherwise `onResult` must reply. */
+  describeString(onResult: (result: { readonly exists: boolean; readonly length: number }) => void): void {
+    this.perform(this.key.key(), { op: 'describe' }, (result) =>
+      result.type === undefined ? onResult(result) : this.fail(WRONG_TYPE),
     );
   }
 

@@ -8,7 +8,14 @@ import { CATEGORIES, type Category } from '../../../service/access/permission.js
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { categoriesOf } from '../acl-categories.js';
 import { keywordAt } from '../arguments.js';
-import { type Command, type CommandFlag, fullName, keyIndexes, takesArguments } from '../command.js';
+import {
+  type Command,
+  type CommandFlag,
+  fullName,
+  keyIndexes,
+  lastKeyIndex,
+  takesArguments,
+} from '../command.js';
 import type { CommandContext } from '../command-context.js';
 import { replyDocs, replyInfo } from '../command-replies.js';
 import { SYNTAX_ERROR } from '../errors.js';
@@ -189,6 +196,12 @@ function getKeys(context: CommandContext, args: RequestArguments, commands: read
   if (!takesArguments(command, count)) {
     return context.fail('ERR Invalid number of arguments specified for command');
   }
+  // Only a script may have a `numkeys` of 0.
+  if (
+    command.group !== 'scripting' &&
+    lastKeyIndex(command.keys, args, INNER) - INNER === command.keys.countAt
+  )
+    return context.fail('ERR Invalid arguments specified for command');
   const keys = keyIndexes(command, args, INNER).map((index) => args.copy(index));
   context.reply((reply) => reply.value(keys));
 }

@@ -1,16 +1,19 @@
 /** Generic key commands: existence, type, TTL and deletion. */
 
 import { definite, indefinite, KvError } from '../../../base/errors.js';
+import { decodeValue } from '../../../collections/collection.js';
+import type { Entry } from '../../../ops/keys.js';
 import { READ_WRITE, WRITE } from '../../../service/access/key-access.js';
 import { SELECT } from '../../../service/access/permission.js';
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { distinctFrom, keywordAt, parseInteger } from '../arguments.js';
+import { distinctFrom, keywordAt } from '../arguments.js';
 import { type Command, type CommandFlag, keyCommand } from '../command.js';
 import { type CommandContext, OK, type Reply } from '../command-context.js';
 import { inDatabase } from '../databases.js';
 import { SYNTAX_ERROR } from '../errors.js';
 import { writeAll } from '../key-writes.js';
+import { encodingOf } from '../object-encoding.js';
 import { helpCommand } from './help.js';
 import { eachPage } from './scan.js';
 
@@ -18,8 +21,6 @@ const NO_SWAP =
   'ERR SWAPDB is not supported, because the database determines which nodes store a key; use SELECT, or MOVE each key';
 const NO_KEY = -2;
 const NO_EXPIRY = -1;
-/** The longest value that Redis encodes as `embstr`. */
-const EMBEDDED_BYTES_MAX = 44;
 
 export const KEY_COMMANDS: readonly Command[] = [
   {
@@ -100,16 +101,15 @@ export const KEY_COMMANDS: readonly Command[] = [
         flags: ['readonly'],
         keys: { first: 2, last: 2, step: 1 },
         group: 'generic',
-        summary: 'Returns the encoding that Redis would use: int, embstr or raw. Quoral stores plain bytes.',
+        summary: 'Returns the encoding that Redis would use, such as embstr or listpack. Quoral has its own.',
         since: '2.2.3',
         complexity: 'O(1)',
         arguments: [{ name: 'key', type: 'key' }],
         order: 'keys',
-        begin: (context) =>
-          context.execute({ op: 'getRange', first: 0, last: EMBEDDED_BYTES_MAX }, replyEncoding),
+        begin: (context) => context.execute({ op: 'get', anyType: true }, replyEncoding),
       },
       helpCommand('object', 'generic', '6.2.0', [
-        ['ENCODING <key>', 'Return the encoding that Redis would use: int, embstr or raw.'],
+        ['ENCODING <key>', 'Return the encoding that Redis would use, such as embstr or listpack.'],
       ]),
     ],
   },
@@ -192,11 +192,9 @@ function countExisting(context: CommandContext, args: RequestArguments): void {
   );
 }
 
-/** @param value a prefix of the value, up to one byte longer than the `embstr` limit. */
-function replyEncoding(reply: ReplyWriter, { exists, value }: { exists: boolean; value: Uint8Array }): void {
-  if (!exists) return reply.nil();
-  if (parseInteger(value, 0, value.length) !== undefined) return reply.text('int');
-  reply.text(value.length <= EMBEDDED_BYTES_MAX ? 'embstr' : 'raw');
+function replyEncoding(reply: ReplyWriter, { entry }: { readonly entry: Entry | null }): void {
+  if (entry === null) reply.nil();
+  else reply.text(encodingOf(decodeValue(entry.value, entry.isCollection === true)));
 }
 
 function flush(name: string, since: string, summary: string): Command {

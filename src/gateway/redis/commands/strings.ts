@@ -8,7 +8,7 @@ import { type ArgumentDoc, type Command, keyCommand } from '../command.js';
 import { type CommandContext, OK } from '../command-context.js';
 import { NOT_AN_INTEGER, wrongArguments } from '../errors.js';
 import type { HeldValue } from '../many-values.js';
-import { replyDone, replyLength } from '../replies.js';
+import { replyDone } from '../replies.js';
 
 const KEY: ArgumentDoc = { name: 'key', type: 'key' };
 
@@ -51,7 +51,8 @@ export const STRING_COMMANDS: readonly Command[] = [
     flags: ['readonly', 'fast'],
     summary: 'Returns the length of a value in bytes, or 0 if the key is missing.',
     since: '2.2.0',
-    begin: (context) => context.execute({ op: 'describe' }, replyLength),
+    begin: (context) =>
+      context.describeString(({ length }) => context.reply((reply) => reply.integer(length))),
   }),
   rangeCommand(
     'getrange',
