@@ -1,0 +1,244 @@
+/**
+ * The commands on collections get the same replies from Redis and from Quoral, and leave the same keys, except for what
+ * `differential/collections/differences.ts` lists. QUORAL_DIFFERENTIAL_SEED replaces the fixed seeds.
+ */
+import t, { type Test } from 'tap';
+import { SeededRandom } from '../../src/base/seeded-random.js';
+import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.js';
+import { RealCluster } from '../support/real-cluster.js';
+import { fixedSeeds } from '../support/seeds.js';
+import {
+  ARITY_CASES,
+  EXAMPLE_CASES,
+  FIXTURES,
+  OPTION_CASES,
+  TYPE_CASES,
+} from './differential/collections/cases.js';
+import { type Mode, Pair, type Step, type Words, wordsOf } from './differential/collections/pair.js';
+import { ALL_KEYS, fillingCommands, randomCommand } from './differential/collections/random-commands.js';
+import { pick } from './differential/random-words.js';
+import { RespClient } from './resp-client.js';
+import { type Reply, show } from './resp-reply.js';
+import { startRedis, startServers } from './servers.js';
+import { fieldsOf, itemsOf, PROTOCOLS, type Protocol, textOf } from './suite/tables.js';
+import { testWith } from './tools.js';
+
+const { QUORAL_DIFFERENTIAL_SEED: GIVEN } = process.env;
+const SEEDS = GIVEN === undefined ? fixedSeeds('differential').slice(0, 1) : [Number(GIVEN)];
+const NODE_OPTIONS = ['--storage', 'memory', '--max-collection-size', '2MiB'];
+const GROUPS_PER_SEED = 400;
+const NAMES = [...COLLECTION_COMMANDS.values()].map(({ name }) => name);
+
+/** Returns the type, the expiry and the contents of each key. The sort depends on no locale, because it compares digests. */
+const DUMP = `
+  local all = {}
+  for i, key in ipairs(KEYS) do
+    local kind = redis.call('type', key).ok
+    local items = {}
+    if kind == 'string' then items = {redis.call('get', key)}
+    elseif kind == 'list' then items = redis.call('lrange', key, 0, -1)
+    elseif kind == 'zset' then
+      items = redis.call('zrange', key, 0, -1, 'withscores')
+      for j = 2, #items, 2 do items[j] = string.format('%.17g', tonumber(items[j]) + 0) end
+    elseif kind == 'set' then
+      for j, member in ipairs(redis.call('smembers', key)) do items[j] = redis.sha1hex(member) end
+      table.sort(items)
+    elseif kind == 'hash' then
+      local flat = redis.call('hgetall', key)
+      for j = 1, #flat / 2 do items[j] = redis.sha1hex(flat[2 * j - 1] .. '=' .. flat[2 * j]) end
+      table.sort(items)
+    end
+    all[i] = {key, kind, math.min(1, redis.call('ttl', key)), items}
+  end
+  return all`;
+
+function dumpOf(keys: Words): Step {
+  const inner = { isList: true, commands: keys.map((key) => ['afterwards:', key]) };
+  return { words: ['eval_ro', DUMP, String(keys.length), ...keys], inner };
+}
+
+/** Creates the keys of all cases with an expiry, runs the cases, and dumps the keys. */
+function stepsOfCases(pair: Pair, cases: readonly string[], mode: Mode): Step[] {
+  const parts = cases.map((text, number) => {
+    const own = (line: string): Words => wordsOf(line.replaceAll('@', `${number}@`));
+    const keys = [...new Set(text.match(/@\w+/g))];
+    const setup = keys.flatMap((key) =>
+      key in FIXTURES ? [FIXTURES[key]!, `expireat ${key} 4000000000`] : [],
+    );
+    const ownKeys = keys.flatMap(own);
+    return { ownKeys, setup: setup.map(own), steps: pair.stepsOf(text.split('; ').map(own), mode, ownKeys) };
+  });
+  return [
+    ...pair.stepsOf(
+      parts.flatMap(({ setup }) => setup),
+      'plain',
+    ),
+    ...parts.flatMap(({ steps }) => steps),
+    dumpOf(parts.flatMap(({ ownKeys }) => ownKeys)),
+  ];
+}
+
+await testWith(t, ['redis-server'], 'collections behave as in Redis', async (t) => {
+  // One node gives the same replies as three, for a third of the CPU time.
+  const [redis, node] = await Promise.all([startRedis(t), RealCluster.start(t, 1, NODE_OPTIONS)]);
+  const open = (t: Test, protocol: Protocol, address = node.addresses[0]!) =>
+    Pair.open(t, redis.addresses[0]!, address, protocol);
+
+  async function compareCases(t: Test, pair: Pair, cases: readonly string[], mode: Mode): Promise<void> {
+    t.strictSame(
+      await pair.differences(stepsOfCases(pair, cases, mode)),
+      [],
+      `RESP${pair.protocol}, ${mode}`,
+    );
+  }
+
+  await t.test('each command on three nodes', async (t) => {
+    t.strictSame(
+      EXAMPLE_CASES.map((text) => wordsOf(text)[0]),
+      NAMES,
+    );
+    await compareCases(t, await open(t, 3, (await startServers(t)).addresses[0]), EXAMPLE_CASES, 'plain');
+  });
+
+  await t.test('each command in a transaction and in a script', async (t) => {
+    for (const protocol of PROTOCOLS)
+      for (const mode of ['multi', 'script'] as const)
+        await compareCases(t, await open(t, protocol), EXAMPLE_CASES, mode);
+  });
+
+  await t.test('options and errors', async (t) => {
+    const cases = [...EXAMPLE_CASES, ...OPTION_CASES, ...ARITY_CASES];
+    for (const protocol of PROTOCOLS) await compareCases(t, await open(t, protocol), cases, 'plain');
+  });
+
+  await t.test('absent keys and keys of every type', async (t) => {
+    await compareCases(t, await open(t, 2), TYPE_CASES, 'plain');
+    const absent = TYPE_CASES.filter((text) => text.includes('@x'));
+    await compareCases(t, await open(t, 3), absent, 'multi');
+    const onHashes = TYPE_CASES.filter((text) => text.includes('@h'));
+    await compareCases(t, await open(t, 3), onHashes, 'script');
+  });
+
+  await t.test('the node has taken its size limit from the command line', async (t) => {
+    const client = await RespClient.open(t, node.addresses[0]!);
+    t.matchStrict(show(await client.command('RPUSH', 'l', Buffer.alloc(2 ** 21))), /the limit is 2097152 /);
+  });
+
+  await t.test('SCAN with TYPE', async (t) => {
+    const pair = await open(t, 2);
+    const scans = ['string', 'hash', 'SET', 'zset', 'list', 'stream'].map(
+      (type) => `scan 0 count 9999 type ${type}`,
+    );
+    const lines = [...Object.values(FIXTURES), ...scans, 'scan 0 count 9999 match *2 type list', 'keys *'];
+    t.strictSame(await pair.differences(pair.stepsOf(lines.map(wordsOf), 'plain')), []);
+  });
+
+  await t.test('COMMAND INFO and GETKEYS', async (t) => {
+    const pair = await open(t, 3);
+    const [theirs, ours] = await Promise.all([pair.redis, pair.quoral].map(commandInfo));
+    t.strictSame(ours, theirs);
+    const lines = [
+      ...EXAMPLE_CASES,
+      'zunionstore d 2 a b weights 1 2',
+      'zunion 0 a',
+      'lmpop 9 a left',
+      'zdiffstore d 9 a',
+    ];
+    const commands = lines
+      .map((line) => wordsOf(`command getkeys ${line}`))
+      .filter(({ length }) => length > 3);
+    t.strictSame(await pair.differences(pair.stepsOf(commands, 'plain')), []);
+  });
+
+  await t.test('random choices have the same properties', async (t) => {
+    const pair = await open(t, 2);
+    await checkRandomChoices(t, pair.redis);
+    await checkRandomChoices(t, pair.quoral);
+  });
+
+  for (const seed of SEEDS)
+    await t.test(`random commands on large collections (QUORAL_DIFFERENTIAL_SEED=${seed})`, async (t) => {
+      const random = new SeededRandom(seed);
+      const used = new Set<string>();
+      for (const protocol of PROTOCOLS) {
+        const pair = await open(t, protocol);
+        const steps = pair.stepsOf(fillingCommands(random), 'plain');
+        for (let i = 1; i <= GROUPS_PER_SEED / PROTOCOLS.length; i++) {
+          const commands = Array.from({ length: 1 + random.below(5) }, () => randomCommand(random));
+          for (const [name] of commands) used.add(name!);
+          steps.push(...pair.stepsOf(commands, pick(random, ['plain', 'plain', 'multi', 'multi', 'script'])));
+          if (i % 100 === 0) steps.push(dumpOf(ALL_KEYS));
+        }
+        t.strictSame((await pair.differences(steps)).slice(0, 3), [], `RESP${protocol}`);
+      }
+      t.strictSame(
+        NAMES.filter((name) => !used.has(name)),
+        [],
+        'every command was sent',
+      );
+    });
+});
+
+/** All but the tips. Of a key specification's flags, only whether the key is written: Quoral has its own access rules. */
+async function commandInfo(client: RespClient): Promise<string[]> {
+  return itemsOf(await client.command('COMMAND', 'INFO', ...NAMES)).map((info) => {
+    const fields = itemsOf(info);
+    const specs = itemsOf(fields[8]!)
+      .map(fieldsOf)
+      .map((spec) => {
+        const isRead = show(spec.get('flags')!).includes('+RO');
+        return `${isRead} ${show(spec.get('begin_search')!)} ${show(spec.get('find_keys')!)}`;
+      });
+    return [...fields.slice(0, 7).map(show), ...specs].join(' ');
+  });
+}
+
+async function checkRandomChoices(t: Test, client: RespClient): Promise<void> {
+  const numbers = Array.from({ length: 300 }, (_, i) => String(i));
+  const members = numbers.map((n) => `m${n}`);
+  const texts = async (...words: readonly (string | number)[]) =>
+    itemsOf(await client.command(...words)).map(textOf);
+  const isSubset = (chosen: readonly string[]) => chosen.every((member) => members.includes(member));
+  await client.command('HSET', 'h', ...numbers.flatMap((n) => [`m${n}`, n]));
+  await client.command('SADD', 's', ...members);
+  await client.command('ZADD', 'z', ...numbers.flatMap((n) => [n, `m${n}`]));
+  for (const [name, key, option] of [
+    ['HRANDFIELD', 'h', 'WITHVALUES'],
+    ['SRANDMEMBER', 's'],
+    ['ZRANDMEMBER', 'z', 'WITHSCORES'],
+  ] as const) {
+    for (const count of [5, 100, 299, 400]) {
+      const chosen = await texts(name, key, count);
+      t.ok(
+        isSubset(chosen) && chosen.length === Math.min(count, 300) && new Set(chosen).size === chosen.length,
+        `${name} ${count}`,
+      );
+    }
+    // With a fair choice, the chance to miss a member is below 10^-26.
+    t.strictSame(
+      [...new Set(await texts(name, key, -20_000))].sort(),
+      [...members].sort(),
+      `${name} reaches every member`,
+    );
+    const singles: Reply[] = [];
+    while (singles.length < 12) singles.push(await client.command(name, key));
+    t.ok(isSubset(singles.map(textOf)) && new Set(singles.map(textOf)).size > 1, `${name} varies`);
+    if (option === undefined) continue;
+    const pairs = await texts(name, key, -50, option);
+    t.ok(
+      pairs.length === 100 && pairs.every((text, i) => i % 2 === 1 || text === `m${pairs[i + 1]}`),
+      option,
+    );
+  }
+  const popped = [
+    textOf(await client.command('SPOP', 's')),
+    ...(await texts('SPOP', 's', 5)),
+    ...(await texts('SPOP', 's', 200)),
+  ];
+  t.equal(popped.length, 206);
+  t.strictSame(
+    [...popped, ...(await texts('SMEMBERS', 's'))].sort(),
+    [...members].sort(),
+    'SPOP removes what it returns',
+  );
+}

@@ -1,0 +1,97 @@
+/**
+ * Everything in which a reply about a collection may differ from that of Redis 7.0.15. Any other difference is a defect.
+ *
+ * These differences are avoided instead, because the replies have nothing in common:
+ *
+ * - HSCAN, SSCAN and ZSCAN return everything at once. The tests pass a COUNT at which Redis does the same.
+ * - Ranges by member are unspecified unless all scores are equal.
+ * - HINCRBYFLOAT adds decimal numbers, as INCRBYFLOAT does. The tests add numbers that are exact in binary too.
+ * - LPOS refuses the rank −2^63, whose negation overflows in Redis 7.0.
+ * - A score cannot be a hexadecimal fraction, such as `0x1.8p1`.
+ * - OBJECT ENCODING follows from the contents, while Redis never converts a value back to a compact encoding.
+ */
+import { doubleText } from '../../../../src/wire/resp/double-text.js';
+import { type Reply, show } from '../../resp-reply.js';
+
+interface Difference {
+  readonly reason: string;
+  /** Matches the command's words, in lower case and joined by spaces. */
+  readonly commands: RegExp;
+  /** Removes the difference from a reply. */
+  readonly normalize: (reply: Reply, isRedis: boolean) => Reply;
+}
+
+const DIFFERENCES: readonly Difference[] = [
+  {
+    reason: 'A score has the fewest digits that identify it, as from Redis 7.2 on, and −0 is stored as 0.',
+    commands: /^z/,
+    normalize: (reply, isRedis) => (isRedis ? mapLeaves(reply, shortestScore) : reply),
+  },
+  {
+    reason: 'Fields and members are sorted. Redis promises no order.',
+    commands: /^(hkeys|hvals|smembers|sinter|sunion|sdiff|spop|keys) /,
+    normalize: (reply) => sorted(reply, 1),
+  },
+  {
+    reason: 'The same, for fields with their values.',
+    commands: /^hgetall /,
+    normalize: (reply) => sorted(reply, 2),
+  },
+  { reason: 'The same, in a scan.', commands: /^s?scan /, normalize: (reply) => sortedPage(reply, 1) },
+  {
+    reason: 'The same, in a scan of pairs.',
+    commands: /^[hz]scan /,
+    normalize: (reply) => sortedPage(reply, 2),
+  },
+  {
+    reason: 'The choice is random, so only the shape is compared. Another test checks the elements.',
+    commands: /^(hrandfield|srandmember|zrandmember) /,
+    normalize: (reply) =>
+      mapLeaves(reply, (leaf) => (leaf.kind === 'error' || leaf.kind === 'null' ? leaf : kindOf(leaf))),
+  },
+  {
+    reason: 'Each server has its own sizes, and takes a command at its own time.',
+    commands: /^(memory usage|p?ttl) /,
+    normalize: (reply) => (reply.kind === 'integer' && Number(reply.text) > 0 ? kindOf(reply) : reply),
+  },
+];
+
+/** The reply to a command, without what may differ. */
+export function normalized(words: readonly string[], reply: Reply, isRedis: boolean): Reply {
+  const line = words.slice(0, 3).join(' ').toLowerCase();
+  return DIFFERENCES.filter(({ commands }) => commands.test(line)).reduce(
+    (result, { normalize }) => normalize(result, isRedis),
+    reply,
+  );
+}
+
+function mapLeaves(reply: Reply, convert: (leaf: Reply) => Reply): Reply {
+  return 'items' in reply
+    ? { ...reply, items: reply.items.map((item) => mapLeaves(item, convert)) }
+    : convert(reply);
+}
+
+function kindOf({ kind }: Reply): Reply {
+  return { kind: 'simple', text: `any ${kind}` };
+}
+
+function shortestScore(reply: Reply): Reply {
+  const shorten = (text: string): string =>
+    /^-0$|^-?\d[\d.]{15,}(e[+-]\d+)?$/.test(text) ? doubleText(Number(text) + 0) : text;
+  if (reply.kind === 'double') return { ...reply, text: shorten(reply.text) };
+  if (reply.kind !== 'bulk') return reply;
+  return { ...reply, bytes: Buffer.from(shorten(reply.bytes.toString('latin1')), 'latin1') };
+}
+
+function sorted(reply: Reply, width: number): Reply {
+  if (!('items' in reply)) return reply;
+  const entries = reply.items.flatMap((item, i) =>
+    i % width === 0 ? [{ name: show(item), items: reply.items.slice(i, i + width) }] : [],
+  );
+  entries.sort((a, b) => (a.name < b.name ? -1 : 1));
+  return { ...reply, items: entries.flatMap(({ items }) => items) };
+}
+
+function sortedPage(reply: Reply, width: number): Reply {
+  return 'items' in reply ? { ...reply, items: reply.items.map((item) => sorted(item, width)) } : reply;
+}

@@ -1,0 +1,95 @@
+/** Sends the same commands to Redis and to a node, and lists the replies that differ. */
+import type { Test } from 'tap';
+import { encodeCommand, type RespClient } from '../../resp-client.js';
+import { type Reply, show } from '../../resp-reply.js';
+import { openAs, type Protocol } from '../../suite/tables.js';
+import { normalized } from './differences.js';
+
+/** In Latin-1. */
+export type Words = readonly string[];
+
+/** How the commands of a case are sent: each by itself, together in MULTI, or each from a script. */
+export type Mode = 'plain' | 'multi' | 'script';
+
+export interface Step {
+  readonly words: Words;
+  /** The commands whose replies the reply consists of, if it is not the command's own. */
+  readonly inner?: { readonly isList: boolean; readonly commands: readonly Words[] };
+}
+
+const SHOWN_MAX = 300;
+const DIFFERENCES_MAX = 40;
+
+export class Pair {
+  readonly redis: RespClient;
+  readonly quoral: RespClient;
+  readonly protocol: Protocol;
+
+  private constructor(redis: RespClient, quoral: RespClient, protocol: Protocol) {
+    this.redis = redis;
+    this.quoral = quoral;
+    this.protocol = protocol;
+  }
+
+  /** Empties both servers. */
+  static async open(t: Test, redis: string, quoral: string, protocol: Protocol): Promise<Pair> {
+    const pair = new Pair(await openAs(t, redis, protocol), await openAs(t, quoral, protocol), protocol);
+    await Promise.all([pair.redis.command('FLUSHALL'), pair.quoral.command('FLUSHALL')]);
+    return pair;
+  }
+
+  /** A script gets its keys from ARGV unless they are given, and so makes the node find them. */
+  stepsOf(commands: readonly Words[], mode: Mode, keys: Words = []): Step[] {
+    if (mode === 'script') {
+      const script = `redis.setresp(${this.protocol}) return redis.pcall(unpack(ARGV))`;
+      return commands.map((words) => ({
+        words: ['eval', script, String(keys.length), ...keys, ...words],
+        inner: { isList: false, commands: [words] },
+      }));
+    }
+    if (mode === 'plain') return commands.map((words) => ({ words }));
+    const queued = commands.map((words) => ({ words }));
+    return [{ words: ['multi'] }, ...queued, { words: ['exec'], inner: { isList: true, commands } }];
+  }
+
+  /** Sends the steps in one pipeline. */
+  async differences(steps: readonly Step[]): Promise<string[]> {
+    const bytes = Buffer.concat(steps.map(({ words }) => encodeWords(words)));
+    const [theirs, ours] = await Promise.all(
+      [this.redis, this.quoral].map((client) => {
+        client.send(bytes);
+        return client.replies(steps.length);
+      }),
+    );
+    return steps.flatMap((step, i) => compare(step, theirs![i]!, ours![i]!)).slice(0, DIFFERENCES_MAX);
+  }
+}
+
+/** `''` is the empty word. */
+export function wordsOf(line: string): string[] {
+  return line.split(' ').map((word) => (word === "''" ? '' : word));
+}
+
+function encodeWords(words: Words): Buffer {
+  return encodeCommand(words.map((word) => Buffer.from(word, 'latin1')));
+}
+
+function compare({ words, inner }: Step, theirs: Reply, ours: Reply): string[] {
+  if (
+    inner?.isList === true &&
+    'items' in theirs &&
+    'items' in ours &&
+    theirs.items.length === ours.items.length
+  )
+    return inner.commands.flatMap((words, i) => compare({ words }, theirs.items[i]!, ours.items[i]!));
+  const command = inner?.isList === false ? inner.commands[0]! : words;
+  const [expected, actual] = [
+    show(normalized(command, theirs, true)),
+    show(normalized(command, ours, false)),
+  ];
+  if (expected === actual) return [];
+  const name = `${inner?.isList === false ? 'in a script: ' : ''}${command.join(' ')}`;
+  return [
+    [name, `Redis ${expected}`, `Quoral ${actual}`].map((text) => text.slice(0, SHOWN_MAX)).join(' => '),
+  ];
+}
