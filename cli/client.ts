@@ -10,6 +10,7 @@ import type {
   WatchEvent,
   WatchOptions,
 } from '../src/client/index.js';
+import type { StoreLimits } from '../src/client/store-limits.js';
 import type { Collection, ValueType } from '../src/collections/collection.js';
 import type { StatusMap } from '../src/monitoring/status-fields.js';
 import type { Version } from '../src/version/version.js';
@@ -164,6 +165,7 @@ export interface CliClient {
   planChange(change: ClusterChange | ImaginedJoin, options?: RequestOptions): Promise<ChangePlan>;
   /** Sends one step of a restore to a replica of `near`, or to any node. */
   restoreStep(body: Body, options: { near?: Uint8Array | undefined; signal?: AbortSignal }): Promise<Body>;
+  storeLimits(): Promise<StoreLimits>;
   /** Makes one attempt to begin a backup. */
   beginBackup(): Promise<RunningBackup>;
   owners(key: Uint8Array): KeyOwners | Promise<KeyOwners>;

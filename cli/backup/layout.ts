@@ -1,9 +1,12 @@
 /** The fixed-size parts of a backup file, its limits, and what its header and trailer hold. See `FORMAT.md`. */
 import { isSystemKey } from '../../src/base/system-keys.js';
-import type { BackupRecord } from '../../src/wire/backup-records.js';
+import { type BackupRecord, isPlainRecord } from '../../src/wire/backup-records.js';
 
 export const MAGIC = Buffer.from('\x89QUORAL-BAK\r\n\n', 'latin1');
-export const FORMAT_VERSION = 1;
+/** Holds only strings of database 0. Every release reads it. */
+export const STRINGS_VERSION = 1;
+/** May also hold collections and keys of other databases. */
+export const ANY_TYPE_VERSION = 2;
 
 export const CIPHER_NONE = 0;
 export const CIPHER_AES_256_GCM = 1;
@@ -59,6 +62,11 @@ export interface BackupTotals {
 export interface RecordBlock {
   readonly packed: Uint8Array;
   readonly records: readonly BackupRecord[];
+}
+
+/** Whether a file of this format version may hold the block. */
+export function fitsVersion({ records }: RecordBlock, formatVersion: number): boolean {
+  return formatVersion !== STRINGS_VERSION || records.every(isPlainRecord);
 }
 
 export function addToTotals(totals: BackupTotals, { packed, records }: RecordBlock): void {

@@ -12,6 +12,7 @@ import { ByteReader } from './byte-reader.js';
 import { decompress } from './compression.js';
 import { BlockCipher, deriveKey } from './encryption.js';
 import {
+  ANY_TYPE_VERSION,
   addToTotals,
   type BackupHeader,
   type BackupTotals,
@@ -19,7 +20,7 @@ import {
   CHECKSUM_BYTES,
   CIPHER_AES_256_GCM,
   CIPHER_NONE,
-  FORMAT_VERSION,
+  fitsVersion,
   HEADER_BLOCK,
   ID_BYTES,
   MAGIC,
@@ -28,6 +29,7 @@ import {
   RECORDS_BLOCK,
   type RecordBlock,
   SALT_BYTES,
+  STRINGS_VERSION,
   TRAILER_BLOCK,
   VERSION_AT,
   VERSION_END,
@@ -114,8 +116,8 @@ class BackupReader implements OpenBackup {
 
   static async open(name: string, source: Source, key: string | undefined): Promise<BackupReader> {
     const reader = new BackupReader(name, source);
-    await reader.#readVersion();
-    await reader.#readHeader(await reader.#readParameters(key));
+    const formatVersion = await reader.#readVersion();
+    await reader.#readHeader(await reader.#readParameters(key), formatVersion);
     return reader;
   }
 
@@ -133,6 +135,7 @@ class BackupReader implements OpenBackup {
       if (type === TRAILER_BLOCK) return await this.#checkEnd(content);
       if (type !== RECORDS_BLOCK) throw this.#damaged('is of an unexpected type');
       const block = this.#parsed(() => ({ packed: content, records: unpackRecords(content) }));
+      if (!fitsVersion(block, this.header.formatVersion)) throw this.#damaged('is malformed');
       addToTotals(this.totals, block);
       yield block;
     }
@@ -142,17 +145,17 @@ class BackupReader implements OpenBackup {
     this.#source.close();
   }
 
-  async #readVersion(): Promise<void> {
+  async #readVersion(): Promise<number> {
     const start = await this.#read(VERSION_END);
     if (start.length === 0) throw this.#refused('is empty; check that the backup or the copy succeeded');
     if (!start.subarray(0, MAGIC.length).equals(MAGIC.subarray(0, start.length)))
       throw this.#refused(describeOtherFile(Buffer.concat([start, await this.#read(EXAMINED_BYTES)])));
     await this.#readChecksumOf(start);
     const version = start.readUInt16BE(VERSION_AT);
-    if (version !== FORMAT_VERSION)
-      throw this.#refused(
-        `has format version ${version}, but this kvcli reads version ${FORMAT_VERSION}; use a newer kvcli`,
-      );
+    if (version === STRINGS_VERSION || version === ANY_TYPE_VERSION) return version;
+    throw this.#refused(
+      `has format version ${version}, but this kvcli reads up to version ${ANY_TYPE_VERSION}; use a newer kvcli`,
+    );
   }
 
   /** Sets up decryption, and resolves with the backup's id. */
@@ -176,7 +179,7 @@ class BackupReader implements OpenBackup {
     return id;
   }
 
-  async #readHeader(id: string): Promise<void> {
+  async #readHeader(id: string, formatVersion: number): Promise<void> {
     const { type, content } = await this.#readBlock();
     const { clusterId, takenAtMs, versionTime } = type === HEADER_BLOCK ? this.#fieldsOf(content) : {};
     if (
@@ -187,7 +190,7 @@ class BackupReader implements OpenBackup {
     )
       throw this.#damaged('is not a valid header');
     const isEncrypted = this.#cipher !== undefined;
-    this.header = { clusterId, takenAtMs, versionTime, id, formatVersion: FORMAT_VERSION, isEncrypted };
+    this.header = { clusterId, takenAtMs, versionTime, id, formatVersion, isEncrypted };
   }
 
   async #checkEnd(trailer: Buffer): Promise<void> {

@@ -5,6 +5,7 @@ import { unpackRecords } from '../../src/wire/backup-records.js';
 import { compress } from './compression.js';
 import { BlockCipher, deriveKey } from './encryption.js';
 import {
+  ANY_TYPE_VERSION,
   addToTotals,
   type BackupHeader,
   type BackupOrigin,
@@ -14,13 +15,14 @@ import {
   CIPHER_AES_256_GCM,
   CIPHER_NONE,
   CONTENT_BYTES_MAX,
-  FORMAT_VERSION,
+  fitsVersion,
   HEADER_BLOCK,
   ID_BYTES,
   KEY_CHECK_BYTES,
   MAGIC,
   RECORDS_BLOCK,
   SALT_BYTES,
+  STRINGS_VERSION,
   TRAILER_BLOCK,
 } from './layout.js';
 
@@ -38,23 +40,32 @@ export class BackupWriter {
   readonly #cipher: BlockCipher | undefined;
   #checksum = 0;
 
-  private constructor(write: Write, origin: BackupOrigin, key: string | undefined) {
+  private constructor(
+    write: Write,
+    origin: BackupOrigin & { formatVersion: number },
+    key: string | undefined,
+  ) {
     const id = Buffer.from(systemCrypto.randomBytes(ID_BYTES));
     const salt = systemCrypto.randomBytes(SALT_BYTES);
     const derived = key === undefined ? undefined : deriveKey(key, salt);
     const isEncrypted = derived !== undefined;
     const cipher = Uint8Array.of(isEncrypted ? CIPHER_AES_256_GCM : CIPHER_NONE);
-    this.header = { ...origin, id: id.toString('hex'), formatVersion: FORMAT_VERSION, isEncrypted };
+    this.header = { ...origin, id: id.toString('hex'), isEncrypted };
     this.#write = write;
     this.#parameters = Buffer.concat([cipher, id, salt, derived?.keyCheck ?? Buffer.alloc(KEY_CHECK_BYTES)]);
     this.#cipher = derived && new BlockCipher(derived.fileKey, this.#parameters);
   }
 
   /** Writes the preamble and the header. With a `key`, the file is encrypted. */
-  static async start(write: Write, from: BackupOrigin, key?: string): Promise<BackupWriter> {
+  static async start(
+    write: Write,
+    from: BackupOrigin & { readonly anyType?: boolean },
+    key?: string,
+  ): Promise<BackupWriter> {
     const origin = { clusterId: from.clusterId, takenAtMs: from.takenAtMs, versionTime: from.versionTime };
-    const writer = new BackupWriter(write, origin, key);
-    await writer.#writeChecked(Buffer.concat([MAGIC, Uint8Array.of(0, FORMAT_VERSION)]), writer.#parameters);
+    const formatVersion = from.anyType === true ? ANY_TYPE_VERSION : STRINGS_VERSION;
+    const writer = new BackupWriter(write, { ...origin, formatVersion }, key);
+    await writer.#writeChecked(Buffer.concat([MAGIC, Uint8Array.of(0, formatVersion)]), writer.#parameters);
     await writer.#writeBlock(HEADER_BLOCK, Buffer.from(JSON.stringify(origin)));
     return writer;
   }
@@ -67,7 +78,10 @@ export class BackupWriter {
     if (packed.length === 0) return;
     if (packed.length > CONTENT_BYTES_MAX)
       throw new RangeError(`${packed.length} bytes do not fit in a block`);
-    addToTotals(this.totals, { packed, records: unpackRecords(packed) });
+    const block = { packed, records: unpackRecords(packed) };
+    if (!fitsVersion(block, this.header.formatVersion))
+      throw new RangeError('a backup of strings cannot hold a collection or a key of another database');
+    addToTotals(this.totals, block);
     await this.#writeBlock(RECORDS_BLOCK, packed);
   }
 

@@ -22,6 +22,8 @@ export interface BackupCut {
   readonly versionTime: number;
   /** How long writes were paused. */
   readonly pauseMs: number;
+  /** Set if the pages may hold collections and keys of databases other than 0. */
+  readonly anyType?: true;
 }
 
 export interface BackupPage {
@@ -45,7 +47,7 @@ export interface RunningBackup {
 
 /** Begins a backup on any node. It cannot be aborted, because only the reply has the id that releases it. */
 export function beginBackup(dispatcher: Dispatcher): Promise<RunningBackup> {
-  const request: Request = backupRequest({ op: 'begin' }, BEGIN_MS_MAX, undefined, (reply) => {
+  const request: Request = backupRequest({ op: 'begin', anyType: true }, BEGIN_MS_MAX, undefined, (reply) => {
     const [id, cut] = [stringField(reply, 'backup'), parseCut(reply)];
     if (id === undefined || cut === undefined) return undefined;
     return runningBackup(dispatcher, request.connection!.node, id, cut);
@@ -104,7 +106,8 @@ function parseCut(reply: Body): BackupCut | undefined {
   const takenAtMs = integerField(reply, 'takenAtMs', 0, Number.MAX_SAFE_INTEGER);
   const versionTime = integerField(reply, 'versionTime', 0, VERSION_TIME_MAX);
   if (clusterId === undefined || takenAtMs === undefined || versionTime === undefined) return undefined;
-  return typeof pauseMs === 'number' ? { clusterId, takenAtMs, versionTime, pauseMs } : undefined;
+  if (typeof pauseMs !== 'number') return undefined;
+  return { clusterId, takenAtMs, versionTime, pauseMs, ...(reply.anyType === true && { anyType: true }) };
 }
 
 function parsePage(reply: Body): BackupPage | undefined {

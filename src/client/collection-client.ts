@@ -14,6 +14,7 @@ import { getRequest, isBytesLike, keyBytes } from './operations.js';
 import type { OperationOptions, ReadOptions, SetCollectionOptions } from './options.js';
 import { readAnyEntry, readType } from './replies.js';
 import type { ReplyReader } from './request.js';
+import { limitsRequest, type StoreLimits } from './store-limits.js';
 import type { AnyEntry } from './typed-value.js';
 
 /** The arguments of a command after its name, and then optionally its options. */
@@ -195,6 +196,11 @@ export class CollectionClient extends AtomicClient {
 
   #send(name: string, args: readonly CommandArgument[], options: ReadOptions): Promise<Reply> {
     return this.runRequest(() => commandRequest(name, args, this.targetOf('', options)));
+  }
+
+  /** For kvcli. Not for applications: it may change between releases. */
+  storeLimits(): Promise<StoreLimits> {
+    return this.runRequest(limitsRequest);
   }
 
   #getAny<T>(key: BytesLike, options: ReadOptions, readReply: ReplyReader<T>, noValue: boolean): Promise<T> {

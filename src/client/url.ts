@@ -57,7 +57,8 @@ function addressOf(text: string, index: number): string {
   return `${host}:${port}`;
 }
 
-function percentDecoded(text: string): Buffer {
+/** @throws KvError `BAD_REQUEST` */
+export function percentDecoded(text: string): Buffer {
   if (/%(?![0-9a-f]{2})/i.test(text))
     throw malformed('a % in the user name or password must be written as %25');
   // The captured hex digits are at the odd indexes.

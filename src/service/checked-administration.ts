@@ -42,9 +42,9 @@ export function checkedBackups(backups: BackupService, access: CallerAccess): Ba
   const problem = access.commandProblem(permissions.BACKUP) ?? access.allKeysProblem(READ);
   if (problem !== undefined) throw problem;
   return {
-    begin: () => {
+    begin: (takesAnyType) => {
       access.audit(permissions.BACKUP.name, {});
-      return backups.begin();
+      return backups.begin(takesAnyType);
     },
     page: (id, cursor) => backups.page(id, cursor),
     keep: (id) => backups.keep(id),

@@ -74,7 +74,8 @@ export interface Administration {
 
 /** Point-in-time backups. Each method resolves with the reply to that step of BACKUP, and may throw KvError. */
 export interface BackupService {
-  begin(): Promise<Body>;
+  /** @param takesAnyType whether the client can store collections and keys of databases other than 0. */
+  begin(takesAnyType: boolean): Promise<Body>;
   /** @param cursor from the previous page; undefined for the first. */
   page(id: string, cursor: Uint8Array | undefined): Promise<Body>;
   /** Keeps a backup alive while its client requests no pages. */

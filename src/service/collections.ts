@@ -26,6 +26,11 @@ export class Collections {
     this.#options = options;
   }
 
+  /** Whether the cluster's feature level allows collections. */
+  get isEnabled(): boolean {
+    return this.#options.featureLevel() >= COLLECTIONS_LEVEL;
+  }
+
   /** For one run of a command. @throws KvError if it writes, and older nodes may still be members. */
   settingsFor({ access }: CollectionCommand): RunSettings {
     if (access !== 'read') this.#requireLevel();

@@ -8,6 +8,7 @@
  */
 
 import { u32At, u64At, writeU64 } from '../base/bytes.js';
+import { databaseOf } from '../base/databases.js';
 import { definite } from '../base/errors.js';
 import { EXPIRY_MS_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../base/limits.js';
 import { decodeValue, encodeValue, isCollection, type Value } from '../collections/collection.js';
@@ -21,6 +22,11 @@ export interface BackupRecord {
 
 const HEADER_BYTES = 14;
 const COLLECTION_BIT = 2 ** 31;
+
+/** Whether the record is a string of database 0, which is all that releases before feature level 6 know. */
+export function isPlainRecord({ key, value }: Pick<BackupRecord, 'key' | 'value'>): boolean {
+  return !isCollection(value) && databaseOf(key) === 0;
+}
 
 export function packRecords(records: readonly BackupRecord[]): Uint8Array {
   let size = 0;

@@ -65,6 +65,7 @@ export class FakeClient implements CliClient {
   onStatus: (address: string) => void = () => {};
   /** Tests of backups replace it. */
   beginBackup = (): Promise<RunningBackup> => Promise.reject(definite('UNKNOWN_TYPE', 'unknown type 0x1b'));
+  storeLimits = async () => ({ anyType: true, collectionBytesMax: undefined, nowMs: undefined });
   inFlight = 0;
   inFlightPeak = 0;
   isClosed = false;

@@ -19,7 +19,7 @@ export class BackupClient {
   }
 
   async begin(): Promise<this> {
-    this.begun = await this.call({ op: 'begin' });
+    this.begun = await this.call({ op: 'begin', anyType: true });
     return this;
   }
 

@@ -86,7 +86,7 @@ export const NATIVE_REQUESTS: ReadonlyMap<number, (request: NativeRequest) => Pr
   [SCAN, scan],
   [BACKUP, backup],
   [OWNERS, ({ store, frame }) => store.owners(copyBytes(frame.key()))],
-  [RING, ({ store }) => store.ring()],
+  [RING, ring],
   [STATUS, status],
   [REPAIR, async ({ store, frame }) => store.admin().repair(bodyOf(frame).slot)],
   [RESTORE, async ({ store, frame }) => store.restore(bodyOf(frame))],
@@ -99,6 +99,14 @@ export function bodyOf(frame: Frame): Body {
   const body = frameBody(frame);
   if (body === undefined) throw definite('BAD_REQUEST', `malformed ${typeName(frame.type)} request`);
   return body;
+}
+
+async function ring({ host, store, frame }: NativeRequest): Promise<Body> {
+  const wantsLimits = frameBody(frame)?.limits === true;
+  const reply = await store.ring();
+  if (!wantsLimits) return reply;
+  const { isEnabled: anyType, bytesMax: collectionBytesMax } = host.service.collections;
+  return { ...reply, limits: { anyType, collectionBytesMax, nowMs: Math.floor(host.clock.wallMs()) } };
 }
 
 async function status({ store, frame }: NativeRequest): Promise<Body> {
@@ -135,7 +143,7 @@ async function change({ host, store, frame, arrivedMs }: NativeRequest): Promise
 async function backup({ store, frame }: NativeRequest): Promise<Body> {
   const [backups, body] = [store.backups(), bodyOf(frame)];
   const id = stringField(body, 'backup') ?? '';
-  if (body.op === 'begin') return backups.begin();
+  if (body.op === 'begin') return backups.begin(body.anyType === true);
   if (body.op === 'page') return backups.page(id, cursorOf(body));
   if (body.op === 'keep') return backups.keep(id);
   if (body.op === 'end') return backups.end(id, body.isComplete === true);

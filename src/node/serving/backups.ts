@@ -2,8 +2,10 @@
  * The backups that this node initiates for clients. Each takes a cut, and then scans the members' views page by page,
  * under the slot owners of the cut.
  */
+
 import { compareBytes } from '../../base/bytes.js';
 import { asKvError, definite } from '../../base/errors.js';
+import { COLLECTIONS_LEVEL } from '../../membership/feature-level.js';
 import {
   type BackupMembers,
   type Cut,
@@ -17,7 +19,7 @@ import type { Placement } from '../../replication/peer.js';
 import { SLOT_COUNT } from '../../ring/slot.js';
 import type { BackupService } from '../../service/cluster.js';
 import { SLOT_BYTES, slotOfEngineKey } from '../../storage/keyspace.js';
-import { packRecords } from '../../wire/backup-records.js';
+import { isPlainRecord, packRecords } from '../../wire/backup-records.js';
 import type { Body } from '../../wire/body.js';
 import { BACKUP_HOLD, BACKUP_KEEP, BACKUP_RELEASE, BACKUP_RESUME } from '../../wire/message-type.js';
 import type { NodeParts, NodePorts } from '../node-parts.js';
@@ -36,6 +38,8 @@ interface Backup {
   readonly cut: Cut;
   readonly views: CutViews;
   readonly intents: BackupIntents;
+  /** Whether the client's file can hold collections and keys of databases other than 0. */
+  readonly anyType: boolean;
   /** The members that still have a view. */
   readonly members: Map<string, ScanMember>;
   /** The start of the latest page requested. */
@@ -57,11 +61,12 @@ export class Backups implements BackupService, BackupMembers {
     this.#reads = reads;
   }
 
-  async begin(): Promise<Body> {
+  async begin(takesAnyType: boolean): Promise<Body> {
     const { state, coordinator, clock } = this.#parts;
     const { placement } = coordinator;
     if (state.config === undefined || placement.epoch === 0) throw notAMember();
     const { clusterId } = state.config;
+    const anyType = takesAnyType && placement.featureLevel >= COLLECTIONS_LEVEL;
     const id = randomId(this.#ports.random);
     const cut = await new CutAttempt(id, placement, this, clock).run();
     const members: Map<string, ScanMember> = new Map(
@@ -82,6 +87,7 @@ export class Backups implements BackupService, BackupMembers {
     this.#running.set(id, {
       id,
       cut,
+      anyType,
       members,
       views,
       intents: new BackupIntents(views, this.#ports.hasher),
@@ -95,7 +101,7 @@ export class Backups implements BackupService, BackupMembers {
       views: cut.names.join(','),
       pauseMs: Math.ceil(pauseMs),
     });
-    return { backup: id, clusterId, takenAtMs, versionTime, pauseMs };
+    return { backup: id, clusterId, takenAtMs, versionTime, pauseMs, ...(anyType && { anyType }) };
   }
 
   async page(id: string, cursor: Uint8Array = new Uint8Array(SLOT_BYTES)): Promise<Body> {
@@ -118,6 +124,11 @@ export class Backups implements BackupService, BackupMembers {
       recordsPerSlot: this.#reads.recordsPerSlot(cursor),
       resolveIntent: (key, intent) => backup.intents.resolve(key, intent),
     });
+    if (!backup.anyType && !page.entries.every(isPlainRecord))
+      throw definite(
+        'BAD_REQUEST',
+        'this kvcli is too old to back up hashes, sets, sorted sets, lists and databases other than 0; upgrade kvcli',
+      );
     backup.hasServedAll ||= page.cursor === undefined;
     return {
       records: packRecords(page.entries),
