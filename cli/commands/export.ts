@@ -5,14 +5,15 @@
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { formatDuration } from '../../src/base/duration.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
 import { formatBytes, plural } from '../../src/base/quantity.js';
+import { isCollection } from '../../src/collections/collection.js';
 import type { ScanEntry } from '../client.js';
 import { errorLine, viewError } from '../output/error-view.js';
 import { writeJson, writeLine } from '../output/output.js';
 import { type Progress, startProgress } from '../output/progress.js';
-import { DONE, type ExitCode, FAILED, pause, readOptions, type Session } from '../session.js';
-import { decodeArgument } from '../text/byte-encoding.js';
+import { DONE, type ExitCode, FAILED, type Session } from '../session.js';
+import { decodeArgument, shortKey } from '../text/byte-encoding.js';
+import { scanCluster, valueIn } from '../transfer/cluster-keys.js';
 import {
   type ExportFormat,
   formatOfPath,
@@ -22,7 +23,6 @@ import {
 } from '../transfer/export-format.js';
 import { AtomicFile } from '../transfer/files.js';
 import type { RecordLine } from '../transfer/record-line.js';
-import { backoffMs, isTransient } from '../transfer/retry.js';
 import { UsageError } from '../usage-error.js';
 
 export interface ExportOptions {
@@ -76,41 +76,45 @@ interface Counting {
   readonly progress: Progress;
 }
 
-function writerOf({ settings }: Session, path: string, { format }: ExportOptions): RecordWriter {
-  if (path !== '-' || !settings.csv) return WRITERS[format ?? formatOfPath(path)];
-  if (format === 'tsv')
+function writerOf({ settings, db }: Session, path: string, { format }: ExportOptions): RecordWriter {
+  const isConverted = path === '-' && settings.csv;
+  if (isConverted && format === 'tsv')
     throw new UsageError('--format tsv conflicts with --output csv; give only one of them');
   // With `--output csv`, standard output itself converts JSON lines to CSV.
-  return WRITERS.jsonl;
+  const chosen = isConverted ? 'jsonl' : (format ?? formatOfPath(path));
+  return chosen === 'jsonl' && !isConverted ? WRITERS.jsonl : forTable(WRITERS[chosen], db ?? 0);
 }
 
-/** Scans until the end or an interrupt. A page that fails is requested again from the same cursor. */
-async function* scanEntries(
+/** A table has no columns for a type or a database, so it holds only the strings of one database. */
+function forTable({ head, line }: RecordWriter, database: number): RecordWriter {
+  const checkedLine = ({ db = 0, ...record }: RecordLine): string => {
+    const key = shortKey(record.key);
+    if (db !== database)
+      throw new UsageError(`a table holds only one database, but ${key} is in database ${db}`, {
+        advice: 'export as JSON lines, or choose a database with --db',
+      });
+    if (isCollection(record.value))
+      throw new UsageError(`a table holds only strings, but ${key} is a ${record.value.type}`, {
+        advice: 'export as JSON lines, or choose keys with --prefix',
+      });
+    return line(record);
+  };
+  return { head, line: checkedLine };
+}
+
+function scanEntries(
   session: Session,
   options: ExportOptions,
   progress: Progress,
 ): AsyncGenerator<ScanEntry> {
-  const { settings, signal, clock } = session;
-  const client = await session.client();
+  const { settings } = session;
   const prefix =
     options.prefix === undefined ? {} : { prefix: decodeArgument(options.prefix, settings.keys, 'prefix') };
-  const retryPage = async (error: unknown, attempt: number) => {
-    if (!isTransient(error) || attempt >= options.attempts) return false;
+  const onRetry = (error: unknown) => {
     if (!options.quiet && !settings.json)
       progress.note(`kvcli: retrying after ${errorLine(viewError(error, 'reads'), 'reads')}`);
-    await pause(clock, backoffMs(attempt), signal);
-    return !signal.aborted;
   };
-  // A page waits for the slowest member. On a busy cluster, every attempt could exceed the default timeout.
-  const read = { timeoutMs: REQUEST_TIMEOUT_MS_MAX, ...readOptions(settings) };
-  try {
-    for await (const entry of client.scan({ ...read, ...prefix, values: true, retryPage })) {
-      if (signal.aborted) return;
-      yield entry;
-    }
-  } catch (error) {
-    if (!signal.aborted) throw error;
-  }
+  return scanCluster(session, { attempts: options.attempts, onRetry }, { ...prefix, values: true });
 }
 
 async function* batchesOf(
@@ -120,7 +124,7 @@ async function* batchesOf(
 ): AsyncGenerator<string> {
   let batch = head;
   for await (const entry of entries) {
-    batch += line(withValue(entry));
+    batch += line(recordIn(entry));
     exported.records += 1;
     if (batch.length < BATCH_CHARACTERS) continue;
     yield batch;
@@ -158,10 +162,9 @@ async function writeAll(
   }
 }
 
-function withValue({ key, value, expiresAtMs }: ScanEntry): RecordLine {
-  // Fail, because an export with missing values would look complete.
-  if (value === undefined) throw new Error('the scan returned a key without its value');
-  return { key, value, expiresAtMs };
+function recordIn(entry: ScanEntry): RecordLine {
+  const { db, key, expiresAtMs } = entry;
+  return { key, value: valueIn(entry), expiresAtMs, ...(db ? { db } : {}) };
 }
 
 function summarize(

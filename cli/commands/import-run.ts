@@ -13,15 +13,16 @@ import type { CliClient } from '../client.js';
 import { errorLine, viewError } from '../output/error-view.js';
 import { writeJson, writeLine } from '../output/output.js';
 import { type Progress, startProgress } from '../output/progress.js';
-import { DONE, type ExitCode, FAILED, pause, type Session, writeOptions } from '../session.js';
+import { DONE, type ExitCode, FAILED, type Session } from '../session.js';
 import { fileError } from '../system-error.js';
+import { clientKey, storeValue, withAttempts } from '../transfer/cluster-keys.js';
 import type { AtomicFile } from '../transfer/files.js';
 import { InFlight } from '../transfer/in-flight.js';
 import type { Item } from '../transfer/input/item.js';
 import type { Items } from '../transfer/input/read-items.js';
 import { MalformedLine } from '../transfer/malformed-line.js';
 import type { RecordLine } from '../transfer/record-line.js';
-import { backoffMs, isTransient } from '../transfer/retry.js';
+import { CONSECUTIVE_FAILURES_MAX } from '../transfer/retry.js';
 
 export interface RunOptions {
   /** The maximum number of records in flight. */
@@ -44,8 +45,6 @@ export interface ImportInput extends Items {
 const BYTES_IN_FLIGHT_MAX = 32 * 1024 * 1024;
 /** Reading pauses while more than this many bytes of rejected lines wait to be written. */
 const REJECTED_BYTES_MAX = 16 * 1024 * 1024;
-/** After this many consecutive failures the cluster is assumed to be down. Continuing could take hours. */
-const CONSECUTIVE_FAILURES_MAX = 1000;
 /** Failures beyond this number are counted but not listed. */
 const FAILURES_LISTED_MAX = 100;
 
@@ -132,9 +131,17 @@ export class ImportRun {
       this.#expired += 1;
       return;
     }
-    const bytes = record.key.length + record.value.length;
+    const { db: selected } = this.#session;
+    const database = record.db ?? selected ?? 0;
+    if (selected !== undefined && database !== selected)
+      return this.#onFailure(
+        item,
+        `the record is of database ${database}, but database ${selected} is selected; remove "db" to store it there`,
+      );
+    const key = clientKey(this.#session, database, record.key);
+    const bytes = key.length + record.value.length;
     await this.#inFlight.room(bytes);
-    this.#inFlight.start(record.key, bytes, () => this.#store(item, record));
+    this.#inFlight.start(key, bytes, () => this.#store(item, key, record));
   }
 
   /** The item's position for messages, such as `line 3`. */
@@ -142,8 +149,8 @@ export class ImportRun {
     return `${this.#input.unit} ${number}`;
   }
 
-  async #store(item: Item, record: RecordLine): Promise<void> {
-    const error = await this.#send(record);
+  async #store(item: Item, key: Uint8Array, record: RecordLine): Promise<void> {
+    const error = await this.#send(key, record);
     if (error === undefined) {
       this.#stored += 1;
       this.#consecutiveFailures = 0;
@@ -158,19 +165,13 @@ export class ImportRun {
   }
 
   /** Writes the record, with retries. Returns the last error, or undefined on success. */
-  async #send({ key, value, expiresAtMs }: RecordLine): Promise<unknown> {
-    const { settings, clock, signal } = this.#session;
-    const expiry = expiresAtMs === null ? {} : { expiresAtMs };
-    for (let attempt = 1; ; attempt += 1) {
-      try {
-        await this.#client.set(key, value, { ...writeOptions(settings), ...expiry });
-        return undefined;
-      } catch (error) {
-        if (!isTransient(error) || attempt >= this.#options.attempts || signal.aborted) return error;
-        this.#resent += 1;
-        await pause(clock, backoffMs(attempt));
-      }
-    }
+  #send(key: Uint8Array, { value, expiresAtMs }: RecordLine): Promise<unknown> {
+    const write = { key, value, ...(expiresAtMs !== null && { expiresAtMs }) };
+    const retries = { attempts: this.#options.attempts, onRetry: () => this.#resent++ };
+    return withAttempts(this.#session, retries, () => storeValue(this.#session, this.#client, write)).then(
+      () => undefined,
+      (error: unknown) => error,
+    );
   }
 
   #onFailure(item: Item, reason: string): void {

@@ -1,10 +1,13 @@
 /** `kvcli restore FILE|-`: verifies the whole backup, runs a {@link RestoreRun} on it, and reports the outcome. */
+
 import { randomUUID } from 'node:crypto';
+import { hasPrefix } from '../../src/base/bytes.js';
+import { storedKey } from '../../src/base/databases.js';
 import { formatDuration } from '../../src/base/duration.js';
 import { KvError } from '../../src/base/errors.js';
 import { formatCount, plural } from '../../src/base/quantity.js';
+import { isPlainRecord } from '../../src/wire/backup-records.js';
 import { readKeyFile } from '../backup/encryption.js';
-import type { BackupHeader } from '../backup/layout.js';
 import { openBackup, verifyBackup } from '../backup/reader.js';
 import { errorLine, viewError } from '../output/error-view.js';
 import { writeJson, writeLine } from '../output/output.js';
@@ -13,6 +16,7 @@ import { BackupSource } from '../restore/backup-source.js';
 import { RestoreRun } from '../restore/restore-run.js';
 import { DONE, type ExitCode, FAILED, type Session } from '../session.js';
 import { decodeArgument } from '../text/byte-encoding.js';
+import { levelError } from '../transfer/cluster-keys.js';
 import { UsageError } from '../usage-error.js';
 
 export interface RestoreOptions {
@@ -34,20 +38,20 @@ export async function restoreBackup(
   path: string,
   options: RestoreOptions,
 ): Promise<ExitCode> {
-  const prefix = decodeArgument(options.prefix ?? '', session.settings.keys, 'prefix');
-  // An unset shell variable must not turn a partial restore into a full one.
-  if (options.prefix === '') throw new UsageError('--prefix is empty; omit it to restore all keys');
+  const prefix = storedPrefix(session, options);
   const key = await readKeyFile(options.keyFile);
   const source = await BackupSource.open(session, path);
   try {
-    const { id } = await verify(session, source, key, options);
+    const { id, isPlain } = await verify(session, source, { key, prefix }, options);
+    const client = await session.client();
+    if (!isPlain && !(await client.storeLimits()).anyType) throw levelError('the backup');
     const backup = await openBackup(source, key);
     const { header } = backup;
     if (header.id !== id) throw new UsageError(`${source.name} changed while it was read; try again`);
     const { clock, signal } = session;
     let progress: Progress | undefined;
     const run: RestoreRun = new RestoreRun({
-      client: await session.client(),
+      client,
       clock,
       signal,
       header,
@@ -76,19 +80,33 @@ export async function restoreBackup(
   }
 }
 
+/** Empty for the whole backup. */
+function storedPrefix({ settings, db }: Session, { prefix }: RestoreOptions): Uint8Array {
+  // An unset shell variable must not turn a partial restore into a full one.
+  if (prefix === '') throw new UsageError('--prefix is empty; omit it to restore all keys');
+  if (prefix === undefined && db !== undefined)
+    throw new UsageError(`database ${db} is selected, but a restore without --prefix covers all databases`, {
+      advice: 'select none, or add --prefix to restore some keys of that database',
+    });
+  return storedKey(db ?? 0, decodeArgument(prefix ?? '', settings.keys, 'prefix'));
+}
+
+/** `isPlain` tells whether all records with the prefix are strings of database 0. */
 async function verify(
   session: Session,
   source: BackupSource,
-  key: string | undefined,
+  { key, prefix }: { key: string | undefined; prefix: Uint8Array },
   options: RestoreOptions,
-): Promise<BackupHeader> {
+): Promise<{ id: string; isPlain: boolean }> {
+  let isPlain = true;
   const progress = progressOf(session, 'verify', source, options);
   try {
-    const { header } = await verifyBackup(source, key, ({ doneBytes, totals }) => {
+    const { header } = await verifyBackup(source, key, ({ doneBytes, totals }, { records }) => {
       if (session.signal.aborted) throw new UsageError('interrupted before anything was restored');
+      isPlain &&= records.every((record) => isPlainRecord(record) || !hasPrefix(record.key, prefix));
       progress.update(doneBytes, totals.keys);
     });
-    return header;
+    return { id: header.id, isPlain };
   } finally {
     progress.stop();
   }

@@ -1,5 +1,7 @@
 /** Decides whether a restore may start or resume, advances the cluster's clocks, and takes over the restore marker. */
+
 import { equalBytes } from '../../src/base/bytes.js';
+import { showStoredKey } from '../../src/base/databases.js';
 import { KvError } from '../../src/base/errors.js';
 import { type Body, bytesField, integerField, mapField } from '../../src/wire/body.js';
 import type { BackupHeader } from '../backup/layout.js';
@@ -59,7 +61,7 @@ function prefixOf(marker: Body): Uint8Array {
 function otherRestoreError(marker: Body): UsageError {
   const prefix = prefixOf(marker);
   const takenAt = new Date(Number(marker.takenAtMs)).toJSON();
-  const part = prefix.length === 0 ? 'without --prefix' : `with --prefix ${shortKey(prefix)}`;
+  const part = prefix.length === 0 ? 'without --prefix' : `with --prefix ${showStoredKey(prefix, shortKey)}`;
   return new UsageError(
     `the restore of backup ${marker.backup}, taken at ${takenAt}, ${part} is unfinished`,
     {
@@ -74,7 +76,8 @@ async function requireEmpty(sender: StepSender, prefix: Uint8Array): Promise<voi
   do {
     const page = await sender.send({ step: 'probe', prefix, cursor });
     if (page.found === true) {
-      const cause = prefix.length === 0 ? 'is not empty' : `has keys with the prefix ${shortKey(prefix)}`;
+      const cause =
+        prefix.length === 0 ? 'is not empty' : `has keys with the prefix ${showStoredKey(prefix, shortKey)}`;
       throw new UsageError(`the cluster ${cause}`, {
         advice: 'with --overwrite, the keys of the backup replace existing ones, and all other keys stay',
       });

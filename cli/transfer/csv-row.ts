@@ -2,7 +2,9 @@
  * Formats records as CSV or TSV rows (RFC 4180). Text that a spreadsheet would evaluate as a formula is prefixed with an
  * apostrophe, which an import with the same columns removes. Bytes that are not UTF-8 go in the base64 columns.
  */
+import { assert } from '../../src/base/errors.js';
 import { textOf, toBase64 } from '../../src/base/text-bytes.js';
+import { isCollection } from '../../src/collections/collection.js';
 import type { RecordLine } from './record-line.js';
 
 export const EXPORT_HEADER = ['key', 'value', 'expiresAt', 'keyBase64', 'valueBase64'] as const;
@@ -18,15 +20,16 @@ export function formatRow(cells: readonly string[], delimiter = ','): string {
 }
 
 /** Formats a record in the columns of {@link EXPORT_HEADER}. */
-export function formatRecordRow({ key, value, expiresAtMs }: RecordLine, delimiter: string): string {
-  const [keyText, valueText] = [textOf(key), textOf(value)];
+export function formatRecordRow({ key, value: bytes, expiresAtMs }: RecordLine, delimiter: string): string {
+  assert(!isCollection(bytes), 'a table holds only strings');
+  const [keyText, valueText] = [textOf(key), textOf(bytes)];
   return formatRow(
     [
       escapeFormula(keyText ?? ''),
       escapeFormula(valueText ?? ''),
       expiresAtMs === null ? '' : new Date(expiresAtMs).toISOString(),
       keyText === undefined ? toBase64(key) : '',
-      valueText === undefined ? toBase64(value) : '',
+      valueText === undefined ? toBase64(bytes) : '',
     ],
     delimiter,
   );

@@ -44,14 +44,14 @@ function redisObjection(others: readonly Other[]): string | undefined {
   const isDump = type !== '' && WHOLE_NUMBER.test(db);
   if (REDIS_TYPE.test(type) || (isDump && type !== 'string')) {
     return (
-      `looks like a Redis ${JSON.stringify(type.slice(0, 20)).slice(1, -1)}, but only strings can be stored; ` +
-      'remove the record, or remove "type" to store the value as text'
+      `looks like a Redis ${JSON.stringify(type.slice(0, 20)).slice(1, -1)}, but not as "kvcli export" writes one; ` +
+      'import from the running Redis with "kvcli import redis://HOST", or remove "type" to store the value as text'
     );
   }
   if (!isDump || Number(db) === 0) return undefined;
   return (
     `looks like a key of Redis database ${Number(db)}, which could overwrite the same key of another database; ` +
-    'make the keys unique, and remove "db"'
+    'in JSON, give "type":"string" and a "db" from 1 to 15; or remove "db", and choose the database with --db'
   );
 }
 

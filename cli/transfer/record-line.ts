@@ -4,14 +4,29 @@
  *     {"key":"user:7","value":"Ada"}
  *     {"key":"session:1","value":"x","expiresAt":1900000000000}
  *     {"keyBase64":"/wA=","valueBase64":"iVBORw=="}
+ *     {"key":"tags","type":"set","value":["a","b"]}
+ *     {"key":"user:7","db":1,"type":"string","value":"Grace"}
  *
  * `key` and `value` are text. Bytes that are not UTF-8 use `keyBase64` or `valueBase64` instead. `expiresAt` is Unix
  * time in milliseconds, and is omitted if the record does not expire; the parser also accepts `null` and an ISO date
  * with a time zone. Every record round-trips exactly.
+ *
+ * Files from other programs have fields named `type` and `db` too, which mean something else. So `type` counts only beside
+ * a collection's array or object or beside a `db`, and `db` only beside such a `type`.
  */
+import { DATABASE_COUNT } from '../../src/base/databases.js';
 import { messageOf } from '../../src/base/errors.js';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/base/limits.js';
 import { formatCount } from '../../src/base/quantity.js';
+import {
+  type Collection,
+  type CollectionType,
+  typeOf,
+  VALUE_TYPES,
+  type Value,
+  type ValueType,
+} from '../../src/collections/collection.js';
+import { collectionFromJson, valueJson } from '../../src/collections/json.js';
 import { fromBase64, jsonBytes, textOf, utf8Of } from '../text/byte-encoding.js';
 import { parseExpiry } from './expiry.js';
 import { type OtherField, objectionToRecord } from './foreign-record.js';
@@ -20,17 +35,26 @@ import { fieldOf, objectionTo, RECORD_FIELDS } from './record-fields.js';
 
 export interface RecordLine {
   readonly key: Uint8Array;
-  readonly value: Uint8Array;
+  readonly value: Value;
+  /** Absent for the default database. */
+  readonly db?: number;
   /** Unix time in milliseconds, or null for no expiry. */
   readonly expiresAtMs: number | null;
+}
+
+/** The `type` and `db` of a record. */
+interface Typing {
+  readonly type: ValueType;
+  readonly db?: number;
 }
 
 export const ENCODING_ADVICE = 'specify the encoding, such as --encoding windows-1252';
 
 /** Formats a record, without a trailing newline. */
-export function formatRecord({ key, value, expiresAtMs }: RecordLine): string {
+export function formatRecord({ key, value, db, expiresAtMs }: RecordLine): string {
+  const database = db ? { db, type: typeOf(value) } : {};
   const expiry = expiresAtMs === null ? {} : { expiresAt: expiresAtMs };
-  return JSON.stringify({ ...jsonBytes('key', key), ...jsonBytes('value', value), ...expiry });
+  return JSON.stringify({ ...jsonBytes('key', key), ...database, ...valueJson(value), ...expiry });
 }
 
 /**
@@ -40,15 +64,17 @@ export function formatRecord({ key, value, expiresAtMs }: RecordLine): string {
 export function parseRecord(line: Uint8Array, onIgnored?: (names: readonly string[]) => void): RecordLine {
   const given = parseObject(line);
   const fields: Record<string, unknown> = {};
-  const ignored: string[] = [];
+  const otherNames: string[] = [];
   for (const name of Object.keys(given)) {
     const field = RECORD_FIELDS.includes(name) ? name : fieldOf(name);
     if (RECORD_FIELDS.includes(field)) {
       if (field in fields) throw new MalformedLine(`duplicate field "${field}"`);
       fields[field] = given[name];
-    } else ignored.push(name);
+    } else otherNames.push(name);
   }
-  if (ignored.length === 0) return recordOf(fields);
+  const typing = typingOf(given, fields);
+  const ignored = otherNames.filter((name) => typing === undefined || (name !== 'type' && name !== 'db'));
+  if (ignored.length === 0) return recordOf(fields, typing);
   const others = ignored.map((name): OtherField => [name, given[name]]);
   const objection =
     objectionToRecord(fields, others) ?? ignored.map((name) => objectionTo(name, 'field')).find(Boolean);
@@ -57,17 +83,48 @@ export function parseRecord(line: Uint8Array, onIgnored?: (names: readonly strin
     throw new MalformedLine(
       `missing "key" or "keyBase64" (found ${JSON.stringify(ignored).slice(1, -1).slice(0, 100)})`,
     );
-  const record = recordOf(fields);
+  const record = recordOf(fields, typing);
   onIgnored?.(ignored);
   return record;
 }
 
 /** Validates the record fields of a JSON object or a table row. @throws MalformedLine */
-export function recordOf(fields: Readonly<Record<string, unknown>>): RecordLine {
+export function recordOf(
+  fields: Readonly<Record<string, unknown>>,
+  { type, ...database }: Typing = { type: 'string' },
+): RecordLine {
   const key = parseBytes(fields, 'key', KEY_BYTES_MAX);
   if (key.length === 0) throw new MalformedLine('the key is empty');
-  const value = parseBytes(fields, 'value', VALUE_BYTES_MAX);
-  return { key, value, expiresAtMs: parseExpiry(fields.expiresAt) };
+  const value =
+    type === 'string' ? parseBytes(fields, 'value', VALUE_BYTES_MAX) : parseContents(fields, type);
+  return { key, value, ...database, expiresAtMs: parseExpiry(fields.expiresAt) };
+}
+
+/** Undefined unless `type` and `db` are as an export writes them. */
+function typingOf(
+  { type: name, db }: Readonly<Record<string, unknown>>,
+  fields: Readonly<Record<string, unknown>>,
+): Typing | undefined {
+  const type = VALUE_TYPES.find((each) => each === name);
+  const isDatabase = typeof db === 'number' && Number.isInteger(db) && db >= 0 && db < DATABASE_COUNT;
+  if (type === 'string') return isDatabase && db !== 0 ? { type, db } : undefined;
+  if (type === undefined || typeof (fields.value ?? fields.valueBase64) !== 'object') return undefined;
+  if (db === undefined) return { type };
+  if (isDatabase) return { type, db };
+  throw new MalformedLine(`"db" must be a number from 0 to ${DATABASE_COUNT - 1}`);
+}
+
+function parseContents(
+  { value, valueBase64 }: Readonly<Record<string, unknown>>,
+  type: CollectionType,
+): Collection {
+  if (value !== undefined && valueBase64 !== undefined)
+    throw new MalformedLine('give only one of "value" or "valueBase64"');
+  try {
+    return collectionFromJson(type, value ?? valueBase64, value === undefined);
+  } catch (error) {
+    throw new MalformedLine(messageOf(error), error);
+  }
 }
 
 function parseObject(line: Uint8Array): Readonly<Record<string, unknown>> {

@@ -1,6 +1,9 @@
 /** The retry policy of import and export, which outlasts the client's own retries within one timeout. */
 import { KvError } from '../../src/base/errors.js';
 
+/** After this many consecutive failures the cluster is assumed to be down. Continuing could take hours. */
+export const CONSECUTIVE_FAILURES_MAX = 1000;
+
 const BACKOFF_MS_MIN = 100;
 const BACKOFF_MS_MAX = 2000;
 
@@ -8,6 +11,7 @@ const BACKOFF_MS_MAX = 2000;
 const FINAL_CODES = new Set([
   'BAD_REQUEST',
   'TOO_LARGE',
+  'WRONG_TYPE',
   'UNKNOWN_TYPE',
   'PROTOCOL',
   'ABORTED',

@@ -68,11 +68,11 @@ test('a field or column that changes the meaning of a record is never ignored', 
     [{ encoding: 'hex' }, /"encoding" .*encoded/],
     [{ flags: 0 }, /Consul/],
     [{ modRevision: '4' }, /etcd/],
-    [{ type: 'hash' }, /Redis hash.*only strings/],
+    [{ type: 'hash' }, /Redis hash.*kvcli import redis:/],
     [{ Type: 'ZSET' }, /Redis zset/],
     [{ type: 'ReJSON-RL' }, /Redis rejson-rl/],
     [{ db: 0, type: 'TSDB-TYPE' }, /Redis tsdb-type/],
-    [{ db: 3, type: 'string' }, /Redis database 3.*overwrite/],
+    [{ db: 16, type: 'string' }, /Redis database 16.*overwrite/],
   ] as const) {
     for (const input of formsOf({ key: 'a', value: 'QWRh', ...others })) {
       const { stored, exitCode, notes } = await imported(input);
@@ -83,8 +83,8 @@ test('a field or column that changes the meaning of a record is never ignored', 
 });
 
 test('the type of a Redis record is reported before its TTL', async (t) => {
-  const { notes } = await imported('{"db":0,"key":"a","ttl":-1,"type":"list","value":["x"]}');
-  t.matchStrict(notes, /Redis list/);
+  const { notes } = await imported('{"db":0,"key":"a","ttl":-1,"type":"stream","value":["x"]}');
+  t.matchStrict(notes, /Redis stream/);
 });
 
 test('similar fields that change nothing are ignored', async (t) => {

@@ -3,6 +3,7 @@ import { InFlight } from '../../cli/transfer/in-flight.js';
 import { type Line, readLines } from '../../cli/transfer/line-reader.js';
 import { formatRecord, parseRecord } from '../../cli/transfer/record-line.js';
 import { EXPIRY_MS_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/base/limits.js';
+import { encodeValue } from '../../src/collections/collection.js';
 import { fc } from '../support/fast-check.js';
 
 test('any record survives the way through a line', async () => {
@@ -17,7 +18,7 @@ test('any record survives the way through a line', async () => {
       const line = formatRecord({ key, value, expiresAtMs: expiry });
       const read = parseRecord(Buffer.from(line));
       const isOneLine = !line.includes('\n');
-      const isSame = Buffer.from(key).equals(read.key) && Buffer.from(value).equals(read.value);
+      const isSame = Buffer.from(key).equals(read.key) && Buffer.from(value).equals(encodeValue(read.value));
       return isOneLine && isSame && read.expiresAtMs === expiry;
     }),
     { numRuns: 500 },
