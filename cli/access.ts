@@ -10,9 +10,12 @@ import { PASSWORD_ADVICE } from './output/access-advice.js';
 import { fileError } from './system-error.js';
 import { UsageError } from './usage-error.js';
 
-export interface AccessFlags {
+export interface AccessFlags extends TlsFlags {
   readonly user?: string | undefined;
   readonly passwordFile?: string | undefined;
+}
+
+export interface TlsFlags {
   readonly tls?: boolean | undefined;
   readonly tlsCa?: string | undefined;
   readonly tlsCert?: string | undefined;
@@ -51,7 +54,7 @@ export async function resolveAccess(
       : await filePassword(flags.passwordFile);
   if (username !== undefined && password === undefined)
     throw new UsageError('a user was given without a password', { advice: PASSWORD_ADVICE });
-  const tls = await tlsOf(flags, url?.isTls === true);
+  const tls = await resolveTls(flags, url?.isTls === true);
   return { ...(username !== undefined && { username }), ...(password && { password }), ...(tls && { tls }) };
 }
 
@@ -78,15 +81,20 @@ async function filePassword(path: string): Promise<Access['password']> {
   };
 }
 
-async function tlsOf(flags: AccessFlags, isTlsUrl: boolean): Promise<TlsOptions | undefined> {
+/** @param prefix starts the names of the options, for messages. @throws UsageError */
+export async function resolveTls(
+  flags: TlsFlags,
+  isTlsUrl: boolean,
+  prefix = '--tls',
+): Promise<TlsOptions | undefined> {
   const { tls, tlsCa, tlsCert, tlsKey } = flags;
   if ((tlsCert === undefined) !== (tlsKey === undefined))
-    throw new UsageError('--tls-cert and --tls-key must be given together');
+    throw new UsageError(`${prefix}-cert and ${prefix}-key must be given together`);
   if (!isTlsUrl && !tls && tlsCa === undefined && tlsCert === undefined) return undefined;
-  const ca = tlsCa === undefined ? {} : { ca: await readPem('--tls-ca', tlsCa, 'CERTIFICATE') };
+  const ca = tlsCa === undefined ? {} : { ca: await readPem(`${prefix}-ca`, tlsCa, 'CERTIFICATE') };
   if (tlsCert === undefined || tlsKey === undefined) return ca;
-  const cert = await readPem('--tls-cert', tlsCert, 'CERTIFICATE');
-  const key = await readPem('--tls-key', tlsKey, 'PRIVATE KEY');
+  const cert = await readPem(`${prefix}-cert`, tlsCert, 'CERTIFICATE');
+  const key = await readPem(`${prefix}-key`, tlsKey, 'PRIVATE KEY');
   try {
     nodeTls().createSecureContext({ cert, key });
   } catch (error) {

@@ -188,7 +188,7 @@ async function runCommand(
   const { world, connection, signal, input, isPiped: endsAnswers } = context;
   // mget adds one listener per key, which is not a leak.
   setMaxListeners(0, signal);
-  const { network, clock, shares } = world;
+  const { network, clock, shares, env } = world;
   const csv = settings.csv ? new CsvOutput(world.output) : undefined;
   const output = csv ?? world.output;
   const client = () => connection.client(signal, settings);
@@ -199,6 +199,7 @@ async function runCommand(
       output,
       network,
       clock,
+      env,
       shares,
       signal,
       input,

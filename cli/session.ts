@@ -51,6 +51,7 @@ export interface Session {
   /** The credentials and TLS settings, which `client` applies by itself. */
   readonly access: () => Promise<Access>;
   readonly clock: Clock;
+  readonly env: Readonly<Record<string, string | undefined>>;
   /** Aborted when the user interrupts the command. */
   readonly signal: AbortSignal;
   /** Each member's fraction of all replica placements, in the order of `members`. */

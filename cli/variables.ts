@@ -4,7 +4,14 @@ import { closestName } from './text/closest-name.js';
 
 const PREFIX = 'QUORAL_';
 const KVD_VARIABLES = [...OPTION_SPECS.map(({ variable }) => variable), 'QUORAL_CONFIG'];
-const KVCLI_VARIABLES = ['QUORAL_HOSTS', 'QUORAL_DB', 'QUORAL_HISTORY', 'QUORAL_USER', 'QUORAL_PASSWORD'];
+const KVCLI_VARIABLES = [
+  'QUORAL_HOSTS',
+  'QUORAL_DB',
+  'QUORAL_HISTORY',
+  'QUORAL_USER',
+  'QUORAL_PASSWORD',
+  'QUORAL_SOURCE_PASSWORD',
+];
 const KNOWN = [...KVD_VARIABLES, ...KVCLI_VARIABLES];
 
 /** Families of variables that are set on purpose. */

@@ -10,8 +10,11 @@ import { ImportRun, type RunOptions } from './import-run.js';
 
 export interface ImportOptions
   extends RunOptions,
-    Pick<ReadOptions, 'format' | 'encoding' | 'columns' | 'hasQuotes'> {
-  /** The file that receives the original text of the lines that were not stored. */
+    RejectsOptions,
+    Pick<ReadOptions, 'format' | 'encoding' | 'columns' | 'hasQuotes'> {}
+
+export interface RejectsOptions {
+  /** The file that receives the lines or keys that were not stored. */
   readonly rejects: string | undefined;
   /** Whether an existing rejects file may be overwritten. */
   readonly force: boolean;
@@ -23,7 +26,9 @@ export async function importRecords(
   options: ImportOptions,
 ): Promise<ExitCode> {
   const name = path === '-' ? 'standard input' : path;
-  await checkRejects(path, options);
+  if (options.rejects !== undefined && (await isSameFile(path, options.rejects)))
+    throw new UsageError(`${options.rejects} is the input file: choose another file for --rejects`);
+  await checkRejects(options);
   const source = await openInput(session, path);
   let rejects: AtomicFile | undefined;
   try {
@@ -45,12 +50,8 @@ export async function importRecords(
 }
 
 /** Protects an existing rejects file, which may hold the only copy of its records. */
-async function checkRejects(path: string, { rejects, force }: ImportOptions): Promise<void> {
-  if (rejects === undefined) return;
-  if (await isSameFile(path, rejects)) {
-    throw new UsageError(`${rejects} is the input file: choose another file for --rejects`);
-  }
-  if (force || !(await hasContent(rejects))) return;
+export async function checkRejects({ rejects, force }: RejectsOptions): Promise<void> {
+  if (rejects === undefined || force || !(await hasContent(rejects))) return;
   throw new UsageError(
     `${rejects} is not empty: choose another file for --rejects, or overwrite it with --force`,
   );

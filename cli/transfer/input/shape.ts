@@ -30,18 +30,25 @@ export interface UnsupportedFormat {
 export const PEEK_BYTES_MAX = 64 * 1024;
 
 const PIPE = 'redis-cli SERVER --pipe < FILE';
+const IMPORT_SERVED = 'then run: kvcli SERVER import redis://127.0.0.1:6390';
+const RDB_MAGIC = /^(REDIS\d{4}|VALKEY\d{3})/;
+const RDB: UnsupportedFormat = {
+  description: 'a Redis dump (RDB)',
+  advice:
+    'save it uncompressed as DIR/dump.rdb, and serve it with the same or a newer version of Redis or Valkey: ' +
+    `redis-server --bind 127.0.0.1 --port 6390 --dir DIR --save ''; ${IMPORT_SERVED}`,
+};
+const SERVE_AOF =
+  'copy the whole appendonlydir, or appendonly.aof, into DIR, and serve it: ' +
+  `redis-server --bind 127.0.0.1 --port 6390 --dir DIR --appendonly yes; ${IMPORT_SERVED}`;
+/** Redis starts an AOF with a SELECT, or with a timestamp or its functions before that. */
+const AOF_START =
+  /^(#TS:\d+\r\n|\*2\r\n\$6\r\nSELECT\r\n|\*3\r\n\$8\r\nFUNCTION\r\n|file \S+ seq \d+ type [bih])/;
+/** The flag in the header of an RDB that is the base of an AOF, and so lacks the later writes. */
+const AOF_BASE_FLAGS = ['aof-base\xc0\x01', 'aof-preamble\xc0\x01'];
+const AOF: UnsupportedFormat = { description: 'part of a Redis append-only file (AOF)', advice: SERVE_AOF };
 const MAGIC: readonly [beginning: string, foreign: UnsupportedFormat][] = [
   [BACKUP_MAGIC.toString('latin1'), { description: 'a backup', advice: 'kvcli SERVER restore FILE' }],
-  [
-    'REDIS',
-    {
-      description: 'a Redis dump (RDB)',
-      advice:
-        'convert it to commands on the source Redis (CONFIG SET aof-use-rdb-preamble no, ' +
-        'CONFIG SET appendonly yes), then run: redis-cli SERVER --pipe < appendonly.aof.1.base.aof; ' +
-        'use database 0 only, because keys from other databases would overwrite it',
-    },
-  ],
   [
     'PK\x03\x04',
     { description: 'an Excel workbook or a ZIP archive', advice: 'save it as "CSV UTF-8", or unpack it' },
@@ -78,13 +85,15 @@ export function recognize(
 ): Shape | UnsupportedFormat | 'unknown' | undefined {
   const raw = Buffer.from(head).toString('latin1');
   for (const [magic, foreign] of MAGIC) if (raw.startsWith(magic)) return foreign;
+  if (RDB_MAGIC.test(raw)) return AOF_BASE_FLAGS.some((flag) => raw.includes(flag)) ? AOF : RDB;
+  if (AOF_START.test(raw)) return AOF;
   const text = Buffer.from(head).toString().trimStart();
   const isLong = isWhole || head.length >= PEEK_BYTES_MAX;
   if (ETCD_RESPONSE.test(text)) return ETCD;
   if (text.startsWith('{')) return recognizeObject(text, isLong);
   if (/^\[\s*([[{"\]\d]|$)/.test(text)) return 'array';
   if (!isLong && !text.includes('\n')) return undefined;
-  if (RESP.test(text)) return { description: 'a stream of Redis commands (RESP, AOF)', advice: PIPE };
+  if (RESP.test(text)) return { description: 'a stream of Redis commands (RESP)', advice: PIPE };
   const found = recognizeLines(text.split(/\r\n|\n|\r/).filter((line) => line.trim() !== ''));
   // A pipe may deliver a caption before the header arrives.
   return found === 'lines' || isLong || showsDialect(text) ? found : undefined;

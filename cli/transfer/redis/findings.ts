@@ -1,0 +1,76 @@
+/** The keys that could not be copied or that differ. All are counted, and as many as memory allows are listed. */
+import { latin1Bytes } from '../../../src/base/bytes.js';
+import { KEY_BYTES_MAX } from '../../../src/base/limits.js';
+import { jsonBytes } from '../../text/byte-encoding.js';
+import type { AtomicFile } from '../files.js';
+import type { SourceKey } from './source.js';
+
+/** Stable names, for `--json`. The last five come from `--verify` only. */
+export type Reason =
+  | 'type'
+  | 'field-ttl'
+  | 'key'
+  | 'size'
+  | 'expiry'
+  | 'database'
+  | 'level'
+  | 'source'
+  | 'cluster'
+  | 'missing'
+  | 'extra'
+  | 'other-type'
+  | 'other-value'
+  | 'other-ttl';
+
+/** What is wrong with one key. It is thrown, and does not stop the run. */
+export class KeyProblem extends Error {
+  readonly reason: Reason;
+
+  constructor(reason: Reason, message: string) {
+    super(message);
+    this.reason = reason;
+  }
+}
+
+export interface Finding {
+  readonly database: number;
+  /** A key over the limit is cut to its beginning. */
+  readonly key: Uint8Array;
+  readonly reason: Reason;
+  readonly message: string;
+}
+
+/** For each reason, so that a common one does not hide a rare one. */
+const LISTED_MAX = 1000;
+const CUT_KEY_BYTES = 200;
+
+export class Findings {
+  readonly counts = new Map<Reason, number>();
+  readonly listed: Finding[] = [];
+  total = 0;
+  readonly #file: AtomicFile | undefined;
+  #written: Promise<void> = Promise.resolve();
+
+  /** @param file receives every finding as a JSON line. */
+  constructor(file: AtomicFile | undefined) {
+    this.#file = file;
+  }
+
+  /** Resolves when the file has the finding. @throws UsageError if it cannot be written. */
+  add({ database, name }: SourceKey, { reason, message }: KeyProblem): Promise<void> {
+    const key = latin1Bytes(name.length > KEY_BYTES_MAX ? name.slice(0, CUT_KEY_BYTES) : name);
+    const finding = { database, key, reason, message };
+    const count = (this.counts.get(reason) ?? 0) + 1;
+    this.counts.set(reason, count);
+    this.total += 1;
+    if (count <= LISTED_MAX) this.listed.push(finding);
+    const file = this.#file;
+    if (file !== undefined)
+      this.#written = this.#written.then(() => file.write(`${JSON.stringify(findingJson(finding))}\n`));
+    return this.#written;
+  }
+}
+
+export function findingJson({ database, key, reason, message }: Finding): Record<string, unknown> {
+  return { db: database, ...jsonBytes('key', key), reason, message };
+}

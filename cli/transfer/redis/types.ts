@@ -1,0 +1,66 @@
+/** How each type of value is measured and read in Redis, and converted to the form that Quoral stores. */
+import type { Collection, CollectionType, ValueType } from '../../../src/collections/collection.js';
+import { HashEditor, ListEditor, SetEditor, SortedSetEditor } from '../../../src/collections/editors.js';
+import { SCORE_BYTES } from '../../../src/collections/score-key.js';
+import type { Reply } from '../../../src/wire/resp/reply-reader.js';
+import { UsageError } from '../../usage-error.js';
+import { bytesIn, type Command, stringIn } from './pipeline.js';
+
+export interface TypeCommands {
+  /** Returns the bytes of a string, or the elements of a collection. */
+  readonly size: string;
+  readonly read: (key: string) => Command;
+}
+
+export const COMMANDS: Readonly<Record<ValueType, TypeCommands>> = {
+  string: { size: 'STRLEN', read: (key) => ['GET', key] },
+  hash: { size: 'HLEN', read: (key) => ['HGETALL', key] },
+  set: { size: 'SCARD', read: (key) => ['SMEMBERS', key] },
+  zset: { size: 'ZCARD', read: (key) => ['ZRANGE', key, '0', '-1', 'WITHSCORES'] },
+  list: { size: 'LLEN', read: (key) => ['LRANGE', key, '0', '-1'] },
+};
+
+/** A list is read in pieces by index instead. */
+export const SCAN_COMMANDS = { hash: 'HSCAN', set: 'SSCAN', zset: 'ZSCAN' } as const;
+
+/** A lower bound on the stored size of these items of a reply. A sorted set stores each member and score twice. */
+export function storedBytesMin(type: CollectionType, items: readonly Reply[]): number {
+  let bytes = 0;
+  for (const [i, item] of items.entries()) {
+    const { length } = bytesIn(item);
+    bytes += type !== 'zset' ? length + 1 : 2 * (i % 2 === 0 ? length + 1 : SCORE_BYTES);
+  }
+  return bytes;
+}
+
+/** Converts the items of the reply to the type's `read`. Undefined if there are none. */
+export function collectionOf(type: CollectionType, items: readonly Reply[]): Collection | undefined {
+  switch (type) {
+    case 'hash': {
+      const hash = new HashEditor();
+      for (let i = 0; i < items.length; i += 2) hash.set(stringIn(items[i]), stringIn(items[i + 1]));
+      return hash.seal();
+    }
+    case 'zset': {
+      const sortedSet = new SortedSetEditor();
+      for (let i = 0; i < items.length; i += 2) sortedSet.set(stringIn(items[i]), scoreIn(items[i + 1]));
+      return sortedSet.seal();
+    }
+    case 'set': {
+      const set = new SetEditor();
+      for (const item of items) set.add(stringIn(item));
+      return set.seal();
+    }
+    case 'list': {
+      const list = new ListEditor();
+      for (const item of items) list.insert(list.size, stringIn(item));
+      return list.seal();
+    }
+  }
+}
+
+function scoreIn(reply: Reply | undefined): number {
+  const score = Number(stringIn(reply).replace('inf', 'Infinity'));
+  if (Number.isNaN(score)) throw new UsageError('the source replied with a score that is not a number');
+  return score;
+}

@@ -1,0 +1,67 @@
+/** A real Redis with 200,000 mixed keys in two databases is imported by kvcli into three real nodes, and compared. */
+
+import t from 'tap';
+import { testWith } from '../../clients/tools.js';
+import { expectLoad, Program } from '../../process/program.js';
+import { inLong } from '../../support/long.js';
+import { RealCluster } from '../../support/real-cluster.js';
+import { type Command, differingKeys, dump, send, startSource } from './rig.js';
+
+const KEYS = inLong(200_000, 5000);
+const BATCH_KEYS = 2500;
+
+/** Half of the keys are strings. Some keys and elements are binary, a third expire, and a few collections are long. */
+function commandsFor(i: number): Command[] {
+  const bytes = (text: string) => Buffer.from(i % 7 === 0 ? `\xff\0${text}` : text, 'latin1');
+  const key = bytes(`key:${i}`);
+  const elements = Array.from({ length: i % 1009 === 0 ? 2000 : 1 + (i % 5) }, (_, n) =>
+    bytes(`${i * n}:${n}`),
+  );
+  const writes: Command[] = [
+    ['HSET', key, ...elements.flatMap((field, n) => [field, n])],
+    ['SADD', key, ...elements],
+    ['ZADD', key, ...elements.flatMap((member, n) => [(i - 100 * n) / 3, member])],
+    ['RPUSH', key, ...elements],
+  ];
+  const write = writes[i % 8] ?? ['SET', key, bytes('v'.repeat(i % 200))];
+  return i % 3 === 0 ? [write, ['EXPIRE', key, 3600 + i]] : [write];
+}
+
+await testWith(
+  t,
+  ['redis-server'],
+  `${KEYS} keys are copied, and --verify finds a planted difference`,
+  async (t) => {
+    expectLoad();
+    const [source, cluster] = await Promise.all([startSource(t), RealCluster.start(t, 3)]);
+    for (let from = 0; from < KEYS; from += BATCH_KEYS) {
+      const commands = Array.from({ length: BATCH_KEYS }, (_, n) => commandsFor(from + n)).flat();
+      await send(source, [['SELECT', (from / BATCH_KEYS) % 2], ...commands]);
+    }
+    const [first, second] = cluster.addresses as [string, string];
+    const kvcli = async (...args: string[]) => {
+      const program = new Program('kvcli', ['-h', first, 'import', `redis://${source}`, '--json', ...args]);
+      t.teardown(() => program.kill('SIGKILL'));
+      const { code } = await program.exited;
+      const { stored, matching, failures, elapsedMs } = JSON.parse(program.stdout.toString());
+      t.comment(`import ${args.join(' ')}: ${elapsedMs} ms`);
+      return { code, passed: stored ?? matching, failures };
+    };
+    t.strictSame(await kvcli(), { code: 0, passed: KEYS, failures: [] });
+
+    const [original, copy] = await Promise.all([dump(source, [0, 1]), dump(second, [0, 1])]);
+    t.strictSame([copy.contents.size, copy.expiries.size], [KEYS, Math.ceil(KEYS / 3)]);
+    t.strictSame(differingKeys(original, copy).slice(0, 10), []);
+
+    await send(second, [
+      ['SELECT', 1],
+      ['LSET', 'key:2507', 0, 'planted'],
+    ]);
+    const message = 'the contents differ: 3 elements in the source, 3 elements in the cluster';
+    t.strictSame(await kvcli('--verify', '--ttl-tolerance', '30s'), {
+      code: 1,
+      passed: KEYS - 1,
+      failures: [{ db: 1, key: 'key:2507', reason: 'other-value', message }],
+    });
+  },
+);

@@ -1,0 +1,116 @@
+/** Dry runs without a cluster, against sources that behave as the installed Redis cannot be made to. */
+import t from 'tap';
+import { ByteBudget } from '../../../cli/transfer/redis/byte-budget.js';
+import { definite } from '../../../src/base/errors.js';
+import { FakeRedis } from '../fake-redis.js';
+import { kvcli as onVirtualClock } from '../kvcli-run.js';
+import { kvcli } from './rig.js';
+
+type Replies = Readonly<Record<string, string | null | string[]>>;
+
+const bulk = (text: string) => `$${text.length}\r\n${text}\r\n`;
+const array = (...items: string[]) => `*${items.length}\r\n${items.join('')}`;
+const scanOf = (cursor: string, ...keys: string[]) => array(bulk(cursor), array(...keys.map(bulk)));
+
+/** A reply is chosen by the command's first two words, or else its name. A list of replies is used up in order. */
+async function dryRun(replies: Replies, url = 'redis://source/0') {
+  const source = new FakeRedis(([name = '', ...args]) => {
+    const reply = [replies[`${name} ${args[0]}`], replies[name]].find((each) => each !== undefined);
+    if (reply === undefined) return `-ERR unknown command '${name}', with args beginning with: ${args}\r\n`;
+    return Array.isArray(reply) ? reply.shift()! : reply;
+  });
+  const connect = () => Promise.reject(definite('CONNECT_FAILED', 'refused'));
+  const run = await kvcli('node:1', ['import', url, '--dry-run', '--json'], {
+    network: () => source,
+    connect,
+  });
+  return { ...run, source };
+}
+
+t.test('module types and hashes with field TTLs are listed', async (t) => {
+  const { exitCode, json } = await dryRun({
+    SCAN: scanOf('0', 'document', 'plain', 'volatile'),
+    'TYPE document': '+ReJSON-RL\r\n',
+    TYPE: '+hash\r\n',
+    HLEN: ':1\r\n',
+    MEMORY: ':100\r\n',
+    PTTL: ':-1\r\n',
+    HGETALL: array(bulk('f'), bulk('v')),
+    'HPTTL plain': array(':-1\r\n'),
+    // The field is gone at first, so it may have had a TTL.
+    'HPTTL volatile': [array(':-2\r\n'), array(':5000\r\n')],
+    HPTTL: "-ERR wrong number of arguments for 'hpttl' command\r\n",
+  });
+  const failures = json().failures.map(({ key, reason }) => `${key} ${reason}`);
+  t.strictSame([exitCode, json().storable, failures], [1, 1, ['volatile field-ttl', 'document type']]);
+  t.matchStrict(String(json().warnings), /cannot connect to the cluster .* default limits/);
+});
+
+t.test('without MULTI, a key is read again if its TTL changes meanwhile', async (t) => {
+  const { json, source } = await dryRun({
+    SCAN: scanOf('0', 'k', 'deleted'),
+    'TYPE deleted': '+none\r\n',
+    TYPE: '+string\r\n',
+    STRLEN: ':1\r\n',
+    GET: bulk('v'),
+    PTTL: [-1, 9000, 9000, 99_000, 900_000, 100, 100, 99].map((ttlMs) => `:${ttlMs}\r\n`),
+  });
+  const reads = source.commands.filter(([name]) => name === 'GET').length;
+  t.strictSame([reads, json().storable, json().expired], [4, 1, 1]);
+});
+
+t.test('a source that fails during the scan leaves the run incomplete', async (t) => {
+  const endings = [
+    [null, /closed the connection/],
+    ['-LOADING Redis is loading\r\n', /LOADING/],
+    ['HTTP/1.1 400', /malformed/],
+  ] as const;
+  for (const [reply, message] of endings) {
+    const { exitCode, json, source } = await dryRun({ 'SCAN 0': scanOf('7'), 'SCAN 7': reply });
+    t.matchStrict(String(json().stopped), message);
+    t.strictSame([exitCode, source.open], [2, 0]);
+  }
+});
+
+t.test('a database that cannot be selected is never read in the place of another', async (t) => {
+  const source = { SCAN: scanOf('0', 'k'), INFO: bulk('# Keyspace\r\ndb3:keys=1\r\n') };
+  t.matchStrict((await dryRun(source, 'redis://source')).notes, /keys in database 3, but refused SELECT/);
+  const { json } = await dryRun({ ...source, 'SELECT 0': '+OK\r\n' }, 'redis://source');
+  t.matchStrict(`${json().keys} ${json().stopped}`, /^0 .*refused SELECT 3/);
+});
+
+t.test('a reply that quotes the password is not shown', async (t) => {
+  const { notes } = await dryRun({ AUTH: '-ERR no user has hunter2\r\n' }, 'redis://:hunter2@source');
+  t.strictSame([/refused the login/.test(notes), notes.includes('hunter2')], [true, false]);
+});
+
+t.test('a silent source and misplaced options are refused', async (t) => {
+  const rows: [args: string[], message: RegExp][] = [
+    [['redis://source'], /source:6379 did not reply for 30/],
+    [['redis://source', '--format', 'csv'], /--format applies to files/],
+    [['redis://source', '--no-quotes'], /--no-quotes applies to files/],
+    [['redis://source', '--dry-run', '--verify'], /mutually exclusive/],
+    [['redis://source', '--source-tls-key', 'k'], /--source-tls-cert and --source-tls-key/],
+    [['-', '--dry-run'], /--dry-run applies to a redis:\/\/ source/],
+  ];
+  for (const [args, message] of rows) {
+    const { exitCode, output } = await onVirtualClock(['import', ...args], {
+      network: new FakeRedis(() => ''),
+    });
+    t.matchStrict(`${exitCode} ${output.notes}`, new RegExp(`^2 .*${message.source}`));
+  }
+});
+
+t.test('the byte budget runs tasks in order, and one that exceeds it alone', async (t) => {
+  const budget = new ByteBudget(10);
+  const totals: number[] = [];
+  let total = 0;
+  const task = async (bytes: number) => {
+    total += bytes;
+    totals.push(total);
+    await new Promise(setImmediate);
+    total -= bytes;
+  };
+  await Promise.all([4, 6, 25, 1, 2].map((bytes) => budget.spend(bytes, () => task(bytes))));
+  t.strictSame(totals, [4, 10, 25, 1, 3]);
+});
