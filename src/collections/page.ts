@@ -19,6 +19,9 @@ const LENGTH_SHIFT_MAX = 21;
 /** Shorter strings are copied faster by a loop. */
 const LOOP_BYTES_MAX = 32;
 
+/** A Buffer. The client's declarations include this file, and must compile without Node's types. */
+type PageTarget = Uint8Array & { write(text: string, at: number, encoding: 'latin1'): number };
+
 export interface Page {
   readonly count: number;
   /** The size of its encoding. */
@@ -27,7 +30,7 @@ export interface Page {
   strings(): readonly string[];
   /** The first string, without decoding the others. */
   first(): string;
-  writeTo(target: Buffer, at: number): void;
+  writeTo(target: PageTarget, at: number): void;
 }
 
 /** A page within a stored value. It is decoded at most once, and copied as it is. */
@@ -72,7 +75,7 @@ export class StoredPage implements Page {
     return this.#first;
   }
 
-  writeTo(target: Buffer, at: number): void {
+  writeTo(target: PageTarget, at: number): void {
     target.set(this.#source.subarray(this.#start, this.#start + this.bytes), at);
   }
 
@@ -124,7 +127,7 @@ export class DraftPage implements Page {
     this.bytes += bytesOf(added) - bytesOf(old);
   }
 
-  writeTo(target: Buffer, start: number): void {
+  writeTo(target: PageTarget, start: number): void {
     let at = start;
     for (const text of this.#strings) {
       let rest = text.length;
