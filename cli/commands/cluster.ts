@@ -1,5 +1,6 @@
 /** `ring` and `owners`: the commands that show data placement. */
 
+import { databaseField, showStoredKey, storedKey } from '../../src/base/databases.js';
 import { formatCount, formatShare } from '../../src/base/quantity.js';
 import { describePendingChange } from '../../src/membership/move-progress.js';
 import { byName, UNKNOWN } from '../../src/monitoring/status-fields.js';
@@ -61,12 +62,19 @@ export async function owners(session: Session, keyText: string): Promise<ExitCod
   const key = decodeArgument(keyText, settings.keys, 'key');
   const client = await session.client();
   const { slot, hash, owners: list } = await client.owners(key);
+  const stored = storedKey(session.db ?? 0, key);
   if (settings.json) {
-    await writeJson(output, { ...jsonBytes('key', key), slot, hash: String(hash), owners: list });
+    await writeJson(output, {
+      ...databaseField(stored),
+      ...jsonBytes('key', key),
+      slot,
+      hash: String(hash),
+      owners: list,
+    });
     return DONE;
   }
   const facts = [
-    ['key', shortKey(key)],
+    ['key', showStoredKey(stored, shortKey)],
     ['slot', `${slot} of ${SLOT_COUNT}`],
     ['hash', String(hash)],
   ] as const;

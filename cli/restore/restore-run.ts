@@ -7,7 +7,8 @@
  */
 
 import { setMaxListeners } from 'node:events';
-import { copyBytes, equalBytes, hasPrefix } from '../../src/base/bytes.js';
+import { copyBytes, equalBytes } from '../../src/base/bytes.js';
+import { isUnderPrefix } from '../../src/base/databases.js';
 import { definite } from '../../src/base/errors.js';
 import { isSystemKey, USERS_KEY } from '../../src/base/system-keys.js';
 import { encodeValue } from '../../src/collections/collection.js';
@@ -121,7 +122,7 @@ export class RestoreRun {
   #select(records: readonly BackupRecord[]): BackupRecord[] {
     const { prefix, withUsers } = this.#options;
     return records.filter(({ key, value }) => {
-      if (!isSystemKey(key)) return hasPrefix(key, prefix);
+      if (!isSystemKey(key)) return prefix.length === 0 || isUnderPrefix(key, prefix);
       if (withUsers && prefix.length === 0 && equalBytes(key, USERS_KEY))
         this.#usersRecord = copyBytes(encodeValue(value));
       return false;

@@ -13,7 +13,7 @@ export const DATABASE_COUNT = 16;
 /** The feature in a node's WELCOME to a client. A node without it would take every stored key for one of database 0. */
 export const DATABASES_FEATURE = 'databases';
 
-const PREFIX = Uint8Array.from(Buffer.from('fe9c41d7b2086ea5', 'hex'));
+const PREFIX = Uint8Array.of(0xfe, 0x9c, 0x41, 0xd7, 0xb2, 0x08, 0x6e, 0xa5);
 
 /** What a stored key of databases 1 to 15 has before the user's key. */
 export const DATABASE_PREFIX_BYTES = PREFIX.length + 1;
@@ -64,6 +64,11 @@ export function showStoredKey(stored: Uint8Array, show: (key: Uint8Array) => str
 export function databaseField(stored: Uint8Array): { db?: number } {
   const db = databaseOf(stored);
   return db === 0 ? {} : { db };
+}
+
+/** Whether a stored key has this stored prefix and is in its database. */
+export function isUnderPrefix(stored: Uint8Array, prefix: Uint8Array): boolean {
+  return hasPrefix(stored, prefix) && databaseOf(stored) === databaseOf(prefix);
 }
 
 /** Whether the user key of the stored key at `bytes[start…]` has this prefix. */

@@ -6,8 +6,8 @@
  * end of the page would tell whether any key has it.
  */
 
-import { compareBytes, hasPrefix } from '../base/bytes.js';
-import { databaseOf, hasUserPrefix, storedKey, userKey } from '../base/databases.js';
+import { compareBytes } from '../base/bytes.js';
+import { databaseOf, hasUserPrefix, isUnderPrefix, storedKey, userKey } from '../base/databases.js';
 import type { Slot } from '../ring/slot.js';
 import { engineKey, SLOT_BYTES, slotOfEngineKey } from '../storage/keyspace.js';
 import type { CallerAccess } from './access/caller-access.js';
@@ -27,7 +27,7 @@ export async function scanVisible(request: ScanPageRequest, parts: VisibleScan):
   const { prefix, inAnyDatabase = false } = request;
   const database = databaseOf(prefix);
   const isCovered = (key: Uint8Array): boolean =>
-    inAnyDatabase ? hasUserPrefix(key, prefix) : hasPrefix(key, prefix) && databaseOf(key) === database;
+    inAnyDatabase ? hasUserPrefix(key, prefix) : isUnderPrefix(key, prefix);
   const isWanted = (key: Uint8Array): boolean => isCovered(key) && access.maySee(key);
   const scan = async (page: ScanPageRequest): Promise<ScanPage> => {
     const { entries, unreadable, cursor } = await parts.scan({ ...page, isHidden: (key) => !isWanted(key) });

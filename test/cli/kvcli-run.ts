@@ -22,6 +22,8 @@ export interface RunOptions {
 }
 
 export interface RunResult {
+  /** The database that kvcli connected to, if it named one. */
+  readonly db: number | undefined;
   readonly exitCode: number;
   readonly output: MemoryOutput;
   readonly client: FakeClient;
@@ -35,9 +37,11 @@ export async function kvcli(args: readonly string[], options: RunOptions = {}): 
   const output = options.output ?? new MemoryOutput(options.isTerminal);
   const network = options.network ?? new FakeRedis(() => null);
   let hosts: readonly string[] = [];
+  let db: number | undefined;
   const exitCode = await runKvcli(args, {
-    connect: async (addresses) => {
+    connect: async (addresses, connectOptions) => {
       hosts = addresses;
+      db = connectOptions.db;
       if (options.connectError !== undefined) throw options.connectError;
       client.isClosed = false;
       return client;
@@ -51,5 +55,5 @@ export async function kvcli(args: readonly string[], options: RunOptions = {}): 
     terminal: new PassThrough(),
     signal: options.signal ?? new AbortController().signal,
   });
-  return { exitCode, output, client, hosts };
+  return { exitCode, output, client, hosts, db };
 }

@@ -62,20 +62,21 @@ t.test('clients of different databases', async (t) => {
   });
 
   await t.test('errors name the user key and the database', async (t) => {
-    t.match(await run(one.increment('a')), /\[INCREMENT "a" in database 1\]$/);
-    t.match(await run(one.get('')), /^BAD_REQUEST: a key in databases 1 to 15 must be 1 to 8183 bytes/);
-    t.match(await run(one.set('k'.repeat(8184), '')), /^TOO_LARGE: .* 1 to 8183 bytes long, got 8184/);
-    t.match(await run(one.set('k'.repeat(8183), '')), { time: Number });
-    t.match(await run(one.get('a', { db: 2 } as object)), /^BAD_REQUEST: db is an option of connect/);
+    t.matchStrict(await run(one.increment('a')), /\[INCREMENT "a" in database 1\]$/);
+    t.matchStrict(await run(one.get('')), /^BAD_REQUEST: a key in databases 1 to 15 must be 1 to 8183 bytes/);
+    t.matchStrict(await run(one.set('k'.repeat(8184), '')), /^TOO_LARGE: .* 1 to 8183 bytes long, got 8184/);
+    await run(one.set('k'.repeat(8183), 'fits'));
+    t.equal(await run(one.get('k'.repeat(8183))), 'fits');
+    t.matchStrict(await run(one.get('a', { db: 2 } as object)), /^BAD_REQUEST: db is an option of connect/);
     const failed = one
       .setMany([['late', '']], { w: 7 })
       .catch((error: KvBatchError) => error.failures[0]!.key);
-    t.same([...((await run(failed)) as Uint8Array)], [...toBytes('late')]);
+    t.strictSame([...((await run(failed)) as Uint8Array)], [...toBytes('late')]);
   });
 });
 
 t.test('the path of a URL is the database, unless the option names one', async (t) => {
-  t.match(resolveTarget('quoral://u:p/2@a,b:1/3'), { addresses: ['a:7400', 'b:1'], options: { db: 3 } });
+  t.matchStrict(resolveTarget('quoral://u:p/2@a,b:1/3'), { addresses: ['a:7400', 'b:1'], options: { db: 3 } });
   t.equal(resolveTarget('quoral://a/3', { db: 0 }).options.db, 0);
   t.throws(() => resolveTarget('quoral://a/16'), /the database must be from 0 to 15/);
   t.throws(() => resolveTarget(['quoral://a/1', 'quoral://b/2']), /the same database/);
@@ -95,7 +96,7 @@ t.test('no key of another database is sent to a node that predates them', async 
   const errors = Promise.all(requests.map((request) => request.catch((error: unknown) => error)));
   await cluster.pass(100);
   for (const error of await errors)
-    t.match(error, { code: 'BAD_REQUEST', definite: true, message: /has only database 0/ });
+    t.matchStrict(error, { code: 'BAD_REQUEST', definite: true, message: /has only database 0/ });
   t.strictSame(
     seen.filter((type) => [SET, TRANSACT, SCAN].includes(type)),
     [],

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import * as limits from '../../src/base/limits.js';
 import { parseConfig, parseMember } from '../../src/membership/cluster-config.js';
-import { FEATURES } from '../../src/node/links/features.js';
+import { CLIENT_FEATURES } from '../../src/node/links/features.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import { checkRecord, isRecordShape } from '../../src/version/record.js';
 import { decodeBody, mapField } from '../../src/wire/body.js';
@@ -147,7 +147,7 @@ t.test('the table lists exactly the types of the code, in order', async (t) => {
 
 t.test('the table of features lists exactly those of the code', async (t) => {
   const listed = parseTable(DOCUMENT, 'Feature').map((row) => row.Feature);
-  t.strictSame(listed.sort(), [...FEATURES].sort());
+  t.strictSame(listed.sort(), [...CLIENT_FEATURES].sort());
 });
 
 t.test('flags and replies in the table exist', async (t) => {

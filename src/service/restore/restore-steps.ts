@@ -3,11 +3,12 @@
  * no state between requests, so each may go to any node, and each is safe to repeat.
  */
 
+import { databaseOf, isUnderPrefix } from '../../base/databases.js';
 import { definite, type KvError } from '../../base/errors.js';
 import { KEY_BYTES_MAX } from '../../base/limits.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import { isCollection } from '../../collections/collection.js';
-import { SYSTEM_KEYSPACE_LEVEL } from '../../membership/feature-level.js';
+import { COLLECTIONS_LEVEL, requireLevel, SYSTEM_KEYSPACE_LEVEL } from '../../membership/feature-level.js';
 import { isVersionPair, pairOf } from '../../ops/keys.js';
 import { SLOT_BYTES } from '../../storage/keyspace.js';
 import { unpackRecords } from '../../wire/backup-records.js';
@@ -96,7 +97,10 @@ export class RestoreSteps {
     const request = { prefix, cursor, limit: PROBE_KEYS, values: false, r: 0, takesUnreadable: true };
     const page = await this.#backend.keyspace.scan(request);
     const keys = [...page.entries.map(({ key }) => key), ...page.unreadable];
-    return keys.some((key) => !isSystemKey(key)) ? { found: true } : { found: false, cursor: page.cursor };
+    // Without a prefix, a restore covers all databases.
+    const isCovered = (key: Uint8Array) =>
+      !isSystemKey(key) && (prefix.length === 0 || isUnderPrefix(key, prefix));
+    return keys.some(isCovered) ? { found: true } : { found: false, cursor: page.cursor };
   }
 
   async #clock(body: Body): Promise<Body> {
@@ -131,6 +135,8 @@ export class RestoreSteps {
     const records = unpackRecords(bytesOf(body, 'records'));
     if (records.some(({ key }) => isSystemKey(key)))
       throw definite('BAD_REQUEST', 'a key in the system keyspace cannot be restored as a record');
+    if (records.some(({ key }) => databaseOf(key) !== 0))
+      requireLevel('databases 1 to 15', COLLECTIONS_LEVEL, executor.coordinator.placement.featureLevel);
     // The size limit does not apply: the backup may come from a cluster with a higher one.
     for (const { value } of records)
       if (isCollection(value)) this.#backend.collections.requireStorable(value.encode());

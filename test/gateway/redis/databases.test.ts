@@ -82,7 +82,7 @@ t.test('SCAN returns each key of its database once', async (t) => {
     cursor = next;
   } while (cursor !== '0');
   t.strictSame(found.sort(), keys.sort());
-  t.match(await admin.run('CLIENT', 'INFO'), / db=7 /);
+  t.matchStrict(await admin.run('CLIENT', 'INFO'), / db=7 /);
   await admin.lines('SELECT 0');
   t.equal(await admin.run('KEYS', Uint8Array.of(0xfe, 0x2a)), '[]');
 });
@@ -120,7 +120,7 @@ t.test('counts follow writes, and survive a restart and a crash', async (t) => {
 t.test('patterns match the user key, and a user without SELECT is confined to database 0', async (t) => {
   await rig.admin.lines('FLUSHALL', 'SELECT 1', 'MSET app:1 v secret v', 'SELECT 0');
   const app = await rig.user('app', '~app:* +@all');
-  t.match(await app.lines('SELECT 1', 'GET app:1', 'KEYS *', 'GET secret', 'MOVE app:1 2'), [
+  t.matchStrict(await app.lines('SELECT 1', 'GET app:1', 'KEYS *', 'GET secret', 'MOVE app:1 2'), [
     '+OK',
     '"v"',
     '["app:1"]',
@@ -130,8 +130,8 @@ t.test('patterns match the user key, and a user without SELECT is confined to da
   const confined = await rig.user('confined', '~* +@all -select');
   t.strictSame(await confined.lines('SET k v', 'KEYS *'), ['+OK', '["k"]']);
   for (const line of ['SELECT 1', 'MOVE k 1', 'COPY k k DB 1', 'FLUSHALL'])
-    t.match((await confined.lines(line))[0], /^-NOPERM/, line);
-  t.match(await confined.run('GET', storedKey(1, Buffer.from('secret'))), /^-NOPERM/);
+    t.matchStrict((await confined.lines(line))[0], /^-NOPERM/, line);
+  t.matchStrict(await confined.run('GET', storedKey(1, Buffer.from('secret'))), /^-NOPERM/);
 
   const { service } = cluster.machine('a').node!.host!;
   const store = service.open(service.newCaller(FROM_FRAME, 'test:1'));
@@ -145,7 +145,7 @@ t.test('patterns match the user key, and a user without SELECT is confined to da
     seen.push(...page.entries.map(({ key }) => latin1(key)), latin1(cursor ?? new Uint8Array(0)));
   } while (cursor !== undefined);
   t.ok(seen.includes('k'));
-  t.notMatch(seen.join(), /secret|app:1/, 'neither as an entry nor in a cursor');
+  t.notOk(/secret|app:1/.test(seen.join()), 'neither as an entry nor in a cursor');
 });
 
 t.test('HTTP routes take the database as a parameter', async (t) => {
@@ -155,11 +155,11 @@ t.test('HTTP routes take the database as a parameter', async (t) => {
   await redis.lines('SELECT 4', 'MSET a 1 b 2 c 3');
   t.equal(await text('POST /v1/kv/a/incr?db=4'), '2');
   t.equal((await http.ask('GET /v1/kv/a')).status, 404);
-  t.match(await text('POST /v1/kv/batch?db=4', '{"op":"get","key":"b"}'), /"key":"b","value":"2"/);
+  t.matchStrict(await text('POST /v1/kv/batch?db=4', '{"op":"get","key":"b"}'), /"key":"b","value":"2"/);
   const txn = '{"conditions":[{"key":"c","exists":true}],"operations":[{"op":"increment","key":"c"}]}';
   t.equal(await text('POST /v1/txn?db=4', txn), '{"results":[{"value":"4"}]}');
   t.equal(await text('GET /redis/get/c?db=4'), '{"result":"4"}');
-  t.match(await text('GET /v1/kv/a?db=16'), /db is .*16.*from 0 to 15/);
+  t.matchStrict(await text('GET /v1/kv/a?db=16'), /db is .*16.*from 0 to 15/);
   const keys: string[] = [];
   for (let query: string | undefined = ''; query !== undefined; ) {
     const answer: Answered = await http.ask(`GET /v1/kv?db=4&limit=1${query}`, {
@@ -171,10 +171,10 @@ t.test('HTTP routes take the database as a parameter', async (t) => {
   }
   t.strictSame(keys.sort(), ['a', 'b', 'c']);
   await http.cluster.run(500);
-  t.match(await redis.lines('DBSIZE', 'SELECT 0', 'DBSIZE'), [':3', '+OK', ':0']);
+  t.matchStrict(await redis.lines('DBSIZE', 'SELECT 0', 'DBSIZE'), [':3', '+OK', ':0']);
   await text('POST /redis/config/set/slowlog-log-slower-than/0');
   await text('GET /v1/kv/b?db=4');
-  t.match(await text('GET /v1/slowlog'), /"db":4,"key":"b"/);
+  t.matchStrict(await text('GET /v1/slowlog'), /"db":4,"key":"b"/);
 });
 
 t.test('below their feature level, every protocol refuses databases 1 to 15', async (t) => {
@@ -191,9 +191,9 @@ t.test('below their feature level, every protocol refuses databases 1 to 15', as
     'EXEC',
     'GET k',
   );
-  t.match(replies, ['+OK', refusal, refusal, '+OK', '+QUEUED', '+QUEUED', refusal, '"v"']);
+  t.matchStrict(replies, ['+OK', refusal, refusal, '+OK', '+QUEUED', '+QUEUED', refusal, '"v"']);
   for (const line of ['PUT /v1/kv/k?db=1', 'GET /v1/kv?db=1', 'GET /redis/dbsize?db=1'])
-    t.match((await http.ask(line)).text, refusal, line);
+    t.matchStrict((await http.ask(line)).text, refusal, line);
   const kv = await connected(http.cluster, 'library', { db: 1 });
-  t.match(await outcome(http.cluster, kv.set('k', 'v')), refusal);
+  t.matchStrict(await outcome(http.cluster, kv.set('k', 'v')), refusal);
 });

@@ -1,0 +1,27 @@
+/** Restores of backups with keys in several databases. */
+import t from 'tap';
+import { toBytes } from '../../../src/base/bytes.js';
+import { storedKey } from '../../../src/base/databases.js';
+import { COLLECTIONS_LEVEL } from '../../../src/membership/feature-level.js';
+import { Cluster } from '../../support/cluster.js';
+import { clientOf, contentOf, record, restore } from './rig.js';
+
+const inOne = (key: string) => storedKey(1, toBytes(key));
+const BLOCKS = [[record('a', 'zero'), record(inOne('a'), 'one'), record(inOne('b'), 'one')]];
+
+t.test('a prefix covers its own database, and no prefix covers all', async (t) => {
+  const cluster = await Cluster.formed({ nodes: ['a'] });
+  const [zero, one] = [await clientOf(cluster), await clientOf(cluster, { db: 1 })];
+  const contents = async () => [await contentOf(cluster, zero), await contentOf(cluster, one)];
+  await restore(cluster, zero, BLOCKS, { prefix: inOne('a') });
+  await restore(cluster, zero, BLOCKS, { prefix: Uint8Array.of(0xfe) });
+  t.strictSame(await contents(), [{}, { a: 'one' }]);
+  await t.rejects(restore(cluster, zero, BLOCKS), /the cluster is not empty/);
+  await restore(cluster, zero, BLOCKS, { overwrite: true });
+  t.strictSame(await contents(), [{ a: 'zero' }, { a: 'one', b: 'one' }]);
+});
+
+t.test('below their feature level, a node restores no key of databases 1 to 15', async (t) => {
+  const cluster = await Cluster.formed({ nodes: ['a'], options: { featureLevelMax: COLLECTIONS_LEVEL - 1 } });
+  await t.rejects(restore(cluster, await clientOf(cluster), BLOCKS), /need cluster feature level 6/);
+});
