@@ -32,7 +32,7 @@ export function navigate(view: ViewName, params: Params = {}, { replace = false 
   route.set(currentRoute());
 }
 
-function currentRoute(): Route {
+export function currentRoute(): Route {
   const [view = '', query = ''] = location.hash.replace(/^#\/?/, '').split(/\?(.*)/s);
   return { view, params: new URLSearchParams(query) };
 }

@@ -76,7 +76,10 @@ t.test('clients of different databases', async (t) => {
 });
 
 t.test('the path of a URL is the database, unless the option names one', async (t) => {
-  t.matchStrict(resolveTarget('quoral://u:p/2@a,b:1/3'), { addresses: ['a:7400', 'b:1'], options: { db: 3 } });
+  t.matchStrict(resolveTarget('quoral://u:p/2@a,b:1/3'), {
+    addresses: ['a:7400', 'b:1'],
+    options: { db: 3 },
+  });
   t.equal(resolveTarget('quoral://a/3', { db: 0 }).options.db, 0);
   t.throws(() => resolveTarget('quoral://a/16'), /the database must be from 0 to 15/);
   t.throws(() => resolveTarget(['quoral://a/1', 'quoral://b/2']), /the same database/);

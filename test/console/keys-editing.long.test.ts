@@ -158,4 +158,18 @@ await consoleTest(t, 'changing keys', { count: 1 }, async (t, rig) => {
     await keys.link('fresh').waitFor({ state: 'detached' });
     t.equal(await stored(rig, 'fresh'), null);
   });
+
+  await t.test('another database has its own list, and takes the edits', async (t) => {
+    await put(rig, 'taken', 'in three', '&db=3');
+    await keys.select('Database').selectOption('3');
+    await keys.link('notes').waitFor({ state: 'detached' });
+    await keys.link('taken').click();
+    await edit('changed');
+    await save();
+    await rig.check(t, page, 'another database');
+    await rig.screenshot(page, 'keys-database');
+    t.strictSame(await keys.listed(), ['taken']);
+    t.equal(await (await rig.nodes.fetch('/v1/kv/taken?db=3')).text(), 'changed');
+    t.equal((await stored(rig, 'taken'))?.value, 'theirs');
+  });
 });

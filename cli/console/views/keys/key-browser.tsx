@@ -1,5 +1,7 @@
 /** The keys with a prefix, one page at a time. */
+
 import { useLayoutEffect, useState } from 'preact/hooks';
+import { DATABASE_COUNT } from '../../../../src/base/databases.js';
 import { formatShare, plural } from '../../format.js';
 import { useDenial, useIdentity } from '../../session/session.js';
 import { useStore } from '../../store.js';
@@ -13,7 +15,7 @@ import { escapeKey, parseEscaped } from './escapes.js';
 import { TimeLeft } from './expiry.js';
 import { KeyLink } from './key-name.js';
 import { isComplete, type ListedKey, searchedShare } from './key-search.js';
-import { goTo, usePlace } from './place.js';
+import { goTo, usePlace, withKey } from './place.js';
 import type { Listing } from './use-listing.js';
 
 const COLUMNS: readonly Column<ListedKey>[] = [
@@ -35,7 +37,7 @@ export function KeyBrowser({ listing }: { listing: Listing | undefined }) {
   const denial = useDenial('scan');
   const { user, allKeys } = useIdentity();
   return (
-    <Card title="Stored keys" note="Whole cluster, in hash order" isFlush>
+    <Card title="Stored keys" note="Whole cluster, in hash order" actions={<DatabaseChoice />} isFlush>
       {denial === undefined ? (
         <div class="keys-strip stack">
           <PrefixForm onRepeat={() => listing?.restart()} />
@@ -51,6 +53,23 @@ export function KeyBrowser({ listing }: { listing: Listing | undefined }) {
       )}
       {listing && <Pages listing={listing} />}
     </Card>
+  );
+}
+
+function DatabaseChoice() {
+  const place = usePlace();
+  return (
+    <select
+      aria-label="Database"
+      value={place.db}
+      onChange={(event) => goTo({ ...withKey(place, ''), db: Number(event.currentTarget.value) })}
+    >
+      {Array.from({ length: DATABASE_COUNT }, (_, db) => (
+        <option key={db} value={db}>
+          Database {db}
+        </option>
+      ))}
+    </select>
   );
 }
 

@@ -12,10 +12,13 @@ export function KeyName({ name }: { name: string }) {
   );
 }
 
-export function KeyLink({ bytes }: { bytes: Uint8Array }) {
+/** @param db for a key in a list of several databases. */
+export function KeyLink({ bytes, db }: { bytes: Uint8Array; db?: number }) {
+  const place = usePlace();
   const name = escapeKey(bytes);
   return (
-    <a class="key-link" href={hrefTo(withKey(usePlace(), name))} title={name}>
+    <a class="key-link" href={hrefTo(withKey({ ...place, db: db ?? place.db }, name))} title={name}>
+      {db ? <span class="muted">db {db}: </span> : null}
       <KeyName name={name} />
     </a>
   );

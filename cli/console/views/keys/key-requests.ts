@@ -1,10 +1,12 @@
 /** The requests of the Keys view. Keys travel in base64, because a browser would normalize a path such as `..`. */
+
 import { REQUEST_TIMEOUT_MS_MAX } from '../../../../src/base/limits.js';
 import { hasCode, unreachableError } from '../../api/api-error.js';
 import { request, requestJson } from '../../api/client.js';
 import { toBase64 } from '../../format.js';
 import { hexByte } from './escapes.js';
 import type { KeyPage } from './key-search.js';
+import { currentDatabase } from './place.js';
 import type { ExpiryQuery } from './ttl-choice.js';
 
 export interface Entry {
@@ -18,6 +20,8 @@ export interface Entry {
 
 /** How the API's JSON carries a key. */
 export interface KeyFields {
+  /** Only in reports on all databases, and absent for database 0. */
+  readonly db?: number;
   readonly key?: string;
   readonly keyBase64?: string;
 }
@@ -43,7 +47,11 @@ export async function listKeys(
   // URLSearchParams cannot encode invalid UTF-8.
   const path = `v1/kv?prefix=${Array.from(prefix, (byte) => `%${hexByte(byte)}`).join('')}`;
   const headers = { Accept: 'application/json' };
-  const { entries, cursor } = await requestJson<Listing>(path, { query, headers, signal });
+  const { entries, cursor } = await requestJson<Listing>(path, {
+    query: { ...query, ...databaseQuery() },
+    headers,
+    signal,
+  });
   const keys = entries.map((entry) => ({
     key: keyOf(entry),
     type: entry.type,
@@ -102,7 +110,11 @@ export function deleteKey(key: Uint8Array, seen: Entry): Promise<boolean> {
 
 /** The longest timeout, since a user would rather wait than get an indeterminate outcome. */
 function queryOf(key: Uint8Array) {
-  return { keyBase64: toBase64(key), timeout: `${REQUEST_TIMEOUT_MS_MAX}ms` };
+  return { ...databaseQuery(), keyBase64: toBase64(key), timeout: `${REQUEST_TIMEOUT_MS_MAX}ms` };
+}
+
+function databaseQuery(): { db: number | undefined } {
+  return { db: currentDatabase() || undefined };
 }
 
 async function isDone(write: Promise<Response>): Promise<boolean> {

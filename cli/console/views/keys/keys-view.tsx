@@ -28,7 +28,10 @@ export function KeysView() {
   const place = usePlace();
   const { tab, key, isNew } = place;
   const mayList = useDenial('scan') === undefined;
-  const listing = useListing(tab === 'browse' && mayList ? parseEscaped(place.prefix).value : undefined);
+  const listing = useListing(
+    place.db,
+    tab === 'browse' && mayList ? parseEscaped(place.prefix).value : undefined,
+  );
   const isOpen = isNew || key !== '';
   const [list, side] = [useRef<HTMLDivElement>(null), useRef<HTMLDivElement>(null)];
   const focusSide = () => side.current?.focus();
@@ -54,12 +57,12 @@ export function KeysView() {
             {isOpen && (
               <div ref={side} class="keys-detail" tabIndex={-1}>
                 {isNew ? (
-                  <NewKey listing={listing} />
+                  <NewKey key={place.db} listing={listing} />
                 ) : bytes.value === undefined ? (
                   <Notice tone="bad">The key in the address is invalid. {bytes.problem}</Notice>
                 ) : (
                   <KeyPanel
-                    key={key}
+                    key={`${place.db} ${key}`}
                     bytes={bytes.value}
                     listing={listing}
                     onFocusLost={focusSide}

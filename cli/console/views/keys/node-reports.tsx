@@ -1,6 +1,8 @@
 /** The serving node's hot keys and slow log. */
+
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
+import { storedKey } from '../../../../src/base/databases.js';
 import { SLOW_KEY_BYTES_MAX } from '../../../../src/service/slow-log.js';
 import { requestJson } from '../../api/client.js';
 import { type Resource, useResource } from '../../api/use-resource.js';
@@ -33,13 +35,13 @@ interface SlowEntry extends KeyFields {
 const EVERY_MS = 2000;
 
 const HOT_COLUMNS: readonly Column<HotKey>[] = [
-  { header: 'Key', cell: (hot) => <KeyLink bytes={keyOf(hot)} /> },
+  { header: 'Key', cell: (hot) => <KeyLink bytes={keyOf(hot)} db={hot.db ?? 0} /> },
   { header: 'Requests/s', isNumeric: true, cell: (hot) => hot.requestsPerSecond.toFixed(1) },
   { header: 'Share', isNumeric: true, cell: (hot) => formatShare(hot.share) },
 ];
 
 const SLOW_COLUMNS: readonly Column<SlowEntry>[] = [
-  { header: 'Key', cell: (entry) => <SlowKey bytes={keyOf(entry)} /> },
+  { header: 'Key', cell: (entry) => <SlowKey bytes={keyOf(entry)} db={entry.db ?? 0} /> },
   { header: 'Request', isOptional: true, cell: ({ command }) => <BytesText value={command} isTruncated /> },
   { header: 'Client', isOptional: true, cell: ({ client }) => <BytesText value={client} isTruncated /> },
   {
@@ -53,7 +55,7 @@ const SLOW_COLUMNS: readonly Column<SlowEntry>[] = [
 
 export function HotKeys() {
   const { node } = useIdentity();
-  const { key: openKey } = usePlace();
+  const { db, key: openKey } = usePlace();
   return (
     <Report<{ keys: HotKey[] }>
       title={`Hot keys on ${node}`}
@@ -66,8 +68,8 @@ export function HotKeys() {
           label="Hot keys"
           columns={HOT_COLUMNS}
           rows={keys}
-          rowKey={(hot) => keyOf(hot).join()}
-          isSelected={(hot) => escapeKey(keyOf(hot)) === openKey}
+          rowKey={(hot) => `${hot.db} ${keyOf(hot).join()}`}
+          isSelected={(hot) => (hot.db ?? 0) === db && escapeKey(keyOf(hot)) === openKey}
           empty={<Empty title="No hot keys">Keys appear here while clients send requests to {node}.</Empty>}
         />
       )}
@@ -154,15 +156,15 @@ function Loaded<T>({
 }
 
 /** A key that may have been cut short links to a search for its start. */
-function SlowKey({ bytes }: { bytes: Uint8Array }) {
+function SlowKey({ bytes, db }: { bytes: Uint8Array; db: number }) {
   const place = usePlace();
   if (bytes.length === 0) return <span class="muted">no key</span>;
-  if (bytes.length < SLOW_KEY_BYTES_MAX) return <KeyLink bytes={bytes} />;
+  if (storedKey(db, bytes).length < SLOW_KEY_BYTES_MAX) return <KeyLink bytes={bytes} db={db} />;
   const prefix = escapeKey(bytes);
   return (
     <a
       class="key-link mono"
-      href={hrefTo({ ...place, tab: 'browse', prefix })}
+      href={hrefTo({ ...place, tab: 'browse', db, prefix })}
       title="Find the keys that start like this"
     >
       <bdi dir="ltr">{prefix}…</bdi>

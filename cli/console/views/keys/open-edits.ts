@@ -1,8 +1,10 @@
 /** Edits that are neither saved nor cancelled. They outlive their editor, so that opening another key loses no text. */
+
 import { session } from '../../session/session.js';
 import { Store, useStore } from '../../store.js';
 import { type Draft, draftOf } from './draft.js';
 import type { Entry } from './key-requests.js';
+import { usePlace } from './place.js';
 import type { TtlChoice } from './ttl-choice.js';
 
 export interface Edit {
@@ -34,8 +36,9 @@ export function newEdit(name: string, base: Entry | null): Edit {
   return { name, base, hasConflict: false, draft, ttl: { mode: 'keep', duration: '' }, isTouched: false };
 }
 
-/** @param id the escaped key, or empty for the form for a new key. */
-export function useEdit(id: string): [Edit | undefined, (edit: Edit | undefined) => void] {
+/** @param name the escaped key, or empty for the form for a new key. */
+export function useEdit(name: string): [Edit | undefined, (edit: Edit | undefined) => void] {
+  const id = `${usePlace().db} ${name}`;
   const setEdit = (edit: Edit | undefined): void => {
     const next = new Map(edits.value);
     if (edit === undefined) next.delete(id);

@@ -1,10 +1,12 @@
 /** What the Keys view shows, as kept in the URL. Keys and prefixes are in their escaped form. */
-import { hrefOf, navigate, useRoute } from '../../route.js';
+import { parseDatabase } from '../../../../src/base/databases.js';
+import { currentRoute, hrefOf, navigate, useRoute } from '../../route.js';
 
 export type Tab = 'browse' | 'hot' | 'slow';
 
 export interface Place {
   readonly tab: Tab;
+  readonly db: number;
   readonly prefix: string;
   /** Empty if no key is open. */
   readonly key: string;
@@ -17,10 +19,16 @@ export function usePlace(): Place {
   const tab = params.get('tab');
   return {
     tab: tab === 'hot' || tab === 'slow' ? tab : 'browse',
+    db: currentDatabase(params),
     prefix: params.get('prefix') ?? '',
     key: params.get('key') ?? '',
     isNew: params.has('new'),
   };
+}
+
+/** The database of all requests for keys. */
+export function currentDatabase(params = currentRoute().params): number {
+  return parseDatabase(params.get('db') ?? '') ?? 0;
 }
 
 /** The same place with this key open, or with none. */
@@ -36,6 +44,12 @@ export function goTo(place: Place): void {
   navigate('keys', paramsOf(place));
 }
 
-function paramsOf({ tab, prefix, key, isNew }: Place) {
-  return { tab: tab === 'browse' ? '' : tab, prefix, key, new: isNew ? '1' : '' };
+function paramsOf({ tab, db, prefix, key, isNew }: Place) {
+  return {
+    tab: tab === 'browse' ? '' : tab,
+    db: db === 0 ? '' : String(db),
+    prefix,
+    key,
+    new: isNew ? '1' : '',
+  };
 }

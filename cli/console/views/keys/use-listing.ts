@@ -94,8 +94,8 @@ export class Listing {
 }
 
 /** @param prefix undefined while nothing is to be listed. */
-export function useListing(prefix: Uint8Array | undefined): Listing | undefined {
-  const listing = useMemo(() => prefix && new Listing(prefix), [prefix?.join()]);
+export function useListing(db: number, prefix: Uint8Array | undefined): Listing | undefined {
+  const listing = useMemo(() => prefix && new Listing(prefix), [db, prefix?.join()]);
   useEffect(() => {
     void listing?.fill();
     return () => listing?.stop();
