@@ -1,6 +1,8 @@
 /** The options of a node. `kvd` fills them in from its command line, environment and configuration file. */
+
 import type { MultiKeyMode } from '../gateway/redis/key-writes.js';
 import type { PipelineMode } from '../gateway/redis/pipeline-rule.js';
+import type { WatchLimits } from '../service/watch/limits.js';
 import type { FsyncPolicy } from '../storage/group-committer.js';
 
 export interface NodeOptions {
@@ -61,6 +63,8 @@ export interface NodeOptions {
    * oldest, and replies UNSURE to superseded writes that are no newer than those.
    */
   readonly rememberedMax?: number;
+  /** Tests lower these. `queueBytesMax` limits the notifications that a replica keeps for one member. */
+  readonly watchLimits?: Partial<WatchLimits & { readonly queueBytesMax: number }> | undefined;
   /** The maximum number of client connections; 10,000 by default. Members have a reserve on top of it. */
   readonly clientsMax?: number;
   /** The initial pipeline ordering mode of Redis connections; `fenced` by default. */

@@ -40,6 +40,8 @@ import {
   TREE_DIGEST,
   TREE_KEYS,
   TREE_LEAVES,
+  WATCH_POLL,
+  WATCH_TARGETS,
 } from '../wire/message-type.js';
 import type { BackgroundTasks } from './background/background-tasks.js';
 import type { PeerRpcHandlers } from './links/rpc-handler.js';
@@ -105,6 +107,9 @@ export function peerRpcHandlers(targets: PeerRpcTargets): PeerRpcHandlers {
     [BACKUP_RESUME]: (_link, body) => targets.backupViews.onResume(body),
     [BACKUP_KEEP]: (_link, body) => targets.backupViews.onKeep(body),
     [BACKUP_RELEASE]: (_link, body) => targets.backupViews.onRelease(body),
+
+    [WATCH_TARGETS]: (link, body) => targets.watchLinks.notifier.onTargets(link.name, body),
+    [WATCH_POLL]: (link, body) => targets.watchLinks.notifier.onPoll(link.name, body),
 
     [CALL_NOTE]: (_link, body) => targets.legacy.onCallNote(body),
     [CALL_FATE]: (_link, body) => targets.legacy.onCallFate(body),

@@ -2,6 +2,7 @@
  * The node's interfaces for everything beyond single keys: scans, monitoring and administration. Gateways reach them
  * only through a session.
  */
+
 import type { Histogram } from '../base/histogram.js';
 import type { OverviewLinks } from '../base/overview.js';
 import type { SlotMap } from '../base/slot-map.js';
@@ -11,6 +12,7 @@ import type { ScanPage, ScanPageRequest } from '../replication/coordinator/scan-
 import type { Placement, RemotePeer } from '../replication/peer.js';
 import type { Slot } from '../ring/slot.js';
 import type { Body } from '../wire/body.js';
+import type { WatchCounts } from './watch/watcher.js';
 
 export type { ScanPage, ScanPageEntry, ScanPageRequest } from '../replication/coordinator/scan-page.js';
 export type { Placement, ReplicaPeer } from '../replication/peer.js';
@@ -103,6 +105,7 @@ export interface StoreMeters {
   /** The estimated number of keys in the cluster; undefined until this node has counted one of its slots. */
   keysEstimate(): number | undefined;
   transactions(): TransactionCounts;
+  readonly watches: Readonly<WatchCounts>;
 }
 
 /** See `gateway/http/metrics/transaction-metrics.ts`. The names are also fields of INFO. */

@@ -52,7 +52,7 @@ import { RestoreSteps } from './restore/restore-steps.js';
 import type { SlowEntry, SlowLog } from './slow-log.js';
 import { scanVisible, withUserKeys } from './visible-scan.js';
 import type { Watch, WatchOptions, WatchSink, WatchTarget } from './watch/events.js';
-import { poll } from './watch/polling.js';
+import type { Watches } from './watch/watches.js';
 
 export type { Responder } from '../replication/peer.js';
 export { PromiseResponder };
@@ -61,7 +61,8 @@ export interface Backend {
   readonly executor: Executor;
   readonly collections: Collections;
   readonly forwarding: Forwarding;
-  readonly transactions: Pick<Transactions, 'run' | 'read' | 'readTogether' | 'claims'>;
+  readonly transactions: Pick<Transactions, 'run' | 'readTogether' | 'claims'>;
+  readonly watches: Pick<Watches, 'open'>;
   readonly keyspace: Keyspace;
   readonly monitor: Monitor;
   readonly administration: Administration;
@@ -340,11 +341,8 @@ export class ServiceSession {
    * The target is copied.
    * @throws KvError if access is denied, or the node has too many watches.
    */
-  watch(target: WatchTarget, sink: WatchSink, { values = true }: WatchOptions = {}): Watch {
-    this.#require('key' in target ? permissions.GET : permissions.SCAN);
-    if ('key' in target) this.#requireKey(READ, target.key);
-    const own = 'key' in target ? { key: copyBytes(target.key) } : { prefix: copyBytes(target.prefix) };
-    return poll(this.#backend, this, own, sink, values);
+  watch(target: WatchTarget, sink: WatchSink, options: WatchOptions = {}): Watch {
+    return this.#backend.watches.open(this.access, target, sink, options);
   }
 
   /** Counts all keys of the database, also those that the caller may not read. */

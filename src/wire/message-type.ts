@@ -88,6 +88,10 @@ export const CONTEND = 0x75;
 // The script cache, between peers.
 export const SCRIPTS = 0x76;
 
+// Watches, between peers.
+export const WATCH_TARGETS = 0x77;
+export const WATCH_POLL = 0x78;
+
 // Pub/sub, between peers.
 export const INTEREST = 0x7b;
 export const PUBLISH = 0x7c;
@@ -132,6 +136,8 @@ export type PeerRequestType =
   | typeof EXPIRE_SLOTS
   | typeof COUNT_KEYS
   | typeof ADVANCE_CLOCK
+  | typeof WATCH_TARGETS
+  | typeof WATCH_POLL
   | typeof CONTEND
   | typeof SCRIPTS
   | typeof REMEMBER
@@ -247,6 +253,8 @@ const NAMES: Readonly<Record<number, string>> = {
   [EXPIRE_SLOTS]: 'EXPIRE_SLOTS',
   [COUNT_KEYS]: 'COUNT_KEYS',
   [ADVANCE_CLOCK]: 'ADVANCE_CLOCK',
+  [WATCH_TARGETS]: 'WATCH_TARGETS',
+  [WATCH_POLL]: 'WATCH_POLL',
   [CONTEND]: 'CONTEND',
   [SCRIPTS]: 'SCRIPTS',
   [REMEMBER]: 'REMEMBER',

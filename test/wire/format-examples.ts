@@ -232,6 +232,12 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
   RESTORE: map(type.RESTORE, { step: 'progress', run: '5e1f', blocks: 41 }),
   ADVANCE_CLOCK: map(type.ADVANCE_CLOCK, { time: 4096 }),
   CONTEND: map(type.CONTEND, { step: 'release', id: '9' }),
+  WATCH_TARGETS: map(type.WATCH_TARGETS, {
+    subscription: 1,
+    isFirst: true,
+    edits: [[Buffer.from('k:'), true, true]],
+  }),
+  WATCH_POLL: map(type.WATCH_POLL, { subscription: 1 }),
   SCRIPTS: map(type.SCRIPTS, { step: 'flush' }),
   INTEREST: map(type.INTEREST, encodeInterests([{ kind: 'channel', name: 'news', count: 2 }])),
   PUBLISH: map(type.PUBLISH, encodeMessages([{ kind: 'channel', channel: 'news', payload: text('hi') }])),

@@ -89,6 +89,8 @@ const GIVEN_OUT: Readonly<Record<string, number>> = {
   ADVANCE_CLOCK: 0x74,
   CONTEND: 0x75,
   SCRIPTS: 0x76,
+  WATCH_TARGETS: 0x77,
+  WATCH_POLL: 0x78,
   REMEMBER: 0x6b,
   INTEREST: 0x7b,
   PUBLISH: 0x7c,

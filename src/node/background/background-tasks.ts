@@ -31,6 +31,7 @@ import { MemberSearch } from './member-search.js';
 import { RollbackDetection } from './rollback-detection.js';
 import { SlotMoves } from './slot-moves.js';
 import { TransactionSweeper } from './transaction-sweeper.js';
+import { WatchLinks } from './watch-links.js';
 
 export interface BackgroundTasks {
   readonly detection: FailureDetection;
@@ -45,6 +46,7 @@ export interface BackgroundTasks {
   readonly levelUpgrade: LevelUpgrade;
   readonly pubsub: PubSub;
   readonly sweeper: TransactionSweeper;
+  readonly watchLinks: WatchLinks;
   /** Must receive each new placement before it takes effect. */
   readonly intake: SlotIntake;
   /** Every task, in start order. */
@@ -112,6 +114,7 @@ export function createBackgroundTasks(
     supportOf: (member) => peers.levelSupport(member),
   });
   const sweeper = new TransactionSweeper({ ...parts, log });
+  const watchLinks = new WatchLinks(parts, hasher, options.watchLimits?.queueBytesMax);
   return {
     detection,
     antiEntropy,
@@ -125,6 +128,7 @@ export function createBackgroundTasks(
     moving,
     levelUpgrade,
     sweeper,
+    watchLinks,
     intake: moving.intake,
     tasks: [
       detection,
@@ -143,6 +147,7 @@ export function createBackgroundTasks(
       parts.backupViews,
       abandonedPromises(parts),
       sweeper,
+      watchLinks,
       new MemberSearch({ ...parts, log, address, seeds: options.join }),
       new AddressUpdate({ ...parts, log, address, isIndirect: isIndirect(options), onDuplicate }),
       new AutoRemoval({ ...parts, name, log, afterMs, view: (member) => detection.view(member) }),

@@ -4,7 +4,14 @@ import { definite, type KvError } from '../../base/errors.js';
 import { copyValue, withoutContents } from '../../collections/collection.js';
 import { holdersOf } from '../../membership/cluster-config.js';
 import type { KeyState } from '../../ops/key-view.js';
-import { type ScanPage, type ScanPageRequest, scanPage } from '../../replication/coordinator/scan-page.js';
+import {
+  type ScanContext,
+  type ScanPage,
+  type ScanPageRequest,
+  scanPage,
+  scanVersions,
+  type VersionPage,
+} from '../../replication/coordinator/scan-page.js';
 import type { ScanMember } from '../../replication/coordinator/scan-plan.js';
 import { hasSelf, type ReplicaPeer } from '../../replication/peer.js';
 import type { ScanRangeRequest, ScanRangeResult } from '../../replication/replica/scan-range.js';
@@ -53,14 +60,25 @@ export class ClusterReads {
 
   /** @throws KvError `NOT_A_MEMBER` or `QUORUM_UNAVAILABLE`. */
   async scan(request: ScanPageRequest): Promise<ScanPage> {
+    const page = await this.#retryWhileMoving(() => scanPage(request, this.#scanContext(request)));
+    if (page.unreadable.length > 0) this.#warn(page.unreadable.length);
+    return page;
+  }
+
+  /** @throws KvError `NOT_A_MEMBER` or `QUORUM_UNAVAILABLE`. */
+  scanVersions(prefix: Uint8Array, cursor: Uint8Array | undefined): Promise<VersionPage> {
+    return this.#retryWhileMoving(() =>
+      scanVersions({ prefix, cursor }, this.#scanContext({ cursor, values: false })),
+    );
+  }
+
+  async #retryWhileMoving<T>(scan: () => Promise<T>): Promise<T> {
     const { clock } = this.#ports;
     const deadlineMs = clock.monotonicMs() + MOVING_MS_MAX;
     for (;;) {
       const { placement } = this.#parts.coordinator;
       try {
-        const page = await this.#scanOnce(request);
-        if (page.unreadable.length > 0) this.#warn(page.unreadable.length);
-        return page;
+        return await scan();
       } catch (error) {
         // Errors during a move are transient: the configuration is still spreading, or new owners are catching up.
         const { state, coordinator } = this.#parts;
@@ -79,20 +97,20 @@ export class ClusterReads {
     this.#ports.log.warn(message, { keys });
   }
 
-  async #scanOnce(request: ScanPageRequest): Promise<ScanPage> {
+  #scanContext(request: Pick<ScanPageRequest, 'cursor' | 'values'>): ScanContext {
     const { state, coordinator } = this.#parts;
     const { placement } = coordinator;
     // A non-member's placement has no replicas, so the scan would wrongly succeed with no keys.
     if (state.config === undefined || placement.epoch === 0) throw notAMember();
     const holders = holdersOf(state.config);
-    return scanPage(request, {
+    return {
       clock: this.#ports.clock,
       placement,
       members: holders.map(({ name }) => this.peer(name)),
       recordsPerSlot: this.recordsPerSlot(request.cursor),
       ask: (member, range) => this.fetchRange(member, range),
       resolveIntent: (key) => this.#readLocked(key, request.values),
-    });
+    };
   }
 
   /** An ordinary read, which waits for the key's transaction. It asks a majority, because fewer may all lack the intent. */

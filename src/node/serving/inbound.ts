@@ -22,6 +22,7 @@ import { Collections } from '../../service/collections.js';
 import type { Executor } from '../../service/executor.js';
 import type { Forwarding } from '../../service/forwarding.js';
 import { Service } from '../../service/service.js';
+import { Watches } from '../../service/watch/watches.js';
 import type { Body } from '../../wire/body.js';
 import type { Flusher } from '../../wire/outbox.js';
 import type { BackgroundTasks } from '../background/background-tasks.js';
@@ -79,6 +80,7 @@ export class Inbound {
   readonly #admin: Admin;
   readonly #overviews: Overviews;
   readonly #backups: Backups;
+  readonly #watches: Watches;
   readonly #membershipFrames: MembershipFrames;
   /** The node's interface to the gateways of all protocols. */
   readonly host: NativeHost & RedisHost & HttpHost;
@@ -92,6 +94,14 @@ export class Inbound {
     this.#repairs = new Repairs(parts, options.background.antiEntropy, options.options.name, ports.clock);
     this.#reads = new ClusterReads(parts, ports, options.scan, options.options.httpAddress ?? '');
     this.#backups = new Backups(parts, ports, this.#reads);
+    this.#watches = new Watches({
+      clock: ports.clock,
+      transactions: parts.transactions,
+      subscriptions: options.background.watchLinks.subscriptions,
+      scan: (prefix, cursor) => this.#reads.scanVersions(prefix, cursor),
+      placement: () => parts.coordinator.placement,
+      limits: options.options.watchLimits,
+    });
     this.#admin = new Admin({
       name: options.options.name,
       address: options.address,
@@ -146,6 +156,7 @@ export class Inbound {
     this.#stallGuard.onTick(nowMs);
     this.#backups.onTick(nowMs);
     this.#overviews.onTick();
+    this.#watches.onTick();
     this.host.service.authenticator.onTick();
   }
 
@@ -157,6 +168,7 @@ export class Inbound {
   async finishClients(timeoutMs: number): Promise<void> {
     const { clock } = this.#options.ports;
     const deadlineMs = clock.monotonicMs() + timeoutMs;
+    this.#watches.close();
     for (const connection of this.#connections) connection.finish();
     while ([...this.#connections].some(({ isBusy }) => isBusy) && clock.monotonicMs() < deadlineMs)
       await new Promise<void>((resolve) => void clock.setTimer(DRAIN_POLL_MS, resolve));
@@ -212,6 +224,7 @@ export class Inbound {
       },
       slotLagsMs: () => antiEntropy.lagsMs(),
       keysEstimate: () => counts.estimate(antiEntropy.ownSlots()),
+      watches: this.#watches.counts,
       transactions: () => ({ ...parts.transactions.counters, ...background.sweeper.counts() }),
     };
   }
@@ -238,6 +251,7 @@ export class Inbound {
       }),
       transactions: parts.transactions,
       backups: this.#backups,
+      watches: this.#watches,
       hotKeys: coordinator.hotKeys,
       pubsub: background.pubsub,
       readiness: () => readinessOf(parts),

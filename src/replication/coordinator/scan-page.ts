@@ -36,9 +36,10 @@ import {
   recordExpiryMs,
   recordNode,
   recordTime,
+  recordVersion,
   typedValue,
 } from '../../version/record.js';
-import { compareVersions } from '../../version/version.js';
+import { compareVersions, type Version } from '../../version/version.js';
 import type { Body } from '../../wire/body.js';
 import {
   EXAMINED_MAX,
@@ -46,6 +47,7 @@ import {
   type ScanRangeRequest,
   type ScanRangeResult,
 } from '../replica/scan-range.js';
+import { AT_LEAST_MAJORITY } from './blocked-requests.js';
 import { formatKey } from './request.js';
 import { type IntentResolver, resolveIntents } from './scan-intents.js';
 import { planScan, type ScanMember, type ScanPlacement } from './scan-plan.js';
@@ -101,6 +103,7 @@ export interface ScanContext {
 
 /** Most record bytes in one run, and in one page. */
 const BYTES_MAX = 1024 * 1024;
+const VERSIONS_PER_PAGE = 1000;
 const NO_VALUE = new Uint8Array(0);
 
 /** @throws KvError `QUORUM_UNAVAILABLE` if a slot or key in the page has fewer than R responses, or the error of a locked key. */
@@ -121,6 +124,30 @@ export async function scanPage(request: ScanPageRequest, context: ScanContext): 
     intents.length === 0 ? undefined : await resolveIntents(intents, context.resolveIntent, BYTES_MAX);
   const page = cutPage(live, resolved, end, request.values);
   return { ...page, unreadable: unreadable.filter((key) => isBefore(key, page.cursor)).map(keyOfEngineKey) };
+}
+
+/** The keys of one page that have any record: a value, a tombstone or an intent. */
+export interface VersionPage {
+  /** The newest version on a majority, which need not be committed; undefined if a replica's record is corrupt. */
+  readonly keys: readonly { readonly key: Uint8Array; readonly version: Version | undefined }[];
+  readonly cursor: Uint8Array | undefined;
+}
+
+/** Asks a majority, whatever R is. @throws KvError `QUORUM_UNAVAILABLE` */
+export async function scanVersions(
+  { prefix, cursor }: Pick<ScanPageRequest, 'prefix' | 'cursor'>,
+  context: ScanContext,
+): Promise<VersionPage> {
+  const request = { prefix, cursor, limit: VERSIONS_PER_PAGE, values: false, r: AT_LEAST_MAJORITY };
+  const from = cursor ?? new Uint8Array(SLOT_BYTES);
+  const { runs, end, problem } = await collectRuns(request, context, from);
+  requireQuorum(request, context, runs, from, end, problem);
+  const damaged = [...runs.values()].flatMap((run) => run.damaged).filter((key) => isBefore(key, end));
+  const keys = [
+    ...merge(runs, context, end).map(([key, record]) => ({ key, version: recordVersion(record) })),
+    ...damaged.map((key) => ({ key, version: undefined })),
+  ];
+  return { keys: keys.map(({ key, version }) => ({ key: keyOfEngineKey(key), version })), cursor: end };
 }
 
 interface Runs {
@@ -211,7 +238,9 @@ function requireQuorum(
 }
 
 function neededOf({ r }: ScanPageRequest, { placement }: ScanContext, slot: number): number {
-  return r === 0 ? quorumOf(placement.readQuorum, placement.owners(slot).length) : r;
+  return r > 0
+    ? r
+    : quorumOf(r === AT_LEAST_MAJORITY ? 0 : placement.readQuorum, placement.owners(slot).length);
 }
 
 /** How many voting replicas of a slot responded. */

@@ -13,11 +13,18 @@ import { CorruptKeys } from './corrupt-keys.js';
 import { lacksVote } from './non-voting-slots.js';
 import type { ReplicaOptions } from './replica-options.js';
 
+export interface StoreListener {
+  /** The replica has queued a record for its log. Copy the key to keep it. */
+  onStored(key: KeyRef, time: number, node: number): void;
+}
+
 export class LocalRecords {
   readonly corruptKeys: CorruptKeys;
   /** The version that the last lookup found; 0 if the record is missing or corrupt. */
   heldTime = 0;
   heldNode = 0;
+  /** Set only while a member watches keys here. */
+  listener: StoreListener | undefined;
   readonly #parts: ReplicaOptions;
   readonly #store: RecordStore;
 
@@ -92,6 +99,7 @@ export class LocalRecords {
     dueIndex.replace(key, store.bytes, heldStart, bytes, start);
     const seq = store.put(key.hashHi, key.hashLo, key.bytes, key.start, key.length, record);
     if (seq === 0) trees.forget(slotOf(key.hashHi));
+    else this.listener?.onStored(key, recordTime(bytes, start), recordNode(bytes, start));
     return seq;
   }
 

@@ -48,7 +48,7 @@ import { Acceptor } from './acceptor.js';
 import { ColdReads } from './cold-reads.js';
 import { GrowthGate } from './growth-gate.js';
 import { IncomingRecord } from './incoming-record.js';
-import { LocalRecords } from './local-records.js';
+import { LocalRecords, type StoreListener } from './local-records.js';
 import { Maintenance } from './maintenance.js';
 import type { ReplicaClient } from './replica-client.js';
 import type { ReplicaOptions } from './replica-options.js';
@@ -278,6 +278,11 @@ export class Replica {
       default:
         return unreachable(verdict);
     }
+  }
+
+  /** The listener learns of every record that is stored, whatever its source. */
+  listen(listener: StoreListener | undefined): void {
+    this.#records.listener = listener;
   }
 
   /** A stored record of this key fails its checksum. */

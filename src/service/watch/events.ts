@@ -29,7 +29,7 @@ export type WatchEvent = StateEvent | { readonly kind: 'reset' } | { readonly ki
 export interface WatchSink {
   /** @returns false to pause the watch until {@link Watch.resume}. */
   onEvent(event: WatchEvent): boolean;
-  /** The node has ended the watch. After `BUSY`, `NOT_A_MEMBER` or `REMOVED`, another node can continue it. */
+  /** The node has ended the watch. After `BUSY`, `NOT_A_MEMBER` or `QUORUM_UNAVAILABLE`, another node can continue it. */
   onEnd(error: KvError): void;
 }
 

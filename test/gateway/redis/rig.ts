@@ -225,6 +225,7 @@ export class Rig {
         links: () => [],
         placement: () => ({ epoch: 1, featureLevel: FEATURE_LEVEL_MAX }),
       }),
+      watches: {} as never,
       log: this.log,
       hotKeys: { top: () => ({ requestsPerSecond: 0, keys: [] }) },
       authenticator: new Authenticator({

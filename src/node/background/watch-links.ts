@@ -1,0 +1,71 @@
+/** Connects both sides of the watch protocol to the peer links (`src/docs/watch.md`). */
+import type { WatchMember } from '../../replication/watch/channel.js';
+import { Notifier } from '../../replication/watch/notifier.js';
+import { Subscriptions } from '../../replication/watch/subscriptions.js';
+import type { KeyHasher } from '../../ring/hash.js';
+import { WATCH_POLL } from '../../wire/message-type.js';
+import type { PeerLink } from '../links/peer-link.js';
+import { notConnected } from '../links/pending-rpcs.js';
+import type { NodeParts } from '../node-parts.js';
+import type { BackgroundTask } from './background-task.js';
+
+/** Several times the tick at which a replica answers an idle poll. */
+const TIMEOUT_MS = 3000;
+
+export class WatchLinks implements BackgroundTask {
+  readonly notifier: Notifier;
+  readonly subscriptions: Subscriptions;
+  readonly #connections = new WeakMap<PeerLink, WatchMember>();
+
+  constructor(parts: NodeParts, hasher: KeyHasher, queueBytesMax: number | undefined) {
+    const { coordinator, peers } = parts;
+    const { name } = parts.self;
+    const notifier = new Notifier({ ...parts, queueBytesMax });
+    const self: WatchMember = {
+      name,
+      isLive: true,
+      call: (type, body) =>
+        type === WATCH_POLL ? notifier.onPoll(name, body) : notifier.onTargets(name, body),
+    };
+    this.notifier = notifier;
+    this.subscriptions = new Subscriptions({
+      hasher,
+      placement: () => coordinator.placement,
+      members: () => [self, ...[...peers.links()].flatMap((link) => this.#connections.get(link) ?? [])],
+    });
+  }
+
+  onTick(nowMs: number): void {
+    this.notifier.onTick(nowMs);
+    this.subscriptions.onTick();
+  }
+
+  onClusterChange(): void {
+    this.subscriptions.onClusterChange();
+  }
+
+  onLinkUp(link: PeerLink): void {
+    this.#connections.set(link, {
+      name: link.name,
+      get isLive() {
+        return link.isLive;
+      },
+      // `link.call` would take a peer that holds a poll for stalled.
+      call: (type, body) =>
+        link.isUp
+          ? link.rpcs.send(link.outbox, type, body, TIMEOUT_MS)
+          : Promise.reject(notConnected(link.name)),
+    });
+    this.subscriptions.onClusterChange();
+  }
+
+  onLinkDown(link: PeerLink): void {
+    this.#connections.delete(link);
+    this.notifier.drop(link.name);
+    this.subscriptions.onClusterChange();
+  }
+
+  stop(): void {
+    this.subscriptions.stop();
+  }
+}

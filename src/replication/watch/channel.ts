@@ -1,0 +1,107 @@
+/**
+ * This node's subscription at one member, over one connection. It sends the edits of its targets in order, and keeps one
+ * poll outstanding. After any failed RPC it may have missed a notification, so it stops for good.
+ */
+import type { Body } from '../../wire/body.js';
+import { WATCH_POLL, WATCH_TARGETS } from '../../wire/message-type.js';
+import {
+  BATCH_BYTES_MAX,
+  BATCH_ITEMS_MAX,
+  encodeEdits,
+  type Notification,
+  parseNotifications,
+  type TargetEdit,
+} from './messages.js';
+import type { Target } from './target-index.js';
+
+/** This node, or one connection to a peer. */
+export interface WatchMember {
+  readonly name: string;
+  readonly isLive: boolean;
+  /** Rejects on a refusal, a timeout or the loss of the connection. */
+  call(type: typeof WATCH_TARGETS | typeof WATCH_POLL, body: Body): Promise<Body>;
+}
+
+export interface ChannelOwner {
+  /** From now on, the member reports every record that it stores for this target. */
+  onConfirmed(target: Target): void;
+  onNotification(notification: Notification): void;
+}
+
+export class Channel {
+  /** Including those that the member has yet to confirm. */
+  readonly targets = new Set<Target>();
+  isStopped = false;
+  readonly #member: WatchMember;
+  readonly #id: number;
+  readonly #owner: ChannelOwner;
+  readonly #unconfirmed = new Set<Target>();
+  readonly #edits: TargetEdit[] = [];
+  #isSending = false;
+  #isOpen = false;
+
+  constructor(member: WatchMember, id: number, owner: ChannelOwner) {
+    this.#member = member;
+    this.#id = id;
+    this.#owner = owner;
+  }
+
+  /** Whether the member can be expected to confirm the target soon. */
+  awaits(target: Target): boolean {
+    return this.#unconfirmed.has(target) && !this.isStopped && this.#member.isLive;
+  }
+
+  add(target: Target): void {
+    this.targets.add(target);
+    this.#unconfirmed.add(target);
+    this.#queue({ target, isAdded: true });
+  }
+
+  delete(target: Target): void {
+    this.#unconfirmed.delete(target);
+    if (this.targets.delete(target)) this.#queue({ target, isAdded: false });
+  }
+
+  stop(): void {
+    this.isStopped = true;
+  }
+
+  #queue(edit: TargetEdit): void {
+    if (this.isStopped) return;
+    this.#edits.push(edit);
+    if (this.#isSending) return;
+    this.#isSending = true;
+    // The edits of one turn share a message.
+    void Promise.resolve().then(() => this.#sendEdits());
+  }
+
+  async #sendEdits(): Promise<void> {
+    while (this.#edits.length > 0 && !this.isStopped) {
+      const edits = this.#nextEdits();
+      const body = { subscription: this.#id, isFirst: !this.#isOpen, edits: encodeEdits(edits) };
+      await this.#member.call(WATCH_TARGETS, body).catch(() => this.stop());
+      if (this.isStopped) return;
+      if (!this.#isOpen) void this.#poll();
+      this.#isOpen = true;
+      for (const { target } of edits) if (this.#unconfirmed.delete(target)) this.#owner.onConfirmed(target);
+    }
+    this.#isSending = false;
+  }
+
+  #nextEdits(): TargetEdit[] {
+    const countMax = Math.min(this.#edits.length, BATCH_ITEMS_MAX);
+    let [count, bytes] = [0, 0];
+    while (count < countMax && bytes < BATCH_BYTES_MAX) bytes += this.#edits[count++]!.target.text.length;
+    return this.#edits.splice(0, count);
+  }
+
+  async #poll(): Promise<void> {
+    while (!this.isStopped) {
+      const notifications = await this.#member
+        .call(WATCH_POLL, { subscription: this.#id })
+        .then(parseNotifications)
+        .catch(() => this.stop());
+      for (const notification of notifications ?? []) this.#owner.onNotification(notification);
+    }
+  }
+}

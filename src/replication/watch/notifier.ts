@@ -1,0 +1,164 @@
+/**
+ * The replica's side of watches (`src/docs/watch.md`). Each member has at most one *subscription* here: its targets, and
+ * the covered keys that this replica has stored since the member's last poll.
+ *
+ * The notifier never drops a notification alone. It drops the whole subscription, so that the member's next poll fails.
+ */
+import { latin1, latin1Bytes } from '../../base/bytes.js';
+import { definite } from '../../base/errors.js';
+import { RecencyMap } from '../../base/recency-map.js';
+import type { Clock } from '../../ports/clock.js';
+import type { KeyRef } from '../../ring/key-ref.js';
+import type { GroupCommitter } from '../../storage/group-committer.js';
+import type { Version } from '../../version/version.js';
+import type { Body } from '../../wire/body.js';
+import type { StoreListener } from '../replica/local-records.js';
+import type { Replica } from '../replica/replica.js';
+import {
+  BATCH_BYTES_MAX,
+  BATCH_ITEMS_MAX,
+  encodeNotifications,
+  type Notification,
+  parseEdits,
+  parseSubscriptionId,
+  type TargetEdit,
+} from './messages.js';
+import { type Target, TargetIndex, targetId } from './target-index.js';
+
+/** The default limit on the memory of one subscription's waiting notifications. */
+const QUEUE_BYTES_MAX = 8 * 1024 * 1024;
+/** The estimated memory of a notification, without its key. */
+const NOTIFICATION_BYTES = 160;
+/** A subscription that is not polled for this long has been abandoned. */
+const LEASE_MS = 10_000;
+
+export interface NotifierOptions {
+  readonly clock: Clock;
+  readonly replica: Pick<Replica, 'listen'>;
+  readonly committer: Pick<GroupCommitter, 'whenCommitted'>;
+  readonly queueBytesMax?: number | undefined;
+}
+
+class Subscription {
+  readonly member: string;
+  readonly id: number;
+  readonly targets = new Map<string, Target>();
+  /** The newest version of each key. */
+  readonly #queue = new RecencyMap<string, Version>();
+  queueBytes = 0;
+  usedAtMs = 0;
+  #wakePoll: (() => void) | undefined;
+
+  constructor(member: string, id: number) {
+    this.member = member;
+    this.id = id;
+  }
+
+  add(key: string, version: Version): void {
+    if (!this.#queue.has(key)) this.queueBytes += key.length + NOTIFICATION_BYTES;
+    this.#queue.set(key, version);
+    this.wake();
+  }
+
+  /** Waits for a notification or for {@link wake}. */
+  async take(): Promise<Notification[]> {
+    this.wake();
+    if (this.#queue.size === 0)
+      await new Promise<void>((resolve) => {
+        this.#wakePoll = resolve;
+      });
+    const taken: Notification[] = [];
+    let bytes = 0;
+    for (const [key, version] of this.#queue) {
+      if (taken.length === BATCH_ITEMS_MAX || bytes >= BATCH_BYTES_MAX) break;
+      this.#queue.delete(key);
+      bytes += key.length;
+      taken.push({ key: latin1Bytes(key), version });
+    }
+    this.queueBytes -= bytes + taken.length * NOTIFICATION_BYTES;
+    return taken;
+  }
+
+  wake(): void {
+    this.#wakePoll?.();
+    this.#wakePoll = undefined;
+  }
+}
+
+export class Notifier implements StoreListener {
+  readonly #options: NotifierOptions;
+  readonly #subscriptions = new Map<string, Subscription>();
+  readonly #index = new TargetIndex<Subscription>();
+
+  constructor(options: NotifierOptions) {
+    this.#options = options;
+  }
+
+  onStored({ bytes, start, length }: KeyRef, time: number, node: number): void {
+    const covering = this.#index.covering(bytes, start, length);
+    if (covering.length === 0) return;
+    const [key, version] = [latin1(bytes, start, length), { time, node }];
+    for (const subscription of covering) {
+      subscription.add(key, version);
+      if (subscription.queueBytes > (this.#options.queueBytesMax ?? QUEUE_BYTES_MAX))
+        this.drop(subscription.member);
+    }
+  }
+
+  /** Handles WATCH_TARGETS. The reply waits for the log, because a scan does not see the records that are still queued. */
+  async onTargets(member: string, body: Body): Promise<Body> {
+    const [id, edits] = [parseSubscriptionId(body), parseEdits(body)];
+    if (body.isFirst === true) {
+      this.drop(member);
+      this.#subscriptions.set(member, new Subscription(member, id));
+      this.#options.replica.listen(this);
+    }
+    const subscription = this.#use(member, id);
+    for (const edit of edits) this.#edit(subscription, edit);
+    await this.#options.committer.whenCommitted();
+    return {};
+  }
+
+  /** Handles WATCH_POLL. Without notifications, it replies at the next tick. */
+  async onPoll(member: string, body: Body): Promise<Body> {
+    const notifications = await this.#use(member, parseSubscriptionId(body)).take();
+    if (notifications.length > 0) await this.#options.committer.whenCommitted();
+    return encodeNotifications(notifications);
+  }
+
+  onTick(nowMs: number): void {
+    for (const subscription of this.#subscriptions.values()) {
+      if (nowMs - subscription.usedAtMs > LEASE_MS) this.drop(subscription.member);
+      else subscription.wake();
+    }
+  }
+
+  drop(member: string): void {
+    const subscription = this.#subscriptions.get(member);
+    if (subscription === undefined) return;
+    this.#subscriptions.delete(member);
+    for (const target of subscription.targets.values()) this.#index.delete(target, subscription);
+    subscription.wake();
+    if (this.#subscriptions.size === 0) this.#options.replica.listen(undefined);
+  }
+
+  #use(member: string, id: number): Subscription {
+    const subscription = this.#subscriptions.get(member);
+    if (subscription?.id !== id) throw definite('BUSY', 'the replica has dropped this watch subscription');
+    subscription.usedAtMs = this.#options.clock.monotonicMs();
+    return subscription;
+  }
+
+  #edit(subscription: Subscription, { target, isAdded }: TargetEdit): void {
+    const { targets } = subscription;
+    const id = targetId(target);
+    if (targets.has(id) === isAdded) return;
+    if (isAdded) {
+      targets.set(id, target);
+      this.#index.add(target, subscription);
+    } else {
+      targets.delete(id);
+      this.#index.delete(target, subscription);
+    }
+  }
+}

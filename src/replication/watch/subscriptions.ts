@@ -1,0 +1,132 @@
+/**
+ * Keeps this node subscribed to its watched targets: to a key at its replicas, and to a prefix at every member
+ * (`src/docs/watch.md`).
+ *
+ * Every member that a read can reach has a channel. Whenever a channel confirms a target or closes, the target has a
+ * *gap*, and its owner must read it again. So does every target when a slot gets other owners.
+ */
+import { latin1, latin1Bytes } from '../../base/bytes.js';
+import type { KeyHasher } from '../../ring/hash.js';
+import { SLOT_COUNT, slotOf } from '../../ring/slot.js';
+import type { Version } from '../../version/version.js';
+import type { Placement } from '../peer.js';
+import { Channel, type ChannelOwner, type WatchMember } from './channel.js';
+import type { Notification } from './messages.js';
+import { type Target, TargetIndex } from './target-index.js';
+
+export interface TargetListener {
+  /** A replica has stored this version of a covered key, given as one character per byte. */
+  onStored(key: string, version: Version): void;
+  /** A replica may have stored records without a notification. */
+  onGap(): void;
+}
+
+export interface SubscriptionsOptions {
+  readonly hasher: KeyHasher;
+  readonly placement: () => Placement;
+  /** This node, and the peers that are connected. A new connection is a new object. */
+  readonly members: () => readonly WatchMember[];
+}
+
+export class Subscriptions implements ChannelOwner {
+  readonly #options: SubscriptionsOptions;
+  readonly #listeners = new Map<Target, TargetListener>();
+  readonly #index = new TargetIndex<TargetListener>();
+  readonly #channels = new Map<WatchMember, Channel>();
+  /** Gaps whose report waits for further confirmations, so that one read covers them all. It waits until the next tick at most. */
+  #gaps = new Set<Target>();
+  /** The placement by which the channels got their keys; undefined while nothing is watched. */
+  #placement: Placement | undefined;
+  #lastId = 0;
+
+  constructor(options: SubscriptionsOptions) {
+    this.#options = options;
+  }
+
+  /** The target must differ from all present ones. It starts with a gap. */
+  add(target: Target, listener: TargetListener): void {
+    if (this.#placement === undefined) {
+      this.#placement = this.#options.placement();
+      this.onClusterChange();
+    }
+    this.#listeners.set(target, listener);
+    this.#index.add(target, listener);
+    for (const [member, channel] of this.#channels) if (this.#isKeptBy(member, target)) channel.add(target);
+    this.reportGap(target);
+  }
+
+  delete(target: Target): void {
+    this.#index.delete(target, this.#listeners.get(target)!);
+    this.#listeners.delete(target);
+    this.#gaps.delete(target);
+    for (const channel of this.#channels.values()) channel.delete(target);
+  }
+
+  reportGap(target: Target): void {
+    for (const channel of this.#channels.values())
+      if (channel.awaits(target)) return void this.#gaps.add(target);
+    this.#gaps.delete(target);
+    this.#listeners.get(target)?.onGap();
+  }
+
+  onConfirmed(target: Target): void {
+    this.reportGap(target);
+  }
+
+  onNotification({ key, version }: Notification): void {
+    const text = latin1(key);
+    for (const listener of this.#index.covering(key)) listener.onStored(text, version);
+  }
+
+  /** Also replaces the channels that have failed. */
+  onTick(): void {
+    if (this.#placement === undefined) return;
+    if (this.#listeners.size === 0) return this.stop();
+    const overdue = this.#gaps;
+    this.#gaps = new Set();
+    for (const target of overdue) this.#listeners.get(target)?.onGap();
+    this.onClusterChange();
+  }
+
+  /** Call it as soon as the placement changes, or a link goes up or down. */
+  onClusterChange(): void {
+    if (this.#placement === undefined) return;
+    const [placement, members] = [this.#options.placement(), this.#options.members()];
+    const hasMoved = hasOtherOwners(this.#placement, placement);
+    this.#placement = placement;
+    const gaps = new Set(hasMoved ? this.#listeners.keys() : []);
+    for (const [member, channel] of this.#channels) {
+      if (!hasMoved && !channel.isStopped && members.includes(member)) continue;
+      channel.stop();
+      this.#channels.delete(member);
+      for (const target of channel.targets) gaps.add(target);
+    }
+    for (const member of members) if (!this.#channels.has(member)) this.#open(member);
+    for (const target of gaps) this.reportGap(target);
+  }
+
+  stop(): void {
+    for (const channel of this.#channels.values()) channel.stop();
+    this.#channels.clear();
+    this.#placement = undefined;
+  }
+
+  #open(member: WatchMember): void {
+    const channel = new Channel(member, ++this.#lastId, this);
+    this.#channels.set(member, channel);
+    for (const target of this.#listeners.keys()) if (this.#isKeptBy(member, target)) channel.add(target);
+  }
+
+  #isKeptBy(member: WatchMember, { text, isPrefix }: Target): boolean {
+    if (isPrefix) return true;
+    const { hasher } = this.#options;
+    hasher.hash(latin1Bytes(text));
+    return this.#placement!.owners(slotOf(hasher.hi)).some(({ name }) => name === member.name);
+  }
+}
+
+function hasOtherOwners(before: Placement, after: Placement): boolean {
+  if (before === after) return false;
+  for (let slot = 0; slot < SLOT_COUNT; slot++) if (before.since(slot) !== after.since(slot)) return true;
+  return false;
+}

@@ -1,0 +1,223 @@
+/**
+ * Follows one key or prefix for all its watchers on this node (`src/docs/watch.md`). Notifications, listings and expiry
+ * timers only say which keys to read. Every state in the log is the result of a majority read.
+ *
+ * A *round* reads the whole target again. One follows every gap in the subscriptions, and every new watcher waits for one.
+ */
+import { latin1Bytes } from '../../base/bytes.js';
+import { definite, type KvError } from '../../base/errors.js';
+import {
+  copyValue,
+  typeOf,
+  type Value,
+  type ValueType,
+  withoutContents,
+} from '../../collections/collection.js';
+import type { FoundKey } from '../../ops/key-view.js';
+import type { TargetListener } from '../../replication/watch/subscriptions.js';
+import type { Target } from '../../replication/watch/target-index.js';
+import type { Transactions } from '../../transactions/transactions.js';
+import { NO_VERSION, type Version } from '../../version/version.js';
+import type { Expiries } from './expiries.js';
+import { isAbove, type KeyReader, KeyReads, type ReadTurns } from './key-reads.js';
+import { FAILING_MS_MAX, FEED_BYTES, type WatchLimits } from './limits.js';
+import type { Lister } from './lister.js';
+import { Entry, StateLog } from './state-log.js';
+import type { ValueCache } from './value-cache.js';
+import type { Watcher, WatchSource } from './watcher.js';
+
+/** What the feeds of a node share. */
+export interface FeedContext {
+  readonly limits: WatchLimits;
+  readonly transactions: Pick<Transactions, 'read'>;
+  readonly turns: ReadTurns;
+  readonly lister: Lister;
+  readonly expiries: Expiries;
+  readonly values: ValueCache;
+  readonly nextTick: () => Promise<void>;
+  /** The feed has lost its last watcher, and has closed. */
+  readonly onClosed: (feed: Feed) => void;
+}
+
+type ReadState = Pick<Entry, 'version' | 'expiryMs' | 'outline' | 'value' | 'valueBytes'>;
+
+const OUTLINES = new Map<ValueType, Value>();
+
+export class Feed implements TargetListener, KeyReader, WatchSource {
+  readonly target: Target;
+  readonly log = new StateLog();
+  readonly #context: FeedContext;
+  readonly #reads: KeyReads;
+  readonly #watchers = new Set<Watcher>();
+  /** The watchers that need a round which has not started yet. */
+  #joining = new Set<Watcher>();
+  #valueWatchers = 0;
+  #isInRound = false;
+  #needsRound = false;
+  #isClosed = false;
+  readonly #onExpired = (key: string): void => this.#reads.request(key);
+
+  constructor(target: Target, context: FeedContext) {
+    this.target = target;
+    this.#context = context;
+    this.#reads = new KeyReads(this, context.turns);
+  }
+
+  /** The estimated memory, without values. */
+  get bytes(): number {
+    return FEED_BYTES + this.target.text.length + this.log.bytes + this.#reads.bytes;
+  }
+
+  /** The watcher starts after the next gap. */
+  join(watcher: Watcher): void {
+    this.#watchers.add(watcher);
+    this.#joining.add(watcher);
+    if (watcher.wantsValues) this.#valueWatchers++;
+  }
+
+  leave(watcher: Watcher): void {
+    this.#watchers.delete(watcher);
+    this.#joining.delete(watcher);
+    if (watcher.wantsValues) this.#valueWatchers--;
+    if (this.#watchers.size > 0) return;
+    this.#isClosed = true;
+    this.#reads.close();
+    for (const entry of this.log.entries()) {
+      this.#context.expiries.delete(entry);
+      this.#context.values.delete(entry);
+    }
+    this.#context.onClosed(this);
+  }
+
+  end(error: KvError): void {
+    for (const watcher of [...this.#watchers]) watcher.end(error);
+  }
+
+  onTick(): void {
+    this.#reads.onTick();
+    for (const watcher of this.#watchers) watcher.checkAccess();
+  }
+
+  onStored(key: string, version: Version): void {
+    const entry = this.log.get(key);
+    if (entry !== undefined && !isAbove(version, entry.highest)) return;
+    if (this.#reads.waiting < this.#context.limits.unreadMax) this.#reads.request(key, version);
+    else this.onGap();
+  }
+
+  onGap(): void {
+    this.#needsRound = true;
+    if (!this.#isInRound) void this.#runRounds();
+  }
+
+  /** The cause is left out, because it may name a key that a watcher must not see. */
+  onUnreadable({ code }: KvError): void {
+    const cause = `this node has been unable to read the watched keys for ${FAILING_MS_MAX / 1000} s (${code})`;
+    this.end(definite('QUORUM_UNAVAILABLE', `${cause}; try another node`));
+  }
+
+  fetchValue({ key }: Entry): void {
+    if (!this.#reads.has(key)) this.#reads.request(key);
+  }
+
+  async read(key: string): Promise<Version> {
+    const state = await this.#context.transactions.read(latin1Bytes(key), (found) => this.#copyOf(found));
+    if (!this.#isClosed) this.#apply(key, state);
+    return state.version;
+  }
+
+  #copyOf({ version, expiryMs, value }: FoundKey): ReadState {
+    return {
+      version,
+      expiryMs,
+      outline: value && outlineOf(value),
+      value: value && this.#valueWatchers > 0 ? copyValue(value) : undefined,
+      valueBytes: value?.length ?? 0,
+    };
+  }
+
+  #apply(key: string, state: ReadState): void {
+    const { expiries, values } = this.#context;
+    const entry = this.log.get(key) ?? new Entry(key);
+    if (this.#isChange(entry, state)) {
+      values.delete(entry);
+      this.#publish(entry, state);
+    } else if (state.outline === undefined) return;
+    if (state.value !== undefined) values.set(entry, state.value);
+    expiries.set(entry, this.#onExpired);
+    const reachedSeq = this.#deliver();
+    if (entry.seq <= reachedSeq) values.delete(entry);
+  }
+
+  #isChange(entry: Entry, { version, outline }: ReadState): boolean {
+    if ((outline === undefined) !== (entry.outline === undefined)) return true;
+    if (outline !== undefined) return isAbove(version, entry.highest) || isAbove(entry.highest, version);
+    // The watcher of a key learns that it was created and deleted in between: it may be waiting for a lock.
+    return !this.target.isPrefix && (entry.seq === 0 || isAbove(version, entry.highest));
+  }
+
+  #publish(entry: Entry, { version, expiryMs, outline, valueBytes }: ReadState): void {
+    const isNewer = isAbove(version, entry.highest);
+    // A value can go back only if the cluster has lost data. The tombstone of an absent key may have been collected.
+    if (!isNewer && outline !== undefined) this.log.invalidate();
+    if (isNewer || outline !== undefined) entry.highest = version;
+    entry.version = isNewer || outline !== undefined ? version : NO_VERSION;
+    entry.expiryMs = expiryMs;
+    entry.outline = outline;
+    entry.valueBytes = valueBytes;
+    this.log.append(entry);
+  }
+
+  /** @returns the position up to which every watcher has received the log. */
+  #deliver(): number {
+    let [reachedSeq, followedSeq] = [this.log.lastSeq, this.log.lastSeq];
+    for (const watcher of this.#watchers) {
+      watcher.deliver();
+      reachedSeq = Math.min(reachedSeq, watcher.isFollowing ? watcher.seq : 0);
+      followedSeq = Math.min(followedSeq, watcher.seq);
+    }
+    if (this.target.isPrefix) this.log.trim(followedSeq, this.#context.limits.deletesMax);
+    return reachedSeq;
+  }
+
+  async #runRounds(): Promise<void> {
+    this.#isInRound = true;
+    while (this.#needsRound && !this.#isClosed) {
+      const joining = this.#joining;
+      [this.#needsRound, this.#joining] = [false, new Set()];
+      await (this.target.isPrefix ? this.#list() : this.#reads.refresh(this.target.text));
+      for (const watcher of joining) watcher.start();
+      if (this.target.isPrefix && this.#needsRound && this.#joining.size === 0)
+        await this.#context.nextTick();
+    }
+    this.#isInRound = false;
+  }
+
+  /** Reads the keys whose listed version differs from the known one, and the known keys that are not listed. */
+  async #list(): Promise<void> {
+    const { target } = this;
+    const unlisted = new Set(this.log.entries());
+    const reads: Promise<void>[] = [];
+    const onKey = (key: string, version: Version | undefined): Promise<void> | undefined => {
+      const entry = this.log.get(key);
+      if (entry !== undefined) unlisted.delete(entry);
+      const isKnown = entry?.highest.time === version?.time && entry?.highest.node === version?.node;
+      if (this.#isClosed || (entry !== undefined && isKnown)) return undefined;
+      reads.push(this.#reads.refresh(key));
+      return reads.at(-1);
+    };
+    const error = await new Promise<KvError | undefined>((onEnd) =>
+      this.#context.lister.add({ target, isWanted: () => !this.#isClosed, onKey, onEnd }),
+    );
+    if (error !== undefined) return this.onUnreadable(error);
+    for (const { key, outline } of unlisted) if (outline !== undefined) reads.push(this.#reads.refresh(key));
+    for (const read of reads) await read;
+  }
+}
+
+/** One for each type. */
+function outlineOf(value: Value): Value {
+  const type = typeOf(value);
+  if (!OUTLINES.has(type)) OUTLINES.set(type, withoutContents(value));
+  return OUTLINES.get(type)!;
+}

@@ -1,0 +1,193 @@
+/**
+ * One watch: a position in its feed's log, which it turns into events as fast as its sink takes them.
+ *
+ * States: joining → resetting → listing → following, and back to resetting if it falls too far behind or its user's rules
+ * change. It can end in any state.
+ */
+import { latin1Bytes } from '../../base/bytes.js';
+import type { KvError } from '../../base/errors.js';
+import type { Clock } from '../../ports/clock.js';
+import type { Target } from '../../replication/watch/target-index.js';
+import type { WatchAccess } from './access.js';
+import type { StateEvent, Watch, WatchEvent, WatchSink } from './events.js';
+import type { Entry, Order, Position, StateLog } from './state-log.js';
+
+/** How far a watcher reads ahead for values that are not cached. */
+const FETCH_KEYS_MAX = 32;
+const FETCH_BYTES_MAX = 4 * 1024 * 1024;
+
+const RESET: WatchEvent = { kind: 'reset' };
+const SYNCED: WatchEvent = { kind: 'synced' };
+
+export interface WatchSource {
+  readonly target: Target;
+  readonly log: StateLog;
+  /** Reads the entry's key again, and then calls {@link Watcher.deliver}. */
+  fetchValue(entry: Entry): void;
+  leave(watcher: Watcher): void;
+}
+
+export interface WatchCounts {
+  watches: number;
+  /** Events that carry a key's state. */
+  events: number;
+  /** Resets, other than a watch's first event. */
+  resets: number;
+}
+
+export interface WatcherOptions {
+  readonly clock: Clock;
+  readonly counts: WatchCounts;
+  readonly source: WatchSource;
+  readonly access: WatchAccess;
+  readonly sink: WatchSink;
+  readonly wantsValues: boolean;
+}
+
+export class Watcher implements Watch {
+  /** The changes up to this position are delivered, or are part of the listing. */
+  seq = Number.POSITIVE_INFINITY;
+  readonly #options: WatcherOptions;
+  #state: 'joining' | 'resetting' | 'listing' | 'following' | 'ended' = 'joining';
+  #isPaused = false;
+  /** The listing's position in the order of creation. */
+  #listedSeq = 0;
+  /** The changes above {@link seq} that the listing has already shown. */
+  #listedEarly: WeakMap<Entry, number> | undefined;
+
+  constructor(options: WatcherOptions) {
+    this.#options = options;
+    options.counts.watches++;
+  }
+
+  get wantsValues(): boolean {
+    return this.#options.wantsValues;
+  }
+
+  get isFollowing(): boolean {
+    return this.#state === 'following';
+  }
+
+  /** The log now has every write that was acknowledged before the watch began. */
+  start(): void {
+    if (this.#state === 'joining') this.#state = 'resetting';
+    this.deliver();
+  }
+
+  resume(): void {
+    if (!this.#isPaused) return;
+    this.#isPaused = false;
+    this.#options.clock.defer(() => this.deliver());
+  }
+
+  close(): void {
+    if (this.#state === 'ended') return;
+    this.#state = 'ended';
+    this.#options.counts.watches--;
+    this.#options.source.leave(this);
+  }
+
+  end(error: KvError): void {
+    if (this.#state === 'ended') return;
+    this.close();
+    this.#options.sink.onEnd(error);
+  }
+
+  /** Applies a change of the user's rules without waiting for an event. */
+  checkAccess(): void {
+    if (this.#options.access.hasChanged) this.deliver();
+  }
+
+  deliver(): void {
+    const { access, sink, counts } = this.#options;
+    if (access.hasChanged && this.#state !== 'ended') this.#reauthorize();
+    while (!this.#isPaused) {
+      const event = this.#next();
+      if (event === undefined) return;
+      if (event.kind === 'state') counts.events++;
+      if (!sink.onEvent(event)) this.#isPaused = true;
+    }
+  }
+
+  #reauthorize(): void {
+    const outcome = this.#options.access.review();
+    if (outcome instanceof Error) this.end(outcome);
+    else if (outcome === 'other-keys' && this.#state !== 'joining') this.#state = 'resetting';
+  }
+
+  #next(): WatchEvent | undefined {
+    const { log } = this.#options.source;
+    if (this.#state === 'listing') return this.#nextListed(log);
+    if (this.#state === 'following' && this.seq >= log.firstSeq) return this.#nextChange(log);
+    if (this.#state === 'joining' || this.#state === 'ended') return undefined;
+    if (this.seq !== Number.POSITIVE_INFINITY) this.#options.counts.resets++;
+    this.#state = 'listing';
+    [this.seq, this.#listedSeq, this.#listedEarly] = [log.lastSeq, 0, undefined];
+    return RESET;
+  }
+
+  #nextListed({ byCreation }: StateLog): WatchEvent | undefined {
+    const { isPrefix } = this.#options.source.target;
+    for (;;) {
+      const position = byCreation.after(this.#listedSeq);
+      if (position === undefined || position.seq > this.seq) break;
+      const { entry, seq } = position;
+      const isShown = (!isPrefix || entry.outline !== undefined) && this.#maySee(entry);
+      this.#listedSeq = seq - 1;
+      if (isShown && this.#lacksValue(entry)) return this.#fetchFrom(byCreation, position);
+      this.#listedSeq = seq;
+      if (entry.seq > this.seq) {
+        this.#listedEarly ??= new WeakMap();
+        this.#listedEarly.set(entry, entry.seq);
+      }
+      if (isShown) return this.#eventOf(entry);
+    }
+    this.#state = 'following';
+    return SYNCED;
+  }
+
+  #nextChange({ byChange, lastSeq }: StateLog): WatchEvent | undefined {
+    for (;;) {
+      const position = byChange.after(this.seq);
+      if (position === undefined) break;
+      const { entry, seq } = position;
+      const isShown = this.#listedEarly?.get(entry) !== seq && this.#maySee(entry);
+      this.seq = seq - 1;
+      if (isShown && this.#lacksValue(entry)) return this.#fetchFrom(byChange, position);
+      this.seq = seq;
+      if (isShown) return this.#eventOf(entry);
+    }
+    [this.seq, this.#listedEarly] = [lastSeq, undefined];
+    return undefined;
+  }
+
+  #maySee({ key }: Entry): boolean {
+    return this.#options.access.maySee(key);
+  }
+
+  #lacksValue({ outline, value }: Entry): boolean {
+    return this.wantsValues && outline !== undefined && value === undefined;
+  }
+
+  #fetchFrom(order: Order, first: Position): undefined {
+    let position: Position | undefined = first;
+    for (let keys = 0, bytes = 0; position !== undefined && keys < FETCH_KEYS_MAX; keys++) {
+      const { entry, seq } = position;
+      bytes += entry.valueBytes;
+      if (keys > 0 && bytes > FETCH_BYTES_MAX) break;
+      if (this.#lacksValue(entry) && this.#maySee(entry)) this.#options.source.fetchValue(entry);
+      position = order.after(seq);
+    }
+    return undefined;
+  }
+
+  #eventOf({ key, value, outline, expiryMs, version }: Entry): StateEvent {
+    return {
+      kind: 'state',
+      key: latin1Bytes(key),
+      value: this.wantsValues ? value : outline,
+      expiryMs,
+      version,
+    };
+  }
+}

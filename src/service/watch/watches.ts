@@ -1,0 +1,133 @@
+/** The watches of one node (`src/docs/watch.md`): admits them, and shares one feed among those with the same target. */
+import { latin1 } from '../../base/bytes.js';
+import { definite, type KvError, stoppingError } from '../../base/errors.js';
+import { COLLECTIONS_LEVEL, requireLevel } from '../../membership/feature-level.js';
+import type { Clock } from '../../ports/clock.js';
+import type { Placement } from '../../replication/peer.js';
+import type { Subscriptions } from '../../replication/watch/subscriptions.js';
+import { type Target, targetId } from '../../replication/watch/target-index.js';
+import type { CallerAccess } from '../access/caller-access.js';
+import { WatchAccess } from './access.js';
+import type { Watch, WatchOptions, WatchSink, WatchTarget } from './events.js';
+import { Expiries } from './expiries.js';
+import { Feed, type FeedContext } from './feed.js';
+import { ReadTurns } from './key-reads.js';
+import { WATCH_LIMITS, type WatchLimits } from './limits.js';
+import { Lister, type ListerOptions } from './lister.js';
+import { ValueCache } from './value-cache.js';
+import { type WatchCounts, Watcher } from './watcher.js';
+
+export interface WatchesOptions
+  extends Pick<ListerOptions, 'clock' | 'scan'>,
+    Pick<FeedContext, 'transactions'> {
+  readonly subscriptions: Pick<Subscriptions, 'add' | 'delete' | 'reportGap'>;
+  readonly placement: () => Pick<Placement, 'epoch' | 'featureLevel'>;
+  readonly limits?: Partial<WatchLimits> | undefined;
+}
+
+export class Watches {
+  readonly counts: WatchCounts = { watches: 0, events: 0, resets: 0 };
+  readonly #options: WatchesOptions;
+  readonly #clock: Clock;
+  readonly #context: FeedContext;
+  readonly #feeds = new Map<string, Feed>();
+  readonly #tickWaiters: (() => void)[] = [];
+  /** The memory of the feeds at the last tick, plus that of the feeds opened since. */
+  #bytes = 0;
+  #isClosed = false;
+
+  constructor(options: WatchesOptions) {
+    const { clock, scan, transactions, subscriptions } = options;
+    const limits = { ...WATCH_LIMITS, ...options.limits };
+    const nextTick = (): Promise<void> => new Promise((resolve) => this.#tickWaiters.push(resolve));
+    this.#options = options;
+    this.#clock = clock;
+    this.#context = {
+      limits,
+      transactions,
+      nextTick,
+      turns: new ReadTurns(() => clock.monotonicMs()),
+      lister: new Lister({ clock, scan, nextTick }),
+      expiries: new Expiries(clock),
+      values: new ValueCache(limits.valueBytesMax),
+      onClosed: ({ target }) => {
+        this.#feeds.delete(targetId(target));
+        subscriptions.delete(target);
+      },
+    };
+  }
+
+  /** See `ServiceSession.watch`. */
+  open(caller: CallerAccess, given: WatchTarget, sink: WatchSink, { values = true }: WatchOptions): Watch {
+    const isPrefix = 'prefix' in given;
+    const target = { isPrefix, text: latin1(isPrefix ? given.prefix : given.key) };
+    const access = new WatchAccess(caller, target);
+    const known = this.#feeds.get(targetId(target));
+    const source = known ?? new Feed(target, this.#context);
+    this.#admit(known === undefined ? source.bytes : 0);
+    const { counts } = this;
+    const watcher = new Watcher({ clock: this.#clock, counts, source, access, sink, wantsValues: values });
+    source.join(watcher);
+    if (known === undefined) this.#register(target, source);
+    else this.#options.subscriptions.reportGap(known.target);
+    return watcher;
+  }
+
+  onTick(): void {
+    for (const resolve of this.#tickWaiters.splice(0)) resolve();
+    this.#bytes = 0;
+    if (this.#feeds.size === 0) return;
+    if (this.#options.placement().epoch === 0) return this.#endAll(notAMember());
+    for (const feed of this.#feeds.values()) {
+      feed.onTick();
+      this.#bytes += feed.bytes;
+    }
+    if (this.#bytes > this.#context.limits.keyBytesMax) this.#endLargest();
+  }
+
+  /** For a graceful shutdown. */
+  close(): void {
+    this.#isClosed = true;
+    this.#endAll(stoppingError());
+  }
+
+  #admit(bytes: number): void {
+    const { epoch, featureLevel } = this.#options.placement();
+    const { watchesMax, keyBytesMax } = this.#context.limits;
+    if (this.#isClosed) throw stoppingError();
+    if (epoch === 0) throw notAMember();
+    requireLevel('watches', COLLECTIONS_LEVEL, featureLevel);
+    if (this.counts.watches >= watchesMax)
+      throw definite('BUSY', `this node has its maximum of ${watchesMax} watches; try another node`);
+    if (bytes > 0 && this.#bytes + bytes > keyBytesMax)
+      throw definite('BUSY', 'this node has no memory for another watched key or prefix; try another node');
+    this.#bytes += bytes;
+  }
+
+  #register(target: Target, feed: Feed): void {
+    this.#feeds.set(targetId(target), feed);
+    this.#options.subscriptions.add(target, feed);
+  }
+
+  #endLargest(): void {
+    const { keyBytesMax } = this.#context.limits;
+    const cause = `the watched keys exceed this node's limit of ${keyBytesMax} bytes`;
+    for (const feed of [...this.#feeds.values()].sort((a, b) => b.bytes - a.bytes)) {
+      if (this.#bytes <= keyBytesMax) return;
+      this.#bytes -= feed.bytes;
+      feed.end(
+        feed.target.isPrefix
+          ? definite('TOO_LARGE', `${cause}; watch a longer prefix`)
+          : definite('BUSY', `${cause}; try another node`),
+      );
+    }
+  }
+
+  #endAll(error: KvError): void {
+    for (const feed of [...this.#feeds.values()]) feed.end(error);
+  }
+}
+
+function notAMember(): KvError {
+  return definite('NOT_A_MEMBER', 'this node is not a member of a cluster; try another node');
+}

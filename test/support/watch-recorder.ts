@@ -1,0 +1,76 @@
+/** A watch on the service of a virtual node, which records its events and the state that they add up to. */
+import { latin1, latin1Bytes } from '../../src/base/bytes.js';
+import type { KvError } from '../../src/base/errors.js';
+import { FROM_FRAME } from '../../src/base/origin.js';
+import { encodeValue } from '../../src/collections/collection.js';
+import type { ServiceSession } from '../../src/service/session.js';
+import type {
+  StateEvent,
+  Watch,
+  WatchEvent,
+  WatchOptions,
+  WatchSink,
+} from '../../src/service/watch/events.js';
+import type { Cluster } from './cluster.js';
+
+/** A key, or a prefix followed by `*`. */
+export type Pattern = string;
+
+export function covers(pattern: Pattern, key: string): boolean {
+  return pattern.endsWith('*') ? key.startsWith(pattern.slice(0, -1)) : key === pattern;
+}
+
+/** The node must be running. */
+export function sessionAt(cluster: Cluster, node: string): ServiceSession {
+  const { service } = cluster.machine(node).node!.host!;
+  return service.open(service.newCaller(FROM_FRAME, 'watcher:1'));
+}
+
+/** Empty if the key is absent. */
+export function valueText({ value }: StateEvent): string {
+  return value === undefined ? '' : latin1(encodeValue(value));
+}
+
+export class WatchRecorder implements WatchSink {
+  /** The present keys. */
+  readonly view = new Map<string, StateEvent>();
+  readonly watch: Watch;
+  isSynced = false;
+  error: KvError | undefined;
+  /** Sees each event after the view has. Returns false to pause the watch. */
+  accepts: (event: WatchEvent) => boolean = () => true;
+  readonly #events: WatchEvent[] = [];
+
+  /** @throws KvError if the node refuses the watch. */
+  constructor(session: ServiceSession, pattern: Pattern, options?: WatchOptions) {
+    const target = pattern.endsWith('*')
+      ? { prefix: latin1Bytes(pattern.slice(0, -1)) }
+      : { key: latin1Bytes(pattern) };
+    this.watch = session.watch(target, this, options);
+  }
+
+  onEvent(event: WatchEvent): boolean {
+    this.#events.push(event);
+    if (event.kind !== 'state') this.isSynced = event.kind === 'synced';
+    if (event.kind === 'reset') this.view.clear();
+    if (event.kind === 'state' && event.value === undefined) this.view.delete(latin1(event.key));
+    else if (event.kind === 'state') this.view.set(latin1(event.key), event);
+    return this.accepts(event);
+  }
+
+  onEnd(error: KvError): void {
+    this.error = error;
+  }
+
+  /** The events since the last call: `reset`, `synced`, `key=value`, or `key absent`. */
+  take(): string[] {
+    return this.#events.splice(0).map((event) => {
+      if (event.kind !== 'state') return event.kind;
+      return latin1(event.key) + (event.value === undefined ? ' absent' : `=${valueText(event)}`);
+    });
+  }
+
+  values(): Record<string, string> {
+    return Object.fromEntries([...this.view].map(([key, event]) => [key, valueText(event)]));
+  }
+}
