@@ -1,4 +1,5 @@
 /** What must hold after every run. One checker, one promise. */
+
 import { findViolation, type Operation } from '../support/linearizability.js';
 import { findBackupProblems } from './checkers/backups.js';
 import { findGrowth } from './checkers/growth.js';
@@ -14,6 +15,7 @@ import {
   historiesByKey,
 } from './checkers/transactions.js';
 import { findSetbacks } from './checkers/version-order.js';
+import { findDisorder, findUncommitted, findUnserializableWatches } from './checkers/watches.js';
 import { findStaleReads } from './checkers/weak-reads.js';
 import type { Checker, Settled } from './finished-run.js';
 import { GROUPS } from './transactions/groups.js';
@@ -105,6 +107,16 @@ const intents: Checker = {
   check: ({ glimpses, unresolved }) => [...findExposedIntents(glimpses), ...unresolved],
 };
 
+const watches: Checker = {
+  name: 'watches',
+  check: (run) => [
+    ...run.outdatedWatches,
+    ...run.watches.flatMap(findDisorder),
+    ...findUncommitted(run.watches, run.histories),
+    ...findUnserializableWatches(run.watches, run.transactions),
+  ],
+};
+
 const replicas: Checker = {
   name: 'replicas',
   check: ({ settled }) =>
@@ -138,6 +150,7 @@ export const ALL_CHECKERS: readonly Checker[] = [
   backups,
   serializability,
   intents,
+  watches,
   replicas,
   repairs,
   liveness,

@@ -14,6 +14,7 @@ export const USAGE = `npm run sim -- [options]
   --faults crash,cut      only these; 'none' or 'all'; known: ${FAULT_NAMES.join(', ')}
   --virtual-seconds 60    how long clients work and faults strike
   --transactions          with clients that run multi-key transactions, for 30 virtual seconds by default
+  --watch                 with watchers of keys and prefixes
   --scenario NAME         a scenario of scenarios/, with --seed; 'all' for all of them
   --explore [--runs 10000] explorations of the order of messages; with --seed 42 that one, with --minutes 10 for so long
   --planted [--name PART] the planted bugs, or those with PART in their names: which seed finds each
@@ -58,6 +59,7 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
       faults: { type: 'string' },
       'virtual-seconds': { type: 'string' },
       transactions: { type: 'boolean', default: false },
+      watch: { type: 'boolean', default: false },
       scenario: { type: 'string' },
       explore: { type: 'boolean', default: false },
       runs: { type: 'string' },
@@ -79,6 +81,7 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
     ...(virtualSeconds === undefined ? {} : { virtualSeconds }),
     ...(values.faults === undefined ? {} : { faults: faultsOf(values.faults) }),
     ...(values.transactions ? { transactions: true } : {}),
+    ...(values.watch ? { watch: true } : {}),
   };
   const { scenario, explore, name, list, messages } = values;
   if (values.runs !== undefined && !explore) throw new Error('--runs is for --explore');
@@ -91,10 +94,11 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
 
 /** The shortest command that repeats a run. */
 export function commandOf(seed: number, given: GivenOptions): string {
-  const { nodes, clients, engine, faults, virtualSeconds, transactions } = given;
+  const { nodes, clients, engine, faults, virtualSeconds, transactions, watch } = given;
   const parts = [
     `npm run sim -- --seed ${seed}`,
     ...(transactions ? ['--transactions'] : []),
+    ...(watch ? ['--watch'] : []),
     ...(nodes === undefined ? [] : [`--nodes ${nodes}`]),
     ...(clients === undefined ? [] : [`--clients ${clients}`]),
     ...(engine === undefined ? [] : [`--engine ${engine}`]),

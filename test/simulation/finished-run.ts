@@ -2,12 +2,14 @@
  * What a run leaves behind for the checkers: what the clients saw, what the disks held, how full the nodes' tables were.
  * A checker is given one, and says in plain sentences what is wrong with it.
  */
+
 import type { TakenBackup } from './checkers/backups.js';
 import type { Growth } from './checkers/growth.js';
 import type { StoredRecords } from './checkers/replicas.js';
 import type { Scan } from './checkers/scans.js';
 import type { Glimpse, RecordedTransaction } from './checkers/transactions.js';
 import type { Circumstances, Sighting } from './checkers/version-order.js';
+import type { RecordedWatch } from './checkers/watches.js';
 import type { QuorumOperation } from './checkers/weak-reads.js';
 
 export interface Checker {
@@ -54,6 +56,9 @@ export interface FinishedRun extends Circumstances {
   readonly scans: readonly Scan[];
   /** Backups that were read completely. */
   readonly backups: readonly TakenBackup[];
+  readonly watches: readonly RecordedWatch[];
+  /** Watchers that never got the latest state, or ended with the wrong error, a sentence each. */
+  readonly outdatedWatches: readonly string[];
   /** Since when (virtual ms) a record of a key may have been damaged, by key. */
   readonly damagedSince: ReadonlyMap<string, number>;
   /** After the faults, and in the end, after the last writes. */

@@ -1,4 +1,5 @@
 /** Looks once a second how full the tables of every running node are, and says how full the load may make them. */
+
 import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
 import { SLOT_COUNT } from '../../src/ring/slot.js';
 import type { Cluster } from '../support/cluster.js';
@@ -7,6 +8,7 @@ import type { History } from './history.js';
 import type { Keys } from './keys.js';
 import type { SimulationOptions } from './options.js';
 import { TRANSACTION_CLIENTS } from './transactions/workload.js';
+import { WATCHERS } from './watches.js';
 import { BATCH_MAX } from './workload.js';
 
 const EVERY_MS = 1000;
@@ -75,7 +77,8 @@ export class GaugeWatch {
 /** What the clients of a run can explain. It does not grow with the length of the run: longer ones are stricter. */
 export function limitsOf(options: SimulationOptions, keys: Keys, history: History): Gauges {
   const { nodes } = options;
-  const clients = options.clients + (options.transactions ? TRANSACTION_CLIENTS : 0);
+  const clients =
+    options.clients + (options.transactions ? TRANSACTION_CLIENTS : 0) + (options.watch ? WATCHERS : 0);
   const perKey = keys.stored.length;
   // A client gives up and asks again, elsewhere or there, while a node that stands still has not seen what it asked first.
   const asked = clients * BATCH_MAX * ROUNDS_MAX;

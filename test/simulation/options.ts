@@ -65,6 +65,8 @@ export interface SimulationOptions {
   readonly faultForMs: number;
   /** Adds the clients of `transactions/`, and leaves fewer ordinary ones. It is never drawn. */
   readonly transactions?: true;
+  /** Adds the watchers of `watches.ts`. It is never drawn. */
+  readonly watch?: true;
 }
 
 export const ENGINES = ['level', 'log'] as const;

@@ -3,6 +3,7 @@
  * seed. When the faults are over every key must be readable and writable again at every node; then all nodes are stopped,
  * and the checkers look at what is left.
  */
+
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import type { DecodedRecord } from '../../src/version/record.js';
 import { NO_VERSION } from '../../src/version/version.js';
@@ -27,6 +28,7 @@ import { findProvisional, provisionalKeys } from './transactions/at-rest.js';
 import { TransactionWorkload } from './transactions/workload.js';
 import { type LineSink, MessageWatch, Transcript } from './transcript.js';
 import { named, nameOf, Values, valueNamed } from './values.js';
+import { WatchWorkload, watchLimitsOf } from './watches.js';
 import { Client, type Protocol, type WorkloadContext } from './workload.js';
 
 export interface SimulationHooks {
@@ -129,6 +131,7 @@ class Simulation {
         hintsMax,
         requestsMax,
         rememberedMax,
+        watchLimits: watchLimitsOf(options),
       },
       delayMs,
       onLog: (node, level, message, fields) => {
@@ -196,7 +199,12 @@ class Simulation {
       ? new TransactionWorkload(context, this.#values)
       : undefined;
     if (transactions !== undefined) await cluster.until(transactions.open());
-    await this.#trouble(context, transactions === undefined ? [backups] : [backups, transactions]);
+    const watches = this.#options.watch ? new WatchWorkload(context) : undefined;
+    await this.#trouble(
+      context,
+      [backups, transactions, watches].filter((each) => each !== undefined),
+    );
+    await watches?.awaitLatest('after the faults', this.#healedAt + RECOVERY_MS);
     const all = this.#keys.all;
     const read = all.filter((_, i) => i % 3 === 0);
     await this.#everywhere(read, async (name, client, key) => {
@@ -211,6 +219,8 @@ class Simulation {
         RECOVERY_MS * 4,
       );
     await this.#everywhere(all, (name, client, key) => this.#writeAgain(name, client, key));
+    await watches?.awaitLatest('after the last writes', this.#now + QUIET_MS);
+    watches?.close();
     await cluster.run(QUIET_MS);
     settled.push(await this.#settle('in the end'));
     await cluster.run(CALM_MS);
@@ -233,6 +243,8 @@ class Simulation {
       unresolved: [...unresolved, ...(transactions === undefined ? [] : findProvisional(cluster))],
       scans: this.#history.scans,
       backups: backups.taken,
+      watches: watches?.recorded ?? [],
+      outdatedWatches: watches?.problems ?? [],
       damagedSince: this.#damagedSince,
       settled,
       growth,

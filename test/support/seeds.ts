@@ -6,6 +6,7 @@ import { projectRoot } from './project-root.js';
 export type SeedFile =
   | 'simulator'
   | 'transactions'
+  | 'watch'
   | 'explorer'
   | 'explorer-transactions'
   | 'differential'

@@ -98,7 +98,7 @@ export function historiesByKey(history: readonly Transaction[]): Map<string, Ope
   return histories;
 }
 
-function atomicParts(transaction: RecordedTransaction): Transaction[] {
+export function atomicParts(transaction: RecordedTransaction): Transaction[] {
   if (transaction.isAtomic) return [transaction];
   return transaction.accesses.map((access) => ({ ...transaction, accesses: [access] }));
 }

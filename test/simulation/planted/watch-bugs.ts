@@ -1,0 +1,76 @@
+/** Rules that make a watch show the latest state. */
+import { Notifier } from '../../../src/replication/watch/notifier.js';
+import { Subscriptions } from '../../../src/replication/watch/subscriptions.js';
+import { Feed } from '../../../src/service/watch/feed.js';
+import { lateCommit } from '../late-commit.js';
+import { type Finder, type PlantedBug, patch, simulated } from './planted-bug.js';
+
+const WATCHING = {
+  watch: true,
+  nodes: 3,
+  replicas: 3,
+  clients: 3,
+  thinkMs: 400,
+  largeKeys: 0,
+  virtualSeconds: 10,
+} as const;
+
+const notificationLost: PlantedBug = {
+  name: 'a replica loses the watch notifications of every tenth version',
+  run: simulated('watches', { ...WATCHING, faults: [] }),
+  seedsMax: 2,
+  plant() {
+    const { onStored } = Notifier.prototype;
+    return patch(Notifier.prototype, {
+      onStored(key, time, node) {
+        if (Math.floor(time / 4096) % 10 !== 0) onStored.call(this, key, time, node);
+      },
+    });
+  },
+};
+
+const gapIgnored: PlantedBug = {
+  name: 'a watch does not read again after a gap in its notifications',
+  run: simulated('watches', { ...WATCHING, faults: ['isolate'], faultEveryMs: 1500, faultForMs: 4000 }),
+  seedsMax: 6,
+  plant() {
+    const { onGap, join } = Feed.prototype;
+    const joined = new WeakSet<Feed>();
+    return patch(Feed.prototype, {
+      join(watcher) {
+        joined.add(this);
+        join.call(this, watcher);
+      },
+      onGap() {
+        if (joined.delete(this)) onGap.call(this);
+      },
+    });
+  },
+};
+
+const afterLateCommit: Finder = async (seed) => {
+  const [, , shown] = await lateCommit(seed, 'k');
+  return shown === 'new' ? [] : [`the watcher of k shows ${shown}`];
+};
+
+const lostChannelIgnored: PlantedBug = {
+  name: 'a watch reads again after it gains a replica, but not after it loses one',
+  run: afterLateCommit,
+  seedsMax: 1,
+  plant() {
+    const { onClusterChange, reportGap } = Subscriptions.prototype;
+    let isClosing = false;
+    return patch(Subscriptions.prototype, {
+      onClusterChange() {
+        isClosing = true;
+        onClusterChange.call(this);
+        isClosing = false;
+      },
+      reportGap(target) {
+        if (!isClosing) reportGap.call(this, target);
+      },
+    });
+  },
+};
+
+export const WATCH_BUGS: readonly PlantedBug[] = [notificationLost, gapIgnored, lostChannelIgnored];
