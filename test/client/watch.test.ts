@@ -1,5 +1,6 @@
 /** The library's watches, on real nodes that run on a virtual clock. */
 import t from 'tap';
+import { AccessRig } from '../service/access/rig.js';
 import { Cluster } from '../support/cluster.js';
 import { connected } from './on-cluster.js';
 import { Follower } from './watch-rig.js';
@@ -114,4 +115,31 @@ t.test('a watch survives the graceful shutdown of each node, and does not delay 
     await cluster.linked();
   }
   t.strictSame(follower.news(), ['rolling=null', ...cluster.names.map((name) => `rolling=${name}`)]);
+});
+
+t.test('a cluster below feature level 6 refuses a watch, and lock waiters poll', async (t) => {
+  const old = await Cluster.formed({ nodes: ['a'], options: { featureLevelMax: 5 } });
+  const client = await connected(old);
+  await t.rejects(old.until(client.watch('k').next()), { code: 'BAD_REQUEST', message: /feature level 6/ });
+  await old.until(client.lock('l', { ttlMs: 500 }));
+  t.ok(await old.until(client.lock('l', { ttlMs: 500, waitMs: 1000 })));
+});
+
+t.test('a watch needs permission, ends when its user is disabled, and is optional for locks', async (t) => {
+  const rig = await AccessRig.formed({ nodes: ['a'] });
+  const { cluster } = rig;
+  await rig.setUser('app', 'on >one +@all -select ~*');
+  await rig.setUser('locker', 'on >one +@all -get ~*');
+  const logIn = (username: string, db = 0) => connected(cluster, username, { username, password: 'one', db });
+  const [app, locker] = [await logIn('app'), await logIn('locker')];
+  for (const watch of [locker.watch('l'), (await logIn('app', 1)).watch({ prefix: '' })])
+    await t.rejects(cluster.until(watch.next()), { code: 'PERMISSION_DENIED' });
+  await cluster.until(app.lock('l', { ttlMs: 500 }));
+  t.ok(await cluster.until(locker.lock('l', { ttlMs: 500, waitMs: 1000 })));
+  const follower = new Follower(app.watch('k'));
+  await cluster.run(200);
+  await rig.setUser('app', 'off');
+  await cluster.run(3000);
+  t.strictSame(follower.news(), ['k=null']);
+  t.matchStrict(follower.outcome, { code: 'AUTH_FAILED' });
 });
