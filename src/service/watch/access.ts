@@ -1,12 +1,14 @@
 /** Authorizes a watch, at its start and whenever its user's rules change. A key needs the permission of GET, and a prefix that of SCAN. */
+
 import { latin1Bytes } from '../../base/bytes.js';
+import { databaseOf, userKey } from '../../base/databases.js';
 import type { KvError } from '../../base/errors.js';
 import { keyLengthProblem } from '../../base/limits.js';
 import type { Target } from '../../replication/watch/target-index.js';
 import type { CallerAccess } from '../access/caller-access.js';
 import type { Grants } from '../access/grants.js';
 import { READ } from '../access/key-access.js';
-import { GET, SCAN } from '../access/permission.js';
+import { GET, SCAN, SELECT } from '../access/permission.js';
 
 export class WatchAccess {
   readonly #caller: CallerAccess;
@@ -33,12 +35,13 @@ export class WatchAccess {
     const bytes = latin1Bytes(text);
     const problem =
       caller.commandProblem(isPrefix ? SCAN : GET) ??
+      (databaseOf(bytes) === 0 ? undefined : caller.commandProblem(SELECT)) ??
       (isPrefix && bytes.length === 0 ? undefined : keyLengthProblem(bytes.length)) ??
       (isPrefix ? undefined : caller.keyProblem(READ, bytes));
     if (problem !== undefined) return problem;
     const [grants, sawAll] = [caller.principal.grants!, this.#seesAll];
     this.#grants = grants;
-    this.#seesAll = !isPrefix || grants.allowsAllKeys(READ) || grants.allowsPrefix(READ, bytes);
+    this.#seesAll = !isPrefix || grants.allowsAllKeys(READ) || grants.allowsPrefix(READ, userKey(bytes));
     return sawAll && this.#seesAll ? 'same-keys' : 'other-keys';
   }
 
