@@ -6,6 +6,7 @@ import type { WatchEvent } from '../client.js';
 import { writeJson, writeLine } from '../output/output.js';
 import { DONE, type ExitCode, type Session } from '../session.js';
 import { decodeArgument, jsonBytes, showBytes } from '../text/byte-encoding.js';
+import { showCollection } from '../text/typed-value.js';
 import { UsageError } from '../usage-error.js';
 import { keyOf } from './arguments.js';
 
@@ -24,6 +25,8 @@ export async function watch(
   const { output, settings, signal } = session;
   if ((key === undefined) === (prefix === undefined))
     throw new UsageError('watch takes either a key or --prefix', { advice: 'for all keys, use --prefix ""' });
+  // The table would be held back until the end, to find its columns.
+  if (settings.csv) throw new UsageError('--output csv cannot be used with watch', { advice: 'use --json' });
   const target =
     key === undefined ? { prefix: decodeArgument(prefix!, settings.keys, 'prefix') } : keyOf(key, settings);
   const onSynced = (): void => {
@@ -56,17 +59,9 @@ function eventJson({ key, type, value, collection, version, expiresAtMs }: Watch
 }
 
 /** The key's type or `absent`, the key and the value, separated by tabs. */
-function eventLine({ output, settings }: Session, { key, type, value, contents }: WatchEvent): string {
+function eventLine({ output, settings }: Session, { key, type, value, collection }: WatchEvent): string {
   const fields = [output.colour.dim(type ?? 'absent'), showBytes(key, settings.keys)];
   if (value) fields.push(showBytes(value, settings.values));
-  else if (contents !== undefined) {
-    const json = JSON.stringify('value' in contents ? contents.value : { base64: contents.valueBase64 });
-    // JSON leaves the C1 controls and the bidirectional overrides as they are, and a terminal would obey them.
-    fields.push(json.replace(/[\p{Cc}\p{Bidi_Control}]/gu, jsonEscape));
-  }
+  else if (collection !== undefined) fields.push(showCollection(collection));
   return fields.join('\t');
-}
-
-function jsonEscape(character: string): string {
-  return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
 }

@@ -51,6 +51,13 @@ t.test('it takes --limit, --no-values and --db, and needs either a key or a pref
     });
 });
 
+t.test('it refuses CSV output, which cannot be streamed', async (t) => {
+  t.matchStrict(await kvcli(cluster, 'a', '--output', 'csv', 'watch', 'k'), {
+    exitCode: 2,
+    notes: [/csv cannot/],
+  });
+});
+
 t.test('Ctrl-C ends a piped watch, and the lines after it do not run', async (t) => {
   const controller = new AbortController();
   const seen: string[] = [];
