@@ -176,7 +176,8 @@ function scoreIn(set: Source['set'], member: string): number | undefined {
 
 /** In byte order. 0 × ∞ counts as 0. */
 function weighted({ set, weight }: Source, keys: Workspace): [member: string, score: number][] {
-  keys.chargeElements(set.size, set.bytes);
+  // A member with its score takes twice the memory.
+  keys.chargeElements(2 * set.size, set.bytes);
   if (set instanceof SetEditor) return set.members().map((member) => [member, weight || 0]);
   return set.byMember().map(([member, value]) => [member, value * weight || 0]);
 }
