@@ -19,7 +19,7 @@ import type { Target } from '../../replication/watch/target-index.js';
 import type { Transactions } from '../../transactions/transactions.js';
 import { NO_VERSION, type Version } from '../../version/version.js';
 import type { Expiries } from './expiries.js';
-import { isAbove, type KeyReader, KeyReads, type ReadTurns } from './key-reads.js';
+import { isAbove, type KeyReader, KeyReads, type ReadState, type ReadTurns } from './key-reads.js';
 import { FAILING_MS_MAX, FEED_BYTES, type WatchLimits } from './limits.js';
 import type { Lister } from './lister.js';
 import { Entry, StateLog } from './state-log.js';
@@ -38,8 +38,6 @@ export interface FeedContext {
   /** The feed has lost its last watcher, and has closed. */
   readonly onClosed: (feed: Feed) => void;
 }
-
-type ReadState = Pick<Entry, 'version' | 'expiryMs' | 'outline' | 'value' | 'valueBytes'>;
 
 const OUTLINES = new Map<ValueType, Value>();
 
@@ -116,14 +114,14 @@ export class Feed implements TargetListener, KeyReader, WatchSource {
     this.end(definite('QUORUM_UNAVAILABLE', `${cause}; try another node`));
   }
 
-  fetchValue({ key }: Entry): void {
-    if (!this.#reads.has(key)) this.#reads.request(key);
+  fetchValue({ key }: Entry): boolean {
+    if (this.#reads.has(key)) return false;
+    this.#reads.request(key);
+    return true;
   }
 
-  async read(key: string): Promise<Version> {
-    const state = await this.#context.transactions.read(latin1Bytes(key), (found) => this.#copyOf(found));
-    if (!this.#isClosed) this.#apply(key, state);
-    return state.version;
+  read(key: string): Promise<ReadState> {
+    return this.#context.transactions.read(latin1Bytes(key), (found) => this.#copyOf(found));
   }
 
   #copyOf({ version, expiryMs, value }: FoundKey): ReadState {
@@ -136,7 +134,7 @@ export class Feed implements TargetListener, KeyReader, WatchSource {
     };
   }
 
-  #apply(key: string, state: ReadState): void {
+  onRead(key: string, state: ReadState): void {
     const { expiries, values } = this.#context;
     const entry = this.log.get(key) ?? new Entry(key);
     if (this.#isChange(entry, state)) {

@@ -4,10 +4,12 @@
  *
  * A read that fails is retried when another succeeds, or at the next tick.
  */
+
 import { asKvError, type KvError } from '../../base/errors.js';
 import { RecencyMap } from '../../base/recency-map.js';
 import { compareVersions, type Version } from '../../version/version.js';
 import { ENTRY_BYTES, FAILING_MS_MAX } from './limits.js';
+import type { Entry } from './state-log.js';
 
 /** The reads in flight for the node, and for one feed. A feed whose keys are locked thus delays no other. */
 const NODE_READS_MAX = 128;
@@ -24,9 +26,12 @@ interface Request {
   readonly failingSinceMs: number;
 }
 
+export type ReadState = Pick<Entry, 'version' | 'expiryMs' | 'outline' | 'value' | 'valueBytes'>;
+
 export interface KeyReader {
-  /** Reads the key and applies the result. @returns the version that it found. */
-  read(key: string): Promise<Version>;
+  read(key: string): Promise<ReadState>;
+  /** The read no longer counts as in flight. Not called after {@link KeyReads.close}. */
+  onRead(key: string, state: ReadState): void;
   /** The reads of a key have failed for too long. */
   onUnreadable(error: KvError): void;
 }
@@ -81,6 +86,7 @@ export class KeyReads {
     return this.#queue.size > 0 && this.#inFlight.size < FEED_READS_MAX;
   }
 
+  /** Whether {@link KeyReader.onRead} is still to be called for this key. */
   has(key: string): boolean {
     return this.#inFlight.has(key) || this.#queue.has(key) || this.#failed.has(key);
   }
@@ -116,8 +122,9 @@ export class KeyReads {
     this.#inFlight.delete(key);
     if (this.#isClosed) return;
     if (outcome instanceof Error) return this.#onFailed(key, merged(request, next), outcome);
+    if (next !== undefined && isAbove(next.version, outcome.version)) this.#add(key, next);
+    this.#reader.onRead(key, outcome);
     for (const resolve of request.waiters) resolve();
-    if (next !== undefined && isAbove(next.version, outcome)) this.#add(key, next);
     this.#retryOne();
   }
 

@@ -22,8 +22,8 @@ const SYNCED: WatchEvent = { kind: 'synced' };
 export interface WatchSource {
   readonly target: Target;
   readonly log: StateLog;
-  /** Reads the entry's key again, and then calls {@link Watcher.deliver}. */
-  fetchValue(entry: Entry): void;
+  /** Reads the entry's key again, and then calls {@link Watcher.deliver}. @returns false if such a read was already due. */
+  fetchValue(entry: Entry): boolean;
   leave(watcher: Watcher): void;
 }
 
@@ -169,13 +169,16 @@ export class Watcher implements Watch {
     return this.wantsValues && outline !== undefined && value === undefined;
   }
 
+  /** Reads ahead only together with the first value. Otherwise the later ones could evict each other for as long as it is missing. */
   #fetchFrom(order: Order, first: Position): undefined {
-    let position: Position | undefined = first;
-    for (let keys = 0, bytes = 0; position !== undefined && keys < FETCH_KEYS_MAX; keys++) {
+    const { source } = this.#options;
+    if (!source.fetchValue(first.entry)) return undefined;
+    let [position, bytes] = [order.after(first.seq), first.entry.valueBytes];
+    for (let keys = 1; position !== undefined && keys < FETCH_KEYS_MAX; keys++) {
       const { entry, seq } = position;
       bytes += entry.valueBytes;
-      if (keys > 0 && bytes > FETCH_BYTES_MAX) break;
-      if (this.#lacksValue(entry) && this.#maySee(entry)) this.#options.source.fetchValue(entry);
+      if (bytes > FETCH_BYTES_MAX) break;
+      if (this.#lacksValue(entry) && this.#maySee(entry)) source.fetchValue(entry);
       position = order.after(seq);
     }
     return undefined;

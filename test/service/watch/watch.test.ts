@@ -197,6 +197,12 @@ t.test('small limits', async (t) => {
   });
 });
 
+t.test('a listing ends although its local values evict each other while a remote one is read', async (t) => {
+  const { set, watch } = await rig({ replicas: 1, watchLimits: { valueBytesMax: 1 } });
+  for (let i = 0; i < 12; i++) await set(`k${i}`, 'v');
+  t.equal((await watch('k*')).view.size, 12);
+});
+
 t.test('faults', async (t) => {
   const { cluster, watch, set, reads } = await rig({ readQuorum: 1 });
   const recorders = [await watch('k'), await watch('k*')];
