@@ -83,6 +83,11 @@ export class RespClient {
     this.#connection.resume();
   }
 
+  /** Half-closes the connection: replies still arrive. */
+  end(): void {
+    this.#connection.end();
+  }
+
   close(): void {
     this.#connection.destroy();
     this.#onClosed();

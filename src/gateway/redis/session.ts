@@ -103,6 +103,8 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
   /** The client has half-closed the connection. It is closed once all requests are answered. */
   #hasEnded = false;
   #isWaiting = false;
+  /** The parser is delivering the requests that had to wait. */
+  #isResuming = false;
   #isSocketPaused = false;
   #isRecheckScheduled = false;
   readonly #stuckCheck = new StuckCheck();
@@ -246,7 +248,8 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
   }
 
   #endIfDone(): void {
-    if (!this.#isClosing && !this.#isWaiting && this.#order.count === 0) this.closeAfterReplies();
+    const hasRequests = this.#isWaiting || this.#isResuming || this.#order.count > 0;
+    if (!this.#isClosing && !hasRequests) this.closeAfterReplies();
   }
 
   /** Stops accepting requests, and closes the connection once those in flight are answered. */
@@ -434,8 +437,11 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
     if (!this.#isWaiting || this.#isClosing) return;
     if (this.#order.running === 0 && this.#hasUnread(1 / 2)) return this.#scheduleRecheck();
     this.#isWaiting = false;
+    this.#isResuming = true;
     this.#parser.resume();
+    this.#isResuming = false;
     if (!this.#isWaiting) this.#resumeSocket();
+    if (this.#hasEnded) this.#endIfDone();
   }
 
   #resumeSocket(): void {

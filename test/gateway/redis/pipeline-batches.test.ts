@@ -241,6 +241,16 @@ t.test('held commands do not run once their connection is killed', async (t) => 
   t.equal(await admin.run('GET', 'k'), '"1"');
 });
 
+t.test('a client that half-closes gets every reply, also after an indeterminate outcome', async (t) => {
+  const { cluster, client, take } = await formed();
+  for (const name of ['b', 'c']) cluster.pause(name);
+  send(client, ['SET k 1', 'INCR k', 'DEL lock', 'PING', 'PING']);
+  client.end();
+  t.matchStrict(await take(5), [UNKNOWN, ABORTED, ABORTED, '+PONG', '+PONG']);
+  await cluster.run(100);
+  t.ok(client.isClosed);
+});
+
 t.test('a denied command fails alone, and the rest of its batch runs', async (t) => {
   const rig = await SecuredRig.formed();
   const client = await rig.user('writer', '%W~k +@all -expire');
