@@ -30,7 +30,7 @@ import type { Version } from '../version/version.js';
 import type { Body } from '../wire/body.js';
 import type { Authenticator } from './access/authenticator.js';
 import { CallerAccess } from './access/caller-access.js';
-import { type KeyAccess, keyAccessOf, READ, WRITE } from './access/key-access.js';
+import { hasSeparateAccesses, type KeyAccess, keyAccessOf, READ, WRITE } from './access/key-access.js';
 import * as permissions from './access/permission.js';
 import type { Caller } from './access/principal.js';
 import { UserAdmin } from './access/user-admin.js';
@@ -246,8 +246,7 @@ export class ServiceSession {
     options: ExecuteOptions = {},
   ): Promise<Executed<ResultOf<O>>> {
     const key = storedKey(this.database, given);
-    const permission = permissions.permissionOf(operation);
-    const problem = this.#problemWith(permission, keyAccessOf(operation), key, 0, key.length);
+    const problem = this.#operationProblem(key, operation);
     if (problem !== undefined) return Promise.reject(problem);
     const { r = this.r, timeoutMs = this.timeoutMs, wantsVersion, identity } = options;
     const execution = { origin: this.origin, timeoutMs, wantsVersion, identity };
@@ -278,8 +277,7 @@ export class ServiceSession {
       requireRead: (key) => this.#requireKey(READ, key),
       requireWrite: (key) => this.#requireKey(WRITE, key),
       requireOperation: (key, operation) => {
-        const permission = permissions.permissionOf(operation);
-        const problem = this.#problemWith(permission, keyAccessOf(operation), key, 0, key.length);
+        const problem = this.#operationProblem(key, operation);
         if (problem !== undefined) throw problem;
       },
     };
@@ -422,6 +420,19 @@ export class ServiceSession {
     assert(!this.#checksCommands, 'only the Redis gateway manages users');
     this.#require();
     return new UserAdmin(this.#backend.authenticator, this.access.address);
+  }
+
+  #operationProblem(key: Uint8Array, operation: Operation): KvError | undefined {
+    const permission = permissions.permissionOf(operation);
+    const isSplit = hasSeparateAccesses(operation);
+    const problem = this.#problemWith(
+      permission,
+      isSplit ? WRITE : keyAccessOf(operation),
+      key,
+      0,
+      key.length,
+    );
+    return problem ?? (isSplit ? this.#keyProblem(READ, key, 0, key.length) : undefined);
   }
 
   #problemWith(

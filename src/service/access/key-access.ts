@@ -32,6 +32,13 @@ export function keyAccessOf(operation: Operation): KeyAccess {
   return BLIND_WRITES.has(operation.op) ? WRITE : READ_WRITE;
 }
 
+/** Whether it is a sequence of reads and blind writes. As for separate commands, one rule may allow its reads, and another its writes. */
+export function hasSeparateAccesses(operation: Operation): boolean {
+  if (operation.op !== 'sequence' || operation.get === true) return false;
+  const accesses = new Set(operation.operations.map(keyAccessOfBody));
+  return accesses.has(READ) && accesses.has(WRITE) && !accesses.has(READ_WRITE);
+}
+
 /** For a command on several collections. `firstKeyAccess` is present if the first key differs from the others. */
 export const SEVERAL_KEYS_ACCESS: Readonly<
   Record<SeveralKeys['use'], { readonly firstKeyAccess?: KeyAccess; readonly keyAccess: KeyAccess }>

@@ -251,6 +251,15 @@ t.test('a client that half-closes gets every reply, also after an indeterminate 
   t.ok(client.isClosed);
 });
 
+t.test('one rule may grant the reads of a batch or a transaction, and another its writes', async (t) => {
+  const rig = await SecuredRig.formed();
+  const client = await rig.user('split', '%R~* %W~app:* +@all');
+  const lines = ['APPEND app:k a', 'GET app:k'];
+  t.strictSame(await rig.pipeline(client, ...lines), [':1', '"a"']);
+  t.equal((await rig.pipeline(client, 'MULTI', ...lines, 'EXEC')).at(-1), '[:2, "aa"]');
+  t.equal(await rig.admin.run('ACL', 'LOG'), '[]');
+});
+
 t.test('a denied command fails alone, and the rest of its batch runs', async (t) => {
   const rig = await SecuredRig.formed();
   const client = await rig.user('writer', '%W~k +@all -expire');
