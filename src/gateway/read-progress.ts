@@ -6,13 +6,15 @@ import type { Outbox } from '../wire/outbox.js';
 export const STUCK_CHECKS_MAX = 6;
 
 export class ReadProgress {
-  #mark = 0;
+  /** Undefined if no output was pending at the last call. */
+  #mark: number | undefined;
 
   /** Whether output is pending and none was sent since the last call. A slow reader still makes progress. */
   isStalled(outbox: Outbox, connection: Connection): boolean {
-    const { pendingBytes } = outbox;
-    const mark = pendingBytes + (connection.unsentMark ?? 0);
-    const isSame = pendingBytes > 0 && mark === this.#mark;
+    const { writtenBytes, pendingBytes } = outbox;
+    // New output, such as a subscriber's messages, leaves the mark unchanged.
+    const mark = pendingBytes > 0 ? writtenBytes - pendingBytes - (connection.unsentMark ?? 0) : undefined;
+    const isSame = mark !== undefined && mark === this.#mark;
     this.#mark = mark;
     return isSame;
   }

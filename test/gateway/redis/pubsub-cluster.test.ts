@@ -244,6 +244,24 @@ t.test('a cluster with failures', async (t) => {
   });
 });
 
+t.test(
+  'a subscriber that reads nothing for a minute is disconnected while messages keep arriving',
+  async (t) => {
+    const cluster = await formCluster({ nodes: ['a'] });
+    const publisher = await RespClient.connect(cluster, 'a');
+    const stuck = await subscriber(cluster, 'a', 'SUBSCRIBE c');
+    await subscriber(cluster, 'a', 'SUBSCRIBE c');
+    stuck.stopReading();
+    await publisher.run('PUBLISH', 'c', Buffer.alloc(1024 * 1024));
+    const counts: string[] = [];
+    for (let i = 0; i < 16; i++) {
+      await cluster.run(5000);
+      counts.push(await publisher.run('PUBLISH', 'c', 'tick'));
+    }
+    t.strictSame([counts[10], counts.at(-1)], [':2', ':1'], 'after 55 s and 80 s');
+  },
+);
+
 t.test('below its feature level, pub/sub is refused', async (t) => {
   const cluster = await Cluster.formed({ nodes: ['a'], options: { featureLevelMax: TRANSACTIONS_LEVEL } });
   const client = await RespClient.connect(cluster, 'a');
