@@ -1,6 +1,9 @@
 /** Consumers of the library's watches. */
+
 import type { KvError } from '../../src/base/errors.js';
+import { FROM_HTTP } from '../../src/base/origin.js';
 import type { Watch, WatchEvent } from '../../src/client/index.js';
+import type { Cluster } from '../support/cluster.js';
 
 /** Reads a watch in the background. */
 export class Follower {
@@ -28,4 +31,10 @@ export class Follower {
       this.outcome = error as KvError;
     }
   }
+}
+
+/** The number of watches that a node serves. */
+export function watchesOn(cluster: Cluster, name: string): number {
+  const { service } = cluster.machine(name).node!.host!;
+  return service.open(service.newCaller(FROM_HTTP, 'test:1')).monitor().meters.watches.watches;
 }

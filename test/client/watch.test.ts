@@ -3,7 +3,7 @@ import t from 'tap';
 import { AccessRig } from '../service/access/rig.js';
 import { Cluster } from '../support/cluster.js';
 import { connected } from './on-cluster.js';
-import { Follower } from './watch-rig.js';
+import { Follower, watchesOn } from './watch-rig.js';
 
 const cluster = await Cluster.formed();
 const kv = await connected(cluster);
@@ -104,11 +104,36 @@ t.test('a watch reports only the differences after it was cut off from every nod
   t.equal(follower.outcome, 'ended');
 });
 
+t.test(
+  'a watch leaves a node that is cut off from its peers, and a closed client leaves none behind',
+  async (t) => {
+    const watcher = await connected(cluster, 'watcher');
+    const follower = new Follower(watcher.watch('cut'));
+    await settle();
+    const [serving, ...others] = [...cluster.names].sort(
+      (a, b) => watchesOn(cluster, b) - watchesOn(cluster, a),
+    );
+    for (const name of others) cluster.cut(serving!, name);
+    await cluster.until(cluster.client(others[0]!).set('cut', '1'));
+    await cluster.eventually(() => follower.events.length === 2);
+    t.strictSame(follower.news(), ['cut=null', 'cut=1']);
+    cluster.heal();
+    await cluster.linked();
+    await settle(watcher.close());
+    t.strictSame(
+      cluster.names.map((name) => watchesOn(cluster, name)),
+      [0, 0, 0],
+    );
+  },
+);
+
 t.test('a watch survives the graceful shutdown of each node, and does not delay it', async (t) => {
   const follower = new Follower(kv.watch('rolling'));
   await settle();
   for (const name of cluster.names) {
+    const startMs = cluster.clock.monotonicMs();
     await cluster.stop(name);
+    t.ok(cluster.clock.monotonicMs() - startMs < 500, 'on the virtual clock');
     await settle(kv.set('rolling', name));
     await cluster.run(1000);
     await cluster.until(cluster.start(name));

@@ -1,5 +1,7 @@
 /** `GET /v1/watch`, on a node that runs on a virtual clock. */
+
 import t from 'tap';
+import { watchesOn } from '../../client/watch-rig.js';
 import { HttpRig } from './rig.js';
 
 const rig = await HttpRig.formed({ nodes: ['a'] });
@@ -87,6 +89,24 @@ t.test('a client that does not read misses intermediate states, and then gets th
   await cluster.run(500);
   t.ok(stream.events().length <= 5, `${stream.events().length} events`);
   t.matchStrict(stream.events().at(-1), /"value":"9/);
+});
+
+t.test('a stream that is abandoned or never read closes its watch', async (t) => {
+  const before = watchesOn(cluster, 'a');
+  await rig.ask('GET /v1/watch?key=k', { isEndless: true });
+  t.equal(watchesOn(cluster, 'a'), before);
+  const readBody = async () => new Uint8Array(0);
+  const headers = { host: '127.0.0.1:8400' };
+  await gateway.onRequest({
+    method: 'HEAD',
+    target: '/v1/watch?key=k',
+    headers,
+    remote: 'client:1',
+    readBody,
+  });
+  t.equal(watchesOn(cluster, 'a'), before + 1);
+  await cluster.run(1100);
+  t.equal(watchesOn(cluster, 'a'), before);
 });
 
 t.test('a request needs either a key or a prefix', async (t) => {
