@@ -43,6 +43,7 @@ await testWith(
       const program = new Program('kvcli', ['-h', first, 'import', `redis://${source}`, '--json', ...args]);
       t.teardown(() => program.kill('SIGKILL'));
       const { code } = await program.exited;
+      if (program.stdout.length === 0) throw new Error(program.stderr);
       const { stored, matching, failures, elapsedMs } = JSON.parse(program.stdout.toString());
       t.comment(`import ${args.join(' ')}: ${elapsedMs} ms`);
       return { code, passed: stored ?? matching, failures };
