@@ -55,6 +55,7 @@ const TOGETHER = [
 const ALONE = [
   'bench/compare-etcd',
   'bench/compare-redis',
+  'cli/migration/import.long',
   'membership/detection-time.long',
   'membership/false-alarms',
   'storage/log/cluster',

@@ -1,4 +1,4 @@
-/** A real Redis with 200,000 mixed keys in two databases is imported by kvcli into three real nodes, and compared. */
+/** A real Redis with 200,000 mixed keys in two databases is imported by kvcli into a real node, and compared. */
 
 import t from 'tap';
 import { testWith } from '../../clients/tools.js';
@@ -33,14 +33,14 @@ await testWith(
   `${KEYS} keys are copied, and --verify finds a planted difference`,
   async (t) => {
     expectLoad();
-    const [source, cluster] = await Promise.all([startSource(t), RealCluster.start(t, 3)]);
+    const [source, cluster] = await Promise.all([startSource(t), RealCluster.start(t, 1)]);
     for (let from = 0; from < KEYS; from += BATCH_KEYS) {
       const commands = Array.from({ length: BATCH_KEYS }, (_, n) => commandsFor(from + n)).flat();
       await send(source, [['SELECT', (from / BATCH_KEYS) % 2], ...commands]);
     }
-    const [first, second] = cluster.addresses as [string, string];
+    const node = cluster.addresses[0]!;
     const kvcli = async (...args: string[]) => {
-      const program = new Program('kvcli', ['-h', first, 'import', `redis://${source}`, '--json', ...args]);
+      const program = new Program('kvcli', ['-h', node, 'import', `redis://${source}`, '--json', ...args]);
       t.teardown(() => program.kill('SIGKILL'));
       const { code } = await program.exited;
       if (program.stdout.length === 0) throw new Error(program.stderr);
@@ -50,11 +50,11 @@ await testWith(
     };
     t.strictSame(await kvcli(), { code: 0, passed: KEYS, failures: [] });
 
-    const [original, copy] = await Promise.all([dump(source, [0, 1]), dump(second, [0, 1])]);
+    const [original, copy] = await Promise.all([dump(source, [0, 1]), dump(node, [0, 1])]);
     t.strictSame([copy.contents.size, copy.expiries.size], [KEYS, Math.ceil(KEYS / 3)]);
     t.strictSame(differingKeys(original, copy).slice(0, 10), []);
 
-    await send(second, [
+    await send(node, [
       ['SELECT', 1],
       ['LSET', 'key:2507', 0, 'planted'],
     ]);

@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { startNode } from '../../../cli/embed.js';
 import {
   differingKeys,
@@ -20,13 +20,17 @@ t.teardown(() => Promise.all(nodes.map((node) => node.close())));
 const [from, to] = nodes.map(({ address }) => address) as [string, string];
 await send(from, SAMPLE);
 const original = await dump(from);
-t.beforeEach(() => send(to, [['FLUSHALL']]));
+
+/** Each test starts with an empty copy. */
+function test(name: string, body: (t: Test) => Promise<void>): void {
+  t.test(name, (t) => send(to, [['FLUSHALL']]).then(() => body(t)));
+}
 
 const imported = (text: string, ...args: string[]) =>
   kvcli(to, [...args, 'import', '-'], { input: Readable.from([Buffer.from(text)]) });
 const keysOfCopy = async () => [...(await dump(to)).contents.keys()].sort();
 
-t.test('an export holds every type and database, and an import restores them exactly', async (t) => {
+test('an export holds every type and database, and an import restores them exactly', async (t) => {
   const { text } = await kvcli(from, ['export']);
   for (const line of [
     '{"key":"text","value":"zero"}',
@@ -39,7 +43,7 @@ t.test('an export holds every type and database, and an import restores them exa
   t.strictSame(differingKeys(original, await dump(to), 0), []);
 });
 
-t.test('--db limits an export, and receives the records that name no database', async (t) => {
+test('--db limits an export, and receives the records that name no database', async (t) => {
   const exportOf = async (db: string) => (await kvcli(from, ['--db', db, 'export', '--prefix', 'text'])).text;
   t.equal((await imported(await exportOf('0'), '--db', '2')).exitCode, 0);
   t.matchStrict(
@@ -50,7 +54,7 @@ t.test('--db limits an export, and receives the records that name no database', 
   t.strictSame(await keysOfCopy(), ['1/text', '2/text']);
 });
 
-t.test('a table refuses collections and a second database', async (t) => {
+test('a table refuses collections and a second database', async (t) => {
   for (const format of [
     ['--format', 'csv'],
     ['--format', 'tsv'],
@@ -66,43 +70,37 @@ t.test('a table refuses collections and a second database', async (t) => {
   }
 });
 
-t.test(
-  'a foreign "type" or "db" is ignored with a note, and a malformed collection is rejected',
-  async (t) => {
-    const foreign = await imported(
-      '{"key":"a","value":"x","db":1}\n{"key":"b","value":"x","type":"user","db":"eu"}\n',
-    );
-    t.matchStrict(foreign.notes, /ignored the field "db"/);
-    for (const [fields, message] of [
-      [{ type: 'hash', value: ['x'] }, /must be an object/],
-      [{ type: 'list', value: [] }, /at least one element/],
-      [{ type: 'set', value: ['x'], db: '1' }, /"db" must be a number from 0 to 15/],
-      [{ type: 'set', value: ['x'], ttl: 5 }, /looks like an expiry/],
-    ] as const)
-      t.matchStrict((await imported(JSON.stringify({ key: 'c', ...fields }))).notes, message);
-    t.strictSame(await keysOfCopy(), ['0/a', '0/b']);
-  },
-);
+test('a foreign "type" or "db" is ignored with a note, and a malformed collection is rejected', async (t) => {
+  const foreign = await imported(
+    '{"key":"a","value":"x","db":1}\n{"key":"b","value":"x","type":"user","db":"eu"}\n',
+  );
+  t.matchStrict(foreign.notes, /ignored the field "db"/);
+  for (const [fields, message] of [
+    [{ type: 'hash', value: ['x'] }, /must be an object/],
+    [{ type: 'list', value: [] }, /at least one element/],
+    [{ type: 'set', value: ['x'], db: '1' }, /"db" must be a number from 0 to 15/],
+    [{ type: 'set', value: ['x'], ttl: 5 }, /looks like an expiry/],
+  ] as const)
+    t.matchStrict((await imported(JSON.stringify({ key: 'c', ...fields }))).notes, message);
+  t.strictSame(await keysOfCopy(), ['0/a', '0/b']);
+});
 
-t.test(
-  'a backup holds every type and database, and needs a cluster that can store what is restored',
-  async (t) => {
-    const file = join(await scratchDirectory(t), 'backup');
-    t.matchStrict((await kvcli(from, ['backup', file])).text, /^backed up 13 keys/);
-    t.equal((await readFile(file)).readUInt16BE(14), 2, 'the format version');
-    const older = withLimits({ anyType: false });
-    t.matchStrict(
-      (await kvcli(to, ['restore', file], older)).notes,
-      /need cluster feature level 6; nothing was written/,
-    );
-    t.matchStrict((await kvcli(to, ['restore', file, '--db', '1'])).notes, /covers all databases/);
-    t.strictSame(await keysOfCopy(), []);
-    t.equal((await kvcli(to, ['restore', file])).exitCode, 0);
-    t.strictSame(differingKeys(original, await dump(to), 0), []);
+test('a backup holds every type and database, and needs a cluster that can store what is restored', async (t) => {
+  const file = join(await scratchDirectory(t), 'backup');
+  t.matchStrict((await kvcli(from, ['backup', file])).text, /^backed up 13 keys/);
+  t.equal((await readFile(file)).readUInt16BE(14), 2, 'the format version');
+  const older = withLimits({ anyType: false });
+  t.matchStrict(
+    (await kvcli(to, ['restore', file], older)).notes,
+    /need cluster feature level 6; nothing was written/,
+  );
+  t.matchStrict((await kvcli(to, ['restore', file, '--db', '1'])).notes, /covers all databases/);
+  t.strictSame(await keysOfCopy(), []);
+  t.equal((await kvcli(to, ['restore', file])).exitCode, 0);
+  t.strictSame(differingKeys(original, await dump(to), 0), []);
 
-    await send(to, [['FLUSHALL']]);
-    await kvcli(to, ['restore', file, '--prefix', 'text'], older);
-    await kvcli(to, ['restore', file, '--prefix', 'long:h', '--db', '1']);
-    t.strictSame(await keysOfCopy(), ['0/text', '1/long:hash']);
-  },
-);
+  await send(to, [['FLUSHALL']]);
+  await kvcli(to, ['restore', file, '--prefix', 'text'], older);
+  await kvcli(to, ['restore', file, '--prefix', 'long:h', '--db', '1']);
+  t.strictSame(await keysOfCopy(), ['0/text', '1/long:hash']);
+});
