@@ -1,7 +1,7 @@
 /**
  * Redis's glob patterns over bytes: `*`, `?`, `[abc]`, `[a-z]`, `[^a]`, and `\` to escape a byte.
  *
- * A pattern is compiled once. Every element except `*` matches exactly one byte, so a mismatch only needs to backtrack
+ * A pattern is compiled once, and only as far as a text can reach, so a huge pattern takes little memory. Every element except `*` matches exactly one byte, so a mismatch only needs to backtrack
  * to the last `*`. Matching therefore takes O(pattern length × text length) for any pattern.
  */
 const STAR = 0x2a;
@@ -16,14 +16,19 @@ const DASH = 0x2d;
 const ANY_BYTE = 256;
 const ANY_TEXT = 257;
 const FIRST_CLASS = 258;
+/** A class is a set of 256 bits. */
+const CLASS_WORDS = 8;
 
 export class Glob {
   readonly #elements: number[] = [];
-  /** For each class, a table of the bytes that it matches. */
-  readonly #classes: Uint8Array[] = [];
+  /** The bit sets of all classes, one after the other. */
+  readonly #classes: number[] = [];
+  readonly #pattern: Uint8Array;
+  #compiledBytes = 0;
 
+  /** @param pattern must not change afterwards. */
   constructor(pattern: Uint8Array) {
-    for (let at = 0; at < pattern.length; ) at = this.#read(pattern, at);
+    this.#pattern = pattern;
   }
 
   /**
@@ -32,6 +37,9 @@ export class Glob {
    */
   matches(text: Uint8Array, onRetry?: (steps: number) => void): boolean {
     const elements = this.#elements;
+    // At least every other element takes a byte of the text, so a pattern with this many cannot match.
+    while (this.#compiledBytes < this.#pattern.length && elements.length < 2 * text.length + 2)
+      this.#compiledBytes = this.#read(this.#pattern, this.#compiledBytes);
     let at = 0;
     let inText = 0;
     /** The backtracking point: the element after the last `*`, and the text offset at which it was last tried. */
@@ -58,7 +66,10 @@ export class Glob {
   }
 
   #matchesByte(element: number, byte: number): boolean {
-    if (element >= FIRST_CLASS) return this.#classes[element - FIRST_CLASS]![byte] === 1;
+    if (element >= FIRST_CLASS)
+      return (
+        (this.#classes[(element - FIRST_CLASS) * CLASS_WORDS + (byte >>> 5)]! & (1 << (byte & 31))) !== 0
+      );
     return element === byte || element === ANY_BYTE;
   }
 
@@ -79,24 +90,26 @@ export class Glob {
   /** As in Redis, an unterminated class extends to the end of the pattern. `from` is the offset after the `[`. */
   #readClass(pattern: Uint8Array, from: number): number {
     const isNegated = pattern[from] === CARET;
-    const table = new Uint8Array(256).fill(isNegated ? 1 : 0);
-    const mark = isNegated ? 0 : 1;
+    const words = new Array<number>(CLASS_WORDS).fill(0);
+    const add = (a: number, b = a): void => {
+      const high = Math.max(a, b);
+      for (let byte = Math.min(a, b); byte <= high; byte = (byte | 31) + 1)
+        words[byte >>> 5]! |= (-1 << (byte & 31)) & (-1 >>> (31 - (Math.min(high, byte | 31) & 31)));
+    };
     let at = isNegated ? from + 1 : from;
     while (at < pattern.length && pattern[at] !== CLOSE) {
       if (isEscape(pattern, at)) {
-        table[pattern[at + 1]!] = mark;
+        add(pattern[at + 1]!);
         at += 2;
       } else if (isRange(pattern, at)) {
-        const [low, high] = [pattern[at]!, pattern[at + 2]!].sort((a, b) => a - b);
-        table.fill(mark, low, high! + 1);
+        add(pattern[at]!, pattern[at + 2]!);
         at += 3;
       } else {
-        table[pattern[at]!] = mark;
-        at++;
+        add(pattern[at++]!);
       }
     }
-    this.#elements.push(FIRST_CLASS + this.#classes.length);
-    this.#classes.push(table);
+    this.#elements.push(FIRST_CLASS + this.#classes.length / CLASS_WORDS);
+    for (const word of words) this.#classes.push(isNegated ? ~word : word);
     return at + 1;
   }
 }

@@ -110,3 +110,25 @@ t.test('a pattern cannot take more than the product of both lengths', async (t) 
   // Milliseconds; the recursion would not come to an end at all.
   t.ok(performance.now() - before < 5000);
 });
+
+t.test('a huge pattern is read only as far as the text can reach', async (t) => {
+  let highest = 0;
+  const pattern = new Proxy(Buffer.from('[a]'.repeat(1_000_000)), {
+    get(target, name) {
+      if (name !== 'length') highest = Math.max(highest, Number(name));
+      return Reflect.get(target, name);
+    },
+  });
+  t.notOk(new Glob(pattern).matches(Buffer.from('aaaa')));
+  t.ok(highest < 100, `read up to byte ${highest}`);
+});
+
+t.test('a range matches exactly its bytes', async (t) => {
+  const byte = fc.integer({ min: 0, max: 255 });
+  const first = byte.filter((each) => !'^]\\'.includes(String.fromCharCode(each)));
+  const property = fc.property(first, byte, byte, (a, b, tried) => {
+    const isInside = tried >= Math.min(a, b) && tried <= Math.max(a, b);
+    return new Glob(Uint8Array.of(0x5b, a, 0x2d, b, 0x5d)).matches(Uint8Array.of(tried)) === isInside;
+  });
+  t.notOk(fc.check(property, { numRuns: 5000 }).failed);
+});
