@@ -9,7 +9,7 @@ import { encodeMessages } from './peer-messages.js';
 import { type Message, sizeOf, TopicTable } from './topics.js';
 
 /** Beyond this backlog, messages are dropped. The link stays open, because quorums depend on it. */
-export const LINK_BACKLOG_BYTES_MAX = 64 * 1024 * 1024;
+export const LINK_BACKLOG_BYTES_MAX = 32 * 1024 * 1024;
 /** A larger message travels alone, so every batch fits in a frame. */
 const BATCH_BYTES_MAX = 256 * 1024;
 const WARNING_INTERVAL_MS = 10_000;
