@@ -1,18 +1,18 @@
 /**
  * `npm run pack:client`: packs the client library without the server, as `dist/quoral-client-VERSION.tgz`. The package contains the
- * files that the library's entry point imports, directly or indirectly, and depends only on the packages that they import.
+ * library as one module, and its declaration files. It depends only on the packages that they import.
  */
+
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { buildSync } from 'esbuild';
 import { DIST, ROOT } from './paths.js';
 
 const NAME = 'quoral-client';
 const ENTRY = 'src/client/index';
 /** Matches at the start of a line only, which excludes examples in comments. */
 const IMPORT = /^(?:import|export)\b(?:[^;']*\bfrom)?\s*'([^']+)'/gm;
-/** A documentation comment that has its lines to itself. */
-const DOC_COMMENT = /^ *\/\*\*(?:(?!\*\/)[\s\S])*\*\/\n/gm;
 
 interface Manifest {
   readonly dependencies: Readonly<Record<string, string>>;
@@ -29,12 +29,16 @@ const folder = join(DIST, NAME);
 
 const { files, packages } = closureOf([`${ENTRY}.js`, `${ENTRY}.d.ts`]);
 rmSync(folder, { recursive: true, force: true });
-for (const file of files) {
-  mkdirSync(dirname(join(folder, file)), { recursive: true });
-  const text = readFileSync(join(DIST, file), 'utf8');
-  // Editors show the documentation from the declaration files, so the code needs no second copy.
-  writeFileSync(join(folder, file), file.endsWith('.js') ? text.replace(DOC_COMMENT, '') : text);
-}
+for (const file of files) if (file.endsWith('.d.ts')) cpSync(join(DIST, file), join(folder, file));
+buildSync({
+  absWorkingDir: DIST,
+  entryPoints: [`${ENTRY}.js`],
+  outfile: join(folder, `${ENTRY}.js`),
+  bundle: true,
+  format: 'esm',
+  platform: 'node',
+  packages: 'external',
+});
 // This page becomes the package's only document, so it must not link to other pages.
 const page = readFileSync(join(ROOT, 'cli/docs/client.md'), 'utf8');
 writeFileSync(join(folder, 'README.md'), page.replaceAll(`'quoral'`, `'${NAME}'`));
