@@ -99,6 +99,29 @@ for (const isReading of [false, true])
     },
   );
 
+t.test('held values are bounded: further watches are closed, and reopened one at a time', async (t) => {
+  const { socket, opened, watches, send, frames } = rig();
+  socket.isReading = false;
+  for (let id = 1; id <= 8; id++) send(id, { key });
+  const shared = state(12_000_000);
+  const events = [state(1_100_000), shared, shared, shared, ...[5, 6, 7, 8].map(() => state(12_000_000))];
+  for (const [i, event] of events.entries()) opened[i]!.sink.onEvent(event);
+  t.strictSame(
+    opened.map(({ isClosed }) => isClosed),
+    [false, false, false, false, false, true, true, true],
+  );
+  watches.close(7);
+  t.strictSame([frames(), opened.length], [['1 state'], 8]);
+  Object.assign(socket, { isReading: true, bufferedBytes: 0 });
+  watches.onDrain();
+  t.strictSame([frames(), opened.length], [['2 state', '3 state', '4 state', '5 state'], 9]);
+  opened[8]?.sink.onEvent({ kind: 'reset' });
+  opened[9]?.sink.onEvent({ kind: 'reset' });
+  t.strictSame([frames(), opened.length], [['6 reset', '8 reset'], 10]);
+  watches.closeAll();
+  t.ok(opened.every(({ isClosed }) => isClosed));
+});
+
 t.test('an ERROR ends a watch: for a malformed request, a reused id, or an end by the service', async (t) => {
   const { opened, send, frames } = rig();
   const malformed = [

@@ -4,9 +4,14 @@
  * A watch pauses for two reasons, and the service then merges its changes. Either it has used up its credit, because its
  * own consumer is slow, or the connection has too much unsent output. Watches are not requests in flight, so they delay
  * neither other requests nor a shutdown.
+ *
+ * A watch that waits for the connection holds one event. If too many values are held, the next watch is *suspended*: it is
+ * closed in the service, and reopened when the connection has room. Its client sees only a `reset`.
  */
+
 import { asKvError, definite, type KvError } from '../../base/errors.js';
 import { KEY_BYTES_MAX, requireKey } from '../../base/limits.js';
+import type { Value } from '../../collections/collection.js';
 import type { Clock } from '../../ports/clock.js';
 import type { ServiceSession } from '../../service/session.js';
 import type { Watch, WatchEvent, WatchTarget } from '../../service/watch/events.js';
@@ -20,11 +25,15 @@ import { bodyOf } from './requests.js';
 
 /** Well below the amount at which the session stops reading requests. */
 const UNSENT_BYTES_MAX = 1024 * 1024;
+/** The distinct values of the held events. At least two of the largest fit. */
+const HELD_BYTES_MAX = 32 * 1024 * 1024;
 
 interface Stream {
   readonly id: number;
   readonly hasValues: boolean;
-  readonly watch: Watch;
+  readonly target: WatchTarget;
+  /** Undefined while the watch is suspended. */
+  watch: Watch | undefined;
   /** Bytes of event bodies that the client is ready for. The last event may overdraw it. */
   credit: number;
 }
@@ -34,8 +43,10 @@ export class NativeWatches {
   readonly #store: ServiceSession;
   readonly #clock: Clock;
   readonly #streams = new Map<number, Stream>();
-  /** The event of each watch that waits for the connection, oldest first. Unlike frames, events share their values. */
-  readonly #held = new Map<Stream, WatchEvent>();
+  readonly #held = new HeldEvents();
+  readonly #suspended = new Set<Stream>();
+  /** The reopened watch that has had no event yet. If all were reopened at once, most would be suspended again. */
+  #reopening: Stream | undefined;
   #isRecheckScheduled = false;
 
   constructor(channel: FrameConnection, store: ServiceSession, clock: Clock) {
@@ -65,19 +76,23 @@ export class NativeWatches {
     if (stream === undefined) return;
     this.#streams.delete(id);
     this.#held.delete(stream);
-    stream.watch.close();
+    this.#suspended.delete(stream);
+    stream.watch?.close();
+    this.#endReopening(stream);
   }
 
   closeAll(): void {
+    this.#suspended.clear();
     for (const id of this.#streams.keys()) this.close(id);
   }
 
   /** Sends the held events while the connection has room, and resumes their watches. */
   onDrain(): void {
-    for (const [stream, event] of this.#held) {
+    this.#reopenNext();
+    for (const [stream, event] of this.#held.events) {
       if (this.#isFull) return this.#scheduleRecheck();
       this.#held.delete(stream);
-      if (this.#send(stream, event)) stream.watch.resume();
+      if (this.#send(stream, event)) stream.watch?.resume();
     }
   }
 
@@ -87,21 +102,52 @@ export class NativeWatches {
       const message = `a connection may have ${CONNECTION_WATCHES_MAX} watches; watch a prefix instead of many keys`;
       throw definite('TOO_LARGE', message);
     }
-    const hasValues = body.values !== false;
+    const [target, hasValues] = [targetOf(body), body.values !== false];
+    const stream: Stream = { id, hasValues, target, watch: undefined, credit };
+    this.#attach(stream);
+    this.#streams.set(id, stream);
+  }
+
+  /** @throws KvError if the service refuses the watch. */
+  #attach(stream: Stream): void {
     const sink = {
       onEvent: (event: WatchEvent) => this.#onEvent(stream, event),
-      onEnd: (error: KvError) => this.#end(id, error),
+      onEnd: (error: KvError) => this.#end(stream.id, error),
     };
-    const watch = this.#store.watch(targetOf(body), sink, { values: hasValues });
-    const stream: Stream = { id, hasValues, watch, credit };
-    this.#streams.set(id, stream);
+    stream.watch = this.#store.watch(stream.target, sink, { values: stream.hasValues });
+  }
+
+  #suspend(stream: Stream): void {
+    stream.watch?.close();
+    stream.watch = undefined;
+    this.#suspended.add(stream);
+  }
+
+  #reopenNext(): void {
+    for (const stream of this.#suspended) {
+      if (this.#reopening !== undefined) return;
+      if (this.#isFull) return this.#scheduleRecheck();
+      this.#suspended.delete(stream);
+      try {
+        this.#attach(stream);
+        this.#reopening = stream;
+      } catch (error) {
+        this.#end(stream.id, asKvError(error));
+      }
+    }
+  }
+
+  #endReopening(stream: Stream): void {
+    if (this.#reopening !== stream) return;
+    this.#reopening = undefined;
+    this.#reopenNext();
   }
 
   #addCredit(id: number, credit: number): void {
     const stream = this.#streams.get(id);
     if (stream === undefined) return;
     stream.credit += credit;
-    if (stream.credit > 0 && !this.#held.has(stream)) stream.watch.resume();
+    if (stream.credit > 0 && !this.#held.events.has(stream)) stream.watch?.resume();
   }
 
   #end(id: number, { code, message }: KvError): void {
@@ -110,9 +156,10 @@ export class NativeWatches {
   }
 
   #onEvent(stream: Stream, event: WatchEvent): boolean {
+    this.#endReopening(stream);
     // A busy watch must not overtake those that are waiting.
-    if (this.#held.size === 0 && !this.#isFull) return this.#send(stream, event);
-    this.#held.set(stream, event);
+    if (this.#held.events.size === 0 && !this.#isFull) return this.#send(stream, event);
+    if (!this.#held.add(stream, event)) this.#suspend(stream);
     this.#scheduleRecheck();
     return false;
   }
@@ -139,6 +186,39 @@ export class NativeWatches {
       this.#isRecheckScheduled = false;
       this.onDrain();
     });
+  }
+}
+
+/** The event of each watch that waits for the connection. Unlike frames, events share their values. */
+class HeldEvents {
+  /** Oldest first. */
+  readonly events = new Map<Stream, WatchEvent>();
+  readonly #references = new Map<Value, number>();
+  #bytes = 0;
+
+  /** @returns false if the event's value does not fit. */
+  add(stream: Stream, event: WatchEvent): boolean {
+    if (event.kind === 'state' && event.value !== undefined) {
+      const references = this.#references.get(event.value) ?? 0;
+      const bytes = references === 0 ? event.value.length : 0;
+      if (this.#bytes + bytes > HELD_BYTES_MAX) return false;
+      this.#bytes += bytes;
+      this.#references.set(event.value, references + 1);
+    }
+    this.events.set(stream, event);
+    return true;
+  }
+
+  delete(stream: Stream): void {
+    const event = this.events.get(stream);
+    this.events.delete(stream);
+    if (event?.kind !== 'state' || event.value === undefined) return;
+    const references = this.#references.get(event.value)! - 1;
+    if (references > 0) this.#references.set(event.value, references);
+    else {
+      this.#references.delete(event.value);
+      this.#bytes -= event.value.length;
+    }
   }
 }
 
