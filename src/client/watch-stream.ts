@@ -46,6 +46,8 @@ export class WatchStream implements Watch {
   readonly spec: WatchSpec;
   /** Failed attempts since the last complete listing. */
   failures = 0;
+  /** Those of the failures that were refused logins. */
+  refusals = 0;
   /** A listing has been complete at least once. */
   hasSynced = false;
   readonly #transport: WatchTransport;
@@ -139,6 +141,7 @@ export class WatchStream implements Watch {
     if (!this.hasSynced) this.#queue.set(SYNCED, { event: undefined, bytes: 0 });
     this.hasSynced = true;
     this.failures = 0;
+    this.refusals = 0;
   }
 
   #enqueue(state: WatchedState, bytes: number): void {

@@ -97,8 +97,10 @@ export class Watches implements WatchTransport, LinkListener {
   }
 
   #retryLater(stream: WatchStream, error: KvError): void {
-    const hasTriedAll = ++stream.failures >= this.#pool.nodes.length + EXTRA_ATTEMPTS;
-    if (hasTriedAll && (!stream.hasSynced || isLoginRefusal(error)))
+    stream.failures++;
+    if (isLoginRefusal(error)) stream.refusals++;
+    const attempts = stream.hasSynced ? stream.refusals : stream.failures;
+    if (attempts >= this.#pool.nodes.length + EXTRA_ATTEMPTS)
       return stream.end(definite(error.code, error.message, error.cause));
     const nowMs = this.#clock.monotonicMs();
     this.#waiting.add(stream);

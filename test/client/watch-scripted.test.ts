@@ -158,6 +158,26 @@ t.test('a watch that cannot start fails, and an established one outlasts an outa
   t.strictSame(established.news(), ['a=1', 'a=2']);
 });
 
+t.test('an established watch outlasts one refused login after an outage, but not many', async (t) => {
+  const { cluster, kv, opened } = await scripted();
+  const follower = new Follower(kv.watch('a'));
+  await cluster.pass(10);
+  emit(opened()[0]!, 'reset a=1@5 synced');
+  await cluster.pass(10);
+  for (const node of cluster.nodes) node.crash();
+  await cluster.pass(20_000);
+  for (const node of cluster.nodes) node.listens = 'yes';
+  await cluster.pass(3100);
+  const refuse = async (): Promise<void> => {
+    opened().at(-1)!.error('AUTH_REQUIRED', true);
+    await cluster.pass(3100);
+  };
+  await refuse();
+  t.equal(follower.outcome, undefined);
+  for (let i = 0; i <= cluster.nodes.length; i++) await refuse();
+  t.matchStrict(follower.outcome, { code: 'AUTH_REQUIRED' });
+});
+
 t.test('an older node, a denial and invalid arguments give clear errors', async (t) => {
   const cluster = new ScriptedCluster();
   const kv = await cluster.connect();
