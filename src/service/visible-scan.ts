@@ -38,8 +38,11 @@ export async function scanVisible(request: ScanPageRequest, parts: VisibleScan):
     };
   };
   const { grants } = access.principal;
-  if (grants?.allowsAllKeys(READ) === true && grants.allows(SELECT)) return scan(request);
-  const isPrefixVisible = grants?.allowsPrefix(READ, inAnyDatabase ? prefix : userKey(prefix)) === true;
+  const maySelect = grants?.allows(SELECT) === true;
+  if (maySelect && grants.allowsAllKeys(READ)) return scan(request);
+  const isPrefixVisible = inAnyDatabase
+    ? maySelect && grants.allowsPrefix(READ, prefix)
+    : grants?.allowsPrefix(READ, userKey(prefix)) === true;
   const widest = storedKey(inAnyDatabase ? 0 : database, new Uint8Array(0));
   return withSafeCursor({ ...request, prefix: isPrefixVisible ? prefix : widest }, scan, parts.slotOf);
 }

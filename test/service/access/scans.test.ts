@@ -1,6 +1,8 @@
 /** What the errors and cursors of a scan reveal of the keys that its caller may not read. */
+
 import t from 'tap';
 import { latin1, toBytes } from '../../../src/base/bytes.js';
+import { storedKey } from '../../../src/base/databases.js';
 import type { ScanPageRequest } from '../../../src/service/cluster.js';
 import type { ServiceSession } from '../../../src/service/session.js';
 import { AccessRig } from './rig.js';
@@ -35,6 +37,19 @@ t.test('the pages of a prefix scan do not tell whether a hidden key has the pref
   t.strictSame(
     [await keys('s'), await keys('sh'), await keys('shop:'), await keys('shop:2')],
     [['sale', 'shop:1', 'shop:2'], ['shop:1', 'shop:2'], ['shop:1', 'shop:2'], ['shop:2']],
+  );
+});
+
+t.test('nor do those of a scan of all databases, for a user who may not select them', async (t) => {
+  const rig = await rigWith(['token:1'], '~* -select');
+  const hidden = ['token:7a', 'token:7b', 'token:7c'].map((key) => storedKey(1, toBytes(key)));
+  await rig.cluster.until(Promise.all(hidden.map((key) => rig.root().write(key, toBytes('value')))));
+  const session = await rig.logIn('app', '');
+  const scan = (prefix: string) => pagesOf(rig, session, { prefix: toBytes(prefix), inAnyDatabase: true });
+  t.strictSame(await scan('token:7'), await scan('token:8'));
+  t.strictSame(
+    (await scan('token:')).flatMap((page) => page.keys),
+    ['token:1'],
   );
 });
 
