@@ -3,7 +3,7 @@
  * no state between requests, so each may go to any node, and each is safe to repeat.
  */
 
-import { databaseOf, isUnderPrefix } from '../../base/databases.js';
+import { databaseOf, isUnderPrefix, storedLengthProblem } from '../../base/databases.js';
 import { definite, type KvError } from '../../base/errors.js';
 import { KEY_BYTES_MAX } from '../../base/limits.js';
 import { isSystemKey } from '../../base/system-keys.js';
@@ -137,9 +137,12 @@ export class RestoreSteps {
       throw definite('BAD_REQUEST', 'a key in the system keyspace cannot be restored as a record');
     if (records.some(({ key }) => databaseOf(key) !== 0))
       requireLevel('databases 1 to 15', COLLECTIONS_LEVEL, executor.coordinator.placement.featureLevel);
-    // The size limit does not apply: the backup may come from a cluster with a higher one.
-    for (const { value } of records)
+    for (const { key, value } of records) {
+      const problem = storedLengthProblem(databaseOf(key), key.length);
+      if (problem !== undefined) throw problem;
+      // The size limit does not apply: the backup may come from a cluster with a higher one.
       if (isCollection(value)) this.#backend.collections.requireStorable(value.encode());
+    }
     const leaseEndMs = executor.clock.monotonicMs() + RESTORE_LEASE_MS;
     const { marker } = await this.#ownMarker(body);
     if (block < marker.blocks) throw definite('BAD_REQUEST', `block ${block} is already restored`);

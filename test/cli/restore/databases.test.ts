@@ -25,3 +25,10 @@ t.test('below their feature level, a node restores no key of databases 1 to 15',
   const cluster = await Cluster.formed({ nodes: ['a'], options: { featureLevelMax: COLLECTIONS_LEVEL - 1 } });
   await t.rejects(restore(cluster, await clientOf(cluster), BLOCKS), /need cluster feature level 6/);
 });
+
+t.test('a node restores no empty key, which no client could delete', async (t) => {
+  const cluster = await Cluster.formed({ nodes: ['a'] });
+  const one = await clientOf(cluster, { db: 1 });
+  await t.rejects(restore(cluster, one, [[record(inOne(''), 'v')]]), /must be 1 to 8183 bytes long, got 0/);
+  t.strictSame(await contentOf(cluster, one), {});
+});
