@@ -81,6 +81,7 @@ async function write(
   entry: AnyEntry | null,
 ): Promise<void> {
   const options = writeOptions(session.settings, session.signal);
+  if (entry?.collection !== undefined) await requireStorable(client, entry.collection.length);
   // Only a plain write can replace a record that no quorum can read, and no plain write stores a collection.
   if (entry?.value === undefined) await client.delete(key, options);
   if (entry === null) return;
@@ -96,4 +97,12 @@ async function write(
     );
     throw error;
   }
+}
+
+/** A collection may exceed the limit after a restore, or after the limit was lowered. */
+async function requireStorable(client: CliClient, bytes: number): Promise<void> {
+  const { collectionBytesMax = bytes } = await client.storeLimits();
+  if (bytes <= collectionBytesMax) return;
+  const message = `the newest readable copy has ${bytes} bytes, and the limit on a collection is ${collectionBytesMax}`;
+  throw definite('TOO_LARGE', `${message}: raise kvd --max-collection-size, and retry`);
 }

@@ -1,7 +1,11 @@
 /** kvcli's commands on keys that hold collections, against real nodes on a virtual network. */
+
 import t from 'tap';
+import { toBytes } from '../../src/base/bytes.js';
+import { collectionFromJson } from '../../src/collections/json.js';
 import { connected } from '../client/on-cluster.js';
 import { Cluster } from '../support/cluster.js';
+import { restore } from './restore/rig.js';
 import { kvcli } from './virtual-kvcli.js';
 
 const cluster = await Cluster.formed();
@@ -89,4 +93,24 @@ t.test('repair --accept-loss restores a collection from its last readable replic
   await cluster.linked();
   t.hasStrict((await run('--json repair --key c:hash --accept-loss')).json(), [{ outcome: 'written again' }]);
   t.equal(await text('get c:hash'), `${HASH}\n`);
+});
+
+t.test('repair --accept-loss deletes no collection that is too large to be stored again', async (t) => {
+  const cluster = await Cluster.formed({ options: { collectionBytesMax: 1024 } });
+  const value = collectionFromJson('hash', { f: 'v'.repeat(2000) }, false);
+  // A restore does not apply the limit.
+  await restore(cluster, await connected(cluster), [[{ key: toBytes('h'), value, expiryMs: 0 }]]);
+  await cluster.run(3000);
+  for (const name of ['a', 'b']) {
+    cluster.crash(name);
+    cluster.disk(name).corrupt(cluster.engineKey('h'), 17);
+  }
+  for (const name of ['a', 'b']) await cluster.until(cluster.start(name));
+  await cluster.linked();
+  const { exitCode, notes } = await kvcli(cluster, 'a', 'repair', '--key', 'h', '--accept-loss');
+  t.matchStrict([exitCode, notes.join()], [2, /TOO_LARGE.*--max-collection-size/]);
+  t.matchStrict(
+    (await kvcli(cluster, 'a', 'repair', '--key', 'h')).notes.join(),
+    /corrupt on too many replicas/,
+  );
 });
