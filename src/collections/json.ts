@@ -7,11 +7,13 @@
  *
  * If any string is not UTF-8, all are in base64, and the field is named `valueBase64`.
  */
+
 import { latin1 } from '../base/bytes.js';
 import { definite, type KvError } from '../base/errors.js';
 import { fromBase64, jsonBytes, textOf, toBase64, utf8Of } from '../base/text-bytes.js';
 import { type Collection, type CollectionType, isCollection, type Value } from './collection.js';
 import { type Editor, HashEditor, ListEditor, SetEditor, SortedSetEditor } from './editors.js';
+import { SCORE_BYTES } from './score-key.js';
 
 export type CollectionContents = readonly string[] | Readonly<Record<string, string | number>>;
 
@@ -52,6 +54,29 @@ export function collectionFromJson(type: CollectionType, contents: unknown, isBa
   const collection = editorOf(type, contents, (text) => bytesOf(text, isBase64)).seal();
   if (collection === undefined) throw invalid(`a ${type} must have at least one element`);
   return collection;
+}
+
+/**
+ * A lower bound on the size of the result of {@link collectionFromJson}, which is much cheaper than building it. Invalid
+ * contents do not throw.
+ */
+export function encodedBytesMin(type: CollectionType, contents: unknown, isBase64: boolean): number {
+  // Each string has at least one byte for its length, and base64 may end in two characters of padding.
+  const sizeOf = (text: unknown): number => {
+    const length = typeof text === 'string' ? text.length : 0;
+    return 1 + (isBase64 ? Math.max(0, Math.floor((length * 3) / 4) - 2) : length);
+  };
+  let bytes = 0;
+  if (Array.isArray(contents))
+    for (const text of type === 'set' ? new Set(contents) : contents) bytes += sizeOf(text);
+  else if (typeof contents === 'object' && contents !== null) {
+    for (const name of Object.keys(contents))
+      bytes +=
+        type === 'zset'
+          ? 2 * (sizeOf(name) + SCORE_BYTES)
+          : sizeOf(name) + sizeOf(Reflect.get(contents, name));
+  }
+  return bytes;
 }
 
 function contentsOf(collection: Collection, convert: (bytes: string) => string): CollectionContents {

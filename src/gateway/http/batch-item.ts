@@ -38,11 +38,11 @@ const OPERATIONS = {
 const NONE = new Uint8Array(0);
 
 /** Skips empty lines. @throws KvError `BAD_REQUEST` that names the first invalid line. */
-export function parseBatch(body: Uint8Array): BatchItem[] {
+export function parseBatch(body: Uint8Array, collectionBytesMax: number): BatchItem[] {
   const items: BatchItem[] = [];
   for (const [i, line] of bodyText(body).split('\n').entries()) {
     try {
-      if (line.trim() !== '') items.push(parseItem(line));
+      if (line.trim() !== '') items.push(parseItem(line, collectionBytesMax));
     } catch (error) {
       if (!(error instanceof KvError)) throw error;
       throw invalid(`line ${i + 1}: ${error.message}; no operation was executed`);
@@ -51,9 +51,14 @@ export function parseBatch(body: Uint8Array): BatchItem[] {
   return items;
 }
 
-function parseItem(line: string): BatchItem {
+function parseItem(line: string, collectionBytesMax: number): BatchItem {
   const fields = parseObject(line);
   if (fields === undefined) throw invalid('expected a JSON object such as {"op":"get","key":"k"}');
   const op = opIn(fields, OPERATIONS);
-  return { op, key: keyIn(fields), value: op === 'set' ? typedValueIn(fields) : NONE, ...expiryIn(fields) };
+  return {
+    op,
+    key: keyIn(fields),
+    value: op === 'set' ? typedValueIn(fields, collectionBytesMax) : NONE,
+    ...expiryIn(fields),
+  };
 }

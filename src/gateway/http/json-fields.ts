@@ -1,4 +1,4 @@
-/** Parses the fields that the JSON operations of batches and transactions share. Each function throws `BAD_REQUEST`. */
+/** Parses the fields that the JSON operations of batches and transactions share. Each function throws KvError. */
 
 import { definite, type KvError } from '../../base/errors.js';
 import { keyLengthProblem, VALUE_BYTES_MAX } from '../../base/limits.js';
@@ -9,7 +9,8 @@ import {
   VALUE_TYPES,
   type Value,
 } from '../../collections/collection.js';
-import { collectionFromJson } from '../../collections/json.js';
+import { collectionFromJson, encodedBytesMin } from '../../collections/json.js';
+import { requireCollectionSize } from '../../ops/collections/workspace.js';
 import { parseTimestampMs, parseTtlMs } from './expiry.js';
 
 export type Fields = Readonly<Record<string, unknown>>;
@@ -63,18 +64,25 @@ export function valueIn(fields: Fields): Uint8Array {
 }
 
 /** A string, or the collection that `type` names. */
-export function typedValueIn(fields: Fields): Value {
+export function typedValueIn(fields: Fields, collectionBytesMax: number): Value {
   const { type: name = 'string' } = fields;
   const type = VALUE_TYPES.find((each) => each === name);
   if (type === undefined)
     throw invalid(`"type" is ${shown(name)}, but must be one of ${VALUE_TYPES.join(', ')}`);
-  return type === 'string' ? valueIn(fields) : collectionIn(fields, type);
+  return type === 'string' ? valueIn(fields) : collectionIn(fields, type, collectionBytesMax);
 }
 
-export function collectionIn({ value, valueBase64 }: Fields, type: CollectionType): Collection {
+/** Building a collection far above the limit would block the node for seconds, so it is refused first. */
+export function collectionIn(
+  { value, valueBase64 }: Fields,
+  type: CollectionType,
+  bytesMax: number,
+): Collection {
   if ((value === undefined) === (valueBase64 === undefined))
     throw invalid('specify either "value" or "valueBase64"');
-  return collectionFromJson(type, value ?? valueBase64, value === undefined);
+  const [contents, isBase64] = [value ?? valueBase64, value === undefined];
+  requireCollectionSize(encodedBytesMin(type, contents, isBase64), bytesMax, true);
+  return collectionFromJson(type, contents, isBase64);
 }
 
 /** The TTL in ms, or the expiry time in ms since 1970. Each is 0 if not given. */

@@ -58,7 +58,10 @@ export const JSON_OPERATIONS: Readonly<Record<string, JsonOperation>> = {
   get: { fields: [], parse: () => GET_ANY, resultJson: foundJson },
   set: {
     fields: [...TYPED_VALUE_FIELDS, ...EXPIRY_FIELDS],
-    parse: (fields, host) => setOperation(host, typedValueIn(fields), { expiry: expiryOf(fields, host) }),
+    parse: (fields, host) =>
+      setOperation(host, typedValueIn(fields, host.service.collections.bytesMax), {
+        expiry: expiryOf(fields, host),
+      }),
     resultJson: () => ({}),
   },
   delete: { fields: [], parse: () => ({ op: 'delete' }), resultJson: ({ done }) => ({ existed: done }) },

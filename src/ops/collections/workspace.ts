@@ -109,11 +109,11 @@ export class Workspace {
 }
 
 /** @throws KvError `TOO_LARGE` */
-export function requireCollectionSize(bytes: number, bytesMax: number): void {
+export function requireCollectionSize(bytes: number, bytesMax: number, isLowerBound = false): void {
   if (bytes <= bytesMax) return;
   const limit = `the limit is ${bytesMax} (kvd --max-collection-size)`;
   throw definite(
     'TOO_LARGE',
-    `the collection would have ${bytes} bytes, and ${limit}; split it over several keys`,
+    `the collection would have ${isLowerBound ? 'at least ' : ''}${bytes} bytes, and ${limit}; split it over several keys`,
   );
 }

@@ -71,6 +71,28 @@ t.test('an invalid collection is refused, and changes nothing', async (t) => {
   t.equal((await rig.ask('GET /v1/kv/h')).headers.ETag, etag);
 });
 
+t.test('a collection far above the limit is refused before it is built', async (t) => {
+  const members = Array.from({ length: 500 }, (_, i) => `m${i}`);
+  // Building one would reach its last element, which is invalid.
+  const collections = [
+    { type: 'list', value: [...members, null] },
+    { type: 'set', valueBase64: [...members.map(btoa), '!'] },
+    { type: 'hash', value: { ...Object.fromEntries(members.map((name) => [name, ''])), last: null } },
+    { type: 'zset', value: { ...Object.fromEntries(members.map((name) => [name, 1])), last: null } },
+  ];
+  for (const json of collections) {
+    const operation = { op: 'set', key: 'large', ...json };
+    const answers = [
+      await rig.ask(`PUT /v1/kv/large?type=${json.type}`, { body: JSON.stringify(json) }),
+      await post('/v1/txn', { operations: [operation] }),
+      await post('/v1/kv/batch', operation),
+    ];
+    for (const { text } of answers) t.matchStrict(text, /the limit is 1000 /, json.type);
+  }
+  const repeated = JSON.stringify({ value: members.map(() => 'the same member') });
+  t.equal((await rig.ask('PUT /v1/kv/small?type=set', { body: repeated })).status, 204);
+});
+
 t.test('conditional writes see the version of a collection', async (t) => {
   const status = async (line: string, headers: Record<string, string>) =>
     (await rig.ask(line, { headers, body: line.startsWith('PUT') ? '{"value":["a"]}' : '' })).status;

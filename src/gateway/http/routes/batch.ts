@@ -38,7 +38,10 @@ async function batch(context: HttpContext): Promise<HttpResponse> {
   const { host } = context;
   const store = context.store(context.quorum(R), context.quorum(W));
   // Parse everything first, so that an invalid line cannot leave the batch half executed.
-  const items = parseBatch(await context.request.readBody(VALUE_BYTES_MAX));
+  const items = parseBatch(
+    await context.request.readBody(VALUE_BYTES_MAX),
+    host.service.collections.bytesMax,
+  );
   return {
     status: 200,
     headers: { 'Content-Type': LINES_TYPE, 'Cache-Control': 'no-store' },

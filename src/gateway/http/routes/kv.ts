@@ -144,10 +144,9 @@ async function put(context: HttpContext): Promise<HttpResponse> {
   const writer = new KeyWriter(context, context.key());
   requireVerbatimBody(context.request);
   const [expiryMs, type] = [expiryOf(context), requestedType(context)];
-  const version = await writer.set(
-    valueInBody(await context.request.readBody(VALUE_BYTES_MAX), type),
-    expiryMs,
-  );
+  const { bytesMax } = context.host.service.collections;
+  const body = await context.request.readBody(VALUE_BYTES_MAX);
+  const version = await writer.set(valueInBody(body, type, bytesMax), expiryMs);
   return { status: 204, headers: { ETag: etagOf(version) }, body: NO_BODY };
 }
 
@@ -178,12 +177,12 @@ function requestedType(context: HttpContext): ValueType {
 }
 
 /** The body for a collection is the one that a GET returns. Its `type` is optional. */
-function valueInBody(body: Uint8Array, type: ValueType): Value {
+function valueInBody(body: Uint8Array, type: ValueType, collectionBytesMax: number): Value {
   if (type === 'string') return body;
   const fields = parseObject(bodyText(body));
   if (fields === undefined)
     throw invalid('the body must be JSON such as {"value":{"field":"a"}} or {"value":["a"]}');
   requireKnown(fields, TYPED_VALUE_FIELDS);
   if ((fields.type ?? type) !== type) throw invalid(`"type" in the body must be ${type}, as in the request`);
-  return collectionIn(fields, type);
+  return collectionIn(fields, type, collectionBytesMax);
 }
