@@ -1,11 +1,11 @@
 /** Takes backups through random nodes during a run. It reads each one slowly, so that faults and moves overlap it. */
 
 import { SeededRandom } from '../../src/base/seeded-random.js';
-import { encodeValue } from '../../src/collections/collection.js';
 import { unpackRecords } from '../../src/wire/backup-records.js';
 import type { Body } from '../../src/wire/body.js';
 import { BACKUP } from '../../src/wire/message-type.js';
 import { type Answer, brief, LOST } from '../support/frame-client.js';
+import { valueText } from '../support/watch-recorder.js';
 import type { TakenBackup } from './checkers/backups.js';
 import { nameOf } from './values.js';
 import type { WorkloadContext } from './workload.js';
@@ -63,7 +63,7 @@ export class BackupTaker {
         continue;
       }
       for (const { key, value } of unpackRecords(answer.body.records as Uint8Array))
-        entries.push([Buffer.from(key).toString(), nameOf(Buffer.from(encodeValue(value)).toString())]);
+        entries.push([Buffer.from(key).toString(), nameOf(valueText({ value }))]);
       cursor = answer.body.cursor;
       if (cursor === null) return answer;
     }

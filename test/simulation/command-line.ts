@@ -14,7 +14,7 @@ export const USAGE = `npm run sim -- [options]
   --faults crash,cut      only these; 'none' or 'all'; known: ${FAULT_NAMES.join(', ')}
   --virtual-seconds 60    how long clients work and faults strike
   --transactions          with clients that run multi-key transactions, for 30 virtual seconds by default
-  --watch                 with watchers of keys and prefixes
+  --watch                 with watchers of keys and prefixes, and clients of a list
   --scenario NAME         a scenario of scenarios/, with --seed; 'all' for all of them
   --explore [--runs 10000] explorations of the order of messages; with --seed 42 that one, with --minutes 10 for so long
   --planted [--name PART] the planted bugs, or those with PART in their names: which seed finds each

@@ -6,6 +6,7 @@ import type { Cluster } from '../support/cluster.js';
 import type { GaugeSample, Gauges, Growth } from './checkers/growth.js';
 import type { History } from './history.js';
 import type { Keys } from './keys.js';
+import { LIST_CLIENTS } from './list-client.js';
 import type { SimulationOptions } from './options.js';
 import { TRANSACTION_CLIENTS } from './transactions/workload.js';
 import { WATCHERS } from './watches.js';
@@ -78,7 +79,9 @@ export class GaugeWatch {
 export function limitsOf(options: SimulationOptions, keys: Keys, history: History): Gauges {
   const { nodes } = options;
   const clients =
-    options.clients + (options.transactions ? TRANSACTION_CLIENTS : 0) + (options.watch ? WATCHERS : 0);
+    options.clients +
+    (options.transactions ? TRANSACTION_CLIENTS : 0) +
+    (options.watch ? WATCHERS + LIST_CLIENTS : 0);
   const perKey = keys.stored.length;
   // A client gives up and asks again, elsewhere or there, while a node that stands still has not seen what it asked first.
   const asked = clients * BATCH_MAX * ROUNDS_MAX;

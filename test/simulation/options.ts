@@ -65,7 +65,7 @@ export interface SimulationOptions {
   readonly faultForMs: number;
   /** Adds the clients of `transactions/`, and leaves fewer ordinary ones. It is never drawn. */
   readonly transactions?: true;
-  /** Adds the watchers of `watches.ts`. It is never drawn. */
+  /** Adds the watchers of `watches.ts` and the clients of `list-client.ts`. It is never drawn. */
   readonly watch?: true;
 }
 

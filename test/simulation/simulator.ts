@@ -22,6 +22,7 @@ import type { Checker, FinishedRun, Leftovers, Settled } from './finished-run.js
 import { GaugeWatch, limitsOf } from './gauge-watch.js';
 import { History } from './history.js';
 import { type Keys, keysOf } from './keys.js';
+import { LIST_CLIENTS, ListClient } from './list-client.js';
 import { Operator } from './operator.js';
 import { drawOptions, type GivenOptions, replicasMax, type SimulationOptions } from './options.js';
 import { findProvisional, provisionalKeys } from './transactions/at-rest.js';
@@ -200,9 +201,11 @@ class Simulation {
       : undefined;
     if (transactions !== undefined) await cluster.until(transactions.open());
     const watches = this.#options.watch ? new WatchWorkload(context) : undefined;
+    const length = watches === undefined ? 0 : LIST_CLIENTS;
+    const lists = Array.from({ length }, (_, i) => new ListClient(i, context, this.#values));
     await this.#trouble(
       context,
-      [backups, transactions, watches].filter((each) => each !== undefined),
+      [backups, transactions, watches, ...lists].filter((each) => each !== undefined),
     );
     await watches?.awaitLatest('after the faults', this.#healedAt + RECOVERY_MS);
     const all = this.#keys.all;
@@ -287,8 +290,10 @@ class Simulation {
       keys: this.#keys.stored,
       isSynced: options.fsync === 'always',
       owners: (key) => this.#owners.get(key)!,
-      // A transaction record may be on any node.
-      isAnyoneAlone: options.replicas === 1 && (options.changeEveryMs > 0 || options.transactions === true),
+      // A transaction record or the list may be on any node.
+      isAnyoneAlone:
+        options.replicas === 1 &&
+        (options.changeEveryMs > 0 || options.transactions === true || options.watch === true),
       lost: this.#lost,
       off: new Set(),
       damagedSince: this.#damagedSince,

@@ -1,8 +1,10 @@
 /** A watch on the service of a virtual node, which records its events and the state that they add up to. */
+
 import { latin1, latin1Bytes } from '../../src/base/bytes.js';
 import type { KvError } from '../../src/base/errors.js';
 import { FROM_FRAME } from '../../src/base/origin.js';
-import { encodeValue } from '../../src/collections/collection.js';
+import { isCollection } from '../../src/collections/collection.js';
+import { ListEditor } from '../../src/collections/editors.js';
 import type { ServiceSession } from '../../src/service/session.js';
 import type {
   StateEvent,
@@ -26,9 +28,10 @@ export function sessionAt(cluster: Cluster, node: string): ServiceSession {
   return service.open(service.newCaller(FROM_FRAME, 'watcher:1'));
 }
 
-/** Empty if the key is absent. */
-export function valueText({ value }: StateEvent): string {
-  return value === undefined ? '' : latin1(encodeValue(value));
+/** Empty if the key is absent. A collection must be a list, whose elements are concatenated. */
+export function valueText({ value }: Pick<StateEvent, 'value'>): string {
+  if (value === undefined) return '';
+  return isCollection(value) ? new ListEditor(value).elements().join('') : latin1(value);
 }
 
 export class WatchRecorder implements WatchSink {
