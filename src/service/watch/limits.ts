@@ -20,9 +20,9 @@ export const WATCH_LIMITS: WatchLimits = {
 };
 
 /** The estimated memory for tracking a key or a value, without its bytes. */
-export const ENTRY_BYTES = 256;
+export const ENTRY_BYTES = 384;
 /** The same for a feed. */
-export const FEED_BYTES = 2048;
+export const FEED_BYTES = 3584;
 
 /** A watch ends if a key or a listing has been unreadable for this long, so that its client can try another node. */
 export const FAILING_MS_MAX = 10_000;

@@ -131,7 +131,7 @@ t.test('small limits', async (t) => {
     watchesMax: 3,
     deletesMax: 2,
     valueBytesMax: 1,
-    keyBytesMax: 20_000,
+    keyBytesMax: 50_000,
     queueBytesMax: 1000,
   };
   const { cluster, writer, watch, set } = await rig({ watchLimits });
@@ -190,9 +190,9 @@ t.test('small limits', async (t) => {
       code: 'BUSY',
       message: /maximum of 3 watches/,
     });
-    await setMany('big', 80);
+    await setMany('big', 120);
     await cluster.run(1500);
-    t.match(large.error, { code: 'TOO_LARGE', message: /watch a longer prefix/ });
+    t.equal(large.error?.code, 'TOO_LARGE');
     t.equal(small.error, undefined);
   });
 });

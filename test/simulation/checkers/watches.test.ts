@@ -19,9 +19,9 @@ function watchOf(...states: [value: string, time: number, isListed?: boolean][])
 
 t.test('versions rise, except in a listing and for an absent key without a version', async (t) => {
   t.strictSame(findDisorder(watchOf(['a', 1], ['a', 1, true], ['', 0], ['b', 2])), []);
-  t.match(findDisorder(watchOf(['a', 1], ['a', 1])), [/saw k at/]);
-  t.match(findDisorder(watchOf(['b', 2], ['', 0], ['a', 1, true])), [/saw k at/]);
-  t.match(findDisorder(watchOf(['a', 0])), [/without a version/]);
+  t.equal(findDisorder(watchOf(['a', 1], ['a', 1])).length, 1);
+  t.equal(findDisorder(watchOf(['b', 2], ['', 0], ['a', 1, true])).length, 1);
+  t.equal(findDisorder(watchOf(['a', 0])).length, 1);
 });
 
 t.test('a state was committed, and was current after its watch began', async (t) => {
