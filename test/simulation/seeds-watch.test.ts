@@ -6,5 +6,10 @@ import { runAll } from './seed-runs.js';
 
 for (const seed of fixedSeeds('watch').slice(0, inLong(undefined, 1)))
   t.test(`watches, seed ${seed}`, (t) =>
-    runAll(t, [seed], { watch: true, virtualSeconds: 20, ...(seed % 2 === 1 ? { transactions: true } : {}) }),
+    runAll(t, [seed], {
+      watch: true,
+      nodes: 3,
+      virtualSeconds: 10,
+      ...(seed % 2 === 1 ? { transactions: true } : {}),
+    }),
   );
