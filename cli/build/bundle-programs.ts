@@ -9,7 +9,7 @@ import { chmodSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type BuildOptions, build, type Plugin } from 'esbuild';
 import { CONSOLE_BUILD, writeConsole } from './bundle-console.js';
-import { DIST, ROOT } from './paths.js';
+import { CLIENT_MODULE, DIST, ROOT } from './paths.js';
 import { writeSourceLines } from './write-source-lines.js';
 
 /** File name prefix of shared and lazily loaded chunks. */
@@ -88,6 +88,13 @@ const [server, programs] = await Promise.all([
   bundleServer(),
   bundlePrograms(),
   bundleEmbedding(),
+  build({
+    ...shared,
+    entryPoints: ['src/client/index.ts'],
+    outfile: CLIENT_MODULE,
+    format: 'esm',
+    sourcemap: false,
+  }),
   build(CONSOLE_BUILD).then(writeConsole),
 ]);
 writeSourceLines(folder, [...server, ...programs]);

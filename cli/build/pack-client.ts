@@ -6,8 +6,7 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { buildSync } from 'esbuild';
-import { DIST, ROOT } from './paths.js';
+import { CLIENT_MODULE, DIST, ROOT } from './paths.js';
 
 const NAME = 'quoral-client';
 const ENTRY = 'src/client/index';
@@ -30,15 +29,7 @@ const folder = join(DIST, NAME);
 const { files, packages } = closureOf([`${ENTRY}.js`, `${ENTRY}.d.ts`]);
 rmSync(folder, { recursive: true, force: true });
 for (const file of files) if (file.endsWith('.d.ts')) cpSync(join(DIST, file), join(folder, file));
-buildSync({
-  absWorkingDir: DIST,
-  entryPoints: [`${ENTRY}.js`],
-  outfile: join(folder, `${ENTRY}.js`),
-  bundle: true,
-  format: 'esm',
-  platform: 'node',
-  packages: 'external',
-});
+cpSync(CLIENT_MODULE, join(folder, `${ENTRY}.js`));
 // This page becomes the package's only document, so it must not link to other pages.
 const page = readFileSync(join(ROOT, 'cli/docs/client.md'), 'utf8');
 writeFileSync(join(folder, 'README.md'), page.replaceAll(`'quoral'`, `'${NAME}'`));

@@ -4,3 +4,5 @@ import { fileURLToPath } from 'node:url';
 
 export const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 export const DIST = join(ROOT, 'dist');
+/** The client library as one module, for its own package. */
+export const CLIENT_MODULE = join(DIST, 'client-module.js');
