@@ -17,7 +17,7 @@ const WATCHING = {
 
 const notificationLost: PlantedBug = {
   name: 'a replica loses the watch notifications of every tenth version',
-  run: simulated('watches', { ...WATCHING, faults: [] }),
+  run: simulated('watches', { ...WATCHING, faults: [], virtualSeconds: 4 }),
   seedsMax: 2,
   plant() {
     const { onStored } = Notifier.prototype;
@@ -31,7 +31,13 @@ const notificationLost: PlantedBug = {
 
 const gapIgnored: PlantedBug = {
   name: 'a watch does not read again after a gap in its notifications',
-  run: simulated('watches', { ...WATCHING, faults: ['isolate'], faultEveryMs: 1500, faultForMs: 4000 }),
+  run: simulated('watches', {
+    ...WATCHING,
+    faults: ['isolate'],
+    faultEveryMs: 500,
+    faultForMs: 8000,
+    delayMs: [0.1, 1],
+  }),
   seedsMax: 6,
   plant() {
     const { onGap, join } = Feed.prototype;
