@@ -126,7 +126,7 @@ export async function scanPage(request: ScanPageRequest, context: ScanContext): 
   return { ...page, unreadable: unreadable.filter((key) => isBefore(key, page.cursor)).map(keyOfEngineKey) };
 }
 
-/** The keys of one page that have any record: a value, a tombstone or an intent. */
+/** The keys of one page that have a value, an intent, or a tombstone that is not known to be committed. */
 export interface VersionPage {
   /** The newest version on a majority, which need not be committed; undefined if a replica's record is corrupt. */
   readonly keys: readonly { readonly key: Uint8Array; readonly version: Version | undefined }[];
@@ -144,10 +144,32 @@ export async function scanVersions(
   requireQuorum(request, context, runs, from, end, problem);
   const damaged = [...runs.values()].flatMap((run) => run.damaged).filter((key) => isBefore(key, end));
   const keys = [
-    ...merge(runs, context, end).map(([key, record]) => ({ key, version: recordVersion(record) })),
+    ...withoutCommittedTombstones(runs, context, end).map(([key, record]) => ({
+      key,
+      version: recordVersion(record),
+    })),
     ...damaged.map((key) => ({ key, version: undefined })),
   ];
   return { keys: keys.map(({ key, version }) => ({ key: keyOfEngineKey(key), version })), cursor: end };
+}
+
+/** A tombstone that every voting responder holds is committed, so it can hide no value. */
+function withoutCommittedTombstones(
+  runs: Runs['runs'],
+  context: ScanContext,
+  end: Runs['end'],
+): ScanRangeEntry[] {
+  const idOf = ([key, record]: ScanRangeEntry) =>
+    `${recordTime(record)} ${recordNode(record)} ${idOfEngineKey(key)}`;
+  const holders = new Map<string, number>();
+  for (const run of runs)
+    for (const entry of merge(new Map([run]), context, end))
+      if (isTombstone(entry[1])) holders.set(idOf(entry), (holders.get(idOf(entry)) ?? 0) + 1);
+  return merge(runs, context, end).filter(
+    (entry) =>
+      !isTombstone(entry[1]) ||
+      holders.get(idOf(entry)) !== votesOn(slotOfEngineKey(entry[0]), context, runs),
+  );
 }
 
 interface Runs {

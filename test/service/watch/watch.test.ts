@@ -66,6 +66,17 @@ t.test('a healthy cluster', async (t) => {
     for (const each of [recorder, bare]) each.watch.close();
   });
 
+  await t.test('a listing does not read the keys whose deletes are committed', async (t) => {
+    for (let i = 0; i < 20; i++) await set(`deleted:${i}`);
+    await set('deleted:not', 'v');
+    const before = await reads();
+    const recorder = await watch('deleted:*', 'a', false);
+    t.strictSame(recorder.take(), ['reset', 'deleted:not=', 'synced']);
+    t.equal((await reads()) - before, 1);
+    recorder.watch.close();
+    await set('deleted:not');
+  });
+
   await t.test('a prefix covers only its own database', async (t) => {
     const inOne = (key: string): string => latin1(storedKey(1, latin1Bytes(key)));
     await set(inOne('before'), '1');
@@ -192,7 +203,7 @@ t.test('small limits', async (t) => {
     });
     await setMany('big', 120);
     await cluster.run(1500);
-    t.equal(large.error?.code, 'TOO_LARGE');
+    t.matchStrict(large.error, { code: 'TOO_LARGE', message: /watch a longer prefix/ });
     t.equal(small.error, undefined);
   });
 });
