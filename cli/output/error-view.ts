@@ -40,7 +40,7 @@ const NO_REPLY =
 const OTHER_NODE = 'use another node with -h';
 
 const ADVICE: Partial<Record<ErrorCode, string>> = {
-  TOO_LARGE: `the limits are ${formatCount(KEY_BYTES_MAX)} bytes per key and ${formatCount(VALUE_BYTES_MAX)} bytes per value`,
+  TOO_LARGE: `the limits are ${formatCount(KEY_BYTES_MAX)} bytes per key and ${formatCount(VALUE_BYTES_MAX)} bytes per value; kvd --max-collection-size limits a collection`,
   WRONG_TYPE: 'read any type with "kvcli get", and change a collection with "kvcli redis"',
   UNKNOWN_TYPE: 'the node is older than this kvcli: use matching versions',
   QUORUM_UNAVAILABLE: `${SEE_STATUS}; start them, or lower -r or -w`,
