@@ -113,7 +113,7 @@ test('too large values and keys are refused with the limit, before they are sent
   const value = await kvcli(['set', 'k', '-'], { client, input: Buffer.alloc(VALUE_BYTES_MAX + 1) });
   t.equal(value.exitCode, 2);
   t.matchStrict(value.output.notes, [
-    /^kvcli: TOO_LARGE: the value has .*16,711,680 bytes \(did not happen\); the limits are 8,192 bytes per key and 16,711,680 bytes per value$/,
+    /^kvcli: TOO_LARGE: the value has .*16,711,680 bytes \(did not happen\); the limits are 8,192 bytes per key and 16,711,680 bytes per value; kvd --max-collection-size limits a collection$/,
   ]);
   t.equal((await kvcli(['set', 'k', '-'], { client, input: Buffer.alloc(VALUE_BYTES_MAX) })).exitCode, 0);
   const key = await kvcli(['get', 'k'.repeat(8193)], { client });
