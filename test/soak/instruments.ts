@@ -95,6 +95,7 @@ export const INSTRUMENTS: readonly Instrument[] = [
   simulator('simulator-all-faults', '--faults', 'all'),
   simulator('simulator-transactions', '--transactions'),
   simulator('simulator-transactions-all-faults', '--transactions', '--faults', 'all'),
+  { ...simulator('simulator-watch', '--watch'), seedFile: 'watch' },
   EXPLORER,
   EXPLORER_TRANSACTIONS,
   DIFFERENTIAL,
