@@ -2,7 +2,7 @@
 
 /** A URL with credentials, or the same without a scheme. */
 const CREDENTIALS = /(?<=quorals?:\/*)[^/].*@|(?<=:\/\/).*@/is;
-const URL_START = /quorals?:\/|:\/\/\S*@/i;
+const URL_START = /(quoral|redis|valkey)s?:\/|:\/\/.*@/is;
 /** kvcli has no such option, but other programs do. */
 const PASSWORD_OPTION = /^(--pass(?:word)?)(?:=.*)?$/is;
 /** Words that a password may follow. `pass` stands for CONFIG SET requirepass and the like. */

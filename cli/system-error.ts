@@ -1,6 +1,8 @@
 /** Operating system errors: extracts their codes, and formats failed file operations. */
+
 import { messageOf } from '../src/base/errors.js';
 import { withErrnoName } from '../src/os/errno.js';
+import { redacted } from './secret-words.js';
 import { UsageError } from './usage-error.js';
 
 const FILE_REASONS = new Map([
@@ -24,5 +26,5 @@ export function systemCode(error: unknown): string | undefined {
 /** For example `cannot read data.ndjson: no such file or directory`. */
 export function fileError(action: 'read' | 'write', path: string, error: unknown): UsageError {
   const reason = FILE_REASONS.get(systemCode(error) ?? '') ?? messageOf(error);
-  return new UsageError(`cannot ${action} ${path}: ${reason}`, { cause: error });
+  return new UsageError(`cannot ${action} ${redacted(path)}: ${reason}`, { cause: error });
 }

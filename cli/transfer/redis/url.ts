@@ -30,6 +30,8 @@ export function isRedisUrl(text: string): boolean {
 export function parseRedisUrl(text: string): RedisUrl {
   const { secure, credentials, host = '', path = '' } = URL_PATTERN.exec(text.trim())?.groups ?? {};
   if (secure === undefined) throw malformed('it must start with redis:// or rediss://');
+  // With an `@` in it, the rest of such a password would be taken for the host.
+  if (/[?&]password=/i.test(text)) throw malformed('the password must come before the host');
   const { name, port = PORT_DEFAULT } = HOST_PATTERN.exec(host)?.groups ?? {};
   if (name === undefined || Number(port) < 1 || Number(port) > 65_535)
     throw malformed('the host is not HOST or HOST:PORT');
