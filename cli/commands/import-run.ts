@@ -71,6 +71,8 @@ export class ImportRun {
   #consecutiveFailures = 0;
   /** Why reading stopped before the end of the file. */
   #stopReason: string | undefined;
+  /** Whether the first record for the selected database named it. */
+  #namesDatabase: boolean | undefined;
   #rejected: Promise<void> = Promise.resolve();
   #rejectedBytes = 0;
   /** Whether the header row has been written to the rejects file. */
@@ -138,6 +140,12 @@ export class ImportRun {
         item,
         `the record is of database ${database}, but database ${selected} is selected; remove "db" to store it there`,
       );
+    this.#namesDatabase ??= record.db !== undefined;
+    // In an export of several databases, the records without `db` are of database 0, and would overwrite the others.
+    if (selected !== undefined && selected !== 0 && this.#namesDatabase !== (record.db !== undefined)) {
+      this.#stopReason = `stopped at ${this.#position(item)}: the input has records of databases 0 and ${selected}; import it without selecting a database`;
+      return;
+    }
     const key = clientKey(this.#session, database, record.key);
     const bytes = key.length + record.value.length;
     await this.#inFlight.room(bytes);

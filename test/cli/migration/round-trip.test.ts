@@ -54,6 +54,13 @@ test('--db limits an export, and receives the records that name no database', as
   t.strictSame(await keysOfCopy(), ['1/text', '2/text']);
 });
 
+test('an export of two databases is not merged into one', async (t) => {
+  const { text } = await kvcli(from, ['export', '--prefix', 'text']);
+  const run = await imported(text, '--db', '1');
+  t.equal(run.exitCode, 2);
+  t.matchStrict(run.notes, /stopped at line \d+: the input has records of databases 0 and 1/);
+});
+
 test('a table refuses collections and a second database', async (t) => {
   for (const format of [
     ['--format', 'csv'],
