@@ -105,13 +105,19 @@ export class KeyReader {
       if (bytes <= PIECE_BYTES) return bytes + overhead;
       if (bytes > ALLOCATION_FACTOR * this.#collectionBytesMax + overhead) throw this.#tooLarge(type, count);
     }
-    return (
-      overhead + (await this.#budget.spend(2 * PIECE_BYTES, () => this.#measureInPieces(key, type, count)))
-    );
+    // Small elements at the start say nothing about later ones, so the average size bounds a piece too.
+    const fitting = memory?.type === 'integer' ? Math.ceil((count * PIECE_BYTES) / integerIn(memory)) : count;
+    const measure = () => this.#measureInPieces(key, type, count, Math.min(fitting, PIECE_ELEMENTS_MAX));
+    return overhead + (await this.#budget.spend(2 * PIECE_BYTES, measure));
   }
 
   /** Stops at the limit. The pieces start with one element, and grow as long as the elements are small. */
-  async #measureInPieces(key: SourceKey, type: CollectionType, count: number): Promise<number> {
+  async #measureInPieces(
+    key: SourceKey,
+    type: CollectionType,
+    count: number,
+    elementsMax: number,
+  ): Promise<number> {
     let [total, elements, cursor] = [0, 1, '0'];
     do {
       const piece = await this.#piece(key, type, cursor, elements);
@@ -119,7 +125,7 @@ export class KeyReader {
       total += bytes;
       if (total > this.#collectionBytesMax) throw this.#tooLarge(type, count);
       const fitting = Math.ceil((elements * PIECE_BYTES) / (bytes + 1));
-      elements = Math.min(8 * elements, fitting, PIECE_ELEMENTS_MAX);
+      elements = Math.max(1, Math.min(8 * elements, fitting, elementsMax));
       cursor = piece.cursor;
     } while (cursor !== '0');
     return total;

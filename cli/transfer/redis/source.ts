@@ -35,6 +35,8 @@ export class RedisSource {
       const found = await survey(pipeline, options);
       // Refused only if the survey could not leave database 0 either.
       const error = errorOf((await pipeline.send([['SELECT', '0']]))[0]);
+      if (error !== undefined && !/^(NOPERM|ERR) /.test(error))
+        throw new UsageError(`the source refused SELECT: ${error}`, { advice: 'try again' });
       const other = found.databases.find(({ number }) => number !== 0);
       if (error !== undefined && other !== undefined)
         throw new UsageError(
