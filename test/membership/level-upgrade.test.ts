@@ -69,12 +69,12 @@ async function runUntil(cluster: Cluster, condition: () => boolean): Promise<voi
 t.test('a new cluster starts at the highest level, and every member guards its storage', async (t) => {
   const cluster = new Cluster();
   await cluster.until(cluster.start('a'));
-  t.strictSame([storedConfig(cluster, 'a')?.epoch, levels(cluster, ['a'])], [1, [5]]);
+  t.strictSame([storedConfig(cluster, 'a')?.epoch, levels(cluster, ['a'])], [1, [6]]);
   for (const name of ['b', 'c']) await cluster.until(cluster.start(name));
   await cluster.settled();
   t.strictSame(levels(cluster), [6, 6, 6]);
   t.strictSame(guarded(cluster), ['a', 'b', 'c']);
-  const expected = { current: 5, supported: 5, stored: 5, hold: false, heldBackBy: [] };
+  const expected = { current: 6, supported: 6, stored: 6, hold: false, heldBackBy: [] };
   t.strictSame((await cluster.status('b')).featureLevel, expected);
 });
 
@@ -127,12 +127,12 @@ t.test('a member guards its storage at LEVEL_PREPARE, unless it is held or lacks
   const prepare = async (level: unknown) =>
     brief(await cluster.until((await impostor(cluster)).call(LEVEL_PREPARE, { level })));
   cluster.crash('c');
-  t.equal(await prepare(5), 'BAD_REQUEST!');
-  await restartAs(cluster, 'a', NEW);
   t.equal(await prepare(6), 'BAD_REQUEST!');
+  await restartAs(cluster, 'a', NEW);
+  t.equal(await prepare(7), 'BAD_REQUEST!');
   t.equal(await prepare('two'), 'BAD_REQUEST!');
   t.strictSame(guarded(cluster), []);
-  await prepare(5);
+  await prepare(6);
   t.strictSame([levels(cluster), guarded(cluster)], [[1, 1, 1], ['a']]);
 });
 

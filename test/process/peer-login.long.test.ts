@@ -44,7 +44,7 @@ t.test('a secured node', async (t) => {
 
   await t.test('starts without a warning, and with every series of denials', async (t) => {
     t.notOk(n1.program.stderr.includes('"level":"warn"'));
-    const series = ['auth', 'peer', 'command', 'key'].map(
+    const series = ['auth', 'peer', 'command', 'key', 'channel'].map(
       (name) => `quoral_access_denied_total{reason="${name}"} 0`,
     );
     t.strictSame([...(await denials())!], series);

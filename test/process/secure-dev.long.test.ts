@@ -115,7 +115,7 @@ await t.test('users: roles, rotation and removal', async (t) => {
   t.matchStrict(await user('passwd nobody'), { code: 2, stderr: /there is no user nobody/ });
   t.matchStrict(
     (await user('list')).stdout,
-    /^app +read-write +on +1 +~app:\* ~é\ndefault +admin +on +in file +~\*\nviewer +read-only +on +1 +%R~app:\*\n/m,
+    /^app +read-write +on +1 +~app:\* ~é +none\ndefault +admin +on +in file +~\* +&\*\nviewer +read-only +on +1 +%R~app:\* +none\n/m,
   );
 
   const app = await connect(`quorals://app:${first}@${host}`, { ...PATIENT, tls });
