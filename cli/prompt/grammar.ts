@@ -26,7 +26,9 @@ export function grammarOf(
     [VERBATIM_COMMAND, redisNames],
   ]);
   const verbatim = new Set([VERBATIM_COMMAND]);
-  const takeFiles = program.commands.filter(({ registeredArguments: [first] }) => first?.name() === 'file');
+  const takeFiles = program.commands.filter(({ registeredArguments: [first] }) =>
+    ['file', 'source'].includes(first?.name() ?? ''),
+  );
   const files = { commands: new Set(takeFiles.map((command) => command.name())), like: completePath };
   return { commands, words, verbatim, files, globalOptions: [...flagsOf(program), '--help'] };
 }
