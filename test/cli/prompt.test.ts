@@ -106,7 +106,7 @@ test('completion knows the commands of Redis, in any case', async (t) => {
   const redis = grammarOf(program, namesTree(await redisCommands()));
   const cases: [string, string[] | RegExp, string][] = [
     ['red', ['redis '], 'red'],
-    ['redis ', /^ACL,APPEND,ASKING,AUTH,.*GET,.*UNLINK,UNWATCH,WATCH$/, ''],
+    ['redis ', /^ACL,APPEND,ASKING,AUTH,.*GET,.*UNLINK,.*WATCH,.*ZUNIONSTORE$/, ''],
     ['redis mge', ['MGET '], 'mge'],
     ['redis CLU', ['CLUSTER '], 'CLU'],
     ['redis cl', ['CLIENT', 'CLUSTER'], 'cl'],

@@ -29,9 +29,9 @@ test('commands in upper case are kvcli’s own, and those that only Redis has go
 test('a redis-cli idiom with a different meaning gets a hint', async (t) => {
   const { output } = await kvcli(['scan', 'user:*']);
   t.strictSame(output.notes, ["kvcli: scan takes a prefix; for a pattern, use: kvcli redis KEYS 'user:*'"]);
-  const unknown = await kvcli(['hset', 'k', 'f', 'v']);
+  const unknown = await kvcli(['json.set', 'k', '$', '1']);
   t.equal(unknown.exitCode, 2);
-  t.matchStrict(unknown.output.notes, [/^kvcli: unknown command 'hset'/]);
+  t.matchStrict(unknown.output.notes, [/^kvcli: unknown command 'json\.set'/]);
   t.matchStrict((await kvcli([], { input: '?\nquit' })).output.text, /^Usage: kvcli /);
 });
 

@@ -23,6 +23,7 @@ function outcome(make: () => unknown): unknown {
 
 t.test('settings have defaults', async (t) => {
   t.strictSame(resolveSettings({}), {
+    db: 0,
     timeoutMs: 2000,
     connectTimeoutMs: 3000,
     inFlightMax: 1024,

@@ -80,6 +80,8 @@ function randomRules(random: Random): string[] {
 
 /** Whether a node deliberately refuses what Redis allows. */
 function isStricter(name: string, rules: readonly string[], reply: string): boolean {
+  // These reach other databases, from which a user without SELECT is excluded.
+  if (/^(flushall|move|copy)$/i.test(name) && reply.includes("the 'select' command")) return true;
   if (/^flush(all|db)$/i.test(name)) return reply.includes('read and write all keys');
   return DESCRIBES_KEY.test(name) && / to access /.test(reply) && rules.some((rule) => rule.startsWith('%W'));
 }
@@ -119,6 +121,9 @@ await testWith(t, ['redis-server'], 'AUTH and ACL', async (t) => {
     await both(admin, 'ACL', 'SETUSER', 'random', 'on', '>password');
     await both(user, 'AUTH', 'random', 'password');
     for (let round = 0; round < ROUNDS; round++) {
+      // Unlike in Redis, a user who loses SELECT also loses the database that it has selected.
+      await both(admin, 'ACL', 'SETUSER', 'random', '+select');
+      await both(user, 'SELECT', '0');
       const rules = randomRules(random);
       const compare = (words: readonly Word[], name: string, [theirs, ours]: readonly string[]): void => {
         if (theirs === ours || isStricter(name, rules, ours!)) return;

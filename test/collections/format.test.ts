@@ -142,7 +142,7 @@ t.test(
           }
         },
       ),
-      { numRuns: 800 },
+      { numRuns: 1500 },
     );
     t.ok(outcomes.refused > 100 && outcomes.accepted > 100, JSON.stringify(outcomes));
   },

@@ -25,7 +25,7 @@ const CASES: readonly Case[] = [
     name: 'CONFIG GET',
     steps: [
       ['CONFIG GET databases', '["databases", "16"]', '{"databases": "16"}'],
-      ['config get DATABASES', '["DATABASES", "1"]', '{"DATABASES": "1"}'],
+      ['config get DATABASES', '["DATABASES", "16"]', '{"DATABASES": "16"}'],
       ['CONFIG GET databases databases', '["databases", "16"]', '{"databases": "16"}'],
       ['CONFIG GET data?ases', '["databases", "16"]', '{"databases": "16"}'],
       ['CONFIG GET slowlog-max-l[e]n', '["slowlog-max-len", "128"]', '{"slowlog-max-len": "128"}'],
