@@ -134,7 +134,7 @@ class Watcher {
       workload.problems.push(`${by} ended with ${recorder.error.code} ${recorder.error.message}`);
     if (machine.node !== node || recorder.error !== undefined) this.#open = undefined;
     else if (machine.clock.isPaused) return;
-    else if (number === WATCHERS - 1 && this.#isUnderLoad && random.below(30) === 0) this.close();
+    else if (number === WATCHERS - 1 && this.#isUnderLoad && random.below(8) === 0) this.close();
     else if (this.#now >= this.#resumeAtMs) recorder.watch.resume();
   }
 

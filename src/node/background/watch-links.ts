@@ -20,7 +20,7 @@ export class WatchLinks implements BackgroundTask {
   constructor(parts: NodeParts, hasher: KeyHasher, queueBytesMax: number | undefined) {
     const { coordinator, peers } = parts;
     const { name } = parts.self;
-    const notifier = new Notifier({ ...parts, queueBytesMax });
+    const notifier = new Notifier({ ...parts, epoch: () => parts.state.epoch, queueBytesMax });
     const self: WatchMember = {
       name,
       isLive: true,

@@ -9,7 +9,7 @@ import {
   BATCH_ITEMS_MAX,
   encodeEdits,
   type Notification,
-  parseNotifications,
+  parsePollReply,
   type TargetEdit,
 } from './messages.js';
 import type { Target } from './target-index.js';
@@ -37,6 +37,9 @@ export class Channel {
   readonly #owner: ChannelOwner;
   readonly #unconfirmed = new Set<Target>();
   readonly #edits: TargetEdit[] = [];
+  /** The flushes that have not ended, oldest first. */
+  readonly #flushes: ((epoch: number | undefined) => void)[] = [];
+  #isWaking = false;
   #isSending = false;
   #isOpen = false;
 
@@ -51,6 +54,11 @@ export class Channel {
     return this.#unconfirmed.has(target) && !this.isStopped && this.#member.isLive;
   }
 
+  /** Whether the member reports the records that it stores for the target, as far as this node knows. */
+  follows(target: Target): boolean {
+    return this.targets.has(target) && !this.#unconfirmed.has(target) && !this.isStopped;
+  }
+
   add(target: Target): void {
     this.targets.add(target);
     this.#unconfirmed.add(target);
@@ -62,8 +70,20 @@ export class Channel {
     if (this.targets.delete(target)) this.#queue({ target, isAdded: false });
   }
 
+  /**
+   * Delivers the notifications of all records that the member has stored so far. The channel must follow a target.
+   * @returns the member's epoch after this call; undefined if a notification may still be missing.
+   */
+  flush(): Promise<number | undefined> {
+    // An empty edit ends the outstanding poll, which is too old to serve this flush.
+    if (!this.#isWaking) void this.#send([]);
+    this.#isWaking = true;
+    return new Promise((resolve) => this.#flushes.push(resolve));
+  }
+
   stop(): void {
     this.isStopped = true;
+    for (const resolve of this.#flushes.splice(0)) resolve(undefined);
   }
 
   #queue(edit: TargetEdit): void {
@@ -78,14 +98,18 @@ export class Channel {
   async #sendEdits(): Promise<void> {
     while (this.#edits.length > 0 && !this.isStopped) {
       const edits = this.#nextEdits();
-      const body = { subscription: this.#id, isFirst: !this.#isOpen, edits: encodeEdits(edits) };
-      await this.#member.call(WATCH_TARGETS, body).catch(() => this.stop());
+      await this.#send(edits);
       if (this.isStopped) return;
       if (!this.#isOpen) void this.#poll();
       this.#isOpen = true;
       for (const { target } of edits) if (this.#unconfirmed.delete(target)) this.#owner.onConfirmed(target);
     }
     this.#isSending = false;
+  }
+
+  #send(edits: readonly TargetEdit[]): Promise<unknown> {
+    const body = { subscription: this.#id, isFirst: !this.#isOpen, edits: encodeEdits(edits) };
+    return this.#member.call(WATCH_TARGETS, body).catch(() => this.stop());
   }
 
   #nextEdits(): TargetEdit[] {
@@ -97,11 +121,14 @@ export class Channel {
 
   async #poll(): Promise<void> {
     while (!this.isStopped) {
-      const notifications = await this.#member
-        .call(WATCH_POLL, { subscription: this.#id })
-        .then(parseNotifications)
+      const flushes = this.#flushes.length;
+      this.#isWaking = false;
+      const reply = await this.#member
+        .call(WATCH_POLL, { subscription: this.#id, ...(flushes > 0 && { isFlush: true }) })
+        .then(parsePollReply)
         .catch(() => this.stop());
-      for (const notification of notifications ?? []) this.#owner.onNotification(notification);
+      for (const notification of reply?.notifications ?? []) this.#owner.onNotification(notification);
+      for (const resolve of this.#flushes.splice(0, flushes)) resolve(reply?.epoch);
     }
   }
 }

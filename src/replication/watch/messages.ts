@@ -21,6 +21,12 @@ export interface Notification {
   readonly version: Version;
 }
 
+export interface PollReply {
+  readonly notifications: readonly Notification[];
+  /** The replica's epoch, if the poll was a flush and no notification remains. */
+  readonly epoch: number | undefined;
+}
+
 export function encodeEdits(edits: readonly TargetEdit[]): unknown[] {
   return edits.map(({ target, isAdded }) => [latin1Bytes(target.text), target.isPrefix, isAdded]);
 }
@@ -34,17 +40,19 @@ export function parseEdits(body: Body): TargetEdit[] {
   });
 }
 
-export function encodeNotifications(notifications: readonly Notification[]): Body {
-  return { stored: notifications.map(({ key, version }) => [key, version.time, version.node]) };
+export function encodePollReply({ notifications, epoch }: PollReply): Body {
+  const stored = notifications.map(({ key, version }) => [key, version.time, version.node]);
+  return epoch === undefined ? { stored } : { stored, epoch };
 }
 
 /** @throws KvError `BAD_REQUEST` */
-export function parseNotifications(body: Body): Notification[] {
-  return rowsOf(body, 'stored').map(([key, time, node]) => {
+export function parsePollReply(body: Body): PollReply {
+  const notifications = rowsOf(body, 'stored').map(([key, time, node]) => {
     if (!(key instanceof Uint8Array) || key.length === 0 || !isCount(time) || !isCount(node))
       throw malformed();
     return { key, version: { time, node } };
   });
+  return { notifications, epoch: integerField(body, 'epoch', 0, Number.MAX_SAFE_INTEGER) };
 }
 
 /** @throws KvError `BAD_REQUEST` */

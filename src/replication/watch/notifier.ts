@@ -17,7 +17,7 @@ import type { Replica } from '../replica/replica.js';
 import {
   BATCH_BYTES_MAX,
   BATCH_ITEMS_MAX,
-  encodeNotifications,
+  encodePollReply,
   type Notification,
   parseEdits,
   parseSubscriptionId,
@@ -36,6 +36,7 @@ export interface NotifierOptions {
   readonly clock: Clock;
   readonly replica: Pick<Replica, 'listen'>;
   readonly committer: Pick<GroupCommitter, 'whenCommitted'>;
+  readonly epoch: () => number;
   readonly queueBytesMax?: number | undefined;
 }
 
@@ -60,13 +61,19 @@ class Subscription {
     this.wake();
   }
 
+  get isEmpty(): boolean {
+    return this.#queue.size === 0;
+  }
+
   /** Waits for a notification or for {@link wake}. */
-  async take(): Promise<Notification[]> {
+  wait(): Promise<void> {
     this.wake();
-    if (this.#queue.size === 0)
-      await new Promise<void>((resolve) => {
-        this.#wakePoll = resolve;
-      });
+    return new Promise((resolve) => {
+      this.#wakePoll = resolve;
+    });
+  }
+
+  take(): Notification[] {
     const taken: Notification[] = [];
     let bytes = 0;
     for (const [key, version] of this.#queue) {
@@ -115,15 +122,20 @@ export class Notifier implements StoreListener {
     }
     const subscription = this.#use(member, id);
     for (const edit of edits) this.#edit(subscription, edit);
+    if (edits.length === 0) subscription.wake();
     await this.#options.committer.whenCommitted();
     return {};
   }
 
-  /** Handles WATCH_POLL. Without notifications, it replies at the next tick. */
+  /** Handles WATCH_POLL. Without notifications, it replies at the next tick, unless the poll is a flush. */
   async onPoll(member: string, body: Body): Promise<Body> {
-    const notifications = await this.#use(member, parseSubscriptionId(body)).take();
+    const subscription = this.#use(member, parseSubscriptionId(body));
+    const isFlush = body.isFlush === true;
+    if (subscription.isEmpty && !isFlush) await subscription.wait();
+    const notifications = subscription.take();
+    const epoch = isFlush && subscription.isEmpty ? this.#options.epoch() : undefined;
     if (notifications.length > 0) await this.#options.committer.whenCommitted();
-    return encodeNotifications(notifications);
+    return encodePollReply({ notifications, epoch });
   }
 
   onTick(nowMs: number): void {

@@ -69,6 +69,19 @@ export class Subscriptions implements ChannelOwner {
     this.#listeners.get(target)?.onGap();
   }
 
+  /**
+   * Delivers the notifications of all records that the members have stored so far under a prefix.
+   * @returns false if it cannot, or if the owners may have changed. The prefix then has a gap.
+   */
+  async flush(prefix: Target): Promise<boolean> {
+    if (this.#isFollowed(prefix)) {
+      const epochs = await Promise.all([...this.#channels.values()].map((channel) => channel.flush()));
+      if (this.#isFollowed(prefix) && epochs.every((epoch) => epoch === this.#placement?.epoch)) return true;
+    }
+    this.reportGap(prefix);
+    return false;
+  }
+
   onConfirmed(target: Target): void {
     this.reportGap(target);
   }
@@ -109,6 +122,12 @@ export class Subscriptions implements ChannelOwner {
     for (const channel of this.#channels.values()) channel.stop();
     this.#channels.clear();
     this.#placement = undefined;
+  }
+
+  /** Whether every member has confirmed the prefix, and all its gaps have been reported. */
+  #isFollowed(prefix: Target): boolean {
+    if (this.#placement === undefined || this.#gaps.has(prefix)) return false;
+    return [...this.#channels.values()].every((channel) => channel.follows(prefix));
   }
 
   #open(member: WatchMember): void {

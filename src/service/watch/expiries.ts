@@ -37,6 +37,17 @@ export class Expiries {
     if (this.#heap.length === 0) this.#arm();
   }
 
+  /** Reports the expiries that have passed, without waiting for the timer. */
+  reportDue(): void {
+    const nowMs = this.#clock.wallMs();
+    while (this.#heap.length > 0 && this.#heap[0]!.atMs <= nowMs) {
+      const { entry, onExpired } = this.#heap[0]!;
+      this.delete(entry);
+      onExpired(entry.key);
+    }
+    this.#arm();
+  }
+
   #arm(): void {
     const clock = this.#clock;
     if (this.#timer !== undefined) clock.clearTimer(this.#timer);
@@ -48,13 +59,7 @@ export class Expiries {
 
   #onTimer(): void {
     this.#timer = undefined;
-    const nowMs = this.#clock.wallMs();
-    while (this.#heap.length > 0 && this.#heap[0]!.atMs <= nowMs) {
-      const { entry, onExpired } = this.#heap[0]!;
-      this.delete(entry);
-      onExpired(entry.key);
-    }
-    this.#arm();
+    this.reportDue();
   }
 
   /** Puts an expiry into the hole at `index`, and moves it up or down until the heap is in order. */

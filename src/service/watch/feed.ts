@@ -2,7 +2,8 @@
  * Follows one key or prefix for all its watchers on this node (`src/docs/watch.md`). Notifications, listings and expiry
  * timers only say which keys to read. Every state in the log is the result of a majority read.
  *
- * A *round* reads the whole target again. One follows every gap in the subscriptions, and every new watcher waits for one.
+ * A *round* reads the whole target again. One follows every gap in the subscriptions. A new watcher waits for a
+ * round, or for a *catch-up*, which brings a prefix without a gap up to date from its notifications alone.
  */
 import { latin1Bytes } from '../../base/bytes.js';
 import { definite, type KvError } from '../../base/errors.js';
@@ -14,7 +15,7 @@ import {
   withoutContents,
 } from '../../collections/collection.js';
 import type { FoundKey } from '../../ops/key-view.js';
-import type { TargetListener } from '../../replication/watch/subscriptions.js';
+import type { Subscriptions, TargetListener } from '../../replication/watch/subscriptions.js';
 import type { Target } from '../../replication/watch/target-index.js';
 import type { Transactions } from '../../transactions/transactions.js';
 import { NO_VERSION, type Version } from '../../version/version.js';
@@ -30,6 +31,7 @@ import type { Watcher, WatchSource } from './watcher.js';
 export interface FeedContext {
   readonly limits: WatchLimits;
   readonly transactions: Pick<Transactions, 'read'>;
+  readonly subscriptions: Pick<Subscriptions, 'flush'>;
   readonly turns: ReadTurns;
   readonly lister: Lister;
   readonly expiries: Expiries;
@@ -47,11 +49,12 @@ export class Feed implements TargetListener, KeyReader, WatchSource {
   readonly #context: FeedContext;
   readonly #reads: KeyReads;
   readonly #watchers = new Set<Watcher>();
-  /** The watchers that need a round which has not started yet. */
-  #joining = new Set<Watcher>();
+  /** The watchers that have not started yet. */
+  readonly #joining = new Set<Watcher>();
   #valueWatchers = 0;
-  #isInRound = false;
+  #isSyncing = false;
   #needsRound = false;
+  #needsCatchUp = false;
   #isClosed = false;
   readonly #onExpired = (key: string): void => this.#reads.request(key);
 
@@ -66,11 +69,17 @@ export class Feed implements TargetListener, KeyReader, WatchSource {
     return FEED_BYTES + this.target.text.length + this.log.bytes + this.#reads.bytes;
   }
 
-  /** The watcher starts after the next gap. */
+  /** The watcher starts after the next gap or {@link catchUp}. */
   join(watcher: Watcher): void {
     this.#watchers.add(watcher);
     this.#joining.add(watcher);
     if (watcher.wantsValues) this.#valueWatchers++;
+  }
+
+  /** Starts the new watchers of a prefix, without a scan unless there is a gap. */
+  catchUp(): void {
+    this.#needsCatchUp = true;
+    if (!this.#isSyncing) void this.#sync();
   }
 
   leave(watcher: Watcher): void {
@@ -105,7 +114,7 @@ export class Feed implements TargetListener, KeyReader, WatchSource {
 
   onGap(): void {
     this.#needsRound = true;
-    if (!this.#isInRound) void this.#runRounds();
+    if (!this.#isSyncing) void this.#sync();
   }
 
   /** The cause is left out, because it may name a key that a watcher must not see. */
@@ -178,17 +187,28 @@ export class Feed implements TargetListener, KeyReader, WatchSource {
     return reachedSeq;
   }
 
-  async #runRounds(): Promise<void> {
-    this.#isInRound = true;
-    while (this.#needsRound && !this.#isClosed) {
-      const joining = this.#joining;
-      [this.#needsRound, this.#joining] = [false, new Set()];
-      await (this.target.isPrefix ? this.#list() : this.#reads.refresh(this.target.text));
-      for (const watcher of joining) watcher.start();
+  /** Runs rounds and catch-ups, one at a time. Each starts the watchers that joined before it began. */
+  async #sync(): Promise<void> {
+    this.#isSyncing = true;
+    while ((this.#needsRound || this.#needsCatchUp) && !this.#isClosed) {
+      const [isRound, joining] = [this.#needsRound, [...this.#joining]];
+      [this.#needsRound, this.#needsCatchUp] = [false, false];
+      if (isRound) await (this.target.isPrefix ? this.#list() : this.#reads.refresh(this.target.text));
+      else if (!(await this.#readNotified())) continue;
+      for (const watcher of joining) if (this.#joining.delete(watcher)) watcher.start();
       if (this.target.isPrefix && this.#needsRound && this.#joining.size === 0)
         await this.#context.nextTick();
     }
-    this.#isInRound = false;
+    this.#isSyncing = false;
+  }
+
+  /** Reads the keys that have changed or expired so far. @returns false if there is a gap, so that a round follows. */
+  async #readNotified(): Promise<boolean> {
+    const { subscriptions, expiries } = this.#context;
+    if (!(await subscriptions.flush(this.target)) || this.#needsRound) return false;
+    expiries.reportDue();
+    await Promise.all(this.#reads.keys().map((key) => this.#reads.refresh(key)));
+    return true;
   }
 
   /** Reads the keys whose listed version differs from the known one, and the known keys that are not listed. */

@@ -91,6 +91,11 @@ export class KeyReads {
     return this.#inFlight.has(key) || this.#queue.has(key) || this.#failed.has(key);
   }
 
+  /** The keys for which {@link has} is true. */
+  keys(): string[] {
+    return [...this.#inFlight, ...this.#queue, ...this.#failed].map(([key]) => key);
+  }
+
   request(key: string, version = LATEST): void {
     this.#add(key, { version, waiters: [], failingSinceMs: Number.POSITIVE_INFINITY });
   }

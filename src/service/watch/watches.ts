@@ -20,7 +20,7 @@ import { type WatchCounts, Watcher } from './watcher.js';
 export interface WatchesOptions
   extends Pick<ListerOptions, 'clock' | 'scan'>,
     Pick<FeedContext, 'transactions'> {
-  readonly subscriptions: Pick<Subscriptions, 'add' | 'delete' | 'reportGap'>;
+  readonly subscriptions: Pick<Subscriptions, 'add' | 'delete' | 'reportGap' | 'flush'>;
   readonly placement: () => Pick<Placement, 'epoch' | 'featureLevel'>;
   readonly limits?: Partial<WatchLimits> | undefined;
 }
@@ -45,6 +45,7 @@ export class Watches {
     this.#context = {
       limits,
       transactions,
+      subscriptions,
       nextTick,
       turns: new ReadTurns(() => clock.monotonicMs()),
       lister: new Lister({ clock, scan, nextTick }),
@@ -69,6 +70,7 @@ export class Watches {
     const watcher = new Watcher({ clock: this.#clock, counts, source, access, sink, wantsValues: values });
     source.join(watcher);
     if (known === undefined) this.#register(target, source);
+    else if (isPrefix) known.catchUp();
     else this.#options.subscriptions.reportGap(known.target);
     return watcher;
   }

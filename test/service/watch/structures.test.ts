@@ -2,11 +2,7 @@
 import t from 'tap';
 import { latin1Bytes } from '../../../src/base/bytes.js';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
-import {
-  parseEdits,
-  parseNotifications,
-  parseSubscriptionId,
-} from '../../../src/replication/watch/messages.js';
+import { parseEdits, parsePollReply, parseSubscriptionId } from '../../../src/replication/watch/messages.js';
 import { type Target, TargetIndex, targetId } from '../../../src/replication/watch/target-index.js';
 import { Expiries } from '../../../src/service/watch/expiries.js';
 import { Entry } from '../../../src/service/watch/state-log.js';
@@ -60,6 +56,6 @@ t.test('malformed peer messages are refused', async (t) => {
   for (const edits of [undefined, [1], [[key]], [['k', true, true]]])
     t.throws(() => parseEdits({ edits }), { code: 'BAD_REQUEST' });
   for (const stored of [undefined, [[key, -1, 0]], [[new Uint8Array(0), 1, 0]]])
-    t.throws(() => parseNotifications({ stored }), { code: 'BAD_REQUEST' });
+    t.throws(() => parsePollReply({ stored }), { code: 'BAD_REQUEST' });
   t.throws(() => parseSubscriptionId({ subscription: 0 }), { code: 'BAD_REQUEST' });
 });

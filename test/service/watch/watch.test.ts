@@ -4,7 +4,9 @@ import { latin1, latin1Bytes } from '../../../src/base/bytes.js';
 import { storedKey } from '../../../src/base/databases.js';
 import { COLLECTIONS_LEVEL } from '../../../src/membership/feature-level.js';
 import type { NodeOptions } from '../../../src/node/options.js';
+import { Lister } from '../../../src/service/watch/lister.js';
 import { lateCommit } from '../../simulation/late-commit.js';
+import { joinAfterOverflow, joinBeforeNotification } from '../../simulation/late-join.js';
 import { Cluster } from '../../support/cluster.js';
 import { sessionAt, WatchRecorder } from '../../support/watch-recorder.js';
 
@@ -128,6 +130,20 @@ t.test('a healthy cluster', async (t) => {
     const second = await watch('late*');
     t.strictSame(second.take(), ['reset', 'late=v', 'synced']);
     for (const each of [first, second]) each.watch.close();
+  });
+
+  await t.test('further watchers of a prefix start at once, without a scan', async (t) => {
+    const recorders = [await watch('joined:*')];
+    const listings = t.capture(Lister.prototype, 'add', Lister.prototype.add);
+    for (let i = 0; i < 5; i++) {
+      await set(`joined:${i}`, 'v');
+      const recorder = new WatchRecorder(sessionAt(cluster, 'a'), 'joined:*');
+      await cluster.run(MOMENT_MS);
+      t.strictSame([recorder.isSynced, recorder.view.size], [true, i + 1]);
+      recorders.push(recorder);
+    }
+    t.equal(listings().length, 0);
+    for (const each of recorders) each.watch.close();
   });
 
   await t.test('invalid targets are refused', async (t) => {
@@ -280,6 +296,19 @@ t.test('a key is followed to its new replica, and a removed node ends its watche
 t.test('a write that commits on a replica which the node has lost still arrives', async (t) => {
   t.strictSame(await lateCommit(1, 'k'), ['old', 'done', 'new']);
   t.strictSame(await lateCommit(1, 'k*'), ['old', 'done', 'new']);
+});
+
+t.test('a further watcher of a prefix starts with a write that its node has not heard of', async (t) => {
+  t.equal(await joinBeforeNotification(1), 'new');
+  t.equal(await joinAfterOverflow(1), 'new');
+});
+
+t.test('a further watcher of a prefix does not list a key that expired in a clock jump', async (t) => {
+  const { cluster, watch, set } = await rig();
+  await set('k', 'v', 400);
+  await watch('k*', 'a', false);
+  cluster.skew('a', 400);
+  t.strictSame((await watch('k*', 'a', false)).take(), ['reset', 'synced']);
 });
 
 t.test('watches are refused below their feature level', async (t) => {

@@ -2,7 +2,9 @@
 import { Notifier } from '../../../src/replication/watch/notifier.js';
 import { Subscriptions } from '../../../src/replication/watch/subscriptions.js';
 import { Feed } from '../../../src/service/watch/feed.js';
+import { KeyReads } from '../../../src/service/watch/key-reads.js';
 import { lateCommit } from '../late-commit.js';
+import { joinAfterOverflow, joinBeforeNotification } from '../late-join.js';
 import { type Finder, type PlantedBug, patch, simulated } from './planted-bug.js';
 
 const WATCHING = {
@@ -79,4 +81,29 @@ const lostChannelIgnored: PlantedBug = {
   },
 };
 
-export const WATCH_BUGS: readonly PlantedBug[] = [notificationLost, gapIgnored, lostChannelIgnored];
+const afterLateJoin: Finder = async (seed) => {
+  const listed = [await joinBeforeNotification(seed), await joinAfterOverflow(seed)];
+  return listed.flatMap((value) => (value === 'new' ? [] : [`a new watcher lists k as ${value}`]));
+};
+
+const flushSkipped: PlantedBug = {
+  name: 'a further watcher of a prefix starts before the notifications have arrived',
+  run: simulated('watches', { ...WATCHING, faults: ['isolate'], faultEveryMs: 500, thinkMs: 100 }),
+  seedsMax: 10,
+  plant: () => patch(Subscriptions.prototype, { flush: async () => true }),
+};
+
+const notifiedKeysUnread: PlantedBug = {
+  name: 'a further watcher of a prefix starts before the notified keys are read',
+  run: afterLateJoin,
+  seedsMax: 1,
+  plant: () => patch(KeyReads.prototype, { keys: () => [] }),
+};
+
+export const WATCH_BUGS: readonly PlantedBug[] = [
+  notificationLost,
+  gapIgnored,
+  lostChannelIgnored,
+  flushSkipped,
+  notifiedKeysUnread,
+];

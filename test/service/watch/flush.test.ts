@@ -1,0 +1,84 @@
+/** When a flush lets a new watcher of a prefix start without a scan. One real notifier serves the subscriptions. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import t from 'tap';
+import { latin1Bytes } from '../../../src/base/bytes.js';
+import type { Placement } from '../../../src/replication/peer.js';
+import type { WatchMember } from '../../../src/replication/watch/channel.js';
+import { BATCH_ITEMS_MAX } from '../../../src/replication/watch/messages.js';
+import { Notifier } from '../../../src/replication/watch/notifier.js';
+import { Subscriptions } from '../../../src/replication/watch/subscriptions.js';
+import type { KeyHasher } from '../../../src/ring/hash.js';
+import type { KeyRef } from '../../../src/ring/key-ref.js';
+import { WATCH_POLL } from '../../../src/wire/message-type.js';
+import { VirtualClock } from '../../support/virtual-clock.js';
+
+const PREFIX = { text: 'k', isPrefix: true };
+const PLACEMENT = { epoch: 1 } as Placement;
+
+async function rig() {
+  const replica = { epoch: 1 };
+  const notifier = new Notifier({
+    clock: new VirtualClock(),
+    replica: { listen() {} },
+    committer: { whenCommitted: () => nextTurn() },
+    epoch: () => replica.epoch,
+  });
+  const members: WatchMember[] = [
+    {
+      name: 'a',
+      isLive: true,
+      call: (type, body) =>
+        type === WATCH_POLL ? notifier.onPoll('w', body) : notifier.onTargets('w', body),
+    },
+  ];
+  const subscriptions = new Subscriptions({
+    hasher: {} as KeyHasher,
+    placement: () => PLACEMENT,
+    members: () => members,
+  });
+  const seen = { stored: 0, gaps: 0 };
+  subscriptions.add(PREFIX, { onStored: () => seen.stored++, onGap: () => seen.gaps++ });
+  while (seen.gaps === 0) await nextTurn();
+  seen.gaps = 0;
+  return {
+    replica,
+    notifier,
+    subscriptions,
+    seen,
+    store(count: number): void {
+      for (let i = 0; i < count; i++) {
+        const bytes = latin1Bytes(`k${i}`);
+        notifier.onStored({ bytes, start: 0, length: bytes.length } as KeyRef, 1, 1);
+      }
+    },
+    connectSilentMember(): void {
+      members.push({ name: 'b', isLive: false, call: () => new Promise(() => {}) });
+      subscriptions.onClusterChange();
+    },
+  };
+}
+
+for (const stored of [0, 1, 2 * BATCH_ITEMS_MAX])
+  t.test(`a flush delivers ${stored} notifications without waiting for a tick`, async (t) => {
+    const { subscriptions, store, seen } = await rig();
+    store(stored);
+    t.equal(await subscriptions.flush(PREFIX), true);
+    t.strictSame(seen, { stored, gaps: 0 });
+  });
+
+const OBSTACLES: Record<string, (parts: Awaited<ReturnType<typeof rig>>) => unknown> = {
+  'the member has a newer configuration': ({ replica }) => replica.epoch++,
+  'the member has dropped the subscription': ({ notifier }) => notifier.drop('w'),
+  'notifications remain': ({ store }) => store(2 * BATCH_ITEMS_MAX + 1),
+  'a connected member has not confirmed the prefix': ({ connectSilentMember }) => connectSilentMember(),
+};
+
+for (const [name, arrange] of Object.entries(OBSTACLES))
+  for (const when of ['before', 'during'])
+    t.test(`a flush ends in a gap if ${name} ${when} it`, async (t) => {
+      const parts = await rig();
+      if (when === 'before') arrange(parts);
+      const flushed = parts.subscriptions.flush(PREFIX);
+      if (when === 'during') arrange(parts);
+      t.strictSame([await flushed, parts.seen.gaps], [false, 1]);
+    });
