@@ -159,6 +159,18 @@ t.test('the engine is asked once for a key that is not there, until it is writte
   t.equal(find(store, 'k'), 'queued b');
 });
 
+t.test('a key that a batch repeats is read from the engine once', async (t) => {
+  const { store, engine } = await replicaRig();
+  const calls = t.capture(engine, 'getMany', engine.getMany);
+  await store.warm(
+    ['k', 'l', 'k', 'k'].map((name) => ({ key: keyRef(name).bytes, hashHi: HASH_HI, hashLo: HASH_LO })),
+  );
+  t.strictSame(
+    calls().map(({ args }) => args[0].length),
+    [2],
+  );
+});
+
 t.test('an engine that cannot be read has not said that a key is not there', async (t) => {
   const rig = await replicaRig();
   const { store, engine } = rig;

@@ -1,42 +1,61 @@
 /**
  * Batches cache misses. When one event-loop turn has many, they wait until its end, are loaded from the engine together
  * off the main thread, and then proceed like any other read.
+ *
+ * Reads of large records have their own queue, which is served in bounded steps. A burst of them thus cannot fill the memory, and
+ * small records do not wait behind it.
  */
 import type { Clock } from '../../ports/clock.js';
 import { KeyRef } from '../../ring/key-ref.js';
 import type { RecordStore, StoredKey } from '../../storage/record-store.js';
 
+const SMALL_BYTES_MAX = 64 * 1024;
+/** A step takes no further read once it has this size. Each read of one key counts, because each copies the record. */
+const STEP_BYTES = 4 * 1024 * 1024;
+
 /** Resumes a read after its key has been loaded, successfully or not. */
 export type ColdRead = (key: KeyRef) => void;
 
+type ColdStore = Pick<RecordStore, 'warm' | 'diskBytesOf'>;
+
 interface Waiting extends StoredKey {
   readonly read: ColdRead;
+  readonly bytes: number;
 }
 
 export class ColdReads {
   readonly #clock: Clock;
-  readonly #store: RecordStore;
-  #waiting: Waiting[] = [];
+  readonly #store: ColdStore;
+  readonly #small: Waiting[] = [];
+  /** Begins with the reads of the running step. */
+  readonly #large: Waiting[] = [];
 
-  constructor(clock: Clock, store: RecordStore) {
+  constructor(clock: Clock, store: ColdStore) {
     this.#clock = clock;
     this.#store = store;
   }
 
   /** Calls `read` after the key's record has been loaded into the cache. The key is copied. */
   add(key: KeyRef, read: ColdRead): void {
-    if (this.#waiting.length === 0) this.#clock.defer(() => this.#flush());
-    this.#waiting.push({ key: new Uint8Array(key.key()), hashHi: key.hashHi, hashLo: key.hashLo, read });
+    const bytes = this.#store.diskBytesOf(key.hashHi, key.bytes, key.start, key.length);
+    const waiting = { key: new Uint8Array(key.key()), hashHi: key.hashHi, hashLo: key.hashLo, read, bytes };
+    if (bytes > SMALL_BYTES_MAX) {
+      if (this.#large.push(waiting) === 1) this.#clock.defer(() => void this.#runStep());
+    } else if (this.#small.push(waiting) === 1)
+      this.#clock.defer(() => void this.#serve(this.#small.splice(0)));
   }
 
-  #flush(): void {
-    const batch = this.#waiting;
-    this.#waiting = [];
+  async #runStep(): Promise<void> {
+    let [count, bytes] = [0, 0];
+    while (count < this.#large.length && bytes < STEP_BYTES) bytes += this.#large[count++]!.bytes;
+    await this.#serve(this.#large.slice(0, count));
+    this.#large.splice(0, count);
+    if (this.#large.length > 0) this.#clock.defer(() => void this.#runStep());
+  }
+
+  async #serve(batch: readonly Waiting[]): Promise<void> {
     // If loading a key failed, its read looks it up again and reports the error.
-    this.#store.warm(batch).then(() => this.#readAll(batch));
-  }
-
-  #readAll(batch: readonly Waiting[]): void {
+    await this.#store.warm(batch);
     const ref = new KeyRef();
     for (const { key, hashHi, hashLo, read } of batch) {
       ref.set(key, 0, key.length, hashHi, hashLo);

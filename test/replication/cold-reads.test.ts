@@ -1,0 +1,49 @@
+/** How many cache misses are loaded at once. */
+import t from 'tap';
+import { latin1 } from '../../src/base/bytes.js';
+import { ColdReads } from '../../src/replication/replica/cold-reads.js';
+import { VirtualClock } from '../support/virtual-clock.js';
+import { keyRef } from './replica-rig.js';
+
+/** A key is its record's size in KiB. */
+function rig() {
+  const clock = new VirtualClock();
+  const loads: { keys: string; end: () => void }[] = [];
+  const resumed: string[] = [];
+  const reads = new ColdReads(clock, {
+    diskBytesOf: (_hash, key, start, length) => 1024 * Number(latin1(key, start, length)),
+    warm: (keys) =>
+      new Promise((resolve) =>
+        loads.push({ keys: keys.map(({ key }) => latin1(key)).join(' '), end: () => resolve(0) }),
+      ),
+  });
+  return {
+    resumed,
+    add(keys: string): void {
+      for (const key of keys.split(' ')) reads.add(keyRef(key), (ref) => resumed.push(latin1(ref.key())));
+    },
+    /** The loads that run at the same time. */
+    async running(): Promise<string[]> {
+      await clock.settle();
+      return loads.map(({ keys }) => keys);
+    },
+    finish(): void {
+      for (const { end } of loads.splice(0)) end();
+    },
+  };
+}
+
+t.test('large records load in bounded steps, and small ones do not wait for them', async (t) => {
+  const { add, running, finish, resumed } = rig();
+  add('3000 3000 16000 1 3000 64');
+  t.strictSame(await running(), ['3000 3000', '1 64']);
+  add('65 2');
+  t.strictSame(await running(), ['3000 3000', '1 64', '2']);
+  for (const expected of [['16000'], ['3000 65'], []]) {
+    finish();
+    t.strictSame(await running(), expected);
+  }
+  t.equal(resumed.join(' '), '3000 3000 1 64 2 16000 3000 65');
+  add('100');
+  t.strictSame(await running(), ['100'], 'an empty queue starts again');
+});
