@@ -101,7 +101,7 @@ export class CommandContext implements Responder, OrderedStep {
   constructor(session: RedisSession) {
     this.session = session;
     this.origin = session.store.origin;
-    this.#read = new SharedRead(this.origin);
+    this.#read = new SharedRead(this.origin, session.host.clock);
   }
 
   get host(): RedisHost {

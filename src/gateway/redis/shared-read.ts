@@ -2,16 +2,23 @@
 import { copyBytes } from '../../base/bytes.js';
 import { assert, type ErrorCode } from '../../base/errors.js';
 import type { Origin } from '../../base/origin.js';
+import type { Clock } from '../../ports/clock.js';
 import type { Responder } from '../../service/session.js';
+
+/** Commands such as HGETALL take long on a record above this size, so the node serves other requests between them. */
+const SMALL_BYTES_MAX = 16 * 1024;
+const SLICE_MS = 10;
 
 /** Reusable: any responder may start the next read on it from within its callback. */
 export class SharedRead implements Responder {
   readonly origin: Origin;
+  readonly #clock: Pick<Clock, 'monotonicMs' | 'defer'>;
   #first: Responder | undefined;
   #others: Responder[] | undefined;
 
-  constructor(origin: Origin) {
+  constructor(origin: Origin, clock: Pick<Clock, 'monotonicMs' | 'defer'>) {
     this.origin = origin;
+    this.#clock = clock;
   }
 
   get isInFlight(): boolean {
@@ -38,6 +45,7 @@ export class SharedRead implements Responder {
     }
     // A reply lets the next command start, which may reuse the store's buffer.
     const record = copyBytes(bytes.subarray(start, start + length));
+    if (length > SMALL_BYTES_MAX) return void this.#answerInSlices(this.#takeAll(), token, record);
     for (const responder of this.#takeAll()) responder.onRead(token, record, 0, length);
   }
 
@@ -45,6 +53,16 @@ export class SharedRead implements Responder {
 
   onError(token: number, code: ErrorCode, message: string, definite: boolean): void {
     for (const responder of this.#takeAll()) responder.onError(token, code, message, definite);
+  }
+
+  async #answerInSlices(waiting: Responder[], token: number, record: Uint8Array): Promise<void> {
+    const endMs = this.#clock.monotonicMs() + SLICE_MS;
+    do {
+      waiting.shift()!.onRead(token, record, 0, record.length);
+      // The clock advances only between microtasks.
+      await Promise.resolve();
+    } while (waiting.length > 0 && this.#clock.monotonicMs() < endMs);
+    if (waiting.length > 0) this.#clock.defer(() => void this.#answerInSlices(waiting, token, record));
   }
 
   #takeAll(): Responder[] {
