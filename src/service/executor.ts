@@ -4,7 +4,9 @@
  */
 import { type ErrorCode, KvError } from '../base/errors.js';
 import type { Origin } from '../base/origin.js';
+import { workOf } from '../ops/failed-work.js';
 import { type FoundKey, foundByRead, type KeyState } from '../ops/key-view.js';
+import { encodedBytesMax } from '../ops/sequence.js';
 import { applyOperation, type Operation, type ResultOf } from '../ops/table.js';
 import type { Clock } from '../ports/clock.js';
 import type { AtomicOperation } from '../replication/atomic/operation.js';
@@ -18,6 +20,7 @@ import { KeyRef } from '../ring/key-ref.js';
 import type { Version } from '../version/version.js';
 import { type Body, decodeBody, encodeBody } from '../wire/body.js';
 import { clockField, type RequestId } from '../wire/request-id.js';
+import { ReadGroups } from './read-groups.js';
 
 export interface Executed<Result = Body> {
   readonly result: Result;
@@ -59,11 +62,15 @@ export class Executor {
   readonly coordinator: Coordinator;
   readonly #hasher: KeyHasher;
   readonly #key = new KeyRef();
+  readonly #readGroups: ReadGroups;
 
   constructor(clock: Clock, hasher: KeyHasher, coordinator: Coordinator) {
     this.clock = clock;
     this.coordinator = coordinator;
     this.#hasher = hasher;
+    this.#readGroups = new ReadGroups(clock, (key, r, timeoutMs, responder) =>
+      coordinator.get(this.keyRef(key), r, timeoutMs, responder, 0),
+    );
   }
 
   /** The key with its hash. Valid until the next call. */
@@ -80,9 +87,23 @@ export class Executor {
     r: number,
     { origin, timeoutMs }: Execution,
   ): Promise<Executed<ResultOf<O>>> {
-    return applyToRead(operation, origin, this.clock, (responder) =>
-      this.coordinator.get(this.keyRef(key), r, timeoutMs, responder, 0),
-    );
+    if (operation.op !== 'readCollection')
+      return applyToRead(operation, origin, this.clock, (responder) =>
+        this.coordinator.get(this.keyRef(key), r, timeoutMs, responder, 0),
+      );
+    return new Promise((resolve, reject) => {
+      const onFound = (found: FoundKey): number => {
+        try {
+          const { result, work = 0 } = applyOperation(operation, found, this.clock.wallMs());
+          resolve({ result, version: found.version });
+          return work + encodedBytesMax(result);
+        } catch (error) {
+          reject(error);
+          return workOf(error);
+        }
+      };
+      this.#readGroups.add(key, { origin, r, timeoutMs, onFound, onError: reject });
+    });
   }
 
   write<O extends Operation>(

@@ -27,6 +27,19 @@ t.test("the library's table agrees with the definitions of the commands", async 
   t.strictSame(Object.fromEntries(SEVERAL_KEYS), Object.fromEntries(several));
 });
 
+t.test('concurrent reads of one hash share quorum reads, and each gets its own reply or error', async (t) => {
+  const single = await Cluster.formed({ nodes: ['a'] });
+  const client = await connected(single);
+  const fields = Array.from({ length: 200 }, (_, i) => `f${i}`);
+  await single.until(client.hashSet('h', new Map(fields.map((field) => [field, field]))));
+  const before = (await single.requests('a')).reads!;
+  const reads = fields.map((field) => client.hashGet('h', field));
+  const wrong = client.command('LLEN', 'h').catch(({ code }) => code);
+  t.strictSame(await single.until(Promise.all([...reads, wrong])), [...fields, 'WRONG_TYPE']);
+  const count = (await single.requests('a')).reads! - before;
+  t.ok(count < 20, `${count} quorum reads`);
+});
+
 t.test('hash operations on text', async (t) => {
   t.strictSame(await see(kv.hashGetAll('u')), {});
   t.equal(await see(kv.hashSet('u', 'name', 'Zoë')), 1);

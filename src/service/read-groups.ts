@@ -1,0 +1,95 @@
+/**
+ * Lets pipelined commands on one collection share a quorum read, which loads the whole record however little each command needs.
+ *
+ * The first command on a key reads at once. Those that arrive with it form a *group*, whose read begins after all of them have
+ * arrived, so each is linearizable. The Redis gateway shares reads itself, because it must also keep their order.
+ */
+import { latin1, latin1Bytes } from '../base/bytes.js';
+import { REQUEST_TIMEOUT_MS_DEFAULT } from '../base/limits.js';
+import type { Origin } from '../base/origin.js';
+import { type FoundKey, foundByRead } from '../ops/key-view.js';
+import type { Clock } from '../ports/clock.js';
+import type { Responder } from '../replication/peer.js';
+import { PromiseResponder } from '../replication/promise-responder.js';
+
+const GROUP_READS_MAX = 128;
+/** After this much work, the rest of a group reads individually, so that the coordinator's admission limits apply to it. */
+const GROUP_WORK_MAX = 8 * 1024 * 1024;
+/** A client sends its remaining time, so the timeouts in a group may differ by this much. */
+const TIMEOUT_STEP_MS = 50;
+
+export interface GroupedRead {
+  readonly origin: Origin;
+  /** 0 for the default. */
+  readonly r: number;
+  /** 0 for the default. */
+  readonly timeoutMs: number;
+  /** Must not throw, or keep the value. @returns the bytes that it has processed. */
+  onFound(found: FoundKey): number;
+  onError(error: unknown): void;
+}
+
+export type QuorumRead = (key: Uint8Array, r: number, timeoutMs: number, responder: Responder) => void;
+
+export class ReadGroups {
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  readonly #read: QuorumRead;
+  /** The reads that have not begun, by key in Latin-1. Emptied in a microtask. */
+  readonly #groups = new Map<string, GroupedRead[]>();
+
+  constructor(clock: Pick<Clock, 'monotonicMs'>, read: QuorumRead) {
+    this.#clock = clock;
+    this.#read = read;
+  }
+
+  /** The key is copied. */
+  add(key: Uint8Array, read: GroupedRead): void {
+    const name = latin1(key);
+    const group = this.#groups.get(name);
+    if (group === undefined) {
+      if (this.#groups.size === 0) void Promise.resolve().then(() => this.#startAll());
+      this.#groups.set(name, []);
+      return this.#start(key, [read]);
+    }
+    if (!mayJoin(group, read)) this.#start(latin1Bytes(name), group.splice(0));
+    group.push(read);
+  }
+
+  #startAll(): void {
+    const groups = [...this.#groups];
+    this.#groups.clear();
+    for (const [name, group] of groups) if (group.length > 0) this.#start(latin1Bytes(name), group);
+  }
+
+  /** @param key must not change afterwards, unless the group has one read. */
+  #start(key: Uint8Array, group: readonly GroupedRead[], timeoutMs = timeoutOf(group[0]!)): void {
+    const { origin, r } = group[0]!;
+    const deadlineMs = this.#clock.monotonicMs() + timeoutMs;
+    const responder = new PromiseResponder(origin, (error) => {
+      for (const read of group) read.onError(error);
+    });
+    responder.onRead = (_token, bytes, start, length) => {
+      const found = foundByRead(bytes, start, length);
+      let work = 0;
+      for (const read of group) {
+        if (work <= GROUP_WORK_MAX) work += read.onFound(found);
+        else this.#start(key, [read], Math.max(1, Math.ceil(deadlineMs - this.#clock.monotonicMs())));
+      }
+    };
+    this.#read(key, r, timeoutMs, responder);
+  }
+}
+
+function mayJoin(group: readonly GroupedRead[], read: GroupedRead): boolean {
+  const [first = read] = group;
+  const isAlike = first.r === read.r && first.origin === read.origin;
+  return (
+    isAlike &&
+    group.length < GROUP_READS_MAX &&
+    Math.abs(timeoutOf(first) - timeoutOf(read)) <= TIMEOUT_STEP_MS
+  );
+}
+
+function timeoutOf({ timeoutMs }: GroupedRead): number {
+  return timeoutMs || REQUEST_TIMEOUT_MS_DEFAULT;
+}

@@ -1,0 +1,90 @@
+/** Which reads of a collection share a quorum read. */
+import t from 'tap';
+import { latin1, latin1Bytes } from '../../src/base/bytes.js';
+import { FROM_FRAME } from '../../src/base/origin.js';
+import type { Responder } from '../../src/replication/peer.js';
+import { ReadGroups } from '../../src/service/read-groups.js';
+import { VirtualClock } from '../support/virtual-clock.js';
+
+function rig() {
+  const clock = new VirtualClock();
+  const started: { key: string; r: number; timeoutMs: number; responder: Responder }[] = [];
+  const groups = new ReadGroups(clock, (key, r, timeoutMs, responder) =>
+    started.push({ key: latin1(key), r, timeoutMs, responder }),
+  );
+  const counts = { found: 0, failed: 0 };
+  return {
+    clock,
+    started,
+    counts,
+    add(count: number, { key = 'k', r = 0, timeoutMs = 1000, work = 0 } = {}): void {
+      const onFound = () => {
+        counts.found++;
+        return work;
+      };
+      for (let i = 0; i < count; i++) {
+        const bytes = latin1Bytes(key);
+        groups.add(bytes, { origin: FROM_FRAME, r, timeoutMs, onFound, onError: () => counts.failed++ });
+        bytes.fill(0);
+      }
+    },
+    /** Completes the quorum reads in flight, and describes each with the number of reads that it served. */
+    async complete(): Promise<string[]> {
+      await clock.settle();
+      return started.splice(0).map(({ key, r, timeoutMs, responder }) => {
+        counts.found = 0;
+        responder.onRead(0, new Uint8Array(0), 0, 0);
+        return `${key} r${r} ${timeoutMs}ms: ${counts.found}`;
+      });
+    },
+  };
+}
+
+t.test('the first read starts at once, and the others form bounded groups', async (t) => {
+  const { add, started, complete } = rig();
+  add(1);
+  t.equal(started.length, 1);
+  add(130);
+  t.strictSame(await complete(), ['k r0 1000ms: 1', 'k r0 1000ms: 128', 'k r0 1000ms: 2']);
+});
+
+t.test('a read never joins a quorum read that has begun', async (t) => {
+  const { add, clock, complete } = rig();
+  add(3);
+  await clock.settle();
+  add(1);
+  t.strictSame(await complete(), ['k r0 1000ms: 1', 'k r0 1000ms: 2', 'k r0 1000ms: 1']);
+});
+
+t.test('a group has one key, one quorum and nearly one timeout', async (t) => {
+  const { add, complete } = rig();
+  add(2);
+  add(1, { key: 'other' });
+  add(1, { timeoutMs: 990 });
+  add(2, { r: 3 });
+  add(2, { r: 3, timeoutMs: 100 });
+  t.strictSame(await complete(), [
+    'k r0 1000ms: 1',
+    'other r0 1000ms: 1',
+    'k r0 1000ms: 2',
+    'k r3 1000ms: 2',
+    'k r3 100ms: 2',
+  ]);
+});
+
+t.test('after much work, the rest of a group reads individually in its remaining time', async (t) => {
+  const { add, clock, complete } = rig();
+  add(5, { work: 5_000_000 });
+  await clock.settle();
+  clock.advance(300);
+  t.strictSame(await complete(), ['k r0 1000ms: 1', 'k r0 1000ms: 2']);
+  t.strictSame(await complete(), ['k r0 700ms: 1', 'k r0 700ms: 1']);
+});
+
+t.test('an error reaches the whole group', async (t) => {
+  const { add, clock, started, counts } = rig();
+  add(5);
+  await clock.settle();
+  started[1]!.responder.onError(0, 'BUSY', 'overloaded', true);
+  t.strictSame(counts, { found: 0, failed: 4 });
+});
