@@ -11,7 +11,7 @@
  */
 import { readU64, viewOf, writeU64 } from '../base/bytes.js';
 import { crc32 } from '../base/crc32.js';
-import type { Directory, FileCallback, StoredFile } from '../ports/directory.js';
+import type { Directory, StoredFile } from '../ports/directory.js';
 import type { EngineBatch } from '../ports/storage-engine.js';
 import { SYNCED_KEY } from './keyspace.js';
 
@@ -52,10 +52,14 @@ export class LevelFsyncMarker {
   }
 
   /** Updates the marker after that batch is durable. */
-  confirm(done: FileCallback): void {
+  confirm(): Promise<void> {
     writeU64(viewOf(this.#bytes), COUNT_AT, this.#count);
     viewOf(this.#bytes).setUint32(0, crc32(this.#bytes.subarray(COUNT_AT)));
-    this.#file.write(this.#bytes, 0, BYTES, 0, done);
+    return new Promise((resolve, reject) =>
+      this.#file.write(this.#bytes, 0, BYTES, 0, (error) =>
+        error === undefined ? resolve() : reject(error),
+      ),
+    );
   }
 
   close(): void {
@@ -72,8 +76,6 @@ export class LevelFsyncMarker {
     this.#count = Math.max(stored, confirmed);
     // Persist the loss: the next batch evens out the counts, and this process may die before it has recorded the loss.
     this.#bytes[LOSS_AT] = isBehind ? 1 : 0;
-    await new Promise<void>((resolve, reject) =>
-      this.confirm((error) => (error === undefined ? resolve() : reject(error))),
-    );
+    await this.confirm();
   }
 }

@@ -146,15 +146,20 @@ function batches(test: Define): void {
     t.strictSame(text((await engine.getMany([whole.subarray(2, 5)]))[0]), 'value');
   });
 
-  test('batches written one after the other are applied in that order', async (t, engine) => {
-    const all: Promise<void>[] = [];
-    for (let i = 0; i < 20; i++) {
-      const batch = engine.batch();
-      batch.put(bytes('a'), bytes(`${i}`));
-      all.push(written(batch, false));
-      if (i % 5 === 4) await Promise.all(all);
+  test('overlapping batches are applied, and complete, in the order of their writes', async (t, engine) => {
+    const outcomes = new Set<string>();
+    // A thread pool reorders only some rounds.
+    for (let round = 0; round < 100; round++) {
+      const completed: number[] = [];
+      await Promise.all(
+        [0, 1, 2, 3, 4].map(async (i) => {
+          await write(engine, [[bytes('a'), bytes(`${i}`)]], round % 10 === 0 && i === 0);
+          completed.push(i);
+        }),
+      );
+      outcomes.add(`completed ${completed.join('')}, stored ${text(engine.getSync(bytes('a')))}`);
     }
-    t.strictSame(text(engine.getSync(bytes('a'))), '19');
+    t.strictSame([...outcomes], ['completed 01234, stored 4']);
   });
 
   test('the callback comes once, later than the call, with and without sync', async (t, engine) => {
