@@ -179,8 +179,7 @@ export class Dispatcher implements NodeListener {
   }
 
   #onAtomicReply(request: Request, connection: NodeConnection, reply: Body): void {
-    if (reply.refused === true && request.requestId !== undefined)
-      return this.#onRefused(request, connection, reply);
+    if (reply.refused === true && request.isRepeatable) return this.#onRefused(request, connection, reply);
     const result = request.parseResult!(reply);
     if (result === undefined) return this.#onMalformed(request, connection, RESULT);
     this.#ids.onReply(request, connection, reply);
@@ -227,6 +226,7 @@ export class Dispatcher implements NodeListener {
       return;
     }
     const nowMs = this.#clock.monotonicMs();
+    if (!error.definite) this.#ids.onIndeterminateReply(request);
     if (error.code === 'AUTH_REQUIRED') connection.node.onLoginRevoked(connection);
     this.#onAttemptFailed(request, error, nowMs);
     if (suggestsStaleRing(error)) this.#ring.onRingStale(nowMs, this.#unfinished > 0);
@@ -296,7 +296,7 @@ export class Dispatcher implements NodeListener {
   #onAttemptFailed(request: Request, error: KvError, nowMs: number): void {
     request.failures++;
     const { code, definite: isDefinite } = error;
-    if (!request.isRead && !isDefinite) request.isInDoubt = true;
+    if (!request.isRead && !isDefinite) request.attemptsInDoubt++;
     const { isRepeatable, isInDoubt, failures } = request;
     const delayMs = retryDelayMs(failures, this.#random);
     const isRetryable = mayRetry({
@@ -375,7 +375,7 @@ export class Dispatcher implements NodeListener {
   /** Resends a request to another node, and abandons the current attempt. */
   #failOver(request: Request, from: NodeConnection, nowMs: number): void {
     request.failures++;
-    if (!request.isRead) request.isInDoubt = true;
+    if (!request.isRead) request.attemptsInDoubt++;
     request.lastError = definite('TIMEOUT', `${from.label} did not respond for ${SILENCE_MS} ms`);
     this.#detach(request);
     this.#dispatch(request, nowMs);

@@ -83,7 +83,7 @@ export function lostError(request: Request, node: string, cause: KvError): KvErr
 
 /** A retry was refused, so the outcome of the earlier attempts cannot be determined. */
 export function noReceiptError(request: Request, node: string): KvError {
-  const cause = 'its reply was lost, and the key no longer has a receipt with that reply';
+  const cause = 'its reply was lost, and the key has no receipt with that reply';
   return indefinite(
     'QUORUM_CONTESTED',
     `${showRequest(request)} may have taken effect: ${cause} [at ${node}]`,

@@ -12,7 +12,7 @@ import type { Body } from '../wire/body.js';
 import { COMMAND, TRANSACT } from '../wire/message-type.js';
 import { parseClock, replyTime, requestIdField } from '../wire/request-id.js';
 import { REFUSALS_MAX, RequestIssuer } from '../wire/request-issuer.js';
-import { legacyIdFields, newLegacyId } from './legacy-id.js';
+import { isFallback, legacyIdFields, newLegacyId } from './legacy-id.js';
 import { NodeClock } from './node-clock.js';
 import type { NodeConnection } from './node-connection.js';
 import type { Request } from './request.js';
@@ -48,6 +48,11 @@ export class RequestIds {
     if (reading !== undefined) connection.nodeClock = new NodeClock(reading, connection.lastReceivedMs);
     else connection.nodeClock?.observe(replyTime(reply));
     this.close(request, reply);
+  }
+
+  /** A node has answered the latest attempt with an indeterminate error, so it had admitted the attempt. */
+  onIndeterminateReply(request: Request): void {
+    if (isFallback(request)) request.legacyId!.isNeeded = true;
   }
 
   /** A plain write of this client has replaced the key's record, which raises the key's horizons to `time`. */

@@ -1,8 +1,9 @@
 /** Writes a request's frame into a connection's outbox. */
 import { type Body, writeBody } from '../wire/body.js';
 import { writeDelete, writeGet, writeSet } from '../wire/client-messages.js';
-import { CHANGE, COMMAND, DELETE, GET, SET, TRANSACT } from '../wire/message-type.js';
+import { CHANGE, COMMAND, DELETE, FLAG_FALLBACK, GET, SET, TRANSACT } from '../wire/message-type.js';
 import type { Outbox } from '../wire/outbox.js';
+import { isFallback } from './legacy-id.js';
 import type { Request } from './request.js';
 
 /**
@@ -37,7 +38,14 @@ export function writeRequest(outbox: Outbox, request: Request, leftMs: number, i
       writeDelete(outbox, request.id, request.key, request.quorum, budgetMs);
       break;
     case CHANGE:
-      writeBody(outbox, CHANGE, request.id, { budget: budgetMs, ...request.body, ...idFields }, request.key);
+      writeBody(
+        outbox,
+        CHANGE,
+        request.id,
+        { budget: budgetMs, ...request.body, ...idFields },
+        request.key,
+        isFallback(request) ? FLAG_FALLBACK : 0,
+      );
       break;
     case COMMAND:
     case TRANSACT: {

@@ -77,8 +77,8 @@ export class Request {
   refusals = 0;
   /** CHANGE: reads the result from the map that `readReply` returns. */
   parseResult: ResultParser<unknown> | undefined = undefined;
-  /** A failed attempt may have taken effect, or still may. */
-  isInDoubt = false;
+  /** How many failed attempts may have taken effect, or still may. */
+  attemptsInDoubt = 0;
   /** Never retried: the work continues on the node if the reply is lost, and a second request would be rejected. */
   isSingleAttempt = false;
   /** An internal request. It is exempt from the in-flight limits, and `close` does not wait for it. */
@@ -130,6 +130,11 @@ export class Request {
   /** Safe to resend even if the outcome of an earlier attempt is unknown. */
   get isRepeatable(): boolean {
     return this.isRead || this.requestId !== undefined || this.legacyId !== undefined;
+  }
+
+  /** An earlier attempt may have taken effect. */
+  get isInDoubt(): boolean {
+    return this.attemptsInDoubt > 0;
   }
 
   /** When the request was started (monotonic). */

@@ -18,6 +18,8 @@ export interface LegacyId {
   readonly sentMs: number;
   /** Another attempt may have reached a node. */
   readonly isRetry: boolean;
+  /** The client supports request ids, and wants this attempt refused if the node does too. */
+  readonly isFallback?: boolean;
 }
 
 /** A replica's in-memory table of the attempts that were announced to it. */

@@ -40,10 +40,17 @@ export function frameBody(frame: Frame): Body | undefined {
 }
 
 /** Writes a frame with a MessagePack body and, optionally, a key. */
-export function writeBody(outbox: Outbox, type: number, id: number, value: unknown, key?: Uint8Array): void {
+export function writeBody(
+  outbox: Outbox,
+  type: number,
+  id: number,
+  value: unknown,
+  key?: Uint8Array,
+  flags = 0,
+): void {
   const body = encoder.encodeSharedRef(value);
   const keyBytes = key === undefined ? 0 : key.length;
-  const at = outbox.begin(type, 0, id, keyBytes, body.length);
+  const at = outbox.begin(type, flags, id, keyBytes, body.length);
   if (key !== undefined) copyRange(outbox.bytes, at, key, 0, keyBytes);
   outbox.bytes.set(body, at + keyBytes);
 }

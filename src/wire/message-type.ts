@@ -163,6 +163,8 @@ export const FLAG_NO_VALUE = 1;
 export const FLAG_ANY_TYPE = 2;
 /** SET: the expiry field is a Unix time in milliseconds, not a TTL. */
 export const FLAG_EXPIRY_ABSOLUTE = 1;
+/** CHANGE: the legacy id is only a fallback, so a node that accepts request ids refuses the attempt. */
+export const FLAG_FALLBACK = 1;
 /** DONE, APPLIED: the write replaced a live record. */
 export const FLAG_EXISTED = 1;
 /** APPLIED: the body ends with the version that a tombstone replaced. */

@@ -1,7 +1,7 @@
 /** What atomic operations of the library look like on the wire, and which of them are sent again. */
 import t from 'tap';
 import type { KvError } from '../../src/base/errors.js';
-import { CHANGE } from '../../src/wire/message-type.js';
+import { CHANGE, FLAG_FALLBACK } from '../../src/wire/message-type.js';
 import { bodyOf, type Received, ScriptedCluster } from './scripted-cluster.js';
 
 const version = { time: 2 ** 52 + 5, node: 0xfffffffe };
@@ -112,6 +112,36 @@ t.test('what may have happened is sent again as what it is', async (t) => {
     t.strictSame(id, first!.id);
     t.ok(Number.isInteger(age) && Number(age) > before, `${age}`);
     before = Number(age);
+  }
+});
+
+t.test('which attempts with a legacy id a node with receipts must refuse', async (t) => {
+  const lost = (request: Received) => request.node.drop();
+  const failed = (request: Received) => request.error('CLOCK_NOT_READY', true);
+  const undecided = (request: Received) => request.error('QUORUM_CONTESTED', false);
+  for (const [answers, expected] of [
+    [[failed], [true, true]],
+    [
+      [lost, failed],
+      [true, false, false],
+    ],
+    [
+      [lost, lost],
+      [true, false, true],
+    ],
+    [
+      [lost, undecided],
+      [true, false, true],
+    ],
+    [
+      [undecided, lost],
+      [true, false, false],
+    ],
+  ] as const) {
+    const { cluster, kv } = await answering(...answers, (request) => request.result({ value: '5' }));
+    await cluster.run(kv.increment('k'));
+    const flagged = cluster.received.map(({ frame }) => frame.flags === FLAG_FALLBACK);
+    t.strictSame(flagged, expected, answers.map(({ name }) => name).join(', '));
   }
 });
 

@@ -20,6 +20,7 @@ import {
   CHANGE,
   CHANGE_CLUSTER,
   COMMAND,
+  FLAG_FALLBACK,
   LOG_LEVEL,
   OWNERS,
   REPAIR,
@@ -123,8 +124,9 @@ async function change({ host, store, frame, arrivedMs }: NativeRequest): Promise
   const legacy =
     body.id === undefined ? undefined : host.parseLegacyId(body, key, arrivedMs, requestedTimeoutMs);
   const request = legacy === undefined ? parseRequestId(body) : undefined;
+  const isFallback = (frame.flags & FLAG_FALLBACK) !== 0;
   const identity = legacy
-    ? { legacyId: legacy.legacyId, answerBytesMax: RESULT_BYTES_MAX }
+    ? { legacyId: { ...legacy.legacyId, isFallback }, answerBytesMax: RESULT_BYTES_MAX }
     : request && { request, answerBytesMax: RESULT_BYTES_MAX };
   const options = {
     timeoutMs: legacy?.timeoutMs ?? requestedTimeoutMs,

@@ -11,7 +11,11 @@ export function admitRequestId(
   operation: AtomicOperation,
   { placement, hybridClock }: RequestContext,
 ): boolean {
-  const { request } = operation;
+  const { request, legacyId } = operation;
+  if (legacyId?.isFallback === true && placement.featureLevel >= RECEIPTS_LEVEL) {
+    operation.onRefused!();
+    return false;
+  }
   if (request === undefined) return true;
   if (placement.featureLevel < RECEIPTS_LEVEL) operation.onError('CONFIG_CHANGING', LEVEL_TOO_LOW, true);
   else if (hybridClock.admitsStamp(request.stamp)) return true;

@@ -154,7 +154,7 @@ export class LibraryProxy implements Network {
 /** The same request with `get`, so that its reply tells the checker which value the operation found. */
 function askingForPreviousValue(frame: Frame): Uint8Array {
   return written((outbox) =>
-    writeBody(outbox, CHANGE, frame.id, { ...frameBody(frame), get: true }, frame.key()),
+    writeBody(outbox, CHANGE, frame.id, { ...frameBody(frame), get: true }, frame.key(), frame.flags),
   );
 }
 

@@ -293,7 +293,7 @@ const startsOverInDoubt: PlantedBug = {
     const { onReply } = RequestIds.prototype;
     return patch(RequestIds.prototype, {
       onReply(request, connection, reply) {
-        if (reply.refused === true) request.isInDoubt = false;
+        if (reply.refused === true) request.attemptsInDoubt = 0;
         onReply.call(this, request, connection, reply);
       },
     });
