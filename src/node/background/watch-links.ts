@@ -1,6 +1,7 @@
 /** Connects both sides of the watch protocol to the peer links (`src/docs/watch.md`). */
 import type { WatchMember } from '../../replication/watch/channel.js';
 import { Notifier } from '../../replication/watch/notifier.js';
+import { PrefixIndexes } from '../../replication/watch/prefix-index.js';
 import { Subscriptions } from '../../replication/watch/subscriptions.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { WATCH_POLL } from '../../wire/message-type.js';
@@ -14,11 +15,12 @@ const TIMEOUT_MS = 3000;
 
 export class WatchLinks implements BackgroundTask {
   readonly notifier: Notifier;
+  readonly indexes: PrefixIndexes;
   readonly subscriptions: Subscriptions;
   readonly #connections = new WeakMap<PeerLink, WatchMember>();
 
   constructor(parts: NodeParts, hasher: KeyHasher, queueBytesMax: number | undefined) {
-    const { coordinator, peers } = parts;
+    const { clock, store, coordinator, peers } = parts;
     const { name } = parts.self;
     const notifier = new Notifier({ ...parts, epoch: () => parts.state.epoch, queueBytesMax });
     const self: WatchMember = {
@@ -28,6 +30,7 @@ export class WatchLinks implements BackgroundTask {
         type === WATCH_POLL ? notifier.onPoll(name, body) : notifier.onTargets(name, body),
     };
     this.notifier = notifier;
+    this.indexes = new PrefixIndexes({ clock, store, isWatched: (prefix) => notifier.isWatched(prefix) });
     this.subscriptions = new Subscriptions({
       hasher,
       placement: () => coordinator.placement,
@@ -37,6 +40,7 @@ export class WatchLinks implements BackgroundTask {
 
   onTick(nowMs: number): void {
     this.notifier.onTick(nowMs);
+    this.indexes.onTick(nowMs);
     this.subscriptions.onTick();
   }
 

@@ -15,6 +15,7 @@ import {
 import type { ScanMember } from '../../replication/coordinator/scan-plan.js';
 import { hasSelf, type ReplicaPeer } from '../../replication/peer.js';
 import type { ScanRangeRequest, ScanRangeResult } from '../../replication/replica/scan-range.js';
+import type { ListedPrefixes } from '../../replication/watch/listed-prefixes.js';
 import { SLOT_COUNT, slotOf } from '../../ring/slot.js';
 import { slotOfEngineKey } from '../../storage/keyspace.js';
 import type { Body } from '../../wire/body.js';
@@ -66,9 +67,9 @@ export class ClusterReads {
   }
 
   /** @throws KvError `NOT_A_MEMBER` or `QUORUM_UNAVAILABLE`. */
-  scanVersions(prefix: Uint8Array, cursor: Uint8Array | undefined): Promise<VersionPage> {
+  scanVersions(prefixes: ListedPrefixes, cursor: Uint8Array | undefined): Promise<VersionPage> {
     return this.#retryWhileMoving(() =>
-      scanVersions({ prefix, cursor }, this.#scanContext({ cursor, values: false })),
+      scanVersions(prefixes, cursor, this.#scanContext({ cursor, values: false })),
     );
   }
 

@@ -98,7 +98,7 @@ export class Inbound {
       clock: ports.clock,
       transactions: parts.transactions,
       subscriptions: options.background.watchLinks.subscriptions,
-      scan: (prefix, cursor) => this.#reads.scanVersions(prefix, cursor),
+      scan: (prefixes, cursor) => this.#reads.scanVersions(prefixes, cursor),
       placement: () => parts.coordinator.placement,
       limits: options.options.watchLimits,
     });

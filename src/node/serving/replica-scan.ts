@@ -1,5 +1,5 @@
 /** Serves ranges of this replica's records to the coordinator of a scan or backup, which is a peer or the local node. */
-import { compareBytes } from '../../base/bytes.js';
+import { compareBytes, latin1 } from '../../base/bytes.js';
 import { definite, type KvError } from '../../base/errors.js';
 import type { RecordScrub } from '../../replication/recovery/record-scrub.js';
 import {
@@ -10,6 +10,9 @@ import {
   slotsInRun,
   votelessSlots,
 } from '../../replication/replica/scan-range.js';
+import { scanIndexed } from '../../replication/watch/indexed-scan.js';
+import { LISTED_PREFIXES_MAX } from '../../replication/watch/listed-prefixes.js';
+import type { PrefixIndexes } from '../../replication/watch/prefix-index.js';
 import { slotRange } from '../../storage/keyspace.js';
 import {
   type Body,
@@ -26,10 +29,12 @@ const BYTES_MAX = 4 * 1024 * 1024;
 export class ReplicaScan {
   readonly #parts: NodeParts;
   readonly #scrub: RecordScrub;
+  readonly #indexes: PrefixIndexes;
 
-  constructor(parts: NodeParts, scrub: RecordScrub) {
+  constructor(parts: NodeParts, scrub: RecordScrub, indexes: PrefixIndexes) {
     this.#parts = parts;
     this.#scrub = scrub;
+    this.#indexes = indexes;
   }
 
   /**
@@ -42,7 +47,10 @@ export class ReplicaScan {
     const { placement } = coordinator;
     // Sample before reading: a slot that starts voting during the read may have been read while it was incomplete.
     const nonVoting = votelessSlots(this.#parts);
-    const result = await scanRange(store, request, isSound);
+    const indexes = request.watched?.map((prefix) => this.#indexes.use(latin1(prefix)));
+    const result = await (indexes === undefined
+      ? scanRange(store, request, isSound)
+      : scanIndexed(this.#parts, indexes, request));
     const unreadable = result.voteless ?? [];
     this.#scrub.onUnreadable(unreadable);
     if (coordinator.placement !== placement) throw epochMismatch(coordinator.placement.epoch);
@@ -68,6 +76,7 @@ export class ReplicaScan {
     const range = {
       from,
       prefix,
+      ...parseWatched(body),
       inAnyDatabase: body.inAnyDatabase === true,
       limit,
       bytesMax,
@@ -78,6 +87,13 @@ export class ReplicaScan {
     };
     return { ...(await this.range(to === undefined ? range : { ...range, to })) };
   }
+}
+
+function parseWatched({ watched }: Body): Pick<ScanRangeRequest, 'watched'> {
+  if (watched === undefined) return {};
+  if (!Array.isArray(watched) || watched.length > LISTED_PREFIXES_MAX) throw malformed();
+  if (!watched.every((prefix) => prefix instanceof Uint8Array)) throw malformed();
+  return { watched };
 }
 
 function malformed(): KvError {

@@ -47,6 +47,7 @@ import {
   type ScanRangeRequest,
   type ScanRangeResult,
 } from '../replica/scan-range.js';
+import type { ListedPrefixes } from '../watch/listed-prefixes.js';
 import { AT_LEAST_MAJORITY } from './blocked-requests.js';
 import { formatKey } from './request.js';
 import { type IntentResolver, resolveIntents } from './scan-intents.js';
@@ -135,10 +136,11 @@ export interface VersionPage {
 
 /** Asks a majority, whatever R is. @throws KvError `QUORUM_UNAVAILABLE` */
 export async function scanVersions(
-  { prefix, cursor }: Pick<ScanPageRequest, 'prefix' | 'cursor'>,
+  prefixes: ListedPrefixes,
+  cursor: Uint8Array | undefined,
   context: ScanContext,
 ): Promise<VersionPage> {
-  const request = { prefix, cursor, limit: VERSIONS_PER_PAGE, values: false, r: AT_LEAST_MAJORITY };
+  const request = { ...prefixes, cursor, limit: VERSIONS_PER_PAGE, values: false, r: AT_LEAST_MAJORITY };
   const from = cursor ?? new Uint8Array(SLOT_BYTES);
   const { runs, end, problem } = await collectRuns(request, context, from);
   requireQuorum(request, context, runs, from, end, problem);
@@ -180,9 +182,15 @@ interface Runs {
   readonly problem: string;
 }
 
-async function collectRuns(request: ScanPageRequest, context: ScanContext, from: Uint8Array): Promise<Runs> {
-  const { prefix, limit, values, r, finishesSlot = false } = request;
-  const slots = Math.ceil((prefix.length > 0 ? EXAMINED_MAX : limit) / context.recordsPerSlot);
+async function collectRuns(
+  request: ScanPageRequest & Pick<ScanRangeRequest, 'watched'>,
+  context: ScanContext,
+  from: Uint8Array,
+): Promise<Runs> {
+  const { prefix, watched, limit, values, r, finishesSlot = false } = request;
+  const examined = prefix.length > 0 ? EXAMINED_MAX : limit;
+  // With its indexes, a replica can cover all slots in one run.
+  const slots = watched === undefined ? Math.ceil(examined / context.recordsPerSlot) : SLOT_COUNT;
   // A page that starts inside a slot may find nothing more in it.
   const expected = from.length > SLOT_BYTES ? slots + 1 : slots;
   const plan = planScan(context.placement, slotOfEngineKey(from), expected, r);
@@ -191,6 +199,7 @@ async function collectRuns(request: ScanPageRequest, context: ScanContext, from:
     from,
     ...bound,
     prefix,
+    ...(watched === undefined ? {} : { watched }),
     ...(request.inAnyDatabase === true && prefix.length > 0 ? { inAnyDatabase: true } : {}),
     limit,
     finishesSlot,

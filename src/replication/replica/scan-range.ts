@@ -20,6 +20,8 @@ export interface ScanRangeRequest {
   readonly prefix: Uint8Array;
   /** The prefix applies to the user keys of all databases. Older nodes ignore it, and have only database 0. */
   readonly inAnyDatabase?: boolean;
+  /** Only keys under these watched prefixes are needed, and the replica may index them. Older nodes ignore it. */
+  readonly watched?: readonly Uint8Array[];
   /** The maximum number of records, and their approximate maximum size. */
   readonly limit: number;
   readonly bytesMax: number;
@@ -56,7 +58,7 @@ export type RecordCheck = (engineKey: Uint8Array, record: Uint8Array) => boolean
 /** A run ends after examining this many records, matching or not. This bounds the work of a prefix scan. */
 export const EXAMINED_MAX = 16_384;
 /** It also ends after this many bytes, so that a scan for keys among large values does not time out. */
-const EXAMINED_BYTES_MAX = 32 * 1024 * 1024;
+export const EXAMINED_BYTES_MAX = 32 * 1024 * 1024;
 /** The most records in one run. */
 export const RUN_RECORDS_MAX = 10_000;
 /** A run reads at most this much more to finish a slot. */

@@ -145,6 +145,11 @@ export class Notifier implements StoreListener {
     }
   }
 
+  /** Whether a member has subscribed to this prefix, or to anything under it. */
+  isWatched(prefix: string): boolean {
+    return this.#index.hasUnder(prefix);
+  }
+
   drop(member: string): void {
     const subscription = this.#subscriptions.get(member);
     if (subscription === undefined) return;

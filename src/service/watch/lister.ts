@@ -1,12 +1,13 @@
 /**
- * Lists the keys under watched prefixes. Keys are ordered by hash, so a listing examines the whole store. All prefixes
- * that are waiting therefore share one pass, and the node runs one pass at a time.
+ * Lists the keys under watched prefixes. A replica that has no index of a prefix yet examines its whole store. All
+ * prefixes that are waiting therefore share one pass, and the node runs one pass at a time.
  */
-import { latin1, latin1Bytes } from '../../base/bytes.js';
+import { latin1 } from '../../base/bytes.js';
 import { asKvError, type KvError } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
 import type { VersionPage } from '../../replication/coordinator/scan-page.js';
-import { commonLength, type Target, TargetIndex } from '../../replication/watch/target-index.js';
+import { type ListedPrefixes, listedPrefixes } from '../../replication/watch/listed-prefixes.js';
+import { type Target, TargetIndex } from '../../replication/watch/target-index.js';
 import type { Version } from '../../version/version.js';
 import { FAILING_MS_MAX } from './limits.js';
 
@@ -23,7 +24,7 @@ export interface Listing {
 
 export interface ListerOptions {
   readonly clock: Clock;
-  readonly scan: (prefix: Uint8Array, cursor: Uint8Array | undefined) => Promise<VersionPage>;
+  readonly scan: (prefixes: ListedPrefixes, cursor: Uint8Array | undefined) => Promise<VersionPage>;
   readonly nextTick: () => Promise<void>;
 }
 
@@ -58,12 +59,11 @@ export class Lister {
     const { clock, scan, nextTick } = this.#options;
     const index = new TargetIndex<Listing>();
     for (const listing of listings) index.add(listing.target, listing);
-    const texts = listings.map(({ target }) => target.text);
-    const prefix = latin1Bytes(texts.reduce((common, text) => common.slice(0, commonLength(common, text))));
+    const prefixes = listedPrefixes(listings.map(({ target }) => target.text));
     let cursor: Uint8Array | undefined;
     let failingSinceMs: number | undefined;
     while (listings.some(({ isWanted }) => isWanted())) {
-      const page = await scan(prefix, cursor).catch(asKvError);
+      const page = await scan(prefixes, cursor).catch(asKvError);
       if (page instanceof Error) {
         failingSinceMs ??= clock.monotonicMs();
         if (clock.monotonicMs() - failingSinceMs > FAILING_MS_MAX) return page;

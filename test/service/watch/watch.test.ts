@@ -4,6 +4,7 @@ import { latin1, latin1Bytes } from '../../../src/base/bytes.js';
 import { storedKey } from '../../../src/base/databases.js';
 import { COLLECTIONS_LEVEL } from '../../../src/membership/feature-level.js';
 import type { NodeOptions } from '../../../src/node/options.js';
+import { PrefixIndex } from '../../../src/replication/watch/prefix-index.js';
 import { Lister } from '../../../src/service/watch/lister.js';
 import { lateCommit } from '../../simulation/late-commit.js';
 import { joinAfterOverflow, joinBeforeNotification } from '../../simulation/late-join.js';
@@ -309,6 +310,22 @@ t.test('a further watcher of a prefix does not list a key that expired in a cloc
   await watch('k*', 'a', false);
   cluster.skew('a', 400);
   t.strictSame((await watch('k*', 'a', false)).take(), ['reset', 'synced']);
+});
+
+t.test('replicas index a prefix once, for all nodes and across lost links', async (t) => {
+  const { cluster, watch, set } = await rig();
+  await set('k:old', 'v');
+  const recorder = await watch('k:*');
+  for (const node of ['b', 'c']) (await watch('k:*', node)).watch.close();
+  const indexed = t.capture(PrefixIndex.prototype, 'add', PrefixIndex.prototype.add);
+  await cluster.run(70_000);
+  cluster.isolate('a');
+  for (const peer of ['b', 'c']) cluster.network.reset('a', peer);
+  await set('k:new', 'v');
+  cluster.heal();
+  await cluster.eventually(() => recorder.view.size === 2);
+  t.equal((await watch('k:*', 'c')).view.size, 2);
+  t.equal(indexed().length, 3, 'each replica has only added the new key');
 });
 
 t.test('watches are refused below their feature level', async (t) => {
