@@ -1,5 +1,6 @@
 /** A key whose records are damaged at most of its replicas can be written, and does not hold up the others. */
 import t from 'tap';
+import { CHANGE } from '../../src/wire/message-type.js';
 import { Cluster } from '../support/cluster.js';
 import { brief, type FrameClient } from '../support/frame-client.js';
 
@@ -88,4 +89,22 @@ t.test('damage to records that nobody asks for is found and mended while the oth
     const { damaged } = ((await cluster.status('a')).storage as { scrub: { damaged: number } }).scrub;
     t.equal(damaged, found, storage);
   }
+});
+
+t.test('corrupt on one of two replicas, below an abandoned promise: the key recovers', async (t) => {
+  const cluster = await Cluster.formed({ nodes: ['a', 'b'] });
+  await ask(cluster, 'a', (client) => client.set('k', 'right'));
+  await cluster.run(3000);
+  // The proposer never receives the promise.
+  cluster.network.cutOneWay('a', 'b');
+  void cluster.client('b').call(CHANGE, { op: 'delete' }, 'k');
+  await cluster.run(20);
+  for (const name of cluster.names) cluster.crash(name);
+  cluster.heal();
+  cluster.disk('a').corrupt(cluster.engineKey('k'), 19);
+  await cluster.until(Promise.all(cluster.names.map((name) => cluster.start(name))));
+  await cluster.run(30_000);
+  t.ok(cluster.isSound('a', 'k'));
+  t.equal(await ask(cluster, 'a', (client) => client.get('k')), 'right');
+  t.equal(await ask(cluster, 'b', (client) => client.set('k', 'new')), 'done');
 });

@@ -42,7 +42,8 @@ function rig(): Rig {
     },
   };
   const maintenance: Pick<Replica['maintenance'], 'restore'> = {
-    restore: (key: KeyRef, record) => restored.push([new TextDecoder().decode(key.key()), record?.length]),
+    restore: (key: KeyRef, record) =>
+      restored.push([new TextDecoder().decode(key.key()), record?.length]) > 0,
   };
   recovery.attach(coordinator as Coordinator, { maintenance } as Replica);
   return { clock, log, recovery, settled, asked, sources, restored };

@@ -12,7 +12,8 @@
  *    record is removed.
  * 4. If too few peers vote, because one is recovering or catching up and is itself waiting for this record, it reads
  *    from all peers and previous owners, voting or not. A version that none of them holds is gone
- *    (`recovery-quorum.ts`, rule 2).
+ *    (`recovery-quorum.ts`, rule 2). It does the same if the result of step 3 is below an outstanding promise, because
+ *    resolving that promise may need this replica's vote.
  */
 import { copyBytes } from '../../base/bytes.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
@@ -117,12 +118,13 @@ export class CorruptRecovery implements Responder {
     const id = this.#byToken.get(token);
     const fetched = this.#take(token);
     if (id === undefined || fetched === undefined) return;
-    this.#pending.delete(id);
-    this.#replica!.maintenance.restore(
+    const isDone = this.#replica!.maintenance.restore(
       fetched.key,
       length === 0 ? undefined : copyBytes(bytes.subarray(start, start + length)),
       fetched.from === 'all',
     );
+    if (isDone) this.#pending.delete(id);
+    else this.#fetch(id, { ...fetched, from: 'all' });
   }
 
   onWritten(): void {

@@ -23,18 +23,23 @@ export class Maintenance {
    * @param record undefined if they hold nothing.
    * @param isFromAll it is the newest record of all other replicas, read after every operation that this replica had promised has
    *   ended. Those promises can have no other outcome.
+   * @returns false if an outstanding promise prevents it.
    */
-  restore(key: KeyRef, record: Uint8Array | undefined, isFromAll = false): void {
+  restore(key: KeyRef, record: Uint8Array | undefined, isFromAll = false): boolean {
     const { committer, promises, trees, store, recentRepairs, onAbandoned } = this.#parts;
-    if (committer.isFailed || this.#records.find(key) !== CORRUPT) return;
+    if (committer.isFailed || this.#records.find(key) !== CORRUPT) return true;
     const { time, node } = record === undefined ? NO_VERSION : recordVersion(record, 0);
-    // Resolve the promise first. When the corruption is found again, the other replicas hold a record above the ballot.
-    if (!isFromAll && promises.isBelowOutstanding(key, 0, 0, time, node)) return onAbandoned(key);
+    // Once the promise is resolved, the other replicas hold a record above the ballot.
+    if (!isFromAll && promises.isBelowOutstanding(key, 0, 0, time, node)) {
+      onAbandoned(key);
+      return false;
+    }
     // The corrupt record's contribution to the tree is unknown, so the tree cannot be updated in place.
     trees.forget(slotOf(key.hashHi));
     if (record === undefined) store.remove(key.hashHi, key.hashLo, key.bytes, key.start, key.length);
     else if (this.#records.put(key, new RecordRef().setWhole(record)) !== 0)
       recentRepairs.remember(key.hashHi, key.hashLo, time, node);
+    return true;
   }
 
   /**
