@@ -87,6 +87,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     recentRepairs: new RecentRepairs(clock, !storage.isNew, options.rememberedMax),
     hasQuorumWithRoom: (slot) => hasQuorumWithRoom(coordinator.placement, slot),
     onCorrupt: (key, bound) => recovery.onFound(key, bound),
+    onStored: (key) => recovery.onStored(key),
     onAbandoned: (key) => coordinator.rewrite(key),
   });
   const heldVersions = new HeldVersions(held);

@@ -1,5 +1,6 @@
 /** A key whose records are damaged at most of its replicas can be written, and does not hold up the others. */
 import t from 'tap';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
 import { CHANGE } from '../../src/wire/message-type.js';
 import { Cluster } from '../support/cluster.js';
 import { brief, type FrameClient } from '../support/frame-client.js';
@@ -107,4 +108,20 @@ t.test('corrupt on one of two replicas, below an abandoned promise: the key reco
   t.ok(cluster.isSound('a', 'k'));
   t.equal(await ask(cluster, 'a', (client) => client.get('k')), 'right');
   t.equal(await ask(cluster, 'b', (client) => client.set('k', 'new')), 'done');
+});
+
+t.test('a key that is corrupt for a second time waits again before it is fetched', async (t) => {
+  const cluster = await Cluster.formed({ nodes: ['a', 'b'], options: { cacheBytes: 0 } });
+  for (const value of ['first', 'second']) {
+    await ask(cluster, 'a', (client) => client.set('k', value));
+    // These evict it from the cache.
+    for (let i = 0; i < 500; i++) await ask(cluster, 'a', (client) => client.set(`k${i}`, value.repeat(200)));
+    await cluster.run(REQUEST_TIMEOUT_MS_MAX * 2);
+    cluster.disk('a').corrupt(cluster.engineKey('k'), 19);
+    t.equal(await ask(cluster, 'a', (client) => client.get('k')), 'QUORUM_UNAVAILABLE!');
+    await cluster.run(1000);
+    t.notOk(cluster.isSound('a', 'k'), `${value} corruption`);
+  }
+  await cluster.run(REQUEST_TIMEOUT_MS_MAX * 2);
+  t.equal(await ask(cluster, 'a', (client) => client.get('k')), 'second');
 });

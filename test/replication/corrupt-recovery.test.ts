@@ -102,3 +102,14 @@ t.test('when too few have a vote all are asked; then it rests, and is tried agai
   t.strictSame(sources, ['enough', 'all', 'enough']);
   t.strictSame(restored, []);
 });
+
+t.test('a fetch that began before a write does not repair a later corruption', async (t) => {
+  const { clock, recovery, asked, restored } = rig();
+  recovery.onFound(keyRef('k'), BOUND);
+  clock.advance(REQUEST_TIMEOUT_MS_MAX * 2);
+  recovery.onFound(keyRef('k'), BOUND);
+  recovery.onStored(keyRef('k'));
+  recovery.onFound(keyRef('k'), BOUND);
+  recovery.onRead(asked[0]!, new Uint8Array(30), 2, 20);
+  t.strictSame([asked.length, restored], [1, []]);
+});

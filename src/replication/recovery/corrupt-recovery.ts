@@ -36,7 +36,7 @@ const RETRY_MS = 1000;
 const WAIT_MS = REQUEST_TIMEOUT_MS_MAX + 1000;
 /** Corrupt keys tracked at once. Further ones are picked up when they are found again. */
 const PENDING_MAX = 4096;
-/** A key that has not been found again for this long after its wait has most likely been overwritten. */
+/** A key that has not been found again for this long after its wait has most likely moved to other replicas. */
 const EXPIRE_MS = 60_000;
 
 interface PendingRepair {
@@ -102,6 +102,14 @@ export class CorruptRecovery implements Responder {
     const key = new KeyRef();
     key.set(new Uint8Array(found.key()), 0, found.length, found.hashHi, found.hashLo);
     this.#fetch(id, { key, from: 'enough' });
+  }
+
+  /** A stored record ends the key's repair. The replica votes again, so a later corruption needs a new wait and a new fetch. */
+  onStored(key: KeyRef): void {
+    if (this.#pending.size === 0) return;
+    const id = key.id();
+    if (!this.#pending.delete(id)) return;
+    for (const [token, fetchedId] of this.#byToken) if (fetchedId === id) this.#take(token);
   }
 
   #expirePending(): void {

@@ -93,6 +93,7 @@ export class LocalRecords {
     const store = this.#store;
     accepted.raise(recordTime(bytes, start));
     if (this.corruptKeys.size > 0) this.corruptKeys.delete(key);
+    this.#parts.onStored?.(key);
     // These come first, because the put overwrites what the lookup found.
     const heldStart = this.heldTime === 0 ? -1 : store.start;
     trees.replace(key.hashHi, key.hashLo, store.bytes, heldStart, bytes, start, key.database);

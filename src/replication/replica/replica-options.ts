@@ -39,6 +39,8 @@ export interface ReplicaOptions {
    * @param bound the highest version time that the record can have.
    */
   readonly onCorrupt: (key: KeyRef, bound: number) => void;
+  /** Called with every record that is queued, because it may replace a corrupt one. */
+  readonly onStored?: (key: KeyRef) => void;
   /** Called when an abandoned promise blocks a write to the key. Copy the key to keep it. */
   readonly onAbandoned: (key: KeyRef) => void;
 }
