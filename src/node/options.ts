@@ -63,8 +63,10 @@ export interface NodeOptions {
    * oldest, and replies UNSURE to superseded writes that are no newer than those.
    */
   readonly rememberedMax?: number;
-  /** Tests lower these. `queueBytesMax` limits the notifications that a replica keeps for one member. */
-  readonly watchLimits?: Partial<WatchLimits & { readonly queueBytesMax: number }> | undefined;
+  /** Tests lower these. `queueBytesMax` limits the notifications that a replica keeps for one member, and `indexBytesMax` its prefix index. */
+  readonly watchLimits?:
+    | Partial<WatchLimits & { readonly queueBytesMax: number; readonly indexBytesMax: number }>
+    | undefined;
   /** The maximum number of client connections; 10,000 by default. Members have a reserve on top of it. */
   readonly clientsMax?: number;
   /** The initial pipeline ordering mode of Redis connections; `fenced` by default. */

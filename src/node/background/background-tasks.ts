@@ -114,7 +114,7 @@ export function createBackgroundTasks(
     supportOf: (member) => peers.levelSupport(member),
   });
   const sweeper = new TransactionSweeper({ ...parts, log });
-  const watchLinks = new WatchLinks(parts, hasher, options.watchLimits?.queueBytesMax);
+  const watchLinks = new WatchLinks(parts, hasher, options);
   return {
     detection,
     antiEntropy,

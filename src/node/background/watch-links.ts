@@ -1,25 +1,29 @@
 /** Connects both sides of the watch protocol to the peer links (`src/docs/watch.md`). */
 import type { WatchMember } from '../../replication/watch/channel.js';
 import { Notifier } from '../../replication/watch/notifier.js';
-import { PrefixIndexes } from '../../replication/watch/prefix-index.js';
+import { PrefixIndex } from '../../replication/watch/prefix-index.js';
 import { Subscriptions } from '../../replication/watch/subscriptions.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { WATCH_POLL } from '../../wire/message-type.js';
 import type { PeerLink } from '../links/peer-link.js';
 import { notConnected } from '../links/pending-rpcs.js';
 import type { NodeParts } from '../node-parts.js';
+import type { NodeOptions } from '../options.js';
 import type { BackgroundTask } from './background-task.js';
 
 /** Several times the tick at which a replica answers an idle poll. */
 const TIMEOUT_MS = 3000;
+/** The prefix index takes at most this much of the node's memory limit. */
+const INDEX_MEMORY_SHARE = 1 / 16;
 
 export class WatchLinks implements BackgroundTask {
   readonly notifier: Notifier;
-  readonly indexes: PrefixIndexes;
+  readonly index: PrefixIndex;
   readonly subscriptions: Subscriptions;
   readonly #connections = new WeakMap<PeerLink, WatchMember>();
 
-  constructor(parts: NodeParts, hasher: KeyHasher, queueBytesMax: number | undefined) {
+  constructor(parts: NodeParts, hasher: KeyHasher, { watchLimits, memoryLimitBytes }: NodeOptions) {
+    const { queueBytesMax, indexBytesMax } = watchLimits ?? {};
     const { clock, store, coordinator, peers } = parts;
     const { name } = parts.self;
     const notifier = new Notifier({ ...parts, epoch: () => parts.state.epoch, queueBytesMax });
@@ -30,7 +34,8 @@ export class WatchLinks implements BackgroundTask {
         type === WATCH_POLL ? notifier.onPoll(name, body) : notifier.onTargets(name, body),
     };
     this.notifier = notifier;
-    this.indexes = new PrefixIndexes({ clock, store, isWatched: (prefix) => notifier.isWatched(prefix) });
+    const bytesMax = indexBytesMax ?? (memoryLimitBytes ? memoryLimitBytes * INDEX_MEMORY_SHARE : undefined);
+    this.index = new PrefixIndex({ clock, store, notifier, bytesMax });
     this.subscriptions = new Subscriptions({
       hasher,
       placement: () => coordinator.placement,
@@ -40,7 +45,7 @@ export class WatchLinks implements BackgroundTask {
 
   onTick(nowMs: number): void {
     this.notifier.onTick(nowMs);
-    this.indexes.onTick(nowMs);
+    this.index.onTick(nowMs);
     this.subscriptions.onTick();
   }
 

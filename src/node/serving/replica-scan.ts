@@ -1,18 +1,17 @@
 /** Serves ranges of this replica's records to the coordinator of a scan or backup, which is a peer or the local node. */
-import { compareBytes, latin1 } from '../../base/bytes.js';
+import { compareBytes } from '../../base/bytes.js';
 import { definite, type KvError } from '../../base/errors.js';
 import type { RecordScrub } from '../../replication/recovery/record-scrub.js';
 import {
   RUN_RECORDS_MAX,
   type ScanRangeRequest,
   type ScanRangeResult,
-  scanRange,
   slotsInRun,
   votelessSlots,
 } from '../../replication/replica/scan-range.js';
 import { scanIndexed } from '../../replication/watch/indexed-scan.js';
 import { LISTED_PREFIXES_MAX } from '../../replication/watch/listed-prefixes.js';
-import type { PrefixIndexes } from '../../replication/watch/prefix-index.js';
+import type { PrefixIndex } from '../../replication/watch/prefix-index.js';
 import { slotRange } from '../../storage/keyspace.js';
 import {
   type Body,
@@ -29,12 +28,12 @@ const BYTES_MAX = 4 * 1024 * 1024;
 export class ReplicaScan {
   readonly #parts: NodeParts;
   readonly #scrub: RecordScrub;
-  readonly #indexes: PrefixIndexes;
+  readonly #index: PrefixIndex;
 
-  constructor(parts: NodeParts, scrub: RecordScrub, indexes: PrefixIndexes) {
+  constructor(parts: NodeParts, scrub: RecordScrub, index: PrefixIndex) {
     this.#parts = parts;
     this.#scrub = scrub;
-    this.#indexes = indexes;
+    this.#index = index;
   }
 
   /**
@@ -42,15 +41,12 @@ export class ReplicaScan {
    *   purged.
    */
   async range(request: ScanRangeRequest): Promise<ScanRangeResult> {
-    const { store, isSound, backupViews, coordinator } = this.#parts;
+    const { backupViews, coordinator } = this.#parts;
     if (request.backup !== undefined) return backupViews.read(request.backup, request);
     const { placement } = coordinator;
     // Sample before reading: a slot that starts voting during the read may have been read while it was incomplete.
     const nonVoting = votelessSlots(this.#parts);
-    const indexes = request.watched?.map((prefix) => this.#indexes.use(latin1(prefix)));
-    const result = await (indexes === undefined
-      ? scanRange(store, request, isSound)
-      : scanIndexed(this.#parts, indexes, request));
+    const result = await scanIndexed(this.#parts, this.#index, request);
     const unreadable = result.voteless ?? [];
     this.#scrub.onUnreadable(unreadable);
     if (coordinator.placement !== placement) throw epochMismatch(coordinator.placement.epoch);

@@ -189,7 +189,7 @@ async function collectRuns(
 ): Promise<Runs> {
   const { prefix, watched, limit, values, r, finishesSlot = false } = request;
   const examined = prefix.length > 0 ? EXAMINED_MAX : limit;
-  // With its indexes, a replica can cover all slots in one run.
+  // With its prefix index, a replica can cover all slots in one run.
   const slots = watched === undefined ? Math.ceil(examined / context.recordsPerSlot) : SLOT_COUNT;
   // A page that starts inside a slot may find nothing more in it.
   const expected = from.length > SLOT_BYTES ? slots + 1 : slots;

@@ -1,11 +1,9 @@
-/** The prefixes that a listing names in REPLICA_SCAN. Every page carries them, so their number and length are bounded. */
+/** The prefixes that a listing names in REPLICA_SCAN. Every page carries them, so their number and size are bounded. */
 import { latin1Bytes } from '../../base/bytes.js';
-import { DATABASE_PREFIX_BYTES, databaseOf } from '../../base/databases.js';
-import { commonLength } from './target-index.js';
+import { commonLength, type Target } from './target-index.js';
 
 export const LISTED_PREFIXES_MAX = 1024;
-/** Not counting the database. */
-const PREFIX_BYTES_MAX = 256;
+const LISTED_BYTES_MAX = 256 * 1024;
 
 export interface ListedPrefixes {
   /** What all the prefixes start with. */
@@ -13,18 +11,27 @@ export interface ListedPrefixes {
   readonly watched: readonly Uint8Array[];
 }
 
-/** Covers one or more prefixes. If there are too many, it shortens them as little as possible, so that they coincide. */
-export function listedPrefixes(texts: readonly string[]): ListedPrefixes {
-  const starts = texts.map((text) => (databaseOf(latin1Bytes(text)) === 0 ? 0 : DATABASE_PREFIX_BYTES));
-  const cutTo = (length: number) => new Set(texts.map((text, i) => text.slice(0, starts[i]! + length)));
-  let [fits, tooLong] = [0, PREFIX_BYTES_MAX + 1];
-  while (tooLong - fits > 1) {
-    const length = (fits + tooLong) >>> 1;
-    if (cutTo(length).size <= LISTED_PREFIXES_MAX) fits = length;
-    else tooLong = length;
+/** Splits listings into passes. Each has neighbouring prefixes, so that it searches only a narrow range of the index. */
+export function inPasses<T extends { readonly target: Target }>(listings: readonly T[]): T[][] {
+  const passes: T[][] = [];
+  let bytes = 0;
+  for (const listing of [...listings].sort((a, b) => (a.target.text < b.target.text ? -1 : 1))) {
+    const [pass, { length }] = [passes.at(-1), listing.target.text];
+    bytes += length;
+    if (pass !== undefined && pass.length < LISTED_PREFIXES_MAX && bytes <= LISTED_BYTES_MAX)
+      pass.push(listing);
+    else {
+      passes.push([listing]);
+      bytes = length;
+    }
   }
+  return passes;
+}
+
+/** @param texts the one or more prefixes of a pass. */
+export function listedPrefixes(texts: readonly string[]): ListedPrefixes {
   return {
     prefix: latin1Bytes(texts.reduce((common, text) => common.slice(0, commonLength(common, text)))),
-    watched: [...cutTo(fits)].map(latin1Bytes),
+    watched: texts.map(latin1Bytes),
   };
 }

@@ -23,7 +23,7 @@ import {
   parseSubscriptionId,
   type TargetEdit,
 } from './messages.js';
-import { type Target, TargetIndex, targetId } from './target-index.js';
+import { TargetIndex } from './target-index.js';
 
 /** The default limit on the memory of one subscription's waiting notifications. */
 const QUEUE_BYTES_MAX = 8 * 1024 * 1024;
@@ -43,7 +43,8 @@ export interface NotifierOptions {
 class Subscription {
   readonly member: string;
   readonly id: number;
-  readonly targets = new Map<string, Target>();
+  readonly keys = new Set<string>();
+  readonly prefixes = new Set<string>();
   /** The newest version of each key. */
   readonly #queue = new RecencyMap<string, Version>();
   queueBytes = 0;
@@ -145,16 +146,22 @@ export class Notifier implements StoreListener {
     }
   }
 
-  /** Whether a member has subscribed to this prefix, or to anything under it. */
-  isWatched(prefix: string): boolean {
-    return this.#index.hasUnder(prefix);
+  /** Whether any member has subscribed to a prefix. */
+  get hasPrefixes(): boolean {
+    return [...this.#subscriptions.values()].some(({ prefixes }) => prefixes.size > 0);
+  }
+
+  /** The prefixes of all members, with duplicates. */
+  prefixes(): string[] {
+    return [...this.#subscriptions.values()].flatMap(({ prefixes }) => [...prefixes]);
   }
 
   drop(member: string): void {
     const subscription = this.#subscriptions.get(member);
     if (subscription === undefined) return;
     this.#subscriptions.delete(member);
-    for (const target of subscription.targets.values()) this.#index.delete(target, subscription);
+    for (const text of subscription.keys) this.#index.delete({ text, isPrefix: false }, subscription);
+    for (const text of subscription.prefixes) this.#index.delete({ text, isPrefix: true }, subscription);
     subscription.wake();
     if (this.#subscriptions.size === 0) this.#options.replica.listen(undefined);
   }
@@ -167,14 +174,13 @@ export class Notifier implements StoreListener {
   }
 
   #edit(subscription: Subscription, { target, isAdded }: TargetEdit): void {
-    const { targets } = subscription;
-    const id = targetId(target);
-    if (targets.has(id) === isAdded) return;
+    const texts = target.isPrefix ? subscription.prefixes : subscription.keys;
+    if (texts.has(target.text) === isAdded) return;
     if (isAdded) {
-      targets.set(id, target);
+      texts.add(target.text);
       this.#index.add(target, subscription);
     } else {
-      targets.delete(id);
+      texts.delete(target.text);
       this.#index.delete(target, subscription);
     }
   }

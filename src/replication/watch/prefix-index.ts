@@ -1,121 +1,179 @@
 /**
- * A replica's in-memory indexes of the keys under watched prefixes (`src/docs/watch.md`). They are a cache: dropping one
- * is always safe, and only makes the next listing scan the store.
+ * A replica's in-memory index of its keys, sorted within each slot, which exists while any prefix is watched (`src/docs/watch.md`). It is a
+ * cache: dropping a slot is always safe, and only makes the next listing scan that slot.
  */
-import { latin1 } from '../../base/bytes.js';
+import { latin1Bytes } from '../../base/bytes.js';
 import type { Clock } from '../../ports/clock.js';
-import { SLOT_COUNT } from '../../ring/slot.js';
-import { SLOT_BYTES, slotOfEngineKey } from '../../storage/keyspace.js';
+import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
+import { slotOfEngineKey } from '../../storage/keyspace.js';
 import type { KeyObserver, RecordStore } from '../../storage/record-store.js';
-import { type Target, TargetIndex } from './target-index.js';
+import { indexKey, indexPrefix } from './index-key.js';
+import type { Notifier } from './notifier.js';
+import { COVERED, PrefixSet } from './prefix-set.js';
+import { packedBytes, SortedKeys } from './sorted-keys.js';
 
-/** The default limit on the memory of all indexes. */
-const BYTES_MAX = 64 * 1024 * 1024;
-/** Estimated memory, without the bytes of the prefix and the keys. */
-const INDEX_BYTES = SLOT_COUNT + 1024;
-const SET_BYTES = 200;
-const KEY_BYTES = 64;
-/** An index outlives its last subscription by this long, so that it survives reconnects. */
+/** The limit on the keys' memory. Each slot has an equal share, which must be well within the capacity of {@link SortedKeys}. */
+const BYTES_MAX = 128 * 1024 * 1024;
+/** A build fills at most this much of a slot's share, so that only substantial growth causes another build. */
+const BUILD_FILL = 0.75;
+/** The most snapshots of the watched prefixes that slots may refer to. */
+const SNAPSHOTS_MAX = 16;
+/** The index outlives the last subscription to a prefix by this long, so that it survives reconnects. */
 const IDLE_MS_MAX = 60_000;
 
-export class PrefixIndex {
-  readonly target: Target;
-  /** Engine keys by slot, one character per byte. Some may have no record. */
-  readonly keys = new Map<number, Set<string>>();
-  /** 1 for each slot of which {@link keys} has every key under the prefix. */
-  readonly complete = new Uint8Array(SLOT_COUNT);
-  bytes: number;
-  usedAtMs = 0;
-
-  constructor(text: string) {
-    this.target = { text, isPrefix: true };
-    this.bytes = INDEX_BYTES + text.length;
-  }
-
-  add(engineKey: Uint8Array): void {
-    const [slot, id] = [slotOfEngineKey(engineKey), latin1(engineKey)];
-    const keys = this.keys.get(slot) ?? new Set();
-    if (keys.has(id)) return;
-    this.bytes += KEY_BYTES + id.length + (keys.size === 0 ? SET_BYTES : 0);
-    this.keys.set(slot, keys.add(id));
-  }
-
-  delete(engineKey: Uint8Array): void {
-    const [slot, id] = [slotOfEngineKey(engineKey), latin1(engineKey)];
-    const keys = this.keys.get(slot);
-    if (keys?.delete(id) !== true) return;
-    this.bytes -= KEY_BYTES + id.length + (keys.size === 0 ? SET_BYTES : 0);
-    if (keys.size === 0) this.keys.delete(slot);
-  }
+/** The keys that match a watched prefix for at least `depth` characters. */
+interface Scope {
+  readonly watched: PrefixSet;
+  readonly depth: number;
 }
 
-export interface PrefixIndexesOptions {
+interface SlotIndex {
+  /** Every key in the scope that has a record, and possibly some that have none. */
+  readonly keys: SortedKeys;
+  /** Undefined for all keys. */
+  readonly scope: Scope | undefined;
+}
+
+export interface IndexBuild {
+  /** @param keys those of all records in the slot that were queued before the build began, and still exist. */
+  addSlot(slot: Slot, keys: readonly string[]): void;
+  close(): void;
+}
+
+export interface PrefixIndexOptions {
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly store: Pick<RecordStore, 'keyObserver'>;
-  readonly isWatched: (prefix: string) => boolean;
-  readonly bytesMax?: number;
+  readonly notifier: Pick<Notifier, 'hasPrefixes' | 'prefixes'>;
+  /** Lowers the limit on the keys' memory. */
+  readonly bytesMax?: number | undefined;
 }
 
-export class PrefixIndexes implements KeyObserver {
-  readonly #options: PrefixIndexesOptions;
-  readonly #byPrefix = new Map<string, PrefixIndex>();
-  readonly #targets = new TargetIndex<PrefixIndex>();
+export class PrefixIndex implements KeyObserver {
+  readonly #options: PrefixIndexOptions;
+  readonly #slotBytesMax: number;
+  readonly #slots = new Map<number, SlotIndex>();
+  /** For each open build, the keys that have been put since it began, by slot. */
+  readonly #journals = new Set<Map<number, string[]>>();
+  #snapshot: PrefixSet | undefined;
+  #usedAtMs = 0;
 
-  constructor(options: PrefixIndexesOptions) {
+  constructor(options: PrefixIndexOptions) {
     this.#options = options;
+    this.#slotBytesMax = Math.min(options.bytesMax ?? BYTES_MAX, BYTES_MAX) / SLOT_COUNT;
   }
 
-  /** Finds or creates the index of a prefix. A new one follows the store's changes, but has no complete slot. */
-  use(prefix: string): PrefixIndex {
-    let index = this.#byPrefix.get(prefix);
-    if (index === undefined) {
-      index = new PrefixIndex(prefix);
-      this.#byPrefix.set(prefix, index);
-      this.#targets.add(index.target, index);
-      this.#options.store.keyObserver = this;
-    }
-    index.usedAtMs = this.#options.clock.monotonicMs();
-    return index;
+  /** The slot's indexed keys, if they include all under the listed prefixes. */
+  keysFor(slot: number, listed: PrefixSet): SortedKeys | undefined {
+    const index = this.#slots.get(slot);
+    const scope = index?.scope;
+    return scope === undefined || scope.watched.shortestMatch(listed) >= scope.depth
+      ? index?.keys
+      : undefined;
+  }
+
+  /** Keeps the index for another minute. */
+  touch(): void {
+    this.#usedAtMs = this.#options.clock.monotonicMs();
+  }
+
+  beginBuild(listed: PrefixSet): IndexBuild {
+    const journal = new Map<number, string[]>();
+    let watched: PrefixSet | undefined;
+    const snapshot = () => (watched ??= this.#snapshotWith(listed));
+    this.#journals.add(journal);
+    this.#options.store.keyObserver = this;
+    return {
+      addSlot: (slot, keys) => {
+        if (!this.#journals.has(journal)) return;
+        const all = journal.has(slot) ? [...new Set([...keys, ...journal.get(slot)!])] : keys;
+        const index = widestIndex(all, this.#slotBytesMax * BUILD_FILL, snapshot);
+        if (index !== undefined) this.#slots.set(slot, index);
+        // The prefix that does not fit may be gone by the next build.
+        else this.#snapshot = undefined;
+      },
+      close: () => void this.#journals.delete(journal),
+    };
   }
 
   onPut(engineKey: Uint8Array): void {
-    for (const index of covering(this.#targets, engineKey)) index.add(engineKey);
+    const key = indexKey(engineKey);
+    if (key === undefined) return;
+    const slot = slotOfEngineKey(engineKey);
+    for (const journal of this.#journals) {
+      if (journal.has(slot)) journal.get(slot)!.push(key);
+      else journal.set(slot, [key]);
+    }
+    const index = this.#slots.get(slot);
+    if (index === undefined) return;
+    const { keys, scope } = index;
+    if (scope === undefined || scope.watched.matchLength(key) >= scope.depth) keys.add(key);
+    if (keys.bytes > this.#slotBytesMax) this.#slots.delete(slot);
   }
 
   onRemove(engineKey: Uint8Array): void {
-    for (const index of covering(this.#targets, engineKey)) index.delete(engineKey);
+    const key = indexKey(engineKey);
+    if (key !== undefined) this.#slots.get(slotOfEngineKey(engineKey))?.keys.delete(key);
   }
 
   onStorageFailed(): void {
-    for (const index of this.#byPrefix.values()) this.#drop(index);
+    this.#drop();
   }
 
-  /** Drops the idle indexes, and then the largest ones, which save the least, until the rest fit the limit. */
   onTick(nowMs: number): void {
-    const { isWatched, bytesMax = BYTES_MAX } = this.#options;
-    let bytes = 0;
-    for (const index of this.#byPrefix.values()) {
-      if (isWatched(index.target.text)) index.usedAtMs = nowMs;
-      if (nowMs - index.usedAtMs > IDLE_MS_MAX) this.#drop(index);
-      else bytes += index.bytes;
-    }
-    if (bytes <= bytesMax) return;
-    for (const index of [...this.#byPrefix.values()].sort((a, b) => b.bytes - a.bytes)) {
-      this.#drop(index);
-      bytes -= index.bytes;
-      if (bytes <= bytesMax) return;
-    }
+    const { store, notifier } = this.#options;
+    if (store.keyObserver !== this) return;
+    if (notifier.hasPrefixes) this.#usedAtMs = nowMs;
+    else if (nowMs - this.#usedAtMs > IDLE_MS_MAX) this.#drop();
   }
 
-  /** Leaves the index's content alone, because a run that has already begun may still read it. */
-  #drop(index: PrefixIndex): void {
-    this.#byPrefix.delete(index.target.text);
-    this.#targets.delete(index.target, index);
-    if (this.#byPrefix.size === 0) this.#options.store.keyObserver = undefined;
+  /** Also voids the open builds. */
+  #drop(): void {
+    this.#slots.clear();
+    this.#journals.clear();
+    this.#snapshot = undefined;
+    this.#options.store.keyObserver = undefined;
+  }
+
+  /** The prefixes of all members, so that one scan also serves the listings that are still waiting. */
+  #snapshotWith(listed: PrefixSet): PrefixSet {
+    if (this.#snapshot?.shortestMatch(listed) === COVERED) return this.#snapshot;
+    this.#limitSnapshots();
+    const subscribed = this.#options.notifier.prefixes().map((text) => indexPrefix(latin1Bytes(text)));
+    this.#snapshot = new PrefixSet([...listed.texts, ...subscribed]);
+    return this.#snapshot;
+  }
+
+  /** Makes room for another snapshot, by dropping the slots of the least used ones. */
+  #limitSnapshots(): void {
+    const users = new Map<PrefixSet, number[]>();
+    for (const [slot, { scope }] of this.#slots) {
+      if (scope === undefined) continue;
+      if (!users.has(scope.watched)) users.set(scope.watched, []);
+      users.get(scope.watched)!.push(slot);
+    }
+    const byUse = [...users.values()].sort((a, b) => b.length - a.length);
+    for (const slot of byUse.slice(SNAPSHOTS_MAX - 1).flat()) this.#slots.delete(slot);
   }
 }
 
-/** The indexes to which a record belongs. Valid until the next call. */
-export function covering(targets: TargetIndex<PrefixIndex>, engineKey: Uint8Array): readonly PrefixIndex[] {
-  return targets.covering(engineKey, SLOT_BYTES, engineKey.length - SLOT_BYTES);
+/** Indexes all keys if they fit, and otherwise those nearest to the watched prefixes. Undefined if the watched keys alone do not fit. */
+function widestIndex(
+  keys: readonly string[],
+  bytesMax: number,
+  snapshot: () => PrefixSet,
+): SlotIndex | undefined {
+  let bytes = keys.reduce((sum, key) => sum + packedBytes(key), 0);
+  if (bytes <= bytesMax) return { keys: new SortedKeys(keys), scope: undefined };
+  const watched = snapshot();
+  const matches = keys.map((key) => watched.matchLength(key));
+  const bytesByMatch = new Map<number, number>();
+  for (const [i, match] of matches.entries())
+    if (match !== COVERED) bytesByMatch.set(match, (bytesByMatch.get(match) ?? 0) + packedBytes(keys[i]!));
+  for (const [match, omittedBytes] of [...bytesByMatch].sort(([a], [b]) => a - b)) {
+    bytes -= omittedBytes;
+    if (bytes > bytesMax) continue;
+    const depth = match + 1;
+    return { keys: new SortedKeys(keys.filter((_, i) => matches[i]! >= depth)), scope: { watched, depth } };
+  }
+  return undefined;
 }

@@ -67,17 +67,6 @@ export class TargetIndex<T> {
     for (let i = path.length - 1; i > 0; i--) prune(path[i - 1]!, path[i]!);
   }
 
-  /** Whether any target starts with this text. */
-  hasUnder(text: string): boolean {
-    let branch = this.#root;
-    for (let at = 0; at < text.length; at += branch.label.length) {
-      const child = branch.children?.get(text.charCodeAt(at));
-      if (child === undefined || !text.startsWith(child.label.slice(0, text.length - at), at)) return false;
-      branch = child;
-    }
-    return !branch.isUnused || (branch.children?.size ?? 0) > 0;
-  }
-
   /** The values of all targets that cover the key `bytes[start, start + length)`. Valid until the next call. */
   covering(bytes: Uint8Array, start = 0, length = bytes.length): readonly T[] {
     const found = this.#found;

@@ -1,12 +1,12 @@
 /**
- * Lists the keys under watched prefixes. A replica that has no index of a prefix yet examines its whole store. All
- * prefixes that are waiting therefore share one pass, and the node runs one pass at a time.
+ * Lists the keys under watched prefixes. A replica that has no prefix index yet examines its whole store. The prefixes
+ * that are waiting therefore share passes, and the node runs one pass at a time.
  */
 import { latin1 } from '../../base/bytes.js';
 import { asKvError, type KvError } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
 import type { VersionPage } from '../../replication/coordinator/scan-page.js';
-import { type ListedPrefixes, listedPrefixes } from '../../replication/watch/listed-prefixes.js';
+import { inPasses, type ListedPrefixes, listedPrefixes } from '../../replication/watch/listed-prefixes.js';
 import { type Target, TargetIndex } from '../../replication/watch/target-index.js';
 import type { Version } from '../../version/version.js';
 import { FAILING_MS_MAX } from './limits.js';
@@ -47,10 +47,14 @@ export class Lister {
 
   async #run(): Promise<void> {
     while (this.#waiting.length > 0) {
-      const listings = this.#waiting.filter(({ isWanted }) => isWanted());
+      const passes = inPasses(this.#waiting.filter(({ isWanted }) => isWanted()));
       this.#waiting = [];
-      const error = listings.length === 0 ? undefined : await this.#pass(listings);
-      for (const { onEnd } of listings) onEnd(error);
+      let error: KvError | undefined;
+      for (const listings of passes) {
+        // All passes need the same replicas, so the later ones would only fail later.
+        error ??= await this.#pass(listings);
+        for (const { onEnd } of listings) onEnd(error);
+      }
     }
     this.#isRunning = false;
   }

@@ -1,14 +1,16 @@
-/** Listings from a replica's prefix indexes, compared with the records that it holds. */
+/** Listings from a replica's prefix index, compared with the records that it holds. */
 import t from 'tap';
 import { latin1, latin1Bytes } from '../../../src/base/bytes.js';
-import { storedKey } from '../../../src/base/databases.js';
+import { isUnderPrefix, storedKey } from '../../../src/base/databases.js';
 import { definite } from '../../../src/base/errors.js';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
 import { EXAMINED_MAX } from '../../../src/replication/replica/scan-range.js';
 import { scanIndexed } from '../../../src/replication/watch/indexed-scan.js';
-import { LISTED_PREFIXES_MAX, listedPrefixes } from '../../../src/replication/watch/listed-prefixes.js';
-import { PrefixIndexes } from '../../../src/replication/watch/prefix-index.js';
-import { TargetIndex } from '../../../src/replication/watch/target-index.js';
+import { inPasses, LISTED_PREFIXES_MAX } from '../../../src/replication/watch/listed-prefixes.js';
+import { PrefixIndex } from '../../../src/replication/watch/prefix-index.js';
+import { PrefixSet } from '../../../src/replication/watch/prefix-set.js';
+import { SLOT_COUNT, type Slot } from '../../../src/ring/slot.js';
+import { slotOfEngineKey } from '../../../src/storage/keyspace.js';
 import { checkRecord, encodeRecord } from '../../../src/version/record.js';
 import { RecordRef } from '../../../src/version/record-ref.js';
 import { HASH_LO, replicaRig } from '../../replication/replica-rig.js';
@@ -21,28 +23,32 @@ const RUN = { prefix: new Uint8Array(0), limit: 7, bytesMax: 1e6, values: false,
 /** The number in a key selects its slot. */
 const hashOf = (key: string) => (Number(/\d+/.exec(key) ?? 0) % 4096) * 2 ** 20;
 
-async function indexRig(bytesMax = 1e9) {
+async function indexRig(slotBytesMax = 1e9) {
   const rig = await replicaRig({ cacheBytes: 0 });
   const { clock, store } = rig;
   const watched = new Set<string>();
-  const indexes = new PrefixIndexes({ clock, store, isWatched: (prefix) => watched.has(prefix), bytesMax });
+  const notifier = {
+    prefixes: () => [...watched],
+    get hasPrefixes() {
+      return watched.size > 0;
+    },
+  };
+  const index = new PrefixIndex({ clock, store, notifier, bytesMax: slotBytesMax * SLOT_COUNT });
   const parts = { ...rig, isSound: (_key: Uint8Array, record: Uint8Array) => checkRecord(record, HASH_LO) };
   const run = async (prefixes: string[], from: Uint8Array = new Uint8Array(2)) => {
     let isDone = false;
-    const result = scanIndexed(
-      parts,
-      prefixes.map((prefix) => indexes.use(prefix)),
-      { ...RUN, from },
-    ).finally(() => {
-      isDone = true;
-    });
+    const result = scanIndexed(parts, index, { ...RUN, from, watched: prefixes.map(latin1Bytes) }).finally(
+      () => {
+        isDone = true;
+      },
+    );
     while (!isDone) await rig.settle();
     return result;
   };
   return {
     ...rig,
     watched,
-    indexes,
+    index,
     run,
     put: (key: string) => store.put(hashOf(key), HASH_LO, latin1Bytes(key), 0, key.length, RECORD),
     remove: (key: string) => store.remove(hashOf(key), HASH_LO, latin1Bytes(key), 0, key.length),
@@ -52,32 +58,81 @@ async function indexRig(bytesMax = 1e9) {
         const { entries, upTo } = await run(prefixes, from);
         keys.push(...entries.map(([key]) => latin1(key, 2)));
         from = upTo;
-        indexes.onTick(clock.monotonicMs());
+        index.onTick(clock.monotonicMs());
       }
       return keys.sort();
     },
   };
 }
 
-for (const bytesMax of [1e9, 20_000, 0])
-  t.test(`listings agree with a model, with ${bytesMax} bytes for the indexes`, async (t) => {
-    const [rig, random, model] = [await indexRig(bytesMax), new SeededRandom(1), new Set<string>()];
-    const text = (length: number) => Array.from({ length }, () => 'a\xe9'[random.below(2)]).join('');
-    for (let round = 0; round < 60; round++) {
-      // The changes race with the build of an index.
-      const racing = rig.run([text(random.below(4))]);
+for (const slotBytesMax of [1e9, 200, 100, 40, 0])
+  t.test(`listings agree with a model, with ${slotBytesMax} bytes for each slot`, async (t) => {
+    const [rig, random, model] = [await indexRig(slotBytesMax), new SeededRandom(1), new Set<string>()];
+    const text = (length: number) => {
+      const key = Uint8Array.from({ length }, () => [0x61, 0xff][random.below(2)]!);
+      return latin1(storedKey(random.below(2), key));
+    };
+    for (let round = 0; round < 100; round++) {
+      // The changes race with a build.
+      const racing = rig.run([text(random.below(5))]);
       for (let i = 0; i < 10; i++) {
-        const key = text(3) + [0, 1, 255, 256, 2000, 4095][random.below(6)];
+        const key = text(1 + random.below(4)) + ['', 1, 255, 256, 2000, 4095][random.below(6)];
         if (model.delete(key)) rig.remove(key);
         else if (rig.put(key) > 0) model.add(key);
       }
       await racing;
       await rig.settle();
-      const prefixes = [text(random.below(4)), text(random.below(4))];
-      const expected = [...model].filter((key) => prefixes.some((prefix) => key.startsWith(prefix)));
+      const prefixes = Array.from({ length: 1 + random.below(5) }, () => text(random.below(6)));
+      const expected = [...model].filter((key) =>
+        prefixes.some((prefix) => isUnderPrefix(latin1Bytes(key), latin1Bytes(prefix))),
+      );
       t.strictSame(await rig.list(...prefixes), expected.sort(), `round ${round}`);
     }
   });
+
+t.test('a slot that is too large keeps the keys near the watched prefixes', async (t) => {
+  const rig = await indexRig(200);
+  for (const letter of 'abcdefghijklmnopqrstuvwxyz') rig.put(`session:${letter}`);
+  for (const key of ['room:a', 'room:b', 'config']) rig.put(key);
+  rig.watched.add('room:a').add('config');
+  await rig.list('room:a');
+  const scans = t.capture(rig.store, 'iterate', rig.store.iterate);
+  const scannedSlots = () =>
+    scans.args().map((range) => range.map((key) => slotOfEngineKey(key!)).join(' to '));
+  for (const [key, slots, why] of [
+    ['room:b', [], 'a sibling'],
+    ['config', [], 'a prefix that was subscribed'],
+    ['session:x', ['0 to 1'], 'an omitted key'],
+    ['session:x', [], 'the same again'],
+    ['room:a', [], 'the first prefix'],
+  ] as const)
+    t.strictSame([await rig.list(key), scannedSlots()], [[key], slots], why);
+  for (let i = 1; i < 20; i++) rig.put(`room:a${'x'.repeat(i)}`);
+  await rig.settle();
+  t.strictSame([await rig.list('config'), scannedSlots()], [['config'], ['0 to 1']], 'after an overflow');
+});
+
+t.test(
+  'a build includes the keys that were put behind its scan, unless the storage has failed',
+  async (t) => {
+    const [{ index, put }, all] = [await indexRig(), new PrefixSet(['\0'])];
+    const build = index.beginBuild(all);
+    put('late');
+    build.addSlot(0 as Slot, ['\0scanned']);
+    t.strictSame(index.keysFor(0, all)?.under(all), ['\0late', '\0scanned']);
+    index.onStorageFailed();
+    build.addSlot(0 as Slot, ['\0scanned']);
+    t.equal(index.keysFor(0, all), undefined);
+  },
+);
+
+t.test('slots refer to a bounded number of snapshots of the watched prefixes', async (t) => {
+  const { index } = await indexRig(0);
+  const listings = Array.from({ length: 40 }, (_, slot) => new PrefixSet([`\0${slot}:`]));
+  for (const [slot, listed] of listings.entries())
+    index.beginBuild(listed).addSlot(slot as Slot, ['\0other']);
+  t.equal(listings.filter((listed, slot) => index.keysFor(slot, listed)).length, 16);
+});
 
 t.test(
   'a large store is indexed in bounded steps, and later listings read only their own records',
@@ -130,42 +185,39 @@ t.test('corruption is reported as by an ordinary scan', async (t) => {
   t.strictSame(await damaged(), ['w']);
   rig.store.readStored = () => Promise.reject(definite('STORAGE_FAILED', 'a corrupt block'));
   t.strictSame(await damaged(), ['w'], 'also if the lookup fails');
+  rig.index.onStorageFailed();
   const iterate = rig.store.iterate.bind(rig.store);
   rig.store.iterate = (from, to) =>
     Object.defineProperty(iterate(from, to), 'corruptSlots', { value: new Set([5]) });
   for (const listing of ['first', 'second']) t.strictSame((await rig.run(['x'])).voteless, [5], listing);
 });
 
-t.test(
-  'the largest index is dropped first, and writes are no longer observed a minute after the last watch',
-  async (t) => {
-    const { indexes, watched, put, store } = await indexRig(20_000);
-    const [small, large] = [indexes.use('s'), indexes.use('l')];
-    watched.add('s').add('l');
-    for (let i = 0; i < 100; i++) put(`l${i}`);
-    indexes.onTick(1_000_000);
-    t.strictSame([indexes.use('s') === small, indexes.use('l') === large], [true, false]);
-    indexes.onTick(2_000_000);
-    watched.clear();
-    indexes.onTick(2_059_000);
-    t.equal(store.keyObserver, indexes);
-    indexes.onTick(2_061_000);
-    t.equal(store.keyObserver, undefined);
-  },
-);
+t.test('writes are no longer observed a minute after the last prefix watch', async (t) => {
+  const { index, watched, list, store } = await indexRig();
+  t.equal(store.keyObserver, undefined);
+  watched.add('w');
+  await list('w');
+  index.onTick(2_000_000);
+  watched.clear();
+  index.onTick(2_059_000);
+  t.equal(store.keyObserver, index);
+  index.onTick(2_061_000);
+  t.equal(store.keyObserver, undefined);
+});
 
-t.test('shortened prefixes cover the original ones, in every database', async (t) => {
-  for (const [count, expected, textOf] of [
-    [LISTED_PREFIXES_MAX, LISTED_PREFIXES_MAX, (i: number) => `user:${i}:`],
-    [5000, 50 * 16, (i: number) => `user:${`${i}`.padStart(4, '0')}:`],
-    [4096, 16, (i: number) => String.fromCharCode(i >>> 4)],
-    [32, 16, (i: number) => `${'x'.repeat(300)}${i}`],
+t.test('a pass has a bounded number and size of prefixes', async (t) => {
+  for (const [count, length, sizes] of [
+    [0, 4, []],
+    [LISTED_PREFIXES_MAX, 4, [LISTED_PREFIXES_MAX]],
+    [LISTED_PREFIXES_MAX + 1, 4, [LISTED_PREFIXES_MAX, 1]],
+    [70, 8192, [32, 32, 6]],
   ] as const) {
-    const keys = Array.from({ length: count }, (_, i) => storedKey(i % 16, latin1Bytes(textOf(i))));
-    const { watched } = listedPrefixes(keys.map((key) => latin1(key)));
-    const targets = new TargetIndex<true>();
-    for (const prefix of watched) targets.add({ text: latin1(prefix), isPrefix: true }, true);
-    t.equal(watched.length, expected);
-    t.ok(keys.every((key) => targets.covering(key).length > 0));
+    const listings = Array.from({ length: count }, (_, i) => ({
+      target: { text: `${i}`.padEnd(length), isPrefix: true },
+    }));
+    t.strictSame(
+      inPasses(listings).map((pass) => pass.length),
+      sizes,
+    );
   }
 });

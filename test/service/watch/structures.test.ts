@@ -29,8 +29,6 @@ t.test('the index finds exactly the covering targets while they come and go', as
     );
     actual.push([...index.covering(latin1Bytes(`b${key}a`), 1, key.length)].sort().join());
     expected.push(covering.map(targetId).sort().join());
-    actual.push(`${index.hasUnder(key.slice(1))}`);
-    expected.push(`${[...targets.values()].some((each) => each.text.startsWith(key.slice(1)))}`);
   }
   t.equal(actual.join('\n'), expected.join('\n'));
 });

@@ -312,12 +312,12 @@ t.test('a further watcher of a prefix does not list a key that expired in a cloc
   t.strictSame((await watch('k*', 'a', false)).take(), ['reset', 'synced']);
 });
 
-t.test('replicas index a prefix once, for all nodes and across lost links', async (t) => {
+t.test('replicas scan their store once, for all nodes and prefixes, and across lost links', async (t) => {
   const { cluster, watch, set } = await rig();
   await set('k:old', 'v');
   const recorder = await watch('k:*');
   for (const node of ['b', 'c']) (await watch('k:*', node)).watch.close();
-  const indexed = t.capture(PrefixIndex.prototype, 'add', PrefixIndex.prototype.add);
+  const builds = t.capture(PrefixIndex.prototype, 'beginBuild', PrefixIndex.prototype.beginBuild);
   await cluster.run(70_000);
   cluster.isolate('a');
   for (const peer of ['b', 'c']) cluster.network.reset('a', peer);
@@ -325,7 +325,15 @@ t.test('replicas index a prefix once, for all nodes and across lost links', asyn
   cluster.heal();
   await cluster.eventually(() => recorder.view.size === 2);
   t.equal((await watch('k:*', 'c')).view.size, 2);
-  t.equal(indexed().length, 3, 'each replica has only added the new key');
+  await set('user:1500:name', 'v');
+  const session = sessionAt(cluster, 'b');
+  const others = Array.from({ length: 2100 }, (_, i) => new WatchRecorder(session, `user:${i}:*`));
+  await cluster.eventually(() => others.every(({ isSynced }) => isSynced));
+  t.strictSame(
+    others.flatMap(({ view }) => [...view.keys()]),
+    ['user:1500:name'],
+  );
+  t.equal(builds().length, 0);
 });
 
 t.test('watches are refused below their feature level', async (t) => {

@@ -1,6 +1,6 @@
 /** Rules that make a watch show the latest state. */
 import { Notifier } from '../../../src/replication/watch/notifier.js';
-import { PrefixIndexes } from '../../../src/replication/watch/prefix-index.js';
+import { PrefixIndex } from '../../../src/replication/watch/prefix-index.js';
 import { Subscriptions } from '../../../src/replication/watch/subscriptions.js';
 import { Feed } from '../../../src/service/watch/feed.js';
 import { KeyReads } from '../../../src/service/watch/key-reads.js';
@@ -105,7 +105,7 @@ const indexNotUpdated: PlantedBug = {
   name: 'the index of a watched prefix misses the keys that are written after its build',
   run: simulated('watches', { ...WATCHING, faults: ['isolate'], faultEveryMs: 500, thinkMs: 100 }),
   seedsMax: 10,
-  plant: () => patch(PrefixIndexes.prototype, { onPut() {} }),
+  plant: () => patch(PrefixIndex.prototype, { onPut() {} }),
 };
 
 export const WATCH_BUGS: readonly PlantedBug[] = [
