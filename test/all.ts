@@ -1,8 +1,8 @@
 /**
  * `npm test`: runs all compiled test files, or those whose names contain a word of the command line, in a few processes at a time. Says a line for each file, all that a failed one printed, and at the end which have failed.
  *
- * Files named `….long.test.ts` are left to the long form (`support/long.ts`), unless they are named: real nodes are killed, paused and robbed of
- * their disks there, which the simulator does to virtual ones in every run.
+ * Files named `….long.test.ts` are left to the long form (`support/long.ts`), unless they are named. They are the slow ones: most
+ * faults of real nodes, large data, and comparisons with other programs.
  *
  * `--fuzz` keeps only the fuzz and property tests, which depend on `QUORAL_FUZZ_SEED`.
  *
@@ -53,11 +53,11 @@ const TOGETHER = [
 ];
 /** Files in them that take long, or measure. */
 const ALONE = [
-  'bench/compare-etcd',
-  'bench/compare-redis',
+  'bench/compare-etcd.long',
+  'bench/compare-redis.long',
   'cli/migration/import.long',
   'membership/detection-time.long',
-  'membership/false-alarms',
+  'membership/false-alarms.long',
   'storage/log/cluster',
   'storage/log/crashes',
   'storage/log/table-memory',
@@ -89,10 +89,11 @@ const { values, positionals } = parseArgs({
 // Those that start real nodes wait for half of their time.
 const jobs = Number(values.jobs ?? availableParallelism() + 1);
 const folder = join(projectRoot(), 'dist/test');
-const files = readdirSync(folder, { recursive: true, encoding: 'utf8' })
+// The sources decide, because the compiler leaves the output of a renamed file behind.
+const files = readdirSync(join(projectRoot(), 'test'), { recursive: true, encoding: 'utf8' })
   .map((path) => path.replaceAll('\\', '/'))
-  .filter((path) => path.endsWith('.test.js') && !path.includes('fixtures/'))
-  .map((path) => path.slice(0, -'.test.js'.length))
+  .filter((path) => path.endsWith('.test.ts') && !path.includes('fixtures/'))
+  .map((path) => path.slice(0, -'.test.ts'.length))
   .filter((name) =>
     positionals.length === 0
       ? IS_LONG || !name.endsWith('.long')

@@ -1,4 +1,4 @@
-/** `quoral/server`: its options, and nodes in memory. The rest is in `embed.long.test.ts`, the package in `install.test.ts`. */
+/** `quoral/server`: its options, and nodes in memory. The rest is in `embed.long.test.ts`, the package in `install.long.test.ts`. */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';

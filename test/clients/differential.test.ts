@@ -14,7 +14,7 @@ import { show } from './resp-reply.js';
 import { startRedis, startServers } from './servers.js';
 import { testWith } from './tools.js';
 
-const ROUNDS = Number(process.env.QUORAL_DIFFERENTIAL_ROUNDS ?? inLong(500, 60));
+const ROUNDS = Number(process.env.QUORAL_DIFFERENTIAL_ROUNDS ?? inLong(500, 15));
 const { QUORAL_DIFFERENTIAL_SEED: GIVEN } = process.env;
 const SEEDS =
   GIVEN === undefined ? fixedSeeds('differential').slice(0, inLong(undefined, 1)) : [Number(GIVEN)];

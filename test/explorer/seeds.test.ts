@@ -4,7 +4,7 @@ import { inLong } from '../support/long.js';
 import { fixedSeeds } from '../support/seeds.js';
 import { exploreSeeds } from './report.js';
 
-const SEEDS = fixedSeeds('explorer').slice(0, inLong(undefined, 4));
+const SEEDS = fixedSeeds('explorer').slice(0, inLong(undefined, 1));
 
 t.test('whatever the order, what was answered stays true', async (t) => {
   const tally = await exploreSeeds(SEEDS, (line) => t.comment(line));

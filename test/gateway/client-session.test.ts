@@ -6,6 +6,7 @@ import { HELLO, JOIN, PING, SCAN, STATUS } from '../../src/wire/message-type.js'
 import { Cluster } from '../support/cluster.js';
 import { fc } from '../support/fast-check.js';
 import { brief } from '../support/frame-client.js';
+import { inLong } from '../support/long.js';
 import { rawFrame } from '../support/wire.js';
 
 const NOTHING = new Uint8Array(0);
@@ -47,7 +48,7 @@ t.test('a stranger who says HELLO as a peer is refused', async (t) => {
 
 for (const [what, type, body] of [
   ['PING', PING, NOTHING],
-  ['STATUS', STATUS, Uint8Array.of(0x80)],
+  ...inLong([['STATUS', STATUS, Uint8Array.of(0x80)] as const], []),
   ['an unknown type', 0x7f, NOTHING],
 ] as const) {
   t.test(`a client that sends ${what} without end and reads nothing is paused`, async (t) => {

@@ -3,6 +3,7 @@ import t from 'tap';
 import { STATUS } from '../../src/wire/message-type.js';
 import { Cluster } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';
+import { IS_LONG } from '../support/long.js';
 import { encodeCommand, RespClient } from '../support/resp-client.js';
 
 async function closesWithin(
@@ -79,17 +80,18 @@ t.test('half a command that drips is not waited for without end', async (t) => {
   t.notOk(await closesWithin(cluster, slow, 90_000, 'PING\r\n'));
 });
 
-t.test('a reply that is read slowly is waited for, however long it takes', async (t) => {
-  const cluster = await Cluster.formed({ nodes: ['a'] });
-  const slow = await RespClient.connect(cluster, 'a', 'slow');
-  const value = 'x'.repeat(8 * 1024 * 1024);
-  t.equal(await slow.run('SET', 'big', value), '+OK');
-  cluster.network.windowBytes = 64 * 1024;
-  cluster.network.setDelayOneWay('a', 'slow', [1000, 1000]);
-  slow.send(encodeCommand(['GET', 'big']));
-  await cluster.eventually(() => slow.isClosed || slow.replies.length === 2, 600_000);
-  t.equal(slow.replies[1]?.length, value.length + 2);
-});
+if (IS_LONG)
+  t.test('a reply that is read slowly is waited for, however long it takes', async (t) => {
+    const cluster = await Cluster.formed({ nodes: ['a'] });
+    const slow = await RespClient.connect(cluster, 'a', 'slow');
+    const value = 'x'.repeat(8 * 1024 * 1024);
+    t.equal(await slow.run('SET', 'big', value), '+OK');
+    cluster.network.windowBytes = 64 * 1024;
+    cluster.network.setDelayOneWay('a', 'slow', [1000, 1000]);
+    slow.send(encodeCommand(['GET', 'big']));
+    await cluster.eventually(() => slow.isClosed || slow.replies.length === 2, 600_000);
+    t.equal(slow.replies[1]?.length, value.length + 2);
+  });
 
 t.test('a native client that never reads is disconnected', async (t) => {
   const cluster = await Cluster.formed({ nodes: ['a'] });

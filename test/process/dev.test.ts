@@ -4,7 +4,7 @@ import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { inLong } from '../support/long.js';
+import { IS_LONG, inLong } from '../support/long.js';
 import { close, freeBasePort, freePorts, HOST, isFree, listen } from './ports.js';
 import { isRunning, type Program, run, startProgram, until } from './program.js';
 
@@ -17,67 +17,72 @@ interface Place {
   readonly data: string;
 }
 
-t.test('the nodes serve, stop at Ctrl-C, and find their data again, even when one has none', async (t) => {
-  const added = `n${NODES + 1}`;
-  const place = await makePlace(t);
-  const host = `${HOST}:${place.basePort}`;
-  const kvcli = (args: string[], input?: Uint8Array) =>
-    run(t, 'kvcli', ['-h', host, ...args], input === undefined ? {} : { input });
-  const dev = await startDev(t, place);
-  const pids = pidsOf(dev, place, t);
-  const typed = spawnSync('sh', { cwd: tmpdir(), input: commandsToTry(dev).join('\n'), encoding: 'utf8' });
-  t.matchStrict(
-    typed.stdout,
-    /^hello\n?n1 at 127\.0\.0\.1:\d+ /m,
-    `as printed, in another folder: ${typed.stderr}`,
-  );
-  // The node that one of these commands has added leaves again.
-  t.matchStrict((await kvcli(['members'])).stdout.toString(), new RegExp(`^${added} .* alive `, 'm'));
-  const removed = await kvcli(['dev', 'remove', '--wait']);
-  t.matchStrict(removed.stdout.toString(), new RegExp(`^${added} +leaves (.|\\n)*\\ndone in `, 'm'));
-  t.strictSame(outcome(await kvcli(['set', 'foo', 'bar'])), [0, '', ''], 'set is silent');
-  t.strictSame(outcome(await kvcli(['get', 'foo'])), [0, 'bar', ''], 'get writes the bytes and nothing else');
-  t.strictSame(outcome(await kvcli(['get', 'nobody'])), [1, '', ''], 'an absent key is exit code 1');
-  t.equal((await kvcli(['set', 'bytes', '-'], BYTES)).code, 0);
-  t.ok((await kvcli(['get', 'bytes'])).stdout.equals(BYTES), 'any bytes come back as they went');
-  const refused = await kvcli(['-w', '4', 'set', 'foo', 'never']);
-  t.strictSame([refused.code, refused.stdout.length], [2, 0], 'an error is exit code 2');
-  t.matchStrict(refused.stderr, /QUORUM_UNAVAILABLE.*did not happen/);
-  const [elsewhere] = await freePorts(1);
-  const unreachable = await run(t, 'kvcli', ['-h', `${HOST}:${elsewhere}`, 'get', 'foo']);
-  t.strictSame([unreachable.code, unreachable.stdout.length], [2, 0], 'so is a node that is not there');
-  t.matchStrict(unreachable.stderr, new RegExp(`${HOST}:${elsewhere}`));
-  // It tells its clients for some seconds that it is no member any more.
-  await dev.says(new RegExp(`${added} │ has left the cluster`));
-  await stopWith(t, dev, [dev.pid]);
-  await nothingIsLeft(t, place, pids);
+if (IS_LONG)
+  t.test('the nodes serve, stop at Ctrl-C, and find their data again, even when one has none', async (t) => {
+    const added = `n${NODES + 1}`;
+    const place = await makePlace(t);
+    const host = `${HOST}:${place.basePort}`;
+    const kvcli = (args: string[], input?: Uint8Array) =>
+      run(t, 'kvcli', ['-h', host, ...args], input === undefined ? {} : { input });
+    const dev = await startDev(t, place);
+    const pids = pidsOf(dev, place, t);
+    const typed = spawnSync('sh', { cwd: tmpdir(), input: commandsToTry(dev).join('\n'), encoding: 'utf8' });
+    t.matchStrict(
+      typed.stdout,
+      /^hello\n?n1 at 127\.0\.0\.1:\d+ /m,
+      `as printed, in another folder: ${typed.stderr}`,
+    );
+    // The node that one of these commands has added leaves again.
+    t.matchStrict((await kvcli(['members'])).stdout.toString(), new RegExp(`^${added} .* alive `, 'm'));
+    const removed = await kvcli(['dev', 'remove', '--wait']);
+    t.matchStrict(removed.stdout.toString(), new RegExp(`^${added} +leaves (.|\\n)*\\ndone in `, 'm'));
+    t.strictSame(outcome(await kvcli(['set', 'foo', 'bar'])), [0, '', ''], 'set is silent');
+    t.strictSame(
+      outcome(await kvcli(['get', 'foo'])),
+      [0, 'bar', ''],
+      'get writes the bytes and nothing else',
+    );
+    t.strictSame(outcome(await kvcli(['get', 'nobody'])), [1, '', ''], 'an absent key is exit code 1');
+    t.equal((await kvcli(['set', 'bytes', '-'], BYTES)).code, 0);
+    t.ok((await kvcli(['get', 'bytes'])).stdout.equals(BYTES), 'any bytes come back as they went');
+    const refused = await kvcli(['-w', '4', 'set', 'foo', 'never']);
+    t.strictSame([refused.code, refused.stdout.length], [2, 0], 'an error is exit code 2');
+    t.matchStrict(refused.stderr, /QUORUM_UNAVAILABLE.*did not happen/);
+    const [elsewhere] = await freePorts(1);
+    const unreachable = await run(t, 'kvcli', ['-h', `${HOST}:${elsewhere}`, 'get', 'foo']);
+    t.strictSame([unreachable.code, unreachable.stdout.length], [2, 0], 'so is a node that is not there');
+    t.matchStrict(unreachable.stderr, new RegExp(`${HOST}:${elsewhere}`));
+    // It tells its clients for some seconds that it is no member any more.
+    await dev.says(new RegExp(`${added} │ has left the cluster`));
+    await stopWith(t, dev, [dev.pid]);
+    await nothingIsLeft(t, place, pids);
 
-  const again = await startDev(t, place);
-  const newPids = pidsOf(again, place, t);
-  t.strictSame(outcome(await kvcli(['get', 'foo'])), [0, 'bar', ''], 'the data is there');
-  t.ok((await kvcli(['get', 'bytes'])).stdout.equals(BYTES));
-  // A terminal sends Ctrl-C to everything that runs in it.
-  await stopWith(t, again, [again.pid, ...newPids]);
-  await nothingIsLeft(t, place, newPids);
+    const again = await startDev(t, place);
+    const newPids = pidsOf(again, place, t);
+    t.strictSame(outcome(await kvcli(['get', 'foo'])), [0, 'bar', ''], 'the data is there');
+    t.ok((await kvcli(['get', 'bytes'])).stdout.equals(BYTES));
+    // A terminal sends Ctrl-C to everything that runs in it.
+    await stopWith(t, again, [again.pid, ...newPids]);
+    await nothingIsLeft(t, place, newPids);
 
-  // The first node is the one that founds when there is nothing; here there is a cluster, which it has to join.
-  await rm(join(place.data, 'n1'), { recursive: true });
-  const third = await startDev(t, place);
-  const lastPids = pidsOf(third, place, t);
-  t.strictSame(
-    outcome(await kvcli(['get', 'foo'])),
-    [0, 'bar', ''],
-    'without the data of n1 everything is there',
-  );
-  t.ok((await kvcli(['get', 'bytes'])).stdout.equals(BYTES));
-  t.equal((await kvcli(['health', '--wait'])).code, 0, 'n1 gets its data back');
-  const { stdout } = await kvcli(['--json', 'status']);
-  t.equal(JSON.parse(stdout.toString()).state, 'serving');
-  t.strictSame(outcome(await kvcli(['set', 'foo', 'new'])), [0, '', '']);
-  t.strictSame(outcome(await kvcli(['get', 'foo'])), [0, 'new', '']);
-  await stopWith(t, third, [third.pid]);
-  await nothingIsLeft(t, place, lastPids);
-});
+    // The first node is the one that founds when there is nothing; here there is a cluster, which it has to join.
+    await rm(join(place.data, 'n1'), { recursive: true });
+    const third = await startDev(t, place);
+    const lastPids = pidsOf(third, place, t);
+    t.strictSame(
+      outcome(await kvcli(['get', 'foo'])),
+      [0, 'bar', ''],
+      'without the data of n1 everything is there',
+    );
+    t.ok((await kvcli(['get', 'bytes'])).stdout.equals(BYTES));
+    t.equal((await kvcli(['health', '--wait'])).code, 0, 'n1 gets its data back');
+    const { stdout } = await kvcli(['--json', 'status']);
+    t.equal(JSON.parse(stdout.toString()).state, 'serving');
+    t.strictSame(outcome(await kvcli(['set', 'foo', 'new'])), [0, '', '']);
+    t.strictSame(outcome(await kvcli(['get', 'foo'])), [0, 'new', '']);
+    await stopWith(t, third, [third.pid]);
+    await nothingIsLeft(t, place, lastPids);
+  });
 
 t.test('who writes from the first moment on gets through, and all nodes come up', async (t) => {
   const place = await makePlace(t);

@@ -6,7 +6,7 @@ import t from 'tap';
 import { inLong } from '../support/long.js';
 import { ALL_FAULTS, type Outcome, runWorkload, type WorkloadOptions } from '../support/workload.js';
 
-const SEEDS = Number(process.env.QUORAL_SEEDS ?? inLong(30, 12));
+const SEEDS = Number(process.env.QUORAL_SEEDS ?? inLong(30, 6));
 const FIRST_SEED = Number(process.env.QUORAL_SEED ?? 1);
 
 /** Long delays, one key and busy clients: many writes overtake each other. */

@@ -28,7 +28,7 @@ t.test('what does not come as expected is a failure, with the reason', async (t)
   t.equal(await runScenario('no-such-scenario'), undefined);
 });
 
-for (const { name, story } of sampleOf([...SCENARIOS.values()], 4)) {
+for (const { name, story } of sampleOf([...SCENARIOS.values()], 8)) {
   t.test(`${name}: ${story}`, async (t) => {
     const outcome = await runScenario(name);
     t.equal(outcome?.failure, undefined, `${outcome?.checks} expectations`);

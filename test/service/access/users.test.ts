@@ -4,6 +4,7 @@ import { latin1, toBytes } from '../../../src/base/bytes.js';
 import { USERS_KEY } from '../../../src/base/system-keys.js';
 import { GUESSES_BURST, GUESSES_PER_SECOND, GuessLimit } from '../../../src/service/access/guess-limit.js';
 import type { ServiceSession } from '../../../src/service/session.js';
+import { inLong } from '../../support/long.js';
 import { VIRTUAL_SCRYPT_MS } from '../../support/virtual-crypto.js';
 import { AccessRig, outcomeOf, PASSWORD } from './rig.js';
 
@@ -218,7 +219,7 @@ t.test('scans, their cursors, hot keys and the slow log show only readable keys'
   await cluster.until(Promise.all([...visible, ...hidden].map((key) => write(root, key))));
   await rig.setUser('app', 'on nopass +@all ~m:* %W~*');
   const session = await rig.logIn('app', '');
-  for (const limit of [1, 7, 500]) {
+  for (const limit of inLong([1, 7, 500], [7, 500])) {
     const { keys, cursors } = await scanAll(rig, session, limit);
     t.strictSame(keys, [...visible].sort(), `pages of ${limit}`);
     t.strictSame(
