@@ -316,17 +316,18 @@ await test('a cluster below level 6 is refused before any write, unless the sour
 });
 
 await test('a key that is rewritten during the import is copied in a state that it had', async (t) => {
-  // A string never has a TTL, and a hash always has one.
-  const flip = `for i = 1, 50 do
+  // A string never has a TTL, and a hash always has one. The writer can fall into step with the import, and a key that changes its type at
+  // every round trip is rightly reported as a failure. Only half of the keys therefore change that often.
+  const flip = `for i = 1, (ARGV[1] % 8 == 0 and 50 or 25) do
     local key = 'k' .. i
     if redis.call('TYPE', key).ok ~= 'string' then redis.call('SET', key, 's')
     else redis.call('DEL', key) redis.call('HSET', key, 'f', 'h') redis.call('EXPIRE', key, 3600) end
   end`;
-  const source = await sourceWith(t, [['EVAL', flip, 0]]);
+  const source = await sourceWith(t, [['EVAL', flip, 0, 0]]);
   const writer = await RespClient.open(t, source);
   let isWriting = true;
   const writing = (async () => {
-    while (isWriting) await writer.command('EVAL', flip, 0);
+    for (let round = 1; isWriting; round++) await writer.command('EVAL', flip, 0, round);
   })();
   const run = await kvcli(target, ['import', `redis://${source}`, '--concurrency', '5', '--json']);
   isWriting = false;
