@@ -88,6 +88,13 @@ export class Admission {
     return body.change === 'join' ? plannedJoin(body)(config) : this.#validate(body).change(config);
   }
 
+  /** Whether the change declares a member dead that has lost its link to this node, but is not suspected yet. */
+  awaitsDetection(body: Body): boolean {
+    const { name: own, isAlive, members } = this.#options;
+    const { dead } = body.change === 'join' ? { dead: [] } : parseChangeRequest(body);
+    return dead.some((name) => name !== own && isAlive(name) && members.connection(name) === 'down');
+  }
+
   #validate(body: Body): ChangeRequest {
     const { state, requireCopies } = this.#options;
     const request = parseChangeRequest(body);

@@ -151,6 +151,18 @@ t.test('a dead member is given up, and every key has its replicas again', async 
   await cluster.eventually(() => copies(cluster) === '3');
 });
 
+for (const plan of [true, false]) {
+  t.test(
+    `a removal can be ${plan ? 'planned' : 'requested'} immediately after the member crashes`,
+    async (t) => {
+      const cluster = await filled(['a', 'b', 'c', 'd']);
+      cluster.crash('b');
+      await cluster.run(50);
+      t.equal(await cluster.change('a', 'remove', { name: 'b', plan }), 'done');
+    },
+  );
+}
+
 t.test('who was removed while it was away learns it', async (t) => {
   const cluster = await filled(['a', 'b', 'c', 'd']);
   for (const name of ['a', 'd']) {

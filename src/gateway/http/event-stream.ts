@@ -1,10 +1,10 @@
 /** Server-sent events: their encoding and headers, and the streams that poll the cluster's state. */
 import { definite } from '../../base/errors.js';
 import type { HttpRequest, HttpResponse } from '../../ports/http.js';
+import { pause } from '../../ports/pause.js';
 import { STATUS } from '../../service/access/permission.js';
 import type { HttpContext } from './context.js';
 import { EVENTS_TYPE } from './negotiation.js';
-import { pause } from './pause.js';
 import { problemOf } from './problem.js';
 
 const LISTENERS_MAX = 1000;

@@ -3,9 +3,10 @@
  */
 import { definite, messageOf } from '../../base/errors.js';
 import { planOf } from '../../membership/change-plan.js';
-import { memberNamed } from '../../membership/cluster-config.js';
+import { type ClusterConfig, memberNamed } from '../../membership/cluster-config.js';
 import { describePendingChanges, moveProgress } from '../../membership/move-progress.js';
 import { LOG_LEVELS, type Log } from '../../ports/log.js';
+import { pause } from '../../ports/pause.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { SLOT_COUNT } from '../../ring/slot.js';
 import { type Body, integerField, mapField } from '../../wire/body.js';
@@ -35,6 +36,9 @@ export interface AdminOptions {
 
 /** A member that does not respond within this time is left out. */
 const MOVES_TIMEOUT_MS = 1000;
+/** How long a removal waits for the failure detector, which normally suspects a crashed member within a second. */
+const DETECTION_WAIT_MS = 4000;
+const DETECTION_POLL_MS = 50;
 
 export class Admin {
   readonly #options: AdminOptions;
@@ -100,12 +104,23 @@ export class Admin {
    * @throws KvError if the change is refused, or `NOT_A_MEMBER`.
    */
   async change(body: Body): Promise<Body> {
-    const { parts, hasher, name } = this.#options;
-    const { config } = parts.state;
-    if (config === undefined || memberNamed(config, name) === undefined) throw notAMember();
+    const { parts, hasher } = this.#options;
+    const untilMs = parts.clock.monotonicMs() + DETECTION_WAIT_MS;
+    let config = this.#memberConfig();
+    while (parts.admission.awaitsDetection(body) && parts.clock.monotonicMs() < untilMs) {
+      await pause(parts.clock, DETECTION_POLL_MS);
+      config = this.#memberConfig();
+    }
     if (body.plan !== true) return parts.admission.onChange(body);
     const after = parts.admission.preview(body, config);
     return { plan: planOf(config, after, this.#slotBytes(), hasher) };
+  }
+
+  #memberConfig(): ClusterConfig {
+    const { parts, name } = this.#options;
+    const { config } = parts.state;
+    if (config === undefined || memberNamed(config, name) === undefined) throw notAMember();
+    return config;
   }
 
   /** The estimated size of one replica of a slot: the average over this node's slots. */

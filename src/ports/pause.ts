@@ -1,5 +1,5 @@
 /** Promise-based delays and timeouts on the node's clock. */
-import type { Clock } from '../../ports/clock.js';
+import type { Clock } from './clock.js';
 
 export function pause(clock: Clock, milliseconds: number): Promise<void> {
   return new Promise((resolve) => {
