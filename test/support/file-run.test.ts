@@ -20,6 +20,11 @@ t.test('one that takes too long is ended', async (t) => {
   t.ok(run.failed >= 1);
 });
 
+t.test('the timeout holds even if a descendant keeps the output open', async (t) => {
+  const run = await runFiles(FOLDER, ['support/fixtures/orphaning'], { timeoutMs: 2000 });
+  t.matchStrict(run, { problem: 'it took longer than 2 s' });
+});
+
 t.test('one that is not there has failed', async (t) => {
   const run = await runFiles(FOLDER, ['support/fixtures/none']);
   t.matchStrict(run, { failed: 1, problem: 'exit code 1', failures: { length: 0 } });

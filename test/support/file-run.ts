@@ -79,7 +79,12 @@ export async function runFiles(
   const end = (reason: string): void => {
     ending ??= reason;
     child.kill('SIGTERM');
-    setTimeout(() => child.kill('SIGKILL'), LAST_WORDS_MS).unref();
+    setTimeout(() => {
+      child.kill('SIGKILL');
+      // A descendant that inherited these pipes would delay the `close` event for as long as it runs.
+      child.stdout.destroy();
+      child.stderr.destroy();
+    }, LAST_WORDS_MS).unref();
   };
   const timer = setTimeout(() => end(`it took longer than ${timeoutMs / 1000} s`), timeoutMs);
   let silence: NodeJS.Timeout | undefined;
