@@ -7,8 +7,9 @@ import type { TrialCertificates } from '../cli/tls/certificates.js';
 import { definite, messageOf } from '../src/base/errors.js';
 import type { Address } from '../src/ports/network.js';
 import { ControlConnection } from './control-connection.js';
+import { freeAddress } from './free-ports.js';
 import { fetchRing } from './node-facts.js';
-import { freeAddress, NodeProcess } from './node-process.js';
+import { NodeProcess } from './node-process.js';
 import { type Shell, sleep } from './shell.js';
 
 const START_TIMEOUT_MS = 60_000;
@@ -133,7 +134,7 @@ export class Cluster {
     const first = this.#nodes[0];
     const node = new NodeProcess({
       name,
-      address: await freeAddress(this.#shell),
+      address: await freeAddress(),
       data: dataOf?.[name] ?? join(this.#directory!, name),
       options: ['--fsync', fsync, '--storage', storage, ...this.#tlsFlags, ...flags, ...more],
       kvd,

@@ -13,10 +13,6 @@ const KVD = fileURLToPath(new URL('../cli/kvd.js', import.meta.url));
 const STOP_TIMEOUT_MS = 15_000;
 /** How much of a node's last output is kept, to show when it dies. */
 const OUTPUT_CHARACTERS_KEPT = 4000;
-/** Below the ports that the system gives to outgoing connections: one of those could take a port while its node is down. */
-const PORT_FROM = 20_000;
-const PORTS = 12_000;
-const PORT_ATTEMPTS = 100;
 
 export interface NodeSpec {
   readonly name: string;
@@ -116,29 +112,4 @@ export class NodeProcess {
     await this.#ended;
     shell.clock.clearTimer(timer);
   }
-}
-
-/** An address of this machine that nothing listens on just now, and that no outgoing connection is given. */
-export async function freeAddress(shell: Shell): Promise<Address> {
-  const first = Math.floor(shell.clock.wallMs() * 7 + process.pid * 13) % PORTS;
-  for (let attempt = 0; ; attempt++) {
-    const port = PORT_FROM + ((first + attempt * 11) % PORTS);
-    try {
-      const listener = await shell.network.listen(`127.0.0.1:${port}`, (connection) => {
-        connection.destroy();
-        return { onData() {}, onDrain() {}, onClose() {} };
-      });
-      await listener.close();
-      return listener.address;
-    } catch (error) {
-      if (attempt === PORT_ATTEMPTS) throw error;
-    }
-  }
-}
-
-/** Distinct free addresses, for servers that must know each other's addresses before any of them starts. */
-export async function freeAddresses(shell: Shell, count: number): Promise<Address[]> {
-  const addresses = new Set<Address>();
-  while (addresses.size < count) addresses.add(await freeAddress(shell));
-  return [...addresses];
 }

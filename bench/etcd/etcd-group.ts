@@ -6,7 +6,7 @@ import { messageOf } from '../../src/base/errors.js';
 import type { Address } from '../../src/ports/network.js';
 import type { ServerGroup } from '../comparison/server-group.js';
 import type { Program } from '../comparison/server-process.js';
-import { freeAddresses } from '../node-process.js';
+import { freeAddresses } from '../free-ports.js';
 import { EtcdClient } from './etcd-client.js';
 
 export const MEMBERS = 3;
@@ -28,7 +28,7 @@ export const ETCD: Program = {
 
 /** Resolves once the members have elected a leader. */
 export async function startEtcd(group: ServerGroup): Promise<void> {
-  const addresses = await freeAddresses(group.shell, 2 * MEMBERS);
+  const addresses = await freeAddresses(2 * MEMBERS);
   const members = addresses.slice(0, MEMBERS).map((client, i) => ({
     name: `m${i + 1}`,
     client,

@@ -4,7 +4,7 @@ import { Flusher } from '../../src/wire/outbox.js';
 import type { Cluster } from '../cluster.js';
 import { type CommandHost, type CommandReport, withCluster } from '../command.js';
 import { type DrivenConnection, openConnections, openEach } from '../connection.js';
-import { freeAddress } from '../node-process.js';
+import { freeAddresses } from '../free-ports.js';
 import { Payload } from '../payload.js';
 import { preload } from '../preload.js';
 import { processCpuUs, processGroupCpuUs } from '../process-cpu.js';
@@ -32,9 +32,7 @@ export async function http(args: readonly string[], host: CommandHost): Promise<
   const { shell } = host;
   const { nodes: size } = settings;
   shell.say(`starting ${size} nodes`);
-  const free = new Set<Address>();
-  while (free.size < size) free.add(await freeAddress(shell));
-  const addresses = [...free];
+  const addresses = await freeAddresses(size);
   const options = { size, fsync: 'everysec', storage: 'log', dataParent, http: addresses } as const;
   return withCluster(options, host, async (cluster) => {
     const bench = new HttpBench(settings, shell, cluster, addresses);

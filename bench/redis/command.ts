@@ -28,7 +28,7 @@ export async function compareWithRedis(args: readonly string[], host: CommandHos
     return withCluster(options, host, async (cluster) => {
       const floor = withFloor ? new FloorGroup() : undefined;
       try {
-        await floor?.start(NODES, settings.valueBytes, shell);
+        await floor?.start(NODES, settings.valueBytes);
         const contestants = {
           quoral: redisContestant(cluster, 0, settings, shell),
           redis: redisContestant(

@@ -3,8 +3,7 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { definite } from '../../src/base/errors.js';
 import type { Address } from '../../src/ports/network.js';
-import { freeAddresses } from '../node-process.js';
-import type { Shell } from '../shell.js';
+import { freeAddresses } from '../free-ports.js';
 
 const PROGRAM = new URL('./floor-node.js', import.meta.url);
 
@@ -17,9 +16,9 @@ export class FloorGroup {
   }
 
   /** Resolves once all processes listen. @throws KvError `CONNECT_FAILED` if one exits instead. */
-  async start(size: number, valueBytes: number, shell: Shell): Promise<void> {
+  async start(size: number, valueBytes: number): Promise<void> {
     const { addresses } = this;
-    addresses.push(...(await freeAddresses(shell, size)));
+    addresses.push(...(await freeAddresses(size)));
     for (const [i, address] of addresses.entries()) {
       const child = fork(PROGRAM, [address, addresses[(i + 1) % size]!, `${valueBytes}`]);
       this.#children.push(child);

@@ -7,7 +7,7 @@ import { messageOf } from '../../src/base/errors.js';
 import type { Address } from '../../src/ports/network.js';
 import type { ServerGroup } from '../comparison/server-group.js';
 import type { Program } from '../comparison/server-process.js';
-import { freeAddress } from '../node-process.js';
+import { freeAddress } from '../free-ports.js';
 import type { Shell } from '../shell.js';
 
 export const REPLICAS = 2;
@@ -40,7 +40,7 @@ export function addReplica(group: ServerGroup, primary: Address): Promise<Addres
 }
 
 async function addServer(group: ServerGroup, options: readonly string[]): Promise<Address> {
-  const address = await freeAddress(group.shell);
+  const address = await freeAddress();
   const [host, port] = address.split(':');
   const listen = ['--bind', host!, '--port', port!];
   const log = ['--save', '', '--appendonly', 'yes', '--appendfsync', 'everysec'];

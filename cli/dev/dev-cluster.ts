@@ -21,7 +21,7 @@ import type { AddResult, ListenForAdd } from './control.js';
 import { DevNode, describeExit } from './dev-node.js';
 import { type ConnectLoad, runLoad } from './load.js';
 import { readLogLine } from './log-line.js';
-import { freeBasePort, type IsPortFree, PORT_MAX, takenPort } from './ports.js';
+import { freeBasePort, HTTP_PORT_STEP, type IsPortFree, PORT_MAX, takenPort } from './ports.js';
 import type { Programs } from './programs.js';
 import { awaitLinks, awaitReplication, type FetchStatuses } from './replication-wait.js';
 import { secureAlias } from './secure-banner.js';
@@ -58,8 +58,6 @@ export interface DevWorld {
 }
 
 const HOST = '127.0.0.1';
-/** A node's HTTP port is its main port plus this offset. */
-const HTTP_PORT_STEP = 1000;
 /**
  * How long new nodes wait for an existing member to serve. Limited, because that member may itself be waiting for them.
  */

@@ -13,8 +13,6 @@ import { RespClient } from './resp-client.js';
 import { show } from './resp-reply.js';
 import { Tool } from './tools.js';
 
-const START_ATTEMPTS = 5;
-
 /** Some servers that hold one key space, and can be killed and started again on their data. */
 export interface Servers {
   /** `host:port` of each. */
@@ -79,17 +77,10 @@ export async function startRedis(t: Test): Promise<Servers> {
 async function startOne(t: Test, directory: string, port: number): Promise<Tool> {
   const args = ['--bind', HOST, '--port', `${port}`, '--dir', directory, '--save', ''];
   args.push('--appendonly', 'yes', '--appendfsync', 'no', '--enable-debug-command', 'yes');
-  for (let attempt = 1; ; attempt++) {
-    const tool = new Tool(t, 'redis-server', args);
-    try {
-      await tool.says(/Ready to accept connections/);
-      await answers(`${HOST}:${port}`);
-      return tool;
-    } catch (error) {
-      await tool.end();
-      if (attempt === START_ATTEMPTS) throw error;
-    }
-  }
+  const tool = new Tool(t, 'redis-server', args);
+  await tool.says(/Ready to accept connections/);
+  await answers(`${HOST}:${port}`);
+  return tool;
 }
 
 async function answers(address: string): Promise<void> {

@@ -57,9 +57,7 @@ export class DeployedCluster {
 
   /** The nodes' next starts use other ports. */
   async chooseAddresses(): Promise<void> {
-    const count = 2 * this.#launches.length;
-    const old = this.#basePort;
-    while (Math.abs(this.#basePort - old) < count) this.#basePort = await freeBasePort(count);
+    this.#basePort = await freeBasePort(2 * this.#launches.length);
   }
 
   start(index: number): Program {

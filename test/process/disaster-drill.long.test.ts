@@ -10,7 +10,7 @@ import { connect, type KvClient } from '../../src/client/index.js';
 import { recordsIn } from '../cli/backup/backup-files.js';
 import { codeBlocks, readPage } from '../docs/pages.js';
 import { PATIENT, RealCluster } from '../support/real-cluster.js';
-import { freePorts, HOST } from './ports.js';
+import { freeAddresses } from './ports.js';
 import { expectLoad, run, startProgram, until } from './program.js';
 import { WriteChains } from './write-chains.js';
 
@@ -35,10 +35,6 @@ function drillSteps(): string[][][] {
       .filter((line) => line.startsWith('kv'))
       .map((line) => line.split(/ +/)),
   );
-}
-
-async function freeAddresses(count: number): Promise<string[]> {
-  return (await freePorts(count)).map((port) => `${HOST}:${port}`);
 }
 
 /** Retries, because a loaded machine may fail any request. */

@@ -116,7 +116,6 @@ export class ProxiedCluster {
   }
 
   async #openSite(name: string): Promise<Site> {
-    // Outside the ephemeral range: the proxy's many connections could take such a port while the node restarts.
     const port = await freeBasePort(2);
     const address = await this.proxy.expose(name, port);
     const site = { port, address, httpAddress: await this.proxy.expose(name, port + 1) };

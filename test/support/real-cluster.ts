@@ -11,15 +11,13 @@ import { type ConnectOptions, connect, type KvClient, type StatusView } from '..
 import { SystemClock } from '../../src/os/system-clock.js';
 import { TcpNetwork } from '../../src/os/tcp-network.js';
 import { STATUS } from '../../src/wire/message-type.js';
-import { freePorts, HOST, isFree } from '../process/ports.js';
+import { freePorts, HOST } from '../process/ports.js';
 import { Program, type ProgramName, until } from '../process/program.js';
 import { FrameClient } from './frame-client.js';
 
-const START_ATTEMPTS = 5;
 const STATUS_MS_MAX = 10_000;
 /** For clients: other programs may use the processor, and no test is about how fast this is. */
 export const PATIENT = { timeoutMs: 10_000 };
-const PORT_TAKEN = /is taken by another program/;
 
 export interface NodeSpec {
   readonly name: string;
@@ -87,17 +85,10 @@ export class RealNode {
     await this.program.says(new RegExp(`^kvd: ${this.name} serves on `, 'm'));
   }
 
-  /** Starts its process, again when something else holds its port for a moment, and waits until it serves. */
+  /** Starts its process, and waits until it serves. */
   async up(join: JoinWords = 'as before'): Promise<void> {
-    for (let attempt = 1; ; attempt++) {
-      this.start(join);
-      try {
-        return await this.serves();
-      } catch (error) {
-        if (!PORT_TAKEN.test(this.program.stderr) || attempt === START_ATTEMPTS) throw error;
-      }
-      await until(`${this.address} is free`, () => isFree(Number(this.address.split(':')[1])));
-    }
+    this.start(join);
+    await this.serves();
   }
 
   /** Sends a signal that ends it, and waits until its process is gone. */
@@ -161,16 +152,8 @@ export class RealCluster {
     program: ProgramName = 'kvd',
   ): Promise<RealCluster> {
     const cluster = await RealCluster.empty(t);
-    for (let attempt = 1; ; attempt++) {
-      try {
-        await cluster.#form(count, { options, program });
-        return cluster;
-      } catch (error) {
-        const isTaken = cluster.nodes.some((node) => PORT_TAKEN.test(node.logs()));
-        if (!isTaken || attempt === START_ATTEMPTS) throw error;
-        await cluster.#clear();
-      }
-    }
+    await cluster.#form(count, { options, program });
+    return cluster;
   }
 
   get nodes(): readonly RealNode[] {
