@@ -90,18 +90,21 @@ export class Admission {
 
   /** Whether the change declares a member dead that has lost its link to this node, but is not suspected yet. */
   awaitsDetection(body: Body): boolean {
-    const { name: own, isAlive, members } = this.#options;
     const { dead } = body.change === 'join' ? { dead: [] } : parseChangeRequest(body);
-    return dead.some((name) => name !== own && isAlive(name) && members.connection(name) === 'down');
+    return dead.some((name) => this.#isAliveButUnreachable(name));
   }
 
   #validate(body: Body): ChangeRequest {
-    const { state, requireCopies } = this.#options;
+    const { name: own, state, requireCopies } = this.#options;
     const request = parseChangeRequest(body);
     const { dead, draining } = request;
     const isKnown = (name: string): boolean =>
       state.config !== undefined && memberNamed(state.config, name) !== undefined;
     const running = dead.find((name) => this.#isRunning(name));
+    if (running !== undefined && this.#isAliveButUnreachable(running)) {
+      const cause = `${own} cannot reach ${running}, but the failure detector still considers it alive`;
+      throw definite('BAD_REQUEST', `${cause}: retry if it has crashed, or check the network between them`);
+    }
     if (running !== undefined)
       throw definite('BAD_REQUEST', `${running} is running: use "leave" to remove a live member`);
     const absent = draining.find((name) => isKnown(name) && !this.#isRunning(name));
@@ -111,6 +114,11 @@ export class Admission {
     }
     if (dead.length > 0 && body.acceptLoss !== true) requireCopies(dead);
     return request;
+  }
+
+  #isAliveButUnreachable(name: string): boolean {
+    const { name: own, isAlive, members } = this.#options;
+    return name !== own && isAlive(name) && members.connection(name) === 'down';
   }
 
   #isRunning(name: string): boolean {

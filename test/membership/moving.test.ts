@@ -163,6 +163,23 @@ for (const plan of [true, false]) {
   );
 }
 
+t.test(
+  'a member that other members still reach is not removed, and the refusal gives the reason',
+  async (t) => {
+    const cluster = await filled(['a', 'b', 'c', 'd']);
+    cluster.cut('a', 'b');
+    cluster.network.reset('a', 'b');
+    await cluster.run(50);
+    t.matchStrict(
+      await cluster.change('a', 'remove', { name: 'b' }),
+      /BAD_REQUEST.* a cannot reach b, but the failure detector still considers it alive/,
+    );
+    cluster.crash('b');
+    await cluster.run(10_000);
+    t.equal(await cluster.change('a', 'remove', { name: 'b' }), 'done');
+  },
+);
+
 t.test('who was removed while it was away learns it', async (t) => {
   const cluster = await filled(['a', 'b', 'c', 'd']);
   for (const name of ['a', 'd']) {
