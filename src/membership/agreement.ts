@@ -35,6 +35,7 @@
 import { assert, definite, indefinite, type KvError, messageOf } from '../base/errors.js';
 import type { Clock } from '../ports/clock.js';
 import type { Log } from '../ports/log.js';
+import { pause } from '../ports/pause.js';
 import type { Random } from '../ports/random.js';
 import { type Body, mapField } from '../wire/body.js';
 import { CONFIG_ACCEPT, CONFIG_PREPARE, CONFIG_PULL, CONFIG_PUSH } from '../wire/message-type.js';
@@ -172,7 +173,7 @@ export class Agreement {
       pending.reject(pending.wasProposed ? indeterminate(problem) : changeRejected(problem));
     // The attempt failed or another proposal won. A random backoff keeps proposers from preempting each other forever.
     const pauseMs = BACKOFF_MS * random.next() * Math.min(first.attempts, 4);
-    await new Promise<void>((resolve) => clock.setTimer(pauseMs, resolve));
+    await pause(clock, pauseMs);
   }
 
   /**

@@ -2,6 +2,7 @@
 import { definite, type KvError } from '../base/errors.js';
 import { REQUEST_TIMEOUT_MS_DEFAULT } from '../base/limits.js';
 import type { Clock } from '../ports/clock.js';
+import { pause } from '../ports/pause.js';
 
 export class Deadline {
   readonly #clock: Clock;
@@ -43,7 +44,7 @@ export class Deadline {
 
   /** @throws {@link error} if the deadline has passed afterwards. */
   async sleep(ms: number): Promise<void> {
-    await new Promise<void>((resolve) => void this.#clock.setTimer(ms, resolve));
+    await pause(this.#clock, ms);
     this.check();
   }
 }

@@ -4,6 +4,7 @@ import { definite, type KvError } from '../../base/errors.js';
 import { copyValue, withoutContents } from '../../collections/collection.js';
 import { holdersOf } from '../../membership/cluster-config.js';
 import type { KeyState } from '../../ops/key-view.js';
+import { pause } from '../../ports/pause.js';
 import {
   type ScanContext,
   type ScanPage,
@@ -85,7 +86,7 @@ export class ClusterReads {
         const { state, coordinator } = this.#parts;
         const isMoving = state.config?.move !== undefined || placement !== coordinator.placement;
         if (!isMoving || clock.monotonicMs() > deadlineMs) throw error;
-        await new Promise<void>((resolve) => clock.setTimer(RETRY_MS, resolve));
+        await pause(clock, RETRY_MS);
       }
     }
   }

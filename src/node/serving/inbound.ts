@@ -16,6 +16,7 @@ import { Statistics } from '../../gateway/redis/statistics.js';
 import { StallGuard } from '../../gateway/stall-guard.js';
 import { NO_CREDENTIALS } from '../../ports/credentials.js';
 import type { Connection, ConnectionHandler } from '../../ports/network.js';
+import { pause } from '../../ports/pause.js';
 import { Authenticator } from '../../service/access/authenticator.js';
 import type { StoreMeters } from '../../service/cluster.js';
 import { Collections } from '../../service/collections.js';
@@ -171,7 +172,7 @@ export class Inbound {
     this.#watches.close();
     for (const connection of this.#connections) connection.finish();
     while ([...this.#connections].some(({ isBusy }) => isBusy) && clock.monotonicMs() < deadlineMs)
-      await new Promise<void>((resolve) => void clock.setTimer(DRAIN_POLL_MS, resolve));
+      await pause(clock, DRAIN_POLL_MS);
   }
 
   /** Closes all connections after flushing their queued output. */
