@@ -68,7 +68,11 @@ export class Service {
     const { placement } = this.#backend.executor.coordinator;
     if (placement.featureLevel < RECEIPTS_LEVEL) return false;
     const replicas = placement.owners(0).length;
-    return Math.max(r || quorumOf(placement.readQuorum, replicas), w) <= majority(replicas);
+    const { readQuorum, writeQuorum } = placement;
+    return (
+      Math.max(r || quorumOf(readQuorum, replicas), w || quorumOf(writeQuorum, replicas)) <=
+      majority(replicas)
+    );
   }
 
   /** Runs `begin`, whose requests have already spent this much of their time waiting. */
