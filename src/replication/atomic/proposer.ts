@@ -58,6 +58,8 @@ const IMMEDIATE_RETRIES = 3;
 const BACKOFF_MS_MAX = 64;
 /** A base that another proposer wrote this recently counts as contention. Slow rounds widen the window. */
 const CONTENTION_MS = 50;
+/** How long a committed proposal waits for the acceptances that a W above a majority adds. */
+const EXTRA_WAIT_MS_MAX = 250;
 
 /**
  * Creates the check of a batch's legacy ids, or returns undefined if it has none.
@@ -86,6 +88,8 @@ export class Proposer extends Request {
   #attempts = 0;
   /** Monotonic. */
   #backoffUntilMs = 0;
+  /** When a sweep first found the proposal committed (monotonic). */
+  #committedAtMs: number | undefined;
   /**
    * A minority may hold an earlier, dead proposal, and a read with R = 1 may have returned it. No error is definite
    * then.
@@ -102,7 +106,7 @@ export class Proposer extends Request {
     if (this.isActive && this.#phase === 'prepare') this.proceed();
   };
   readonly #noRoom = (before: KeyState, after: KeyState) =>
-    noRoomError(this.key, this.owners, this.#acceptancesNeeded, growthOf(before, after));
+    noRoomError(this.key, this.owners, this.#majority, growthOf(before, after));
 
   constructor(context: RequestContext, shared: ProposerContext) {
     super(context);
@@ -116,6 +120,7 @@ export class Proposer extends Request {
     this.#attempts = 0;
     this.#objections.reset();
     this.#backoffUntilMs = 0;
+    this.#committedAtMs = undefined;
     this.#mayHaveBeenSeen = false;
     this.#hasNotedContention = false;
     this.#legacy = this.#shared.legacyCheck?.(batch, this.#onLegacyReply);
@@ -145,6 +150,10 @@ export class Proposer extends Request {
   }
 
   override onSweep(nowMs: number): void {
+    if (this.#isCommitted) {
+      this.#committedAtMs ??= nowMs;
+      if (nowMs - this.#committedAtMs >= EXTRA_WAIT_MS_MAX) return this.#onCommitted();
+    }
     this.#batch.expire(nowMs, this.#isDefinite);
     if (this.#batch.isEmpty) return this.#abandon();
     if (nowMs < this.#backoffUntilMs) return;
@@ -209,13 +218,14 @@ export class Proposer extends Request {
       accept.close();
       this.context.renew(this);
       this.lookUpReplicas();
-      accept.resume(this.#acceptancesNeeded, acceptedBy);
+      accept.resume(this.#acceptancesWanted, acceptedBy);
       this.proceed();
     } else if (quorum.outstanding === 0 || this.#legacy !== undefined)
       this.fail('QUORUM_CONTESTED', `the replicas of ${this.keyText()} changed during the write`, false);
   }
 
   override onDeadline(): void {
+    if (this.#isCommitted) return this.#onCommitted();
     if (this.#phase === 'prepare') this.#prepare.release();
     this.fail('QUORUM_TIMEOUT', `timed out waiting for a quorum for ${this.keyText()}`, this.#isDefinite);
   }
@@ -229,7 +239,12 @@ export class Proposer extends Request {
     return majority(this.owners.length);
   }
 
-  get #acceptancesNeeded(): number {
+  get #isCommitted(): boolean {
+    return this.#phase === 'accept' && this.#accept.quorum.accepted >= this.#majority;
+  }
+
+  /** A majority decides. A larger W is awaited while its replicas respond, so that reads with a small R see the result. */
+  get #acceptancesWanted(): number {
     return Math.max(this.#majority, quorumOf(this.context.placement.writeQuorum, this.owners.length));
   }
 
@@ -397,17 +412,14 @@ export class Proposer extends Request {
     context.renew(this);
     this.#phase = 'accept';
     context.counters.atomicRounds++;
-    this.#accept.start(this.#acceptancesNeeded, firstRound);
+    this.#accept.start(this.#acceptancesWanted, firstRound);
   }
 
   #afterAccept(): void {
     const { quorum, isCrossing } = this.#accept;
     const decision = this.#accept.decide();
-    if (decision === DONE) {
-      if (!isCrossing && this.#allowsFastPath)
-        this.#shared.fastPath.remember(this.key, this.#ballot, this.epoch, this.#ownBase);
-      return this.#succeed(this.#contentVersion, this.#allowsFastPath);
-    }
+    if (decision === DONE || (this.#isCommitted && (isCrossing || decision !== WAIT)))
+      return this.#onCommitted();
     if (isCrossing) return this.#afterCrossing();
     if (decision === WAIT) return;
     // The proposal is dead, so the batch can run again under a new ballot.
@@ -418,6 +430,12 @@ export class Proposer extends Request {
     // FAILED is definite. The remaining case is a proposal that is neither committed nor dead.
     if (decision === FAILED) this.fail(code, text, true);
     else this.fail('QUORUM_CONTESTED', text, false);
+  }
+
+  #onCommitted(): void {
+    if (!this.#accept.isCrossing && this.#allowsFastPath)
+      this.#shared.fastPath.remember(this.key, this.#ballot, this.epoch, this.#ownBase);
+    this.#succeed(this.#contentVersion, this.#allowsFastPath);
   }
 
   /** No attempt has committed. Retries immediately at first, then with jittered exponential backoff. */
