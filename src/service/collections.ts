@@ -1,7 +1,8 @@
 /** Builds the operations on collections for all gateways, with this node's size limit and only at their feature level. */
 
 import { parseCollection } from '../collections/parse.js';
-import { COLLECTIONS_LEVEL, requireLevel } from '../membership/feature-level.js';
+import { type Availability, requireFeature } from '../membership/availability.js';
+import { COLLECTIONS_LEVEL } from '../membership/feature-level.js';
 import type { CollectionCommand } from '../ops/collections/command.js';
 import { requireArity } from '../ops/collections/operations.js';
 import { type RunSettings, requireCollectionSize } from '../ops/collections/workspace.js';
@@ -14,7 +15,7 @@ export type CommandOperation = Extract<Operation, { readonly op: 'readCollection
 export interface CollectionsOptions {
   readonly bytesMax: number;
   readonly random: Random;
-  readonly featureLevel: () => number;
+  readonly placement: () => Availability;
 }
 
 export class Collections {
@@ -28,7 +29,7 @@ export class Collections {
 
   /** Whether the cluster's feature level allows collections. */
   get isEnabled(): boolean {
-    return this.#options.featureLevel() >= COLLECTIONS_LEVEL;
+    return this.#options.placement().featureLevel >= COLLECTIONS_LEVEL;
   }
 
   /** For one run of a command. @throws KvError if it writes, and older nodes may still be members. */
@@ -66,6 +67,6 @@ export class Collections {
   }
 
   #requireLevel(): void {
-    requireLevel('hashes, sets, sorted sets and lists', COLLECTIONS_LEVEL, this.#options.featureLevel());
+    requireFeature('hashes, sets, sorted sets and lists', COLLECTIONS_LEVEL, this.#options.placement());
   }
 }

@@ -11,7 +11,8 @@ import { databaseOf, storedKey, storedLengthProblem, userKey } from '../base/dat
 import { assert, type KvError } from '../base/errors.js';
 import { KEY_BYTES_MAX } from '../base/limits.js';
 import { FROM_REDIS, type Origin } from '../base/origin.js';
-import { COLLECTIONS_LEVEL, levelProblem } from '../membership/feature-level.js';
+import { featureProblem } from '../membership/availability.js';
+import { COLLECTIONS_LEVEL } from '../membership/feature-level.js';
 import type { FoundKey } from '../ops/key-view.js';
 import { encodedBytesMax } from '../ops/sequence.js';
 import { accessOf, type Operation, type ResultOf } from '../ops/table.js';
@@ -453,10 +454,10 @@ export class ServiceSession {
     return problem ?? (database === 0 ? undefined : this.#levelProblem());
   }
 
-  /** A node that is no member has no feature level, and its requests report the real cause. */
+  /** Clients send SELECT when they connect, so it succeeds on a node that is no member. The coordinator refuses their requests. */
   #levelProblem(): KvError | undefined {
-    const { epoch, featureLevel } = this.#coordinator.placement;
-    return epoch === 0 ? undefined : levelProblem('databases 1 to 15', COLLECTIONS_LEVEL, featureLevel);
+    const problem = featureProblem('databases 1 to 15', COLLECTIONS_LEVEL, this.#coordinator.placement);
+    return problem?.code === 'NOT_A_MEMBER' ? undefined : problem;
   }
 
   #storedRef(key: KeyRef): KeyRef {

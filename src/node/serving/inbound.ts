@@ -248,7 +248,7 @@ export class Inbound {
       collections: new Collections({
         bytesMax: options.collectionBytesMax ?? COLLECTION_BYTES_MAX_DEFAULT,
         random: this.#options.ports.random,
-        featureLevel: () => coordinator.placement.featureLevel,
+        placement: () => coordinator.placement,
       }),
       transactions: parts.transactions,
       backups: this.#backups,

@@ -5,6 +5,7 @@
 import { definite } from '../../base/errors.js';
 import { FROM_NODE } from '../../base/origin.js';
 import { USERS_KEY } from '../../base/system-keys.js';
+import { requireMembership } from '../../membership/availability.js';
 import { majority } from '../../membership/cluster-config.js';
 import { SYSTEM_KEYSPACE_LEVEL } from '../../membership/feature-level.js';
 import { type Condition, pairOf } from '../../ops/keys.js';
@@ -104,7 +105,7 @@ export class UserDirectory {
     const executor = this.#executor;
     const { placement } = executor.coordinator;
     const startMs = executor.clock.monotonicMs();
-    if (placement.epoch === 0) throw definite('NOT_A_MEMBER', 'this node is still joining its cluster');
+    requireMembership(placement);
     if (this.#isAvailable) {
       // A majority intersects the quorum of every atomic write, whatever the cluster's default R is.
       const r = majority(placement.owners(slotOf(executor.keyRef(USERS_KEY).hashHi)).length);

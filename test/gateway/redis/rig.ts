@@ -205,7 +205,7 @@ export class Rig {
       collections: new Collections({
         bytesMax: COLLECTION_BYTES_MAX_DEFAULT,
         random: new SeededRandom(1),
-        featureLevel: () => FEATURE_LEVEL_MAX,
+        placement: () => ({ epoch: 1, featureLevel: FEATURE_LEVEL_MAX }),
       }),
       forwarding: {} as Forwarding,
       transactions: new Transactions({
