@@ -1,9 +1,3 @@
-/**
- * The cluster feature level: a number in the configuration that selects the stored formats and peer messages that
- * members may use. It never falls. This file holds the levels and the pure decisions about them; `level-upgrade.ts`
- * raises the level.
- */
-import { definite, type KvError } from '../base/errors.js';
 import { type Body, integerField } from '../wire/body.js';
 
 /** The level that every release supports, and the default for a configuration without one. */
@@ -46,22 +40,6 @@ export interface LevelBlocker {
 /** The level of a configuration; {@link BASE_LEVEL} without one. */
 export function featureLevelOf(config: { readonly featureLevel?: number } | undefined): number {
   return config?.featureLevel ?? BASE_LEVEL;
-}
-
-/**
- * @param features a plural noun, for the message.
- * @throws KvError `BAD_REQUEST` if the cluster is below the level that the features need.
- */
-export function requireLevel(features: string, needed: number, current: number): void {
-  const problem = levelProblem(features, needed, current);
-  if (problem !== undefined) throw problem;
-}
-
-/** The error of {@link requireLevel}, if any. */
-export function levelProblem(features: string, needed: number, current: number): KvError | undefined {
-  if (current >= needed) return undefined;
-  const remedy = 'kvcli status shows which nodes must be upgraded first';
-  return definite('BAD_REQUEST', `${features} need cluster feature level ${needed}; ${remedy}`);
 }
 
 /** The level in a field of a message or of stored metadata; undefined when the field is absent or invalid. */

@@ -7,7 +7,8 @@
  */
 import { definite } from '../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../base/limits.js';
-import { COLLECTIONS_LEVEL, requireLevel } from '../../membership/feature-level.js';
+import { requireFeature } from '../../membership/availability.js';
+import { COLLECTIONS_LEVEL } from '../../membership/feature-level.js';
 import type { Body } from '../../wire/body.js';
 import { Announcer } from './announcer.js';
 import type { Link, LinkPorts } from './link.js';
@@ -62,9 +63,7 @@ export class PubSub {
 
   /** @throws KvError if this node is no member, or older nodes may still be members. */
   requireAvailable(): void {
-    const { epoch, featureLevel } = this.#options.placement();
-    if (epoch === 0) throw definite('NOT_A_MEMBER', 'this node is not a member of a cluster');
-    requireLevel('pub/sub commands', COLLECTIONS_LEVEL, featureLevel);
+    requireFeature('pub/sub commands', COLLECTIONS_LEVEL, this.#options.placement());
   }
 
   /**

@@ -8,7 +8,8 @@ import { definite, type KvError } from '../../base/errors.js';
 import { KEY_BYTES_MAX } from '../../base/limits.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import { isCollection } from '../../collections/collection.js';
-import { COLLECTIONS_LEVEL, requireLevel, SYSTEM_KEYSPACE_LEVEL } from '../../membership/feature-level.js';
+import { membershipProblem, requireFeature } from '../../membership/availability.js';
+import { COLLECTIONS_LEVEL, SYSTEM_KEYSPACE_LEVEL } from '../../membership/feature-level.js';
 import { isVersionPair, pairOf } from '../../ops/keys.js';
 import { SLOT_BYTES } from '../../storage/keyspace.js';
 import { unpackRecords } from '../../wire/backup-records.js';
@@ -73,9 +74,9 @@ export class RestoreSteps {
 
   /** Older versions would show the marker to clients. */
   #levelProblem(): KvError | undefined {
-    const { epoch, featureLevel } = this.#backend.executor.coordinator.placement;
-    if (epoch === 0) return definite('NOT_A_MEMBER', 'this node is still joining its cluster');
-    if (featureLevel >= SYSTEM_KEYSPACE_LEVEL) return undefined;
+    const { placement } = this.#backend.executor.coordinator;
+    const problem = membershipProblem(placement);
+    if (problem !== undefined || placement.featureLevel >= SYSTEM_KEYSPACE_LEVEL) return problem;
     const cause = `a restore needs cluster feature level ${SYSTEM_KEYSPACE_LEVEL}`;
     return definite('BAD_REQUEST', `${cause}; kvcli status shows which nodes hold it back`);
   }
@@ -136,7 +137,7 @@ export class RestoreSteps {
     if (records.some(({ key }) => isSystemKey(key)))
       throw definite('BAD_REQUEST', 'a key in the system keyspace cannot be restored as a record');
     if (records.some(({ key }) => databaseOf(key) !== 0))
-      requireLevel('databases 1 to 15', COLLECTIONS_LEVEL, executor.coordinator.placement.featureLevel);
+      requireFeature('databases 1 to 15', COLLECTIONS_LEVEL, executor.coordinator.placement);
     for (const { key, value } of records) {
       const problem = storedLengthProblem(databaseOf(key), key.length);
       if (problem !== undefined) throw problem;

@@ -1,7 +1,8 @@
 /** The watches of one node (`src/docs/watch.md`): admits them, and shares one feed among those with the same target. */
 import { latin1 } from '../../base/bytes.js';
 import { definite, type KvError, stoppingError } from '../../base/errors.js';
-import { COLLECTIONS_LEVEL, requireLevel } from '../../membership/feature-level.js';
+import { membershipProblem, requireFeature } from '../../membership/availability.js';
+import { COLLECTIONS_LEVEL } from '../../membership/feature-level.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Placement } from '../../replication/peer.js';
 import type { Subscriptions } from '../../replication/watch/subscriptions.js';
@@ -79,7 +80,8 @@ export class Watches {
     for (const resolve of this.#tickWaiters.splice(0)) resolve();
     this.#bytes = 0;
     if (this.#feeds.size === 0) return;
-    if (this.#options.placement().epoch === 0) return this.#endAll(notAMember());
+    const problem = membershipProblem(this.#options.placement());
+    if (problem !== undefined) return this.#endAll(problem);
     for (const feed of this.#feeds.values()) {
       feed.onTick();
       this.#bytes += feed.bytes;
@@ -94,11 +96,9 @@ export class Watches {
   }
 
   #admit(bytes: number): void {
-    const { epoch, featureLevel } = this.#options.placement();
     const { watchesMax, keyBytesMax } = this.#context.limits;
     if (this.#isClosed) throw stoppingError();
-    if (epoch === 0) throw notAMember();
-    requireLevel('watches', COLLECTIONS_LEVEL, featureLevel);
+    requireFeature('watches', COLLECTIONS_LEVEL, this.#options.placement());
     if (this.counts.watches >= watchesMax)
       throw definite('BUSY', `this node has its maximum of ${watchesMax} watches; try another node`);
     if (bytes > 0 && this.#bytes + bytes > keyBytesMax)
@@ -128,8 +128,4 @@ export class Watches {
   #endAll(error: KvError): void {
     for (const feed of [...this.#feeds.values()]) feed.end(error);
   }
-}
-
-function notAMember(): KvError {
-  return definite('NOT_A_MEMBER', 'this node is not a member of a cluster; try another node');
 }
