@@ -7,9 +7,8 @@
  */
 
 import { copyBytes, latin1Bytes } from '../base/bytes.js';
-import { databaseOf, storedKey, storedLengthProblem, userKey } from '../base/databases.js';
+import { databaseOf, storedKey, storedLengthProblem } from '../base/databases.js';
 import { assert, type KvError } from '../base/errors.js';
-import { KEY_BYTES_MAX } from '../base/limits.js';
 import { FROM_REDIS, type Origin } from '../base/origin.js';
 import { featureProblem } from '../membership/availability.js';
 import { COLLECTIONS_LEVEL } from '../membership/feature-level.js';
@@ -267,11 +266,10 @@ export class ServiceSession {
    * @throws KvError, or what the function throws.
    */
   async transact<R>(request: TransactionRequest<R>): Promise<TransactionOutcome<R>> {
-    const { grants } = this.access.principal;
     const { database } = this;
     const keys = request.keys.map((key) => storedKey(database, key));
     for (const key of [...keys, ...[...(request.watched?.keys() ?? [])].map(latin1Bytes)]) {
-      const mayWrite = key.length <= KEY_BYTES_MAX && grants?.allowsKey(WRITE, userKey(key)) === true;
+      const mayWrite = this.access.mayAccess(WRITE, key);
       this.#requireKey(mayWrite && request.isReadOnly !== true ? WRITE : READ, key);
     }
     const access: ViewAccess = {

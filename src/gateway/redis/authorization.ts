@@ -3,21 +3,24 @@
  * is refused as a whole. A permitted request allocates nothing here.
  */
 import { latin1 } from '../../base/bytes.js';
-import { KEY_BYTES_MAX, keyLengthProblem } from '../../base/limits.js';
-import { isSystemKey } from '../../base/system-keys.js';
+import { storedKey } from '../../base/databases.js';
+import { keyLengthProblem } from '../../base/limits.js';
 import type { CallerAccess } from '../../service/access/caller-access.js';
 import type { Grants } from '../../service/access/grants.js';
 import { type KeyAccess, READ_WRITE } from '../../service/access/key-access.js';
+import { type KeyDenial, keyDenial } from '../../service/access/key-denial.js';
 import { NAME_BYTES_MAX } from '../../service/pubsub/topics.js';
 import type { RequestArguments } from '../../wire/resp/request-parser.js';
 import { type Command, lastKeyIndex } from './command.js';
 import type { KnownCommand } from './command-table.js';
 import { errorText } from './errors.js';
 
-/** The results of {@link findDenied} that are not the index of a key. */
-export const NOTHING = -1;
-export const THE_COMMAND = -2;
-export const ALL_KEYS = -3;
+/** What a user may not do. `index` is that of the first denied channel or key in the arguments. */
+export type Denied =
+  | { readonly what: 'command' }
+  | { readonly what: 'all-keys' }
+  | { readonly what: 'channel'; readonly index: number }
+  | { readonly what: 'key'; readonly index: number; readonly access: KeyAccess; readonly why: KeyDenial };
 
 const NO_LOGIN = 'NOAUTH Authentication required.';
 const RULES_CHANGED =
@@ -30,37 +33,30 @@ const NOT_ALL_KEYS = 'NOPERM this user has no permissions to read and write all 
 /**
  * What the grants deny of a request with a valid number of arguments.
  * @param offset the index of the command's name in `args`.
- * @returns {@link NOTHING}, {@link THE_COMMAND}, {@link ALL_KEYS}, or the index of the first denied key or channel in `args`.
  */
 export function findDenied(
   grants: Grants,
   command: KnownCommand,
   args: RequestArguments,
+  database: number,
   offset = 0,
-): number {
-  if (!command.needsLogin) return NOTHING;
-  if (!grants.allows(command.permission)) return THE_COMMAND;
+): Denied | undefined {
+  if (!command.needsLogin) return undefined;
+  if (!grants.allows(command.permission)) return { what: 'command' };
   const { keys, topics } = command;
   if (topics !== undefined) return findDeniedTopic(grants, topics, args, offset);
   if (keys === undefined)
-    return command.needsAllKeys && !grants.allowsAllKeys(READ_WRITE) ? ALL_KEYS : NOTHING;
+    return command.needsAllKeys && !grants.allowsAllKeys(READ_WRITE) ? { what: 'all-keys' } : undefined;
   const first = offset + keys.first;
   const othersAccess = keyAccessOf(command, args, offset);
   const last = lastKeyIndex(keys, args, offset);
   for (let i = first; i <= last; i += keys.step) {
     if (i - offset === keys.countAt) continue;
     const access = i === first ? (command.firstKeyAccess ?? othersAccess) : othersAccess;
-    const start = args.start(i);
-    const length = args.length(i);
-    if (isSystemKey(args.bytes, start, length)) return i;
-    // An oversized key is not matched, because that takes time in proportion to its length.
-    if (
-      !grants.allowsAllKeys(access) &&
-      (length > KEY_BYTES_MAX || !grants.allowsKey(access, args.bytes, start, length))
-    )
-      return i;
+    const why = keyDenial(grants, access, database, args.bytes, args.start(i), args.length(i));
+    if (why !== undefined) return { what: 'key', index: i, access, why };
   }
-  return NOTHING;
+  return undefined;
 }
 
 function findDeniedTopic(
@@ -68,12 +64,13 @@ function findDeniedTopic(
   { kind, last }: NonNullable<Command['topics']>,
   args: RequestArguments,
   offset: number,
-): number {
-  if (grants.allowsAllTopics) return NOTHING;
+): Denied | undefined {
+  if (grants.allowsAllTopics) return undefined;
   const end = last < 0 ? args.count : offset + last + 1;
   for (let i = offset + 1; i < end; i++)
-    if (args.length(i) > NAME_BYTES_MAX[kind] || !grants.allowsTopic(kind, args.text(i))) return i;
-  return NOTHING;
+    if (args.length(i) > NAME_BYTES_MAX[kind] || !grants.allowsTopic(kind, args.text(i)))
+      return { what: 'channel', index: i };
+  return undefined;
 }
 
 function keyAccessOf({ keyAccess, keys }: KnownCommand, args: RequestArguments, offset: number): KeyAccess {
@@ -88,42 +85,43 @@ export function refusalOf(
   access: CallerAccess,
   command: KnownCommand,
   args: RequestArguments,
+  database: number,
   wasQueued = false,
 ): string | undefined {
   const { grants } = access.principal;
   if (grants === undefined) return command.needsLogin ? NO_LOGIN : undefined;
-  const denied = findDenied(grants, command, args);
-  return denied === NOTHING ? undefined : refuse(access, command, args, denied, wasQueued);
+  const denied = findDenied(grants, command, args, database);
+  return denied === undefined ? undefined : refuse(access, command, args, database, denied, wasQueued);
 }
 
 function refuse(
   access: CallerAccess,
   command: KnownCommand,
   args: RequestArguments,
-  denied: number,
+  database: number,
+  denied: Denied,
   wasQueued: boolean,
 ): string {
   const { permission } = command;
-  if (denied === THE_COMMAND) {
+  if (denied.what === 'command') {
     access.commandProblem(permission);
     if (wasQueued) return `${RULES_CHANGED} execute the command or subcommand`;
     return `NOPERM this user has no permissions to run the '${permission.name}' command`;
   }
-  if (denied === ALL_KEYS) {
+  if (denied.what === 'all-keys') {
     access.recordDenial('key', '*');
     return NOT_ALL_KEYS;
   }
-  if (command.topics !== undefined) {
-    access.recordDenial('channel', latin1(args.view(denied).subarray(0, CHANNEL_BYTES_LOGGED)));
+  if (denied.what === 'channel') {
+    access.recordDenial('channel', latin1(args.view(denied.index).subarray(0, CHANNEL_BYTES_LOGGED)));
     return wasQueued
       ? `${RULES_CHANGED} ${ACCESS_CHANNELS}`
       : `NOPERM this user has no permissions to ${ACCESS_CHANNELS}`;
   }
-  const key = args.view(denied);
-  const ownAccess = denied === command.keys!.first ? command.firstKeyAccess : undefined;
+  const key = args.view(denied.index);
   const { code, message } =
-    keyLengthProblem(key.length) ?? access.keyProblem(ownAccess ?? keyAccessOf(command, args, 0), key)!;
-  if (code !== 'PERMISSION_DENIED') return errorText(code, message, true);
+    keyLengthProblem(key.length) ?? access.denyKey(denied.why, denied.access, storedKey(database, key));
+  if (code !== 'PERMISSION_DENIED' || denied.why === 'database') return errorText(code, message, true);
   if (wasQueued) return `${RULES_CHANGED} touch the specified keys`;
   return 'NOPERM this user has no permissions to access one of the keys used as arguments';
 }

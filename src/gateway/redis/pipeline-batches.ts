@@ -143,7 +143,7 @@ export class PipelineBatches {
     const { host, store, outbox } = this.#session;
     context.startMs = host.clock.monotonicMs();
     // As for a request in the parser, the user's present rules apply, and nothing begins on a closed connection.
-    const refusal = outbox.isOpen ? refusalOf(store.access, context.command!, args) : CLOSED;
+    const refusal = outbox.isOpen ? refusalOf(store.access, context.command!, args, store.database) : CLOSED;
     if (refusal === undefined) context.begin(args, sequence);
     else context.fail(refusal);
   }

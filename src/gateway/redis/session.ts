@@ -304,7 +304,8 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
   #run(command: KnownCommand, args: RequestArguments): boolean {
     const { name } = command.permission;
     if (!takesArguments(command, args.count)) return this.#refuse(wrongArguments(name), name);
-    const refusal = refusalOf(this.store.access, command, args) ?? this.subscriptions?.refusalOf(name);
+    const { access, database } = this.store;
+    const refusal = refusalOf(access, command, args, database) ?? this.subscriptions?.refusalOf(name);
     if (refusal !== undefined) return this.#refuse(refusal, name);
     if (this.transaction.queues(name)) return this.#queue(command, name, args);
     const context = this.#pool.pop() ?? new CommandContext(this);

@@ -1,12 +1,12 @@
 /** One caller's login state, and the checks on its requests. Every protocol is authorized here. */
 
 import { latin1 } from '../../base/bytes.js';
-import { DATABASE_PREFIX_BYTES, databaseOf, userKey } from '../../base/databases.js';
+import { userKey } from '../../base/databases.js';
 import { definite, type KvError } from '../../base/errors.js';
-import { isSystemKey } from '../../base/system-keys.js';
 import type { Log, LogFields } from '../../ports/log.js';
 import type { Authenticator } from './authenticator.js';
 import { type KeyAccess, READ, WRITE } from './key-access.js';
+import { type KeyDenial, keyDenial } from './key-denial.js';
 import { type Permission, SELECT } from './permission.js';
 import { ANONYMOUS, type Caller, OBSERVER, type Principal } from './principal.js';
 
@@ -77,30 +77,23 @@ export class CallerAccess {
   /** The error for a caller that lacks the permission. The denial is recorded. */
   commandProblem(permission: Permission): KvError | undefined {
     if (this.principal.grants?.allows(permission) === true) return undefined;
-    const { name } = permission;
-    return this.loginProblem() ?? this.#deny('command', name, `to run the '${name}' command`);
+    return this.loginProblem() ?? this.#denyCommand(permission);
   }
 
-  /**
-   * The error for a caller that may not access the stored key `bytes[start, start + length)`. As in Redis, a pattern
-   * matches the user key in every database. The denial is recorded.
-   */
+  /** The error for a caller that may not access the stored key `bytes[start, start + length)`. The denial is recorded. */
   keyProblem(access: KeyAccess, bytes: Uint8Array, start = 0, length = bytes.length): KvError | undefined {
-    if (databaseOf(bytes, start, length) !== 0) {
-      const skipped = DATABASE_PREFIX_BYTES;
-      return (
-        this.commandProblem(SELECT) ?? this.#patternProblem(access, bytes, start + skipped, length - skipped)
-      );
-    }
-    const problem = this.#patternProblem(access, bytes, start, length);
-    return problem ?? (isSystemKey(bytes, start, length) ? reservedKey() : undefined);
+    const { grants } = this.principal;
+    if (grants === undefined) return this.loginProblem();
+    const denial = keyDenial(grants, access, 0, bytes, start, length);
+    return denial && this.denyKey(denial, access, bytes.subarray(start, start + length));
   }
 
-  #patternProblem(access: KeyAccess, bytes: Uint8Array, start: number, length: number): KvError | undefined {
-    if (this.principal.grants?.allowsKey(access, bytes, start, length) === true) return undefined;
+  /** Records the denial of a stored key, and returns its error. */
+  denyKey(denial: KeyDenial, access: KeyAccess, key: Uint8Array): KvError {
+    if (denial === 'reserved') return reservedKey();
+    if (denial === 'database') return this.#denyCommand(SELECT);
     const verb = access === READ ? 'read' : access === WRITE ? 'write' : 'read and write';
-    const key = latin1(bytes, start, Math.min(length, KEY_BYTES_LOGGED));
-    return this.loginProblem() ?? this.#deny('key', key, `to ${verb} this key`);
+    return this.#deny('key', latin1(userKey(key).subarray(0, KEY_BYTES_LOGGED)), `to ${verb} this key`);
   }
 
   /** The error for a caller that lacks this access to some key. The denial is recorded. */
@@ -111,9 +104,13 @@ export class CallerAccess {
 
   /** Whether a listing may show the stored key to this caller. */
   maySee(key: Uint8Array): boolean {
+    return this.mayAccess(READ, key);
+  }
+
+  /** Like {@link keyProblem}, but records nothing. */
+  mayAccess(access: KeyAccess, key: Uint8Array): boolean {
     const { grants } = this.principal;
-    if (grants === undefined || isSystemKey(key)) return false;
-    return grants.allowsKey(READ, userKey(key)) && (databaseOf(key) === 0 || grants.allows(SELECT));
+    return grants !== undefined && keyDenial(grants, access, 0, key) === undefined;
   }
 
   /** Logs an administrative action, as a warning so that a quiet log keeps it. `fields` must hold no secret. */
@@ -129,6 +126,10 @@ export class CallerAccess {
   /** Adds an entry to the denial log. */
   recordDenial(reason: 'command' | 'key' | 'channel', object: string): void {
     this.#authenticator.denials.add({ reason, object, user: this.principal.name, address: this.address });
+  }
+
+  #denyCommand({ name }: Permission): KvError {
+    return this.#deny('command', name, `to run the '${name}' command`);
   }
 
   #deny(reason: 'command' | 'key', object: string, what: string): KvError {

@@ -15,7 +15,7 @@ import { typedReply } from '../../../wire/resp/reply-value.js';
 import type { ReplyValue } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { errorArgumentAt, integerAt, keywordAt, userNameAt } from '../arguments.js';
-import { ALL_KEYS, findDenied, NOTHING, THE_COMMAND } from '../authorization.js';
+import { findDenied } from '../authorization.js';
 import { type ArgumentDoc, type Command, type CommandFlag, takesArguments, tokenDoc } from '../command.js';
 import { type CommandContext, OK, type Reply } from '../command-context.js';
 import { NOT_AN_INTEGER, ReplyError, wrongArguments } from '../errors.js';
@@ -285,13 +285,15 @@ async function dryRun(context: CommandContext, args: RequestArguments): Promise<
     throw new ReplyError(`ERR Command '${errorArgumentAt(args, AFTER_NAME)}' not found`);
   const { name } = command.permission;
   if (!takesArguments(command, args.count - AFTER_NAME)) throw new ReplyError(wrongArguments(name));
-  const denied = findDenied(new Grants(user), command, args, AFTER_NAME);
-  if (denied === NOTHING) return OK;
+  const denied = findDenied(new Grants(user), command, args, 0, AFTER_NAME);
+  if (denied === undefined) return OK;
   const refusal = (what: string) => replyOf(latin1Bytes(`This user has no permissions to ${what}`));
-  if (denied === THE_COMMAND) return refusal(`run the '${name}' command`);
+  if (denied.what === 'command') return refusal(`run the '${name}' command`);
   const noun = command.topics === undefined ? 'key' : 'channel';
   return refusal(
-    denied === ALL_KEYS ? 'read and write all keys' : `access the '${errorArgumentAt(args, denied)}' ${noun}`,
+    denied.what === 'all-keys'
+      ? 'read and write all keys'
+      : `access the '${errorArgumentAt(args, denied.index)}' ${noun}`,
   );
 }
 

@@ -173,8 +173,8 @@ function onlyKey(commands: readonly PlacedCommand[], watched: Watches): string |
 }
 
 /** The user's rules may have changed since the command was queued. As in Redis, only that command then fails. */
-function refusalNow(session: RedisSession, { command, args }: PlacedCommand): string | undefined {
-  return refusalOf(session.store.access, command, args, true);
+function refusalNow(session: RedisSession, { command, args, database }: PlacedCommand): string | undefined {
+  return refusalOf(session.store.access, command, args, database, true);
 }
 
 function run(

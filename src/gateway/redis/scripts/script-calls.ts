@@ -3,7 +3,7 @@ import { LimitError, SCRIPT_MEMORY_BYTES_MAX } from '../../../scripting/limits.j
 import type { ScriptValue, StepMeter } from '../../../scripting/script.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { findDenied, NOTHING, refusalOf, THE_COMMAND } from '../authorization.js';
+import { findDenied, refusalOf } from '../authorization.js';
 import { takesArguments } from '../command.js';
 import type { KnownCommand } from '../command-table.js';
 import type { RedisSession } from '../session.js';
@@ -72,14 +72,14 @@ export class ScriptCalls {
     if (flags.includes('noscript')) return NOT_ALLOWED;
     const { access } = this.#session.store;
     const { grants } = access.principal;
-    const denied = grants === undefined ? THE_COMMAND : findDenied(grants, command, args);
-    if (denied !== NOTHING) {
+    const denied = grants === undefined ? 'command' : findDenied(grants, command, args, view.database)?.what;
+    if (denied !== undefined) {
       // A void run may have taken a path that the real one will not.
       if (!this.#hasLoggedDenial && !view.isVoid) {
         this.#hasLoggedDenial = true;
-        refusalOf(access, command, args);
+        refusalOf(access, command, args, view.database);
       }
-      if (denied === THE_COMMAND) return COMMAND_DENIED;
+      if (denied === 'command') return COMMAND_DENIED;
       return command.topics === undefined ? KEY_DENIED : CHANNEL_DENIED;
     }
     if (this.#isReadOnly && (flags.includes('write') || command.order === 'publish')) return READ_ONLY;
