@@ -103,6 +103,21 @@ export function indefinite(code: ErrorCode, message: string, cause?: unknown): K
   return new KvError(code, message, { definite: false, cause });
 }
 
+/** An exception has interrupted replication, membership or storage. Their state cannot be trusted, so it must end the node. */
+export class FatalError extends Error {
+  override readonly name = 'FatalError';
+
+  constructor(cause: unknown) {
+    super(messageOf(cause), { cause });
+  }
+}
+
+/** Returns an error that a client may be told. Anything else is a bug, and is thrown again. */
+export function requireKvError(error: unknown): KvError {
+  if (error instanceof KvError) return error;
+  throw error;
+}
+
 /** Checks an internal invariant. Never use it on input from peers, clients or disks. */
 export function assert(condition: boolean, message: string): asserts condition {
   if (!condition) throw new Error(`assertion failed: ${message}`);
@@ -116,6 +131,11 @@ export function unreachable(value: never): never {
 /** The message of any thrown value. */
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
+}
+
+/** The stack trace of any thrown value; empty if it has none. */
+export function stackOf(error: unknown): string {
+  return (error instanceof Error && error.stack) || '';
 }
 
 /** Any thrown value as an error that can be sent. An unexpected one becomes `INTERNAL`. */

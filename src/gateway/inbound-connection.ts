@@ -6,13 +6,15 @@
  * - Anything else is rejected immediately (TLS, on a node without it, starts with 22; memcached's binary protocol with 128).
  *
  * This class also applies the connection limit and the limits before a login, and holds back client input during overload or after a stall.
+ * It owns the connection's {@link FaultBoundary}, which does not cover a peer link.
  */
 
 import { copyBytes } from '../base/bytes.js';
-import { definite } from '../base/errors.js';
+import { definite, FatalError } from '../base/errors.js';
 import { FROM_REDIS } from '../base/origin.js';
 import type { Connection, ConnectionHandler } from '../ports/network.js';
 import type { CallerAccess } from '../service/access/caller-access.js';
+import { FaultBoundary } from '../service/fault-boundary.js';
 import type { Frame } from '../wire/frame.js';
 import { FrameConnection, type FrameConsumer } from '../wire/frame-connection.js';
 import { PEER_CHALLENGE, PEER_PROOF } from '../wire/message-type.js';
@@ -48,6 +50,7 @@ export interface InboundOptions {
 export class InboundConnection implements ConnectionHandler {
   readonly #connection: Connection;
   readonly #options: InboundOptions;
+  readonly #faults: FaultBoundary;
   #frames: FrameConnection | undefined;
   #redis: RedisSession | undefined;
   #client: NativeSession | undefined;
@@ -66,13 +69,18 @@ export class InboundConnection implements ConnectionHandler {
   constructor(connection: Connection, options: InboundOptions) {
     this.#connection = connection;
     this.#options = options;
+    this.#faults = new FaultBoundary(options.host.log, connection.remote);
+    this.#faults.addCleanup(() => {
+      this.#isRefused = true;
+      connection.destroy();
+    });
     this.#admission = options.host.connectionLimit.enter();
     if (this.#admission === 'none') this.#rejectOverLimit();
     const { service, clock } = options.host;
     if (service.authenticator.initialPrincipal.grants !== undefined) return;
     this.#gate = new LoginGate({
       connection,
-      clock,
+      clock: this.#faults.guardClock(clock),
       access: () => this.#access,
       deliver: (bytes) => this.#deliver(bytes),
       refuse: (reason) => this.#refuseLogin(reason),
@@ -94,8 +102,25 @@ export class InboundConnection implements ConnectionHandler {
   }
 
   onData(bytes: Uint8Array): void {
-    if (this.#isClient && this.#holdIfNeeded(bytes)) return;
-    this.#dispatch(bytes);
+    try {
+      if (!this.#isClient || !this.#holdIfNeeded(bytes)) this.#dispatch(bytes);
+    } catch (error) {
+      this.#onFault(error);
+    }
+  }
+
+  #guard(work: () => void): void {
+    try {
+      work();
+    } catch (error) {
+      this.#onFault(error);
+    }
+  }
+
+  #onFault(error: unknown): void {
+    const consumer = this.#frames?.consumer;
+    const isLink = consumer !== undefined && consumer !== this.#client && consumer !== this.#handshake;
+    this.#faults.onFault(isLink ? new FatalError(error) : error);
   }
 
   #dispatch(bytes: Uint8Array): void {
@@ -105,8 +130,13 @@ export class InboundConnection implements ConnectionHandler {
   }
 
   #deliver(bytes: Uint8Array): void {
-    if (this.#frames !== undefined) this.#frames.onData(bytes);
-    else this.#redis!.onData(bytes);
+    try {
+      if (this.#frames !== undefined) this.#frames.onData(bytes);
+      else this.#redis!.onData(bytes);
+    } catch (error) {
+      // The login gate also calls this later, when a link may have taken over.
+      this.#onFault(error);
+    }
   }
 
   #selectProtocol(bytes: Uint8Array): void {
@@ -129,7 +159,7 @@ export class InboundConnection implements ConnectionHandler {
       return this.#refuse(TOO_MANY_CLIENTS);
     }
     const caller = host.service.newCaller(FROM_REDIS, this.#connection.remote);
-    this.#redis = new RedisSession(this.#connection, flusher, host, caller);
+    this.#redis = new RedisSession(this.#connection, flusher, host, caller, this.#faults);
     this.#redis.hasHeldInput = () => this.#held.length > 0;
     this.onData(bytes);
   }
@@ -148,7 +178,7 @@ export class InboundConnection implements ConnectionHandler {
     if (isWaiting) return true;
     this.#connection.pause();
     this.#client?.onHeld(stallGuard.readUpToMs);
-    const proceed = (): void => this.#releaseHeld();
+    const proceed = (): void => this.#guard(() => this.#releaseHeld());
     scheduler.wait((waitedMs) => {
       if (stallGuard.mustWait) stallGuard.wait(proceed);
       else host.service.afterWait(waitedMs, proceed);
@@ -163,23 +193,24 @@ export class InboundConnection implements ConnectionHandler {
   }
 
   onDrain(): void {
-    this.#frames?.onDrain();
-    this.#redis?.onDrain();
+    this.#guard(() => (this.#frames ?? this.#redis)?.onDrain());
   }
 
   onEnd(): void {
-    if (this.#redis !== undefined) this.#redis.onEnd();
-    else if (this.#isClient) this.#client!.onEnd();
-    else this.end();
+    this.#guard(() => {
+      if (this.#redis !== undefined) this.#redis.onEnd();
+      else if (this.#isClient) this.#client!.onEnd();
+      else this.end();
+    });
   }
 
   onClose(error?: Error): void {
     this.#held = [];
     this.#gate?.onClose();
-    this.#frames?.onClose(error);
+    this.#guard(() => this.#frames?.onClose(error));
     // A link may have taken the connection over from a session that had watches.
-    if (!this.#isClient) this.#client?.onClosed();
-    this.#redis?.onClose();
+    if (!this.#isClient) this.#guard(() => this.#client?.onClosed());
+    this.#guard(() => this.#redis?.onClose());
     this.#options.host.connectionLimit.leave();
     this.#options.onEnded(this);
   }
@@ -194,9 +225,11 @@ export class InboundConnection implements ConnectionHandler {
    * stay open.
    */
   finish(): void {
-    if (this.#redis !== undefined) this.#redis.closeAfterReplies();
-    else if (this.#frames === undefined) this.#isRefused = true;
-    else if (this.#isClient) this.#client!.finish();
+    this.#guard(() => {
+      if (this.#redis !== undefined) this.#redis.closeAfterReplies();
+      else if (this.#frames === undefined) this.#isRefused = true;
+      else if (this.#isClient) this.#client!.finish();
+    });
   }
 
   /** Flushes pending output, then closes the connection. */
@@ -214,15 +247,17 @@ export class InboundConnection implements ConnectionHandler {
    * Called periodically. Closes the connection if the remote side has stopped sending mid-request or stopped reading.
    */
   checkStuck(): void {
-    const isSilent = this.#frames === undefined && this.#redis === undefined;
-    if (isSilent && this.#admission !== 'all') this.#connection.destroy();
-    if (this.#frames?.isStuck()) {
-      this.#frames.refuse(0, definite('PROTOCOL', 'timed out waiting for the rest of a frame'));
-    }
-    const isInHandshake = this.#handshake !== undefined && this.#frames?.consumer === this.#handshake;
-    if (isInHandshake && ++this.#handshakeChecks > 1) this.#connection.destroy();
-    this.#redis?.checkStuck();
-    this.#checkUnread();
+    this.#guard(() => {
+      const isSilent = this.#frames === undefined && this.#redis === undefined;
+      if (isSilent && this.#admission !== 'all') this.#connection.destroy();
+      if (this.#frames?.isStuck()) {
+        this.#frames.refuse(0, definite('PROTOCOL', 'timed out waiting for the rest of a frame'));
+      }
+      const isInHandshake = this.#handshake !== undefined && this.#frames?.consumer === this.#handshake;
+      if (isInHandshake && ++this.#handshakeChecks > 1) this.#connection.destroy();
+      this.#redis?.checkStuck();
+      this.#checkUnread();
+    });
   }
 
   /** Applies to native clients only. Peer links have their own heartbeat. */
@@ -240,9 +275,13 @@ export class InboundConnection implements ConnectionHandler {
   #startNativeProtocol(): FrameConnection {
     const { flusher, host, onOtherFrame } = this.#options;
     const frames = new FrameConnection(this.#connection, flusher, NO_CONSUMER);
-    this.#client = new NativeSession(frames, host, (session, frame) => {
+    this.#client = new NativeSession(frames, host, this.#faults, (session, frame) => {
       if (frame.type === PEER_CHALLENGE && opensLink(frame)) this.#restrictToHandshake(frames);
-      onOtherFrame(session, frame);
+      try {
+        onOtherFrame(session, frame);
+      } catch (error) {
+        throw opensLink(frame) ? new FatalError(error) : error;
+      }
     });
     frames.consumer = this.#client;
     if (this.#admission !== 'all') this.#restrictToHandshake(frames);
@@ -269,7 +308,7 @@ export class InboundConnection implements ConnectionHandler {
   #rejectOverLimit(): void {
     this.#isRefused = true;
     this.#options.host.connectionLimit.onRejected();
-    this.#options.host.clock.defer(() => this.#connection.destroy());
+    this.#faults.guardClock(this.#options.host.clock).defer(() => this.#connection.destroy());
   }
 
   #refuseLogin(reason: string): void {

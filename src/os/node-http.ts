@@ -182,7 +182,14 @@ class Requests {
   #run(exchange: HttpExchange): void {
     if (exchange.headers.host === undefined && exchange.isHttp11)
       return exchange.send(this.#handler.onMalformed(400, 'the request has no Host header'));
-    void this.#handler.onRequest(exchange).then((reply) => exchange.send(reply));
+    void this.#handler.onRequest(exchange).then((reply) => {
+      try {
+        exchange.send(reply);
+      } catch (error) {
+        this.#handler.onUnsendable?.(exchange, error);
+        exchange.destroy();
+      }
+    });
   }
 
   #onEnded(exchange: HttpExchange, socket: Socket): void {

@@ -32,8 +32,10 @@ export interface HttpResponse {
 export interface HttpHandler {
   /** Admits a new connection. @returns a callback to run when it closes, or undefined to refuse it. */
   onConnection(): (() => void) | undefined;
-  /** Never rejects. */
+  /** Rejects only with an error that must end the process. */
   onRequest(request: HttpRequest): Promise<HttpResponse>;
+  /** The response was invalid, for example in a header. The connection is dropped afterwards. */
+  onUnsendable?(request: HttpRequest, error: unknown): void;
   /**
    * Builds the response to a malformed request. The connection is closed afterwards.
    * @param status 400, 408 (request timeout), 417 (unsupported `Expect`) or 431 (headers too large).

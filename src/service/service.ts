@@ -8,13 +8,15 @@ import type { Authenticator } from './access/authenticator.js';
 import type { Caller } from './access/principal.js';
 import type { ReadyCheck } from './cluster.js';
 import type { Collections } from './collections.js';
+import type { FaultBoundary } from './fault-boundary.js';
 import type { PubSub } from './pubsub/pubsub.js';
 import { Reservations } from './reservations.js';
+import { ResponderGuards } from './responder-guards.js';
 import { RuntimeConfig } from './runtime-config.js';
 import { type Backend, ServiceSession } from './session.js';
 import { SlowLog } from './slow-log.js';
 
-export interface ServiceOptions extends Omit<Backend, 'slowLog'> {
+export interface ServiceOptions extends Omit<Backend, 'slowLog' | 'guards'> {
   readonly readiness: () => readonly ReadyCheck[];
   readonly pubsub: PubSub;
 }
@@ -32,7 +34,7 @@ export class Service {
   readonly #backend: Backend;
 
   constructor(options: ServiceOptions) {
-    this.#backend = { ...options, slowLog: this.slowLog };
+    this.#backend = { ...options, slowLog: this.slowLog, guards: new ResponderGuards() };
     this.authenticator = options.authenticator;
     this.collections = options.collections;
     this.pubsub = options.pubsub;
@@ -46,8 +48,8 @@ export class Service {
     return { principal: this.authenticator.initialPrincipal, origin, address };
   }
 
-  open(caller: Caller): ServiceSession {
-    return new ServiceSession(this.#backend, caller);
+  open(caller: Caller, faults?: FaultBoundary): ServiceSession {
+    return new ServiceSession(this.#backend, caller, faults);
   }
 
   /** Requests in flight hold as much memory as they may. */

@@ -47,7 +47,9 @@ import type {
 } from './cluster.js';
 import type { Collections } from './collections.js';
 import type { Executed, Executor, RetryIdentity } from './executor.js';
+import { FaultBoundary } from './fault-boundary.js';
 import type { Forwarding } from './forwarding.js';
+import type { ResponderGuards } from './responder-guards.js';
 import { RestoreSteps } from './restore/restore-steps.js';
 import type { SlowEntry, SlowLog } from './slow-log.js';
 import { scanVisible, withUserKeys } from './visible-scan.js';
@@ -69,6 +71,7 @@ export interface Backend {
   readonly backups: BackupService;
   readonly hotKeys: { top(count: number): HotKeyView };
   readonly slowLog: SlowLog;
+  readonly guards: ResponderGuards;
   readonly authenticator: Authenticator;
   readonly log: Log;
 }
@@ -91,6 +94,8 @@ export interface Written extends Version {
 export class ServiceSession {
   readonly origin: Origin;
   readonly access: CallerAccess;
+  /** Receives what the caller's responders and watch sinks throw. */
+  readonly faults: FaultBoundary;
   /** The defaults of the methods that return promises; 0 leaves the choice to the cluster. */
   r = 0;
   w = 0;
@@ -111,7 +116,8 @@ export class ServiceSession {
   /** The reply to a plain write has its version and whether the key existed, except in the Redis protocol. */
   readonly #wantsVersions: boolean;
 
-  constructor(backend: Backend, caller: Caller) {
+  constructor(backend: Backend, caller: Caller, faults = new FaultBoundary(backend.log, caller.address)) {
+    this.faults = faults;
     this.origin = caller.origin;
     this.access = new CallerAccess(caller, backend.authenticator, backend.log);
     this.#backend = backend;
@@ -122,7 +128,8 @@ export class ServiceSession {
   }
 
   /** Reads a key's record. The key is copied. */
-  get(given: KeyRef, r: number, timeoutMs: number, responder: Responder, token: number): void {
+  get(given: KeyRef, r: number, timeoutMs: number, unguarded: Responder, token: number): void {
+    const responder = this.#backend.guards.guard(unguarded, this.faults);
     const key = this.#storedRef(given);
     const problem = this.#problemWith(permissions.GET, READ, key.bytes, key.start, key.length);
     if (problem === undefined) this.#coordinator.get(key, r, timeoutMs, responder, token);
@@ -141,9 +148,10 @@ export class ServiceSession {
     expiryMs: number,
     w: number,
     timeoutMs: number,
-    responder: Responder,
+    unguarded: Responder,
     token: number,
   ): void {
+    const responder = this.#backend.guards.guard(unguarded, this.faults);
     const key = this.#storedRef(given);
     const permission = value === undefined ? permissions.DEL : permissions.SET;
     const problem = this.#problemWith(permission, WRITE, key.bytes, key.start, key.length);
@@ -339,7 +347,11 @@ export class ServiceSession {
    * @throws KvError if access is denied, or the node has too many watches.
    */
   watch(target: WatchTarget, sink: WatchSink, options: WatchOptions = {}): Watch {
-    return this.#backend.watches.open(this.access, target, sink, options);
+    const guarded: WatchSink = {
+      onEvent: (event) => this.faults.run(() => sink.onEvent(event)) ?? false,
+      onEnd: (error) => this.faults.run(() => sink.onEnd(error)),
+    };
+    return this.#backend.watches.open(this.access, target, guarded, options);
   }
 
   /** Counts all keys of the database, also those that the caller may not read. */

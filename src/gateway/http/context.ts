@@ -6,6 +6,7 @@ import { requireKey } from '../../base/limits.js';
 import type { HttpRequest } from '../../ports/http.js';
 import type { Caller } from '../../service/access/principal.js';
 import type { Administration, Monitor } from '../../service/cluster.js';
+import type { FaultBoundary } from '../../service/fault-boundary.js';
 import type { ServiceSession } from '../../service/session.js';
 import type { GatewayHost } from '../host.js';
 import type { RedisHost } from '../redis/host.js';
@@ -44,6 +45,7 @@ export class HttpContext {
   readonly request: HttpRequest;
   readonly node: HttpNode;
   readonly caller: Caller;
+  readonly faults: FaultBoundary;
   /** The key of a request on one key, for the slow log. Set once the route has read it. */
   requestKey: Uint8Array | undefined;
   readonly #match: Match;
@@ -56,7 +58,9 @@ export class HttpContext {
     query: ReadonlyMap<string, string>,
     node: HttpNode,
     caller: Caller,
+    faults: FaultBoundary,
   ) {
+    this.faults = faults;
     this.request = request;
     this.caller = caller;
     this.node = node;
@@ -161,7 +165,7 @@ export class HttpContext {
 
   /** Access to the store for a route that takes no quorum or timeout. */
   session(): ServiceSession {
-    return this.host.service.open(this.caller);
+    return this.host.service.open(this.caller, this.faults);
   }
 
   monitor(): Monitor {

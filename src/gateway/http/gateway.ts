@@ -1,11 +1,11 @@
 /** The HTTP gateway: finds each request's route in `routes/all.ts`, runs it, and converts errors to responses. */
 
-import { KvError, messageOf } from '../../base/errors.js';
 import { FROM_HTTP } from '../../base/origin.js';
 import type { ConsoleFiles } from '../../ports/console-files.js';
 import type { HttpHandler, HttpRequest, HttpResponse } from '../../ports/http.js';
 import type { Log } from '../../ports/log.js';
 import { ANONYMOUS, type Caller, OBSERVER } from '../../service/access/principal.js';
+import { logFault } from '../../service/fault-boundary.js';
 import { ConsoleAssets } from './console-assets.js';
 import { HttpContext, type HttpHost, type HttpNode, startingError } from './context.js';
 import { hostNameOf, rejectCrossSite } from './cross-site.js';
@@ -13,7 +13,8 @@ import { reconnectResponse } from './event-stream.js';
 import { logIn } from './login.js';
 import { EVENTS_TYPE } from './negotiation.js';
 import { statusesOf } from './openapi.js';
-import { HttpError, problemResponse } from './problem.js';
+import { HttpError, isExpected, problemResponse } from './problem.js';
+import { RequestBoundary } from './request-boundary.js';
 import type { Route } from './route.js';
 import { Router } from './router.js';
 import { ROUTES } from './routes/all.js';
@@ -78,6 +79,7 @@ export class HttpGateway implements HttpHandler, HttpNode {
   }
 
   async #respond(request: HttpRequest): Promise<HttpResponse> {
+    const faults = new RequestBoundary(this.#options.log, request.remote);
     let route: Route | undefined;
     try {
       const { path, query } = parseTarget(request.target);
@@ -90,16 +92,20 @@ export class HttpGateway implements HttpHandler, HttpNode {
       const { host } = this;
       const caller = await this.#callerOf(request, match.route, query);
       const startMs = host?.clock.monotonicMs() ?? 0;
-      const context = new HttpContext(request, match, query, this, caller);
+      const context = new HttpContext(request, match, query, this, caller, faults);
       try {
-        return await match.route.run(context);
+        const response = await faults.wait(Promise.resolve(match.route.run(context)));
+        const { body } = response;
+        return body instanceof Uint8Array ? response : { ...response, body: faults.guardBody(body) };
       } finally {
         if (host !== undefined) recordIfSlow(host, startMs, context, match.route);
       }
     } catch (error) {
-      if (!(error instanceof HttpError || error instanceof KvError))
-        this.#options.log.error('an HTTP request failed', { error: messageOf(error) });
-      const retry = route?.produces?.includes(EVENTS_TYPE) ? reconnectResponse(request, error) : undefined;
+      if (!isExpected(error)) faults.onFault(error);
+      const retry =
+        isExpected(error) && route?.produces?.includes(EVENTS_TYPE)
+          ? reconnectResponse(request, error)
+          : undefined;
       return retry ?? problemResponse(error, route?.hasOwnErrors === true);
     }
   }
@@ -113,6 +119,10 @@ export class HttpGateway implements HttpHandler, HttpNode {
     if (host === undefined) throw startingError();
     if (route.login === 'unless-public' && host.hasPublicMetrics) return { ...caller, principal: OBSERVER };
     return logIn(host.service, request, query);
+  }
+
+  onUnsendable({ remote }: HttpRequest, error: unknown): void {
+    logFault(this.#options.log, remote, error);
   }
 
   onMalformed(status: number, reason: string): HttpResponse {

@@ -1,7 +1,7 @@
 /**
  * Maps errors to HTTP: a status code, and an `application/problem+json` body that says whether the error is definite.
  */
-import { type ErrorCode, KvError, messageOf } from '../../base/errors.js';
+import { type ErrorCode, KvError, messageOf, requireKvError } from '../../base/errors.js';
 import type { HttpResponse } from '../../ports/http.js';
 import { jsonBody } from './responses.js';
 
@@ -76,26 +76,32 @@ export interface Problem {
   readonly condition?: number;
 }
 
+/** Any other error is a bug. */
+export function isExpected(error: unknown): error is HttpError | KvError {
+  return error instanceof HttpError || error instanceof KvError;
+}
+
+/** A bug is thrown again, for the request's fault boundary. */
 export function problemOf(error: unknown): Problem {
   if (error instanceof HttpError) {
     const { status, code, message } = error;
     const condition = error instanceof FailedCondition ? { condition: error.index } : {};
     return { status, code, definite: true, detail: message, ...condition };
   }
-  if (!(error instanceof KvError))
-    return { status: 500, code: 'INTERNAL', definite: false, detail: messageOf(error) };
-  const { code, definite, message } = error;
+  const { code, definite, message } = requireKvError(error);
   const status = definite ? (DEFINITE[code] ?? UNAVAILABLE) : UNKNOWN_OUTCOME;
   return { status, code, definite, detail: message };
 }
 
 /** @param hasErrorField adds `error`, the only field that Upstash clients show. */
 export function problemResponse(error: unknown, hasErrorField = false): HttpResponse {
-  const problem = problemOf(error);
+  const problem: Problem = isExpected(error)
+    ? problemOf(error)
+    : { status: 500, code: 'INTERNAL', definite: false, detail: messageOf(error) };
   const retry = problem.status === UNAVAILABLE ? { 'Retry-After': '1' } : {};
   const challenge =
     problem.status === 401 ? { 'WWW-Authenticate': 'Basic realm="Quoral", charset="UTF-8"' } : {};
-  const own = error instanceof HttpError ? error.headers : {};
+  const own = error instanceof HttpError ? error.headers : isExpected(error) ? {} : { Connection: 'close' };
   return {
     status: problem.status,
     headers: { 'Content-Type': PROBLEM_TYPE, 'Cache-Control': 'no-store', ...retry, ...challenge, ...own },

@@ -32,17 +32,21 @@ export async function runRedis(
   context: HttpContext,
   commands: readonly CommandArgs[],
 ): Promise<readonly Reply[]> {
-  const { host, request, caller } = context;
+  const { host, request, caller, faults } = context;
   const database = context.param(DB);
   context.session().requireDatabase(database);
   const connection = new MemoryConnection(request.remote, commands.length);
-  const session = new RedisSession(connection, new Flusher(host.clock), host.redis, {
-    ...caller,
-    origin: FROM_REDIS,
-  });
+  const flusher = new Flusher(faults.guardClock(host.clock));
+  const session = new RedisSession(
+    connection,
+    flusher,
+    host.redis,
+    { ...caller, origin: FROM_REDIS },
+    faults,
+  );
   session.store.database = database;
-  session.onData(Buffer.concat(commands.flatMap(encode)));
   try {
+    session.onData(Buffer.concat(commands.flatMap(encode)));
     return await connection.replies;
   } finally {
     session.onClose();

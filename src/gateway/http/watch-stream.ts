@@ -31,11 +31,12 @@ export class WatchStream implements WatchSink {
   #wake: (() => void) | undefined;
 
   /** @throws the error of `open`. */
-  constructor({ host, node }: HttpContext, open: (sink: WatchSink) => Watch) {
-    this.#clock = host.clock;
+  constructor({ host, node, faults }: HttpContext, open: (sink: WatchSink) => Watch) {
+    this.#clock = faults.guardClock(host.clock);
     this.#node = node;
     this.#watch = open(this);
     this.#timer = this.#clock.setTimer(TICK_MS, () => this.#onTick());
+    faults.addCleanup(() => this.#close());
   }
 
   onEvent(event: WatchEvent): boolean {

@@ -6,13 +6,15 @@
  */
 
 import { copyBytes, toBytes } from '../../base/bytes.js';
-import { asKvError, definite, type ErrorCode, stoppingError } from '../../base/errors.js';
+import { definite, type ErrorCode, requireKvError, stoppingError } from '../../base/errors.js';
 import { EXPIRY_MS_MAX, VALUE_BYTES_MAX } from '../../base/limits.js';
 import { FROM_FRAME } from '../../base/origin.js';
 import { VALUE_TYPES } from '../../collections/collection.js';
+import type { Clock } from '../../ports/clock.js';
 import { KeyRef } from '../../ring/key-ref.js';
 import type { CallerAccess } from '../../service/access/caller-access.js';
 import { DEFAULT_PRINCIPAL } from '../../service/access/principal.js';
+import type { FaultBoundary } from '../../service/fault-boundary.js';
 import type { Responder, ServiceSession } from '../../service/session.js';
 import { holdsCollection, isAbsent, valueStart } from '../../version/record.js';
 import { type Body, writeBody } from '../../wire/body.js';
@@ -63,6 +65,7 @@ export class NativeSession implements FrameConsumer, Responder {
   readonly origin = FROM_FRAME;
   readonly channel: FrameConnection;
   readonly #host: NativeHost;
+  readonly #clock: Clock;
   readonly #store: ServiceSession;
   readonly #onOtherFrame: OtherFrames;
   readonly #key = new KeyRef();
@@ -78,10 +81,13 @@ export class NativeSession implements FrameConsumer, Responder {
   #knowsCollections = false;
   #heldSinceMs = Number.POSITIVE_INFINITY;
 
-  constructor(channel: FrameConnection, host: NativeHost, onOtherFrame: OtherFrames) {
+  constructor(channel: FrameConnection, host: NativeHost, faults: FaultBoundary, onOtherFrame: OtherFrames) {
     this.channel = channel;
     this.#host = host;
-    this.#store = host.service.open(host.service.newCaller(FROM_FRAME, channel.connection.remote));
+    this.#store = host.service.open(host.service.newCaller(FROM_FRAME, channel.connection.remote), faults);
+    this.#clock = faults.guardClock(host.clock);
+    // The outbox may end in half a frame.
+    faults.addCleanup(() => channel.onClose());
     this.#onOtherFrame = onOtherFrame;
   }
 
@@ -133,7 +139,7 @@ export class NativeSession implements FrameConsumer, Responder {
         return;
       case WATCH:
         if (this.#refuseWithoutLogin(frame)) return;
-        this.#watches ??= new NativeWatches(this.channel, this.#store, this.#host.clock);
+        this.#watches ??= new NativeWatches(this.channel, this.#store, this.#clock);
         return this.#watches.onWatch(frame);
       case UNWATCH:
         if (!this.#refuseWithoutLogin(frame)) this.#watches?.close(frame.id);
@@ -168,18 +174,21 @@ export class NativeSession implements FrameConsumer, Responder {
     this.#inFlight++;
     this.#isPaused = true;
     channel.pause();
-    access.logIn(username, toBytes(password)).then(
-      () => {
-        welcome();
-        this.#onResponded();
-      },
-      (error: unknown) => {
-        this.#inFlight--;
-        channel.refuse(id, asKvError(error));
-        // Reads on, so that the connection notices when the client closes it.
-        channel.connection.resume();
-      },
-    );
+    access
+      .logIn(username, toBytes(password))
+      .then(
+        () => {
+          welcome();
+          this.#onResponded();
+        },
+        (error: unknown) => {
+          this.#inFlight--;
+          channel.refuse(id, requireKvError(error));
+          // Reads on, so that the connection notices when the client closes it.
+          channel.connection.resume();
+        },
+      )
+      .catch(this.#store.faults.onFault);
   }
 
   #refuseWithoutLogin(frame: Frame): boolean {
@@ -199,14 +208,16 @@ export class NativeSession implements FrameConsumer, Responder {
     const written = run().then(
       (result) => writeBody(outbox, RESULT, id, result),
       (error: unknown) => {
-        const known = asKvError(error);
+        const known = requireKvError(error);
         this.#writeError(id, known.code, known.message, known.definite);
       },
     );
-    void written.finally(() => {
-      this.#logIfSlow(clock.monotonicMs() - startMs, typeName(type).toLowerCase(), key);
-      this.#onResponded();
-    });
+    written
+      .then(() => {
+        this.#logIfSlow(clock.monotonicMs() - startMs, typeName(type).toLowerCase(), key);
+        this.#onResponded();
+      })
+      .catch(this.#store.faults.onFault);
   }
 
   onDrain(): void {
@@ -387,7 +398,7 @@ export class NativeSession implements FrameConsumer, Responder {
     if (this.channel.connection.bufferedBytes > 0 || this.#isRecheckScheduled || !this.channel.outbox.isOpen)
       return;
     this.#isRecheckScheduled = true;
-    this.#host.clock.defer(() => {
+    this.#clock.defer(() => {
       this.#isRecheckScheduled = false;
       this.#resumeIfIdle();
     });

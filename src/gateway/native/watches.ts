@@ -9,7 +9,7 @@
  * closed in the service, and reopened when the connection has room. Its client sees only a `reset`.
  */
 
-import { asKvError, definite, type KvError } from '../../base/errors.js';
+import { definite, type KvError, requireKvError } from '../../base/errors.js';
 import { KEY_BYTES_MAX, requireKey } from '../../base/limits.js';
 import type { Value } from '../../collections/collection.js';
 import type { Clock } from '../../ports/clock.js';
@@ -66,7 +66,7 @@ export class NativeWatches {
         this.#addCredit(frame.id, credit);
       else this.#open(frame.id, body, credit ?? Number.POSITIVE_INFINITY);
     } catch (error) {
-      this.#end(frame.id, asKvError(error));
+      this.#end(frame.id, requireKvError(error));
     }
   }
 
@@ -132,7 +132,7 @@ export class NativeWatches {
         this.#attach(stream);
         this.#reopening = stream;
       } catch (error) {
-        this.#end(stream.id, asKvError(error));
+        this.#end(stream.id, requireKvError(error));
       }
     }
   }

@@ -64,12 +64,12 @@ export class Clients {
   /** Closes a user's connections. Commands in flight are answered first, so a user that deletes itself gets the reply. */
   closeAllOf(principal: Principal): void {
     for (const session of this.all())
-      if (session.store.access.principal === principal) session.closeAfterReplies();
+      if (session.store.access.principal === principal) session.faults.run(() => session.closeAfterReplies());
   }
 
   /** Closes the connections of subscribers that have lost access to a channel. */
   checkSubscriptions(): void {
-    for (const { subscriptions } of this.all()) subscriptions?.checkAccess();
+    for (const { faults, subscriptions } of this.all()) faults.run(() => subscriptions?.checkAccess());
   }
 
   /** Oldest connection first. */

@@ -101,7 +101,7 @@ export class CommandContext implements Responder, OrderedStep {
   constructor(session: RedisSession) {
     this.session = session;
     this.origin = session.store.origin;
-    this.#read = new SharedRead(this.origin, session.host.clock);
+    this.#read = new SharedRead(this.origin, session.clock, session.faults);
   }
 
   get host(): RedisHost {
@@ -277,9 +277,10 @@ export class CommandContext implements Responder, OrderedStep {
 
   /** Publishes the message, in a script after the commit, and replies with the number of receivers. */
   publish(message: Message): void {
-    void this.host.service.pubsub
+    this.host.service.pubsub
       .publish(message)
-      .then((count) => this.reply((reply) => reply.integer(count)));
+      .then((count) => this.reply((reply) => reply.integer(count)))
+      .catch(this.session.faults.onFault);
   }
 
   /** Executes an operation on any key. Not available on a view. */
@@ -295,13 +296,15 @@ export class CommandContext implements Responder, OrderedStep {
     operation: O,
     onResult: (result: ResultOf<O>) => void,
   ): void {
-    this.#start(key, operation).then(
-      ({ result }) => {
-        this.countLookUp(result);
-        onResult(result);
-      },
-      (error: unknown) => this.fail(errorTextOf(error, this.host.log)),
-    );
+    this.#start(key, operation)
+      .then(
+        ({ result }) => {
+          this.countLookUp(result);
+          onResult(result);
+        },
+        (error: unknown) => this.fail(errorTextOf(error)),
+      )
+      .catch(this.session.faults.onFault);
   }
 
   protected readMany(values: ManyValues, reply: Reply): void {
@@ -331,10 +334,12 @@ export class CommandContext implements Responder, OrderedStep {
 
   /** Replies with the promise's result or error. */
   replyWith(pending: Promise<Reply>): void {
-    pending.then(
-      (write) => this.reply(write),
-      (error: unknown) => this.fail(errorTextOf(error, this.host.log)),
-    );
+    pending
+      .then(
+        (write) => this.reply(write),
+        (error: unknown) => this.fail(errorTextOf(error)),
+      )
+      .catch(this.session.faults.onFault);
   }
 
   protected beginReply(): ReplyWriter {

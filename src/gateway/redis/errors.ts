@@ -2,8 +2,7 @@
  * Error replies: Redis's texts where clients depend on them, and Quoral's error codes for failures that Redis does not
  * have.
  */
-import { type ErrorCode, KvError, messageOf, WRONG_TYPE_MESSAGE } from '../../base/errors.js';
-import type { Log } from '../../ports/log.js';
+import { type ErrorCode, requireKvError, WRONG_TYPE_MESSAGE } from '../../base/errors.js';
 
 export const SYNTAX_ERROR = 'ERR syntax error';
 export const NOT_AN_INTEGER = 'ERR value is not an integer or out of range';
@@ -48,13 +47,9 @@ export function isIndeterminate(text: string): boolean {
   return text.endsWith(MAY_HAVE_HAPPENED);
 }
 
-/** The reply text for any thrown value. Unexpected errors are logged. */
-export function errorTextOf(error: unknown, log: Log): string {
+/** The reply text for a thrown value. A bug is thrown again, for the connection's fault boundary. */
+export function errorTextOf(error: unknown): string {
   if (error instanceof ReplyError) return error.message;
-  if (error instanceof KvError) return errorText(error.code, error.message, error.definite);
-  log.error('a Redis command failed with an internal error', {
-    error: messageOf(error),
-    stack: (error as Error).stack ?? '',
-  });
-  return `INTERNAL ${messageOf(error)}`;
+  const { code, message, definite } = requireKvError(error);
+  return errorText(code, message, definite);
 }

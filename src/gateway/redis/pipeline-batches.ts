@@ -111,7 +111,7 @@ export class PipelineBatches {
       this.#ready.add(context.member);
     if (this.#isScheduled || this.#ready.size === 0) return;
     this.#isScheduled = true;
-    void Promise.resolve().then(this.#onMicrotask);
+    Promise.resolve().then(this.#onMicrotask).catch(this.#session.faults.onFault);
   }
 
   #startReady(): void {
@@ -135,7 +135,7 @@ export class PipelineBatches {
       this.#begin(member, sequence);
       return sequence.length > before;
     });
-    if (collected.length > 0) void this.#commit(sequence, collected);
+    if (collected.length > 0) this.#commit(sequence, collected).catch(this.#session.faults.onFault);
   }
 
   /** @param sequence undefined runs the command exactly as if it had never been held. */

@@ -29,11 +29,12 @@ export function preparing(step: Prepare): Pick<Command, 'prepare' | 'begin'> {
     begin(context, args) {
       const prepared = prepare(context.session, args);
       if (typeof prepared === 'function') prepared(context);
-      else void prepared.then((rest) => rest(context));
+      else prepared.then((rest) => rest(context)).catch(context.session.faults.onFault);
     },
   };
 }
 
 function failing(error: unknown): Prepared {
-  return (context) => context.fail(errorTextOf(error, context.host.log));
+  const text = errorTextOf(error);
+  return (context) => context.fail(text);
 }

@@ -8,8 +8,10 @@
 
 import type { KvError } from '../../base/errors.js';
 import { keyLengthProblem } from '../../base/limits.js';
+import type { Clock } from '../../ports/clock.js';
 import type { Connection, ConnectionHandler } from '../../ports/network.js';
 import type { Caller } from '../../service/access/principal.js';
+import type { FaultBoundary } from '../../service/fault-boundary.js';
 import type { ServiceSession } from '../../service/session.js';
 import { type Flusher, Outbox } from '../../wire/outbox.js';
 import { looksLikeHttp } from '../../wire/resp/http.js';
@@ -59,6 +61,9 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
   readonly connectedMs: number;
   /** The connection's service session, which holds its R and W. */
   readonly store: ServiceSession;
+  readonly faults: FaultBoundary;
+  /** For the connection's timers, which run inside its fault boundary. */
+  readonly clock: Clock;
   readonly pipeline: PipelineOrder<CommandContext>;
   readonly strictReads: StrictReads;
   protocol: 2 | 3 = 2;
@@ -109,9 +114,17 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
   #isRecheckScheduled = false;
   readonly #stuckCheck = new StuckCheck();
 
-  constructor(connection: Connection, flusher: Flusher, host: RedisHost, caller: Caller) {
+  constructor(
+    connection: Connection,
+    flusher: Flusher,
+    host: RedisHost,
+    caller: Caller,
+    faults?: FaultBoundary,
+  ) {
     this.host = host;
-    this.store = host.service.open(caller);
+    this.store = host.service.open(caller, faults);
+    this.faults = this.store.faults;
+    this.clock = this.faults.guardClock(host.clock);
     this.connection = connection;
     this.outbox = new Outbox(connection, flusher);
     this.#order = new ReplyOrder(this.outbox);
@@ -122,6 +135,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
     this.connectedMs = host.clock.monotonicMs();
     this.lastCommandMs = this.connectedMs;
     this.id = host.clients.add(this);
+    this.faults.addCleanup(() => this.kill());
   }
 
   /**
@@ -164,7 +178,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
   }
 
   onClose(): void {
-    this.#stopRequests();
+    this.faults.run(() => this.#stopRequests());
     this.outbox.close();
     this.host.clients.remove(this.id);
     this.onEnded();
@@ -233,7 +247,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
     this.#batches.abortBehind(context);
     if (this.#isReadingBacklog()) this.#resumeSocket();
     const awaitSilence = (intervals: number, offset: number): void => {
-      this.host.clock.setTimer(BACKLOG_INTERVAL_MS, () => {
+      this.clock.setTimer(BACKLOG_INTERVAL_MS, () => {
         const isSilent = this.#receivedOffset === offset && !this.hasHeldInput();
         if (isSilent || intervals === 1) sendError();
         else awaitSilence(intervals - 1, this.#receivedOffset);
@@ -260,7 +274,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
 
   /** Closes the connection immediately, dropping pending replies. */
   kill(): void {
-    this.#stopRequests();
+    this.faults.run(() => this.#stopRequests());
     this.outbox.close();
     this.connection.destroy();
   }
@@ -313,7 +327,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
     const decision = problem === undefined ? this.pipeline.admit(context) : undefined;
     if (decision === undefined || decision === 'wait') {
       this.#pool.push(context);
-      return problem === undefined ? this.#wait() : this.#refuse(errorTextOf(problem, this.host.log));
+      return problem === undefined ? this.#wait() : this.#refuse(errorTextOf(problem));
     }
     context.leader = decision === 'share' ? this.pipeline.leader : undefined;
     this.#begin(context, name);
@@ -458,7 +472,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
   #scheduleRecheck(): void {
     if (this.connection.bufferedBytes > 0 || this.#isRecheckScheduled || !this.outbox.isOpen) return;
     this.#isRecheckScheduled = true;
-    this.host.clock.defer(() => {
+    this.clock.defer(() => {
       this.#isRecheckScheduled = false;
       this.#resumeRequests();
     });

@@ -3,6 +3,7 @@ import { copyBytes } from '../../base/bytes.js';
 import { assert, type ErrorCode } from '../../base/errors.js';
 import type { Origin } from '../../base/origin.js';
 import type { Clock } from '../../ports/clock.js';
+import type { FaultBoundary } from '../../service/fault-boundary.js';
 import type { Responder } from '../../service/session.js';
 
 /** Commands such as HGETALL take long on a record above this size, so the node serves other requests between them. */
@@ -13,10 +14,16 @@ const SLICE_MS = 10;
 export class SharedRead implements Responder {
   readonly origin: Origin;
   readonly #clock: Pick<Clock, 'monotonicMs' | 'defer'>;
+  readonly #faults: Pick<FaultBoundary, 'onFault'>;
   #first: Responder | undefined;
   #others: Responder[] | undefined;
 
-  constructor(origin: Origin, clock: Pick<Clock, 'monotonicMs' | 'defer'>) {
+  constructor(
+    origin: Origin,
+    clock: Pick<Clock, 'monotonicMs' | 'defer'>,
+    faults: Pick<FaultBoundary, 'onFault'>,
+  ) {
+    this.#faults = faults;
     this.origin = origin;
     this.#clock = clock;
   }
@@ -45,7 +52,7 @@ export class SharedRead implements Responder {
     }
     // A reply lets the next command start, which may reuse the store's buffer.
     const record = copyBytes(bytes.subarray(start, start + length));
-    if (length > SMALL_BYTES_MAX) return void this.#answerInSlices(this.#takeAll(), token, record);
+    if (length > SMALL_BYTES_MAX) return this.#answerInSlices(this.#takeAll(), token, record);
     for (const responder of this.#takeAll()) responder.onRead(token, record, 0, length);
   }
 
@@ -55,14 +62,18 @@ export class SharedRead implements Responder {
     for (const responder of this.#takeAll()) responder.onError(token, code, message, definite);
   }
 
-  async #answerInSlices(waiting: Responder[], token: number, record: Uint8Array): Promise<void> {
+  #answerInSlices(waiting: Responder[], token: number, record: Uint8Array): void {
+    this.#answerSlice(waiting, token, record).catch(this.#faults.onFault);
+  }
+
+  async #answerSlice(waiting: Responder[], token: number, record: Uint8Array): Promise<void> {
     const endMs = this.#clock.monotonicMs() + SLICE_MS;
     do {
       waiting.shift()!.onRead(token, record, 0, record.length);
       // The clock advances only between microtasks.
       await Promise.resolve();
     } while (waiting.length > 0 && this.#clock.monotonicMs() < endMs);
-    if (waiting.length > 0) this.#clock.defer(() => void this.#answerInSlices(waiting, token, record));
+    if (waiting.length > 0) this.#clock.defer(() => this.#answerInSlices(waiting, token, record));
   }
 
   #takeAll(): Responder[] {

@@ -52,7 +52,9 @@ export class StrictReads {
     if (this.#isRunning) return;
     this.#isRunning = true;
     // The other requests that arrived with this one are added first.
-    void Promise.resolve().then(() => this.#run());
+    Promise.resolve()
+      .then(() => this.#run())
+      .catch((error) => this.#store.faults.onFault(error));
   }
 
   async #run(): Promise<void> {

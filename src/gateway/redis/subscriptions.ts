@@ -76,7 +76,7 @@ export class Subscriptions implements Subscriber {
     // The caller has checked the new names against the current rules only.
     if (this.#checkedGrants !== this.#session.store.access.principal.grants) this.#checkedGrants = undefined;
     this.#held = [];
-    void announced.then(() => confirm(confirmations));
+    announced.then(() => confirm(confirmations)).catch(this.#session.faults.onFault);
   }
 
   /** Sends the messages that arrived during {@link add}. Call it right after writing the confirmations. */
@@ -124,6 +124,10 @@ export class Subscriptions implements Subscriber {
   }
 
   onMessage(message: Message, pattern: string | undefined): boolean {
+    return this.#session.faults.run(() => this.#deliver(message, pattern)) ?? false;
+  }
+
+  #deliver(message: Message, pattern: string | undefined): boolean {
     // In RESP3 a subscriber can log in as another user.
     if (!this.checkAccess()) return false;
     if (!this.#hasRoomFor(message)) {

@@ -96,7 +96,7 @@ class ViewContext extends BufferedContext {
       if (!(error instanceof KvError || error instanceof ReplyError)) throw error;
       this.#view.rollBack(savepoint);
       messages.rollBack(messageCount);
-      return this.fail(errorTextOf(error, this.host.log));
+      return this.fail(errorTextOf(error));
     }
     this.reply(reply);
   }

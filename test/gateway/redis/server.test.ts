@@ -1,4 +1,5 @@
 import t from 'tap';
+import { definite } from '../../../src/base/errors.js';
 import { VIRTUAL_START_MS } from '../../support/virtual-clock.js';
 import { Rig } from './rig.js';
 
@@ -13,8 +14,8 @@ t.test('DBSIZE is what the cluster counts, or why it cannot', async (t) => {
   const rig = new Rig();
   const client = rig.connect();
   t.equal(await client.line('DBSIZE'), ':3\r\n');
-  rig.countKeys = () => Promise.reject(new Error('nobody is there'));
-  t.matchStrict(await client.line('DBSIZE'), /^-INTERNAL nobody is there/);
+  rig.countKeys = () => Promise.reject(definite('QUORUM_UNAVAILABLE', 'nobody is there'));
+  t.matchStrict(await client.line('DBSIZE'), /^-QUORUM_UNAVAILABLE nobody is there/);
 });
 
 t.test('DEBUG SLEEP holds up its own connection only', async (t) => {

@@ -12,10 +12,14 @@ for (const [commandMs, expected] of [
   t.test(`five commands of ${commandMs} ms run in slices of ${expected}`, async (t) => {
     let [nowMs, answered] = [0, 0];
     const deferred: (() => void)[] = [];
-    const read = new SharedRead(FROM_FRAME, {
-      monotonicMs: () => nowMs,
-      defer: (step) => deferred.push(step),
-    });
+    const read = new SharedRead(
+      FROM_FRAME,
+      {
+        monotonicMs: () => nowMs,
+        defer: (step) => deferred.push(step),
+      },
+      { onFault: (error) => t.error(error) },
+    );
     const responder: Responder = {
       origin: FROM_FRAME,
       onRead(_token, bytes, start) {

@@ -183,13 +183,17 @@ function run(
   keys: Keys,
   refusal: string | undefined,
 ): Promise<BufferedReply> {
-  return new Promise((resolve) => {
-    const onReply = (reply: BufferedReply): void => {
-      session.host.statistics.onCommand(name, 0, reply.hasFailed ? 'failed' : 'done');
-      resolve(reply);
-    };
-    new BufferedContext(session, keys, session.protocol, onReply).run(command, args, refusal);
+  let resolve: (reply: BufferedReply) => void;
+  const replied = new Promise<BufferedReply>((settle) => {
+    resolve = settle;
   });
+  const onReply = (reply: BufferedReply): void => {
+    session.host.statistics.onCommand(name, 0, reply.hasFailed ? 'failed' : 'done');
+    resolve(reply);
+  };
+  // Outside the promise, so that a bug stops EXEC before it commits the other commands.
+  new BufferedContext(session, keys, session.protocol, onReply).run(command, args, refusal);
+  return replied;
 }
 
 /** Runs read-only commands outside the transaction, and adds their replies. */

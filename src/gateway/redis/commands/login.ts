@@ -41,10 +41,13 @@ function applyOptions(context: CommandContext, args: RequestArguments, from: num
   for (let i = from; i < args.count; i += 2) {
     const option = keywordAt(args, i);
     if (option === 'AUTH' && i + 2 < args.count) {
-      return void session.store.access.logIn(userNameAt(args, i + 1), args.view(i + 2)).then(
-        () => applyOptions(context, args, i + 3, protocol),
-        (error: unknown) => context.fail(errorTextOf(error, host.log)),
-      );
+      return void session.store.access
+        .logIn(userNameAt(args, i + 1), args.view(i + 2))
+        .then(
+          () => applyOptions(context, args, i + 3, protocol),
+          (error: unknown) => context.fail(errorTextOf(error)),
+        )
+        .catch(session.faults.onFault);
     }
     if (option !== 'SETNAME' || i + 1 === args.count) {
       // A misplaced argument may be a password.

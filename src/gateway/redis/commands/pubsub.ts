@@ -147,9 +147,10 @@ function subscribe(context: CommandContext, kind: TopicKind, names: readonly str
 }
 
 function unsubscribe(context: CommandContext, kind: TopicKind, names: readonly string[]): void {
-  void subscriptionsOf(context)
+  subscriptionsOf(context)
     .remove(kind, names)
-    .then((confirmations) => confirm(context, confirmations));
+    .then((confirmations) => confirm(context, confirmations))
+    .catch(context.session.faults.onFault);
 }
 
 /** Confirmations are push messages, which CLIENT REPLY does not suppress. */

@@ -139,7 +139,7 @@ function sleep(context: CommandContext, text: string): void {
   }
   const { session, host } = context;
   const { onEnded } = session;
-  const timer = host.clock.setTimer(seconds * 1000, () => {
+  const timer = session.clock.setTimer(seconds * 1000, () => {
     session.onEnded = onEnded;
     context.reply(OK);
   });

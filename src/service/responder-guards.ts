@@ -1,0 +1,75 @@
+/**
+ * Keeps a gateway's exceptions out of the coordinator, which calls responders while it updates its own state and answers
+ * other clients. Guards are pooled, so a request allocates none.
+ */
+import type { ErrorCode } from '../base/errors.js';
+import { FROM_NODE, type Operation, type Origin } from '../base/origin.js';
+import type { Responder } from '../replication/peer.js';
+import type { KeyRef } from '../ring/key-ref.js';
+import type { FaultBoundary } from './fault-boundary.js';
+
+export class ResponderGuards {
+  /** The limit on requests in flight bounds its size. */
+  readonly #pool: Guard[] = [];
+
+  /** @returns a responder for exactly one result. */
+  guard(responder: Responder, faults: FaultBoundary): Responder {
+    const guard = this.#pool.pop() ?? new Guard(this.#pool);
+    guard.origin = responder.origin;
+    guard.responder = responder;
+    guard.faults = faults;
+    return guard;
+  }
+}
+
+class Guard implements Responder {
+  origin: Origin = FROM_NODE;
+  responder: Responder | undefined;
+  faults: FaultBoundary | undefined;
+  readonly #pool: Guard[];
+
+  constructor(pool: Guard[]) {
+    this.#pool = pool;
+  }
+
+  onRead(token: number, bytes: Uint8Array, start: number, length: number): void {
+    try {
+      this.responder!.onRead(token, bytes, start, length);
+    } catch (error) {
+      this.faults!.onFault(error);
+    }
+    this.#release();
+  }
+
+  onWritten(token: number, time: number, node: number, existed: boolean): void {
+    try {
+      this.responder!.onWritten(token, time, node, existed);
+    } catch (error) {
+      this.faults!.onFault(error);
+    }
+    this.#release();
+  }
+
+  onError(token: number, code: ErrorCode, message: string, isDefinite: boolean): void {
+    try {
+      this.responder!.onError(token, code, message, isDefinite);
+    } catch (error) {
+      this.faults!.onFault(error);
+    }
+    this.#release();
+  }
+
+  onElapsed(elapsedMs: number, operation: Operation, key: KeyRef): void {
+    try {
+      this.responder!.onElapsed?.(elapsedMs, operation, key);
+    } catch (error) {
+      this.faults!.onFault(error);
+    }
+  }
+
+  #release(): void {
+    this.responder = undefined;
+    this.faults = undefined;
+    this.#pool.push(this);
+  }
+}
