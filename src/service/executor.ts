@@ -2,13 +2,14 @@
  * Executes the operations of `ops/table.ts` through this node's coordinator: reads on the result of a quorum read,
  * writes as atomic operations.
  */
-import { type ErrorCode, KvError } from '../base/errors.js';
+import { definite, type ErrorCode, KvError, messageOf, stackOf } from '../base/errors.js';
 import type { Origin } from '../base/origin.js';
 import { workOf } from '../ops/failed-work.js';
 import { type FoundKey, foundByRead, type KeyState } from '../ops/key-view.js';
 import { encodedBytesMax } from '../ops/sequence.js';
 import { applyOperation, type Operation, type ResultOf } from '../ops/table.js';
 import type { Clock } from '../ports/clock.js';
+import type { Log } from '../ports/log.js';
 import type { AtomicOperation } from '../replication/atomic/operation.js';
 import type { RequestMeter } from '../replication/coordinator/request-meter.js';
 import type { Coordinator } from '../replication/coordinator.js';
@@ -61,10 +62,12 @@ export class Executor {
   readonly clock: Clock;
   readonly coordinator: Coordinator;
   readonly #hasher: KeyHasher;
+  readonly #log: Log | undefined;
   readonly #key = new KeyRef();
   readonly #readGroups: ReadGroups;
 
-  constructor(clock: Clock, hasher: KeyHasher, coordinator: Coordinator) {
+  constructor(clock: Clock, hasher: KeyHasher, coordinator: Coordinator, log?: Log) {
+    this.#log = log;
     this.clock = clock;
     this.coordinator = coordinator;
     this.#hasher = hasher;
@@ -115,6 +118,7 @@ export class Executor {
     return new Promise<Executed>((resolve, reject) => {
       const step = new AtomicStep(operation, execution, {
         meter: this.coordinator.meter,
+        log: this.#log,
         reroute,
         resolve,
         reject,
@@ -167,6 +171,7 @@ export function replyOf({ result, version, isFast }: Executed, identity: RetryId
 
 interface StepCallbacks {
   readonly meter: RequestMeter;
+  readonly log: Log | undefined;
   readonly reroute: Reroute | undefined;
   readonly resolve: (executed: Executed | Promise<Executed>) => void;
   readonly reject: (error: KvError) => void;
@@ -194,9 +199,17 @@ class AtomicStep implements AtomicOperation {
   }
 
   apply(found: FoundKey, nowMs: number): KeyState | undefined {
-    const { next, result } = applyOperation(this.#operation, found, nowMs);
-    this.#result = result;
-    return next;
+    try {
+      const { next, result } = applyOperation(this.#operation, found, nowMs);
+      this.#result = result;
+      return next;
+    } catch (error) {
+      if (error instanceof KvError) throw error;
+      // An operation is pure, so its bug has changed nothing, and the rest of the batch can go on.
+      const fields = { op: this.#operation.op, error: messageOf(error), stack: stackOf(error) };
+      this.#callbacks.log?.error('an operation failed with an internal error', fields);
+      throw definite('INTERNAL', fields.error, error);
+    }
   }
 
   replyBytes(): Uint8Array | undefined {
