@@ -6,8 +6,6 @@ import { FatalError, messageOf, stackOf } from '../base/errors.js';
 import type { Clock } from '../ports/clock.js';
 import type { Log } from '../ports/log.js';
 
-export const FAULT_MESSAGE = 'closed a connection after an internal error';
-
 export class FaultBoundary {
   readonly #log: Log;
   readonly #address: string;
@@ -59,5 +57,9 @@ export class FaultBoundary {
 }
 
 export function logFault(log: Log, from: string, error: unknown): void {
-  log.error(FAULT_MESSAGE, { from, error: messageOf(error), stack: stackOf(error) });
+  log.error('closed a connection after an internal error', {
+    from,
+    error: messageOf(error),
+    stack: stackOf(error),
+  });
 }

@@ -32,6 +32,8 @@ export interface ClusterOptions {
   readonly optionsOf?: (name: string) => Partial<NodeOptions>;
   /** The cluster secrets and passwords of all nodes; none by default. */
   readonly credentials?: Credentials;
+  /** By default, a bug that a node survives still fails the test. */
+  readonly allowsGatewayFaults?: boolean;
   readonly delayMs?: readonly [number, number];
   /** What is on the disks: an emulated LevelDB unless told, or the log engine on emulated files. */
   readonly storage?: 'level' | 'log';
@@ -61,6 +63,7 @@ export class Cluster {
   readonly #storage: 'level' | 'log';
   readonly #onLog: ClusterOptions['onLog'];
   readonly #credentials: Credentials;
+  readonly #allowsGatewayFaults: boolean;
   #clients = 0;
 
   constructor(options: ClusterOptions = {}) {
@@ -74,6 +77,7 @@ export class Cluster {
     });
     this.#overrides = (name) => ({ ...options.options, ...options.optionsOf?.(name) });
     this.#storage = options.storage ?? 'level';
+    this.#allowsGatewayFaults = options.allowsGatewayFaults === true;
     this.#onLog = options.onLog;
     this.#credentials = options.credentials ?? NO_CREDENTIALS;
     for (const name of options.nodes ?? ['a', 'b', 'c']) this.add(name);
@@ -393,6 +397,8 @@ export class Cluster {
       (message: string, fields: LogFields = {}) => {
         this.log.push(`${name} ${level} ${message} ${JSON.stringify(fields)}`);
         this.#onLog?.(name, level, message, fields);
+        if (message.endsWith('an internal error') && !this.#allowsGatewayFaults)
+          throw new Error(`${name}: ${fields.stack}`);
       };
     return {
       level: 'debug',
