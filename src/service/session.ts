@@ -10,7 +10,7 @@ import { copyBytes, latin1Bytes } from '../base/bytes.js';
 import { databaseOf, storedKey, storedLengthProblem } from '../base/databases.js';
 import { assert, type KvError } from '../base/errors.js';
 import { FROM_REDIS, type Origin } from '../base/origin.js';
-import { featureProblem } from '../membership/availability.js';
+import { featureProblem, requireMembership } from '../membership/availability.js';
 import { COLLECTIONS_LEVEL } from '../membership/feature-level.js';
 import type { FoundKey } from '../ops/key-view.js';
 import { encodedBytesMax } from '../ops/sequence.js';
@@ -357,11 +357,13 @@ export class ServiceSession {
   /** Counts all keys of the database, also those that the caller may not read. */
   async countKeys(): Promise<KeyCount> {
     this.#require(permissions.COUNT_KEYS);
+    requireMembership(this.#coordinator.placement);
     return this.#backend.keyspace.countKeys(this.database);
   }
 
   async countDatabases(): Promise<DatabaseKeyCounts> {
     this.#require(permissions.COUNT_KEYS);
+    requireMembership(this.#coordinator.placement);
     return this.#backend.keyspace.countDatabases();
   }
 
