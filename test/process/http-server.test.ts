@@ -392,3 +392,15 @@ t.test('a client that sends nothing more gets its answers, and then the end', as
 t.test('the server outlives connections that the system could not take', async (t) => {
   await meetAcceptErrors(t, () => serve(t));
 });
+
+t.test('a response that cannot be sent is reported, and drops its connection', async (t) => {
+  const reported: string[] = [];
+  const handler = Object.assign(new Echo(), {
+    onRequest: async () => ({ ...answer(200, ''), headers: { Location: 'two\nlines' } }),
+    onUnsendable: ({ target }: HttpRequest) => void reported.push(target),
+  });
+  const listener = await listenHttp(`${HOST}:0`, handler);
+  t.teardown(() => listener.close());
+  await t.rejects(fetch(`http://${listener.address}/bad`));
+  t.strictSame(reported, ['/bad']);
+});
