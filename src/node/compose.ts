@@ -18,6 +18,7 @@ import { RecentRepairs } from '../replication/replica/recent-repairs.js';
 import { recordCheck } from '../replication/replica/record-check.js';
 import { Replica } from '../replication/replica/replica.js';
 import { Scheduler } from '../scheduling/scheduler.js';
+import { WorkBudget } from '../scheduling/work-budget.js';
 import { DiskWatch } from '../storage/disk-watch.js';
 import { HintStore } from '../storage/hint-store.js';
 import { MemoryMonitor } from '../storage/memory-monitor.js';
@@ -104,6 +105,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     self,
     versionNode: versionNode(hasher.hash32(options.name)),
     placement: EMPTY_PLACEMENT,
+    work: new WorkBudget(clock, options.workLimits),
     legacyCheck: legacy.check,
     requestsMax: options.requestsMax,
     twoPhaseAfterConflictsMs: options.twoPhaseAfterConflictsMs,

@@ -2,6 +2,7 @@
 
 import type { MultiKeyMode } from '../gateway/redis/key-writes.js';
 import type { PipelineMode } from '../gateway/redis/pipeline-rule.js';
+import type { WorkLimits } from '../scheduling/work-budget.js';
 import type { WatchLimits } from '../service/watch/limits.js';
 import type { FsyncPolicy } from '../storage/group-committer.js';
 
@@ -67,6 +68,8 @@ export interface NodeOptions {
   readonly watchLimits?:
     | Partial<WatchLimits & { readonly queueBytesMax: number; readonly indexBytesMax: number }>
     | undefined;
+  /** Tests lower these. */
+  readonly workLimits?: Partial<WorkLimits> | undefined;
   /** The maximum number of client connections; 10,000 by default. Members have a reserve on top of it. */
   readonly clientsMax?: number;
   /** The initial pipeline ordering mode of Redis connections; `fenced` by default. */

@@ -3,6 +3,7 @@
 import type { Origin } from '../base/origin.js';
 import { majority, quorumOf } from '../membership/cluster-config.js';
 import { RECEIPTS_LEVEL } from '../membership/feature-level.js';
+import type { WorkBudget } from '../scheduling/work-budget.js';
 import type { Body } from '../wire/body.js';
 import type { Authenticator } from './access/authenticator.js';
 import type { Caller } from './access/principal.js';
@@ -31,6 +32,7 @@ export class Service {
   readonly collections: Collections;
   readonly pubsub: PubSub;
   readonly reservations: Reservations;
+  readonly work: WorkBudget;
   readonly #backend: Backend;
 
   constructor(options: ServiceOptions) {
@@ -40,6 +42,7 @@ export class Service {
     this.pubsub = options.pubsub;
     this.readiness = options.readiness;
     const { executor } = options;
+    this.work = executor.coordinator.work;
     this.reservations = new Reservations(executor.clock, (key) => executor.keyRef(key).hashLo);
   }
 

@@ -8,6 +8,7 @@ import type { Placement, ReplicaPeer } from '../../src/replication/peer.js';
 import type { HeldVersions } from '../../src/replication/replica/held-versions.js';
 import type { Replica } from '../../src/replication/replica/replica.js';
 import { ReplyTimes } from '../../src/replication/reply-times.js';
+import { WorkBudget } from '../../src/scheduling/work-budget.js';
 import { HybridClock } from '../../src/version/hybrid-clock.js';
 import { FrameDecoder } from '../../src/wire/frame-decoder.js';
 import { Flusher, Outbox } from '../../src/wire/outbox.js';
@@ -47,6 +48,7 @@ export function coordinating(replicas: number, isCatchingUp = false): Coordinato
   };
   const replica: Partial<Replica> = {};
   const coordinator = new Coordinator({
+    work: new WorkBudget(clock),
     clock,
     random: new SeededRandom(1),
     hybridClock: new HybridClock({

@@ -81,6 +81,7 @@ export function statusOf(input: StatusInput): Body {
     tombstones: background.collector.status(),
     backups: parts.backupViews.status(),
     scheduler: { ...parts.scheduler.view() },
+    work: parts.coordinator.work.status(),
     requests: { ...parts.coordinator.counters, inFlight: parts.coordinator.inFlight },
     connections: {
       clients: input.clients,

@@ -25,6 +25,7 @@ import type { Coordinator } from '../../../src/replication/coordinator.js';
 import type { Responder } from '../../../src/replication/peer.js';
 import { KeyHasher } from '../../../src/ring/hash.js';
 import type { KeyRef } from '../../../src/ring/key-ref.js';
+import { WorkBudget } from '../../../src/scheduling/work-budget.js';
 import { LuaEngine } from '../../../src/scripting/lua-engine.js';
 import { Authenticator } from '../../../src/service/access/authenticator.js';
 import { DEFAULT_PRINCIPAL } from '../../../src/service/access/principal.js';
@@ -254,6 +255,7 @@ export class Rig {
     const coordinator = {
       // Below the level of the system keyspace, so there are no users to load.
       placement: { epoch: 1, featureLevel: 1 },
+      work: new WorkBudget(this.clock),
       isFull: false,
       isOverloaded: false,
       prefersAtomicWrite: () => false,

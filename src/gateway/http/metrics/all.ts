@@ -8,12 +8,14 @@ import { REQUEST_METRICS } from './request-metrics.js';
 import { STORAGE_METRICS } from './storage-metrics.js';
 import { TRANSACTION_METRICS } from './transaction-metrics.js';
 import { WATCH_METRICS } from './watch-metrics.js';
+import { WORK_METRICS } from './work-metrics.js';
 
 export const METRICS: readonly Metric[] = [
   ...REQUEST_METRICS,
   ...TRANSACTION_METRICS,
   ...PUBSUB_METRICS,
   ...WATCH_METRICS,
+  ...WORK_METRICS,
   ...NODE_METRICS,
   ...REPLICATION_METRICS,
   ...STORAGE_METRICS,

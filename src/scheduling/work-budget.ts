@@ -1,0 +1,278 @@
+/**
+ * Shares a node's event loop between long requests and everything else; see `src/docs/work-budget.md`.
+ *
+ * The cost of a run is not known in advance, so the budget gives it an allowance. Normally that is the whole limit. Once the
+ * long runs of a turn have taken `turnSteps`, the node rests from them. Meanwhile a run gets a trial, which is enough for an
+ * ordinary request. If it needs more, it is discarded, and queues for the whole limit.
+ */
+import { definite } from '../base/errors.js';
+import { type Allowance, WorkMeter } from '../base/work-meter.js';
+import type { Clock, Timer } from '../ports/clock.js';
+import { type Lane, WorkQueue } from './work-queue.js';
+
+export interface WorkLimits {
+  /** One operation or transaction may take this many steps. */
+  readonly atomicSteps: number;
+  /** After this many steps of long runs, a turn starts no more of them. Short runs have as many again. */
+  readonly turnSteps: number;
+}
+
+export const WORK_LIMITS: WorkLimits = { atomicSteps: 100_000_000, turnSteps: 2_000_000 };
+
+/** The run was discarded or has not begun. Call {@link WorkBudget.wait}, and then repeat it. */
+export const POSTPONED = Symbol('postponed');
+
+const TRIALS_PER_TURN = 20;
+const MINIMAL_RUNS_PER_TURN = 400;
+/** Each batch writes its whole record, so it may take the steps of several turns. */
+const TURNS_PER_BATCH = 8;
+/** A rest takes about a quarter of the time of the work before it. Other requests need several turns, and replies from peers. */
+const STEPS_PER_REST_MS = 400_000;
+/** A woken request may have to load its keys again, or may have ended. The queue moves on after this long. */
+const WAKE_TIMEOUT_MS = 50;
+const SHORT_WAKES_PER_TURN = 128;
+
+/** One request or batch, across its runs. Only the budget changes it. */
+export class Ticket {
+  readonly lane: Lane;
+  /**
+   * - `long`: a trial was too short.
+   * - `woken`: it has left the queue.
+   * - `admitted`: it has had a long run. It may repeat that during the rest, or a conflict would postpone it for ever.
+   */
+  state: 'short' | 'long' | 'woken' | 'admitted' = 'short';
+  /** The turn of its last whole allowance, and its steps in that turn. */
+  turn = -1;
+  steps = 0;
+  isCancelled = false;
+
+  constructor(lane: Lane) {
+    this.lane = lane;
+  }
+}
+
+export class WorkBudget {
+  readonly limits: WorkLimits;
+  /** A run of more steps is long. */
+  readonly trialSteps: number;
+  /** Since the node started. */
+  readonly counters = { steps: 0, turnStepsMax: 0, yields: 0, refusals: 0 };
+  readonly #clock: Clock;
+  readonly #allowances: Readonly<Record<Allowance['kind'] | 'unlimited', Allowance>>;
+  readonly #long = new WorkQueue<{ readonly ticket: Ticket; readonly resume: () => void }>();
+  /** Runs that wait only for a turn with room for their trial. */
+  readonly #short: (() => void)[] = [];
+  readonly #woken = new Set<Ticket>();
+  #turn = 0;
+  #longSteps = 0;
+  #shortSteps = 0;
+  /** The estimate for each woken request. */
+  #lastLongSteps = 0;
+  #isTurnOpen = false;
+  #isResting = false;
+  /** Ends the rest, or the wait for the woken requests. */
+  #timer: Timer | undefined;
+
+  constructor(clock: Clock, limits: Partial<WorkLimits> = {}) {
+    this.#clock = clock;
+    this.limits = { ...WORK_LIMITS, ...limits };
+    const { atomicSteps, turnSteps } = this.limits;
+    this.trialSteps = Math.min(atomicSteps, turnSteps / TRIALS_PER_TURN);
+    const error = definite(
+      'TOO_LARGE',
+      `the request exceeds the work limit of ${atomicSteps} steps; split it`,
+    );
+    const common = { batchSteps: turnSteps * TURNS_PER_BATCH, error };
+    this.#allowances = {
+      unlimited: { ...common, kind: 'whole', stepsMax: Number.POSITIVE_INFINITY },
+      whole: { ...common, kind: 'whole', stepsMax: atomicSteps },
+      trial: { ...common, kind: 'trial', stepsMax: this.trialSteps },
+      minimal: {
+        ...common,
+        kind: 'minimal',
+        stepsMax: Math.min(atomicSteps, turnSteps / MINIMAL_RUNS_PER_TURN),
+      },
+    };
+  }
+
+  status() {
+    return { ...this.counters, waiting: this.#long.size + this.#short.length };
+  }
+
+  /**
+   * Runs atomic work now, if there is room for it.
+   * @param run must be pure, because it may be discarded at any step.
+   * @throws KvError `TOO_LARGE`, or what `run` throws.
+   */
+  attempt<T>(ticket: Ticket, run: () => T): T | typeof POSTPONED {
+    const allowance = this.#admit(ticket);
+    return allowance === undefined ? POSTPONED : this.#runWithin(allowance, ticket, run);
+  }
+
+  /** {@link attempt} for a caller that cannot wait. Other long work makes up for it. */
+  runNow<T>(run: () => T): T {
+    return this.#runWithin(this.#allowances.whole, new Ticket('other'), run) as T;
+  }
+
+  /** Repeats {@link attempt} until the run counts. The first attempt is synchronous. */
+  run<T>(run: () => T, ticket = new Ticket('other')): Promise<T> {
+    return this.#repeat(ticket, () => this.attempt(ticket, run));
+  }
+
+  /** Runs work that may pause wherever it yields, and so has no limit. The first slice is synchronous. */
+  inSlices<T>(task: Iterator<void, T>): Promise<T> {
+    const ticket = new Ticket('other');
+    return this.#repeat(ticket, () => this.#runSlice(ticket, task));
+  }
+
+  /** Visits the items {@link inSlices}. */
+  forEach<T>(items: Iterable<T>, visit: (item: T) => void): Promise<void> {
+    return this.inSlices(visitAll(items, visit));
+  }
+
+  /** Calls `resume` when a postponed run should be attempted again. It must not throw. */
+  wait(ticket: Ticket, resume: () => void): void {
+    this.counters.yields++;
+    if (ticket.state === 'short') this.#short.push(resume);
+    else this.#long.add(ticket.lane, { ticket, resume }, ticket.state === 'woken' ? 'front' : 'back');
+    this.#openTurn();
+  }
+
+  /** The request has stopped waiting, so no turn is reserved for it. */
+  cancel(ticket: Ticket): void {
+    ticket.isCancelled = true;
+    if (this.#woken.delete(ticket)) this.#openTurn();
+  }
+
+  #repeat<T>(ticket: Ticket, attempt: () => T | typeof POSTPONED): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const resume = (): void => {
+        try {
+          const result = attempt();
+          if (result === POSTPONED) this.wait(ticket, resume);
+          else resolve(result);
+        } catch (error) {
+          reject(error);
+        }
+      };
+      resume();
+    });
+  }
+
+  #admit(ticket: Ticket): Allowance | undefined {
+    if (ticket.state === 'woken' && this.#woken.delete(ticket)) this.#openTurn();
+    if (this.#mayRunLong(ticket)) return this.#allowances.whole;
+    if (ticket.state !== 'short') return undefined;
+    return this.#shortSteps < this.limits.turnSteps ? this.#allowances.trial : this.#allowances.minimal;
+  }
+
+  #mayRunLong({ state, turn, steps }: Ticket): boolean {
+    const { turnSteps } = this.limits;
+    if (state === 'admitted')
+      return turn === this.#turn ? steps < turnSteps * TURNS_PER_BATCH : this.#longSteps < turnSteps;
+    if (this.#isResting) return false;
+    return state === 'woken' || (this.#long.size + this.#woken.size === 0 && this.#shortSteps < turnSteps);
+  }
+
+  #runWithin<T>(allowance: Allowance, ticket: Ticket, run: () => T): T | typeof POSTPONED {
+    const meter = new WorkMeter(allowance);
+    try {
+      const result = meter.measure(run);
+      if (!meter.isExhausted) return result;
+    } catch (error) {
+      if (!meter.isExhausted) throw error;
+    } finally {
+      this.#charge(ticket, allowance, Math.ceil(meter.steps));
+    }
+    if (allowance.kind === 'trial') ticket.state = 'long';
+    if (allowance.kind !== 'whole') return POSTPONED;
+    this.counters.refusals++;
+    throw allowance.error;
+  }
+
+  #runSlice<T>(ticket: Ticket, task: Iterator<void, T>): T | typeof POSTPONED {
+    const allowance = this.#admit(ticket);
+    // Nothing bounds the work up to the first pause, so a minimal allowance is not enough to begin.
+    if (allowance === undefined || allowance.kind === 'minimal') return POSTPONED;
+    const stepsMax = allowance.kind === 'whole' ? this.limits.turnSteps : allowance.stepsMax;
+    const meter = new WorkMeter(this.#allowances.unlimited);
+    try {
+      return meter.measure(() => {
+        for (; meter.steps < stepsMax; meter.steps++) {
+          const next = task.next();
+          if (next.done === true) return next.value;
+        }
+        return POSTPONED;
+      });
+    } finally {
+      this.#charge(ticket, allowance, Math.ceil(meter.steps));
+      ticket.state = 'long';
+    }
+  }
+
+  #charge(ticket: Ticket, { kind }: Allowance, steps: number): void {
+    if (kind === 'whole') {
+      ticket.steps = steps + (ticket.turn === this.#turn ? ticket.steps : 0);
+      ticket.turn = this.#turn;
+      if (ticket.state !== 'short' || ticket.steps > this.trialSteps) ticket.state = 'admitted';
+    }
+    if (ticket.state === 'admitted') {
+      this.#longSteps += steps;
+      this.#lastLongSteps = ticket.steps;
+      if (this.#longSteps >= this.limits.turnSteps) this.#isResting = true;
+    } else this.#shortSteps += steps;
+    const turnSteps = this.#longSteps + this.#shortSteps;
+    this.counters.steps += steps;
+    this.counters.turnStepsMax = Math.max(this.counters.turnStepsMax, turnSteps);
+    // Turns with little work count as one, which saves a callback in each.
+    if (turnSteps > this.trialSteps) this.#openTurn();
+  }
+
+  #openTurn(): void {
+    if (this.#isTurnOpen) return;
+    this.#isTurnOpen = true;
+    this.#clock.defer(() => this.#endTurn());
+  }
+
+  #endTurn(): void {
+    const { turnSteps } = this.limits;
+    if (this.#longSteps >= turnSteps) this.#wakeAfter(this.#longSteps / STEPS_PER_REST_MS);
+    this.#isTurnOpen = false;
+    this.#turn++;
+    this.#longSteps = 0;
+    this.#shortSteps = 0;
+    for (let i = 0; i < SHORT_WAKES_PER_TURN && this.#shortSteps < turnSteps; i++) this.#short.shift()?.();
+    if (this.#short.length > 0) this.#openTurn();
+    this.#wakeLong();
+  }
+
+  /** Wakes as many requests as probably fit in a turn, so that those of moderate length do not cost a round trip each. */
+  #wakeLong(): void {
+    const { turnSteps } = this.limits;
+    let hasWoken = false;
+    while (this.#long.size > 0 && !this.#isResting) {
+      if (this.#woken.size * Math.max(this.trialSteps, this.#lastLongSteps) >= turnSteps) break;
+      const { ticket, resume } = this.#long.take();
+      if (ticket.isCancelled) continue;
+      ticket.state = 'woken';
+      this.#woken.add(ticket);
+      hasWoken = true;
+      resume();
+    }
+    if (hasWoken && this.#woken.size > 0 && !this.#isResting) this.#wakeAfter(WAKE_TIMEOUT_MS);
+  }
+
+  #wakeAfter(ms: number): void {
+    if (this.#timer !== undefined) this.#clock.clearTimer(this.#timer);
+    this.#timer = this.#clock.setTimer(ms, () => {
+      this.#timer = undefined;
+      this.#isResting = this.#longSteps >= this.limits.turnSteps;
+      this.#woken.clear();
+      this.#openTurn();
+    });
+  }
+}
+
+function* visitAll<T>(items: Iterable<T>, visit: (item: T) => void): Generator<void, void> {
+  for (const item of items) yield visit(item);
+}
