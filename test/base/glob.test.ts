@@ -95,8 +95,27 @@ t.test('any pattern matches any text as the plain recursion does', async (t) => 
   t.notOk(details.failed, fc.defaultReportMessage(details) ?? '');
 });
 
-t.test('a pattern cannot take more than the product of both lengths', async (t) => {
-  const text = 'a'.repeat(2000);
+t.test('long and repetitive segments match as a regular expression does', async (t) => {
+  const run = fc.tuple(fc.integer({ min: 0, max: 70 }), fc.constantFrom('b', '?', '[ab]', '*', 'b*'));
+  const gaps = fc.array(fc.integer({ min: 0, max: 120 }), { maxLength: 5 });
+  const property = fc.property(fc.array(run, { maxLength: 3 }), gaps, (runs, lengths) => {
+    const pattern = runs.map(([length, end]) => 'a'.repeat(length) + end).join('');
+    const text = lengths.map((length) => 'a'.repeat(length)).join('b');
+    const expression = new RegExp(pattern.replaceAll('?', '.').replaceAll('*', '.*'));
+    return matches(`*${pattern}*`, text) === expression.test(text);
+  });
+  const details = fc.check(property, { numRuns: 3000 });
+  t.notOk(details.failed, fc.defaultReportMessage(details) ?? '');
+});
+
+t.test('a pattern reads each byte of the text only a few times', async (t) => {
+  let reads = 0;
+  const text = new Proxy(bytes('a'.repeat(2000)), {
+    get(target, name) {
+      if (name !== 'length') reads++;
+      return Reflect.get(target, name);
+    },
+  });
   const cases: readonly (readonly [string, boolean])[] = [
     [`${'a*'.repeat(200)}b`, false],
     [`${'*a'.repeat(200)}b`, false],
@@ -104,11 +123,14 @@ t.test('a pattern cannot take more than the product of both lengths', async (t) 
     [`${'*[ab]'.repeat(200)}c`, false],
     [`${'a*'.repeat(200)}a`, true],
     [`*[${'x'.repeat(40_000)}]`, false],
+    [`*${'a'.repeat(1000)}b`, false],
+    [`*${'a?'.repeat(500)}b*`, false],
   ];
-  const before = performance.now();
-  for (const [pattern, expected] of cases) t.equal(matches(pattern, text), expected, pattern.slice(0, 20));
-  // Milliseconds; the recursion would not come to an end at all.
-  t.ok(performance.now() - before < 5000);
+  for (const [pattern, expected] of cases) {
+    reads = 0;
+    t.equal(new Glob(bytes(pattern)).matches(text), expected, pattern.slice(0, 20));
+    t.ok(reads < 8 * text.length, `${reads} reads`);
+  }
 });
 
 t.test('a huge pattern is read only as far as the text can reach', async (t) => {
