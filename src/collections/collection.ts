@@ -7,6 +7,7 @@
  * one page, and a series of edits is encoded once, at the end.
  */
 import { setU32At, u32At } from '../base/bytes.js';
+import { spend } from '../base/work-meter.js';
 import type { Section } from './entries.js';
 import { malformed, PAGE_ENTRIES_MAX, type Page, StoredPage, type Width } from './page.js';
 
@@ -133,6 +134,7 @@ function readSections(bytes: Uint8Array, widths: readonly Width[]): Section[] {
     let entryAt = at + PAGE_COUNT_BYTES;
     const first = entryAt + u32At(bytes, at) * DIRECTORY_ENTRY_BYTES;
     if (entryAt > bytes.length || first > bytes.length) throw malformed('a directory is incomplete');
+    spend(first - entryAt);
     const pages: Page[] = [];
     let count = 0;
     for (at = first; entryAt < first; entryAt += DIRECTORY_ENTRY_BYTES) {

@@ -34,11 +34,6 @@ export abstract class Editor {
     return this.entries.isChanged;
   }
 
-  /** See {@link Entries.work}. */
-  get work(): number {
-    return this.sections.reduce((sum, { work }) => sum + work, 0);
-  }
-
   /** The current contents; undefined if there are none, because an empty collection is never stored. */
   seal(): Collection | undefined {
     const sections = this.sections.map((entries) => entries.seal());

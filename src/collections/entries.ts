@@ -4,6 +4,8 @@
  * Edits are copy-on-write, page by page. The section that an editor starts from never changes, so a failed command
  * needs no undo, and a batch of commands shares all the pages that it does not touch.
  */
+
+import { COPIED_BYTES_PER_STEP, spend, spendOnScan } from '../base/work-meter.js';
 import { DraftPage, isOversized, PAGE_BYTES_MAX, PAGE_ENTRIES_MAX, type Page, type Width } from './page.js';
 
 /** Immutable. No page is empty. */
@@ -24,15 +26,17 @@ export function isFragmented({ pages, count, bytes }: Section): boolean {
 /** The index of a page, and of an entry in it. The latter may equal the page's count. */
 type Position = readonly [page: number, index: number];
 
-const POINTER_BYTES = 8;
+const STEPS_PER_STRING = 2;
+const SEARCH_STEPS = 30;
+const EDIT_STEPS = 12;
+/** More than the copy takes, so that the work limit also bounds the page lists in a transaction's undo log. */
+const STEPS_PER_COPIED_PAGE = 2;
 const NOTHING: readonly string[] = [];
 
 export class Entries {
   count: number;
   /** The encoded size of the pages. */
   bytes: number;
-  /** An estimate of the bytes that this editor has read and copied. */
-  work = 0;
   readonly #width: Width;
   #pages: readonly Page[];
   /** The same array as `#pages`, once this editor has its own. */
@@ -67,8 +71,9 @@ export class Entries {
     let left = (Math.min(to, this.count) - from) * this.#width;
     for (let [at, index] = this.#locate(from); left > 0; at++, index = 0) {
       const page = this.#pages[at]!;
+      spend(page.count * this.#width * STEPS_PER_STRING);
+      spendOnScan(page.bytes);
       const source = page.strings();
-      this.work += page.bytes + page.count * POINTER_BYTES;
       for (let i = index * this.#width; i < source.length && left > 0; i++, left--) strings.push(source[i]!);
     }
     return strings;
@@ -124,7 +129,7 @@ export class Entries {
     const [at, index] = this.#search(key);
     let rank = index;
     for (let i = 0; i < at; i++) rank += this.#pages[i]!.count;
-    this.work += at;
+    spendOnScan(at);
     return rank;
   }
 
@@ -134,13 +139,13 @@ export class Entries {
     if (rank * 2 < this.count || pages.length === 0) {
       let [at, index] = [0, rank];
       for (; at < pages.length && index >= pages[at]!.count; at++) index -= pages[at]!.count;
-      this.work += at;
+      spendOnScan(at);
       return [at, index];
     }
     let at = pages.length - 1;
     let start = this.count - pages[at]!.count;
     while (start > rank) start -= pages[--at]!.count;
-    this.work += pages.length - at;
+    spendOnScan(pages.length - at);
     return [at, rank - start];
   }
 
@@ -161,7 +166,7 @@ export class Entries {
       if (strings[middle * this.#width]! < key) index = middle + 1;
       else end = middle;
     }
-    this.work += key.length + POINTER_BYTES;
+    spend(SEARCH_STEPS + key.length / COPIED_BYTES_PER_STEP);
     return [at, index];
   }
 
@@ -170,6 +175,7 @@ export class Entries {
   }
 
   #splice([at, index]: Position, removed: number, added: readonly string[]): void {
+    spend(EDIT_STEPS);
     const page = this.#draftAt(at);
     const { count, bytes } = page;
     page.splice(index, removed, added);
@@ -233,7 +239,7 @@ export class Entries {
   }
 
   #draft(strings: string[], bytes?: number): DraftPage {
-    this.work += strings.length * POINTER_BYTES;
+    spend(strings.length);
     return new DraftPage(this.#owner, strings, this.#width, bytes);
   }
 
@@ -241,7 +247,7 @@ export class Entries {
     if (this.#ownPages === undefined) {
       this.#ownPages = this.#pages.slice();
       this.#pages = this.#ownPages;
-      this.work += this.#pages.length * POINTER_BYTES;
+      spend(this.#pages.length * STEPS_PER_COPIED_PAGE);
     }
     return this.#ownPages;
   }

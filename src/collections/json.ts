@@ -11,6 +11,7 @@
 import { latin1 } from '../base/bytes.js';
 import { definite, type KvError } from '../base/errors.js';
 import { fromBase64, jsonBytes, textOf, toBase64, utf8Of } from '../base/text-bytes.js';
+import { spend } from '../base/work-meter.js';
 import { type Collection, type CollectionType, isCollection, type Value } from './collection.js';
 import { type Editor, HashEditor, ListEditor, SetEditor, SortedSetEditor } from './editors.js';
 import { SCORE_BYTES } from './score-key.js';
@@ -22,6 +23,8 @@ export type CollectionJson = { readonly type: CollectionType } & (
   | { readonly valueBase64: CollectionContents }
 );
 
+/** Per element, including its serialization. A property of a large object costs far more than an item of an array. */
+const JSON_STEPS = { hash: 60, zset: 60, set: 4, list: 4 };
 const NOT_ASCII = /[\u0080-\uffff]/;
 const INFINITIES: ReadonlyMap<unknown, number> = new Map([
   ['inf', Number.POSITIVE_INFINITY],
@@ -80,6 +83,7 @@ export function encodedBytesMin(type: CollectionType, contents: unknown, isBase6
 }
 
 function contentsOf(collection: Collection, convert: (bytes: string) => string): CollectionContents {
+  spend(collection.size * JSON_STEPS[collection.type]);
   switch (collection.type) {
     case 'hash':
       return Object.fromEntries(new HashEditor(collection).pairs().map((pair) => pair.map(convert)));

@@ -6,6 +6,7 @@
  */
 import { latin1 } from '../base/bytes.js';
 import { definite, type KvError } from '../base/errors.js';
+import { COPIED_BYTES_PER_STEP, spend } from '../base/work-meter.js';
 
 export const PAGE_ENTRIES_MAX = 128;
 /** A larger page is split, unless it has only one entry. */
@@ -18,6 +19,7 @@ export type Width = 1 | 2;
 const LENGTH_SHIFT_MAX = 21;
 /** Shorter strings are copied faster by a loop. */
 const LOOP_BYTES_MAX = 32;
+const DECODE_STEPS = 4;
 
 /** A Buffer. The client's declarations include this file, and must compile without Node's types. */
 type PageTarget = Uint8Array & { write(text: string, at: number, encoding: 'latin1'): number };
@@ -54,6 +56,7 @@ export class StoredPage implements Page {
 
   strings(): readonly string[] {
     if (this.#strings !== undefined) return this.#strings;
+    spend(this.count * this.#width * DECODE_STEPS + this.bytes / COPIED_BYTES_PER_STEP);
     const text = latin1(this.#source, this.#start, this.bytes);
     const strings = new Array<string>(this.count * this.#width);
     let at = 0;

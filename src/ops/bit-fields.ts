@@ -1,5 +1,6 @@
 /** Integers of arbitrary width at any bit offset of a value, as in Redis's BITFIELD. */
 import { definite } from '../base/errors.js';
+import { spend } from '../base/work-meter.js';
 import { arrayField, type Body } from '../wire/body.js';
 import { writeBit } from './bits.js';
 import { requireInt64, requireInteger } from './fields.js';
@@ -27,6 +28,8 @@ type Fields = { readonly fields: readonly FieldOperation[] };
 /** For each field, its previous value, or the new value for `add`. Null if the write failed on overflow. */
 export type FieldNumbers = { readonly numbers: readonly (string | null)[] };
 
+const FIELD_STEPS = 40;
+const STEPS_PER_WRITTEN_BIT = 6;
 const KINDS = ['get', 'set', 'add'] as const;
 const OVERFLOWS = ['WRAP', 'SAT', 'FAIL'] as const;
 
@@ -105,6 +108,7 @@ function fitting(number: bigint, { bits, isSigned, overflow }: FieldOperation): 
 }
 
 function fieldIn(value: Uint8Array, { offset, bits, isSigned }: BitField): bigint {
+  spend(FIELD_STEPS + bits);
   const first = Math.floor(offset / 8);
   const end = Math.ceil((offset + bits) / 8);
   let whole = 0n;
@@ -114,5 +118,6 @@ function fieldIn(value: Uint8Array, { offset, bits, isSigned }: BitField): bigin
 }
 
 function writeField(value: Uint8Array, { offset, bits }: BitField, number: bigint): void {
+  spend(FIELD_STEPS + bits * STEPS_PER_WRITTEN_BIT);
   for (let i = 0; i < bits; i++) writeBit(value, offset + i, ((number >> BigInt(bits - 1 - i)) & 1n) === 1n);
 }

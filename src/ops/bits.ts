@@ -1,4 +1,6 @@
 /** Bit operations. Bit 0 is the most significant bit of the first byte, and bits past the end are 0. */
+
+import { spend } from '../base/work-meter.js';
 import { requireInteger } from './fields.js';
 import type { Exists, StringOperation } from './operation-type.js';
 import { EMPTY, GET_RANGE, grownCopy, type Range, rangeWithin } from './strings.js';
@@ -6,6 +8,9 @@ import { EMPTY, GET_RANGE, grownCopy, type Range, rangeWithin } from './strings.
 type Bit = { readonly bit: number };
 /** A range of bytes, or of bits. */
 export type BitRange = Range & { readonly inBits: boolean };
+
+const BITS_PER_STEP = 16;
+const CHUNK_BITS = 8192;
 
 /** The result is the previous bit. */
 export const SET_BIT: StringOperation<{ readonly offset: number } & Bit, Bit> = {
@@ -83,12 +88,18 @@ function bitAt(value: Uint8Array, offset: number): number {
 function findBit(value: Uint8Array, bit: number, from: number, to: number): number {
   const skipped = bit === 1 ? 0 : 0xff;
   let at = from;
-  while (at < to && bitAt(value, at) !== bit) at += at % 8 === 0 && value[at / 8] === skipped ? 8 : 1;
+  // The bit may come early, so each chunk is paid for when it is reached.
+  for (let end = at; at >= end && at < to; ) {
+    end = Math.min(to, at + CHUNK_BITS);
+    spend((end - at) / BITS_PER_STEP);
+    while (at < end && bitAt(value, at) !== bit) at += at % 8 === 0 && value[at / 8] === skipped ? 8 : 1;
+  }
   return at;
 }
 
 /** The set bits in [from, to). */
 function countBits(value: Uint8Array, from: number, to: number): number {
+  spend((to - from) / BITS_PER_STEP);
   let count = 0;
   for (let at = from; at < to; ) {
     const inByte = at % 8;

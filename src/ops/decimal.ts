@@ -1,4 +1,5 @@
 /** Arbitrary-precision decimal addition, so that 0.1 + 0.2 is 0.3, as Redis clients expect. */
+import { spend } from '../base/work-meter.js';
 
 /** `digits` / 10^`scale`. */
 export interface Decimal {
@@ -14,9 +15,13 @@ const INFINITE = /^[+-]?inf(?:inity)?$/i;
 const EXPONENT_MAX = 4932;
 /** Decimal places in the formatted result. */
 const SCALE_SHOWN = 17;
+const PARSE_STEPS = 100;
+/** Covers the addition and the formatting too. */
+const STEPS_PER_DIGIT = 3;
 
 /** Parses the whole text. Returns undefined if it is not a number or is out of range. */
 export function parseDecimal(text: string): Decimal | 'infinite' | undefined {
+  spend(PARSE_STEPS + text.length);
   if (INFINITE.test(text)) return 'infinite';
   const [, hexSign, hexDigits] = HEXADECIMAL.exec(text) ?? [];
   if (hexDigits !== undefined) return { digits: BigInt(hexDigits) * (hexSign === '-' ? -1n : 1n), scale: 0 };
@@ -24,6 +29,7 @@ export function parseDecimal(text: string): Decimal | 'infinite' | undefined {
   if (sign === undefined || whole.length + part.length === 0) return undefined;
   const exponent = Number(exponentText);
   if (Math.abs(exponent) > EXPONENT_MAX || whole.length + part.length > EXPONENT_MAX) return undefined;
+  spend((Math.abs(exponent) + whole.length + part.length) * STEPS_PER_DIGIT);
   const digits = BigInt(`${sign === '-' ? '-' : ''}${whole}${part}`);
   const scale = part.length - exponent;
   return scale >= 0 ? { digits, scale } : { digits: digits * 10n ** BigInt(-scale), scale: 0 };

@@ -2,6 +2,7 @@
 
 import { copyBytes } from '../base/bytes.js';
 import { definite, wrongType } from '../base/errors.js';
+import { spendOnCopy } from '../base/work-meter.js';
 import { type CollectionType, isCollection, type Value } from '../collections/collection.js';
 import type { Version } from '../version/version.js';
 import type { Body } from '../wire/body.js';
@@ -92,8 +93,9 @@ export const DELETE: OperationType<{ readonly if?: Condition | undefined }, Done
 /** A copy of the key's value; null if it is absent. @throws KvError `WRONG_TYPE` */
 export function entryOf({ value, expiryMs }: FoundKey, { anyType }: AnyType): Entry | null {
   if (value === undefined) return null;
+  if (isCollection(value) && anyType !== true) throw wrongType();
+  spendOnCopy(value.length);
   if (!isCollection(value)) return { value: copyBytes(value), expiry: expiryMs };
-  if (anyType !== true) throw wrongType();
   return { value: copyBytes(value.encode()), expiry: expiryMs, isCollection: true };
 }
 

@@ -6,8 +6,6 @@ export interface Outcome<Result> {
   /** The state to store; undefined leaves the key as it is. */
   readonly next?: KeyState | undefined;
   readonly result: Result;
-  /** For an operation on a collection: an estimate of the bytes that it has read and copied. */
-  readonly work?: number | undefined;
 }
 
 /** Arguments and results are MessagePack maps, so that an operation can be forwarded and its result kept for a retry. */
@@ -23,6 +21,7 @@ export interface OperationType<Args extends Body, Result extends Body, Found = F
   parse(body: Body, nowMs: number): Args;
   /**
    * Must be pure, because it runs again after a failed attempt. The result must not refer to the bytes of `found`.
+   * It pays for work that grows with its input (`base/work-meter.ts`), unless the helpers that it calls do.
    * @throws KvError if the key's value is invalid for the operation. The key is then unchanged.
    */
   apply(args: Args, found: Found, nowMs: number): Outcome<Result>;

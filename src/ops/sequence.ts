@@ -1,12 +1,12 @@
 /** Several operations on one key as a single atomic operation: a Redis transaction, a pipeline's batch, or forwarded writes. */
 import { definite, KvError } from '../base/errors.js';
+import { currentMeter } from '../base/work-meter.js';
 import { arrayField, type Body, integerField } from '../wire/body.js';
-import { workOf } from './failed-work.js';
 import { copiedBytesOf, type FoundKey, KeyView } from './key-view.js';
 import { hasVersion, isVersionPair, type VersionPair } from './keys.js';
 import type { OperationType, Outcome } from './operation-type.js';
 
-/** The most that one sequence may copy, in results and intermediate values together. */
+/** Bounds the memory of one sequence or transaction: its results and intermediate values together. */
 export const SEQUENCE_BYTES_MAX = 256 * 1024 * 1024;
 export const TOO_MUCH_COPIED = `the transaction copies more than ${SEQUENCE_BYTES_MAX} bytes; split it`;
 
@@ -24,7 +24,7 @@ export type SequenceArgs = {
   /** This field and the next are those of a {@link Watch}. */
   readonly if?: VersionPair | undefined;
   readonly absentSince?: number | undefined;
-  /** The sequence may end early. It does before the operation that would exceed this total of results, or the copy limit. */
+  /** The sequence may end early. It does before the operation that would exceed this total of results, or a limit. */
   readonly answerBytesMax?: number | undefined;
 };
 
@@ -40,7 +40,7 @@ export function sequenceOf(
       return run(body, found, nowMs);
     } catch (error) {
       if (!(error instanceof KvError)) throw error;
-      return { result: { code: error.code, message: error.message }, work: workOf(error) };
+      return { result: { code: error.code, message: error.message } };
     }
   };
   return {
@@ -63,18 +63,26 @@ export function sequenceOf(
       const view = new KeyView(found);
       const answers: Body[] = [];
       let [answerBytes, copiedBytes] = [0, 0];
+      const meter = currentMeter();
       for (const operation of operations) {
-        const { next, result, work = 0 } = attempt(operation, view.found, nowMs);
+        const { next, result } = attempt(operation, view.found, nowMs);
+        if (meter?.isExhausted === true) {
+          if (answerBytesMax === undefined || meter.allowance.kind !== 'whole') meter.exhaust();
+          // The earlier operations count. This one fails only if it also exceeds the limit alone.
+          meter.isExhausted = false;
+          break;
+        }
         answerBytes += encodedBytesMax(result);
-        copiedBytes += copiedBytesOf(next) + work;
+        copiedBytes += copiedBytesOf(next);
         const isTooMuch = answerBytes + copiedBytes > SEQUENCE_BYTES_MAX;
         if (answerBytesMax !== undefined && (isTooMuch || answerBytes > answerBytesMax)) break;
         if (isTooMuch) throw definite('TOO_LARGE', TOO_MUCH_COPIED);
         view.write(next);
         answers.push(result);
+        if (answerBytesMax !== undefined && meter !== undefined && meter.steps >= meter.allowance.batchSteps)
+          break;
       }
-      // An enclosing sequence counts these copies against its own limit.
-      return { next: view.changed, result: { answers }, work: answerBytesMax && copiedBytes };
+      return { next: view.changed, result: { answers } };
     },
   };
 }

@@ -2,6 +2,7 @@
 import { copyBytes, latin1, latin1Bytes } from '../base/bytes.js';
 import { definite } from '../base/errors.js';
 import { VALUE_BYTES_MAX } from '../base/limits.js';
+import { spendOnCopy, spendOnScan } from '../base/work-meter.js';
 import { stringField } from '../wire/body.js';
 import { addDecimals, formatDecimal, parseDecimal } from './decimal.js';
 import {
@@ -76,6 +77,7 @@ export const GET_RANGE: StringOperation<Range, Exists & { readonly value: Uint8A
   parse: (body) => ({ first: requirePosition(body.first), last: requirePosition(body.last) }),
   apply(range, { value }) {
     const part = (value ?? EMPTY).subarray(...rangeWithin(range, value?.length ?? 0));
+    spendOnCopy(part.length);
     return { result: { exists: value !== undefined, value: copyBytes(part) } };
   },
 };
@@ -90,7 +92,9 @@ export function rangeWithin({ first, last }: Range, length: number): [from: numb
 
 /** A copy of the key's value, padded with zeros to at least `length` bytes. @throws KvError `TOO_LARGE` */
 export function grownCopy({ value = EMPTY }: FoundString, length: number): Uint8Array {
-  const copy = new Uint8Array(Math.max(value.length, requireValueSize(length)));
+  const bytes = Math.max(value.length, requireValueSize(length));
+  spendOnCopy(bytes);
+  const copy = new Uint8Array(bytes);
   copy.set(value);
   return copy;
 }
@@ -110,6 +114,7 @@ function writeAt(offset: number, bytes: Uint8Array, found: FoundString): Outcome
 }
 
 function numberIn({ value }: FoundString): string {
+  spendOnScan(value?.length ?? 0);
   return value === undefined ? '0' : latin1(value);
 }
 

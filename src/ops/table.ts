@@ -5,6 +5,7 @@
  */
 
 import { definite } from '../base/errors.js';
+import { spend } from '../base/work-meter.js';
 import { arrayField, type Body, stringField } from '../wire/body.js';
 import { CHANGE_FIELDS, GET_FIELDS } from './bit-fields.js';
 import { COUNT_BITS, FIND_BIT, GET_BIT, SET_BIT } from './bits.js';
@@ -65,6 +66,8 @@ export type ResultOf<O extends Operation> = ReturnType<Table[O['op']]['apply']>[
 
 const TYPES: ReadonlyMap<unknown, OperationType<Body, Body>> = new Map(Object.entries(TABLE));
 
+const OPERATION_STEPS = 50;
+
 export const OPERATION_NAMES = Object.keys(TABLE) as readonly OperationName[];
 
 /** Validates an operation from a client or a peer. @throws KvError */
@@ -89,6 +92,7 @@ export function applyOperation<O extends Operation>(
   found: FoundKey,
   nowMs: number,
 ): Outcome<ResultOf<O>> {
+  spend(OPERATION_STEPS);
   const outcome = TYPES.get(operation.op)!.apply(operation, found, nowMs);
   if (operation.get !== true) return outcome as Outcome<ResultOf<O>>;
   return {

@@ -30,6 +30,10 @@ const TURNS_PER_BATCH = 8;
 const STEPS_PER_REST_MS = 400_000;
 /** A woken request may have to load its keys again, or may have ended. The queue moves on after this long. */
 const WAKE_TIMEOUT_MS = 50;
+/** Each loss doubles the timeout, up to this. */
+const WAKE_TIMEOUT_MS_MAX = 1000;
+/** After this many losses, no other request is woken until this one has run. */
+const LOSSES_MAX = 2;
 const SHORT_WAKES_PER_TURN = 128;
 
 /** One request or batch, across its runs. Only the budget changes it. */
@@ -44,6 +48,8 @@ export class Ticket {
   /** The turn of its last whole allowance, and its steps in that turn. */
   turn = -1;
   steps = 0;
+  /** How often it was woken, and then found the node resting. */
+  losses = 0;
   isCancelled = false;
 
   constructor(lane: Lane) {
@@ -114,6 +120,15 @@ export class WorkBudget {
     return this.#runWithin(this.#allowances.whole, new Ticket('other'), run) as T;
   }
 
+  /** Runs work that can be neither discarded nor paused. @returns whether the caller must {@link wait} before it does more. */
+  runAndCharge(ticket: Ticket, run: () => void): boolean {
+    const meter = new WorkMeter(this.#allowances.unlimited);
+    if (ticket.turn !== this.#turn) ticket.state = 'short';
+    meter.measure(run);
+    this.#charge(ticket, meter.allowance, Math.ceil(meter.steps));
+    return ticket.state === 'admitted' && this.#isResting;
+  }
+
   /** Repeats {@link attempt} until the run counts. The first attempt is synchronous. */
   run<T>(run: () => T, ticket = new Ticket('other')): Promise<T> {
     return this.#repeat(ticket, () => this.attempt(ticket, run));
@@ -130,9 +145,18 @@ export class WorkBudget {
     return this.inSlices(visitAll(items, visit));
   }
 
+  async filter<T>(items: Iterable<T>, isKept: (item: T) => boolean): Promise<T[]> {
+    const kept: T[] = [];
+    await this.forEach(items, (item) => {
+      if (isKept(item)) kept.push(item);
+    });
+    return kept;
+  }
+
   /** Calls `resume` when a postponed run should be attempted again. It must not throw. */
   wait(ticket: Ticket, resume: () => void): void {
     this.counters.yields++;
+    if (ticket.state === 'woken') ticket.losses++;
     if (ticket.state === 'short') this.#short.push(resume);
     else this.#long.add(ticket.lane, { ticket, resume }, ticket.state === 'woken' ? 'front' : 'back');
     this.#openTurn();
@@ -248,18 +272,21 @@ export class WorkBudget {
 
   /** Wakes as many requests as probably fit in a turn, so that those of moderate length do not cost a round trip each. */
   #wakeLong(): void {
-    const { turnSteps } = this.limits;
-    let hasWoken = false;
-    while (this.#long.size > 0 && !this.#isResting) {
-      if (this.#woken.size * Math.max(this.trialSteps, this.#lastLongSteps) >= turnSteps) break;
+    let timeoutMs = 0;
+    while (this.#long.size > 0 && !this.#isResting && !this.#isTurnReserved()) {
       const { ticket, resume } = this.#long.take();
       if (ticket.isCancelled) continue;
       ticket.state = 'woken';
       this.#woken.add(ticket);
-      hasWoken = true;
+      timeoutMs = Math.min(WAKE_TIMEOUT_MS * 2 ** ticket.losses, WAKE_TIMEOUT_MS_MAX);
       resume();
     }
-    if (hasWoken && this.#woken.size > 0 && !this.#isResting) this.#wakeAfter(WAKE_TIMEOUT_MS);
+    if (timeoutMs > 0 && this.#woken.size > 0 && !this.#isResting) this.#wakeAfter(timeoutMs);
+  }
+
+  #isTurnReserved(): boolean {
+    const steps = this.#woken.size * Math.max(this.trialSteps, this.#lastLongSteps);
+    return steps >= this.limits.turnSteps || [...this.#woken].some(({ losses }) => losses >= LOSSES_MAX);
   }
 
   #wakeAfter(ms: number): void {

@@ -40,8 +40,8 @@ export function collectionTransaction(
         return (access & READ) === 0 ? view.readForWrite(latin1Bytes(name)) : view.read(latin1Bytes(name));
       };
       const keys = new Workspace(load, settings);
-      const { reply, changes } = view.chargingFailure(() => runCommand(command, words, keys, settings));
-      view.charge(keys.work + reply.length);
+      const { reply, changes } = runCommand(command, words, keys, settings);
+      view.charge(reply.length);
       for (const [name, state] of changes) view.write(latin1Bytes(name), state);
       return reply;
     },

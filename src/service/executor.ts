@@ -2,11 +2,11 @@
  * Executes the operations of `ops/table.ts` through this node's coordinator: reads on the result of a quorum read,
  * writes as atomic operations.
  */
+
+import { latin1 } from '../base/bytes.js';
 import { definite, type ErrorCode, KvError, messageOf, stackOf } from '../base/errors.js';
 import type { Origin } from '../base/origin.js';
-import { workOf } from '../ops/failed-work.js';
-import { type FoundKey, foundByRead, type KeyState } from '../ops/key-view.js';
-import { encodedBytesMax } from '../ops/sequence.js';
+import type { FoundKey, KeyState } from '../ops/key-view.js';
 import { applyOperation, type Operation, type ResultOf } from '../ops/table.js';
 import type { Clock } from '../ports/clock.js';
 import type { Log } from '../ports/log.js';
@@ -14,13 +14,12 @@ import type { AtomicOperation } from '../replication/atomic/operation.js';
 import type { RequestMeter } from '../replication/coordinator/request-meter.js';
 import type { Coordinator } from '../replication/coordinator.js';
 import type { LegacyId } from '../replication/legacy-hooks.js';
-import type { Responder } from '../replication/peer.js';
-import { PromiseResponder } from '../replication/promise-responder.js';
 import type { KeyHasher } from '../ring/hash.js';
 import { KeyRef } from '../ring/key-ref.js';
 import type { Version } from '../version/version.js';
 import { type Body, decodeBody, encodeBody } from '../wire/body.js';
 import { clockField, type RequestId } from '../wire/request-id.js';
+import { PacedReads } from './paced-reads.js';
 import { ReadGroups } from './read-groups.js';
 
 export interface Executed<Result = Body> {
@@ -61,6 +60,7 @@ class RequestRefused extends KvError {
 export class Executor {
   readonly clock: Clock;
   readonly coordinator: Coordinator;
+  readonly reads: PacedReads;
   readonly #hasher: KeyHasher;
   readonly #log: Log | undefined;
   readonly #key = new KeyRef();
@@ -71,7 +71,8 @@ export class Executor {
     this.clock = clock;
     this.coordinator = coordinator;
     this.#hasher = hasher;
-    this.#readGroups = new ReadGroups(clock, (key, r, timeoutMs, responder) =>
+    this.reads = new PacedReads(clock, coordinator.work);
+    this.#readGroups = new ReadGroups((key, r, timeoutMs, responder) =>
       coordinator.get(this.keyRef(key), r, timeoutMs, responder, 0),
     );
   }
@@ -91,20 +92,12 @@ export class Executor {
     { origin, timeoutMs }: Execution,
   ): Promise<Executed<ResultOf<O>>> {
     if (operation.op !== 'readCollection')
-      return applyToRead(operation, origin, this.clock, (responder) =>
+      return this.reads.applyToRead(key, operation, origin, (responder) =>
         this.coordinator.get(this.keyRef(key), r, timeoutMs, responder, 0),
       );
     return new Promise((resolve, reject) => {
-      const onFound = (found: FoundKey): number => {
-        try {
-          const { result, work = 0 } = applyOperation(operation, found, this.clock.wallMs());
-          resolve({ result, version: found.version });
-          return work + encodedBytesMax(result);
-        } catch (error) {
-          reject(error);
-          return workOf(error);
-        }
-      };
+      const name = latin1(key);
+      const onFound = (found: FoundKey) => resolve(this.reads.apply(name, operation, found));
       this.#readGroups.add(key, { origin, r, timeoutMs, onFound, onError: reject });
     });
   }
@@ -140,27 +133,6 @@ export class Executor {
   }
 }
 
-/** Applies a read operation to the record that `read` passes to its responder. */
-export function applyToRead<O extends Operation>(
-  operation: O,
-  origin: Origin,
-  clock: Clock,
-  read: (responder: Responder) => void,
-): Promise<Executed<ResultOf<O>>> {
-  return new Promise((resolve, reject) => {
-    const responder = new PromiseResponder(origin, reject);
-    responder.onRead = (_token, bytes, start, length) => {
-      const found = foundByRead(bytes, start, length);
-      try {
-        resolve({ result: applyOperation(operation, found, clock.wallMs()).result, version: found.version });
-      } catch (error) {
-        reject(error);
-      }
-    };
-    read(responder);
-  });
-}
-
 /** The reply to a CHANGE or CHANGES that has taken effect. */
 export function replyOf({ result, version, isFast }: Executed, identity: RetryIdentity | undefined): Body {
   const pair = [version.time, version.node];
@@ -179,6 +151,7 @@ interface StepCallbacks {
 
 /** One write as the proposer sees it. */
 class AtomicStep implements AtomicOperation {
+  readonly isPaced = true;
   readonly wantsVersion: boolean;
   readonly request: RequestId | undefined;
   readonly legacyId: LegacyId | undefined;

@@ -8,13 +8,10 @@ import { latin1, latin1Bytes } from '../base/bytes.js';
 import { REQUEST_TIMEOUT_MS_DEFAULT } from '../base/limits.js';
 import type { Origin } from '../base/origin.js';
 import { type FoundKey, foundByRead } from '../ops/key-view.js';
-import type { Clock } from '../ports/clock.js';
 import type { Responder } from '../replication/peer.js';
 import { PromiseResponder } from '../replication/promise-responder.js';
 
 const GROUP_READS_MAX = 128;
-/** After this much work, the rest of a group reads individually, so that the coordinator's admission limits apply to it. */
-const GROUP_WORK_MAX = 8 * 1024 * 1024;
 /** A client sends its remaining time, so the timeouts in a group may differ by this much. */
 const TIMEOUT_STEP_MS = 50;
 
@@ -24,21 +21,19 @@ export interface GroupedRead {
   readonly r: number;
   /** 0 for the default. */
   readonly timeoutMs: number;
-  /** Must not throw, or keep the value. @returns the bytes that it has processed. */
-  onFound(found: FoundKey): number;
+  /** Must not throw, or keep the value. */
+  onFound(found: FoundKey): void;
   onError(error: unknown): void;
 }
 
 export type QuorumRead = (key: Uint8Array, r: number, timeoutMs: number, responder: Responder) => void;
 
 export class ReadGroups {
-  readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #read: QuorumRead;
   /** The reads that have not begun, by key in Latin-1. Emptied in a microtask. */
   readonly #groups = new Map<string, GroupedRead[]>();
 
-  constructor(clock: Pick<Clock, 'monotonicMs'>, read: QuorumRead) {
-    this.#clock = clock;
+  constructor(read: QuorumRead) {
     this.#read = read;
   }
 
@@ -61,22 +56,16 @@ export class ReadGroups {
     for (const [name, group] of groups) if (group.length > 0) this.#start(latin1Bytes(name), group);
   }
 
-  /** @param key must not change afterwards, unless the group has one read. */
-  #start(key: Uint8Array, group: readonly GroupedRead[], timeoutMs = timeoutOf(group[0]!)): void {
+  #start(key: Uint8Array, group: readonly GroupedRead[]): void {
     const { origin, r } = group[0]!;
-    const deadlineMs = this.#clock.monotonicMs() + timeoutMs;
     const responder = new PromiseResponder(origin, (error) => {
       for (const read of group) read.onError(error);
     });
     responder.onRead = (_token, bytes, start, length) => {
       const found = foundByRead(bytes, start, length);
-      let work = 0;
-      for (const read of group) {
-        if (work <= GROUP_WORK_MAX) work += read.onFound(found);
-        else this.#start(key, [read], Math.max(1, Math.ceil(deadlineMs - this.#clock.monotonicMs())));
-      }
+      for (const read of group) read.onFound(found);
     };
-    this.#read(key, r, timeoutMs, responder);
+    this.#read(key, r, timeoutOf(group[0]!), responder);
   }
 }
 

@@ -10,6 +10,7 @@ import type { Caller } from './access/principal.js';
 import type { ReadyCheck } from './cluster.js';
 import type { Collections } from './collections.js';
 import type { FaultBoundary } from './fault-boundary.js';
+import type { PacedReads } from './paced-reads.js';
 import type { PubSub } from './pubsub/pubsub.js';
 import { Reservations } from './reservations.js';
 import { ResponderGuards } from './responder-guards.js';
@@ -33,6 +34,7 @@ export class Service {
   readonly pubsub: PubSub;
   readonly reservations: Reservations;
   readonly work: WorkBudget;
+  readonly reads: PacedReads;
   readonly #backend: Backend;
 
   constructor(options: ServiceOptions) {
@@ -43,6 +45,7 @@ export class Service {
     this.readiness = options.readiness;
     const { executor } = options;
     this.work = executor.coordinator.work;
+    this.reads = executor.reads;
     this.reservations = new Reservations(executor.clock, (key) => executor.keyRef(key).hashLo);
   }
 

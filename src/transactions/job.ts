@@ -3,6 +3,7 @@ import { latin1, latin1Bytes } from '../base/bytes.js';
 import { definite } from '../base/errors.js';
 import type { FoundKey } from '../ops/key-view.js';
 import type { Watch } from '../ops/sequence.js';
+import { POSTPONED, Ticket, type WorkBudget } from '../scheduling/work-budget.js';
 import type { Deadline } from './deadline.js';
 import type { TransactionOutcome, TransactionRequest } from './request.js';
 import { NO_WRITES, type Writes } from './transaction-record.js';
@@ -18,7 +19,6 @@ export interface Run<R> {
 export const WATCH_CHANGED: Run<never> = { writes: NO_WRITES, outcome: () => ({ isCommitted: false }) };
 
 const NOTHING_WATCHED: ReadonlyMap<string, Watch> = new Map();
-const POSTPONED_MS = 1;
 /** A rerun with more keys keeps the time of the void run, which may be part of their names, unless that is this old. */
 const SAME_TIME_MS_MAX = 250;
 
@@ -37,9 +37,11 @@ export class Job<R> {
   isPostponed = false;
   /** The time of the last run, if it missed keys. */
   #voidAtMs = Number.NEGATIVE_INFINITY;
-  #postponedUntil: Promise<unknown> | undefined;
+  readonly #work: WorkBudget;
+  #ticket = new Ticket('transaction');
 
-  constructor(request: TransactionRequest<R>, access: ViewAccess, deadline: Deadline) {
+  constructor(request: TransactionRequest<R>, access: ViewAccess, deadline: Deadline, work: WorkBudget) {
+    this.#work = work;
     this.#request = request;
     this.#access = access;
     this.deadline = deadline;
@@ -56,16 +58,17 @@ export class Job<R> {
   run(states: ReadonlyMap<string, FoundKey>, wallMs: number): Run<R> | undefined {
     const nowMs = Math.abs(wallMs - this.#voidAtMs) < SAME_TIME_MS_MAX ? this.#voidAtMs : wallMs;
     const view = new TransactionView({ states, nowMs, access: this.#access, isReadOnly: this.isReadOnly });
-    let run: Run<R>;
+    let run: Run<R> | undefined;
     try {
-      const result = this.#request.run(view);
-      run = { writes: view.writes, outcome: () => ({ isCommitted: true, result }) };
+      const result = this.#work.attempt(this.#ticket, () => this.#request.run(view));
+      if (result !== POSTPONED) run = { writes: view.writes, outcome: () => ({ isCommitted: true, result }) };
     } catch (error) {
       run = failedRun(error);
     }
     if (view.limitError !== undefined) return failedRun(view.limitError);
-    this.isPostponed = view.isPostponed;
-    this.#postponedUntil = view.postponedUntil;
+    this.isPostponed = run === undefined;
+    // A run that finds new keys has made progress, so the next one waits for its turn like a new request.
+    if (view.isVoid && !this.isPostponed) this.#ticket = new Ticket('transaction');
     this.#voidAtMs = view.missing.size > 0 ? nowMs : Number.NEGATIVE_INFINITY;
     this.#add(view.missing);
     return view.isVoid ? undefined : run;
@@ -74,9 +77,10 @@ export class Job<R> {
   /** @throws KvError if the time is up. */
   async beforeRerun(): Promise<void> {
     if (!this.isPostponed) return this.deadline.check();
-    const until = this.#postponedUntil;
-    await (until === undefined ? this.deadline.sleep(POSTPONED_MS) : this.deadline.wait(until)).catch(() => {
-      throw definite('BUSY', 'this node is busy with other scripts; try again after a pause');
+    const turn = new Promise<void>((resolve) => this.#work.wait(this.#ticket, resolve));
+    await this.deadline.wait(turn).catch(() => {
+      this.#work.cancel(this.#ticket);
+      throw definite('BUSY', 'this node is busy with other long requests; try again after a pause');
     });
   }
 

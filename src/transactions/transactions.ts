@@ -97,7 +97,7 @@ export class Transactions {
   ): Promise<TransactionOutcome<R>> {
     const { meter } = this.#coordinator;
     const startMs = meter.nowMs();
-    const job = new Job(request, access, this.#deadlineIn(request.timeoutMs));
+    const job = new Job(request, access, this.#deadlineIn(request.timeoutMs), this.#coordinator.work);
     let run: Run<R> | undefined;
     try {
       for (run = await this.#runOnce(job); run === undefined; run = await this.#runOnce(job))

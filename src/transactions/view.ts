@@ -4,11 +4,11 @@ import { latin1 } from '../base/bytes.js';
 import { storedKey } from '../base/databases.js';
 import { definite, type KvError } from '../base/errors.js';
 import { TRANSACTION_KEYS_MAX } from '../base/limits.js';
-import { workOf } from '../ops/failed-work.js';
+import { currentMeter, spend, spendOnCopy } from '../base/work-meter.js';
 import { requireValueSize } from '../ops/fields.js';
 import { ABSENT, copiedBytesOf, type FoundKey, type KeyState, UNKNOWN_VERSION } from '../ops/key-view.js';
 import { encodedBytesMax, SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED } from '../ops/sequence.js';
-import { accessOf, applyOperation, type Operation, type OperationName, type ResultOf } from '../ops/table.js';
+import { accessOf, applyOperation, type Operation, type ResultOf } from '../ops/table.js';
 import { NO_VERSION } from '../version/version.js';
 import type { Writes } from './transaction-record.js';
 
@@ -29,13 +29,7 @@ export interface ViewOptions {
 
 export const TOO_MANY_KEYS = `a transaction that writes may use at most ${TRANSACTION_KEYS_MAX} keys; split it`;
 
-/** Operations whose time grows with the value although their result is small, and their cost relative to copying it. */
-const SCAN_WEIGHTS: Partial<Record<OperationName, number>> = {
-  countBits: 8,
-  findBit: 4,
-  increment: 2,
-  add: 8,
-};
+const KEY_STEPS = 30;
 /** A run may add this many keys, or as many as it already has. */
 const MISSING_MIN = 16;
 const UNREAD: FoundKey = { ...ABSENT, version: NO_VERSION };
@@ -47,34 +41,25 @@ export class TransactionView {
   readonly missing = new Set<string>();
   /** The database of the keys that the methods take. A run may change it. */
   database = 0;
-  isPostponed = false;
-  /** When a postponed run may be repeated; undefined for as soon as possible. */
-  postponedUntil: Promise<unknown> | undefined;
   /** Fails the whole transaction, even if the run catches it. */
   limitError: KvError | undefined;
   readonly #options: ViewOptions;
   readonly #written = new Map<string, FoundKey>();
   readonly #undoLog: [key: string, before: FoundKey | undefined][] = [];
   #copiedBytes = 0;
-  #scannedBytes = 0;
 
   constructor(options: ViewOptions) {
     this.#options = options;
     this.nowMs = options.nowMs;
   }
 
-  /** The run does not count: it was postponed, or it touched an undeclared key, which read as absent. */
+  /** The run does not count: it touched an undeclared key, which read as absent. */
   get isVoid(): boolean {
-    return this.isPostponed || this.missing.size > 0;
+    return this.missing.size > 0;
   }
 
   get hasExceededLimit(): boolean {
-    return this.limitError !== undefined;
-  }
-
-  /** A measure of the run's work: the bytes that it has copied, and those that it may have scanned, by their weight. */
-  get processedBytes(): number {
-    return this.#copiedBytes + this.#scannedBytes;
+    return this.limitError !== undefined || currentMeter()?.isExhausted === true;
   }
 
   get writes(): Writes {
@@ -88,13 +73,8 @@ export class TransactionView {
     if (accessOf(operation) === 'write') this.#requireWritable();
     const name = latin1(stored);
     const found = this.#stateOf(name);
-    this.#scannedBytes += (SCAN_WEIGHTS[operation.op] ?? 0) * (found.value?.length ?? 0);
-    const {
-      next,
-      result,
-      work = 0,
-    } = this.chargingFailure(() => applyOperation(operation, found, this.nowMs));
-    this.charge(encodedBytesMax(result) + work);
+    const { next, result } = applyOperation(operation, found, this.nowMs);
+    this.charge(encodedBytesMax(result));
     if (next !== undefined) this.#write(name, next);
     return result;
   }
@@ -104,7 +84,7 @@ export class TransactionView {
     const stored = storedKey(this.database, key);
     this.#options.access.requireRead(stored);
     const found = this.#stateOf(latin1(stored));
-    this.#scannedBytes += copiedBytesOf(found);
+    spendOnCopy(copiedBytesOf(found));
     return found;
   }
 
@@ -150,13 +130,8 @@ export class TransactionView {
     }
   }
 
-  /** Discards this run, and repeats it in a later turn of the event loop. @param until never rejects. */
-  postpone(until?: Promise<unknown>): void {
-    this.postponedUntil = until;
-    this.isPostponed = true;
-  }
-
   #stateOf(name: string): FoundKey {
+    spend(KEY_STEPS);
     const { states, isReadOnly } = this.#options;
     const state = this.#written.get(name) ?? states.get(name);
     if (state !== undefined) return state;
@@ -186,16 +161,6 @@ export class TransactionView {
   charge(bytes: number): void {
     this.#copiedBytes += bytes;
     if (this.#copiedBytes > SEQUENCE_BYTES_MAX) this.#exceed(TOO_MUCH_COPIED);
-  }
-
-  /** Runs a step, and charges its work if it fails. @throws KvError */
-  chargingFailure<T>(step: () => T): T {
-    try {
-      return step();
-    } catch (error) {
-      this.charge(workOf(error));
-      throw error;
-    }
   }
 
   #exceed(message: string): never {

@@ -3,6 +3,7 @@ import t from 'tap';
 import type { AtomicBatch } from '../../src/replication/atomic/batch.js';
 import { AtomicQueues } from '../../src/replication/atomic/queues.js';
 import { KeyRef } from '../../src/ring/key-ref.js';
+import { WorkBudget } from '../../src/scheduling/work-budget.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 
 function keyOf(name: string): KeyRef {
@@ -15,7 +16,7 @@ t.test('a queued operation times out at its own deadline while the batch ahead s
   const clock = new VirtualClock();
   const batches: AtomicBatch[] = [];
   const queues = new AtomicQueues(
-    clock,
+    { clock, work: new WorkBudget(clock) },
     (_key, batch) => batches.push(batch),
     () => {},
   );
@@ -59,7 +60,7 @@ function queued(count: number, budgetMs: number, localBytes?: number) {
   const running: AtomicBatch[] = [];
   const errors: string[] = [];
   const queues = new AtomicQueues(
-    clock,
+    { clock, work: new WorkBudget(clock) },
     (_key, batch) => {
       if (localBytes !== undefined) batch.owner.onResize(localBytes);
       running.push(batch);

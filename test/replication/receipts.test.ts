@@ -15,10 +15,12 @@ import {
 } from '../../src/replication/atomic/receipts/receipt-codec.js';
 import { ReceiptTable } from '../../src/replication/atomic/receipts/receipt-table.js';
 import { OwnRecord } from '../../src/replication/coordinator/own-record.js';
+import { Ticket, WorkBudget } from '../../src/scheduling/work-budget.js';
 import { receiptsStart, valueStart } from '../../src/version/record.js';
 import { NO_VERSION } from '../../src/version/version.js';
 import type { RequestId } from '../../src/wire/request-id.js';
 import { fc } from '../support/fast-check.js';
+import { VirtualClock } from '../support/virtual-clock.js';
 
 const TEXT = {
   encode: (text: string) => new TextEncoder().encode(text),
@@ -54,7 +56,14 @@ class Register {
     const replies: string[] = [];
     const batch = new AtomicBatch(
       attempts.map((each) => ({ operation: operationOf(each, replies), deadlineMs: 1 })),
-      { onResize() {}, onIntent() {}, onEnd() {} },
+      {
+        work: new WorkBudget(new VirtualClock()),
+        ticket: new Ticket('write'),
+        onPostponed() {},
+        onResize() {},
+        onIntent() {},
+        onEnd() {},
+      },
     );
     const next = { time: Math.max(this.version.time + 1, batch.highestStamp()), node: 2 };
     const receipts = ReceiptTable.of(this.record, this.version, this.watermark);

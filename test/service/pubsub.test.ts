@@ -1,6 +1,7 @@
 /** The pub/sub service against a peer link that a test controls. */
 import t from 'tap';
 import { FEATURE_LEVEL_MAX } from '../../src/membership/feature-level.js';
+import { WorkBudget } from '../../src/scheduling/work-budget.js';
 import { encodeInterests, encodeMessages } from '../../src/service/pubsub/peer-messages.js';
 import { PubSub } from '../../src/service/pubsub/pubsub.js';
 import { LINK_BACKLOG_BYTES_MAX } from '../../src/service/pubsub/remote-node.js';
@@ -29,6 +30,7 @@ function rig() {
   };
   const ignore = (): void => {};
   const pubsub = new PubSub({
+    work: new WorkBudget(clock),
     clock,
     log: {
       level: 'info',

@@ -9,7 +9,7 @@ import { VirtualClock } from '../support/virtual-clock.js';
 function rig() {
   const clock = new VirtualClock();
   const started: { key: string; r: number; timeoutMs: number; responder: Responder }[] = [];
-  const groups = new ReadGroups(clock, (key, r, timeoutMs, responder) =>
+  const groups = new ReadGroups((key, r, timeoutMs, responder) =>
     started.push({ key: latin1(key), r, timeoutMs, responder }),
   );
   const counts = { found: 0, failed: 0 };
@@ -17,10 +17,9 @@ function rig() {
     clock,
     started,
     counts,
-    add(count: number, { key = 'k', r = 0, timeoutMs = 1000, work = 0 } = {}): void {
+    add(count: number, { key = 'k', r = 0, timeoutMs = 1000 } = {}): void {
       const onFound = () => {
         counts.found++;
-        return work;
       };
       for (let i = 0; i < count; i++) {
         const bytes = latin1Bytes(key);
@@ -70,15 +69,6 @@ t.test('a group has one key, one quorum and nearly one timeout', async (t) => {
     'k r3 1000ms: 2',
     'k r3 100ms: 2',
   ]);
-});
-
-t.test('after much work, the rest of a group reads individually in its remaining time', async (t) => {
-  const { add, clock, complete } = rig();
-  add(5, { work: 5_000_000 });
-  await clock.settle();
-  clock.advance(300);
-  t.strictSame(await complete(), ['k r0 1000ms: 1', 'k r0 1000ms: 2']);
-  t.strictSame(await complete(), ['k r0 700ms: 1', 'k r0 700ms: 1']);
 });
 
 t.test('an error reaches the whole group', async (t) => {

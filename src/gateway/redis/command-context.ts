@@ -10,12 +10,13 @@
  * The session pools contexts, so GET and SET allocate nothing here.
  */
 
+import { storedKey } from '../../base/databases.js';
 import { assert, type ErrorCode, KvError } from '../../base/errors.js';
 import type { Origin } from '../../base/origin.js';
 import type { Operation, ResultOf } from '../../ops/table.js';
 import type { LogFields } from '../../ports/log.js';
 import { KeyRef } from '../../ring/key-ref.js';
-import { applyToRead, type Executed } from '../../service/executor.js';
+import type { Executed } from '../../service/executor.js';
 import type { Message } from '../../service/pubsub/topics.js';
 import type { Responder } from '../../service/session.js';
 import { holdsCollection, isAbsent, valueStart } from '../../version/record.js';
@@ -101,7 +102,7 @@ export class CommandContext implements Responder, OrderedStep {
   constructor(session: RedisSession) {
     this.session = session;
     this.origin = session.store.origin;
-    this.#read = new SharedRead(this.origin, session.clock, session.faults);
+    this.#read = new SharedRead(this.origin, session.host.service.work, session.faults);
   }
 
   get host(): RedisHost {
@@ -317,7 +318,12 @@ export class CommandContext implements Responder, OrderedStep {
 
   #start<O extends Operation>(key: Uint8Array, operation: O): Promise<Executed<ResultOf<O>>> {
     return this.role === 'read' && this.#sequence === undefined
-      ? applyToRead(operation, this.origin, this.host.clock, (responder) => this.#readInOrder(responder))
+      ? this.host.service.reads.applyToRead(
+          storedKey(this.database, key),
+          operation,
+          this.origin,
+          (responder) => this.#readInOrder(responder),
+        )
       : this.keys.execute(key, operation);
   }
 

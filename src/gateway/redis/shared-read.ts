@@ -2,30 +2,26 @@
 import { copyBytes } from '../../base/bytes.js';
 import { assert, type ErrorCode } from '../../base/errors.js';
 import type { Origin } from '../../base/origin.js';
-import type { Clock } from '../../ports/clock.js';
+import { spendOnCopy } from '../../base/work-meter.js';
+import type { WorkBudget } from '../../scheduling/work-budget.js';
 import type { FaultBoundary } from '../../service/fault-boundary.js';
-import type { Responder } from '../../service/session.js';
+import { PromiseResponder, type Responder } from '../../service/session.js';
 
-/** Commands such as HGETALL take long on a record above this size, so the node serves other requests between them. */
+/** Replies with a larger record are written within the work budget. */
 const SMALL_BYTES_MAX = 16 * 1024;
-const SLICE_MS = 10;
 
 /** Reusable: any responder may start the next read on it from within its callback. */
 export class SharedRead implements Responder {
   readonly origin: Origin;
-  readonly #clock: Pick<Clock, 'monotonicMs' | 'defer'>;
+  readonly #work: WorkBudget;
   readonly #faults: Pick<FaultBoundary, 'onFault'>;
   #first: Responder | undefined;
   #others: Responder[] | undefined;
 
-  constructor(
-    origin: Origin,
-    clock: Pick<Clock, 'monotonicMs' | 'defer'>,
-    faults: Pick<FaultBoundary, 'onFault'>,
-  ) {
+  constructor(origin: Origin, work: WorkBudget, faults: Pick<FaultBoundary, 'onFault'>) {
     this.#faults = faults;
     this.origin = origin;
-    this.#clock = clock;
+    this.#work = work;
   }
 
   get isInFlight(): boolean {
@@ -62,18 +58,18 @@ export class SharedRead implements Responder {
     for (const responder of this.#takeAll()) responder.onError(token, code, message, definite);
   }
 
-  #answerInSlices(waiting: Responder[], token: number, record: Uint8Array): void {
-    this.#answerSlice(waiting, token, record).catch(this.#faults.onFault);
-  }
-
-  async #answerSlice(waiting: Responder[], token: number, record: Uint8Array): Promise<void> {
-    const endMs = this.#clock.monotonicMs() + SLICE_MS;
-    do {
-      waiting.shift()!.onRead(token, record, 0, record.length);
-      // The clock advances only between microtasks.
-      await Promise.resolve();
-    } while (waiting.length > 0 && this.#clock.monotonicMs() < endMs);
-    if (waiting.length > 0) this.#clock.defer(() => this.#answerInSlices(waiting, token, record));
+  #answerInSlices(waiting: readonly Responder[], token: number, record: Uint8Array): void {
+    // An operation pays for itself, and waits without a copy of its own. GET copies the value into its reply.
+    const gets = waiting.filter((responder) => !(responder instanceof PromiseResponder));
+    for (const responder of waiting)
+      if (responder instanceof PromiseResponder) responder.onRead(token, record, 0, record.length);
+    if (gets.length === 0) return;
+    this.#work
+      .forEach(gets, (responder) => {
+        spendOnCopy(record.length);
+        responder.onRead(token, record, 0, record.length);
+      })
+      .catch(this.#faults.onFault);
   }
 
   #takeAll(): Responder[] {

@@ -2,6 +2,7 @@
 
 import { copyBytes } from '../../base/bytes.js';
 import { assert, KvError } from '../../base/errors.js';
+import { COPIED_BYTES_PER_STEP, spend, spendAfterwards, spendOnCopy } from '../../base/work-meter.js';
 import type { Operation, ResultOf } from '../../ops/table.js';
 import type { Message } from '../../service/pubsub/topics.js';
 import type { TransactionView } from '../../transactions/view.js';
@@ -14,6 +15,9 @@ import type { ManyValues } from './many-values.js';
 import { RunStatistics, type ViewRequest } from './run-statistics.js';
 import type { RedisSession } from './session.js';
 
+const CONTEXT_STEPS = 400;
+const ARGUMENT_STEPS = 10;
+
 export interface ViewRunOptions {
   /** An error to reply with instead of running the command. */
   readonly refusal?: string | undefined;
@@ -25,6 +29,7 @@ export interface ViewRunOptions {
  * Runs a command on keys, or one without keys that replies at once, such as PING. The caller has checked its arity and
  * the user's access. A command that fails changes nothing. The command is counted if this run commits.
  * @param args not used after the call.
+ * @throws KvError if the run has exhausted its work meter.
  */
 export function runOnView(
   session: RedisSession,
@@ -34,11 +39,13 @@ export function runOnView(
   protocol: 2 | 3,
   { refusal, beforeValues }: ViewRunOptions,
 ): BufferedReply {
+  spend(CONTEXT_STEPS + args.count * ARGUMENT_STEPS);
   const context = new ViewContext(session, view, protocol, beforeValues);
   context.run(command, args, refusal);
   const reply = context.replies[0];
   assert(reply !== undefined, 'a command on a view replies before it returns');
   session.runStatistics?.onCommand(context.commandName, reply.hasFailed);
+  spendAfterwards(reply.bytes.length / COPIED_BYTES_PER_STEP);
   return reply;
 }
 
@@ -73,8 +80,9 @@ class ViewContext extends BufferedContext {
   }
 
   override publish(message: Message): void {
+    const receivers = this.host.service.pubsub.expectedReceivers(message);
     this.#run.messages.add(message);
-    this.reply((reply) => reply.integer(this.host.service.pubsub.expectedReceivers(message)));
+    this.reply((reply) => reply.integer(receivers));
   }
 
   override get database(): number {
@@ -124,6 +132,7 @@ class ViewContext extends BufferedContext {
 
   /** The view holds a value until the commit, and a script reuses the buffer of its arguments. */
   protected override keep(argument: Uint8Array): Uint8Array {
+    spendOnCopy(argument.length);
     return copyBytes(argument);
   }
 }

@@ -99,6 +99,7 @@ export function createBackgroundTasks(
   const detection = new FailureDetection(parts, ports, name);
   const handoff = hintedHandoff(parts, ports);
   const pubsub = new PubSub({
+    work: parts.coordinator.work,
     clock,
     log,
     flusher: parts.links.flusher,

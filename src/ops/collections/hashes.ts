@@ -190,7 +190,6 @@ export const HASH_COMMANDS = inGroup('hash', [
     run: ([key, ...args], keys) =>
       scanAll(
         args,
-        keys,
         () => keys.open(key!, 'hash'),
         (hash) => hash.pairs(),
       ),
@@ -223,7 +222,6 @@ function addToField([key, field, increment]: readonly string[], keys: Workspace)
   if (addend === 'infinite') throw badArgument('value is NaN or Infinity');
   const hash = keys.open(key!, 'hash');
   const text = hash.get(field!) ?? '0';
-  keys.charge(text.length);
   const current = parseDecimal(text);
   if (current === undefined) throw badArgument('hash value is not a float');
   if (current === 'infinite') throw badArgument('increment would produce NaN or Infinity');

@@ -6,9 +6,9 @@
 import { latin1 } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../base/limits.js';
+import { spend, spendOnCopy } from '../../base/work-meter.js';
 import { Collection } from '../../collections/collection.js';
 import { arrayField, integerField } from '../../wire/body.js';
-import { withWork } from '../failed-work.js';
 import { requireInteger } from '../fields.js';
 import { SET, type SetArgs, setValue } from '../keys.js';
 import type { Done, OperationType } from '../operation-type.js';
@@ -33,6 +33,7 @@ export type CommandResult = { readonly reply: Uint8Array; readonly exists?: bool
 
 /** An operation does not know its key, and these commands only pass it to the workspace. */
 const THE_KEY = '';
+const ARGUMENT_STEPS = 12;
 
 export const READ_COLLECTION = commandOperation('read');
 export const CHANGE_COLLECTION = commandOperation('write');
@@ -53,7 +54,7 @@ export function requireArity({ name, arity }: CollectionCommand, count: number):
 /**
  * @param args those after the name, in Latin-1.
  * @returns the encoded reply, and the states for the caller to store.
- * @throws KvError, which carries the work done so far.
+ * @throws KvError
  */
 export function runCommand(
   command: CollectionCommand,
@@ -61,11 +62,12 @@ export function runCommand(
   keys: Workspace,
   { protocol, replyBytesMax }: Pick<CommandArgs, 'protocol' | 'replyBytesMax'>,
 ): { readonly reply: Uint8Array; readonly changes: ReturnType<Workspace['changes']> } {
-  try {
-    return { reply: encodeReply(command.run(args, keys), protocol, replyBytesMax), changes: keys.changes() };
-  } catch (error) {
-    throw withWork(error, keys.work);
-  }
+  return { reply: encodeReply(command.run(args, keys), protocol, replyBytesMax), changes: keys.changes() };
+}
+
+function wordOf(argument: Uint8Array): string {
+  spendOnCopy(argument.length);
+  return latin1(argument);
 }
 
 function commandOperation(access: 'read' | 'write'): OperationType<CommandArgs, CommandResult> {
@@ -92,7 +94,8 @@ function commandOperation(access: 'read' | 'write'): OperationType<CommandArgs, 
     },
     apply(operation, found) {
       const keys = new Workspace(() => found, operation);
-      const args = [THE_KEY, ...operation.args.map((arg) => latin1(arg))];
+      spend(operation.args.length * ARGUMENT_STEPS);
+      const args = [THE_KEY, ...operation.args.map(wordOf)];
       const { reply, changes } = runCommand(
         COLLECTION_COMMANDS.get(operation.command)!,
         args,
@@ -100,7 +103,7 @@ function commandOperation(access: 'read' | 'write'): OperationType<CommandArgs, 
         operation,
       );
       const result = access === 'read' ? { reply, exists: found.value !== undefined } : { reply };
-      return { next: changes[0]?.[1], result, work: keys.work };
+      return { next: changes[0]?.[1], result };
     },
   };
 }

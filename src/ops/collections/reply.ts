@@ -2,9 +2,9 @@
 
 import { copyBytes } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
+import { COPIED_BYTES_PER_STEP, spend } from '../../base/work-meter.js';
 import { HeldBytes } from '../../wire/resp/held-bytes.js';
 import { ReplyWriter } from '../../wire/resp/reply-writer.js';
-import { withWork } from '../failed-work.js';
 
 /** A string is a bulk string in Latin-1, a number or a bigint is an integer, and undefined is nil. */
 export type Reply = string | number | bigint | undefined | readonly Reply[] | ((reply: ReplyWriter) => void);
@@ -16,6 +16,9 @@ export const REPLY_BYTES_MAX = 32 * 1024 * 1024;
 
 export const OK: Reply = (reply) => reply.status('OK');
 export const NIL_ARRAY: Reply = (reply) => reply.nilArray();
+
+const ITEM_STEPS = 10;
+const DOUBLE_STEPS = 50;
 
 const held = new HeldBytes();
 const writer = new ReplyWriter(held);
@@ -29,14 +32,13 @@ export function encodeReply(reply: Reply, protocol: 2 | 3, bytesMax = REPLY_BYTE
     write(reply);
     requireRoom(0);
     return copyBytes(held.bytes.subarray(0, held.length));
-  } catch (error) {
-    throw withWork(error, held.length);
   } finally {
     held.release();
   }
 }
 
 export function doubleReply(value: number | undefined): Reply {
+  spend(DOUBLE_STEPS);
   return value === undefined ? undefined : (reply) => reply.double(value);
 }
 
@@ -69,6 +71,7 @@ function writeAll(replies: readonly Reply[]): void {
 }
 
 function write(reply: Reply): void {
+  spend(ITEM_STEPS + (typeof reply === 'string' ? reply.length / COPIED_BYTES_PER_STEP : 0));
   if (typeof reply === 'string') {
     requireRoom(reply.length);
     writer.latin1(reply);

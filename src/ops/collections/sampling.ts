@@ -1,12 +1,14 @@
 /** Chooses elements at random, for SPOP, SRANDMEMBER, HRANDFIELD and ZRANDMEMBER. */
 import { definite } from '../../base/errors.js';
 import type { SeededRandom } from '../../base/seeded-random.js';
+import { spend } from '../../base/work-meter.js';
 import { badArgument, keyword, negatable, syntaxError } from './arguments.js';
 
 /** The most elements that a negative count may ask for. */
 const REPEATS_MAX = 1_000_000;
 /** For more elements, decoding the whole collection once is cheaper than finding each. */
 const LOOKUPS_MAX = 32;
+const RANK_STEPS = 25;
 
 export interface Population<T> {
   readonly size: number;
@@ -19,6 +21,7 @@ export function sample<T>({ size, slice }: Population<T>, count: number, random:
   if (size === 0 || count >= size) return slice(0, size);
   if (count < -REPEATS_MAX)
     throw definite('TOO_LARGE', `value is out of range, the count must be at least -${REPEATS_MAX}`);
+  spend(Math.abs(count) * RANK_STEPS);
   const ranks =
     count < 0 ? Array.from({ length: -count }, () => random.below(size)) : distinctRanks(size, count, random);
   if (ranks.length <= LOOKUPS_MAX) return ranks.map((rank) => slice(rank, rank + 1)[0]!);

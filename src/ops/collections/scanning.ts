@@ -4,14 +4,15 @@
  */
 import { definite } from '../../base/errors.js';
 import { Glob } from '../../base/glob.js';
+import { spend } from '../../base/work-meter.js';
 import type { Editor } from '../../collections/editors.js';
 import { badArgument, integer, keyword, syntaxError } from './arguments.js';
 import type { Reply } from './reply.js';
-import type { Workspace } from './workspace.js';
 
 export const SCAN_SYNTAX = 'key cursor [MATCH pattern] [COUNT count]';
 
 const PATTERN_BYTES_MAX = 8192;
+const ELEMENT_STEPS = 20;
 
 /**
  * The steps are in the order in which Redis reports their errors. It ignores the options if the key is absent.
@@ -20,7 +21,6 @@ const PATTERN_BYTES_MAX = 8192;
  */
 export function scanAll<T extends Editor>(
   args: readonly string[],
-  keys: Workspace,
   open: () => T,
   read: (editor: T) => readonly (readonly string[])[],
 ): Reply {
@@ -28,8 +28,8 @@ export function scanAll<T extends Editor>(
   const editor = open();
   const glob = editor.size === 0 ? undefined : parseOptions(args);
   const elements = read(editor);
-  const onRetry = (steps: number): void => keys.charge(steps);
-  const matches = glob && elements.filter(([name]) => glob.matches(Buffer.from(name!, 'latin1'), onRetry));
+  spend(elements.length * ELEMENT_STEPS);
+  const matches = glob && elements.filter(([name]) => glob.matches(Buffer.from(name!, 'latin1')));
   return ['0', (matches ?? elements).flat()];
 }
 

@@ -116,7 +116,6 @@ export const SET_COMMANDS = inGroup('set', [
     run: ([key, ...args], keys) =>
       scanAll(
         args,
-        keys,
         () => keys.open(key!, 'set'),
         (set) => set.members().map((member) => [member]),
       ),
@@ -140,7 +139,7 @@ export const SET_COMMANDS = inGroup('set', [
     keys: { last: -1, use: 'read' },
     since: '1.0.0',
     summary: 'Returns the members that all sets have.',
-    run: (names, keys) => setReply(intersection(openAll(names, keys), keys)),
+    run: (names, keys) => setReply(intersection(openAll(names, keys))),
   },
   {
     name: 'sinterstore',
@@ -151,8 +150,7 @@ export const SET_COMMANDS = inGroup('set', [
     keys: { last: -1, use: 'store' },
     since: '1.0.0',
     summary: 'Stores the members that all sets have. Returns their number.',
-    run: ([destination, ...names], keys) =>
-      store(destination!, intersection(openAll(names, keys), keys), keys),
+    run: ([destination, ...names], keys) => store(destination!, intersection(openAll(names, keys)), keys),
   },
   {
     name: 'sunion',
@@ -162,7 +160,7 @@ export const SET_COMMANDS = inGroup('set', [
     keys: { last: -1, use: 'read' },
     since: '1.0.0',
     summary: 'Returns the members that any set has.',
-    run: (names, keys) => setReply(union(openAll(names, keys), keys)),
+    run: (names, keys) => setReply(union(openAll(names, keys))),
   },
   {
     name: 'sunionstore',
@@ -173,7 +171,7 @@ export const SET_COMMANDS = inGroup('set', [
     keys: { last: -1, use: 'store' },
     since: '1.0.0',
     summary: 'Stores the members that any set has. Returns their number.',
-    run: ([destination, ...names], keys) => store(destination!, union(openAll(names, keys), keys), keys),
+    run: ([destination, ...names], keys) => store(destination!, union(openAll(names, keys)), keys),
   },
   {
     name: 'sdiff',
@@ -183,7 +181,7 @@ export const SET_COMMANDS = inGroup('set', [
     keys: { last: -1, use: 'read' },
     since: '1.0.0',
     summary: 'Returns the members that only the first set has.',
-    run: (names, keys) => setReply(difference(openAll(names, keys), keys)),
+    run: (names, keys) => setReply(difference(openAll(names, keys))),
   },
   {
     name: 'sdiffstore',
@@ -194,7 +192,7 @@ export const SET_COMMANDS = inGroup('set', [
     keys: { last: -1, use: 'store' },
     since: '1.0.0',
     summary: 'Stores the members that only the first set has. Returns their number.',
-    run: ([destination, ...names], keys) => store(destination!, difference(openAll(names, keys), keys), keys),
+    run: ([destination, ...names], keys) => store(destination!, difference(openAll(names, keys)), keys),
   },
   {
     name: 'sintercard',
@@ -244,7 +242,7 @@ function countIntersection(args: readonly string[], keys: Workspace): Reply {
     if (keyword(args[i]) !== 'LIMIT' || i + 1 === args.length) throw syntaxError();
     limit = cardinalityLimit(args[i + 1]!);
   }
-  return Math.min(limit, intersection(openAll(args.slice(1, end), keys), keys).length);
+  return Math.min(limit, intersection(openAll(args.slice(1, end), keys)).length);
 }
 
 function openAll(names: readonly string[], keys: Workspace): SetEditor[] {
@@ -252,7 +250,6 @@ function openAll(names: readonly string[], keys: Workspace): SetEditor[] {
 }
 
 function store(destination: string, members: readonly string[], keys: Workspace): number {
-  keys.chargeElements(members.length, 0);
   const set = keys.replace(destination, 'set');
   for (const member of members) set.add(member);
   return set.size;

@@ -5,7 +5,7 @@ import { badArgument, cardinalityLimit, integer, keyword, syntaxError } from './
 import { inGroup } from './command.js';
 import type { Reply } from './reply.js';
 import { membersReply, score } from './scores.js';
-import { intersection as commonMembers, difference as ownMembers } from './set-algebra.js';
+import { intersection as commonMembers, difference as ownMembers, spendOnElements } from './set-algebra.js';
 import { storeMembers } from './sorted-set-ranges.js';
 import type { Workspace } from './workspace.js';
 
@@ -23,7 +23,7 @@ interface Request {
 }
 
 /** Returns the members in byte order. */
-type Combine = (request: Request, keys: Workspace) => Scored[];
+type Combine = (request: Request) => Scored[];
 
 const sum = (a: number, b: number): number => a + b || 0;
 const AGGREGATES = new Map([
@@ -106,7 +106,7 @@ export const SORTED_SET_ALGEBRA_COMMANDS = inGroup('sorted-set', [
     summary: 'Returns the number of members that all sorted sets have.',
     run: (args, keys) => {
       const request = parse('zintercard', args, ['LIMIT'], keys);
-      return Math.min(request.limit, commonMembers(setsOf(request), keys).length);
+      return Math.min(request.limit, commonMembers(setsOf(request)).length);
     },
   },
 ]);
@@ -114,7 +114,7 @@ export const SORTED_SET_ALGEBRA_COMMANDS = inGroup('sorted-set', [
 function read(name: string, combine: Combine, args: readonly string[], keys: Workspace): Reply {
   const request = parse(name, args, [...optionsOf(combine), 'WITHSCORES'], keys);
   // The sort is stable, so equal scores stay in the order of their members.
-  const members = combine(request, keys).sort((a, b) => (a[1] === b[1] ? 0 : a[1] - b[1]));
+  const members = combine(request).sort((a, b) => (a[1] === b[1] ? 0 : a[1] - b[1]));
   return membersReply(members, request.hasScores);
 }
 
@@ -124,7 +124,7 @@ function store(
   [destination, ...args]: readonly string[],
   keys: Workspace,
 ): Reply {
-  return storeMembers(destination!, combine(parse(name, args, optionsOf(combine), keys), keys), keys);
+  return storeMembers(destination!, combine(parse(name, args, optionsOf(combine), keys)), keys);
 }
 
 function optionsOf(combine: Combine): string[] {
@@ -175,15 +175,15 @@ function scoreIn(set: Source['set'], member: string): number | undefined {
 }
 
 /** In byte order. 0 × ∞ counts as 0. */
-function weighted({ set, weight }: Source, keys: Workspace): [member: string, score: number][] {
+function weighted({ set, weight }: Source): [member: string, score: number][] {
   // A member with its score takes twice the memory.
-  keys.chargeElements(2 * set.size, set.bytes);
+  spendOnElements(2 * set.size, set.bytes);
   if (set instanceof SetEditor) return set.members().map((member) => [member, weight || 0]);
   return set.byMember().map(([member, value]) => [member, value * weight || 0]);
 }
 
-function union({ sources, aggregate }: Request, keys: Workspace): Scored[] {
-  const all = smallestFirst(sources).flatMap((source) => weighted(source, keys));
+function union({ sources, aggregate }: Request): Scored[] {
+  const all = smallestFirst(sources).flatMap((source) => weighted(source));
   const members: typeof all = [];
   // The sort is stable, so the scores of a member stay in the order of the sources.
   for (const entry of all.sort((a, b) => (a[0] === b[0] ? 0 : a[0] < b[0] ? -1 : 1))) {
@@ -194,12 +194,12 @@ function union({ sources, aggregate }: Request, keys: Workspace): Scored[] {
   return members;
 }
 
-function intersection({ sources, aggregate }: Request, keys: Workspace): Scored[] {
+function intersection({ sources, aggregate }: Request): Scored[] {
   const [smallest, ...others] = smallestFirst(sources);
-  let members = weighted(smallest!, keys);
+  let members = weighted(smallest!);
   for (const { set, weight } of others) {
     members = members.filter((entry) => {
-      keys.chargeElements(1, entry[0].length);
+      spendOnElements(1, entry[0].length);
       const value = scoreIn(set, entry[0]);
       if (value === undefined) return false;
       // As in Redis, 0 × ∞ resets a sum, and leaves a minimum or maximum as it is.
@@ -211,7 +211,7 @@ function intersection({ sources, aggregate }: Request, keys: Workspace): Scored[
   return members;
 }
 
-function difference(request: Request, keys: Workspace): Scored[] {
+function difference(request: Request): Scored[] {
   const sets = setsOf(request);
-  return ownMembers(sets, keys).map((member) => [member, scoreIn(sets[0]!, member)!]);
+  return ownMembers(sets).map((member) => [member, scoreIn(sets[0]!, member)!]);
 }

@@ -136,7 +136,6 @@ export const SORTED_SET_RANGE_COMMANDS = inGroup('sorted-set', [
 
 /** Replaces a key with a sorted set. @returns its size. */
 export function storeMembers(destination: string, members: readonly Scored[], keys: Workspace): number {
-  keys.chargeElements(2 * members.length, 0);
   const set = keys.replace(destination, 'zset');
   for (const [member, score] of members) set.set(member, score);
   return set.size;

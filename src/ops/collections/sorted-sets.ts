@@ -155,7 +155,6 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
     run: ([key, ...args], keys) =>
       scanAll(
         args,
-        keys,
         () => keys.open(key!, 'zset'),
         (set) => set.range().map(([member, value]) => [member, doubleText(value)]),
       ),

@@ -13,11 +13,6 @@ export type RunSettings = {
   readonly seed: number;
 };
 
-/** The most that one command may {@link Workspace.charge}. It bounds the time and the memory of combining many large sets. */
-const CHARGE_MAX = 128 * 1024 * 1024;
-/** What it costs to hold or to look up a decoded element, besides its bytes. */
-const ELEMENT_WORK = 48;
-
 interface OpenKey {
   readonly before: KeyState;
   readonly editor: Editor;
@@ -28,8 +23,6 @@ export class Workspace {
   readonly #load: (key: string) => KeyState;
   readonly #settings: RunSettings;
   readonly #open = new Map<string, OpenKey>();
-  #replacedWork = 0;
-  #charged = 0;
   #random: SeededRandom | undefined;
 
   /** @param load called with keys in Latin-1. */
@@ -41,25 +34,6 @@ export class Workspace {
   get random(): SeededRandom {
     this.#random ??= new SeededRandom(this.#settings.seed);
     return this.#random;
-  }
-
-  /** An estimate of the bytes that the run has read and copied. */
-  get work(): number {
-    let work = this.#replacedWork + this.#charged;
-    for (const { editor } of this.#open.values()) work += editor.work;
-    return work;
-  }
-
-  /** Accounts for a step whose cost the size of one collection does not bound, before it runs. @throws KvError `TOO_LARGE` */
-  charge(bytes: number): void {
-    if (this.#charged + bytes > CHARGE_MAX)
-      throw definite('TOO_LARGE', `the command would process more than ${CHARGE_MAX} bytes; split it`);
-    this.#charged += bytes;
-  }
-
-  /** {@link charge} for elements that have `bytes` together. */
-  chargeElements(count: number, bytes: number): void {
-    this.charge(count * ELEMENT_WORK + bytes);
   }
 
   /** The type before this run; undefined if the key is absent. */
@@ -85,7 +59,6 @@ export class Workspace {
   /** Discards the key's value and expiry, whatever its type. */
   replace<Type extends CollectionType>(key: string, type: Type): EditorOf<Type> {
     const editor = new EDITORS[type]();
-    this.#replacedWork += this.#open.get(key)?.editor.work ?? 0;
     this.#open.set(key, { before: this.#load(key), editor, isReplaced: true });
     return editor as EditorOf<Type>;
   }

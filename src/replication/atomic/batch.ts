@@ -7,6 +7,7 @@ import { copyBytes } from '../../base/bytes.js';
 import { assert, type ErrorCode, KvError } from '../../base/errors.js';
 import { FROM_NODE } from '../../base/origin.js';
 import { type FoundKey, type KeyState, KeyView, provisionalBytes } from '../../ops/key-view.js';
+import { POSTPONED, type Ticket, type WorkBudget } from '../../scheduling/work-budget.js';
 import type { Version } from '../../version/version.js';
 import { decodeBody, encodeBody } from '../../wire/body.js';
 import type { RequestId } from '../../wire/request-id.js';
@@ -23,6 +24,10 @@ export interface WaitingOperation {
 
 /** The queue that a batch came from. */
 export interface BatchOwner {
+  readonly work: WorkBudget;
+  readonly ticket: Ticket;
+  /** The operation did not run, because the work budget had no room. The owner now answers it. */
+  onPostponed(waiting: WaitingOperation): void;
   /** The batch has learned the size of the record that it reads or writes. */
   onResize(bytes: number): void;
   /** The operation did not run, because the key holds this intent. The owner now answers it. */
@@ -58,6 +63,8 @@ export class AtomicBatch implements Responder {
   #waiting: readonly WaitingOperation[];
   /** Operations that the last run failed, refused, blocked, or found a receipt for. */
   #otherReplies: Map<AtomicOperation, OtherReply> | undefined;
+  /** The inputs of the last run, if it was long and changed nothing. */
+  #unchanged: { readonly base: Version; readonly waiting: readonly WaitingOperation[] } | undefined;
   readonly owner: BatchOwner;
 
   constructor(waiting: readonly WaitingOperation[], owner: BatchOwner) {
@@ -86,7 +93,29 @@ export class AtomicBatch implements Responder {
    * @returns the state to write; undefined if neither the value nor the receipts have changed.
    */
   run(step: Step): KeyState | undefined {
+    if (this.#hasRunOn(step)) return undefined;
+    const { counters, trialSteps } = this.owner.work;
+    const before = counters.steps;
+    const changed = this.#runAll(step);
+    const isKept = changed === undefined && counters.steps - before > trialSteps;
+    this.#unchanged = isKept ? { base: step.base, waiting: this.#waiting } : undefined;
+    return changed;
+  }
+
+  /**
+   * The fast path cannot confirm a run that changes nothing, so a prepare round follows it. If that finds the same value, the run
+   * stands. Repeating it would double its cost, and the work budget might postpone the repetition every time.
+   */
+  #hasRunOn({ base, found }: Step): boolean {
+    const last = this.#unchanged;
+    if (last?.waiting !== this.#waiting || last.base.time !== base.time || last.base.node !== base.node)
+      return false;
+    return found.value !== undefined && found.expiryMs === 0 && found.isProvisional !== true;
+  }
+
+  #runAll(step: Step): KeyState | undefined {
     this.#otherReplies = undefined;
+    let isCut = false;
     const view = new KeyView(step.found, step.next);
     let intent: { readonly found: FoundKey; readonly copy: Uint8Array } | undefined;
     for (const waiting of this.#waiting) {
@@ -100,7 +129,12 @@ export class AtomicBatch implements Responder {
         this.#replyOtherwise(operation, () => this.owner.onIntent(waiting, copy));
         continue;
       }
-      const result = attempt(operation, found, step);
+      const result = isCut ? POSTPONED : attempt(operation, found, step, this.owner);
+      if (result === POSTPONED) {
+        isCut = true;
+        this.#replyOtherwise(operation, () => this.owner.onPostponed(waiting));
+        continue;
+      }
       const isFailure = result instanceof KvError;
       if (isFailure)
         this.#replyOtherwise(operation, () => operation.onError(result.code, result.message, true));
@@ -199,9 +233,16 @@ export class AtomicBatch implements Responder {
   }
 }
 
-function attempt(operation: AtomicOperation, found: FoundKey, step: Step): KeyState | KvError | undefined {
+function attempt(
+  operation: AtomicOperation,
+  found: FoundKey,
+  step: Step,
+  { work, ticket }: BatchOwner,
+): KeyState | KvError | typeof POSTPONED | undefined {
   try {
-    const state = operation.apply(found, step.nowMs);
+    const apply = () => operation.apply(found, step.nowMs);
+    const state = operation.isPaced === true ? work.attempt(ticket, apply) : apply();
+    if (state === POSTPONED) return state;
     return (state === undefined ? undefined : step.noRoom?.(found, state)) ?? state;
   } catch (error) {
     if (error instanceof KvError) return error;

@@ -35,6 +35,8 @@ export interface AtomicOperation {
   readonly wantsFoundVersion?: boolean;
   /** {@link apply} handles a provisional state. Any other operation waits until the key's intent is resolved. */
   readonly seesIntents?: boolean;
+  /** {@link apply} runs within the work budget, which may move it and the operations behind it to a later batch. */
+  readonly isPaced?: boolean;
   /**
    * Returns the key's new state, or undefined to leave it unchanged. Called again if an attempt definitely did not take
    * effect.

@@ -3,12 +3,13 @@
  * costs rounds per batch instead of per operation.
  *
  * Keys take turns to start a batch, as far as the {@link BatchWindow} allows. An operation without an explicit timeout
- * keeps waiting for its turn as long as other batches succeed.
+ * keeps waiting for its turn as long as other batches succeed, or its key waits for the work budget.
  */
 import { stoppingError } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_DEFAULT } from '../../base/limits.js';
 import type { Clock } from '../../ports/clock.js';
 import { KeyRef } from '../../ring/key-ref.js';
+import { Ticket, type WorkBudget } from '../../scheduling/work-budget.js';
 import { AtomicBatch, type BatchOwner, OVERDUE, type WaitingOperation } from './batch.js';
 import { BatchWindow } from './batch-window.js';
 import type { AtomicOperation } from './operation.js';
@@ -29,7 +30,14 @@ class Queue implements BatchOwner {
   id = '';
   readonly key = new KeyRef();
   waiting: Entry[] = [];
+  /** The operations that the batch in flight has handed back. */
+  readonly postponed: Entry[] = [];
+  readonly work: WorkBudget;
+  /** That of the next or current batch. */
+  ticket = new Ticket('write');
   isRunning = false;
+  /** It waits for the work budget, and is not in line. */
+  isPaused = false;
   /** Its last batch has failed. */
   isFailing = false;
   /** The latest success of any batch while the key was in line (monotonic). */
@@ -43,6 +51,7 @@ class Queue implements BatchOwner {
 
   constructor(queues: AtomicQueues) {
     this.#queues = queues;
+    this.work = queues.work;
   }
 
   /** Assigns an idle queue to a key. */
@@ -70,12 +79,17 @@ class Queue implements BatchOwner {
     this.#queues.onIntent(this.key, waiting, intent);
   }
 
+  onPostponed(waiting: WaitingOperation): void {
+    this.postponed.push(waiting as Entry);
+  }
+
   onEnd(hasSucceeded: boolean): void {
     this.#queues.onEnd(this, hasSucceeded);
   }
 }
 
 export class AtomicQueues {
+  readonly work: WorkBudget;
   readonly #clock: Clock;
   readonly #start: (key: KeyRef, batch: AtomicBatch, timeoutMs: number) => void;
   /** Takes over an operation that met an intent. */
@@ -102,11 +116,12 @@ export class AtomicQueues {
 
   /** @param start begins a batch, which then answers its own operations. */
   constructor(
-    clock: Clock,
+    { clock, work }: { readonly clock: Clock; readonly work: WorkBudget },
     start: (key: KeyRef, batch: AtomicBatch, timeoutMs: number) => void,
     onIntent: AtomicQueues['onIntent'],
   ) {
     this.#clock = clock;
+    this.work = work;
     this.onIntent = onIntent;
     this.#start = start;
   }
@@ -147,7 +162,8 @@ export class AtomicQueues {
     const overdue: AtomicOperation[] = [];
     for (const queue of this.#queues.values()) {
       const { waiting } = queue;
-      if (!queue.isRunning) this.#noteProgress(queue);
+      if (queue.isPaused) queue.progressMs = nowMs;
+      else if (!queue.isRunning) this.#noteProgress(queue);
       let kept = 0;
       for (const entry of waiting) {
         extendDeadline(entry, queue);
@@ -184,16 +200,38 @@ export class AtomicQueues {
     queue.isRunning = false;
     queue.isFailing = !hasSucceeded;
     if (hasSucceeded) this.#succeededAtMs = nowMs;
+    if (queue.postponed.length > 0) this.#pause(queue);
+    else this.#continue(queue);
+    this.#startBatches();
+  }
+
+  #continue(queue: Queue): void {
+    this.work.cancel(queue.ticket);
+    queue.ticket = new Ticket('write');
     if (queue.waiting.length > 0) this.#lineUp(queue);
     else {
       this.#queues.delete(queue.id);
       if (this.#pool.length < POOL_MAX) this.#pool.push(queue);
     }
-    this.#startBatches();
+  }
+
+  /** The postponed operations keep their place, so the key's later operations wait with them. */
+  #pause(queue: Queue): void {
+    const entries = queue.postponed.splice(0);
+    queue.waiting.unshift(...entries);
+    this.#waiting += entries.length;
+    for (const { deadlineMs } of entries) this.#dueMs = Math.min(this.#dueMs, deadlineMs);
+    queue.isPaused = true;
+    this.work.wait(queue.ticket, () => {
+      queue.isPaused = false;
+      queue.progressMs = this.#clock.monotonicMs();
+      this.#lineUp(queue);
+      this.#startBatches();
+    });
   }
 
   #noteProgress(queue: Queue): void {
-    if (!queue.isFailing) queue.progressMs = this.#succeededAtMs;
+    if (!queue.isFailing) queue.progressMs = Math.max(queue.progressMs, this.#succeededAtMs);
   }
 
   #lineUp(queue: Queue): void {

@@ -7,10 +7,13 @@
  */
 import { definite } from '../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../base/limits.js';
+import { COPIED_BYTES_PER_STEP, spend } from '../../base/work-meter.js';
 import { requireFeature } from '../../membership/availability.js';
 import { COLLECTIONS_LEVEL } from '../../membership/feature-level.js';
+import type { WorkBudget } from '../../scheduling/work-budget.js';
 import type { Body } from '../../wire/body.js';
 import { Announcer } from './announcer.js';
+import { DeliveryQueue } from './delivery-queue.js';
 import type { Link, LinkPorts } from './link.js';
 import { parseInterests, parseMessages } from './peer-messages.js';
 import { RemoteNode } from './remote-node.js';
@@ -19,6 +22,7 @@ import {
   type ChannelKind,
   type Message,
   requireNameLength,
+  sizeOf,
   type TopicKind,
   TopicTable,
 } from './topics.js';
@@ -31,6 +35,12 @@ export const TOPICS_MAX: Readonly<Record<TopicKind, number>> = {
 };
 /** Per node and kind. */
 const SUBSCRIPTIONS_MAX = 1_000_000;
+const MESSAGE_STEPS = 100;
+/** For each receiver, besides copying the message. */
+const DELIVERY_STEPS = 50;
+/** Receivers share a larger message. */
+const COPIED_BYTES_MAX = 16 * 1024;
+const LISTED_NAME_STEPS = 50;
 
 export interface Subscriber {
   /**
@@ -42,6 +52,7 @@ export interface Subscriber {
 }
 
 export interface PubSubOptions extends LinkPorts {
+  readonly work: WorkBudget;
   readonly links: () => Iterable<Link>;
   readonly placement: () => { readonly epoch: number; readonly featureLevel: number };
 }
@@ -52,12 +63,14 @@ export class PubSub {
   readonly #options: PubSubOptions;
   readonly #local = new TopicTable<Set<Subscriber>>();
   readonly #subscriptions = { ...byKind(() => 0) };
+  readonly #deliveries: DeliveryQueue;
   readonly #announcer: Announcer;
   /** The peers that have announced subscribers on their current connection. */
   readonly #remote = new Map<Link, RemoteNode>();
 
   constructor(options: PubSubOptions) {
     this.#options = options;
+    this.#deliveries = new DeliveryQueue(options.work);
     this.#announcer = new Announcer(this.#local, options.links, options);
   }
 
@@ -102,6 +115,8 @@ export class PubSub {
     requireNameLength(kind, channelBytes);
     if (payloadBytes > VALUE_BYTES_MAX)
       throw definite('TOO_LARGE', `a message may have at most ${VALUE_BYTES_MAX} bytes, got ${payloadBytes}`);
+    if (this.#deliveries.isFull)
+      throw definite('BUSY', 'too many messages wait for delivery on this node; try again after a pause');
   }
 
   /**
@@ -109,38 +124,27 @@ export class PubSub {
    * @param message has passed {@link requirePublishable}.
    * @returns the number of receivers, once the responding peers have confirmed theirs. It never rejects.
    */
-  async publish(message: Message): Promise<number> {
+  publish(message: Message): Promise<number> {
     this.counters.published++;
-    let receivers = this.#deliver(message);
-    const confirmations: Promise<number>[] = [];
-    for (const node of this.#remote.values()) {
-      if (node.subscribersOf(message) === 0) continue;
-      const confirmed = node.forward(message);
-      if (node.isResponding) confirmations.push(confirmed);
-    }
-    for (const confirmed of confirmations) receivers += await confirmed;
-    return receivers;
+    return this.#deliveries.add(sizeOf(message), this.#deliverAndForward(message));
   }
 
-  /** The number of receivers that {@link publish} would have now. */
+  /** The number of receivers that {@link publish} would have now. @throws KvError if the current work meter is exhausted. */
   expectedReceivers(message: Message): number {
-    const own = this.#local.sum(message, ({ size }) => size);
-    return this.#responding().reduce((sum, node) => sum + node.subscribersOf(message), own);
+    const own = withoutPause(this.#local.sum(message, ({ size }) => size));
+    return this.#responding().reduce((sum, node) => sum + withoutPause(node.subscribersOf(message)), own);
   }
 
-  /** The number of patterns that {@link publish} tries. */
-  get patternsTried(): number {
-    let count = this.#local.of('pattern').size;
-    for (const { interest } of this.#remote.values()) count += interest.of('pattern').size;
-    return count;
-  }
-
-  /** The channels or patterns that have a subscriber in the cluster. */
-  topics(kind: TopicKind): Set<string> {
-    const names = new Set(this.#local.of(kind).keys());
-    for (const { interest } of this.#responding())
-      for (const name of interest.of(kind).keys()) names.add(name);
-    return names;
+  /** The distinct channels or patterns that have a subscriber in the cluster. */
+  *topics(kind: TopicKind): Generator<string> {
+    const seen = new Set<string>();
+    for (const table of [this.#local, ...this.#responding().map(({ interest }) => interest)])
+      for (const name of table.of(kind).keys()) {
+        spend(LISTED_NAME_STEPS + name.length / COPIED_BYTES_PER_STEP);
+        if (seen.has(name)) continue;
+        seen.add(name);
+        yield name;
+      }
   }
 
   /** A channel's subscribers in the cluster, without those of patterns. */
@@ -171,7 +175,14 @@ export class PubSub {
   async onPublish(link: Link, body: Body): Promise<Body> {
     const messages = parseMessages(body);
     requireOpen(link);
-    return { receivers: messages.map((message) => this.#deliver(message)) };
+    if (this.#deliveries.isFull) {
+      this.counters.dropped += messages.length;
+      return { receivers: messages.map(() => 0) };
+    }
+    const deliveries = messages.map((message) =>
+      this.#deliveries.add(sizeOf(message), this.#deliver(message)),
+    );
+    return { receivers: await Promise.all(deliveries) };
   }
 
   onLinkUp(link: Link): void {
@@ -188,8 +199,24 @@ export class PubSub {
     for (const link of this.#remote.keys()) if (link.isClosed) this.onLinkDown(link);
   }
 
-  #deliver(message: Message): number {
-    const receivers = this.#local.sum(message, (subscribers, pattern) => {
+  *#deliverAndForward(message: Message): Generator<void, number | Promise<number>> {
+    const receivers = yield* this.#deliver(message);
+    const confirmations: Promise<number>[] = [];
+    for (const [link, node] of [...this.#remote]) {
+      // The link may go down during a pause.
+      if ((yield* node.subscribersOf(message)) === 0 || this.#remote.get(link) !== node) continue;
+      const confirmed = node.forward(message);
+      if (node.isResponding) confirmations.push(confirmed);
+    }
+    if (confirmations.length === 0) return receivers;
+    return Promise.all(confirmations).then((counts) => counts.reduce((sum, count) => sum + count, receivers));
+  }
+
+  *#deliver(message: Message): Generator<void, number> {
+    spend(MESSAGE_STEPS);
+    const steps = DELIVERY_STEPS + Math.min(sizeOf(message), COPIED_BYTES_MAX) / COPIED_BYTES_PER_STEP;
+    const receivers = yield* this.#local.sum(message, (subscribers, pattern) => {
+      spend(subscribers.size * steps);
       let count = 0;
       for (const subscriber of subscribers) if (subscriber.onMessage(message, pattern)) count++;
       return count;
@@ -217,6 +244,13 @@ export class PubSub {
         'TOO_LARGE',
         `a node may have at most ${SUBSCRIPTIONS_MAX} subscriptions to ${noun}; ${advice}`,
       );
+  }
+}
+
+function withoutPause<T>(task: Generator<void, T>): T {
+  for (;;) {
+    const next = task.next();
+    if (next.done === true) return next.value;
   }
 }
 

@@ -40,7 +40,7 @@ export class RemoteNode {
     return isResponding(this.#link, this.#ports.clock);
   }
 
-  subscribersOf(message: Message): number {
+  subscribersOf(message: Message): Generator<void, number> {
     return this.interest.sum(message, (count) => count);
   }
 

@@ -8,7 +8,7 @@ export const TOPIC_KINDS = ['channel', 'pattern', 'shard'] as const;
 export type TopicKind = (typeof TOPIC_KINDS)[number];
 export type ChannelKind = Exclude<TopicKind, 'pattern'>;
 
-/** Matching a pattern takes up to the product of the two lengths. */
+/** Every message is matched against every pattern. */
 export const NAME_BYTES_MAX: Readonly<Record<TopicKind, number>> = {
   channel: 1024,
   pattern: 256,
@@ -44,7 +44,8 @@ export function byKind<T>(create: () => T): Readonly<Record<TopicKind, T>> {
 
 export class TopicTable<V> {
   readonly #values = byKind(() => new Map<string, V>());
-  readonly #globs = new Map<string, Glob>();
+  readonly #globs = new Map<string, { readonly glob: Glob; readonly serial: number }>();
+  #serial = 0;
 
   of(kind: TopicKind): ReadonlyMap<string, V> {
     return this.#values[kind];
@@ -52,7 +53,8 @@ export class TopicTable<V> {
 
   set(kind: TopicKind, name: string, value: V): void {
     this.#values[kind].set(name, value);
-    if (kind === 'pattern' && !this.#globs.has(name)) this.#globs.set(name, new Glob(latin1Bytes(name)));
+    if (kind === 'pattern' && !this.#globs.has(name))
+      this.#globs.set(name, { glob: new Glob(latin1Bytes(name)), serial: ++this.#serial });
   }
 
   delete(kind: TopicKind, name: string): void {
@@ -60,14 +62,25 @@ export class TopicTable<V> {
     if (kind === 'pattern') this.#globs.delete(name);
   }
 
-  /** Adds up `count` over the message's channel and then each matching pattern. `count` may delete entries. */
-  sum({ kind, channel }: Message, count: (value: V, pattern: string | undefined) => number): number {
+  /**
+   * Adds up `count` over the message's channel and then each matching pattern. It yields where it may be paused, and the table may
+   * change at those points and in `count`.
+   */
+  *sum(
+    { kind, channel }: Message,
+    count: (value: V, pattern: string | undefined) => number,
+  ): Generator<void, number> {
     const exact = this.#values[kind].get(channel);
     let total = exact === undefined ? 0 : count(exact, undefined);
     if (kind === 'shard' || this.#globs.size === 0) return total;
     const bytes = latin1Bytes(channel);
-    for (const [pattern, glob] of this.#globs)
+    const lastSerial = this.#serial;
+    for (const [pattern, { glob, serial }] of this.#globs) {
+      // A pattern that is removed and added again during a pause must not count twice.
+      if (serial > lastSerial) break;
       if (glob.matches(bytes)) total += count(this.#values.pattern.get(pattern)!, pattern);
+      yield;
+    }
     return total;
   }
 }

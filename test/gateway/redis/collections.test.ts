@@ -8,8 +8,8 @@ import { SecuredRig } from './secured-rig.js';
 
 const TOO_LARGE =
   /^-ERR the collection would have \d+ bytes, and the limit is 1024 \(kvd --max-collection-size\)/;
-const TOO_MUCH = /^-ERR the command would process more than 134217728 bytes/;
-const COPIES_TOO_MUCH = /^-(ERR|EXECABORT) .*the transaction copies more than 268435456 bytes/;
+const ATOMIC_STEPS = 50_000_000;
+const TOO_MUCH = /^-(ERR|EXECABORT) .*the request exceeds the work limit of 50000000 steps/;
 const KB = 'x'.repeat(1000);
 const MB = 'x'.repeat(2 ** 20);
 
@@ -112,7 +112,7 @@ t.test('below feature level 6, writes are refused and reads find nothing', async
 });
 
 t.test('costs that the size of a collection does not bound', async (t) => {
-  const { client, transact } = await start();
+  const { client, transact } = await start({ options: { workLimits: { atomicSteps: ATOMIC_STEPS } } });
   await client.lines(`HSET h f ${MB}`, `SADD s ${MB}`, `ZADD z 1 ${MB}`, 'SADD small a');
 
   await t.test('a reply that repeats elements is limited', async (t) => {
@@ -143,10 +143,16 @@ t.test('costs that the size of a collection does not bound', async (t) => {
     ]);
   });
 
-  await t.test('a pattern is limited in length and in backtracking', async (t) => {
-    const lines = [`SSCAN s 0 MATCH *${KB}y`, `SSCAN s 0 MATCH ${'?'.repeat(8193)}`, 'SSCAN s 0 MATCH *xy'];
+  await t.test('a pattern is limited in length and in work', async (t) => {
+    const lines = [
+      `SSCAN s 0 MATCH *${KB.repeat(8)}y*`,
+      `SSCAN s 0 MATCH *${KB}y`,
+      `SSCAN s 0 MATCH ${'?'.repeat(8193)}`,
+      'SSCAN s 0 MATCH *xy',
+    ];
     t.matchStrict(await client.lines(...lines), [
       TOO_MUCH,
+      '["0", []]',
       /^-ERR a pattern may have at most 8192 bytes/,
       '["0", []]',
     ]);
@@ -160,11 +166,11 @@ t.test('costs that the size of a collection does not bound', async (t) => {
       'several keys': ['SET done 1', ...times('LPOS l none')],
       'a command on several keys': ['SET done 1', ...times('SINTERCARD 1 s')],
       'failures on one key': ['HSET h g 1', ...times('HINCRBYFLOAT h f 1')],
-      'failures on several keys': ['SET done 1', ...times(`HMGET h${' f'.repeat(33)}`, 9)],
+      'failures on several keys': ['SET done 1', ...times(`HMGET h${' f'.repeat(33)}`, 25)],
       'failures of a command on several keys': ['SET done 1', ...times(`ZUNION 200${' z'.repeat(200)}`, 3)],
     };
     for (const [name, lines] of Object.entries(cases))
-      t.matchStrict(await transact(...lines), COPIES_TOO_MUCH, name);
+      t.matchStrict(await transact(...lines), TOO_MUCH, name);
     const script = "redis.call('set', 'done', 1) for i = 1, 300 do redis.pcall('lpos', KEYS[1], 'none') end";
     t.matchStrict(
       await client.run('EVAL', script, '2', 'l', 'done'),

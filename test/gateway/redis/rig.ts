@@ -167,7 +167,7 @@ export class Rig {
       commands: COMMANDS,
       scripts: new Scripts(
         new LuaEngine({ luaBinary: installedLuaBinary, crypto: systemCrypto }),
-        this.clock,
+        this.service.work,
         () => [],
       ),
       pipelineMode: 'fenced',
@@ -220,6 +220,7 @@ export class Rig {
       }),
       backups: {} as never,
       pubsub: new PubSub({
+        work: executor.coordinator.work,
         clock: this.clock,
         log: this.log,
         flusher: new Flusher(this.clock),

@@ -1,4 +1,4 @@
-/** The script cache, its exchange with peers, and the pacer, each on its own. */
+/** The script cache, its exchange with peers, and the pacing of compilations, each on its own. */
 import t from 'tap';
 import { latin1Bytes } from '../../../src/base/bytes.js';
 import { messageOf } from '../../../src/base/errors.js';
@@ -8,10 +8,9 @@ import {
   SCRIPT_BYTES_MAX,
   ScriptCache,
 } from '../../../src/gateway/redis/scripts/script-cache.js';
-import { ScriptPacer, TRIAL_STEPS, TURN_STEPS } from '../../../src/gateway/redis/scripts/script-pacer.js';
 import { Scripts } from '../../../src/gateway/redis/scripts/scripts.js';
 import { type ScriptPeer, SharedScripts } from '../../../src/gateway/redis/scripts/shared-scripts.js';
-import { SCRIPT_STEPS_MAX } from '../../../src/scripting/limits.js';
+import { WorkBudget } from '../../../src/scheduling/work-budget.js';
 import { engine } from '../../scripting/rig.js';
 import { VirtualClock } from '../../support/virtual-clock.js';
 
@@ -71,43 +70,9 @@ t.test('a malformed SCRIPTS is refused', async (t) => {
     await t.rejects(sharedWith().onRequest(body), { code: 'BAD_REQUEST' });
 });
 
-t.test('endless scripts run one per turn, and all get their turn', async (t) => {
-  const clock = new VirtualClock();
-  const pacer = new ScriptPacer(clock);
-  let [turnSteps, turnStepsMax, ended] = [0, 0, 0];
-  const loop = async (): Promise<void> => {
-    const ticket = { isLong: false };
-    for (;;) {
-      let postponed: Promise<unknown> | undefined;
-      const postpone = (until?: Promise<unknown>) => {
-        postponed = until ?? new Promise<void>((resolve) => void clock.setTimer(1, resolve));
-      };
-      const view = { postpone };
-      const allowance = pacer.admit(view, ticket);
-      if (allowance !== undefined) {
-        if (turnSteps === 0)
-          clock.defer(() => {
-            turnSteps = 0;
-          });
-        turnSteps += allowance.stepsLeft;
-        turnStepsMax = Math.max(turnStepsMax, turnSteps);
-        pacer.charge(allowance, allowance.stepsLeft);
-        if (!allowance.isTrial) return void ended++;
-        pacer.enqueue(view, allowance);
-      }
-      await postponed;
-    }
-  };
-  for (let i = 0; i < 100; i++) void loop();
-  t.equal(ended, 1);
-  await clock.runUntil(clock.monotonicMs() + 10_000, () => ended === 100);
-  t.equal(ended, 100);
-  t.ok(turnStepsMax <= SCRIPT_STEPS_MAX + TURN_STEPS + TRIAL_STEPS, `${turnStepsMax} steps`);
-});
-
 t.test('slow compilations get a turn each, even if they fail, and do not delay a quick one', async (t) => {
   const clock = new VirtualClock();
-  const scripts = new Scripts(engine, clock, () => []);
+  const scripts = new Scripts(engine, new WorkBudget(clock), () => []);
   const slow = `local a return ${'a or '.repeat(2500)}`;
   const endings: string[] = [];
   const compile = async (source: string): Promise<void> => {

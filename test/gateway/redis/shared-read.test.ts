@@ -1,33 +1,25 @@
 /** Commands that share the read of a large record do not occupy the event loop. */
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
 import { FROM_FRAME } from '../../../src/base/origin.js';
 import { SharedRead } from '../../../src/gateway/redis/shared-read.js';
+import { WorkBudget } from '../../../src/scheduling/work-budget.js';
 import type { Responder } from '../../../src/service/session.js';
+import { VirtualClock } from '../../support/virtual-clock.js';
 
-for (const [commandMs, expected] of [
-  [0, [5]],
-  [6, [2, 2, 1]],
+for (const [turnSteps, expected] of [
+  [1_000_000, [5]],
+  [10_000, [2, 2, 1]],
 ] as const)
-  t.test(`five commands of ${commandMs} ms run in slices of ${expected}`, async (t) => {
-    let [nowMs, answered] = [0, 0];
-    const deferred: (() => void)[] = [];
-    const read = new SharedRead(
-      FROM_FRAME,
-      {
-        monotonicMs: () => nowMs,
-        defer: (step) => deferred.push(step),
-      },
-      { onFault: (error) => t.error(error) },
-    );
+  t.test(`with ${turnSteps} steps per turn, five GETs of 100 kB run in slices of ${expected}`, async (t) => {
+    const clock = new VirtualClock();
+    const work = new WorkBudget(clock, { turnSteps });
+    const read = new SharedRead(FROM_FRAME, work, { onFault: (error) => void t.error(error) });
+    const slices: number[] = [];
     const responder: Responder = {
       origin: FROM_FRAME,
       onRead(_token, bytes, start) {
-        if (bytes[start] === 7) answered++;
-        // Like the system clock, this one advances only between microtasks.
-        queueMicrotask(() => {
-          nowMs += commandMs;
-        });
+        const { yields } = work.counters;
+        if (bytes[start] === 7) slices[yields] = (slices[yields] ?? 0) + 1;
       },
       onWritten() {},
       onError() {},
@@ -35,14 +27,8 @@ for (const [commandMs, expected] of [
     read.start(responder);
     for (let i = 0; i < 4; i++) read.share(responder);
     const record = new Uint8Array(100_000).fill(7);
-    deferred.push(() => read.onRead(0, record, 0, record.length));
-    const slices = [];
-    for (const step of deferred) {
-      answered = 0;
-      step();
-      record.fill(0);
-      await nextTurn();
-      slices.push(answered);
-    }
+    read.onRead(0, record, 0, record.length);
+    record.fill(0);
+    await clock.runUntil(clock.monotonicMs() + 1000, () => false);
     t.strictSame(slices, expected);
   });

@@ -1,5 +1,6 @@
 /** BITOP: combines values bit by bit, in one transaction. A shorter or missing value is padded with zeros. */
 
+import { spendOnScan } from '../../../base/work-meter.js';
 import { EMPTY } from '../../../ops/strings.js';
 import { READ, WRITE } from '../../../service/access/key-access.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
@@ -44,7 +45,6 @@ function begin(context: CommandContext, args: RequestArguments): void {
   context.transact({
     keys: [destination, ...sources.map(({ key }) => key)],
     run(view) {
-      // Unlike `read`, an operation counts toward the transaction's limit, which bounds the work of many BITOPs.
       const values = sources.map(({ key }) => view.execute(key, { op: 'get' }).entry?.value ?? EMPTY);
       const length = values.reduce((longest, value) => Math.max(longest, value.length), 0);
       const result = new Uint8Array(length).fill(operator === 'AND' || operator === 'NOT' ? 0xff : 0);
@@ -75,6 +75,7 @@ function sourcesOf(args: RequestArguments): { key: Uint8Array; mentions: number 
 
 /** NOT is an XOR with all ones. */
 function combine(operator: Operator, result: Uint8Array, value: Uint8Array): void {
+  spendOnScan(value.length);
   if (operator === 'AND') for (let i = 0; i < value.length; i++) result[i]! &= value[i]!;
   else if (operator === 'OR') for (let i = 0; i < value.length; i++) result[i]! |= value[i]!;
   else for (let i = 0; i < value.length; i++) result[i]! ^= value[i]!;

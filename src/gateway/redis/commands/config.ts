@@ -2,6 +2,7 @@
 
 import { latin1 } from '../../../base/bytes.js';
 import { Glob } from '../../../base/glob.js';
+import { spend } from '../../../base/work-meter.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import type { Command, CommandFlag } from '../command.js';
 import { type CommandContext, OK } from '../command-context.js';
@@ -11,6 +12,7 @@ import type { RedisHost } from '../host.js';
 import { helpCommand } from './help.js';
 
 const FLAGS: readonly CommandFlag[] = ['admin', 'noscript', 'loading', 'stale'];
+const STEPS_PER_COMPARISON = 15;
 const GLOB_CHARACTERS = /[*?[]/;
 
 export const CONFIG_COMMANDS: readonly Command[] = [
@@ -90,11 +92,14 @@ function subcommand(
 
 function get(context: CommandContext, args: RequestArguments): void {
   const found = new Map<Parameter, string>();
-  for (let i = 2; i < args.count; i++) {
-    for (const [parameter, name] of matching(args.text(i))) {
-      if (!found.has(parameter)) found.set(parameter, name);
+  context.host.service.work.runNow(() => {
+    spend(args.count * PARAMETERS.length * STEPS_PER_COMPARISON);
+    for (let i = 2; i < args.count; i++) {
+      for (const [parameter, name] of matching(args.text(i))) {
+        if (!found.has(parameter)) found.set(parameter, name);
+      }
     }
-  }
+  });
   context.reply((reply) =>
     reply.value(new Map([...found].map(([parameter, name]) => [name, parameter.read(context.host)]))),
   );

@@ -1,5 +1,6 @@
 /** RENAME, RENAMENX, COPY and MOVE. Each is one transaction, and gives the destination the source's expiry. */
 
+import { spendOnCopy } from '../../../base/work-meter.js';
 import { copyValue, isCollection } from '../../../collections/collection.js';
 import { READ, READ_WRITE, WRITE } from '../../../service/access/key-access.js';
 import type { TransactionView } from '../../../transactions/view.js';
@@ -152,7 +153,10 @@ function copyKey(
   return view.inDatabase(database, () => {
     if (!replaces && view.readForWrite(key).value !== undefined) return false;
     view.write(key, { value: copyValue(value), expiryMs });
-    if (isCollection(value)) view.charge(value.length);
+    if (isCollection(value)) {
+      spendOnCopy(value.length);
+      view.charge(value.length);
+    }
     return true;
   });
 }

@@ -23,6 +23,7 @@ import type { CommandContext, Keys, Reply } from '../command-context.js';
 import { databaseAt, inDatabase, storedName } from '../databases.js';
 import { errorText, ReplyError } from '../errors.js';
 import { KeySequence } from '../key-sequence.js';
+import { KeylessWork } from '../keyless-work.js';
 import { transactCounted } from '../run-statistics.js';
 import type { RedisSession } from '../session.js';
 import {
@@ -124,11 +125,20 @@ async function runAfterCommit(
   replies: Replies,
 ): Promise<void> {
   const publishing: Promise<unknown>[] = [];
+  const keyless = new KeylessWork(session.host.service.work);
+  let paidBytes = replies.bytes;
   for (const queued of commands) {
     if (replies.has(queued)) continue;
+    if (keyless.pause !== undefined) await keyless.pause;
     const refusal = replies.bytes > SEQUENCE_BYTES_MAX ? NO_ROOM_FOR_REPLY : refusalNow(session, queued);
     session.store.database = queued.database;
-    const done = run(session, queued, session.store, refusal).then((reply) => replies.set(queued, reply));
+    let done!: Promise<unknown>;
+    // A reply arrives in a microtask at the earliest, so each command pays for the one before it.
+    keyless.run(queued.args.count, () => {
+      done = run(session, queued, session.store, refusal).then((reply) => replies.set(queued, reply));
+      return replies.bytes - paidBytes;
+    });
+    paidBytes = replies.bytes;
     if (queued.command.order === 'publish') publishing.push(done);
     else await done;
   }

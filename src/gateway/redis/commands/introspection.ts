@@ -4,6 +4,7 @@
  */
 
 import { Glob } from '../../../base/glob.js';
+import { spend } from '../../../base/work-meter.js';
 import { CATEGORIES, type Category } from '../../../service/access/permission.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { categoriesOf } from '../acl-categories.js';
@@ -21,6 +22,7 @@ import { replyDocs, replyInfo } from '../command-replies.js';
 import { SYNTAX_ERROR } from '../errors.js';
 import { helpCommand } from './help.js';
 
+const DESCRIPTION_STEPS = 600;
 const FLAGS: readonly CommandFlag[] = ['loading', 'stale'];
 /** The argument index at which the command given to COMMAND GETKEYS starts. */
 const INNER = 2;
@@ -134,7 +136,7 @@ function replyAll(context: CommandContext, commands: readonly Command[]): void {
 
 function info(context: CommandContext, args: RequestArguments, commands: readonly Command[]): void {
   if (args.count === 2) return replyAll(context, commands);
-  const entries = namedFrom(args, commands);
+  const entries = namedFrom(context, args, commands);
   context.reply((reply) => {
     reply.array(entries.length);
     for (const entry of entries) {
@@ -145,7 +147,7 @@ function info(context: CommandContext, args: RequestArguments, commands: readonl
 }
 
 function docs(context: CommandContext, args: RequestArguments, commands: readonly Command[]): void {
-  const named = args.count === 2 ? topLevel(commands) : namedFrom(args, commands);
+  const named = args.count === 2 ? topLevel(commands) : namedFrom(context, args, commands);
   const entries = named.filter((entry) => entry !== undefined);
   context.reply((reply) => {
     reply.map(entries.length);
@@ -215,7 +217,12 @@ function innerCommand(args: RequestArguments, commands: readonly Command[]): Com
 }
 
 /** The commands that the arguments name, possibly as `container|name`. An unknown name yields undefined. */
-function namedFrom(args: RequestArguments, commands: readonly Command[]): (Entry | undefined)[] {
+function namedFrom(
+  { host }: CommandContext,
+  args: RequestArguments,
+  commands: readonly Command[],
+): (Entry | undefined)[] {
+  host.service.work.runNow(() => spend(args.count * DESCRIPTION_STEPS));
   const byName = new Map(allEntries(commands).map((entry) => [entry.name, entry]));
   const entries: (Entry | undefined)[] = [];
   for (let i = 2; i < args.count; i++) entries.push(byName.get(args.text(i).toLowerCase()));

@@ -57,8 +57,7 @@ export const PUBSUB_COMMANDS: readonly Command[] = [
         arity: 2,
         summary: 'Returns the number of distinct patterns that have a subscriber in the cluster.',
         since: '2.8.0',
-        begin: (context) =>
-          context.reply((reply) => reply.integer(context.host.service.pubsub.topics('pattern').size)),
+        begin: countPatterns,
       }),
       ...channelQueries('shard', 'shard', '7.0.0'),
       helpCommand('pubsub', 'pubsub', '6.2.0', [
@@ -215,13 +214,29 @@ function listChannels(context: CommandContext, kind: ChannelKind, args: RequestA
   const [pattern = '*'] = namesIn(args, 'pattern', 2);
   const glob = new Glob(latin1Bytes(pattern));
   const { grants } = context.session.store.access.principal;
-  const names = [...context.host.service.pubsub.topics(kind)].filter(
+  const { work, pubsub } = context.host.service;
+  const listing = work.filter(
+    pubsub.topics(kind),
     (name) => glob.matches(latin1Bytes(name)) && grants?.allowsTopic(kind, name) === true,
   );
-  context.reply((reply) => {
-    reply.array(names.length);
-    for (const name of names) reply.latin1(name);
-  });
+  context.replyWith(
+    listing.then((names) => (reply) => {
+      reply.array(names.length);
+      for (const name of names) reply.latin1(name);
+    }),
+  );
+}
+
+function countPatterns(context: CommandContext): void {
+  const { work, pubsub } = context.host.service;
+  const listing = work.filter(pubsub.topics('pattern'), () => true);
+  context.replyWith(
+    listing.then(
+      ({ length }) =>
+        (reply) =>
+          reply.integer(length),
+    ),
+  );
 }
 
 function countSubscribers(context: CommandContext, kind: ChannelKind, names: readonly string[]): void {

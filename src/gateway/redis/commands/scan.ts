@@ -7,6 +7,7 @@
 
 import { storedKey } from '../../../base/databases.js';
 import { Glob } from '../../../base/glob.js';
+import { KEY_BYTES_MAX } from '../../../base/limits.js';
 import { SLOT_COUNT } from '../../../ring/slot.js';
 import type { ScanPageRequest } from '../../../service/cluster.js';
 import { SLOT_BYTES, slotOfEngineKey } from '../../../storage/keyspace.js';
@@ -122,7 +123,10 @@ async function scan(context: CommandContext, request: ScanRequest): Promise<Repl
     ? { keys: [], next: 0 }
     : await readPart(context, from, count, prefixOf(pattern), type);
   const glob = pattern === undefined ? undefined : new Glob(pattern);
-  const keys = part.keys.filter((key) => glob?.matches(key) !== false);
+  const keys =
+    glob === undefined
+      ? part.keys
+      : await context.host.service.work.filter(part.keys, (key) => glob.matches(key));
   return (reply) => {
     reply.array(2);
     reply.text(String(part.next));
@@ -208,8 +212,7 @@ async function keys(context: CommandContext, pattern: Uint8Array): Promise<Reply
   const matching: Uint8Array[] = [];
   let bytes = 0;
   for await (const page of eachPage(context, { prefix: prefixOf(pattern) })) {
-    for (const key of page) {
-      if (!glob.matches(key)) continue;
+    for (const key of await context.host.service.work.filter(page, (each) => glob.matches(each))) {
       matching.push(key);
       bytes += key.length;
       if (bytes > KEYS_BYTES_MAX) throw new ReplyError('ERR too many keys for one reply; use SCAN');
@@ -291,8 +294,10 @@ function replyKeys(found: readonly Uint8Array[]): Reply {
 /** The literal prefix of a pattern, which every matching key starts with. */
 export function prefixOf(pattern: Uint8Array | undefined): Uint8Array {
   if (pattern === undefined) return NO_PREFIX;
-  const end = pattern.findIndex((byte) => SPECIAL.has(byte));
-  return end < 0 ? pattern : pattern.subarray(0, end);
+  // No key starts with a longer prefix either.
+  const head = pattern.subarray(0, KEY_BYTES_MAX + 1);
+  const end = head.findIndex((byte) => SPECIAL.has(byte));
+  return end < 0 ? head : head.subarray(0, end);
 }
 
 /** `*`, `?`, `[` and `\`. */

@@ -1,5 +1,6 @@
 /** Server commands: INFO, TIME, DBSIZE, DEBUG and SHUTDOWN. */
 
+import { spend } from '../../../base/work-meter.js';
 import type { DatabaseKeyCounts } from '../../../service/cluster.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { keywordAt } from '../arguments.js';
@@ -12,6 +13,9 @@ import { MEMORY_COMMANDS } from './memory.js';
 import { SLOW_LOG_COMMANDS } from './slow-log.js';
 
 const SLEEP_SECONDS_MAX = 60;
+
+/** INFO collects the node's whole status, however few sections it returns. */
+const INFO_STEPS = 50_000;
 
 export const SERVER_COMMANDS: readonly Command[] = [
   {
@@ -89,6 +93,7 @@ export const SERVER_COMMANDS: readonly Command[] = [
 ];
 
 function info(context: CommandContext, args: RequestArguments): void {
+  spend(INFO_STEPS);
   const names: string[] = [];
   for (let i = 1; i < args.count; i++) names.push(args.text(i));
   const sections = infoSections(names);

@@ -1,5 +1,7 @@
 /** `redis.call` for one request: decides whether a script may run a command, with Redis 7.0's errors, and runs it on a view. */
-import { LimitError, SCRIPT_MEMORY_BYTES_MAX } from '../../../scripting/limits.js';
+
+import { currentMeter, spendOnCopy } from '../../../base/work-meter.js';
+import { COMMAND_STEPS, LimitError, SCRIPT_MEMORY_BYTES_MAX } from '../../../scripting/limits.js';
 import type { ScriptValue, StepMeter } from '../../../scripting/script.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import { RequestArguments } from '../../../wire/resp/request-parser.js';
@@ -23,16 +25,14 @@ const CHANNEL_DENIED =
 /** The commands without keys that reply at once, and have no effect before the commit. */
 const KEYLESS: ReadonlySet<string> = new Set(['ping', 'echo', 'time', 'select', 'publish', 'spublish']);
 
-// The engine charges a fixed price for each call. These cover the commands that can take much longer.
-const BYTES_PER_STEP = 8;
+/** The part of a command's steps, beyond the engine's fixed price for a call, that counts against the script's own limit. */
+const COMMAND_SHARE = 1 / 2;
 /** An exception captures a stack trace. */
 const FAILURE_STEPS = 2000;
-/** Counting a message's receivers tries every pattern. */
-const STEPS_PER_PATTERN = 4;
-/** These commands use arbitrary-precision arithmetic. */
-const STEPS_PER_WORD: Readonly<Record<string, number>> = { incrbyfloat: 3000, bitfield: 150 };
 
 export class ScriptCalls {
+  /** The steps that were charged both to the scripts and to the work meter, over all runs. */
+  sharedSteps = 0;
   readonly #session: RedisSession;
   readonly #isReadOnly: boolean;
   /** The ACL log gets a request's first denial, however often the script runs. */
@@ -49,20 +49,13 @@ export class ScriptCalls {
     if (command === undefined) return { type: 'error', text: UNKNOWN };
     const text = this.#refusalOf(view, command, args);
     if (text !== undefined) return { type: 'error', text };
-    meter.charge((STEPS_PER_WORD[command.name] ?? 0) * words.length);
-    if (command.order === 'publish')
-      meter.charge(this.#session.host.service.pubsub.patternsTried * STEPS_PER_PATTERN);
-    const before = view.processedBytes;
-    let paidBytes = 0;
-    // A key that is named many times makes a reply far larger than what the view has processed.
-    const beforeValues = (valuesBytes: number): void => {
-      if (valuesBytes > SCRIPT_MEMORY_BYTES_MAX) throw new LimitError('memory');
-      meter.charge(valuesBytes / BYTES_PER_STEP);
-      paidBytes = valuesBytes;
-    };
+    const work = currentMeter()!;
+    const before = work.steps;
     const { bytes, hasFailed } = runOnView(this.#session, view, command, args, protocol, { beforeValues });
-    const unpaidBytes = Math.max(0, view.processedBytes - before - paidBytes);
-    meter.charge(unpaidBytes / BYTES_PER_STEP + (hasFailed ? FAILURE_STEPS : 0));
+    const steps = work.steps - before;
+    const extraSteps = Math.max(0, steps - COMMAND_STEPS) * COMMAND_SHARE;
+    meter.charge(extraSteps + (hasFailed ? FAILURE_STEPS : 0));
+    this.sharedSteps += Math.min(steps, COMMAND_STEPS) + extraSteps;
     return valueOfReply(bytes);
   }
 
@@ -86,4 +79,10 @@ export class ScriptCalls {
     if (group === 'quoral') return NOT_ALLOWED;
     return keys !== undefined || KEYLESS.has(permission.name) ? undefined : NEEDS_KEYS;
   }
+}
+
+/** A key that is named many times makes a reply far larger than the values on the view. */
+function beforeValues(bytes: number): void {
+  if (bytes > SCRIPT_MEMORY_BYTES_MAX) throw new LimitError('memory');
+  spendOnCopy(bytes);
 }

@@ -3,12 +3,12 @@ import { REQUEST_TIMEOUT_MS_MAX } from '../../../base/limits.js';
 import { LimitError, SCRIPT_STEPS_MAX } from '../../../scripting/limits.js';
 import type { RunRequest, RunResult, Script, ScriptValue } from '../../../scripting/script.js';
 import type { TransactionView } from '../../../transactions/view.js';
-import { errorReply, OK, type Reply } from '../command-context.js';
+import { errorReply, type Reply } from '../command-context.js';
 import { ReplyError } from '../errors.js';
 import type { ViewRequest } from '../run-statistics.js';
 import type { RedisSession } from '../session.js';
+import { LuaSteps } from './lua-steps.js';
 import { ScriptCalls } from './script-calls.js';
-import type { Ticket } from './script-pacer.js';
 import { writeValue } from './script-values.js';
 
 /** A void run is useful only for the keys that it discovers, so it ends after this many calls without a new one. */
@@ -36,16 +36,21 @@ export function scriptRequest(
   { keys, argv, isReadOnly }: ScriptArguments,
 ): ViewRequest<Reply> {
   const { random, scripts } = session.host;
-  const { engine, pacer } = scripts;
+  const { engine } = scripts;
   const seed = random.u32();
-  const ticket: Ticket = { isLong: false };
   const calls = new ScriptCalls(session, isReadOnly);
 
   function execute(view: TransactionView, stepsMax: number): RunResult {
     let fruitlessCalls = 0;
     const call: RunRequest['call'] = (words, protocol, meter) => {
       const missing = view.missing.size;
-      const value = calls.run(view, words, protocol, meter);
+      let value: ScriptValue;
+      try {
+        value = calls.run(view, words, protocol, meter);
+      } catch (error) {
+        // Only a run that ends with a limit reports its steps.
+        throw view.hasExceededLimit ? new LimitError('steps', error) : error;
+      }
       fruitlessCalls = missing > 0 && view.missing.size === missing ? fruitlessCalls + 1 : 0;
       // Neither run counts, so nobody sees this error.
       if (view.hasExceededLimit || fruitlessCalls > FRUITLESS_CALLS_MAX) throw new LimitError('steps');
@@ -56,14 +61,13 @@ export function scriptRequest(
   }
 
   function run(view: TransactionView): Reply {
-    const allowance = view.isPostponed ? undefined : pacer.admit(view, ticket);
-    if (allowance === undefined) return OK;
-    const { stepsLeft } = allowance;
-    const result = stepsLeft > 0 ? execute(view, stepsLeft) : NO_STEPS_LEFT;
-    pacer.charge(allowance, RUN_STEPS + result.steps);
+    const lua = new LuaSteps();
+    const before = calls.sharedSteps;
+    const result = lua.stepsMax > 0 ? execute(view, lua.stepsMax) : NO_STEPS_LEFT;
+    lua.spend(RUN_STEPS + result.steps, calls.sharedSteps - before);
     if (result.outcome !== 'stopped') return replyOf(result.reply);
     // A void run that stopped early is simply repeated.
-    if (allowance.isTrial && (!view.isVoid || allowance.stepsLeft === 0)) pacer.enqueue(view, allowance);
+    if (!view.isVoid) lua.onStopped();
     throw new ReplyError(errorTextIn(result.reply));
   }
 

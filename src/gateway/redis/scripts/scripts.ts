@@ -1,11 +1,11 @@
-/** A node's scripting services: the engine, the cache that it shares with its peers, and the pacer. */
+/** A node's scripting services: the engine, and the cache that it shares with its peers. */
 import { copyBytes } from '../../../base/bytes.js';
-import type { Clock } from '../../../ports/clock.js';
+import { POSTPONED, Ticket, type WorkBudget } from '../../../scheduling/work-budget.js';
 import type { LuaEngine } from '../../../scripting/lua-engine.js';
 import { CompileError, type Script } from '../../../scripting/script.js';
 import { ReplyError } from '../errors.js';
+import { LuaSteps } from './lua-steps.js';
 import { type CachedScript, SCRIPT_BYTES_MAX } from './script-cache.js';
-import { ScriptPacer, type Ticket } from './script-pacer.js';
 import { SharedScripts, type SharedScriptsOptions } from './shared-scripts.js';
 
 export const NO_SCRIPT = 'NOSCRIPT No matching script. Please use EVAL.';
@@ -16,14 +16,12 @@ const COMPILE_STEPS = 10_000;
 export class Scripts {
   readonly engine: LuaEngine;
   readonly shared: SharedScripts;
-  readonly pacer: ScriptPacer;
-  readonly #clock: Clock;
+  readonly #work: WorkBudget;
 
-  constructor(engine: LuaEngine, clock: Clock, peers: SharedScriptsOptions['peers']) {
+  constructor(engine: LuaEngine, work: WorkBudget, peers: SharedScriptsOptions['peers']) {
     this.engine = engine;
     this.shared = new SharedScripts({ peers, shaOf: (source) => engine.shaOf(source) });
-    this.pacer = new ScriptPacer(clock);
-    this.#clock = clock;
+    this.#work = work;
   }
 
   /**
@@ -54,33 +52,26 @@ export class Scripts {
     return this.#compile(cached.source, (script) => this.shared.cache.update(script));
   }
 
-  /** The pacer treats a compilation like a run, because the parser too can take the whole limit. */
-  #compile(
-    source: Uint8Array,
-    keep: (script: Script) => void,
-    ticket: Ticket = { isLong: false },
-  ): Script | Promise<Script> {
-    let postponed: Promise<unknown> | undefined;
-    const attempt = {
-      postpone: (until?: Promise<unknown>) => {
-        postponed = until ?? new Promise<void>((resolve) => void this.#clock.defer(resolve));
-      },
-    };
-    const allowance = this.pacer.admit(attempt, ticket);
-    if (allowance !== undefined) {
+  /** A compilation takes turns like a run, because the parser too can take the whole limit. */
+  #compile(source: Uint8Array, keep: (script: Script) => void): Script | Promise<Script> {
+    const compile = (): Script => {
+      const lua = new LuaSteps();
+      let steps = COMPILE_STEPS;
+      const spend = (more: number): void => {
+        steps += more;
+      };
       try {
-        const spend = (steps: number) => this.pacer.charge(allowance, steps);
-        const script = this.engine.compile(source, { stepsMax: allowance.stepsLeft, spend });
+        const script = this.engine.compile(source, { stepsMax: lua.stepsMax, spend });
         keep(script);
         return script;
       } catch (error) {
-        if (!(error instanceof CompileError)) throw error;
-        if (!allowance.isTrial || allowance.stepsLeft > 0) throw new ReplyError(error.message);
-        this.pacer.enqueue(attempt, allowance);
+        throw error instanceof CompileError ? new ReplyError(error.message) : error;
       } finally {
-        this.pacer.charge(allowance, COMPILE_STEPS);
+        lua.spend(steps);
       }
-    }
-    return postponed!.then(() => this.#compile(source, keep, ticket));
+    };
+    const ticket = new Ticket('transaction');
+    const script = this.#work.attempt(ticket, compile);
+    return script === POSTPONED ? this.#work.run(compile, ticket) : script;
   }
 }

@@ -1,0 +1,31 @@
+/** Connects the interpreter's own step counter to the meter of the current run. */
+import { currentMeter, spendAfterwards, type WorkMeter } from '../../../base/work-meter.js';
+import { SCRIPT_STEPS_MAX } from '../../../scripting/limits.js';
+
+/** All scripts of a MULTI share the limit, because they run in one turn. */
+const stepsOfScripts = new WeakMap<WorkMeter, number>();
+
+export class LuaSteps {
+  readonly meter = currentMeter()!;
+  /** What the interpreter may take. */
+  readonly stepsMax: number;
+  readonly #earlier = stepsOfScripts.get(this.meter) ?? 0;
+
+  /** @throws KvError if the run must be postponed. */
+  constructor() {
+    // Even loading a script may take far more than a minimal allowance.
+    if (this.meter.allowance.kind === 'minimal' || this.meter.stepsLeft < 1) this.meter.exhaust();
+    this.stepsMax = Math.floor(Math.min(SCRIPT_STEPS_MAX - this.#earlier, this.meter.stepsLeft));
+  }
+
+  /** @param paid the part that the meter has counted already. @throws KvError if the meter is exhausted. */
+  spend(steps: number, paid = 0): void {
+    stepsOfScripts.set(this.meter, this.#earlier + steps);
+    spendAfterwards(Math.max(0, steps - paid));
+  }
+
+  /** The interpreter has reached a limit. @throws KvError if that may have been the meter's. */
+  onStopped(): void {
+    if (this.stepsMax < SCRIPT_STEPS_MAX - this.#earlier) this.meter.exhaust();
+  }
+}
