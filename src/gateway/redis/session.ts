@@ -26,6 +26,7 @@ import { recordCommand } from './command-timing.js';
 import { ABORTED, errorTextOf, wrongArguments } from './errors.js';
 import type { RedisHost } from './host.js';
 import type { MultiKeyMode } from './key-writes.js';
+import { KeylessWork } from './keyless-work.js';
 import { PipelineBatches } from './pipeline-batches.js';
 import { type LookAhead, PipelineOrder } from './pipeline-order.js';
 import { roleOf } from './pipeline-rule.js';
@@ -91,6 +92,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
   readonly #parser = new RequestParser(this, REQUEST_LIMITS);
   readonly #order: ReplyOrder;
   readonly #batches: PipelineBatches;
+  readonly #keyless: KeylessWork;
   readonly #reply = new ReplyWriter();
   readonly #pool: CommandContext[] = [];
   readonly #onDequeued = (context: CommandContext) => {
@@ -130,6 +132,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
     this.#order = new ReplyOrder(this.outbox);
     this.pipeline = new PipelineOrder(host.pipelineMode, this);
     this.#batches = new PipelineBatches(this, this.#parser, this.#order);
+    this.#keyless = new KeylessWork(host.service.work, () => this.#resumeRequests());
     this.multiKeyMode = host.multiKeyMode;
     this.strictReads = new StrictReads(this.store, host.clock);
     this.connectedMs = host.clock.monotonicMs();
@@ -194,7 +197,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
       this.connection.destroy();
       return true;
     }
-    if (this.pipeline.isExclusive || this.#isFull()) return this.#wait();
+    if (this.pipeline.isExclusive || this.#keyless.pause !== undefined || this.#isFull()) return this.#wait();
     if (args.problem !== '') return this.#refuse(`ERR ${args.problem}`);
     const { commands } = this.host;
     const container = commands.find(args.bytes, args.start(0), args.length(0));
@@ -333,10 +336,19 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
     this.#begin(context, name);
     if (decision === 'follow' || (decision === 'start' && this.#batches.shouldLead(context, args)))
       this.#batches.hold(context, args);
+    else if (decision !== 'abort' && !command.usesData) this.#beginKeyless(context, args);
     else if (decision !== 'abort') context.begin(args);
     else if (command.abort === undefined) context.fail(ABORTED);
     else command.abort(context, args, ABORTED);
     return true;
+  }
+
+  #beginKeyless(context: CommandContext, args: RequestArguments): void {
+    const before = this.unreadBytes;
+    this.#keyless.run(args.count, () => {
+      context.begin(args);
+      return this.unreadBytes - before;
+    });
   }
 
   /** Sets the context's ordering fields. Returns an error if the key is invalid. */
@@ -449,7 +461,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
   }
 
   #resumeRequests(): void {
-    if (!this.#isWaiting || this.#isClosing) return;
+    if (!this.#isWaiting || this.#isClosing || this.#keyless.pause !== undefined) return;
     if (this.#order.running === 0 && this.#hasUnread(1 / 2)) return this.#scheduleRecheck();
     this.#isWaiting = false;
     this.#isResuming = true;
