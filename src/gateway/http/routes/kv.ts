@@ -2,13 +2,14 @@
 
 import { definite } from '../../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../../base/limits.js';
+import { spend } from '../../../base/work-meter.js';
 import { isCollection, type Value, type ValueType } from '../../../collections/collection.js';
 import { collectionToJson } from '../../../collections/json.js';
 import type { HttpResponse } from '../../../ports/http.js';
 import { timeToWallMs } from '../../../version/version.js';
 import { CONDITIONAL_READ, CONDITIONAL_WRITE, conditionalResponse } from '../condition.js';
 import type { HttpContext } from '../context.js';
-import { entryJson, readEntry } from '../entry.js';
+import { entryJson, readEntry, type VersionedEntry } from '../entry.js';
 import { etagOf } from '../etag.js';
 import { expiryMsOf } from '../expiry.js';
 import { bodyText, collectionIn, invalid, requireKnown, TYPED_VALUE_FIELDS } from '../json-fields.js';
@@ -118,6 +119,11 @@ export const KV_ROUTES: readonly Route[] = [
 async function get(context: HttpContext): Promise<HttpResponse> {
   const key = context.key();
   const entry = await readEntry(context.store(context.quorum(R), 0), key);
+  const respond = () => responseWith(context, key, entry);
+  return isCollection(entry.value) ? context.host.service.work.run(respond) : respond();
+}
+
+function responseWith(context: HttpContext, key: Uint8Array, entry: VersionedEntry): HttpResponse {
   const { version, value, expiry: expiryMs } = entry;
   const typeHeader = isCollection(value) ? { [TYPE_HEADER.name]: value.type } : {};
   if (prefers(JSON_TYPE, BYTES_TYPE, context.header('accept'))) {
@@ -146,7 +152,9 @@ async function put(context: HttpContext): Promise<HttpResponse> {
   const [expiryMs, type] = [expiryOf(context), requestedType(context)];
   const { bytesMax } = context.host.service.collections;
   const body = await context.request.readBody(VALUE_BYTES_MAX);
-  const version = await writer.set(valueInBody(body, type, bytesMax), expiryMs);
+  const parse = () => valueInBody(body, type, bytesMax);
+  const value = type === 'string' ? parse() : await context.host.service.work.run(parse);
+  const version = await writer.set(value, expiryMs);
   return { status: 204, headers: { ETag: etagOf(version) }, body: NO_BODY };
 }
 
@@ -179,6 +187,7 @@ function requestedType(context: HttpContext): ValueType {
 /** The body for a collection is the one that a GET returns. Its `type` is optional. */
 function valueInBody(body: Uint8Array, type: ValueType, collectionBytesMax: number): Value {
   if (type === 'string') return body;
+  spend(body.length);
   const fields = parseObject(bodyText(body));
   if (fields === undefined)
     throw invalid('the body must be JSON such as {"value":{"field":"a"}} or {"value":["a"]}');
