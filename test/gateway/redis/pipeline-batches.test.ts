@@ -210,8 +210,8 @@ t.test('limits split a batch instead of failing it', async (t) => {
   await run([`SETRANGE big ${size - 1} x`]);
   t.matchStrict(
     await run(times(100, () => 'APPEND big x')),
-    { replies: times(100, (i) => `:${size + i + 1}`), atomics: 2 },
-    'together they copy more than a sequence may',
+    { replies: times(100, (i) => `:${size + i + 1}`), atomics: 3 },
+    'together they exceed a batch, and the second batch is postponed once',
   );
   const { replies, atomics } = await run(times(30, () => `APPEND wide ${'v'.repeat(100_000)}`));
   t.strictSame(
