@@ -132,7 +132,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
     this.#order = new ReplyOrder(this.outbox);
     this.pipeline = new PipelineOrder(host.pipelineMode, this);
     this.#batches = new PipelineBatches(this, this.#parser, this.#order);
-    this.#keyless = new KeylessWork(host.service.work, () => this.#resumeRequests());
+    this.#keyless = new KeylessWork(host.service.work, () => this.faults.run(() => this.#resumeRequests()));
     this.multiKeyMode = host.multiKeyMode;
     this.strictReads = new StrictReads(this.store, host.clock);
     this.connectedMs = host.clock.monotonicMs();
