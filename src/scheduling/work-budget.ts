@@ -26,8 +26,8 @@ const TRIALS_PER_TURN = 20;
 const MINIMAL_RUNS_PER_TURN = 400;
 /** Each batch writes its whole record, so it may take the steps of several turns. */
 const TURNS_PER_BATCH = 8;
-/** A rest takes about a quarter of the time of the work before it. Other requests need several turns, and replies from peers. */
-const STEPS_PER_REST_MS = 400_000;
+/** A rest takes about half the time of the work before it. Other requests need several turns, and replies from peers. */
+const STEPS_PER_REST_MS = 200_000;
 /** A woken request may have to load its keys again, or may have ended. The queue moves on after this long. */
 const WAKE_TIMEOUT_MS = 50;
 /** Each loss doubles the timeout, up to this. */
