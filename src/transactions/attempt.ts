@@ -9,6 +9,7 @@ import { TRANSACTION_BYTES_MAX } from '../base/limits.js';
 import type { FoundKey } from '../ops/key-view.js';
 import { SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED } from '../ops/sequence.js';
 import type { Clock } from '../ports/clock.js';
+import { EXPIRED, hasExpired } from './expiry.js';
 import { type Job, type Run, WATCH_CHANGED } from './job.js';
 import type { Holder, Steps } from './steps.js';
 import { NO_WRITES, type Writes } from './transaction-record.js';
@@ -40,6 +41,8 @@ export class Attempt<R> {
   readonly steps: Steps;
   /** The states of the locked keys before the lock, by key in Latin-1. */
   readonly states = new Map<string, FoundKey>();
+  /** The deletes of the keys that expired while they were locked. */
+  readonly expired = new Map<string, FoundKey>();
   readonly #clock: Clock;
   /** The keys that may hold an intent of this attempt. */
   readonly #touched = new Set<string>();
@@ -66,14 +69,23 @@ export class Attempt<R> {
       this.#hasBegun = true;
       for (;;) {
         await this.lockAll();
+        // The serialization point, if validation shows that every key held its intent now.
+        const nowMs = this.#clock.wallMs();
+        this.expire(nowMs);
         if (this.#hasWatchChanged) return { kind: 'done', run: WATCH_CHANGED };
         if (this.#blockers.length > 0) return this.#conflict;
-        run = job.run(this.states, this.#clock.wallMs());
+        run = job.run(this.states, nowMs);
         if (run !== undefined) break;
         if (job.isPostponed) return { kind: 'postponed' };
         await job.beforeRerun();
       }
       if (bytesOf(run.writes) > TRANSACTION_BYTES_MAX) throw definite('TOO_LARGE', TOO_MUCH_WRITTEN);
+      if (this.expired.size > 0) {
+        // Unless the expiries are committed, a node with a slower clock finds the values again.
+        run = { ...run, writes: new Map([...this.expired, ...run.writes]) };
+        // If they do not fit in the record, the locks of the next attempt commit them.
+        if (bytesOf(run.writes) > TRANSACTION_BYTES_MAX) return this.#conflict;
+      }
       if (!(await this.validate())) return this.#conflict;
       if (run.writes.size === 0) return { kind: 'done', run };
       job.deadline.check();
@@ -102,7 +114,17 @@ export class Attempt<R> {
     });
   }
 
-  /** Whether no plain write has replaced an intent. The transaction is serialized when this starts. @throws KvError */
+  /** Expires the locked states. No other request can, because an intent has no expiry. */
+  expire(nowMs: number): void {
+    for (const [name, state] of this.states) {
+      if (!hasExpired(state, nowMs)) continue;
+      this.states.set(name, EXPIRED);
+      this.expired.set(name, EXPIRED);
+      if (this.job.watched.has(name)) this.#hasWatchChanged = true;
+    }
+  }
+
+  /** Whether no plain write has replaced an intent. @throws KvError */
   async validate(): Promise<boolean> {
     const { keys, deadline } = this.job;
     const areLocked = await allOf([...this.states.keys()], (name) =>

@@ -7,20 +7,29 @@ import { copyValue } from '../collections/collection.js';
 import type { FoundKey } from '../ops/key-view.js';
 import { pairOf } from '../ops/keys.js';
 import { isUnchanged, SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED, type Watch } from '../ops/sequence.js';
+import type { Clock } from '../ports/clock.js';
 import type { Version } from '../version/version.js';
 import type { Contention } from './contention/contention.js';
 import { Precedence } from './contention/precedence.js';
 import type { Deadline } from './deadline.js';
+import { hasExpired } from './expiry.js';
 import type { Registers } from './registers.js';
 import type { Resolver } from './resolver.js';
 import { type Holder, holderOf } from './steps.js';
 
 export interface SnapshotParts {
+  readonly clock: Clock;
   readonly registers: Registers;
   readonly resolver: Resolver;
   readonly contention: Contention;
   /** A version time below those of new writes, and above the tombstones that are being collected. */
   readonly recentVersionTime: () => number;
+}
+
+/** The states of some keys, and a wall time at which none of them had expired. */
+export interface TimedStates {
+  readonly states: FoundKey[];
+  readonly wallMs: number;
 }
 
 /** Before this pass the reader takes a turn, and two passes later it claims the keys. */
@@ -55,10 +64,11 @@ export class Snapshot {
    * States that all held at one instant: between two passes that found the same versions.
    * @param mayWeaken whether to return the result of {@link together} if the keys keep changing.
    */
-  async atOneInstant(mayWeaken: boolean): Promise<FoundKey[]> {
-    let [earlierTime, time] = [0, 0];
+  async atOneInstant(mayWeaken: boolean): Promise<TimedStates> {
+    let [earlierTime, time, wallMs] = [0, 0, 0];
     const isDone = await this.#repeat(true, mayWeaken ? CLAIM_PASS : Number.POSITIVE_INFINITY, async () => {
       [earlierTime, time] = [time, this.#parts.recentVersionTime()];
+      wallMs = this.#parts.clock.wallMs();
       return this.pass((before) => {
         if (before === undefined) return undefined;
         return {
@@ -67,17 +77,20 @@ export class Snapshot {
         };
       });
     });
-    return isDone ? (this.#states as FoundKey[]) : this.together(undefined);
+    return isDone ? { states: this.#states as FoundKey[], wallMs } : this.together(undefined);
   }
 
   /**
    * States that show no transaction in part: every mark among them was seen before their pass began, so that its
    * transaction had locked all its keys by then.
    */
-  async together(seenMarks: readonly (Version | undefined)[] | undefined): Promise<FoundKey[]> {
+  async together(seenMarks: readonly (Version | undefined)[] | undefined): Promise<TimedStates> {
     let marks = seenMarks;
+    let wallMs = 0;
     await this.#repeat(false, Number.POSITIVE_INFINITY, async () => {
       await this.pass(() => undefined);
+      wallMs = this.#parts.clock.wallMs();
+      await this.#rereadExpired(wallMs);
       let isDone = true;
       for (const [i, state] of this.#states.entries()) {
         if (state !== undefined && (state.mark === undefined || isSameVersion(state.mark, marks?.[i])))
@@ -88,7 +101,15 @@ export class Snapshot {
       marks = this.#states.map((state) => state?.mark);
       return isDone;
     });
-    return this.#states as FoundKey[];
+    return { states: this.#states as FoundKey[], wallMs };
+  }
+
+  /** Keys that share an expiry must vanish together, although a pass may read some before it and some after. */
+  async #rereadExpired(wallMs: number): Promise<void> {
+    const expired = this.#states.flatMap((state, i) =>
+      state !== undefined && hasExpired(state, wallMs) ? [i] : [],
+    );
+    await allOf(expired, (i) => this.#refresh(i, undefined));
   }
 
   /** @returns false if no pass up to the last one succeeded. */
@@ -120,20 +141,22 @@ export class Snapshot {
    * @returns whether all earlier states still hold.
    */
   async pass(watchOf: (before: FoundKey | undefined) => Watch | undefined): Promise<boolean> {
-    const areSame = await allOf([...this.#keys.keys()], async (i) => {
-      const [key, before] = [this.#keys[i]!, this.#states[i]];
-      const watch = watchOf(before);
-      let reading = await this.#read(key, watch);
-      if (isHolder(reading)) {
-        await this.#deadline.wait(this.#parts.resolver.clear(key, reading));
-        reading = await this.#read(key, watch);
-      }
-      if (reading === 'same') return true;
-      if (watch !== undefined || isHolder(reading)) this.#changed.add(key);
-      this.#keep(i, isHolder(reading) ? undefined : reading);
-      return false;
-    });
+    const areSame = await allOf([...this.#keys.keys()], (i) => this.#refresh(i, watchOf(this.#states[i])));
     return areSame.every(Boolean);
+  }
+
+  /** Reads one key. @returns whether its earlier state still holds. */
+  async #refresh(i: number, watch: Watch | undefined): Promise<boolean> {
+    const key = this.#keys[i]!;
+    let reading = await this.#read(key, watch);
+    if (isHolder(reading)) {
+      await this.#deadline.wait(this.#parts.resolver.clear(key, reading));
+      reading = await this.#read(key, watch);
+    }
+    if (reading === 'same') return true;
+    if (watch !== undefined || isHolder(reading)) this.#changed.add(key);
+    this.#keep(i, isHolder(reading) ? undefined : reading);
+    return false;
   }
 
   #read(key: Uint8Array, watch: Watch | undefined): Promise<Reading> {

@@ -29,7 +29,7 @@ import { Lanes } from './lanes.js';
 import { Registers } from './registers.js';
 import type { TransactionOutcome, TransactionRequest } from './request.js';
 import { Resolver } from './resolver.js';
-import { copyOf, readWatched, Snapshot, type SnapshotParts } from './snapshot.js';
+import { copyOf, readWatched, Snapshot, type SnapshotParts, type TimedStates } from './snapshot.js';
 import { Steps } from './steps.js';
 import type { ViewAccess } from './view.js';
 import { type TransactionCounters, Writer } from './writer.js';
@@ -85,7 +85,7 @@ export class Transactions {
     this.claims = contention.claims;
     this.#clock = clock;
     this.#coordinator = coordinator;
-    this.#parts = { registers, resolver, contention, recentVersionTime };
+    this.#parts = { clock, registers, resolver, contention, recentVersionTime };
     this.#lanes = lanes;
     this.#writer = new Writer({ clock, random, steps, lanes, resolver, contention, counters });
   }
@@ -116,12 +116,13 @@ export class Transactions {
   }
 
   /** See {@link Snapshot.together}. @throws KvError */
-  readTogether(
+  async readTogether(
     keys: readonly Uint8Array[],
     seenMarks: readonly (Version | undefined)[] | undefined,
     timeoutMs: number,
   ): Promise<FoundKey[]> {
-    return definitely(new Snapshot(this.#parts, keys, this.#deadlineIn(timeoutMs)).together(seenMarks));
+    const snapshot = new Snapshot(this.#parts, keys, this.#deadlineIn(timeoutMs));
+    return (await definitely(snapshot.together(seenMarks))).states;
   }
 
   /** Resolves the intent, or finishes the transaction record, that a key holds, unless its transaction is running. */
@@ -180,19 +181,25 @@ export class Transactions {
   /** The watches are checked after the reads, so they held at the snapshot's instant too. */
   async #read<R>(job: Job<R>): Promise<Run<R> | undefined> {
     const { registers } = this.#parts;
-    const [names, keys] = [[...job.keys.keys()], [...job.keys.values()]];
-    // Writers cannot be held back from so many keys, or by older members.
-    const mayWeaken = keys.length > TRANSACTION_KEYS_MAX || !this.#isEnabled;
-    const options = { waitsForIntents: true, timeoutMs: job.timeoutMs };
-    const states =
-      keys.length <= 1
-        ? await Promise.all(keys.map((key) => registers.read(key, copyOf, options)))
-        : await new Snapshot(this.#parts, keys, job.deadline).atOneInstant(mayWeaken);
+    const names = [...job.keys.keys()];
+    const { states, wallMs } = await this.#snapshotOf(job);
     const areUnchanged = await allOf([...job.watched], ([name, watch]) =>
       readWatched(registers, latin1Bytes(name), watch, true, (found) => isUnchanged(found, watch)),
     );
     if (areUnchanged.includes(false)) return WATCH_CHANGED;
-    return job.run(new Map(names.map((name, i) => [name, states[i]!])), this.#clock.wallMs());
+    return job.run(new Map(names.map((name, i) => [name, states[i]!])), wallMs);
+  }
+
+  async #snapshotOf(job: Job<unknown>): Promise<TimedStates> {
+    const keys = [...job.keys.values()];
+    const timed = (states: FoundKey[]): TimedStates => ({ states, wallMs: this.#clock.wallMs() });
+    if (keys.length === 0) return timed([]);
+    const options = { waitsForIntents: true, timeoutMs: job.timeoutMs };
+    if (keys.length === 1)
+      return this.#parts.registers.read(keys[0]!, (found) => timed([copyOf(found)]), options);
+    // Writers cannot be held back from so many keys, or by older members.
+    const mayWeaken = keys.length > TRANSACTION_KEYS_MAX || !this.#isEnabled;
+    return new Snapshot(this.#parts, keys, job.deadline).atOneInstant(mayWeaken);
   }
 
   async #updateOneKey<R>(job: Job<R>): Promise<Run<R> | undefined> {
