@@ -12,8 +12,10 @@ export const STORED_ACCEPTORS_LEVEL = 4;
 export const TRANSACTIONS_LEVEL = 5;
 /** Records may hold collections, keys may belong to databases 1 to 15, and members exchange watch and pub/sub messages. */
 export const COLLECTIONS_LEVEL = 6;
+/** Marks may outlast expiry, and full replicas store the intents of transactions that need no room. */
+export const LASTING_MARKS_LEVEL = 7;
 /** The highest level that this version supports. */
-export const FEATURE_LEVEL_MAX = COLLECTIONS_LEVEL;
+export const FEATURE_LEVEL_MAX = LASTING_MARKS_LEVEL;
 /** The highest number that is valid as a level, in any version. */
 const LEVEL_NUMBER_MAX = 0xffff;
 

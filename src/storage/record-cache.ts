@@ -21,7 +21,7 @@
 
 import { type ByteSlice, copyBetween, copyRange } from '../base/bytes.js';
 import { discardBuffer, returnableBuffer } from '../base/returnable-memory.js';
-import { RECORD_HEADER_BYTES_MAX, recordNode, recordTime } from '../version/record.js';
+import { RECORD_PREFIX_BYTES, recordNode, recordTime } from '../version/record.js';
 import { HashIndex } from './hash-index.js';
 
 export interface RecordCacheOptions {
@@ -220,7 +220,7 @@ export class RecordCache {
     return handle + HEADER_BYTES + this.#words[(handle >>> 2) + KEY_LENGTH]!;
   }
 
-  /** Whether the entry holds only the record's header, without the value. */
+  /** Whether the entry holds only the record's header and mark, without the value. */
   isHeaderOnly(handle: number): boolean {
     return (this.#words[handle >>> 2]! & HEADER_ONLY) !== 0;
   }
@@ -250,7 +250,7 @@ export class RecordCache {
   ): boolean {
     const recordLength = record.length;
     const isWhole = recordLength <= this.#recordBytesMax;
-    const kept = isWhole ? recordLength : Math.min(recordLength, RECORD_HEADER_BYTES_MAX);
+    const kept = isWhole ? recordLength : Math.min(recordLength, RECORD_PREFIX_BYTES);
     const length = (HEADER_BYTES + keyLength + kept + 7) & LENGTH_MASK;
     const isKnown =
       this.#lastKey === key &&

@@ -34,6 +34,10 @@ export class Registers {
     this.#hasher = hasher;
   }
 
+  get featureLevel(): number {
+    return this.#coordinator.placement.featureLevel;
+  }
+
   /** The key with its hash. Valid until the next call. */
   keyRef(key: Uint8Array): KeyRef {
     this.#hasher.hash(key);

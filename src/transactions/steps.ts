@@ -1,7 +1,9 @@
 /** The atomic steps of the transaction protocol (`src/docs/transactions.md`). Each reads or updates one key. */
 import { latin1 } from '../base/bytes.js';
+import { LASTING_MARKS_LEVEL } from '../membership/feature-level.js';
 import { ABSENT, type FoundKey, provisionalBytes } from '../ops/key-view.js';
 import { isUnchanged, type Watch } from '../ops/sequence.js';
+import { lastingMark } from '../version/record.js';
 import { belongsTo, decodeIntent, encodeIntent, type TransactionId } from './intent.js';
 import type { Registers, StepOptions } from './registers.js';
 import {
@@ -89,11 +91,11 @@ export class Steps {
     const written = writes.get(latin1(key));
     return this.registers.update(key, (found) => {
       if (!belongsTo(found, id)) return { result: false };
-      if (written !== undefined)
-        return {
-          next: { value: written.value, expiryMs: written.expiryMs, mark: found.version },
-          result: true,
-        };
+      if (written !== undefined) {
+        const mark =
+          this.registers.featureLevel >= LASTING_MARKS_LEVEL ? lastingMark(found.version) : found.version;
+        return { next: { value: written.value, expiryMs: written.expiryMs, mark }, result: true };
+      }
       const { previous } = decodeIntent(provisionalBytes(found));
       return { next: { ...previous, keptVersion: previous.version }, result: true };
     });

@@ -36,6 +36,8 @@ export const RECORD_CRC_BYTES = TIME_OFFSET;
 export const RECORD_HEADER_BYTES = 17;
 /** Size of the header with an expiry. */
 export const RECORD_HEADER_BYTES_MAX = 25;
+/** Covers the header and the mark. */
+export const RECORD_PREFIX_BYTES = RECORD_HEADER_BYTES_MAX + VERSION_BYTES;
 
 /** The key was deleted or has expired. The record has no value. */
 const FLAG_TOMBSTONE = 1;
@@ -52,6 +54,8 @@ const FLAG_COLLECTION = 0x10;
 const FLAGS_OF_SECTIONS = FLAG_MARK | FLAG_KEPT_VERSION | FLAG_RECEIPTS;
 const FLAGS_KNOWN = FLAG_TOMBSTONE | FLAG_EXPIRY | FLAG_PROVISIONAL | FLAG_COLLECTION | FLAGS_OF_SECTIONS;
 const RECEIPTS_LENGTH_BYTES = 2;
+/** In the node of a mark. No issued version has it. */
+const LASTING_BIT = EXPIRED_BIT;
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -341,10 +345,29 @@ export function encodeRecord(fields: RecordFields, hashLo: number): Uint8Array {
   return record.bytes;
 }
 
-/** The expired form of a record: the tombstone that every replica derives from it in the same way. */
-export function expiredForm(time: number, node: number, hashLo: number): Uint8Array {
+/**
+ * A mark that the expired form keeps, written from feature level 7 on. The record says so itself, because replicas learn
+ * of a new level at different times.
+ */
+export function lastingMark({ time, node }: Version): Version {
+  return { time, node: (node | LASTING_BIT) >>> 0 };
+}
+
+/**
+ * The expired form of a record: the tombstone that every replica derives from it in the same way. It depends only on the
+ * first {@link RECORD_PREFIX_BYTES}.
+ */
+export function expiredForm(bytes: Uint8Array, start: number, hashLo: number): Uint8Array {
+  const mark = recordMark(bytes, start);
   return encodeRecord(
-    { time, node: (node | EXPIRED_BIT) >>> 0, tombstone: true, expiryMs: 0, value: NO_BYTES },
+    {
+      time: recordTime(bytes, start),
+      node: (recordNode(bytes, start) | EXPIRED_BIT) >>> 0,
+      tombstone: true,
+      expiryMs: 0,
+      value: NO_BYTES,
+      mark: mark !== undefined && (mark.node & LASTING_BIT) !== 0 ? mark : undefined,
+    },
     hashLo,
   );
 }

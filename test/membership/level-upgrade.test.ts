@@ -11,8 +11,8 @@ import { brief } from '../support/frame-client.js';
 import { impostor } from '../support/impostor.js';
 
 const OLD = { featureLevelMax: 1, holdFeatureLevel: false };
-const NEW = { featureLevelMax: 6, holdFeatureLevel: false };
-const HELD = { featureLevelMax: 6, holdFeatureLevel: true };
+const NEW = { featureLevelMax: 7, holdFeatureLevel: false };
+const HELD = { featureLevelMax: 7, holdFeatureLevel: true };
 /** Much longer than a rise takes. */
 const LONG_MS = 15_000;
 
@@ -39,7 +39,7 @@ function levels(cluster: Cluster, names = cluster.names): number[] {
 }
 
 function risen(cluster: Cluster, names = cluster.names): Promise<void> {
-  return cluster.eventually(() => levels(cluster, names).every((level) => level === 6));
+  return cluster.eventually(() => levels(cluster, names).every((level) => level === 7));
 }
 
 async function heldBackBy(cluster: Cluster, name: string): Promise<unknown> {
@@ -87,10 +87,10 @@ for (const storage of ['level', 'log'] as const) {
     const before = storedConfig(cluster, 'a')!;
     await restartAs(cluster, 'c', NEW);
     await risen(cluster);
-    const after = { ...before, epoch: before.epoch + 1, featureLevel: 6, acceptors: ['a', 'b', 'c'] };
+    const after = { ...before, epoch: before.epoch + 1, featureLevel: 7, acceptors: ['a', 'b', 'c'] };
     t.strictSame(storedConfig(cluster, 'c'), after, 'no slot has another `since` epoch');
     t.strictSame(guarded(cluster), ['a', 'b', 'c']);
-    await t.rejects(restartAs(cluster, 'b', OLD), /feature level 6.*only level 1.*newer version of kvd/);
+    await t.rejects(restartAs(cluster, 'b', OLD), /feature level 7.*only level 1.*newer version of kvd/);
     await restartAs(cluster, 'b', NEW);
     await cluster.linked();
   });
@@ -183,7 +183,7 @@ t.test('an older node that joins during the rise is either refused or keeps the 
     outcomes.add(`${joined}, level ${levels(cluster, ['a'])}, ${guard}`);
   }
   t.strictSame([...outcomes].sort(), [
-    'JOIN_REFUSED, level 6, guarded',
+    'JOIN_REFUSED, level 7, guarded',
     'joined, level 1, guarded',
     'joined, level 1, unguarded',
   ]);
@@ -194,7 +194,7 @@ t.test('a replaced disk is refused with an older version, and guarded with this 
   cluster.loseDisk('c');
   await t.rejects(restartAs(cluster, 'c', OLD), {
     code: 'JOIN_REFUSED',
-    message: 'the cluster is at feature level 6, but c supports only level 1: upgrade kvd on c',
+    message: 'the cluster is at feature level 7, but c supports only level 1: upgrade kvd on c',
   });
   t.notOk(isGuarded(cluster, 'c'));
   await restartAs(cluster, 'c', HELD);
@@ -230,7 +230,7 @@ t.test('an older version on a backup from before the rise gets no link in either
   };
   t.matchStrict(await cluster.until(cluster.client('c').call(HELLO, hello)), {
     code: 'PROTOCOL',
-    message: /feature level 6.*upgrade kvd on b/,
+    message: /feature level 7.*upgrade kvd on b/,
   });
 });
 
@@ -283,6 +283,6 @@ t.test('the level survives every kind of configuration change', async (t) => {
   const logged = cluster.log.filter((line) => line.includes('cluster feature level'));
   t.strictSame(
     logged,
-    cluster.names.map((name) => `${name} info cluster feature level {"featureLevel":6,"supported":6}`),
+    cluster.names.map((name) => `${name} info cluster feature level {"featureLevel":7,"supported":7}`),
   );
 });

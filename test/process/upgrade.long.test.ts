@@ -40,7 +40,7 @@ await testWithRelease(
         `${command[0]} is refused`,
       );
     await restartEach(cluster, load, CURRENT, ['n3']);
-    await until('the level is 6', async () => (await levelsOf(cluster, NAMES)).every((level) => level === 6));
+    await until('the level is 7', async () => (await levelsOf(cluster, NAMES)).every((level) => level === 7));
     await until('a transaction commits', () => setBoth(cluster, 'late'));
     const client = await cluster.real.client(PATIENT);
     const values = await until('its keys are read', () =>

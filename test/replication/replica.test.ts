@@ -61,11 +61,11 @@ t.test('a version delivered by a repair and since replaced is still accepted fro
 
 t.test('a version counts as accepted if its expired form is held or was delivered by a repair', async (t) => {
   const rig = await replicaRig();
-  await applied(rig, expiredForm(10, 2, 7), true);
+  await applied(rig, expiredForm(record(10, 'a', 2, 1000), 0, 7), true);
   t.equal(await applied(rig, record(10, 'a', 2, 1000)), '1 applied', 'it is what expired');
   rig.replica.onStorageFailed();
   t.equal(await applied(rig, record(10, 'a', 2, 1000)), '1 applied', 'and that is seen without memory');
-  await applied(rig, expiredForm(15, 2, 7), true);
+  await applied(rig, expiredForm(record(15, 'a', 2, 1000), 0, 7), true);
   await applied(rig, record(20, 'b'));
   t.equal(await applied(rig, record(15, 'a', 2, 1000)), '1 applied', 'remembered');
   await rig.clock.advanceAsync(2 * REQUEST_TIMEOUT_MS_MAX);

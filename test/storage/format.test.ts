@@ -32,5 +32,5 @@ t.test('the worked examples', async (t) => {
   t.equal(hex(encodeRecord(fields, lo)), example('record'));
   const expiryMs = Date.UTC(2026, 0, 1, 0, 1);
   t.equal(hex(encodeRecord({ ...fields, expiryMs }, lo)), example('record with expiry'));
-  t.equal(hex(expiredForm(time, node, lo)), example('expired form'));
+  t.equal(hex(expiredForm(encodeRecord({ ...fields, expiryMs }, lo), 0, lo)), example('expired form'));
 });

@@ -20,7 +20,7 @@ import {
   sealRecord,
   valueStart,
 } from '../../src/version/record.js';
-import { compareVersions, EXPIRED_BIT, VERSION_TIME_MAX, versionNode } from '../../src/version/version.js';
+import { compareVersions, VERSION_TIME_MAX, versionNode } from '../../src/version/version.js';
 import { writeValue } from '../../src/wire/client-messages.js';
 import { fc } from '../support/fast-check.js';
 import { written } from '../support/wire.js';
@@ -266,8 +266,9 @@ t.test('the expired form is the same wherever it is made, and comes right after 
   fc.assert(
     fc.property(time(), u32(), time(), u32(), u32(), (at, hash, otherTime, otherHash, hashLo) => {
       const node = versionNode(hash);
-      const record = expiredForm(at, node, hashLo);
-      const again = expiredForm(at, (node | EXPIRED_BIT) >>> 0, hashLo);
+      const fields = { time: at, node, tombstone: false, expiryMs: 1, value: Uint8Array.of(1) };
+      const record = expiredForm(encodeRecord(fields, hashLo), 0, hashLo);
+      const again = expiredForm(record, 0, hashLo);
       const { version, tombstone, expiryMs, value } = decodeRecord(record);
       const isTombstone = tombstone && expiryMs === 0 && value.length === 0 && record[16] === 1;
       const other = versionNode(otherHash);

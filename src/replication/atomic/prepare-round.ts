@@ -192,7 +192,8 @@ export class PrepareRound {
   #expireBase(): void {
     const { time, node } = this.quorum.base;
     if (time === 0 || !isExpired(this.base.bytes, this.base.start, this.#context.clock.wallMs())) return;
-    this.#keepBase(new RecordRef().setWhole(expiredForm(time, node, this.#request.key.hashLo)));
+    const tombstone = expiredForm(this.base.bytes, this.base.start, this.#request.key.hashLo);
+    this.#keepBase(new RecordRef().setWhole(tombstone));
     this.quorum.expire({ time, node: (node | EXPIRED_BIT) >>> 0 });
   }
 

@@ -411,7 +411,7 @@ export class ReadRequest extends Request {
     this.context.counters.expired++;
     const time = this.#quorum.newestTime;
     const node = this.#quorum.newestNode;
-    const tombstone = expiredForm(time, node, this.key.hashLo);
+    const tombstone = expiredForm(this.#record.bytes, this.#record.start, this.key.hashLo);
     this.#keepRecord(tombstone, 0, tombstone.length);
     this.#quorum.adopt(time, (node | EXPIRED_BIT) >>> 0);
     this.proceed();

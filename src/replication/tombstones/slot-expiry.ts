@@ -7,7 +7,7 @@
 import type { Slot } from '../../ring/slot.js';
 import type { DueKey } from '../../storage/due-table.js';
 import { CORRUPT, MISSING } from '../../storage/record-store.js';
-import { expiredForm, isExpired, isTombstone, recordNode, recordTime } from '../../version/record.js';
+import { expiredForm, isExpired, isTombstone } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
 import { ReplicaClient } from '../replica/replica-client.js';
 import type { DueWork, DueWorkParts } from './due-work.js';
@@ -58,8 +58,7 @@ export class SlotExpiry {
   #expireKey(key: DueKey): boolean {
     const { store, replica } = this.#options;
     if (!this.#find(key) || !isExpired(store.bytes, store.start, key.due)) return false;
-    const { bytes, start } = store;
-    const tombstone = expiredForm(recordTime(bytes, start), recordNode(bytes, start), key.hashLo);
+    const tombstone = expiredForm(store.bytes, store.start, key.hashLo);
     replica.apply(key, this.#record.setWhole(tombstone), true, this.#client, 0);
     // A promise can block the tombstone.
     return this.#find(key) && isTombstone(store.bytes, store.start);
