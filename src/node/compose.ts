@@ -7,7 +7,7 @@ import { ownSupport } from '../membership/feature-level.js';
 import { NO_CREDENTIALS } from '../ports/credentials.js';
 import { LastBackup } from '../replication/backup/last-backup.js';
 import { BackupViews } from '../replication/backup/views.js';
-import { hasQuorumWithRoom } from '../replication/coordinator/room.js';
+import { hasQuorumWithRoom, noMajorityRoomError } from '../replication/coordinator/room.js';
 import { Coordinator } from '../replication/coordinator.js';
 import { Hints } from '../replication/hints/hints.js';
 import { requireCopies, requireVotes } from '../replication/moving/removal-checks.js';
@@ -86,6 +86,8 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     legacyTable: legacy.table,
     clock,
     recentRepairs: new RecentRepairs(clock, !storage.isNew, options.rememberedMax),
+    hasMajorityWithRoom: (key, growth) =>
+      noMajorityRoomError(coordinator.placement, key, growth) === undefined,
     hasQuorumWithRoom: (slot) => hasQuorumWithRoom(coordinator.placement, slot),
     onCorrupt: (key, bound) => recovery.onFound(key, bound),
     onStored: (key) => recovery.onStored(key),

@@ -118,6 +118,7 @@ export async function replicaRig(
   const promises = new KeyPromises(clock, committer);
   const replica: Replica = new Replica({
     space: new Space('a', { monotonicMs: () => 0 }, log),
+    hasMajorityWithRoom: () => true,
     hasQuorumWithRoom: () => true,
     clock,
     store,

@@ -37,6 +37,8 @@ export interface AtomicOperation {
   readonly seesIntents?: boolean;
   /** {@link apply} runs within the work budget, which may move it and the operations behind it to a later batch. */
   readonly isPaced?: boolean;
+  /** The result is an intent whose transaction checks for itself that the replicas have room. */
+  readonly skipsRoomCheck?: boolean;
   /**
    * Returns the key's new state, or undefined to leave it unchanged. Called again if an attempt definitely did not take
    * effect.

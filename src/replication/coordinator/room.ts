@@ -7,6 +7,7 @@ import { isSystemKey } from '../../base/system-keys.js';
 import { majority, quorumOf } from '../../membership/cluster-config.js';
 import type { KeyState } from '../../ops/key-view.js';
 import type { KeyRef } from '../../ring/key-ref.js';
+import { slotOf } from '../../ring/slot.js';
 import { noSpaceMessage } from '../../storage/space.js';
 import type { Placement, ReplicaPeer } from '../peer.js';
 
@@ -42,6 +43,16 @@ export function noRoomError(
   );
   if (full.length === 0 || live.length - full.length >= needed) return undefined;
   return definite('NO_SPACE', noSpaceMessage(full[0]!.name, full[0]!.shortage!));
+}
+
+/** {@link noRoomError} for a majority of the key's replicas. */
+export function noMajorityRoomError(
+  placement: Placement,
+  key: KeyRef,
+  growth: Growth | undefined,
+): KvError | undefined {
+  const owners = placement.owners(slotOf(key.hashHi));
+  return noRoomError(key, owners, majority(owners.length), growth);
 }
 
 /** Whether reads and prepare rounds of a slot can commit a record without the replicas that are short of space. */

@@ -35,6 +35,7 @@ export class GrowthGate {
     // A proposal that does not grow must pass: its promise is already stored, and would stay outstanding.
     if (space.levelOf('disk') === 'exhausted' && source === 'background') return false;
     if (!this.#grows(key, record)) return true;
+    if (source !== 'background' && this.#isCheckedIntent(key, record)) return true;
     if (space.isExhausted) return false;
     // Tombstones hold their memory until the replicas of their slot are equal, so a refusal could keep the node full for good.
     if (source === 'background')
@@ -42,6 +43,16 @@ export class GrowthGate {
     // If only some replicas refused a write in flight, its outcome would be indeterminate.
     if (source === 'write') return space.isShortageNew;
     return !hasQuorumWithRoom(slotOf(key.hashHi));
+  }
+
+  /**
+   * If no majority has room for an intent, a coordinator sends it only for a transaction that will not grow the key. Any
+   * other intent must be refused, because its release always passes.
+   */
+  #isCheckedIntent(key: KeyRef, { bytes, start }: RecordRef): boolean {
+    if (!isProvisional(bytes, start)) return false;
+    const isNew = this.#records.find(key) === MISSING || !this.#records.hasValue();
+    return !this.#parts.hasMajorityWithRoom(key, isNew ? 'key' : 'bytes');
   }
 
   /** Whether it has this version or a newer one, so that nothing would be stored. */

@@ -21,6 +21,8 @@ export interface ReplicaOptions {
   readonly space: Space;
   /** Whether the replicas of a slot that are not short of space form a quorum. */
   readonly hasQuorumWithRoom: (slot: number) => boolean;
+  /** Whether coordinators let an atomic operation add this key, or bytes to it. */
+  readonly hasMajorityWithRoom: (key: KeyRef, growth: 'key' | 'bytes') => boolean;
   readonly recentRepairs: RecentRepairs;
   readonly promises: KeyPromises;
   readonly legacyTable: LegacyTable;

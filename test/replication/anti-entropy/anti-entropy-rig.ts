@@ -105,6 +105,7 @@ export class Side implements ExchangePeer {
     const promises = new KeyPromises(clock, committer);
     this.replica = new Replica({
       space: new Space('a', { monotonicMs: () => 0 }, log),
+      hasMajorityWithRoom: () => true,
       hasQuorumWithRoom: () => true,
       dueIndex: new DueIndex(this.trees),
       ...parts,
