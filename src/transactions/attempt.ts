@@ -80,6 +80,7 @@ export class Attempt<R> {
         await job.beforeRerun();
       }
       if (bytesOf(run.writes) > TRANSACTION_BYTES_MAX) throw definite('TOO_LARGE', TOO_MUCH_WRITTEN);
+      if (job.room === 'unneeded') this.steps.registers.requireRoom(this.states, run.writes);
       if (this.expired.size > 0) {
         // Unless the expiries are committed, a node with a slower clock finds the values again.
         run = { ...run, writes: new Map([...this.expired, ...run.writes]) };
@@ -101,7 +102,7 @@ export class Attempt<R> {
     const keys = [...job.keys].filter(([name]) => !this.states.has(name));
     await allOf(keys, async ([name, key]) => {
       if (this.#hasWatchChanged || this.#blockers.length > 0) return;
-      const options = job.deadline.step();
+      const options = { ...job.deadline.step(), skipsRoomCheck: job.room === 'unneeded' };
       this.#touched.add(name);
       const result = await this.steps.lock(key, this.owner, job.watched.get(name), options).catch((error) => {
         if (asKvError(error).definite) this.#touched.delete(name);

@@ -33,6 +33,12 @@ export class Job<R> {
   readonly timeoutMs: number;
   readonly #request: TransactionRequest<R>;
   readonly #access: ViewAccess;
+  /**
+   * - `assumed`: no lock has been refused for lack of space.
+   * - `refused`: one has. A trial run on a snapshot shows whether the result needs room.
+   * - `unneeded`: it needed none. Locks now pass on full replicas, and each run's result is checked instead.
+   */
+  room: 'assumed' | 'refused' | 'unneeded' = 'assumed';
   /** Whether the last run was postponed. */
   isPostponed = false;
   /** The time of the last run, if it missed keys. */

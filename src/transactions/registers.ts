@@ -2,11 +2,13 @@
  * The single-key steps from which transactions are built: a linearizable read and an atomic update. Both use at least a
  * majority, whatever R and W are.
  */
+import { latin1Bytes } from '../base/bytes.js';
 import { KvError } from '../base/errors.js';
 import { FROM_NODE } from '../base/origin.js';
-import { type FoundKey, foundByRead } from '../ops/key-view.js';
+import { type FoundKey, foundByRead, type KeyState } from '../ops/key-view.js';
 import type { Outcome } from '../ops/operation-type.js';
 import { AT_LEAST_MAJORITY } from '../replication/coordinator/blocked-requests.js';
+import { growthOf, noMajorityRoomError } from '../replication/coordinator/room.js';
 import type { Coordinator } from '../replication/coordinator.js';
 import { PromiseResponder } from '../replication/promise-responder.js';
 import type { KeyHasher } from '../ring/hash.js';
@@ -22,6 +24,8 @@ export interface StepOptions {
   readonly waitsForIntents?: boolean;
   /** The result of an update contains the version that it found. */
   readonly wantsFoundVersion?: boolean;
+  /** The update passes on full replicas. The caller uses {@link Registers.requireRoom} instead. */
+  readonly skipsRoomCheck?: boolean;
 }
 
 export class Registers {
@@ -43,6 +47,15 @@ export class Registers {
     this.#hasher.hash(key);
     this.#key.set(key, 0, key.length, this.#hasher.hi, this.#hasher.lo);
     return this.#key;
+  }
+
+  /** @throws KvError `NO_SPACE` if the replicas have no room for these writes. Both maps are by key in Latin-1. */
+  requireRoom(before: ReadonlyMap<string, KeyState>, writes: ReadonlyMap<string, KeyState>): void {
+    for (const [name, after] of writes) {
+      const growth = growthOf(before.get(name)!, after);
+      const error = noMajorityRoomError(this.#coordinator.placement, this.keyRef(latin1Bytes(name)), growth);
+      if (error !== undefined) throw error;
+    }
   }
 
   /** @param pick its result must not refer to the bytes of `found`. @throws KvError */
@@ -70,6 +83,7 @@ export class Registers {
         {
           seesIntents: options.waitsForIntents !== true,
           wantsFoundVersion: options.wantsFoundVersion === true,
+          skipsRoomCheck: options.skipsRoomCheck === true,
           apply(found, nowMs) {
             const outcome = update(found, nowMs);
             result = outcome.result;

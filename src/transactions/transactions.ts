@@ -7,7 +7,7 @@ import { definite, KvError } from '../base/errors.js';
 import { allOf } from '../base/key-window.js';
 import { REQUEST_TIMEOUT_MS_MAX, TRANSACTION_KEYS_MAX } from '../base/limits.js';
 import type { Origin } from '../base/origin.js';
-import { TRANSACTIONS_LEVEL } from '../membership/feature-level.js';
+import { LASTING_MARKS_LEVEL, TRANSACTIONS_LEVEL } from '../membership/feature-level.js';
 import type { FoundKey } from '../ops/key-view.js';
 import { isUnchanged } from '../ops/sequence.js';
 import type { Clock } from '../ports/clock.js';
@@ -174,8 +174,26 @@ export class Transactions {
     if (job.isReadOnly || job.keys.size === 0) return definitely(this.#read(job));
     if (job.keys.size === 1) return this.#updateOneKey(job);
     // A node that is no member has no feature level, and its first step reports the real cause.
-    if (this.#isEnabled || this.#coordinator.placement.epoch === 0) return this.#writer.run(job);
+    if (this.#isEnabled || this.#coordinator.placement.epoch === 0) return this.#write(job);
     throw definite('BAD_REQUEST', NEEDS_LEVEL);
+  }
+
+  /** Locking an absent key leaves a tombstone, so on full replicas only a transaction that is likely to commit may lock. */
+  async #write<R>(job: Job<R>): Promise<Run<R> | undefined> {
+    if (job.room === 'refused') {
+      const trial = await definitely(this.#read(job));
+      if (trial === undefined || trial.writes.size === 0) return trial;
+      job.room = 'unneeded';
+    }
+    try {
+      return await this.#writer.run(job);
+    } catch (error) {
+      const isFull = error instanceof KvError && error.code === 'NO_SPACE' && error.definite;
+      if (!isFull || job.room !== 'assumed' || this.#parts.registers.featureLevel < LASTING_MARKS_LEVEL)
+        throw error;
+      job.room = 'refused';
+      return undefined;
+    }
   }
 
   /** The watches are checked after the reads, so they held at the snapshot's instant too. */
@@ -187,7 +205,10 @@ export class Transactions {
       readWatched(registers, latin1Bytes(name), watch, true, (found) => isUnchanged(found, watch)),
     );
     if (areUnchanged.includes(false)) return WATCH_CHANGED;
-    return job.run(new Map(names.map((name, i) => [name, states[i]!])), wallMs);
+    const byName = new Map(names.map((name, i) => [name, states[i]!]));
+    const run = job.run(byName, wallMs);
+    if (run !== undefined && job.room === 'refused') registers.requireRoom(byName, run.writes);
+    return run;
   }
 
   async #snapshotOf(job: Job<unknown>): Promise<TimedStates> {

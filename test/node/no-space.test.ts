@@ -5,6 +5,7 @@ import { type Resource, Space, type SpaceLevel } from '../../src/storage/space.j
 import { Cluster } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';
 import { RespClient } from '../support/resp-client.js';
+import { add, bytes, sessionOn } from '../transactions/rig.js';
 
 const ALL = ['a', 'b', 'c'];
 
@@ -162,4 +163,45 @@ t.test('a write that only some replicas refuse is reported as indeterminate', as
     definite: false,
     message: /out of disk space/,
   });
+});
+
+for (const resource of ['disk', 'memory'] as const)
+  for (const level of ['short', 'exhausted'] as const)
+    t.test(
+      `with ${resource} ${level} everywhere, a transaction passes unless its result grows`,
+      async (t) => {
+        const { cluster, redis } = await clusterWithKeys();
+        await redis.lines('RPUSH list a b');
+        await report(cluster, ALL, resource, level);
+        const exec = async (...lines: string[]) => (await redis.lines('MULTI', ...lines, 'EXEC')).at(-1);
+        t.matchStrict(await exec('DEL one', 'SET new v'), /OOM node [abc] is out of/);
+        t.equal(await exec('DEL new', 'DEL other'), '[:0, :0]');
+        t.strictSame(cluster.storedValues('new'), ['', '', ''], 'neither leaves a tombstone');
+        await redis.lines('WATCH watched');
+        t.equal(await exec('DEL one', 'DEL missing', 'EXPIRE three 100'), '[:1, :0, :1]');
+        t.equal(await redis.run('EVAL', `return redis.call('DEL', 'two', 'undeclared')`, '0'), ':1');
+        t.strictSame(await redis.lines('LMPOP 2 empty list LEFT'), ['["list", ["a"]]']);
+        await cluster.run(100);
+        for (const key of ['one', 'two']) t.strictSame(cluster.storedValues(key), ['-', '-', '-']);
+      },
+    );
+
+t.test('a transaction that grows only once it has locked its keys is refused', async (t) => {
+  const { cluster } = await clusterWithKeys();
+  await report(cluster, ALL, 'memory', 'short');
+  let runs = 0;
+  const changing = sessionOn(cluster, 'a').transact({
+    keys: ['one', 'new'].map(bytes),
+    run: (view) => add(view, runs++ === 0 ? 'one' : 'new', 1),
+  });
+  await t.rejects(cluster.until(changing), { code: 'NO_SPACE', definite: true });
+  t.equal(runs, 2);
+});
+
+t.test('transactions do not grow a single full replica', async (t) => {
+  const { cluster, redis } = await clusterWithKeys();
+  await report(cluster, ['c'], 'disk', 'exhausted');
+  await redis.lines('MULTI', 'SET new v', 'DEL one', 'EXEC');
+  await cluster.run(100);
+  t.strictSame(cluster.storedValues('new'), ['v', 'v', '']);
 });

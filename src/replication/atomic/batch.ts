@@ -242,8 +242,8 @@ function attempt(
   try {
     const apply = () => operation.apply(found, step.nowMs);
     const state = operation.isPaced === true ? work.attempt(ticket, apply) : apply();
-    if (state === POSTPONED) return state;
-    return (state === undefined ? undefined : step.noRoom?.(found, state)) ?? state;
+    if (state === POSTPONED || state === undefined || operation.skipsRoomCheck === true) return state;
+    return step.noRoom?.(found, state) ?? state;
   } catch (error) {
     if (error instanceof KvError) return error;
     throw error;
