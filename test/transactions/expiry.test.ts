@@ -109,7 +109,7 @@ t.test('the time of a snapshot is before the expiry of every key that it finds',
 });
 
 for (const [command, afterExpiry, expected] of [
-  ['MGET', 'PING', '["new", nil]'],
+  ['MGET', 'PING', '["new", $-1]'],
   ['MGET', 'APPEND y z', '["new", "z"]'],
   ['EXISTS', 'PING', ':1'],
 ] as const)
@@ -138,7 +138,7 @@ t.test('MGET finds all or none of the keys to which a transaction gave one expir
       () => ask(a, 'MGET', 'x', 'y'),
       () => firstPass.proceed(),
     ),
-    '[nil, nil]',
+    '[$-1, $-1]',
   );
 });
 
