@@ -69,12 +69,12 @@ async function runUntil(cluster: Cluster, condition: () => boolean): Promise<voi
 t.test('a new cluster starts at the highest level, and every member guards its storage', async (t) => {
   const cluster = new Cluster();
   await cluster.until(cluster.start('a'));
-  t.strictSame([storedConfig(cluster, 'a')?.epoch, levels(cluster, ['a'])], [1, [6]]);
+  t.strictSame([storedConfig(cluster, 'a')?.epoch, levels(cluster, ['a'])], [1, [7]]);
   for (const name of ['b', 'c']) await cluster.until(cluster.start(name));
   await cluster.settled();
-  t.strictSame(levels(cluster), [6, 6, 6]);
+  t.strictSame(levels(cluster), [7, 7, 7]);
   t.strictSame(guarded(cluster), ['a', 'b', 'c']);
-  const expected = { current: 6, supported: 6, stored: 6, hold: false, heldBackBy: [] };
+  const expected = { current: 7, supported: 7, stored: 7, hold: false, heldBackBy: [] };
   t.strictSame((await cluster.status('b')).featureLevel, expected);
 });
 
@@ -127,12 +127,12 @@ t.test('a member guards its storage at LEVEL_PREPARE, unless it is held or lacks
   const prepare = async (level: unknown) =>
     brief(await cluster.until((await impostor(cluster)).call(LEVEL_PREPARE, { level })));
   cluster.crash('c');
-  t.equal(await prepare(6), 'BAD_REQUEST!');
-  await restartAs(cluster, 'a', NEW);
   t.equal(await prepare(7), 'BAD_REQUEST!');
+  await restartAs(cluster, 'a', NEW);
+  t.equal(await prepare(8), 'BAD_REQUEST!');
   t.equal(await prepare('two'), 'BAD_REQUEST!');
   t.strictSame(guarded(cluster), []);
-  await prepare(6);
+  await prepare(7);
   t.strictSame([levels(cluster), guarded(cluster)], [[1, 1, 1], ['a']]);
 });
 
@@ -201,7 +201,7 @@ t.test('a replaced disk is refused with an older version, and guarded with this 
   t.strictSame(
     [levels(cluster), guarded(cluster)],
     [
-      [6, 6, 6],
+      [7, 7, 7],
       ['a', 'b', 'c'],
     ],
   );
@@ -220,7 +220,7 @@ t.test('an older version on a backup from before the rise gets no link in either
   await restartAs(cluster, 'b', OLD);
   await cluster.run(LONG_MS);
   const links = cluster.log.slice(sinceLine).filter((line) => /^[ac] info peer connected/.test(line));
-  t.strictSame([links, levels(cluster)], [[], [6, 1, 6]]);
+  t.strictSame([links, levels(cluster)], [[], [7, 1, 7]]);
   const hello = {
     protocol: 1,
     role: 'peer',

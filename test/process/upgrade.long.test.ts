@@ -61,7 +61,7 @@ await testWithRelease(
     t.equal((await downgraded.program.ended()).code, 1, 'the release refuses the data directory');
     t.matchStrict(downgraded.program.stderr, /feature level/, 'and its message names the feature level');
     await cluster.start('n1', CURRENT);
-    t.strictSame(await levelsOf(cluster, ['n1']), [6], 'this build still opens the directory');
+    t.strictSame(await levelsOf(cluster, ['n1']), [7], 'this build still opens the directory');
   },
 );
 

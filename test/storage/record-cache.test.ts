@@ -2,7 +2,7 @@ import t from 'tap';
 import { viewOf } from '../../src/base/bytes.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { RecordCache } from '../../src/storage/record-cache.js';
-import { RECORD_HEADER_BYTES_MAX } from '../../src/version/record.js';
+import { RECORD_PREFIX_BYTES } from '../../src/version/record.js';
 import { RecordRef } from '../../src/version/record-ref.js';
 import { fc } from '../support/fast-check.js';
 
@@ -86,14 +86,14 @@ t.test('a record is replaced, in place when its size is the same', async (t) => 
 });
 
 t.test('of a record that is too long the head stays, in place of what the key had before', async (t) => {
-  const cache = new RecordCache({ bytes: 4096, recordBytesMax: 30 });
+  const cache = new RecordCache({ bytes: 4096, recordBytesMax: RECORD_PREFIX_BYTES });
   const long = 'the first twenty-five bytes, and what follows them';
   t.ok(put(cache, keyOf('a'), bytesOf('short'), 1, 0));
   t.equal(put(cache, keyOf('a'), bytesOf(long), 2, 0), false);
-  t.equal(shown(cache, keyOf('a')), long.slice(0, RECORD_HEADER_BYTES_MAX));
+  t.equal(shown(cache, keyOf('a')), long.slice(0, RECORD_PREFIX_BYTES));
   t.ok(cache.isHeaderOnly(find(cache, keyOf('a'))));
   // A whole one of the same length takes its place.
-  t.ok(put(cache, keyOf('a'), bytesOf(long.slice(0, RECORD_HEADER_BYTES_MAX)), 3, 0));
+  t.ok(put(cache, keyOf('a'), bytesOf(long.slice(0, RECORD_PREFIX_BYTES)), 3, 0));
   t.notOk(cache.isHeaderOnly(find(cache, keyOf('a'))));
   t.equal(cache.count, 1);
   t.equal(put(new RecordCache({ bytes: 64, recordBytesMax: 1000 }), keyOf('a'), new Uint8Array(64)), false);
@@ -251,7 +251,7 @@ class Model {
     const isWhole = put(this.#cache, this.#keys[key]!, bytesOf(record), seq, this.#committedSeq);
     const isHead = length > RECORD_BYTES_MAX && peekHandle(this.#cache, this.#keys[key]!) >= 0;
     if (isHead && isWhole) throw new Error(`a record of ${length} bytes was taken whole`);
-    const held = isHead ? record.slice(0, RECORD_HEADER_BYTES_MAX) : record;
+    const held = isHead ? record.slice(0, RECORD_PREFIX_BYTES) : record;
     if (isWhole || isHead) this.#held.set(key, { record: held, seq, isHead });
     else this.#held.delete(key);
     if (!isWhole && !isHead) this.refusals++;

@@ -183,7 +183,7 @@ t.test('the feature level is shown with the members that hold it back', async (t
     text.split('\n').filter((line) => line.startsWith('quoral_feature_level')),
     [
       'quoral_feature_level 1',
-      'quoral_feature_level_supported 6',
+      'quoral_feature_level_supported 7',
       'quoral_feature_level_held_back{member="a",reason="held"} 1',
     ],
   );
