@@ -1,6 +1,7 @@
 /** What must hold after every run. One checker, one promise. */
 
 import { findViolation, type Operation } from '../support/linearizability.js';
+import { withExpiryWindows } from '../support/transaction-history.js';
 import { findBackupProblems } from './checkers/backups.js';
 import { findGrowth } from './checkers/growth.js';
 import { findLostWrites } from './checkers/lost-writes.js';
@@ -93,8 +94,9 @@ const backups: Checker = {
 
 const serializability: Checker = {
   name: 'serializability',
-  check({ transactions, backups }) {
-    const problems = [...findUnserializable(transactions), ...findFracturedReads(transactions, GROUPS)];
+  check({ transactions, backups, hasClockSkew }) {
+    const timed = hasClockSkew ? transactions : withExpiryWindows(transactions);
+    const problems = [...findUnserializable(timed), ...findFracturedReads(transactions, GROUPS)];
     // Every later backup would repeat a violation.
     return problems.length > 0
       ? problems

@@ -49,6 +49,8 @@ export interface FinishedRun extends Circumstances {
   readonly sightings: ReadonlyMap<string, readonly Sighting[]>;
   /** All operations on the keys that transactions use. */
   readonly transactions: readonly RecordedTransaction[];
+  /** Some node's wall clock was wrong at some time, so a value may have expired early or late. */
+  readonly hasClockSkew: boolean;
   readonly glimpses: readonly Glimpse[];
   /** Intents and transaction records that outlasted the load, a sentence each. */
   readonly unresolved: readonly string[];

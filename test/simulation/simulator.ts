@@ -78,10 +78,11 @@ const RETRY_MS = 200;
 /** Most requests may have less time than they need. */
 const PREPARING_TRIES_MAX = 100;
 const CLIENT_PATIENCE_MS = 120_000;
+const CLOCK_FAULTS = ['skew', 'drift', 'jump'];
 /** Faults after which every replica still has what it had. Any other may make one forget. */
 const KEEPING: ReadonlySet<string> = new Set([
   ...['slow-link', 'reset', 'torn', 'one-way', 'cut', 'halves', 'ring', 'bridge', 'isolate', 'swizzle'],
-  ...['crash', 'stop', 'pause', 'slow-node', 'slow-disk', 'skew', 'drift', 'jump'],
+  ...['crash', 'stop', 'pause', 'slow-node', 'slow-disk', ...CLOCK_FAULTS],
 ]);
 
 /** Runs one seed. Never rejects: what goes wrong is a failure. */
@@ -242,6 +243,7 @@ class Simulation {
       weakReads: this.#history.weakReads,
       sightings: this.#history.sightings,
       transactions: this.#history.transactions,
+      hasClockSkew: this.#nemesis!.strikes.some(({ fault }) => CLOCK_FAULTS.includes(fault)),
       glimpses: this.#history.glimpses,
       unresolved: [...unresolved, ...(transactions === undefined ? [] : findProvisional(cluster))],
       scans: this.#history.scans,

@@ -8,6 +8,7 @@ import {
   accessesOf,
   type Instruction,
   keysOf,
+  LEASE,
   type Program,
   type Result,
   runOptimistically,
@@ -33,9 +34,11 @@ for i, line in ipairs(ARGV) do
 end
 return replies`;
 
-/** A single instruction is always plain. So are half of the snapshots of accounts: MGET is a snapshot only without plain writes. */
+/** A single instruction is always plain. So are half of the snapshots of accounts and leases: MGET is a snapshot only without plain writes. */
 export function drawRedisForm(program: Program, random: Random): RedisForm {
-  const mayUseMget = program.every(({ kind, key }) => kind === 'get' && key.startsWith(ACCOUNT));
+  const mayUseMget = program.every(
+    ({ kind, key }) => kind === 'get' && (key.startsWith(ACCOUNT) || key.startsWith(LEASE)),
+  );
   if (program.length === 1 || (mayUseMget && random.below(2) === 0)) return 'plain';
   return TRANSACTION_FORMS[random.below(TRANSACTION_FORMS.length)]!;
 }

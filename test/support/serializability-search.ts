@@ -2,13 +2,14 @@
  * The best-first search for a serial order of transactions (Wing and Gong 1993), with the memo of Lowe (2017).
  * A transaction is *available* when no unplaced one returned before its call. Four rules keep the search small:
  *
- * 1. An available read-only transaction that matches the store is placed without a choice.
+ * 1. An available read-only transaction that matches the store is placed without a choice, unless that closes an expiry window.
  * 2. Indeterminate transactions are tried late, and of identical ones only the earliest. One that is used without need
  *    may be missed much later, and the search would have to go all the way back.
  * 3. A position is skipped if it was reached before with a subset of its indeterminate transactions.
  * 4. A write is taken back at once if it makes one of the key's next reads impossible.
  *
- * A value expires only when a transaction accesses it, because an earlier expiry looks the same.
+ * A value expires only when a transaction accesses it, because an earlier expiry looks the same. Each transaction is
+ * placed at the earliest possible time. It cannot find a value after its expiry window, or miss it before.
  */
 import { assert } from '../../src/base/errors.js';
 import {
@@ -55,8 +56,13 @@ interface KeyIndex {
   hasIncrements: boolean;
 }
 
-interface Position {
+interface Moment {
   readonly store: Store;
+  /** Of the last placed transaction. */
+  readonly time: number;
+}
+
+interface Position extends Moment {
   /** The available acknowledged transactions. Every other one before index `next` is placed. */
   readonly available: readonly Entry[];
   readonly next: number;
@@ -74,6 +80,8 @@ export class SerializabilitySearch {
   readonly #indeterminate: Entry[] = [];
   readonly #keyNames: string[];
   readonly #keys: KeyIndex[];
+  /** The ends of all expiry windows, in order. */
+  readonly #deadlines: number[];
   readonly #valueIds = new Map<string, number>();
   readonly #visited = new Map<string, bigint[]>();
   /** What is left to try, by score. */
@@ -119,12 +127,16 @@ export class SerializabilitySearch {
       entry.twin = twins.get(text);
       twins.set(text, entry);
     }
+    this.#deadlines = this.#keys
+      .flatMap(({ writes }) => writes.map(({ content }) => deadlineOf(content)))
+      .filter(Number.isFinite)
+      .sort((a, b) => a - b);
     for (const { reads } of this.#keys) reads.sort((a, b) => returnOf(a.entry) - returnOf(b.entry));
   }
 
   run(): Verdict {
     const store = this.#keys.map(() => NO_CONTENT);
-    this.#expand({ store, ...this.#refill([], 0), used: 0n, score: 0 });
+    this.#expand({ store, time: -Infinity, ...this.#refill([], 0), used: 0n, score: 0 });
     while (depthOf(this.#furthest!.position) < this.#acknowledged.length) {
       if (this.#tasks.size === 0) return this.#verdict('violation');
       if (this.#stepsLeft < 0) return this.#verdict('undecided');
@@ -159,34 +171,39 @@ export class SerializabilitySearch {
 
   /** Schedules each transaction that may be next. Of equal scores, the task that was scheduled last runs first. */
   #expand(position: Position): void {
-    const { available, store, score } = position;
+    const { available, store, time, score } = position;
     if (this.#furthest === undefined || depthOf(position) > depthOf(this.#furthest.position))
       this.#furthest = { position, suspects: new Set(available) };
-    const free = available.find((entry) => entry.isReadOnly && matches(entry, store));
+    const deadline = this.#nextDeadline(time);
+    const free = available.find(
+      (entry) => entry.isReadOnly && entry.transaction.calledAt <= deadline && matches(entry, position),
+    );
     if (free !== undefined) {
-      this.#schedule(score + 1, () => this.#place(free, position, [store]));
+      this.#schedule(score + 1, () =>
+        this.#place(free, position, [{ store, time: Math.max(time, free.transaction.calledAt) }]),
+      );
       return;
     }
     if (!this.#visit(position)) return;
     for (const entry of available.toSorted((a, b) => returnOf(b) - returnOf(a)))
-      this.#schedule(score + 1, () => this.#place(entry, position, storesAfter(entry, store)));
+      this.#schedule(score + 1, () => this.#place(entry, position, momentsAfter(entry, position)));
     this.#schedule(score - INDETERMINATE_COST, () => {
       for (const entry of this.#indeterminate) {
         if (entry.transaction.calledAt > position.horizon) break;
         if (!isPlaced(entry, position) && (entry.twin === undefined || isPlaced(entry.twin, position)))
-          this.#place(entry, position, storesAfter(entry, store));
+          this.#place(entry, position, momentsAfter(entry, position));
       }
     });
   }
 
-  #place(entry: Entry, from: Position, stores: readonly Store[]): void {
+  #place(entry: Entry, from: Position, moments: readonly Moment[]): void {
     this.#stepsLeft--;
     const isAcknowledged = entry.transaction.outcome === 'ok';
-    for (const store of stores) {
+    for (const { store, time } of moments) {
       const others = from.available.filter((other) => other !== entry);
       const used = isAcknowledged ? from.used : from.used | bitOf(entry);
       const score = from.score + (isAcknowledged ? 1 : -INDETERMINATE_COST);
-      const position = { store, ...this.#refill(others, from.next), used, score };
+      const position = { store, time, ...this.#refill(others, from.next), used, score };
       let blocked: Entry | undefined;
       for (const key of entry.byKey.keys())
         if (store[key] !== from.store[key]) blocked ??= this.#impossibleRead(key, position);
@@ -208,13 +225,19 @@ export class SerializabilitySearch {
     return { available, next, horizon };
   }
 
+  /** Times with the same next deadline allow the same orders. */
+  #nextDeadline(time: number): number {
+    return this.#deadlines.find((deadline) => deadline >= time) ?? Infinity;
+  }
+
   /** Rule 3. The available transactions determine which acknowledged ones are placed. @returns false to skip. */
-  #visit({ store, available, used }: Position): boolean {
-    const contents = store.map(({ value, mayExpire }) => {
+  #visit({ store, time, available, used }: Position): boolean {
+    const contents = store.map(({ value, mayExpire, window }) => {
       if (!this.#valueIds.has(value)) this.#valueIds.set(value, this.#valueIds.size);
-      return 2 * this.#valueIds.get(value)! + Number(mayExpire);
+      const id = 2 * this.#valueIds.get(value)! + Number(mayExpire);
+      return window === undefined ? id : `${id}:${window.from}:${window.to}`;
     });
-    const name = `${available.map(({ id }) => id)} ${contents}`;
+    const name = `${available.map(({ id }) => id)} ${contents} ${this.#nextDeadline(time)}`;
     const earlier = this.#visited.get(name) ?? [];
     if (earlier.some((other) => (other & used) === other)) return false;
     this.#visited.set(name, [...earlier.filter((other) => (other & used) !== used), used]);
@@ -283,24 +306,37 @@ function canBecome(content: KeyContent, value: string, { hasAppends }: KeyIndex)
   return value === content.value || (content.mayExpire && value === '');
 }
 
-function matches({ byKey }: Entry, store: Store): boolean {
-  for (const [key, accesses] of byKey) if (applyAll(store[key]!, accesses) === undefined) return false;
+function deadlineOf({ window }: KeyContent): number {
+  return window?.to ?? Infinity;
+}
+
+function matches({ byKey }: Entry, { store, time }: Moment): boolean {
+  for (const [key, accesses] of byKey)
+    if (deadlineOf(store[key]!) < time || applyAll(store[key]!, accesses) === undefined) return false;
   return true;
 }
 
 /** Every store that the transaction can leave: several if values may have expired, none if its results do not fit. */
-function storesAfter({ byKey }: Entry, before: Store): Store[] {
-  let stores = [before];
+function momentsAfter({ byKey, transaction }: Entry, before: Position): Moment[] {
+  let moments = [
+    { store: before.store, time: Math.max(before.time, transaction.calledAt), latest: before.horizon },
+  ];
   for (const [key, accesses] of byKey) {
-    const content = before[key]!;
+    const content = accesses[0]!.kind === 'write' ? NO_CONTENT : before.store[key]!;
     const kept = applyAll(content, accesses);
-    const expired =
-      content.mayExpire && accesses[0]!.kind !== 'write' ? applyAll(NO_CONTENT, accesses) : undefined;
-    const outcomes = [kept, expired].filter((outcome) => outcome !== undefined);
-    stores = stores.flatMap((store) => outcomes.map((outcome) => store.with(key, outcome)));
-    if (stores.length === 0) break;
+    const expired = content.mayExpire ? applyAll(NO_CONTENT, accesses) : undefined;
+    const [from, to] = [content.window?.from ?? -Infinity, deadlineOf(content)];
+    moments = moments.flatMap(({ store, time, latest }) => [
+      ...(kept === undefined || to < time
+        ? []
+        : [{ store: store.with(key, kept), time, latest: Math.min(latest, to) }]),
+      ...(expired === undefined || from > latest
+        ? []
+        : [{ store: store.with(key, expired), time: Math.max(time, from), latest }]),
+    ]);
+    if (moments.length === 0) break;
   }
-  return stores;
+  return moments;
 }
 
 function applyAll(before: KeyContent, accesses: readonly Access[]): KeyContent | undefined {

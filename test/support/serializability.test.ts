@@ -10,6 +10,8 @@ import {
   type KeyContent,
   NO_CONTENT,
   type Transaction,
+  withExpiryWindows,
+  writeOf,
 } from './transaction-history.js';
 
 const read = (key: string, value: string): Access => ({ kind: 'read', key, value });
@@ -134,6 +136,20 @@ t.test('illegal histories are violations', async (t) => {
     t.equal(checkSerializability(history).kind, 'violation', name);
 });
 
+t.test('without clock skew, an expiry is seen neither late nor early', async (t) => {
+  const lease = ok(0, 1, writeOf('a', '1', 10), writeOf('c', '1', 20));
+  const histories = {
+    'a late read': [ok(15, 16, read('a', '1'))],
+    'an early expiry': [ok(5, 6, read('a', ''))],
+    'a lease beside a later write': [ok(15, 16, write('b', '1')), ok(2, 30, read('a', '1'), read('b', '1'))],
+    'a lease beside a later expiry': [ok(2, 30, read('a', '1'), read('c', ''))],
+  };
+  for (const [name, rest] of Object.entries(histories)) {
+    t.equal(checkSerializability([lease, ...rest]).kind, 'serializable', `${name}, with skew`);
+    t.equal(checkSerializability(withExpiryWindows([lease, ...rest])).kind, 'violation', name);
+  }
+});
+
 t.test('a report names the transactions that conflict', async (t) => {
   t.matchStrict(
     findSerializabilityProblem(ILLEGAL['a snapshot shows half a transaction']!),
@@ -174,7 +190,7 @@ function randomHistory(
       const choices = [
         ...Array<Access>(4).fill(read(key, content.value)),
         write(key, `v${at};`),
-        random.below(2) === 0 ? write(key, '') : expiring(key, `v${at};`),
+        random.below(2) === 0 ? write(key, '') : writeOf(key, `v${at};`, 1 + (at % 3)),
         append(key, mark),
         append(key, mark, isUnknown ? undefined : content.value.length + mark.length),
       ];
@@ -190,19 +206,29 @@ function randomHistory(
 }
 
 /** The definition, without any shortcut: at each point a value expires, or a transaction is next. */
-function hasOrder(left: readonly Transaction[], store: ReadonlyMap<string, KeyContent>): boolean {
+function hasOrder(
+  left: readonly Transaction[],
+  store: ReadonlyMap<string, KeyContent>,
+  time = -Infinity,
+): boolean {
   if (left.every(({ outcome }) => outcome !== 'ok')) return true;
-  for (const [key, { mayExpire }] of store)
-    if (mayExpire && hasOrder(left, new Map(store).set(key, NO_CONTENT))) return true;
+  for (const [key, { mayExpire, window }] of store)
+    if (
+      mayExpire &&
+      hasOrder(left, new Map(store).set(key, NO_CONTENT), Math.max(time, window?.from ?? time))
+    )
+      return true;
   return left.some((next) => {
-    if (left.some(({ returnedAt }) => returnedAt < next.calledAt)) return false;
+    const at = Math.max(time, next.calledAt);
+    if (left.some(({ returnedAt }) => returnedAt < at)) return false;
+    if ([...store.values()].some(({ window }) => window !== undefined && window.to < at)) return false;
     const after = new Map(store);
     for (const access of next.accesses) {
       const content = contentAfter(after.get(access.key) ?? NO_CONTENT, access);
       if (content === undefined) return false;
       after.set(access.key, content);
     }
-    return hasOrder(left.toSpliced(left.indexOf(next), 1), after);
+    return hasOrder(left.toSpliced(left.indexOf(next), 1), after, at);
   });
 }
 
@@ -210,11 +236,12 @@ t.test('it agrees with an exhaustive search on small histories with shuffled tim
   const random = new SeededRandom(1);
   const counts = { serializable: 0, violation: 0, undecided: 0 };
   const disagreements: Transaction[][] = [];
-  for (let i = 0; i < inLong(3000, 500); i++) {
-    const history = randomHistory(random, 7, 2, 0.3).map((each) => {
+  for (let i = 0; i < inLong(6000, 1000); i++) {
+    const shifted = randomHistory(random, 7, 2, 0.3).map((each) => {
       const shift = random.below(3) === 0 ? random.below(13) - 6 : 0;
       return { ...each, calledAt: each.calledAt + shift, returnedAt: each.returnedAt + shift };
     });
+    const history = i % 2 === 0 ? shifted : withExpiryWindows(shifted, 0);
     const { kind } = checkSerializability(history);
     counts[kind]++;
     if ((kind === 'serializable') !== hasOrder(history, new Map())) disagreements.push(history);

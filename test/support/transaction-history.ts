@@ -1,11 +1,23 @@
 /** The input and the result of the strict-serializability check, and the effect of an access on a key. */
 
+/** The earliest and the latest time at which a value expires. */
+export interface ExpiryWindow {
+  readonly from: number;
+  readonly to: number;
+}
+
 /** One step of a transaction on one key. The value '' stands for an absent key. */
 export type Access = { readonly key: string } & (
   | { readonly kind: 'read'; readonly value: string }
   | { readonly kind: 'exists'; readonly isPresent: boolean }
-  /** `mayExpire`: the key may become absent by itself, at any time until the next write. */
-  | { readonly kind: 'write'; readonly value: string; readonly mayExpire?: boolean }
+  /** `mayExpire`: the key may become absent by itself, until the next write: within `window`, or else at any time. */
+  | {
+      readonly kind: 'write';
+      readonly value: string;
+      readonly mayExpire?: boolean;
+      readonly ttlMs?: number;
+      readonly window?: ExpiryWindow;
+    }
   /** `length`: of the resulting value, if the reply gave it. */
   | { readonly kind: 'append'; readonly value: string; readonly length?: number }
   /** `result`: the resulting number, if the reply gave it. */
@@ -38,6 +50,7 @@ export type Verdict =
 export interface KeyContent {
   readonly value: string;
   readonly mayExpire: boolean;
+  readonly window?: ExpiryWindow | undefined;
 }
 
 export const NO_CONTENT: KeyContent = { value: '', mayExpire: false };
@@ -50,7 +63,11 @@ export function contentAfter(before: KeyContent, access: Access): KeyContent | u
     case 'exists':
       return (before.value !== '') === access.isPresent ? before : undefined;
     case 'write':
-      return { value: access.value, mayExpire: access.mayExpire === true && access.value !== '' };
+      return {
+        value: access.value,
+        mayExpire: access.mayExpire === true && access.value !== '',
+        window: access.window,
+      };
     case 'append': {
       const value = before.value + access.value;
       return (access.length ?? value.length) === value.length ? { ...before, value } : undefined;
@@ -62,6 +79,27 @@ export function contentAfter(before: KeyContent, access: Access): KeyContent | u
         : undefined;
     }
   }
+}
+
+/**
+ * For a run without clock skew: each TTL starts between the call and the return of its write.
+ * @param slackMs how far the nodes' clocks can differ from the history's. They round to milliseconds.
+ */
+export function withExpiryWindows<T extends Transaction>(history: readonly T[], slackMs = 1): T[] {
+  return history.map((transaction) => {
+    const { calledAt, outcome, returnedAt } = transaction;
+    const accesses = transaction.accesses.map((access): Access => {
+      if (access.kind !== 'write' || access.ttlMs === undefined) return access;
+      const to = outcome === 'ok' ? returnedAt + access.ttlMs + slackMs : Infinity;
+      return { ...access, window: { from: calledAt + access.ttlMs - slackMs, to } };
+    });
+    return { ...transaction, accesses };
+  });
+}
+
+/** @param ttlMs 0 for none. */
+export function writeOf(key: string, value: string, ttlMs = 0): Access {
+  return { kind: 'write', key, value, mayExpire: ttlMs > 0, ...(ttlMs > 0 && { ttlMs }) };
 }
 
 export function isWriting({ kind }: Access): boolean {
@@ -82,7 +120,7 @@ function describeAccess(access: Access): string {
     case 'exists':
       return `${head}=${access.isPresent}`;
     case 'write':
-      return `${head}=${access.value || 'absent'}${access.mayExpire === true ? ' with expiry' : ''}`;
+      return `${head}=${access.value || 'absent'}${access.mayExpire === true ? ` for ${access.ttlMs ?? 'some'} ms` : ''}`;
     case 'append':
       return `${head} ${access.value}${access.length === undefined ? '' : ` → ${access.length}`}`;
     case 'increment':

@@ -5,7 +5,7 @@
 import { unreachable } from '../../src/base/errors.js';
 import type { Random } from '../../src/ports/random.js';
 import { markOf } from './appends.js';
-import { type Access, contentAfter, type KeyContent } from './transaction-history.js';
+import { type Access, contentAfter, type KeyContent, writeOf } from './transaction-history.js';
 
 export type Instruction = { readonly key: string } & (
   | { readonly kind: 'get' | 'delete' }
@@ -21,6 +21,8 @@ export type Result = string | number;
 
 /** The prefix of keys that only transfers write. */
 export const ACCOUNT = 'account';
+/** The prefix of keys that only {@link drawLease} writes. */
+export const LEASE = 'lease';
 
 const TTL_MS_MAX = 40;
 const AMOUNT_MAX = 1_000_000;
@@ -36,7 +38,7 @@ export function accessesOf(program: Program, results?: readonly Result[]): Acces
       case 'delete':
         return [{ kind: 'write', key, value: '' }];
       case 'set':
-        return [{ kind: 'write', key, value: instruction.value, mayExpire: instruction.ttlMs !== undefined }];
+        return [writeOf(key, instruction.value, instruction.ttlMs)];
       case 'append':
         return [{ ...instruction, ...(result === undefined ? {} : { length: Number(result) }) }];
       case 'increment':
@@ -102,6 +104,12 @@ export function drawUpdate(keys: readonly string[], name: string, random: Random
     const write = drawWrite(key, name, random);
     return choice === 1 ? [write] : [{ kind: 'get', key }, write];
   });
+}
+
+/** Overwrites all keys, and lets one of them expire. */
+export function drawLease(keys: readonly string[], name: string, random: Random): Program {
+  const [expiring, ttlMs] = [random.below(keys.length), 1 + random.below(TTL_MS_MAX)];
+  return keys.map((key, i) => ({ kind: 'set', key, value: name, ...(i === expiring && { ttlMs }) }));
 }
 
 export function drawWrite(key: string, name: string, random: Random): Instruction {

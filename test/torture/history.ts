@@ -1,5 +1,6 @@
 /** The record of every operation: what a client asked, when, and what it was told. */
 import { RecordedTransaction } from '../support/recorded-transaction.js';
+import { type Transaction, withExpiryWindows } from '../support/transaction-history.js';
 import type { Command, Reply } from './model.js';
 
 export type Outcome =
@@ -36,9 +37,20 @@ export class History {
   /** Operations that have ended. */
   count = 0;
   readonly #originMs = performance.now();
+  /** The range of the wall clock's offset from {@link nowMs}. It widens if the machine's clock is adjusted. */
+  readonly #offsetMs = { min: Infinity, max: -Infinity };
 
   nowMs(): number {
-    return performance.now() - this.#originMs;
+    const nowMs = performance.now() - this.#originMs;
+    const offsetMs = Date.now() - nowMs;
+    this.#offsetMs.min = Math.min(this.#offsetMs.min, offsetMs);
+    this.#offsetMs.max = Math.max(this.#offsetMs.max, offsetMs);
+    return nowMs;
+  }
+
+  /** {@link transactions} with the times of expiry: all nodes share this machine's clock. */
+  get timedTransactions(): Transaction[] {
+    return withExpiryWindows(this.transactions, 1 + this.#offsetMs.max - this.#offsetMs.min);
   }
 
   get operations(): Operation[] {

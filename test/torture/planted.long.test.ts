@@ -2,12 +2,18 @@
  * The transaction workloads and their check catch planted bugs. The nodes run in this process, from the modules that a planted bug
  * patches and not from the bundle.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { launchCluster } from '../../cli/embed/cluster.js';
 import { planCluster } from '../../cli/embed/options.js';
 import { Startup } from '../../cli/embed/startup.js';
+import { latin1 } from '../../src/base/bytes.js';
 import * as library from '../../src/client/index.js';
+import { ManyValues } from '../../src/gateway/redis/many-values.js';
+import { Coordinator } from '../../src/replication/coordinator.js';
+import { Steps } from '../../src/transactions/steps.js';
 import { until } from '../process/program.js';
+import { patch, undoAll } from '../simulation/planted/planted-bug.js';
 import { TRANSACTION_BUGS } from '../simulation/planted/transaction-bugs.js';
 import { closedWith } from '../support/embedded.js';
 import { checkSerializability, findSerializabilityProblem } from '../support/serializability.js';
@@ -17,9 +23,13 @@ import { awaitNoIntents } from './intents.js';
 import { Load } from './load.js';
 import { createTransactionWorkloads } from './transaction-workloads.js';
 
-const BUGS = ['read-only transaction makes no second pass', 'does not lock the keys that it only reads'].map(
-  (part) => TRANSACTION_BUGS.find(({ name }) => name.includes(part))!,
-);
+const BUGS = [
+  { part: 'read-only transaction makes no second pass', isSlow: false },
+  { part: 'does not lock the keys that it only reads', isSlow: false },
+  { part: 'evaluates expiry only as it locks', isSlow: true },
+  { part: 'expired form drops the mark', isSlow: true },
+].map(({ part, isSlow }) => ({ ...TRANSACTION_BUGS.find(({ name }) => name.includes(part))!, isSlow }));
+const SLOW_MS = 60;
 const INTERVAL_MS = 5;
 const COMMITS_MIN = 100;
 const CATCH_MS_MAX = 300_000;
@@ -44,14 +54,38 @@ async function historyOnce(t: Test, isConclusive: (history: History) => boolean)
   return history;
 }
 
-for (const { name, plant } of BUGS)
+/** Delays the locks and the MGET reads of one key in each group by more than a TTL, as a slow link does. */
+function slowDown(): () => void {
+  const [{ lock }, { get }] = [Steps.prototype, Coordinator.prototype];
+  const isSlow = (key: Uint8Array) => latin1(key).endsWith(':1');
+  return undoAll(
+    patch(Steps.prototype, {
+      async lock(key, ...rest) {
+        if (isSlow(key)) await sleep(SLOW_MS);
+        return lock.call(this, key, ...rest);
+      },
+    }),
+    patch(Coordinator.prototype, {
+      get(key, ...rest) {
+        if (!(rest[2] instanceof ManyValues && isSlow(key.key()))) return get.call(this, key, ...rest);
+        const copy = key.copy();
+        setTimeout(() => get.call(this, copy, ...rest), 2 * SLOW_MS);
+      },
+    }),
+  );
+}
+
+for (const { name, plant, isSlow } of BUGS)
   t.test(`planted: ${name}`, async (t) => {
     t.teardown(plant());
-    const isCaught = ({ transactions }: History) => checkSerializability(transactions).kind === 'violation';
+    if (isSlow) t.teardown(slowDown());
+    const isCaught = (history: History) =>
+      checkSerializability(history.timedTransactions).kind === 'violation';
     t.ok(isCaught(await historyOnce(t, isCaught)));
   });
 
 t.test('without a bug, every protocol commits, and the history is strictly serializable', async (t) => {
+  t.teardown(slowDown());
   const isConclusive = ({ transactions }: History) => {
     const commits = transactions.filter(
       ({ outcome, accesses }) => outcome === 'ok' && accesses.filter(isWriting).length > 1,
@@ -59,6 +93,6 @@ t.test('without a bug, every protocol commits, and the history is strictly seria
     const hasCommitted = (protocol: string) => commits.some(({ by }) => by.startsWith(protocol));
     return commits.length >= COMMITS_MIN && ['redis', 'library', 'http'].every(hasCommitted);
   };
-  const { transactions } = await historyOnce(t, isConclusive);
-  t.equal(findSerializabilityProblem(transactions), undefined);
+  const { timedTransactions } = await historyOnce(t, isConclusive);
+  t.equal(findSerializabilityProblem(timedTransactions), undefined);
 });

@@ -30,7 +30,7 @@ export function reportOf(run: Run, { seed, repeatCommand, hasTransactions }: Opt
       : [{ summary: 'aborted', problems: [abortReason] }];
   if (abortReason === undefined && hasTransactions)
     availability.push(checkTransactionErrors(transactions, episodes, period));
-  const unserializable = findSerializabilityProblem(transactions);
+  const unserializable = findSerializabilityProblem(history.timedTransactions);
   const summary = `${operations.length} operations on ${byKey.size} keys, ${history.pipelines.length} pipelines, ${episodes.length} faults; ${availability.map((each) => each.summary).join('; ')}`;
   const problems = [
     ...violations.map(({ key, reason }) => `${key}: ${reason}`),

@@ -2,9 +2,11 @@
 import {
   ACCOUNT,
   drawKeys,
+  drawLease,
   drawTransfer,
   drawUpdate,
   drawWrite,
+  LEASE,
   type Program,
   snapshotOf,
 } from '../support/transaction-program.js';
@@ -18,6 +20,7 @@ export function createTransactionWorkloads(intervalMs = INTERVAL_MS): Workload[]
   const workloads = [
     onGroup(ACCOUNT, ['redis', 'redis', 'library', 'http'], bank),
     onGroup('lists', ['redis', 'redis', 'redis', 'library', 'http'], lists),
+    onGroup(LEASE, ['redis', 'redis', 'library'], leases),
   ];
   return workloads.map((workload) => ({ ...workload, intervalMs }));
 }
@@ -52,6 +55,13 @@ function bank({ random }: Worker, accounts: readonly string[]): Program[] {
   if (choice < 2) return [snapshotOf(accounts)];
   if (choice === 2) return drawKeys(accounts, random).map((key) => snapshotOf([key]));
   return [drawTransfer(accounts, random)];
+}
+
+/** Overwrites of two keys of which one expires, and snapshots. */
+function leases(worker: Worker, keys: readonly string[]): Program[] {
+  const { random } = worker;
+  const pair = keys.slice(0, 2);
+  return [random.below(2) === 0 ? snapshotOf(pair) : drawLease(pair, worker.uniqueName(), random)];
 }
 
 /** Multi-key appends and overwrites, snapshots, and plain writes. The read after a plain write orders it before other transactions. */

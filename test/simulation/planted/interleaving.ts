@@ -16,6 +16,7 @@ import { Registers } from '../../../src/transactions/registers.js';
 import { Steps } from '../../../src/transactions/steps.js';
 import { BackupClient } from '../../support/backup-client.js';
 import { Cluster } from '../../support/cluster.js';
+import { withExpiryWindows } from '../../support/transaction-history.js';
 import type { TakenBackup } from '../checkers/backups.js';
 import {
   findFracturedReads,
@@ -121,8 +122,9 @@ export class Interleaving {
     );
   }
 
-  startMget(node: string): Promise<void> {
-    return this.#start(node, [], false, (port) => port.getMany(GROUP.keys));
+  /** @param isAtomic the script writes as in a `lease` group, so that MGET must return a snapshot. */
+  startMget(node: string, isAtomic = false): Promise<void> {
+    return this.#start(node, [], isAtomic, (port) => port.getMany(GROUP.keys));
   }
 
   /** Takes the cut of a backup. @returns a function that reads the backup. */
@@ -200,9 +202,10 @@ export class Interleaving {
     const unresolved = findProvisional(cluster);
     for (const key of GROUP.keys) await this.start('c', { kind: 'get', key });
     await cluster.until(Promise.all(this.#running));
+    const hasClockSkew = cluster.names.some((name) => cluster.machine(name).skewMs !== 0);
     return [
       ...unresolved,
-      ...findUnserializable(this.#history),
+      ...findUnserializable(hasClockSkew ? this.#history : withExpiryWindows(this.#history)),
       ...findFracturedReads(this.#history, [GROUP]),
       ...this.#backups.flatMap((backup) => findTornBackup(backup, this.#history, [GROUP])),
     ];

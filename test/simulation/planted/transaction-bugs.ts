@@ -3,13 +3,14 @@
 import { latin1 } from '../../../src/base/bytes.js';
 import { encodeValue } from '../../../src/collections/collection.js';
 import { ManyValues } from '../../../src/gateway/redis/many-values.js';
+import { LASTING_MARKS_LEVEL } from '../../../src/membership/feature-level.js';
 import { BackupIntents } from '../../../src/node/serving/backup-intents.js';
 import { ABSENT, type KeyState, KeyView } from '../../../src/ops/key-view.js';
 import { BlockedRequests } from '../../../src/replication/coordinator/blocked-requests.js';
 import { Coordinator } from '../../../src/replication/coordinator.js';
 import { Attempt } from '../../../src/transactions/attempt.js';
 import { decodeIntent } from '../../../src/transactions/intent.js';
-import type { Registers } from '../../../src/transactions/registers.js';
+import { Registers } from '../../../src/transactions/registers.js';
 import { Resolver } from '../../../src/transactions/resolver.js';
 import { copyOf, Snapshot } from '../../../src/transactions/snapshot.js';
 import { Steps } from '../../../src/transactions/steps.js';
@@ -30,14 +31,14 @@ import { type HeldStep, type Interleaving, interleaved } from './interleaving.js
 import { type PlantedBug, patch, simulated, undoAll } from './planted-bug.js';
 
 const { begin, lock, commit, release } = Steps.prototype;
-const { lockAll, validate, settle, cleanUp } = Attempt.prototype;
+const { lockAll, expire, validate, settle, cleanUp } = Attempt.prototype;
 const { pass } = Snapshot.prototype;
 const { sweep } = Resolver.prototype;
 const { write } = KeyView.prototype;
 const { onRead } = ManyValues.prototype;
 
 const get = (key: string): Step => ({ kind: 'get', key });
-const set = (key: string, name: string): Step => ({ kind: 'set', key, value: `${name};`, ttlMs: 0 });
+const set = (key: string, name: string, ttlMs = 0): Step => ({ kind: 'set', key, value: `${name};`, ttlMs });
 const append = (key: string, name: string): Step => ({ kind: 'append', key, value: markOf(name) });
 const appendBoth = (name: string): Step[] => [append('x', name), append('y', name)];
 
@@ -370,6 +371,49 @@ const markDropped = bug(
     }),
 );
 
+/** `x` expires after a transaction has locked it. Then `y` is written, before the transaction locks that. */
+async function expiryBetweenLocks(run: Interleaving): Promise<void> {
+  await run.start('a', set('x', 'v1', 150));
+  const lockY = run.hold('lock', 'y');
+  await run.start('a', get('x'), get('y'), append('y', 'v2'));
+  await run.start('b', set('y', 'v3'));
+  await lockY.proceed();
+}
+
+const expiryPerLock = bug(
+  'a transaction evaluates expiry only as it locks each key',
+  expiryBetweenLocks,
+  () => patch(Attempt.prototype, { expire() {} }),
+);
+
+const expiryNotCommitted = bug(
+  'a transaction does not commit an expiry that it has seen',
+  (run) => {
+    run.cluster.skew('c', -60_000);
+    return expiryBetweenLocks(run);
+  },
+  () =>
+    patch(Attempt.prototype, {
+      expire(nowMs) {
+        expire.call(this, nowMs);
+        this.expired.clear();
+      },
+    }),
+);
+
+const expiryDropsMark = bug(
+  'the expired form drops the mark of a transaction',
+  async (run) => {
+    await run.start('a', set('x', 'v1'));
+    await run.start('a', set('y', 'v2'));
+    const readY = run.hold('get', 'y');
+    await run.startMget('b', true);
+    await run.start('a', set('x', 'v3'), set('y', 'v3', 50));
+    await readY.proceed();
+  },
+  () => patch(Registers.prototype, { featureLevel: LASTING_MARKS_LEVEL - 1 }),
+);
+
 const backupAsksCluster = bug(
   'a backup resolves an intent from the live transaction record, not from its cut',
   async (run) => {
@@ -500,6 +544,9 @@ export const TRANSACTION_BUGS: readonly PlantedBug[] = [
   singlePass,
   mgetSinglePass,
   markDropped,
+  expiryPerLock,
+  expiryNotCommitted,
+  expiryDropsMark,
   backupAsksCluster,
   sweepsOnlyRecords,
   rewriteDropsFlag,

@@ -5,10 +5,11 @@ import { describeTransaction } from '../../support/transaction-history.js';
 import { pick, shuffled } from '../fault.js';
 import type { Values } from '../values.js';
 import type { WorkloadContext } from '../workload.js';
-import type { Group } from './groups.js';
+import { type Group, hasSingleKeyWrites } from './groups.js';
 import { isFailure, type Outcome, recordOf, type Step, type TransactionPort } from './port.js';
 
-const TTL_MS_MAX = 1500;
+/** A short TTL ends during the next transaction. */
+const TTL_MS_MAX = [100, 1500] as const;
 /** The values of lists and ledgers are long, and differ at their ends. */
 const LONG_VALUE = /=[^\s,]{40,}?([^\s,]{30})(?=[,\]])/g;
 
@@ -41,7 +42,7 @@ export class TransactionClient {
     if (choice === 0) return this.#runAlone({ kind: 'get', key: keys[0]! });
     if (choice === 1) return this.#getMany(group, keys);
     if (choice === 2) return this.#transact('snapshot', keys.map(get));
-    if (choice < 6 && group.kind !== 'bank')
+    if (choice < 6 && hasSingleKeyWrites(group))
       return this.#runAlone(this.#write(group, keys[0]!, this.#values.next()));
     return this.update(group, keys);
   }
@@ -50,6 +51,7 @@ export class TransactionClient {
   update(group: Group, keys = group.keys): Promise<Outcome> {
     const name = this.#values.next();
     if (group.kind === 'bank') return this.#transact('transfer', this.#transfer(group, name));
+    if (group.kind === 'lease') return this.#transact('lease', this.#lease(keys, name));
     // Each key is read, written, or both. Reads come first, because WATCH cannot read a transaction's own writes.
     const roles = keys.map((_, i) => this.#random.below(i === 0 ? 2 : 3));
     const reads = keys.filter((_, i) => roles[i]! > 0).map(get);
@@ -77,6 +79,17 @@ export class TransactionClient {
     ];
   }
 
+  #lease(keys: readonly string[], name: string): Step[] {
+    const sets = keys.map(
+      (key, i): Step => ({ kind: 'set', key, value: `${name};`, ttlMs: i === 0 ? this.#ttlMs() : 0 }),
+    );
+    return [...keys.map(get), ...sets];
+  }
+
+  #ttlMs(): number {
+    return 1 + this.#random.below(pick(TTL_MS_MAX, this.#random));
+  }
+
   #write({ kind }: Group, key: string, name: string): Step {
     const choice = kind === 'list' ? 0 : this.#random.below(8);
     if (choice < 3) return { kind: 'append', key, value: markOf(name) };
@@ -85,7 +98,7 @@ export class TransactionClient {
       kind: 'set',
       key,
       value: `${name};`,
-      ttlMs: choice === 4 ? 1 + this.#random.below(TTL_MS_MAX) : 0,
+      ttlMs: choice === 4 ? this.#ttlMs() : 0,
     };
   }
 
@@ -100,7 +113,7 @@ export class TransactionClient {
 
   #getMany(group: Group, keys: readonly string[]): Promise<Outcome> {
     if (this.#port.getMany === undefined) return this.readAll(group);
-    return this.#record('mget', [], () => this.#port.getMany!(keys), group.kind === 'bank');
+    return this.#record('mget', [], () => this.#port.getMany!(keys), !hasSingleKeyWrites(group));
   }
 
   async #record(

@@ -3,10 +3,11 @@
 export interface Group {
   /**
    * - `bank`: accounts, then a ledger. Only transfers write them, so that even MGET must return a snapshot.
+   * - `lease`: each transaction overwrites both keys and lets one expire, so that MGET must return a snapshot too.
    * - `list`: appends only, by transactions and by atomic operations, so that a value shows all its writers.
    * - `mixed`: every kind of write, including blind writes, deletes and expiry.
    */
-  readonly kind: 'bank' | 'list' | 'mixed';
+  readonly kind: 'bank' | 'lease' | 'list' | 'mixed';
   readonly keys: readonly string[];
 }
 
@@ -18,4 +19,9 @@ export const GROUPS: readonly Group[] = [
   { kind: 'list', keys: ['txList0', 'txList1', 'txList2'] },
   { kind: 'mixed', keys: ['txA0', 'txA1'] },
   { kind: 'mixed', keys: ['txB0', 'txB1', 'txB2', 'txB3'] },
+  { kind: 'lease', keys: ['txLease0', 'txLease1'] },
 ];
+
+export function hasSingleKeyWrites({ kind }: Group): boolean {
+  return kind === 'list' || kind === 'mixed';
+}

@@ -1,6 +1,6 @@
 /** How a simulated client runs a transaction, whatever its protocol. */
 import type { Answer } from '../../support/frame-client.js';
-import type { Access } from '../../support/transaction-history.js';
+import { type Access, writeOf } from '../../support/transaction-history.js';
 import type { RecordedTransaction } from '../checkers/transactions.js';
 
 export type Step = { readonly key: string } & (
@@ -56,7 +56,7 @@ export function writesOf(step: Step): Access[] {
     case 'delete':
       return [{ kind: 'write', key, value: '' }];
     case 'set':
-      return [{ kind: 'write', key, value: step.value, mayExpire: step.ttlMs > 0 }];
+      return [writeOf(key, step.value, step.ttlMs)];
     case 'append':
     case 'increment':
       return [step];
