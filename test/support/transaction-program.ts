@@ -108,7 +108,7 @@ export function drawUpdate(keys: readonly string[], name: string, random: Random
 
 /** Overwrites all keys, and lets one of them expire. */
 export function drawLease(keys: readonly string[], name: string, random: Random): Program {
-  const [expiring, ttlMs] = [random.below(keys.length), 1 + random.below(TTL_MS_MAX)];
+  const [expiring, ttlMs] = [random.below(keys.length), drawTtlMs(random)];
   return keys.map((key, i) => ({ kind: 'set', key, value: name, ...(i === expiring && { ttlMs }) }));
 }
 
@@ -116,8 +116,12 @@ export function drawWrite(key: string, name: string, random: Random): Instructio
   const choice = random.below(10);
   if (choice < 5) return { kind: 'append', key, value: markOf(name) };
   if (choice < 8) return { kind: 'set', key, value: name };
-  if (choice < 9) return { kind: 'set', key, value: name, ttlMs: 1 + random.below(TTL_MS_MAX) };
+  if (choice < 9) return { kind: 'set', key, value: name, ttlMs: drawTtlMs(random) };
   return { kind: 'delete', key };
+}
+
+export function drawTtlMs(random: Random): number {
+  return 1 + random.below(TTL_MS_MAX);
 }
 
 /** Two or more of the keys, in random order. */

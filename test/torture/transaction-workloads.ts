@@ -4,6 +4,7 @@ import {
   drawKeys,
   drawLease,
   drawTransfer,
+  drawTtlMs,
   drawUpdate,
   drawWrite,
   LEASE,
@@ -21,6 +22,7 @@ export function createTransactionWorkloads(intervalMs = INTERVAL_MS): Workload[]
     onGroup(ACCOUNT, ['redis', 'redis', 'library', 'http'], bank),
     onGroup('lists', ['redis', 'redis', 'redis', 'library', 'http'], lists),
     onGroup(LEASE, ['redis', 'redis', 'library'], leases),
+    onGroup('expiring', ['redis', 'http'], expiring),
   ];
   return workloads.map((workload) => ({ ...workload, intervalMs }));
 }
@@ -62,6 +64,18 @@ function leases(worker: Worker, keys: readonly string[]): Program[] {
   const { random } = worker;
   const pair = keys.slice(0, 2);
   return [random.below(2) === 0 ? snapshotOf(pair) : drawLease(pair, worker.uniqueName(), random)];
+}
+
+/** One client reads a key as it expires, together with a key whose plain writes by the other client date the transaction. */
+function expiring(worker: Worker, keys: readonly string[]): Program[] {
+  const [lease, ticker, result] = keys as [string, string, string];
+  const value = worker.uniqueName();
+  // The read leaves the transaction time to validate between two writes.
+  if (worker.name.startsWith('http')) return [[{ kind: 'set', key: ticker, value }], snapshotOf([keys[3]!])];
+  return [
+    [{ kind: 'set', key: lease, value, ttlMs: drawTtlMs(worker.random) }],
+    [...snapshotOf([lease, ticker]), { kind: 'set', key: result, value }],
+  ];
 }
 
 /** Multi-key appends and overwrites, snapshots, and plain writes. The read after a plain write orders it before other transactions. */
