@@ -28,7 +28,7 @@ export class TcpConnection implements Connection {
     socket.on('error', (error) => {
       failure = error;
     });
-    socket.on('drain', () => handler.onDrain());
+    socket.on('drain', () => this.onDrain(handler));
     const onEnd = (): void => {
       // A socket that delivers 'data' events reads ahead, and reports the end while its handler still holds back input.
       if (socket.isPaused()) socket.once('resume', onEnd);
@@ -40,13 +40,16 @@ export class TcpConnection implements Connection {
     socket.resume();
   }
 
+  protected onDrain(handler: ConnectionHandler): void {
+    handler.onDrain();
+  }
+
   get bufferedBytes(): number {
     return this.socket?.writableLength ?? 0;
   }
 
   get unsentMark(): number {
-    const { _handle: handle } = (this.socket ?? {}) as { _handle?: { writeQueueSize?: number } | null };
-    return handle?.writeQueueSize ?? 0;
+    return unsentMarkOf(this.socket);
   }
 
   write(bytes: Uint8Array): boolean {
@@ -95,4 +98,16 @@ export function forwardData(socket: Socket, handler: ConnectionHandler): void {
   socket.on('data', (bytes: Buffer) => {
     if (!socket.destroyed) handler.onData(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length));
   });
+}
+
+interface WriteQueue {
+  readonly writeQueueSize?: number;
+  /** The TCP handle under a TLS handle. */
+  readonly _parent?: WriteQueue | null;
+}
+
+/** A TLS handle's queue shrinks only when a whole TCP write completes, so the TCP handle's queue counts too. */
+export function unsentMarkOf(socket: Socket | undefined): number {
+  const { _handle: handle } = (socket ?? {}) as { _handle?: WriteQueue | null };
+  return (handle?.writeQueueSize ?? 0) + (handle?._parent?.writeQueueSize ?? 0);
 }

@@ -14,15 +14,14 @@ const BINDING_LABEL = 'EXPORTER-Channel-Binding';
 const BINDING_BYTES = 32;
 /** Writes count as taken while less than this is buffered. It is at least Node's high-water mark, so 'drain' follows otherwise. */
 const TAKEN_BYTES_MAX = 64 * 1024;
-
-interface WriteQueue {
-  readonly writeQueueSize?: number;
-  /** The TCP handle under a TLS handle. */
-  readonly _parent?: WriteQueue | null;
-}
+/** A write is encrypted into a copy at once, so shared bytes are written in slices as the socket drains. */
+const SLICE_BYTES = 256 * 1024;
 
 export class TlsConnection extends TcpConnection {
   channelBinding: Uint8Array | undefined;
+  /** The rest of the shared bytes, and the writes behind them. While it is not empty, a 'drain' is due. */
+  readonly #queue: Uint8Array[] = [];
+  #queuedBytes = 0;
 
   override open(socket: Socket, handler: ConnectionHandler): void {
     const binding = (socket as TLSSocket).exportKeyingMaterial(BINDING_BYTES, BINDING_LABEL, Buffer.alloc(0));
@@ -33,13 +32,7 @@ export class TlsConnection extends TcpConnection {
 
   /** Callers wait for `onDrain` while this is above 0, so the small writes that end without one do not count. */
   override get bufferedBytes(): number {
-    return this.socket?.writableNeedDrain === true ? this.socket.writableLength : 0;
-  }
-
-  /** The TLS handle's queue shrinks only when a whole TCP write completes, so the TCP handle's queue counts too. */
-  override get unsentMark(): number {
-    const { _handle: handle } = (this.socket ?? {}) as { _handle?: WriteQueue | null };
-    return (handle?.writeQueueSize ?? 0) + (handle?._parent?.writeQueueSize ?? 0);
+    return this.socket?.writableNeedDrain === true ? this.socket.writableLength + this.#queuedBytes : 0;
   }
 
   /**
@@ -49,8 +42,45 @@ export class TlsConnection extends TcpConnection {
   override write(bytes: Uint8Array): boolean {
     const { socket } = this;
     if (socket === undefined || socket.destroyed) return true;
+    if (this.#queue.length > 0) return this.#enqueue(bytes);
     const isTaken = socket.writableLength + bytes.length < TAKEN_BYTES_MAX;
     socket.write(isTaken ? Buffer.from(bytes) : bytes);
     return isTaken;
+  }
+
+  writeShared(bytes: Uint8Array): boolean {
+    const isSmall = bytes.length <= SLICE_BYTES && this.bufferedBytes === 0;
+    if (isSmall || this.socket?.writable !== true) return this.write(bytes);
+    this.#enqueue(bytes);
+    this.#writeSlices();
+    return false;
+  }
+
+  override end(): void {
+    for (const bytes of this.#queue.splice(0)) this.socket?.write(bytes);
+    this.#queuedBytes = 0;
+    super.end();
+  }
+
+  protected override onDrain(handler: ConnectionHandler): void {
+    this.#writeSlices();
+    if (this.bufferedBytes === 0) handler.onDrain();
+  }
+
+  #enqueue(bytes: Uint8Array): false {
+    this.#queue.push(bytes);
+    this.#queuedBytes += bytes.length;
+    return false;
+  }
+
+  #writeSlices(): void {
+    const [socket, queue] = [this.socket!, this.#queue];
+    while (queue.length > 0 && !socket.writableNeedDrain) {
+      const slice = queue[0]!.subarray(0, SLICE_BYTES);
+      if (slice.length === queue[0]!.length) queue.shift();
+      else queue[0] = queue[0]!.subarray(SLICE_BYTES);
+      this.#queuedBytes -= slice.length;
+      socket.write(slice);
+    }
   }
 }

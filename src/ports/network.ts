@@ -37,6 +37,8 @@ export interface Connection extends Refusals {
    * `onDrain`.
    */
   write(bytes: Uint8Array): boolean;
+  /** {@link write} for bytes that many connections send, if that would make a copy of them for each. */
+  writeShared?(bytes: Uint8Array): boolean;
   /** Bytes written but not yet accepted by the network. */
   readonly bufferedBytes: number;
   /**

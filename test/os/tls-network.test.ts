@@ -271,3 +271,18 @@ t.test('a paused connection reports a half-close only after it is resumed, as wi
   await until('the end has arrived', () => events.includes('end'));
   t.strictSame(events, ['data', 'resumed', 'end']);
 });
+
+t.test('shared bytes are encrypted in slices, and keep their place among other writes', async (t) => {
+  const [near, far] = await pair(t);
+  const [shared, text] = [randomBytes(16 * 1024 * 1024 + 1), Buffer.from('between')];
+  near.connection.pause();
+  t.strictSame([far.connection.writeShared!(shared), far.connection.write(text)], [false, false]);
+  await until('the first slices are sent', () => far.connection.bufferedBytes < shared.length);
+  t.equal(far.drains, 0);
+  near.connection.resume();
+  await until('the writer has drained', () => far.drains === 1);
+  far.connection.writeShared!(shared);
+  far.connection.end();
+  await until('the connection has ended', () => near.closed !== undefined);
+  t.ok(Buffer.concat(near.chunks).equals(Buffer.concat([shared, text, shared])));
+});
