@@ -31,6 +31,8 @@ const SEARCH_STEPS = 30;
 const EDIT_STEPS = 12;
 /** More than the copy takes, so that the work limit also bounds the page lists in a transaction's undo log. */
 const STEPS_PER_COPIED_PAGE = 2;
+/** The ranges of a larger section do not stay decoded, which would take several times its size. */
+const DECODED_BYTES_MAX = 1024 * 1024;
 const NOTHING: readonly string[] = [];
 
 export class Entries {
@@ -73,7 +75,7 @@ export class Entries {
       const page = this.#pages[at]!;
       spend(page.count * this.#width * STEPS_PER_STRING);
       spendOnScan(page.bytes);
-      const source = page.strings();
+      const source = this.bytes > DECODED_BYTES_MAX && to - from > 1 ? page.peek() : page.strings();
       for (let i = index * this.#width; i < source.length && left > 0; i++, left--) strings.push(source[i]!);
     }
     return strings;

@@ -13,7 +13,7 @@ import { definite, type KvError } from '../base/errors.js';
 import { fromBase64, jsonBytes, textOf, toBase64, utf8Of } from '../base/text-bytes.js';
 import { spend } from '../base/work-meter.js';
 import { type Collection, type CollectionType, isCollection, type Value } from './collection.js';
-import { type Editor, HashEditor, ListEditor, SetEditor, SortedSetEditor } from './editors.js';
+import { EDITORS, type Editor, HashEditor, ListEditor, SetEditor, SortedSetEditor } from './editors.js';
 import { SCORE_BYTES } from './score-key.js';
 
 export type CollectionContents = readonly string[] | Readonly<Record<string, string | number>>;
@@ -23,8 +23,12 @@ export type CollectionJson = { readonly type: CollectionType } & (
   | { readonly valueBase64: CollectionContents }
 );
 
-/** Per element, including its serialization. A property of a large object costs far more than an item of an array. */
-const JSON_STEPS = { hash: 60, zset: 60, set: 4, list: 4 };
+/** Strings have one character per byte. */
+type Element = readonly [name: string] | readonly [name: string, value: string | number];
+type Conversion = (bytes: string) => string;
+
+const ELEMENT_STEPS = 20;
+const PIECE_BYTES = 32 * 1024;
 const NOT_ASCII = /[\u0080-\uffff]/;
 const INFINITIES: ReadonlyMap<unknown, number> = new Map([
   ['inf', Number.POSITIVE_INFINITY],
@@ -38,15 +42,36 @@ export function valueJson(value: Value): CollectionJson | Record<string, string>
 }
 
 export function collectionToJson(collection: Collection): CollectionJson {
-  const { type } = collection;
-  let isText = true;
-  const value = contentsOf(collection, (bytes) => {
-    const text = isText && NOT_ASCII.test(bytes) ? textOf(Buffer.from(bytes, 'latin1')) : bytes;
-    if (text === undefined) isText = false;
-    return text ?? '';
-  });
-  if (isText) return { type, value };
-  return { type, valueBase64: contentsOf(collection, (bytes) => toBase64(Buffer.from(bytes, 'latin1'))) };
+  const { type, size } = collection;
+  const elements = elementsOf(collection, 0, size);
+  const contents = (convert: Conversion): CollectionContents =>
+    hasPairs(type)
+      ? Object.fromEntries(elements.map(([name, value]) => [convert(name), scalarJson(value!, convert)]))
+      : elements.map(([name]) => convert(name));
+  return elements.every(isText)
+    ? { type, value: contents(asText) }
+    : { type, valueBase64: contents(asBase64) };
+}
+
+/** The fields of {@link collectionToJson} as JSON text without braces, a few elements at a time. Some pieces are empty. */
+export function* collectionJsonPieces(collection: Collection): Generator<string> {
+  const { type, size } = collection;
+  const count = Math.ceil((PIECE_BYTES * size) / collection.length);
+  let convert = asText;
+  for (let at = 0; at < size && convert === asText; at += count) {
+    if (!elementsOf(collection, at, Math.min(size, at + count)).every(isText)) convert = asBase64;
+    yield '';
+  }
+  yield `"type":"${type}","${convert === asText ? 'value' : 'valueBase64'}":${hasPairs(type) ? '{' : '['}`;
+  const json = (scalar: string | number): string => JSON.stringify(scalarJson(scalar, convert));
+  for (let at = 0; at < size; at += count) {
+    const elements = elementsOf(collection, at, Math.min(size, at + count));
+    const texts = elements.map(([name, value]) =>
+      value === undefined ? json(name) : `${json(name)}:${json(value)}`,
+    );
+    yield `${at === 0 ? '' : ','}${texts.join()}`;
+  }
+  yield hasPairs(type) ? '}' : ']';
 }
 
 /**
@@ -82,24 +107,33 @@ export function encodedBytesMin(type: CollectionType, contents: unknown, isBase6
   return bytes;
 }
 
-function contentsOf(collection: Collection, convert: (bytes: string) => string): CollectionContents {
-  spend(collection.size * JSON_STEPS[collection.type]);
-  switch (collection.type) {
-    case 'hash':
-      return Object.fromEntries(new HashEditor(collection).pairs().map((pair) => pair.map(convert)));
-    case 'set':
-      return new SetEditor(collection).members().map(convert);
-    case 'list':
-      return new ListEditor(collection).elements().map(convert);
-    case 'zset':
-      return Object.fromEntries(
-        new SortedSetEditor(collection).range().map(([member, score]) => [convert(member), scoreJson(score)]),
-      );
-  }
+function elementsOf(collection: Collection, from: number, to: number): readonly Element[] {
+  const editor = new EDITORS[collection.type](collection);
+  spend((to - from) * ELEMENT_STEPS);
+  if (editor instanceof HashEditor) return editor.pairs(from, to);
+  if (editor instanceof SortedSetEditor) return editor.range(from, to);
+  const names = editor instanceof SetEditor ? editor.members(from, to) : editor.elements(from, to);
+  return names.map((name): Element => [name]);
 }
 
-function scoreJson(score: number): number | string {
-  return Number.isFinite(score) ? score : score > 0 ? 'inf' : '-inf';
+function hasPairs(type: CollectionType): boolean {
+  return type === 'hash' || type === 'zset';
+}
+
+function isText(element: Element): boolean {
+  return element.every((scalar) => typeof scalar === 'number' || decoded(scalar) !== undefined);
+}
+
+function decoded(bytes: string): string | undefined {
+  return NOT_ASCII.test(bytes) ? textOf(Buffer.from(bytes, 'latin1')) : bytes;
+}
+
+const asText: Conversion = (bytes) => decoded(bytes)!;
+const asBase64: Conversion = (bytes) => toBase64(Buffer.from(bytes, 'latin1'));
+
+function scalarJson(scalar: string | number, convert: Conversion): number | string {
+  if (typeof scalar === 'string') return convert(scalar);
+  return Number.isFinite(scalar) ? scalar : scalar > 0 ? 'inf' : '-inf';
 }
 
 function editorOf(type: CollectionType, contents: unknown, convert: (text: unknown) => string): Editor {

@@ -30,19 +30,21 @@ export interface Page {
   readonly bytes: number;
   /** The strings of all entries, in one array. @throws KvError if the page is malformed. */
   strings(): readonly string[];
+  /** {@link strings} for a single pass over many pages, which should not keep them all decoded. */
+  peek(): readonly string[];
   /** The first string, without decoding the others. */
   first(): string;
   writeTo(target: PageTarget, at: number): void;
 }
 
-/** A page within a stored value. It is decoded at most once, and copied as it is. */
+/** A page within a stored value. It is decoded on demand, and copied as it is. */
 export class StoredPage implements Page {
   readonly count: number;
   readonly bytes: number;
   readonly #source: Uint8Array;
   readonly #start: number;
   readonly #width: Width;
-  #strings: string[] | undefined;
+  #strings: readonly string[] | undefined;
   #first: string | undefined;
 
   /** The parameters are positional, because every operation creates one page per directory entry. */
@@ -55,6 +57,11 @@ export class StoredPage implements Page {
   }
 
   strings(): readonly string[] {
+    this.#strings ??= this.peek();
+    return this.#strings;
+  }
+
+  peek(): readonly string[] {
     if (this.#strings !== undefined) return this.#strings;
     spend(this.count * this.#width * DECODE_STEPS + this.bytes / COPIED_BYTES_PER_STEP);
     const text = latin1(this.#source, this.#start, this.bytes);
@@ -66,7 +73,6 @@ export class StoredPage implements Page {
       strings[i] = text.slice(at - length, at);
     }
     if (at !== this.bytes) throw malformed('a page is longer than its entries');
-    this.#strings = strings;
     return strings;
   }
 
@@ -117,6 +123,10 @@ export class DraftPage implements Page {
   }
 
   strings(): readonly string[] {
+    return this.#strings;
+  }
+
+  peek(): readonly string[] {
     return this.#strings;
   }
 
