@@ -1,4 +1,5 @@
 /** Builds the parts of a node and connects them: storage, replica, coordinator, membership and peer links. */
+
 import { LegacyRetries } from '../legacy-retries/legacy-retries.js';
 import { Admission } from '../membership/admission.js';
 import { Agreement } from '../membership/agreement.js';
@@ -17,6 +18,8 @@ import { NonVotingSlots } from '../replication/replica/non-voting-slots.js';
 import { RecentRepairs } from '../replication/replica/recent-repairs.js';
 import { recordCheck } from '../replication/replica/record-check.js';
 import { Replica } from '../replication/replica/replica.js';
+import { MemoryBudget } from '../scheduling/memory/budget.js';
+import { clientMemoryLimit } from '../scheduling/memory/ledger.js';
 import { Scheduler } from '../scheduling/scheduler.js';
 import { WorkBudget } from '../scheduling/work-budget.js';
 import { DiskWatch } from '../storage/disk-watch.js';
@@ -96,6 +99,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
   const heldVersions = new HeldVersions(held);
   const self = new SelfPeer(options.name, options.listen, replica);
   const hints = new Hints(new HintStore({ engine, committer, hasher, hintsMax: options.hintsMax }));
+  const limitBytes = options.memoryLimitBytes ?? 0;
   const coordinator: Coordinator = new Coordinator({
     clock,
     random,
@@ -104,6 +108,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     heldVersions,
     flusher,
     hints,
+    memory: new MemoryBudget(clock, log, options.clientMemoryBytes ?? clientMemoryLimit(limitBytes)),
     self,
     versionNode: versionNode(hasher.hash32(options.name)),
     placement: EMPTY_PLACEMENT,
@@ -137,7 +142,6 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     requireVotes: (without) => requireVotes(peers, unsynced, without),
   });
   const isSound = recordCheck(hasher, replica);
-  const limitBytes = options.memoryLimitBytes ?? 0;
   const memory = new MemoryMonitor({ ...ports, ...storage, limitBytes, space });
   // The index of a large store may already exceed the limit.
   memory.onTick();

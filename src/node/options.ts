@@ -86,6 +86,8 @@ export interface NodeOptions {
   readonly cacheBytes: number;
   /** Near this much memory, the node shrinks its cache and then refuses new keys; 0 (the default) for no limit. */
   readonly memoryLimitBytes?: number;
+  /** The budget for the memory held for clients. It follows from `memoryLimitBytes`, unless a test lowers it. */
+  readonly clientMemoryBytes?: number | undefined;
   /** The name of the storage engine, for the status. */
   readonly storage: string;
   readonly software: string;

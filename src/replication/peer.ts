@@ -2,9 +2,11 @@
  * The interfaces through which replication sees the rest of the node: replicas, their placement, and responders. Peer
  * links and gateway sessions implement them, so replication never handles a connection.
  */
+
 import type { ErrorCode } from '../base/errors.js';
 import type { Operation, Origin } from '../base/origin.js';
 import type { KeyRef } from '../ring/key-ref.js';
+import type { MemoryAccount } from '../scheduling/memory/account.js';
 import type { Resource } from '../storage/space.js';
 import type { Body } from '../wire/body.js';
 import type { Outbox } from '../wire/outbox.js';
@@ -47,6 +49,10 @@ export interface RemotePeer extends ReplicaPeer {
 /** Receives the results of requests: exactly one per token. Byte ranges are valid only during the call. */
 export interface Responder {
   readonly origin: Origin;
+  /** The account that reserves a large record before it is read; the node's own by default. */
+  readonly account?: MemoryAccount | undefined;
+  /** The place of the reply among those of its client, if they have an order. */
+  readonly replyIndex?: number | undefined;
   /** The record that the read returns, which may be a tombstone; `length` is 0 if the key has no record. */
   onRead(token: number, bytes: Uint8Array, start: number, length: number): void;
   /** Receives a provisional record in place of {@link onRead}. Without it, the read waits until the intent is resolved. */

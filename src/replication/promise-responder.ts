@@ -6,12 +6,20 @@ import type { Responder } from './peer.js';
 /** Rejects a promise on an error. Its owner replaces the callback for success. */
 export class PromiseResponder implements Responder {
   readonly origin: Origin;
+  readonly account: Responder['account'];
+  readonly replyIndex: Responder['replyIndex'];
   onIntent: Responder['onIntent'];
   onRead: Responder['onRead'] = ignore;
   onWritten: Responder['onWritten'] = ignore;
   readonly #reject: (error: KvError) => void;
 
-  constructor(origin: Origin, reject: (error: KvError) => void) {
+  constructor(
+    origin: Origin,
+    reject: (error: KvError) => void,
+    payer?: Pick<Responder, 'account' | 'replyIndex'>,
+  ) {
+    this.account = payer?.account;
+    this.replyIndex = payer?.replyIndex;
     this.origin = origin;
     this.#reject = reject;
   }

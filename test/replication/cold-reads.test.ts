@@ -10,6 +10,7 @@ function rig() {
   const clock = new VirtualClock();
   const loads: { keys: string; end: () => void }[] = [];
   const resumed: string[] = [];
+  const dropped: string[] = [];
   const reads = new ColdReads(clock, {
     diskBytesOf: (_hash, key, start, length) => 1024 * Number(latin1(key, start, length)),
     warm: (keys) =>
@@ -19,8 +20,15 @@ function rig() {
   });
   return {
     resumed,
-    add(keys: string): void {
-      for (const key of keys.split(' ')) reads.add(keyRef(key), (ref) => resumed.push(latin1(ref.key())));
+    dropped,
+    add(keys: string, reader = { isConnected: true }): void {
+      for (const key of keys.split(' '))
+        reads.add(keyRef(key), {
+          reader,
+          isAwaited: () => reader.isConnected,
+          onLoaded: (ref) => resumed.push(latin1(ref.key())),
+          onDropped: () => dropped.push(key),
+        });
     },
     /** The loads that run at the same time. */
     async running(): Promise<string[]> {
@@ -47,3 +55,19 @@ t.test('large records load in bounded steps, and small ones do not wait for them
   add('100');
   t.strictSame(await running(), ['100'], 'an empty queue starts again');
 });
+
+t.test(
+  'a coordinator has a bounded share of the queue, and its abandoned reads are not loaded',
+  async (t) => {
+    const { add, running, finish, dropped } = rig();
+    const flooder = { isConnected: true };
+    add('16001 16002 16003 16004 16005 16006', flooder);
+    add('100');
+    t.strictSame(dropped.splice(0), ['16006']);
+    t.strictSame(await running(), ['16001']);
+    flooder.isConnected = false;
+    finish();
+    t.strictSame(await running(), ['100']);
+    t.strictSame(dropped, ['16002', '16003', '16004', '16005']);
+  },
+);

@@ -8,10 +8,12 @@ import type { Placement, ReplicaPeer } from '../../src/replication/peer.js';
 import type { HeldVersions } from '../../src/replication/replica/held-versions.js';
 import type { Replica } from '../../src/replication/replica/replica.js';
 import { ReplyTimes } from '../../src/replication/reply-times.js';
+import { MemoryBudget } from '../../src/scheduling/memory/budget.js';
 import { WorkBudget } from '../../src/scheduling/work-budget.js';
 import { HybridClock } from '../../src/version/hybrid-clock.js';
 import { FrameDecoder } from '../../src/wire/frame-decoder.js';
 import { Flusher, Outbox } from '../../src/wire/outbox.js';
+import { RecordedLog } from '../storage/fixtures/recorded-log.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 import { FrameLog, RecordingConnection, type SeenFrame } from '../support/wire.js';
 
@@ -61,6 +63,7 @@ export function coordinating(replicas: number, isCatchingUp = false): Coordinato
     heldVersions: {} as HeldVersions,
     flusher,
     hints: { keep() {} } as unknown as Hints,
+    memory: new MemoryBudget(clock, new RecordedLog()),
     self: peer('self'),
     versionNode: 2,
     placement,

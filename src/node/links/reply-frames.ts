@@ -55,6 +55,10 @@ export class LinkClient extends ReplicaClient {
     this.#clock = clock;
   }
 
+  override awaits(): boolean {
+    return this.#outbox.isOpen;
+  }
+
   override onReply(id: number, reply: Reply): void {
     const outbox = this.#outbox;
     const clock = this.#clock.current();

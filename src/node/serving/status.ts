@@ -90,6 +90,7 @@ export function statusOf(input: StatusInput): Body {
     tls: { mode: 'off', ...ports.tlsStatus?.() },
     cpu: { userUs: usage.userUs, systemUs: usage.systemUs },
     memory: { rssBytes: usage.rssBytes, ...parts.memory.status() },
+    clientMemory: parts.coordinator.memory.status(),
   };
 }
 

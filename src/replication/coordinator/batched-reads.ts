@@ -62,8 +62,6 @@ export class BatchedReads implements ComparisonListener {
   #isExploring = false;
   /** Reads in batches, sent or not. */
   waiting = 0;
-  /** The size of the records that the reads in flight will return. */
-  bytes = 0;
   comparisonsInFlight = 0;
 
   constructor(options: BatchedReadsOptions) {
@@ -112,7 +110,6 @@ export class BatchedReads implements ComparisonListener {
     if (!peer.isLive || comparison.placement !== placement) return comparison.fallBackAll();
     comparison.lookUp();
     if (comparison.count === 0) return this.#release(comparison);
-    this.bytes += comparison.recordBytes;
     this.#options.enter(comparison);
     this.comparisonsInFlight++;
     comparison.sentMs = this.#clock.monotonicMs();
@@ -162,7 +159,6 @@ export class BatchedReads implements ComparisonListener {
   onDone(comparison: Comparison): void {
     if (comparison.id !== 0) {
       this.comparisonsInFlight--;
-      this.bytes -= comparison.recordBytes;
       this.#options.leave(comparison);
     }
     this.#release(comparison);

@@ -112,6 +112,8 @@ export class BlockedRequests {
 function readStandIn(responder: Responder, done: (intent?: Uint8Array) => void): Responder {
   return {
     origin: responder.origin,
+    account: responder.account,
+    replyIndex: responder.replyIndex,
     onIntent: (_token, bytes, start, length) => done(copyBytes(recordValue(bytes, start, length))),
     onRead(token, bytes, start, length) {
       responder.onRead(token, bytes, start, length);

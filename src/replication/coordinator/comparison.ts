@@ -12,6 +12,7 @@ import { COMPARED_MAX, isComparedShape, isSame, VersionList } from '../../wire/c
 import type { Frame } from '../../wire/frame.js';
 import type { Placement, ReplicaPeer, Responder } from '../peer.js';
 import type { HeldVersions } from '../replica/held-versions.js';
+import { mayCopyNow } from './large-reads.js';
 import type { InFlight } from './request-table.js';
 
 /** Longer keys are read individually. */
@@ -51,8 +52,6 @@ export class Comparison implements InFlight {
   placement: Placement | undefined;
   sentMs = 0;
   hedgeMs = 0;
-  /** The total size of the records that the reads will return. */
-  recordBytes = 0;
   readonly named = new VersionList();
   /** How many of the reads have been looked up locally. */
   #lookedUp = 0;
@@ -124,12 +123,11 @@ export class Comparison implements InFlight {
     this.#isLookingUp = false;
   }
 
-  #keep(from: number, { bytes, start, length }: RecordBytes): void {
+  #keep(from: number, { bytes, start }: RecordBytes): void {
     const { named } = this;
     const to = named.count++;
     named.time[to] = recordTime(bytes, start);
     named.node[to] = recordNode(bytes, start);
-    this.recordBytes += length;
     if (from === to) return;
     this.#keys.copyWithin(to * SHORT_KEY_BYTES, from * SHORT_KEY_BYTES, (from + 1) * SHORT_KEY_BYTES);
     this.#keyLengths[to] = this.#keyLengths[from]!;
@@ -145,7 +143,6 @@ export class Comparison implements InFlight {
   reset(): void {
     this.peer = undefined;
     this.placement = undefined;
-    this.recordBytes = 0;
     this.named.count = 0;
     this.#lookedUp = 0;
   }
@@ -163,7 +160,8 @@ export class Comparison implements InFlight {
         isAgreed &&
         nowMs < this.#startMs[i]! + this.#timeoutMs[i]! &&
         held.findVersion(named.hashHi[i]!, named.hashLo[i]!, named.time[i]!, named.node[i]!) &&
-        !isExpired(record.bytes, record.start, wallMs);
+        !isExpired(record.bytes, record.start, wallMs) &&
+        mayCopyNow(this.#responders[i]!, record.length);
       if (!canRespond) {
         this.#fallBack(i, !isAgreed);
         continue;

@@ -5,6 +5,7 @@ import { ReplicaClient } from '../replica/replica-client.js';
 import type { Reply } from '../reply.js';
 
 interface ReplyReceiver {
+  isInFlight(id: number): boolean;
   onReply(peer: ReplicaPeer, id: number, reply: Reply): void;
 }
 
@@ -16,6 +17,10 @@ export class LocalClient extends ReplicaClient {
     super();
     this.#coordinator = coordinator;
     this.#self = self;
+  }
+
+  override awaits(id: number): boolean {
+    return this.#coordinator.isInFlight(id);
   }
 
   override onReply(id: number, reply: Reply): void {

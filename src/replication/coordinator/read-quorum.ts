@@ -53,6 +53,10 @@ export class ReadQuorum {
     return this.#newestTime;
   }
 
+  get holdsRecord(): boolean {
+    return this.#recordTime > 0;
+  }
+
   get newestNode(): number {
     return this.#newestNode;
   }

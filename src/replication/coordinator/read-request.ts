@@ -19,9 +19,10 @@ import type { RecordRef } from '../../version/record-ref.js';
 import { compareVersions, EXPIRED_BIT } from '../../version/version.js';
 import { FLAG_VERSION_ONLY, FLAG_WITHOUT_VOTE } from '../../wire/message-type.js';
 import { writeReplicaApply, writeReplicaRead } from '../../wire/replica-messages.js';
-import { holders, type ReplicaPeer, type Responder } from '../peer.js';
+import { hasSelf, holders, type ReplicaPeer, type Responder } from '../peer.js';
 import type { Reply } from '../reply.js';
 import { AT_LEAST_MAJORITY } from './blocked-requests.js';
+import { ReadMemory } from './large-reads.js';
 import { hedgeDelayMs, observeLatency } from './latency.js';
 import { OwnRecord } from './own-record.js';
 import { FETCH, RESPOND, ReadQuorum, WAIT, WRITE_BACK } from './read-quorum.js';
@@ -49,6 +50,8 @@ const NO_REPLY = 0;
 export type ReadPurpose = 'read' | 'enough' | 'all';
 
 export class ReadRequest extends Request {
+  /** Reset by the coordinator before {@link start}. */
+  readonly memory = new ReadMemory();
   readonly #quorum = new ReadQuorum();
   readonly #state: number[] = [];
   /** Per replica: the version sent to it, for comparison or as a write-back. */
@@ -146,7 +149,12 @@ export class ReadRequest extends Request {
       case 'unsure':
         return this.#onFailed(replica, 'cannot confirm its version');
       case 'refused':
-        return this.#onFailed(replica, `${reply.code}: ${reply.message}`, this.isTransient(reply.code));
+        if (reply.code === 'BUSY') this.memory.onReplicaBusy();
+        return this.#onFailed(
+          replica,
+          `${reply.code}: ${reply.message}`,
+          reply.code === 'BUSY' || this.isTransient(reply.code),
+        );
       case 'lost':
         return this.#onFailed(replica, 'connection lost');
       default:
@@ -165,6 +173,8 @@ export class ReadRequest extends Request {
     const { newestTime, newestNode } = this.#quorum;
     // Equal counts too, because another replica may have reported this version without its record.
     if (compareVersions(time, node, newestTime, newestNode) >= 0) {
+      if (this.memory.account !== undefined) this.memory.account.expectedRecordBytes = record.length;
+      if (!this.memory.tryCover(record.length)) return this.proceed();
       this.#keepRecord(record.bytes, record.start, record.length);
       this.#quorum.holdRecord(time, node);
     }
@@ -190,7 +200,7 @@ export class ReadRequest extends Request {
     const next = this.#nextToAsk();
     if (next < 0) return;
     this.context.counters.hedges++;
-    this.#ask(next, false, true);
+    this.#ask(next, this.#hasLargeRecord(), true);
     // That replica may be slow too. If it was the local one, its reply may already have finished the request.
     if (this.isActive) this.#armHedge();
   }
@@ -236,8 +246,9 @@ export class ReadRequest extends Request {
   protected override step(): void {
     if (!this.#hasBegun) {
       this.#hasBegun = true;
-      this.#askSelf();
+      if (this.memory.tryCover(this.#expectedBytes())) this.#askSelf();
     }
+    if (this.memory.wantedBytes > 0) return this.#waitForMemory();
     switch (this.#quorum.decide()) {
       case RESPOND:
         return this.#isNewestExpired() ? this.#adoptExpiry() : this.#respond();
@@ -248,6 +259,21 @@ export class ReadRequest extends Request {
       case WAIT:
         return this.#askEnough();
     }
+  }
+
+  #expectedBytes(): number {
+    const { account, reservedBytes } = this.memory;
+    if (account === undefined || reservedBytes > 0) return 0;
+    return hasSelf(this.owners) ? this.context.replica.diskBytesOf(this.key) : this.memory.predictedBytes;
+  }
+
+  #waitForMemory(): void {
+    const { startMs, deadlineMs, token } = this;
+    const { account, replyIndex, wantedBytes: bytes } = this.memory;
+    const read = { key: this.key.copy(), r: this.#r, startMs, deadlineMs, responder: this.responder!, token };
+    this.context.waitForMemory({ ...read, account: account!, replyIndex, bytes });
+    this.hasFailed = true;
+    this.finish();
   }
 
   /** Asks the local replica, if this node is one. A recovery read skips it. */
@@ -266,7 +292,7 @@ export class ReadRequest extends Request {
       const next = this.#nextToAsk();
       if (next < 0) return this.#waitOrFail();
       // One full record is enough; the other replicas only need to report their version.
-      this.#ask(next, this.#isRecordPending(), true);
+      this.#ask(next, this.#hasLargeRecord() || this.#isRecordPending(), true);
     }
     if (this.#hedgeAtMs === Number.POSITIVE_INFINITY) this.#armHedge();
   }
@@ -277,8 +303,15 @@ export class ReadRequest extends Request {
     if (this.#count(DEFERRED) === 0) this.#failUnavailable();
   }
 
+  /** A replica would have to load its own copy only to find that it is the same. */
+  #hasLargeRecord(): boolean {
+    return this.memory.reservedBytes > 0 && this.#quorum.holdsRecord;
+  }
+
   #isRecordPending(): boolean {
-    return this.#count(PENDING) > 0 && this.#quorum.newestTime === 0 && !this.#isSelfPending();
+    if (this.#count(PENDING) === 0 || this.#quorum.newestTime !== 0) return false;
+    // While the local replica loads a small record, a second copy costs less than the round trip that it may save.
+    return this.memory.reservedBytes > 0 || !this.#isSelfPending();
   }
 
   #isSelfPending(): boolean {
@@ -292,7 +325,7 @@ export class ReadRequest extends Request {
     for (let i = 0; i < this.#state.length; i++) {
       if (this.#state[i] === PENDING) delay = Math.max(delay, hedgeDelayMs(this.owners[i]!));
     }
-    this.#hedgeAtMs = this.context.clock.monotonicMs() + delay;
+    this.#hedgeAtMs = this.context.clock.monotonicMs() + delay + this.memory.loadMs;
   }
 
   /**
@@ -425,6 +458,7 @@ export class ReadRequest extends Request {
       const isBehind = this.#state[i] === RESPONDED && this.#quorum.needsRepair(i);
       if (isBehind && this.owners[i]!.isLive) this.#writeBack(i, NO_REPLY);
     }
+    if (isMissing && this.memory.account !== undefined) this.memory.account.expectedRecordBytes = 0;
     const { bytes, start, length } = this.#record;
     if (!isMissing && this.#purpose === 'read' && isProvisional(bytes, start)) this.#onIntent();
     else {
@@ -454,12 +488,13 @@ export class ReadRequest extends Request {
 
   protected override finish(): void {
     this.#record.release();
+    this.memory.release();
     super.finish();
   }
 
   #keepRecord(bytes: Uint8Array, start: number, length: number): void {
     this.#record.copy(bytes, start, length);
-    this.context.trackBytes(this, length);
+    this.context.trackBytes(this, this.memory.reservedBytes > 0 ? 0 : length);
   }
 
   #count(state: number): number {

@@ -25,6 +25,7 @@ import type { ReplicaClient } from '../replica/replica-client.js';
 import type { Reply } from '../reply.js';
 import type { BlockedRequests } from './blocked-requests.js';
 import type { ContendedKeys } from './contended-keys.js';
+import type { WaitingRead } from './large-reads.js';
 import type { OperationCounts, RequestMeter } from './request-meter.js';
 import type { InFlight } from './request-table.js';
 
@@ -80,6 +81,8 @@ export interface RequestContext {
   renew(request: Request): void;
   /** Sets the bytes that the request counts against the node's in-flight limit. */
   trackBytes(request: Request, bytes: number): void;
+  /** Starts the read again once its memory is reserved. */
+  waitForMemory(read: WaitingRead): void;
   /** Frees the table entry of a finished request. */
   release(request: Request): void;
 }

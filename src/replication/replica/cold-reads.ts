@@ -3,7 +3,7 @@
  * off the main thread, and then proceed like any other read.
  *
  * Reads of large records have their own queue, which is served in bounded steps. A burst of them thus cannot fill the memory, and
- * small records do not wait behind it.
+ * small records do not wait behind it. Each coordinator has a bounded share of that queue, and a read that has ended is not loaded.
  */
 import type { Clock } from '../../ports/clock.js';
 import { KeyRef } from '../../ring/key-ref.js';
@@ -13,8 +13,17 @@ const SMALL_BYTES_MAX = 64 * 1024;
 /** A step takes no further read once it has this size. Each read of one key counts, because each copies the record. */
 const STEP_BYTES = 4 * 1024 * 1024;
 
-/** Resumes a read after its key has been loaded, successfully or not. */
-export type ColdRead = (key: KeyRef) => void;
+/** Twice the most that a coordinator asks for while it knows the sizes. */
+const READER_BYTES_MAX = 64 * 1024 * 1024;
+
+export interface ColdRead {
+  /** The coordinator whose share the read takes; undefined if it must not be refused. */
+  readonly reader: object | undefined;
+  isAwaited(): boolean;
+  /** The key has been loaded, successfully or not. */
+  onLoaded(key: KeyRef): void;
+  onDropped(): void;
+}
 
 type ColdStore = Pick<RecordStore, 'warm' | 'diskBytesOf'>;
 
@@ -29,17 +38,20 @@ export class ColdReads {
   readonly #small: Waiting[] = [];
   /** Begins with the reads of the running step. */
   readonly #large: Waiting[] = [];
+  readonly #bytesByReader = new WeakMap<object, number>();
 
   constructor(clock: Clock, store: ColdStore) {
     this.#clock = clock;
     this.#store = store;
   }
 
-  /** Calls `read` after the key's record has been loaded into the cache. The key is copied. */
+  /** Loads the key's record into the cache. The key is copied. */
   add(key: KeyRef, read: ColdRead): void {
     const bytes = this.#store.diskBytesOf(key.hashHi, key.bytes, key.start, key.length);
     const waiting = { key: new Uint8Array(key.key()), hashHi: key.hashHi, hashLo: key.hashLo, read, bytes };
     if (bytes > SMALL_BYTES_MAX) {
+      if (this.#charge(read, 0) >= READER_BYTES_MAX) return read.onDropped();
+      this.#charge(read, bytes);
       if (this.#large.push(waiting) === 1) this.#clock.defer(() => void this.#runStep());
     } else if (this.#small.push(waiting) === 1)
       this.#clock.defer(() => void this.#serve(this.#small.splice(0)));
@@ -47,10 +59,25 @@ export class ColdReads {
 
   async #runStep(): Promise<void> {
     let [count, bytes] = [0, 0];
-    while (count < this.#large.length && bytes < STEP_BYTES) bytes += this.#large[count++]!.bytes;
-    await this.#serve(this.#large.slice(0, count));
-    this.#large.splice(0, count);
+    const batch: Waiting[] = [];
+    for (; count < this.#large.length && bytes < STEP_BYTES; count++) {
+      const waiting = this.#large[count]!;
+      if (waiting.read.isAwaited()) {
+        batch.push(waiting);
+        bytes += waiting.bytes;
+      } else waiting.read.onDropped();
+    }
+    await this.#serve(batch);
+    for (const done of this.#large.splice(0, count)) this.#charge(done.read, -done.bytes);
     if (this.#large.length > 0) this.#clock.defer(() => void this.#runStep());
+  }
+
+  /** @returns the bytes that the read's coordinator has in the queue. */
+  #charge({ reader }: ColdRead, bytes: number): number {
+    if (reader === undefined) return 0;
+    const total = (this.#bytesByReader.get(reader) ?? 0) + bytes;
+    this.#bytesByReader.set(reader, total);
+    return total;
   }
 
   async #serve(batch: readonly Waiting[]): Promise<void> {
@@ -59,7 +86,7 @@ export class ColdReads {
     const ref = new KeyRef();
     for (const { key, hashHi, hashLo, read } of batch) {
       ref.set(key, 0, key.length, hashHi, hashLo);
-      read(ref);
+      read.onLoaded(ref);
     }
   }
 }

@@ -7,6 +7,11 @@ export abstract class ReplicaClient implements CommitListener {
   readonly isBackground: boolean = false;
   readonly #reply = new Reply();
 
+  /** False once the request has ended or its connection has closed, so that no record need be loaded for it. */
+  awaits(_id: number): boolean {
+    return true;
+  }
+
   /** Called exactly once for each request, during the call or later. */
   abstract onReply(id: number, reply: Reply): void;
 

@@ -139,9 +139,14 @@ export class Replica {
     client: ReplicaClient,
     id: number,
   ): void {
-    this.#coldReads.add(key, (warmed) => {
-      if (!this.isServing) return this.#replier.refuse(client, id, 'failed');
-      this.#replyToRead(this.#records.findWhole(warmed), warmed, haveTime, haveNode, flags, client, id);
+    this.#coldReads.add(key, {
+      reader: (flags & FLAG_FOR_WRITE) === 0 ? client : undefined,
+      isAwaited: () => client.awaits(id),
+      onDropped: () => this.#replier.refuse(client, id, 'readsFull'),
+      onLoaded: (warmed) => {
+        if (!this.isServing) return this.#replier.refuse(client, id, 'failed');
+        this.#replyToRead(this.#records.findWhole(warmed), warmed, haveTime, haveNode, flags, client, id);
+      },
     });
   }
 
@@ -187,6 +192,11 @@ export class Replica {
     if (verdict !== 'store') this.#replyWithoutStoring(verdict, key, client, id);
     else if (hasRoom) this.#store(key, record, client, id);
     else this.#replier.refuseGrowth(client, id);
+  }
+
+  /** About the size of the key's record; 0 if that is unknown. */
+  diskBytesOf({ hashHi, bytes, start, length }: KeyRef): number {
+    return this.isServing ? this.#parts.store.diskBytesOf(hashHi, bytes, start, length) : 0;
   }
 
   /** Whether the key has a record here, so that a write to it takes no more memory. */
