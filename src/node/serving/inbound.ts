@@ -101,6 +101,7 @@ export class Inbound {
       subscriptions: options.background.watchLinks.subscriptions,
       scan: (prefixes, cursor) => this.#reads.scanVersions(prefixes, cursor),
       placement: () => parts.coordinator.placement,
+      work: parts.coordinator.work,
       limits: options.options.watchLimits,
     });
     this.#admin = new Admin({

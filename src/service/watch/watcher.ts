@@ -4,11 +4,13 @@
  * States: joining → resetting → listing → following, and back to resetting if it falls too far behind or its user's rules
  * change. It can end in any state.
  */
+
 import { latin1Bytes } from '../../base/bytes.js';
 import type { KvError } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Target } from '../../replication/watch/target-index.js';
 import type { WatchAccess } from './access.js';
+import type { EventPace } from './event-pace.js';
 import type { StateEvent, Watch, WatchEvent, WatchSink } from './events.js';
 import type { Entry, Order, Position, StateLog } from './state-log.js';
 
@@ -37,6 +39,7 @@ export interface WatchCounts {
 
 export interface WatcherOptions {
   readonly clock: Clock;
+  readonly pace: EventPace;
   readonly counts: WatchCounts;
   readonly source: WatchSource;
   readonly access: WatchAccess;
@@ -99,13 +102,14 @@ export class Watcher implements Watch {
   }
 
   deliver(): void {
-    const { access, sink, counts } = this.#options;
+    const { access, sink, counts, pace } = this.#options;
     if (access.hasChanged && this.#state !== 'ended') this.#reauthorize();
-    while (!this.#isPaused) {
+    while (!this.#isPaused && pace.admits(this)) {
       const event = this.#next();
       if (event === undefined) return;
       if (event.kind === 'state') counts.events++;
       if (!sink.onEvent(event)) this.#isPaused = true;
+      pace.onSent(event);
     }
   }
 

@@ -1,4 +1,5 @@
 /** The watches of one node (`src/docs/watch.md`): admits them, and shares one feed among those with the same target. */
+
 import { latin1 } from '../../base/bytes.js';
 import { definite, type KvError, stoppingError } from '../../base/errors.js';
 import { membershipProblem, requireFeature } from '../../membership/availability.js';
@@ -7,8 +8,10 @@ import type { Clock } from '../../ports/clock.js';
 import type { Placement } from '../../replication/peer.js';
 import type { Subscriptions } from '../../replication/watch/subscriptions.js';
 import { type Target, targetId } from '../../replication/watch/target-index.js';
+import type { WorkBudget } from '../../scheduling/work-budget.js';
 import type { CallerAccess } from '../access/caller-access.js';
 import { WatchAccess } from './access.js';
+import { EventPace } from './event-pace.js';
 import type { Watch, WatchOptions, WatchSink, WatchTarget } from './events.js';
 import { Expiries } from './expiries.js';
 import { Feed, type FeedContext } from './feed.js';
@@ -23,6 +26,7 @@ export interface WatchesOptions
     Pick<FeedContext, 'transactions'> {
   readonly subscriptions: Pick<Subscriptions, 'add' | 'delete' | 'reportGap' | 'flush'>;
   readonly placement: () => Pick<Placement, 'epoch' | 'featureLevel'>;
+  readonly work: WorkBudget;
   readonly limits?: Partial<WatchLimits> | undefined;
 }
 
@@ -30,6 +34,7 @@ export class Watches {
   readonly counts: WatchCounts = { watches: 0, events: 0, resets: 0 };
   readonly #options: WatchesOptions;
   readonly #clock: Clock;
+  readonly #pace: EventPace;
   readonly #context: FeedContext;
   readonly #feeds = new Map<string, Feed>();
   readonly #tickWaiters: (() => void)[] = [];
@@ -43,6 +48,7 @@ export class Watches {
     const nextTick = (): Promise<void> => new Promise((resolve) => this.#tickWaiters.push(resolve));
     this.#options = options;
     this.#clock = clock;
+    this.#pace = new EventPace(options.work);
     this.#context = {
       limits,
       transactions,
@@ -68,7 +74,15 @@ export class Watches {
     const source = known ?? new Feed(target, this.#context);
     this.#admit(known === undefined ? source.bytes : 0);
     const { counts } = this;
-    const watcher = new Watcher({ clock: this.#clock, counts, source, access, sink, wantsValues: values });
+    const watcher = new Watcher({
+      clock: this.#clock,
+      pace: this.#pace,
+      counts,
+      source,
+      access,
+      sink,
+      wantsValues: values,
+    });
     source.join(watcher);
     if (known === undefined) this.#register(target, source);
     else if (isPrefix) known.catchUp();
