@@ -5,7 +5,8 @@
  * - Printable ASCII or whitespace: the Redis protocol.
  * - Anything else is rejected immediately (TLS, on a node without it, starts with 22; memcached's binary protocol with 128).
  *
- * This class also applies the connection limit and the limits before a login, and holds back client input during overload or after a stall.
+ * This class also applies the connection limit and the limits before a login, and holds back client input during overload, after a stall,
+ * or while the memory budget has no room for a large request.
  * It owns the connection's {@link FaultBoundary}, which does not cover a peer link.
  */
 
@@ -131,8 +132,9 @@ export class InboundConnection implements ConnectionHandler {
 
   #deliver(bytes: Uint8Array): void {
     try {
-      if (this.#frames !== undefined) this.#frames.onData(bytes);
-      else this.#redis!.onData(bytes);
+      if (this.#frames === undefined) return this.#redis!.onData(bytes);
+      this.#frames.onData(bytes);
+      this.#client!.memory.account.setReceiving(this.#frames.pendingBytes);
     } catch (error) {
       // The login gate also calls this later, when a link may have taken over.
       this.#onFault(error);
@@ -171,19 +173,26 @@ export class InboundConnection implements ConnectionHandler {
 
   /** Queues the input if clients must wait. It is copied, because the read buffer is reused. */
   #holdIfNeeded(bytes: Uint8Array): boolean {
-    const { stallGuard, scheduler, host } = this.#options;
+    const { stallGuard, scheduler } = this.#options;
+    const { account } = (this.#redis ?? this.#client!).memory;
     const isWaiting = this.#held.length > 0;
-    if (!isWaiting && !stallGuard.mustWait && !scheduler.mustWait) return false;
+    if (!isWaiting && !stallGuard.mustWait && !scheduler.mustWait && account.mayReceive) return false;
     this.#held.push(copyBytes(bytes));
-    if (isWaiting) return true;
     this.#connection.pause();
+    if (isWaiting) return true;
     this.#client?.onHeld(stallGuard.readUpToMs);
+    if (account.mayReceive) this.#waitForTurn();
+    else account.waitToReceive(() => this.#waitForTurn());
+    return true;
+  }
+
+  #waitForTurn(): void {
+    const { stallGuard, scheduler, host } = this.#options;
     const proceed = (): void => this.#guard(() => this.#releaseHeld());
     scheduler.wait((waitedMs) => {
       if (stallGuard.mustWait) stallGuard.wait(proceed);
       else host.service.afterWait(waitedMs, proceed);
     });
-    return true;
   }
 
   #releaseHeld(): void {
@@ -250,7 +259,7 @@ export class InboundConnection implements ConnectionHandler {
     this.#guard(() => {
       const isSilent = this.#frames === undefined && this.#redis === undefined;
       if (isSilent && this.#admission !== 'all') this.#connection.destroy();
-      if (this.#frames?.isStuck()) {
+      if (this.#held.length === 0 && this.#frames?.isStuck()) {
         this.#frames.refuse(0, definite('PROTOCOL', 'timed out waiting for the rest of a frame'));
       }
       const isInHandshake = this.#handshake !== undefined && this.#frames?.consumer === this.#handshake;

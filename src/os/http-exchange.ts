@@ -2,39 +2,25 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { latin1 } from '../base/bytes.js';
 import { definite, type KvError } from '../base/errors.js';
-import type { HttpRequest, HttpResponse } from '../ports/http.js';
-import type { Backlog } from './backlog.js';
+import type { BodyListener, HttpClient, HttpRequest, HttpResponse } from '../ports/http.js';
+import { unsentMarkOf } from './tcp-connection.js';
 
 const NO_CONTENT = 204;
 const NOT_MODIFIED = 304;
 /** Bodies up to this size are copied once more, so that headers and body go out in one write. */
 const SMALL_BYTES = 16 * 1024;
 
-/** Memory limits shared by all connections. */
-export interface ExchangeBounds {
-  readonly unfinishedBodies: Backlog<HttpExchange>;
-  readonly unreadResponses: Backlog<HttpExchange>;
-}
-
-export class HttpExchange implements HttpRequest {
+export class HttpExchange implements HttpRequest, HttpClient {
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
-  readonly #bounds: ExchangeBounds;
   /** The client waits for `100 Continue` before it sends the body. */
   #expectsContinue: boolean;
-  #failBody: (error: KvError) => void = () => {};
   /** The next pipelined request on the same connection. */
   next: HttpExchange | undefined;
 
-  constructor(
-    request: IncomingMessage,
-    response: ServerResponse,
-    bounds: ExchangeBounds,
-    expectsContinue: boolean,
-  ) {
+  constructor(request: IncomingMessage, response: ServerResponse, expectsContinue: boolean) {
     this.#request = request;
     this.#response = response;
-    this.#bounds = bounds;
     this.#expectsContinue = expectsContinue;
   }
 
@@ -55,6 +41,24 @@ export class HttpExchange implements HttpRequest {
     return `${remoteAddress}:${remotePort}`;
   }
 
+  get client(): HttpClient {
+    return this;
+  }
+
+  get sentBytes(): number {
+    const { socket } = this.#request;
+    return socket.bytesWritten - socket.writableLength - unsentMarkOf(socket);
+  }
+
+  get isCaughtUp(): boolean {
+    return this.#response.writableLength === 0;
+  }
+
+  onEnded(listener: () => void): void {
+    if (this.#response.destroyed) listener();
+    else this.#response.once('close', listener);
+  }
+
   get isTls(): boolean {
     return 'encrypted' in this.#request.socket;
   }
@@ -69,14 +73,13 @@ export class HttpExchange implements HttpRequest {
     return !this.#request.complete && !headersSent && socket !== null;
   }
 
-  readBody(bytesMax: number): Promise<Uint8Array> {
+  readBody(bytesMax: number, onReceived?: BodyListener): Promise<Uint8Array> {
     // Node has checked that the header is numeric and is not combined with chunked encoding.
     const contentLength = Number(this.headers['content-length'] ?? Number.NaN);
     if (contentLength > bytesMax) return Promise.reject(tooLarge(bytesMax));
     if (this.#request.destroyed) return Promise.reject(connectionLost());
     if (this.#expectsContinue) this.#response.writeContinue();
     this.#expectsContinue = false;
-    const { unfinishedBodies } = this.#bounds;
     return new Promise((resolve, reject) => {
       let chunks: Buffer[] = [];
       let bytes = 0;
@@ -84,9 +87,8 @@ export class HttpExchange implements HttpRequest {
       const end = (): void => {
         isDone = true;
         chunks = [];
-        unfinishedBodies.release(this);
       };
-      this.#failBody = (error) => {
+      const fail = (error: KvError): void => {
         if (isDone) return;
         end();
         reject(error);
@@ -95,9 +97,12 @@ export class HttpExchange implements HttpRequest {
         // Keep draining a rejected body. Otherwise the client might never read the response.
         if (isDone) return;
         bytes += chunk.length;
-        if (bytes > bytesMax) return this.#failBody(tooLarge(bytesMax));
+        if (bytes > bytesMax) return fail(tooLarge(bytesMax));
         chunks.push(chunk);
-        if (bytes !== contentLength) unfinishedBodies.hold(this, chunk.length);
+        const room = bytes === contentLength ? undefined : onReceived?.(bytes);
+        if (room === undefined) return;
+        this.#request.pause();
+        void room.then(() => this.#request.resume());
       });
       this.#request.once('end', () => {
         if (isDone) return;
@@ -106,14 +111,9 @@ export class HttpExchange implements HttpRequest {
       });
       this.#request.once('close', () => {
         // Every request emits 'close', and creating an error costs as much as serving a small request.
-        if (!isDone) this.#failBody(connectionLost());
+        if (!isDone) fail(connectionLost());
       });
     });
-  }
-
-  /** Rejects the body to free its memory for other requests. */
-  refuseBody(): void {
-    this.#failBody(definite('BUSY', 'this node is receiving too many large request bodies; try again'));
   }
 
   send({ status, headers, body }: HttpResponse): void {
@@ -135,12 +135,9 @@ export class HttpExchange implements HttpRequest {
     response.writeHead(status, fields);
     // Node sends a latin1 string in the same system call as the headers.
     this.#end(body.length <= SMALL_BYTES ? latin1(body) : body);
-    const unread = response.writableLength;
-    if (unread > 0) this.#bounds.unreadResponses.hold(this, unread);
   }
 
-  /** Drops the connection. */
-  destroy(): void {
+  disconnect(): void {
     this.#response.destroy();
   }
 
@@ -166,10 +163,7 @@ export class HttpExchange implements HttpRequest {
     try {
       for await (const chunk of chunks) {
         if (response.destroyed) return;
-        if (chunk.length === 0 || response.write(chunk)) continue;
-        this.#bounds.unreadResponses.hold(this, response.writableLength);
-        await drained(response);
-        this.#bounds.unreadResponses.release(this);
+        if (chunk.length > 0 && !response.write(chunk)) await drained(response);
       }
       this.#end();
     } catch {

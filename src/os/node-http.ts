@@ -11,8 +11,7 @@ import { Server as NetServer, type Socket } from 'node:net';
 import { definite, messageOf } from '../base/errors.js';
 import type { HttpHandler, HttpResponse } from '../ports/http.js';
 import type { Address, Listener } from '../ports/network.js';
-import { Backlog } from './backlog.js';
-import { type ExchangeBounds, HttpExchange } from './http-exchange.js';
+import { HttpExchange } from './http-exchange.js';
 import { listenError, splitAddress, TcpListener } from './tcp-network.js';
 import type { TlsAcceptor } from './tls/acceptor.js';
 
@@ -62,8 +61,6 @@ function optionsOf({
   };
 }
 
-/** Limit on unfinished request bodies, and separately on unread responses, across all clients. */
-const UNREAD_BYTES_MAX = 128 * 1024 * 1024;
 /** With this many requests in flight, a connection is not read. Node would parse any number of them into memory. */
 const PIPELINED_MAX = 64;
 /** Grace period for requests in flight at shutdown. */
@@ -142,10 +139,6 @@ class Requests {
   readonly #handler: HttpHandler;
   /** The newest request and the number of requests, for each connection that has one in flight. */
   readonly #pipelines = new Map<Socket, { readonly last: HttpExchange; count: number }>();
-  readonly #bounds: ExchangeBounds = {
-    unfinishedBodies: new Backlog(UNREAD_BYTES_MAX, (exchange) => exchange.refuseBody()),
-    unreadResponses: new Backlog(UNREAD_BYTES_MAX, (exchange) => exchange.destroy()),
-  };
 
   constructor(handler: HttpHandler) {
     this.#handler = handler;
@@ -153,7 +146,7 @@ class Requests {
 
   onRequest(request: IncomingMessage, response: ServerResponse, expectsContinue: boolean): void {
     const { socket } = request;
-    const exchange = new HttpExchange(request, response, this.#bounds, expectsContinue);
+    const exchange = new HttpExchange(request, response, expectsContinue);
     response.once('close', () => this.#onEnded(exchange, socket));
     const earlier = this.#pipelines.get(socket);
     const count = (earlier?.count ?? 0) + 1;
@@ -165,7 +158,7 @@ class Requests {
 
   onExpectation(request: IncomingMessage, response: ServerResponse): void {
     const reply = this.#handler.onMalformed(417, 'the only supported Expect value is 100-continue');
-    new HttpExchange(request, response, this.#bounds, true).send(reply);
+    new HttpExchange(request, response, true).send(reply);
   }
 
   /** Handles input that is not HTTP, or that ends in the middle of a request. */
@@ -187,13 +180,12 @@ class Requests {
         exchange.send(reply);
       } catch (error) {
         this.#handler.onUnsendable?.(exchange, error);
-        exchange.destroy();
+        exchange.disconnect();
       }
     });
   }
 
   #onEnded(exchange: HttpExchange, socket: Socket): void {
-    this.#bounds.unreadResponses.release(exchange);
     const pipeline = this.#pipelines.get(socket);
     if (pipeline === undefined || exchange.next === undefined || socket.destroyed)
       return void this.#pipelines.delete(socket);

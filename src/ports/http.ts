@@ -1,7 +1,22 @@
 /** HTTP/1.1 as a port: Node's server in `os/`, plain function calls in tests. */
 import type { Address } from './network.js';
 
+/** The connection of a request. */
+export interface HttpClient {
+  /** Grows with the bytes that the network accepts. */
+  readonly sentBytes: number;
+  /** The network has accepted everything that was written. */
+  readonly isCaughtUp: boolean;
+  /** Calls `listener` once the response has been sent or the connection has closed, or now if that has happened. */
+  onEnded(listener: () => void): void;
+  disconnect(): void;
+}
+
+/** Learns how much of a body has arrived. If it returns a promise, reading pauses until that resolves. */
+export type BodyListener = (receivedBytes: number) => Promise<void> | undefined;
+
 export interface HttpRequest {
+  readonly client: HttpClient;
   /** In upper case. */
   readonly method: string;
   /** Path and query as received, still percent-encoded. ASCII. */
@@ -15,10 +30,9 @@ export interface HttpRequest {
   /**
    * Reads the whole body, which the caller may keep. Call it at most once. It sends `100 Continue` if the client
    * expects that.
-   * @throws KvError, always definite: `TOO_LARGE` above `bytesMax`, `BUSY` if all unfinished bodies together exceed the
-   *   memory limit, `CONNECTION_LOST` if the client disconnects first.
+   * @throws KvError, always definite: `TOO_LARGE` above `bytesMax`, `CONNECTION_LOST` if the client disconnects first.
    */
-  readBody(bytesMax: number): Promise<Uint8Array>;
+  readBody(bytesMax: number, onReceived?: BodyListener): Promise<Uint8Array>;
 }
 
 export interface HttpResponse {

@@ -42,6 +42,7 @@ export function collectionTransaction(
       const keys = new Workspace(load, settings);
       const { reply, changes } = runCommand(command, words, keys, settings);
       view.charge(reply.length);
+      view.keepResult(reply.length);
       for (const [name, state] of changes) view.write(latin1Bytes(name), state);
       return reply;
     },

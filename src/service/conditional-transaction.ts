@@ -108,6 +108,7 @@ function evaluate(view: TransactionView, transaction: ConditionalTransaction): C
       throw definite('TOO_LARGE', `the results exceed ${RESULTS_BYTES_MAX} bytes, so read fewer values`);
     }),
   );
+  view.keep(resultsBytes);
   return { results };
 }
 

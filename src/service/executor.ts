@@ -3,10 +3,11 @@
  * writes as atomic operations.
  */
 
-import { latin1 } from '../base/bytes.js';
+import { copyBytes, latin1 } from '../base/bytes.js';
 import { definite, type ErrorCode, KvError, messageOf, stackOf } from '../base/errors.js';
 import type { Origin } from '../base/origin.js';
 import type { FoundKey, KeyState } from '../ops/key-view.js';
+import { encodedBytesMax } from '../ops/sequence.js';
 import { applyOperation, type Operation, type ResultOf } from '../ops/table.js';
 import type { Clock } from '../ports/clock.js';
 import type { Log } from '../ports/log.js';
@@ -16,6 +17,8 @@ import type { Coordinator } from '../replication/coordinator.js';
 import type { LegacyId } from '../replication/legacy-hooks.js';
 import type { KeyHasher } from '../ring/hash.js';
 import { KeyRef } from '../ring/key-ref.js';
+import type { Payer } from '../scheduling/memory/account.js';
+import { ResultMemory } from '../scheduling/memory/result-memory.js';
 import type { Version } from '../version/version.js';
 import { type Body, decodeBody, encodeBody } from '../wire/body.js';
 import { clockField, type RequestId } from '../wire/request-id.js';
@@ -38,7 +41,8 @@ export interface RetryIdentity {
   readonly answerBytesMax: number;
 }
 
-export interface Execution {
+/** Without an account, the node itself pays for the memory. */
+export interface Execution extends Partial<Payer> {
   readonly origin: Origin;
   /** 0 for the default. */
   readonly timeoutMs: number;
@@ -71,7 +75,7 @@ export class Executor {
     this.clock = clock;
     this.coordinator = coordinator;
     this.#hasher = hasher;
-    this.reads = new PacedReads(clock, coordinator.work);
+    this.reads = new PacedReads(clock, coordinator.work, coordinator.memory);
     this.#readGroups = new ReadGroups((key, r, timeoutMs, responder) =>
       coordinator.get(this.keyRef(key), r, timeoutMs, responder, 0),
     );
@@ -89,34 +93,55 @@ export class Executor {
     key: Uint8Array,
     operation: O,
     r: number,
-    { origin, timeoutMs }: Execution,
+    { origin, timeoutMs, account = this.coordinator.memory.nodeAccount, replyIndex = 0 }: Execution,
   ): Promise<Executed<ResultOf<O>>> {
+    const reader = { origin, account, replyIndex };
     if (operation.op !== 'readCollection')
-      return this.reads.applyToRead(key, operation, origin, (responder) =>
+      return this.reads.applyToRead(key, operation, reader, (responder) =>
         this.coordinator.get(this.keyRef(key), r, timeoutMs, responder, 0),
       );
     return new Promise((resolve, reject) => {
       const name = latin1(key);
-      const onFound = (found: FoundKey) => resolve(this.reads.apply(name, operation, found));
-      this.#readGroups.add(key, { origin, r, timeoutMs, onFound, onError: reject });
+      const onFound = (found: FoundKey) => resolve(this.reads.apply(name, operation, found, reader));
+      this.#readGroups.add(key, { origin, account, replyIndex, r, timeoutMs, onFound, onError: reject });
     });
   }
 
+  /** A write whose result finds no memory has had no effect, and runs again once there is some. */
   write<O extends Operation>(
     key: Uint8Array,
     operation: O,
     execution: Execution,
     reroute?: Reroute,
   ): Promise<Executed<ResultOf<O>>> {
+    const { account, replyIndex = 0, timeoutMs, identity } = execution;
+    // A wait would falsify the age in a legacy id, and a retry's failure would be stored in its receipt.
+    const mustNotWait = identity?.legacyId !== undefined || identity?.request?.isRetry === true;
+    if (account === undefined || mustNotWait || hasSmallResult(operation))
+      return this.#write(key, operation, execution, reroute);
+    const copy = copyBytes(key);
+    return new ResultMemory({ account, replyIndex }, { isWrite: true, timeoutMs }).run((memory) =>
+      this.#write(copy, operation, execution, reroute, memory),
+    );
+  }
+
+  #write<O extends Operation>(
+    key: Uint8Array,
+    operation: O,
+    execution: Execution,
+    reroute: Reroute | undefined,
+    memory?: ResultMemory,
+  ): Promise<Executed<ResultOf<O>>> {
     return new Promise<Executed>((resolve, reject) => {
       const step = new AtomicStep(operation, execution, {
         meter: this.coordinator.meter,
         log: this.#log,
         reroute,
+        memory,
         resolve,
         reject,
       });
-      this.coordinator.executeAtomic(this.keyRef(key), step, execution.timeoutMs);
+      this.coordinator.executeAtomic(this.keyRef(key), step, (memory ?? execution).timeoutMs);
     }) as Promise<Executed<ResultOf<O>>>;
   }
 
@@ -141,10 +166,16 @@ export function replyOf({ result, version, isFast }: Executed, identity: RetryId
     : { version: pair, ...result };
 }
 
+/** Only saves the most frequent writes the cost of a reservation. */
+function hasSmallResult(operation: Operation): boolean {
+  return operation.op === 'increment' || (operation.op === 'set' && operation.get !== true);
+}
+
 interface StepCallbacks {
   readonly meter: RequestMeter;
   readonly log: Log | undefined;
   readonly reroute: Reroute | undefined;
+  readonly memory: ResultMemory | undefined;
   readonly resolve: (executed: Executed | Promise<Executed>) => void;
   readonly reject: (error: KvError) => void;
 }
@@ -174,6 +205,8 @@ class AtomicStep implements AtomicOperation {
   apply(found: FoundKey, nowMs: number): KeyState | undefined {
     try {
       const { next, result } = applyOperation(this.#operation, found, nowMs);
+      // The results of a sequence are all encoded before the first is freed.
+      this.#callbacks.memory?.cover(encodedBytesMax(result) * (this.#operation.op === 'sequence' ? 2 : 1));
       this.#result = result;
       return next;
     } catch (error) {

@@ -1,31 +1,38 @@
 /**
- * Applies read operations to the results of quorum reads, within the work budget.
+ * Applies read operations to the results of quorum reads, within the work and memory budgets.
  *
  * A postponed operation keeps the record that it found. Reading again could return a newer state than a later command of its
  * connection has seen. All operations that wait on one version of a key share one copy.
  */
+
 import { latin1 } from '../base/bytes.js';
 import type { Origin } from '../base/origin.js';
 import { copyValue } from '../collections/collection.js';
 import { type FoundKey, foundByRead } from '../ops/key-view.js';
+import { encodedBytesMax } from '../ops/sequence.js';
 import { applyOperation, type Operation, type ResultOf } from '../ops/table.js';
 import type { Clock } from '../ports/clock.js';
 import type { Responder } from '../replication/peer.js';
 import { PromiseResponder } from '../replication/promise-responder.js';
+import type { Payer } from '../scheduling/memory/account.js';
+import type { MemoryBudget } from '../scheduling/memory/budget.js';
+import { UNRESERVED_BYTES_MAX } from '../scheduling/memory/ledger.js';
+import { ResultMemory } from '../scheduling/memory/result-memory.js';
 import { POSTPONED, Ticket, type WorkBudget } from '../scheduling/work-budget.js';
 import type { Executed } from './executor.js';
 
-/** Beyond this, an operation on a further record runs at once. */
-const HELD_BYTES_MAX = 64 * 1024 * 1024;
+export interface Reader extends Payer {
+  readonly origin: Origin;
+}
 
 export class PacedReads {
-  /** The size of the values that postponed operations hold. */
-  heldBytes = 0;
   readonly #clock: Clock;
   readonly #work: WorkBudget;
+  readonly #memory: MemoryBudget;
   readonly #held = new Map<string, { readonly found: FoundKey; readers: number }>();
 
-  constructor(clock: Clock, work: WorkBudget) {
+  constructor(clock: Clock, work: WorkBudget, memory: MemoryBudget) {
+    this.#memory = memory;
     this.#clock = clock;
     this.#work = work;
   }
@@ -34,14 +41,14 @@ export class PacedReads {
   applyToRead<O extends Operation>(
     key: Uint8Array,
     operation: O,
-    origin: Origin,
+    reader: Reader,
     read: (responder: Responder) => void,
   ): Promise<Executed<ResultOf<O>>> {
     const name = latin1(key);
     return new Promise((resolve, reject) => {
-      const responder = new PromiseResponder(origin, reject);
+      const responder = new PromiseResponder(reader.origin, reject, reader);
       responder.onRead = (_token, bytes, start, length) =>
-        resolve(this.apply(name, operation, foundByRead(bytes, start, length)));
+        resolve(this.apply(name, operation, foundByRead(bytes, start, length), reader));
       read(responder);
     });
   }
@@ -51,34 +58,37 @@ export class PacedReads {
     name: string,
     operation: O,
     found: FoundKey,
+    payer: Payer,
   ): Executed<ResultOf<O>> | Promise<Executed<ResultOf<O>>> {
-    const run = runnerOf(operation, this.#clock.wallMs());
+    const memory = new ResultMemory(payer, { recordBytes: found.value?.length ?? 0 });
+    const run = runnerOf(operation, this.#clock.wallMs(), memory);
     const ticket = new Ticket('read');
+    let outcome: Executed<ResultOf<O>> | Promise<never> | typeof POSTPONED;
     try {
-      const executed = this.#work.attempt(ticket, () => run(found));
-      return executed === POSTPONED ? this.#later(name, found, ticket, run) : executed;
+      outcome = this.#work.attempt(ticket, run.bind(undefined, found));
     } catch (error) {
-      return Promise.reject(error);
+      outcome = memory.mayRetry(error) ? POSTPONED : Promise.reject(error);
     }
+    if (outcome === POSTPONED)
+      return this.#withCopy(name, found, (copy) => memory.run(() => this.#work.run(() => run(copy), ticket)));
+    memory.end();
+    return outcome;
   }
 
-  #later<T>(name: string, found: FoundKey, ticket: Ticket, run: (found: FoundKey) => T): T | Promise<T> {
+  #withCopy<T>(name: string, found: FoundKey, use: (copy: FoundKey) => Promise<T>): Promise<T> {
     const bytes = found.value?.length ?? 0;
     const id = `${found.version.time} ${found.version.node} ${found.value?.length} ${name}`;
     if (!this.#held.has(id)) {
-      if (this.heldBytes + bytes > HELD_BYTES_MAX) return this.#work.runNow(run.bind(undefined, found));
+      this.#memory.addKept(bytes);
       this.#held.set(id, { found: { ...found, value: found.value && copyValue(found.value) }, readers: 0 });
-      this.heldBytes += bytes;
     }
     const held = this.#held.get(id)!;
     held.readers++;
-    return this.#work
-      .run(() => run(held.found), ticket)
-      .finally(() => {
-        if (--held.readers > 0) return;
-        this.#held.delete(id);
-        this.heldBytes -= bytes;
-      });
+    return use(held.found).finally(() => {
+      if (--held.readers > 0) return;
+      this.#held.delete(id);
+      this.#memory.addKept(-bytes);
+    });
   }
 }
 
@@ -86,6 +96,12 @@ export class PacedReads {
 function runnerOf<O extends Operation>(
   operation: O,
   nowMs: number,
+  memory: ResultMemory,
 ): (found: FoundKey) => Executed<ResultOf<O>> {
-  return (found) => ({ result: applyOperation(operation, found, nowMs).result, version: found.version });
+  return (found) => {
+    if ((found.value?.length ?? 0) > UNRESERVED_BYTES_MAX) memory.coverLikeEarlier();
+    const { result } = applyOperation(operation, found, nowMs);
+    memory.cover(encodedBytesMax(result));
+    return { result, version: found.version };
+  };
 }

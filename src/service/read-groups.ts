@@ -1,21 +1,16 @@
-/**
- * Lets pipelined commands on one collection share a quorum read, which loads the whole record however little each command needs.
- *
- * The first command on a key reads at once. Those that arrive with it form a *group*, whose read begins after all of them have
- * arrived, so each is linearizable. The Redis gateway shares reads itself, because it must also keep their order.
- */
 import { latin1, latin1Bytes } from '../base/bytes.js';
 import { REQUEST_TIMEOUT_MS_DEFAULT } from '../base/limits.js';
 import type { Origin } from '../base/origin.js';
 import { type FoundKey, foundByRead } from '../ops/key-view.js';
 import type { Responder } from '../replication/peer.js';
 import { PromiseResponder } from '../replication/promise-responder.js';
+import type { Payer } from '../scheduling/memory/account.js';
 
 const GROUP_READS_MAX = 128;
 /** A client sends its remaining time, so the timeouts in a group may differ by this much. */
 const TIMEOUT_STEP_MS = 50;
 
-export interface GroupedRead {
+export interface GroupedRead extends Partial<Payer> {
   readonly origin: Origin;
   /** 0 for the default. */
   readonly r: number;
@@ -58,9 +53,13 @@ export class ReadGroups {
 
   #start(key: Uint8Array, group: readonly GroupedRead[]): void {
     const { origin, r } = group[0]!;
-    const responder = new PromiseResponder(origin, (error) => {
-      for (const read of group) read.onError(error);
-    });
+    const responder = new PromiseResponder(
+      origin,
+      (error) => {
+        for (const read of group) read.onError(error);
+      },
+      group[0],
+    );
     responder.onRead = (_token, bytes, start, length) => {
       const found = foundByRead(bytes, start, length);
       for (const read of group) read.onFound(found);
@@ -71,7 +70,7 @@ export class ReadGroups {
 
 function mayJoin(group: readonly GroupedRead[], read: GroupedRead): boolean {
   const [first = read] = group;
-  const isAlike = first.r === read.r && first.origin === read.origin;
+  const isAlike = first.r === read.r && first.origin === read.origin && first.account === read.account;
   return (
     isAlike &&
     group.length < GROUP_READS_MAX &&

@@ -13,7 +13,7 @@ export class ResponderGuards {
   readonly #pool: Guard[] = [];
 
   /** @returns a responder for exactly one result. */
-  guard(responder: Responder, faults: FaultBoundary): Responder {
+  guard(responder: Responder, faults: FaultBoundary): Guard {
     const guard = this.#pool.pop() ?? new Guard(this.#pool);
     guard.origin = responder.origin;
     guard.responder = responder;
@@ -24,6 +24,8 @@ export class ResponderGuards {
 
 class Guard implements Responder {
   origin: Origin = FROM_NODE;
+  account: Responder['account'];
+  replyIndex = 0;
   responder: Responder | undefined;
   faults: FaultBoundary | undefined;
   readonly #pool: Guard[];
@@ -70,6 +72,7 @@ class Guard implements Responder {
   #release(): void {
     this.responder = undefined;
     this.faults = undefined;
+    this.account = undefined;
     this.#pool.push(this);
   }
 }

@@ -3,6 +3,7 @@
 import type { Origin } from '../base/origin.js';
 import { majority, quorumOf } from '../membership/cluster-config.js';
 import { RECEIPTS_LEVEL } from '../membership/feature-level.js';
+import type { MemoryBudget } from '../scheduling/memory/budget.js';
 import type { WorkBudget } from '../scheduling/work-budget.js';
 import type { Body } from '../wire/body.js';
 import type { Authenticator } from './access/authenticator.js';
@@ -11,6 +12,7 @@ import type { ReadyCheck } from './cluster.js';
 import type { Collections } from './collections.js';
 import type { FaultBoundary } from './fault-boundary.js';
 import type { PacedReads } from './paced-reads.js';
+import { PageMemory } from './page-memory.js';
 import type { PubSub } from './pubsub/pubsub.js';
 import { Reservations } from './reservations.js';
 import { ResponderGuards } from './responder-guards.js';
@@ -18,7 +20,7 @@ import { RuntimeConfig } from './runtime-config.js';
 import { type Backend, ServiceSession } from './session.js';
 import { SlowLog } from './slow-log.js';
 
-export interface ServiceOptions extends Omit<Backend, 'slowLog' | 'guards'> {
+export interface ServiceOptions extends Omit<Backend, 'slowLog' | 'guards' | 'pages'> {
   readonly readiness: () => readonly ReadyCheck[];
   readonly pubsub: PubSub;
 }
@@ -31,6 +33,7 @@ export class Service {
   readonly readiness: () => readonly ReadyCheck[];
   readonly authenticator: Authenticator;
   readonly collections: Collections;
+  readonly memory: MemoryBudget;
   readonly pubsub: PubSub;
   readonly reservations: Reservations;
   readonly work: WorkBudget;
@@ -38,7 +41,12 @@ export class Service {
   readonly #backend: Backend;
 
   constructor(options: ServiceOptions) {
-    this.#backend = { ...options, slowLog: this.slowLog, guards: new ResponderGuards() };
+    this.#backend = {
+      ...options,
+      slowLog: this.slowLog,
+      pages: new PageMemory(),
+      guards: new ResponderGuards(),
+    };
     this.authenticator = options.authenticator;
     this.collections = options.collections;
     this.pubsub = options.pubsub;
@@ -46,6 +54,7 @@ export class Service {
     const { executor } = options;
     this.work = executor.coordinator.work;
     this.reads = executor.reads;
+    this.memory = executor.coordinator.memory;
     this.reservations = new Reservations(executor.clock, (key) => executor.keyRef(key).hashLo);
   }
 

@@ -22,6 +22,8 @@ import type { Responder } from '../replication/peer.js';
 import { PromiseResponder } from '../replication/promise-responder.js';
 import type { KeyRef } from '../ring/key-ref.js';
 import { slotOf } from '../ring/slot.js';
+import type { MemoryAccount } from '../scheduling/memory/account.js';
+import { ResultMemory } from '../scheduling/memory/result-memory.js';
 import type { Claims } from '../transactions/contention/claims.js';
 import type { TransactionOutcome, TransactionRequest } from '../transactions/request.js';
 import type { Transactions } from '../transactions/transactions.js';
@@ -49,6 +51,7 @@ import type { Collections } from './collections.js';
 import type { Executed, Executor, RetryIdentity } from './executor.js';
 import { FaultBoundary } from './fault-boundary.js';
 import type { Forwarding } from './forwarding.js';
+import type { PageMemory } from './page-memory.js';
 import type { ResponderGuards } from './responder-guards.js';
 import { RestoreSteps } from './restore/restore-steps.js';
 import type { SlowEntry, SlowLog } from './slow-log.js';
@@ -71,6 +74,7 @@ export interface Backend {
   readonly backups: BackupService;
   readonly hotKeys: { top(count: number): HotKeyView };
   readonly slowLog: SlowLog;
+  readonly pages: PageMemory;
   readonly guards: ResponderGuards;
   readonly authenticator: Authenticator;
   readonly log: Log;
@@ -105,6 +109,10 @@ export class ServiceSession {
    * name any database. Watched keys, hot keys and the slow log always have stored keys.
    */
   database = 0;
+  /** The account that the caller's requests reserve memory from. */
+  account: MemoryAccount;
+  /** For a caller whose replies have an order: the place of the request that it makes next. */
+  replyIndex = 0;
   readonly #backend: Backend;
   readonly #coordinator: Coordinator;
   readonly #claims: Claims;
@@ -122,6 +130,7 @@ export class ServiceSession {
     this.access = new CallerAccess(caller, backend.authenticator, backend.log);
     this.#backend = backend;
     this.#coordinator = backend.executor.coordinator;
+    this.account = this.#coordinator.memory.nodeAccount;
     this.#claims = backend.transactions.claims;
     this.#checksCommands = caller.origin !== FROM_REDIS;
     this.#wantsVersions = caller.origin !== FROM_REDIS;
@@ -130,6 +139,8 @@ export class ServiceSession {
   /** Reads a key's record. The key is copied. */
   get(given: KeyRef, r: number, timeoutMs: number, unguarded: Responder, token: number): void {
     const responder = this.#backend.guards.guard(unguarded, this.faults);
+    responder.account = unguarded.account ?? this.account;
+    responder.replyIndex = unguarded.replyIndex ?? this.replyIndex;
     const key = this.#storedRef(given);
     const problem = this.#problemWith(permissions.GET, READ, key.bytes, key.start, key.length);
     if (problem === undefined) this.#coordinator.get(key, r, timeoutMs, responder, token);
@@ -256,8 +267,9 @@ export class ServiceSession {
     const key = storedKey(this.database, given);
     const problem = this.#operationProblem(key, operation);
     if (problem !== undefined) return Promise.reject(problem);
+    const { origin, account, replyIndex } = this;
     const { r = this.r, timeoutMs = this.timeoutMs, wantsVersion, identity } = options;
-    const execution = { origin: this.origin, timeoutMs, wantsVersion, identity };
+    const execution = { origin, account, replyIndex, timeoutMs, wantsVersion, identity };
     const { executor, forwarding } = this.#backend;
     if (accessOf(operation) === 'read') return executor.read(key, operation, r, execution);
     const claims = this.#claims;
@@ -290,24 +302,28 @@ export class ServiceSession {
     };
     const timeoutMs = request.timeoutMs ?? this.timeoutMs;
     const run: typeof request.run = (view) => view.inDatabase(database, () => request.run(view));
-    return this.#backend.transactions.run(
-      { ...request, keys, run, timeoutMs },
-      { origin: this.origin, access },
+    return new ResultMemory(this, { isWrite: request.isReadOnly !== true, timeoutMs }).run((memory) =>
+      this.#backend.transactions.run(
+        { ...request, keys, run, timeoutMs: memory.timeoutMs },
+        { origin: this.origin, access, memory },
+      ),
     );
   }
 
   /**
    * Reads distinct keys so that the result shows no transaction in part.
    * @param seenMarks the keys' marks in a complete earlier pass, which saves one.
+   * @param memory covers the values.
    */
   async readTogether(
     given: readonly Uint8Array[],
     seenMarks?: readonly (Version | undefined)[],
+    memory?: ResultMemory,
   ): Promise<FoundKey[]> {
     this.#require(permissions.GET);
     const keys = given.map((key) => storedKey(this.database, key));
     for (const key of keys) this.#requireKey(READ, key);
-    return this.#backend.transactions.readTogether(keys, seenMarks, this.timeoutMs);
+    return this.#backend.transactions.readTogether(keys, seenMarks, this.timeoutMs, memory);
   }
 
   /** One page of the keys that the caller may read. With `inAnyDatabase` it has the stored keys of all databases. */
@@ -317,14 +333,16 @@ export class ServiceSession {
     const database = request.inAnyDatabase === true ? 0 : this.database;
     const prefix = storedKey(database, request.prefix);
     this.requireDatabase(databaseOf(prefix));
-    const page = await scanVisible(
-      { ...request, prefix },
-      {
-        scan: (each) => keyspace.scan(each),
-        access: this.access,
-        slotOf: (key) => slotOf(executor.keyRef(key).hashHi),
-      },
-    );
+    const scanPage = () =>
+      scanVisible(
+        { ...request, prefix },
+        {
+          scan: (each) => keyspace.scan(each),
+          access: this.access,
+          slotOf: (key) => slotOf(executor.keyRef(key).hashHi),
+        },
+      );
+    const page = await (request.values ? this.#backend.pages.scan(this, scanPage) : scanPage());
     return database === 0 ? page : withUserKeys(page);
   }
 

@@ -179,6 +179,7 @@ export class Attempt<R> {
     this.states.set(name, previous);
     this.#lockedBytes += previous.value?.length ?? 0;
     if (this.#lockedBytes > SEQUENCE_BYTES_MAX) throw definite('TOO_LARGE', TOO_MUCH_COPIED);
+    this.job.memory?.cover(this.#lockedBytes);
   }
 }
 

@@ -1,8 +1,10 @@
 /** One transaction across all its attempts: its keys, which can grow, and the runs of its function. */
+
 import { latin1, latin1Bytes } from '../base/bytes.js';
 import { definite } from '../base/errors.js';
 import type { FoundKey } from '../ops/key-view.js';
 import type { Watch } from '../ops/sequence.js';
+import type { ResultMemory } from '../scheduling/memory/result-memory.js';
 import { POSTPONED, Ticket, type WorkBudget } from '../scheduling/work-budget.js';
 import type { Deadline } from './deadline.js';
 import type { TransactionOutcome, TransactionRequest } from './request.js';
@@ -22,6 +24,12 @@ const NOTHING_WATCHED: ReadonlyMap<string, Watch> = new Map();
 /** A rerun with more keys keeps the time of the void run, which may be part of their names, unless that is this old. */
 const SAME_TIME_MS_MAX = 250;
 
+export interface JobCaller {
+  readonly access: ViewAccess;
+  /** Covers the values that the transaction reads and writes, and its result. */
+  readonly memory?: ResultMemory | undefined;
+}
+
 export class Job<R> {
   /** By key in Latin-1. */
   readonly keys = new Map<string, Uint8Array>();
@@ -31,6 +39,7 @@ export class Job<R> {
   readonly deadline: Deadline;
   /** The caller's timeout for a transaction that is a single step; 0 for the default. */
   readonly timeoutMs: number;
+  readonly memory: ResultMemory | undefined;
   readonly #request: TransactionRequest<R>;
   readonly #access: ViewAccess;
   /**
@@ -46,7 +55,13 @@ export class Job<R> {
   readonly #work: WorkBudget;
   #ticket = new Ticket('transaction');
 
-  constructor(request: TransactionRequest<R>, access: ViewAccess, deadline: Deadline, work: WorkBudget) {
+  constructor(
+    request: TransactionRequest<R>,
+    { access, memory }: JobCaller,
+    deadline: Deadline,
+    work: WorkBudget,
+  ) {
+    this.memory = memory;
     this.#work = work;
     this.#request = request;
     this.#access = access;
@@ -63,7 +78,18 @@ export class Job<R> {
   /** Never throws. @returns undefined if the run is void. Then call {@link beforeRerun}, and include any new {@link keys}. */
   run(states: ReadonlyMap<string, FoundKey>, wallMs: number): Run<R> | undefined {
     const nowMs = Math.abs(wallMs - this.#voidAtMs) < SAME_TIME_MS_MAX ? this.#voidAtMs : wallMs;
-    const view = new TransactionView({ states, nowMs, access: this.#access, isReadOnly: this.isReadOnly });
+    let stateBytes = 0;
+    // A write to one key runs on the proposer's record, which its whole batch shares.
+    if (states.size > 1 || this.isReadOnly)
+      for (const { value } of states.values()) stateBytes += value?.length ?? 0;
+    const onKept = (bytes: number) => this.memory?.cover(stateBytes + bytes);
+    const view = new TransactionView({
+      states,
+      nowMs,
+      access: this.#access,
+      isReadOnly: this.isReadOnly,
+      onKept,
+    });
     let run: Run<R> | undefined;
     try {
       const result = this.#work.attempt(this.#ticket, () => this.#request.run(view));

@@ -2,6 +2,7 @@
  * The single-key steps from which transactions are built: a linearizable read and an atomic update. Both use at least a
  * majority, whatever R and W are.
  */
+
 import { latin1Bytes } from '../base/bytes.js';
 import { KvError } from '../base/errors.js';
 import { FROM_NODE } from '../base/origin.js';
@@ -13,11 +14,14 @@ import type { Coordinator } from '../replication/coordinator.js';
 import { PromiseResponder } from '../replication/promise-responder.js';
 import type { KeyHasher } from '../ring/hash.js';
 import { KeyRef } from '../ring/key-ref.js';
+import type { MemoryAccount } from '../scheduling/memory/account.js';
 
 /** Pure, because it runs again after a dead proposal. Its result must not refer to the bytes of `found`. */
 export type Update<T> = (found: FoundKey, nowMs: number) => Outcome<T>;
 
 export interface StepOptions {
+  /** For a read: the account that reserves a large record. */
+  readonly account?: MemoryAccount | undefined;
   /** 0 or absent for the default. */
   readonly timeoutMs?: number;
   /** The step waits until the key's intent is resolved, like a client's request. Otherwise it sees the intent. */
@@ -61,7 +65,7 @@ export class Registers {
   /** @param pick its result must not refer to the bytes of `found`. @throws KvError */
   read<T>(key: Uint8Array, pick: (found: FoundKey) => T, options: StepOptions = {}): Promise<T> {
     return new Promise((resolve, reject) => {
-      const responder = new PromiseResponder(FROM_NODE, reject);
+      const responder = new PromiseResponder(FROM_NODE, reject, options);
       responder.onRead = (_token, bytes, start, length) => {
         try {
           resolve(pick(foundByRead(bytes, start, length)));

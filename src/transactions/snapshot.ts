@@ -8,12 +8,13 @@ import type { FoundKey } from '../ops/key-view.js';
 import { pairOf } from '../ops/keys.js';
 import { isUnchanged, SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED, type Watch } from '../ops/sequence.js';
 import type { Clock } from '../ports/clock.js';
+import type { ResultMemory } from '../scheduling/memory/result-memory.js';
 import type { Version } from '../version/version.js';
 import type { Contention } from './contention/contention.js';
 import { Precedence } from './contention/precedence.js';
 import type { Deadline } from './deadline.js';
 import { hasExpired } from './expiry.js';
-import type { Registers } from './registers.js';
+import type { Registers, StepOptions } from './registers.js';
 import type { Resolver } from './resolver.js';
 import { type Holder, holderOf } from './steps.js';
 
@@ -50,10 +51,12 @@ export class Snapshot {
   readonly #states: (FoundKey | undefined)[];
   /** The keys that have differed between passes. */
   readonly #changed = new Set<Uint8Array>();
+  readonly #memory: ResultMemory | undefined;
   #bytes = 0;
 
   /** @param keys distinct. */
-  constructor(parts: SnapshotParts, keys: readonly Uint8Array[], deadline: Deadline) {
+  constructor(parts: SnapshotParts, keys: readonly Uint8Array[], deadline: Deadline, memory?: ResultMemory) {
+    this.#memory = memory;
     this.#parts = parts;
     this.#keys = keys;
     this.#deadline = deadline;
@@ -160,16 +163,23 @@ export class Snapshot {
   }
 
   #read(key: Uint8Array, watch: Watch | undefined): Promise<Reading> {
-    return readWatched(this.#parts.registers, key, watch, false, (found): Reading => {
-      const holder = holderOf(found);
-      if (holder !== undefined) return holder;
-      return watch !== undefined && isUnchanged(found, watch) ? 'same' : copyOf(found);
-    });
+    return readWatched(
+      this.#parts.registers,
+      key,
+      watch,
+      { account: this.#memory?.reads },
+      (found): Reading => {
+        const holder = holderOf(found);
+        if (holder !== undefined) return holder;
+        return watch !== undefined && isUnchanged(found, watch) ? 'same' : copyOf(found);
+      },
+    );
   }
 
   #keep(i: number, state: FoundKey | undefined): void {
     this.#bytes += (state?.value?.length ?? 0) - (this.#states[i]?.value?.length ?? 0);
     if (this.#bytes > SEQUENCE_BYTES_MAX) throw definite('TOO_LARGE', TOO_MUCH_COPIED);
+    this.#memory?.cover(this.#bytes);
     this.#states[i] = state;
   }
 }
@@ -179,12 +189,12 @@ export function readWatched<T>(
   registers: Registers,
   key: Uint8Array,
   watch: Watch | undefined,
-  waitsForIntents: boolean,
+  options: StepOptions,
   pick: (found: FoundKey) => T,
 ): Promise<T> {
-  if (watch?.absentSince === undefined) return registers.read(key, pick, { waitsForIntents });
+  if (watch?.absentSince === undefined) return registers.read(key, pick, options);
   return registers.update(key, (found) => ({ result: pick(found) }), {
-    waitsForIntents,
+    ...options,
     wantsFoundVersion: true,
   });
 }

@@ -2,6 +2,7 @@
  * Strictly serializable transactions on any keys, built on single-key reads and atomic operations
  * (`src/docs/transactions.md`). This file connects the parts, and chooses the cheapest way to run each transaction.
  */
+
 import { latin1Bytes } from '../base/bytes.js';
 import { definite, KvError } from '../base/errors.js';
 import { allOf } from '../base/key-window.js';
@@ -17,6 +18,7 @@ import type { Coordinator } from '../replication/coordinator.js';
 import { hasSelf, type RemotePeer } from '../replication/peer.js';
 import type { KeyHasher } from '../ring/hash.js';
 import { slotOf } from '../ring/slot.js';
+import type { ResultMemory } from '../scheduling/memory/result-memory.js';
 import type { Version } from '../version/version.js';
 import type { Body } from '../wire/body.js';
 import type { Claims } from './contention/claims.js';
@@ -24,14 +26,13 @@ import { Contention } from './contention/contention.js';
 import { Precedence } from './contention/precedence.js';
 import { Deadline, endsWithin } from './deadline.js';
 import { decodeIntent } from './intent.js';
-import { Job, type Run, WATCH_CHANGED } from './job.js';
+import { Job, type JobCaller, type Run, WATCH_CHANGED } from './job.js';
 import { Lanes } from './lanes.js';
 import { Registers } from './registers.js';
 import type { TransactionOutcome, TransactionRequest } from './request.js';
 import { Resolver } from './resolver.js';
 import { copyOf, readWatched, Snapshot, type SnapshotParts, type TimedStates } from './snapshot.js';
 import { Steps } from './steps.js';
-import type { ViewAccess } from './view.js';
 import { type TransactionCounters, Writer } from './writer.js';
 
 export interface TransactionsOptions {
@@ -45,9 +46,8 @@ export interface TransactionsOptions {
   readonly recentVersionTime: SnapshotParts['recentVersionTime'];
 }
 
-export interface TransactionCaller {
+export interface TransactionCaller extends JobCaller {
   readonly origin: Origin;
-  readonly access: ViewAccess;
 }
 
 const OVERDUE = 'the transaction timed out, and had no effect';
@@ -91,19 +91,18 @@ export class Transactions {
   }
 
   /** @throws KvError, or what the request's function throws. */
-  async run<R>(
-    request: TransactionRequest<R>,
-    { origin, access }: TransactionCaller,
-  ): Promise<TransactionOutcome<R>> {
+  async run<R>(request: TransactionRequest<R>, caller: TransactionCaller): Promise<TransactionOutcome<R>> {
     const { meter } = this.#coordinator;
+    const { origin } = caller;
     const startMs = meter.nowMs();
-    const job = new Job(request, access, this.#deadlineIn(request.timeoutMs), this.#coordinator.work);
+    const job = new Job(request, caller, this.#deadlineIn(request.timeoutMs), this.#coordinator.work);
     let run: Run<R> | undefined;
     try {
       for (run = await this.#runOnce(job); run === undefined; run = await this.#runOnce(job))
         await job.beforeRerun();
     } catch (error) {
-      if (error instanceof KvError) meter.onAtomic(origin, startMs, error);
+      if (error instanceof KvError && caller.memory?.mayRetry(error) !== true)
+        meter.onAtomic(origin, startMs, error);
       throw error;
     }
     meter.onAtomic(origin, startMs, undefined);
@@ -120,8 +119,9 @@ export class Transactions {
     keys: readonly Uint8Array[],
     seenMarks: readonly (Version | undefined)[] | undefined,
     timeoutMs: number,
+    memory?: ResultMemory,
   ): Promise<FoundKey[]> {
-    const snapshot = new Snapshot(this.#parts, keys, this.#deadlineIn(timeoutMs));
+    const snapshot = new Snapshot(this.#parts, keys, this.#deadlineIn(timeoutMs), memory);
     return (await definitely(snapshot.together(seenMarks))).states;
   }
 
@@ -202,7 +202,9 @@ export class Transactions {
     const names = [...job.keys.keys()];
     const { states, wallMs } = await this.#snapshotOf(job);
     const areUnchanged = await allOf([...job.watched], ([name, watch]) =>
-      readWatched(registers, latin1Bytes(name), watch, true, (found) => isUnchanged(found, watch)),
+      readWatched(registers, latin1Bytes(name), watch, { waitsForIntents: true }, (found) =>
+        isUnchanged(found, watch),
+      ),
     );
     if (areUnchanged.includes(false)) return WATCH_CHANGED;
     const byName = new Map(names.map((name, i) => [name, states[i]!]));
@@ -215,12 +217,17 @@ export class Transactions {
     const keys = [...job.keys.values()];
     const timed = (states: FoundKey[]): TimedStates => ({ states, wallMs: this.#clock.wallMs() });
     if (keys.length === 0) return timed([]);
-    const options = { waitsForIntents: true, timeoutMs: job.timeoutMs };
-    if (keys.length === 1)
-      return this.#parts.registers.read(keys[0]!, (found) => timed([copyOf(found)]), options);
+    if (keys.length === 1) {
+      const copy = (found: FoundKey): TimedStates => {
+        job.memory?.cover(found.value?.length ?? 0);
+        return timed([copyOf(found)]);
+      };
+      const options = { waitsForIntents: true, timeoutMs: job.timeoutMs, account: job.memory?.reads };
+      return this.#parts.registers.read(keys[0]!, copy, options);
+    }
     // Writers cannot be held back from so many keys, or by older members.
     const mayWeaken = keys.length > TRANSACTION_KEYS_MAX || !this.#isEnabled;
-    return new Snapshot(this.#parts, keys, job.deadline).atOneInstant(mayWeaken);
+    return new Snapshot(this.#parts, keys, job.deadline, job.memory).atOneInstant(mayWeaken);
   }
 
   async #updateOneKey<R>(job: Job<R>): Promise<Run<R> | undefined> {

@@ -2,7 +2,7 @@
 
 import { latin1 } from '../base/bytes.js';
 import { storedKey } from '../base/databases.js';
-import { definite, type KvError } from '../base/errors.js';
+import { definite, type KvError, requireKvError } from '../base/errors.js';
 import { TRANSACTION_KEYS_MAX } from '../base/limits.js';
 import { currentMeter, spend, spendOnCopy } from '../base/work-meter.js';
 import { requireValueSize } from '../ops/fields.js';
@@ -25,6 +25,8 @@ export interface ViewOptions {
   readonly nowMs: number;
   readonly access: ViewAccess;
   readonly isReadOnly: boolean;
+  /** Receives the total size of what the run keeps, and may throw a KvError. */
+  readonly onKept?: (bytes: number) => void;
 }
 
 export const TOO_MANY_KEYS = `a transaction that writes may use at most ${TRANSACTION_KEYS_MAX} keys; split it`;
@@ -47,6 +49,8 @@ export class TransactionView {
   readonly #written = new Map<string, FoundKey>();
   readonly #undoLog: [key: string, before: FoundKey | undefined][] = [];
   #copiedBytes = 0;
+  #keptBytes = 0;
+  #resultBytes = 0;
 
   constructor(options: ViewOptions) {
     this.#options = options;
@@ -145,6 +149,7 @@ export class TransactionView {
   #write(name: string, state: KeyState): void {
     const { value, expiryMs } = state;
     this.charge(copiedBytesOf(state));
+    this.keep(copiedBytesOf(state) - copiedBytesOf(this.#written.get(name)));
     this.#undoLog.push([name, this.#written.get(name)]);
     this.#written.set(name, {
       value,
@@ -161,6 +166,24 @@ export class TransactionView {
   charge(bytes: number): void {
     this.#copiedBytes += bytes;
     if (this.#copiedBytes > SEQUENCE_BYTES_MAX) this.#exceed(TOO_MUCH_COPIED);
+  }
+
+  /** Reserves memory for bytes that outlive the run, such as its reply. @throws KvError, which fails the whole attempt. */
+  keep(bytes: number): void {
+    this.#keptBytes += bytes;
+    try {
+      this.#options.onKept?.(this.#keptBytes);
+    } catch (error) {
+      this.limitError ??= requireKvError(error);
+      throw error;
+    }
+  }
+
+  /** {@link keep} for a result that replaces the previous one, which an enclosing script or MULTI has consumed by then. */
+  keepResult(bytes: number): void {
+    const before = this.#resultBytes;
+    this.#resultBytes = bytes;
+    this.keep(bytes - before);
   }
 
   #exceed(message: string): never {

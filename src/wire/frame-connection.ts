@@ -41,7 +41,14 @@ export class FrameConnection implements ConnectionHandler, FrameHandler {
 
   onData(bytes: Uint8Array): void {
     this.#received += bytes.length;
+    // The owner may have resumed the socket after holding input back for a reason of its own.
+    if (this.#isPaused) this.connection.pause();
     this.#decoder.push(bytes);
+  }
+
+  /** The buffered bytes of an incomplete frame. */
+  get pendingBytes(): number {
+    return this.#decoder.pendingBytes;
   }
 
   onDrain(): void {

@@ -12,6 +12,8 @@ const BUFFER_BYTES_FIRST = 4096;
 const EARLY_FLUSH_BYTES = 256 * 1024;
 /** A buffer that grew beyond this size is released after the write. */
 const BUFFER_BYTES_KEPT = 256 * 1024;
+/** The same for a client's connection, of which there may be thousands. */
+const CLIENT_BUFFER_BYTES_KEPT = 32 * 1024;
 
 /** Flushes all outboxes of a node together, once per turn. */
 export class Flusher {
@@ -71,6 +73,8 @@ export class Outbox {
   view = new DataView(this.bytes.buffer);
   /** The total bytes passed to the connection. */
   sentBytes = 0;
+  /** For a client's connection: called when {@link pendingBytes} has changed, unless it was small and still is. */
+  onBacklog: (() => void) | undefined;
   #length = 0;
   #dirty = false;
   #isBackedUp = false;
@@ -105,10 +109,18 @@ export class Outbox {
   /**
    * Starts a frame: writes its header, and reserves space for the key and the body. The caller writes them into `bytes`
    * or `view` at the returned offset. The frame is sent at the end of the turn.
+   * @param sharedBytes the end of the body, which the caller passes to {@link sendShared} instead.
    */
-  begin(type: number, flags: number, id: number, keyBytes: number, bodyBytes: number): number {
+  begin(
+    type: number,
+    flags: number,
+    id: number,
+    keyBytes: number,
+    bodyBytes: number,
+    sharedBytes = 0,
+  ): number {
     const size = HEADER_BYTES + keyBytes + bodyBytes;
-    const at = this.reserve(size);
+    const at = this.reserve(size - sharedBytes);
     const view = this.view;
     view.setUint32(at, size - LENGTH_BYTES);
     view.setUint32(at + 4, ((type << 24) | (flags << 16) | keyBytes) >>> 0);
@@ -124,8 +136,8 @@ export class Outbox {
     // Batching gains nothing beyond this size. It also moves the backlog to the connection, whose owner bounds it.
     if (this.#length >= EARLY_FLUSH_BYTES) this.#send();
     const at = this.#length;
-    if (at + size > this.bytes.length) this.#grow(at + size);
     this.#length = at + size;
+    if (at + size > this.bytes.length) this.#grow(at);
     if (!this.#dirty) {
       this.#dirty = true;
       this.#flusher.add(this);
@@ -137,10 +149,12 @@ export class Outbox {
   sendShared(bytes: Uint8Array): void {
     this.#send();
     this.sentBytes += bytes.length;
-    this.#isBackedUp = !(this.#connection?.write(bytes) ?? true);
+    const connection = this.#connection;
+    this.#isBackedUp = !(connection?.writeShared?.(bytes) ?? connection?.write(bytes) ?? true);
+    this.onBacklog?.();
   }
 
-  /** Writes the buffered bytes. Apart from the flusher, call this only before closing the connection. */
+  /** Writes the buffered bytes. Apart from the flusher, call this only where a write follows anyway, or before closing. */
   flush(): void {
     this.#dirty = false;
     this.#send();
@@ -151,10 +165,19 @@ export class Outbox {
     const length = this.#length;
     this.#length = 0;
     this.sentBytes += length;
-    const taken = this.#connection?.write(this.bytes.subarray(0, length)) ?? true;
-    this.#isBackedUp = !taken;
-    if (taken && this.bytes.length <= BUFFER_BYTES_KEPT) return;
-    if (taken) recycleMemory(this.bytes);
+    const { bytes, onBacklog } = this;
+    const wasBackedUp = this.#isBackedUp;
+    // A connection with a backlog keeps the array, and a few bytes must not pin a whole buffer.
+    const isCopied = wasBackedUp && length < bytes.length / 2;
+    const isTaken =
+      this.#connection?.write(isCopied ? bytes.slice(0, length) : bytes.subarray(0, length)) ?? true;
+    this.#isBackedUp = !isTaken;
+    const isLarge = bytes.length > (onBacklog === undefined ? BUFFER_BYTES_KEPT : CLIENT_BUFFER_BYTES_KEPT);
+    if (isLarge || wasBackedUp || !isTaken) onBacklog?.();
+    if (isTaken || isCopied) {
+      if (!isLarge) return;
+      recycleMemory(bytes);
+    }
     this.#replace(BUFFER_BYTES_FIRST);
   }
 
@@ -170,11 +193,11 @@ export class Outbox {
     this.view = new DataView(this.bytes.buffer);
   }
 
-  #grow(needed: number): void {
+  #grow(usedBytes: number): void {
     const old = this.bytes;
-    const length = this.#length;
-    this.#replace(Math.max(needed, old.length * 2));
-    this.bytes.set(old.subarray(0, length), 0);
+    this.#replace(Math.max(this.#length, old.length * 2));
+    this.bytes.set(old.subarray(0, usedBytes), 0);
     recycleMemory(old);
+    if (this.bytes.length > CLIENT_BUFFER_BYTES_KEPT) this.onBacklog?.();
   }
 }

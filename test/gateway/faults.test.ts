@@ -1,4 +1,5 @@
 /** Planted bugs: one in a gateway closes only its connection, and one in replication ends the node. */
+
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -21,6 +22,7 @@ import { Outbox } from '../../src/wire/outbox.js';
 import { ReplyWriter } from '../../src/wire/resp/reply-writer.js';
 import { Cluster } from '../support/cluster.js';
 import { type Answer, brief, type FrameClient } from '../support/frame-client.js';
+import { TestHttpClient } from '../support/http-client.js';
 import { projectRoot } from '../support/project-root.js';
 import { encodeCommand, RespClient } from '../support/resp-client.js';
 import { sessionOn } from '../transactions/rig.js';
@@ -134,7 +136,7 @@ for (const node of ['a', 'b'])
       await RespClient.connect(cluster, node),
     ];
     for (const client of [first, second]) await client.run('SUBSCRIBE', 'c');
-    plant(t, [ReplyWriter, 'latin1']);
+    plant(t, [ReplyWriter, 'raw']);
     t.equal(await publisher.run('PUBLISH', 'c', 'm'), ':1');
     t.strictSame([first.isClosed, first.replies.length, second.replies.length], [true, 1, 2]);
     for (const client of [second, publisher]) client.close();
@@ -166,10 +168,12 @@ for (const [where, ask, bug] of NATIVE)
 
 async function request(method: string, target: string, body = '') {
   const readBody = async () => Buffer.from(body);
+  const client = new TestHttpClient();
   const response = await rig
     .gateway('a')
-    .onRequest({ method, target, headers: {}, remote: 'test:1', readBody });
+    .onRequest({ method, target, headers: {}, remote: 'test:1', client, readBody });
   if (!(response.body instanceof Uint8Array)) for await (const _ of response.body);
+  client.disconnect();
   return [response.status, response.headers.Connection];
 }
 

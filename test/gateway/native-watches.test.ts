@@ -1,9 +1,12 @@
 /** The watches of a native connection, between a scripted service and a scripted socket. */
+
 import t from 'tap';
 import { toBytes } from '../../src/base/bytes.js';
 import { definite } from '../../src/base/errors.js';
+import { ConnectionMemory } from '../../src/gateway/connection-memory.js';
 import { NativeWatches } from '../../src/gateway/native/watches.js';
 import type { Connection } from '../../src/ports/network.js';
+import { MemoryBudget } from '../../src/scheduling/memory/budget.js';
 import type { ServiceSession } from '../../src/service/session.js';
 import type { WatchEvent, WatchSink } from '../../src/service/watch/events.js';
 import { type Body, decodeBody, encodeBody } from '../../src/wire/body.js';
@@ -12,6 +15,7 @@ import { FrameDecoder } from '../../src/wire/frame-decoder.js';
 import { WATCH } from '../../src/wire/message-type.js';
 import { Flusher } from '../../src/wire/outbox.js';
 import { CONNECTION_WATCHES_MAX } from '../../src/wire/watch-event.js';
+import { RecordedLog } from '../storage/fixtures/recorded-log.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 import { FrameLog, rawFrame } from '../support/wire.js';
 
@@ -47,7 +51,13 @@ function rig() {
     onFrame: (frame) => watches.onWatch(frame),
     onClosed: () => {},
   });
-  const watches: NativeWatches = new NativeWatches(channel, { watch } as ServiceSession, clock);
+  const { connection, outbox } = channel;
+  const memory = new ConnectionMemory(new MemoryBudget(clock, new RecordedLog()), {
+    connection,
+    outbox,
+    disconnect() {},
+  });
+  const watches: NativeWatches = new NativeWatches(channel, { watch } as ServiceSession, clock, memory);
   const send = (id: number, body: Body) =>
     channel.onData(rawFrame({ type: WATCH, flags: 0, id, key: new Uint8Array(0), body: encodeBody(body) }));
   /** The frames since the last call, each as its id and its kind or error code. */

@@ -4,7 +4,6 @@ import { connect, type Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import type { KvError } from '../../src/base/errors.js';
-import { Backlog } from '../../src/os/backlog.js';
 import { type HttpLimits, listenHttp } from '../../src/os/node-http.js';
 import type { HttpHandler, HttpRequest, HttpResponse } from '../../src/ports/http.js';
 import type { Listener } from '../../src/ports/network.js';
@@ -325,21 +324,6 @@ t.test('whoever there is no room for is turned away, and others go on', async (t
   const next = new RawClient(t, port);
   next.send('GET /a HTTP/1.1\r\nHost: x\r\n\r\n');
   await next.gets(/200 OK/);
-});
-
-t.test('of those who keep too much, the oldest is dropped', async (t) => {
-  const dropped: string[] = [];
-  const backlog = new Backlog<string>(100, (holder) => dropped.push(holder));
-  backlog.hold('a', 40);
-  backlog.hold('b', 40);
-  backlog.hold('a', 20);
-  t.strictSame([dropped, backlog.bytes], [[], 100]);
-  backlog.hold('c', 1);
-  t.strictSame([dropped, backlog.bytes], [['a'], 41]);
-  backlog.release('b');
-  backlog.release('b');
-  backlog.hold('d', 200);
-  t.strictSame([dropped, backlog.bytes], [['a', 'c', 'd'], 0]);
 });
 
 t.test('the end of the server is the end of its connections', async (t) => {

@@ -7,9 +7,9 @@
  */
 
 import { KvError } from '../../base/errors.js';
+import { spend, spendOnScan } from '../../base/work-meter.js';
 import type { Value } from '../../collections/collection.js';
 import {
-  bodyText,
   EXPIRY_FIELDS,
   expiryIn,
   invalid,
@@ -35,20 +35,25 @@ const OPERATIONS = {
   set: { fields: [...TYPED_VALUE_FIELDS, ...EXPIRY_FIELDS] },
   delete: { fields: [] },
 };
+const LINE_STEPS = 300;
 const NONE = new Uint8Array(0);
 
-/** Skips empty lines. @throws KvError `BAD_REQUEST` that names the first invalid line. */
-export function parseBatch(body: Uint8Array, collectionBytesMax: number): BatchItem[] {
-  const items: BatchItem[] = [];
-  for (const [i, line] of bodyText(body).split('\n').entries()) {
+/** Parses one line at a time, and skips empty ones. @throws KvError `BAD_REQUEST` that names an invalid line. */
+export function* parseBatch(text: string, collectionBytesMax: number): Generator<BatchItem> {
+  for (let [start, number] = [0, 1]; start < text.length; number++) {
+    const end = text.indexOf('\n', start);
+    const line = text.slice(start, end < 0 ? undefined : end);
+    start += line.length + 1;
+    if (line.trim() === '') continue;
+    spend(LINE_STEPS);
+    spendOnScan(line.length);
     try {
-      if (line.trim() !== '') items.push(parseItem(line, collectionBytesMax));
+      yield parseItem(line, collectionBytesMax);
     } catch (error) {
       if (!(error instanceof KvError)) throw error;
-      throw invalid(`line ${i + 1}: ${error.message}; no operation was executed`);
+      throw invalid(`line ${number}: ${error.message}; no operation was executed`);
     }
   }
-  return items;
 }
 
 function parseItem(line: string, collectionBytesMax: number): BatchItem {

@@ -4,15 +4,18 @@ import { parseDatabase, storedKey } from '../../base/databases.js';
 import { definite, type KvError, stoppingError } from '../../base/errors.js';
 import { requireKey } from '../../base/limits.js';
 import type { HttpRequest } from '../../ports/http.js';
+import type { WorkBudget } from '../../scheduling/work-budget.js';
 import type { Caller } from '../../service/access/principal.js';
 import type { Administration, Monitor } from '../../service/cluster.js';
 import type { FaultBoundary } from '../../service/fault-boundary.js';
+import type { Service } from '../../service/service.js';
 import type { ServiceSession } from '../../service/session.js';
 import type { GatewayHost } from '../host.js';
 import type { RedisHost } from '../redis/host.js';
 import type { ConsoleAssets } from './console-assets.js';
 import { unescapeBytes } from './escapes.js';
 import { asciiOf, DB, KEY_BASE64, type Parameter, TIMEOUT } from './parameter.js';
+import { RequestMemory } from './request-memory.js';
 import type { Match } from './router.js';
 
 /** Maximum bytes of an invalid value quoted in an error. */
@@ -48,6 +51,8 @@ export class HttpContext {
   readonly faults: FaultBoundary;
   /** The key of a request on one key, for the slow log. Set once the route has read it. */
   requestKey: Uint8Array | undefined;
+  #memory: RequestMemory | undefined;
+  #service: Service | undefined;
   readonly #match: Match;
   readonly #query: ReadonlyMap<string, string>;
 
@@ -82,6 +87,23 @@ export class HttpContext {
     if (isStopping) throw stoppingError();
     if (host === undefined) throw startingError();
     return host;
+  }
+
+  /** @throws KvError `BUSY` while the node is starting. */
+  get memory(): RequestMemory {
+    this.#memory ??= new RequestMemory(this.#budgets.memory, this.request);
+    return this.#memory;
+  }
+
+  /** @throws KvError `BUSY` while the node is starting. */
+  get work(): WorkBudget {
+    return this.#budgets.work;
+  }
+
+  /** Unlike {@link host}, they stay available to a response that is still being sent at a shutdown. */
+  get #budgets(): Service {
+    this.#service ??= (this.node.host ?? this.host).service;
+    return this.#service;
   }
 
   /** @param name in lower case. */
@@ -160,12 +182,15 @@ export class HttpContext {
     store.r = r;
     store.w = w;
     store.timeoutMs = this.param(TIMEOUT);
+    store.account.waitsWithoutDeadline = store.timeoutMs === 0;
     return store;
   }
 
   /** Access to the store for a route that takes no quorum or timeout. */
   session(): ServiceSession {
-    return this.host.service.open(this.caller, this.faults);
+    const session = this.host.service.open(this.caller, this.faults);
+    session.account = this.memory.account;
+    return session;
   }
 
   monitor(): Monitor {

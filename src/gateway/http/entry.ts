@@ -2,11 +2,11 @@
 
 import { jsonBytes } from '../../base/text-bytes.js';
 import { decodeValue, type Value } from '../../collections/collection.js';
-import { valueJson } from '../../collections/json.js';
 import type { Entry } from '../../ops/keys.js';
 import type { ServiceSession } from '../../service/session.js';
 import type { Version } from '../../version/version.js';
 import { versionText } from '../../version/version-text.js';
+import { valueFields } from './json-pieces.js';
 import { HttpError } from './problem.js';
 
 /** The operation that reads a value of any type. */
@@ -39,7 +39,7 @@ export function entryJson(
   { value, version, expiry: expiryMs }: VersionedEntry,
 ): Record<string, unknown> {
   const expiry = expiryMs === 0 ? {} : { expiresAt: expiryMs };
-  return { ...jsonBytes('key', key), ...valueJson(value), version: versionText(version), ...expiry };
+  return { ...jsonBytes('key', key), ...valueFields(value), version: versionText(version), ...expiry };
 }
 
 export function valueInEntry({ value, isCollection }: Entry): Value {

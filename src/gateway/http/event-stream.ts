@@ -15,9 +15,12 @@ export const RETRY_FIELD = Buffer.from('retry: 1000\n');
 
 /** @param id an EventSource sends the last one that it has seen as `Last-Event-ID` when it reconnects. */
 export function eventOf(name: string, data: unknown, id?: string): Uint8Array {
-  return Buffer.from(
-    `event: ${name}\n${id === undefined ? '' : `id: ${id}\n`}data: ${JSON.stringify(data)}\n\n`,
-  );
+  return Buffer.from(`${eventHead(name, id)}${JSON.stringify(data)}\n\n`);
+}
+
+/** The text before an event's data. */
+export function eventHead(name: string, id: string | undefined): string {
+  return `event: ${name}\n${id === undefined ? '' : `id: ${id}\n`}data: `;
 }
 
 export function eventResponse(body: HttpResponse['body']): HttpResponse {

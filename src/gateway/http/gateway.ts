@@ -95,7 +95,7 @@ export class HttpGateway implements HttpHandler, HttpNode {
       const context = new HttpContext(request, match, query, this, caller, faults);
       try {
         const response = await faults.wait(Promise.resolve(match.route.run(context)));
-        const { body } = response;
+        const body = this.host === undefined ? response.body : context.memory.counted(response.body);
         return body instanceof Uint8Array ? response : { ...response, body: faults.guardBody(body) };
       } finally {
         if (host !== undefined) recordIfSlow(host, startMs, context, match.route);

@@ -2,8 +2,10 @@
  * Parses Redis commands from the JSON of the Upstash REST API. An argument that is not a string is stored as JSON text.
  * That text is built from the source, because `JSON.parse` rounds numbers, and Node 20 does not reveal their digits.
  */
-import { definite } from '../../base/errors.js';
+
+import { definite, type KvError } from '../../base/errors.js';
 import { textOf } from '../../base/text-bytes.js';
+import { spendOnScan } from '../../base/work-meter.js';
 import type { CommandArgs } from './redis-run.js';
 
 /** A decimal number with at most this many digits survives the conversion to a double. */
@@ -12,53 +14,67 @@ const NUMBER = /-?(\d+)(?:\.(\d+))?(?:e([+-]?\d+))?/iy;
 /** With a larger exponent, such a number could overflow or underflow. */
 const EXACT_EXPONENT = 290;
 
-const encoder = new TextEncoder();
-
 /** Parses `["SET","a",1]`. @throws KvError `BAD_REQUEST` */
 export function parseCommand(body: Uint8Array): CommandArgs {
-  return argsOf(validJson(body));
+  return argsOf(textOf(body) ?? '');
 }
 
-/** Parses an array of commands. @throws KvError `BAD_REQUEST` */
-export function parseCommands(body: Uint8Array): readonly CommandArgs[] {
-  return elementsOf(validJson(body)).map(argsOf);
+/** Parses an array of commands, one at a time. @throws KvError `BAD_REQUEST` */
+export function* parseCommands(body: Uint8Array): Generator<CommandArgs> {
+  for (const command of elementsOf(textOf(body) ?? '')) yield argsOf(command);
 }
 
-/** The functions below rely on this check. */
-function validJson(body: Uint8Array): string {
-  const text = textOf(body) ?? '';
+/** Arguments are converted as they are used, because each would take many times its size as an array. */
+function argsOf(json: string): CommandArgs {
+  requireJson(json);
+  let length = 0;
+  for (const _ of elementsOf(json)) length++;
+  return { length, [Symbol.iterator]: () => argumentsIn(json) };
+}
+
+/** @param json valid. */
+function* argumentsIn(json: string): Generator<Uint8Array> {
+  for (const element of elementsOf(json)) {
+    const arg = element.trim();
+    yield Buffer.from(arg.startsWith('"') ? JSON.parse(arg) : compact(arg));
+  }
+}
+
+function requireJson(text: string): void {
+  spendOnScan(text.length);
   try {
     JSON.parse(text);
   } catch {
-    throw definite('BAD_REQUEST', 'the body is not valid JSON');
+    throw notJson();
   }
-  return text.trim();
 }
 
-function argsOf(json: string): CommandArgs {
-  return elementsOf(json).map((arg) => encoder.encode(arg.startsWith('"') ? JSON.parse(arg) : compact(arg)));
+function notJson(): KvError {
+  return definite('BAD_REQUEST', 'the body is not valid JSON');
 }
 
-/** The source text of each element of a non-empty array. */
-function elementsOf(json: string): readonly string[] {
-  if (!json.startsWith('[') || /^\[\s*\]/.test(json))
+/** The source text of each element of a non-empty array. The array is valid JSON if they all are. */
+function* elementsOf(json: string): Generator<string> {
+  let start = /^[ \t\r\n]*\[(?!\s*\])/.exec(json)?.[0].length;
+  if (start === undefined) {
+    requireJson(json);
     throw definite(
       'BAD_REQUEST',
       'a command must be an array such as ["SET","a","b"], and a pipeline an array of commands',
     );
-  const elements: string[] = [];
-  let [start, depth] = [1, 0];
-  for (let at = 1; at < json.length; at++) {
+  }
+  let depth = 0;
+  for (let at: number = start; at < json.length && depth >= 0; at++) {
     const character = json[at];
     if (character === '"') at = closingQuote(json, at);
     else if (character === '[' || character === '{') depth++;
     else if (character === ']' || character === '}') depth--;
     if (depth < 0 || (depth === 0 && character === ',')) {
-      elements.push(json.slice(start, at).trim());
+      yield json.slice(start, at);
       start = at + 1;
     }
   }
-  return elements;
+  if (!/^\][ \t\r\n]*$/.test(json.slice(start - 1))) throw notJson();
 }
 
 /** Formats a value as `JSON.stringify` does, except that numbers keep their precision. */
@@ -93,6 +109,6 @@ function numberText([source, whole = '', fraction = '', exponent = '0']: RegExpE
 
 function closingQuote(json: string, opening: number): number {
   let at = opening + 1;
-  while (json[at] !== '"') at += json[at] === '\\' ? 2 : 1;
+  while (at < json.length && json[at] !== '"') at += json[at] === '\\' ? 2 : 1;
   return at;
 }

@@ -1,47 +1,114 @@
-/** Converts Redis replies to the JSON results of the Upstash REST API. */
-import { toBase64 } from '../../base/text-bytes.js';
-import type { Reply } from '../../wire/resp/reply-reader.js';
-
-export type Result = { readonly result: unknown } | { readonly error: string };
-
-const SAFE = Number.MAX_SAFE_INTEGER;
-// ignoreBOM keeps a leading U+FEFF, which is part of the value.
-const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
-
 /**
- * In base64 mode, clients decode every string, so all must be encoded. The one exception is a result that is the status
- * `OK`. The JavaScript client makes no such exception inside an array.
- * @param reply undefined if the connection closed before the command ran.
+ * Converts a Redis session's own output to the JSON results of the Upstash REST API, piece by piece, without building the replies.
+ * The session writes whole replies, and splits no line or string between two chunks.
  */
-export function resultOf(reply: Reply | undefined, isBase64: boolean): Result {
-  if (reply === undefined) return { error: 'ERR an earlier command closed the connection' };
-  if (reply.type === 'error') return { error: decoder.decode(reply.bytes) };
-  if (reply.type === 'status' && decoder.decode(reply.bytes) === 'OK') return { result: 'OK' };
-  return { result: jsonOf(reply, isBase64 ? toBase64 : (bytes) => decoder.decode(bytes)) };
-}
 
-function jsonOf(reply: Reply, stringOf: (bytes: Uint8Array) => string): unknown {
-  switch (reply.type) {
-    case 'status':
-    case 'string':
-    case 'verbatim':
-    case 'error':
-      return stringOf(reply.bytes);
-    case 'integer':
-      // As a JSON number, JavaScript clients would round a larger one.
-      return reply.value >= -SAFE && reply.value <= SAFE
-        ? Number(reply.value)
-        : stringOf(Buffer.from(String(reply.value)));
-    case 'double':
-    case 'bigNumber':
-      return stringOf(Buffer.from(reply.text));
-    case 'boolean':
-      return reply.value;
-    case 'nil':
-      return null;
-    case 'map':
-      return reply.pairs.flat().map((item) => jsonOf(item, stringOf));
-    default:
-      return reply.items.map((item) => jsonOf(item, stringOf));
+import { latin1 } from '../../base/bytes.js';
+import { errorText } from '../redis/errors.js';
+import { stringPieces } from './json-pieces.js';
+
+const CARRIAGE_RETURN = 0x0d;
+const LINE_END_BYTES = 2;
+/** A verbatim string starts with its format and a colon. */
+const VERBATIM_KIND_BYTES = 4;
+const INVALID_NUMBER = errorText('PROTOCOL', 'malformed Redis reply: invalid big number', false);
+
+export class RedisResults {
+  /** The size of the chunks that are not fully converted. */
+  bytes = 0;
+  readonly #isBase64: boolean;
+  readonly #chunks: Uint8Array[] = [];
+  #at = 0;
+
+  constructor(isBase64: boolean) {
+    this.#isBase64 = isBase64;
+  }
+
+  /** The chunk must not change afterwards. */
+  add(chunk: Uint8Array): void {
+    this.#chunks.push(chunk);
+    this.bytes += chunk.length;
+  }
+
+  /** The RESP type character of the next reply; undefined if there is none yet. */
+  get nextType(): string | undefined {
+    const byte = this.#chunks[0]?.[this.#at];
+    return byte === undefined ? undefined : String.fromCharCode(byte);
+  }
+
+  /** Takes a status, an error or the header of an array, and returns it without its type. */
+  takeLine(): Uint8Array {
+    const line = this.#nextLine();
+    this.#skip(1 + line.length + LINE_END_BYTES);
+    return line;
+  }
+
+  /**
+   * Takes the next reply. In base64 mode, clients decode every string, so all must be encoded. The one exception is a result that is the
+   * status `OK`. The JavaScript client makes no such exception inside an array.
+   */
+  *takeResult(): Generator<string> {
+    const type = this.nextType;
+    // In RESP3 a script can return any text as a big number.
+    if (type === '(' && !/^[+-]?\d+$/.test(latin1(this.#nextLine()))) {
+      this.takeLine();
+      return yield JSON.stringify({ error: INVALID_NUMBER });
+    }
+    yield type === '-' ? '{"error":' : '{"result":';
+    if (type === '-' || type === '+') {
+      const line = this.takeLine();
+      const isPlain = type === '-' || (line.length === 2 && latin1(line) === 'OK');
+      yield* stringPieces(line, this.#isBase64 && !isPlain);
+    } else yield* this.#takeValue();
+    yield '}';
+  }
+
+  /** A loop, because each piece would otherwise pass through a generator for every level of nesting. */
+  *#takeValue(): Generator<string> {
+    /** For each open array, the items that are still to end. */
+    const missing: number[] = [];
+    do {
+      const [type, line] = [this.nextType!, this.takeLine()];
+      const count = '*~>%'.includes(type) ? Number(latin1(line)) : undefined;
+      if (count !== undefined && count > 0) {
+        missing.push(type === '%' ? 2 * count : count);
+        yield '[';
+        continue;
+      }
+      if (count === undefined) yield* this.#scalar(type, line);
+      else yield count === 0 ? '[]' : 'null';
+      for (; missing.at(-1) === 1; missing.pop()) yield ']';
+      if (missing.length > 0) {
+        missing.push(missing.pop()! - 1);
+        yield ',';
+      }
+    } while (missing.length > 0);
+  }
+
+  *#scalar(type: string, line: Uint8Array): Generator<string> {
+    if (type === '_') return yield 'null';
+    if (type === '#') return yield String(latin1(line) === 't');
+    // As a JSON number, JavaScript clients would round a larger one.
+    if (type === ':' && Number.isSafeInteger(Number(latin1(line)))) return yield latin1(line);
+    if (type !== '$' && type !== '=') return yield* stringPieces(line, this.#isBase64);
+    const length = Number(latin1(line));
+    if (length < 0) return yield 'null';
+    const start = this.#at + (type === '=' ? VERBATIM_KIND_BYTES : 0);
+    yield* stringPieces(this.#chunks[0]!.subarray(start, this.#at + length), this.#isBase64);
+    this.#skip(length + LINE_END_BYTES);
+  }
+
+  #nextLine(): Uint8Array {
+    const chunk = this.#chunks[0]!;
+    return chunk.subarray(this.#at + 1, chunk.indexOf(CARRIAGE_RETURN, this.#at));
+  }
+
+  #skip(bytes: number): void {
+    this.#at += bytes;
+    while (this.#chunks.length > 0 && this.#at >= this.#chunks[0]!.length) {
+      const { length } = this.#chunks.shift()!;
+      this.#at -= length;
+      this.bytes -= length;
+    }
   }
 }

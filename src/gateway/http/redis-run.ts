@@ -1,93 +1,137 @@
 /**
- * Runs Redis commands for an HTTP request. Each request gets its own Redis session over an in-memory connection, so
- * every command is supported and appears in the Redis statistics.
+ * Runs Redis commands for an HTTP request. Each request gets its own Redis session over an in-memory connection, so every command is
+ * supported and appears in the Redis statistics. The connection has backpressure: commands run as fast as the client reads the results.
  */
 
-import { messageOf } from '../../base/errors.js';
 import { FROM_REDIS } from '../../base/origin.js';
+import { spend, spendOnCopy } from '../../base/work-meter.js';
+import type { HttpClient } from '../../ports/http.js';
 import type { Connection } from '../../ports/network.js';
-import { REPLY_DEPTH_MAX } from '../../scripting/limits.js';
 import { Flusher } from '../../wire/outbox.js';
-import { REPLY_LIMITS, type Reply, type ReplyLimits, ReplyReader } from '../../wire/resp/reply-reader.js';
-import { errorText } from '../redis/errors.js';
+import { HeldBytes } from '../../wire/resp/held-bytes.js';
+import { ReplyWriter } from '../../wire/resp/reply-writer.js';
 import { RedisSession } from '../redis/session.js';
+import { COMMAND_BYTES } from '../redis/transaction.js';
 import type { HttpContext } from './context.js';
 import { DB } from './parameter.js';
+import { RedisResults } from './redis-result.js';
 
 /** A command's name and arguments. */
-export type CommandArgs = readonly Uint8Array[];
+export interface CommandArgs extends Iterable<Uint8Array> {
+  readonly length: number;
+}
 
-const LINE_END = Buffer.from('\r\n');
-/** A script's reply may be deeper, and its status or error longer, than those of any command. */
-const LIMITS: ReplyLimits = {
-  ...REPLY_LIMITS,
-  depthMax: 2 * REPLY_DEPTH_MAX,
-  itemsMax: Number.POSITIVE_INFINITY,
-  lineBytesMax: REPLY_LIMITS.replyBytesMax,
-};
-const NO_BYTES = new Uint8Array(0);
+/** The client has sent all its commands, so pausing early cannot deadlock. */
+const UNREAD_BYTES_MAX = 256 * 1024;
+/** Includes its conversion from JSON. */
+const ARGUMENT_STEPS = 100;
 
-/** Returns the replies in command order. There are fewer replies than commands if a command closed the connection. */
-export async function runRedis(
-  context: HttpContext,
-  commands: readonly CommandArgs[],
-): Promise<readonly Reply[]> {
-  const { host, request, caller, faults } = context;
+/** No command starts before all have been taken from `commands`, which may throw. */
+export async function runRedis(context: HttpContext, commands: Iterable<CommandArgs>): Promise<RedisRun> {
+  const { requests, count } = await context.work.inSlices(encode(commands));
   const database = context.param(DB);
   context.session().requireDatabase(database);
-  const connection = new MemoryConnection(request.remote, commands.length);
-  const flusher = new Flusher(faults.guardClock(host.clock));
-  const session = new RedisSession(
-    connection,
-    flusher,
-    host.redis,
-    { ...caller, origin: FROM_REDIS },
-    faults,
-  );
-  session.store.database = database;
-  try {
-    session.onData(Buffer.concat(commands.flatMap(encode)));
-    return await connection.replies;
-  } finally {
-    session.onClose();
+  return context.memory.handOver(requests.length, requests.length + count * COMMAND_BYTES, () => {
+    const run = new RedisRun(context, count);
+    run.start(requests, database);
+    return run;
+  });
+}
+
+function* encode(commands: Iterable<CommandArgs>): Generator<void, { requests: Uint8Array; count: number }> {
+  const requests = new HeldBytes();
+  const writer = new ReplyWriter(requests);
+  let count = 0;
+  for (const args of commands) {
+    count++;
+    writer.array(args.length);
+    for (const arg of args) {
+      spend(ARGUMENT_STEPS);
+      spendOnCopy(arg.length);
+      yield writer.bulk(arg, 0, arg.length);
+    }
   }
+  return { requests: requests.take(0), count };
 }
 
-function encode(args: CommandArgs): Uint8Array[] {
-  const parts = args.flatMap((arg) => [Buffer.from(`$${arg.length}\r\n`), arg, LINE_END]);
-  return [Buffer.from(`*${args.length}\r\n`), ...parts];
-}
-
-class MemoryConnection implements Connection {
+export class RedisRun implements Connection {
   readonly remote: string;
-  readonly bufferedBytes = 0;
-  readonly replies: Promise<readonly Reply[]>;
-  readonly #reader = new ReplyReader(LIMITS);
-  readonly #count: number;
-  readonly #read: Reply[] = [];
-  #finish: (replies: readonly Reply[]) => void = () => {};
+  /** The number of commands. */
+  readonly count: number;
+  readonly results: RedisResults;
+  readonly #session: RedisSession;
+  readonly #client: HttpClient;
+  #isEnded = false;
+  #isAbandoned = false;
+  #wake: (() => void) | undefined;
 
-  constructor(remote: string, count: number) {
-    this.remote = remote;
-    this.#count = count;
-    this.replies = new Promise((resolve) => {
-      this.#finish = resolve;
-    });
-    if (count === 0) this.end();
+  constructor(context: HttpContext, count: number) {
+    const { host, request, caller, faults } = context;
+    this.remote = request.remote;
+    this.count = count;
+    this.results = new RedisResults(context.header('upstash-encoding') === 'base64');
+    this.#client = request.client;
+    const flusher = new Flusher(faults.guardClock(host.clock));
+    const limits = { unsentBytesMax: UNREAD_BYTES_MAX, relay: request.client };
+    this.#session = new RedisSession(
+      this,
+      flusher,
+      host.redis,
+      { ...caller, origin: FROM_REDIS },
+      faults,
+      limits,
+    );
+  }
+
+  start(requests: Uint8Array, database: number): void {
+    const session = this.#session;
+    session.store.database = database;
+    try {
+      session.onData(requests);
+      session.onEnd();
+    } finally {
+      this.#client.onEnded(() => session.faults.run(() => this.#abandon()));
+    }
+  }
+
+  /** Whether {@link results} has a whole reply now. */
+  get hasReply(): boolean {
+    // The end of a long reply may still be in the outbox.
+    this.#session.outbox.flush();
+    return this.results.nextType !== undefined;
+  }
+
+  /** @returns false if no further reply will come, as when a command has closed the connection. */
+  async awaitReply(): Promise<boolean> {
+    if (!this.hasReply) this.#session.onDrain();
+    while (!this.hasReply && !this.#isEnded && !this.#isAbandoned)
+      await new Promise<void>((resolve) => (this.#wake = resolve));
+    return this.hasReply;
+  }
+
+  /** The response has ended. If it was cut short, the remaining writes still run, and their replies are discarded. */
+  #abandon(): void {
+    this.#isAbandoned = true;
+    this.#wake?.();
+    if (this.#isEnded) return this.#session.onClose();
+    this.#session.memory.close();
+    this.#session.onDrain();
+  }
+
+  // The connection, as the session sees it.
+
+  get bufferedBytes(): number {
+    return this.#isAbandoned ? 0 : this.results.bytes;
+  }
+
+  get unsentMark(): number {
+    return -this.#client.sentBytes;
   }
 
   write(bytes: Uint8Array): boolean {
-    try {
-      this.#read.push(...this.#reader.read(bytes));
-      // An error that follows complete replies is thrown by the next call.
-      this.#reader.read(NO_BYTES);
-    } catch (error) {
-      // In RESP3 a script can return a malformed reply, such as a big number with letters.
-      const text = errorText('PROTOCOL', messageOf(error), false);
-      while (this.#read.length < this.#count) this.#read.push({ type: 'error', bytes: Buffer.from(text) });
-    }
-    if (this.#read.length >= this.#count) this.end();
-    return true;
+    if (!this.#isAbandoned) this.results.add(bytes);
+    this.#wake?.();
+    return this.#isAbandoned;
   }
 
   pause(): void {}
@@ -95,7 +139,9 @@ class MemoryConnection implements Connection {
   resume(): void {}
 
   end(): void {
-    this.#finish(this.#read);
+    this.#isEnded = true;
+    this.#wake?.();
+    if (this.#isAbandoned) this.#session.onClose();
   }
 
   destroy(): void {

@@ -2,6 +2,7 @@
 import type { HttpResponse } from '../../ports/http.js';
 
 export const NO_BODY = new Uint8Array(0);
+export const JSON_HEADERS = { 'Content-Type': 'application/json', 'Cache-Control': 'no-store' };
 const encoder = new TextEncoder();
 
 /** The trailing newline keeps the output readable in a terminal. */
@@ -9,16 +10,8 @@ export function jsonBody(value: unknown): Uint8Array {
   return encoder.encode(`${JSON.stringify(value)}\n`);
 }
 
-export function jsonLines(values: readonly unknown[]): Uint8Array {
-  return encoder.encode(values.map((value) => `${JSON.stringify(value)}\n`).join(''));
-}
-
 export function jsonResponse(value: unknown): HttpResponse {
-  return {
-    status: 200,
-    headers: { 'Content-Type': 'application/json', 'Cache-Control': 'no-store' },
-    body: jsonBody(value),
-  };
+  return { status: 200, headers: JSON_HEADERS, body: jsonBody(value) };
 }
 
 export function textResponse(status: number, text: string): HttpResponse {

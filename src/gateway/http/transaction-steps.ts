@@ -5,7 +5,6 @@
  *      "operations":[{"op":"set","key":"b","value":"x","ttl":"10m"},{"op":"increment","key":"n","by":5}]}
  */
 import { jsonBytes } from '../../base/text-bytes.js';
-import { valueJson } from '../../collections/json.js';
 import { type Entry, pairOf, type VersionPair } from '../../ops/keys.js';
 import type { Operation } from '../../ops/table.js';
 import {
@@ -37,6 +36,7 @@ import {
   valueIn,
 } from './json-fields.js';
 import { isObject, parseObject } from './json-object.js';
+import { valueFields } from './json-pieces.js';
 import { additionOf, BY } from './parameter.js';
 import { setOperation } from './set-operation.js';
 
@@ -143,7 +143,7 @@ function foundJson(result: Body, key: Uint8Array): Fields {
   return {
     ...jsonBytes('key', key),
     exists: true,
-    ...valueJson(valueInEntry(entry)),
+    ...valueFields(valueInEntry(entry)),
     version: version && versionText({ time: version[0], node: version[1] }),
     expiresAt: entry.expiry || undefined,
   };

@@ -2,12 +2,15 @@
  * A watch as a body of server-sent events. It buffers a bounded number of events for the client, and then pauses the
  * watch. Events are encoded only when the client can take them, so the watchers of one key share its value until then.
  */
+
 import type { KvError } from '../../base/errors.js';
+import type { Value } from '../../collections/collection.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { Watch, WatchEvent, WatchSink } from '../../service/watch/events.js';
-import type { HttpContext, HttpNode } from './context.js';
+import type { HttpContext } from './context.js';
 import { eventOf, RETRY_FIELD } from './event-stream.js';
 import { problemOf } from './problem.js';
+import { sharedValueChunks } from './shared-values.js';
 
 const BUFFER_BYTES_MAX = 64 * 1024;
 /** The approximate size of an event without its key and value. */
@@ -17,9 +20,14 @@ const TICK_MS = 1000;
 const HEARTBEAT_TICKS = 5;
 const HEARTBEAT = Buffer.from(':\n\n');
 
+/** The text of an event, or the text around the JSON fields of its large value. */
+export type EncodedEvent =
+  | Uint8Array
+  | { readonly head: string; readonly value: Value; readonly tail: string };
+
 export class WatchStream implements WatchSink {
   readonly #clock: Clock;
-  readonly #node: HttpNode;
+  readonly #context: HttpContext;
   readonly #watch: Watch;
   #events: WatchEvent[] = [];
   #bytes = 0;
@@ -31,15 +39,17 @@ export class WatchStream implements WatchSink {
   #wake: (() => void) | undefined;
 
   /** @throws the error of `open`. */
-  constructor({ host, node, faults }: HttpContext, open: (sink: WatchSink) => Watch) {
+  constructor(context: HttpContext, open: (sink: WatchSink) => Watch) {
+    const { host, faults } = context;
     this.#clock = faults.guardClock(host.clock);
-    this.#node = node;
+    this.#context = context;
     this.#watch = open(this);
     this.#timer = this.#clock.setTimer(TICK_MS, () => this.#onTick());
     faults.addCleanup(() => this.#close());
   }
 
   onEvent(event: WatchEvent): boolean {
+    this.#share(event, 1);
     this.#events.push(event);
     this.#bytes += EVENT_BYTES + (event.kind === 'state' ? event.key.length + (event.value?.length ?? 0) : 0);
     this.#wake?.();
@@ -52,24 +62,45 @@ export class WatchStream implements WatchSink {
   }
 
   /** @param encode returns undefined to omit an event. */
-  async *body(encode: (event: WatchEvent) => Uint8Array | undefined): AsyncGenerator<Uint8Array> {
+  async *body(encode: (event: WatchEvent) => EncodedEvent | undefined): AsyncGenerator<Uint8Array> {
     this.#isRead = true;
     try {
       // The headers go out with the first chunk.
       yield RETRY_FIELD;
       while (!this.#isClosed) {
-        const chunks = this.#take().flatMap((event) => encode(event) ?? []);
-        if (this.#idleTicks >= HEARTBEAT_TICKS) chunks.push(HEARTBEAT);
-        if (chunks.length === 0) await new Promise<void>((resolve) => (this.#wake = resolve));
-        else {
-          this.#idleTicks = 0;
-          yield Buffer.concat(chunks);
-        }
+        if (this.#events.length === 0 && this.#idleTicks < HEARTBEAT_TICKS)
+          await new Promise<void>((resolve) => (this.#wake = resolve));
+        else yield* this.#send(this.#take(), encode);
       }
       if (this.#error !== undefined) yield eventOf('problem', problemOf(this.#error));
     } finally {
       this.#close();
     }
+  }
+
+  async *#send(
+    events: readonly WatchEvent[],
+    encode: (event: WatchEvent) => EncodedEvent | undefined,
+  ): AsyncGenerator<Uint8Array> {
+    const chunks: Uint8Array[] = [];
+    for (const encoded of events.flatMap((event) => encode(event) ?? [])) {
+      if (encoded instanceof Uint8Array) chunks.push(encoded);
+      else {
+        yield Buffer.concat([...chunks.splice(0), Buffer.from(encoded.head)]);
+        yield* sharedValueChunks(this.#context, encoded.value);
+        chunks.push(Buffer.from(encoded.tail));
+      }
+    }
+    for (const event of events) this.#share(event, -1);
+    if (this.#idleTicks >= HEARTBEAT_TICKS) chunks.push(HEARTBEAT);
+    if (chunks.length === 0) return;
+    this.#idleTicks = 0;
+    yield Buffer.concat(chunks);
+  }
+
+  #share(event: WatchEvent, change: 1 | -1): void {
+    if (event.kind === 'state' && event.value !== undefined)
+      this.#context.memory.account.share(event.value, change);
   }
 
   #take(): WatchEvent[] {
@@ -82,7 +113,7 @@ export class WatchStream implements WatchSink {
 
   #onTick(): void {
     // The server never reads the body of a HEAD request, or of a client that has already gone.
-    if (!this.#isRead || this.#node.isStopping) return this.#close();
+    if (!this.#isRead || this.#context.node.isStopping) return this.#close();
     this.#idleTicks++;
     this.#timer = this.#clock.setTimer(TICK_MS, () => this.#onTick());
     this.#wake?.();

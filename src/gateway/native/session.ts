@@ -2,7 +2,7 @@
  * One client connection on the native protocol: parses each request, calls the service and writes the response.
  *
  * Responses are sent in completion order. For backpressure, the connection is paused while it has {@link IN_FLIGHT_MAX}
- * requests in flight or {@link UNREAD_BYTES_MAX} of unread responses.
+ * requests in flight or {@link UNREAD_BYTES_MAX} of unread responses, or fewer while the node's memory budget is full.
  */
 
 import { copyBytes, toBytes } from '../../base/bytes.js';
@@ -12,6 +12,7 @@ import { FROM_FRAME } from '../../base/origin.js';
 import { VALUE_TYPES } from '../../collections/collection.js';
 import type { Clock } from '../../ports/clock.js';
 import { KeyRef } from '../../ring/key-ref.js';
+import { UNRESERVED_BYTES_MAX } from '../../scheduling/memory/ledger.js';
 import type { CallerAccess } from '../../service/access/caller-access.js';
 import { DEFAULT_PRINCIPAL } from '../../service/access/principal.js';
 import type { FaultBoundary } from '../../service/fault-boundary.js';
@@ -47,6 +48,7 @@ import {
   UNWATCH,
   WATCH,
 } from '../../wire/message-type.js';
+import { ConnectionMemory } from '../connection-memory.js';
 import { NATIVE_REQUESTS, type NativeHost } from './requests.js';
 import { NativeWatches } from './watches.js';
 
@@ -56,6 +58,7 @@ const UNREAD_BYTES_MAX = 4 * 1024 * 1024;
 /** A token is the frame id, plus the flags of a GET times this. */
 const TOKEN_FLAGS_UNIT = 0x100000000;
 
+const NO_BYTES = new Uint8Array(0);
 const UPGRADE_ADVICE = 'upgrade this client to read hashes, sets, sorted sets and lists';
 
 /** Handles and answers frames of all other types, including unknown ones. */
@@ -64,6 +67,7 @@ export type OtherFrames = (session: NativeSession, frame: Frame) => void;
 export class NativeSession implements FrameConsumer, Responder {
   readonly origin = FROM_FRAME;
   readonly channel: FrameConnection;
+  readonly memory: ConnectionMemory;
   readonly #host: NativeHost;
   readonly #clock: Clock;
   readonly #store: ServiceSession;
@@ -85,6 +89,18 @@ export class NativeSession implements FrameConsumer, Responder {
     this.channel = channel;
     this.#host = host;
     this.#store = host.service.open(host.service.newCaller(FROM_FRAME, channel.connection.remote), faults);
+    const { connection, outbox } = channel;
+    const disconnect = (): void => {
+      outbox.close();
+      connection.destroy();
+    };
+    this.memory = new ConnectionMemory(host.service.memory, {
+      connection,
+      outbox,
+      disconnect,
+      unsentBytesMax: UNREAD_BYTES_MAX,
+    });
+    this.#store.account = this.memory.account;
     this.#clock = faults.guardClock(host.clock);
     // The outbox may end in half a frame.
     faults.addCleanup(() => channel.onClose());
@@ -121,6 +137,8 @@ export class NativeSession implements FrameConsumer, Responder {
     if (!this.#isShuttingDown || frame.type === PING) this.#dispatch(frame);
     // An error with id 0 applies to the whole connection, and would close it while requests may still be in flight.
     else if (frame.id !== 0) this.refuse(frame, 'BUSY', stoppingError().message);
+    // The key would otherwise pin the buffer of a large frame for as long as the connection is idle.
+    this.#key.bytes = NO_BYTES;
     // Checked after every frame type, because any unread response uses memory.
     this.#pauseIfFull();
   }
@@ -139,7 +157,7 @@ export class NativeSession implements FrameConsumer, Responder {
         return;
       case WATCH:
         if (this.#refuseWithoutLogin(frame)) return;
-        this.#watches ??= new NativeWatches(this.channel, this.#store, this.#clock);
+        this.#watches ??= new NativeWatches(this.channel, this.#store, this.#clock, this.memory);
         return this.#watches.onWatch(frame);
       case UNWATCH:
         if (!this.#refuseWithoutLogin(frame)) this.#watches?.close(frame.id);
@@ -205,6 +223,8 @@ export class NativeSession implements FrameConsumer, Responder {
     const startMs = clock.monotonicMs();
     const key = type === CHANGE ? copyBytes(frame.key()) : undefined;
     this.#inFlight++;
+    const requestBytes = frame.bodyLength > UNRESERVED_BYTES_MAX ? frame.bodyLength : 0;
+    if (requestBytes > 0) this.memory.account.addRunning(requestBytes);
     const written = run().then(
       (result) => writeBody(outbox, RESULT, id, result),
       (error: unknown) => {
@@ -214,6 +234,7 @@ export class NativeSession implements FrameConsumer, Responder {
     );
     written
       .then(() => {
+        if (requestBytes > 0) this.memory.account.addRunning(-requestBytes);
         this.#logIfSlow(clock.monotonicMs() - startMs, typeName(type).toLowerCase(), key);
         this.#onResponded();
       })
@@ -221,6 +242,7 @@ export class NativeSession implements FrameConsumer, Responder {
   }
 
   onDrain(): void {
+    this.memory.measureSent();
     this.#resumeIfIdle();
     this.#watches?.onDrain();
   }
@@ -232,7 +254,8 @@ export class NativeSession implements FrameConsumer, Responder {
   }
 
   onClosed(): void {
-    // Requests in flight continue. The outbox drops their responses.
+    // Requests in flight continue, and the outbox drops their responses. Reads that wait for memory are dropped.
+    this.memory.close();
     this.#watches?.closeAll();
   }
 
@@ -374,7 +397,8 @@ export class NativeSession implements FrameConsumer, Responder {
   }
 
   get #isFull(): boolean {
-    if (this.#inFlight >= IN_FLIGHT_MAX || this.channel.outbox.pendingBytes >= UNREAD_BYTES_MAX) return true;
+    if (this.#inFlight >= IN_FLIGHT_MAX || this.memory.account.isBackedUp(this.channel.outbox.pendingBytes))
+      return true;
     // With no request in flight, nothing would resume the session. Let the request through to be rejected with BUSY.
     return this.#inFlight > 0 && this.#host.service.isFull;
   }
@@ -382,7 +406,7 @@ export class NativeSession implements FrameConsumer, Responder {
   #resumeIfIdle(): void {
     if (!this.#isPaused || this.#inFlight > IN_FLIGHT_MAX / 2 || this.access.pendingLogin !== undefined)
       return;
-    if (this.channel.outbox.pendingBytes > UNREAD_BYTES_MAX / 2) return this.#scheduleRecheck();
+    if (this.memory.account.isBackedUp(2 * this.channel.outbox.pendingBytes)) return this.#scheduleRecheck();
     // The next response resumes the session.
     if (this.#isFull) return;
     this.#isPaused = false;

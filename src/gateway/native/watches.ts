@@ -13,20 +13,27 @@ import { definite, type KvError, requireKvError } from '../../base/errors.js';
 import { KEY_BYTES_MAX, requireKey } from '../../base/limits.js';
 import type { Value } from '../../collections/collection.js';
 import type { Clock } from '../../ports/clock.js';
+import type { MemoryAccount } from '../../scheduling/memory/account.js';
 import type { ServiceSession } from '../../service/session.js';
 import type { Watch, WatchEvent, WatchTarget } from '../../service/watch/events.js';
-import { type Body, bytesField, integerField, writeBody } from '../../wire/body.js';
+import { type Body, bytesField, encodeBody, integerField, writeBody } from '../../wire/body.js';
 import { writeError } from '../../wire/error-message.js';
 import { type Frame, HEADER_BYTES } from '../../wire/frame.js';
 import type { FrameConnection } from '../../wire/frame-connection.js';
 import { EVENT } from '../../wire/message-type.js';
 import { CONNECTION_WATCHES_MAX, stateBody } from '../../wire/watch-event.js';
+import { COPIED_EVENT_BYTES_MAX, type ConnectionMemory } from '../connection-memory.js';
 import { bodyOf } from './requests.js';
 
 /** Well below the amount at which the session stops reading requests. */
 const UNSENT_BYTES_MAX = 1024 * 1024;
 /** The distinct values of the held events. At least two of the largest fit. */
 const HELD_BYTES_MAX = 32 * 1024 * 1024;
+
+/** The body of the event with each large value. A value belongs to one state of one key, which all its watchers share. */
+const largeBodies = new WeakMap<Value, Uint8Array>();
+/** Keeps a value alive while its body is unsent, so that a watcher that joins meanwhile gets the same one. */
+const valuesOfBodies = new WeakMap<Uint8Array, Value>();
 
 interface Stream {
   readonly id: number;
@@ -43,13 +50,18 @@ export class NativeWatches {
   readonly #store: ServiceSession;
   readonly #clock: Clock;
   readonly #streams = new Map<number, Stream>();
-  readonly #held = new HeldEvents();
+  readonly #memory: ConnectionMemory;
+  readonly #held: HeldEvents;
   readonly #suspended = new Set<Stream>();
   /** The reopened watch that has had no event yet. If all were reopened at once, most would be suspended again. */
   #reopening: Stream | undefined;
+  /** The large events sent since the last drain or recheck. They bypass the outbox, but must not fill a turn. */
+  #burstBytes = 0;
   #isRecheckScheduled = false;
 
-  constructor(channel: FrameConnection, store: ServiceSession, clock: Clock) {
+  constructor(channel: FrameConnection, store: ServiceSession, clock: Clock, memory: ConnectionMemory) {
+    this.#memory = memory;
+    this.#held = new HeldEvents(memory.account);
     this.#channel = channel;
     this.#store = store;
     this.#clock = clock;
@@ -88,6 +100,7 @@ export class NativeWatches {
 
   /** Sends the held events while the connection has room, and resumes their watches. */
   onDrain(): void {
+    this.#burstBytes = 0;
     this.#reopenNext();
     for (const [stream, event] of this.#held.events) {
       if (this.#isFull) return this.#scheduleRecheck();
@@ -166,16 +179,32 @@ export class NativeWatches {
 
   /** @returns whether the watch has credit left. */
   #send(stream: Stream, event: WatchEvent): boolean {
-    const body = event.kind === 'state' ? stateBody(event, stream.hasValues) : { kind: event.kind };
+    const body = (): Body =>
+      event.kind === 'state' ? stateBody(event, stream.hasValues) : { kind: event.kind };
     const { outbox } = this.#channel;
     const start = outbox.writtenBytes;
-    writeBody(outbox, EVENT, stream.id, body);
+    const value = event.kind === 'state' ? event.value : undefined;
+    if (value === undefined || value.length <= COPIED_EVENT_BYTES_MAX)
+      writeBody(outbox, EVENT, stream.id, body());
+    else {
+      const encoded = largeBodies.get(value) ?? encodeBody(body());
+      largeBodies.set(value, encoded);
+      valuesOfBodies.set(encoded, value);
+      outbox.begin(EVENT, 0, stream.id, 0, encoded.length, encoded.length);
+      this.#memory.sendEvent(encoded);
+      this.#burstBytes += encoded.length;
+      this.#scheduleRecheck();
+    }
     stream.credit -= outbox.writtenBytes - start - HEADER_BYTES;
     return stream.credit > 0;
   }
 
   get #isFull(): boolean {
-    return this.#channel.outbox.pendingBytes >= UNSENT_BYTES_MAX;
+    const { pendingBytes } = this.#channel.outbox;
+    return (
+      Math.max(pendingBytes, this.#burstBytes) >= UNSENT_BYTES_MAX ||
+      this.#memory.account.isBackedUp(pendingBytes)
+    );
   }
 
   /** No drain event follows if the socket accepts the whole outbox at the end of the turn. */
@@ -194,7 +223,12 @@ class HeldEvents {
   /** Oldest first. */
   readonly events = new Map<Stream, WatchEvent>();
   readonly #references = new Map<Value, number>();
+  readonly #account: MemoryAccount;
   #bytes = 0;
+
+  constructor(account: MemoryAccount) {
+    this.#account = account;
+  }
 
   /** @returns false if the event's value does not fit. */
   add(stream: Stream, event: WatchEvent): boolean {
@@ -203,6 +237,7 @@ class HeldEvents {
       const bytes = references === 0 ? event.value.length : 0;
       if (this.#bytes + bytes > HELD_BYTES_MAX) return false;
       this.#bytes += bytes;
+      this.#account.share(event.value, 1);
       this.#references.set(event.value, references + 1);
     }
     this.events.set(stream, event);
@@ -213,6 +248,7 @@ class HeldEvents {
     const event = this.events.get(stream);
     this.events.delete(stream);
     if (event?.kind !== 'state' || event.value === undefined) return;
+    this.#account.share(event.value, -1);
     const references = this.#references.get(event.value)! - 1;
     if (references > 0) this.#references.set(event.value, references);
     else {

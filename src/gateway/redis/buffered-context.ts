@@ -1,5 +1,4 @@
 /** The context of a command inside MULTI or a script. Its reply goes to a buffer, not to the connection. */
-import { copyBytes } from '../../base/bytes.js';
 import { HeldBytes } from '../../wire/resp/held-bytes.js';
 import { ReplyWriter } from '../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../wire/resp/request-parser.js';
@@ -71,8 +70,6 @@ export class BufferedContext extends CommandContext {
   }
 
   protected override endReply(hasFailed: boolean): void {
-    const bytes = copyBytes(held.bytes.subarray(0, held.length));
-    held.release();
-    this.#onReply({ bytes, hasFailed });
+    this.#onReply({ bytes: held.take(0), hasFailed });
   }
 }

@@ -1,11 +1,6 @@
-/** The registry of a node's Redis connections, for CLIENT LIST, CLIENT KILL, INFO and the limit on unread replies. */
+/** The registry of a node's Redis connections, for CLIENT LIST, CLIENT KILL and INFO. */
 import type { Principal } from '../../service/access/principal.js';
 import type { RedisSession } from './session.js';
-
-/** When unread replies exceed this total across all clients, a lower per-client limit applies. */
-const UNREAD_BYTES_MAX = 128 * 1024 * 1024;
-/** The total is cached for this long, because computing it visits every client. */
-const COUNT_MS = 10;
 
 export class Clients {
   readonly #byId = new Map<number, RedisSession>();
@@ -15,18 +10,6 @@ export class Clients {
 
   /** Bytes sent to closed connections, minus the total at the last reset. */
   #sentBytes = 0;
-  #isOverUnreadLimit = false;
-  #countedMs = Number.NEGATIVE_INFINITY;
-
-  /** Whether unread replies exceed {@link UNREAD_BYTES_MAX} in total. `nowMs` is monotonic. */
-  isOverUnreadLimit(nowMs: number): boolean {
-    if (nowMs - this.#countedMs < COUNT_MS) return this.#isOverUnreadLimit;
-    this.#countedMs = nowMs;
-    let bytes = 0;
-    for (const session of this.#byId.values()) bytes += session.unreadBytes;
-    this.#isOverUnreadLimit = bytes > UNREAD_BYTES_MAX;
-    return this.#isOverUnreadLimit;
-  }
 
   get count(): number {
     return this.#byId.size;

@@ -16,6 +16,7 @@ import type { Origin } from '../../base/origin.js';
 import type { Operation, ResultOf } from '../../ops/table.js';
 import type { LogFields } from '../../ports/log.js';
 import { KeyRef } from '../../ring/key-ref.js';
+import type { MemoryAccount } from '../../scheduling/memory/account.js';
 import type { Executed } from '../../service/executor.js';
 import type { Message } from '../../service/pubsub/topics.js';
 import type { Responder } from '../../service/session.js';
@@ -64,6 +65,7 @@ export const OK: Reply = (reply) => reply.status('OK');
 export class CommandContext implements Responder, OrderedStep {
   readonly origin: Origin;
   readonly session: RedisSession;
+  readonly account: MemoryAccount;
   /** The key by which the command is ordered, with its hash. The bytes are valid only during `begin`. */
   readonly key = new KeyRef();
   /** Undefined if the request is answered without running a command. */
@@ -96,13 +98,18 @@ export class CommandContext implements Responder, OrderedStep {
   isSilent = false;
   /** The reply has been written, either to the outbox or to the reorder buffer. */
   isDone = false;
+  /** The place of its reply on the connection. */
+  replyIndex = 0;
+  /** What its request counts against the memory budget. */
+  requestBytes = 0;
   heldStart = 0;
   heldEnd = 0;
 
   constructor(session: RedisSession) {
     this.session = session;
+    this.account = session.store.account;
     this.origin = session.store.origin;
-    this.#read = new SharedRead(this.origin, session.host.service.work, session.faults);
+    this.#read = new SharedRead(session.store, session.host.service, session.faults);
   }
 
   get host(): RedisHost {
@@ -139,6 +146,7 @@ export class CommandContext implements Responder, OrderedStep {
   /** Starts {@link command}. @param sequence collects its operation, in place of the store. */
   begin(args: RequestArguments, sequence?: Keys): void {
     this.#sequence = sequence;
+    this.session.store.replyIndex = this.replyIndex;
     try {
       this.command!.begin(this, args);
     } catch (error) {
@@ -273,6 +281,7 @@ export class CommandContext implements Responder, OrderedStep {
    */
   transact(request: ViewRequest<Reply>): void {
     assert(this.keys === this.session.store, 'a command that calls transact declares needsView');
+    this.session.store.replyIndex = this.replyIndex;
     this.replyWith(transactCounted(this.session, request) as Promise<Reply>);
   }
 
@@ -318,11 +327,8 @@ export class CommandContext implements Responder, OrderedStep {
 
   #start<O extends Operation>(key: Uint8Array, operation: O): Promise<Executed<ResultOf<O>>> {
     return this.role === 'read' && this.#sequence === undefined
-      ? this.host.service.reads.applyToRead(
-          storedKey(this.database, key),
-          operation,
-          this.origin,
-          (responder) => this.#readInOrder(responder),
+      ? this.host.service.reads.applyToRead(storedKey(this.database, key), operation, this, (responder) =>
+          this.#readInOrder(responder),
         )
       : this.keys.execute(key, operation);
   }

@@ -13,6 +13,8 @@ import type { Origin } from '../../base/origin.js';
 import { isCollection, type Value } from '../../collections/collection.js';
 import { EMPTY } from '../../ops/strings.js';
 import { KeyRef } from '../../ring/key-ref.js';
+import type { MemoryAccount } from '../../scheduling/memory/account.js';
+import { ResultMemory } from '../../scheduling/memory/result-memory.js';
 import type { Responder } from '../../service/session.js';
 import type { TransactionView } from '../../transactions/view.js';
 import { holdsCollection, isAbsent, recordMark, valueStart } from '../../version/record.js';
@@ -53,7 +55,9 @@ export class ManyValues implements Responder {
   /** By token. */
   readonly #distinct: Wanted[] = [];
   readonly #inOrder: Wanted[] = [];
-  readonly #window: KeyWindow;
+  /** Those of the current attempt. */
+  #window: KeyWindow | undefined;
+  #memory: ResultMemory | undefined;
   readonly #key = new KeyRef();
   #chunk = EMPTY;
   #chunkEnd = 0;
@@ -78,8 +82,6 @@ export class ManyValues implements Responder {
       wanted.mentions++;
       this.#inOrder.push(wanted);
     }
-    const start = (token: number): void => this.#get(token);
-    this.#window = new KeyWindow({ count: byKey.size, width: WINDOW, stopsOnError: true, start });
   }
 
   /** One for each argument, once they have been read. */
@@ -87,14 +89,29 @@ export class ManyValues implements Responder {
     return this.#inOrder;
   }
 
+  get account(): MemoryAccount | undefined {
+    return this.#memory?.reads;
+  }
+
   /** @throws the first error of any key. */
-  async read(): Promise<void> {
+  read(): Promise<void> {
     if (this.#distinct.length === 1) return this.#readOnlyKey();
+    return new ResultMemory(this.#context).run((memory) => this.#readAll(memory));
+  }
+
+  async #readAll(memory: ResultMemory): Promise<void> {
+    const start = (token: number): void => this.#get(token);
+    this.#memory = memory;
+    this.#window = new KeyWindow({ count: this.#distinct.length, width: WINDOW, stopsOnError: true, start });
     const errors = await this.#window.run();
-    if (errors.length > 0) throw errors[0];
+    if (errors.length > 0) {
+      this.#forget();
+      throw errors[0];
+    }
     if (this.#distinct.some(({ mark }) => mark !== undefined)) {
       const marks = this.#distinct.map(({ mark }) => mark);
-      const found = await this.#context.session.store.readTogether(this.#keys(), marks);
+      this.#forget();
+      const found = await this.#context.session.store.readTogether(this.#keys(), marks, memory);
       this.#hold(found.map(({ value }) => value));
     }
     this.#countLookUps();
@@ -120,6 +137,12 @@ export class ManyValues implements Responder {
     } else this.#hold([(await this.#context.resultOf(key, { op: 'describe' })).exists ? EMPTY : undefined]);
   }
 
+  #forget(): void {
+    for (const wanted of this.#distinct)
+      [wanted.chunk, wanted.length, wanted.mark] = [undefined, 0, undefined];
+    [this.#chunk, this.#chunkEnd, this.#answered, this.#replyBytes] = [EMPTY, 0, 0, 0];
+  }
+
   #keys(): Uint8Array[] {
     return this.#distinct.map(({ argument }) => this.#args.view(argument));
   }
@@ -132,7 +155,13 @@ export class ManyValues implements Responder {
       wanted.start = 0;
       wanted.length = this.#wantsValues ? (wanted.chunk?.length ?? 0) : 0;
     }
-    if (this.valuesBytes > REPLY_BYTES_MAX) throw tooLarge();
+    this.#requireSize(this.valuesBytes);
+  }
+
+  #requireSize(bytes: number): void {
+    const bytesMax = Math.min(REPLY_BYTES_MAX, this.#context.host.service.memory.ledger.requestBytesMax);
+    if (bytes > bytesMax)
+      throw definite('TOO_LARGE', `the values exceed ${bytesMax} bytes; ask for fewer keys`);
   }
 
   #countLookUps(): void {
@@ -159,17 +188,22 @@ export class ManyValues implements Responder {
       const at = valueStart(bytes, start);
       wanted.length = this.#wantsValues ? start + length - at : 0;
       this.#replyBytes += wanted.length * wanted.mentions;
-      if (this.#replyBytes > REPLY_BYTES_MAX) return this.#window.onFailed(token, tooLarge());
+      try {
+        this.#requireSize(this.#replyBytes);
+        this.#memory!.cover(this.#replyBytes);
+      } catch (error) {
+        return this.#window!.onFailed(token, error);
+      }
       this.#copy(wanted, bytes, at);
     }
     this.#answered++;
-    this.#window.onDone();
+    this.#window!.onDone();
   }
 
   onWritten(): void {}
 
   onError(token: number, code: ErrorCode, message: string, isDefinite: boolean): void {
-    this.#window.onFailed(token, new KvError(code, message, { definite: isDefinite }));
+    this.#window!.onFailed(token, new KvError(code, message, { definite: isDefinite }));
   }
 
   #copy(wanted: Wanted, bytes: Uint8Array, at: number): void {
@@ -184,8 +218,4 @@ export class ManyValues implements Responder {
     wanted.start = this.#chunkEnd;
     this.#chunkEnd += length;
   }
-}
-
-function tooLarge(): KvError {
-  return definite('TOO_LARGE', `the values exceed ${REPLY_BYTES_MAX} bytes; ask for fewer keys`);
 }

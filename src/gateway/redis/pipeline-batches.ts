@@ -150,6 +150,7 @@ export class PipelineBatches {
 
   async #commit(sequence: KeySequence, members: readonly BatchMember[]): Promise<void> {
     const key = members[0]!.context.key.key();
+    this.#session.store.replyIndex = members[0]!.context.replyIndex;
     let answered = 0;
     let window = 1;
     try {

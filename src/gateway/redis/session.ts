@@ -10,6 +10,7 @@ import type { KvError } from '../../base/errors.js';
 import { keyLengthProblem } from '../../base/limits.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Connection, ConnectionHandler } from '../../ports/network.js';
+import { UNRESERVED_BYTES_MAX } from '../../scheduling/memory/ledger.js';
 import type { Caller } from '../../service/access/principal.js';
 import type { FaultBoundary } from '../../service/fault-boundary.js';
 import type { ServiceSession } from '../../service/session.js';
@@ -18,6 +19,7 @@ import { looksLikeHttp } from '../../wire/resp/http.js';
 import { REQUEST_LIMITS } from '../../wire/resp/limits.js';
 import { ReplyWriter } from '../../wire/resp/reply-writer.js';
 import { type RequestArguments, type RequestHandler, RequestParser } from '../../wire/resp/request-parser.js';
+import { ConnectionMemory, type ConnectionMemoryOptions } from '../connection-memory.js';
 import { refusalOf } from './authorization.js';
 import { takesArguments } from './command.js';
 import { CommandContext, type Reply } from './command-context.js';
@@ -41,10 +43,11 @@ import { unknownCommand, unknownSubcommand } from './unknown-commands.js';
 
 /**
  * The limit is high because some libraries write a whole pipeline before they read the first reply, so pausing after a
- * few megabytes would deadlock. The lower limit applies while the total across all clients is high.
+ * few megabytes would deadlock. The session pauses earlier while the node's memory budget is full.
  */
 const UNREAD_BYTES_MAX = 64 * 1024 * 1024;
-const UNREAD_BYTES_MAX_UNDER_PRESSURE = 4 * 1024 * 1024;
+/** The estimated memory that a running command takes for each argument, besides its bytes. */
+const ARGUMENT_BYTES = 64;
 const CONTEXT_POOL_MAX = 32;
 /** Before an indeterminate outcome is reported, requests are received until none arrives for one interval, within these limits. */
 const BACKLOG_INTERVAL_MS = 20;
@@ -58,6 +61,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
   readonly host: RedisHost;
   readonly connection: Connection;
   readonly outbox: Outbox;
+  readonly memory: ConnectionMemory;
   readonly id: number;
   readonly connectedMs: number;
   /** The connection's service session, which holds its R and W. */
@@ -101,11 +105,15 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
       context.unknownOutcome = undefined;
       this.#unsentUnknownOutcomes--;
     }
+    // Its key would otherwise pin the buffer of a large request for as long as the connection is idle.
+    context.retainKey();
     if (this.#pool.length < CONTEXT_POOL_MAX) this.#pool.push(context);
   };
   /** Total bytes received. */
   #receivedOffset = 0;
   #unsentUnknownOutcomes = 0;
+  /** The requests that wait in the parser, as last reported to the memory account. */
+  #parkedBytes = 0;
   #isClosing = false;
   /** The client has half-closed the connection. It is closed once all requests are answered. */
   #hasEnded = false;
@@ -122,6 +130,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
     host: RedisHost,
     caller: Caller,
     faults?: FaultBoundary,
+    output: Pick<ConnectionMemoryOptions, 'unsentBytesMax' | 'relay'> = { unsentBytesMax: UNREAD_BYTES_MAX },
   ) {
     this.host = host;
     this.store = host.service.open(caller, faults);
@@ -129,7 +138,20 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
     this.clock = this.faults.guardClock(host.clock);
     this.connection = connection;
     this.outbox = new Outbox(connection, flusher);
-    this.#order = new ReplyOrder(this.outbox);
+    const disconnect = (): void => {
+      if (this.subscriptions?.isActive) host.service.pubsub.counters.slowSubscribers++;
+      this.kill();
+    };
+    const client = {
+      connection,
+      outbox: this.outbox,
+      disconnect,
+      ...output,
+      waitsWithoutDeadline: true,
+    };
+    this.memory = new ConnectionMemory(host.service.memory, client);
+    this.store.account = this.memory.account;
+    this.#order = new ReplyOrder(this.outbox, this.memory.account);
     this.pipeline = new PipelineOrder(host.pipelineMode, this);
     this.#batches = new PipelineBatches(this, this.#parser, this.#order);
     this.#keyless = new KeylessWork(host.service.work, () => this.faults.run(() => this.#resumeRequests()));
@@ -163,6 +185,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
     this.#receivedOffset += bytes.length;
     this.host.statistics.inputBytes += bytes.length;
     this.#parser.push(bytes);
+    this.#countInput();
     // The parser keeps the input received so far. Further input stays in the socket.
     if (this.#isWaiting && !this.#isReadingBacklog()) {
       this.#isSocketPaused = true;
@@ -170,7 +193,17 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
     }
   }
 
+  #countInput(): void {
+    const { account } = this.memory;
+    const { pendingBytes, heldBytes } = this.#parser;
+    account.setReceiving(pendingBytes, this.transaction.heldBytes);
+    const parkedBytes = heldBytes > UNRESERVED_BYTES_MAX ? heldBytes : 0;
+    if (parkedBytes !== this.#parkedBytes) account.addRunning(parkedBytes - this.#parkedBytes);
+    this.#parkedBytes = parkedBytes;
+  }
+
   onDrain(): void {
+    this.memory.measureSent();
     this.#stuckCheck.onProgress(0);
     this.#resumeRequests();
   }
@@ -183,6 +216,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
   onClose(): void {
     this.faults.run(() => this.#stopRequests());
     this.outbox.close();
+    this.memory.close();
     this.host.clients.remove(this.id);
     this.onEnded();
   }
@@ -233,10 +267,22 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
       this.pipeline.onEnd(context);
       this.#batches.onEnd(context, next);
     }
+    if (context.requestBytes > 0) this.#endLargeRequest(context);
     this.#order.end(context, this.#onDequeued);
     if (this.#isClosing && this.#order.count === 0) this.#endConnection();
     else if (this.#isWaiting) this.#resumeRequests();
     if (this.#hasEnded) this.#endIfDone();
+  }
+
+  #beginLargeRequest(context: CommandContext, bytes: number): void {
+    context.requestBytes = bytes;
+    this.memory.account.addRunning(bytes);
+  }
+
+  #endLargeRequest(context: CommandContext): void {
+    this.memory.account.addRunning(-context.requestBytes);
+    context.requestBytes = 0;
+    this.#countInput();
   }
 
   /**
@@ -278,6 +324,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
   /** Closes the connection immediately, dropping pending replies. */
   kill(): void {
     this.faults.run(() => this.#stopRequests());
+    this.memory.close();
     this.outbox.close();
     this.connection.destroy();
   }
@@ -310,7 +357,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
    */
   checkStuck(): void {
     const reason = this.#stuckCheck.check(this.outbox, this.connection, {
-      isReceivingRequest: this.#parser.hasPartialRequest && !this.#isWaiting,
+      isReceivingRequest: this.#parser.hasPartialRequest && !this.#isWaiting && !this.hasHeldInput(),
       isIdle: this.#order.running === 0,
     });
     if (reason === undefined) return;
@@ -334,6 +381,10 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
     }
     context.leader = decision === 'share' ? this.pipeline.leader : undefined;
     this.#begin(context, name);
+    // EXEC takes over the queued commands.
+    const requestBytes =
+      context.endOffset - context.startOffset + args.count * ARGUMENT_BYTES + this.transaction.bytes;
+    if (requestBytes > UNRESERVED_BYTES_MAX) this.#beginLargeRequest(context, requestBytes);
     if (decision === 'follow' || (decision === 'start' && this.#batches.shouldLead(context, args)))
       this.#batches.hold(context, args);
     else if (decision !== 'abort' && !command.usesData) this.#beginKeyless(context, args);
@@ -447,11 +498,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
 
   /** Whether unread replies have reached this fraction of the limit. */
   #hasUnread(share: number): boolean {
-    const bytes = this.unreadBytes;
-    if (bytes < UNREAD_BYTES_MAX_UNDER_PRESSURE * share) return false;
-    const isUnderPressure =
-      bytes < UNREAD_BYTES_MAX * share && this.host.clients.isOverUnreadLimit(this.host.clock.monotonicMs());
-    return isUnderPressure || bytes >= UNREAD_BYTES_MAX * share;
+    return this.memory.account.isBackedUp(this.unreadBytes / share);
   }
 
   #wait(): boolean {
@@ -466,6 +513,7 @@ export class RedisSession implements ConnectionHandler, RequestHandler, LookAhea
     this.#isWaiting = false;
     this.#isResuming = true;
     this.#parser.resume();
+    this.#countInput();
     this.#isResuming = false;
     if (!this.#isWaiting) this.#resumeSocket();
     if (this.#hasEnded) this.#endIfDone();

@@ -1,27 +1,37 @@
 /** One read of the store whose result goes to the command that started it, and to the later commands that share it. */
+
 import { copyBytes } from '../../base/bytes.js';
-import { assert, type ErrorCode } from '../../base/errors.js';
+import { assert, type ErrorCode, requireKvError } from '../../base/errors.js';
 import type { Origin } from '../../base/origin.js';
 import { spendOnCopy } from '../../base/work-meter.js';
-import type { WorkBudget } from '../../scheduling/work-budget.js';
+import type { MemoryAccount } from '../../scheduling/memory/account.js';
+import { ResultMemory } from '../../scheduling/memory/result-memory.js';
 import type { FaultBoundary } from '../../service/fault-boundary.js';
+import type { Service } from '../../service/service.js';
+import type { ServiceSession } from '../../service/session.js';
 import { PromiseResponder, type Responder } from '../../service/session.js';
 
-/** Replies with a larger record are written within the work budget. */
-const SMALL_BYTES_MAX = 16 * 1024;
+/** Replies that are larger together are written within the work and memory budgets. */
+const SMALL_BYTES_MAX = 128 * 1024;
 
 /** Reusable: any responder may start the next read on it from within its callback. */
 export class SharedRead implements Responder {
   readonly origin: Origin;
-  readonly #work: WorkBudget;
+  readonly account: MemoryAccount;
+  readonly #budgets: Pick<Service, 'work' | 'memory'>;
   readonly #faults: Pick<FaultBoundary, 'onFault'>;
   #first: Responder | undefined;
   #others: Responder[] | undefined;
 
-  constructor(origin: Origin, work: WorkBudget, faults: Pick<FaultBoundary, 'onFault'>) {
+  constructor(
+    { origin, account }: Pick<ServiceSession, 'origin' | 'account'>,
+    budgets: Pick<Service, 'work' | 'memory'>,
+    faults: Pick<FaultBoundary, 'onFault'>,
+  ) {
     this.#faults = faults;
     this.origin = origin;
-    this.#work = work;
+    this.account = account;
+    this.#budgets = budgets;
   }
 
   get isInFlight(): boolean {
@@ -48,7 +58,8 @@ export class SharedRead implements Responder {
     }
     // A reply lets the next command start, which may reuse the store's buffer.
     const record = copyBytes(bytes.subarray(start, start + length));
-    if (length > SMALL_BYTES_MAX) return this.#answerInSlices(this.#takeAll(), token, record);
+    if (length * this.#others.length > SMALL_BYTES_MAX)
+      return this.#answerInSlices(this.#takeAll(), token, record);
     for (const responder of this.#takeAll()) responder.onRead(token, record, 0, length);
   }
 
@@ -64,12 +75,27 @@ export class SharedRead implements Responder {
     for (const responder of waiting)
       if (responder instanceof PromiseResponder) responder.onRead(token, record, 0, record.length);
     if (gets.length === 0) return;
-    this.#work
-      .forEach(gets, (responder) => {
-        spendOnCopy(record.length);
+    const { memory } = this.#budgets;
+    memory.addKept(record.length);
+    this.#answerGets(gets, token, record)
+      .catch(this.#faults.onFault)
+      .finally(() => memory.addKept(-record.length));
+  }
+
+  async #answerGets(gets: readonly Responder[], token: number, record: Uint8Array): Promise<void> {
+    for (const responder of gets) {
+      const payer = { account: this.account, replyIndex: responder.replyIndex ?? 0 };
+      try {
+        await new ResultMemory(payer, { recordBytes: record.length }).run((memory) => {
+          memory.cover(record.length);
+          return this.#budgets.work.run(() => spendOnCopy(record.length));
+        });
         responder.onRead(token, record, 0, record.length);
-      })
-      .catch(this.#faults.onFault);
+      } catch (error) {
+        const { code, message } = requireKvError(error);
+        responder.onError(token, code, message, true);
+      }
+    }
   }
 
   #takeAll(): Responder[] {

@@ -5,10 +5,12 @@
  * began, so the reads of such keys can all take effect at that instant. The first key that has changed, or was not read before, takes
  * effect when this round read it, which is later. The reads behind it wait for the next round, so each round answers at least one.
  */
+
 import { copyBytes, latin1 } from '../../base/bytes.js';
-import { KvError } from '../../base/errors.js';
+import { definite, KvError } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
 import { KeyRef } from '../../ring/key-ref.js';
+import { UNRESERVED_BYTES_MAX } from '../../scheduling/memory/ledger.js';
 import { PromiseResponder, type Responder, type ServiceSession } from '../../service/session.js';
 import { recordNode, recordTime } from '../../version/record.js';
 
@@ -23,6 +25,10 @@ const ABSENCE_MS_MAX = 5000;
  */
 const WINDOW_MIN = 4;
 
+/** A round keeps its records until it ends. A key that would take it past this size is read in a round of its own. */
+const ROUND_BYTES_MAX = 1024 * 1024;
+const NO_ROOM = definite('BUSY', 'the round is full');
+
 interface Read {
   readonly name: string;
   readonly key: KeyRef;
@@ -30,6 +36,7 @@ interface Read {
   /** The record from the last round that included this read, and the start time of that round. */
   record: Uint8Array | undefined;
   readMs: number;
+  isAlone: boolean;
 }
 
 export class StrictReads {
@@ -48,7 +55,14 @@ export class StrictReads {
     const bytes = copyBytes(key.key());
     const own = new KeyRef();
     own.set(bytes, 0, bytes.length, key.hashHi, key.hashLo);
-    this.#waiting.push({ name: latin1(bytes), key: own, responder, record: undefined, readMs: 0 });
+    this.#waiting.push({
+      name: latin1(bytes),
+      key: own,
+      responder,
+      record: undefined,
+      readMs: 0,
+      isAlone: false,
+    });
     if (this.#isRunning) return;
     this.#isRunning = true;
     // The other requests that arrived with this one are added first.
@@ -60,7 +74,8 @@ export class StrictReads {
   async #run(): Promise<void> {
     let window = Number.POSITIVE_INFINITY;
     while (this.#waiting.length > 0) {
-      const reads = this.#waiting.splice(0, window);
+      const alone = this.#waiting.findIndex(({ isAlone }) => isAlone);
+      const reads = this.#waiting.splice(0, alone < 0 ? window : Math.min(window, Math.max(1, alone)));
       const startMs = this.#clock.monotonicMs();
       const results = await this.#readAll(reads);
       const { rest, isCutShort } = this.#answer(reads, results, startMs);
@@ -74,13 +89,18 @@ export class StrictReads {
   async #readAll(reads: readonly Read[]): Promise<Map<string, Uint8Array | KvError>> {
     const results = new Map<string, Uint8Array | KvError>();
     const distinct = new Map(reads.map((read) => [read.name, read]));
+    let roundBytes = 0;
     await new Promise<void>((resolve) => {
       for (const { name, key, record } of distinct.values()) {
         const end = (result: Uint8Array | KvError): void => {
           if (results.set(name, result).size === distinct.size) resolve();
         };
-        const responder = new PromiseResponder(this.#store.origin, end);
+        const responder = new PromiseResponder(this.#store.origin, end, { replyIndex: 0 });
         responder.onRead = (_token, bytes, start, length) => {
+          if (length > UNRESERVED_BYTES_MAX && reads.length > 1) {
+            roundBytes += length * reads.filter((read) => read.name === name).length;
+            if (roundBytes > ROUND_BYTES_MAX) return end(NO_ROOM);
+          }
           const found = bytes.subarray(start, start + length);
           end(record !== undefined && isSameVersion(record, found) ? record : copyBytes(found));
         };
@@ -99,8 +119,9 @@ export class StrictReads {
     for (const read of reads) {
       const result = results.get(read.name)!;
       if (result instanceof KvError) {
+        read.isAlone ||= result === NO_ROOM;
         // This round's own reads may have caused the BUSY. Only the first read fails, as it would have on its own.
-        if (result.code === 'BUSY' && read !== reads[0]) {
+        if (result === NO_ROOM || (result.code === 'BUSY' && read !== reads[0])) {
           rest.push(read);
           isCutShort = true;
         } else read.responder.onError(0, result.code, result.message, result.definite);

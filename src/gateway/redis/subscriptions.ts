@@ -5,18 +5,18 @@
  * subscriptions run alone, so their replies do too. No message therefore follows the confirmation of UNSUBSCRIBE, and
  * messages are held back until SUBSCRIBE has been confirmed.
  */
+
 import { latin1Bytes } from '../../base/bytes.js';
 import type { Grants } from '../../service/access/grants.js';
 import type { Subscriber } from '../../service/pubsub/pubsub.js';
 import { byKind, type Message, sizeOf, TOPIC_KINDS, type TopicKind } from '../../service/pubsub/topics.js';
 import { ReplyWriter } from '../../wire/resp/reply-writer.js';
+import { COPIED_EVENT_BYTES_MAX } from '../connection-memory.js';
+import { messageHeader } from './message-encoding.js';
 import type { RedisSession } from './session.js';
 
-/** Redis's hard and soft limits for a subscriber. The lower one applies while the total across all clients is high. */
+/** Redis's hard limit for a subscriber. The node's memory budget bounds the total. */
 export const SUBSCRIBER_BYTES_MAX = 32 * 1024 * 1024;
-const SUBSCRIBER_BYTES_MAX_UNDER_PRESSURE = 8 * 1024 * 1024;
-/** A larger payload is not copied for each subscriber. */
-const COPIED_BYTES_MAX = 16 * 1024;
 const LINE_END = latin1Bytes('\r\n');
 
 const ALLOWED_IN_RESP2 = /^([ps]?(un)?subscribe|ping|quit|reset)$/;
@@ -76,12 +76,16 @@ export class Subscriptions implements Subscriber {
     // The caller has checked the new names against the current rules only.
     if (this.#checkedGrants !== this.#session.store.access.principal.grants) this.#checkedGrants = undefined;
     this.#held = [];
+    this.#session.memory.account.setSubscriber(true);
     announced.then(() => confirm(confirmations)).catch(this.#session.faults.onFault);
   }
 
   /** Sends the messages that arrived during {@link add}. Call it right after writing the confirmations. */
   release(): void {
-    for (const [message, pattern] of this.#held ?? []) this.#write(message, pattern);
+    for (const [message, pattern] of this.#held ?? []) {
+      this.#write(message, pattern);
+      this.#session.memory.account.share(message.payload, -1);
+    }
     this.#held = undefined;
     this.#heldBytes = 0;
   }
@@ -95,6 +99,7 @@ export class Subscriptions implements Subscriber {
       own.delete(name);
       return [name, this.#confirmedCount(kind)];
     });
+    this.#session.memory.account.setSubscriber(this.isActive);
     await this.#session.host.service.pubsub.unsubscribe(this, kind, names);
     return confirmations;
   }
@@ -105,6 +110,7 @@ export class Subscriptions implements Subscriber {
       void this.#session.host.service.pubsub.unsubscribe(this, kind, this.#names[kind]);
       this.#names[kind].clear();
     }
+    this.#session.memory.account.setSubscriber(false);
   }
 
   /** Closes the connection, and returns false, if its user may no longer have one of its subscriptions. */
@@ -130,7 +136,8 @@ export class Subscriptions implements Subscriber {
   #deliver(message: Message, pattern: string | undefined): boolean {
     // In RESP3 a subscriber can log in as another user.
     if (!this.checkAccess()) return false;
-    if (!this.#hasRoomFor(message)) {
+    if (!this.#session.memory.account.admitEvent()) return false;
+    if (this.#session.unreadBytes + this.#heldBytes + sizeOf(message) > SUBSCRIBER_BYTES_MAX) {
       this.#session.host.service.pubsub.counters.slowSubscribers++;
       this.#logDisconnect('it is not reading its messages fast enough');
       this.#session.kill();
@@ -140,6 +147,7 @@ export class Subscriptions implements Subscriber {
     else {
       this.#held.push([message, pattern]);
       this.#heldBytes += sizeOf(message);
+      this.#session.memory.account.share(message.payload, 1);
     }
     return true;
   }
@@ -150,25 +158,14 @@ export class Subscriptions implements Subscriber {
     return kind === 'shard' ? shard.size : channel.size + pattern.size;
   }
 
-  #hasRoomFor(message: Message): boolean {
-    const { unreadBytes, host } = this.#session;
-    const bytes = unreadBytes + this.#heldBytes;
-    if (bytes + sizeOf(message) > SUBSCRIBER_BYTES_MAX) return false;
-    return (
-      bytes < SUBSCRIBER_BYTES_MAX_UNDER_PRESSURE || !host.clients.isOverUnreadLimit(host.clock.monotonicMs())
-    );
-  }
-
-  #write({ kind, channel, payload }: Message, pattern: string | undefined): void {
+  #write(message: Message, pattern: string | undefined): void {
+    const { payload } = message;
     const writer = this.#writer;
     writer.protocol = this.#session.protocol;
     writer.push(pattern === undefined ? 3 : 4);
-    writer.latin1(pattern !== undefined ? 'pmessage' : kind === 'shard' ? 'smessage' : 'message');
-    if (pattern !== undefined) writer.latin1(pattern);
-    writer.latin1(channel);
-    if (payload.length <= COPIED_BYTES_MAX) return writer.bulk(payload, 0, payload.length);
-    writer.raw(latin1Bytes(`$${payload.length}\r\n`));
-    this.#session.outbox.sendShared(payload);
+    writer.raw(messageHeader(message, pattern));
+    if (payload.length <= COPIED_EVENT_BYTES_MAX) writer.raw(payload);
+    else this.#session.memory.sendEvent(payload);
     writer.raw(LINE_END);
   }
 

@@ -49,7 +49,7 @@ const FORBIDDEN_IN_MULTI: ReadonlySet<string> = new Set([
 ]);
 export const NOT_ALLOWED = 'ERR Command not allowed inside a transaction';
 /** The memory overhead charged for each queued command and each watched key. */
-const COMMAND_BYTES = 512;
+export const COMMAND_BYTES = 512;
 const BYTES_MAX = REQUEST_LIMITS.requestBytesMax;
 const TOO_MUCH_WATCHED = `ERR watched keys are over the limit of ${BYTES_MAX} bytes; send UNWATCH or EXEC`;
 
@@ -74,6 +74,11 @@ export class Transaction {
   /** The memory charged for the queued commands. */
   get bytes(): number {
     return this.#bytes;
+  }
+
+  /** The same with the watched keys. */
+  get heldBytes(): number {
+    return this.#bytes + this.#watchedBytes;
   }
 
   /** @param name the full name, so that SLOWLOG RESET is not taken for RESET. */

@@ -82,6 +82,7 @@ class ViewContext extends BufferedContext {
   override publish(message: Message): void {
     const receivers = this.host.service.pubsub.expectedReceivers(message);
     this.#run.messages.add(message);
+    this.#view.keep(message.payload.length);
     this.reply((reply) => reply.integer(receivers));
   }
 
@@ -123,6 +124,7 @@ class ViewContext extends BufferedContext {
   protected override readMany(values: ManyValues, reply: Reply): void {
     values.readFrom(this.#view);
     this.#beforeValues?.(values.valuesBytes);
+    this.#view.keepResult(values.valuesBytes);
     this.reply(reply);
   }
 

@@ -121,6 +121,7 @@ export class MembershipFrames {
       time: links.hybridClock.current(),
     };
     writeBody(session.channel.outbox, WELCOME, frame.id, welcome);
+    session.memory.close();
     link.accept(session.channel, hello, this.#logins.isProved(session));
   }
 

@@ -25,6 +25,15 @@ export class HeldBytes implements ByteSink {
     return at;
   }
 
+  /** Removes the bytes from `start` on, and returns them. A large buffer is handed over instead of copied. */
+  take(start: number): Uint8Array {
+    const [bytes, end] = [this.bytes, this.#length];
+    this.#length = start;
+    if (bytes.length <= BUFFER_BYTES_KEPT) return bytes.slice(start, end);
+    this.bytes = bytes.slice(0, start);
+    return bytes.subarray(start, end);
+  }
+
   /** Discards the contents. */
   release(): void {
     this.#length = 0;

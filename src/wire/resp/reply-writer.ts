@@ -14,6 +14,8 @@ export interface ByteSink {
   readonly bytes: Uint8Array;
   /** Reserves `size` bytes and returns their offset. Read `bytes` afterwards, and fill them before the next call. */
   reserve(size: number): number;
+  /** Appends bytes that never change, without copying them. */
+  sendShared?(bytes: Uint8Array): void;
 }
 
 const LINE_FEED = 0x0a;
@@ -46,6 +48,9 @@ const ASCII_MAX = 0x7f;
 /** Longer text is encoded with TextEncoder. */
 const TEXT_LOOP_MAX = 64;
 const INT64_BITS = 64;
+/** Copying fewer bytes is cheaper than a write of their own. */
+const UNCOPIED_BYTES_MIN = 64 * 1024;
+const LINE_END = encoder.encode('\r\n');
 
 /** The default sink, which throws. */
 const NO_SINK: ByteSink = {
@@ -168,6 +173,20 @@ export class ReplyWriter {
   raw(bytes: Uint8Array): void {
     const at = this.sink.reserve(bytes.length);
     this.sink.bytes.set(bytes, at);
+  }
+
+  /** {@link raw} for bytes that never change, so that a large reply is not held twice. */
+  ownedRaw(bytes: Uint8Array): void {
+    if (bytes.length < UNCOPIED_BYTES_MIN || this.sink.sendShared === undefined) this.raw(bytes);
+    else this.sink.sendShared(bytes);
+  }
+
+  /** The same for {@link bulk}. */
+  ownedBulk(bytes: Uint8Array, start: number, length: number): void {
+    if (length < UNCOPIED_BYTES_MIN) return this.bulk(bytes, start, length);
+    this.#header(BULK, length);
+    this.ownedRaw(bytes.subarray(start, start + length));
+    this.#constant(LINE_END);
   }
 
   /** A reply of any shape; see {@link ReplyValue}. */

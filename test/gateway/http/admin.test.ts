@@ -1,7 +1,9 @@
 /** The operator's routes on a cluster of three, on the virtual network. */
+
 import t from 'tap';
 import type { HttpResponse } from '../../../src/ports/http.js';
 import { addressOf } from '../../support/cluster.js';
+import { TestHttpClient } from '../../support/http-client.js';
 import { HttpRig } from './rig.js';
 
 t.test('status, cluster, owners and log level are told in JSON', async (t) => {
@@ -92,6 +94,7 @@ t.test('events tell the cluster at once, and again when somebody comes or goes',
       target: '/v1/cluster/events',
       headers: {},
       remote: '',
+      client: new TestHttpClient(),
       readBody: async () => new Uint8Array(0),
     });
   const answer = await listen();

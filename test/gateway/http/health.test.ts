@@ -1,5 +1,6 @@
 import t from 'tap';
 import { HttpGateway } from '../../../src/gateway/http/gateway.js';
+import { TestHttpClient } from '../../support/http-client.js';
 import { answerOf, HttpRig } from './rig.js';
 
 t.test('a node is ready when it takes requests, whatever the others do', async (t) => {
@@ -47,6 +48,7 @@ t.test('a request that arrives during the start is told to retry, not to log in'
     target: '/put',
     headers: { host: '127.0.0.1:8400' },
     remote: 'client:1',
+    client: new TestHttpClient(),
     readBody: async () => {
       hasStarted = true;
       return Buffer.from('{"key":"a","value":"b"}');

@@ -1,5 +1,7 @@
 /** `GET /v1/kv` on a cluster of three, on the virtual network. */
+
 import t from 'tap';
+import { TestHttpClient } from '../../support/http-client.js';
 import { type Answered, HttpRig } from './rig.js';
 
 type Line = Record<string, unknown>;
@@ -96,6 +98,7 @@ t.test('what goes wrong before the first line is an error, later the last line',
       target: '/v1/kv',
       headers: {},
       remote: '',
+      client: new TestHttpClient(),
       readBody: async () => new Uint8Array(0),
     }),
   );

@@ -1,6 +1,8 @@
 /** `/v1/overview` and its stream, on the virtual network. */
+
 import t from 'tap';
 import type { Overview, OverviewLinks } from '../../../src/base/overview.js';
+import { TestHttpClient } from '../../support/http-client.js';
 import { HttpRig } from './rig.js';
 
 const overviewOf = async (rig: HttpRig): Promise<Overview> =>
@@ -9,7 +11,13 @@ const statesOf = ({ members }: Overview): string[] => members.map(({ state }) =>
 
 /** Opens the first node's stream. The list grows while the cluster runs. */
 async function watch({ cluster }: HttpRig, gateway: ReturnType<HttpRig['gateway']>): Promise<Overview[]> {
-  const request = { method: 'GET', target: '/v1/overview/events', headers: {}, remote: '' };
+  const request = {
+    method: 'GET',
+    target: '/v1/overview/events',
+    headers: {},
+    remote: '',
+    client: new TestHttpClient(),
+  };
   const { body } = await cluster.until(
     gateway.onRequest({ ...request, readBody: async () => new Uint8Array(0) }),
   );

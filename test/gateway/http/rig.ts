@@ -1,4 +1,5 @@
 /** HTTP on the nodes of a virtual cluster, without a server: requests are calls, and time is the cluster's. */
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CONSOLE_FOLDER } from '../../../cli/console-folder.js';
@@ -6,6 +7,7 @@ import { KvError } from '../../../src/base/errors.js';
 import { HttpGateway } from '../../../src/gateway/http/gateway.js';
 import type { HttpRequest } from '../../../src/ports/http.js';
 import { Cluster, type ClusterOptions } from '../../support/cluster.js';
+import { TestHttpClient } from '../../support/http-client.js';
 import { requireDocumented } from './documented.js';
 
 export interface Asked {
@@ -74,6 +76,7 @@ export async function answerOf(gateway: HttpGateway, line: string, asked: Asked 
     target,
     headers: { host: '127.0.0.1:8400', ...asked.headers },
     remote: '127.0.0.1:50000',
+    client: new TestHttpClient(),
     readBody: async (bytesMax) => {
       if (bytes.length > bytesMax) throw new KvError('TOO_LARGE', 'too large', { definite: true });
       return bytes;
@@ -89,6 +92,7 @@ export async function answerOf(gateway: HttpGateway, line: string, asked: Asked 
       chunks.push(chunk);
       if (asked.isEndless) break;
     }
+  request.client.disconnect();
   const whole = Buffer.concat(chunks);
   const text = whole.toString();
   return { status, headers, body: whole, text, json: () => JSON.parse(text) };

@@ -2,6 +2,7 @@
 
 import t from 'tap';
 import { watchesOn } from '../../client/watch-rig.js';
+import { TestHttpClient } from '../../support/http-client.js';
 import { HttpRig } from './rig.js';
 
 const rig = await HttpRig.formed({ nodes: ['a'] });
@@ -16,7 +17,14 @@ async function write(line: string, body = ''): Promise<void> {
 async function listen(query: string, lastId?: string) {
   const headers = { host: '127.0.0.1:8400', 'last-event-id': lastId };
   const readBody = async () => new Uint8Array(0);
-  const request = { method: 'GET', target: `/v1/watch?${query}`, headers, remote: 'client:1', readBody };
+  const request = {
+    method: 'GET',
+    target: `/v1/watch?${query}`,
+    headers,
+    remote: 'client:1',
+    client: new TestHttpClient(),
+    readBody,
+  };
   const { status, body } = await cluster.until(gateway.onRequest(request));
   const stream = {
     status,
@@ -102,6 +110,7 @@ t.test('a stream that is abandoned or never read closes its watch', async (t) =>
     target: '/v1/watch?key=k',
     headers,
     remote: 'client:1',
+    client: new TestHttpClient(),
     readBody,
   });
   t.equal(watchesOn(cluster, 'a'), before + 1);

@@ -25,6 +25,7 @@ import type { Coordinator } from '../../../src/replication/coordinator.js';
 import type { Responder } from '../../../src/replication/peer.js';
 import { KeyHasher } from '../../../src/ring/hash.js';
 import type { KeyRef } from '../../../src/ring/key-ref.js';
+import { MemoryBudget } from '../../../src/scheduling/memory/budget.js';
 import { WorkBudget } from '../../../src/scheduling/work-budget.js';
 import { LuaEngine } from '../../../src/scripting/lua-engine.js';
 import { Authenticator } from '../../../src/service/access/authenticator.js';
@@ -257,6 +258,7 @@ export class Rig {
       // Below the level of the system keyspace, so there are no users to load.
       placement: { epoch: 1, featureLevel: 1 },
       work: new WorkBudget(this.clock),
+      memory: new MemoryBudget(this.clock, this.log, 128 * 1024 * 1024),
       isFull: false,
       isOverloaded: false,
       prefersAtomicWrite: () => false,

@@ -1,34 +1,50 @@
 /** Commands that share the read of a large record do not occupy the event loop. */
+
 import t from 'tap';
 import { FROM_FRAME } from '../../../src/base/origin.js';
+import { COPIED_BYTES_PER_STEP } from '../../../src/base/work-meter.js';
 import { SharedRead } from '../../../src/gateway/redis/shared-read.js';
+import { MemoryBudget } from '../../../src/scheduling/memory/budget.js';
 import { WorkBudget } from '../../../src/scheduling/work-budget.js';
 import type { Responder } from '../../../src/service/session.js';
+import { RecordedLog } from '../../storage/fixtures/recorded-log.js';
 import { VirtualClock } from '../../support/virtual-clock.js';
 
 for (const [turnSteps, expected] of [
-  [1_000_000, [5]],
-  [10_000, [2, 2, 1]],
+  [1_000_000, 5],
+  [10_000, 2],
 ] as const)
-  t.test(`with ${turnSteps} steps per turn, five GETs of 100 kB run in slices of ${expected}`, async (t) => {
-    const clock = new VirtualClock();
-    const work = new WorkBudget(clock, { turnSteps });
-    const read = new SharedRead(FROM_FRAME, work, { onFault: (error) => void t.error(error) });
-    const slices: number[] = [];
-    const responder: Responder = {
-      origin: FROM_FRAME,
-      onRead(_token, bytes, start) {
-        const { yields } = work.counters;
-        if (bytes[start] === 7) slices[yields] = (slices[yields] ?? 0) + 1;
-      },
-      onWritten() {},
-      onError() {},
-    };
-    read.start(responder);
-    for (let i = 0; i < 4; i++) read.share(responder);
-    const record = new Uint8Array(100_000).fill(7);
-    read.onRead(0, record, 0, record.length);
-    record.fill(0);
-    await clock.runUntil(clock.monotonicMs() + 1000, () => false);
-    t.strictSame(slices, expected);
-  });
+  t.test(
+    `with ${turnSteps} steps per turn, five GETs of 100 kB run at most ${expected} at a time`,
+    async (t) => {
+      const clock = new VirtualClock();
+      const work = new WorkBudget(clock, { turnSteps });
+      const memory = new MemoryBudget(clock, new RecordedLog());
+      const read = new SharedRead(
+        { origin: FROM_FRAME, account: memory.nodeAccount },
+        { work, memory },
+        { onFault: (error) => void t.error(error) },
+      );
+      let answers = 0;
+      const responder: Responder = {
+        origin: FROM_FRAME,
+        onRead(_token, bytes, start) {
+          if (bytes[start] === 7) answers++;
+        },
+        onWritten() {},
+        onError() {},
+      };
+      read.start(responder);
+      for (let i = 0; i < 4; i++) read.share(responder);
+      const record = new Uint8Array(100_000).fill(7);
+      read.onRead(0, record, 0, record.length);
+      record.fill(0);
+      // The first turn's promises.
+      await new Promise(setImmediate);
+      t.equal(answers, expected);
+      await clock.runUntil(clock.monotonicMs() + 1000, () => false);
+      t.equal(answers, 5);
+      t.ok(work.counters.turnStepsMax <= (expected * record.length) / COPIED_BYTES_PER_STEP);
+      t.equal(memory.status().usedBytes, 0);
+    },
+  );

@@ -22,9 +22,12 @@ t.test('a whole pipeline is answered before anything is read', async (t) => {
 t.test('when all together leave much unread, each may leave less', async (t) => {
   const rig = new Rig();
   const clients = [1, 2, 3].map(() => rig.connect());
-  for (const client of clients) client.connection.bufferedBytes = 50 * MIB;
+  for (const client of clients) {
+    client.connection.bufferedBytes = 50 * MIB;
+    client.session.memory.measureSent();
+  }
   const [late] = clients;
   t.notOk(await isAnswered(late!, 50 * MIB));
   const modest = rig.connect();
-  t.ok(await isAnswered(modest, 3 * MIB));
+  t.ok(await isAnswered(modest, 60_000));
 });

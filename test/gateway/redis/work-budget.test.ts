@@ -29,7 +29,7 @@ t.test('a long script reads the newest value although the fast path had an older
 
 t.test('under scaled limits', async (t) => {
   const cluster = await formCluster({ options: { workLimits: LIMITS } });
-  const { work, reads } = cluster.machine('a').node!.host!.service;
+  const { work, memory } = cluster.machine('a').node!.host!.service;
   const client = await RespClient.connect(cluster, 'a');
   const others: RespClient[] = [];
   for (let i = 0; i < 32; i++) others.push(await RespClient.connect(cluster, 'a'));
@@ -62,7 +62,7 @@ t.test('under scaled limits', async (t) => {
       turnStepsMax < Math.min(steps / 2, 12 * LIMITS.turnSteps),
       `${name}: ${turnStepsMax} of ${steps} steps in one turn`,
     );
-    t.strictSame([work.status().waiting, reads.heldBytes], [0, 0]);
+    t.strictSame([work.status().waiting, memory.ledger.kept], [0, 0]);
     return replies;
   }
 

@@ -1,6 +1,8 @@
 /** A revocation must also reach a user whose request never ends, or who keeps the node busy. */
+
 import t from 'tap';
 import { toBytes } from '../../../src/base/bytes.js';
+import { TestHttpClient } from '../../support/http-client.js';
 import { AccessRig, outcomeOf } from './rig.js';
 
 const STREAMS = ['/v1/cluster/events', '/v1/overview/events'];
@@ -23,6 +25,7 @@ for (const [target, rule] of STREAMS.flatMap(
         target,
         headers: { host: '127.0.0.1:8400', authorization: 'Bearer app:one' },
         remote: 'client:1',
+        client: new TestHttpClient(),
         readBody: async () => new Uint8Array(0),
       }),
     );

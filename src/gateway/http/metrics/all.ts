@@ -1,5 +1,6 @@
 /** The table of all metrics. A test checks that `cli/docs/metrics.md` matches it. */
 
+import { CLIENT_MEMORY_METRICS } from './client-memory-metrics.js';
 import type { Metric } from './metric.js';
 import { NODE_METRICS } from './node-metrics.js';
 import { PUBSUB_METRICS } from './pubsub-metrics.js';
@@ -16,6 +17,7 @@ export const METRICS: readonly Metric[] = [
   ...PUBSUB_METRICS,
   ...WATCH_METRICS,
   ...WORK_METRICS,
+  ...CLIENT_MEMORY_METRICS,
   ...NODE_METRICS,
   ...REPLICATION_METRICS,
   ...STORAGE_METRICS,

@@ -11,15 +11,17 @@ import { type BatchItem, parseBatch } from '../batch-item.js';
 import type { HttpContext } from '../context.js';
 import { entryJson, readEntry } from '../entry.js';
 import { expiryMsOf } from '../expiry.js';
+import { bodyText } from '../json-fields.js';
+import { type JsonObject, largeBytesOf, linePieces } from '../json-pieces.js';
+import { streamOf } from '../json-stream.js';
 import { LINES_TYPE } from '../negotiation.js';
 import { DB, R, TIMEOUT, W } from '../parameter.js';
 import { problemOf } from '../problem.js';
-import { jsonLines } from '../responses.js';
 import type { Route } from '../route.js';
 import { TEXT } from '../schema.js';
 import { setOperation } from '../set-operation.js';
 
-/** Concurrent operations. Kept low because each may read a 16 MiB value. */
+/** Concurrent operations. */
 const PARALLEL = 16;
 
 export const BATCH_ROUTE: Route = {
@@ -37,34 +39,68 @@ export const BATCH_ROUTE: Route = {
 async function batch(context: HttpContext): Promise<HttpResponse> {
   const { host } = context;
   const store = context.store(context.quorum(R), context.quorum(W));
-  // Parse everything first, so that an invalid line cannot leave the batch half executed.
-  const items = parseBatch(
-    await context.request.readBody(VALUE_BYTES_MAX),
-    host.service.collections.bytesMax,
-  );
+  const text = bodyText(await context.memory.readBody(VALUE_BYTES_MAX));
+  const items = () => parseBatch(text, host.service.collections.bytesMax);
+  // Parse everything first, so that an invalid line cannot leave the batch half executed. Parsed lines are too large to keep.
+  await context.work.forEach(items(), () => {});
   return {
     status: 200,
     headers: { 'Content-Type': LINES_TYPE, 'Cache-Control': 'no-store' },
-    body: outcomesOf(items, host, store),
+    body: outcomesOf(items(), { context, host, store }),
   };
 }
 
-async function* outcomesOf(
-  items: readonly BatchItem[],
-  host: GatewayHost,
-  store: ServiceSession,
-): AsyncGenerator<Uint8Array> {
-  for (let at = 0; at < items.length; at += PARALLEL) {
-    /** The latest operation on each key. Operations on the same key run in order. */
-    const last = new Map<string, Promise<unknown>>();
-    const outcomes = items.slice(at, at + PARALLEL).map((item) => {
-      const id = latin1(item.key);
-      const outcome = (last.get(id) ?? Promise.resolve()).then(() => run(item, host, store)).catch(problemOf);
-      last.set(id, outcome);
-      return outcome;
-    });
-    yield jsonLines(await Promise.all(outcomes));
+interface Batch {
+  readonly context: HttpContext;
+  readonly host: GatewayHost;
+  readonly store: ServiceSession;
+}
+
+async function* outcomesOf(items: Iterator<BatchItem>, batch: Batch): AsyncGenerator<Uint8Array> {
+  const { context, store } = batch;
+  for (let replyIndex = 1; ; replyIndex += PARALLEL) {
+    const outcomes = startAll(await context.work.inSlices(nextItems(items)), replyIndex, batch);
+    if (outcomes.length === 0) return;
+    const ready: JsonObject[] = [];
+    while (outcomes.length > 0) {
+      ready.push(await outcomes.shift()!);
+      // A large value is sent at once, because the next read may be waiting for its memory.
+      const bytes = largeBytesOf(ready);
+      if (bytes === 0 && outcomes.length > 0) continue;
+      store.account.addReordered(-bytes, 0);
+      yield* streamOf(context, linePieces(ready.splice(0)), bytes);
+    }
   }
+}
+
+function* nextItems(items: Iterator<BatchItem>): Generator<void, BatchItem[]> {
+  const taken: BatchItem[] = [];
+  for (let next = items.next(); next.done !== true && taken.push(next.value) < PARALLEL; next = items.next())
+    yield;
+  return taken;
+}
+
+function startAll(
+  items: readonly BatchItem[],
+  firstIndex: number,
+  { host, store }: Batch,
+): Promise<JsonObject>[] {
+  /** The end of the latest operation on each key. Operations on the same key run in order. */
+  const last = new Map<string, Promise<void>>();
+  return items.map((item, i) => {
+    const id = latin1(item.key);
+    const outcome = (last.get(id) ?? Promise.resolve()).then(async () => {
+      store.replyIndex = firstIndex + i;
+      const result = await run(item, host, store).catch((error) => ({ ...problemOf(error) }));
+      store.account.addReordered(largeBytesOf([result]), firstIndex + i);
+      return result;
+    });
+    last.set(
+      id,
+      outcome.then(() => {}, store.faults.onFault),
+    );
+    return outcome;
+  });
 }
 
 async function run(

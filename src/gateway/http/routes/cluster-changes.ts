@@ -50,7 +50,7 @@ export const CHANGES_ROUTE: Route = {
 
 async function change(context: HttpContext): Promise<HttpResponse> {
   const isPlan = context.param(PLAN);
-  const requested = parseChange(textOf(await context.request.readBody(BODY_BYTES_MAX)) ?? '');
+  const requested = parseChange(textOf(await context.memory.readBody(BODY_BYTES_MAX)) ?? '');
   const plan = mapField(await context.admin().changeCluster({ ...requested, plan: true }), 'plan');
   if (isPlan) return jsonResponse({ ...requested, plan });
   const { epoch } = await context.admin().changeCluster(requested);

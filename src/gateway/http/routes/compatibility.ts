@@ -53,7 +53,7 @@ export const COMPATIBILITY_ROUTES: readonly Route[] = [
 
 async function addServer(context: HttpContext): Promise<HttpResponse> {
   const { host } = context;
-  const text = textOf(await context.request.readBody(BODY_BYTES_MAX)) ?? '';
+  const text = textOf(await context.memory.readBody(BODY_BYTES_MAX)) ?? '';
   const { url, weight = 1, ...others } = parseObject(text) ?? {};
   const address = typeof url === 'string' ? url.replace(/^https?:\/\//i, '').replace(/\/$/, '') : '';
   if (addressProblem(address) !== undefined || Object.keys(others).length > 0)

@@ -4,16 +4,17 @@ import { definite } from '../../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../../base/limits.js';
 import { spend } from '../../../base/work-meter.js';
 import { isCollection, type Value, type ValueType } from '../../../collections/collection.js';
-import { collectionToJson } from '../../../collections/json.js';
 import type { HttpResponse } from '../../../ports/http.js';
 import { timeToWallMs } from '../../../version/version.js';
 import { CONDITIONAL_READ, CONDITIONAL_WRITE, conditionalResponse } from '../condition.js';
 import type { HttpContext } from '../context.js';
-import { entryJson, readEntry, type VersionedEntry } from '../entry.js';
+import { entryJson, readEntry } from '../entry.js';
 import { etagOf } from '../etag.js';
 import { expiryMsOf } from '../expiry.js';
 import { bodyText, collectionIn, invalid, requireKnown, TYPED_VALUE_FIELDS } from '../json-fields.js';
 import { parseObject } from '../json-object.js';
+import { valueFields } from '../json-pieces.js';
+import { objectResponse } from '../json-stream.js';
 import { KeyWriter } from '../key-writer.js';
 import { JSON_TYPE, prefers } from '../negotiation.js';
 import {
@@ -32,7 +33,7 @@ import {
 } from '../parameter.js';
 import { NEEDS_STRING } from '../problem.js';
 import { REDIRECT, REDIRECTS, withRedirect } from '../redirect.js';
-import { jsonBody, jsonResponse, NO_BODY, textResponse } from '../responses.js';
+import { NO_BODY, textResponse } from '../responses.js';
 import type { Route } from '../route.js';
 import { bytesFields, fields, TEXT, TYPED_VALUE } from '../schema.js';
 import { requireVerbatimBody } from '../unsupported-headers.js';
@@ -119,15 +120,10 @@ export const KV_ROUTES: readonly Route[] = [
 async function get(context: HttpContext): Promise<HttpResponse> {
   const key = context.key();
   const entry = await readEntry(context.store(context.quorum(R), 0), key);
-  const respond = () => responseWith(context, key, entry);
-  return isCollection(entry.value) ? context.host.service.work.run(respond) : respond();
-}
-
-function responseWith(context: HttpContext, key: Uint8Array, entry: VersionedEntry): HttpResponse {
   const { version, value, expiry: expiryMs } = entry;
   const typeHeader = isCollection(value) ? { [TYPE_HEADER.name]: value.type } : {};
   if (prefers(JSON_TYPE, BYTES_TYPE, context.header('accept'))) {
-    const response = jsonResponse(entryJson(key, entry));
+    const response = await objectResponse(context, entryJson(key, entry));
     return conditionalResponse(context, version, {
       ...response,
       headers: { ...response.headers, ...typeHeader },
@@ -142,7 +138,7 @@ function responseWith(context: HttpContext, key: Uint8Array, entry: VersionedEnt
     Vary: 'Accept',
   };
   if (expiryMs !== 0) headers['Quoral-Expires-At'] = String(expiryMs);
-  const body = isCollection(value) ? jsonBody(collectionToJson(value)) : value;
+  const body = isCollection(value) ? (await objectResponse(context, valueFields(value))).body : value;
   return conditionalResponse(context, version, { status: 200, headers, body });
 }
 
@@ -151,9 +147,9 @@ async function put(context: HttpContext): Promise<HttpResponse> {
   requireVerbatimBody(context.request);
   const [expiryMs, type] = [expiryOf(context), requestedType(context)];
   const { bytesMax } = context.host.service.collections;
-  const body = await context.request.readBody(VALUE_BYTES_MAX);
+  const body = await context.memory.readBody(VALUE_BYTES_MAX);
   const parse = () => valueInBody(body, type, bytesMax);
-  const value = type === 'string' ? parse() : await context.host.service.work.run(parse);
+  const value = type === 'string' ? parse() : await context.work.run(parse);
   const version = await writer.set(value, expiryMs);
   return { status: 204, headers: { ETag: etagOf(version) }, body: NO_BODY };
 }

@@ -4,7 +4,6 @@ import { storedKey } from '../../../base/databases.js';
 import { definite } from '../../../base/errors.js';
 import { KEY_BYTES_MAX } from '../../../base/limits.js';
 import { jsonBytes } from '../../../base/text-bytes.js';
-import { valueJson } from '../../../collections/json.js';
 import type { HttpResponse } from '../../../ports/http.js';
 import { SLOT_COUNT, slotOf } from '../../../ring/slot.js';
 import type { ScanPageEntry, ScanPageRequest } from '../../../service/cluster.js';
@@ -12,10 +11,12 @@ import type { ServiceSession } from '../../../service/session.js';
 import { engineKey, SLOT_BYTES, slotOfEngineKey } from '../../../storage/keyspace.js';
 import type { GatewayHost } from '../../host.js';
 import type { HttpContext } from '../context.js';
+import { linePieces, listPieces, valueFields } from '../json-pieces.js';
+import { streamedResponse, streamOf } from '../json-stream.js';
 import { JSON_TYPE, LINES_TYPE, prefers } from '../negotiation.js';
 import { bytesFromBase64, DB, flag, LIMIT, type Parameter, R } from '../parameter.js';
 import { problemOf } from '../problem.js';
-import { jsonLines, jsonResponse } from '../responses.js';
+import { jsonBody } from '../responses.js';
 import type { Route } from '../route.js';
 import { BASE64, bytesFields, fields, listOf, TEXT, TYPED_VALUE } from '../schema.js';
 
@@ -87,17 +88,18 @@ async function list(context: HttpContext): Promise<HttpResponse> {
   // Fetch the first part before sending the headers, so that a failure can still set the status.
   const first = (await parts.next()).value;
   if (first === undefined) throw definite('INTERNAL', 'the scan returned no page');
-  if (isJson) return jsonResponse(await jsonPageOf(first, parts));
+  if (isJson) return jsonPageOf(context, first, parts);
   return {
     status: 200,
     headers: { 'Content-Type': LINES_TYPE, 'Cache-Control': 'no-store' },
-    body: linesOf(first, parts),
+    body: linesOf(context, first, parts),
   };
 }
 
 /** A run of consecutive keys. `cursor` is the start of the next run, or undefined after the last. */
 interface Part {
-  readonly entries: readonly Record<string, unknown>[];
+  /** Emptied once they are sent. */
+  readonly entries: Record<string, unknown>[];
   readonly bytes: number;
   readonly cursor: Uint8Array | undefined;
 }
@@ -131,21 +133,29 @@ function cursorAt({ hasher }: GatewayHost, key: Uint8Array): Uint8Array {
   return engineKey(slotOf(hasher.hi), key);
 }
 
-async function* linesOf(first: Part, rest: AsyncIterable<Part>): AsyncGenerator<Uint8Array> {
+async function* linesOf(
+  context: HttpContext,
+  first: Part,
+  rest: AsyncIterable<Part>,
+): AsyncGenerator<Uint8Array> {
   let { cursor } = first;
-  yield jsonLines(first.entries);
+  yield* streamOf(context, linePieces(first.entries.splice(0)), first.bytes);
   try {
     for await (const part of rest) {
       cursor = part.cursor;
-      yield jsonLines(part.entries);
+      yield* streamOf(context, linePieces(part.entries.splice(0)), part.bytes);
     }
-    yield jsonLines([endOf(cursor)]);
+    yield jsonBody(endOf(cursor));
   } catch (error) {
-    yield jsonLines([{ error: problemOf(error), ...endOf(cursor) }]);
+    yield jsonBody({ error: problemOf(error), ...endOf(cursor) });
   }
 }
 
-async function jsonPageOf(first: Part, rest: AsyncIterable<Part>): Promise<Record<string, unknown>> {
+async function jsonPageOf(
+  context: HttpContext,
+  first: Part,
+  rest: AsyncIterable<Part>,
+): Promise<HttpResponse> {
   const entries = [...first.entries];
   let { bytes, cursor } = first;
   let pages = 1;
@@ -158,14 +168,14 @@ async function jsonPageOf(first: Part, rest: AsyncIterable<Part>): Promise<Recor
       if (bytes >= JSON_BYTES_MAX || pages === JSON_PAGES_MAX) break;
     }
   }
-  return { entries, ...endOf(cursor) };
+  return streamedResponse(streamOf(context, listPieces('entries', entries, endOf(cursor)), bytes));
 }
 
 function entryJson({ key, type, value, expiryMs }: ScanPageEntry, values: boolean): Record<string, unknown> {
   const expiry = expiryMs === 0 ? {} : { expiresAt: expiryMs };
   return {
     ...jsonBytes('key', key),
-    ...(values ? valueJson(value) : type === 'string' ? {} : { type }),
+    ...(values ? valueFields(value) : type === 'string' ? {} : { type }),
     ...expiry,
   };
 }

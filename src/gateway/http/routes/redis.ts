@@ -3,6 +3,7 @@
  * client libraries suit environments that cannot keep a TCP connection open.
  */
 
+import { latin1 } from '../../../base/bytes.js';
 import { definite } from '../../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../../base/limits.js';
 import type { HttpResponse } from '../../../ports/http.js';
@@ -10,12 +11,12 @@ import { changesSubscriptions } from '../../redis/command.js';
 import { discardedBecause, NEVER_QUEUED } from '../../redis/transaction.js';
 import type { HttpContext } from '../context.js';
 import { unescapeBytes } from '../escapes.js';
+import { chunksOf, heldResponse, streamedResponse } from '../json-stream.js';
 import { JSON_TYPE } from '../negotiation.js';
 import { DB, TOKEN } from '../parameter.js';
 import { HttpError, problemOf } from '../problem.js';
 import { parseCommand, parseCommands } from '../redis-json.js';
-import { type Result, resultOf } from '../redis-result.js';
-import { type CommandArgs, runRedis } from '../redis-run.js';
+import { type CommandArgs, type RedisRun, runRedis } from '../redis-run.js';
 import { jsonResponse, NO_BODY } from '../responses.js';
 import type { Route } from '../route.js';
 import { listOf, type Schema } from '../schema.js';
@@ -33,6 +34,8 @@ const RESPONSES = { 200: '`{"result":…}`.', 400: '`{"error":"ERR …"}`.' };
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 const [MULTI, EXEC] = [encoder.encode('MULTI'), encoder.encode('EXEC')] as const;
+
+const CLOSED = 'ERR an earlier command closed the connection';
 
 const COMMON = { parameters: [DB, TOKEN], hasOwnErrors: true } as const;
 
@@ -104,41 +107,72 @@ export const REDIS_ROUTES: readonly Route[] = [
 
 function runCommands(
   context: HttpContext,
-  read: () => Promise<readonly CommandArgs[]>,
+  read: () => Promise<Iterable<CommandArgs>>,
   isPipeline = false,
 ): Promise<HttpResponse> {
   return withOwnErrors(async () => {
-    const commands = await read();
-    commands.forEach(rejectClientReply);
-    for (const command of commands) rejectSubscription(context, command);
-    const replies = await runRedis(context, commands);
-    const results = commands.map((_, i) => resultOf(replies[i], wantsBase64(context)));
-    return isPipeline ? jsonResponse(results) : single(results[0]!);
+    const run = await runRedis(context, checked(context, await read()));
+    if (isPipeline) return heldResponse(context, resultList(context, run, run.count));
+    if (!(await run.awaitReply())) return failure(CLOSED);
+    const status = run.results.nextType === '-' ? 400 : 200;
+    return { ...(await streamedResponse(chunksOf(context.work, resultLine(run)))), status };
   });
+}
+
+function* checked(context: HttpContext, commands: Iterable<CommandArgs>): Generator<CommandArgs> {
+  for (const command of commands) {
+    rejectClientReply(command);
+    rejectSubscription(context, command);
+    yield command;
+  }
 }
 
 function transaction(context: HttpContext): Promise<HttpResponse> {
   return withOwnErrors(async () => {
-    const commands = parseCommands(await bodyOf(context));
-    commands.forEach(rejectUnqueueable);
-    const replies = await runRedis(context, [[MULTI], ...commands, [EXEC]]);
-    // Undefined if a command exceeded a protocol limit, which closes the connection.
-    const outcome = replies[commands.length + 1];
-    if (outcome?.type === 'array')
-      return jsonResponse(outcome.items.map((item) => resultOf(item, wantsBase64(context))));
-    // EXEC does not say why a command could not be queued, so report that command's own error.
-    const refused = replies.slice(0, -1).find(({ type }) => type === 'error');
-    const { error } = resultOf(refused ?? outcome, false) as { error: string };
-    return single({ error: refused === undefined ? error : discardedBecause(error) });
+    const run = await runRedis(context, inMulti(parseCommands(await bodyOf(context))));
+    const { results } = run;
+    // MULTI, each queued command and a failed EXEC have replies of one line.
+    for (let i = 1; await run.awaitReply(); i++) {
+      const [type, line] = [results.nextType, results.takeLine()];
+      if (type === '*') return streamedResponse(resultList(context, run, Number(latin1(line))));
+      // EXEC does not say why a command could not be queued, so report that command's own error.
+      if (type === '-')
+        return failure(i < run.count ? discardedBecause(decoder.decode(line)) : decoder.decode(line));
+    }
+    return failure(CLOSED);
   });
 }
 
-function single(result: Result): HttpResponse {
-  return { ...jsonResponse(result), status: 'error' in result ? 400 : 200 };
+function* inMulti(commands: Iterable<CommandArgs>): Generator<CommandArgs> {
+  yield [MULTI];
+  for (const command of commands) {
+    rejectUnqueueable(command);
+    yield command;
+  }
+  yield [EXEC];
 }
 
-function wantsBase64(context: HttpContext): boolean {
-  return context.header('upstash-encoding') === 'base64';
+function* resultLine({ results }: RedisRun): Generator<string> {
+  yield* results.takeResult();
+  yield '\n';
+}
+
+/** The next `count` replies, at least one, as a JSON array. */
+async function* resultList({ work }: HttpContext, run: RedisRun, count: number): AsyncGenerator<Uint8Array> {
+  let taken = 0;
+  function* available(isOpen: boolean): Generator<string> {
+    while (taken < count && (!isOpen || run.hasReply)) {
+      yield taken++ === 0 ? '[' : ',';
+      if (isOpen) yield* run.results.takeResult();
+      else yield JSON.stringify({ error: CLOSED });
+    }
+    if (taken === count) yield ']\n';
+  }
+  while (taken < count) yield* chunksOf(work, available(await run.awaitReply()));
+}
+
+function failure(error: string): HttpResponse {
+  return { ...jsonResponse({ error }), status: 400 };
 }
 
 /** Reports every error in the format that Upstash clients expect. */
@@ -152,8 +186,8 @@ async function withOwnErrors(run: () => Promise<HttpResponse>): Promise<HttpResp
   }
 }
 
-function bodyOf({ request }: HttpContext): Promise<Uint8Array> {
-  return request.readBody(VALUE_BYTES_MAX);
+function bodyOf({ memory }: HttpContext): Promise<Uint8Array> {
+  return memory.readBody(VALUE_BYTES_MAX);
 }
 
 async function pathArgs(context: HttpContext): Promise<CommandArgs> {

@@ -14,12 +14,14 @@ import type { HttpContext } from '../context.js';
 import { readEntry } from '../entry.js';
 import { etagOf } from '../etag.js';
 import { parseObject } from '../json-object.js';
+import { stringPieces } from '../json-pieces.js';
+import { streamedResponse, streamOf } from '../json-stream.js';
 import { KeyWriter } from '../key-writer.js';
 import { JSON_TYPE } from '../negotiation.js';
 import { DB, type Parameter } from '../parameter.js';
 import { HttpError, NEEDS_STRING } from '../problem.js';
 import { REDIRECT, REDIRECTS, withRedirect } from '../redirect.js';
-import { jsonResponse, textResponse } from '../responses.js';
+import { textResponse } from '../responses.js';
 import type { Route } from '../route.js';
 import { fields, KEY as KEY_SCHEMA, type Schema, TEXT as TEXT_SCHEMA } from '../schema.js';
 
@@ -122,8 +124,10 @@ const ROUTES: readonly Route[] = [
     run: async (context) => {
       const [key] = await fieldsOf(context, 'Key');
       const { value, version } = await readString(context, key!);
-      const text = textOf(value);
-      if (text !== undefined) return conditionalResponse(context, version, jsonResponse(text));
+      if (textOf(value) !== undefined) {
+        const response = await streamedResponse(streamOf(context, stringLine(value), value.length));
+        return conditionalResponse(context, version, response);
+      }
       throw new HttpError(406, 'BAD_REQUEST', 'the value is not valid UTF-8; read its bytes at /v1/kv/KEY');
     },
   },
@@ -159,6 +163,11 @@ async function readString(
   throw definite('WRONG_TYPE', `the key holds a ${value.type}, not a string; read it at /v1/kv/KEY`);
 }
 
+function* stringLine(text: Uint8Array): Generator<string> {
+  yield* stringPieces(text, false);
+  yield '\n';
+}
+
 async function get(context: HttpContext, key: Uint8Array): Promise<HttpResponse> {
   const { value, version } = await readString(context, key);
   return conditionalResponse(context, version, { ...textResponse(200, ''), body: value });
@@ -172,7 +181,7 @@ async function set(context: HttpContext, key: Uint8Array, value: Uint8Array): Pr
 
 /** Reads these string fields from a JSON body, which must have no other fields. */
 async function fieldsOf(context: HttpContext, ...names: readonly string[]): Promise<readonly Uint8Array[]> {
-  const text = textOf(await context.request.readBody(VALUE_BYTES_MAX)) ?? '';
+  const text = textOf(await context.memory.readBody(VALUE_BYTES_MAX)) ?? '';
   const fields = parseObject(text);
   const values = names.map((name) =>
     typeof fields?.[name] === 'string' ? utf8Of(fields[name] as string) : undefined,

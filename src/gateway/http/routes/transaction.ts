@@ -1,12 +1,15 @@
 /** `POST /v1/txn`: conditions and operations on any keys, as one transaction. */
+
 import { REQUEST_TIMEOUT_MS_MAX, VALUE_BYTES_MAX } from '../../../base/limits.js';
+import { encodedBytesMax } from '../../../ops/sequence.js';
 import type { HttpResponse } from '../../../ports/http.js';
 import { runConditional } from '../../../service/conditional-transaction.js';
 import type { HttpContext } from '../context.js';
+import { listPieces } from '../json-pieces.js';
+import { streamedResponse, streamOf } from '../json-stream.js';
 import { JSON_TYPE } from '../negotiation.js';
 import { DB, EXPIRES_AT, TIMEOUT } from '../parameter.js';
 import { FailedCondition } from '../problem.js';
-import { jsonResponse } from '../responses.js';
 import type { Route } from '../route.js';
 import { bytesFields, fields, listOf, TEXT, TYPED_VALUE } from '../schema.js';
 import { JSON_OPERATIONS, parseTransaction } from '../transaction-steps.js';
@@ -61,9 +64,15 @@ export const TRANSACTION_ROUTE: Route = {
 
 async function transact(context: HttpContext): Promise<HttpResponse> {
   const [store, host] = [context.store(), context.host];
-  const transaction = parseTransaction(await context.request.readBody(VALUE_BYTES_MAX), host);
+  const transaction = parseTransaction(await context.memory.readBody(VALUE_BYTES_MAX), host);
   const outcome = await runConditional(store, transaction, store.timeoutMs);
   if ('failed' in outcome) throw new FailedCondition(outcome.failed);
   const results = transaction.operations.map(({ key, type }, i) => type.resultJson(outcome.results[i]!, key));
-  return jsonResponse({ results });
+  return streamedResponse(
+    streamOf(
+      context,
+      listPieces('results', results),
+      outcome.results.reduce((sum, result) => sum + encodedBytesMax(result), 0),
+    ),
+  );
 }

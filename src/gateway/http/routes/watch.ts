@@ -11,12 +11,13 @@ import type { StateEvent, WatchEvent, WatchTarget } from '../../../service/watch
 import { compareVersions, NO_VERSION } from '../../../version/version.js';
 import { parseVersionText, versionText } from '../../../version/version-text.js';
 import type { HttpContext } from '../context.js';
-import { eventOf, eventResponse } from '../event-stream.js';
+import { eventHead, eventOf, eventResponse } from '../event-stream.js';
+import { isLarge } from '../json-pieces.js';
 import { EVENTS_TYPE } from '../negotiation.js';
 import { DB, flag, type Parameter } from '../parameter.js';
 import type { Route } from '../route.js';
 import { KEY } from '../schema.js';
-import { WatchStream } from '../watch-stream.js';
+import { type EncodedEvent, WatchStream } from '../watch-stream.js';
 
 /** Begins the event id of an absent key. */
 const ABSENT = 'absent:';
@@ -67,13 +68,13 @@ function targetOf(context: HttpContext): WatchTarget {
 }
 
 /** The client sees every listing, because only it knows which keys it has. Any id marks its next request as a reconnect. */
-function prefixEvents(values: boolean): (event: WatchEvent) => Uint8Array {
+function prefixEvents(values: boolean): (event: WatchEvent) => EncodedEvent {
   return (event) =>
-    event.kind === 'state' ? eventOf('state', stateJson(event, values)) : eventOf(event.kind, {}, event.kind);
+    event.kind === 'state' ? stateEvent(event, values) : eventOf(event.kind, {}, event.kind);
 }
 
 /** The event id records what the client has seen, so that neither a reset nor a reconnect repeats a state. */
-function keyEvents(values: boolean, lastId = ''): (event: WatchEvent) => Uint8Array | undefined {
+function keyEvents(values: boolean, lastId = ''): (event: WatchEvent) => EncodedEvent | undefined {
   let wasAbsent = lastId.startsWith(ABSENT);
   let last = parseVersionText(wasAbsent ? lastId.slice(ABSENT.length) : lastId);
   return (event) => {
@@ -85,15 +86,24 @@ function keyEvents(values: boolean, lastId = ''): (event: WatchEvent) => Uint8Ar
     if (isAbsent ? wasAbsent : !isNewer) return undefined;
     const state = isNewer ? event : { ...event, version: NO_VERSION };
     [last, wasAbsent] = [isNewer ? event.version : last!, isAbsent];
-    return eventOf('state', stateJson(state, values), `${isAbsent ? ABSENT : ''}${versionText(last)}`);
+    return stateEvent(state, values, `${isAbsent ? ABSENT : ''}${versionText(last)}`);
   };
 }
 
-function stateJson({ key, value, expiryMs, version }: StateEvent, values: boolean): object {
-  return {
-    ...jsonBytes('key', userKey(key)),
-    ...(value === undefined ? { value: null } : values ? valueJson(value) : { type: typeOf(value) }),
+function stateEvent(
+  { key, value, expiryMs, version }: StateEvent,
+  values: boolean,
+  id?: string,
+): EncodedEvent {
+  const before = jsonBytes('key', userKey(key));
+  const after = {
     version: version.time === 0 ? null : versionText(version),
     ...(value === undefined || expiryMs === 0 ? {} : { expiresAt: expiryMs }),
   };
+  if (value !== undefined && values && isLarge(value)) {
+    const head = `${eventHead('state', id)}${JSON.stringify(before).slice(0, -1)},`;
+    return { head, value, tail: `,${JSON.stringify(after).slice(1)}\n\n` };
+  }
+  const fields = value === undefined ? { value: null } : values ? valueJson(value) : { type: typeOf(value) };
+  return eventOf('state', { ...before, ...fields, ...after }, id);
 }

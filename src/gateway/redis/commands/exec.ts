@@ -14,6 +14,8 @@ import { definite, KvError } from '../../../base/errors.js';
 import { allOf } from '../../../base/key-window.js';
 import { pairOf } from '../../../ops/keys.js';
 import { SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED, type Watch } from '../../../ops/sequence.js';
+import type { MemoryAccount } from '../../../scheduling/memory/account.js';
+import { UNRESERVED_BYTES_MAX } from '../../../scheduling/memory/ledger.js';
 import { SELECT } from '../../../service/access/permission.js';
 import type { ServiceSession } from '../../../service/session.js';
 import type { TransactionView } from '../../../transactions/view.js';
@@ -36,7 +38,6 @@ import { runOnView } from '../view-commands.js';
 
 /** Redis's reply when a watched key has changed. */
 const CHANGED: Reply = (reply) => reply.nilArray();
-const NO_ROOM_FOR_REPLY = `ERR not executed, because the transaction's replies exceed ${SEQUENCE_BYTES_MAX} bytes; split it`;
 
 type Watches = ReadonlyMap<string, Watch>;
 
@@ -49,8 +50,16 @@ interface PlacedCommand extends QueuedCommand {
  * Executes the queued commands.
  * @throws KvError or ReplyError if the transaction fails as a whole.
  */
-export async function execute(
-  { session }: CommandContext,
+export function execute({ session }: CommandContext, transaction: EndedTransaction): Promise<Reply> {
+  // EXEC runs alone, so all its steps are for the client's next reply.
+  session.store.replyIndex = 0;
+  const replies = new Replies(session.store.account);
+  return executeInto(replies, session, transaction).finally(() => replies.release());
+}
+
+async function executeInto(
+  replies: Replies,
+  session: RedisSession,
   { commands: queuedCommands, watched }: EndedTransaction,
 ): Promise<Reply> {
   const { commands, lastDatabase } = placed(session, queuedCommands);
@@ -66,7 +75,6 @@ export async function execute(
   // A watched key that could not be read counts as changed.
   if (!areAllRead(watched)) return CHANGED;
 
-  const replies = new Replies();
   if (scans.length > 0) await readEachAlone(session, scans, replies);
   const key = onlyKey(onKeys, watched);
   const committed = await (key === undefined
@@ -78,7 +86,7 @@ export async function execute(
   session.store.database = lastDatabase;
   return (reply) => {
     reply.array(commands.length);
-    for (const queued of commands) reply.raw(replies.get(queued)!.bytes);
+    for (const queued of commands) reply.ownedRaw(replies.get(queued)!.bytes);
   };
 }
 
@@ -108,13 +116,40 @@ function requireSelectable(store: ServiceSession, database: number): void {
     throw new ReplyError(discardedBecause(errorText(problem.code, problem.message, true)));
 }
 
+/** The replies that wait for the rest of the transaction's. */
 class Replies extends Map<PlacedCommand, BufferedReply> {
   /** Their total size. */
   bytes = 0;
+  readonly bytesMax: number;
+  readonly #account: MemoryAccount;
+  #countedBytes = 0;
+
+  constructor(account: MemoryAccount) {
+    super();
+    this.#account = account;
+    this.bytesMax = Math.min(SEQUENCE_BYTES_MAX, account.arbiter.ledger.requestBytesMax);
+  }
 
   override set(queued: PlacedCommand, reply: BufferedReply): this {
     if (!this.has(queued)) this.bytes += reply.bytes.length;
     return super.set(queued, reply);
+  }
+
+  /** Counts them against the memory budget before another command runs. @returns whether there is room for its reply. */
+  hold(): boolean {
+    if (this.bytes > UNRESERVED_BYTES_MAX) {
+      this.#account.addReordered(this.bytes - this.#countedBytes, 0);
+      this.#countedBytes = this.bytes;
+    }
+    return this.bytes <= this.bytesMax;
+  }
+
+  release(): void {
+    if (this.#countedBytes > 0) this.#account.addReordered(-this.#countedBytes, 0);
+  }
+
+  get excess(): string {
+    return `the transaction's replies exceed ${this.bytesMax} bytes; split it`;
   }
 }
 
@@ -130,7 +165,9 @@ async function runAfterCommit(
   for (const queued of commands) {
     if (replies.has(queued)) continue;
     if (keyless.pause !== undefined) await keyless.pause;
-    const refusal = replies.bytes > SEQUENCE_BYTES_MAX ? NO_ROOM_FOR_REPLY : refusalNow(session, queued);
+    const refusal = replies.hold()
+      ? refusalNow(session, queued)
+      : `ERR not executed, because ${replies.excess}`;
     session.store.database = queued.database;
     let done!: Promise<unknown>;
     // A reply arrives in a microtask at the earliest, so each command pays for the one before it.
@@ -221,7 +258,7 @@ async function readEachAlone(
 }
 
 async function readAlone(session: RedisSession, queued: PlacedCommand, replies: Replies): Promise<void> {
-  if (replies.bytes > SEQUENCE_BYTES_MAX) throw definite('TOO_LARGE', TOO_MUCH_COPIED);
+  if (!replies.hold()) throw definite('TOO_LARGE', replies.excess);
   replies.set(queued, await run(session, queued, session.store, refusalNow(session, queued)));
 }
 
@@ -268,6 +305,8 @@ async function runTransaction(
       const reply = runOnView(session, view, command, args, session.protocol, { refusal: refusals[i] });
       bytes += reply.bytes.length;
       if (bytes > SEQUENCE_BYTES_MAX) throw definite('TOO_LARGE', TOO_MUCH_COPIED);
+      view.keepResult(0);
+      view.keep(reply.bytes.length);
       replies.push(reply);
     }
     return replies;
@@ -278,7 +317,9 @@ async function runTransaction(
     );
   } catch (error) {
     if (!(error instanceof KvError && error.definite)) throw error;
-    const areValuesTooLarge = error.code === 'TOO_LARGE' && isReadOnly && !hasRun && commands.length > 0;
+    // The memory budget's limit depends on the node, and so must not decide which guarantee a transaction has.
+    const areValuesTooLarge =
+      error.message === TOO_MUCH_COPIED && isReadOnly && !hasRun && commands.length > 0;
     if (!areValuesTooLarge || commands.some(({ command }) => command.needsView))
       throw new ReplyError(discardedBecause(errorText(error.code, error.message, true)));
   }

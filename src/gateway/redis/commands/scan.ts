@@ -9,6 +9,7 @@ import { storedKey } from '../../../base/databases.js';
 import { Glob } from '../../../base/glob.js';
 import { KEY_BYTES_MAX } from '../../../base/limits.js';
 import { SLOT_COUNT } from '../../../ring/slot.js';
+import { ResultMemory } from '../../../scheduling/memory/result-memory.js';
 import type { ScanPageRequest } from '../../../service/cluster.js';
 import { SLOT_BYTES, slotOfEngineKey } from '../../../storage/keyspace.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
@@ -34,6 +35,7 @@ const PAGE_KEYS = 1000;
 const PAGES_MAX = 8;
 /** The maximum total size of the keys in one KEYS reply. */
 const KEYS_BYTES_MAX = 64 * 1024 * 1024;
+const KEY_OVERHEAD_BYTES = 64;
 
 const NO_PREFIX = new Uint8Array(0);
 
@@ -207,7 +209,15 @@ function slotCursor(slot: number): Uint8Array {
   return cursor;
 }
 
-async function keys(context: CommandContext, pattern: Uint8Array): Promise<Reply> {
+function keys(context: CommandContext, pattern: Uint8Array): Promise<Reply> {
+  return new ResultMemory(context).run((memory) => collectKeys(context, pattern, memory));
+}
+
+async function collectKeys(
+  context: CommandContext,
+  pattern: Uint8Array,
+  memory: ResultMemory,
+): Promise<Reply> {
   const glob = new Glob(pattern);
   const matching: Uint8Array[] = [];
   let bytes = 0;
@@ -217,6 +227,7 @@ async function keys(context: CommandContext, pattern: Uint8Array): Promise<Reply
       bytes += key.length;
       if (bytes > KEYS_BYTES_MAX) throw new ReplyError('ERR too many keys for one reply; use SCAN');
     }
+    memory.cover(bytes + matching.length * KEY_OVERHEAD_BYTES);
   }
   return replyKeys(matching);
 }

@@ -66,7 +66,7 @@ function replyValues(reply: ReplyWriter, values: readonly HeldValue[]): void {
   reply.array(values.length);
   for (const { chunk, start, length } of values) {
     if (chunk === undefined) reply.nil();
-    else reply.bulk(chunk, start, length);
+    else reply.ownedBulk(chunk, start, length);
   }
 }
 

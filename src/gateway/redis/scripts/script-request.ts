@@ -1,5 +1,7 @@
 /** One call of a script, as the function of a transaction. It may run several times, each time with the same random seed. */
+
 import { REQUEST_TIMEOUT_MS_MAX } from '../../../base/limits.js';
+import { encodedBytesMax } from '../../../ops/sequence.js';
 import { LimitError, SCRIPT_STEPS_MAX } from '../../../scripting/limits.js';
 import type { RunRequest, RunResult, Script, ScriptValue } from '../../../scripting/script.js';
 import type { TransactionView } from '../../../transactions/view.js';
@@ -65,9 +67,10 @@ export function scriptRequest(
     const before = calls.sharedSteps;
     const result = lua.stepsMax > 0 ? execute(view, lua.stepsMax) : NO_STEPS_LEFT;
     lua.spend(RUN_STEPS + result.steps, calls.sharedSteps - before);
+    view.keepResult(encodedBytesMax(result.reply));
     if (result.outcome !== 'stopped') return replyOf(result.reply);
     // A void run that stopped early is simply repeated.
-    if (!view.isVoid) lua.onStopped();
+    if (!view.isVoid && view.limitError === undefined) lua.onStopped();
     throw new ReplyError(errorTextIn(result.reply));
   }
 

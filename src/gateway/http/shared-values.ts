@@ -1,0 +1,40 @@
+/** The JSON of the large values that watch streams are sending. Each is encoded and counted once, however many streams send it. */
+import type { Value } from '../../collections/collection.js';
+import type { WorkBudget } from '../../scheduling/work-budget.js';
+import type { HttpContext } from './context.js';
+import { valuePieces } from './json-pieces.js';
+import { chunksOf } from './json-stream.js';
+
+interface Encoded {
+  readonly chunks: Uint8Array[];
+  length: number;
+}
+
+const sending = new WeakMap<Value, { readonly encoded: Promise<Encoded>; streams: number }>();
+
+/** The fields of `valueJson`, without braces. */
+export async function* sharedValueChunks(
+  { memory, work }: HttpContext,
+  value: Value,
+): AsyncGenerator<Uint8Array> {
+  const entry = sending.get(value) ?? { encoded: encode(work, value), streams: 0 };
+  sending.set(value, entry);
+  entry.streams++;
+  const encoded = await entry.encoded;
+  memory.account.share(encoded, 1);
+  try {
+    yield* encoded.chunks;
+  } finally {
+    memory.account.share(encoded, -1);
+    if (--entry.streams === 0) sending.delete(value);
+  }
+}
+
+async function encode(work: WorkBudget, value: Value): Promise<Encoded> {
+  const encoded: Encoded = { chunks: [], length: 0 };
+  for await (const chunk of chunksOf(work, valuePieces(value))) {
+    encoded.chunks.push(chunk);
+    encoded.length += chunk.length;
+  }
+  return encoded;
+}

@@ -1,0 +1,22 @@
+/** Reserves memory for the pages of scans with values. A page's size is known only once it is in memory, so recent pages predict it. */
+import type { Payer } from '../scheduling/memory/account.js';
+import { ResultMemory } from '../scheduling/memory/result-memory.js';
+import type { ScanPage } from './cluster.js';
+
+export class PageMemory {
+  /** It rises at once, and halves with each smaller page. */
+  #expectedBytes = Number.POSITIVE_INFINITY;
+
+  scan(payer: Payer, readPage: () => Promise<ScanPage>): Promise<ScanPage> {
+    const { loadWindowBytes } = payer.account.arbiter.ledger;
+    const expected = Math.min(loadWindowBytes, Math.max(loadWindowBytes >> 4, this.#expectedBytes));
+    return new ResultMemory(payer).run(async (memory) => {
+      memory.cover(expected);
+      const page = await readPage();
+      const bytes = page.entries.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+      this.#expectedBytes = Math.max(bytes, expected >> 1);
+      memory.cover(bytes);
+      return page;
+    });
+  }
+}

@@ -1,0 +1,19 @@
+/** The connection of an HTTP request that a test passes to the gateway directly. */
+import type { HttpClient } from '../../src/ports/http.js';
+
+export class TestHttpClient implements HttpClient {
+  sentBytes = 0;
+  isCaughtUp = true;
+  isEnded = false;
+  readonly #listeners: (() => void)[] = [];
+
+  onEnded(listener: () => void): void {
+    if (this.isEnded) listener();
+    else this.#listeners.push(listener);
+  }
+
+  disconnect(): void {
+    this.isEnded = true;
+    for (const listener of this.#listeners.splice(0)) listener();
+  }
+}
