@@ -30,6 +30,7 @@ export interface CommandOptions<Settings> {
 
 /** Options that mean the same wherever they are taken. */
 export const SHARED_SPECS = {
+  kvd: { group: 'cluster', value: 'FILE', help: 'measure another build, given its dist/cli/kvd.js' },
   data: {
     group: 'cluster',
     value: 'DIR',

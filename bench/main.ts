@@ -26,6 +26,7 @@ import { formatComparison, parseResult } from './compare.js';
 import { compare } from './comparison/command.js';
 import { faults } from './faults/command.js';
 import { healing } from './healing/command.js';
+import { heavy } from './heavy/command.js';
 import { http } from './http/command.js';
 import { moving } from './moving/command.js';
 import { type BenchOptions, helpText, matrixSyncRun, parseOptions } from './options.js';
@@ -55,6 +56,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   healing,
   moving,
   overload,
+  heavy,
   http,
   scale,
   watch,

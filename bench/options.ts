@@ -86,6 +86,7 @@ export function helpText(): string {
     '       npm run bench -- http [options]            HTTP compared with the native protocol',
     '       npm run bench -- scale [options]           scans, deletes and repair at millions of keys',
     '       npm run bench -- collections [options]     hashes, sets, sorted sets and lists by size',
+    '       npm run bench -- heavy [options]           memory and delays under very large requests',
     '       npm run bench -- watch [options]           latency from a write to 10,000 watchers',
     '       npm run bench -- compare etcd [options]    the same load on etcd, then a kill of each',
     '       npm run bench -- compare redis [options]   the same load on Redis',

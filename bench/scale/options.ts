@@ -39,7 +39,7 @@ const SPECS: OptionSpecs = {
     help: 'longest wait for a scan or for background work',
   },
   'no-redis': { group: 'rows', help: 'do not measure Redis' },
-  kvd: { group: 'cluster', value: 'FILE', help: 'measure another build, given its dist/cli/kvd.js' },
+  kvd: SHARED_SPECS.kvd,
   'cache-mb': { group: 'cluster', value: 'N', help: "each node's record cache in MiB (kvd's default)" },
   data: SHARED_SPECS.data,
   json: SHARED_SPECS.json,
