@@ -151,7 +151,7 @@ const PLANTED: readonly (readonly [
   ],
   [
     'builds a large reply without reserving it',
-    /held \d+ bytes/,
+    /"disconnects":[1-9]/,
     (context) => context.reply((reply) => reply.text(VALUE.repeat(4))),
   ],
 ];
