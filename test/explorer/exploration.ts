@@ -205,6 +205,8 @@ async function finish(world: World): Promise<readonly string[]> {
     await world.calm(() => isOver() || hasEnded() || isRemoving || sites.some((site) => site.isRemoved));
   }
   await world.libraries.drain();
+  // The join of a node that has crashed may have been agreed only now.
+  if (!world.isWrong && world.members.some(({ isRunning }) => !isRunning)) return finish(world);
   const { hasTransactions } = world.options;
   if (hasTransactions) await awaitRest(world);
   for (const { name } of world.members) for (const key of world.keys) await readLast(world, name, key);
