@@ -187,6 +187,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     }),
     handshake,
     links: linkContext(node, parts, handshake, auth),
+    statusAt: (address, member, request) => statusAt({ ...ports, auth }, address, member, request),
     slots: undefined,
   };
 }

@@ -2,6 +2,7 @@
  * Loads a node's persistent state at startup, and builds the storage components on which the rest of the node depends.
  */
 import { type Identity, loadIdentity, type StateStorage } from '../membership/identity.js';
+import { randomId } from '../ports/random-id.js';
 import { AcceptedBound } from '../replication/replica/accepted-bound.js';
 import { KeyPromises } from '../replication/replica/acceptor/key-promises.js';
 import { horizonStep } from '../replication/tombstones/horizon.js';
@@ -22,7 +23,6 @@ import type { LogHistory } from './log-history.js';
 import { encodeBound, metaStorage, readBound } from './metadata.js';
 import type { NodePorts } from './node-parts.js';
 import type { NodeOptions } from './options.js';
-import { randomId } from './random-id.js';
 
 export interface NodeStorage {
   readonly committer: GroupCommitter;

@@ -6,6 +6,7 @@ import type { Forming } from '../membership/forming.js';
 import { firstConfig } from '../membership/founders.js';
 import { JOIN_TIMEOUT_MS, join } from '../membership/joining.js';
 import { SlotOwners } from '../membership/slot-owners.js';
+import { randomId } from '../ports/random-id.js';
 import type { ReplicaPeer } from '../replication/peer.js';
 import type { StopSignal } from '../scheduling/stop-signal.js';
 import { numberedNode } from '../version/version.js';
@@ -16,12 +17,11 @@ import { ownFounder, ownMember } from './bootstrap.js';
 import type { NodeContext } from './compose.js';
 import { composeForming } from './compose-forming.js';
 import { duplicateProblem, markDuplicate } from './duplicate-mark.js';
+import { ClientHold } from './inbound/client-hold.js';
 import { requestOnce } from './links/request-once.js';
 import { requireReachable } from './links/startup-checks.js';
 import type { NodeParts } from './node-parts.js';
 import { EMPTY_PLACEMENT, placementOf } from './placement.js';
-import { randomId } from './random-id.js';
-import { ClientHold } from './serving/client-hold.js';
 
 /** Twice the interval at which members redial a peer. */
 const BOOTSTRAP_WAIT_MS = 2000;

@@ -1,7 +1,10 @@
 /** The dispatch table of peer RPCs: maps each request type to the component that handles it. */
 
-import type { Scripts } from '../gateway/redis/scripts/scripts.js';
+import { onAdvanceClock } from '../service/cluster/clock-advance.js';
+import type { KeyCounts } from '../service/cluster/key-counts.js';
+import type { ReplicaScan } from '../service/cluster/replica-scan.js';
 import type { Forwarding } from '../service/forwarding.js';
+import type { SharedScripts } from '../service/scripts/shared-scripts.js';
 import {
   ADVANCE_CLOCK,
   BACKUP_HOLD,
@@ -46,9 +49,6 @@ import {
 import type { BackgroundTasks } from './background/background-tasks.js';
 import type { PeerRpcHandlers } from './links/rpc-handler.js';
 import type { NodeParts } from './node-parts.js';
-import { onAdvanceClock } from './serving/clock-advance.js';
-import type { KeyCounts } from './serving/key-counts.js';
-import type { ReplicaScan } from './serving/replica-scan.js';
 
 export interface PeerRpcTargets
   extends Pick<
@@ -67,7 +67,7 @@ export interface PeerRpcTargets
   readonly counts: KeyCounts;
   readonly scan: ReplicaScan;
   readonly forwarding: Forwarding;
-  readonly scripts: Scripts;
+  readonly scripts: SharedScripts;
 }
 
 export function peerRpcHandlers(targets: PeerRpcTargets): PeerRpcHandlers {
@@ -115,7 +115,7 @@ export function peerRpcHandlers(targets: PeerRpcTargets): PeerRpcHandlers {
     [CALL_FATE]: (_link, body) => targets.legacy.onCallFate(body),
     [CHANGES]: (_link, body) => targets.forwarding.onChanges(body),
     [CONTEND]: (link, body) => targets.transactions.onContend(link.name, body),
-    [SCRIPTS]: (_link, body) => targets.scripts.shared.onRequest(body),
+    [SCRIPTS]: (_link, body) => targets.scripts.onRequest(body),
     [REMEMBER]: async (link, body) => targets.handshake.onRemember(link.member, body),
     [ADVANCE_CLOCK]: (_link, body) => onAdvanceClock(targets, body),
     [COUNT_KEYS]: (_link, body) => targets.counts.onCount(body),

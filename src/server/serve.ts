@@ -5,7 +5,7 @@ import { securityWarnings } from '../base/security-status.js';
 import { SOFTWARE } from '../base/software.js';
 import { addressProblem, type ClusterConfig, nameProblem } from '../membership/cluster-config.js';
 import { QuoralNode } from '../node/node.js';
-import { securityStatus } from '../node/serving/security-status.js';
+import { securityStatus } from '../node/status/security-status.js';
 import { bootId } from '../os/boot-id.js';
 import { COUNTER_DIRECTORY, CommitCounterFiles } from '../os/commit-counter-files.js';
 import { consoleLog } from '../os/console-log.js';

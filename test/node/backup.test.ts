@@ -1,8 +1,8 @@
 /** The server side of backups, on a virtual cluster. The simulator checks the cut itself under faults. */
 import t from 'tap';
-import { Backups } from '../../src/node/serving/backups.js';
 import { CLIENT_LEASE_MS, HOLD_MS_MAX, VIEW_LEASE_MS } from '../../src/replication/backup/limits.js';
 import { BackupViews } from '../../src/replication/backup/views.js';
+import { Backups } from '../../src/service/cluster/backups.js';
 import { Space, type SpaceLevel } from '../../src/storage/space.js';
 import { patch } from '../simulation/planted/planted-bug.js';
 import { BackupClient } from '../support/backup-client.js';

@@ -1,8 +1,8 @@
 /** The work of a scan per key does not depend on the size of a slot or of the cluster. Counts log entries read. */
 import t, { type Test } from 'tap';
-import { ReplicaScan } from '../../src/node/serving/replica-scan.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import { slotOf } from '../../src/ring/slot.js';
+import { ReplicaScan } from '../../src/service/cluster/replica-scan.js';
 import { EntryReader } from '../../src/storage/log/entry-reader.js';
 import { SCAN } from '../../src/wire/message-type.js';
 import { Cluster } from '../support/cluster.js';

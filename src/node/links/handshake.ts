@@ -14,6 +14,7 @@ import {
 } from '../../membership/feature-level.js';
 import { forkName } from '../../membership/fork.js';
 import { type Body, integerField, stringField } from '../../wire/body.js';
+import { httpField } from '../../wire/http-field.js';
 import { PROTOCOL_VERSION } from '../../wire/message-type.js';
 import { type LogPosition, parsePosition } from '../log-history.js';
 import type { NodeOptions } from '../options.js';
@@ -145,11 +146,6 @@ export class Handshake {
     const { config } = this.#options.state;
     return supportProblem(name, parseSupport(body).featureLevelMax, featureLevelOf(config));
   }
-}
-
-/** The handshake field for a node's HTTP address; empty if it has none. */
-export function httpField(address: string): Body {
-  return address === '' ? {} : { http: address };
 }
 
 function identityMismatch(name: string): string {

@@ -5,8 +5,8 @@ import type { ClusterConfig } from '../../../src/membership/cluster-config.js';
 import { leave, nextLayout } from '../../../src/membership/config-changes.js';
 import { partOf } from '../../../src/membership/move.js';
 import { SlotOwners } from '../../../src/membership/slot-owners.js';
-import { slotMoves } from '../../../src/node/serving/slots.js';
 import { loadKeyHasher } from '../../../src/ring/hash.js';
+import { slotMoves } from '../../../src/service/cluster/slots.js';
 import { HttpRig } from './rig.js';
 
 const slotsOf = (moves: readonly SlotMove[]) => moves.flatMap(({ slots }) => slots).sort((a, b) => a - b);

@@ -2,15 +2,15 @@
 import t from 'tap';
 import { latin1Bytes } from '../../../src/base/bytes.js';
 import { messageOf } from '../../../src/base/errors.js';
+import { Scripts } from '../../../src/gateway/redis/scripts/scripts.js';
+import { WorkBudget } from '../../../src/scheduling/work-budget.js';
 import {
   POOL_BYTES_MAX,
   POOL_SCRIPTS_MAX,
   SCRIPT_BYTES_MAX,
   ScriptCache,
-} from '../../../src/gateway/redis/scripts/script-cache.js';
-import { Scripts } from '../../../src/gateway/redis/scripts/scripts.js';
-import { type ScriptPeer, SharedScripts } from '../../../src/gateway/redis/scripts/shared-scripts.js';
-import { WorkBudget } from '../../../src/scheduling/work-budget.js';
+} from '../../../src/service/scripts/script-cache.js';
+import { type ScriptPeer, SharedScripts } from '../../../src/service/scripts/shared-scripts.js';
 import { engine } from '../../scripting/rig.js';
 import { VirtualClock } from '../../support/virtual-clock.js';
 

@@ -1,7 +1,7 @@
 /** EVAL and SCRIPT on a virtual cluster: what differs from Redis, or has no counterpart there. The rest is in the differential test. */
 import { createHash } from 'node:crypto';
 import t from 'tap';
-import { SCRIPT_BYTES_MAX } from '../../../src/gateway/redis/scripts/script-cache.js';
+import { SCRIPT_BYTES_MAX } from '../../../src/service/scripts/script-cache.js';
 import { ReplyWriter } from '../../../src/wire/resp/reply-writer.js';
 import { Cluster } from '../../support/cluster.js';
 import { encodeCommand, RespClient } from '../../support/resp-client.js';

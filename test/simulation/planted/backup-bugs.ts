@@ -1,8 +1,9 @@
 /** Rules of the point-in-time cut. */
-import { ReplicaScan } from '../../../src/node/serving/replica-scan.js';
+
 import { View } from '../../../src/replication/backup/view.js';
 import { BackupViews } from '../../../src/replication/backup/views.js';
 import { Replica } from '../../../src/replication/replica/replica.js';
+import { ReplicaScan } from '../../../src/service/cluster/replica-scan.js';
 import { GroupCommitter } from '../../../src/storage/group-committer.js';
 import { RecordRef } from '../../../src/version/record-ref.js';
 import type { Body } from '../../../src/wire/body.js';

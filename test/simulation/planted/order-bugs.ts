@@ -1,11 +1,12 @@
 /** Rules that matter only when messages, logs and timers come in an order that chance seldom draws: found by exploring. */
-import { ReplicaScan } from '../../../src/node/serving/replica-scan.js';
+
 import { ReadQuorum } from '../../../src/replication/coordinator/read-quorum.js';
 import { ReadRequest } from '../../../src/replication/coordinator/read-request.js';
 import { Request, type RequestContext } from '../../../src/replication/coordinator/request.js';
 import { HeldVersions } from '../../../src/replication/replica/held-versions.js';
 import { RecentRepairs } from '../../../src/replication/replica/recent-repairs.js';
 import { Reply } from '../../../src/replication/reply.js';
+import { ReplicaScan } from '../../../src/service/cluster/replica-scan.js';
 import { COMMITTED, QUEUED, RecordStore } from '../../../src/storage/record-store.js';
 import { compareVersions, EXPIRED_BIT } from '../../../src/version/version.js';
 import { CRASHES, ORDER_ONLY } from '../../explorer/exploration.js';

@@ -1,9 +1,9 @@
 /** Bugs that show only under loads of some kind: quorums that requests name, Redis clients, large values, repairs. */
 import { CommandContext } from '../../../src/gateway/redis/command-context.js';
-import { Repairs } from '../../../src/node/serving/repairs.js';
 import { ReadQuorum } from '../../../src/replication/coordinator/read-quorum.js';
 import { WriteQuorum } from '../../../src/replication/coordinator/write-quorum.js';
 import { Coordinator } from '../../../src/replication/coordinator.js';
+import { Repairs } from '../../../src/service/cluster/repairs.js';
 import { SlotTrees } from '../../../src/storage/slot-trees.js';
 import type { GivenOptions } from '../options.js';
 import { SHORT } from './checked-bugs.js';

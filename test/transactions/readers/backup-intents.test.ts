@@ -3,10 +3,10 @@
 import t from 'tap';
 import { latin1, toBytes } from '../../../src/base/bytes.js';
 import { encodeValue } from '../../../src/collections/collection.js';
-import { BackupIntents } from '../../../src/node/serving/backup-intents.js';
 import type { KeyState } from '../../../src/ops/key-view.js';
 import type { ScanRangeResult } from '../../../src/replication/replica/scan-range.js';
 import { loadKeyHasher } from '../../../src/ring/hash.js';
+import { BackupIntents } from '../../../src/service/cluster/backup-intents.js';
 import { encodeIntent, ID_BYTES } from '../../../src/transactions/intent.js';
 import { encodeTransactionRecord } from '../../../src/transactions/transaction-record.js';
 import { encodeRecord, headerOf } from '../../../src/version/record.js';

@@ -3,10 +3,10 @@ import { copyBytes } from '../../../base/bytes.js';
 import { POSTPONED, Ticket, type WorkBudget } from '../../../scheduling/work-budget.js';
 import type { LuaEngine } from '../../../scripting/lua-engine.js';
 import { CompileError, type Script } from '../../../scripting/script.js';
+import { type CachedScript, SCRIPT_BYTES_MAX } from '../../../service/scripts/script-cache.js';
+import { SharedScripts, type SharedScriptsOptions } from '../../../service/scripts/shared-scripts.js';
 import { ReplyError } from '../errors.js';
 import { LuaSteps } from './lua-steps.js';
-import { type CachedScript, SCRIPT_BYTES_MAX } from './script-cache.js';
-import { SharedScripts, type SharedScriptsOptions } from './shared-scripts.js';
 
 export const NO_SCRIPT = 'NOSCRIPT No matching script. Please use EVAL.';
 const TOO_LARGE = `ERR the script is over the limit of ${SCRIPT_BYTES_MAX} bytes; pass its data as arguments`;

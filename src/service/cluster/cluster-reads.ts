@@ -14,16 +14,15 @@ import {
   type VersionPage,
 } from '../../replication/coordinator/scan-page.js';
 import type { ScanMember } from '../../replication/coordinator/scan-plan.js';
-import { hasSelf, type ReplicaPeer } from '../../replication/peer.js';
+import { hasSelf, type RemotePeer, type ReplicaPeer } from '../../replication/peer.js';
+import { fetchRange } from '../../replication/remote-range.js';
 import type { ScanRangeRequest, ScanRangeResult } from '../../replication/replica/scan-range.js';
 import type { ListedPrefixes } from '../../replication/watch/listed-prefixes.js';
 import { SLOT_COUNT, slotOf } from '../../ring/slot.js';
 import { slotOfEngineKey } from '../../storage/keyspace.js';
 import type { Body } from '../../wire/body.js';
-import { httpField } from '../links/handshake.js';
-import { PeerLink } from '../links/peer-link.js';
-import { fetchRange } from '../links/remote-range.js';
-import type { NodeParts, NodePorts } from '../node-parts.js';
+import { httpField } from '../../wire/http-field.js';
+import type { ClusterParts, ClusterPorts } from './parts.js';
 import type { ReplicaScan } from './replica-scan.js';
 
 /** The retry interval and total timeout of a scan page while slots are moving. */
@@ -36,14 +35,14 @@ const SAMPLE_RECORDS = 256;
 const SAMPLE_SLOTS_MAX = 256;
 
 export class ClusterReads {
-  readonly #parts: NodeParts;
-  readonly #ports: NodePorts;
+  readonly #parts: ClusterParts;
+  readonly #ports: ClusterPorts;
   readonly #own: ReplicaScan;
   readonly #httpAddress: string;
   #warnedAtMs = Number.NEGATIVE_INFINITY;
 
   /** @param httpAddress this node's HTTP address; empty if it has none. */
-  constructor(parts: NodeParts, ports: NodePorts, own: ReplicaScan, httpAddress: string) {
+  constructor(parts: ClusterParts, ports: ClusterPorts, own: ReplicaScan, httpAddress: string) {
     this.#own = own;
     this.#httpAddress = httpAddress;
     this.#parts = parts;
@@ -159,8 +158,8 @@ export class ClusterReads {
   }
 
   async fetchRange(member: ScanMember, range: ScanRangeRequest): Promise<ScanRangeResult> {
-    if (!(member instanceof PeerLink)) return this.#own.range(range);
-    return fetchRange(this.#parts, this.#ports.hasher, member, range);
+    if (member.isSelf) return this.#own.range(range);
+    return fetchRange(this.#parts, this.#ports.hasher, member as RemotePeer, range);
   }
 }
 

@@ -2,9 +2,9 @@
  * Makes the script caches of the members act as one, through the peer RPC SCRIPTS. Scripts are not stored: as with Redis,
  * a client that gets NOSCRIPT sends the source again.
  */
-import { definite } from '../../../base/errors.js';
-import { type Body, bytesField, stringField } from '../../../wire/body.js';
-import { SCRIPTS } from '../../../wire/message-type.js';
+import { definite } from '../../base/errors.js';
+import { type Body, bytesField, stringField } from '../../wire/body.js';
+import { SCRIPTS } from '../../wire/message-type.js';
 import { type CachedScript, SCRIPT_BYTES_MAX, ScriptCache } from './script-cache.js';
 
 /** A stalled member delays a load or a miss by this much. */

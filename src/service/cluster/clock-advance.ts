@@ -6,10 +6,9 @@ import { definite, KvError } from '../../base/errors.js';
 import { CLOCK_LEAP_MS, timeToWallMs } from '../../version/version.js';
 import { type Body, integerField } from '../../wire/body.js';
 import { ADVANCE_CLOCK } from '../../wire/message-type.js';
-import type { PeerLink } from '../links/peer-link.js';
-import type { NodeParts } from '../node-parts.js';
+import type { ClusterParts, MemberLink } from './parts.js';
 
-type Clocks = Pick<NodeParts, 'clock' | 'hybridClock'>;
+type Clocks = Pick<ClusterParts, 'clock' | 'hybridClock'>;
 
 const HOUR_MS = 3_600_000;
 /** Members ignore times that are more than a day ahead of their wall clocks. The margin is for members that lag. */
@@ -22,7 +21,7 @@ const TIMEOUT_MS = 5000;
  *   durable on all other members.
  */
 export async function advanceClocks(
-  parts: Clocks & Pick<NodeParts, 'peers'>,
+  parts: Clocks & Pick<ClusterParts, 'peers'>,
   time: number,
 ): Promise<string[]> {
   const links = [...parts.peers.links()];
@@ -55,7 +54,7 @@ function advanceOwn({ hybridClock }: Clocks, time: number): void {
     throw definite('CLOCK_NOT_READY', 'this node is still storing its new version time');
 }
 
-async function advancePeer(link: PeerLink, time: number): Promise<void> {
+async function advancePeer(link: MemberLink, time: number): Promise<void> {
   try {
     await link.call(ADVANCE_CLOCK, { time }, TIMEOUT_MS);
   } catch (error) {

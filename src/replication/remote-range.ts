@@ -1,13 +1,13 @@
 /** Fetches and verifies a range of records from another member, for cluster scans and the version audit. */
-import { definite } from '../../base/errors.js';
-import type { ClusterState } from '../../membership/cluster-state.js';
-import { checkScanRange } from '../../replication/coordinator/scan-page.js';
-import type { Coordinator } from '../../replication/coordinator.js';
-import type { RemotePeer } from '../../replication/peer.js';
-import { hasArrivedIntact } from '../../replication/replica/record-check.js';
-import type { ScanRangeRequest, ScanRangeResult } from '../../replication/replica/scan-range.js';
-import type { KeyHasher } from '../../ring/hash.js';
-import { REPLICA_SCAN } from '../../wire/message-type.js';
+import { definite } from '../base/errors.js';
+import type { ClusterState } from '../membership/cluster-state.js';
+import type { KeyHasher } from '../ring/hash.js';
+import { REPLICA_SCAN } from '../wire/message-type.js';
+import { checkScanRange } from './coordinator/scan-page.js';
+import type { Coordinator } from './coordinator.js';
+import type { RemotePeer } from './peer.js';
+import { hasArrivedIntact } from './replica/record-check.js';
+import type { ScanRangeRequest, ScanRangeResult } from './replica/scan-range.js';
 
 const TIMEOUT_MS = 5000;
 

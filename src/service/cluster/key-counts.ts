@@ -14,14 +14,13 @@ import type { Placement, ReplicaPeer } from '../../replication/peer.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { KeyRef } from '../../ring/key-ref.js';
 import { SLOT_COUNT, type Slot, slotOf } from '../../ring/slot.js';
-import type { DatabaseKeyCounts, KeyCount } from '../../service/cluster.js';
 import { COUNT_TABLE_BYTES, decodeCountTables, SLOT_COUNTS_BYTES } from '../../storage/database-counts.js';
 import { CORRUPT, MISSING } from '../../storage/record-store.js';
 import { isTombstone } from '../../version/record.js';
 import { type Body, bytesField, requireEpoch } from '../../wire/body.js';
 import { COUNT_KEYS } from '../../wire/message-type.js';
-import type { PeerLink } from '../links/peer-link.js';
-import type { NodeParts } from '../node-parts.js';
+import type { DatabaseKeyCounts, KeyCount } from '../cluster.js';
+import type { ClusterParts, MemberLink } from './parts.js';
 
 /** A stalled member must not delay INFO, which clients send when they connect. */
 const TIMEOUT_MS = 500;
@@ -40,10 +39,10 @@ interface Report {
 type Reports = Map<ReplicaPeer, Report>;
 
 export class KeyCounts {
-  readonly #parts: NodeParts;
+  readonly #parts: ClusterParts;
   readonly #systemKeys: readonly KeyRef[];
 
-  constructor(parts: NodeParts, hasher: KeyHasher) {
+  constructor(parts: ClusterParts, hasher: KeyHasher) {
     this.#parts = parts;
     this.#systemKeys = SYSTEM_KEYS.map((key) => {
       hasher.hash(key);
@@ -99,7 +98,7 @@ export class KeyCounts {
   }
 
   /** A member that does not respond is skipped, because its slots have other replicas. */
-  async #fetchCounts(link: PeerLink, epoch: number, reports: Reports): Promise<void> {
+  async #fetchCounts(link: MemberLink, epoch: number, reports: Reports): Promise<void> {
     const response = await link.call(COUNT_KEYS, { epoch }, TIMEOUT_MS).catch(() => undefined);
     const report = response && reportOf(response);
     if (report !== undefined) reports.set(link, report);

@@ -21,16 +21,16 @@ import {
   requireEpoch,
   stringField,
 } from '../../wire/body.js';
-import type { NodeParts } from '../node-parts.js';
+import type { ClusterParts } from './parts.js';
 
 const BYTES_MAX = 4 * 1024 * 1024;
 
 export class ReplicaScan {
-  readonly #parts: NodeParts;
+  readonly #parts: ClusterParts;
   readonly #scrub: RecordScrub;
   readonly #index: PrefixIndex;
 
-  constructor(parts: NodeParts, scrub: RecordScrub, index: PrefixIndex) {
+  constructor(parts: ClusterParts, scrub: RecordScrub, index: PrefixIndex) {
     this.#parts = parts;
     this.#scrub = scrub;
     this.#index = index;

@@ -1,8 +1,8 @@
 /** The readiness checks that tell load balancers whether this node accepts client requests. */
-import type { ReadyCheck } from '../../service/cluster.js';
-import type { NodeParts } from '../node-parts.js';
+import type { ReadyCheck } from '../cluster.js';
+import type { ClusterParts } from './parts.js';
 
-export function readinessOf({ coordinator, committer, hybridClock }: NodeParts): readonly ReadyCheck[] {
+export function readinessOf({ coordinator, committer, hybridClock }: ClusterParts): readonly ReadyCheck[] {
   const isMember = coordinator.placement.epoch !== 0;
   return [
     {

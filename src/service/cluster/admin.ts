@@ -10,22 +10,23 @@ import { pause } from '../../ports/pause.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { SLOT_COUNT } from '../../ring/slot.js';
 import { type Body, integerField, mapField } from '../../wire/body.js';
+import { httpField } from '../../wire/http-field.js';
 import { MOVE_PROGRESS } from '../../wire/message-type.js';
-import { httpField } from '../links/handshake.js';
-import { statusAt } from '../links/request-once.js';
-import type { NodeParts } from '../node-parts.js';
 import { type ClusterReads, notAMember } from './cluster-reads.js';
+import type { ClusterParts } from './parts.js';
 import type { Repairs } from './repairs.js';
 
 export interface AdminOptions {
   readonly name: string;
   /** The advertised address. */
   readonly address: () => string;
+  /** Identifies this run of the process. */
+  readonly run: () => string;
   readonly log: Log;
   readonly hasher: KeyHasher;
   /** Undefined if the engine does not report its size. */
   readonly storedBytes: () => number | undefined;
-  readonly parts: NodeParts;
+  readonly parts: ClusterParts;
   readonly reads: ClusterReads;
   readonly repairs: Repairs;
   /** This node's status. */
@@ -61,7 +62,7 @@ export class Admin {
     }));
     const peers = [...parts.peers.links()].filter((link) => link.isHeard);
     const running = [{ name, address: address() }, ...peers.map(({ name, address }) => ({ name, address }))];
-    return { ...config, members, live, self: name, run: parts.history.run, running };
+    return { ...config, members, live, self: name, run: this.#options.run(), running };
   }
 
   /**
@@ -76,7 +77,7 @@ export class Admin {
       config.members.map(async ({ name, address: configured }) => {
         if (name === own) return status();
         const address = parts.peers.get(name)?.address ?? configured;
-        return statusAt(parts.links, address, name).catch((error: unknown) => {
+        return parts.statusAt(address, name).catch((error: unknown) => {
           return { name, address, problem: messageOf(error), state: 'no answer' };
         });
       }),

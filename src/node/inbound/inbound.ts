@@ -17,7 +17,18 @@ import { StallGuard } from '../../gateway/stall-guard.js';
 import { NO_CREDENTIALS } from '../../ports/credentials.js';
 import type { Connection, ConnectionHandler } from '../../ports/network.js';
 import { pause } from '../../ports/pause.js';
+import { randomId } from '../../ports/random-id.js';
 import { Authenticator } from '../../service/access/authenticator.js';
+import { Admin } from '../../service/cluster/admin.js';
+import { Backups } from '../../service/cluster/backups.js';
+import { advanceClocks } from '../../service/cluster/clock-advance.js';
+import { ClusterReads } from '../../service/cluster/cluster-reads.js';
+import type { KeyCounts } from '../../service/cluster/key-counts.js';
+import { Overviews } from '../../service/cluster/overviews.js';
+import { readinessOf } from '../../service/cluster/readiness.js';
+import { Repairs } from '../../service/cluster/repairs.js';
+import type { ReplicaScan } from '../../service/cluster/replica-scan.js';
+import { slotMap, slotViews } from '../../service/cluster/slots.js';
 import type { StoreMeters } from '../../service/cluster.js';
 import { Collections } from '../../service/collections.js';
 import type { Executor } from '../../service/executor.js';
@@ -29,20 +40,9 @@ import type { Flusher } from '../../wire/outbox.js';
 import type { BackgroundTasks } from '../background/background-tasks.js';
 import type { NodeParts, NodePorts } from '../node-parts.js';
 import type { NodeOptions } from '../options.js';
-import { randomId } from '../random-id.js';
-import { Admin } from './admin.js';
-import { Backups } from './backups.js';
-import { advanceClocks } from './clock-advance.js';
-import { ClusterReads } from './cluster-reads.js';
-import { gaugesOf } from './gauges.js';
-import type { KeyCounts } from './key-counts.js';
+import { gaugesOf } from '../status/gauges.js';
+import { statusOf } from '../status/status.js';
 import { MembershipFrames } from './membership-frames.js';
-import { Overviews } from './overviews.js';
-import { readinessOf } from './readiness.js';
-import { Repairs } from './repairs.js';
-import type { ReplicaScan } from './replica-scan.js';
-import { slotMap, slotViews } from './slots.js';
-import { statusOf } from './status.js';
 
 /** The length of Redis's run id, in hex digits. */
 const RUN_ID_DIGITS = 40;
@@ -107,6 +107,7 @@ export class Inbound {
     this.#admin = new Admin({
       name: options.options.name,
       address: options.address,
+      run: () => parts.history.run,
       log: ports.log,
       hasher: ports.hasher,
       storedBytes: () => ports.engine.use?.liveBytes,

@@ -6,6 +6,7 @@
 import { compareBytes } from '../../base/bytes.js';
 import { asKvError, definite } from '../../base/errors.js';
 import { COLLECTIONS_LEVEL } from '../../membership/feature-level.js';
+import { randomId } from '../../ports/random-id.js';
 import {
   type BackupMembers,
   type Cut,
@@ -17,15 +18,14 @@ import { scanPage } from '../../replication/coordinator/scan-page.js';
 import type { ScanMember, ScanPlacement } from '../../replication/coordinator/scan-plan.js';
 import type { Placement } from '../../replication/peer.js';
 import { SLOT_COUNT } from '../../ring/slot.js';
-import type { BackupService } from '../../service/cluster.js';
 import { SLOT_BYTES, slotOfEngineKey } from '../../storage/keyspace.js';
 import { isPlainRecord, packRecords } from '../../wire/backup-records.js';
 import type { Body } from '../../wire/body.js';
 import { BACKUP_HOLD, BACKUP_KEEP, BACKUP_RELEASE, BACKUP_RESUME } from '../../wire/message-type.js';
-import type { NodeParts, NodePorts } from '../node-parts.js';
-import { randomId } from '../random-id.js';
+import type { BackupService } from '../cluster.js';
 import { BackupIntents, type CutViews } from './backup-intents.js';
 import { type ClusterReads, notAMember } from './cluster-reads.js';
+import type { ClusterParts, ClusterPorts } from './parts.js';
 
 const PAGE_RECORDS = 1024;
 const CALL_TIMEOUT_MS = 2000;
@@ -50,12 +50,12 @@ interface Backup {
 }
 
 export class Backups implements BackupService, BackupMembers {
-  readonly #parts: NodeParts;
-  readonly #ports: NodePorts;
+  readonly #parts: ClusterParts;
+  readonly #ports: ClusterPorts;
   readonly #reads: ClusterReads;
   readonly #running = new Map<string, Backup>();
 
-  constructor(parts: NodeParts, ports: NodePorts, reads: ClusterReads) {
+  constructor(parts: ClusterParts, ports: ClusterPorts, reads: ClusterReads) {
     this.#parts = parts;
     this.#ports = ports;
     this.#reads = reads;

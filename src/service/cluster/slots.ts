@@ -4,10 +4,10 @@ import type { SlotOwners } from '../../membership/slot-owners.js';
 import type { AntiEntropy } from '../../replication/anti-entropy/schedule.js';
 import { ALL_SLOTS, type Slot, slotOf } from '../../ring/slot.js';
 import type { Body } from '../../wire/body.js';
-import type { NodeParts } from '../node-parts.js';
 import { notAMember } from './cluster-reads.js';
+import type { ClusterParts } from './parts.js';
 
-export function slotViews(parts: NodeParts, antiEntropy: AntiEntropy): readonly Body[] {
+export function slotViews(parts: ClusterParts, antiEntropy: AntiEntropy): readonly Body[] {
   const { coordinator, trees, dueIndex } = parts;
   const transactionRecords = new Uint32Array(ALL_SLOTS.length);
   for (const { hashHi } of dueIndex.provisional.transactionRecordKeys())
@@ -24,7 +24,7 @@ export function slotViews(parts: NodeParts, antiEntropy: AntiEntropy): readonly 
 }
 
 /** @throws KvError `NOT_A_MEMBER`. */
-export function slotMap(parts: NodeParts, antiEntropy: AntiEntropy): SlotMap {
+export function slotMap(parts: ClusterParts, antiEntropy: AntiEntropy): SlotMap {
   const { slots } = parts;
   const { config, identity } = parts.state;
   if (config === undefined || slots === undefined) throw notAMember();
@@ -37,7 +37,7 @@ export function slotMap(parts: NodeParts, antiEntropy: AntiEntropy): SlotMap {
   return { node: identity.name, epoch: config.epoch, members, owners, states, moves: slotMoves(slots) };
 }
 
-function stateOf({ unsynced, trees }: NodeParts, antiEntropy: AntiEntropy, slot: Slot): SlotState {
+function stateOf({ unsynced, trees }: ClusterParts, antiEntropy: AntiEntropy, slot: Slot): SlotState {
   if (unsynced.has(slot)) return 'unsynced';
   if (!trees.isBuilt(slot)) return 'unbuilt';
   return antiEntropy.differs(slot) ? 'divergent' : 'in_sync';

@@ -8,7 +8,7 @@ import type { AntiEntropy, RepairProgress } from '../../replication/anti-entropy
 import type { ReplicaPeer } from '../../replication/peer.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import type { Body } from '../../wire/body.js';
-import type { NodeParts } from '../node-parts.js';
+import type { ClusterParts } from './parts.js';
 
 /** The slots to compare, and how many of them each peer shares. */
 interface Plan {
@@ -27,13 +27,13 @@ interface RunningRepair {
 }
 
 export class Repairs {
-  readonly #parts: NodeParts;
+  readonly #parts: ClusterParts;
   readonly #antiEntropy: AntiEntropy;
   readonly #name: string;
   readonly #clock: Clock;
   #running: RunningRepair | undefined;
 
-  constructor(parts: NodeParts, antiEntropy: AntiEntropy, name: string, clock: Clock) {
+  constructor(parts: ClusterParts, antiEntropy: AntiEntropy, name: string, clock: Clock) {
     this.#antiEntropy = antiEntropy;
     this.#parts = parts;
     this.#name = name;

@@ -10,9 +10,8 @@ import { StatusPoller } from '../../monitoring/status-poller.js';
 import { TrafficHistory } from '../../monitoring/traffic-history.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Body } from '../../wire/body.js';
-import { statusAt } from '../links/request-once.js';
-import type { NodeParts } from '../node-parts.js';
 import { type ClusterReads, notAMember } from './cluster-reads.js';
+import type { ClusterParts } from './parts.js';
 
 /** A little less than the interval of the event stream, so that a single viewer never gets the same overview twice. */
 const SHARED_MS = 900;
@@ -20,7 +19,7 @@ const SHARED_MS = 900;
 export interface OverviewsOptions {
   readonly name: string;
   readonly clock: Clock;
-  readonly parts: NodeParts;
+  readonly parts: ClusterParts;
   readonly reads: ClusterReads;
   /** This node's status. */
   readonly status: () => Body;
@@ -46,7 +45,7 @@ export class Overviews {
     this.#history = new TrafficHistory(parts.coordinator.meter.operations, clock.wallMs());
     this.#poller = new StatusPoller(clock, async (name) => {
       const request = { overview: this.#requestFor(name) };
-      return this.#takeTraffic(name, await statusAt(parts.links, reads.peer(name).address, name, request));
+      return this.#takeTraffic(name, await parts.statusAt(reads.peer(name).address, name, request));
     });
   }
 

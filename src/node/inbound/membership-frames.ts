@@ -10,6 +10,7 @@ import type { NativeSession } from '../../gateway/native/session.js';
 import type { Service } from '../../service/service.js';
 import { type Body, decodeBody, integerField, mapField, stringField, writeBody } from '../../wire/body.js';
 import type { Frame } from '../../wire/frame.js';
+import { httpField } from '../../wire/http-field.js';
 import {
   FORM,
   HELLO,
@@ -21,7 +22,6 @@ import {
   WELCOME,
 } from '../../wire/message-type.js';
 import { CLIENT_FEATURES, FEATURES } from '../links/features.js';
-import { httpField } from '../links/handshake.js';
 import type { NodeParts } from '../node-parts.js';
 import type { NodeOptions } from '../options.js';
 import { PeerLogins } from './peer-logins.js';
