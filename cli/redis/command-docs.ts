@@ -2,7 +2,7 @@
  * Completion and syntax hints from the server's table of Redis commands. The table imports much of the server, so it is
  * loaded lazily to keep the other kvcli commands fast to start.
  */
-import type { Command } from '../../src/gateway/redis/command.js';
+import type { Command } from '../../src/gateway/redis/catalog/command.js';
 import type { WordTree } from '../prompt/completer.js';
 import { syntaxOf } from './syntax.js';
 

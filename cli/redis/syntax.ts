@@ -1,5 +1,5 @@
 /** Builds a command's syntax line from its entry in the command table, in the style of the Redis documentation. */
-import type { ArgumentDoc, Command } from '../../src/gateway/redis/command.js';
+import type { ArgumentDoc, Command } from '../../src/gateway/redis/catalog/command.js';
 
 /**
  * For example `SET key value [EX seconds | PX milliseconds]`. Keywords are upper case, `[…]` is optional, `<… | …>` is

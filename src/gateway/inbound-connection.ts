@@ -27,8 +27,8 @@ import { LoginGate } from './login-gate.js';
 import type { NativeHost } from './native/requests.js';
 import { NativeSession, type OtherFrames } from './native/session.js';
 import { ReadProgress, STUCK_CHECKS_MAX } from './read-progress.js';
+import { RedisSession } from './redis/connection/session.js';
 import type { RedisHost } from './redis/host.js';
-import { RedisSession } from './redis/session.js';
 import type { StallGuard } from './stall-guard.js';
 
 const FRAME_FIRST_BYTE_MAX = 1;

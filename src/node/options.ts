@@ -1,7 +1,6 @@
 /** The options of a node. `kvd` fills them in from its command line, environment and configuration file. */
 
-import type { MultiKeyMode } from '../gateway/redis/key-writes.js';
-import type { PipelineMode } from '../gateway/redis/pipeline-rule.js';
+import type { MultiKeyMode, PipelineMode } from '../gateway/redis/modes.js';
 import type { WorkLimits } from '../scheduling/work-budget.js';
 import type { WatchLimits } from '../service/watch/limits.js';
 import type { FsyncPolicy } from '../storage/group-committer.js';

@@ -3,7 +3,7 @@
  * counters, so that an entry that bypasses them fails: the loop iterations that V8 counts, and the bytes that the sockets hold.
  */
 import t from 'tap';
-import type { CommandContext } from '../../src/gateway/redis/command-context.js';
+import type { CommandContext } from '../../src/gateway/redis/execution/command-context.js';
 import { hottestBlock } from './executed-blocks.js';
 import type { Words } from './rig.js';
 

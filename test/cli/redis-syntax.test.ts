@@ -2,7 +2,7 @@
 import t from 'tap';
 import { hintOf, namesText, redisCommands } from '../../cli/redis/command-docs.js';
 import { syntaxOf } from '../../cli/redis/syntax.js';
-import type { ArgumentDoc, Command } from '../../src/gateway/redis/command.js';
+import type { ArgumentDoc, Command } from '../../src/gateway/redis/catalog/command.js';
 
 /** A command of which only what matters here is told. */
 function command(name: string, parts: Partial<Command> = {}): Command {

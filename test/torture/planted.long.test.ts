@@ -9,7 +9,7 @@ import { planCluster } from '../../cli/embed/options.js';
 import { Startup } from '../../cli/embed/startup.js';
 import { latin1 } from '../../src/base/bytes.js';
 import * as library from '../../src/client/index.js';
-import { ManyValues } from '../../src/gateway/redis/many-values.js';
+import { ManyValues } from '../../src/gateway/redis/execution/many-values.js';
 import { Coordinator } from '../../src/replication/coordinator.js';
 import { Steps } from '../../src/transactions/steps.js';
 import { until } from '../process/program.js';

@@ -2,13 +2,12 @@
 
 import type { Random } from '../../ports/random.js';
 import type { GatewayHost } from '../host.js';
-import type { Clients } from './clients.js';
-import type { CommandTable } from './command-table.js';
-import type { MultiKeyMode } from './key-writes.js';
-import type { LatencyMonitor } from './latency-monitor.js';
-import type { PipelineMode } from './pipeline-rule.js';
+import type { CommandTable } from './catalog/command-table.js';
+import type { Clients } from './clients/clients.js';
+import type { MultiKeyMode, PipelineMode } from './modes.js';
 import type { Scripts } from './scripts/scripts.js';
-import type { Statistics } from './statistics.js';
+import type { LatencyMonitor } from './statistics/latency-monitor.js';
+import type { Statistics } from './statistics/statistics.js';
 
 export interface RedisHost extends GatewayHost {
   readonly commands: CommandTable;

@@ -1,5 +1,5 @@
 /** Converts a command's syntax, such as `key [NX|XX] score member [score member ...]`, to the arguments of COMMAND DOCS. */
-import { type ArgumentDoc, tokenDoc } from './command.js';
+import { type ArgumentDoc, tokenDoc } from './catalog/command.js';
 
 const KEYS = new Set(['key', 'source', 'destination', 'src', 'dst']);
 const INTEGERS = new Set([

@@ -3,7 +3,7 @@
  * watched keys.
  */
 
-import { keyIndexes } from '../../../src/gateway/redis/command.js';
+import { keyIndexes } from '../../../src/gateway/redis/catalog/command.js';
 import { COMMANDS } from '../../../src/gateway/redis/commands/all.js';
 import type { Random } from '../../../src/ports/random.js';
 import { RequestArguments } from '../../../src/wire/resp/request-parser.js';

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import type { Command, CommandGroup } from '../../../src/gateway/redis/command.js';
+import type { Command, CommandGroup } from '../../../src/gateway/redis/catalog/command.js';
 import { COMMANDS } from '../../../src/gateway/redis/commands/all.js';
 import { projectRoot } from '../../support/project-root.js';
 

@@ -1,6 +1,6 @@
 import t from 'tap';
-import { categoriesOf } from '../../../src/gateway/redis/acl-categories.js';
-import type { ArgumentDoc, Command } from '../../../src/gateway/redis/command.js';
+import { categoriesOf } from '../../../src/gateway/redis/catalog/acl-categories.js';
+import type { ArgumentDoc, Command } from '../../../src/gateway/redis/catalog/command.js';
 import { COMMANDS } from '../../../src/gateway/redis/commands/all.js';
 import { CATEGORIES } from '../../../src/service/access/permission.js';
 import { Rig } from './rig.js';

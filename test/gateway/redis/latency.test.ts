@@ -1,6 +1,6 @@
 import t from 'tap';
-import { LatencyHistogram } from '../../../src/gateway/redis/latency-histogram.js';
-import { LatencyMonitor } from '../../../src/gateway/redis/latency-monitor.js';
+import { LatencyHistogram } from '../../../src/gateway/redis/statistics/latency-histogram.js';
+import { LatencyMonitor } from '../../../src/gateway/redis/statistics/latency-monitor.js';
 import { RuntimeConfig } from '../../../src/service/runtime-config.js';
 import { Rig } from './rig.js';
 

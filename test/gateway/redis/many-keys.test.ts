@@ -2,7 +2,7 @@
 import t from 'tap';
 import { definite, indefinite, type KvError } from '../../../src/base/errors.js';
 import { allOf, KeyWindow } from '../../../src/base/key-window.js';
-import { writeAll } from '../../../src/gateway/redis/key-writes.js';
+import { writeAll } from '../../../src/gateway/redis/execution/key-writes.js';
 import type { ScanPage } from '../../../src/replication/coordinator/scan-page.js';
 import { Cluster } from '../../support/cluster.js';
 import { RespClient } from '../../support/resp-client.js';

@@ -1,7 +1,7 @@
 /** Pipelined commands on one key, on simulated nodes: how many atomic operations they take, and that each behaves as it would alone. */
 
 import t from 'tap';
-import { PIPELINE_MODES } from '../../../src/gateway/redis/pipeline-rule.js';
+import { PIPELINE_MODES } from '../../../src/gateway/redis/modes.js';
 import { BASE_LEVEL, FEATURE_LEVEL_MAX, RECEIPTS_LEVEL } from '../../../src/membership/feature-level.js';
 import type { NodeOptions } from '../../../src/node/options.js';
 import { mapField } from '../../../src/wire/body.js';

@@ -1,9 +1,10 @@
 /** The ordering decision, without a node: which commands of a pipeline start together, and which are aborted. */
 import t from 'tap';
-import { takesArguments } from '../../../src/gateway/redis/command.js';
+import { takesArguments } from '../../../src/gateway/redis/catalog/command.js';
 import { COMMANDS } from '../../../src/gateway/redis/commands/all.js';
-import { type OrderedStep, PipelineOrder } from '../../../src/gateway/redis/pipeline-order.js';
-import { type PipelineMode, roleOf } from '../../../src/gateway/redis/pipeline-rule.js';
+import type { PipelineMode } from '../../../src/gateway/redis/modes.js';
+import { type OrderedStep, PipelineOrder } from '../../../src/gateway/redis/pipeline/pipeline-order.js';
+import { roleOf } from '../../../src/gateway/redis/pipeline/pipeline-rule.js';
 import { RequestArguments } from '../../../src/wire/resp/request-parser.js';
 
 interface TestStep extends OrderedStep {

@@ -1,6 +1,6 @@
 /** Pub/sub across nodes: routing, order, and what happens when a peer, a link or a subscriber fails. */
 import t from 'tap';
-import { SUBSCRIBER_BYTES_MAX } from '../../../src/gateway/redis/subscriptions.js';
+import { SUBSCRIBER_BYTES_MAX } from '../../../src/gateway/redis/clients/subscriptions.js';
 import { TRANSACTIONS_LEVEL } from '../../../src/membership/feature-level.js';
 import { PUBLISH } from '../../../src/wire/message-type.js';
 import { Cluster } from '../../support/cluster.js';

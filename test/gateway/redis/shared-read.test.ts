@@ -3,7 +3,7 @@
 import t from 'tap';
 import { FROM_FRAME } from '../../../src/base/origin.js';
 import { COPIED_BYTES_PER_STEP } from '../../../src/base/work-meter.js';
-import { SharedRead } from '../../../src/gateway/redis/shared-read.js';
+import { SharedRead } from '../../../src/gateway/redis/pipeline/shared-read.js';
 import { MemoryBudget } from '../../../src/scheduling/memory/budget.js';
 import { WorkBudget } from '../../../src/scheduling/work-budget.js';
 import type { Responder } from '../../../src/service/session.js';

@@ -1,6 +1,6 @@
 import t from 'tap';
-import { Rate } from '../../../src/gateway/redis/rate.js';
-import { Statistics } from '../../../src/gateway/redis/statistics.js';
+import { Rate } from '../../../src/gateway/redis/statistics/rate.js';
+import { Statistics } from '../../../src/gateway/redis/statistics/statistics.js';
 
 t.test('commands are counted by how they ended', async (t) => {
   const statistics = new Statistics();

@@ -2,7 +2,7 @@
 import t from 'tap';
 import { latin1 } from '../../../src/base/bytes.js';
 import { FROM_REDIS } from '../../../src/base/origin.js';
-import { StrictReads } from '../../../src/gateway/redis/strict-reads.js';
+import { StrictReads } from '../../../src/gateway/redis/pipeline/strict-reads.js';
 import { KeyRef } from '../../../src/ring/key-ref.js';
 import { PromiseResponder, type Responder, type ServiceSession } from '../../../src/service/session.js';
 import { encodeRecord, recordTime } from '../../../src/version/record.js';

@@ -1,5 +1,5 @@
 /** Bugs that show only under loads of some kind: quorums that requests name, Redis clients, large values, repairs. */
-import { CommandContext } from '../../../src/gateway/redis/command-context.js';
+import { CommandContext } from '../../../src/gateway/redis/execution/command-context.js';
 import { ReadQuorum } from '../../../src/replication/coordinator/read-quorum.js';
 import { WriteQuorum } from '../../../src/replication/coordinator/write-quorum.js';
 import { Coordinator } from '../../../src/replication/coordinator.js';

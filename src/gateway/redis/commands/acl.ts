@@ -15,10 +15,16 @@ import { typedReply } from '../../../wire/resp/reply-value.js';
 import type { ReplyValue } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { errorArgumentAt, integerAt, keywordAt, userNameAt } from '../arguments.js';
-import { findDenied } from '../authorization.js';
-import { type ArgumentDoc, type Command, type CommandFlag, takesArguments, tokenDoc } from '../command.js';
-import { type CommandContext, OK, type Reply } from '../command-context.js';
+import { findDenied } from '../catalog/authorization.js';
+import {
+  type ArgumentDoc,
+  type Command,
+  type CommandFlag,
+  takesArguments,
+  tokenDoc,
+} from '../catalog/command.js';
 import { NOT_AN_INTEGER, ReplyError, wrongArguments } from '../errors.js';
+import { type CommandContext, OK, type Reply } from '../execution/command-context.js';
 import { helpCommand } from './help.js';
 
 const PLAIN: readonly CommandFlag[] = ['noscript', 'loading', 'stale'];

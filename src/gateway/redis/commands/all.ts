@@ -1,7 +1,7 @@
 /** The table of all Redis commands. */
 
-import type { Command } from '../command.js';
-import { CommandTable } from '../command-table.js';
+import type { Command } from '../catalog/command.js';
+import { CommandTable } from '../catalog/command-table.js';
 import { ACL_COMMANDS } from './acl.js';
 import { BIT_FIELD_COMMANDS } from './bit-fields.js';
 import { BITOP } from './bit-operations.js';

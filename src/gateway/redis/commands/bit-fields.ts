@@ -6,7 +6,7 @@ import { type KeyAccess, READ, READ_WRITE } from '../../../service/access/key-ac
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { keywordAt, parseInteger, wideIntegerAt } from '../arguments.js';
-import { type ArgumentDoc, type Command, keyCommand, tokenDoc } from '../command.js';
+import { type ArgumentDoc, type Command, keyCommand, tokenDoc } from '../catalog/command.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
 import { BAD_OFFSET, BITS_MAX } from './bits.js';
 

@@ -5,10 +5,10 @@ import { EMPTY } from '../../../ops/strings.js';
 import { READ, WRITE } from '../../../service/access/key-access.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { keywordAt } from '../arguments.js';
-import { type Command, tokenDoc } from '../command.js';
-import type { CommandContext } from '../command-context.js';
+import { type Command, tokenDoc } from '../catalog/command.js';
 import { SYNTAX_ERROR } from '../errors.js';
-import { writeKeyOnView } from '../key-writes.js';
+import type { CommandContext } from '../execution/command-context.js';
+import { writeKeyOnView } from '../execution/key-writes.js';
 
 const OPERATORS = ['AND', 'OR', 'XOR', 'NOT'] as const;
 type Operator = (typeof OPERATORS)[number];

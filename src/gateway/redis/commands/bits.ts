@@ -4,9 +4,9 @@ import { VALUE_BYTES_MAX } from '../../../base/limits.js';
 import type { BitRange } from '../../../ops/bits.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, keywordAt } from '../arguments.js';
-import { type ArgumentDoc, type Command, keyCommand, tokenDoc } from '../command.js';
-import type { CommandContext } from '../command-context.js';
+import { type ArgumentDoc, type Command, keyCommand, tokenDoc } from '../catalog/command.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
+import type { CommandContext } from '../execution/command-context.js';
 
 /** Redis's limit, which follows from its 512 MiB values. */
 export const BITS_MAX = 2 ** 32;

@@ -1,6 +1,7 @@
 /** CLIENT: names, lists and closes connections. */
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, keywordAt, userNameAt } from '../arguments.js';
+import { type ArgumentDoc, type Command, type CommandFlag, tokenDoc } from '../catalog/command.js';
 import {
   type ClientContext,
   type ClientType,
@@ -9,12 +10,11 @@ import {
   type KillFilter,
   matchesFilter,
   typeOfClient,
-} from '../client-list.js';
-import { CLIENT_NAME_ERROR, fieldTextError, isFieldText } from '../client-text.js';
-import { type ArgumentDoc, type Command, type CommandFlag, tokenDoc } from '../command.js';
-import { type CommandContext, OK, type Reply } from '../command-context.js';
+} from '../clients/client-list.js';
+import { CLIENT_NAME_ERROR, fieldTextError, isFieldText } from '../clients/client-text.js';
+import type { RedisSession } from '../connection/session.js';
 import { ReplyError, SYNTAX_ERROR } from '../errors.js';
-import type { RedisSession } from '../session.js';
+import { type CommandContext, OK, type Reply } from '../execution/command-context.js';
 import { helpCommand } from './help.js';
 
 const PLAIN: readonly CommandFlag[] = ['noscript', 'loading', 'stale'];

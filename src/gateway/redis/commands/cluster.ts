@@ -4,8 +4,8 @@
  * cluster.
  */
 
-import type { Command } from '../command.js';
-import type { CommandContext } from '../command-context.js';
+import type { Command } from '../catalog/command.js';
+import type { CommandContext } from '../execution/command-context.js';
 
 const REFUSED = 'ERR This instance has cluster support disabled';
 const refuse = (context: CommandContext): void => context.fail(REFUSED);

@@ -7,8 +7,8 @@ import type { CollectionCommand } from '../../../ops/collections/command.js';
 import { keyAccessOfCommand, SEVERAL_KEYS_ACCESS } from '../../../service/access/key-access.js';
 import { collectionTransaction } from '../../../service/collection-transaction.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import type { Command, CommandFlag } from '../command.js';
-import type { CommandContext } from '../command-context.js';
+import type { Command, CommandFlag } from '../catalog/command.js';
+import type { CommandContext } from '../execution/command-context.js';
 import { argumentDocs } from '../syntax-docs.js';
 
 const READS = ['RO', 'access'];

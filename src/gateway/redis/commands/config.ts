@@ -4,11 +4,11 @@ import { latin1 } from '../../../base/bytes.js';
 import { Glob } from '../../../base/glob.js';
 import { spend } from '../../../base/work-meter.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import type { Command, CommandFlag } from '../command.js';
-import { type CommandContext, OK } from '../command-context.js';
-import { PARAMETERS, type Parameter, parameterNamed } from '../config-parameters.js';
+import type { Command, CommandFlag } from '../catalog/command.js';
 import { SYNTAX_ERROR } from '../errors.js';
+import { type CommandContext, OK } from '../execution/command-context.js';
 import type { RedisHost } from '../host.js';
+import { PARAMETERS, type Parameter, parameterNamed } from './config-parameters.js';
 import { helpCommand } from './help.js';
 
 const FLAGS: readonly CommandFlag[] = ['admin', 'noscript', 'loading', 'stale'];

@@ -1,9 +1,9 @@
 /** Connection commands: protocol negotiation, authentication, PING and the like. */
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import type { Command, CommandFlag } from '../command.js';
-import { type CommandContext, OK } from '../command-context.js';
+import type { Command, CommandFlag } from '../catalog/command.js';
 import { databaseAt } from '../databases.js';
 import { wrongArguments } from '../errors.js';
+import { type CommandContext, OK } from '../execution/command-context.js';
 import { auth, hello } from './login.js';
 
 const NO_CLUSTER = 'ERR This instance has cluster support disabled';

@@ -6,10 +6,10 @@ import { READ, READ_WRITE, WRITE } from '../../../service/access/key-access.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { keywordAt } from '../arguments.js';
-import { type Command, tokenDoc } from '../command.js';
-import { type CommandContext, OK } from '../command-context.js';
+import { type Command, tokenDoc } from '../catalog/command.js';
 import { databaseAt } from '../databases.js';
 import { ReplyError, SYNTAX_ERROR } from '../errors.js';
+import { type CommandContext, OK } from '../execution/command-context.js';
 import { replyDone } from '../replies.js';
 
 const SAME_OBJECTS = 'ERR source and destination objects are the same';

@@ -19,22 +19,22 @@ import { UNRESERVED_BYTES_MAX } from '../../../scheduling/memory/ledger.js';
 import { SELECT } from '../../../service/access/permission.js';
 import type { ServiceSession } from '../../../service/session.js';
 import type { TransactionView } from '../../../transactions/view.js';
-import { refusalOf } from '../authorization.js';
-import { BufferedContext, type BufferedReply } from '../buffered-context.js';
-import type { CommandContext, Keys, Reply } from '../command-context.js';
-import { databaseAt, inDatabase, storedName } from '../databases.js';
-import { errorText, ReplyError } from '../errors.js';
-import { KeySequence } from '../key-sequence.js';
-import { KeylessWork } from '../keyless-work.js';
-import { transactCounted } from '../run-statistics.js';
-import type { RedisSession } from '../session.js';
+import { refusalOf } from '../catalog/authorization.js';
 import {
   discardedBecause,
   type EndedTransaction,
   type QueuedCommand,
   type WatchedKeys,
-} from '../transaction.js';
-import { runOnView } from '../view-commands.js';
+} from '../clients/transaction.js';
+import type { RedisSession } from '../connection/session.js';
+import { databaseAt, inDatabase, storedName } from '../databases.js';
+import { errorText, ReplyError } from '../errors.js';
+import { BufferedContext, type BufferedReply } from '../execution/buffered-context.js';
+import type { CommandContext, Keys, Reply } from '../execution/command-context.js';
+import { KeySequence } from '../execution/key-sequence.js';
+import { KeylessWork } from '../execution/keyless-work.js';
+import { transactCounted } from '../execution/run-statistics.js';
+import { runOnView } from '../execution/view-commands.js';
 
 /** Redis's reply when a watched key has changed. */
 const CHANGED: Reply = (reply) => reply.nilArray();

@@ -5,9 +5,9 @@ import type { ExpiryCondition } from '../../../ops/expiry.js';
 import { WRITE } from '../../../service/access/key-access.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { errorArgumentAt, keywordAt, wideIntegerAt } from '../arguments.js';
-import { type ArgumentDoc, type Command, keyCommand, tokenDoc } from '../command.js';
-import type { CommandContext } from '../command-context.js';
+import { type ArgumentDoc, type Command, keyCommand, tokenDoc } from '../catalog/command.js';
 import { NOT_AN_INTEGER } from '../errors.js';
+import type { CommandContext } from '../execution/command-context.js';
 import { replyDone } from '../replies.js';
 import { invalidExpiry } from './set.js';
 

@@ -1,5 +1,5 @@
 /** Builds the HELP subcommand of a container command. */
-import type { Command, CommandGroup } from '../command.js';
+import type { Command, CommandGroup } from '../catalog/command.js';
 
 /** @param entries the syntax of each subcommand, such as `ENCODING <key>`, and its description. */
 export function helpCommand(

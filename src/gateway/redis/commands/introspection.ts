@@ -7,8 +7,8 @@ import { Glob } from '../../../base/glob.js';
 import { spend } from '../../../base/work-meter.js';
 import { CATEGORIES, type Category } from '../../../service/access/permission.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { categoriesOf } from '../acl-categories.js';
 import { keywordAt } from '../arguments.js';
+import { categoriesOf } from '../catalog/acl-categories.js';
 import {
   type Command,
   type CommandFlag,
@@ -16,10 +16,10 @@ import {
   keyIndexes,
   lastKeyIndex,
   takesArguments,
-} from '../command.js';
-import type { CommandContext } from '../command-context.js';
-import { replyDocs, replyInfo } from '../command-replies.js';
+} from '../catalog/command.js';
+import { replyDocs, replyInfo } from '../catalog/command-replies.js';
 import { SYNTAX_ERROR } from '../errors.js';
+import type { CommandContext } from '../execution/command-context.js';
 import { helpCommand } from './help.js';
 
 const DESCRIPTION_STEPS = 600;

@@ -8,13 +8,13 @@ import { SELECT } from '../../../service/access/permission.js';
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { distinctFrom, keywordAt } from '../arguments.js';
-import { type Command, type CommandFlag, keyCommand } from '../command.js';
-import { type CommandContext, OK, type Reply } from '../command-context.js';
+import { type Command, type CommandFlag, keyCommand } from '../catalog/command.js';
 import { inDatabase } from '../databases.js';
 import { SYNTAX_ERROR } from '../errors.js';
-import { writeAll } from '../key-writes.js';
-import { encodingOf } from '../object-encoding.js';
+import { type CommandContext, OK, type Reply } from '../execution/command-context.js';
+import { writeAll } from '../execution/key-writes.js';
 import { helpCommand } from './help.js';
+import { encodingOf } from './object-encoding.js';
 import { eachPage } from './scan.js';
 
 const NO_SWAP =

@@ -1,9 +1,9 @@
 /** LATENCY: latency spikes and per-command histograms. */
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import type { ArgumentDoc, Command } from '../command.js';
-import type { CommandContext, Reply } from '../command-context.js';
-import type { LatencyEvent, LatencyMonitor } from '../latency-monitor.js';
-import type { CommandCounts } from '../statistics.js';
+import type { ArgumentDoc, Command } from '../catalog/command.js';
+import type { CommandContext, Reply } from '../execution/command-context.js';
+import type { LatencyEvent, LatencyMonitor } from '../statistics/latency-monitor.js';
+import type { CommandCounts } from '../statistics/statistics.js';
 import { helpCommand } from './help.js';
 
 const EVENT: ArgumentDoc = { name: 'event', type: 'string' };

@@ -5,9 +5,9 @@
 import { DEFAULT_PRINCIPAL } from '../../../service/access/principal.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { errorArgumentAt, integerAt, keywordAt, userNameAt } from '../arguments.js';
-import { CLIENT_NAME_ERROR, isFieldText } from '../client-text.js';
-import { type CommandContext, OK } from '../command-context.js';
+import { CLIENT_NAME_ERROR, isFieldText } from '../clients/client-text.js';
 import { errorTextOf, SYNTAX_ERROR } from '../errors.js';
+import { type CommandContext, OK } from '../execution/command-context.js';
 import { REDIS_VERSION, SERVER_NAME } from '../redis-version.js';
 
 const NO_PASSWORD =

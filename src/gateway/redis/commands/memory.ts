@@ -4,9 +4,9 @@ import { SLOT_BYTES } from '../../../storage/keyspace.js';
 import { recordBytes } from '../../../version/record.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, keywordAt } from '../arguments.js';
-import type { Command } from '../command.js';
-import type { CommandContext } from '../command-context.js';
+import type { Command } from '../catalog/command.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
+import type { CommandContext } from '../execution/command-context.js';
 import { helpCommand } from './help.js';
 
 const KEY_INDEX = 2;

@@ -3,9 +3,9 @@ import { latin1Bytes } from '../../../base/bytes.js';
 import { Glob } from '../../../base/glob.js';
 import { type ChannelKind, requireNameLength, type TopicKind } from '../../../service/pubsub/topics.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import type { ArgumentDoc, Command } from '../command.js';
-import type { CommandContext } from '../command-context.js';
-import { type Confirmation, Subscriptions } from '../subscriptions.js';
+import type { ArgumentDoc, Command } from '../catalog/command.js';
+import { type Confirmation, Subscriptions } from '../clients/subscriptions.js';
+import type { CommandContext } from '../execution/command-context.js';
 import { helpCommand } from './help.js';
 
 const FLAGS = ['pubsub', 'loading', 'stale'] as const;

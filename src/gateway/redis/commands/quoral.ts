@@ -6,11 +6,10 @@ import type { Body } from '../../../wire/body.js';
 import type { ReplyValue } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, keywordAt } from '../arguments.js';
-import { type ArgumentDoc, type Command, tokenDoc } from '../command.js';
-import { type CommandContext, OK, type Reply } from '../command-context.js';
+import { type ArgumentDoc, type Command, tokenDoc } from '../catalog/command.js';
 import { SYNTAX_ERROR } from '../errors.js';
-import { MULTI_KEY_MODES } from '../key-writes.js';
-import { PIPELINE_MODES } from '../pipeline-rule.js';
+import { type CommandContext, OK, type Reply } from '../execution/command-context.js';
+import { MULTI_KEY_MODES, PIPELINE_MODES } from '../modes.js';
 import { helpCommand } from './help.js';
 import { EXPIRY, set } from './set.js';
 

@@ -4,10 +4,10 @@ import { requireValueSize } from '../../../ops/fields.js';
 import { WRITE } from '../../../service/access/key-access.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, wideIntegerAt } from '../arguments.js';
-import type { ArgumentDoc, Command, CommandFlag } from '../command.js';
-import { keyCommand } from '../command.js';
-import type { CommandContext } from '../command-context.js';
+import type { ArgumentDoc, Command, CommandFlag } from '../catalog/command.js';
+import { keyCommand } from '../catalog/command.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
+import type { CommandContext } from '../execution/command-context.js';
 import { replyBefore, replyLength } from '../replies.js';
 import { expiryFrom, expiryOr, optionsOf } from './set.js';
 

@@ -14,10 +14,10 @@ import type { ScanPageRequest } from '../../../service/cluster.js';
 import { SLOT_BYTES, slotOfEngineKey } from '../../../storage/keyspace.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, keywordAt } from '../arguments.js';
-import type { Command } from '../command.js';
-import type { CommandContext, Reply } from '../command-context.js';
+import type { Command } from '../catalog/command.js';
 import { NOT_AN_INTEGER, ReplyError, SYNTAX_ERROR } from '../errors.js';
-import { isPastEnd, keyPosition, parseCursor, slotAt, slotPosition } from '../scan-position.js';
+import type { CommandContext, Reply } from '../execution/command-context.js';
+import { isPastEnd, keyPosition, parseCursor, slotAt, slotPosition } from './scan-position.js';
 
 const COUNT_DEFAULT = 10;
 /** A slot is split by key hash only above this many keys, or above COUNT if that is larger. */

@@ -8,13 +8,13 @@ import type { Script } from '../../../scripting/script.js';
 import { READ, READ_WRITE } from '../../../service/access/key-access.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, keywordAt } from '../arguments.js';
-import { type ArgumentDoc, type Command, tokenDoc } from '../command.js';
-import { OK, type Reply } from '../command-context.js';
+import { type ArgumentDoc, type Command, tokenDoc } from '../catalog/command.js';
+import type { RedisSession } from '../connection/session.js';
 import { NOT_AN_INTEGER, ReplyError } from '../errors.js';
-import { type Prepare, type Prepared, preparing } from '../preparation.js';
-import { type ScriptArguments, scriptRequest } from '../scripts/script-request.js';
+import { OK, type Reply } from '../execution/command-context.js';
+import { type Prepare, type Prepared, preparing } from '../execution/preparation.js';
+import { type ScriptArguments, scriptRequest } from '../execution/script-request.js';
 import { NO_SCRIPT } from '../scripts/scripts.js';
-import type { RedisSession } from '../session.js';
 import { helpCommand } from './help.js';
 
 const SCRIPT_INDEX = 1;

@@ -7,9 +7,9 @@ import { EXPIRY_MS_MAX } from '../../../base/limits.js';
 import { type KeyAccess, READ_WRITE, WRITE } from '../../../service/access/key-access.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, keywordAt } from '../arguments.js';
-import { type ArgumentDoc, type Command, type Fence, keyCommand, tokenDoc } from '../command.js';
-import type { CommandContext } from '../command-context.js';
+import { type ArgumentDoc, type Command, type Fence, keyCommand, tokenDoc } from '../catalog/command.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
+import type { CommandContext } from '../execution/command-context.js';
 import { replyBefore, replyDone } from '../replies.js';
 
 const FAST_WRITE = ['write', 'denyoom', 'fast'] as const;

@@ -5,8 +5,8 @@ import type { SlowEntry } from '../../../service/slow-log.js';
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt } from '../arguments.js';
-import type { Command } from '../command.js';
-import { type CommandContext, OK } from '../command-context.js';
+import type { Command } from '../catalog/command.js';
+import { type CommandContext, OK } from '../execution/command-context.js';
 import { helpCommand } from './help.js';
 
 const COUNT_DEFAULT = 10;

@@ -4,10 +4,10 @@ import { WRITE } from '../../../service/access/key-access.js';
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt } from '../arguments.js';
-import { type ArgumentDoc, type Command, keyCommand } from '../command.js';
-import { type CommandContext, OK } from '../command-context.js';
+import { type ArgumentDoc, type Command, keyCommand } from '../catalog/command.js';
 import { NOT_AN_INTEGER, wrongArguments } from '../errors.js';
-import type { HeldValue } from '../many-values.js';
+import { type CommandContext, OK } from '../execution/command-context.js';
+import type { HeldValue } from '../execution/many-values.js';
 import { replyDone } from '../replies.js';
 
 const KEY: ArgumentDoc = { name: 'key', type: 'key' };

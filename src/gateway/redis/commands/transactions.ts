@@ -2,11 +2,11 @@
 
 import { allOf } from '../../../base/key-window.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { type Command, type CommandFlag, type CommandOrder, keyIndexes } from '../command.js';
-import { type CommandContext, OK, type Reply } from '../command-context.js';
+import { type Command, type CommandFlag, type CommandOrder, keyIndexes } from '../catalog/command.js';
+import { discardedBecause } from '../clients/transaction.js';
 import { storedName } from '../databases.js';
 import { ReplyError } from '../errors.js';
-import { discardedBecause } from '../transaction.js';
+import { type CommandContext, OK, type Reply } from '../execution/command-context.js';
 import { execute, readWatch } from './exec.js';
 
 const FAST_FLAGS: readonly CommandFlag[] = ['noscript', 'loading', 'stale', 'fast', 'allow_busy'];

@@ -1,0 +1,127 @@
+/**
+ * Decides whether a user may run a request: first its command, then all of its keys or channels, so that a command on several keys
+ * is refused as a whole. A permitted request allocates nothing here.
+ */
+import { latin1 } from '../../../base/bytes.js';
+import { storedKey } from '../../../base/databases.js';
+import { keyLengthProblem } from '../../../base/limits.js';
+import type { CallerAccess } from '../../../service/access/caller-access.js';
+import type { Grants } from '../../../service/access/grants.js';
+import { type KeyAccess, READ_WRITE } from '../../../service/access/key-access.js';
+import { type KeyDenial, keyDenial } from '../../../service/access/key-denial.js';
+import { NAME_BYTES_MAX } from '../../../service/pubsub/topics.js';
+import type { RequestArguments } from '../../../wire/resp/request-parser.js';
+import { errorText } from '../errors.js';
+import { type Command, lastKeyIndex } from './command.js';
+import type { KnownCommand } from './command-table.js';
+
+/** What a user may not do. `index` is that of the first denied channel or key in the arguments. */
+export type Denied =
+  | { readonly what: 'command' }
+  | { readonly what: 'all-keys' }
+  | { readonly what: 'channel'; readonly index: number }
+  | { readonly what: 'key'; readonly index: number; readonly access: KeyAccess; readonly why: KeyDenial };
+
+const NO_LOGIN = 'NOAUTH Authentication required.';
+const RULES_CHANGED =
+  'NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. ' +
+  'This command is no longer allowed for the following reason: no permission to';
+const ACCESS_CHANNELS = 'access one of the channels used as arguments';
+const CHANNEL_BYTES_LOGGED = 128;
+const NOT_ALL_KEYS = 'NOPERM this user has no permissions to read and write all keys';
+
+/**
+ * What the grants deny of a request with a valid number of arguments.
+ * @param offset the index of the command's name in `args`.
+ */
+export function findDenied(
+  grants: Grants,
+  command: KnownCommand,
+  args: RequestArguments,
+  database: number,
+  offset = 0,
+): Denied | undefined {
+  if (!command.needsLogin) return undefined;
+  if (!grants.allows(command.permission)) return { what: 'command' };
+  const { keys, topics } = command;
+  if (topics !== undefined) return findDeniedTopic(grants, topics, args, offset);
+  if (keys === undefined)
+    return command.needsAllKeys && !grants.allowsAllKeys(READ_WRITE) ? { what: 'all-keys' } : undefined;
+  const first = offset + keys.first;
+  const othersAccess = keyAccessOf(command, args, offset);
+  const last = lastKeyIndex(keys, args, offset);
+  for (let i = first; i <= last; i += keys.step) {
+    if (i - offset === keys.countAt) continue;
+    const access = i === first ? (command.firstKeyAccess ?? othersAccess) : othersAccess;
+    const why = keyDenial(grants, access, database, args.bytes, args.start(i), args.length(i));
+    if (why !== undefined) return { what: 'key', index: i, access, why };
+  }
+  return undefined;
+}
+
+function findDeniedTopic(
+  grants: Grants,
+  { kind, last }: NonNullable<Command['topics']>,
+  args: RequestArguments,
+  offset: number,
+): Denied | undefined {
+  if (grants.allowsAllTopics) return undefined;
+  const end = last < 0 ? args.count : offset + last + 1;
+  for (let i = offset + 1; i < end; i++)
+    if (args.length(i) > NAME_BYTES_MAX[kind] || !grants.allowsTopic(kind, args.text(i)))
+      return { what: 'channel', index: i };
+  return undefined;
+}
+
+function keyAccessOf({ keyAccess, keys }: KnownCommand, args: RequestArguments, offset: number): KeyAccess {
+  return typeof keyAccess === 'number' ? keyAccess : keyAccess(args, offset + keys!.first);
+}
+
+/**
+ * The error reply, in the words of Redis 7.0, if the caller may not run the request. The denial is recorded.
+ * @param wasQueued the request was permitted when MULTI queued it.
+ */
+export function refusalOf(
+  access: CallerAccess,
+  command: KnownCommand,
+  args: RequestArguments,
+  database: number,
+  wasQueued = false,
+): string | undefined {
+  const { grants } = access.principal;
+  if (grants === undefined) return command.needsLogin ? NO_LOGIN : undefined;
+  const denied = findDenied(grants, command, args, database);
+  return denied === undefined ? undefined : refuse(access, command, args, database, denied, wasQueued);
+}
+
+function refuse(
+  access: CallerAccess,
+  command: KnownCommand,
+  args: RequestArguments,
+  database: number,
+  denied: Denied,
+  wasQueued: boolean,
+): string {
+  const { permission } = command;
+  if (denied.what === 'command') {
+    access.commandProblem(permission);
+    if (wasQueued) return `${RULES_CHANGED} execute the command or subcommand`;
+    return `NOPERM this user has no permissions to run the '${permission.name}' command`;
+  }
+  if (denied.what === 'all-keys') {
+    access.recordDenial('key', '*');
+    return NOT_ALL_KEYS;
+  }
+  if (denied.what === 'channel') {
+    access.recordDenial('channel', latin1(args.view(denied.index).subarray(0, CHANNEL_BYTES_LOGGED)));
+    return wasQueued
+      ? `${RULES_CHANGED} ${ACCESS_CHANNELS}`
+      : `NOPERM this user has no permissions to ${ACCESS_CHANNELS}`;
+  }
+  const key = args.view(denied.index);
+  const { code, message } =
+    keyLengthProblem(key.length) ?? access.denyKey(denied.why, denied.access, storedKey(database, key));
+  if (code !== 'PERMISSION_DENIED' || denied.why === 'database') return errorText(code, message, true);
+  if (wasQueued) return `${RULES_CHANGED} touch the specified keys`;
+  return 'NOPERM this user has no permissions to access one of the keys used as arguments';
+}

@@ -1,0 +1,42 @@
+/** The errors for a command or subcommand that does not exist. */
+import type { RequestArguments } from '../../../wire/resp/request-parser.js';
+import { errorArgumentAt } from '../arguments.js';
+import type { Command } from './command.js';
+
+const ARGUMENTS_SHOWN_BYTES = 128;
+
+/** The families of commands that are left out by design, and what to do without them. */
+const LEFT_OUT: readonly [names: RegExp, explanation: string][] = [
+  [
+    /^b(lpop|rpop|rpoplpush|lmove|lmpop|zpopmin|zpopmax|zmpop)$/i,
+    'blocking pops are not supported; use the command without B',
+  ],
+  [
+    /^x(ack|add|autoclaim|claim|del|group|info|len|pending|range|read|readgroup|revrange|setid|trim)$/i,
+    'streams are not supported',
+  ],
+  [/^pf(add|count|debug|merge|selftest)$/i, 'HyperLogLog is not supported'],
+  [
+    /^geo(add|dist|hash|pos|radius(bymember)?(_ro)?|search(store)?)$/i,
+    'geospatial commands are not supported',
+  ],
+];
+
+/** Matches Redis's error, which quotes the name and a prefix of the arguments. Before a login, they may be a password. */
+export function unknownCommand(args: RequestArguments, isLoggedIn: boolean): string {
+  if (!isLoggedIn) return 'ERR unknown command; log in with AUTH first';
+  const name = errorArgumentAt(args, 0).slice(0, ARGUMENTS_SHOWN_BYTES);
+  const explanation = LEFT_OUT.find(([names]) => names.test(name))?.[1];
+  // Some clients recognize a missing feature by the first words.
+  if (explanation !== undefined) return `ERR unknown command '${name}': ${explanation}`;
+  let shown = '';
+  for (let i = 1; i < args.count && shown.length < ARGUMENTS_SHOWN_BYTES; i++) {
+    shown += `'${errorArgumentAt(args, i).slice(0, ARGUMENTS_SHOWN_BYTES - shown.length)}' `;
+  }
+  return `ERR unknown command '${name}', with args beginning with: ${shown}`;
+}
+
+export function unknownSubcommand(container: Command, args: RequestArguments, isLoggedIn: boolean): string {
+  const name = isLoggedIn ? errorArgumentAt(args, 1).slice(0, ARGUMENTS_SHOWN_BYTES) : '...';
+  return `ERR unknown subcommand '${name}'. Try ${container.name.toUpperCase()} HELP.`;
+}

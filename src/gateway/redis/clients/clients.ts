@@ -1,0 +1,62 @@
+/** The registry of a node's Redis connections, for CLIENT LIST, CLIENT KILL and INFO. */
+import type { Principal } from '../../../service/access/principal.js';
+import type { RedisSession } from '../connection/session.js';
+
+export class Clients {
+  readonly #byId = new Map<number, RedisSession>();
+  #lastId = 0;
+  /** Connections accepted since startup or {@link resetCounts}. */
+  received = 0;
+
+  /** Bytes sent to closed connections, minus the total at the last reset. */
+  #sentBytes = 0;
+
+  get count(): number {
+    return this.#byId.size;
+  }
+
+  /** Registers a client and returns its id. Ids are never reused. */
+  add(session: RedisSession): number {
+    const id = ++this.#lastId;
+    this.received++;
+    this.#byId.set(id, session);
+    return id;
+  }
+
+  remove(id: number): void {
+    this.#sentBytes += this.#byId.get(id)?.outbox.sentBytes ?? 0;
+    this.#byId.delete(id);
+  }
+
+  /** Bytes sent to all clients since startup or {@link resetCounts}. */
+  get sentBytes(): number {
+    let bytes = this.#sentBytes;
+    for (const { outbox } of this.#byId.values()) bytes += outbox.sentBytes;
+    return bytes;
+  }
+
+  resetCounts(): void {
+    this.received = 0;
+    this.#sentBytes -= this.sentBytes;
+  }
+
+  find(id: number): RedisSession | undefined {
+    return this.#byId.get(id);
+  }
+
+  /** Closes a user's connections. Commands in flight are answered first, so a user that deletes itself gets the reply. */
+  closeAllOf(principal: Principal): void {
+    for (const session of this.all())
+      if (session.store.access.principal === principal) session.faults.run(() => session.closeAfterReplies());
+  }
+
+  /** Closes the connections of subscribers that have lost access to a channel. */
+  checkSubscriptions(): void {
+    for (const { faults, subscriptions } of this.all()) faults.run(() => subscriptions?.checkAccess());
+  }
+
+  /** Oldest connection first. */
+  all(): RedisSession[] {
+    return [...this.#byId.values()];
+  }
+}

@@ -1,0 +1,176 @@
+/**
+ * The subscriptions of one Redis connection, and the delivery of its messages.
+ *
+ * A message goes straight to the outbox, where it falls between two whole replies. The commands that change
+ * subscriptions run alone, so their replies do too. No message therefore follows the confirmation of UNSUBSCRIBE, and
+ * messages are held back until SUBSCRIBE has been confirmed.
+ */
+
+import { latin1Bytes } from '../../../base/bytes.js';
+import type { Grants } from '../../../service/access/grants.js';
+import type { Subscriber } from '../../../service/pubsub/pubsub.js';
+import { byKind, type Message, sizeOf, TOPIC_KINDS, type TopicKind } from '../../../service/pubsub/topics.js';
+import { ReplyWriter } from '../../../wire/resp/reply-writer.js';
+import { COPIED_EVENT_BYTES_MAX } from '../../connection-memory.js';
+import type { RedisSession } from '../connection/session.js';
+import { messageHeader } from './message-encoding.js';
+
+/** Redis's hard limit for a subscriber. The node's memory budget bounds the total. */
+export const SUBSCRIBER_BYTES_MAX = 32 * 1024 * 1024;
+const LINE_END = latin1Bytes('\r\n');
+
+const ALLOWED_IN_RESP2 = /^([ps]?(un)?subscribe|ping|quit|reset)$/;
+const ONLY_THESE = 'only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context';
+
+/** A channel or pattern, and the connection's number of subscriptions after it was added or removed. */
+export type Confirmation = readonly [name: string | undefined, count: number];
+
+export class Subscriptions implements Subscriber {
+  readonly #session: RedisSession;
+  readonly #names = byKind(() => new Set<string>());
+  readonly #writer: ReplyWriter;
+  /** Defined while SUBSCRIBE waits for the peers. */
+  #held: [message: Message, pattern: string | undefined][] | undefined;
+  #heldBytes = 0;
+  /** The rules that last allowed all subscriptions. */
+  #checkedGrants: Grants | undefined;
+
+  constructor(session: RedisSession) {
+    this.#session = session;
+    this.#writer = new ReplyWriter(session.outbox);
+  }
+
+  get isActive(): boolean {
+    return this.#confirmedCount('channel') + this.#confirmedCount('shard') > 0;
+  }
+
+  /** In RESP2 a client cannot tell a message from a reply, so a subscriber may run only a few commands. */
+  get isRestricted(): boolean {
+    return this.#session.protocol === 2 && this.isActive;
+  }
+
+  countOf(kind: TopicKind): number {
+    return this.#names[kind].size;
+  }
+
+  /** @param name the command's full name. */
+  refusalOf(name: string): string | undefined {
+    return this.isRestricted && !ALLOWED_IN_RESP2.test(name)
+      ? `ERR Can't execute '${name}': ${ONLY_THESE}`
+      : undefined;
+  }
+
+  /** Calls `confirm`, which must reply, once the peers know. @throws KvError, and then changes nothing. */
+  add(
+    kind: TopicKind,
+    names: readonly string[],
+    confirm: (confirmations: readonly Confirmation[]) => void,
+  ): void {
+    const own = this.#names[kind];
+    const added = [...new Set(names)].filter((name) => !own.has(name));
+    const announced = this.#session.host.service.pubsub.subscribe(this, kind, added);
+    const confirmations = names.map((name): Confirmation => {
+      own.add(name);
+      return [name, this.#confirmedCount(kind)];
+    });
+    // The caller has checked the new names against the current rules only.
+    if (this.#checkedGrants !== this.#session.store.access.principal.grants) this.#checkedGrants = undefined;
+    this.#held = [];
+    this.#session.memory.account.setSubscriber(true);
+    announced.then(() => confirm(confirmations)).catch(this.#session.faults.onFault);
+  }
+
+  /** Sends the messages that arrived during {@link add}. Call it right after writing the confirmations. */
+  release(): void {
+    for (const [message, pattern] of this.#held ?? []) {
+      this.#write(message, pattern);
+      this.#session.memory.account.share(message.payload, -1);
+    }
+    this.#held = undefined;
+    this.#heldBytes = 0;
+  }
+
+  /** Without names, it removes all of the kind. Resolves once the peers know. */
+  async remove(kind: TopicKind, given: readonly string[]): Promise<readonly Confirmation[]> {
+    const own = this.#names[kind];
+    const names = given.length > 0 ? given : [...own];
+    if (names.length === 0) return [[undefined, this.#confirmedCount(kind)]];
+    const confirmations = names.map((name): Confirmation => {
+      own.delete(name);
+      return [name, this.#confirmedCount(kind)];
+    });
+    this.#session.memory.account.setSubscriber(this.isActive);
+    await this.#session.host.service.pubsub.unsubscribe(this, kind, names);
+    return confirmations;
+  }
+
+  /** Ends all subscriptions, without confirmations. */
+  clear(): void {
+    for (const kind of TOPIC_KINDS) {
+      void this.#session.host.service.pubsub.unsubscribe(this, kind, this.#names[kind]);
+      this.#names[kind].clear();
+    }
+    this.#session.memory.account.setSubscriber(false);
+  }
+
+  /** Closes the connection, and returns false, if its user may no longer have one of its subscriptions. */
+  checkAccess(): boolean {
+    const { principal } = this.#session.store.access;
+    const { grants } = principal;
+    if (grants !== undefined && grants === this.#checkedGrants) return true;
+    const isAllowed = TOPIC_KINDS.every((kind) =>
+      [...this.#names[kind]].every((name) => grants?.allowsTopic(kind, name) === true),
+    );
+    if (isAllowed) this.#checkedGrants = grants;
+    else {
+      this.#logDisconnect(`the user ${principal.name} may no longer use one of its channels`);
+      this.#session.closeAfterReplies();
+    }
+    return isAllowed;
+  }
+
+  onMessage(message: Message, pattern: string | undefined): boolean {
+    return this.#session.faults.run(() => this.#deliver(message, pattern)) ?? false;
+  }
+
+  #deliver(message: Message, pattern: string | undefined): boolean {
+    // In RESP3 a subscriber can log in as another user.
+    if (!this.checkAccess()) return false;
+    if (!this.#session.memory.account.admitEvent()) return false;
+    if (this.#session.unreadBytes + this.#heldBytes + sizeOf(message) > SUBSCRIBER_BYTES_MAX) {
+      this.#session.host.service.pubsub.counters.slowSubscribers++;
+      this.#logDisconnect('it is not reading its messages fast enough');
+      this.#session.kill();
+      return false;
+    }
+    if (this.#held === undefined) this.#write(message, pattern);
+    else {
+      this.#held.push([message, pattern]);
+      this.#heldBytes += sizeOf(message);
+      this.#session.memory.account.share(message.payload, 1);
+    }
+    return true;
+  }
+
+  /** As in Redis, channels and patterns count together, and shard channels separately. */
+  #confirmedCount(kind: TopicKind): number {
+    const { channel, pattern, shard } = this.#names;
+    return kind === 'shard' ? shard.size : channel.size + pattern.size;
+  }
+
+  #write(message: Message, pattern: string | undefined): void {
+    const { payload } = message;
+    const writer = this.#writer;
+    writer.protocol = this.#session.protocol;
+    writer.push(pattern === undefined ? 3 : 4);
+    writer.raw(messageHeader(message, pattern));
+    if (payload.length <= COPIED_EVENT_BYTES_MAX) writer.raw(payload);
+    else this.#session.memory.sendEvent(payload);
+    writer.raw(LINE_END);
+  }
+
+  #logDisconnect(reason: string): void {
+    const { host, connection } = this.#session;
+    host.log.warn('disconnected a subscriber', { from: connection.remote, reason });
+  }
+}

@@ -1,0 +1,158 @@
+/**
+ * The transaction state of one connection: the commands queued since MULTI, and the watched keys. `commands/exec.ts`
+ * executes it.
+ */
+import { keyLengthProblem } from '../../../base/limits.js';
+import type { Watch } from '../../../ops/sequence.js';
+import { REQUEST_LIMITS } from '../../../wire/resp/limits.js';
+import type { RequestArguments } from '../../../wire/resp/request-parser.js';
+import { changesSubscriptions, keyIndexes } from '../catalog/command.js';
+import type { KnownCommand } from '../catalog/command-table.js';
+import { ReplyError } from '../errors.js';
+
+export interface QueuedCommand {
+  readonly command: KnownCommand;
+  /** `name` or `container|name`. */
+  readonly name: string;
+  readonly args: RequestArguments;
+  /** Distinct keys, in Latin-1. */
+  readonly keys: readonly string[];
+}
+
+/** The state of each stored key (in Latin-1) when it was first watched, or undefined if it could not be read. */
+export type WatchedKeys = ReadonlyMap<string, Watch | undefined>;
+
+export interface EndedTransaction {
+  readonly commands: readonly QueuedCommand[];
+  readonly watched: WatchedKeys;
+  /** A command was rejected while queueing, so none is executed. */
+  readonly isDirty: boolean;
+}
+
+/** Commands that run immediately, even after MULTI. */
+export const NEVER_QUEUED: ReadonlySet<string> = new Set([
+  'exec',
+  'discard',
+  'multi',
+  'watch',
+  'quit',
+  'reset',
+]);
+/** Commands that affect all keys, the node, or how the connection replies. */
+const FORBIDDEN_IN_MULTI: ReadonlySet<string> = new Set([
+  'flushall',
+  'flushdb',
+  'hello',
+  'client|reply',
+  'debug',
+  'shutdown',
+]);
+export const NOT_ALLOWED = 'ERR Command not allowed inside a transaction';
+/** The memory overhead charged for each queued command and each watched key. */
+export const COMMAND_BYTES = 512;
+const BYTES_MAX = REQUEST_LIMITS.requestBytesMax;
+const TOO_MUCH_WATCHED = `ERR watched keys are over the limit of ${BYTES_MAX} bytes; send UNWATCH or EXEC`;
+
+export class Transaction {
+  #isOpen = false;
+  #isDirty = false;
+  #commands: QueuedCommand[] = [];
+  #bytes = 0;
+  #watched = new Map<string, Watch | undefined>();
+  #watchedBytes = 0;
+
+  /** Whether the connection is inside MULTI. */
+  get isOpen(): boolean {
+    return this.#isOpen;
+  }
+
+  /** The number of queued commands. */
+  get count(): number {
+    return this.#commands.length;
+  }
+
+  /** The memory charged for the queued commands. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** The same with the watched keys. */
+  get heldBytes(): number {
+    return this.#bytes + this.#watchedBytes;
+  }
+
+  /** @param name the full name, so that SLOWLOG RESET is not taken for RESET. */
+  queues(name: string): boolean {
+    return this.#isOpen && !NEVER_QUEUED.has(name);
+  }
+
+  begin(): void {
+    this.#isOpen = true;
+  }
+
+  /** Queues a command. Returns an error text if it cannot be queued. */
+  add(command: KnownCommand, name: string, args: RequestArguments): string | undefined {
+    if (command.group === 'quoral' || FORBIDDEN_IN_MULTI.has(name) || changesSubscriptions(command))
+      return NOT_ALLOWED;
+    const keys = new Set<string>();
+    for (const index of keyIndexes(command, args)) {
+      const problem = keyLengthProblem(args.length(index));
+      if (problem !== undefined) return `ERR ${problem.message}`;
+      keys.add(args.text(index));
+    }
+    // The transaction will be discarded, so there is no need to store the command.
+    if (this.#isDirty) return undefined;
+    const copy = args.clone();
+    this.#bytes += copy.bytes.length + COMMAND_BYTES;
+    if (this.#bytes > BYTES_MAX) return `ERR a transaction is over the limit of ${BYTES_MAX} bytes`;
+    this.#commands.push({ command, name, args: copy, keys: [...keys] });
+    return undefined;
+  }
+
+  /** Records that the command `name` was rejected with `text`, and returns the error to send. */
+  onRefused(text: string, name: string): string {
+    if (name === 'exec') {
+      this.end();
+      return discardedBecause(text);
+    }
+    if (!this.#isOpen) return text;
+    this.#isDirty = true;
+    this.#commands = [];
+    this.#bytes = 0;
+    return text;
+  }
+
+  /**
+   * Records a key's version, unless it is already watched. The key counts as changed until the read succeeds.
+   * @throws ReplyError if the watched keys exceed the limit. EXEC then does nothing.
+   */
+  async watch(key: string, read: () => Promise<Watch>): Promise<void> {
+    if (this.#watched.get(key) !== undefined) return;
+    const watched = this.#watched;
+    if (this.#watchedBytes <= BYTES_MAX) watched.set(key, undefined);
+    this.#watchedBytes += key.length + COMMAND_BYTES;
+    if (this.#watchedBytes > BYTES_MAX) throw new ReplyError(TOO_MUCH_WATCHED);
+    watched.set(key, await read());
+  }
+
+  unwatch(): void {
+    this.#watched = new Map();
+    this.#watchedBytes = 0;
+  }
+
+  /** Clears the transaction and the watched keys, and returns their previous state. */
+  end(): EndedTransaction {
+    const ended = { commands: this.#commands, watched: this.#watched, isDirty: this.#isDirty };
+    this.#isOpen = false;
+    this.#isDirty = false;
+    this.#commands = [];
+    this.#bytes = 0;
+    this.unwatch();
+    return ended;
+  }
+}
+
+/** EXEC's error for a discarded transaction. `text` is the cause, including its code, as in `ERR syntax error`. */
+export function discardedBecause(text: string): string {
+  return `EXECABORT Transaction discarded because of: ${text.replace(/^ERR /, '')}`;
+}

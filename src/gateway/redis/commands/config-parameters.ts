@@ -1,0 +1,118 @@
+/**
+ * The parameters of CONFIG: the node's settings under the Redis names that clients and tools query. {@link
+ * RuntimeConfig} and the log level can change at runtime. The others are constants or come from `kvd` options.
+ */
+import { DATABASE_COUNT } from '../../../base/databases.js';
+import type { LogLevel } from '../../../ports/log.js';
+import type { RuntimeConfig } from '../../../service/runtime-config.js';
+import { REQUEST_LIMITS } from '../../../wire/resp/limits.js';
+import { parseInteger } from '../arguments.js';
+import type { RedisHost } from '../host.js';
+import { isOnDisk } from './info.js';
+
+const INT64_MAX_TEXT = '9223372036854775807';
+
+export interface Parameter {
+  /** Lower case. */
+  readonly name: string;
+  readonly read: (host: RedisHost) => string;
+  /** Absent if the parameter is immutable. */
+  readonly change?: {
+    /** Returns why the value is invalid, or undefined if it is valid. */
+    readonly problem: (value: Uint8Array) => string | undefined;
+    /** Call only with a valid value. */
+    readonly apply: (host: RedisHost, value: Uint8Array) => void;
+  };
+}
+
+export const PARAMETERS: readonly Parameter[] = [
+  fixed('bind', (host) => splitAt(host.address()).host),
+  fixed('port', (host) => splitAt(host.address()).port),
+  fixed('databases', () => String(DATABASE_COUNT)),
+  fixed('maxclients', ({ connectionLimit }) => String(connectionLimit.max)),
+  fixed('maxmemory', ({ memoryLimitBytes }) => String(memoryLimitBytes)),
+  fixed('maxmemory-policy', () => 'noeviction'),
+  fixed('timeout', () => '0'),
+  fixed('save', () => ''),
+  fixed('appendonly', (host) => (isOnDisk(host) ? 'yes' : 'no')),
+  fixed('appendfsync', ({ fsync }) => (fsync === 'never' ? 'no' : fsync)),
+  fixed('proto-max-bulk-len', () => String(REQUEST_LIMITS.bulkBytesMax)),
+  fixed('max-collection-size', ({ service }) => String(service.collections.bytesMax)),
+  fixed('requirepass', ({ service }) => (service.authenticator.hasPassword ? '(redacted)' : '')),
+  fixed('notify-keyspace-events', () => ''),
+  fixed('cluster-enabled', () => 'no'),
+  number('slowlog-log-slower-than', -1, 'slowLogSlowerThanUs'),
+  number('slowlog-max-len', 0, 'slowLogEntriesMax'),
+  number('latency-monitor-threshold', 0, 'latencyThresholdMs'),
+  {
+    name: 'loglevel',
+    read: ({ log }) => LEVEL_NAMES[log.level],
+    change: {
+      problem: (value) =>
+        LEVELS.has(textOf(value))
+          ? undefined
+          : `argument(s) must be one of the following: ${[...LEVELS.keys()].join(', ')}`,
+      apply: ({ log }, value) => {
+        log.level = LEVELS.get(textOf(value))!;
+      },
+    },
+  },
+];
+
+const BY_NAME: ReadonlyMap<string, Parameter> = new Map(PARAMETERS.map((one) => [one.name, one]));
+
+/** @param name is case-insensitive. */
+export function parameterNamed(name: string): Parameter | undefined {
+  return BY_NAME.get(name.toLowerCase());
+}
+
+/** Maps Redis's log levels, most verbose first, to Quoral's. */
+const LEVELS: ReadonlyMap<string, LogLevel> = new Map([
+  ['debug', 'debug'],
+  ['verbose', 'debug'],
+  ['notice', 'info'],
+  ['warning', 'warn'],
+]);
+
+/** Redis has no level for errors only. */
+const LEVEL_NAMES: Readonly<Record<LogLevel, string>> = {
+  debug: 'debug',
+  info: 'notice',
+  warn: 'warning',
+  error: 'warning',
+};
+
+function fixed(name: string, read: (host: RedisHost) => string): Parameter {
+  return { name, read };
+}
+
+type NumberField = {
+  [K in keyof RuntimeConfig]: RuntimeConfig[K] extends number ? K : never;
+}[keyof RuntimeConfig];
+
+function number(name: string, min: number, field: NumberField): Parameter {
+  return {
+    name,
+    read: ({ service: { runtimeConfig } }) => String(runtimeConfig[field]),
+    change: {
+      problem: (value) => {
+        const parsed = parseInteger(value, 0, value.length);
+        if (parsed === undefined) return "argument couldn't be parsed into an integer";
+        return parsed < min ? `argument must be between ${min} and ${INT64_MAX_TEXT} inclusive` : undefined;
+      },
+      apply: ({ service: { runtimeConfig } }, value) => {
+        runtimeConfig[field] = parseInteger(value, 0, value.length)!;
+      },
+    },
+  };
+}
+
+/** Redis writes IPv6 addresses without brackets. */
+function splitAt(address: string): { host: string; port: string } {
+  const colon = address.lastIndexOf(':');
+  return { host: address.slice(0, colon).replace(/[[\]]/g, ''), port: address.slice(colon + 1) };
+}
+
+function textOf(value: Uint8Array): string {
+  return String.fromCharCode(...value.subarray(0, 32)).toLowerCase();
+}

@@ -1,0 +1,305 @@
+/**
+ * Formats the INFO reply: sections of `name:value` lines. Fields use Redis's names where the meaning carries over,
+ * because tools look for them, and Quoral's own names otherwise. Most Redis fields that do not apply are omitted.
+ */
+
+import type { DatabaseKeyCounts, Monitor } from '../../../service/cluster.js';
+import { type Body, integerField, mapField, stringField } from '../../../wire/body.js';
+import type { RedisHost } from '../host.js';
+import { REDIS_VERSION, SERVER_NAME, versionOf } from '../redis-version.js';
+import type { CommandCounts } from '../statistics/statistics.js';
+
+const SECONDS_OF_DAY = 86_400;
+const MICROSECONDS = 1_000_000;
+
+type Field = readonly [name: string, value: string | number | boolean];
+
+interface InfoInput {
+  readonly host: RedisHost;
+  readonly monitor: Monitor;
+  readonly status: Body;
+  /** Undefined if the keys were not counted. */
+  readonly keyCounts: DatabaseKeyCounts | undefined;
+}
+
+interface Section {
+  readonly title: string;
+  /** Shown when no section is named. */
+  readonly isDefault: boolean;
+  readonly fields: (input: InfoInput) => readonly Field[];
+}
+
+/** In output order. */
+const SECTIONS: readonly Section[] = [
+  { title: 'Server', isDefault: true, fields: serverFields },
+  { title: 'Clients', isDefault: true, fields: clientFields },
+  { title: 'Memory', isDefault: true, fields: memoryFields },
+  { title: 'Persistence', isDefault: true, fields: persistenceFields },
+  { title: 'Stats', isDefault: true, fields: statsFields },
+  { title: 'Replication', isDefault: true, fields: replicationFields },
+  { title: 'CPU', isDefault: true, fields: cpuFields },
+  { title: 'Modules', isDefault: true, fields: () => [] },
+  { title: 'Commandstats', isDefault: false, fields: commandFields },
+  { title: 'Errorstats', isDefault: true, fields: errorFields },
+  { title: 'Latencystats', isDefault: false, fields: latencyFields },
+  { title: 'Cluster', isDefault: true, fields: () => [['cluster_enabled', 0]] },
+  { title: 'Keyspace', isDefault: true, fields: keyspaceFields },
+];
+
+const KEYSPACE = 'keyspace';
+
+/** Resolves case-insensitive section names, ignoring unknown ones. An empty list selects the default sections. */
+export function infoSections(names: readonly string[]): ReadonlySet<string> {
+  const wanted = names.length === 0 ? ['default'] : names.map((name) => name.toLowerCase());
+  const isAll = wanted.includes('all') || wanted.includes('everything');
+  const chosen = SECTIONS.filter(
+    ({ title, isDefault }) =>
+      isAll || (isDefault && wanted.includes('default')) || wanted.includes(title.toLowerCase()),
+  );
+  return new Set(chosen.map(({ title }) => title.toLowerCase()));
+}
+
+/** Whether these sections need a key count. */
+export function needsKeyCount(sections: ReadonlySet<string>): boolean {
+  return sections.has(KEYSPACE);
+}
+
+/** @param sections the result of {@link infoSections}. */
+export function infoText(
+  host: RedisHost,
+  monitor: Monitor,
+  sections: ReadonlySet<string>,
+  keyCounts: DatabaseKeyCounts | undefined,
+): string {
+  const input = { host, monitor, status: monitor.status(), keyCounts };
+  return SECTIONS.filter(({ title }) => sections.has(title.toLowerCase()))
+    .map(({ title, fields }) => {
+      const lines = fields(input).map(([name, value]) => `${name}:${formatValue(value)}\r\n`);
+      return `# ${title}\r\n${lines.join('')}`;
+    })
+    .join('\r\n');
+}
+
+function serverFields({ host, status }: InfoInput): Field[] {
+  const address = host.address();
+  const uptimeSeconds = Math.floor((host.clock.monotonicMs() - host.startedMs) / 1000);
+  return [
+    ['redis_version', REDIS_VERSION],
+    ['redis_mode', 'standalone'],
+    ['server_name', SERVER_NAME],
+    [`${SERVER_NAME}_version`, versionOf(host.software)],
+    ['node_name', host.name],
+    ['node_state', stringField(status, 'state') ?? 'unknown'],
+    ['run_id', host.runId],
+    ['listen_address', address],
+    ['tcp_port', address.slice(address.lastIndexOf(':') + 1)],
+    ['server_time_usec', Math.floor(host.clock.wallMs() * 1000)],
+    ['uptime_in_seconds', uptimeSeconds],
+    ['uptime_in_days', Math.floor(uptimeSeconds / SECONDS_OF_DAY)],
+  ];
+}
+
+function clientFields({ host, status }: InfoInput): Field[] {
+  return [
+    ['connected_clients', host.clients.count],
+    ['maxclients', host.connectionLimit.max],
+    ['blocked_clients', 0],
+    ['tracking_clients', 0],
+    ...flatten('connections', mapField(status, 'connections')),
+  ];
+}
+
+/** Reports the memory of the whole process, with no breakdown by engine, cache, requests or fragmentation. */
+function memoryFields({ host, status }: InfoInput): Field[] {
+  const { rssBytes, peakRssBytes = rssBytes, machineBytes } = host.usage();
+  const storage = mapField(status, 'storage') ?? {};
+  const memory = mapField(status, 'memory') ?? {};
+  const { cache } = host.scripts.shared;
+  const bytesOf = (field: string) => integerField(memory, field, 0, Number.MAX_SAFE_INTEGER);
+  // Dashboards divide `used_memory` by `maxmemory`, so it must be what counts against the limit.
+  const usedBytes = host.memoryLimitBytes > 0 ? (bytesOf('usedBytes') ?? rssBytes) : rssBytes;
+  return [
+    ['used_memory', usedBytes],
+    ['used_memory_human', humanBytes(usedBytes)],
+    ['used_memory_rss', rssBytes],
+    ['used_memory_rss_human', humanBytes(rssBytes)],
+    ['used_memory_peak', peakRssBytes],
+    ['used_memory_peak_human', humanBytes(peakRssBytes)],
+    ['mem_fragmentation_ratio', '1.00'],
+    ...(machineBytes === undefined ? [] : ([['total_system_memory', machineBytes]] satisfies Field[])),
+    ['number_of_cached_scripts', cache.count],
+    ['used_memory_scripts', cache.bytes],
+    ['used_memory_scripts_human', humanBytes(cache.bytes)],
+    ['maxmemory', host.memoryLimitBytes],
+    ['maxmemory_human', humanBytes(host.memoryLimitBytes)],
+    ['maxmemory_policy', 'noeviction'],
+    ['record_cache_limit_bytes', bytesOf('cacheLimitBytes') ?? host.cacheBytes],
+    ['record_cache_records', integerField(storage, 'cacheRecords', 0, Number.MAX_SAFE_INTEGER) ?? 0],
+  ];
+}
+
+/**
+ * A node that has not joined a cluster cannot serve requests, so it reports `loading`, which makes clients wait and
+ * retry. The storage engine's log is reported as Redis's append-only file.
+ */
+function persistenceFields({ host, status }: InfoInput): Field[] {
+  const storage = mapField(status, 'storage') ?? {};
+  const isJoining = stringField(status, 'state') === 'joining';
+  return [
+    ['loading', isJoining ? 1 : 0],
+    ...(isJoining ? ([['loading_eta_seconds', 1]] satisfies Field[]) : []),
+    ['async_loading', 0],
+    ['rdb_bgsave_in_progress', 0],
+    ['aof_enabled', isOnDisk(host) ? 1 : 0],
+    ['aof_rewrite_in_progress', 0],
+    ['aof_last_write_status', stringField(storage, 'state') === 'failed' ? 'err' : 'ok'],
+    ...flatten('storage', storage),
+  ];
+}
+
+export function isOnDisk({ storage }: Pick<RedisHost, 'storage'>): boolean {
+  return storage !== 'memory';
+}
+
+function statsFields({ host, monitor, status }: InfoInput): Field[] {
+  const { statistics, clients, connectionLimit, clock } = host;
+  const { commandsProcessed, inputBytes, commandRate, inputRate, outputRate } = statistics;
+  const { sentBytes } = clients;
+  const nowMs = clock.monotonicMs();
+  const requests = mapField(status, 'requests') ?? {};
+  return [
+    ['total_connections_received', clients.received],
+    ['total_commands_processed', commandsProcessed],
+    ['instantaneous_ops_per_sec', Math.round(commandRate.of(commandsProcessed, nowMs))],
+    ['total_net_input_bytes', inputBytes],
+    ['total_net_output_bytes', sentBytes],
+    ['instantaneous_input_kbps', (inputRate.of(inputBytes, nowMs) / 1024).toFixed(2)],
+    ['instantaneous_output_kbps', (outputRate.of(sentBytes, nowMs) / 1024).toFixed(2)],
+    ['rejected_connections', connectionLimit.rejected],
+    ['keyspace_hits', statistics.hits],
+    ['keyspace_misses', statistics.misses],
+    ['expired_keys', integerField(requests, 'expired', 0, Number.MAX_SAFE_INTEGER) ?? 0],
+    ['evicted_keys', 0],
+    ['evicted_scripts', host.scripts.shared.cache.evictions],
+    ['pubsub_channels', host.service.pubsub.localCounts('channel').topics],
+    ['pubsub_patterns', host.service.pubsub.localCounts('pattern').topics],
+    ['pubsubshard_channels', host.service.pubsub.localCounts('shard').topics],
+    ['total_error_replies', statistics.errorReplies],
+    ...flatten('requests', requests),
+    ...flatten('transactions', monitor.meters.transactions()),
+  ];
+}
+
+/** Clients check `role` and `connected_slaves` to find a writable server. Every node is writable. */
+function replicationFields({ status }: InfoInput): Field[] {
+  const members = Array.isArray(status.members) ? (status.members as readonly Body[]) : [];
+  const alive = members.filter(({ state }) => state === 'alive' || state === 'self');
+  return [
+    ['role', 'master'],
+    ['connected_slaves', 0],
+    ...flatten('', pick(status, ['clusterId', 'epoch', 'replicas', 'readQuorum', 'writeQuorum'])),
+    ...flatten('', pick(status, ['effectiveReplicas', 'underReplicated', 'health'])),
+    ['members', members.length],
+    ['members_alive', alive.length],
+    ...members.map((member, i): Field => [`member${i}`, formatInline(member)]),
+    ...flatten('hints', mapField(status, 'hints')),
+    ...flatten('anti_entropy', mapField(status, 'antiEntropy')),
+    ...flatten('sync', mapField(status, 'sync')),
+    ...flatten('tombstones', mapField(status, 'tombstones')),
+  ];
+}
+
+function cpuFields({ host }: InfoInput): Field[] {
+  const { systemUs, userUs } = host.usage();
+  return [
+    ['used_cpu_sys', (systemUs / MICROSECONDS).toFixed(6)],
+    ['used_cpu_user', (userUs / MICROSECONDS).toFixed(6)],
+  ];
+}
+
+function commandFields({ host }: InfoInput): Field[] {
+  return byName(host.statistics.commands).map(([name, { calls, elapsedMs, rejected, failed }]) => {
+    const us = Math.round(elapsedMs * 1000);
+    const each = (calls === 0 ? 0 : us / calls).toFixed(2);
+    return [
+      `cmdstat_${name}`,
+      `calls=${calls},usec=${us},usec_per_call=${each},rejected_calls=${rejected},failed_calls=${failed}`,
+    ];
+  });
+}
+
+function errorFields({ host }: InfoInput): Field[] {
+  return byName(host.statistics.errors).map(([code, count]) => [`errorstat_${code}`, `count=${count}`]);
+}
+
+function latencyFields({ host }: InfoInput): Field[] {
+  return byName(host.statistics.commands)
+    .filter(([, { calls }]) => calls > 0)
+    .map(([name, counts]) => [`latency_percentiles_usec_${name}`, percentiles(counts)]);
+}
+
+function percentiles({ latency }: CommandCounts): string {
+  return [50, 99, 99.9].map((percent) => `p${percent}=${latency.percentileUs(percent).toFixed(3)}`).join(',');
+}
+
+/** As in Redis, an empty database has no line. */
+function keyspaceFields({ keyCounts }: InfoInput): Field[] {
+  return [...(keyCounts ?? [])]
+    .filter(([, { keys }]) => keys > 0)
+    .map(([database, { keys, expiring }]) => [`db${database}`, `keys=${keys},expires=${expiring},avg_ttl=0`]);
+}
+
+function byName<T>(entries: ReadonlyMap<string, T>): [string, T][] {
+  return [...entries].sort(([a], [b]) => (a < b ? -1 : 1));
+}
+
+function pick(body: Body, names: readonly string[]): Body {
+  return Object.fromEntries(names.map((name) => [name, body[name]]));
+}
+
+/** Flattens part of the status into fields such as `hints_dropped`. Each nesting level extends the prefix. */
+function flatten(prefix: string, body: Body | undefined): Field[] {
+  return Object.entries(body ?? {}).flatMap(([key, value]): Field[] => {
+    const name = joined(prefix, snakeCase(key));
+    if (value === undefined) return [];
+    if (Array.isArray(value)) return value.map((item, i): Field => [`${name}${i}`, formatInline(item)]);
+    if (typeof value === 'object' && value !== null) return flatten(name, value as Body);
+    return [[name, scalar(value)]];
+  });
+}
+
+/** Avoids names such as `hints_hints`. */
+function joined(prefix: string, name: string): string {
+  return prefix === '' || prefix === name ? name : `${prefix}_${name}`;
+}
+
+/** Formats a map on one line, as in `name=n1,state=alive`. */
+function formatInline(value: unknown): string {
+  if (typeof value !== 'object' || value === null) return formatValue(scalar(value));
+  const fields = Object.entries(value).filter(([, field]) => field !== undefined);
+  return fields
+    .map(([key, field]) => `${snakeCase(key)}=${formatValue(scalar(field)).replace(/,/g, ';')}`)
+    .join(',');
+}
+
+function scalar(value: unknown): string | number | boolean {
+  if (typeof value === 'number' || typeof value === 'boolean') return value;
+  return value === null || value === undefined ? '' : String(value);
+}
+
+/** Replaces line breaks, which would end the field. */
+function formatValue(value: string | number | boolean): string {
+  if (typeof value === 'boolean') return value ? '1' : '0';
+  return String(value).replace(/[\r\n]/g, ' ');
+}
+
+function snakeCase(name: string): string {
+  return name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
+}
+
+/** Formats a size as Redis does. */
+function humanBytes(bytes: number): string {
+  if (bytes < 1024) return `${bytes}B`;
+  const power = Math.min(5, Math.floor(Math.log2(bytes) / 10));
+  return `${(bytes / 1024 ** power).toFixed(2)}${'BKMGTP'[power]}`;
+}

@@ -1,0 +1,35 @@
+/** The name that OBJECT ENCODING of Redis 7.0 gives a new value with these contents, under its default configuration. */
+import { isCollection, type Value } from '../../../collections/collection.js';
+import { HashEditor, SetEditor, SortedSetEditor } from '../../../collections/editors.js';
+import { parseInt64 } from '../../../ops/fields.js';
+import { parseInteger } from '../arguments.js';
+
+const EMBEDDED_BYTES_MAX = 44;
+const LISTPACK_ELEMENT_BYTES_MAX = 64;
+/** The most elements that a compact encoding holds. */
+const COMPACT_MAX = { hash: 512, set: 512, zset: 128 };
+
+export function encodingOf(value: Value): string {
+  if (!isCollection(value)) {
+    if (value.length > EMBEDDED_BYTES_MAX) return 'raw';
+    return parseInteger(value, 0, value.length) === undefined ? 'embstr' : 'int';
+  }
+  if (value.type === 'list') return 'quicklist';
+  const isSmall = value.size <= COMPACT_MAX[value.type];
+  switch (value.type) {
+    case 'hash':
+      return isSmall && areShort(new HashEditor(value).pairs().flat()) ? 'listpack' : 'hashtable';
+    case 'set':
+      return isSmall && new SetEditor(value).members().every(isInteger) ? 'intset' : 'hashtable';
+    case 'zset':
+      return isSmall && areShort(new SortedSetEditor(value).members()) ? 'listpack' : 'skiplist';
+  }
+}
+
+function areShort(strings: readonly string[]): boolean {
+  return strings.every(({ length }) => length <= LISTPACK_ELEMENT_BYTES_MAX);
+}
+
+function isInteger(member: string): boolean {
+  return parseInt64(member) !== undefined;
+}

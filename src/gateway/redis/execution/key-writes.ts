@@ -1,0 +1,68 @@
+/** The writes of a command on several keys, either as independent requests or on a transaction's view. */
+import { KvError } from '../../../base/errors.js';
+import { forEachKey, PARALLEL } from '../../../base/key-window.js';
+import type { TransactionView } from '../../../transactions/view.js';
+import type { Keys } from './command-context.js';
+
+export interface KeyWrite {
+  readonly key: Uint8Array;
+  /** Undefined deletes the key. */
+  readonly value: Uint8Array | undefined;
+}
+
+/**
+ * Runs `write` for each item. `write` returns whether it changed the key.
+ * @param width the maximum number of concurrent writes.
+ * @returns the number of keys changed.
+ * @throws the first error, marked indeterminate if any key was or may have been changed.
+ */
+export async function writeAll<T>(
+  items: readonly T[],
+  write: (item: T) => Promise<boolean>,
+  width = PARALLEL,
+): Promise<number> {
+  if (items.length === 1) return Number(await write(items[0]!));
+  const { results, errors } = await forEachKey(items, write, width, false);
+  const changed = results.filter((isChanged) => isChanged).length;
+  const [first] = errors;
+  if (errors.length === 0) return changed;
+  if (!(first instanceof KvError)) throw first;
+  const indeterminate = errors.filter((error) => !(error instanceof KvError && error.definite)).length;
+  const done = `${results.length - errors.length} of ${results.length} keys done`;
+  const message = `${first.message} (${done}${indeterminate === 0 ? '' : `, ${indeterminate} unknown`})`;
+  throw new KvError(first.code, message, { definite: changed + indeterminate === 0, cause: first });
+}
+
+/**
+ * A value is a plain write. A deletion is an atomic operation, so that DEL returns an exact count and writes no
+ * tombstone for a missing key.
+ * @returns whether the key was changed.
+ */
+export async function writeKey(keys: Keys, { key, value }: KeyWrite): Promise<boolean> {
+  if (value === undefined) {
+    try {
+      return (await keys.execute(key, { op: 'delete' })).result.done;
+    } catch (error) {
+      if (!isUnreadable(error)) throw error;
+    }
+  }
+  await keys.write(key, value);
+  return true;
+}
+
+/** @returns whether the key was changed. */
+export function writeKeyOnView(view: TransactionView, { key, value }: KeyWrite): boolean {
+  return view.execute(key, value === undefined ? { op: 'delete' } : { op: 'set', value }).done;
+}
+
+/**
+ * Whether the key may be unreadable: it is corrupt on most replicas, or they have no room for its write-back. A plain write
+ * can still delete it.
+ */
+function isUnreadable(error: unknown): boolean {
+  return (
+    error instanceof KvError &&
+    error.definite &&
+    (error.code === 'STORAGE_FAILED' || error.code === 'QUORUM_UNAVAILABLE' || error.code === 'NO_SPACE')
+  );
+}

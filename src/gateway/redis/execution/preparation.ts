@@ -1,0 +1,40 @@
+/**
+ * Commands with a step that must happen exactly once, and may have to wait, such as fetching a script. EXEC takes these
+ * steps in order before its transaction, which is synchronous and may run several times.
+ */
+import type { RequestArguments } from '../../../wire/resp/request-parser.js';
+import type { Command } from '../catalog/command.js';
+import type { RedisSession } from '../connection/session.js';
+import { errorTextOf } from '../errors.js';
+import type { CommandContext } from './command-context.js';
+
+/** The rest of the command. It takes the place of `begin`. */
+export type Prepared = (context: CommandContext) => void;
+
+/** `args` is valid only until it returns. What it throws becomes the command's reply. */
+export type Prepare = (session: RedisSession, args: RequestArguments) => Prepared | Promise<Prepared>;
+
+/** The `prepare` and `begin` of such a command. */
+export function preparing(step: Prepare): Pick<Command, 'prepare' | 'begin'> {
+  const prepare: Prepare = (session, args) => {
+    try {
+      const prepared = step(session, args);
+      return typeof prepared === 'function' ? prepared : prepared.catch(failing);
+    } catch (error) {
+      return failing(error);
+    }
+  };
+  return {
+    prepare,
+    begin(context, args) {
+      const prepared = prepare(context.session, args);
+      if (typeof prepared === 'function') prepared(context);
+      else prepared.then((rest) => rest(context)).catch(context.session.faults.onFault);
+    },
+  };
+}
+
+function failing(error: unknown): Prepared {
+  const text = errorTextOf(error);
+  return (context) => context.fail(text);
+}

@@ -1,0 +1,88 @@
+/** `redis.call` for one request: decides whether a script may run a command, with Redis 7.0's errors, and runs it on a view. */
+
+import { currentMeter, spendOnCopy } from '../../../base/work-meter.js';
+import { COMMAND_STEPS, LimitError, SCRIPT_MEMORY_BYTES_MAX } from '../../../scripting/limits.js';
+import type { ScriptValue, StepMeter } from '../../../scripting/script.js';
+import type { TransactionView } from '../../../transactions/view.js';
+import { RequestArguments } from '../../../wire/resp/request-parser.js';
+import { findDenied, refusalOf } from '../catalog/authorization.js';
+import { takesArguments } from '../catalog/command.js';
+import type { KnownCommand } from '../catalog/command-table.js';
+import type { RedisSession } from '../connection/session.js';
+import { valueOfReply } from './script-values.js';
+import { runOnView } from './view-commands.js';
+
+const UNKNOWN = 'ERR Unknown Redis command called from script';
+const WRONG_ARGUMENTS = 'ERR Wrong number of args calling Redis command from script';
+const NOT_ALLOWED = 'ERR This Redis command is not allowed from script';
+const NEEDS_KEYS = `${NOT_ALLOWED}, because it is not a command on named keys; send it outside the script`;
+const READ_ONLY = 'ERR Write commands are not allowed from read-only scripts.';
+const COMMAND_DENIED = "ERR The user executing the script can't run this command or subcommand";
+const KEY_DENIED =
+  "ERR The user executing the script can't access at least one of the keys mentioned in the command arguments";
+const CHANNEL_DENIED =
+  "ERR The user executing the script can't publish to the channel mentioned in the command";
+/** The commands without keys that reply at once, and have no effect before the commit. */
+const KEYLESS: ReadonlySet<string> = new Set(['ping', 'echo', 'time', 'select', 'publish', 'spublish']);
+
+/** The part of a command's steps, beyond the engine's fixed price for a call, that counts against the script's own limit. */
+const COMMAND_SHARE = 1 / 2;
+/** An exception captures a stack trace. */
+const FAILURE_STEPS = 2000;
+
+export class ScriptCalls {
+  /** The steps that were charged both to the scripts and to the work meter, over all runs. */
+  sharedSteps = 0;
+  readonly #session: RedisSession;
+  readonly #isReadOnly: boolean;
+  /** The ACL log gets a request's first denial, however often the script runs. */
+  #hasLoggedDenial = false;
+
+  constructor(session: RedisSession, isReadOnly: boolean) {
+    this.#session = session;
+    this.#isReadOnly = isReadOnly;
+  }
+
+  run(view: TransactionView, words: readonly Uint8Array[], protocol: 2 | 3, meter: StepMeter): ScriptValue {
+    const args = RequestArguments.of(words);
+    const command = this.#session.host.commands.resolve(args, 0);
+    if (command === undefined) return { type: 'error', text: UNKNOWN };
+    const text = this.#refusalOf(view, command, args);
+    if (text !== undefined) return { type: 'error', text };
+    const work = currentMeter()!;
+    const before = work.steps;
+    const { bytes, hasFailed } = runOnView(this.#session, view, command, args, protocol, { beforeValues });
+    const steps = work.steps - before;
+    const extraSteps = Math.max(0, steps - COMMAND_STEPS) * COMMAND_SHARE;
+    meter.charge(extraSteps + (hasFailed ? FAILURE_STEPS : 0));
+    this.sharedSteps += Math.min(steps, COMMAND_STEPS) + extraSteps;
+    return valueOfReply(bytes);
+  }
+
+  #refusalOf(view: TransactionView, command: KnownCommand, args: RequestArguments): string | undefined {
+    const { flags, keys, group, permission } = command;
+    if (!takesArguments(command, args.count)) return WRONG_ARGUMENTS;
+    if (flags.includes('noscript')) return NOT_ALLOWED;
+    const { access } = this.#session.store;
+    const { grants } = access.principal;
+    const denied = grants === undefined ? 'command' : findDenied(grants, command, args, view.database)?.what;
+    if (denied !== undefined) {
+      // A void run may have taken a path that the real one will not.
+      if (!this.#hasLoggedDenial && !view.isVoid) {
+        this.#hasLoggedDenial = true;
+        refusalOf(access, command, args, view.database);
+      }
+      if (denied === 'command') return COMMAND_DENIED;
+      return command.topics === undefined ? KEY_DENIED : CHANNEL_DENIED;
+    }
+    if (this.#isReadOnly && (flags.includes('write') || command.order === 'publish')) return READ_ONLY;
+    if (group === 'quoral') return NOT_ALLOWED;
+    return keys !== undefined || KEYLESS.has(permission.name) ? undefined : NEEDS_KEYS;
+  }
+}
+
+/** A key that is named many times makes a reply far larger than the values on the view. */
+function beforeValues(bytes: number): void {
+  if (bytes > SCRIPT_MEMORY_BYTES_MAX) throw new LimitError('memory');
+  spendOnCopy(bytes);
+}

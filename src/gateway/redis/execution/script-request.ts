@@ -1,0 +1,90 @@
+/** One call of a script, as the function of a transaction. It may run several times, each time with the same random seed. */
+
+import { REQUEST_TIMEOUT_MS_MAX } from '../../../base/limits.js';
+import { encodedBytesMax } from '../../../ops/sequence.js';
+import { LimitError, SCRIPT_STEPS_MAX } from '../../../scripting/limits.js';
+import type { RunRequest, RunResult, Script, ScriptValue } from '../../../scripting/script.js';
+import type { TransactionView } from '../../../transactions/view.js';
+import type { RedisSession } from '../connection/session.js';
+import { ReplyError } from '../errors.js';
+import { LuaSteps } from '../scripts/lua-steps.js';
+import { errorReply, type Reply } from './command-context.js';
+import type { ViewRequest } from './run-statistics.js';
+import { ScriptCalls } from './script-calls.js';
+import { writeValue } from './script-values.js';
+
+/** A void run is useful only for the keys that it discovers, so it ends after this many calls without a new one. */
+const FRUITLESS_CALLS_MAX = 100;
+/** The cost of preparing the interpreter for a run. */
+const RUN_STEPS = 1000;
+const NO_STEPS_LEFT: RunResult = {
+  outcome: 'stopped',
+  reply: {
+    type: 'error',
+    text: `ERR the scripts of this transaction exceeded their common limit of ${SCRIPT_STEPS_MAX} steps; split it`,
+  },
+  steps: 0,
+};
+
+export interface ScriptArguments {
+  readonly keys: readonly Uint8Array[];
+  readonly argv: readonly Uint8Array[];
+  readonly isReadOnly: boolean;
+}
+
+export function scriptRequest(
+  session: RedisSession,
+  script: Script,
+  { keys, argv, isReadOnly }: ScriptArguments,
+): ViewRequest<Reply> {
+  const { random, scripts } = session.host;
+  const { engine } = scripts;
+  const seed = random.u32();
+  const calls = new ScriptCalls(session, isReadOnly);
+
+  function execute(view: TransactionView, stepsMax: number): RunResult {
+    let fruitlessCalls = 0;
+    const call: RunRequest['call'] = (words, protocol, meter) => {
+      const missing = view.missing.size;
+      let value: ScriptValue;
+      try {
+        value = calls.run(view, words, protocol, meter);
+      } catch (error) {
+        // Only a run that ends with a limit reports its steps.
+        throw view.hasExceededLimit ? new LimitError('steps', error) : error;
+      }
+      fruitlessCalls = missing > 0 && view.missing.size === missing ? fruitlessCalls + 1 : 0;
+      // Neither run counts, so nobody sees this error.
+      if (view.hasExceededLimit || fruitlessCalls > FRUITLESS_CALLS_MAX) throw new LimitError('steps');
+      return value;
+    };
+    // As in Redis, a SELECT lasts only until the end of the script.
+    return view.inDatabase(view.database, () => engine.run(script, { keys, argv, seed, stepsMax, call }));
+  }
+
+  function run(view: TransactionView): Reply {
+    const lua = new LuaSteps();
+    const before = calls.sharedSteps;
+    const result = lua.stepsMax > 0 ? execute(view, lua.stepsMax) : NO_STEPS_LEFT;
+    lua.spend(RUN_STEPS + result.steps, calls.sharedSteps - before);
+    view.keepResult(encodedBytesMax(result.reply));
+    if (result.outcome !== 'stopped') return replyOf(result.reply);
+    // A void run that stopped early is simply repeated.
+    if (!view.isVoid && view.limitError === undefined) lua.onStopped();
+    throw new ReplyError(errorTextIn(result.reply));
+  }
+
+  // Unlike an INCR, a script is not forwarded while nodes contend for its key, and it may wait behind long scripts.
+  return { keys, isReadOnly, timeoutMs: REQUEST_TIMEOUT_MS_MAX, run };
+}
+
+function replyOf(value: ScriptValue): Reply {
+  const text = errorTextIn(value);
+  return text === undefined ? (reply) => writeValue(reply, value) : errorReply(text);
+}
+
+function errorTextIn(value: ScriptValue): string | undefined {
+  return typeof value === 'object' && value !== null && 'type' in value && value.type === 'error'
+    ? value.text
+    : undefined;
+}

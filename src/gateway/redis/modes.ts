@@ -1,0 +1,9 @@
+/** The modes of a connection. A node's options set the initial ones, and QUORAL changes them. */
+
+/** How pipelined commands are ordered (`pipeline/pipeline-rule.ts`). */
+export const PIPELINE_MODES = ['fenced', 'strict'] as const;
+export type PipelineMode = (typeof PIPELINE_MODES)[number];
+
+/** Whether MSET, DEL and UNLINK on several keys are a transaction of their own, outside MULTI and scripts. */
+export const MULTI_KEY_MODES = ['independent', 'atomic'] as const;
+export type MultiKeyMode = (typeof MULTI_KEY_MODES)[number];

@@ -1,0 +1,64 @@
+/**
+ * Defines which earlier commands of its connection a command must follow. `cli/docs/redis.md` states the same rule for
+ * users. Both waiting (`pipeline-order.ts`) and aborting (`unknown-outcomes.ts`) derive from it.
+ */
+import type { RequestArguments } from '../../../wire/resp/request-parser.js';
+import { hasOneKey } from '../catalog/command.js';
+import type { KnownCommand } from '../catalog/command-table.js';
+import type { PipelineMode } from '../modes.js';
+
+/**
+ * How one request is ordered.
+ *
+ * - `immediate`, `alone`: see `CommandOrder`. A command with several keys is `alone`.
+ * - `publish`: see `CommandOrder`. A large message is `alone`, which bounds the bytes that a connection has in flight.
+ * - `read`: reads one key with the connection's quorum, so it can be answered from a record that was read for another command.
+ * - `keyed`: any other command on one key that is not a fence.
+ * - `acquire`, `release`, `both`: a fence on one key.
+ */
+export type Role = 'immediate' | 'read' | 'keyed' | 'acquire' | 'release' | 'both' | 'publish' | 'alone';
+
+const PIPELINED_MESSAGE_BYTES_MAX = 64 * 1024;
+
+export function roleOf(command: KnownCommand, args: RequestArguments): Role {
+  const { order, fence } = command;
+  if (order === 'publish' && args.length(2) > PIPELINED_MESSAGE_BYTES_MAX) return 'alone';
+  if (order !== 'keys') return order;
+  if (!hasOneKey(command, args)) return 'alone';
+  if (command.isPlainRead) return 'read';
+  return (typeof fence === 'function' ? fence(args) : fence) ?? 'keyed';
+}
+
+/** Whether it follows every earlier command. If not, it follows those on its key, and those for which {@link precedesAll} holds. */
+export function followsAll(mode: PipelineMode, role: Role): boolean {
+  return mode === 'strict' || role === 'release' || role === 'both' || role === 'publish' || role === 'alone';
+}
+
+/** Whether every later command follows it, in either mode. */
+export function precedesAll(role: Role): boolean {
+  return role === 'acquire' || role === 'both' || role === 'alone';
+}
+
+export function isFence(role: Role): boolean {
+  return role === 'acquire' || role === 'release' || role === 'both';
+}
+
+/** A fence never shares a batch, so a batch orders nothing but its own key. */
+export function mayBeBatched(role: Role): boolean {
+  return role === 'keyed' || role === 'read';
+}
+
+/** The properties of a request that determine its order. Offsets are byte positions in the connection's input. */
+export interface Step {
+  readonly role: Role;
+  /** Compared by identity. */
+  readonly command: unknown;
+  /** Tells apart uses of one command that do not form a long run together, such as different scripts. */
+  readonly variant?: number;
+  /** It reads or writes keys. Other commands are never aborted. */
+  readonly usesData: boolean;
+  readonly hasKey: boolean;
+  readonly key: { readonly hashHi: number; readonly hashLo: number };
+  readonly startOffset: number;
+  readonly endOffset: number;
+}
