@@ -12,11 +12,11 @@ import type { ReadyCheck } from './cluster.js';
 import type { Collections } from './collections.js';
 import type { FaultBoundary } from './fault-boundary.js';
 import type { PacedReads } from './paced-reads.js';
-import { PageMemory } from './page-memory.js';
 import type { PubSub } from './pubsub/pubsub.js';
 import { Reservations } from './reservations.js';
 import { ResponderGuards } from './responder-guards.js';
 import { RuntimeConfig } from './runtime-config.js';
+import { PageMemory } from './scan/page-memory.js';
 import { type Backend, ServiceSession } from './session.js';
 import { SlowLog } from './slow-log.js';
 

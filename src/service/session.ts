@@ -24,6 +24,7 @@ import type { KeyRef } from '../ring/key-ref.js';
 import { slotOf } from '../ring/slot.js';
 import type { MemoryAccount } from '../scheduling/memory/account.js';
 import { ResultMemory } from '../scheduling/memory/result-memory.js';
+import { engineKey } from '../storage/keyspace.js';
 import type { Claims } from '../transactions/contention/claims.js';
 import type { TransactionOutcome, TransactionRequest } from '../transactions/request.js';
 import type { Transactions } from '../transactions/transactions.js';
@@ -51,11 +52,12 @@ import type { Collections } from './collections.js';
 import type { Executed, Executor, RetryIdentity } from './executor.js';
 import { FaultBoundary } from './fault-boundary.js';
 import type { Forwarding } from './forwarding.js';
-import type { PageMemory } from './page-memory.js';
 import type { ResponderGuards } from './responder-guards.js';
 import { RestoreSteps } from './restore/restore-steps.js';
+import type { PageMemory } from './scan/page-memory.js';
+import { type Page, type ScanOptions, scanPages } from './scan/pages.js';
+import { scanVisible, withUserKeys } from './scan/visible-scan.js';
 import type { SlowEntry, SlowLog } from './slow-log.js';
-import { scanVisible, withUserKeys } from './visible-scan.js';
 import type { Watch, WatchOptions, WatchSink, WatchTarget } from './watch/events.js';
 import type { Watches } from './watch/watches.js';
 
@@ -344,6 +346,15 @@ export class ServiceSession {
       );
     const page = await (request.values ? this.#backend.pages.scan(this, scanPage) : scanPage());
     return database === 0 ? page : withUserKeys(page);
+  }
+
+  /** The pages of {@link scan}, one after another. */
+  scanPages(options: ScanOptions): AsyncGenerator<Page, undefined> {
+    const cursorAt = (given: Uint8Array): Uint8Array => {
+      const key = options.inAnyDatabase === true ? given : storedKey(this.database, given);
+      return engineKey(slotOf(this.#backend.executor.keyRef(key).hashHi), key);
+    };
+    return scanPages({ scan: (request) => this.scan(request), cursorAt }, options);
   }
 
   /** The error if the caller may not use the database, or older nodes may still be members. */

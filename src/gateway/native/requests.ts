@@ -11,8 +11,8 @@ import { REPLICAS_MAX } from '../../membership/cluster-config.js';
 import { type OperationName, unknownOperation } from '../../ops/table.js';
 import type { ScanPageEntry } from '../../service/cluster.js';
 import { type RetryIdentity, replyOf } from '../../service/executor.js';
+import { hasCursorLength } from '../../service/scan/cursor.js';
 import type { ServiceSession } from '../../service/session.js';
-import { SLOT_BYTES } from '../../storage/keyspace.js';
 import { type Body, bytesField, frameBody, integerField, mapField, stringField } from '../../wire/body.js';
 import type { Frame } from '../../wire/frame.js';
 import {
@@ -76,8 +76,6 @@ const CHANGE_OPERATIONS: ReadonlySet<unknown> = new Set<OperationName | 'command
 const RESULT_BYTES_MAX = 1024;
 const SCAN_LIMIT_DEFAULT = 500;
 const SCAN_LIMIT_MAX = 10_000;
-/** A cursor can be the successor of the longest engine key, which is one byte longer. */
-const CURSOR_BYTES_MAX = SLOT_BYTES + KEY_BYTES_MAX + 1;
 
 /** By message type. Handlers throw or reject with a KvError. */
 export const NATIVE_REQUESTS: ReadonlyMap<number, (request: NativeRequest) => Promise<Body>> = new Map([
@@ -154,8 +152,7 @@ async function backup({ store, frame }: NativeRequest): Promise<Body> {
 
 function cursorOf(body: Body): Uint8Array | undefined {
   const cursor = bytesField(body, 'cursor');
-  if (cursor !== undefined && (cursor.length < 2 || cursor.length > CURSOR_BYTES_MAX))
-    throw definite('BAD_REQUEST', 'invalid cursor');
+  if (cursor !== undefined && !hasCursorLength(cursor)) throw definite('BAD_REQUEST', 'invalid cursor');
   return cursor;
 }
 

@@ -11,7 +11,6 @@ import { isCollection } from '../../collections/collection.js';
 import { membershipProblem, requireFeature } from '../../membership/availability.js';
 import { COLLECTIONS_LEVEL, SYSTEM_KEYSPACE_LEVEL } from '../../membership/feature-level.js';
 import { isVersionPair, pairOf } from '../../ops/keys.js';
-import { SLOT_BYTES } from '../../storage/keyspace.js';
 import { unpackRecords } from '../../wire/backup-records.js';
 import { type Body, bytesField, integerField, stringField } from '../../wire/body.js';
 import { RESTORE_LEASE_MS } from '../../wire/restore-timing.js';
@@ -23,6 +22,7 @@ import { UserAdmin } from '../access/user-admin.js';
 import type { Keyspace } from '../cluster.js';
 import type { Collections } from '../collections.js';
 import type { Executor } from '../executor.js';
+import { hasCursorLength } from '../scan/cursor.js';
 import { type FoundMarker, type Marker, parseMarker, readMarker, replaceMarker } from './marker.js';
 import { writeRecords } from './record-writer.js';
 
@@ -90,11 +90,7 @@ export class RestoreSteps {
   async #probe(body: Body): Promise<Body> {
     const [prefix, cursor] = [bytesField(body, 'prefix'), bytesField(body, 'cursor')];
     if (prefix === undefined || prefix.length > KEY_BYTES_MAX) throw malformed('prefix');
-    if (
-      cursor !== undefined &&
-      (cursor.length < SLOT_BYTES || cursor.length > SLOT_BYTES + KEY_BYTES_MAX + 1)
-    )
-      throw malformed('cursor');
+    if (cursor !== undefined && !hasCursorLength(cursor)) throw malformed('cursor');
     const request = { prefix, cursor, limit: PROBE_KEYS, values: false, r: 0, takesUnreadable: true };
     const page = await this.#backend.keyspace.scan(request);
     const keys = [...page.entries.map(({ key }) => key), ...page.unreadable];

@@ -1,15 +1,12 @@
 /** `GET /v1/kv`: lists the cluster's keys, as an NDJSON stream with backpressure or as JSON pages. */
 
-import { storedKey } from '../../../base/databases.js';
 import { definite } from '../../../base/errors.js';
 import { KEY_BYTES_MAX } from '../../../base/limits.js';
 import { jsonBytes } from '../../../base/text-bytes.js';
 import type { HttpResponse } from '../../../ports/http.js';
-import { SLOT_COUNT, slotOf } from '../../../ring/slot.js';
-import type { ScanPageEntry, ScanPageRequest } from '../../../service/cluster.js';
-import type { ServiceSession } from '../../../service/session.js';
-import { engineKey, SLOT_BYTES, slotOfEngineKey } from '../../../storage/keyspace.js';
-import type { GatewayHost } from '../../host.js';
+import type { ScanPageEntry } from '../../../service/cluster.js';
+import { isCursor } from '../../../service/scan/cursor.js';
+import type { Page } from '../../../service/scan/pages.js';
 import type { HttpContext } from '../context.js';
 import { linePieces, listPieces, valueFields } from '../json-pieces.js';
 import { streamedResponse, streamOf } from '../json-stream.js';
@@ -22,8 +19,6 @@ import { BASE64, bytesFields, fields, listOf, TEXT, TYPED_VALUE } from '../schem
 
 /** Keys per scan request. */
 const PAGE_KEYS_MAX = 500;
-/** Smaller scans are not worth a round trip, since most of the scanned records may be tombstones. */
-const PAGE_KEYS_MIN = 64;
 /** Limits of a JSON response, which is built in memory. It may exceed the byte limit by one scan page. */
 const JSON_KEYS_MAX = 1000;
 const JSON_BYTES_MAX = 1024 * 1024;
@@ -47,9 +42,7 @@ const CURSOR: Parameter<Uint8Array | undefined> = {
   fallback: undefined,
   parse: (bytes) => {
     const cursor = bytesFromBase64(bytes);
-    if (cursor === undefined || cursor.length < SLOT_BYTES || cursor.length > SLOT_BYTES + KEY_BYTES_MAX + 1)
-      return undefined;
-    return slotOfEngineKey(cursor) < SLOT_COUNT ? cursor : undefined;
+    return cursor !== undefined && isCursor(cursor) ? cursor : undefined;
   },
 };
 const VALUES: Parameter<boolean> = flag('values', 'include the values');
@@ -74,17 +67,15 @@ export const LISTING_ROUTE: Route = {
 async function list(context: HttpContext): Promise<HttpResponse> {
   const values = context.param(VALUES);
   const isJson = prefers(JSON_TYPE, LINES_TYPE, context.header('accept'));
-  const parts = partsOf(
-    { host: context.host, store: context.store() },
-    isJson ? Math.min(context.param(LIMIT), JSON_KEYS_MAX) : context.param(LIMIT),
-    {
-      cursor: context.param(CURSOR),
-      prefix: context.param(PREFIX),
-      values,
-      limit: PAGE_KEYS_MAX,
-      r: context.quorum(R),
-    },
-  );
+  const pages = context.store().scanPages({
+    keysMax: isJson ? Math.min(context.param(LIMIT), JSON_KEYS_MAX) : context.param(LIMIT),
+    from: context.param(CURSOR),
+    prefix: context.param(PREFIX),
+    values,
+    limit: PAGE_KEYS_MAX,
+    r: context.quorum(R),
+  });
+  const parts = partsOf(pages, values);
   // Fetch the first part before sending the headers, so that a failure can still set the status.
   const first = (await parts.next()).value;
   if (first === undefined) throw definite('INTERNAL', 'the scan returned no page');
@@ -104,33 +95,11 @@ interface Part {
   readonly cursor: Uint8Array | undefined;
 }
 
-/** Yields at least one part, and at most `limit` keys in total. */
-async function* partsOf(
-  { host, store }: { readonly host: GatewayHost; readonly store: ServiceSession },
-  limit: number,
-  request: ScanPageRequest,
-): AsyncGenerator<Part, undefined> {
-  let left = limit;
-  let { cursor } = request;
-  do {
-    const page = await store.scan({
-      ...request,
-      cursor,
-      limit: Math.max(PAGE_KEYS_MIN, Math.min(left, PAGE_KEYS_MAX)),
-    });
-    // Merging the results of diverged replicas can yield more keys than requested.
-    const entries = page.entries.slice(0, left);
-    const next = page.entries[left];
-    cursor = next === undefined ? page.cursor : cursorAt(host, storedKey(store.database, next.key));
-    left -= entries.length;
+async function* partsOf(pages: AsyncIterable<Page>, values: boolean): AsyncGenerator<Part, undefined> {
+  for await (const { entries, cursor } of pages) {
     const bytes = entries.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
-    yield { entries: entries.map((entry) => entryJson(entry, request.values)), bytes, cursor };
-  } while (cursor !== undefined && left > 0);
-}
-
-function cursorAt({ hasher }: GatewayHost, key: Uint8Array): Uint8Array {
-  hasher.hash(key);
-  return engineKey(slotOf(hasher.hi), key);
+    yield { entries: entries.map((entry) => entryJson(entry, values)), bytes, cursor };
+  }
 }
 
 async function* linesOf(

@@ -10,8 +10,7 @@ import { Glob } from '../../../base/glob.js';
 import { KEY_BYTES_MAX } from '../../../base/limits.js';
 import { SLOT_COUNT } from '../../../ring/slot.js';
 import { ResultMemory } from '../../../scheduling/memory/result-memory.js';
-import type { ScanPageRequest } from '../../../service/cluster.js';
-import { SLOT_BYTES, slotOfEngineKey } from '../../../storage/keyspace.js';
+import type { Page, ScanOptions } from '../../../service/scan/pages.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, keywordAt } from '../arguments.js';
 import type { Command } from '../catalog/command.js';
@@ -22,8 +21,7 @@ import { isPastEnd, keyPosition, parseCursor, slotAt, slotPosition } from './sca
 const COUNT_DEFAULT = 10;
 /** A slot is split by key hash only above this many keys, or above COUNT if that is larger. */
 const PART_KEYS_MIN = 1000;
-/** Bounds on the page size that SCAN requests from the store. */
-const PAGE_KEYS_MIN = 64;
+/** The largest page that SCAN requests from the store. */
 const PAGE_KEYS_MAX = 10_000;
 /** The page size for full iterations, such as KEYS and FLUSHALL. */
 const PAGE_KEYS = 1000;
@@ -156,20 +154,17 @@ async function readPart(
   type?: string,
 ): Promise<Part> {
   const { host } = context;
-  const limit = Math.min(Math.max(count, PAGE_KEYS_MIN), PAGE_KEYS_MAX);
   const found: Found[] = [];
-  let cursor: Uint8Array | undefined = slotCursor(slotAt(from));
-  let next = 0;
-  for (let pages = 1; ; pages++) {
-    const page = await keysOf(context, { cursor, prefix, limit }, type);
-    for (const key of page.keys) {
+  let pages = 0;
+  for await (const page of keyPages(context, { from: slotAt(from), prefix, limit: count })) {
+    pages++;
+    for (const key of keysOf(page, type)) {
       host.hasher.hash(storedKey(context.database, key));
       const position = keyPosition(host.hasher.hi, host.hasher.lo);
       if (position >= from) found.push({ key, position });
     }
-    cursor = page.cursor;
-    next = cursor === undefined ? 0 : slotPosition(slotOfEngineKey(cursor));
-    if (cursor === undefined) break;
+    if (page.nextSlot === undefined) break;
+    const next = slotPosition(page.nextSlot);
     // Omit the slot in which the page ends. A later call returns it whole.
     const whole = found.filter(({ position }) => position < next);
     const isAtPageLimit = next > from && pages >= PAGES_MAX;
@@ -177,7 +172,7 @@ async function readPart(
       return truncatePart(whole, from, next, count);
     }
   }
-  return truncatePart(found, from, next, count);
+  return truncatePart(found, from, 0, count);
 }
 
 /**
@@ -200,13 +195,6 @@ function truncatePart(found: Found[], from: number, next: number, count: number)
     keys: found.slice(0, kept).map(({ key }) => key),
     next: rest === undefined ? next : rest.position,
   };
-}
-
-function slotCursor(slot: number): Uint8Array {
-  const cursor = new Uint8Array(SLOT_BYTES);
-  cursor[0] = slot >>> 8;
-  cursor[1] = slot;
-  return cursor;
 }
 
 function keys(context: CommandContext, pattern: Uint8Array): Promise<Reply> {
@@ -233,36 +221,25 @@ async function collectKeys(
 }
 
 /** Includes keys whose records are corrupt on every replica, so that a client can find and delete them. */
-async function keysOf(
+function keysOf({ entries, unreadable }: Page, type?: string): Uint8Array[] {
+  const keys = entries.filter((entry) => type === undefined || entry.type === type).map(({ key }) => key);
+  return type === undefined ? [...keys, ...unreadable] : keys;
+}
+
+function keyPages(
   { session: { store } }: CommandContext,
-  range: Pick<ScanPageRequest, 'cursor' | 'prefix' | 'limit' | 'inAnyDatabase'>,
-  type?: string,
-): Promise<{ keys: Uint8Array[]; cursor: Uint8Array | undefined }> {
-  const request = {
-    ...range,
-    values: false,
-    r: store.r,
-    takesUnreadable: true,
-    finishesSlot: true,
-  };
-  const page = await store.scan(request);
-  const keys = page.entries
-    .filter((entry) => type === undefined || entry.type === type)
-    .map(({ key }) => key);
-  return { keys: type === undefined ? [...keys, ...page.unreadable] : keys, cursor: page.cursor };
+  options: Partial<ScanOptions>,
+): AsyncIterable<Page> {
+  const defaults = { prefix: NO_PREFIX, limit: PAGE_KEYS, values: false, r: store.r };
+  return store.scanPages({ ...defaults, takesUnreadable: true, finishesSlot: true, ...options });
 }
 
 /** Yields the keys of the connection's database, or with `inAnyDatabase` all stored keys, one page at a time. */
 export async function* eachPage(
   context: CommandContext,
-  { prefix = NO_PREFIX, inAnyDatabase = false }: { prefix?: Uint8Array; inAnyDatabase?: boolean } = {},
+  options: Partial<ScanOptions> = {},
 ): AsyncGenerator<Uint8Array[]> {
-  let cursor: Uint8Array | undefined;
-  do {
-    const page = await keysOf(context, { cursor, prefix, limit: PAGE_KEYS, inAnyDatabase });
-    yield page.keys;
-    cursor = page.cursor;
-  } while (cursor !== undefined);
+  for await (const page of keyPages(context, options)) yield keysOf(page);
 }
 
 async function randomKey(context: CommandContext): Promise<Reply> {
@@ -285,11 +262,10 @@ async function keysAnywhere(context: CommandContext, start: number): Promise<rea
   }
   const { slots } = counts;
   for (const slot of [...slots.filter((at) => at >= start), ...slots.filter((at) => at < start)]) {
-    let cursor: Uint8Array | undefined = slotCursor(slot);
-    while (cursor !== undefined && slotOfEngineKey(cursor) === slot) {
-      const page = await keysOf(context, { cursor, prefix: NO_PREFIX, limit: PAGE_KEYS });
-      if (page.keys.length > 0) return page.keys;
-      cursor = page.cursor;
+    for await (const page of keyPages(context, { from: slot })) {
+      const keys = keysOf(page);
+      if (keys.length > 0) return keys;
+      if (page.nextSlot !== slot) break;
     }
   }
   return [];

@@ -6,14 +6,15 @@
  * end of the page would tell whether any key has it.
  */
 
-import { compareBytes } from '../base/bytes.js';
-import { databaseOf, hasUserPrefix, isUnderPrefix, storedKey, userKey } from '../base/databases.js';
-import type { Slot } from '../ring/slot.js';
-import { engineKey, SLOT_BYTES, slotOfEngineKey } from '../storage/keyspace.js';
-import type { CallerAccess } from './access/caller-access.js';
-import { READ } from './access/key-access.js';
-import { SELECT } from './access/permission.js';
-import type { ScanPage, ScanPageRequest } from './cluster.js';
+import { compareBytes } from '../../base/bytes.js';
+import { databaseOf, hasUserPrefix, isUnderPrefix, storedKey, userKey } from '../../base/databases.js';
+import type { Slot } from '../../ring/slot.js';
+import { engineKey, slotOfEngineKey } from '../../storage/keyspace.js';
+import type { CallerAccess } from '../access/caller-access.js';
+import { READ } from '../access/key-access.js';
+import { SELECT } from '../access/permission.js';
+import type { ScanPage, ScanPageRequest } from '../cluster.js';
+import { slotCursor } from './cursor.js';
 
 export interface VisibleScan {
   readonly scan: (request: ScanPageRequest) => Promise<ScanPage>;
@@ -62,7 +63,7 @@ async function withSafeCursor(
   scan: VisibleScan['scan'],
   slotOf: VisibleScan['slotOf'],
 ): Promise<ScanPage> {
-  const from = request.cursor ?? new Uint8Array(SLOT_BYTES);
+  const from = request.cursor ?? slotCursor(0);
   for (let { cursor } = request; ; ) {
     const page = await scan({ ...request, cursor });
     cursor = page.cursor;
@@ -72,7 +73,7 @@ async function withSafeCursor(
     const positions: Uint8Array[] = lastKeys.map((key) =>
       Uint8Array.from([...engineKey(slotOf(key), key), 0]),
     );
-    positions.push(engineKey(slotOfEngineKey(cursor), new Uint8Array(0)));
+    positions.push(slotCursor(slotOfEngineKey(cursor)));
     const furthest = positions.reduce((a, b) => (compareBytes(a, b) >= 0 ? a : b));
     if (compareBytes(furthest, from) > 0) return { ...page, cursor: furthest };
   }
