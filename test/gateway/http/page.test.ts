@@ -1,18 +1,24 @@
-/** The route list in `cli/docs/http.md` matches the route table. To update the page, copy the list from the failure output. */
+/** The route lists in `cli/docs/http.md` match the route table. To update the page, copy a list from the failure output. */
 import t from 'tap';
 import { ROUTES } from '../../../src/gateway/http/routes/all.js';
+import { COMPATIBILITY_ROUTES } from '../../../src/gateway/http/routes/compatibility.js';
+import { SHORT_ROUTES } from '../../../src/gateway/http/routes/short.js';
 import { readPage } from '../../docs/pages.js';
 
-function list(): string {
-  const rows = ROUTES.map(({ method, path, parameters, summary }) => {
+const APPENDIX = [...SHORT_ROUTES, ...COMPATIBILITY_ROUTES];
+const LISTS = { routes: ROUTES.filter((route) => !APPENDIX.includes(route)), 'short routes': APPENDIX };
+
+function tableOf(routes: typeof ROUTES): string {
+  const rows = routes.map(({ method, path, parameters, summary }) => {
     const names = parameters.filter((each) => each.in === 'query').map(({ name }) => `\`${name}\``);
     return `| \`${method} ${path}\` | ${names.join(' ')} | ${summary} |`;
   });
   return ['| Route | Parameters | Description |', '|---|---|---|', ...rows].join('\n');
 }
 
-t.test('the page lists exactly the routes in the route table', async (t) => {
-  const page = readPage('cli/docs/http.md');
-  const [, listed] = /<!-- routes: [^>]*-->\n([\s\S]*?)\n?<!-- end of routes -->/.exec(page) ?? [];
-  t.equal(listed, list());
-});
+for (const [name, routes] of Object.entries(LISTS)) {
+  t.test(`the page lists exactly the ${name} in the route table`, async (t) => {
+    const list = new RegExp(`<!-- ${name}: [^>]*-->\n(.*?)\n<!-- end of ${name} -->`, 's');
+    t.equal(list.exec(readPage('cli/docs/http.md'))?.[1], tableOf(routes));
+  });
+}
