@@ -30,12 +30,12 @@ export class PrepareRound {
   readonly quorum = new PromiseQuorum();
   /** The newest record returned so far. Meaningless while `quorum.base` has time 0. */
   readonly base = new OwnRecord();
+  ballot: Version = NO_VERSION;
   readonly #request: Request;
   readonly #context: RequestContext;
   readonly #objections: Objections;
   readonly #onSize: (bytes: number) => void;
   readonly #states: number[] = [];
-  #ballot: Version = NO_VERSION;
   #legacy: LegacyCheck | undefined;
   #isReleased = false;
   /** A replica holds or has promised another version that is in the way. */
@@ -62,7 +62,8 @@ export class PrepareRound {
 
   /** Asks every live replica. The local replica may reply during the call. */
   start(ballot: Version, legacy: LegacyCheck | undefined): void {
-    this.#ballot = ballot;
+    legacy?.onBallot(this.#request.key, ballot, this.#request.owners);
+    this.ballot = ballot;
     this.#legacy = legacy;
     this.#isReleased = false;
     this.#askAll(NO_VERSION);
@@ -89,7 +90,7 @@ export class PrepareRound {
   release(): void {
     const request = this.#request;
     const { key } = request;
-    const ballot = this.#ballot;
+    const { ballot } = this;
     this.#isReleased = true;
     for (let i = 0; i < this.#states.length; i++) {
       const peer = request.owners[i]!;
@@ -139,8 +140,24 @@ export class PrepareRound {
     return this.quorum.decide(outstanding);
   }
 
-  hasPromised(replica: number): boolean {
-    return this.#states[replica] === GRANTED;
+  /**
+   * Answers the operations whose legacy ids show that they must not run.
+   * @param isDefinite no earlier proposal of the batch can have been seen.
+   * @returns false until the replicas have reported on the earlier attempts with those ids.
+   */
+  checkEarlierAttempts(isDefinite: boolean): boolean {
+    return (
+      this.#legacy?.resolve((i) => this.#states[i] === GRANTED, this.outstanding === 0, isDefinite) ?? true
+    );
+  }
+
+  /**
+   * Whether a reply that changes nothing, including a receipt or a refusal, needs no write. That takes a committed base, and
+   * owners that have caught up after a move. A new owner may have copied the base, and so make it look committed, while an
+   * unreachable previous owner holds a higher proposal that was computed without it. See `key-promises.ts`.
+   */
+  get canReplyFromBase(): boolean {
+    return this.quorum.isBaseCommitted && this.#legacy?.mustWrite !== true && !this.#request.isCatchingUp;
   }
 
   /** Replicas that may still promise this ballot. */
@@ -222,7 +239,7 @@ export class PrepareRound {
     this.#states[replica] = peer.isLive ? PENDING : DECLINED;
     if (!peer.isLive) return;
     const { sentBase } = this.quorum;
-    const ballot = this.#ballot;
+    const { ballot } = this;
     const base = sentBase.time === 0 ? undefined : this.base;
     if (peer.isSelf) {
       const { replica: local, localClient } = this.#context;
