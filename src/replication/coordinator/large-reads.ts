@@ -1,15 +1,5 @@
-/**
- * Reserves the memory of a large record before it is read. A read without a reservation waits outside the request table, and starts from
- * the beginning once it has one.
- *
- * The local replica knows a record's size. Otherwise the client's previous record predicts it, and a read that receives a larger one
- * either reserves the difference or discards the record and waits.
- */
-import type { KvError } from '../../base/errors.js';
-import type { Clock } from '../../ports/clock.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import type { MemoryAccount } from '../../scheduling/memory/account.js';
-import { overdueError } from '../../scheduling/memory/budget.js';
 import { UNRESERVED_BYTES_MAX } from '../../scheduling/memory/ledger.js';
 import type { Responder } from '../peer.js';
 
@@ -83,27 +73,6 @@ export interface WaitingRead {
   readonly account: MemoryAccount;
   readonly replyIndex: number;
   readonly bytes: number;
-}
-
-export interface ReadRestarter {
-  readonly clock: Clock;
-  /** Starts the read with its reservation, or returns the reason why it cannot. */
-  restart(read: WaitingRead, timeoutMs: number): KvError | undefined;
-  fail(read: WaitingRead, error: KvError): void;
-}
-
-export function waitForMemory(read: WaitingRead, { clock, restart, fail }: ReadRestarter): void {
-  const { account, bytes, replyIndex } = read;
-  const deadlineMs = account.waitsWithoutDeadline ? Number.POSITIVE_INFINITY : read.deadlineMs;
-  const onGranted = (): void => {
-    const timeoutMs = Math.min(deadlineMs - clock.monotonicMs(), read.deadlineMs - read.startMs);
-    const problem = timeoutMs > 0 ? restart(read, timeoutMs) : overdueError();
-    if (problem === undefined) return;
-    account.release('loading', bytes);
-    fail(read, problem);
-  };
-  const onRefused = (error: KvError): void => fail(read, error);
-  account.wait({ kind: 'loading', bytes, replyIndex, deadlineMs, isWrite: false, onGranted, onRefused });
 }
 
 /** Whether a record in the cache may become a reply in this turn. */

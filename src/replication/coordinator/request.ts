@@ -89,6 +89,9 @@ export interface RequestContext {
 
 const NO_OWNERS: readonly ReplicaPeer[] = [];
 
+/** Finished requests kept for reuse, per kind. */
+export const POOL_MAX = 4096;
+
 const RESEND_MS_MAX = 200;
 
 export const CLOCK_AHEAD =

@@ -1,0 +1,91 @@
+/**
+ * Decides whether a request may start. It refuses one whose quorum exceeds the replica count, that would exceed the node's
+ * limits, or that could not finish in time ({@link LoadLimit}), and all of them on a node that is leaving or stopping.
+ */
+import { definite, type KvError, stoppingError } from '../../base/errors.js';
+import { REQUEST_TIMEOUT_MS_DEFAULT, REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
+import { isSystemKey } from '../../base/system-keys.js';
+import { membershipProblem } from '../../membership/availability.js';
+import type { KeyRef } from '../../ring/key-ref.js';
+import { slotOf } from '../../ring/slot.js';
+import type { Responder } from '../peer.js';
+import type { LoadLimit } from './load-limit.js';
+import { type RequestContext, refuse } from './request.js';
+import type { OperationCounts } from './request-meter.js';
+
+const OVERLOADED = 'this node is overloaded; try again after a pause';
+
+/** The state of the coordinator that admission depends on. */
+interface Occupancy {
+  readonly isRetired: boolean;
+  readonly isFull: boolean;
+  readonly inFlight: number;
+}
+
+export class Admission {
+  isDraining = false;
+  readonly #context: RequestContext;
+  readonly #node: Occupancy;
+
+  constructor(context: RequestContext, node: Occupancy) {
+    this.#context = context;
+    this.#node = node;
+  }
+
+  /** @returns false after answering a request that cannot start. */
+  canBegin(
+    key: KeyRef,
+    quorum: number,
+    operation: OperationCounts | undefined,
+    responder: Responder,
+    token: number,
+  ): boolean {
+    const problem = this.problemWith(key, quorum);
+    if (problem === undefined) return true;
+    if (operation !== undefined) this.#context.meter.onError(operation, responder.origin, problem.code, true);
+    refuse(responder, token, problem);
+    return false;
+  }
+
+  /** The reason why a request cannot start, if any. */
+  problemWith(key: KeyRef, quorum: number): KvError | undefined {
+    const { placement } = this.#context;
+    const problem = membershipProblem(placement);
+    if (problem !== undefined) return problem;
+    if (this.#node.isRetired)
+      return definite('NOT_A_MEMBER', 'this node is leaving the cluster; use another node');
+    if (this.isDraining) return stoppingError();
+    const replicas = placement.owners(slotOf(key.hashHi)).length;
+    if (quorum > replicas) {
+      const message = `a quorum of ${quorum} cannot be reached: keys have ${replicas} replicas in this cluster`;
+      return definite('QUORUM_UNAVAILABLE', message);
+    }
+    if (!this.#node.isFull || isNeverShed(key)) return undefined;
+    const message = `this node has ${this.#node.inFlight} requests in flight; try again after a pause`;
+    return definite('BUSY', message);
+  }
+
+  /** Under overload most requests end here, so this allocates no error object. */
+  admitUnderLoad(
+    load: LoadLimit,
+    timeoutMs: number,
+    operation: OperationCounts | undefined,
+    responder: Responder,
+    token: number,
+  ): boolean {
+    const { clock, waitedMs } = this.#context;
+    if (load.admits(clock.monotonicMs(), timeoutMs, waitedMs)) return true;
+    if (operation !== undefined) this.#context.meter.onError(operation, responder.origin, 'BUSY', true);
+    responder.onError(token, 'BUSY', OVERLOADED, true);
+    return false;
+  }
+}
+
+export function boundedTimeout(timeoutMs: number): number {
+  return timeoutMs === 0 ? REQUEST_TIMEOUT_MS_DEFAULT : Math.min(timeoutMs, REQUEST_TIMEOUT_MS_MAX);
+}
+
+/** Otherwise a user that overloads a node would keep it from learning that the user is revoked. Such requests are few. */
+export function isNeverShed({ bytes, start, length }: KeyRef): boolean {
+  return isSystemKey(bytes, start, length);
+}
