@@ -3,7 +3,8 @@
  * compare-and-set. A version identifies exactly one value, so a successful write is based on the value that was read.
  */
 import { isCollection, type Value } from '../../src/collections/collection.js';
-import { applyOperation, type Operation, type ResultOf } from '../../src/ops/table.js';
+import { evaluate } from '../../src/ops/evaluate.js';
+import type { Operation, ResultOf } from '../../src/ops/table.js';
 import { NO_VERSION, type Version } from '../../src/version/version.js';
 import type { CliClient, RequestOptions, SetOptions } from '../client.js';
 import type { Session } from '../session.js';
@@ -68,7 +69,7 @@ class VersionedOperations implements AtomicOperations {
     options: RequestOptions | undefined,
   ): Promise<ResultOf<O>> {
     const found = { ...(await this.#entry(key, options)), version: this.#version ?? NO_VERSION };
-    const { next, result } = applyOperation(operation, found, this.#wallMs());
+    const { next, result } = evaluate(operation, found, this.#wallMs());
     if (next?.value !== undefined)
       await this.#store(key, next.value, {
         ...options,

@@ -6,9 +6,9 @@
 import { copyBytes, latin1 } from '../base/bytes.js';
 import { definite, type ErrorCode, KvError, messageOf, stackOf } from '../base/errors.js';
 import type { Origin } from '../base/origin.js';
+import { evaluate } from '../ops/evaluate.js';
 import type { FoundKey, KeyState } from '../ops/key-view.js';
-import { encodedBytesMax } from '../ops/sequence.js';
-import { applyOperation, type Operation, type ResultOf } from '../ops/table.js';
+import type { Operation, ResultOf } from '../ops/table.js';
 import type { Clock } from '../ports/clock.js';
 import type { Log } from '../ports/log.js';
 import type { AtomicOperation } from '../replication/atomic/operation.js';
@@ -204,9 +204,7 @@ class AtomicStep implements AtomicOperation {
 
   apply(found: FoundKey, nowMs: number): KeyState | undefined {
     try {
-      const { next, result } = applyOperation(this.#operation, found, nowMs);
-      // The results of a sequence are all encoded before the first is freed.
-      this.#callbacks.memory?.cover(encodedBytesMax(result) * (this.#operation.op === 'sequence' ? 2 : 1));
+      const { next, result } = evaluate(this.#operation, found, nowMs, this.#callbacks.memory);
       this.#result = result;
       return next;
     } catch (error) {

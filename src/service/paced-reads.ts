@@ -8,9 +8,9 @@
 import { latin1 } from '../base/bytes.js';
 import type { Origin } from '../base/origin.js';
 import { copyValue } from '../collections/collection.js';
+import { evaluate } from '../ops/evaluate.js';
 import { type FoundKey, foundByRead } from '../ops/key-view.js';
-import { encodedBytesMax } from '../ops/sequence.js';
-import { applyOperation, type Operation, type ResultOf } from '../ops/table.js';
+import type { Operation, ResultOf } from '../ops/table.js';
 import type { Clock } from '../ports/clock.js';
 import type { Responder } from '../replication/peer.js';
 import { PromiseResponder } from '../replication/promise-responder.js';
@@ -100,8 +100,7 @@ function runnerOf<O extends Operation>(
 ): (found: FoundKey) => Executed<ResultOf<O>> {
   return (found) => {
     if ((found.value?.length ?? 0) > UNRESERVED_BYTES_MAX) memory.coverLikeEarlier();
-    const { result } = applyOperation(operation, found, nowMs);
-    memory.cover(encodedBytesMax(result));
+    const { result } = evaluate(operation, found, nowMs, memory);
     return { result, version: found.version };
   };
 }

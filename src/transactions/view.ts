@@ -5,10 +5,11 @@ import { storedKey } from '../base/databases.js';
 import { definite, type KvError, requireKvError } from '../base/errors.js';
 import { TRANSACTION_KEYS_MAX } from '../base/limits.js';
 import { currentMeter, spend, spendOnCopy } from '../base/work-meter.js';
+import { evaluate } from '../ops/evaluate.js';
 import { requireValueSize } from '../ops/fields.js';
 import { ABSENT, copiedBytesOf, type FoundKey, type KeyState, UNKNOWN_VERSION } from '../ops/key-view.js';
-import { encodedBytesMax, SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED } from '../ops/sequence.js';
-import { accessOf, applyOperation, type Operation, type ResultOf } from '../ops/table.js';
+import { SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED } from '../ops/sequence.js';
+import { accessOf, type Operation, type ResultOf } from '../ops/table.js';
 import { NO_VERSION } from '../version/version.js';
 import type { Writes } from './transaction-record.js';
 
@@ -48,6 +49,7 @@ export class TransactionView {
   readonly #options: ViewOptions;
   readonly #written = new Map<string, FoundKey>();
   readonly #undoLog: [key: string, before: FoundKey | undefined][] = [];
+  readonly #results = { cover: (bytes: number) => this.charge(bytes) };
   #copiedBytes = 0;
   #keptBytes = 0;
   #resultBytes = 0;
@@ -77,8 +79,7 @@ export class TransactionView {
     if (accessOf(operation) === 'write') this.#requireWritable();
     const name = latin1(stored);
     const found = this.#stateOf(name);
-    const { next, result } = applyOperation(operation, found, this.nowMs);
-    this.charge(encodedBytesMax(result));
+    const { next, result } = evaluate(operation, found, this.nowMs, this.#results);
     if (next !== undefined) this.#write(name, next);
     return result;
   }

@@ -6,8 +6,9 @@
 import { definite } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_DEFAULT } from '../../base/limits.js';
 import { isCollection, type Value } from '../../collections/collection.js';
+import { evaluate } from '../../ops/evaluate.js';
 import { type Condition, pairOf } from '../../ops/keys.js';
-import { applyOperation, type Operation } from '../../ops/table.js';
+import type { Operation } from '../../ops/table.js';
 import type { ServiceSession } from '../../service/session.js';
 import { NO_VERSION, type Version } from '../../version/version.js';
 import { conditionFailed, isSatisfied, type Precondition, preconditionOf } from './condition.js';
@@ -70,7 +71,7 @@ export class KeyWriter {
     return this.#readAndWriteIf(precondition, async (condition, entry) => {
       const expiryMs = entry?.expiry ?? 0;
       const found = { value: entry?.value, expiryMs, version: entry?.version ?? NO_VERSION };
-      const sum = applyOperation(addition, found, this.#context.host.clock.wallMs()).result.value;
+      const sum = evaluate(addition, found, this.#context.host.clock.wallMs()).result.value;
       const version = await this.#trySet(Buffer.from(sum), expiryMs, condition);
       return version === undefined ? undefined : sum;
     });
