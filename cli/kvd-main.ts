@@ -1,4 +1,6 @@
 /** One run of kvd, from arguments to exit code. `kvd` runs one node; `kvd dev` runs a local cluster. */
+
+import { OPTION_SPECS, type OptionSpec } from '../src/options/table.js';
 import type { Clock } from '../src/ports/clock.js';
 import type { Access } from './access.js';
 import {
@@ -17,13 +19,7 @@ import { type IsPortFree, PORT_MAX } from './dev/ports.js';
 import type { Programs } from './dev/programs.js';
 import { readConfigFile } from './node/config-file.js';
 import { ignoredOptions } from './node/ignored-options.js';
-import {
-  OPTION_SPECS,
-  type OptionKey,
-  type OptionSources,
-  type OptionSpec,
-  resolveNodeOptions,
-} from './node/node-options.js';
+import { type OptionSources, resolveNodeOptions } from './node/node-options.js';
 import { type NodeProcess, runNode } from './node/run-node.js';
 import type { Serve } from './node/server.js';
 import { viewError, writeError } from './output/error-view.js';
@@ -49,28 +45,26 @@ export interface DaemonWorld {
 
 export type DevQueries = Pick<DevWorld, 'fetchMembers' | 'fetchStatuses' | 'fetchOwners' | 'connectLoad'>;
 
-type NodeFlags = Partial<Record<OptionKey, string | true>> & {
+type OptionFlags = OptionSources['commandLine'];
+
+type NodeFlags = OptionFlags & {
   readonly config?: string;
   readonly exitWithParent?: true;
 };
 
-interface DevFlags {
+interface DevFlags extends OptionFlags {
   readonly nodes?: number;
   readonly basePort: number;
   readonly data: string;
   readonly verbose?: true;
   readonly secure?: true;
   readonly load?: true;
-  readonly fsync?: string;
-  readonly storage?: string;
-  readonly replicas?: string;
-  readonly holdFeatureLevel?: true;
 }
 
 const EXIT_FAILED = 1;
 const NODES_DEFAULT = 5;
 /** The node options that `kvd dev` forwards to every node. */
-const FORWARDED_OPTIONS = ['replicas', 'fsync', 'storage', 'holdFeatureLevel'] as const;
+const FORWARDED_OPTIONS = OPTION_SPECS.filter(({ isForDev }) => isForDev);
 
 const EPILOGUE = `
 Every option can also be set in the environment (--read-quorum as QUORAL_READ_QUORUM) or in the JSON file given
@@ -114,11 +108,11 @@ export async function runKvd(args: readonly string[], world: DaemonWorld): Promi
 
 function addNodeCommand(program: Command, start: (flags: NodeFlags) => Promise<void>): void {
   for (const spec of OPTION_SPECS) {
-    const { description, fallback } = spec;
+    const { help, fallback } = spec;
     const hidesDefault =
       fallback === undefined || fallback === '' || fallback === false || Array.isArray(fallback);
     const suffix = hidesDefault ? '' : ` (default: ${fallback})`;
-    program.option(syntaxOf(spec), `${description}${suffix}`);
+    program.option(syntaxOf(spec), `${help}${suffix}`);
   }
   program.option('--config <file>', 'read options from this JSON file');
   program.addOption(new Option(EXIT_WITH_PARENT_FLAG).hideHelp());
@@ -156,10 +150,7 @@ function addDevCommand(
     .option('--load', 'send a gentle load to keys that start with "demo:"')
     .option('--secure', 'require TLS and a password; creates the files in the data directory')
     .option('--verbose', 'show all log output');
-  for (const key of FORWARDED_OPTIONS) {
-    const spec = specOf(key);
-    dev.option(syntaxOf(spec), spec.description);
-  }
+  for (const spec of FORWARDED_OPTIONS) dev.option(syntaxOf(spec), spec.help);
   // Hide the single-node options, which do not apply here.
   dev.configureHelp({ showGlobalOptions: false });
   dev.action(async (own: DevFlags) => {
@@ -186,9 +177,9 @@ function devOptions(flags: DevFlags, nodes: number): DevOptions {
   const { basePort, data, verbose = false, load = false } = flags;
   if (basePort + nodes - 1 > PORT_MAX)
     throw new UsageError(`base port ${basePort} is too high for ${nodes} nodes`);
-  const given = FORWARDED_OPTIONS.flatMap((key) => {
+  const given = FORWARDED_OPTIONS.flatMap(({ key, flag }) => {
     const value = flags[key];
-    return value === undefined ? [] : [{ key, value, flag: specOf(key).flag }];
+    return value === undefined ? [] : [{ key, value, flag }];
   });
   // Validate here, so that an error is printed once instead of by every child.
   const commandLine = { name: 'n1', ...Object.fromEntries(given.map(({ key, value }) => [key, value])) };
@@ -255,8 +246,4 @@ async function devWorld(
 
 function syntaxOf({ flag, placeholder }: OptionSpec): string {
   return placeholder === undefined ? flag : `${flag} <${placeholder}>`;
-}
-
-function specOf(key: OptionKey): (typeof OPTION_SPECS)[number] {
-  return OPTION_SPECS.find((spec) => spec.key === key)!;
 }

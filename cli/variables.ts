@@ -1,5 +1,5 @@
 /** Finds `QUORAL_*` environment variables that no program reads, and suggests the name that was probably meant. */
-import { OPTION_SPECS } from './node/node-options.js';
+import { OPTION_SPECS } from '../src/options/table.js';
 import { closestName } from './text/closest-name.js';
 
 const PREFIX = 'QUORAL_';

@@ -5,7 +5,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { isServing, replicationProblems } from '../../src/monitoring/cluster-health.js';
 import { listOf, text } from '../../src/monitoring/status-fields.js';
-import type { ServerOptions } from '../../src/server/server-options.js';
+import type { ServerOptions } from '../../src/options/table.js';
 import type { StatusMap } from '../client.js';
 import { hasFiles } from './data-directory.js';
 import { handleOf } from './handle.js';

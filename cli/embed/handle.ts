@@ -1,5 +1,5 @@
 /** Builds the part of the returned object that a node and a cluster have in common. */
-import type { ServerOptions } from '../../src/server/server-options.js';
+import type { ServerOptions } from '../../src/options/table.js';
 import type { Embedded } from './types.js';
 
 /** @param shutDown is called at most once. */

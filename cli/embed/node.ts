@@ -1,6 +1,7 @@
 /** Starts one embedded node, alone or as part of a cluster. */
+
+import type { ServerOptions } from '../../src/options/table.js';
 import { serveEmbedded } from '../../src/server/index.js';
-import type { ServerOptions } from '../../src/server/server-options.js';
 import type { StatusMap } from '../client.js';
 import { CONSOLE_FOLDER } from '../console-folder.js';
 import { DataDirectory } from './data-directory.js';

@@ -7,9 +7,9 @@ import { readdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { inspect } from 'node:util';
 import { definite, messageOf } from '../../src/base/errors.js';
-import type { ServerOptions } from '../../src/server/server-options.js';
+import { OPTION_KEYS, OPTION_SPECS, type ServerOptions } from '../../src/options/table.js';
 import { highestNode } from '../dev/absent-members.js';
-import { OPTION_SPECS, resolveNodeOptions } from '../node/node-options.js';
+import { resolveNodeOptions } from '../node/node-options.js';
 import type { StartupOptions } from './startup.js';
 import type { ClusterOptions, DaemonOptions, ManagedOption, NodeOptions, StartOptions } from './types.js';
 
@@ -19,7 +19,6 @@ const TIMEOUT_MS_MAX = 2 ** 31 - 1;
 const NODES_DEFAULT = 3;
 const NODES_MAX = 50;
 
-const DAEMON_KEYS = OPTION_SPECS.map(({ key }) => key);
 const START_KEYS: readonly (keyof StartOptions)[] = ['onLog', 'startTimeoutMs'];
 const MANAGED: Readonly<Record<ManagedOption, true>> = {
   name: true,
@@ -27,7 +26,7 @@ const MANAGED: Readonly<Record<ManagedOption, true>> = {
   join: true,
   bootstrapExpect: true,
 };
-const MEMBER_KEYS = DAEMON_KEYS.filter((key) => !(key in MANAGED));
+const MEMBER_KEYS = OPTION_KEYS.filter((key) => !(key in MANAGED));
 const PATH_KEYS = OPTION_SPECS.filter(
   ({ placeholder }) => placeholder === 'file' || placeholder === 'dir',
 ).map(({ key }) => key);
@@ -35,7 +34,7 @@ const PATH_KEYS = OPTION_SPECS.filter(
 /** @throws KvError `BAD_REQUEST` */
 export function planNode(options: NodeOptions): StartupOptions & { readonly node: ServerOptions } {
   const source = 'the options of startNode';
-  const { onLog, startTimeoutMs, ...given } = checked(options, [...DAEMON_KEYS, ...START_KEYS], source);
+  const { onLog, startTimeoutMs, ...given } = checked(options, [...OPTION_KEYS, ...START_KEYS], source);
   const isInMemory = given.data === undefined;
   const name = isInMemory ? `node-${randomBytes(4).toString('hex')}` : 'n1';
   const node = serverOptions({ name, ...given }, source);

@@ -1,9 +1,7 @@
 /** The public types of `quoral/server`. This file may import only types that the package contains. */
 import '../../src/client/async-dispose.js';
+import type { GivenOptions } from '../../src/options/table.js';
 import type { LogLevel } from '../../src/ports/log.js';
-import type { ServerOptions } from '../../src/server/server-options.js';
-
-type Optional<T> = { readonly [K in keyof T]?: T[K] | undefined };
 
 /** A line of a node's log, with the fields that `kvd` prints. */
 export interface LogEntry {
@@ -17,18 +15,13 @@ export interface LogEntry {
 }
 
 /** The options of `kvd`, named as in its configuration file. */
-export interface DaemonOptions
-  extends Optional<Omit<ServerOptions, 'name' | 'listen' | 'data' | 'maxMemory' | 'maxCollectionSize'>> {
+export interface DaemonOptions extends GivenOptions {
   /** Unique in the cluster, and permanent. By default random in memory, and `n1` in a directory. */
   readonly name?: string | undefined;
   /** `host:port`; by default `127.0.0.1:0`, where port 0 means a free port. */
   readonly listen?: string | undefined;
   /** The data directory, created if missing. Without it, the data is kept in memory. */
   readonly data?: string | undefined;
-  /** A limit for the whole process: bytes, a size such as `'2GiB'`, `'off'`, or `'auto'` for the container's limit. */
-  readonly maxMemory?: number | string | undefined;
-  /** The largest size of a hash, set, sorted set or list: bytes, or a size such as `'1MiB'`. 8 MiB by default. */
-  readonly maxCollectionSize?: number | string | undefined;
 }
 
 /** The options that `kvd` does not have. */

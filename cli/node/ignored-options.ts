@@ -4,8 +4,9 @@
  */
 import { type ClusterConfig, memberNamed, quorumOf } from '../../src/membership/cluster-config.js';
 import { FEATURE_LEVEL_MAX, featureLevelOf } from '../../src/membership/feature-level.js';
+import { OPTION_SPECS, type OptionKey } from '../../src/options/table.js';
 import { shellWord } from '../text/shell-word.js';
-import { OPTION_SPECS, type OptionKey, type OptionSources } from './node-options.js';
+import type { OptionSources } from './node-options.js';
 import type { NodeOptions } from './server.js';
 
 /** One warning for each option that was given and has no effect. Defaults are not compared: nobody asked for them. */

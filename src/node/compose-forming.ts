@@ -26,7 +26,7 @@ const FORM_TIMEOUT_MS = 5000;
 /** @throws KvError `BAD_REQUEST` if `--join` does not match `--bootstrap-expect`. */
 export function composeForming({ node, member, links, stopSignal, formerPeers }: FormingContext): Forming {
   const { options, ports } = node;
-  const problem = founderListProblem(options.bootstrapExpect ?? 0, options.join);
+  const problem = founderListProblem(options.bootstrapExpect, options.join);
   if (problem !== undefined) throw definite('BAD_REQUEST', problem);
   // The requests of a round are in flight together, and a stop must cancel them all.
   const cancels = new Map<object, () => void>();

@@ -127,7 +127,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
   const auth = new PeerAuth({
     crypto: ports.crypto,
     credentials: ports.credentials ?? NO_CREDENTIALS,
-    isOptional: options.authOptional === true,
+    isOptional: options.authOptional,
     identity: () => state.identity,
   });
   const agreement = new Agreement({ name, state, members: peers, clock, random, log });

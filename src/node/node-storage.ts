@@ -52,7 +52,7 @@ export async function openStorage(
   const { fsync } = options;
   const committer = new GroupCommitter({ engine, clock, fsync, log, onStateChange });
   const notes = metaStorage(engine, committer);
-  const { forkCluster = '' } = options;
+  const { forkCluster } = options;
   const original = forkCluster === '' ? undefined : configToFork(notes, forkCluster);
   const { identity, isNew } = await loadIdentity(
     notes,

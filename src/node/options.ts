@@ -1,53 +1,30 @@
-/** The options of a node. `kvd` fills them in from its command line, environment and configuration file. */
-
-import type { MultiKeyMode, PipelineMode } from '../gateway/redis/modes.js';
+/** The options of a node: those of `options/table.ts`, the values that `server/serve.ts` derives, and limits that tests lower. */
+import type { ServerOptions } from '../options/table.js';
 import type { WorkLimits } from '../scheduling/work-budget.js';
 import type { WatchLimits } from '../service/watch/limits.js';
-import type { FsyncPolicy } from '../storage/group-committer.js';
 
-export interface NodeOptions {
-  /** Unique in the cluster and permanent, because placement depends on it. */
-  readonly name: string;
-  /** `host:port` to listen on. */
-  readonly listen: string;
-  /** The `host:port` at which peers and clients reach the node; `listen` if empty or absent. */
-  readonly advertise?: string;
+/** The node gets these in other units, or resolved. */
+type Converted =
+  | 'founderWait'
+  | 'tombstoneGrace'
+  | 'autoRemoveAfter'
+  | 'cacheMb'
+  | 'maxMemory'
+  | 'maxCollectionSize'
+  | 'storage';
+
+export interface NodeOptions extends Omit<ServerOptions, Converted> {
   /** The HTTP `host:port` to advertise to the other members; empty or absent without HTTP. */
   readonly httpAddress?: string;
-  /** Seed addresses, tried in turn. If empty, the node bootstraps a new cluster. A member uses them only to find the others after its address has changed. */
-  readonly join: readonly string[];
-  /** The number of nodes in `join`, if they form a cluster together when none of them is in one; 0 (the default) otherwise. */
-  readonly bootstrapExpect?: number;
   /**
    * How long a node without data or seeds waits for members of an existing cluster before it bootstraps one; 2000 by
    * default.
    */
   readonly founderWaitMs?: number;
-  /** Turns a copy of a data directory into a member of the separate cluster of this name; empty or absent for none. */
-  readonly forkCluster?: string;
-  /** Starts although an earlier run lost its identity to another process; false by default. */
-  readonly reclaimIdentity?: boolean;
-  /** Relative capacity; 0 holds no data and coordinates only. */
-  readonly weight: number;
-  /** Failure domain. */
-  readonly zone: string;
-  /** N, R and W of a cluster that this node bootstraps. For R and W, 0 means a majority. */
-  readonly replicas: number;
-  readonly readQuorum: number;
-  readonly writeQuorum: number;
-  /**
-   * When an acknowledged write is fsynced:
-   * - `always`: before the acknowledgement. Survives power loss on all replicas, and costs one disk flush per batch.
-   * - `everysec`: once a second. Survives kill -9, and through replication the power loss of one machine.
-   * - `never`: when the operating system decides.
-   */
-  readonly fsync: FsyncPolicy;
   /** The minimum age of a tombstone before GC. Must exceed the time that any message is in flight. */
   readonly tombstoneGraceMs: number;
   /** Force-remove a member that has been dead for this long; 0 (the default) disables it. */
   readonly autoRemoveAfterMs?: number;
-  /** Keeps the cluster at its current feature level, so that the nodes can be rolled back; false by default. */
-  readonly holdFeatureLevel?: boolean;
   /** The largest encoded size to which a command may grow a collection; 8 MiB by default. */
   readonly collectionBytesMax?: number | undefined;
   /** The highest feature level that the node supports; `FEATURE_LEVEL_MAX` by default. Tests lower it to model an older version. */
@@ -71,16 +48,8 @@ export interface NodeOptions {
   readonly workLimits?: Partial<WorkLimits> | undefined;
   /** The maximum number of client connections; 10,000 by default. Members have a reserve on top of it. */
   readonly clientsMax?: number;
-  /** The initial pipeline ordering mode of Redis connections; `fenced` by default. */
-  readonly redisPipeline?: PipelineMode;
-  /** Whether MSET and DEL on several keys are atomic on new Redis connections; `independent` by default. */
-  readonly redisMultikey?: MultiKeyMode;
-  /** Also accepts peers and clients that present no credentials, for a rolling switch; false by default. */
-  readonly authOptional?: boolean;
   /** Whether the node listens on an address other than loopback, for the status; false by default. */
   readonly isExposed?: boolean;
-  /** Serves `/metrics` without a login; false by default. */
-  readonly publicMetrics?: boolean;
   /** The size of the record cache; 0 disables it. */
   readonly cacheBytes: number;
   /** Near this much memory, the node shrinks its cache and then refuses new keys; 0 (the default) for no limit. */

@@ -1,10 +1,15 @@
 /** Turns `--max-memory` into the limit of a node. */
+
+import type { ServerOptions } from '../options/table.js';
 import { containerMemoryLimit } from '../os/container-memory.js';
 import type { Log } from '../ports/log.js';
-import type { MaxMemory } from './server-options.js';
 
 /** Returns 0 for no limit. */
-export function memoryLimit(maxMemory: MaxMemory, log: Log, containerBytes = containerMemoryLimit()): number {
+export function memoryLimit(
+  maxMemory: ServerOptions['maxMemory'],
+  log: Log,
+  containerBytes = containerMemoryLimit(),
+): number {
   if (maxMemory === 'auto') {
     if (containerBytes !== undefined)
       log.info("using the container's memory limit", { bytes: containerBytes });

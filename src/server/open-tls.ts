@@ -1,11 +1,13 @@
 /** Checks the `--tls-*` options, and opens the files that they name. */
 import { definite } from '../base/errors.js';
+import type { OptionKey, ServerOptions } from '../options/table.js';
 import { openFilesMax } from '../os/open-files.js';
 import { splitAddress } from '../os/tcp-network.js';
 import { TlsFiles } from '../os/tls-files.js';
 import type { Clock } from '../ports/clock.js';
 import type { Log } from '../ports/log.js';
-import type { TlsOptions } from './security-options.js';
+
+type TlsOptions = Pick<ServerOptions, Extract<OptionKey, `tls${string}`>>;
 
 /** Unfinished handshakes come on top of the connection limit, so they get only a small share of the open-file limit. */
 const HANDSHAKES_SHARE = 1 / 16;

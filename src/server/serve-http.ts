@@ -4,20 +4,15 @@
  */
 import type { HttpHost } from '../gateway/http/context.js';
 import { HttpGateway } from '../gateway/http/gateway.js';
+import type { OptionKey, ServerOptions } from '../options/table.js';
 import { consoleFilesIn } from '../os/console-folder.js';
 import { listenHttp } from '../os/node-http.js';
 import { splitAddress } from '../os/tcp-network.js';
 import type { TlsAcceptor } from '../os/tls/acceptor.js';
 import type { Log } from '../ports/log.js';
 
-export interface HttpSettings {
-  readonly listen: string;
-  readonly advertise: string;
-  /** The `host:port` to listen on; empty disables HTTP. */
-  readonly http: string;
-  readonly httpAdvertise: readonly string[];
-  /** Seconds before an idle connection is closed. */
-  readonly httpKeepAlive: number;
+export interface HttpSettings
+  extends Pick<ServerOptions, 'listen' | 'advertise' | Extract<OptionKey, `http${string}`>> {
   /** The folder with the built files of the web console. */
   readonly consoleFolder?: string;
 }

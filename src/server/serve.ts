@@ -6,6 +6,7 @@ import { SOFTWARE } from '../base/software.js';
 import { addressProblem, type ClusterConfig, nameProblem } from '../membership/cluster-config.js';
 import { QuoralNode } from '../node/node.js';
 import { securityStatus } from '../node/status/security-status.js';
+import type { ServerOptions } from '../options/table.js';
 import { bootId } from '../os/boot-id.js';
 import { COUNTER_DIRECTORY, CommitCounterFiles } from '../os/commit-counter-files.js';
 import { consoleLog } from '../os/console-log.js';
@@ -31,7 +32,6 @@ import { memoryLimit } from './memory-limit.js';
 import { openEngine } from './open-engine.js';
 import { openTls } from './open-tls.js';
 import { type HttpSettings, httpAddressOf, serveHttp } from './serve-http.js';
-import type { ServerOptions } from './server-options.js';
 
 /** The user's options, and what only the calling program knows about its installation. */
 export type ServeOptions = ServerOptions & Pick<HttpSettings, 'consoleFolder'>;

@@ -1,12 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { test } from 'tap';
 import { readConfigFile } from '../../cli/node/config-file.js';
-import {
-  OPTION_SPECS,
-  type OptionKey,
-  type OptionSources,
-  resolveNodeOptions,
-} from '../../cli/node/node-options.js';
+import { type OptionSources, resolveNodeOptions } from '../../cli/node/node-options.js';
+import { OPTION_SPECS, type OptionKey } from '../../src/options/table.js';
 
 function resolve(sources: Partial<OptionSources> & { content?: unknown }) {
   const { content, commandLine = {}, environment = {} } = sources;

@@ -2,8 +2,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { OPTION_SPECS } from '../../cli/node/node-options.js';
 import { variableWarnings } from '../../cli/variables.js';
+import { OPTION_SPECS } from '../../src/options/table.js';
 import { projectRoot } from '../support/project-root.js';
 import { kvcli } from './kvcli-run.js';
 

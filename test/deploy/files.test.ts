@@ -2,7 +2,7 @@
 import t from 'tap';
 import { parse } from 'yaml';
 import { credentials } from '../../cli/deploy/node-setup.js';
-import { OPTION_SPECS } from '../../cli/node/node-options.js';
+import { OPTION_SPECS } from '../../src/options/table.js';
 import { kvcli } from '../cli/kvcli-run.js';
 import {
   composeLaunches,

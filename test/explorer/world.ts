@@ -4,6 +4,7 @@
  * every request with its answer, and what the disks hold.
  */
 import type { NodeOptions } from '../../src/node/options.js';
+import { defaultOptions } from '../../src/options/table.js';
 import type { FsyncPolicy } from '../../src/storage/group-committer.js';
 import { NO_VERSION } from '../../src/version/version.js';
 import { writeBody } from '../../src/wire/body.js';
@@ -420,14 +421,9 @@ export function nodeOptions(
   { fsync, graceMs, isLevelHeld }: Pick<WorldOptions, 'fsync' | 'graceMs' | 'isLevelHeld'>,
 ): NodeOptions {
   return {
-    name,
+    ...defaultOptions(name),
     listen: addressOf(name),
     join: names.filter((other) => other !== name).map(addressOf),
-    weight: 1,
-    zone: '',
-    replicas: 3,
-    readQuorum: 0,
-    writeQuorum: 0,
     fsync,
     tombstoneGraceMs: graceMs,
     holdFeatureLevel: isLevelHeld,

@@ -5,6 +5,7 @@
  */
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import type { NodeOptions } from '../../src/node/options.js';
+import { defaultOptions } from '../../src/options/table.js';
 import { type Credentials, NO_CREDENTIALS } from '../../src/ports/credentials.js';
 import type { Log, LogFields } from '../../src/ports/log.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
@@ -100,15 +101,9 @@ export class Cluster {
   add(name: string, overrides: Partial<NodeOptions> = {}): void {
     const first = this.names[0];
     const options: NodeOptions = {
-      name,
+      ...defaultOptions(name),
       listen: addressOf(name),
       join: first === undefined ? [] : [addressOf(first)],
-      weight: 1,
-      zone: '',
-      replicas: 3,
-      readQuorum: 0,
-      writeQuorum: 0,
-      fsync: 'everysec',
       tombstoneGraceMs: 60_000,
       cacheBytes: 1024 * 1024,
       storage: 'virtual',

@@ -26,6 +26,7 @@ const LAYERS: Readonly<Record<string, number>> = {
   scripting: 3,
   replication: 4,
   monitoring: 4,
+  options: 4,
   transactions: 5,
   service: 5,
   gateway: 6,

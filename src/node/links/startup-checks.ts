@@ -29,7 +29,7 @@ export async function checkStoredMembership(
   { options, config, address, engine, committer }: StoredMembership,
   ports: OneShotPorts,
 ): Promise<void> {
-  const { name, join, reclaimIdentity = false } = options;
+  const { name, join, reclaimIdentity } = options;
   const { clusterId } = config;
   const ringAt = (at: Address, expected = ''): Promise<Body> =>
     requestOnce(
@@ -73,6 +73,6 @@ export function requireReachable(address: Address): void {
 }
 
 /** Whether the node advertises an address that it does not bind. Only binding proves that no other process has it. */
-export function isIndirect({ advertise = '', listen }: NodeOptions): boolean {
+export function isIndirect({ advertise, listen }: NodeOptions): boolean {
   return advertise !== '' && advertise !== listen;
 }

@@ -6,7 +6,7 @@ import type { PeerLink } from '../links/peer-link.js';
 import type { NodeOptions } from '../options.js';
 
 export function securityStatus(
-  { authOptional = false, isExposed = false }: Pick<NodeOptions, 'authOptional' | 'isExposed'>,
+  { authOptional = false, isExposed = false }: Partial<Pick<NodeOptions, 'authOptional' | 'isExposed'>>,
   { clusterSecrets, passwords }: Credentials = NO_CREDENTIALS,
   links: Iterable<PeerLink> = [],
   countAnonymous: () => number = () => 0,
