@@ -34,7 +34,7 @@ const found = (path: string, line: string) =>
 
 const importOf = (specifier: string) => `import { x } from '${specifier}';`;
 
-t.test('imports that go down are fine', async (t) => {
+t.test('imports from lower layers pass', async (t) => {
   const fine: [path: string, specifier: string][] = [
     ['src/ports/network.ts', '../base/errors.js'],
     ['src/wire/frame.ts', './outbox.js'],
@@ -61,7 +61,7 @@ t.test('imports that go down are fine', async (t) => {
     t.strictSame(found(path, importOf(specifier)), [], `${path} ← ${specifier}`);
 });
 
-t.test('imports that go up, aside or outside are found', async (t) => {
+t.test('imports from higher layers, siblings or outside are reported', async (t) => {
   const wrong: [path: string, specifier: string, message: RegExp][] = [
     ['src/base/bytes.ts', '../ports/clock.js', /layer 0.*layer 1/],
     ['src/wire/frame.ts', '../membership/cluster-config.js', /layer 2.*layer 3/],
@@ -173,7 +173,7 @@ t.test('what only looks like a banned global is fine', async (t) => {
   for (const line of fine) t.strictSame(found('src/wire/x.ts', line), [], line);
 });
 
-t.test('habits', async (t) => {
+t.test('banned constructs are reported', async (t) => {
   const bad: [line: string, message: RegExp][] = [
     ['export default class {}', /default export/],
     ['export { x as default };', /default export/],
@@ -376,7 +376,7 @@ t.test('import cycles are reported with their files', async (t) => {
   }
 });
 
-t.test('what is code, and what is not', async (t) => {
+t.test('code is distinguished from comments and strings', async (t) => {
   const cases: [raw: string, code: string, bare: string][] = [
     [`a // b\nc`, 'a     \nc', 'a     \nc'],
     [`a /* b */ c`, 'a         c', 'a         c'],

@@ -24,7 +24,7 @@ t.test('a seed continues an earlier sum', async () => {
   );
 });
 
-t.test('different seeds never give one sum, so a record moved to another key is found', async () => {
+t.test('different seeds give different checksums, so a record under another key is detected', async () => {
   const u32 = () => fc.integer({ min: 0, max: 0xffffffff });
   fc.assert(
     fc.property(
@@ -36,7 +36,7 @@ t.test('different seeds never give one sum, so a record moved to another key is 
   );
 });
 
-t.test('few and many bytes sum up as in zlib, wherever they lie', async () => {
+t.test('short and long inputs have the checksum of zlib at any offset', async () => {
   const bytes = fc.uint8Array({ minLength: 1, maxLength: 600 });
   fc.assert(
     fc.property(bytes, fc.nat(600), fc.nat(600), fc.nat(0xffffffff), (whole, one, other, seed) => {

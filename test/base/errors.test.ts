@@ -14,7 +14,7 @@ t.test('without a cause there is no cause property', async (t) => {
   t.notOk('cause' in new KvError('BUSY', 'later', { definite: true }));
 });
 
-t.test('definite and indefinite say which they are', async (t) => {
+t.test('definite and indefinite set the definite flag', async (t) => {
   const cause = new Error('x');
   t.matchStrict(definite('BUSY', 'later', cause), { code: 'BUSY', message: 'later', definite: true, cause });
   t.matchStrict(indefinite('QUORUM_TIMEOUT', 'late', cause), {

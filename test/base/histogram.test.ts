@@ -8,7 +8,7 @@ function boundOf(milliseconds: number): number | undefined {
   return histogram.cumulative(0, Number.POSITIVE_INFINITY).find(([, count]) => count === 1)?.[0];
 }
 
-t.test('a time is in the cell whose bound it does not exceed', async (t) => {
+t.test('a duration goes into the first bucket whose bound covers it', async (t) => {
   const cases: [milliseconds: number, boundMs: number | undefined][] = [
     [0, 0.001],
     [0.001, 0.001],
@@ -26,7 +26,7 @@ t.test('a time is in the cell whose bound it does not exceed', async (t) => {
   for (const [milliseconds, boundMs] of cases) t.equal(boundOf(milliseconds), boundMs, `${milliseconds} ms`);
 });
 
-t.test('no bound is more than a quarter above the times in its cell', async (t) => {
+t.test('a bucket bound is at most a quarter above its durations', async (t) => {
   for (let ms = 0.004; ms < LONGEST_MS; ms *= 1.01) {
     const boundMs = boundOf(ms)!;
     if (boundMs < ms || boundMs > ms * 1.25 + 0.001) t.fail(`${ms} ms is in the cell up to ${boundMs}`);
@@ -34,7 +34,7 @@ t.test('no bound is more than a quarter above the times in its cell', async (t) 
   t.pass('at any length');
 });
 
-t.test('it counts and adds up, and tells a part of its cells', async (t) => {
+t.test('a histogram reports its count, sum and cumulative buckets', async (t) => {
   const histogram = new Histogram();
   for (const ms of [1, 2, 3, 1000, 1e6]) histogram.record(ms);
   t.strictSame([histogram.count, histogram.sumMs], [5, 1_001_006]);

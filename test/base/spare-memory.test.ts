@@ -3,15 +3,15 @@ import { recycleMemory, takeMemory } from '../../src/base/spare-memory.js';
 
 const KIB = 1024;
 
-t.test('what was given back is taken again, once', async (t) => {
+t.test('released memory is reused once', async (t) => {
   const memory = takeMemory(300 * KIB);
   t.ok(memory.length >= 300 * KIB);
   recycleMemory(memory);
   t.equal(takeMemory(290 * KIB), memory, 'a little less fits too');
-  t.not(takeMemory(290 * KIB), memory, 'somebody else has it');
+  t.not(takeMemory(290 * KIB), memory, 'it is in use');
 });
 
-t.test('nobody gets less than was asked for, nor very much more', async (t) => {
+t.test('an allocation is at least the requested size, and not much larger', async (t) => {
   const memory = takeMemory(1024 * KIB);
   recycleMemory(memory);
   t.ok(takeMemory(1025 * KIB).length >= 1025 * KIB);
@@ -19,7 +19,7 @@ t.test('nobody gets less than was asked for, nor very much more', async (t) => {
   t.equal(takeMemory(1024 * KIB), memory);
 });
 
-t.test('small arrays are made anew, and not too much is kept', async (t) => {
+t.test('small arrays are not pooled, and the pool is bounded', async (t) => {
   const small = takeMemory(100);
   recycleMemory(small);
   t.strictSame([small.length, takeMemory(100) === small], [100, false]);

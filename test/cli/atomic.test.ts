@@ -14,7 +14,7 @@ function withKeys(keys: Record<string, string | Uint8Array>): FakeClient {
   return client;
 }
 
-test('what is answered, as text and as JSON, and the exit code', async (t) => {
+test('each operation has the expected text, JSON and exit code', async (t) => {
   const cases: [args: string[], exitCode: number, text: string, json: object][] = [
     [['incr', 'n'], 0, '8\n', { key: 'n', value: '8' }],
     [['incr', 'n', '+5'], 0, '12\n', { key: 'n', value: '12' }],
@@ -74,9 +74,9 @@ test('what is answered, as text and as JSON, and the exit code', async (t) => {
       [exitCode, text, []],
       args.join(' '),
     );
-    const told = await kvcli([...args, '--json'], { client: withKeys({ n: '7', word: 'Ada' }) });
-    t.equal(told.exitCode, exitCode);
-    t.matchStrict(told.output.json, [json], args.join(' '));
+    const asJson = await kvcli([...args, '--json'], { client: withKeys({ n: '7', word: 'Ada' }) });
+    t.equal(asJson.exitCode, exitCode);
+    t.matchStrict(asJson.output.json, [json], args.join(' '));
   }
 });
 
@@ -169,7 +169,7 @@ test('an indeterminate atomic operation advises reading the key before a retry',
   t.matchStrict((await kvcli(['incr', 'n'], { client })).output.notes, [/\(did not happen\); retry shortly/]);
 });
 
-test('--version of kvcli itself, and words of Redis, stay what they were', async (t) => {
+test('the global --version and Redis options keep their meaning', async (t) => {
   t.matchStrict((await kvcli(['--version'])).output.text, /^\d+\.\d+\.\d+\n$/);
   t.matchStrict((await kvcli(['set', 'k', 'v', '--version'])).output.text, /^\d+\.\d+\.\d+\n$/);
   const client = withKeys({ k: 'v' });
@@ -185,7 +185,7 @@ test('--version of kvcli itself, and words of Redis, stay what they were', async
   t.strictSame(network.commands.at(-1), ['expire', 'k', '60', 'NX']);
 });
 
-test('on real nodes', async (t) => {
+test('atomic operations work on real nodes', async (t) => {
   const cluster = await Cluster.formed();
   const run = async (...args: string[]) => {
     const { exitCode, text, notes } = await kvcliOn(cluster, 'b', ...args);

@@ -139,7 +139,7 @@ t.test('a rebalance can be paused, throttled and resumed', async (t) => {
   t.equal(await members(cluster, 'a'), 'a1 c1 d1');
 });
 
-t.test('a move says how far it is in slots and bytes, how fast it goes, and how long it takes', async (t) => {
+t.test('a move reports its slots, bytes, rate and remaining time', async (t) => {
   const cluster = await filled(['a', 'b', 'c', 'd']);
   await kvcli(cluster, 'a', 'cluster', 'throttle', '1kB/s');
   await kvcli(cluster, 'a', 'cluster', 'leave', 'b');
@@ -166,7 +166,7 @@ t.test('a move says how far it is in slots and bytes, how fast it goes, and how 
   t.strictSame(await look(), { moves: null, wishes: [] });
 });
 
-t.test('dead members are found, and given up', async (t) => {
+t.test('remove --dead finds and removes the dead members', async (t) => {
   const cluster = await filled(['a', 'b', 'c', 'd']);
   t.matchStrict((await kvcli(cluster, 'a', 'cluster', 'remove', '--dead')).notes, [/no member is dead/]);
   cluster.crash('d');
@@ -213,7 +213,7 @@ t.test('an invalid change is rejected with advice and leaves the epoch unchanged
   t.equal((await cluster.status('a')).epoch, epoch);
 });
 
-t.test('fewer members than replicas only when it is meant', async (t) => {
+t.test('leaving fewer members than replicas needs --force', async (t) => {
   const cluster = await filled(['a', 'b', 'c']);
   const { exitCode, notes } = await kvcli(cluster, 'a', 'cluster', 'leave', 'c');
   t.equal(exitCode, 2);

@@ -39,7 +39,7 @@ test('a child: its lines, its environment, its end at SIGTERM', async (t) => {
   t.strictSame(logs, ['no join 5'], 'whom it joins is ours to say, its cache is not');
 });
 
-test('a child that does not obey is killed', async (t) => {
+test('a child that ignores SIGTERM is killed', async (t) => {
   const { child } = await start('stubborn');
   child.kill('SIGTERM');
   child.kill('SIGKILL');
@@ -47,7 +47,7 @@ test('a child that does not obey is killed', async (t) => {
   child.kill('SIGKILL');
 });
 
-test('the last words of a child come before its end', async (t) => {
+test('the last output of a child arrives before its exit', async (t) => {
   const { child, logs } = await start('dying');
   t.strictSame(await child.exited, { code: 3, signal: null });
   t.equal(logs.at(-1), 'the very last');
@@ -66,7 +66,7 @@ test('a child ends when its parent is killed', async (t) => {
   t.equal(isAlive(pid), false);
 });
 
-test('ports that are free, and one that is not', async (t) => {
+test('free and taken ports are distinguished', async (t) => {
   const server = createServer();
   const port = await new Promise<number>((resolve) => {
     server.listen(0, '127.0.0.1', () => resolve((server.address() as { port: number }).port));

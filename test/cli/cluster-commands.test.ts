@@ -160,7 +160,7 @@ test('members', async (t) => {
   t.equal((await kvcli(['members', '--json'], { client: cluster() })).output.json.length, 3);
 });
 
-test('ring: configuration, and what each member carries', async (t) => {
+test('ring shows the configuration and the share of each member', async (t) => {
   const { output, exitCode } = await kvcli(['ring'], { client: cluster() });
   t.equal(exitCode, 0);
   t.equal(
@@ -217,7 +217,7 @@ test('colour does not shift columns', async (t) => {
   t.equal(plain, 'A      B\nx      1\n漢字  22\n');
 });
 
-test('a table that is too wide leaves out what matters least, and never the rest', async (t) => {
+test('a table that is too wide drops only its least important columns', async (t) => {
   const columns = [
     { title: 'NAME' },
     { title: 'INC', dropOrder: 2 },

@@ -183,7 +183,7 @@ test('scan: prefix, values, limit', async (t) => {
   t.equal(client.calls.at(-1)?.options.pageSize, 1000);
 });
 
-test('scan ends quietly when nobody reads any more', async (t) => {
+test('scan ends quietly when its reader closes the pipe', async (t) => {
   const output = new MemoryOutput();
   output.writesMax = 1;
   const { exitCode } = await kvcli(['scan'], { client: withKeys({ a: '1', b: '2', c: '3' }), output });

@@ -158,7 +158,7 @@ test('a first node without data joins those that have some', async (t) => {
   );
 });
 
-test('who has left the cluster is not joined', async (t) => {
+test('a former member is not used as a seed', async (t) => {
   const endFirst = (child: FakeChild) => (child.name === 'n1' ? child.end({ code: 3 }) : child.serve());
   const joins = async (existing: string[]) => {
     const { children } = dev({}, endFirst, existing);
@@ -304,7 +304,7 @@ test('a node that dies is reported with its restart command', async (t) => {
   t.equal(children.length, 3, 'it is not started again');
   process.send('SIGINT');
   t.equal(await exitCode, 0);
-  t.strictSame(children[0]!.signals, [], 'its pid may belong to somebody else by now');
+  t.strictSame(children[0]!.signals, [], 'its pid may belong to another process by now');
 });
 
 test('kvd dev exits 1 when the last node has died', async (t) => {
@@ -354,7 +354,7 @@ test('Ctrl-C while they start stops what has been started', async (t) => {
   );
 });
 
-test('the welcome waits until every slot has its replicas, or says that it has not', async (t) => {
+test('the banner waits until every slot has its replicas, or warns', async (t) => {
   const members = [{ weight: 1 }, { weight: 0, goal: { weight: 1 } }];
   const cases: [pollsNeeded: number, notes: string[]][] = [
     [5, []],
@@ -384,7 +384,7 @@ test('nodes with data get the addresses of all the others, in case the ports hav
   );
 });
 
-test('nodes that never find each other are not said to serve', async (t) => {
+test('nodes that never connect are not reported as serving', async (t) => {
   const members = [
     { name: 'n1', state: 'self' },
     { name: 'n2', state: 'faulty' },
@@ -502,7 +502,7 @@ test('log lines: warnings always, changes of state once the cluster is up, all w
   await verbose.exitCode;
 });
 
-test('log lines that are no log lines are shown as they are', async (t) => {
+test('output that is not a log entry is shown unchanged', async (t) => {
   t.matchStrict(readLogLine('{"level":"error","msg":"x","err":{"code":5}}'), {
     text: 'ERROR x err={"code":5}',
     isImportant: true,

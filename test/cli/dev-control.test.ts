@@ -6,14 +6,14 @@ import { type AddResult, listenForAdd, requestAdd } from '../../cli/dev/control.
 const PORT = 100_000 + process.pid;
 const NODE: AddResult = { name: 'n6', address: '127.0.0.1:7405', pid: 1, data: 'data/n6' };
 
-t.test('a node is asked for, one at a time or several', async (t) => {
-  t.equal(await requestAdd(PORT), undefined, 'nobody is there');
+t.test('concurrent add requests each get a reply, and none without a listener', async (t) => {
+  t.equal(await requestAdd(PORT), undefined, 'no listener');
   const server = await listenForAdd(PORT, async () => NODE);
   t.teardown(() => server.close());
   t.strictSame(await Promise.all([requestAdd(PORT), requestAdd(PORT)]), [NODE, NODE]);
 });
 
-t.test('what an earlier one has left behind is in nobody’s way', async (t) => {
+t.test('a new control listener replaces an earlier one', async (t) => {
   const first = await listenForAdd(PORT + 1, async () => ({ problem: 'the first' }));
   t.teardown(() => first.close());
   const second = await listenForAdd(PORT + 1, async () => ({ problem: 'the second' }));

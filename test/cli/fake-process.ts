@@ -26,7 +26,7 @@ export class FakeProcess implements NodeProcess {
     this.exits.push(code);
   }
 
-  /** Whether anybody listened; if not, a real process would have died of it. */
+  /** Whether a handler was installed; if not, a real process would have died of it. */
   send(signal: NodeJS.Signals): boolean {
     return this.#events.emit(signal);
   }

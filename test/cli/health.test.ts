@@ -60,11 +60,11 @@ test('health --wait retries until all members serve, even if no node responds at
   const served = await kvcli(['health', '--wait'], { client });
   t.strictSame([served.exitCode, served.output.text], [0, '3 of 3 members serving\n']);
   t.equal(client.clock.monotonicMs(), 3000);
-  const nobody = { client: cluster(), connectError: definite('CONNECT_FAILED', 'cannot connect') };
-  const failed = await kvcli(['health', '--wait', '2s'], nobody);
+  const unreachable = { client: cluster(), connectError: definite('CONNECT_FAILED', 'cannot connect') };
+  const failed = await kvcli(['health', '--wait', '2s'], unreachable);
   t.equal(failed.exitCode, 2);
   t.matchStrict(failed.output.notes, [/^kvcli: CONNECT_FAILED: cannot connect to 127\.0\.0\.1:7400/]);
-  t.equal(nobody.client.clock.monotonicMs(), 2000);
+  t.equal(unreachable.client.clock.monotonicMs(), 2000);
 });
 
 test('health fails while serving members still lack their replicas', async (t) => {

@@ -119,7 +119,7 @@ test('a record is retried after definite and indefinite errors, with its absolut
   t.equal(client.peek('lost')?.expiresAtMs, LATER);
 });
 
-test('attempts are bounded, and errors that would come again are not tried again', async (t) => {
+test('attempts are bounded, and permanent errors are not retried', async (t) => {
   const client = new FakeClient(new AutoClock());
   client.writeFault = (key) => {
     if (key === 'never') return { error: indefinite('QUORUM_TIMEOUT', '1 of 2 acks'), isApplied: false };
@@ -138,7 +138,7 @@ test('attempts are bounded, and errors that would come again are not tried again
   ]);
 });
 
-test('what is under way is bounded by --concurrency, and -w and --timeout reach each write', async (t) => {
+test('--concurrency bounds the writes in flight, and -w and --timeout reach each', async (t) => {
   const input = Array.from({ length: 300 }, (_, i) => `{"key":"k${i}","value":"v"}\n`).join('');
   const args = ['import', '-', '--concurrency', '7', '-w', '3', '--timeout', '2s'];
   const { client, exitCode } = await kvcli(args, { input });
@@ -190,7 +190,7 @@ test('import does not give up while some records can be stored', async (t) => {
   t.matchStrict(output.json, [{ lines: 2000, stored: 200, failed: 1800, stopped: null }]);
 });
 
-test('an interrupted import ends in good order and says where', async (t) => {
+test('an interrupted import stops cleanly, and reports its position', async (t) => {
   const interrupt = new AbortController();
   const client = new FakeClient(new AutoClock());
   client.writeFault = (key) => {
@@ -241,11 +241,11 @@ test('export follows a symbolic link', async (t) => {
   t.matchStrict(readFileSync(`${dir}/real.ndjson`, 'utf8'), /"key":"key:0"/);
 });
 
-test('export writes into what is no regular file, and does not replace it', async (t) => {
+test('export writes into a special file without replacing it', async (t) => {
   // A pipe of our own stands for all of them: a failure of this test must not cost the machine a device.
   const path = `${t.testdir({})}/pipe`;
   execFileSync('mkfifo', [path]);
-  // Open both ways: so nobody waits for the other end.
+  // Open both ways: so neither end blocks on the other.
   const pipe = openSync(path, constants.O_RDWR | constants.O_NONBLOCK);
   t.teardown(() => closeSync(pipe));
   t.equal((await kvcli(['export', path], { client: filled(1) })).exitCode, 0);
@@ -272,7 +272,7 @@ test('an interrupted export leaves no file', async (t) => {
   t.strictSame(readdirSync(dir), []);
 });
 
-test('export ends quietly when nobody reads any more', async (t) => {
+test('export ends quietly when its reader closes the pipe', async (t) => {
   const output = new MemoryOutput();
   output.writesMax = 0;
   const { exitCode } = await kvcli(['export'], { client: filled(3), output });

@@ -21,7 +21,7 @@ async function contents({ client }: RunResult): Promise<Record<string, string>> 
   return found;
 }
 
-test('files that are read, whatever they are', async (t) => {
+test('every supported format is detected and imported', async (t) => {
   const cases: [what: string, input: string | Uint8Array, expected: object, ...args: string[]][] = [
     ['JSON lines', LINES, BOTH],
     ['of Windows PowerShell', utf16(LINES.replaceAll('\n', '\r\n')), BOTH],

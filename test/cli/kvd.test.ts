@@ -108,7 +108,7 @@ test('kvd dev warns of an unknown variable', async (t) => {
   t.matchStrict(output.notes[0], /QUORAL_FSYNCH is ignored; did you mean QUORAL_FSYNC\?/);
 });
 
-test('signals that mean nothing here end nothing', async (t) => {
+test('unused signals are ignored', async (t) => {
   const { exitCode, process, node } = kvd(['--name', 'n1']);
   await turns();
   for (const signal of ['SIGHUP', 'SIGUSR1', 'SIGUSR2'] as const) t.ok(process.send(signal), signal);
@@ -118,7 +118,7 @@ test('signals that mean nothing here end nothing', async (t) => {
   t.equal(await exitCode, 0);
 });
 
-test('a second signal ends it at once, but not the echo of the first', async (t) => {
+test('a second signal ends the node at once, unless it repeats the first immediately', async (t) => {
   const { exitCode, process, node, clock } = kvd(['--name', 'n1']);
   await turns();
   let release = () => {};
@@ -143,7 +143,7 @@ test('a signal before it serves ends it at once', async (t) => {
   t.strictSame(process.exits, [143]);
 });
 
-test('a node that fails is told, with exit code 1; one that ends by itself is done', async (t) => {
+test('a failed node reports its error and exits 1, and one that stops by itself exits 0', async (t) => {
   const failing = kvd(['--name', 'n1']);
   await turns();
   failing.node.end(definite('STORAGE_FAILED', 'no space left on device'));
@@ -155,7 +155,7 @@ test('a node that fails is told, with exit code 1; one that ends by itself is do
   t.equal(await ending.exitCode, 0);
 });
 
-test('a node that is a member no more says so, with an exit code of its own', async (t) => {
+test('a removed node reports that, with its own exit code', async (t) => {
   const removed = definite('REMOVED', 'this node was removed from its cluster');
   const running = kvd(['--name', 'n1']);
   await turns();

@@ -65,7 +65,7 @@ t.test('repair of one slot; a second one is refused; a peer that is down is name
   t.matchStrict(part.text, /partially repaired: 4,096 slots compared with a in .*\n.*\n {2}! c is down/);
 });
 
-t.test('status shows a dead node, the hints for it, and all well again', async (t) => {
+t.test('status shows a dead node and its hints until it returns', async (t) => {
   const cluster = await Cluster.formed();
   const before = await kvcli(cluster, 'a', 'status');
   t.matchStrict(before.text, /^a at a:7400 is serving\ncluster /, before.text);
@@ -100,7 +100,7 @@ t.test('a node that is still joining has a status and a log level, and refuses t
   await cluster.until(starting);
 });
 
-t.test('a node that has lost its disk says that it is syncing, until it is not', async (t) => {
+t.test('a node that lost its disk reports syncing until it has recovered', async (t) => {
   const cluster = await Cluster.formed();
   await writeAll(cluster, keysOf(300));
   cluster.crash('c');
@@ -126,7 +126,7 @@ t.test('the log level of running nodes is shown and set', async (t) => {
   t.equal((await kvcli(cluster, 'c', 'log-level')).text, 'c  error\n');
 });
 
-t.test('commands of Redis, which any node answers', async (t) => {
+t.test('any node serves Redis commands from kvcli', async (t) => {
   const cluster = await Cluster.formed();
   const set = await kvcli(cluster, 'a', 'redis', 'SET', 'k', 'héllo');
   t.strictSame([set.exitCode, set.text], [0, 'OK\n']);

@@ -175,7 +175,7 @@ test('members --watch redraws in place on a terminal', async (t) => {
   t.matchStrict(second, /^as seen by n1 at 00:00:01 UTC/);
 });
 
-test('members --watch: what is no time', async (t) => {
+test('members --watch rejects an invalid interval', async (t) => {
   for (const time of ['0', 'soon', '10ms']) {
     const { exitCode, output } = await kvcli(['members', '--watch', time]);
     t.equal(exitCode, 2, time);
@@ -210,7 +210,7 @@ test('repair: a summary, and 0 only when everything was compared', async (t) => 
   t.equal(json.exitCode, 2);
 });
 
-test('repair: whatever is missing makes it partial', async (t) => {
+test('repair: any omission makes the result partial', async (t) => {
   const nodes = new Nodes();
   const { client } = nodes;
   for (const what of [{ missing: ['n3'] }, { problems: ['n2: no answer'] }, { slotsFailed: 1 }]) {

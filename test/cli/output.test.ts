@@ -37,7 +37,7 @@ t.test('output to a file fails if the last write is cut short', async (t) => {
   t.matchStrict(String(stderr), /^kvcli: cannot write standard output: /);
 });
 
-t.test('a reader that has seen enough is none', async (t) => {
+t.test('kvcli exits 0 when its reader closes the pipe early', async (t) => {
   const { status, stdout } = spawnSync(
     'sh',
     ['-c', `{ "${process.execPath}" "${KVCLI}" --help; echo "exit $?" >&2; } 2>&1 >/dev/null | head -1`],

@@ -250,7 +250,7 @@ test('a terminal: prompts with the node, completes, leaves at Ctrl-D', async (t)
   await ended;
 });
 
-test('a terminal: a word in another case is replaced by the one that is meant', async (t) => {
+test('a terminal: completion corrects the case of a word', async (t) => {
   const { ended, input, shown, ran } = typing(async () => DONE);
   await until(() => shown().includes('n1> '));
   input.write('redis cli');

@@ -1,4 +1,4 @@
-/** What people type who know other tools, and bytes that are no text. */
+/** Input in the style of other tools, and binary data. */
 import { test } from 'tap';
 import { AutoClock } from './auto-clock.js';
 import { FakeClient } from './fake-client.js';
@@ -68,7 +68,7 @@ test('piped commands are bytes', async (t) => {
   t.equal(String((await kvcli([], { input: ofWindows })).client.peek('k')?.value), 'é');
 });
 
-test('shells are told what can follow', async (t) => {
+test('shell completion lists the possible next arguments', async (t) => {
   const dir = t.testdir({ 'my file.json': '', folder: { 'a.csv': '' } });
   const cases: [line: string, ...hits: string[]][] = [
     ['kvcli st', 'status'],

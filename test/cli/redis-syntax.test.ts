@@ -4,7 +4,7 @@ import { hintOf, namesText, redisCommands } from '../../cli/redis/command-docs.j
 import { syntaxOf } from '../../cli/redis/syntax.js';
 import type { ArgumentDoc, Command } from '../../src/gateway/redis/catalog/command.js';
 
-/** A command of which only what matters here is told. */
+/** A command with only the fields that matter here. */
 function command(name: string, parts: Partial<Command> = {}): Command {
   return {
     name,
@@ -55,7 +55,7 @@ t.test('the syntax of a command, by its arguments', async (t) => {
   t.equal(syntaxOf(command('get', { arguments: [KEY] }), command('object')), 'OBJECT GET key');
 });
 
-t.test('without arguments in the table, their number is told', async (t) => {
+t.test('a command without declared arguments shows its arity', async (t) => {
   t.equal(syntaxOf(command('x', { arity: 1 })), 'X');
   t.equal(syntaxOf(command('x', { arity: 3 })), 'X arg arg');
   t.equal(syntaxOf(command('x', { arity: -2 })), 'X arg [arg …]');
@@ -104,7 +104,7 @@ t.test('every command has a syntax that is balanced, and begins with its name', 
   }
 });
 
-t.test('the names in lines, of which none is too long', async (t) => {
+t.test('command names are wrapped to the line width', async (t) => {
   const commands = await redisCommands();
   const text = namesText(commands);
   t.strictSame(text.trim().split(/\s+/), commands.map(({ name }) => name.toUpperCase()).sort());

@@ -74,7 +74,7 @@ t.test('every type of reply', async (t) => {
   }
 });
 
-t.test('ten items and more stand in a column', async (t) => {
+t.test('the indexes of ten or more items are aligned', async (t) => {
   const text = replyText(reply(`*2\r\n:0\r\n*10\r\n${':1\r\n'.repeat(9)}*2\r\n:1\r\n:2\r\n`));
   const rows = text.split('\n');
   t.equal(rows[1], '2)  1) (integer) 1');
@@ -83,7 +83,7 @@ t.test('ten items and more stand in a column', async (t) => {
   t.equal(rows[11], '       2) (integer) 2');
 });
 
-t.test('bytes that are no text: escaped, as they are, and as base64', async (t) => {
+t.test('binary data is printed escaped, raw or as base64', async (t) => {
   const binary = reply('$3\r\n\0\xff"\r\n');
   t.equal(replyText(binary), '"\\x00\\xff\\""');
   t.strictSame([...replyBytes(binary)], [0, 255, 0x22, 0x0a]);
@@ -93,7 +93,7 @@ t.test('bytes that are no text: escaped, as they are, and as base64', async (t) 
   t.strictSame(Object.entries(replyJson(reply('%1\r\n+__proto__\r\n:1\r\n')) as object), [['__proto__', 1]]);
 });
 
-t.test('nothing that could harm reaches a terminal', async (t) => {
+t.test('control characters never reach a terminal', async (t) => {
   const evil = '\x1b[2J\x9b';
   for (const bytes of [`+${evil}\r\n`, `-${evil}\r\n`, `$5\r\n${evil}\r\n`, `=9\r\ntxt:${evil}\r\n`]) {
     t.notMatch(replyText(reply(bytes)), /\p{Cc}/u, JSON.stringify(bytes));

@@ -19,7 +19,7 @@ async function run(
 
 const OK: Script = () => '+OK\r\n';
 
-t.test('the words are sent as they are', async (t) => {
+t.test('arguments are sent unchanged', async (t) => {
   const cases: [args: string[], asked: string[]][] = [
     [['redis', 'PING'], ['PING']],
     [
@@ -92,7 +92,7 @@ t.test('at a terminal, redirected, as JSON; exit codes', async (t) => {
   t.strictSame([...binary.bytes], [0, 255, 10, 10]);
 });
 
-t.test('text in lines is shown so', async (t) => {
+t.test('replies of INFO and CLIENT LIST are printed as lines', async (t) => {
   const script: Script = () => '$12\r\n# Server\r\na:\r\n';
   for (const words of [['INFO'], ['info', 'server'], ['Client', 'List']]) {
     t.equal((await run(script, ['redis', ...words], { isTerminal: true })).text, '# Server\na:\n');
@@ -100,7 +100,7 @@ t.test('text in lines is shown so', async (t) => {
   t.equal((await run(script, ['redis', 'GET', 'INFO'], { isTerminal: true })).text, '"# Server\\r\\na:"\n');
 });
 
-t.test('an error that leaves open what happened says so', async (t) => {
+t.test('an indeterminate error is marked as such', async (t) => {
   const script: Script = () => '-QUORUM_TIMEOUT 1 of 2 acks; it may have happened\r\n';
   const { notes, exitCode } = await run(script, ['redis', '--json', 'SET', 'k', 'v']);
   t.equal(exitCode, 2);
@@ -108,7 +108,7 @@ t.test('an error that leaves open what happened says so', async (t) => {
   t.strictSame([error.code, error.definite], ['QUORUM_TIMEOUT', false]);
 });
 
-t.test('wrong arguments: how the command is written', async (t) => {
+t.test('wrong arguments print the syntax of the command', async (t) => {
   const script: Script = (words) => `-ERR wrong number of arguments for '${words[0]}' command\r\n`;
   const set = await run(script, ['redis', 'set', 'k']);
   t.equal(set.exitCode, 2);
@@ -159,7 +159,7 @@ t.test('invalid usage is rejected before anything is sent', async (t) => {
   }
 });
 
-t.test('version 3, and quorums, are agreed on before the command', async (t) => {
+t.test('RESP3 and quorums are set before the command', async (t) => {
   t.strictSame((await run(OK, ['redis', '--resp3', 'GET', 'k'])).network.commands, [
     ['HELLO', '3'],
     ['GET', 'k'],
@@ -177,7 +177,7 @@ t.test('version 3, and quorums, are agreed on before the command', async (t) => 
   t.strictSame([old.exitCode, old.notes, old.asked], [2, ['(error) NOPROTO unsupported'], []]);
 });
 
-t.test('the first host that answers', async (t) => {
+t.test('the command goes to the first host that responds', async (t) => {
   const network = new FakeRedis(OK);
   network.refusing.add('a:1');
   network.silent.add('b:1');
@@ -246,7 +246,7 @@ t.test('a node that keeps sending: its first reply, and what it pushed before', 
   t.strictSame([subscribed.exitCode, subscribed.text], [0, 'a\nb\n1\n']);
 });
 
-t.test('interrupted', async (t) => {
+t.test('an interrupt ends the command', async (t) => {
   const interrupt = new AbortController();
   const script: Script = () => {
     setImmediate(() => interrupt.abort());

@@ -270,7 +270,7 @@ test('a status from another version is rendered with the fields it has', async (
   t.matchStrict(shown({}), /^- at - is -\n/);
 });
 
-test('a block is painted again in its place, whatever it takes on the terminal', async (t) => {
+test('a block is redrawn in place, whatever its height', async (t) => {
   t.equal(heightOf('a\nb\n', 80), 2);
   t.equal(heightOf(`${'x'.repeat(81)}\n\n`, 80), 3, 'a long line takes two, an empty one is one');
   t.equal(heightOf(`\u001b[32m${'x'.repeat(80)}\u001b[39m\n`, 80), 1, 'colour takes no room');

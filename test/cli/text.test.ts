@@ -18,7 +18,7 @@ import { formatDuration } from '../../src/base/duration.js';
 import { formatBytes, formatCount, formatShare, plural } from '../../src/base/quantity.js';
 import { fc } from '../support/fast-check.js';
 
-test('durations take a unit, or count what the option counts', async (t) => {
+test('a duration has a unit, or the default unit of its option', async (t) => {
   const cases: [string, 'ms' | 's', number][] = [
     ['10', 's', 10_000],
     ['10', 'ms', 10],
@@ -78,7 +78,7 @@ test('bytes shown as text: different bytes never look the same, and nothing move
   );
 });
 
-test('what is safe on a terminal', async (t) => {
+test('text is classified as safe or unsafe for a terminal', async (t) => {
   t.equal(isSafeOnTerminal(Buffer.from('two\nlines\tü')), true);
   for (const text of ['\x1b]0;title\x07', 'a\rb', '\u009b2J', '\u202e']) {
     t.equal(isSafeOnTerminal(Buffer.from(text)), false, JSON.stringify(text));
@@ -95,7 +95,7 @@ test('arguments in hex and base64', async (t) => {
   t.throws(() => decodeArgument('/w', 'base64', 'value'), /the value is not valid base64: \/w/);
 });
 
-test('text and base64 that cannot be bytes are told from those that can', async (t) => {
+test('malformed text and base64 are detected', async (t) => {
   t.equal(utf8Of('\ud800'), undefined);
   t.strictSame(utf8Of('😀'), Uint8Array.of(0xf0, 0x9f, 0x98, 0x80));
   t.equal(textOf(Uint8Array.of(0xc3)), undefined);

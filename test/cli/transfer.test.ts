@@ -6,7 +6,7 @@ import { EXPIRY_MS_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/base/li
 import { encodeValue } from '../../src/collections/collection.js';
 import { fc } from '../support/fast-check.js';
 
-test('any record survives the way through a line', async () => {
+test('any record round-trips through a line', async () => {
   const bytes = (minLength: number) =>
     fc.oneof(
       fc.uint8Array({ minLength, maxLength: 40 }),
@@ -134,7 +134,7 @@ test('a line that is too long is passed over, and the next ones are read', async
   t.strictSame(await collect(readLines(chunked(Buffer.from('a\n')), 5)), [[1, 'a']]);
 });
 
-test('what is in flight is bounded by count and by bytes', async (t) => {
+test('tasks in flight are bounded by count and by bytes', async (t) => {
   const inFlight = new InFlight({ tasksMax: 3, bytesMax: 100 });
   let running = 0;
   let runningBytes = 0;

@@ -8,7 +8,7 @@ const version = { time: 2 ** 52 + 5, node: 0xfffffffe };
 const onWire = [version.time, version.node];
 const done = { done: true, version: onWire };
 
-t.test('what a node is sent', async (t) => {
+t.test('each atomic operation sends the expected request', async (t) => {
   const cluster = new ScriptedCluster({ nodes: 1 });
   const kv = await cluster.connect({ timeoutMs: 1500, retries: 0 });
   const [node] = cluster.nodes;
@@ -76,7 +76,7 @@ async function answering(...answers: ((request: Received) => void)[]) {
   return { cluster, kv, attempts };
 }
 
-t.test('what certainly did not happen begins anew, with the time that is left', async (t) => {
+t.test('after a definite error, an operation restarts with its remaining time', async (t) => {
   const { cluster, kv, attempts } = await answering(
     (request) => request.error('CLOCK_NOT_READY', true),
     (request) => request.error('QUORUM_CONTESTED', true),
@@ -95,7 +95,7 @@ t.test('what certainly did not happen begins anew, with the time that is left', 
   );
 });
 
-t.test('what may have happened is sent again as what it is', async (t) => {
+t.test('after an indeterminate error, a retry keeps its request id', async (t) => {
   const { cluster, kv, attempts } = await answering(
     (request) => request.node.drop(),
     (request) => request.error('QUORUM_CONTESTED', false),
@@ -105,7 +105,7 @@ t.test('what may have happened is sent again as what it is', async (t) => {
   );
   t.equal(await cluster.run(kv.increment('k')), 5);
   const [first, ...others] = attempts();
-  t.equal(others.length, 4, 'as often as nobody can say');
+  t.equal(others.length, 4, 'once per unresolved attempt');
   t.equal(first!.age, undefined);
   let before = 0;
   for (const { id, age } of others) {
@@ -145,7 +145,7 @@ t.test('which attempts with a legacy id a node with receipts must refuse', async
   }
 });
 
-t.test('a node that is silent is not waited for', async (t) => {
+t.test('an operation fails over from a silent node', async (t) => {
   const { cluster, kv, attempts } = await answering(
     () => {},
     (request) => request.result({ length: 1 }),
@@ -184,7 +184,7 @@ t.test('with retries: 0 an atomic operation is sent once, without an id', async 
   t.strictSame(cluster.received.map(bodyOf), [{ op: 'increment', by: '1', budget: 2000 }]);
 });
 
-t.test('nodes are not asked longer than they remember', async (t) => {
+t.test('retries end within the deduplication window', async (t) => {
   const { cluster, kv, attempts } = await answering(
     ...Array.from({ length: 200 }, () => (request: Received) => request.error('QUORUM_CONTESTED', false)),
   );

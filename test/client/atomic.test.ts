@@ -29,7 +29,7 @@ t.test('increment returns a number, and needs a bigint beyond the safe range', a
   t.equal(await see(kv.increment('word')), noInteger);
 });
 
-t.test('values are stored if a key is absent, present, or what it was', async (t) => {
+t.test('conditional writes store only if the key is absent, present or unchanged', async (t) => {
   const cluster = await Cluster.formed();
   const kv = await connected(cluster);
   const see = <T>(promise: Promise<T>) => cluster.until(promise);
@@ -52,7 +52,7 @@ t.test('values are stored if a key is absent, present, or what it was', async (t
   t.equal(await see(kv.get('k')), 'i');
 });
 
-t.test('append, and what was there before', async (t) => {
+t.test('append extends a value, and exchanges return the previous one', async (t) => {
   const cluster = await Cluster.formed();
   const kv = await connected(cluster);
   const see = <T>(promise: Promise<T>) => cluster.until(promise);
@@ -70,7 +70,7 @@ t.test('append, and what was there before', async (t) => {
   t.equal(await see(kv.exists('k')), false);
 });
 
-t.test('expiries are given, changed, kept and taken away', async (t) => {
+t.test('expiries are set, changed, kept and removed', async (t) => {
   const cluster = await Cluster.formed();
   const kv = await connected(cluster);
   const see = <T>(promise: Promise<T>) => cluster.until(promise);

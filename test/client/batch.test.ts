@@ -176,7 +176,7 @@ function scans(cluster: ScriptedCluster) {
   return bodies;
 }
 
-t.test('a scan brings every page', async (t) => {
+t.test('a scan returns every page', async (t) => {
   const cluster = new ScriptedCluster();
   const kv = await cluster.connect();
   const bodies = scans(cluster);
@@ -300,7 +300,7 @@ t.test('a scan that is left early asks for one page more at most, and swallows i
   t.equal(asked, 2);
 });
 
-t.test('a scan that fails says so', async (t) => {
+t.test('a failed scan throws', async (t) => {
   const cluster = new ScriptedCluster({ nodes: 1 });
   const kv = await cluster.connect({ retries: 0 });
   cluster.nodes[0]!.script = (request) => {
@@ -313,7 +313,7 @@ t.test('a scan that fails says so', async (t) => {
   t.equal(cluster.nodes[0]!.keys(GET).length, 0);
 });
 
-t.test('a source that stands still holds up neither an abort nor a close', async (t) => {
+t.test('a stalled source blocks neither an abort nor a close', async (t) => {
   const cluster = new ScriptedCluster();
   const kv = await cluster.connect();
   let returned = 0;
@@ -349,5 +349,5 @@ t.test('a source that stands still holds up neither an abort nor a close', async
   });
   await cluster.run(kv.close());
   t.matchStrict(await cluster.run(second), { code: 'CLOSED', ...said });
-  t.equal(returned, 3, 'the sources are told');
+  t.equal(returned, 3, 'the sources are closed');
 });

@@ -19,7 +19,7 @@ async function holding(options = {}) {
 const open = (cluster: ScriptedCluster) =>
   cluster.nodes.reduce((sum, node) => sum + node.openLinks.length, 0);
 
-t.test('closing waits for what is under way, also for what waits for its turn', async (t) => {
+t.test('close waits for operations in flight and queued', async (t) => {
   const { cluster, kv, held } = await holding({ inFlightMax: 1 });
   const done: string[] = [];
   kv.set('a', 'v').then(() => done.push('a'));
@@ -62,7 +62,7 @@ t.test('everything after close is refused, definitely', async (t) => {
   t.equal(cluster.received.length, 0);
 });
 
-t.test('closing takes no longer than the deadlines of what is under way', async (t) => {
+t.test('close takes no longer than the deadlines of operations in flight', async (t) => {
   const { cluster, kv } = await holding({ timeoutMs: 700 });
   const write = cluster.failure<KvError>(kv.set('a', 'v'));
   const startMs = cluster.clock.monotonicMs();
@@ -80,7 +80,7 @@ t.test('closing an idle client takes no time, nor does one that cannot be reache
   t.equal(cluster.clock.monotonicMs(), startMs);
 });
 
-t.test('a batch that is closed under way finishes what it has started', async (t) => {
+t.test('a batch that is closed midway finishes the operations that it started', async (t) => {
   const { cluster, kv, held } = await holding({ inFlightMax: 10 });
   const entries = Array.from({ length: 100 }, (_, i): [string, string] => [`${i}`, 'v']);
   const end = cluster.failure(kv.setMany(entries));
@@ -106,7 +106,7 @@ t.test('a connection that comes up after closing is dropped', async (t) => {
   t.equal(open(cluster), 0);
 });
 
-t.test('a connection that is still being opened does not keep the program', async (t) => {
+t.test('a pending connection does not keep the process alive', async (t) => {
   const cluster = new ScriptedCluster();
   const [, silent] = cluster.nodes;
   silent!.listens = 'silent';

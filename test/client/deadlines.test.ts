@@ -69,7 +69,7 @@ t.test('a deadline while no node is connected is definite', async (t) => {
   t.matchStrict(error.message, /waiting for a connection/);
 });
 
-t.test('the budget of a second attempt is what is left of the time', async (t) => {
+t.test('a second attempt gets the remaining timeout', async (t) => {
   const { cluster, kv, node } = await holding({ timeoutMs: 1000 });
   let isFirst = true;
   node.script = (request) => {
@@ -84,7 +84,7 @@ t.test('the budget of a second attempt is what is left of the time', async (t) =
   t.ok(second!.budgetMs > 600 && second!.budgetMs < 695, `${second!.budgetMs} ms`);
 });
 
-t.test('a signal ends what waits for it', async (t) => {
+t.test('a signal aborts its pending operations', async (t) => {
   const { cluster, kv, node } = await holding({ inFlightMax: 2 });
   const controller = new AbortController();
   const { signal } = controller;

@@ -51,7 +51,7 @@ t.test('the package entry works over real sockets', async (t) => {
   await t.rejects(kv.get('k'), { code: 'CLOSED' });
 });
 
-t.test('nobody there', async (t) => {
+t.test('connecting to a closed port fails with CONNECT_FAILED', async (t) => {
   const listener = await new TcpNetwork().listen('127.0.0.1:0', (connection) =>
     echoNode(connection, () => ''),
   );

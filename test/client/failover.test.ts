@@ -16,7 +16,7 @@ async function warmed(options = {}) {
 
 const hold = (): boolean => true;
 
-t.test('which answers are retried, and where', async (t) => {
+t.test('the error decides whether and where a request is retried', async (t) => {
   const table: [code: string, definite: boolean, operation: 'get' | 'set', isRetried: boolean][] = [
     ['BUSY', true, 'set', true],
     ['CLOCK_NOT_READY', true, 'set', true],
@@ -57,7 +57,7 @@ t.test('which answers are retried, and where', async (t) => {
   }
 });
 
-t.test('retries are bounded by their number, except what passes by itself', async (t) => {
+t.test('retries are bounded, except after transient errors', async (t) => {
   const { cluster, kv, key, owners } = await warmed({ retries: 1 });
   let code = 'QUORUM_UNAVAILABLE';
   for (const node of owners) {
@@ -133,14 +133,14 @@ t.test('a write waits for a node to come back, and is sent once', async (t) => {
   t.equal(cluster.received.length, 1);
 });
 
-t.test('reconnecting: on demand, and less and less often', async (t) => {
+t.test('the client reconnects on demand, with backoff', async (t) => {
   const { cluster, kv, key, owners } = await warmed();
   const primary = owners[0]!;
   primary.crash();
   await cluster.pass(5);
   primary.attempts = 0;
   await cluster.pass(60_000);
-  t.equal(primary.attempts, 0, 'nobody asked for it');
+  t.equal(primary.attempts, 0, 'no request needed it');
   const attempts: number[] = [];
   for (let second = 0; second < 20; second++) {
     const before: number = primary.attempts;
@@ -164,31 +164,28 @@ t.test('reconnecting: on demand, and less and less often', async (t) => {
   t.ok(primary.keys(GET).length > 50, 'and preferred again');
 });
 
-t.test(
-  'a node that stops answering: reads move on, later requests avoid it, and it is taken back',
-  async (t) => {
-    const { cluster, kv, key, owners } = await warmed();
-    cluster.stored.set(key, Buffer.from('v'));
-    const [first, second] = owners;
-    first!.isPaused = true;
-    const startMs = cluster.clock.monotonicMs();
-    const write = cluster.failure<KvError>(kv.set(key, 'w'));
-    t.equal(await cluster.run(kv.get(key)), 'v');
-    const tookMs = cluster.clock.monotonicMs() - startMs;
-    t.ok(tookMs >= SILENCE_MS && tookMs < SILENCE_MS + 50, `the read took ${tookMs} ms`);
-    await cluster.run(kv.set(key, 'x'));
-    t.strictSame(second!.keys(SET), [key], 'a new write goes elsewhere at once');
-    t.matchStrict(await write, { code: 'TIMEOUT', definite: false });
-    first!.resume();
-    await cluster.pass(5);
-    t.equal(first!.pings, 1, 'it was asked for a sign of life once');
-    cluster.forget();
-    await cluster.run(kv.get(key));
-    t.strictSame(first!.keys(GET), [key], 'it is the primary again');
-  },
-);
+t.test('reads leave an unresponsive node, and return once it responds', async (t) => {
+  const { cluster, kv, key, owners } = await warmed();
+  cluster.stored.set(key, Buffer.from('v'));
+  const [first, second] = owners;
+  first!.isPaused = true;
+  const startMs = cluster.clock.monotonicMs();
+  const write = cluster.failure<KvError>(kv.set(key, 'w'));
+  t.equal(await cluster.run(kv.get(key)), 'v');
+  const tookMs = cluster.clock.monotonicMs() - startMs;
+  t.ok(tookMs >= SILENCE_MS && tookMs < SILENCE_MS + 50, `the read took ${tookMs} ms`);
+  await cluster.run(kv.set(key, 'x'));
+  t.strictSame(second!.keys(SET), [key], 'a new write goes elsewhere at once');
+  t.matchStrict(await write, { code: 'TIMEOUT', definite: false });
+  first!.resume();
+  await cluster.pass(5);
+  t.equal(first!.pings, 1, 'it was asked for a sign of life once');
+  cluster.forget();
+  await cluster.run(kv.get(key));
+  t.strictSame(first!.keys(GET), [key], 'it is the primary again');
+});
 
-t.test('when atomic operations leave a node that says nothing', async (t) => {
+t.test('atomic operations fail over from a silent node after a delay', async (t) => {
   const table = [
     { count: 1, timeoutMs: 2000, leaveMs: SILENCE_MS },
     { count: 101, timeoutMs: 2000, leaveMs: SILENCE_MS + 200 },
@@ -212,7 +209,7 @@ t.test('many atomic operations stay with a node that was only busy', async (t) =
   t.strictSame([paused.keys(CHANGE).length, sentAgain()], [300, 0]);
 });
 
-/** Increments that nobody answers: only where they are sent counts. */
+/** Increments without a reply: only where they are sent counts. */
 async function burstAtPausedNode(count: number, timeoutMs: number) {
   const { cluster, kv, key, owners } = await warmed();
   for (const owner of owners) owner.script = ({ type }) => type === CHANGE;
@@ -231,7 +228,7 @@ t.test('a node that stays silent loses its connection', async (t) => {
   t.equal(owners[0]!.openLinks.length, 0);
 });
 
-t.test('a slow answer from a node that otherwise talks is waited for', async (t) => {
+t.test('a slow reply from a responsive node is awaited', async (t) => {
   const { cluster, kv, owners, key } = await warmed();
   const primary = owners[0]!;
   const held: Received[] = [];

@@ -8,7 +8,7 @@ import { Cluster } from '../support/cluster.js';
 import { connected } from './on-cluster.js';
 import { bodyOf, ScriptedCluster } from './scripted-cluster.js';
 
-t.test('one has it at a time, and tokens grow', async (t) => {
+t.test('a lock has one holder at a time, and fencing tokens grow', async (t) => {
   const cluster = await Cluster.formed();
   const clients = await Promise.all(['x', 'y', 'z'].map((host) => connected(cluster, host)));
   const tokens: number[] = [];
@@ -31,7 +31,7 @@ t.test('one has it at a time, and tokens grow', async (t) => {
   );
 });
 
-t.test('it ends by itself, can be extended, and is not released by who has lost it', async (t) => {
+t.test('a lock expires, can be extended, and cannot be released by a former holder', async (t) => {
   const cluster = await Cluster.formed();
   const [a, b] = await Promise.all(['x', 'y'].map((host) => connected(cluster, host)));
   const see = <T>(promise: Promise<T>) => cluster.until(promise);
@@ -67,7 +67,7 @@ t.test('a waiter takes a lock that expires, without polling', async (t) => {
   t.ok(setIfAbsent.calls.length <= 3, `${setIfAbsent.calls.length} attempts`);
 });
 
-t.test('an answer that was lost is looked up', async (t) => {
+t.test('after a lost reply, the client reads the key to learn whether it holds the lock', async (t) => {
   const cluster = new ScriptedCluster();
   const kv = await cluster.connect({ timeoutMs: 300 });
   await cluster.warm(kv);

@@ -57,7 +57,7 @@ const REPLIES: readonly [name: string, ask: Ask, reply: (request: Received) => v
   ['a VALUE with unknown record flags', 'get', (request) => request.raw(VALUE, bytes(13, { 12: 4 }))],
   ['a VALUE too short for its expiry', 'get', (request) => request.raw(VALUE, bytes(20, { 12: 2 }))],
   ['a VALUE that should have its value', 'get', (request) => request.raw(VALUE, bytes(13), 1)],
-  ['a VALUE with a value nobody wanted', 'exists', (request) => request.raw(VALUE, bytes(13), 0)],
+  ['a VALUE with an unrequested value', 'exists', (request) => request.raw(VALUE, bytes(13), 0)],
   ['a version beyond 2^53', 'entry', (request) => request.raw(VALUE, bytes(13, { 0: 255 }))],
   ['an expiry out of range', 'entry', (request) => request.raw(VALUE, bytes(21, { 12: 2, 13: 255 }))],
   ['a DONE for a read', 'get', (request) => request.raw(DONE, bytes(12))],
@@ -168,7 +168,7 @@ t.test('a read fails over to another node after a malformed reply', async (t) =>
   t.equal(primary!.openLinks.length, 0);
 });
 
-t.test('replies to nobody are ignored', async (t) => {
+t.test('replies with an unknown id are ignored', async (t) => {
   const cluster = new ScriptedCluster({ nodes: 1 });
   const kv = await cluster.connect();
   const node = cluster.nodes[0]!;
@@ -212,7 +212,7 @@ t.test('one node cannot answer for another', async (t) => {
   t.equal(await cluster.run(asked), 'mine');
 });
 
-t.test('a stream that is none of frames ends the connection', async (t) => {
+t.test('invalid framing closes the connection', async (t) => {
   for (const garbage of [
     Buffer.from('HTTP/1.1 400 Bad Request\r\n\r\n'),
     bytes(16, { 3: 2 }),
@@ -258,7 +258,7 @@ t.test('an invalid handshake fails the connection', async (t) => {
   }
 });
 
-t.test('an ERROR about the connection fails what is on it', async (t) => {
+t.test('a connection-level ERROR fails the requests in flight', async (t) => {
   const cluster = new ScriptedCluster({ nodes: 1 });
   const kv = await cluster.connect();
   const node = cluster.nodes[0]!;
@@ -272,7 +272,7 @@ t.test('an ERROR about the connection fails what is on it', async (t) => {
   t.matchStrict(error.message, /out of step/);
 });
 
-t.test('but the last word of a node that stops sends it elsewhere', async (t) => {
+t.test('a request is retried on another node after a shutdown notice', async (t) => {
   const cluster = new ScriptedCluster();
   const kv = await cluster.connect();
   await cluster.warm(kv);
@@ -286,7 +286,7 @@ t.test('but the last word of a node that stops sends it elsewhere', async (t) =>
   t.strictSame([first!.received.length, second!.received.length], [1, 1]);
 });
 
-t.test('a ring that is none is a malformed reply', async (t) => {
+t.test('an invalid ring is a malformed reply', async (t) => {
   const member = { name: 'a', address: 'a:1', weight: 1, zone: 'z' };
   const ring = { clusterId: 'c', epoch: 2, replicas: 3, readQuorum: 0, writeQuorum: 0, members: [member] };
   const many = Array.from({ length: 1025 }, (_, i) => ({ ...member, name: `n${i}` }));

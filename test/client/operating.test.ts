@@ -18,7 +18,7 @@ const RESULT = {
   problems: [],
 };
 
-t.test('a repair and a log level are asked of the node that was named', async (t) => {
+t.test('repair and logLevel go to the named node', async (t) => {
   const cluster = new ScriptedCluster();
   const kv = await cluster.connect();
   const node = cluster.nodes[1]!;
@@ -79,7 +79,7 @@ t.test('a repair that is refused, lost or aborted is not sent again', async (t) 
   t.equal(cluster.received.length, 3);
 });
 
-t.test('a node that is still joining can be connected to when that is asked for', async (t) => {
+t.test('allowJoining connects to a node that is still joining', async (t) => {
   const cluster = new ScriptedCluster({ nodes: 1 });
   const node = cluster.nodes[0]!;
   node.ringScript = (request) => {

@@ -29,7 +29,7 @@ t.test('keys and values are bytes as well', async (t) => {
   t.equal(await cluster.run(kv.get('mark')), '\ufeffx');
 });
 
-t.test('what a node is sent', async (t) => {
+t.test('each operation sends the expected request', async (t) => {
   const cluster = new ScriptedCluster({ nodes: 1 });
   const kv = await cluster.connect({ timeoutMs: 1500 });
   const [node] = cluster.nodes;
@@ -172,19 +172,19 @@ t.test(
   },
 );
 
-t.test('the stack of an error shows who called', async (t) => {
+t.test('the stack of an error includes the caller', async (t) => {
   const cluster = new ScriptedCluster({ nodes: 1 });
   const kv = await cluster.connect();
   cluster.nodes[0]!.script = (request) => {
     request.error('BAD_REQUEST', true);
     return true;
   };
-  async function somebodyWhoCalls() {
+  async function namedCaller() {
     await kv.get('k');
   }
-  const error = await cluster.failure(somebodyWhoCalls());
+  const error = await cluster.failure(namedCaller());
   t.matchStrict(error.stack, /^KvError: says the script \[GET "k" at n1 \(10\.0\.0\.1:7400\)\]/);
-  t.matchStrict(error.stack, /somebodyWhoCalls/);
+  t.matchStrict(error.stack, /namedCaller/);
 });
 
 t.test('an unknown option is rejected with a suggestion', async (t) => {
@@ -256,7 +256,7 @@ t.test('an option of another operation is rejected if it would control what is s
   t.equal(typeof (await cluster.run(kv.set('k', 'v', passedOn))), 'object');
 });
 
-t.test('options of another type are refused, also where many keys wait for them', async (t) => {
+t.test('options of the wrong type are refused, also by batch operations', async (t) => {
   const cluster = new ScriptedCluster();
   const kv = await cluster.connect();
   const signal = new AbortController() as unknown as AbortSignal;

@@ -98,7 +98,7 @@ t.test('a queued request times out definitely and leaves the queue', async (t) =
   await cluster.run(third);
 });
 
-t.test('a failure that frees a place lets the next one in', async (t) => {
+t.test('a failed operation admits the next queued one', async (t) => {
   const { cluster, kv, node } = await holding({ inFlightMax: 1 });
   const first = cluster.failure<KvError>(kv.set('a', 'v', { timeoutMs: 100 }));
   kv.set('b', 'v', { timeoutMs: 5000 }).catch(() => {});

@@ -20,7 +20,7 @@ t.test('a request is found by its current id only', async (t) => {
   t.equal(table.size, 2);
 });
 
-t.test('an id is not found after its request, and not by the next in its slot', async (t) => {
+t.test('a stale id matches neither its request nor the next in that entry', async (t) => {
   const table = new RequestTable();
   const a = request();
   table.add(a);
@@ -47,7 +47,7 @@ t.test('no id is ever 0, and a slot starts again after 65535 generations', async
   t.equal(a.id, first);
 });
 
-t.test('walking it survives removals and additions', async (t) => {
+t.test('iteration survives removals and additions', async (t) => {
   const table = new RequestTable();
   const all = [request(), request(), request()];
   for (const each of all) table.add(each);

@@ -34,7 +34,7 @@ const TABLE: Readonly<Record<ErrorCode, 'never' | 'elsewhere' | 'soon'>> = {
   SYNCING: 'elsewhere',
 };
 
-t.test('what is sent again', async (t) => {
+t.test('the operation and the error decide whether to retry', async (t) => {
   for (const [code, retryClass] of Object.entries(TABLE) as [ErrorCode, string][]) {
     const attempt = (isRepeatable: boolean, definite: boolean, failures: number, retries: number) =>
       mayRetry({ code, isRepeatable, definite, isInDoubt: false, failures, retries });

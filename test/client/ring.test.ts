@@ -49,7 +49,7 @@ t.test('connect takes any of the addresses', async (t) => {
   t.ok(cluster.clock.monotonicMs() - startMs < 20);
 });
 
-t.test('connect fails in time when nobody answers', async (t) => {
+t.test('connect times out when no node responds', async (t) => {
   const cluster = new ScriptedCluster();
   const [first, second] = cluster.nodes;
   first!.listens = 'refusing';
@@ -77,7 +77,7 @@ t.test('connect asks another node when the first is not in a cluster yet', async
   t.equal((await cluster.run(kv.ring())).epoch, 1);
 });
 
-t.test('the ring is asked for again while in use, and not while idle', async (t) => {
+t.test('the ring is refreshed while in use, and not while idle', async (t) => {
   const cluster = new ScriptedCluster();
   const kv = await cluster.connect();
   await cluster.warm(kv);
@@ -106,7 +106,7 @@ t.test('a new configuration is learned from a WELCOME of a higher epoch, and key
   t.ok(added.keys(GET).length > 10, `${added.keys(GET).length} of 20`);
 });
 
-t.test('errors that hint at a change make the client ask', async (t) => {
+t.test('errors that suggest a cluster change refresh the ring', async (t) => {
   for (const code of ['EPOCH_MISMATCH', 'NOT_A_MEMBER']) {
     const cluster = new ScriptedCluster();
     const kv = await cluster.connect();
@@ -127,7 +127,7 @@ t.test('errors that hint at a change make the client ask', async (t) => {
   }
 });
 
-t.test('a swarm of hints is one question', async (t) => {
+t.test('a burst of such errors causes one ring request', async (t) => {
   const cluster = new ScriptedCluster();
   const kv = await cluster.connect();
   await cluster.warm(kv);
@@ -142,7 +142,7 @@ t.test('a swarm of hints is one question', async (t) => {
   t.ok(asked(cluster) >= 1 && asked(cluster) <= 2, `${asked(cluster)}`);
 });
 
-t.test('hints that go on for a second are a few questions', async (t) => {
+t.test('a second of such errors causes few ring requests', async (t) => {
   const cluster = new ScriptedCluster();
   const kv = await cluster.connect();
   await cluster.warm(kv);
@@ -158,7 +158,7 @@ t.test('hints that go on for a second are a few questions', async (t) => {
   t.ok(asked(cluster) >= 2 && asked(cluster) <= 5, `${asked(cluster)}`);
 });
 
-t.test('a node that has left is let go once its answers have come', async (t) => {
+t.test('the connection to a former member closes after its last reply', async (t) => {
   const cluster = new ScriptedCluster({ nodes: 4 });
   const kv = await cluster.connect();
   await cluster.warm(kv);
@@ -178,7 +178,7 @@ t.test('a node that has left is let go once its answers have come', async (t) =>
   t.equal(leaving.received.length, 1);
 });
 
-t.test('an older configuration is not taken over', async (t) => {
+t.test('an older configuration is ignored', async (t) => {
   const cluster = new ScriptedCluster();
   const kv = await cluster.connect();
   await cluster.warm(kv);
@@ -205,7 +205,7 @@ t.test('a member that was reached under another address is not connected to twic
   t.ok(cluster.nodes[1]!.received.length > 5);
 });
 
-t.test('an address that is no member’s serves to learn the ring, and as a last resort', async (t) => {
+t.test('a non-member address supplies the ring, and serves as a last resort', async (t) => {
   const cluster = new ScriptedCluster();
   const door = cluster.addNode('door', 'door:1');
   const kv = await cluster.connect({ retries: 10 }, [door.address]);
@@ -224,7 +224,7 @@ t.test('an address that is no member’s serves to learn the ring, and as a last
 t.test('a node of another cluster is refused', async (t) => {
   const cluster = new ScriptedCluster();
   const kv = await cluster.connect();
-  const [, stranger] = cluster.nodes;
+  const [, foreignNode] = cluster.nodes;
   const welcome = {
     protocol: 1,
     software: 'x',
@@ -235,15 +235,15 @@ t.test('a node of another cluster is refused', async (t) => {
     limits: {},
   };
   const none = new Uint8Array(0);
-  stranger!.greeting = rawFrame({ type: WELCOME, flags: 0, id: 0, key: none, body: encodeBody(welcome) });
+  foreignNode!.greeting = rawFrame({ type: WELCOME, flags: 0, id: 0, key: none, body: encodeBody(welcome) });
   const error = await cluster.failure<KvError>(kv.status('n2'));
   t.matchStrict(error.message, /n2 \(10\.0\.0\.2:7400\) belongs to another cluster/);
   await cluster.pass(3);
-  t.equal(stranger!.openLinks.length, 0);
-  t.equal(stranger!.received.length, 0);
+  t.equal(foreignNode!.openLinks.length, 0);
+  t.equal(foreignNode!.received.length, 0);
 });
 
-t.test('nodes that the cluster takes for dead are not connected to', async (t) => {
+t.test('the client does not connect to faulty members', async (t) => {
   const cluster = new ScriptedCluster();
   const dead = cluster.nodes[2]!;
   cluster.live = ['n1', 'n2'];

@@ -26,7 +26,7 @@ function nodes(picture: string): TestNode[] {
     });
 }
 
-t.test('the node that a request goes to', async (t) => {
+t.test('a request goes to the best available node', async (t) => {
   const table: [owners: string, others: string, start: number, avoid: string, chosen: string, why: string][] =
     [
       ['A B C', 'D E', 0, '', 'A', 'the first owner'],
@@ -60,7 +60,7 @@ t.test('the node that a request goes to', async (t) => {
   }
 });
 
-t.test('the owner that is connected to for later', async (t) => {
+t.test('the first usable owner is connected in the background', async (t) => {
   const table: [owners: string, opened: string, why: string][] = [
     ['A B C', '', 'none when the first is connected'],
     ['A- B C', 'A', 'the first'],

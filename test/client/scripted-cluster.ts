@@ -117,7 +117,7 @@ export class ScriptedNode {
   readonly cluster: ScriptedCluster;
   readonly address: string;
   name: string;
-  /** `refusing`: connections fail at once. `silent`: nobody answers the attempt. */
+  /** `refusing`: connections fail at once. `silent`: the attempt gets no response. */
   listens: 'yes' | 'refusing' | 'silent' = 'yes';
   /** Like a stopped process: what arrives waits until it goes on. */
   isPaused = false;
@@ -135,7 +135,7 @@ export class ScriptedNode {
   ringRequests = 0;
   pings = 0;
   attempts = 0;
-  /** By which the client can give up the attempts that nobody answers. */
+  /** The signals with which the client aborts unanswered attempts. */
   readonly unanswered: (AbortSignal | undefined)[] = [];
   readonly links: ScriptedLink[] = [];
 

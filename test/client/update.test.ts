@@ -79,7 +79,7 @@ t.test('update fails definitely at its deadline if it has stored nothing', async
   t.equal(await outcome(cluster, kv.get('k')), `another ${calls}`);
 });
 
-t.test('calls of one client take place together, each as if it were alone', async (t) => {
+t.test('concurrent updates of one client share a write, and each has its own result', async (t) => {
   const cluster = await Cluster.formed();
   const kv = await connected(cluster);
   const see = (promise: Promise<unknown>) => outcome(cluster, promise);
@@ -155,7 +155,7 @@ t.test('every update in a batch is indefinite if the outcome of the write is unk
   const kv = await connected(cluster);
   const see = (promise: Promise<unknown>) => outcome(cluster, promise);
   await see(kv.set('k', 'v'));
-  // Nobody answers from the moment on that the functions have run.
+  // No node replies once the callbacks have run.
   const change = (text: string | null) => {
     for (const name of cluster.names) cluster.pause(name);
     return `${text}!`;

@@ -104,11 +104,11 @@ const ROUND: Round = {
   scans: [[]],
 };
 
-t.test('the recorded replies are the same as themselves', async (t) => {
+t.test('identical replies show no difference', async (t) => {
   t.equal(compare(ROUND, recorded(), recorded()), undefined);
 });
 
-t.test('a reply that is wrong is found, and named', async (t) => {
+t.test('a wrong reply is detected and named', async (t) => {
   for (const [command, reply] of WRONG) {
     const at = RECORDED.findIndex(([recorded]) => recorded === command);
     const difference = compare(ROUND, recorded(), recorded([command, reply]));
@@ -118,12 +118,12 @@ t.test('a reply that is wrong is found, and named', async (t) => {
   }
 });
 
-t.test('what differs as intended is not found', async (t) => {
+t.test('intended differences are not reported', async (t) => {
   for (const replacement of RIGHT)
     t.equal(compare(ROUND, recorded(), recorded(replacement)), undefined, replacement.join(' → '));
 });
 
-t.test('what differs in the end is found', async (t) => {
+t.test('a different reply count, ending or final scan is detected', async (t) => {
   const whole = recorded();
   const cases: readonly (readonly [string, Outcome])[] = [
     ['a reply too few', { ...whole, answers: whole.answers.slice(0, -1) }],
@@ -139,7 +139,7 @@ t.test('what differs in the end is found', async (t) => {
   t.not(compare(ROUND, closed, closed), undefined, 'both alike, but not as the round was meant');
 });
 
-t.test('what nodes answer otherwise on purpose is never sent', async (t) => {
+t.test('commands that differ on purpose are never generated', async (t) => {
   const never = [
     ['GET', ''],
     ['MSET', 'a', '1', '', '2'],

@@ -182,7 +182,7 @@ t.test('ioredis', async (t) => {
         t.equal(await client.ping(), 'PONG', 'and the connection serves on');
       });
 
-      await t.test('names, prefixes and what the server says of itself', async (t) => {
+      await t.test('client names, key prefixes and server information work', async (t) => {
         const client = await open(t, { protocol, connectionName: 'tests', keyPrefix: 'mine:' });
         t.equal(await client.client('GETNAME'), 'tests');
         t.type(await client.client('ID'), 'number');
@@ -204,7 +204,7 @@ t.test('ioredis', async (t) => {
         t.strictSame([writes.failures, await writes.wrong()], [[], []]);
       });
 
-      await t.test('it comes back when its server does', async (t) => {
+      await t.test('it reconnects after a server restart', async (t) => {
         const client = await open(t, {
           protocol,
           maxRetriesPerRequest: null,
@@ -241,7 +241,7 @@ t.test('ioredis', async (t) => {
     await servers.restart(0);
     const first = new Redis(hostAndPort(addresses[0]!));
     t.teardown(() => first.disconnect());
-    t.strictSame(await writes.wrong(first), [], 'nor for who asks the node that came back');
+    t.strictSame(await writes.wrong(first), [], 'nor through the restarted node');
   }
 });
 

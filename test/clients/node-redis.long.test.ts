@@ -158,7 +158,7 @@ t.test('node-redis', async (t) => {
         t.equal(await client.ping(), 'PONG', 'and the connection serves on');
       });
 
-      await t.test('names, and what the server says of itself', async (t) => {
+      await t.test('client names and server information work', async (t) => {
         const client = await open(t, resp, 'someone');
         t.equal(await client.clientGetName(), 'someone');
         t.type(await client.clientId(), 'number');
@@ -172,7 +172,7 @@ t.test('node-redis', async (t) => {
         t.ok(time.length === 2);
       });
 
-      await t.test('it comes back when its server does', async (t) => {
+      await t.test('it reconnects after a server restart', async (t) => {
         const client = await open(t, resp);
         const writes = await writeAround(client, 'back', async () => {
           await servers.kill(0);
@@ -204,7 +204,7 @@ t.test('node-redis', async (t) => {
     first.on('error', () => {});
     await first.connect();
     t.teardown(() => first.destroy());
-    t.strictSame(await writes.wrong(first), [], 'nor for who asks the node that came back');
+    t.strictSame(await writes.wrong(first), [], 'nor through the restarted node');
   }
 });
 

@@ -25,7 +25,7 @@ t.test('popular libraries', async (t) => {
     return client;
   };
 
-  /** A store for keyv, and the errors that it has told of: by default it throws none. */
+  /** A store for keyv, and the errors that it has reported: by default it throws none. */
   const openStore = (t: Test): { store: KeyvRedis<unknown>; errors: string[] } => {
     const store = new KeyvRedis(nextUrl());
     const errors: string[] = [];
@@ -155,7 +155,7 @@ t.test('popular libraries', async (t) => {
     t.strictSame(errors, []);
   });
 
-  await t.test('a lock: SET NX PX, and a release by whoever holds it', async (t) => {
+  await t.test('a lock is taken with SET NX PX, and released only by its holder', async (t) => {
     const clients = Array.from({ length: 6 }, () => open(t));
     const count = async (client: Redis, owner: number): Promise<void> => {
       for (let i = 0; i < 5; i++) {

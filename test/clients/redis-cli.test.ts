@@ -134,7 +134,7 @@ testWith(t, ['redis-cli'], 'redis-cli', async (t) => {
     );
   });
 
-  await t.test('the prompt helps with what the server says of its commands', async (t) => {
+  await t.test('the prompt takes its help from the server', async (t) => {
     const { stdout } = await cli(t, ['--no-raw'], 'help get\nPING\n');
     t.matchStrict(stdout, /GET.*key/);
     t.matchStrict(stdout, /summary:.*\w/);
@@ -180,7 +180,7 @@ testWith(t, ['redis-cli'], 'redis-cli', async (t) => {
     t.matchStrict(memory.stdout, /Biggest string found '"big:1\d\d"' has \d+ bytes/);
   });
 
-  await testWith(t, ['stdbuf'], '--stat shows a line again and again', async (t) => {
+  await testWith(t, ['stdbuf'], '--stat prints repeatedly', async (t) => {
     const client = await emptied(t);
     for (let i = 0; i < 3; i++) await client.command('SET', `stat:${i}`, 'x');
     const stat = new Tool(t, 'redis-cli', [...place(addresses[0]!), '--stat', '-i', '0.1']);

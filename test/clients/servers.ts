@@ -19,7 +19,7 @@ export interface Servers {
   readonly addresses: readonly string[];
   /** kill -9 of the server at this place in `addresses`. */
   kill(index: number): Promise<void>;
-  /** Ends it in good order. */
+  /** Ends it cleanly. */
   stop(index: number): Promise<void>;
   /** Starts it again. Resolves when it answers. */
   restart(index: number): Promise<void>;

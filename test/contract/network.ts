@@ -6,9 +6,9 @@ export interface NetworkUnderTest {
   readonly network: Network;
   /** Where to listen: a port that is free. */
   readonly address: Address;
-  /** Somebody is there who never answers an attempt to connect. */
+  /** An address at which connection attempts get no response. */
   readonly silent: Address;
-  /** Nobody listens there. */
+  /** An address without a listener. */
   readonly refusing: Address;
   /** Lets so much time pass. */
   readonly pass: (milliseconds: number) => Promise<void>;
@@ -18,7 +18,7 @@ const WAIT_MS = 200;
 
 /** Runs the suite; each test asks `make` for a network of its own. */
 export function networkContract(t: Test, make: (t: Test) => Promise<NetworkUnderTest>): void {
-  t.test('what is sent arrives, both ways, and then the end', async (t) => {
+  t.test('data arrives in both directions, followed by the close', async (t) => {
     const { ends, near, far } = await pairOn(await make(t), t);
     near.connection!.write(bytes('question'));
     await ends(() => far.text === 'question');
@@ -28,7 +28,7 @@ export function networkContract(t: Test, make: (t: Test) => Promise<NetworkUnder
     t.strictSame([near.text, near.closed, far.closed], ['answer', 'ended', 'ended']);
   });
 
-  t.test('who sends nothing more gets what is written until its owner ends the connection', async (t) => {
+  t.test('a half-closed connection receives data until its owner ends it', async (t) => {
     const under = await make(t);
     const { ends, near, far } = await pairOn(under, t, { isPatient: true });
     near.connection!.write(bytes('question'));
@@ -63,7 +63,7 @@ export function networkContract(t: Test, make: (t: Test) => Promise<NetworkUnder
     t.equal(end.closed, `no connection to ${silent}: the attempt was aborted`);
   });
 
-  t.test('giving up does nothing to a connection that is open', async (t) => {
+  t.test('aborting the signal does not affect an open connection', async (t) => {
     const under = await make(t);
     const attempt = new AbortController();
     const bounds = { timeoutMs: WAIT_MS, signal: attempt.signal };
@@ -75,7 +75,7 @@ export function networkContract(t: Test, make: (t: Test) => Promise<NetworkUnder
     await ends(() => near.closed !== undefined);
   });
 
-  t.test('where nobody listens, the error comes and nothing before', async (t) => {
+  t.test('connecting to a closed port reports only an error', async (t) => {
     const { network, refusing, pass } = await make(t);
     const end = new End();
     network.connect(refusing, end, () => t.fail('it is open'));

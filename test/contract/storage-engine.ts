@@ -45,7 +45,7 @@ type Define = (
 ) => unknown;
 
 function readsAndWrites(test: Define): void {
-  test('what was put is read, and the newest put wins', async (t, engine) => {
+  test('a read returns the newest put', async (t, engine) => {
     t.equal(engine.getSync(bytes('a')), undefined);
     await write(engine, [[bytes('a'), bytes('1')]]);
     t.strictSame(text(engine.getSync(bytes('a'))), '1');
@@ -53,7 +53,7 @@ function readsAndWrites(test: Define): void {
     t.strictSame(text(engine.getSync(bytes('a'))), '22');
   });
 
-  test('what was deleted is absent; deleting what is absent is no error', async (t, engine) => {
+  test('a deleted key is absent, and deleting an absent key succeeds', async (t, engine) => {
     await write(engine, [[bytes('a'), bytes('1')]]);
     await write(engine, [
       [bytes('a'), undefined],
@@ -81,7 +81,7 @@ function readsAndWrites(test: Define): void {
     t.strictSame(await engine.getMany([]), []);
   });
 
-  test('keys are any bytes, told apart by every one of them', async (t, engine) => {
+  test('keys may be any bytes, and every byte is significant', async (t, engine) => {
     const keys = [[0], [0, 0], [0, 255], [127], [128], [255], [255, 0], [255, 255], [195, 40], [10, 13, 0]];
     await write(
       engine,
@@ -100,7 +100,7 @@ function readsAndWrites(test: Define): void {
     t.equal(compareBytes((await engine.getMany([bytes('large')]))[0]!, value), 0);
   });
 
-  test('what is read is the caller’s to change', async (t, engine) => {
+  test('the caller may modify a returned value', async (t, engine) => {
     await write(engine, [[bytes('a'), bytes('1')]]);
     engine.getSync(bytes('a'))!.fill(0);
     (await engine.getMany([bytes('a')]))[0]!.fill(0);
@@ -125,7 +125,7 @@ function batches(test: Define): void {
     t.strictSame(await scan(engine, { from: bytes('') }), ['a=2', 'c=3']);
   });
 
-  test('the bytes are taken at put: the caller reuses its arrays', async (t, engine) => {
+  test('put copies its bytes, so the caller may reuse its arrays', async (t, engine) => {
     const key = bytes('key-1');
     const value = bytes('value-1');
     const batch = engine.batch();
@@ -139,7 +139,7 @@ function batches(test: Define): void {
     t.strictSame(await scan(engine, { from: bytes('') }), ['key-1=value-1', 'key-2=value-2']);
   });
 
-  test('views into larger arrays are taken as what they show', async (t, engine) => {
+  test('a view into a larger array stores only its range', async (t, engine) => {
     const whole = bytes('xxkeyyyvaluezz');
     await write(engine, [[whole.subarray(2, 5), whole.subarray(7, 12)]]);
     t.strictSame(text(engine.getSync(whole.subarray(2, 5))), 'value');
@@ -260,7 +260,7 @@ function iterators(test: Define): void {
     t.ok(entries.every(([, value]) => Buffer.from(value).toString() === 'old'));
   });
 
-  test('an iterator shows the moment at which it was made', async (t, engine) => {
+  test('an iterator is a snapshot', async (t, engine) => {
     await write(engine, [
       [bytes('a'), bytes('1')],
       [bytes('b'), bytes('1')],

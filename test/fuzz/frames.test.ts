@@ -1,5 +1,5 @@
 /**
- * Fuzzing of everything that reads bytes from strangers: valid streams with mutations, and noise, cut anywhere.
+ * Fuzzing of everything that reads untrusted bytes: valid streams with mutations, and noise, cut anywhere.
  *
  * Each round has a seed of its own; a failure prints what repeats it. QUORAL_FUZZ_SEED sets the first seed,
  * and QUORAL_FUZZ_ROUNDS how many rounds are run.
@@ -152,7 +152,7 @@ function must(fact: boolean, what: string): void {
   if (!fact) throw new Error(what);
 }
 
-/** Everything that could be done with a frame, by whoever takes its body for something. */
+/** Every way in which a consumer may decode a frame. */
 function useFrame(frame: Frame): void {
   const { bytes, bodyStart, bodyLength } = frame;
   must(bodyStart + bodyLength <= bytes.length, 'a frame reaches beyond its memory');

@@ -24,7 +24,7 @@ function turnsOf(loop: Loop): ClientScheduler {
   return new ClientScheduler(loop as unknown as Clock);
 }
 
-t.test('who comes in a turn that has little to do never waits', async (t) => {
+t.test('a client never waits in a lightly loaded turn', async (t) => {
   const loop = new Loop();
   const turns = turnsOf(loop);
   for (let i = 0; i < 100; i++) {
@@ -35,30 +35,27 @@ t.test('who comes in a turn that has little to do never waits', async (t) => {
   }
 });
 
-t.test(
-  'who comes when clients have had their share waits for a later turn, in order, and is told how long',
-  async (t) => {
-    const loop = new Loop();
-    const turns = turnsOf(loop);
-    const served: [name: string, waitedMs: number][] = [];
-    const serve = (name: string) => (waitedMs: number) => {
-      served.push([name, waitedMs]);
-      loop.nowMs += 12;
-    };
-    t.notOk(turns.mustWait);
-    loop.nowMs = 30;
-    t.ok(turns.mustWait);
-    for (const name of ['a', 'b', 'c']) turns.wait(serve(name));
-    loop.turn();
-    t.strictSame(served, [
-      ['a', 0],
-      ['b', 12],
-    ]);
-    t.ok(turns.mustWait, 'nobody overtakes who waits');
-    loop.turn();
-    loop.turn();
-    t.strictSame(served.at(-1), ['c', 24]);
-    loop.turn();
-    t.notOk(turns.mustWait);
-  },
-);
+t.test('once the share of a turn is used, clients wait in order and learn their delay', async (t) => {
+  const loop = new Loop();
+  const turns = turnsOf(loop);
+  const served: [name: string, waitedMs: number][] = [];
+  const serve = (name: string) => (waitedMs: number) => {
+    served.push([name, waitedMs]);
+    loop.nowMs += 12;
+  };
+  t.notOk(turns.mustWait);
+  loop.nowMs = 30;
+  t.ok(turns.mustWait);
+  for (const name of ['a', 'b', 'c']) turns.wait(serve(name));
+  loop.turn();
+  t.strictSame(served, [
+    ['a', 0],
+    ['b', 12],
+  ]);
+  t.ok(turns.mustWait, 'no client overtakes a waiting one');
+  loop.turn();
+  loop.turn();
+  t.strictSame(served.at(-1), ['c', 24]);
+  loop.turn();
+  t.notOk(turns.mustWait);
+});

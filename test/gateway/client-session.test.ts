@@ -28,7 +28,7 @@ t.test('malformed requests are answered one by one, and the connection goes on',
   t.equal(brief(await cluster.until(client.set('k', 'v'))), 'done');
 });
 
-t.test('a stranger who says HELLO as a peer is refused', async (t) => {
+t.test('a peer HELLO from a non-member is refused', async (t) => {
   const cluster = await Cluster.formed();
   const { clusterId } = await cluster.status('a');
   const hello = { protocol: 1, role: 'peer', name: 'b', identity: 'x', clusterId, epoch: 3 };
@@ -73,7 +73,7 @@ for (const [what, type, body] of [
   });
 }
 
-t.test('random frames, as a client: the node lives, and no request is left', async (t) => {
+t.test('random client frames neither end the node nor leak a request', async (t) => {
   const cluster = await Cluster.formed();
   const random = new SeededRandom(5);
   const bytes = (length: number): Uint8Array => Uint8Array.from({ length }, () => random.below(256));
@@ -96,7 +96,7 @@ t.test('random frames, as a client: the node lives, and no request is left', asy
   t.equal(brief(await cluster.until(cluster.client('a').set('k', 'v'))), 'done');
 });
 
-t.test('any bytes at all', async (t) => {
+t.test('random bytes do not end the node', async (t) => {
   const cluster = await Cluster.formed({ nodes: ['a'] });
   await fc.assert(
     fc.asyncProperty(fc.uint8Array({ maxLength: 200 }), async (bytes) => {
@@ -111,19 +111,16 @@ t.test('any bytes at all', async (t) => {
   t.equal((await cluster.requests('a')).inFlight, 0);
 });
 
-t.test(
-  'a client that asks for more than the node coordinates at a time waits, and is not told BUSY',
-  async (t) => {
-    const cluster = await Cluster.formed({ options: { requestsMax: 3 } });
-    const client = cluster.client('a');
-    const writes = Array.from({ length: 100 }, (_, i) => client.set(`k${i}`, 'v'));
-    const answers = (await cluster.until(Promise.all(writes))).map(brief);
-    t.strictSame(new Set(answers), new Set(['done']));
-    // Answers take their time, so that all four are there at once.
-    for (const name of ['b', 'c']) cluster.network.setDelay('a', name, [40, 40]);
-    const others = Array.from({ length: 4 }, () => cluster.client('a'));
-    await cluster.until(Promise.all(others.map((other) => other.connect())));
-    const told = (await cluster.until(Promise.all(others.map((other) => other.get('k1'))))).map(brief);
-    t.strictSame(told.sort(), ['BUSY!', 'v', 'v', 'v'], 'who has nothing under way is told');
-  },
-);
+t.test('a client over the in-flight limit gets backpressure instead of BUSY', async (t) => {
+  const cluster = await Cluster.formed({ options: { requestsMax: 3 } });
+  const client = cluster.client('a');
+  const writes = Array.from({ length: 100 }, (_, i) => client.set(`k${i}`, 'v'));
+  const answers = (await cluster.until(Promise.all(writes))).map(brief);
+  t.strictSame(new Set(answers), new Set(['done']));
+  // Answers take their time, so that all four are there at once.
+  for (const name of ['b', 'c']) cluster.network.setDelay('a', name, [40, 40]);
+  const others = Array.from({ length: 4 }, () => cluster.client('a'));
+  await cluster.until(Promise.all(others.map((other) => other.connect())));
+  const replies = (await cluster.until(Promise.all(others.map((other) => other.get('k1'))))).map(brief);
+  t.strictSame(replies.sort(), ['BUSY!', 'v', 'v', 'v'], 'a client with nothing in flight gets BUSY');
+});

@@ -53,7 +53,7 @@ t.test('at the connection limit, only peers are admitted', async (t) => {
   );
 });
 
-t.test('where members have as many connections as they may, nobody gets one more', async (t) => {
+t.test('once the reserve for peers is used too, every connection is refused', async (t) => {
   const cluster = await Cluster.formed({ nodes: ['a'], options: { clientsMax: 8 } });
   const clients = await crowd(cluster, 'a', 10);
   await cluster.eventually(() => clients[9]!.isClosed);
@@ -71,7 +71,7 @@ t.test('an unknown protocol is rejected at its first byte', async (t) => {
   }
 });
 
-t.test('half a command that drips is not waited for without end', async (t) => {
+t.test('a command that trickles in times out', async (t) => {
   const cluster = await Cluster.formed({ nodes: ['a'] });
   const dripping = await RespClient.connect(cluster, 'a');
   dripping.send('*2\r\n$3\r\nGET\r\n$8000\r\n');
@@ -108,7 +108,7 @@ t.test('a native client that never reads is disconnected', async (t) => {
   t.equal(cluster.log.filter((line) => line.includes('"it is not reading its replies"')).length, 1);
 });
 
-t.test('a client of the library that sends nothing more gets what it has asked for', async (t) => {
+t.test('a half-closed native client gets its replies', async (t) => {
   const cluster = await Cluster.formed();
   const client = cluster.client('a');
   t.equal(brief(await cluster.until(client.set('k', 'v'))), 'done');

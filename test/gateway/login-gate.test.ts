@@ -47,7 +47,7 @@ t.test('large requests may be pipelined behind a Redis login, but only a success
   ]);
 });
 
-t.test('the same in the native protocol', async (t) => {
+t.test('large requests may be pipelined behind a successful native login', async (t) => {
   const outcome = async (password?: string) => {
     const client = cluster.client('a');
     if (password !== undefined)

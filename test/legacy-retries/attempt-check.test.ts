@@ -53,11 +53,11 @@ const ALL = knows(10_000);
 const HEARD = { knownFor: 10_000, tries: [[EARLIER]] };
 
 for (const [title, first, second, isRetry, expected] of [
-  ['nobody knows it', ALL, ALL, false, 'run'],
-  ['nobody knows it, and all have heard of its first try', ALL, ALL, true, 'run'],
+  ['no replica knows it', ALL, ALL, false, 'run'],
+  ['no replica knows it, and all have heard of its first try', ALL, ALL, true, 'run'],
   ['one has restarted since it came', ALL, knows(AGE_MS - 1), false, 'late'],
   ['one had restarted right before it came', ALL, knows(AGE_MS), false, 'run'],
-  ['one had restarted while its first try may have been under way', ALL, knows(AGE_MS), true, 'open'],
+  ['one had restarted while its first try may have been in flight', ALL, knows(AGE_MS), true, 'open'],
   ['one report was lost', ALL, 'lost', false, 'late'],
 ] as const)
   t.test(`${title}: ${expected}`, async (t) => {
@@ -75,7 +75,7 @@ for (const [title, tries, taken, expected] of [
   ['its only replica has not', [[40, 4, ANSWER, false, 1]], [], 'run'],
   ['one of two had taken it, and is left alone', [[40, 4, ANSWER, false, 2]], [40], 'open'],
   [
-    'it was tried again, which took place',
+    'it was tried again, which took effect',
     [
       [40, 4, ANSWER, false, 1],
       [...LATER, ANSWER, false, 1],

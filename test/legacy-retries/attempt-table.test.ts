@@ -84,7 +84,7 @@ t.test('a replica reports whether it ever accepted a version', async (t) => {
   }
   await settle();
   t.equal(await fateOf(30), 'taken', 'it is held');
-  t.equal(await fateOf(10), 'taken', 'it was replaced, and somebody may ask');
+  t.equal(await fateOf(10), 'taken', 'it was replaced, and a retry may ask');
   t.equal(await fateOf(15), 'never');
 });
 

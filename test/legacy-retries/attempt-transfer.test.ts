@@ -14,7 +14,7 @@ const [FIRST, SECOND] = [
 const call = (id: number): Uint8Array => new Uint8Array(CHECKED_ID_BYTES).fill(id);
 
 /** Round-trips a body through the wire encoding. */
-function told(known: AttemptTable, slots: readonly Slot[]) {
+function transferred(known: AttemptTable, slots: readonly Slot[]) {
   return decodeAttempts(decodeBody(encodeBody(encodeAttempts(known, slots)))!);
 }
 
@@ -29,16 +29,16 @@ t.test('a new owner receives the attempts of the previous owner', async (t) => {
     replicas: 3,
   });
   before.record({ slot: OTHER_SLOT, ballot: SECOND, requests: [call(3)], replicas: 3 });
-  const { coverageMs: knownForMs, batches: tried } = told(before, [SLOT]);
+  const { coverageMs: knownForMs, batches: tried } = transferred(before, [SLOT]);
   t.ok(knownForMs > 0);
   const now = new AttemptTable(clock, false);
   for (const each of tried) now.record(each);
   t.matchStrict(now.attemptsOf(call(1), SECOND), [{ ...FIRST, reply: Uint8Array.of(7), isIdReused: false }]);
   t.matchStrict(now.attemptsOf(call(2), SECOND), [{ ...FIRST, reply: undefined, isIdReused: false }]);
-  t.strictSame(now.attemptsOf(call(3), FIRST), [], 'nobody has asked for that slot');
+  t.strictSame(now.attemptsOf(call(3), FIRST), [], 'that slot was not requested');
   t.ok(now.isBallot(FIRST.time, FIRST.node));
   before.release(FIRST);
-  t.strictSame(told(before, [SLOT]).batches, [], 'nothing came of it');
+  t.strictSame(transferred(before, [SLOT]).batches, [], 'nothing came of it');
 });
 
 t.test('a new owner has zero coverage until the transfer', async (t) => {
@@ -63,15 +63,15 @@ t.test('a deduplication table over the transfer limit is sent empty, with zero c
       replies: [new Uint8Array(64 * 1024)],
       replicas: 3,
     });
-  t.strictSame(told(known, [SLOT]), { coverageMs: 0, batches: [] }, 'too much for a message');
+  t.strictSame(transferred(known, [SLOT]), { coverageMs: 0, batches: [] }, 'too much for a message');
   const busy = new AttemptTable(new VirtualClock(), false);
   for (let i = 1; i <= 2001; i++) {
     const own = new Uint8Array(CHECKED_ID_BYTES);
     new DataView(own.buffer).setUint32(0, i);
     busy.record({ slot: SLOT, ballot: { time: i, node: 2 }, requests: [own], replicas: 3 });
-    if (i === 2000) t.equal(told(busy, [SLOT]).batches.length, i);
+    if (i === 2000) t.equal(transferred(busy, [SLOT]).batches.length, i);
   }
-  t.strictSame(told(busy, [SLOT]), { coverageMs: 0, batches: [] }, 'too many to encode at once');
+  t.strictSame(transferred(busy, [SLOT]), { coverageMs: 0, batches: [] }, 'too many to encode at once');
   t.strictSame(decodeAttempts({}), { coverageMs: 0, batches: [] }, 'an earlier version');
   const sound = [SLOT, 10, 2, [call(1)], [null]];
   t.equal(decodeAttempts({ callsKnownFor: 5, calls: [sound] }).batches.length, 1);

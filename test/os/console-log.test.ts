@@ -1,4 +1,4 @@
-/** The log of a process whose standard error nobody reads, or nobody can. */
+/** The log of a process whose standard error is unread or unwritable. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -45,7 +45,7 @@ t.test('an unread log does not block the process, and reports the dropped lines'
   });
 });
 
-t.test('a log whose reader has gone ends nobody', async (t) => {
+t.test('a closed log reader does not end the process', async (t) => {
   const child = start();
   child.stderr.destroy();
   t.equal(String((await once(child.stdout, 'data'))[0]), 'goes on\n');
@@ -53,7 +53,7 @@ t.test('a log whose reader has gone ends nobody', async (t) => {
   t.strictSame(await once(child, 'close'), [0, null]);
 });
 
-t.test('nor does a full disk', async (t) => {
+t.test('a log on a full disk does not end the process', async (t) => {
   if (!existsSync('/dev/full')) {
     skip(t, 'needs /dev/full');
     return;
@@ -74,7 +74,7 @@ t.test('a terminal that was stopped with Ctrl-S stops no program', async (t) => 
   const directory = t.testdir({});
   const [program, output] = [join(directory, 'program.mjs'), join(directory, 'output')];
   writeFileSync(program, PROGRAM);
-  // It gives the command a terminal, and passes on what comes there as long as somebody reads it.
+  // It gives the command a terminal, and passes on what comes there as long as it is read.
   const command = `"${process.execPath}" "${program}" > "${output}"`;
   const child = spawn('script', ['-qfc', command, '/dev/null'], { stdio: ['pipe', 'pipe', 'inherit'] });
   t.teardown(() => child.kill('SIGKILL'));

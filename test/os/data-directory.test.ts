@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { makeDataDirectory } from '../../src/os/data-directory.js';
 
-t.test('a data directory is made with those above it, by two at once, too', async (t) => {
+t.test('a data directory is created with its parents, also concurrently', async (t) => {
   const top = await mkdtemp(join(tmpdir(), 'quoral-'));
   t.teardown(() => rm(top, { recursive: true }));
   const path = join(top, 'a', 'b', 'c');
@@ -15,7 +15,7 @@ t.test('a data directory is made with those above it, by two at once, too', asyn
     await t.rejects(makeDataDirectory(taken), { code: 'STORAGE_FAILED' });
 });
 
-t.test('where nothing can be made it says so', async (t) => {
+t.test('a directory that cannot be created is reported', async (t) => {
   for (const path of ['/proc/quoral', '/proc/quoral/n1'])
     await t.rejects(makeDataDirectory(path), { code: 'STORAGE_FAILED', message: /\/proc\/quoral/ });
 });

@@ -19,7 +19,7 @@ function paced() {
   };
 }
 
-t.test('nothing is written at once while anything is being synced', async (t) => {
+t.test('no write is synchronous during an fsync', async (t) => {
   const { pace, write } = paced();
   t.ok(write(0.01));
   pace.onSyncBegin();

@@ -17,7 +17,7 @@ function paced() {
   };
 }
 
-t.test('what is not in memory is left to the threads, but for one read in a thousand', async (t) => {
+t.test('uncached reads use the thread pool, except one in a thousand', async (t) => {
   const { read } = paced();
   let slow = 0;
   for (let i = 0; i < 100_000; i++) if (read(0.1) !== false) slow++;
@@ -28,12 +28,12 @@ t.test('what is not in memory is left to the threads, but for one read in a thou
   t.not(read(0.005), false);
 });
 
-t.test('a single slow one costs the next one', async (t) => {
+t.test('one slow read sends only the next to the thread pool', async (t) => {
   const { read } = paced();
   t.strictSame([read(0.005), read(4), read(0.005), read(0.005) !== false], [true, 'turn', false, true]);
 });
 
-t.test('whoever reads much lets others have their turn', async (t) => {
+t.test('many synchronous reads yield to the event loop', async (t) => {
   const { pace, read } = paced();
   let reads = 1;
   while (read(0.005) !== 'turn') reads++;

@@ -1,7 +1,7 @@
 import t from 'tap';
 import { RepeatedLines } from '../../src/os/repeated-lines.js';
 
-t.test('ten of a kind are written in ten seconds, and the next one tells how many were not', async (t) => {
+t.test('a line is logged ten times in ten seconds, and the next counts those suppressed', async (t) => {
   const lines = new RepeatedLines();
   const said = Array.from({ length: 1000 }, (_, i) => lines.next('a client left', i));
   t.strictSame(said.slice(0, 10), Array(10).fill(0));
@@ -11,7 +11,7 @@ t.test('ten of a kind are written in ten seconds, and the next one tells how man
   t.equal(lines.next('a client left', 10_001), 0);
 });
 
-t.test('what comes seldom is always written', async (t) => {
+t.test('infrequent lines are always logged', async (t) => {
   const lines = new RepeatedLines();
   for (let i = 0; i < 100; i++) t.equal(lines.next('a client left', i * 1500), 0);
 });

@@ -28,10 +28,10 @@ t.test('small messages leave at once, also on connections that we open', async (
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const { port } = server.address() as { port: number };
   const network = new TcpNetwork();
-  const nobody = { onData() {}, onDrain() {}, onClose() {} };
+  const noopHandler = { onData() {}, onDrain() {}, onClose() {} };
   const connected = (): Promise<void> =>
     new Promise((resolve) => {
-      network.connect(`127.0.0.1:${port}`, nobody, (connection) => {
+      network.connect(`127.0.0.1:${port}`, noopHandler, (connection) => {
         connection.destroy();
         resolve();
       });
@@ -50,33 +50,30 @@ t.test('small messages leave at once, also on connections that we open', async (
   t.strictSame(asked, [true]);
 });
 
-t.test(
-  'who sends nothing more still gets its answer, if the owner of the connection wants that',
-  async (t) => {
-    const network = new TcpNetwork();
-    for (const isPatient of [true, false]) {
-      const listener = await network.listen('127.0.0.1:0', (connection) => {
-        const answer = () => {
-          connection.write(new TextEncoder().encode('answer'));
-          connection.end();
-        };
-        const handler = { onData() {}, onDrain() {}, onClose() {} };
-        return isPatient ? { ...handler, onEnd: () => void setTimeout(answer, 20) } : handler;
-      });
-      t.teardown(() => listener.close());
-      const socket = connect({ port: Number(listener.address.split(':')[1]), host: '127.0.0.1' });
-      socket.end('question');
-      let received = '';
-      for await (const chunk of socket) received += chunk;
-      t.equal(received, isPatient ? 'answer' : '');
-    }
-  },
-);
+t.test('a half-closed connection still gets its reply if its owner allows that', async (t) => {
+  const network = new TcpNetwork();
+  for (const isPatient of [true, false]) {
+    const listener = await network.listen('127.0.0.1:0', (connection) => {
+      const answer = () => {
+        connection.write(new TextEncoder().encode('answer'));
+        connection.end();
+      };
+      const handler = { onData() {}, onDrain() {}, onClose() {} };
+      return isPatient ? { ...handler, onEnd: () => void setTimeout(answer, 20) } : handler;
+    });
+    t.teardown(() => listener.close());
+    const socket = connect({ port: Number(listener.address.split(':')[1]), host: '127.0.0.1' });
+    socket.end('question');
+    let received = '';
+    for await (const chunk of socket) received += chunk;
+    t.equal(received, isPatient ? 'answer' : '');
+  }
+});
 
 t.test('both sides notice when the other one has vanished', async (t) => {
   const network = new TcpNetwork();
-  const nobody = { onData() {}, onDrain() {}, onClose() {} };
-  const listener = await network.listen('127.0.0.1:0', () => nobody);
+  const noopHandler = { onData() {}, onDrain() {}, onClose() {} };
+  const listener = await network.listen('127.0.0.1:0', () => noopHandler);
   t.teardown(() => listener.close());
   const probe = connect({ port: Number(listener.address.split(':')[1]), host: '127.0.0.1' });
   await once(probe, 'connect');
@@ -90,14 +87,14 @@ t.test('both sides notice when the other one has vanished', async (t) => {
     return setKeepAlive.call(this, isSet, seconds);
   };
   await new Promise<void>((resolve) => {
-    network.connect(listener.address, { ...nobody, onClose: () => resolve() }, (connection) =>
+    network.connect(listener.address, { ...noopHandler, onClose: () => resolve() }, (connection) =>
       setTimeout(() => connection.destroy(), 50),
     );
   });
   t.strictSame(asked, [60, 60]);
 });
 
-t.test('a connection that was ended goes, though the other side neither reads nor ends it', async (t) => {
+t.test('an ended connection closes even if the peer neither reads nor closes', async (t) => {
   const network = new TcpNetwork({ lingerMs: 50 });
   for (const unread of [0, 20_000_000]) {
     const closed = new Promise<void>((resolve) => {
@@ -123,7 +120,7 @@ t.test('a connection that was ended goes, though the other side neither reads no
   }
 });
 
-t.test('nor does it stay for what the other side still sends', async (t) => {
+t.test('an ended connection closes even if the peer keeps sending', async (t) => {
   const network = new TcpNetwork({ lingerMs: 50 });
   const closed = new Promise<string>((resolve) => {
     void network
@@ -146,7 +143,7 @@ t.test('nor does it stay for what the other side still sends', async (t) => {
   t.equal(await Promise.race([closed, delay(5000, 'it stays')]), 'closed');
 });
 
-t.test('a large array that leaves piece by piece shows that it does', async (t) => {
+t.test('a large write reports partial progress', async (t) => {
   const network = new TcpNetwork();
   const written = new Promise<Connection>((resolve) => {
     void network
@@ -175,7 +172,7 @@ t.test('a large array that leaves piece by piece shows that it does', async (t) 
   t.equal(connection.bufferedBytes, 50_000_000, 'it is counted as a whole');
 });
 
-t.test('a listener outlives connections that the system could not take', async (t) => {
+t.test('a listener survives accept errors', async (t) => {
   await meetAcceptErrors(t, async () => {
     const listener = await new TcpNetwork().listen('127.0.0.1:0', () => ({
       onData() {},
@@ -186,7 +183,7 @@ t.test('a listener outlives connections that the system could not take', async (
   });
 });
 
-/** A port that listens, and takes nobody: the system answers only as many as may wait. */
+/** A port that listens, but never accepts: the system completes only its backlog. */
 async function silentAddress(t: Test): Promise<string> {
   const program = `
     const server = require('node:net').createServer();
@@ -212,7 +209,7 @@ const NETWORKS = {
 };
 
 for (const [name, make] of Object.entries(NETWORKS)) {
-  t.test(`it is a network: ${name}`, async (t) =>
+  t.test(`the network contract holds: ${name}`, async (t) =>
     networkContract(t, async (t) => ({
       network: await make(t),
       address: '127.0.0.1:0',

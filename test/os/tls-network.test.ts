@@ -1,4 +1,4 @@
-/** TLS on real sockets: who is accepted, the limits on handshakes, and backpressure. */
+/** TLS on real sockets: which callers are accepted, the limits on handshakes, and backpressure. */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';

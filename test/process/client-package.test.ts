@@ -21,7 +21,7 @@ const DIST = join(projectRoot(), 'dist');
 const MODULES = join(projectRoot(), 'node_modules');
 const BYTES_MAX = 2_000_000;
 
-t.test('the library as a package of its own', async (t) => {
+t.test('the library works as a separate package', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'quoral-client-'));
   t.teardown(() => rmSync(folder, { recursive: true, force: true }));
   const name = execFileSync(process.execPath, [join(DIST, 'cli/build/pack-client.js')], {

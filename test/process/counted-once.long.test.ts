@@ -1,6 +1,6 @@
 /**
  * Clients count while one node after the other is killed with kill −9, and send again what was not answered, to whichever node. Each
- * increment takes place once: the counters are what was acknowledged, and no two increments get the same answer.
+ * increment takes effect once: the counters are what was acknowledged, and no two increments get the same answer.
  */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -23,7 +23,7 @@ class Counter {
   readonly key: string;
   /** What increments were answered. */
   readonly sums: number[] = [];
-  /** Increments of which nobody could say whether they took place. */
+  /** Increments with an indeterminate outcome. */
   unknown = 0;
 
   constructor(key: string) {
@@ -31,7 +31,7 @@ class Counter {
   }
 }
 
-t.test('every increment takes place once, whoever is killed', async (t) => {
+t.test('every increment takes effect once, whichever node is killed', async (t) => {
   const cluster = await RealCluster.start(t, 3);
   const counters = Array.from({ length: COUNTERS }, (_, i) => new Counter(`counter:${i}`));
   const end = new AbortController();
@@ -96,7 +96,7 @@ t.test('every increment takes place once, whoever is killed', async (t) => {
   t.strictSame(
     wrong,
     [],
-    `${all} increments, ${repeated} of them after a try of which nobody knew, ${unknown} unknown`,
+    `${all} increments, ${repeated} of them after an indeterminate attempt, ${unknown} unknown`,
   );
   t.ok(all > 100);
 });

@@ -84,7 +84,7 @@ if (IS_LONG)
     await nothingIsLeft(t, place, lastPids);
   });
 
-t.test('who writes from the first moment on gets through, and all nodes come up', async (t) => {
+t.test('writes during startup succeed, and all nodes come up', async (t) => {
   const place = await makePlace(t);
   const kvcli = (...args: string[]) => run(t, 'kvcli', ['-h', `${HOST}:${place.basePort}`, ...args]);
   const dev = startProgram(t, 'kvd', devArgs(place));

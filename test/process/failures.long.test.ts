@@ -47,7 +47,7 @@ t.test('three nodes', async (t) => {
     await reads(t, client, 'third', {}, 'and written anew');
   });
 
-  await t.test('load goes on while nodes are killed: no wrong answer, and few in doubt', async (t) => {
+  await t.test('while nodes are killed, no reply is wrong and few are indeterminate', async (t) => {
     const load = { writers: 24, keysEach: 4 };
     const writers = new Writers({ ...load, client: await cluster.client(), prefix: 'load' });
     // The same without retries: what fails there is what the others' library has sent again.

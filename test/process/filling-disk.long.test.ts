@@ -15,7 +15,7 @@ const random = new SeededRandom(1);
 /** Incompressible, for LevelDB. */
 const VALUE = String.fromCharCode(...Array.from({ length: 10_000 }, () => 0x21 + random.below(94)));
 const WINDOW = 100;
-const PATIENCE_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 
 async function clusterOnSmallDisk(t: Test, names: readonly string[], storage = 'log', bytes = DISK_BYTES) {
   const { directory, isMounted } = await mountTmpfs(t, bytes);
@@ -58,7 +58,7 @@ async function untilDisks(cluster: RealCluster, wanted: string): Promise<void> {
     return state === 'serving' && !isMerging && (disk as { state: string }).state === wanted;
   };
   for (const { name } of cluster.nodes)
-    await until(`the disk of ${name} is ${wanted}`, () => isWanted(name), PATIENCE_MS);
+    await until(`the disk of ${name} is ${wanted}`, () => isWanted(name), TIMEOUT_MS);
 }
 
 for (const names of [['n1'], ['n1', 'n2', 'n3']])

@@ -29,7 +29,7 @@ t.test('a founder serves alone, says that it does, and a second node joins it', 
   });
   const status = await run(t, 'kvcli', ['-h', cluster.addresses[0]!, 'status']);
   t.equal(status.code, 0);
-  t.matchStrict(`${status.stdout}${status.stderr}`, /under-?\s?replicated/i, 'a person is told as well');
+  t.matchStrict(`${status.stdout}${status.stderr}`, /under-?\s?replicated/i, 'kvcli status says so too');
 
   await (await cluster.add({ name: 'n2', join: cluster.addresses })).up();
   await cluster.agree();
@@ -55,7 +55,7 @@ t.test(
     await cluster.agree();
     const views = await Promise.all(cluster.nodes.map(({ name }) => cluster.status(name)));
     const configurations = new Set(views.map(configurationOf));
-    t.equal(configurations.size, 1, 'everybody has the same configuration');
+    t.equal(configurations.size, 1, 'all members have the same configuration');
     t.matchStrict(views[0], { effectiveReplicas: 3 });
     const names = membersOf(views[0]!).map(({ name }) => name);
     t.strictSame(names.sort(), cluster.nodes.map(({ name }) => name).sort());
@@ -108,7 +108,7 @@ t.test('members of one cluster', { ...TEST }, async (t) => {
 
       const inUse = await refusalOf(t, cluster, { name: 'n3', data, join: seeds });
       t.matchStrict(inUse, 'another process', 'a second process on one directory');
-      t.matchStrict(inUse, data, 'is told which');
+      t.matchStrict(inUse, data, 'the error names the directory');
 
       const second = await refusalOf(t, cluster, { name: 'n3', join: seeds });
       t.matchStrict(
@@ -136,7 +136,7 @@ t.test('members of one cluster', { ...TEST }, async (t) => {
 
   // The simulator does this to virtual nodes in every run.
   if (IS_LONG) {
-    await t.test('a member that comes back without its data is let in, and gets it back', async (t) => {
+    await t.test('a member that returns without data is admitted, and recovers it', async (t) => {
       const client = await cluster.client();
       await client.setMany(KEYS.map((key): [string, string] => [key, 'value']));
       const before = await cluster.status('n1');
@@ -158,61 +158,58 @@ t.test('members of one cluster', { ...TEST }, async (t) => {
     await cluster.restart('n2');
     await cluster.agree();
 
-    await t.test(
-      'a node without its data that founds a cluster of its own does not speak for the old one',
-      async (t) => {
-        const client = await cluster.client();
-        await client.setMany(
-          KEYS.map((key): [string, string] => [key, 'value']),
-          { w: 3 },
-        );
-        const { clusterId } = await cluster.status('n1');
-        const { address } = cluster.node('n3');
-        await cluster.kill('n3');
-        // Without --join, it makes a new cluster at an address of the old one, and somebody writes there before a member calls.
-        const data = join(cluster.directory, 'lost');
-        const others = [cluster.node('n1'), cluster.node('n2')];
-        for (const other of others) other.signal('SIGSTOP');
-        t.teardown(() => {
-          for (const other of others) if (other.isRunning) other.signal('SIGCONT');
-        });
-        await (await cluster.add({ name: 'n3', address, data })).up();
-        const stranger = await connect(address, PATIENT);
-        t.teardown(() => stranger.close());
-        await stranger.set(KEYS[0]!, 'strange');
-        for (const other of others) other.signal('SIGCONT');
-        await cluster.see(['n1', 'n2'], ['n1', 'n2']);
-        await client.setMany(KEYS.map((key): [string, string] => [key, 'newer']));
-        t.strictSame(
-          new Set(await client.getMany(KEYS)),
-          new Set(['newer']),
-          'the two others are a majority without it',
-        );
-        // Their redial is due within seconds, and calls it home.
-        await until('it says that it holds records of a new cluster', () =>
-          /lost its data, bootstrapped a new cluster and stored records/.test(cluster.node('n3').logs()),
-        );
-        await until('n1 and n2 say why they do not take it for n3', async () => {
-          const views = await Promise.all([cluster.status('n1'), cluster.status('n2')]);
-          return views.every((view) => /another (cluster|identity)/.test(JSON.stringify(view.members)));
-        });
-        await cluster.see(['n1', 'n2'], ['n1', 'n2']);
-        await t.rejects(stranger.get(KEYS[0]!), { name: 'KvError' }, 'and it answers nothing any more');
-        t.not((await cluster.status('n3')).clusterId, clusterId);
+    await t.test('an empty node that bootstraps a second cluster does not vote in the first', async (t) => {
+      const client = await cluster.client();
+      await client.setMany(
+        KEYS.map((key): [string, string] => [key, 'value']),
+        { w: 3 },
+      );
+      const { clusterId } = await cluster.status('n1');
+      const { address } = cluster.node('n3');
+      await cluster.kill('n3');
+      // Without --join, it makes a new cluster at an address of the old one, and a client writes there before a member connects.
+      const data = join(cluster.directory, 'lost');
+      const others = [cluster.node('n1'), cluster.node('n2')];
+      for (const other of others) other.signal('SIGSTOP');
+      t.teardown(() => {
+        for (const other of others) if (other.isRunning) other.signal('SIGCONT');
+      });
+      await (await cluster.add({ name: 'n3', address, data })).up();
+      const strayClient = await connect(address, PATIENT);
+      t.teardown(() => strayClient.close());
+      await strayClient.set(KEYS[0]!, 'strange');
+      for (const other of others) other.signal('SIGCONT');
+      await cluster.see(['n1', 'n2'], ['n1', 'n2']);
+      await client.setMany(KEYS.map((key): [string, string] => [key, 'newer']));
+      t.strictSame(
+        new Set(await client.getMany(KEYS)),
+        new Set(['newer']),
+        'the two others are a majority without it',
+      );
+      // Their redial is due within seconds, and calls it home.
+      await until('it says that it holds records of a new cluster', () =>
+        /lost its data, bootstrapped a new cluster and stored records/.test(cluster.node('n3').logs()),
+      );
+      await until('n1 and n2 say why they do not take it for n3', async () => {
+        const views = await Promise.all([cluster.status('n1'), cluster.status('n2')]);
+        return views.every((view) => /another (cluster|identity)/.test(JSON.stringify(view.members)));
+      });
+      await cluster.see(['n1', 'n2'], ['n1', 'n2']);
+      await t.rejects(strayClient.get(KEYS[0]!), { name: 'KvError' }, 'and it answers nothing any more');
+      t.not((await cluster.status('n3')).clusterId, clusterId);
 
-        await cluster.kill('n3');
-        await rm(data, { recursive: true });
-        await cluster.node('n3').up([cluster.addresses[0]!]);
-        await until('n3 has synced', async () => (await cluster.status('n3')).state === 'serving');
-        await cluster.agree();
-        await cluster.kill('n1');
-        t.strictSame(
-          new Set(await client.getMany(KEYS)),
-          new Set(['newer']),
-          'as told, it is emptied and joins again',
-        );
-      },
-    );
+      await cluster.kill('n3');
+      await rm(data, { recursive: true });
+      await cluster.node('n3').up([cluster.addresses[0]!]);
+      await until('n3 has synced', async () => (await cluster.status('n3')).state === 'serving');
+      await cluster.agree();
+      await cluster.kill('n1');
+      t.strictSame(
+        new Set(await client.getMany(KEYS)),
+        new Set(['newer']),
+        'as told, it is emptied and joins again',
+      );
+    });
 
     await cluster.restart('n1');
     await cluster.agree();

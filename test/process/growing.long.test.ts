@@ -1,6 +1,6 @@
 /**
  * A cluster of real nodes grows and shrinks while clients of both protocols write and read, from three to five and back, in the long form
- * from five to eight to four: nothing fails, nobody reads what is wrong, and nothing is lost.
+ * from five to eight to four: nothing fails, no read is wrong, and nothing is lost.
  */
 import { once } from 'node:events';
 import { Redis } from 'ioredis';
@@ -18,7 +18,7 @@ const FIRST = inLong(5, 3);
 const JOINING = inLong(['n6', 'n7', 'n8'], ['n4', 'n5']);
 const LEAVING = inLong(['n2', 'n3', 'n4'], ['n2']);
 const LOAD = { writers: 4, keysEach: 50, deleteEvery: 11, pauseMs: inLong(5, 20) };
-/** So many that the first who joins gets its share part by part, and the others theirs in one piece. */
+/** So many that the first new node gets its share part by part, and the others theirs in one piece. */
 const KEPT = Array.from({ length: inLong(200_000, 2500) }, (_, i): [string, string] => [
   `kept:${i}`,
   `value ${i}`,
@@ -108,7 +108,7 @@ t.test('nodes join, leave and die under load', async (t) => {
   cluster.forget(...gone);
   await untilInSync(cluster);
   const data = await stopAndCompare(cluster, await client.ring());
-  t.strictSame(data.problems, [], 'every owner of a key holds the same record, and nobody else has any');
+  t.strictSame(data.problems, [], 'every owner of a key holds the same record, and no other node has any');
 });
 
 async function redis(t: Test, cluster: RealCluster, name: string): Promise<Store> {

@@ -1,6 +1,6 @@
 /**
  * What a real node does with clients that send nonsense, ask for more than they read, or never finish: it tells them
- * where the protocol allows, lets them go, and serves everybody else as before, without their cost in memory.
+ * where the protocol allows, lets them go, and serves other clients as before, without their cost in memory.
  */
 
 import t, { type Test } from 'tap';
@@ -45,7 +45,7 @@ t.test('hostile clients', async (t) => {
   const lives = cluster.nodes.map(({ program }) => program.pid);
   const open = (t: Test) => RawClient.open(t, address);
 
-  /** Does what `attack` does, and looks whether anybody else notices. */
+  /** Does what `attack` does, and checks that other clients are unaffected. */
   const attacked = (name: string, attack: (t: Test) => Promise<void>) =>
     t.test(name, async (t) => {
       await attack(t);
@@ -54,7 +54,7 @@ t.test('hostile clients', async (t) => {
       t.strictSame(now, lives, 'no node has ended');
     });
 
-  await attacked('who speaks another protocol is sent away, and nothing runs', async (t) => {
+  await attacked('a client of another protocol is disconnected, and nothing runs', async (t) => {
     const body = 'SET victim owned\r\n'.repeat(5000);
     const cases: [name: string, bytes: Uint8Array | string, answer: RegExp][] = [
       ['garbage', Buffer.from([0x05, 0x01, 0x02, 0xff, 0xfe]), /^-ERR .*Quoral.*\r\n$/],
@@ -79,7 +79,7 @@ t.test('hostile clients', async (t) => {
     t.matchStrict(raw.received.toString(), /^-ERR /);
   });
 
-  await attacked('frames that cannot be are refused by name, and the connection is closed', async (t) => {
+  await attacked('invalid frames are refused with the cause, and the connection is closed', async (t) => {
     const cases: [name: string, bytes: Uint8Array, refusal: object][] = [
       ['a length of nothing', header(0, GET, 0, 7), { id: 0, code: 'PROTOCOL', definite: true }],
       ['a length below the header', header(7, GET, 0, 7), { id: 0, code: 'PROTOCOL', definite: true }],
@@ -106,7 +106,7 @@ t.test('hostile clients', async (t) => {
     );
   });
 
-  await attacked('requests that make no sense are refused one by one', async (t) => {
+  await attacked('malformed requests are refused one by one', async (t) => {
     const raw = await open(t);
     raw.frame({ type: 0xee, id: 1 });
     raw.frame({ type: GET, id: 2, body: GET_BODY });
@@ -125,7 +125,7 @@ t.test('hostile clients', async (t) => {
     t.equal(raw.frames.find(({ id }) => id === 8)?.type, VALUE, 'and the connection serves on');
   });
 
-  await attacked('what only members may say is not taken from others', async (t) => {
+  await attacked('peer messages from non-members are refused', async (t) => {
     const raw = await open(t);
     const types = [REPLICA_APPLY, REPLICA_READ, REPLICA_SCAN, CONFIG_PUSH, FREEZE, RELEASE];
     types.forEach((type, i) => {
@@ -144,7 +144,7 @@ t.test('hostile clients', async (t) => {
     t.matchStrict(
       peer.refusals,
       [{ id: 1, code: 'NOT_A_MEMBER', definite: true }],
-      'nor who says to be a member',
+      'nor from a client that claims to be a member',
     );
     await cluster.agree();
   });
@@ -164,14 +164,10 @@ t.test('hostile clients', async (t) => {
     await servesOthers(t, client);
     for (const raw of raws.slice(30)) await raw.closed();
     const last = raws.at(-1)!;
-    t.matchStrict(
-      last.refusals,
-      [{ id: 0, code: 'PROTOCOL', definite: true }],
-      'they are told that nobody waits any more',
-    );
+    t.matchStrict(last.refusals, [{ id: 0, code: 'PROTOCOL', definite: true }], 'they get a timeout error');
   });
 
-  await attacked('a frame that comes byte by byte is a frame', async (t) => {
+  await attacked('a frame that arrives byte by byte is served', async (t) => {
     const raw = await open(t);
     raw.socket.setNoDelay(true);
     const bytes = Buffer.concat([header(8 + 3 + 4, GET, 3, 1), Buffer.from('key'), GET_BODY]);
@@ -183,7 +179,7 @@ t.test('hostile clients', async (t) => {
     t.equal(raw.frames[0]?.type, VALUE);
   });
 
-  await attacked('a client that asks and does not read is not buffered for', async (t) => {
+  await attacked('the replies of a client that does not read are bounded', async (t) => {
     await client.set('large', Buffer.alloc(UNREAD_VALUE_BYTES, 'x'));
     const before = await rssOf(cluster);
     const { reads } = await requestsOf(cluster);

@@ -104,7 +104,7 @@ t.test('thousands of connections stay open side by side', async (t) => {
   t.equal(await node.put(), 204);
 });
 
-t.test('clients leave files to the storage and to other nodes', async (t) => {
+t.test('clients leave file descriptors for storage and peers', async (t) => {
   const files = 180;
   const node = await serve(t, files);
   const clients = await open(t, node.port, 2 * files);

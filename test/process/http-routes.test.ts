@@ -8,7 +8,7 @@ import { formHttpCluster } from './http-cluster.js';
 const ENDLESS_SECONDS = 1;
 const BOUND_SECONDS = 20;
 
-testWith(t, ['curl'], 'there is an example of each route, and it holds', async (t) => {
+testWith(t, ['curl'], 'every route has an example that passes', async (t) => {
   t.strictSame(routesWithoutExample(), []);
   const { urls } = await formHttpCluster(t);
   for (const [i, { line, body, status, answer, isEndless = false }] of EXAMPLES.entries()) {

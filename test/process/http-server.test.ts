@@ -132,7 +132,7 @@ class RawClient {
   }
 }
 
-t.test('what is no request is answered with what is wrong, and reaches nobody', async (t) => {
+t.test('a malformed request gets an error, and reaches no handler', async (t) => {
   const { echo, port } = await serve(t);
   const cases: [bytes: string, status: number, reason: RegExp][] = [
     ['HELLO\r\n\r\n', 400, /malformed HTTP request/],
@@ -195,7 +195,7 @@ t.test('a long pipeline is not read ahead without bound, and is answered in full
   t.equal(client.received.split('HTTP/1.1 200').length - 1, count);
 });
 
-t.test('a client that waits for a word is told to send its body, unless nobody wants it', async (t) => {
+t.test('100 Continue is sent only if the handler wants the body', async (t) => {
   const { echo, port } = await serve(t);
   const head = (path: string, bytes: number) =>
     `PUT ${path} HTTP/1.1\r\nHost: x\r\nContent-Length: ${bytes}\r\nExpect: 100-continue\r\n\r\n`;
@@ -254,13 +254,13 @@ t.test('a connection closes only after the body of a rejected request has been s
   }
 });
 
-t.test('an endless answer is made as fast as it is read, and ends with its reader', async (t) => {
+t.test('an endless response follows backpressure, and ends when its reader leaves', async (t) => {
   const { echo, port } = await serve(t);
   const client = new RawClient(t, port);
   client.send('GET /endless HTTP/1.1\r\nHost: x\r\n\r\n');
   await client.gets(/200 OK/);
   client.pause();
-  // Nothing else can tell that no more is made: it has stood still for many turns of the event loop.
+  // Nothing else can tell that no more is made: it has stalled for many turns of the event loop.
   await until('it waits for its reader', async () => {
     const before = echo.chunks;
     for (let i = 0; i < 50; i++) await new Promise((resolve) => setImmediate(resolve));
@@ -273,10 +273,10 @@ t.test('an endless answer is made as fast as it is read, and ends with its reade
   const head = new RawClient(t, port);
   head.send('HEAD /endless HTTP/1.1\r\nHost: x\r\n\r\nHEAD /a HTTP/1.1\r\nHost: x\r\n\r\n');
   await head.gets(/200 OK[\s\S]*200 OK/);
-  t.equal(echo.ends, 1, 'nothing is made for whoever asks for its head');
+  t.equal(echo.ends, 1, 'HEAD generates no body');
 });
 
-t.test('slow clients are not waited for', async (t) => {
+t.test('slow clients time out', async (t) => {
   const { echo, port } = await serve(t, {
     headersTimeoutMs: 200,
     requestTimeoutMs: 400,
@@ -305,11 +305,11 @@ t.test('slow clients are not waited for', async (t) => {
   reader.send('GET /endless HTTP/1.1\r\nHost: x\r\n\r\n');
   await reader.gets(/200 OK/);
   reader.pause();
-  await until('who does not read is dropped', () => echo.ends === 1);
+  await until('the client that does not read is dropped', () => echo.ends === 1);
   await until('nothing is left of them', () => echo.connections === 0);
 });
 
-t.test('whoever there is no room for is turned away, and others go on', async (t) => {
+t.test('connections over the limit are refused, and the others continue', async (t) => {
   const { echo, port } = await serve(t);
   echo.connectionsMax = 2;
   const clients = [1, 2].map(() => new RawClient(t, port));
@@ -326,7 +326,7 @@ t.test('whoever there is no room for is turned away, and others go on', async (t
   await next.gets(/200 OK/);
 });
 
-t.test('the end of the server is the end of its connections', async (t) => {
+t.test('closing the server closes its connections', async (t) => {
   const echo = new Echo();
   const listener = await listenHttp(`${HOST}:0`, echo);
   const port = Number(listener.address.split(':')[1]);
@@ -344,7 +344,7 @@ t.test('the end of the server is the end of its connections', async (t) => {
   idle.destroy();
 });
 
-t.test('a request that was on its way when the server ended is answered', async (t) => {
+t.test('a request in flight at shutdown gets its response', async (t) => {
   const { port, listener } = await serve(t);
   const client = new RawClient(t, port);
   client.send('GET /first HTTP/1.1\r\nHost: x\r\n\r\n');
@@ -356,7 +356,7 @@ t.test('a request that was on its way when the server ended is answered', async 
   await client.closed();
 });
 
-t.test('a client that sends nothing more gets its answers, and then the end', async (t) => {
+t.test('a half-closed client gets its responses, and then the close', async (t) => {
   const { echo, port } = await serve(t);
   let goOn = (): void => {};
   echo.held = new Promise((resolve) => {
@@ -373,7 +373,7 @@ t.test('a client that sends nothing more gets its answers, and then the end', as
   t.matchStrict(client.received, /^HTTP\/1.1 200 .*HTTP\/1.1 200 .*next$/s);
 });
 
-t.test('the server outlives connections that the system could not take', async (t) => {
+t.test('the server survives accept errors', async (t) => {
   await meetAcceptErrors(t, () => serve(t));
 });
 

@@ -56,7 +56,7 @@ testWith(t, ['curl'], 'curl and fetch on any node, while one dies and one stops'
   t.equal(await curl(`${second}/livez`), 'ok\n 200');
 });
 
-t.test('a node is killed under load: what was acknowledged is there, what was refused is not', async (t) => {
+t.test('after a kill under load, acknowledged writes exist and refused ones do not', async (t) => {
   const { cluster, urls } = await formHttpCluster(t);
   const acknowledged: string[] = [];
   const refused: string[] = [];
@@ -85,7 +85,7 @@ t.test('a node is killed under load: what was acknowledged is there, what was re
   await more('with n3 again');
   isOver = true;
   await Promise.all(writers);
-  t.ok(unknown.length > 0, 'whoever asked n3 got no answer');
+  t.ok(unknown.length > 0, 'requests to n3 got no response');
   const lines = [...acknowledged, ...refused].map((key) => JSON.stringify({ op: 'get', key }));
   const answer = await fetch(`${urls[0]}/v1/kv/batch`, { method: 'POST', body: lines.join('\n') });
   const found = (await answer.text())

@@ -39,7 +39,7 @@ t.test('a directory is removed under a running node, which dies and starts again
   t.comment(
     `synced within ${seen.tookMs.toFixed()} ms; said ${seen.etas.length} times how long the rest takes`,
   );
-  // Where other programs use the processor it may be over between two looks.
+  // Where other programs use the CPU it may be over between two looks.
   const isWatched = seen.looks >= LOOKS_MIN;
   t.ok(seen.left.length > 1 || !isWatched, `it says how many slots are left: ${seen.left.join(' ')}`);
   t.ok(isFalling(seen.left), 'which become fewer');
@@ -61,7 +61,7 @@ t.test('a directory is removed under a running node, which dies and starts again
   t.strictSame([data.problems, data.hints], [[], 0], `every replica holds the same, of ${data.keys} keys`);
 });
 
-t.test('while it syncs, it has no vote', async (t) => {
+t.test('a recovering node does not vote', async (t) => {
   const cluster = await RealCluster.start(t, 3);
   const client = await cluster.client();
   await client.setMany(entries('value'));
@@ -81,7 +81,7 @@ t.test('while it syncs, it has no vote', async (t) => {
   await reads(t, client, 'value');
 });
 
-t.test('the founder, on an empty directory and without --join, is called home', async (t) => {
+t.test('an empty founder without --join rejoins its cluster', async (t) => {
   const cluster = await RealCluster.start(t, 3);
   const client = await cluster.client();
   await client.setMany(entries('value'));

@@ -1,7 +1,7 @@
 /**
  * A cluster of real nodes has one member after the other replaced under load, and each time a node that has a part in it is killed with
- * kill −9 in the middle: who joins, who leaves, who takes the next step, and one of those who decide. Nothing is lost or wrong, nothing
- * stays half done. SEED repeats the moments, and who is first; QUORAL_MOVING_KILLS sets how many are killed.
+ * kill −9 in the middle: the joining node, the leaving one, the proposer, or a configuration acceptor. Nothing is lost or wrong, nothing
+ * stays half done. SEED repeats the moments, and the first victim; QUORAL_MOVING_KILLS sets how many are killed.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import t from 'tap';
@@ -18,12 +18,12 @@ const KEPT = Array.from({ length: 4000 }, (_, i): [string, string] => [`kept:${i
 const MOVE_MS_MAX = 60_000;
 const AWAY_MS_MAX = 500;
 /** By what they do in a move: the longest-standing member proposes the next step, and decides on it with the next two. */
-const ROLES = ['joiner', 'leaver', 'proposer', 'keeper'] as const;
+const ROLES = ['joiner', 'leaver', 'proposer', 'acceptor'] as const;
 
 const KILLS = Number(process.env.QUORAL_MOVING_KILLS ?? inLong(ROLES.length, 1));
 const seed = Number(process.env.SEED ?? 1);
 
-t.test('whoever is killed in the middle of a move, it comes to its end', async (t) => {
+t.test('a move completes whichever node is killed during it', async (t) => {
   t.comment(`SEED=${seed}`);
   const random = new SeededRandom(seed);
   const first = random.below(ROLES.length);
@@ -34,11 +34,11 @@ t.test('whoever is killed in the middle of a move, it comes to its end', async (
   const writers = new Writers({ ...LOAD, client, prefix: 'load' });
   const unexplained: string[] = [];
   for (const [i, role] of victims.entries()) {
-    const [proposer, keeper, , leaver] = cluster.nodes;
+    const [proposer, acceptor, , leaver] = cluster.nodes;
     const joiner = await cluster.add({ name: `n${i + 5}`, join: [proposer!.address] });
     await joiner.up();
     await client.changeCluster({ change: 'leave', name: leaver!.name });
-    const victim = { joiner, leaver: leaver!, proposer: proposer!, keeper: keeper! }[role];
+    const victim = { joiner, leaver: leaver!, proposer: proposer!, acceptor: acceptor! }[role];
     const before = writers.failures.length;
     const moment = await middleOf(cluster, leaver === victim ? proposer! : leaver!, random);
     await victim.end('SIGKILL');
@@ -70,7 +70,7 @@ t.test('whoever is killed in the middle of a move, it comes to its end', async (
   t.strictSame(await client.getMany(keys, { r: 3 }), values, 'nothing is lost');
   await untilInSync(cluster);
   const data = await stopAndCompare(cluster, await client.ring());
-  t.strictSame(data.problems, [], 'every owner of a key holds the same record, and nobody else has any');
+  t.strictSame(data.problems, [], 'every owner of a key holds the same record, and no other node has any');
 });
 
 /** Waits until so many parts have moved as chance will have it. @returns how many, in words. */

@@ -33,7 +33,7 @@ export interface RunResult {
 
 /** How long anything may take that takes well under a second on a machine with nothing else to do. */
 export const BOUND_MS = 60_000;
-/** Between two looks, and how much of the time waited so far it may be: looking costs those who are waited for. */
+/** Between two looks, and how much of the time waited so far it may be: polling slows the awaited processes. */
 const POLL_MS = 25;
 const POLL_SHARE = 0.05;
 const LOG_LINES_SHOWN = 40;
@@ -193,7 +193,7 @@ export async function until<T>(
   }
 }
 
-/** Whether there is a process of this id that still runs: not one that has ended and that nobody has asked about. */
+/** Whether there is a process of this id that still runs: a zombie does not count. */
 export function isRunning(pid: number): boolean {
   try {
     process.kill(pid, 0);

@@ -128,7 +128,7 @@ export async function countRecords(data: string): Promise<number> {
   return length;
 }
 
-/** Stops all nodes in good order, and compares what is in their directories. */
+/** Stops all nodes cleanly, and compares what is in their directories. */
 export async function stopAndCompare(cluster: RealCluster, config: RingView): Promise<DataComparison> {
   await Promise.all(cluster.nodes.map((node) => node.end('SIGTERM')));
   return compareData(cluster, config);

@@ -11,7 +11,7 @@ const LIMITER = `local n = redis.call('incr', KEYS[1])
   return n`;
 const LIMITER_SHA = createHash('sha1').update(LIMITER).digest('hex');
 const HOUR_MS = 3_600_000;
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
 const { cluster, urls } = await formHttpCluster(t);
 const connect = (node: number) => RespClient.open(t, cluster.addresses[node % 3]!);
@@ -77,7 +77,7 @@ t.test('a node keeps serving under a flood of endless scripts', async (t) => {
   severalKeys!.send(endless('loop', 'loop0'));
   const replies: string[] = [];
   const ended = Promise.all(
-    onOneKey.map(async (client) => replies.push(show(await client.reply(PATIENCE_MS)))),
+    onOneKey.map(async (client) => replies.push(show(await client.reply(TIMEOUT_MS)))),
   );
   await until('the flood has begun', async () => replies.length > 0);
   await until(
@@ -87,7 +87,7 @@ t.test('a node keeps serving under a flood of endless scripts', async (t) => {
   const stopped = replies.filter((reply) => reply.startsWith('-ERR Script exceeded')).length;
   t.ok(stopped < onOneKey.length / 2, `the short script waited for ${stopped} endless ones`);
   const readAll = async (client: RespClient, count: number) => {
-    for (let i = 0; i < count; i++) await client.reply(PATIENCE_MS);
+    for (let i = 0; i < count; i++) await client.reply(TIMEOUT_MS);
   };
   await Promise.all([ended, readAll(pipelined!, 100), readAll(queued!, 102), readAll(severalKeys!, 1)]);
   t.strictSame(

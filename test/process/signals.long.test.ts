@@ -14,68 +14,65 @@ const NODES = inLong(5, 3);
 const PAUSE_MS = inLong(30_000, 0);
 const WRITERS = 10;
 
-t.test(
-  `one of ${NODES} nodes pauses under load until the others take it for failed, or longer`,
-  async (t) => {
-    const cluster = await RealCluster.start(t, NODES);
-    const client = await cluster.client();
-    const writers = new Writers({ client, writers: WRITERS, keysEach: 20, prefix: 'paused', pauseMs: 10 });
-    await writers.progress(20);
-    t.strictSame(writers.failures, [], 'all is well before');
-    t.comment(`before: ${writers.takeTimes()}`);
+t.test(`one of ${NODES} nodes pauses under load until it is declared faulty, or longer`, async (t) => {
+  const cluster = await RealCluster.start(t, NODES);
+  const client = await cluster.client();
+  const writers = new Writers({ client, writers: WRITERS, keysEach: 20, prefix: 'paused', pauseMs: 10 });
+  await writers.progress(20);
+  t.strictSame(writers.failures, [], 'all is well before');
+  t.comment(`before: ${writers.takeTimes()}`);
 
-    const paused = cluster.node('n2');
-    const healthy = cluster.nodes.map(({ name }) => name).filter((name) => name !== 'n2');
-    const suspicions = new Suspicions(cluster, healthy);
-    const startMs = performance.now();
-    paused.signal('SIGSTOP');
-    // Also should the test fail meanwhile: a stopped process cannot be asked to end.
-    t.teardown(() => paused.isRunning && paused.signal('SIGCONT'));
-    await cluster.see(healthy, healthy);
-    t.comment(`not alive for the others after ${(performance.now() - startMs).toFixed()} ms`);
-    await suspicions.until(() => suspicions.isFaultyForAll('n2'));
-    t.comment(`faulty for all others after ${(performance.now() - startMs).toFixed()} ms`);
-    writers.takeTimes();
-    await writers.progress(100);
-    t.pass('reads and writes go on');
-    await suspicions.until(() => performance.now() - startMs >= PAUSE_MS);
-    t.comment(`while it is paused: ${writers.takeTimes()}`);
-    const failed = writers.failures.length;
-    t.strictSame(
-      writers.unexplained(0, paused.address),
-      [],
-      `${failed} writes at the paused node failed, nothing else`,
-    );
+  const paused = cluster.node('n2');
+  const healthy = cluster.nodes.map(({ name }) => name).filter((name) => name !== 'n2');
+  const suspicions = new Suspicions(cluster, healthy);
+  const startMs = performance.now();
+  paused.signal('SIGSTOP');
+  // Also should the test fail meanwhile: a stopped process cannot be asked to end.
+  t.teardown(() => paused.isRunning && paused.signal('SIGCONT'));
+  await cluster.see(healthy, healthy);
+  t.comment(`not alive for the others after ${(performance.now() - startMs).toFixed()} ms`);
+  await suspicions.until(() => suspicions.isFaultyForAll('n2'));
+  t.comment(`faulty for all others after ${(performance.now() - startMs).toFixed()} ms`);
+  writers.takeTimes();
+  await writers.progress(100);
+  t.pass('reads and writes go on');
+  await suspicions.until(() => performance.now() - startMs >= PAUSE_MS);
+  t.comment(`while it is paused: ${writers.takeTimes()}`);
+  const failed = writers.failures.length;
+  t.strictSame(
+    writers.unexplained(0, paused.address),
+    [],
+    `${failed} writes at the paused node failed, nothing else`,
+  );
 
-    const wokenMs = performance.now();
-    paused.signal('SIGCONT');
-    await cluster.agree();
-    t.comment(`alive for all ${(performance.now() - wokenMs).toFixed()} ms after it woke up`);
-    const failuresAtReturn = writers.failures.length;
-    const unexplained = writers.unexplained(failed, paused.address);
-    t.strictSame(unexplained, [], `${failuresAtReturn - failed} more failed when it woke up`);
-    await writers.progress(100);
-    await suspicions.look();
-    t.strictSame(suspicions.ofHealthy, [], 'nobody has taken a healthy node for faulty');
-    t.strictSame(writers.failures.slice(failuresAtReturn), [], 'all is well after');
-    await writers.stop();
-    t.strictSame(
-      writers.wrong,
-      [],
-      `${writers.rounds} rounds of write and read, each read the value it should`,
-    );
-    t.strictSame(writers.failedReads, [], 'no read failed');
+  const wokenMs = performance.now();
+  paused.signal('SIGCONT');
+  await cluster.agree();
+  t.comment(`alive for all ${(performance.now() - wokenMs).toFixed()} ms after it woke up`);
+  const failuresAtReturn = writers.failures.length;
+  const unexplained = writers.unexplained(failed, paused.address);
+  t.strictSame(unexplained, [], `${failuresAtReturn - failed} more failed when it woke up`);
+  await writers.progress(100);
+  await suspicions.look();
+  t.strictSame(suspicions.ofHealthy, [], 'no healthy node was declared faulty');
+  t.strictSame(writers.failures.slice(failuresAtReturn), [], 'all is well after');
+  await writers.stop();
+  t.strictSame(
+    writers.wrong,
+    [],
+    `${writers.rounds} rounds of write and read, each read the value it should`,
+  );
+  t.strictSame(writers.failedReads, [], 'no read failed');
 
-    t.comment(`in sync ${(await untilInSync(cluster)).toFixed()} ms after the last write`);
-    const direct = await connect(paused.address, PATIENT);
-    t.teardown(() => direct.close());
-    t.equal(typeof (await direct.get('paused:0:0')), 'string', 'it serves');
-    const { problems, keys, hints } = await stopAndCompare(cluster, await client.ring());
-    t.strictSame([problems, hints], [[], 0], `every owner holds the same, of ${keys} keys`);
-  },
-);
+  t.comment(`in sync ${(await untilInSync(cluster)).toFixed()} ms after the last write`);
+  const direct = await connect(paused.address, PATIENT);
+  t.teardown(() => direct.close());
+  t.equal(typeof (await direct.get('paused:0:0')), 'string', 'it serves');
+  const { problems, keys, hints } = await stopAndCompare(cluster, await client.ring());
+  t.strictSame([problems, hints], [[], 0], `every owner holds the same, of ${keys} keys`);
+});
 
-t.test('a paused node that wakes up does not answer with what it has missed', async (t) => {
+t.test('a resumed node returns no stale value', async (t) => {
   const cluster = await RealCluster.start(t, 3);
   const keys = Array.from({ length: 300 }, (_, i) => `key:${i}`);
   const write = async (value: string) =>
@@ -111,7 +108,7 @@ function valueIn(body: Uint8Array): string {
 
 /** What the healthy nodes say of each other, and of the one that is not, again and again. */
 class Suspicions {
-  /** Who took which healthy node for faulty. */
+  /** Which member declared which healthy node faulty. */
   readonly ofHealthy: string[] = [];
   readonly #cluster: RealCluster;
   readonly #healthy: readonly string[];

@@ -19,9 +19,9 @@ export interface WritersOptions {
   readonly keysEach: number;
   /** Tells the keys of this load from those of others. */
   readonly prefix: string;
-  /** Every so many rounds a writer deletes instead of writing; never unless told. */
+  /** Every so many rounds a writer deletes instead of writing; never by default. */
   readonly deleteEvery?: number;
-  /** After each round of a writer; none unless told. */
+  /** After each round of a writer; none by default. */
   readonly pauseMs?: number;
 }
 
@@ -69,7 +69,7 @@ export class Writers {
   readonly failures: WriteFailure[] = [];
   /** Reads that failed. */
   readonly failedReads: KvError[] = [];
-  /** Reads that brought what nobody may read. */
+  /** Reads that returned an illegal value. */
   readonly wrong: string[] = [];
   /** How long the operations took since {@link takeTimes} was called last, in ms. */
   #times: number[] = [];
@@ -107,7 +107,7 @@ export class Writers {
 
   /**
    * Failures since the first `before` ones that the end of the node at `address` does not explain. What it explains: of each
-   * writer the one write that was on a connection to it. Nobody can say whether that was done, so it may not be sent again;
+   * writer the one write that was on a connection to it. Its outcome is indeterminate, so it may not be sent again;
    * everything else has to be.
    */
   unexplained(before: number, address: string): string[] {

@@ -11,11 +11,11 @@ function copy(clock: VirtualClock, pace: CopyPace, slots: number, bytes: number)
   }
 }
 
-t.test('says what is left, and how long it takes, from the first slot on', async (t) => {
+t.test('the remaining bytes and time are estimated from the first slot on', async (t) => {
   const clock = new VirtualClock();
   const pace = new CopyPace(clock);
   const nothing = { bytesCopied: 0, bytesLeft: null, bytesPerSecond: 0, etaMs: null };
-  t.strictSame(pace.view(100), nothing, 'nobody knows yet');
+  t.strictSame(pace.view(100), nothing, 'no estimate yet');
   t.strictSame(pace.view(0), { ...nothing, bytesLeft: 0, etaMs: 0 });
   copy(clock, pace, 1, 2000);
   t.matchStrict(pace.view(99), { bytesCopied: 2000, bytesLeft: 198_000 });
@@ -27,7 +27,7 @@ t.test('says what is left, and how long it takes, from the first slot on', async
   }
 });
 
-t.test('follows a change of the rate, and a rest', async (t) => {
+t.test('the estimate follows a change of rate, and excludes pauses', async (t) => {
   const clock = new VirtualClock();
   const pace = new CopyPace(clock);
   copy(clock, pace, 300, 2000);
@@ -40,7 +40,7 @@ t.test('follows a change of the rate, and a rest', async (t) => {
   t.ok(pace.view(1).bytesPerSecond > 1900, 'the rest does not count when it goes on');
 });
 
-t.test('another move counts anew, and begins with what is known', async (t) => {
+t.test('a new move resets the progress, and keeps the size estimate', async (t) => {
   const clock = new VirtualClock();
   const pace = new CopyPace(clock);
   copy(clock, pace, 10, 500);

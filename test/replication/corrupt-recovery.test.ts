@@ -49,7 +49,7 @@ function rig(): Rig {
   return { clock, log, recovery, settled, asked, sources, restored };
 }
 
-t.test('the others are asked when no request is left that counts on what was accepted here', async (t) => {
+t.test('peers are read only after all requests that counted on the lost record have ended', async (t) => {
   const { clock, log, recovery, asked, restored } = rig();
   for (let ms = 0; ms <= REQUEST_TIMEOUT_MS_MAX; ms += 500) {
     recovery.onFound(keyRef('k'), BOUND);
@@ -69,7 +69,7 @@ t.test('the others are asked when no request is left that counts on what was acc
   t.equal(log.lines.length, 1, 'one line, however often it is found');
 });
 
-t.test('it is written again at once, and now and then as long as that has not helped', async (t) => {
+t.test('a corrupt record is rewritten at once, and periodically until it is repaired', async (t) => {
   const { clock, recovery, settled } = rig();
   for (let ms = 0; ms <= 2500; ms += 100) {
     recovery.onFound(keyRef('k'), BOUND);
@@ -78,7 +78,7 @@ t.test('it is written again at once, and now and then as long as that has not he
   t.strictSame(settled, [BOUND, BOUND, BOUND]);
 });
 
-t.test('nothing is put in place of a record that the others do not have', async (t) => {
+t.test('a record that no peer has is not replaced', async (t) => {
   const { clock, recovery, asked, restored } = rig();
   recovery.onFound(keyRef('k'), BOUND);
   clock.advance(REQUEST_TIMEOUT_MS_MAX * 2);
@@ -87,7 +87,7 @@ t.test('nothing is put in place of a record that the others do not have', async 
   t.strictSame(restored, [['k', undefined]]);
 });
 
-t.test('when too few have a vote all are asked; then it rests, and is tried again', async (t) => {
+t.test('with too few voting replicas all are read, and a failure is retried after a pause', async (t) => {
   const { clock, recovery, asked, sources, restored } = rig();
   recovery.onFound(keyRef('k'), BOUND);
   clock.advance(REQUEST_TIMEOUT_MS_MAX * 2);

@@ -116,7 +116,7 @@ const rejection = (promise: Promise<unknown>): Promise<ErrorCode | string> =>
     (error) => (error instanceof KvError ? error.code : String(error)),
   );
 
-t.test('HINT: an answer for each record; only what is in the log is done', async (t) => {
+t.test('HINT has a result per record, and acknowledges only logged records', async (t) => {
   const { receiver: target, applied, hybridClock } = receiver();
   target.onOffer('a', { epoch: 3, count: 100 });
   const clock = packTime(VIRTUAL_START_MS + 3_600_000);

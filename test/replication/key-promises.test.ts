@@ -50,19 +50,16 @@ async function promised(rig: ReplicaRig, ballot: number, base = 0): Promise<stri
   return rig.client.take();
 }
 
-t.test(
-  'a promise keeps out what is below it, from whomever, until something above it is there',
-  async (t) => {
-    const rig = await replicaRig();
-    await applied(rig, 10);
-    t.equal(await promised(rig, 20), '1 record 10.2 v10');
-    t.equal(await applied(rig, 15), '1 barred 20.2');
-    t.equal(await applied(rig, 15, true), '1 barred 20.2', 'a repair, too');
-    t.equal(await applied(rig, 20), '1 applied existed', 'the operation itself');
-    t.equal(await applied(rig, 15), '1 stale 20.2');
-    t.equal(await applied(rig, 30), '1 applied existed');
-  },
-);
+t.test('a promise blocks all lower versions until a higher one is stored', async (t) => {
+  const rig = await replicaRig();
+  await applied(rig, 10);
+  t.equal(await promised(rig, 20), '1 record 10.2 v10');
+  t.equal(await applied(rig, 15), '1 barred 20.2');
+  t.equal(await applied(rig, 15, true), '1 barred 20.2', 'a repair, too');
+  t.equal(await applied(rig, 20), '1 applied existed', 'the operation itself');
+  t.equal(await applied(rig, 15), '1 stale 20.2');
+  t.equal(await applied(rig, 30), '1 applied existed');
+});
 
 t.test('a low ballot is rejected, and a rival ballot is blocked briefly', async (t) => {
   const rig = await replicaRig();
@@ -242,7 +239,7 @@ t.test('a corrupt record is not restored below an outstanding promise', async (t
   t.equal(
     rig.client.take(),
     '1 record 16.2 v16',
-    'unless everybody was asked: nothing else can come of it then',
+    'unless every replica was asked: nothing else can come of it then',
   );
   rig.corrupt('k');
   rig.replica.maintenance.restore(rig.key('k'), record(30, 'v30').bytes);
@@ -262,7 +259,7 @@ t.test('a non-voting replica copies records below its own promise', async (t) =>
   t.equal(await takeOver(15), '1 barred 20.2');
   rig.unsynced.add(slotOf(HASH_HI));
   t.equal(await takeOver(15), '1 applied');
-  t.equal(await applied(rig, 17), '1 barred 20.2', 'but not what anybody else brings');
+  t.equal(await applied(rig, 17), '1 barred 20.2', 'but not a record from any other source');
 });
 
 t.test('promises in a slot that has moved away are dropped, on disk too', async (t) => {
@@ -441,24 +438,21 @@ t.test('promises survive a restart, ended ones for the request lifetime', async 
   t.equal((await restarted(rig)).size, 1, 'only the open one is stored');
 });
 
-t.test(
-  'when there are too many, those that are over are forgotten early, and said to be possible',
-  async (t) => {
-    const rig = await replicaRig();
-    const promises = new KeyPromises(rig.clock, rig.committer, 2);
-    const keyOf = (lo: number) => {
-      const key = rig.key(`k${lo}`);
-      key.set(key.bytes, 0, 2, HASH_HI, lo);
-      return key;
-    };
-    for (const lo of [1, 2]) t.ok(promises.make(keyOf(lo), 20, 2) > 0);
-    t.equal(promises.make(keyOf(3), 20, 2), 0, 'all are open');
-    promises.onAccepted(HASH_HI, 1, 20, 2);
-    t.ok(promises.make(keyOf(3), 20, 2) > 0);
-    t.equal(promises.statusOf(HASH_HI, 1, 19, 2), 'skippable');
-    t.equal(promises.statusOf(HASH_HI, 1, 21, 2), 'clear', 'a later version is not affected');
-  },
-);
+t.test('over the limit, ended promises are evicted early and reported as possible', async (t) => {
+  const rig = await replicaRig();
+  const promises = new KeyPromises(rig.clock, rig.committer, 2);
+  const keyOf = (lo: number) => {
+    const key = rig.key(`k${lo}`);
+    key.set(key.bytes, 0, 2, HASH_HI, lo);
+    return key;
+  };
+  for (const lo of [1, 2]) t.ok(promises.make(keyOf(lo), 20, 2) > 0);
+  t.equal(promises.make(keyOf(3), 20, 2), 0, 'all are open');
+  promises.onAccepted(HASH_HI, 1, 20, 2);
+  t.ok(promises.make(keyOf(3), 20, 2) > 0);
+  t.equal(promises.statusOf(HASH_HI, 1, 19, 2), 'skippable');
+  t.equal(promises.statusOf(HASH_HI, 1, 21, 2), 'clear', 'a later version is not affected');
+});
 
 t.test('a promise in the entry of an evicted one has nothing of the other key', async (t) => {
   const rig = await replicaRig();
@@ -487,7 +481,7 @@ for (const [when, entriesMax] of [
   ['there is room', 10_000],
   ['it is full', 300],
 ] as const) {
-  t.test(`promises that were left open are not looked at for each new one, when ${when}`, async (t) => {
+  t.test(`outstanding promises are not scanned for each new one, when ${when}`, async (t) => {
     const [left, made] = [100, 1000];
     const rig = await replicaRig();
     const promises = new KeyPromises(rig.clock, rig.committer, entriesMax);

@@ -36,7 +36,7 @@ class Node {
     this.#limit = limit;
   }
 
-  /** The process stands still. Nothing tells it how long what it finds then has waited. */
+  /** The process stalls. Nothing tells it how long what it finds then has waited. */
   pause(ms: number): void {
     this.#now += ms;
     this.#awakeMs = this.#now;
@@ -140,33 +140,30 @@ t.test('with a slow disk, only writes that would be late are refused', async (t)
   t.equal(ask(10_000), 600, 'as many as take half a second, with the 400 that wait');
 });
 
-t.test(
-  'where everything fails for want of time, little more is begun, until something is answered',
-  async (t) => {
-    const limit = new LoadLimit();
-    let now = 0;
-    const begin = (most: number): number => {
-      let taken = 0;
-      for (; taken < most && limit.admits(now, BUDGET, 0); taken++) limit.onBegin();
-      return taken;
-    };
-    const end = (count: number, elapsedMs: number, isAnswered: boolean): void => {
-      for (let i = 0; i < count; i++) limit.onEnd(elapsedMs, isAnswered);
-      now += 100;
-      limit.onSweep(now);
-    };
-    for (let i = 0; i < 2; i++) {
-      t.equal(begin(1000), 1000);
-      end(1000, BUDGET, false);
-    }
-    t.equal(begin(1000), 16);
-    end(16, BUDGET, false);
-    for (let i = 0; i < 20; i++) {
-      const taken = begin(1000);
-      end(taken, 1, true);
-    }
+t.test('while all requests time out, few are admitted until one succeeds', async (t) => {
+  const limit = new LoadLimit();
+  let now = 0;
+  const begin = (most: number): number => {
+    let taken = 0;
+    for (; taken < most && limit.admits(now, BUDGET, 0); taken++) limit.onBegin();
+    return taken;
+  };
+  const end = (count: number, elapsedMs: number, isAnswered: boolean): void => {
+    for (let i = 0; i < count; i++) limit.onEnd(elapsedMs, isAnswered);
+    now += 100;
+    limit.onSweep(now);
+  };
+  for (let i = 0; i < 2; i++) {
     t.equal(begin(1000), 1000);
-    end(1000, 1, false);
-    t.equal(begin(1000), 1000, 'to fail at once is another matter');
-  },
-);
+    end(1000, BUDGET, false);
+  }
+  t.equal(begin(1000), 16);
+  end(16, BUDGET, false);
+  for (let i = 0; i < 20; i++) {
+    const taken = begin(1000);
+    end(taken, 1, true);
+  }
+  t.equal(begin(1000), 1000);
+  end(1000, 1, false);
+  t.equal(begin(1000), 1000, 'to fail at once is another matter');
+});

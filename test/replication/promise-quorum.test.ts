@@ -32,7 +32,7 @@ t.test('a base that a majority holds is used at once', async (t) => {
   t.strictSame(quorum.base, OLD);
   const empty = fresh();
   heard(empty, NO_VERSION, NO_VERSION);
-  t.equal(empty.decide(0), COMPUTE, 'a key that nobody has written');
+  t.equal(empty.decide(0), COMPUTE, 'a key that was never written');
 });
 
 t.test('the newest record is written back first when the replicas differ', async (t) => {

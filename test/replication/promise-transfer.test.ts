@@ -12,7 +12,7 @@ function promised(slot: Slot, id: number): TransferredPromise {
 }
 
 /** Round-trips a body through the wire encoding. */
-function told(
+function transferred(
   open: readonly TransferredPromise[],
 ): ReadonlyMap<Slot, readonly TransferredPromise[]> | undefined {
   const promises = { fromEarlierEpoch: () => open } as unknown as KeyPromises;
@@ -22,17 +22,17 @@ function told(
 t.test('a new owner receives every promise, grouped by slot', async (t) => {
   const [a, b, c] = [promised(SLOT, 1), promised(OTHER_SLOT, 2), promised(SLOT, 3)];
   t.matchStrict(
-    [...told([a, b, c])!],
+    [...transferred([a, b, c])!],
     [
       [SLOT, [a, c]],
       [OTHER_SLOT, [b]],
     ],
   );
-  t.equal(told([])?.size, 0);
+  t.equal(transferred([])?.size, 0);
 });
 
 t.test('an oversized or malformed list is treated as missing', async (t) => {
-  t.equal(told(Array.from({ length: 10_001 }, (_, i) => promised(SLOT, i))), undefined);
+  t.equal(transferred(Array.from({ length: 10_001 }, (_, i) => promised(SLOT, i))), undefined);
   const sound = [SLOT, Uint8Array.of(1), 10, 2];
   const malformed: readonly Body[] = [
     {},

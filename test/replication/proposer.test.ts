@@ -49,18 +49,15 @@ t.test('a proposal that all replicas refused is not resent after the backoff', a
   t.strictSame(rig.answers, []);
 });
 
-t.test(
-  'what is found is answered as it is, but not while a new replica may have got it from before',
-  async (t) => {
-    for (const isCatchingUp of [false, true]) {
-      const rig = changing(() => undefined, isCatchingUp);
-      answer(rig, REPLICA_PROMISE, () => reply.plain('same'));
-      t.strictSame(rig.answers, isCatchingUp ? [] : ['done']);
-      if (isCatchingUp) answer(rig, REPLICA_APPLY, () => reply.applied(false));
-      t.strictSame(rig.answers, ['done']);
-    }
-  },
-);
+t.test('an operation that changes nothing skips the accept round, except during catch-up', async (t) => {
+  for (const isCatchingUp of [false, true]) {
+    const rig = changing(() => undefined, isCatchingUp);
+    answer(rig, REPLICA_PROMISE, () => reply.plain('same'));
+    t.strictSame(rig.answers, isCatchingUp ? [] : ['done']);
+    if (isCatchingUp) answer(rig, REPLICA_APPLY, () => reply.applied(false));
+    t.strictSame(rig.answers, ['done']);
+  }
+});
 
 t.test('a proposal has a later time than its base', async (t) => {
   const rig = changing();

@@ -87,31 +87,28 @@ const CASES: readonly Case[] = [
   { name: 'one replica', replicas: 1, r: 1, heard: [7], record: 7, expected: RESPOND },
 ];
 
-t.test(
-  'a replica that has named a tombstone and holds nothing any more: the key was deleted everywhere',
-  async (t) => {
-    const quorum = new ReadQuorum();
-    quorum.reset(3, 2, true);
-    quorum.onVersion(0, 3, 1);
-    quorum.holdRecord(3, 1);
-    quorum.onVersion(1, 7, 1);
-    t.equal(quorum.decide(), FETCH);
-    quorum.onVersion(1, 0, 0);
-    t.equal(quorum.decide(), RESPOND, 'what the other one had before is gone, too');
-    t.equal(quorum.newestTime, 0);
-    quorum.reset(3, 2, true);
-    quorum.onVersion(0, 9, 1);
-    quorum.onVersion(1, 7, 1);
-    quorum.onVersion(1, 0, 0);
-    t.strictSame([quorum.newestTime, quorum.decide()], [9, FETCH], 'but for what is newer');
-  },
-);
+t.test('a replica that reported a tombstone and then no record proves a committed delete', async (t) => {
+  const quorum = new ReadQuorum();
+  quorum.reset(3, 2, true);
+  quorum.onVersion(0, 3, 1);
+  quorum.holdRecord(3, 1);
+  quorum.onVersion(1, 7, 1);
+  t.equal(quorum.decide(), FETCH);
+  quorum.onVersion(1, 0, 0);
+  t.equal(quorum.decide(), RESPOND, 'what the other one had before is gone, too');
+  t.equal(quorum.newestTime, 0);
+  quorum.reset(3, 2, true);
+  quorum.onVersion(0, 9, 1);
+  quorum.onVersion(1, 7, 1);
+  quorum.onVersion(1, 0, 0);
+  t.strictSame([quorum.newestTime, quorum.decide()], [9, FETCH], 'but for what is newer');
+});
 
 t.test('decisions', async (t) => {
   for (const c of CASES) t.equal(NAMES[quorumOf(c).decide()], NAMES[c.expected], c.name);
 });
 
-t.test('equal times are told apart by the node', async (t) => {
+t.test('the node number breaks a tie between equal times', async (t) => {
   const quorum = new ReadQuorum();
   quorum.reset(3, 2, true);
   quorum.onVersion(0, 5, 2);

@@ -52,7 +52,7 @@ t.test('a recovery read asks every possible holder, including previous owners', 
   t.equal(answer(), '');
   coordinator.onReply(before, id, reply.found(held.bytes, held.view, held.start, held.length));
   t.equal(answer(), 'v20');
-  t.strictSame(sent(), [], 'nobody has to take it: a promise could keep it out there');
+  t.strictSame(sent(), [], 'no write-back, which a promise could block');
 });
 
 t.test('a recovery read skips members whose data loss was accepted', async (t) => {

@@ -12,7 +12,7 @@ const HOUR_MS = 3_600_000;
 async function startScrub(recordsPerSlot: number, recordBytes: number, requestsPerSecond: number) {
   const clock = new VirtualClock();
   const entry = [new Uint8Array(8), new Uint8Array(recordBytes)];
-  const reads = { counts: [] as number[], standstillMs: 0 };
+  const reads = { counts: [] as number[], stallMs: 0 };
   const iterate = () => {
     let left = recordsPerSlot;
     const next = async (count: number) => {
@@ -24,8 +24,8 @@ async function startScrub(recordsPerSlot: number, recordBytes: number, requestsP
     return { next, close: async () => {} };
   };
   const nodeClock = {
-    wallMs: () => clock.wallMs() + reads.standstillMs,
-    monotonicMs: () => clock.monotonicMs() + reads.standstillMs,
+    wallMs: () => clock.wallMs() + reads.stallMs,
+    monotonicMs: () => clock.monotonicMs() + reads.stallMs,
     setTimer: clock.setTimer.bind(clock),
     clearTimer: clock.clearTimer.bind(clock),
     defer: clock.defer.bind(clock),
@@ -49,7 +49,7 @@ async function startScrub(recordsPerSlot: number, recordBytes: number, requestsP
 t.test('a machine that stalled for hours does not rest for days', async (t) => {
   const { clock, scrub, reads } = await startScrub(20, 100, BUSY_RATE);
   await clock.advanceAsync(1);
-  reads.standstillMs = 8 * HOUR_MS;
+  reads.stallMs = 8 * HOUR_MS;
   await clock.advanceAsync(HOUR_MS);
   t.matchStrict(scrub.status(), { passes: 1, records: 20 * SLOT_COUNT });
 });

@@ -18,7 +18,7 @@ function decide(
   return quorum.decide({ ...situation, others });
 }
 
-t.test('sure words, or all of them', async (t) => {
+t.test('recovery needs enough intact replicas, or reports from all', async (t) => {
   const cases: [words: RecoveryReport[], replicas: number, expected: RecoveryDecision][] = [
     [[], 3, 'wait'],
     [['sure'], 3, 'wait'],
@@ -38,11 +38,11 @@ t.test('sure words, or all of them', async (t) => {
   ];
   for (const [words, replicas, expected] of cases) {
     const situation = { replicas, loss: 'everything', hasPendingPeer: false } as const;
-    t.equal(decide(words, situation), expected, `${words.join(' ') || 'nobody'} of ${replicas}`);
+    t.equal(decide(words, situation), expected, `${words.join(' ') || 'none'} of ${replicas}`);
   }
 });
 
-t.test('where somebody has promised something to an atomic operation, all are heard', async (t) => {
+t.test('with an outstanding promise, recovery needs reports from all replicas', async (t) => {
   const situation = { replicas: 5, others: ['n0', 'n1', 'n2', 'n3'], hasPendingPeer: true } as const;
   const quorum = new RecoveryQuorum();
   quorum.addReport('n0', 'sure');
@@ -53,7 +53,7 @@ t.test('where somebody has promised something to an atomic operation, all are he
   t.equal(quorum.decide({ ...situation, loss: 'everything' }), 'sure');
 });
 
-t.test('one whose promise was open is heard again, and counts like any other when it is over', async (t) => {
+t.test('a replica with an outstanding promise is asked again, and counts once it has ended', async (t) => {
   const situation = { replicas: 5, others: ['n0', 'n1', 'n2', 'n3'], loss: 'everything' } as const;
   const quorum = new RecoveryQuorum();
   t.equal(quorum.needsReportFrom('n0'), true);

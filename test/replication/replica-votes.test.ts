@@ -56,26 +56,23 @@ t.test('a non-voting replica replies UNSURE only once the record is in its log',
   t.equal(rig.client.take(), '1 lost');
 });
 
-t.test(
-  'after a promise no write of an old version is accepted, but what others hold already is',
-  async (t) => {
-    const rig = await replicaRig();
-    await applied(rig, record(10, 'a'));
-    rig.gcWatermarks.propose(SLOT, 20);
-    t.equal(await applied(rig, record(15, 'late')), '1 lost', 'neither accepted nor called overtaken');
-    t.equal(await applied(rig, record(20, 'late')), '1 lost', 'the floor itself');
-    t.equal(await read(rig), '1 record 10.2 a');
-    t.equal(await applied(rig, record(9, 'z')), '1 stale 10.2', 'what is held speaks for itself');
-    t.equal(await applied(rig, record(10, 'a')), '1 applied');
-    t.equal(await applied(rig, record(15, 'b'), true), '1 applied existed', 'a repair');
-    t.equal(await applied(rig, record(21, 'c')), '1 applied existed', 'a version above it');
-  },
-);
+t.test('a proposed GC watermark refuses old writes, but not repairs', async (t) => {
+  const rig = await replicaRig();
+  await applied(rig, record(10, 'a'));
+  rig.gcWatermarks.propose(SLOT, 20);
+  t.equal(await applied(rig, record(15, 'late')), '1 lost', 'neither accepted nor called overtaken');
+  t.equal(await applied(rig, record(20, 'late')), '1 lost', 'the GC watermark itself');
+  t.equal(await read(rig), '1 record 10.2 a');
+  t.equal(await applied(rig, record(9, 'z')), '1 stale 10.2', 'what is held speaks for itself');
+  t.equal(await applied(rig, record(10, 'a')), '1 applied');
+  t.equal(await applied(rig, record(15, 'b'), true), '1 applied existed', 'a repair');
+  t.equal(await applied(rig, record(21, 'c')), '1 applied existed', 'a version above it');
+});
 
 t.test('a repair below the GC watermark does not resurrect a missing key', async (t) => {
   const rig = await replicaRig();
   await applied(rig, record(10, undefined));
-  t.equal(rig.replica.maintenance.dropTombstone(rig.key('k'), 10, 2), 0, 'nobody has agreed to it');
+  t.equal(rig.replica.maintenance.dropTombstone(rig.key('k'), 10, 2), 0, 'its collection was not agreed');
   rig.gcWatermarks.collect(SLOT, 20);
   t.not(rig.replica.maintenance.dropTombstone(rig.key('k'), 10, 2), 0);
   t.equal(await read(rig), '1 same', 'nothing is held, before it is in the log and after');
@@ -94,7 +91,7 @@ t.test('a repair below the GC watermark does not resurrect a missing key', async
 
 t.test('only the committed tombstone that was agreed on is dropped', async (t) => {
   const cases: [string, Uint8Array, number, boolean][] = [
-    ['a tombstone up to the floor', record(20, undefined), 20, true],
+    ['a tombstone up to the GC watermark', record(20, undefined), 20, true],
     ['a younger one', record(21, undefined), 21, false],
     ['another one than was agreed on', record(20, undefined), 19, false],
     ['a value', record(10, 'a'), 10, false],
@@ -121,7 +118,7 @@ t.test('a key written again right after its tombstone was dropped keeps its reco
   }
 });
 
-t.test('when the storage fails before a tombstone is gone, it is held as the disk has it', async (t) => {
+t.test('a tombstone whose removal fails is served from the disk', async (t) => {
   const rig = await replicaRig();
   await applied(rig, record(10, undefined));
   rig.gcWatermarks.collect(SLOT, 20);
@@ -131,7 +128,7 @@ t.test('when the storage fails before a tombstone is gone, it is held as the dis
   await rig.recover();
   // A batch that fails may be stored all the same.
   t.equal(await read(rig), isStored(rig) ? '1 record 10.2 ' : '1 same');
-  t.notOk(rig.trees.isBuilt(SLOT), 'nobody trusts the tree');
+  t.notOk(rig.trees.isBuilt(SLOT), 'the tree is invalid');
 });
 
 t.test('GC watermarks survive a restart, and only rise', async (t) => {

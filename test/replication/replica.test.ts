@@ -96,7 +96,7 @@ t.test(
   },
 );
 
-t.test('reads: the record, its version, or the same', async (t) => {
+t.test('a read returns the record, its version, or that it is unchanged', async (t) => {
   const rig = await replicaRig();
   const read = (time: number, versionOnly = false): string => {
     rig.replica.read(
@@ -132,7 +132,7 @@ t.test('a read of a queued record answers with it as it was, once it is in the l
   t.equal(rig.client.take(), '1 applied; 2 record 10.2 a; 3 same; 4 version 10.2; 5 applied existed');
 });
 
-t.test('a failed log: lost, then refused, then served from what is really stored', async (t) => {
+t.test('after a log failure, writes are lost, then refused, and reads return the stored state', async (t) => {
   const rig = await replicaRig();
   await applied(rig, record(10, 'a'));
   rig.fail();
@@ -150,20 +150,17 @@ t.test('a failed log: lost, then refused, then served from what is really stored
   t.matchStrict(rig.client.take(), /^5 record (10\.2 a|20\.2 b)$/);
 });
 
-t.test(
-  'a slot that is taken over: writes are kept, nothing is said of them or of what is held',
-  async (t) => {
-    const rig = await replicaRig();
-    rig.incoming.add(0);
-    apply(rig, 1, record(10, 'a'));
-    rig.replica.read(rig.key('k'), 0, 0, 0, rig.client, 2);
-    await rig.settle();
-    t.equal(rig.client.take(), '2 refused SYNCING; 1 unsure');
-    rig.incoming.delete(0);
-    rig.replica.read(rig.key('k'), 0, 0, 0, rig.client, 3);
-    t.equal(rig.client.take(), '3 record 10.2 a');
-  },
-);
+t.test('during catch-up, a slot stores writes without voting', async (t) => {
+  const rig = await replicaRig();
+  rig.incoming.add(0);
+  apply(rig, 1, record(10, 'a'));
+  rig.replica.read(rig.key('k'), 0, 0, 0, rig.client, 2);
+  await rig.settle();
+  t.equal(rig.client.take(), '2 refused SYNCING; 1 unsure');
+  rig.incoming.delete(0);
+  rig.replica.read(rig.key('k'), 0, 0, 0, rig.client, 3);
+  t.equal(rig.client.take(), '3 record 10.2 a');
+});
 
 t.test('a replica does not vote on a corrupt record until it is restored', async (t) => {
   const rig = await replicaRig();

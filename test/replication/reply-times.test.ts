@@ -3,7 +3,7 @@ import t from 'tap';
 import { ReplyTimes } from '../../src/replication/reply-times.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 
-t.test('only the reply to the request that is timed counts', async (t) => {
+t.test('only the reply to the sampled request is timed', async (t) => {
   const clock = new VirtualClock();
   const replies = new ReplyTimes(clock);
   replies.onSent(1);
@@ -20,7 +20,7 @@ t.test('only the reply to the request that is timed counts', async (t) => {
   t.equal(replies.times.count, 1, 'what has no id has no reply');
 });
 
-t.test('a reply that does not come is not waited for', async (t) => {
+t.test('a missing reply does not block further samples', async (t) => {
   const clock = new VirtualClock();
   const replies = new ReplyTimes(clock);
   replies.onSent(1);

@@ -27,7 +27,7 @@ t.test('a request is found under its id until it is removed', async (t) => {
   t.equal(table.active, 1);
   t.equal(one.id, 0);
   t.equal(table.find(id), undefined);
-  t.equal(table.find(0), undefined, 'nobody has id 0');
+  t.equal(table.find(0), undefined, 'no request has id 0');
   t.equal(table.find(0xffffffff), undefined);
 });
 
@@ -42,25 +42,22 @@ t.test('a renewed request is no longer found under its old id', async (t) => {
   t.equal(table.find(one.id), one);
 });
 
-t.test(
-  'a late reply does not reach a request of the same slot, however many have come between',
-  async (t) => {
-    // A replica may answer seconds late. At 100,000 requests a second one after the other, that is a million ids.
-    const table = new RequestTable();
-    const late = request();
-    table.add(late);
-    const { id } = late;
-    table.remove(late);
-    let taken = 0;
-    for (let i = 0; i < 2_000_000 && taken === 0; i++) {
-      const next = request();
-      table.add(next);
-      if (next.id === id) taken = i;
-      table.remove(next);
-    }
-    t.equal(taken, 0, 'the id was given again after so many requests');
-  },
-);
+t.test('a late reply never reaches a later request in the same entry', async (t) => {
+  // A replica may answer seconds late. At 100,000 requests a second one after the other, that is a million ids.
+  const table = new RequestTable();
+  const late = request();
+  table.add(late);
+  const { id } = late;
+  table.remove(late);
+  let taken = 0;
+  for (let i = 0; i < 2_000_000 && taken === 0; i++) {
+    const next = request();
+    table.add(next);
+    if (next.id === id) taken = i;
+    table.remove(next);
+  }
+  t.equal(taken, 0, 'the id was given again after so many requests');
+});
 
 t.test('ids are below the limit and above 0, through every generation', async (t) => {
   const table = new RequestTable();
@@ -88,7 +85,7 @@ t.test('every request in flight is visited, and may be removed meanwhile', async
   t.equal(new Set(seen).size, 9);
 });
 
-t.test('many at once have different ids', async (t) => {
+t.test('concurrent requests have distinct ids', async (t) => {
   const table = new RequestTable();
   const all = Array.from({ length: 20_000 }, request);
   for (const each of all) table.add(each);

@@ -92,7 +92,7 @@ for (const [nodes, slots, keysPerSlot] of [
   });
 }
 
-t.test('a slot that changes between two pages is read anew', async (t) => {
+t.test('a slot that changes between two pages is read again', async (t) => {
   const keys = keysIn(1, 200);
   const [added, deleted] = keys.slice(-2) as [string, string];
   const cluster = await filled(THREE, keys.toSpliced(-2, 1));

@@ -210,24 +210,21 @@ t.test('a key that only one replica cannot read is not left out while another on
   t.strictSame((await scan(cluster, cluster.client('b'))).toSorted(), keys.toSorted());
 });
 
-t.test(
-  'a key that its only replica cannot read, not even its name, is missed by no scan in silence',
-  async (t) => {
-    const cluster = await Cluster.formed({ storage: 'log' });
-    cluster.crash('b');
-    await cluster.run(3000);
-    await fill(cluster, ['k']);
-    await cluster.run(1500);
-    // On its disk, the key stands before the record.
-    cluster.disk('a').corrupt(cluster.engineKey('k'), -4);
-    cluster.crash('c');
-    await cluster.until(cluster.start('b'));
-    await cluster.linked();
-    t.matchStrict(await scan(cluster, cluster.client('b')), [/^QUORUM_UNAVAILABLE!/]);
-    await cluster.until(cluster.start('c'));
-    await cluster.run(30_000);
-    cluster.crash('c');
-    await cluster.run(3000);
-    t.strictSame(await scan(cluster, cluster.client('b')), ['k'], 'a and b have it from c');
-  },
-);
+t.test('a scan reports a record whose key is unreadable on its only replica', async (t) => {
+  const cluster = await Cluster.formed({ storage: 'log' });
+  cluster.crash('b');
+  await cluster.run(3000);
+  await fill(cluster, ['k']);
+  await cluster.run(1500);
+  // On its disk, the key stands before the record.
+  cluster.disk('a').corrupt(cluster.engineKey('k'), -4);
+  cluster.crash('c');
+  await cluster.until(cluster.start('b'));
+  await cluster.linked();
+  t.matchStrict(await scan(cluster, cluster.client('b')), [/^QUORUM_UNAVAILABLE!/]);
+  await cluster.until(cluster.start('c'));
+  await cluster.run(30_000);
+  cluster.crash('c');
+  await cluster.run(3000);
+  t.strictSame(await scan(cluster, cluster.client('b')), ['k'], 'a and b have it from c');
+});

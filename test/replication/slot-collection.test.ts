@@ -75,7 +75,7 @@ function collected(one: Part, digest: Uint8Array): Promise<number> {
   return until(one, one.slots.collect([SLOT], HORIZON, [digest]));
 }
 
-t.test('a tombstone that the digest covers goes', async (t) => {
+t.test('a tombstone that the digest covers is collected', async (t) => {
   const one = await part();
   await store(one, 10, NODE);
   t.equal(await collected(one, await promised(one)), 1);
@@ -122,7 +122,7 @@ t.test('a tombstone that never reached the disk is in no digest', async (t) => {
   await until(one, t.rejects(one.slots.promise([SLOT], HORIZON), { code: 'STORAGE_FAILED' }));
 });
 
-t.test('no promise, no vote: nothing goes', async (t) => {
+t.test('nothing is collected without a proposed watermark or a vote', async (t) => {
   const one = await part();
   await store(one, 10, NODE);
   const digest = await promised(one);

@@ -12,7 +12,7 @@ const SILENT_SLOT = 2100 as Slot;
 const PART_OF_IT = 1 << 8;
 
 t.test(
-  'votes are noted of a part whose last key is settled while those of the others are noted',
+  'the vote of a part is stored if its last key resolves while other votes are being stored',
   async (t) => {
     const clock = new VirtualClock();
     const silentSlots = new Set<Slot>([SILENT_SLOT]);

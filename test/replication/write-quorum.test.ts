@@ -15,7 +15,7 @@ interface Case {
   readonly replicas?: number;
   readonly w?: number;
   readonly sent?: number;
-  readonly careful?: boolean;
+  readonly twoPhase?: boolean;
   readonly accepted?: number;
   readonly stale?: number;
   readonly unsure?: number;
@@ -36,10 +36,10 @@ const NAMES = {
 };
 
 function decide(c: Case): WriteDecision {
-  const { replicas = 3, w = 2, sent = replicas, careful = false } = c;
+  const { replicas = 3, w = 2, sent = replicas, twoPhase = false } = c;
   const { accepted = 0, stale = 0, unsure = 0, lost = 0, refused = 0, passed = 0 } = c;
   const quorum = new WriteQuorum();
-  quorum.reset(replicas, w, sent, careful);
+  quorum.reset(replicas, w, sent, twoPhase);
   quorum.accepted = accepted;
   quorum.stale = stale;
   quorum.unsure = unsure;
@@ -69,7 +69,7 @@ table('three replicas, W=2', [
   { name: 'UNSURE counts as neither', accepted: 1, unsure: 1, stale: 1, expected: UNKNOWN },
   { name: 'UNSURE does not make W', accepted: 1, unsure: 1, refused: 1, expected: UNKNOWN },
   { name: 'all refused', refused: 3, expected: FAILED },
-  { name: 'refused and STALE: nobody has it', refused: 2, stale: 1, expected: FAILED },
+  { name: 'refused and STALE: no replica has it', refused: 2, stale: 1, expected: FAILED },
   { name: 'one accepted, the others refused', accepted: 1, refused: 2, expected: UNKNOWN },
   { name: 'one lost, the others refused', lost: 1, refused: 2, expected: UNKNOWN },
   { name: 'one lost, another still out', lost: 1, refused: 1, expected: WAIT },
@@ -77,20 +77,20 @@ table('three replicas, W=2', [
 ]);
 
 table('a two-phase write that an atomic operation may have skipped', [
-  { name: 'two denials: dead', careful: true, accepted: 1, passed: 2, expected: RESEND },
-  { name: 'two denials, the third is still out', careful: true, stale: 1, passed: 1, expected: RESEND },
+  { name: 'two denials: dead', twoPhase: true, accepted: 1, passed: 2, expected: RESEND },
+  { name: 'two denials, the third is still out', twoPhase: true, stale: 1, passed: 1, expected: RESEND },
   {
     name: 'one denial, and the third is down',
-    careful: true,
+    twoPhase: true,
     sent: 2,
     accepted: 1,
     passed: 1,
     expected: UNKNOWN,
   },
-  { name: 'a majority did not skip it', careful: true, accepted: 1, stale: 1, passed: 1, expected: DONE },
+  { name: 'a majority did not skip it', twoPhase: true, accepted: 1, stale: 1, passed: 1, expected: DONE },
   {
     name: 'denials of older releases during a move',
-    careful: true,
+    twoPhase: true,
     accepted: 1,
     passed: 2,
     trustsDenials: false,
@@ -103,7 +103,7 @@ table('W=1', [
   { name: 'two STALE: the third may still accept', w: 1, stale: 2, expected: WAIT },
   { name: 'all STALE', w: 1, stale: 3, expected: RESEND },
   {
-    name: 'the only live replica is STALE: nobody has it, a higher version can reach W',
+    name: 'the only live replica is STALE: no replica has it, a higher version can reach W',
     w: 1,
     sent: 1,
     stale: 1,
@@ -140,22 +140,22 @@ table('two replicas and one', [
   { name: 'alone: STALE', replicas: 1, w: 1, stale: 1, expected: RESEND },
 ]);
 
-table('careful: what is higher is concurrent, and counts', [
-  { name: 'one accepted, one STALE', careful: true, sent: 2, accepted: 1, stale: 1, expected: DONE },
-  { name: 'both STALE', careful: true, sent: 2, stale: 2, expected: DONE },
-  { name: 'one accepted, one UNSURE', careful: true, sent: 2, accepted: 1, unsure: 1, expected: DONE },
-  { name: 'one STALE, one lost', careful: true, sent: 2, stale: 1, lost: 1, expected: UNKNOWN },
+table('two-phase: a higher version is concurrent, and counts', [
+  { name: 'one accepted, one STALE', twoPhase: true, sent: 2, accepted: 1, stale: 1, expected: DONE },
+  { name: 'both STALE', twoPhase: true, sent: 2, stale: 2, expected: DONE },
+  { name: 'one accepted, one UNSURE', twoPhase: true, sent: 2, accepted: 1, unsure: 1, expected: DONE },
+  { name: 'one STALE, one lost', twoPhase: true, sent: 2, stale: 1, lost: 1, expected: UNKNOWN },
   {
-    name: 'one STALE, one refused: nobody has it',
-    careful: true,
+    name: 'one STALE, one refused: no replica has it',
+    twoPhase: true,
     sent: 2,
     stale: 1,
     refused: 1,
     expected: FAILED,
   },
-  { name: 'one STALE, one still out', careful: true, sent: 2, stale: 1, expected: WAIT },
-  { name: 'never sent again, with three STALE of three', careful: true, stale: 3, expected: DONE },
-  { name: 'W=3 with two STALE and one out', careful: true, w: 3, stale: 2, expected: WAIT },
+  { name: 'one STALE, one still out', twoPhase: true, sent: 2, stale: 1, expected: WAIT },
+  { name: 'never sent again, with three STALE of three', twoPhase: true, stale: 3, expected: DONE },
+  { name: 'W=3 with two STALE and one out', twoPhase: true, w: 3, stale: 2, expected: WAIT },
 ]);
 
 t.test('reset clears the previous attempt', async (t) => {

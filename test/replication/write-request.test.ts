@@ -25,16 +25,13 @@ function writing({ coordinator, peers, sent } = coordinating(2)) {
 
 const reply = new Reply();
 
-t.test(
-  'a version that one replica has taken may have been read, though the write goes no further',
-  async (t) => {
-    const { coordinator, first, second, id, answer } = writing();
-    coordinator.onReply(first, id, reply.applied(false));
-    first.isLive = false;
-    coordinator.onReply(second, id, reply.named('stale', 1e15, 7));
-    t.equal(answer(), 'QUORUM_UNAVAILABLE?');
-  },
-);
+t.test('a failed write that one replica accepted is indeterminate', async (t) => {
+  const { coordinator, first, second, id, answer } = writing();
+  coordinator.onReply(first, id, reply.applied(false));
+  first.isLive = false;
+  coordinator.onReply(second, id, reply.named('stale', 1e15, 7));
+  t.equal(answer(), 'QUORUM_UNAVAILABLE?');
+});
 
 t.test('a write that no replica accepted fails definitely', async (t) => {
   const { coordinator, first, second, id, answer } = writing();

@@ -24,7 +24,7 @@ async function upgrade({ cluster }: RetryRig, names: readonly string[]) {
 t.test('an append is applied once when its first attempt is held for 12 s', async (t) => {
   const rig = await upgradedRig();
   rig.cluster.network.cutOneWay(CLIENT, rig.a);
-  t.equal(await rig.told(rig.kv.append(KEY, 'X')), 1);
+  t.equal(await rig.outcome(rig.kv.append(KEY, 'X')), 1);
   await rig.cluster.run(12_000);
   t.equal(await rig.finalValue(), 'X');
 });
@@ -32,7 +32,7 @@ t.test('an append is applied once when its first attempt is held for 12 s', asyn
 t.test('an append is applied once when its first two attempts are held for 12 s', async (t) => {
   const rig = await upgradedRig();
   for (const node of [rig.a, rig.b]) rig.cluster.network.cutOneWay(CLIENT, node);
-  t.matchStrict(await rig.told(rig.kv.append(KEY, 'X')), /^unknown: APPEND "key" may have taken effect/);
+  t.matchStrict(await rig.outcome(rig.kv.append(KEY, 'X')), /^unknown: APPEND "key" may have taken effect/);
   await rig.cluster.run(12_000);
   t.equal(await rig.finalValue(), 'X');
 });
@@ -40,7 +40,7 @@ t.test('an append is applied once when its first two attempts are held for 12 s'
 t.test('pipelined operations all switch to request ids, and keep their order', async (t) => {
   const rig = await upgradedRig();
   const sums = Array.from({ length: 50 }, (_, i) => i + 1);
-  t.strictSame(await rig.told(Promise.all(sums.map(() => outcomeOf(rig.kv.increment(KEY))))), sums);
+  t.strictSame(await rig.outcome(Promise.all(sums.map(() => outcomeOf(rig.kv.increment(KEY))))), sums);
 });
 
 t.test('the legacy ids of a released client are still served', async (t) => {

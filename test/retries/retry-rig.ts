@@ -57,7 +57,7 @@ export class RetryRig {
   }
 
   /** Waits for the {@link outcomeOf} a library operation. */
-  told(operation: Promise<unknown>): Promise<unknown> {
+  outcome(operation: Promise<unknown>): Promise<unknown> {
     return this.cluster.until(outcomeOf(operation));
   }
 

@@ -38,7 +38,7 @@ function conditionBecomesTrue(
     async run(t, rig) {
       if (values.before !== null) await write(rig, values.before);
       rig.cluster.pause(rig.a);
-      t.equal(await rig.told(operation(rig.kv)), null);
+      t.equal(await rig.outcome(operation(rig.kv)), null);
       t.matchStrict(await write(rig, values.after), /^(\+OK|:1)$/);
       t.equal(await rig.finalValue(), values.after);
     },
@@ -99,7 +99,7 @@ const SCHEDULES: readonly Schedule[] = [
     name: 'a library increment counts once when read repair spreads its first attempt',
     nodeCount: 4,
     async run(t, rig) {
-      const increment = () => rig.told(rig.kv.increment(KEY));
+      const increment = () => rig.outcome(rig.kv.increment(KEY));
       const count = await incrementSteadily(rig, increment);
       t.equal(await withReadRepair(rig, increment), count + 1);
       t.equal(await rig.finalValue(), String(count + 1));
@@ -110,7 +110,7 @@ const SCHEDULES: readonly Schedule[] = [
     async run(t, rig, hasReceipts) {
       const { cluster, a, b, c } = rig;
       const token = '<retried>';
-      const told = outcomeOf(rig.kv.append(KEY, token, PATIENT));
+      const outcome = outcomeOf(rig.kv.append(KEY, token, PATIENT));
       await rig.isolateWhenProposing(a, token);
       await cluster.run(5);
       rig.disconnect(a);
@@ -125,7 +125,7 @@ const SCHEDULES: readonly Schedule[] = [
       for (const node of [a, c]) cluster.network.heal(b, node);
       await cluster.linked();
       cluster.heal();
-      const reply = await cluster.until(told);
+      const reply = await cluster.until(outcome);
       // Without receipts no majority accepted the first attempt itself, so the replicas cannot tell whether it took effect.
       if (hasReceipts || typeof reply !== 'string') t.equal(reply, token.length);
       else t.matchStrict(reply, /^unknown: /);
@@ -139,7 +139,7 @@ const SCHEDULES: readonly Schedule[] = [
       rig.disconnect(c);
       cluster.network.cutOneWay(a, CLIENT);
       for (const node of [b, c]) cluster.network.cutOneWay(CLIENT, node);
-      const told = outcomeOf(rig.kv.append(KEY, 'X', PATIENT));
+      const outcome = outcomeOf(rig.kv.append(KEY, 'X', PATIENT));
       await cluster.run(20);
       t.strictSame(cluster.storedValues(KEY, [a, b, c]), ['X', 'X', ''], 'the first attempt took effect');
       cluster.loseDisk(b);
@@ -152,7 +152,7 @@ const SCHEDULES: readonly Schedule[] = [
       cluster.network.heal(CLIENT, c);
       await cluster.run(200);
       for (const node of [b, c]) cluster.network.heal(a, node);
-      t.equal(await cluster.until(told), 1);
+      t.equal(await cluster.until(outcome), 1);
       t.equal(await rig.finalValue(), 'X');
     },
   },
@@ -163,7 +163,7 @@ const SCHEDULES: readonly Schedule[] = [
       const { cluster, a, b } = rig;
       cluster.network.cutOneWay(CLIENT, a);
       rig.disconnect(a);
-      t.equal(await rig.told(rig.kv.append(KEY, 'X')), 1);
+      t.equal(await rig.outcome(rig.kv.append(KEY, 'X')), 1);
       await cluster.restart(b);
       cluster.network.heal(a, b);
       await cluster.run(2000);
@@ -178,7 +178,7 @@ const SCHEDULES: readonly Schedule[] = [
     needsReceipts: true,
     async run(t, rig) {
       rig.cluster.network.cutOneWay(CLIENT, rig.a);
-      t.equal(await rig.told(rig.kv.append(KEY, 'X')), 1);
+      t.equal(await rig.outcome(rig.kv.append(KEY, 'X')), 1);
       await rig.cluster.run(11_500);
       t.equal(await rig.finalValue(), 'X');
     },

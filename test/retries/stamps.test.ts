@@ -6,13 +6,13 @@ import { CHANGE } from '../../src/wire/message-type.js';
 import { CLIENT, KEY, outcomeOf, RetryRig } from './retry-rig.js';
 
 const roundsOf = (rig: RetryRig, action: () => Promise<unknown>) =>
-  rig.counted(rig.a, 'atomicRounds', () => rig.told(action()));
+  rig.counted(rig.a, 'atomicRounds', () => rig.outcome(action()));
 
 t.test('library increments take the fast path, and recover from plain writes', async (t) => {
   const rig = await RetryRig.start({});
   const increment = () => roundsOf(rig, () => rig.kv.increment(KEY));
   t.strictSame([await increment(), await increment(), await increment()], [2, 1, 1]);
-  await rig.told(rig.kv.set(KEY, '10'));
+  await rig.outcome(rig.kv.set(KEY, '10'));
   t.strictSame([await increment(), await increment()], [2, 1], 'an own write costs no refusal');
   await rig.redis(rig.b, 'SET', KEY, '20');
   t.ok((await increment()) > 2, "another client's write costs a refusal");
@@ -27,7 +27,7 @@ t.test('an operation succeeds on a key that plain writes keep replacing', async 
   const writing = (async () => {
     while (isWriting) await cluster.client(a).set(KEY, '5');
   })();
-  t.equal(await rig.told(rig.kv.increment(KEY)), 6);
+  t.equal(await rig.outcome(rig.kv.increment(KEY)), 6);
   isWriting = false;
   await cluster.until(writing);
 });
@@ -35,10 +35,10 @@ t.test('an operation succeeds on a key that plain writes keep replacing', async 
 t.test('a retry after a plain write reports an unknown outcome, and does not run', async (t) => {
   const rig = await RetryRig.start({});
   rig.cluster.network.cutOneWay(rig.a, CLIENT);
-  const told = outcomeOf(rig.kv.increment(KEY));
+  const outcome = outcomeOf(rig.kv.increment(KEY));
   await rig.cluster.run(100);
   await rig.redis(rig.b, 'SET', KEY, '10');
-  t.matchStrict(await rig.cluster.until(told), /^unknown: INCREMENT "key" may have taken effect/);
+  t.matchStrict(await rig.cluster.until(outcome), /^unknown: INCREMENT "key" may have taken effect/);
   t.equal(await rig.finalValue(), '10');
 });
 
@@ -57,9 +57,9 @@ t.test('a thousand pipelined increments whose replies are all lost count once ea
 
 t.test('the largest value still fits beside receipts', async (t) => {
   const rig = await RetryRig.start({});
-  await rig.told(rig.kv.append(KEY, new Uint8Array(VALUE_BYTES_MAX), { timeoutMs: 10_000 }));
+  await rig.outcome(rig.kv.append(KEY, new Uint8Array(VALUE_BYTES_MAX), { timeoutMs: 10_000 }));
   t.equal(
-    await rig.told(rig.kv.getBuffer(KEY, { r: 3, timeoutMs: 10_000 }).then((value) => value?.length)),
+    await rig.outcome(rig.kv.getBuffer(KEY, { r: 3, timeoutMs: 10_000 }).then((value) => value?.length)),
     VALUE_BYTES_MAX,
   );
 });

@@ -1,6 +1,6 @@
 /**
  * Once a key's tombstone is collected, only the tombstone GC watermark keeps a late attempt from running again. Replicas that recover after
- * a power loss give up their collected floors, and must keep the watermark nevertheless.
+ * a power loss give up their GC watermarks, and must keep the watermark nevertheless.
  */
 import t from 'tap';
 import { type Body, frameBody } from '../../src/wire/body.js';

@@ -9,7 +9,7 @@ import { anyMembers } from './clusters.js';
 const table: { name: string; replicas: number; zones: number[][]; shares: number[] }[] = [
   { name: 'equal members share equally', replicas: 3, zones: [[1, 1, 1, 1]], shares: [0.75, 0.75, 0.75, 0.75] },
   { name: 'weight is followed', replicas: 1, zones: [[1, 2, 5]], shares: [1 / 8, 2 / 8, 5 / 8] },
-  { name: 'nobody holds a slot twice; the others share the rest', replicas: 3, zones: [[10, 1, 1, 1]], shares: [1, 2 / 3, 2 / 3, 2 / 3] },
+  { name: 'no member holds a slot twice; the others share the rest', replicas: 3, zones: [[10, 1, 1, 1]], shares: [1, 2 / 3, 2 / 3, 2 / 3] },
   { name: 'that goes on for those whom it brings to the limit', replicas: 3, zones: [[100, 10, 1, 1]], shares: [1, 1, 1 / 2, 1 / 2] },
   { name: 'as many members as replicas hold all', replicas: 3, zones: [[1, 2, 7]], shares: [1, 1, 1] },
   { name: 'equal zones change nothing', replicas: 3, zones: [[1, 1], [1, 1], [1, 1]], shares: [0.5, 0.5, 0.5, 0.5, 0.5, 0.5] },

@@ -35,7 +35,7 @@ const vectors: readonly [name: string, key: Uint8Array, hash: string, slot: numb
   ['8 KB, the longest key', bytes(8192, 31), '3ae9485049735e16', 942],
 ];
 
-test('hash and slot of a key are what they have always been', async (t) => {
+test('the hash and slot of a key match their fixed vectors', async (t) => {
   const hasher = await loadKeyHasher();
   for (const [name, key, hash, slot] of vectors) {
     hasher.hash(key);
@@ -72,7 +72,7 @@ test('short and long keys hash as the library does, wherever they lie', async (t
   t.pass('20,000 keys');
 });
 
-test('hashers do not disturb each other, nor does where the bytes lie', async (t) => {
+test('a hash depends neither on other hashers nor on the offset', async (t) => {
   const [one, two] = await Promise.all([loadKeyHasher(), loadKeyHasher()]);
   t.not(one, two);
   fc.assert(

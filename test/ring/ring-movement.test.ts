@@ -25,7 +25,7 @@ test('a join moves at most 1.1 of the ideal share', async (t) => {
   }
 });
 
-test('a leave moves at most 1.1 of the ideal share, whoever leaves', async (t) => {
+test('a leave moves at most 1.1 of the ideal share, whichever member leaves', async (t) => {
   for (const count of [4, 5, 6, 10, 20, 30]) {
     for (const left of [0, Math.floor(count / 2), count - 1]) {
       const members = equalMembers(count);
@@ -35,7 +35,7 @@ test('a leave moves at most 1.1 of the ideal share, whoever leaves', async (t) =
   }
 });
 
-test('names make no difference to that', async (t) => {
+test('the bound on movement holds for other member names', async (t) => {
   const random = new SeededRandom(20240607);
   for (const count of [5, 10, 20, 29]) {
     for (let run = 0; run < 10; run++) {

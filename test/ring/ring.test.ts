@@ -111,7 +111,7 @@ test('the fullest of unequal members holds at most 1.06 of its share', async (t)
   }
 });
 
-test('in any cluster nobody holds more than 1.05 of the fair share, or the next whole slot', async (t) => {
+test('no member holds more than 1.05 of its fair share, or the next whole slot', async (t) => {
   fc.assert(
     fc.property(anyMembers, anyReplicas, (members, n) => {
       const holders = members.filter(({ weight }) => weight > 0);
@@ -128,7 +128,7 @@ test('in any cluster nobody holds more than 1.05 of the fair share, or the next 
   );
 });
 
-test('who is first is balanced as well', async (t) => {
+test('first replicas are balanced too', async (t) => {
   for (const members of [
     equalMembers(5),
     equalMembers(30),
@@ -229,7 +229,7 @@ test('in any zones whose fair shares allow it every slot is in as many zones as 
   );
 });
 
-test('the ring of five nodes is what it has always been', async (t) => {
+test('the ring of five nodes matches its fixed vector', async (t) => {
   const members = ['n1', 'n2', 'n3', 'n4', 'n5'].map((name) => ({ name, weight: 1, zone: '' }));
   const table = ownerNames(buildRing(members, 3, hasher), members);
   t.strictSame(table.slice(0, 3), [
@@ -244,7 +244,7 @@ test('the ring of five nodes is what it has always been', async (t) => {
   );
 });
 
-test('members that cannot be are refused', async (t) => {
+test('invalid members are refused', async (t) => {
   const member = { name: 'n1', weight: 1, zone: '' };
   const table: [name: string, members: RingMember[], replicas: number, message: RegExp][] = [
     ['two of one name', [member, { ...member, zone: 'b' }], 3, /two members are named "n1"/],

@@ -60,7 +60,7 @@ t.test('migration is refused before it starts if a log-engine folder already exi
   t.equal(readFileSync(join(data, 'CURRENT'), 'utf8'), current);
 });
 
-t.test('what an interrupted move could not read is still said when it has gone on', async (t) => {
+t.test('a resumed migration still reports the slots that it could not read', async (t) => {
   const data = await levelData(t);
   const copy = new LogEngine({
     directory: lockedDirectory(join(data, 'log-engine.new')),
@@ -80,46 +80,43 @@ t.test('what an interrupted move could not read is still said when it has gone o
   await engine.close();
 });
 
-t.test(
-  'damaged tables, with which LevelDB takes no writes, cost the slots of what cannot be read',
-  async (t) => {
-    const path = join(t.testdir(), 'data');
-    const level = new LevelEngine({ path, writeBufferBytes: 256 * 1024, fileBytesMax: 256 * 1024 });
-    const random = new SeededRandom(1);
-    const written = new Map<number, Uint8Array>();
-    /** In an order in which all tables overlap, so that they are soon merged. */
-    const overwrite = async (): Promise<void> => {
-      for (let i = 0; i < SLOTS; i++) {
-        const slot = (i * 79) % SLOTS;
-        const value = Uint8Array.from({ length: 5000 }, () => random.u32());
-        await put(level, Uint8Array.of(slot >>> 8, slot, 1), value);
-        written.set(slot, value);
-      }
-    };
-    await level.open();
-    for (let i = 0; i < 2; i++) await overwrite();
-    await level.close();
-    damageTables(path);
-    for (const opening of ['opened', 'opened again']) {
-      await level.open();
-      const failing = async (): Promise<void> => {
-        for (let i = 0; i < 10; i++) await overwrite();
-      };
-      await t.rejects(failing(), { message: /Corruption.*restart this node with --storage log/ }, opening);
-      await level.close();
+t.test('migrating corrupt LevelDB tables loses only the unreadable slots', async (t) => {
+  const path = join(t.testdir(), 'data');
+  const level = new LevelEngine({ path, writeBufferBytes: 256 * 1024, fileBytesMax: 256 * 1024 });
+  const random = new SeededRandom(1);
+  const written = new Map<number, Uint8Array>();
+  /** In an order in which all tables overlap, so that they are soon merged. */
+  const overwrite = async (): Promise<void> => {
+    for (let i = 0; i < SLOTS; i++) {
+      const slot = (i * 79) % SLOTS;
+      const value = Uint8Array.from({ length: 5000 }, () => random.u32());
+      await put(level, Uint8Array.of(slot >>> 8, slot, 1), value);
+      written.set(slot, value);
     }
+  };
+  await level.open();
+  for (let i = 0; i < 2; i++) await overwrite();
+  await level.close();
+  damageTables(path);
+  for (const opening of ['opened', 'opened again']) {
+    await level.open();
+    const failing = async (): Promise<void> => {
+      for (let i = 0; i < 10; i++) await overwrite();
+    };
+    await t.rejects(failing(), { message: /Corruption.*restart this node with --storage log/ }, opening);
+    await level.close();
+  }
 
-    const { engine } = await openEngine({ storage: 'log', data: path }, clock, SILENT);
-    await engine.open();
-    const dropped = engine.droppedSlots!;
-    t.ok(dropped.size > 0 && dropped.size < SLOTS / 4, `${dropped.size} of ${SLOTS} slots`);
-    const wrong = [...written].filter(([slot, value]) => {
-      const found = engine.getSync(Uint8Array.of(slot >>> 8, slot, 1));
-      return !dropped.has(slot) && (found === undefined || !equalBytes(found, value));
-    });
-    t.strictSame(wrong.length, 0, 'everything else is there');
-    await put(engine, KEY, Uint8Array.of(4));
-    t.strictSame(engine.getSync(KEY), Uint8Array.of(4));
-    await engine.close();
-  },
-);
+  const { engine } = await openEngine({ storage: 'log', data: path }, clock, SILENT);
+  await engine.open();
+  const dropped = engine.droppedSlots!;
+  t.ok(dropped.size > 0 && dropped.size < SLOTS / 4, `${dropped.size} of ${SLOTS} slots`);
+  const wrong = [...written].filter(([slot, value]) => {
+    const found = engine.getSync(Uint8Array.of(slot >>> 8, slot, 1));
+    return !dropped.has(slot) && (found === undefined || !equalBytes(found, value));
+  });
+  t.strictSame(wrong.length, 0, 'everything else is there');
+  await put(engine, KEY, Uint8Array.of(4));
+  t.strictSame(engine.getSync(KEY), Uint8Array.of(4));
+  await engine.close();
+});

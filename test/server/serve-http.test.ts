@@ -10,7 +10,7 @@ const settings: HttpSettings = {
   httpKeepAlive: 65,
 };
 
-t.test('the others know where a node speaks HTTP as clients reach it', async (t) => {
+t.test('peers learn the advertised HTTP address of a node', async (t) => {
   const cases: [given: Partial<HttpSettings>, address: string][] = [
     [{}, ''],
     [{ httpAdvertise: ['n1.example:80'] }, ''],

@@ -15,59 +15,56 @@ import { VirtualFiles } from '../support/virtual-directory.js';
 
 const clock = new SystemClock();
 
-t.test(
-  'everything is taken over, however often the process is killed or loses power on the way',
-  async (t) => {
-    const seed = Number(process.env.SEED ?? 20260103);
-    const random = new SeededRandom(seed);
-    const from = new MemoryEngine(clock);
-    await from.open();
-    const batch = from.batch();
-    for (let i = 0; i < 20_000; i++) {
-      batch.put(
-        Uint8Array.of(random.below(16), random.below(256), i >>> 8, i),
-        new Uint8Array(random.below(300)).fill(i),
-      );
-    }
-    await new Promise<void>((resolve) => batch.write(false, () => resolve()));
-    const disk = new VirtualFiles(random);
-    const engineOn = () =>
-      new LogEngine({
-        directory: disk.directory(clock),
-        clock,
-        random,
-        fileBytesMax: 500_000,
-        fileBytesMin: 100_000,
-        garbageBytes: 0,
-      });
-    let ends = 0;
-    for (let isDone = false; !isDone; ends++) {
-      const to = engineOn();
-      await to.open();
-      t.equal(migrationSource(to), ends === 0 ? undefined : 'a store');
-      await beginMigration(to, 'a store');
-      // The first lives are too short for all of it.
-      const life = random.below(ends < 4 ? 100 : 2000);
-      const unreadable = async (): Promise<void> => void t.fail('all can be read');
-      isDone = await Promise.race([
-        migrateEngine({ from, to, onUnreadable: unreadable }).then(() => true),
-        turns(life).then(() => false),
-      ]);
-      if (isDone) await to.close();
-      else if (random.below(2) === 0) disk.kill();
-      else disk.losePower();
-    }
+t.test('migration copies everything despite repeated kills and power losses', async (t) => {
+  const seed = Number(process.env.SEED ?? 20260103);
+  const random = new SeededRandom(seed);
+  const from = new MemoryEngine(clock);
+  await from.open();
+  const batch = from.batch();
+  for (let i = 0; i < 20_000; i++) {
+    batch.put(
+      Uint8Array.of(random.below(16), random.below(256), i >>> 8, i),
+      new Uint8Array(random.below(300)).fill(i),
+    );
+  }
+  await new Promise<void>((resolve) => batch.write(false, () => resolve()));
+  const disk = new VirtualFiles(random);
+  const engineOn = () =>
+    new LogEngine({
+      directory: disk.directory(clock),
+      clock,
+      random,
+      fileBytesMax: 500_000,
+      fileBytesMin: 100_000,
+      garbageBytes: 0,
+    });
+  let ends = 0;
+  for (let isDone = false; !isDone; ends++) {
     const to = engineOn();
     await to.open();
-    const found = (await all(to)).filter(([key]) => key[0] !== 0xff);
-    t.strictSame(found.length, 20_000);
-    t.strictSame(found.map(text), (await all(from)).map(text), `SEED=${seed}`);
-    t.ok(ends > 3, `it took ${ends} lives`);
-    t.notOk(to.hasDroppedWrites);
-  },
-);
+    t.equal(migrationSource(to), ends === 0 ? undefined : 'a store');
+    await beginMigration(to, 'a store');
+    // The first lives are too short for all of it.
+    const life = random.below(ends < 4 ? 100 : 2000);
+    const unreadable = async (): Promise<void> => void t.fail('all can be read');
+    isDone = await Promise.race([
+      migrateEngine({ from, to, onUnreadable: unreadable }).then(() => true),
+      turns(life).then(() => false),
+    ]);
+    if (isDone) await to.close();
+    else if (random.below(2) === 0) disk.kill();
+    else disk.losePower();
+  }
+  const to = engineOn();
+  await to.open();
+  const found = (await all(to)).filter(([key]) => key[0] !== 0xff);
+  t.strictSame(found.length, 20_000);
+  t.strictSame(found.map(text), (await all(from)).map(text), `SEED=${seed}`);
+  t.ok(ends > 3, `it took ${ends} lives`);
+  t.notOk(to.hasDroppedWrites);
+});
 
-t.test('what cannot be read costs its slot, and not the store', async (t) => {
+t.test('an unreadable record loses its slot, and not the store', async (t) => {
   const from = new MemoryEngine(clock);
   await from.open();
   const batch = from.batch();
@@ -112,47 +109,44 @@ t.test('what cannot be read costs its slot, and not the store', async (t) => {
   t.strictSame(counts.at(-1), [0xffff, 2], 'its notes, and how far it got');
 });
 
-t.test(
-  'damage that shows only at the end of a slot is found, also when the copy was interrupted before',
-  async (t) => {
-    const from = new MemoryEngine(clock);
-    await from.open();
-    const batch = from.batch();
-    for (let i = 0; i < 1100; i++) batch.put(Uint8Array.of(0, 7, i >>> 8, i), new Uint8Array(1000));
-    await new Promise<void>((resolve) => batch.write(false, () => resolve()));
-    /** As LevelDB does, it leaves out what it cannot read, here a key before the others of slot 7, and says so behind the last one. */
-    const damaged: StorageEngine = Object.create(from, {
-      iterate: {
-        value: (range: EngineRange): EngineIterator => {
-          const iterator = from.iterate(range);
-          const hasLeftOut = compareBytes(range.from, Uint8Array.of(0, 7, 0)) < 0;
-          return {
-            next: async (count) => {
-              const entries = await iterator.next(count);
-              if (hasLeftOut && entries.length < count && entries[0]?.[0][1] === 7)
-                throw new Error('a damaged block');
-              return entries;
-            },
-            close: () => iterator.close(),
-          };
-        },
+t.test('corruption at the end of a slot is detected, also after an interrupted copy', async (t) => {
+  const from = new MemoryEngine(clock);
+  await from.open();
+  const batch = from.batch();
+  for (let i = 0; i < 1100; i++) batch.put(Uint8Array.of(0, 7, i >>> 8, i), new Uint8Array(1000));
+  await new Promise<void>((resolve) => batch.write(false, () => resolve()));
+  /** As LevelDB does, it leaves out what it cannot read, here a key before the others of slot 7, and says so behind the last one. */
+  const damaged: StorageEngine = Object.create(from, {
+    iterate: {
+      value: (range: EngineRange): EngineIterator => {
+        const iterator = from.iterate(range);
+        const hasLeftOut = compareBytes(range.from, Uint8Array.of(0, 7, 0)) < 0;
+        return {
+          next: async (count) => {
+            const entries = await iterator.next(count);
+            if (hasLeftOut && entries.length < count && entries[0]?.[0][1] === 7)
+              throw new Error('a damaged block');
+            return entries;
+          },
+          close: () => iterator.close(),
+        };
       },
-    });
-    const to = new MemoryEngine(clock);
-    await to.open();
-    const unreadable: number[] = [];
-    const onUnreadable = async (slot: number): Promise<void> => void unreadable.push(slot);
-    const interrupt = (): void => {
-      throw new Error('interrupted');
-    };
-    await t.rejects(migrateEngine({ from: damaged, to, onUnreadable, onProgress: interrupt }), {
-      message: 'interrupted',
-    });
-    t.strictSame(unreadable, [], 'not known yet');
-    await migrateEngine({ from: damaged, to, onUnreadable });
-    t.strictSame(unreadable, [7]);
-  },
-);
+    },
+  });
+  const to = new MemoryEngine(clock);
+  await to.open();
+  const unreadable: number[] = [];
+  const onUnreadable = async (slot: number): Promise<void> => void unreadable.push(slot);
+  const interrupt = (): void => {
+    throw new Error('interrupted');
+  };
+  await t.rejects(migrateEngine({ from: damaged, to, onUnreadable, onProgress: interrupt }), {
+    message: 'interrupted',
+  });
+  t.strictSame(unreadable, [], 'not known yet');
+  await migrateEngine({ from: damaged, to, onUnreadable });
+  t.strictSame(unreadable, [7]);
+});
 
 async function turns(count: number): Promise<void> {
   for (let i = 0; i < count; i++) await new Promise((resolve) => setImmediate(resolve));

@@ -36,7 +36,7 @@ t.test('a hold commits what is queued, and nothing later until it ends', async (
 });
 
 t.test('grouping', async (t) => {
-  t.test('writes of one turn leave together at its end, and nothing leaves before', async (t) => {
+  t.test('the writes of one turn are committed together at its end', async (t) => {
     const { clock, engine, put, committer } = setUp();
     t.strictSame([put('a'), put('b'), committer.delete(bytes('c'))], [1, 1, 1]);
     t.equal(engine.written.length, 0);
@@ -47,7 +47,7 @@ t.test('grouping', async (t) => {
     t.equal(committer.committedSeq, 1);
   });
 
-  t.test('writes that arrive during a batch, or while it is told of, leave in the next one', async (t) => {
+  t.test('writes during a batch or its callbacks go into the next batch', async (t) => {
     const { clock, engine, put } = setUp();
     put('a');
     clock.runDeferred();
@@ -76,7 +76,7 @@ t.test('grouping', async (t) => {
     t.strictSame(events, ['1 0 true', '2 0 true', '3 0 true']);
   });
 
-  t.test('a batch also ends when its bytes are many', async (t) => {
+  t.test('a batch also ends at its byte limit', async (t) => {
     const { committer, engine } = setUp();
     const large = new Uint8Array(3 * 1024 * 1024);
     t.strictSame([committer.put(bytes('a'), large), committer.put(bytes('b'), large)], [1, 1]);
@@ -150,7 +150,7 @@ t.test('waiting', async (t) => {
     t.strictSame(events, expected);
   });
 
-  t.test('waiting for what has committed, or was never given out, is a bug of the caller', async (t) => {
+  t.test('waiting for a committed or unissued sequence number fails an assertion', async (t) => {
     const { clock, engine, put, committer, listener } = setUp();
     put('a');
     clock.runDeferred();
@@ -198,7 +198,7 @@ t.test('syncing', async (t) => {
     t.equal(clock.pendingTimers, 0, 'an idle node does not wake up');
   });
 
-  t.test('everysec: what is queued when a sync is due rides with it', async (t) => {
+  t.test('everysec: queued writes join a due fsync', async (t) => {
     const { clock, engine, put } = setUp('everysec');
     put('a');
     clock.runDeferred();
@@ -302,7 +302,7 @@ t.test('failing', async (t) => {
     },
   );
 
-  t.test('it closes, reopens and probes to disk; then it goes on with the next number', async (t) => {
+  t.test('after a failure it reopens and probes the engine, and continues the sequence', async (t) => {
     const { clock, engine, put, committer, listener, events, log } = setUp();
     committer.wait(put('a'), listener, 1, 0);
     put('a');
@@ -352,26 +352,23 @@ t.test('failing', async (t) => {
     },
   );
 
-  t.test(
-    'an engine that fails again soon backs off further; one that worked for a while starts anew',
-    async (t) => {
-      const { clock, engine, put, committer } = setUp();
-      const delays: number[] = [];
-      for (const workedMs of [0, 100, 9000, 10_000, 0]) {
-        clock.advance(workedMs);
-        put('a');
-        engine.completeAlone = false;
-        clock.runDeferred();
-        engine.last.complete(new Error('no space'));
-        engine.completeAlone = true;
-        const delayMs = clock.nextTimerMs! - clock.monotonicMs();
-        delays.push(delayMs);
-        await clock.advanceAsync(delayMs);
-        t.notOk(committer.isFailed);
-      }
-      t.strictSame(delays, [250, 500, 1000, 250, 500]);
-    },
-  );
+  t.test('the backoff grows if the engine fails again soon, and otherwise resets', async (t) => {
+    const { clock, engine, put, committer } = setUp();
+    const delays: number[] = [];
+    for (const workedMs of [0, 100, 9000, 10_000, 0]) {
+      clock.advance(workedMs);
+      put('a');
+      engine.completeAlone = false;
+      clock.runDeferred();
+      engine.last.complete(new Error('no space'));
+      engine.completeAlone = true;
+      const delayMs = clock.nextTimerMs! - clock.monotonicMs();
+      delays.push(delayMs);
+      await clock.advanceAsync(delayMs);
+      t.notOk(committer.isFailed);
+    }
+    t.strictSame(delays, [250, 500, 1000, 250, 500]);
+  });
 
   t.test('a failed sync fails as a failed write does, and no sync is attempted while failed', async (t) => {
     const { clock, engine, put, committer } = setUp('everysec');
@@ -451,7 +448,7 @@ t.test('closing', async (t) => {
     t.equal(clock.pendingTimers, 0);
   });
 
-  t.test('while failed it waits for an attempt that is under way, and stops', async (t) => {
+  t.test('while failed, it waits for a reopen in flight and then stops', async (t) => {
     const { clock, engine, put, committer, events } = setUp();
     put('a');
     clock.runDeferred();

@@ -98,7 +98,7 @@ t.test('one hint for a key and a target, however often it is written', async (t)
   t.strictSame([rig.stored('b'), rig.stored('c')], [['k1', 'k2'], ['k1']]);
 });
 
-t.test('a hint survives the node, and goes when the target has the record', async (t) => {
+t.test('a hint survives a restart, and is removed once the target has the record', async (t) => {
   const rig = await Rig.made();
   rig.add('b', 'k1', 'k2');
   await rig.settle();
@@ -112,7 +112,7 @@ t.test('a hint survives the node, and goes when the target has the record', asyn
   t.strictSame([rig.store.count, rig.stored('b')], [1, ['k2']]);
 });
 
-t.test('a hint that was not taken stays', async (t) => {
+t.test('an unacknowledged hint is kept', async (t) => {
   const rig = await Rig.made();
   rig.add('b', 'k');
   t.ok(rig.send('b', 'k', false));
@@ -138,7 +138,7 @@ t.test('a write while its hint is sent leaves a hint behind (scylla #4122)', asy
   t.strictSame([rig.store.count, rig.stored('b')], [0, []]);
 });
 
-t.test('a session that ends in between leaves nothing that can never be sent', async (t) => {
+t.test('an interrupted session leaves every hint deliverable', async (t) => {
   const rig = await Rig.made();
   rig.add('b', 'k');
   const target = rig.store.find('b')!;
@@ -147,27 +147,30 @@ t.test('a session that ends in between leaves nothing that can never be sent', a
   t.ok(rig.send('b', 'k'));
 });
 
-t.test('too many: dropped, counted, and the slot marked, over a restart too', async (t) => {
-  const rig = await Rig.made(3);
-  t.strictSame(rig.add('b', 'k1', 'k2', 'k3'), [true, true, true]);
-  t.strictSame(rig.add('c', 'k4', 'k5', 'k4'), [false, false, false]);
-  t.strictSame(rig.add('b', 'k1'), [true], 'what is hinted already costs nothing more');
-  t.equal(rig.store.count, 3);
-  const slots = (): Slot[] => [...rig.store.find('c')!.unsynced].sort();
-  const marked = [slotOf(keyOf('k4').hashHi), slotOf(keyOf('k5').hashHi)].sort();
-  t.strictSame([rig.store.find('c')!.dropped, slots()], [3, marked]);
-  await rig.settle();
-  await rig.restart();
-  t.strictSame([rig.store.find('c')!.hints, slots()], [0, marked]);
-  rig.store.clearUnsynced(rig.store.find('c')!, marked[0]!);
-  await rig.settle();
-  await rig.restart();
-  t.strictSame(slots(), [marked[1]]);
-  t.ok(rig.send('b', 'k1'));
-  t.strictSame(rig.add('c', 'k4'), [true], 'there is room again');
-});
+t.test(
+  'hints over the limit are dropped and counted, and their slot stays marked across a restart',
+  async (t) => {
+    const rig = await Rig.made(3);
+    t.strictSame(rig.add('b', 'k1', 'k2', 'k3'), [true, true, true]);
+    t.strictSame(rig.add('c', 'k4', 'k5', 'k4'), [false, false, false]);
+    t.strictSame(rig.add('b', 'k1'), [true], 'what is hinted already costs nothing more');
+    t.equal(rig.store.count, 3);
+    const slots = (): Slot[] => [...rig.store.find('c')!.unsynced].sort();
+    const marked = [slotOf(keyOf('k4').hashHi), slotOf(keyOf('k5').hashHi)].sort();
+    t.strictSame([rig.store.find('c')!.dropped, slots()], [3, marked]);
+    await rig.settle();
+    await rig.restart();
+    t.strictSame([rig.store.find('c')!.hints, slots()], [0, marked]);
+    rig.store.clearUnsynced(rig.store.find('c')!, marked[0]!);
+    await rig.settle();
+    await rig.restart();
+    t.strictSame(slots(), [marked[1]]);
+    t.ok(rig.send('b', 'k1'));
+    t.strictSame(rig.add('c', 'k4'), [true], 'there is room again');
+  },
+);
 
-t.test('a failure of the storage: only what is on the disk counts afterwards', async (t) => {
+t.test('after a storage failure, only the hints on disk count', async (t) => {
   const rig = await Rig.made();
   rig.add('b', 'k1');
   await rig.settle();
@@ -176,7 +179,7 @@ t.test('a failure of the storage: only what is on the disk counts afterwards', a
   const before = rig.store.find('b')!;
   await rig.settle();
   t.ok(rig.committer.isFailed);
-  t.equal(rig.store.outstandingFor(0 as Slot), Number.POSITIVE_INFINITY, 'nobody knows');
+  t.equal(rig.store.outstandingFor(0 as Slot), Number.POSITIVE_INFINITY, 'unknown');
   t.strictSame(rig.add('b', 'k3'), [false]);
   rig.store.end(before, keyOf('k1'), true);
   rig.disk.failure = undefined;
@@ -202,7 +205,7 @@ t.test('hints that are added while those of an earlier run are loaded', async (t
   t.strictSame([store.isLoaded, store.count], [true, 2501]);
 });
 
-t.test('what an earlier run has left of a target that is none any more is deleted', async (t) => {
+t.test('dropping a target deletes all its stored hints', async (t) => {
   const rig = await Rig.made(2000);
   for (let i = 0; i < 1500; i++) rig.add('gone', `k${i}`);
   rig.add('b', 'k');
@@ -212,7 +215,7 @@ t.test('what an earlier run has left of a target that is none any more is delete
   t.strictSame([rig.stored('gone'), rig.stored('b'), rig.store.count], [[], ['k'], 1]);
 });
 
-t.test('whatever is done in whatever order: nothing is lost, nothing comes back', async (t) => {
+t.test('random operations neither lose nor resurrect a hint', async (t) => {
   const action = fc.oneof(
     { weight: 5, arbitrary: fc.record({ do: fc.constant('add' as const), at: fc.nat(11), to: fc.nat(2) }) },
     { weight: 3, arbitrary: fc.record({ do: fc.constant('begin' as const), at: fc.nat(11), to: fc.nat(2) }) },
@@ -259,7 +262,7 @@ t.test('whatever is done in whatever order: nothing is lost, nothing comes back'
   await fc.assert(fc.asyncProperty(fc.array(action, { maxLength: 60, size: 'max' }), run), { numRuns: 150 });
 });
 
-t.test('the set of hashes is a set', async (t) => {
+t.test('the hash set agrees with a Set', async (t) => {
   // Few different halves, so that many entries want the same place.
   const hash = fc.tuple(fc.constantFrom(0, 1, 0x80000001), fc.constantFrom(0, 1, 64, 65, 128, 0xffffffc0));
   const action = fc.tuple(fc.boolean(), hash);

@@ -18,7 +18,7 @@ storageEngineContract(t, (t) => {
   return { engine: engineIn(path), restarted: () => engineIn(path) };
 });
 
-t.test('a directory that is open already is refused: which one, and what to do', async (t) => {
+t.test('a directory that is already open is refused with its path and advice', async (t) => {
   const path = join(t.testdir(), 'data');
   const first = new LevelEngine({ path });
   const second = new LevelEngine({ path });
@@ -42,7 +42,7 @@ t.test('a path that cannot be a directory is refused with the cause', async (t) 
   t.ok((error as KvError).cause instanceof Error);
 });
 
-t.test('a damaged log is noticed, by this opening and the next', async (t) => {
+t.test('a corrupt log is reported by this open and the next', async (t) => {
   const flip = (log: Buffer): Buffer => log.fill(log[5000]! ^ 0xff, 5000, 5001);
   for (const [what, damage] of Object.entries({ ...SILENT_LOG_DAMAGE, 'a flipped byte': flip })) {
     const path = join(t.testdir(), 'data');
@@ -60,7 +60,7 @@ t.test('a damaged log is noticed, by this opening and the next', async (t) => {
   }
 });
 
-t.test('what no sync has promised is no damage when it is gone', async (t) => {
+t.test('losing an unsynced tail is not reported as data loss', async (t) => {
   const path = join(t.testdir(), 'data');
   const engine = engineIn(path);
   await engine.open();
@@ -80,19 +80,16 @@ t.test('what no sync has promised is no damage when it is gone', async (t) => {
   await engine.close();
 });
 
-t.test(
-  'a directory of a release that does not count syncs opens as it is, and goes back to it',
-  async (t) => {
-    const path = join(t.testdir(), 'data');
-    const [older, newer] = [new LevelEngine({ path, readText }), engineIn(path)];
-    for (const engine of [older, newer, older, newer]) {
-      await engine.open();
-      t.notOk(engine.hasDroppedWrites);
-      await write(engine, 10, true);
-      await engine.close();
-    }
-  },
-);
+t.test('engines with and without fsync markers can open one directory in turn', async (t) => {
+  const path = join(t.testdir(), 'data');
+  const [older, newer] = [new LevelEngine({ path, readText }), engineIn(path)];
+  for (const engine of [older, newer, older, newer]) {
+    await engine.open();
+    t.notOk(engine.hasDroppedWrites);
+    await write(engine, 10, true);
+    await engine.close();
+  }
+});
 
 async function write(engine: LevelEngine, count: number, sync: boolean): Promise<void> {
   for (let i = 0; i < count; i++) {
@@ -104,7 +101,7 @@ async function write(engine: LevelEngine, count: number, sync: boolean): Promise
   }
 }
 
-t.test('a damaged directory is refused with advice, and does not crash', async (t) => {
+t.test('a corrupt directory is refused with advice, and does not crash', async (t) => {
   const path = join(t.testdir(), 'data');
   const engine = new LevelEngine({ path });
   await engine.open();

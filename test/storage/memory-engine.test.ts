@@ -23,7 +23,7 @@ t.test('a batch becomes visible when its callback is called, in the clock’s de
   t.strictSame([...engine.getSync(key)!], [2]);
 });
 
-t.test('iterators made before and after each change of one slot all keep their own moment', async (t) => {
+t.test('each iterator keeps its snapshot across changes of a slot', async (t) => {
   const clock = new VirtualClock();
   const engine = new MemoryEngine(clock);
   await engine.open();

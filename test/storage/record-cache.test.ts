@@ -44,7 +44,7 @@ function shown(cache: RecordCache, key: Key): string | undefined {
   return handle < 0 ? undefined : Buffer.from(recordAt(cache, handle)).toString();
 }
 
-t.test('finds what was put: record, place, length, sequence number', async (t) => {
+t.test('a lookup returns the record, offset, length and sequence number', async (t) => {
   const cache = new RecordCache({ bytes: 4096, recordBytesMax: 1000 });
   t.equal(find(cache, keyOf('a')), -1);
   t.ok(put(cache, keyOf('a'), bytesOf('one'), 2 ** 53 - 1, 0));
@@ -85,7 +85,7 @@ t.test('a record is replaced, in place when its size is the same', async (t) => 
   t.strictSame([shown(cache, keyOf('a')), cache.count], ['much longer than before', 1]);
 });
 
-t.test('of a record that is too long the head stays, in place of what the key had before', async (t) => {
+t.test('an oversized record replaces the cached one with its header', async (t) => {
   const cache = new RecordCache({ bytes: 4096, recordBytesMax: RECORD_PREFIX_BYTES });
   const long = 'the first thirty-seven bytes, and what follows them';
   t.ok(put(cache, keyOf('a'), bytesOf('short'), 1, 0));
@@ -99,7 +99,7 @@ t.test('of a record that is too long the head stays, in place of what the key ha
   t.equal(put(new RecordCache({ bytes: 64, recordBytesMax: 1000 }), keyOf('a'), new Uint8Array(64)), false);
 });
 
-t.test('unless told, a record may have 1/64 of the arena and at most 64 KiB', async (t) => {
+t.test('by default, a record may have 1/64 of the arena and at most 64 KiB', async (t) => {
   const small = new RecordCache({ bytes: 6400 });
   t.strictSame(
     [put(small, keyOf('a'), new Uint8Array(100)), put(small, keyOf('b'), new Uint8Array(101))],
@@ -110,7 +110,7 @@ t.test('unless told, a record may have 1/64 of the arena and at most 64 KiB', as
   t.notOk(put(large, keyOf('b'), new Uint8Array(65537)));
 });
 
-t.test('without bytes it holds nothing', async (t) => {
+t.test('a cache of size 0 holds nothing', async (t) => {
   const cache = new RecordCache({ bytes: 0 });
   t.strictSame([put(cache, keyOf('a'), bytesOf('')), find(cache, keyOf('a')), cache.count], [false, -1, 0]);
   remove(cache, keyOf('a'));
@@ -133,7 +133,7 @@ t.test('the oldest entries are evicted first, but not those found since they wer
   t.strictSame(held(), [20, 21, 22, 23, 24, 25, 26, 27, 28, 29]);
 });
 
-t.test('one finding gives one second chance', async (t) => {
+t.test('a hit saves an entry from one eviction', async (t) => {
   const cache = new RecordCache({ bytes: 2000, recordBytesMax: 100 });
   const lifeOf = (isFound: boolean) => {
     put(cache, keyOf('hot'), bytesOf('hot'));
@@ -300,7 +300,7 @@ function peekHandle(cache: RecordCache, key: Key): number {
   return handle;
 }
 
-t.test('against a map, in arenas so small that everything wraps and is evicted', async (t) => {
+t.test('the cache agrees with a map in arenas that wrap and evict constantly', async (t) => {
   const total = { evictions: 0, refusals: 0 };
   const arenas = fc.integer({ min: 40, max: 1500 });
   const hashes = fc.constantFrom(1, 4, 2 ** 32);

@@ -72,7 +72,7 @@ t.test('records that are too large for the cache are found while they are queued
   t.equal(find(rig.store, 'k0'), `committed ${large}`);
 });
 
-t.test('the version of a long record is known without reading it, until it is found damaged', async (t) => {
+t.test('the version of a long record is known without a read, until it is found corrupt', async (t) => {
   const rig = await replicaRig({ cacheBytes: 65536 });
   const { store, engine } = rig;
   const large = 'x'.repeat(5000);
@@ -93,7 +93,7 @@ t.test('the version of a long record is known without reading it, until it is fo
   t.strictSame([findVersion(), asked], [CORRUPT, 2], 'or nothing could be put in its place');
 });
 
-t.test('what was queued when the log failed is forgotten', async (t) => {
+t.test('a log failure discards the queued records', async (t) => {
   const rig = await replicaRig();
   put(rig.store, 'k', 'a');
   await rig.settle();
@@ -122,7 +122,7 @@ t.test('corrupt and unreadable records', async (t) => {
   );
 });
 
-t.test('a key that is not there is missing, also without room to note that', async (t) => {
+t.test('an absent key is reported even if the cache has no room for that', async (t) => {
   const { store } = await replicaRig({ cacheBytes: 0 });
   const { bytes } = keyRef('k');
   await store.warm([{ key: bytes, hashHi: HASH_HI, hashLo: HASH_LO }]);
@@ -171,7 +171,7 @@ t.test('a key that a batch repeats is read from the engine once', async (t) => {
   );
 });
 
-t.test('an engine that cannot be read has not said that a key is not there', async (t) => {
+t.test('a failed engine read is not treated as an absent key', async (t) => {
   const rig = await replicaRig();
   const { store, engine } = rig;
   put(store, 'k', 'a');

@@ -71,7 +71,7 @@ function treeOf(items: readonly Item[]): SlotTrees {
   return trees;
 }
 
-t.test('whatever comes first after a write finds it in its leaf', async (t) => {
+t.test('every accessor sees the preceding write', async (t) => {
   const written = { hashHi: SLOT << 20, hashLo: 1, time: 2, node: 3 };
   const uses: Readonly<Record<string, (trees: SlotTrees) => unknown>> = {
     leaves: (trees) => trees.leaves(SLOT, 0),
@@ -88,7 +88,7 @@ t.test('whatever comes first after a write finds it in its leaf', async (t) => {
   }
 });
 
-t.test('no write is missed, however many come before somebody looks', async (t) => {
+t.test('no write is missed, however many precede a read', async (t) => {
   const [unseen, seen] = [emptyTrees(), emptyTrees()];
   for (const each of fc.sample(item, { numRuns: 1000, seed: 1 })) {
     put(unseen, each);
@@ -135,7 +135,7 @@ t.test('any change of a version or a key changes the root', async () => {
   );
 });
 
-t.test('taking out what was put in leaves nothing', async () => {
+t.test('removing all added records leaves an empty tree', async () => {
   fc.assert(
     fc.property(content, content, (kept, gone) => {
       const ids = new Set(kept.map(({ hashHi, hashLo }) => `${hashHi}:${hashLo}`));
@@ -186,7 +186,7 @@ t.test('a write touches its own slot and leaf only', async (t) => {
   }
 });
 
-t.test('the hash is the one that nodes and disks rely on', async (t) => {
+t.test('the hash matches its fixed vectors', async (t) => {
   const trees = emptyTrees();
   // The key `user:7` of the format documents.
   put(trees, { hashHi: 0x2679338e, hashLo: 0x453be04f, time: 775736524800001, node: 0x1a2b3c4e });
@@ -224,7 +224,7 @@ t.test('a digest tells apart roots, slots and their number', async (t) => {
   t.equal(new Set(different).size, different.length);
 });
 
-t.test('while a slot is being built, what is written counts once, and forgetting it wins', async (t) => {
+t.test('during a build, a write counts once, and an invalidation wins', async (t) => {
   const a: Item = { hashHi: (SLOT << 20) >>> 0, hashLo: 1, time: 1, node: 2 };
   const newer = { ...a, time: 5 };
   const trees = new SlotTrees();

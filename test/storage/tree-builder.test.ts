@@ -215,7 +215,7 @@ t.test('writes during a rebuild: the trees are those of the final content', asyn
   );
 });
 
-t.test('a slot with a corrupt record has no tree until it is mended', async (t) => {
+t.test('a slot with a corrupt record has no tree until it is repaired', async (t) => {
   const before = await Rig.open();
   for (let i = 0; i < 20; i++) before.put(`key-${i}`);
   await before.clock.advanceAsync(50);
@@ -239,7 +239,7 @@ t.test('a slot with a corrupt record has no tree until it is mended', async (t) 
   t.strictSame(differing(rig.trees, await rig.expected()), []);
 });
 
-t.test('the storage fails during a rebuild: it begins anew when the storage is back', async (t) => {
+t.test('a rebuild restarts after a storage failure', async (t) => {
   const rig = await Rig.open();
   for (let i = 0; i < 50; i++) rig.put(`key-${i}`);
   rig.disk.failure = 'no space left on device';
@@ -317,7 +317,7 @@ t.test('a stop whose checkpoint does not get to the disk counts as a crash', asy
   t.notOk(await (await Rig.open(rig.clock, rig.disk)).load());
 });
 
-t.test('a checkpoint that is not whole is not believed', async (t) => {
+t.test('an incomplete checkpoint is ignored', async (t) => {
   const id = (key: Uint8Array) => Buffer.from(key).toString('latin1');
   const damage: [string, (disk: VirtualDisk, page: Uint8Array) => void][] = [
     ['a bit of a page', (disk, page) => disk.corrupt(page, 1000)],

@@ -2,7 +2,7 @@
 import { Server } from 'node:net';
 import type { Test } from 'tap';
 
-/** Has the listener that `begin` starts meet several such errors: one without somebody to take it would end the process. */
+/** Has the listener that `begin` starts meet several such errors: one without a handler would end the process. */
 export async function meetAcceptErrors(t: Test, begin: () => Promise<unknown>): Promise<void> {
   const { listen } = Server.prototype;
   const servers: Server[] = [];

@@ -1,11 +1,11 @@
-/** Histories with appends: each that cannot have happened is told from the one that can. */
+/** Histories with appends: each that cannot have happened is distinguished from the one that can. */
 import t from 'tap';
 import { markOf } from './appends.js';
 import { findViolation, type Operation } from './linearizability.js';
 
 const [A, B] = [markOf('a'), markOf('b')];
 
-/** Operations in the order of their calls, each a tenth longer than the time to the next, unless told. */
+/** Operations in the order of their calls, each a tenth longer than the time to the next, by default. */
 const history = (...operations: Partial<Operation>[]): Operation[] =>
   operations.map((operation, i) => ({
     kind: 'read',
@@ -31,14 +31,14 @@ const POSSIBLE: Readonly<Record<string, Operation[]>> = {
   'one after the other': history(set('v1'), append('v1', A), append(`v1${A}`, B), read(`v1${A}${B}`)),
   'answered with its length': history({ kind: 'append', value: A, length: A.length }, read(A)),
   'to an absent key': history(append('', A), read(A), append(A, B), read(A + B), set(''), read('')),
-  'an unknown one that somebody has seen': history(
+  'an unknown one that a client has seen': history(
     set('v1'),
     append(undefined, A),
     read('v1'),
     read(`v1${A}`),
   ),
-  'an unknown one that nobody has seen': history(set('v1'), append(undefined, A), append('v1', B)),
-  'replaced before anybody saw it': history(set('v1'), append('v1', A), set('v2'), read('v2')),
+  'an unknown one that no client has seen': history(set('v1'), append(undefined, A), append('v1', B)),
+  'replaced before it was read': history(set('v1'), append('v1', A), set('v2'), read('v2')),
 };
 
 const IMPOSSIBLE: Readonly<Record<string, Operation[]>> = {
@@ -58,11 +58,11 @@ const IMPOSSIBLE: Readonly<Record<string, Operation[]>> = {
   'to an absent key that was there': history(set('v1'), append('', A)),
 };
 
-t.test('what can have happened is let pass', async (t) => {
+t.test('legal histories pass', async (t) => {
   for (const [name, operations] of Object.entries(POSSIBLE))
     t.equal(findViolation(operations), undefined, name);
 });
 
-t.test('what cannot have happened is found', async (t) => {
+t.test('illegal histories are detected', async (t) => {
   for (const [name, operations] of Object.entries(IMPOSSIBLE)) t.ok(findViolation(operations), name);
 });

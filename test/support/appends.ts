@@ -1,5 +1,5 @@
 /**
- * Appends in the history of a register. Each appends a mark that nobody else does, so a value tells all that was appended to it, and in
+ * Appends in the history of a register. Each appends a unique mark, so a value tells all that was appended to it, and in
  * which order: the values that grow out of one another are a chain, which nothing can come between. What is left to say once each chain
  * is sound in itself is when it began: to the rest of the search it is one value, that of its root.
  */
@@ -50,7 +50,7 @@ export function withoutAppends(history: readonly Operation[]): readonly Operatio
   return rest;
 }
 
-/** By mark, the value that ends with it, as somebody has seen it. A mark that ends two different values was appended twice. */
+/** By mark, the value that ends with it, as a client has seen it. A mark that ends two different values was appended twice. */
 function valuesBehind(history: readonly Operation[]): Map<string, string> | Violation {
   const seen = new Map<string, string>();
   for (const operation of history) {

@@ -36,14 +36,14 @@ export interface ClusterOptions {
   /** By default, a bug that a node survives still fails the test. */
   readonly allowsGatewayFaults?: boolean;
   readonly delayMs?: readonly [number, number];
-  /** What is on the disks: an emulated LevelDB unless told, or the log engine on emulated files. */
+  /** What is on the disks: an emulated LevelDB by default, or the log engine on emulated files. */
   readonly storage?: 'level' | 'log';
   /** Sees every line of the log as it is written. */
   readonly onLog?: (node: string, level: string, message: string, fields: LogFields) => void;
 }
 
 /** How long `until` waits before it gives up, in virtual milliseconds. */
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 // Compiled once and before everything: it is the only thing here that takes real time. Nodes can share it, as each of
 // them reads a hash before any other can run.
 const keyHasher = remembering(await loadKeyHasher());
@@ -97,7 +97,7 @@ export class Cluster {
     return [...this.#machines.keys()];
   }
 
-  /** Another machine, with an empty disk. It joins through the first one unless told otherwise. */
+  /** Another machine, with an empty disk. It joins through the first one by default. */
   add(name: string, overrides: Partial<NodeOptions> = {}): void {
     const first = this.names[0];
     const options: NodeOptions = {
@@ -143,7 +143,7 @@ export class Cluster {
     machine.disk.losePower(isAllLost);
     machine.boots++;
     machine.counters.clear();
-    // After a stop in good order nothing can be missing, and nobody looks for it.
+    // After a graceful shutdown nothing can be missing, so nothing is checked.
     if (machine.options.fsync !== 'always' && machine.disk.has(RUN_KEY)) this.losses.note(name);
   }
 
@@ -181,14 +181,14 @@ export class Cluster {
     else this.losses.note(name);
   }
 
-  /** Whoever sets up a node without its data has it join, also if it is the founder: that one would found a cluster anew. */
+  /** A node without data always joins, even the founder, which would otherwise bootstrap a second cluster. */
   #joinNextTime(name: string): void {
     const machine = this.machine(name);
     const join = this.names.filter((other) => other !== name).map(addressOf);
     machine.options = { ...machine.options, join };
   }
 
-  /** A node stands still, as by SIGSTOP: its connections stay open. */
+  /** A node stalls, as by SIGSTOP: its connections stay open. */
   pause(name: string): void {
     this.machine(name).clock.pause();
     this.network.pauseHost(name);
@@ -208,7 +208,7 @@ export class Cluster {
   }
 
   /**
-   * Stops a node in good order; timers that it leaves behind stay to be counted until it is started again.
+   * Stops a node cleanly; timers that it leaves behind stay to be counted until it is started again.
    * @param lingerMs how long its program goes on after that.
    * @returns connections that it had left open then.
    */
@@ -305,15 +305,15 @@ export class Cluster {
   }
 
   /** Lets time pass until the promise settles. */
-  async until<T>(promise: Promise<T>, patienceMs = PATIENCE_MS): Promise<T> {
+  async until<T>(promise: Promise<T>, timeoutMs = TIMEOUT_MS): Promise<T> {
     let isSettled = false;
     const settled = (): void => {
       isSettled = true;
     };
     promise.then(settled, settled);
-    const giveUpMs = this.clock.monotonicMs() + patienceMs;
+    const giveUpMs = this.clock.monotonicMs() + timeoutMs;
     await this.clock.runUntil(giveUpMs, () => isSettled);
-    if (!isSettled) throw new Error(`nothing settled in ${patienceMs} ms (seed ${this.seed})`);
+    if (!isSettled) throw new Error(`nothing settled in ${timeoutMs} ms (seed ${this.seed})`);
     return promise;
   }
 
@@ -340,8 +340,8 @@ export class Cluster {
   }
 
   /** Lets time pass until `condition` holds. */
-  async eventually(condition: () => boolean | Promise<boolean>, patienceMs = PATIENCE_MS): Promise<void> {
-    const giveUpMs = this.clock.monotonicMs() + patienceMs;
+  async eventually(condition: () => boolean | Promise<boolean>, timeoutMs = TIMEOUT_MS): Promise<void> {
+    const giveUpMs = this.clock.monotonicMs() + timeoutMs;
     while (!(await condition())) {
       if (this.clock.monotonicMs() > giveUpMs) throw new Error(`it never came about (seed ${this.seed})`);
       await this.run(50);

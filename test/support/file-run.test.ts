@@ -14,7 +14,7 @@ t.test('a file that fails is ended, and its failures are named', async (t) => {
   t.matchStrict(run.output, 'this holds');
 });
 
-t.test('one that takes too long is ended', async (t) => {
+t.test('a file that times out is killed', async (t) => {
   const run = await runFiles(FOLDER, ['support/fixtures/failing'], { timeoutMs: 500 });
   t.matchStrict(run, { problem: 'it took longer than 0.5 s' });
   t.ok(run.failed >= 1);
@@ -25,7 +25,7 @@ t.test('the timeout holds even if a descendant keeps the output open', async (t)
   t.matchStrict(run, { problem: 'it took longer than 2 s' });
 });
 
-t.test('one that is not there has failed', async (t) => {
+t.test('a missing file fails', async (t) => {
   const run = await runFiles(FOLDER, ['support/fixtures/none']);
   t.matchStrict(run, { failed: 1, problem: 'exit code 1', failures: { length: 0 } });
 });

@@ -25,11 +25,11 @@ export interface TestRun {
 }
 
 export interface FileRunOptions {
-  /** For the whole process; unless told 15 minutes, and one for each further file. */
+  /** For the whole process; by default 15 minutes, and one for each further file. */
   readonly timeoutMs?: number;
   /**
-   * What a failed test leaves behind, such as a load that nobody stops any more, keeps its process alive: that is ended when it has said
-   * nothing for so long after a failure. Two minutes unless told: tests that run beside each other say nothing before their ends.
+   * What a failed test leaves behind, such as a load that is never stopped, keeps its process alive: that is ended when it has said
+   * nothing for so long after a failure. Two minutes by default: tests that run beside each other say nothing before their ends.
    */
   readonly silentMs?: number;
   /** Runs at low priority, and therefore with a longer default timeout. */

@@ -18,7 +18,7 @@ export type Answer =
   | { readonly kind: 'result'; readonly body: Body }
   | { readonly kind: 'error'; readonly code: string; readonly message: string; readonly definite: boolean };
 
-/** With an id, it may be sent again, and takes place once. */
+/** With an id, it may be sent again, and takes effect once. */
 export interface AppendOptions extends AskOptions {
   readonly id?: Uint8Array;
   /** How long ago it was sent first, in milliseconds. */
@@ -26,7 +26,7 @@ export interface AppendOptions extends AskOptions {
 }
 
 export interface AskOptions {
-  /** R or W; the cluster's default unless told. */
+  /** R or W; the cluster's default by default. */
   readonly quorum?: number;
   readonly budgetMs?: number;
 }
@@ -37,7 +37,7 @@ export interface SetOptions extends AskOptions {
   readonly ttlMs?: number;
 }
 
-/** For what was asked on a connection that ended, and on one that nobody took. */
+/** For what was asked on a connection that ended, and on one that was never accepted. */
 export const LOST: Answer = {
   kind: 'error',
   code: 'CONNECTION_LOST',

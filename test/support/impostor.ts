@@ -1,4 +1,4 @@
-/** Somebody who speaks like a member, frame by frame. */
+/** A fake member that speaks the peer protocol, frame by frame. */
 import { ownSupport } from '../../src/membership/feature-level.js';
 import { decodeBody, encodeBody } from '../../src/wire/body.js';
 import { HELLO } from '../../src/wire/message-type.js';

@@ -7,7 +7,7 @@
  * ones these can be placed at once, because wherever a valid order has them, they can be moved to the front:
  *
  * 1. a read of the value that the register has;
- * 2. after those the next one must be a write, so: a write whose value nobody is still to read;
+ * 2. after those the next one must be a write, so: a write whose value no remaining read returns;
  * 3. likewise a *block*, a value that is written once with all its reads, if all of it is available.
  *
  * Then the next one must be a write of a value that is written several times, and of those with one value the one that
@@ -82,7 +82,7 @@ export class LinearizabilitySearch {
   #deepest = NONE;
   #violation: Violation | undefined;
 
-  /** @param operations unknown writes only if somebody has seen them, or the absence that they may have left. */
+  /** @param operations unknown writes only if a client has seen them, or the absence that they may have left. */
   constructor(operations: readonly Operation[]) {
     const count = operations.length;
     const integers = (): Int32Array => new Int32Array(count + 1).fill(NONE);
@@ -187,7 +187,7 @@ export class LinearizabilitySearch {
     return this.#isRead[operation] === 0 && this.#operations[operation]!.returnedAt === Infinity;
   }
 
-  /** The value that an open write is there for: an expiring one that nobody has read can only have left absence. */
+  /** The value that an open write is there for: an expiring one that no client has read can only have left absence. */
   #meantBy(operation: number): number {
     const value = this.#valueOf[operation]!;
     return this.#expires[value]! && this.#readsOf[value]!.length === 0 ? ABSENT : value;
@@ -223,7 +223,7 @@ export class LinearizabilitySearch {
     return hasPlaced;
   }
 
-  /** Whether it matters when this step is taken: somebody is still to read what it leaves. */
+  /** Whether it matters when this step is taken: a remaining read returns what it leaves. */
   #mayBeWantedLater({ value, leaves }: Step): boolean {
     if (leaves !== value) return this.#readsLeft[leaves]! > 0;
     return this.#readsLeft[value]! > 0 && !this.#isWrittenOnce(value);

@@ -70,7 +70,7 @@ const LEGAL: readonly [string, readonly Operation[]][] = [
   ['a value expires unseen', [expiring('a', 0, 1), read('', 4, 5)]],
   ['an unknown value expires late', [write('a', 0, 1), expiring('b', 2), read('a', 3, 4), read('', 5, 6)]],
   [
-    'a value expires under a write that nobody has seen',
+    'a value expires under a write that no client has seen',
     [expiring('a', 0, 10), write('b', 0, 10), read('a', 11, 12), read('', 13, 14)],
   ],
   [
@@ -89,7 +89,7 @@ const LEGAL: readonly [string, readonly Operation[]][] = [
 const ILLEGAL: readonly [string, readonly Operation[]][] = [
   ['a stale read', [write('a', 0, 1), write('b', 2, 3), read('a', 4, 5)]],
   ['a lost write', [write('a', 0, 1), read('', 2, 3)]],
-  ['a value that nobody wrote', [write('a', 0, 1), read('x', 2, 3)]],
+  ['a value that was never written', [write('a', 0, 1), read('x', 2, 3)]],
   ['going back', [write('a', 0, 1), write('b', 2, 20), read('b', 3, 4), read('a', 5, 6)]],
   [
     'two readers disagree on the order',
@@ -130,10 +130,10 @@ t.test('the order in which operations are listed does not matter', async (t) => 
   for (const [, history] of LEGAL) t.ok(isLinearizable([...history].reverse()));
 });
 
-t.test('what is wrong is told', async (t) => {
-  const told = (history: readonly Operation[]): string | undefined => findViolation(history)?.reason;
-  t.equal(told([write('a', 0, 1), read('x', 2, 3)]), 'nobody wrote x');
-  t.equal(told([read('a', 0, 1), write('a', 2, 3)]), 'a was read before anybody wrote it');
+t.test('a violation names its cause', async (t) => {
+  const reasonOf = (history: readonly Operation[]): string | undefined => findViolation(history)?.reason;
+  t.equal(reasonOf([write('a', 0, 1), read('x', 2, 3)]), 'nobody wrote x');
+  t.equal(reasonOf([read('a', 0, 1), write('a', 2, 3)]), 'a was read before anybody wrote it');
   const stale = read('a', 4, 5);
   const violation = findViolation([write('a', 0, 1), read('a', 0, 1), write('b', 2, 3), stale]);
   t.matchStrict(violation?.reason, 'none of these can be the next');
@@ -267,7 +267,7 @@ for (const [name, options] of Object.entries(LONG)) {
   });
 }
 
-t.test('long: of few values, where there is a choice again and again', async (t) => {
+t.test('long: few values, and so many possible orders', async (t) => {
   const random = new SeededRandom(1);
   const history = registerHistory(random, { operations: 5000, clients: 4, unknown: 0 });
   const few = (each: Operation): Operation => renamed(each, 3);
@@ -278,7 +278,7 @@ t.test('long: of few values, where there is a choice again and again', async (t)
   );
 });
 
-t.test('what a register answers is legal; with one thing changed it is not', async (t) => {
+t.test('the history of a real register is legal, and illegal after one mutation', async (t) => {
   let missed = 0;
   for (let seed = 1; seed <= 100; seed++) {
     const random = new SeededRandom(seed);

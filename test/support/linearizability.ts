@@ -32,7 +32,7 @@ export function findViolation(seen: readonly Operation[]): Violation | undefined
   );
 }
 
-/** Leaves out what explains nothing and forbids nothing: unknown reads, and unknown writes that nobody has seen. */
+/** Leaves out what explains nothing and forbids nothing: unknown reads, and unknown writes that no client has seen. */
 function tellingOperations(history: readonly Operation[]): Operation[] {
   const seen = new Set<string>();
   for (const { kind, value, returnedAt } of history)
@@ -50,7 +50,7 @@ function tellingOperations(history: readonly Operation[]): Operation[] {
   return operations;
 }
 
-/** A read of what nobody had written, or begun to write, when it returned. */
+/** A read of a value that no client had written, or begun to write, when it returned. */
 function findImpossibleRead(operations: readonly Operation[]): Violation | undefined {
   const firstWrites = new Map<string, Operation>();
   for (const operation of operations) {

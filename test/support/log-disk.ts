@@ -24,7 +24,7 @@ export class LogDisk extends VirtualDisk {
   #totalBytes = Infinity;
   #foreignBytes = 0;
   #asideBytes = 0;
-  /** Opened last, and not closed in good order. After that {@link content} has what is stored. */
+  /** Opened last, and not closed cleanly. After that {@link content} has what is stored. */
   #opened: LogEngine | undefined;
   /** What it held when its closing began: from then on it cannot be asked. */
   #closing: ReadonlyMap<string, Uint8Array> | undefined;

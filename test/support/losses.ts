@@ -4,7 +4,7 @@ export class Losses {
   readonly #log: readonly string[];
   /** Where the log was when it happened, by machine. */
   readonly #lostAt = new Map<string, number>();
-  /** Machines with damaged files, of which nobody knows yet what that has cost. */
+  /** Machines with corrupt files, whose losses are not known yet. */
   readonly #damaged = new Set<string>();
 
   constructor(log: readonly string[]) {

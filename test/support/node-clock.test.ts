@@ -2,7 +2,7 @@ import t from 'tap';
 import { NodeClock } from './node-clock.js';
 import { VirtualClock } from './virtual-clock.js';
 
-t.test('while a node is paused nothing happens, and then everything late, in order', async (t) => {
+t.test('a paused node runs its timers after it resumes, in order', async (t) => {
   const clock = new VirtualClock();
   const node = new NodeClock(clock, () => 0);
   const ran: string[] = [];
@@ -32,7 +32,7 @@ t.test('a slow node is late by the same time everywhere', async (t) => {
   t.strictSame(ran, [40]);
 });
 
-t.test('after its end nothing that it had planned happens', async (t) => {
+t.test('an ended node runs no timers', async (t) => {
   const clock = new VirtualClock();
   const node = new NodeClock(clock, () => 0);
   node.setTimer(1, () => t.fail('a timer of the dead'));

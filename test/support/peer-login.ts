@@ -31,7 +31,7 @@ export function proofOf(
   return new Uint8Array(hmac.digest());
 }
 
-/** A challenge with a fresh nonce, for a link unless told otherwise. */
+/** A challenge with a fresh nonce, for a link by default. */
 export function challengeOf(
   fields: Pick<Challenge, 'name' | 'identity' | 'to'> & Partial<Challenge>,
 ): Challenge {

@@ -16,20 +16,20 @@ import { Program, type ProgramName, until } from '../process/program.js';
 import { FrameClient } from './frame-client.js';
 
 const STATUS_MS_MAX = 10_000;
-/** For clients: other programs may use the processor, and no test is about how fast this is. */
+/** For clients: other programs may use the CPU, and no test is about how fast this is. */
 export const PATIENT = { timeoutMs: 10_000 };
 
 export interface NodeSpec {
   readonly name: string;
-  /** `host:port`; a free one unless told. */
+  /** `host:port`; a free one by default. */
   readonly address?: string;
-  /** A directory of its own unless told. */
+  /** A directory of its own by default. */
   readonly data?: string;
   /** Addresses to join by; none founds a cluster. */
   readonly join?: readonly string[];
   /** Further words of the command line. */
   readonly options?: readonly string[];
-  /** `kvd` as it was built here unless told. */
+  /** `kvd` as it was built here by default. */
   readonly program?: ProgramName;
 }
 
@@ -177,7 +177,7 @@ export class RealCluster {
     return node;
   }
 
-  /** Nodes that have left: nobody is asked about them any more. */
+  /** Nodes that have left: they are no longer checked. */
   forget(...names: string[]): void {
     for (const name of names) this.#nodes.delete(name);
   }

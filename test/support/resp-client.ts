@@ -7,7 +7,7 @@ import type { Cluster } from './cluster.js';
 export { encodeCommand };
 
 export class RespClient {
-  /** Every reply so far, as `show` says it; without those that {@link ask} has given to who asked. */
+  /** Every reply so far, as `show` says it; without those that {@link ask} has returned. */
   readonly replies: string[] = [];
   isClosed = false;
   readonly #cluster: Cluster;
@@ -25,7 +25,7 @@ export class RespClient {
     return cluster.until(RespClient.open(cluster, node, host));
   }
 
-  /** Connects while somebody else lets time pass. */
+  /** Connects while another task advances the clock. */
   static async open(cluster: Cluster, node: string, host = 'redis-client'): Promise<RespClient> {
     let client: RespClient | undefined;
     const connected = new Promise<void>((resolve, reject) => {
@@ -51,7 +51,7 @@ export class RespClient {
     this.#connection.write(typeof bytes === 'string' ? Buffer.from(bytes, 'latin1') : bytes);
   }
 
-  /** Sends one command while somebody else lets time pass. Undefined: the connection ended before its reply came. */
+  /** Sends one command while another task advances the clock. Undefined: the connection ended before its reply came. */
   ask(...words: readonly (string | Uint8Array)[]): Promise<Reply | undefined> {
     if (this.isClosed) return Promise.resolve(undefined);
     return new Promise((resolve) => {

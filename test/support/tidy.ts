@@ -77,7 +77,7 @@ interface Banned {
   readonly message: string;
 }
 
-/** What only src/os/ may use; the ports have it for everybody else. */
+/** What only src/os/ may use; the ports have it for all other folders. */
 const BANNED: readonly Banned[] = [
   { pattern: /\bDate\.now\b/g, message: 'Date.now: take the time from a Clock' },
   { pattern: /\bnew Date(?:\(\s*\)|(?!\s*\())(?![\w$])/g, message: 'new Date(): take the time from a Clock' },

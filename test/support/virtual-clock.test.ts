@@ -74,13 +74,13 @@ t.test('promises settled by a step run before the next one', async (t) => {
     await wait(10);
     ran.push(`second@${clock.monotonicMs()}`);
   };
-  const told = story();
+  const finished = story();
   await clock.advanceAsync(25);
   t.strictSame(ran, ['first@10', 'second@20']);
-  await told;
+  await finished;
 });
 
-t.test('what would run for ever fails instead', async (t) => {
+t.test('an endless run fails', async (t) => {
   const clock = new VirtualClock();
   const again = () => clock.defer(again);
   again();

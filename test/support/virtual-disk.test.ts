@@ -25,7 +25,7 @@ async function keysLeft(seed: number, synced: number): Promise<number> {
   return left.length;
 }
 
-t.test('a loss of power leaves what was synced, and of the rest a part', async (t) => {
+t.test('a power loss keeps synced writes, and part of the others', async (t) => {
   const seeds = Array.from({ length: 40 }, (_, i) => i);
   const left = await Promise.all(seeds.map((seed) => keysLeft(seed, 4)));
   t.equal(Math.min(...left), 4);
@@ -33,7 +33,7 @@ t.test('a loss of power leaves what was synced, and of the rest a part', async (
   t.strictSame(new Set(await Promise.all(seeds.map((seed) => keysLeft(seed, 10)))), new Set([10]));
 });
 
-t.test('a crash keeps what was acknowledged, and the batch under way as a whole or not at all', async (t) => {
+t.test('a crash keeps acknowledged writes, and all or none of the batch in flight', async (t) => {
   const sizes = new Set<number>();
   for (let seed = 0; seed < 20; seed++) {
     const clock = new VirtualClock();
@@ -52,7 +52,7 @@ t.test('a crash keeps what was acknowledged, and the batch under way as a whole 
   t.strictSame([...sizes].sort(), [1, 3]);
 });
 
-t.test('a disk that is taken off: read on, no write, then empty, then as it was', async (t) => {
+t.test('a detached disk serves reads, fails writes, reopens empty, and returns unchanged', async (t) => {
   const clock = new VirtualClock();
   const disk = new VirtualDisk(new SeededRandom(1));
   const engine = disk.engine(clock);

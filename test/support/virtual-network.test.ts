@@ -75,7 +75,7 @@ t.test('a cut holds what is sent until it is healed', async (t) => {
   t.equal(far.text, 'held');
 });
 
-t.test('an end comes after the bytes, a reset tells the other side', async (t) => {
+t.test('a close arrives after the data, and a reset reaches the peer', async (t) => {
   const one = await pair();
   one.near.connection!.write(bytes('last words'));
   one.near.connection!.end();
@@ -94,7 +94,7 @@ t.test('an end comes after the bytes, a reset tells the other side', async (t) =
   );
 });
 
-t.test('a host that crashes says nothing more; the others are reset, behind a cut only later', async (t) => {
+t.test('a crash resets the peers of a host, and partitioned ones only later', async (t) => {
   const { clock, network, near, far } = await pair();
   network.cut('a', 'b');
   network.crashHost('b');
@@ -105,7 +105,7 @@ t.test('a host that crashes says nothing more; the others are reset, behind a cu
   t.matchStrict([near.closed, far.closed], ['the connection was reset by the other side', undefined]);
 });
 
-t.test('a reader that pauses stops the sender, who is told when it may go on', async (t) => {
+t.test('a paused reader blocks the sender until a drain', async (t) => {
   const { clock, network, near, far } = await pair();
   network.windowBytes = 1000;
   far.connection!.pause();
@@ -142,7 +142,7 @@ t.test('connecting: refused, held up by a cut, and addresses that are taken', as
   t.equal((await network.host('b').listen('b:1', () => new End())).address, 'b:1');
 });
 
-t.test('a torn stream arrives in part, and then both ends are told', async (t) => {
+t.test('a torn stream arrives in part, and then closes at both ends', async (t) => {
   const { clock, network, near, far } = await pair();
   network.tear('a', 'b');
   near.connection!.write(bytes('a whole frame'));
@@ -166,7 +166,7 @@ t.test('a stream that is torn after its sender has closed ends all the same', as
   t.matchStrict(far.closed, /reset/);
 });
 
-t.test('what arrives at a host that stands still waits, ends as well', async (t) => {
+t.test('data and closes wait while a host is stalled', async (t) => {
   const { clock, network, near, far } = await pair();
   network.pauseHost('b');
   near.connection!.write(bytes('later'));
@@ -181,7 +181,7 @@ t.test('what arrives at a host that stands still waits, ends as well', async (t)
   t.matchStrict(far.closed, /reset/);
 });
 
-t.test('it is a network', async (t) =>
+t.test('the network contract holds', async (t) =>
   networkContract(t, async () => {
     const clock = new VirtualClock();
     const network = new VirtualNetwork({ clock, random: new SeededRandom(1) });

@@ -15,7 +15,7 @@ export interface WorkloadOptions extends ClusterOptions {
   readonly durationMs?: number;
   /** Longest pause of a client between two operations. */
   readonly thinkMs?: number;
-  /** Which misfortunes there are; all unless told. */
+  /** The kinds of fault to inject; all by default. */
   readonly faults?: readonly Fault[];
   /** Longest time between two of them. */
   readonly faultEveryMs?: number;
@@ -23,7 +23,7 @@ export interface WorkloadOptions extends ClusterOptions {
   readonly diskMs?: readonly [number, number];
   /** Longest life of what is written with an expiry, as half of the values then are; 0: none is. */
   readonly ttlMs?: number;
-  /** Of ten operations, how many append to what is there; 0 unless told. */
+  /** Of ten operations, how many append to what is there; 0 by default. */
   readonly appends?: number;
   /** How long it stays quiet at the end. */
   readonly quietMs?: number;
@@ -130,7 +130,7 @@ class Run {
     client.close();
   }
 
-  /** One misfortune after the other, some of which end; at the end everything is well again. */
+  /** One fault after the other, some of which end; at the end everything is well again. */
   async trouble(faults: readonly Fault[]): Promise<void> {
     while (!this.#isOver) {
       await this.#pause(50 + this.#random.below(this.#faultEveryMs));
@@ -224,7 +224,7 @@ class Run {
     if (this.#random.below(2) === 0) this.#restart(name);
   }
 
-  /** Everybody at once, as by a power cut, and back again. */
+  /** All nodes at once, as by a power cut, and back again. */
   #crashAll(): void {
     for (const name of this.#cluster.names) if (this.#cluster.isRunning(name)) this.#cluster.crash(name);
     for (const name of this.#cluster.names) this.#restart(name);

@@ -28,7 +28,7 @@ class BoundStore {
   }
 }
 
-/** A wall clock that nobody contradicts. */
+/** A wall clock that no peer contradicts. */
 function agreed(clock = new VirtualClock()): { clock: VirtualClock; agreedMs: () => number } {
   return { clock, agreedMs: () => clock.wallMs() };
 }
@@ -69,14 +69,14 @@ t.test('the wall clock may jump back: times still grow', async (t) => {
   t.equal(clock.current(), before + 1);
 });
 
-t.test('a time is above what the caller names', async (t) => {
+t.test('an issued time exceeds the given minimum', async (t) => {
   const { clock } = startClock();
   const seen = clock.current() + 1000;
   t.equal(clock.issue(seen), seen + 1);
   t.equal(clock.issue(0), seen + 2);
 });
 
-t.test('what other nodes speak of is passed', async (t) => {
+t.test('an issued time exceeds every observed time', async (t) => {
   const { wall, clock } = startClock();
   const theirs = packTime(wall.wallMs() + 2000, 9);
   clock.observe(theirs);
@@ -316,7 +316,7 @@ t.test(
   },
 );
 
-t.test('a wall clock that nobody confirms carries it no further than a day', async (t) => {
+t.test('an unconfirmed wall clock advances it by at most a day', async (t) => {
   const wall = new VirtualClock();
   let agreedMs: number | undefined;
   const asked: number[] = [];
@@ -338,7 +338,7 @@ t.test('a wall clock that nobody confirms carries it no further than a day', asy
   t.ok(timeToWallMs(Math.max(...asked)) < agreedMs + 60_000, 'nor has it stored more');
 });
 
-t.test('who speaks of another year is not followed, but what is stored there can be replaced', async (t) => {
+t.test('a peer time in another year is not followed, but its records can be replaced', async (t) => {
   const { wall, clock, store } = startClock();
   clock.observe(packTime(wall.wallMs() + 365 * DAY_MS));
   clock.observe(VERSION_TIME_MAX);
@@ -350,7 +350,7 @@ t.test('who speaks of another year is not followed, but what is stored there can
   t.equal(clock.issue(stored), stored + 1);
 });
 
-t.test('what is stored in the last day there is takes nobody along', async (t) => {
+t.test('a stored version in the last possible day does not advance the clock', async (t) => {
   const { clock, store } = startClock();
   t.equal(clock.issue(VERSION_TIME_MAX - 3600 * 1000 * 4096), 0);
   store.answerAll();

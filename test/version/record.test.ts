@@ -59,7 +59,7 @@ t.test('the layout, byte by byte', async (t) => {
   t.equal(Buffer.from(tombstone).subarray(4).toString('hex'), '00000000000000010000000201');
 });
 
-t.test('what goes in comes out', async () => {
+t.test('a record round-trips', async () => {
   fc.assert(
     fc.property(fields(), u32(), (made, hashLo) => {
       const record = encodeRecord(made, hashLo);
@@ -126,12 +126,12 @@ t.test('a truncated record, and one of another key, do not check', async () => {
   );
 });
 
-t.test('too few bytes do not check, whatever they are', async (t) => {
+t.test('too few bytes always fail the check', async (t) => {
   for (let length = 0; length < RECORD_HEADER_BYTES; length++)
     t.notOk(checkRecord(new Uint8Array(length), 0));
 });
 
-t.test('sealing again after a change makes it whole', async (t) => {
+t.test('sealing a changed record makes it valid again', async (t) => {
   const record = encodeRecord(
     { time: 1, node: 2, tombstone: false, expiryMs: 0, value: Uint8Array.of(3) },
     9,

@@ -2,7 +2,7 @@ import t from 'tap';
 import { VERSION_TIME_MAX, type Version } from '../../src/version/version.js';
 import { parseVersionText, versionText } from '../../src/version/version-text.js';
 
-t.test('every version comes back from its text', async (t) => {
+t.test('every version round-trips through its text', async (t) => {
   const versions: Version[] = [
     { time: 1, node: 0 },
     { time: 775736524800001, node: 0x1a2b3c4e },
@@ -12,7 +12,7 @@ t.test('every version comes back from its text', async (t) => {
   t.equal(versionText(versions[1]!), '7mz4ftxxc1-1a2b3c4e');
 });
 
-t.test('anything else is none', async (t) => {
+t.test('any other text is rejected', async (t) => {
   for (const text of [
     '',
     '-',

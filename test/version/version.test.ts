@@ -103,7 +103,7 @@ t.test('no node issues under an expired form', async () => {
   );
 });
 
-t.test('between two neighbours in a chain there is nothing that a numbered node issues', async (t) => {
+t.test('no numbered node issues a version between two fast-path neighbours', async (t) => {
   const highest = (NUMBER_MAX - 1) / 2;
   const number = () => fc.integer({ min: 1, max: highest });
   const place = fc.integer({ min: 0, max: CHAIN_LENGTH - 2 });
@@ -124,7 +124,7 @@ t.test('between two neighbours in a chain there is nothing that a numbered node 
   t.equal(nextInChain(last), undefined);
 });
 
-t.test('versions read well', async (t) => {
+t.test('versions have a readable form', async (t) => {
   const time = packTime(Date.UTC(2026, 10, 20, 21, 51, 52, 123), 7);
   t.equal(formatVersion({ time, node: 0x1a2b3c4e }), '2026-11-20T21:51:52.123Z+7@1a2b3c4e');
   t.equal(formatVersion({ time, node: 0x1a2b3c4f }), '2026-11-20T21:51:52.123Z+7@1a2b3c4e (expired)');

@@ -43,7 +43,7 @@ function plain(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, plain(item)]));
 }
 
-t.test('whatever the encoder writes is accepted, and comes out as it went in', async (t) => {
+t.test('every encoded body round-trips', async (t) => {
   fc.assert(
     fc.property(anyMap(), (map) => {
       fc.pre(!JSON.stringify(plain(map)).includes('__proto__'));
@@ -162,7 +162,7 @@ t.test('random bytes never throw', async () => {
   );
 });
 
-t.test('any single change to a body is decoded or refused, never thrown about', async () => {
+t.test('any single mutation of a body is decoded or refused, and never throws', async () => {
   fc.assert(
     fc.property(anyMap(), fc.nat(), fc.nat(255), fc.nat(), (map, at, value, cut) => {
       const encoded = encodeBody(map);
@@ -202,7 +202,7 @@ t.test('a frame with a body, with and without a key', async (t) => {
   }
 });
 
-t.test('what has been encoded is the caller’s, whatever is encoded next', async (t) => {
+t.test('a later encoding does not overwrite an earlier one', async (t) => {
   const first = encodeBody({ a: 1 });
   encodeBody({ b: 2 });
   written((outbox) => writeBody(outbox, 1, 1, { c: 3 }));

@@ -5,7 +5,7 @@ import { ERROR } from '../../src/wire/message-type.js';
 import { fc } from '../support/fast-check.js';
 import { withFrame, written } from '../support/wire.js';
 
-t.test('what is said is what is heard', async () => {
+t.test('an error round-trips', async () => {
   const code = fc.constantFrom('BUSY', 'QUORUM_TIMEOUT', 'INTERNAL');
   fc.assert(
     fc.property(fc.nat(), code, fc.string(), fc.boolean(), (id, code, message, definite) => {
@@ -19,7 +19,7 @@ t.test('what is said is what is heard', async () => {
   );
 });
 
-t.test('an error that cannot be read promises nothing', async (t) => {
+t.test('a malformed error is an indeterminate PROTOCOL error', async (t) => {
   for (const body of [{}, { code: 5 }, { message: 'x', definite: true }]) {
     const sent = written((outbox) => writeBody(outbox, ERROR, 1, body));
     t.matchStrict(withFrame(sent, readError), { code: 'PROTOCOL', definite: false }, JSON.stringify(body));

@@ -128,7 +128,7 @@ const bytesOf = (example: Example) => concat(example.fields.map((field) => field
 const typeOf = (title: string) => title.split(' ')[0]!;
 const rowOf = (example: Example) => TYPES.find((row) => row.Name === typeOf(example.title))!;
 
-t.test('no type is ever changed or taken back', async (t) => {
+t.test('no message type is ever changed or removed', async (t) => {
   for (const [name, number] of Object.entries(GIVEN_OUT)) t.equal(CONSTANTS[name], number, name);
   t.strictSame([...CODE_TYPES].sort(), Object.keys(GIVEN_OUT).sort(), 'add new types to this test');
 });

@@ -21,7 +21,7 @@ class RecordingConsumer implements FrameConsumer {
   }
 
   onClosed(error?: Error): void {
-    this.events.push(`closed ${error?.message ?? 'in good order'}`);
+    this.events.push(`closed ${error?.message ?? 'cleanly'}`);
   }
 }
 
@@ -58,7 +58,7 @@ t.test('draining and closing reach the consumer; nothing leaves after the end', 
   t.notOk(channel.outbox.isOpen);
 });
 
-t.test('a stream that is refused gets what waited, an ERROR, and the end', async (t) => {
+t.test('a refused stream gets the pending replies, an ERROR, and the close', async (t) => {
   const { clock, connection, consumer, channel } = setUp();
   channel.onData(frameOf(1));
   channel.outbox.begin(0x20, 0, 5, 0, 0);
@@ -86,7 +86,7 @@ t.test(
   },
 );
 
-t.test('a sender that stops within a frame is found at the second look', async (t) => {
+t.test('a sender that stalls within a frame is detected at the second check', async (t) => {
   const { channel } = setUp();
   t.notOk(channel.isStuck(), 'idle between frames');
   channel.onData(frameOf(1).subarray(0, 6));
@@ -97,7 +97,7 @@ t.test('a sender that stops within a frame is found at the second look', async (
   t.notOk(channel.isStuck());
 });
 
-t.test('a frame that drips is found too, and one that comes slowly is not', async (t) => {
+t.test('a trickling frame counts as stuck, and a merely slow one does not', async (t) => {
   const { channel } = setUp();
   channel.onData(frameOf(1).subarray(0, 6));
   channel.isStuck();

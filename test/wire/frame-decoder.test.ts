@@ -210,7 +210,7 @@ for (const { name, bytes, code, requestId } of REFUSED) {
   });
 }
 
-t.test('a length that cannot be is refused as soon as it is there, however it arrives', async (t) => {
+t.test('an invalid length is refused as soon as it arrives, however it is split', async (t) => {
   const bytes = header(3, 0, 0).subarray(0, 4);
   for (let cut = 0; cut <= 4; cut++) t.equal(decode(bytes, [cut]).refusals.length, 1, `cut at ${cut}`);
 });
@@ -233,7 +233,7 @@ t.test('any bytes give the same frames and the same refusal, however they are cu
   );
 });
 
-t.test('after a stop nothing comes, even from the same piece', async (t) => {
+t.test('no frame is delivered after a stop, even from the same chunk', async (t) => {
   const seen: number[] = [];
   const onFrame = (frame: Frame) => {
     seen.push(frame.id);
@@ -292,7 +292,7 @@ t.test('a frame that declares 16 MiB and sends a byte costs about a kilobyte', a
   t.ok(taken < 100 * 4096, `${taken} bytes for 100 connections`);
 });
 
-t.test('what waits takes at most twice what has arrived', async (t) => {
+t.test('the buffer is at most twice the received bytes', async (t) => {
   const piece = filled(1000);
   const taken = arrayMemory(() => {
     const decoder = new FrameDecoder(new FrameLog());
@@ -304,7 +304,7 @@ t.test('what waits takes at most twice what has arrived', async (t) => {
   t.ok(taken < 5 * 1_100_000, `${taken} bytes for 1.1 MB`);
 });
 
-t.test('after a large frame in pieces its memory is let go', async (t) => {
+t.test('the buffer of a large split frame is released', async (t) => {
   let memory: ArrayBufferLike | undefined;
   let frame: Frame | undefined;
   const onFrame = (seen: Frame) => {

@@ -42,7 +42,7 @@ t.test('the header that begin writes', async (t) => {
   t.equal(Buffer.from(connection.copies[0]!.subarray(0, 12)).toString('hex'), '0001000afefdfffffcfbfaf9');
 });
 
-t.test('what becomes ready in one turn leaves in one write', async (t) => {
+t.test('the frames of one turn leave in one write', async (t) => {
   const { clock, connection, outbox } = recordingOutbox();
   const frames = Array.from({ length: 50 }, (_, i) => frameOf(i, i % 4, i));
   for (const frame of frames) send(outbox, frame);
@@ -54,7 +54,7 @@ t.test('what becomes ready in one turn leaves in one write', async (t) => {
   t.equal(outbox.pendingBytes, 0);
 });
 
-t.test('each turn writes only its own', async (t) => {
+t.test('each turn writes only its own frames', async (t) => {
   const { clock, connection, outbox } = recordingOutbox();
   for (let turn = 0; turn < 3; turn++) {
     send(outbox, frameOf(turn, 1, 1));
@@ -88,7 +88,7 @@ t.test('one flush serves all outboxes that have something', async (t) => {
   );
 });
 
-t.test('what a write makes ready leaves in the next turn', async (t) => {
+t.test('frames queued during a write leave in the next turn', async (t) => {
   const clock = new VirtualClock();
   const flusher = new Flusher(clock);
   const second = new RecordingConnection();
@@ -212,7 +212,7 @@ t.test('a flush by hand before the end writes once', async (t) => {
   t.equal(connection.writes.length, 1);
 });
 
-t.test('closing drops what waits and what comes later', async (t) => {
+t.test('closing drops pending and later frames', async (t) => {
   const { clock, connection, outbox } = recordingOutbox();
   send(outbox, frameOf(1, 1, 1));
   t.ok(outbox.isOpen);

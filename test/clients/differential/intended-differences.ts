@@ -100,7 +100,8 @@ export const NEVER_SENT: readonly NeverSent[] = [
   },
   {
     name: 'DEBUG SLEEP for more than a second',
-    reason: 'A node refuses to sleep for more than a minute; Redis would sleep for hours, and answer nobody.',
+    reason:
+      'A node refuses to sleep for more than a minute; Redis would sleep for hours, and serve no client.',
     matches: ([name, sub, seconds = '']) =>
       name === 'debug' &&
       sub === 'sleep' &&

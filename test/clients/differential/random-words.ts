@@ -1,6 +1,6 @@
 /**
  * Random words of commands: keys of a small space that survives between rounds, values, numbers in range and out of it,
- * patterns, and bytes that nobody expects. Everything follows from the random numbers it is given.
+ * patterns, and unusual bytes. Everything follows from the random numbers it is given.
  */
 import type { Random } from '../../../src/ports/random.js';
 

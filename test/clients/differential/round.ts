@@ -62,7 +62,7 @@ function next(random: Random): Sent[] {
   return [anyForm(random)];
 }
 
-/** What ends a round. After what ends the connection too, there may be more, which must not be carried out. */
+/** What ends a round. After what ends the connection too, there may be more, which must not be executed. */
 function lastOf(random: Random): Sent[] {
   const way = random.below(10);
   if (way > 2) return [asArray(['ECHO', MARKER])];
@@ -83,7 +83,7 @@ function anyForm(random: Random): Sent {
   return asArray(words);
 }
 
-/** Commands that are carried out without an answer. */
+/** Commands that are executed without an answer. */
 function unanswered(random: Random): Sent[] {
   if (oneIn(random, 2))
     return [asArray(['CLIENT', 'REPLY', 'SKIP'], true), asArray(randomDataCommand(random), true)];

@@ -11,7 +11,7 @@ export interface RunOptions {
   readonly quoral: readonly string[];
   /** Takes the place of our side, for tests that plant a difference. */
   readonly quoralExchange?: Exchange;
-  /** Ends the run after so many differing rounds; 1 unless told. After each, both key spaces are emptied. */
+  /** Ends the run after so many differing rounds; 1 by default. After each, both key spaces are emptied. */
   readonly differencesMax?: number;
 }
 

@@ -154,7 +154,7 @@ t.test('COMMAND', (t) =>
   onEachServer(t, async (t, server) => {
     await runCases(t, server, CASES);
     await t.test('each command has the arity and the keys that clients know', (t) => shapes(t, server));
-    await t.test('all lists are of the same commands', (t) => lists(t, server));
+    await t.test('all command listings agree', (t) => lists(t, server));
   }),
 );
 

@@ -174,7 +174,7 @@ t.test('connections', (t) =>
     await runCases(t, server, CASES, { ownConnection: true });
     await t.test('CLIENT LIST and INFO describe connections', (t) => described(t, server));
     await t.test('ids of connections only grow', (t) => idsGrow(t, server));
-    await t.test('CLIENT KILL ends those that are meant', (t) => killed(t, server));
+    await t.test('CLIENT KILL closes the matching connections', (t) => killed(t, server));
     await t.test('CLIENT KILL of oneself is answered first', (t) => killsItself(t, server));
     await t.test('CLIENT REPLY', (t) => repliesUnwanted(t, server));
   }),
@@ -290,7 +290,7 @@ async function killsItself(t: Test, server: Server): Promise<void> {
   }
 }
 
-/** What is not answered is carried out all the same. */
+/** A command without a reply is still executed. */
 async function repliesUnwanted(t: Test, server: Server): Promise<void> {
   const [, ...others] = await openEmptied(t, server);
   const watcher = others.at(-1) ?? (await RespClient.open(t, server.addresses[0]!));

@@ -1,4 +1,4 @@
-/** Expiry: times as they are set and told, what an expired key is for every command, and that all nodes see it end. */
+/** Expiry: times as they are set and reported, what an expired key is for every command, and that all nodes see it end. */
 import t, { type Test } from 'tap';
 import { until } from '../../process/program.js';
 import type { RespClient } from '../resp-client.js';
@@ -22,7 +22,7 @@ const CASES: readonly Case[] = [
     ]),
   },
   {
-    name: 'a moment is told as it was set',
+    name: 'a moment is reported as it was set',
     steps: [
       ['SET k v PXAT 3999999999500', '+OK'],
       ['PEXPIRETIME k', ':3999999999500'],
@@ -166,11 +166,9 @@ t.test('expiry', (t) =>
       ['PX', `${SHORT_MS}`],
       ['EX', '1'],
     ].entries()) {
-      await t.test(`what a key with ${words.join(' ')} is afterwards`, (t) =>
-        afterwards(t, server, i, words),
-      );
+      await t.test(`the state of a key after ${words.join(' ')}`, (t) => afterwards(t, server, i, words));
     }
-    await t.test('DBSIZE no longer counts what has expired', (t) => uncounted(t, server));
+    await t.test('DBSIZE stops counting expired keys', (t) => uncounted(t, server));
     await t.test('a key that is set again before it expires stays', (t) => setAgain(t, server));
   }),
 );

@@ -1,4 +1,4 @@
-/** The limits of keys, values and requests, at and over them; and that nothing of an HTTP request is ever carried out. */
+/** The limits of keys, values and requests, at and over them; and that nothing of an HTTP request is ever executed. */
 import t, { type Test } from 'tap';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../../src/base/limits.js';
 import { encodeCommand, RespClient, type Word } from '../resp-client.js';
@@ -55,7 +55,7 @@ t.test('limits', (t) =>
     await runCases(t, server, CASES);
     await t.test('the largest value', (t) => largestValue(t, server));
     await t.test('a value that is too large', (t) => tooLarge(t, server));
-    if (!server.isRedis) await t.test('a request of too many words', (t) => tooManyWords(t, server));
+    if (!server.isRedis) await t.test('a request with too many arguments', (t) => tooManyWords(t, server));
     await t.test('HTTP', (t) => http(t, server));
   }),
 );
@@ -159,5 +159,5 @@ async function http(t: Test, server: Server): Promise<void> {
       t.equal(client.unread.toString(), '', JSON.stringify(start + between));
     }
   }
-  t.equal(show(await watcher!.command('MGET', 'http', 'stays')), '[$-1, "v"]', 'nothing was carried out');
+  t.equal(show(await watcher!.command('MGET', 'http', 'stays')), '[$-1, "v"]', 'nothing was executed');
 }

@@ -154,7 +154,7 @@ t.test('monitoring', (t) =>
     await t.test('INFO has what tools look for', (t) => infoFields(t, server));
     await t.test('INFO shows the sections that are named', (t) => sections(t, server));
     await t.test('commands and errors are counted, until CONFIG RESETSTAT', (t) => counts(t, server));
-    await t.test('SLOWLOG keeps what took long', (t) => slowLog(t, server));
+    await t.test('SLOWLOG records slow commands', (t) => slowLog(t, server));
     await t.test('LATENCY', (t) => latency(t, server));
   }),
 );

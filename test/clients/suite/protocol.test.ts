@@ -92,15 +92,15 @@ const BROKEN: readonly (readonly [sent: string, problem: string])[] = [
 t.test('protocol', (t) =>
   onEachServer(t, async (t, server) => {
     await t.test('replies, byte for byte', (t) => exact(t, server));
-    await t.test('lines', (t) => lines(t, server));
-    await t.test('what cannot be followed ends the connection', (t) => broken(t, server));
+    await t.test('inline commands', (t) => lines(t, server));
+    await t.test('a protocol error closes the connection', (t) => broken(t, server));
     await t.test('requests may be cut anywhere', (t) => cutAnywhere(t, server));
     await t.test('big values in many pieces', (t) => manyPieces(t, server));
     await t.test(`${PIPELINED} commands in a pipeline`, (t) => pipeline(t, server));
     await t.test('errors keep their place in a pipeline', (t) => errorsInOrder(t, server));
     await t.test('QUIT', (t) => quit(t, server));
-    await t.test('a request of many words', (t) => manyWords(t, server));
-    await t.test('a client that goes away in the middle', (t) => goesAway(t, server));
+    await t.test('a request with many arguments', (t) => manyWords(t, server));
+    await t.test('a client that disconnects within a request', (t) => goesAway(t, server));
   }),
 );
 
@@ -128,7 +128,7 @@ async function lines(t: Test, server: Server): Promise<void> {
   }
 }
 
-/** What was before is answered, what comes after is not carried out. */
+/** Earlier commands get their replies, and later ones are not executed. */
 async function broken(t: Test, server: Server): Promise<void> {
   await openEmptied(t, server);
   for (const [i, [sent, problem]] of BROKEN.entries()) {
@@ -242,7 +242,7 @@ async function quit(t: Test, server: Server): Promise<void> {
   await client.closed();
   t.equal(client.unread.length, 0);
   const [other] = await openEach(t, server.addresses);
-  t.equal(show(await other!.command('GET', 'q')), '"1"', 'what follows QUIT is not carried out');
+  t.equal(show(await other!.command('GET', 'q')), '"1"', 'what follows QUIT is not executed');
 }
 
 async function manyWords(t: Test, server: Server): Promise<void> {

@@ -1,4 +1,4 @@
-/** What Redis does not have: quorums of a connection and of a command, who keeps a key, and the status of a node. */
+/** What Redis does not have: quorums of a connection and of a command, the owners of a key, and the status of a node. */
 import t from 'tap';
 import { RealCluster } from '../../support/real-cluster.js';
 import { RespClient } from '../resp-client.js';
@@ -101,7 +101,7 @@ t.test('QUORAL', async (t) => {
     }
   });
 
-  await t.test('with nodes away, what asks for fewer replicas still works', async (t) => {
+  await t.test('with nodes down, lower quorums still succeed', async (t) => {
     const client = await RespClient.open(t, addresses[0]!);
     t.equal(show(await client.command('SET', 'k', 'v')), '+OK');
     await cluster.kill('n2', 'n3');

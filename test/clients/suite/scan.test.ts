@@ -75,7 +75,7 @@ const CHOICES: readonly (readonly [words: readonly Word[], finds: RegExp])[] = [
 t.test('SCAN', (t) =>
   onEachServer(t, async (t, server) => {
     await runCases(t, server, CASES);
-    await t.test('a whole scan finds what it is asked for', (t) => wholeScans(t, server));
+    await t.test('a full scan returns all matching keys', (t) => wholeScans(t, server));
     await t.test('keys that stay are found while others come and go', (t) => stayingKeys(t, server));
     await t.test('keys that are written again and again are found', (t) => rewrittenKeys(t, server));
     await t.test('a page may be asked for twice', (t) => repeatedPages(t, server));

@@ -1,4 +1,4 @@
-/** SHUTDOWN: one ends in good order, without a reply, and has all its data when it is started again. */
+/** SHUTDOWN: a node ends cleanly, without a reply, and has all its data when it is started again. */
 import t, { type Test } from 'tap';
 import { encodeCommand, RespClient } from '../resp-client.js';
 import { show } from '../resp-reply.js';
@@ -24,8 +24,8 @@ const CASES: readonly Case[] = [
 t.test('SHUTDOWN', (t) =>
   onEachServer(t, async (t, server) => {
     await runCases(t, server, CASES);
-    await t.test('one by one', (t) => oneByOne(t, server));
-    await t.test('all of them, with writes just before', (t) => allAtOnce(t, server));
+    await t.test('nodes shut down one by one', (t) => oneByOne(t, server));
+    await t.test('all nodes shut down just after writes', (t) => allAtOnce(t, server));
   }),
 );
 

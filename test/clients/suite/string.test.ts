@@ -287,7 +287,7 @@ t.test('strings', (t) =>
   onEachServer(t, async (t, server) => {
     await runCases(t, server, CASES);
     await t.test('values of any bytes come back through every connection', (t) => roundTrips(t, server));
-    await t.test('parts are those that a model gives', (t) => ranges(t, server));
+    await t.test('substrings agree with a model', (t) => ranges(t, server));
     await t.test('thousands of keys in one MSET and one MGET', (t) => many(t, server));
   }),
 );

@@ -13,7 +13,7 @@ import { testWith } from '../tools.js';
 export type Command = string | readonly Word[];
 /** What `show` makes of a reply, or a pattern of it. */
 export type Expected = string | RegExp;
-/** In RESP3 the same as in RESP2 unless told. */
+/** In RESP3 the same as in RESP2 by default. */
 export type Step = readonly [command: Command, reply: Expected, inResp3?: Expected];
 
 export interface Case {
@@ -57,7 +57,7 @@ export async function onEachServer(t: Test, body: (t: Test, server: Server) => P
         await cluster.agree();
       };
       const ended = async (index: number) => {
-        t.strictSame(await cluster.nodes[index]!.program.ended(), { code: 0, signal: null }, 'in good order');
+        t.strictSame(await cluster.nodes[index]!.program.ended(), { code: 0, signal: null }, 'cleanly');
       };
       await body(t, { isRedis: false, addresses: cluster.addresses, cluster, restart, ended });
     });

@@ -6,7 +6,7 @@ import { addressOf } from '../../support/cluster.js';
 import { TestHttpClient } from '../../support/http-client.js';
 import { HttpRig } from './rig.js';
 
-t.test('status, cluster, owners and log level are told in JSON', async (t) => {
+t.test('status, cluster, owners and log level are returned as JSON', async (t) => {
   const rig = await HttpRig.formed();
   t.matchStrict((await rig.ask('GET /v1/status')).json(), {
     name: 'a',
@@ -25,7 +25,7 @@ t.test('status, cluster, owners and log level are told in JSON', async (t) => {
     t.matchStrict((await rig.ask(line)).json(), { status: 400, code: 'BAD_REQUEST' }, line);
 });
 
-t.test('each member is asked for its status, and one that is away is named within a second', async (t) => {
+t.test('the status of all members names an unresponsive one within a second', async (t) => {
   const rig = await HttpRig.formed();
   const { cluster } = rig;
   const ask = async () => JSON.parse((await rig.askNode('b', 'GET /v1/status?all')).text) as object[];
@@ -46,7 +46,7 @@ t.test('each member is asked for its status, and one that is away is named withi
   t.ok(cluster.clock.monotonicMs() - startMs <= 2020);
 });
 
-t.test('slots are told one by one, each by who keeps it', async (t) => {
+t.test('each slot lists its owners, and has a state only on an owner', async (t) => {
   const rig = await HttpRig.formed({ nodes: ['a', 'b', 'c', 'd'] });
   const { cluster } = rig;
   await rig.ask('PUT /v1/kv/k', { body: 'x' });
@@ -63,7 +63,7 @@ t.test('slots are told one by one, each by who keeps it', async (t) => {
   t.matchStrict(there, { slot, state: 'in_sync', keys: 1, tombstones: 0 });
 });
 
-t.test('a repair is waited for, or goes on by itself', async (t) => {
+t.test('a repair is awaited, or continues in the background', async (t) => {
   const rig = await HttpRig.formed();
   await rig.ask('PUT /v1/kv/k', { body: 'x' });
   const short = await rig.ask('POST /v1/repair?timeout=1ms');
@@ -84,7 +84,7 @@ t.test('a repair is waited for, or goes on by itself', async (t) => {
   );
 });
 
-t.test('events tell the cluster at once, and again when somebody comes or goes', async (t) => {
+t.test('the event stream sends the cluster at once, and after each membership change', async (t) => {
   const rig = await HttpRig.formed();
   const { cluster } = rig;
   const gateway = rig.gateway('a');
@@ -116,11 +116,7 @@ t.test('events tell the cluster at once, and again when somebody comes or goes',
     else cluster.crash('c');
     await cluster.run(5000);
   }
-  t.strictSame(
-    await next(),
-    ['a', 'b', 'c'],
-    'nothing is kept for whoever does not read: he hears how it is now',
-  );
+  t.strictSame(await next(), ['a', 'b', 'c'], 'a client that does not read gets only the current state');
   t.matchStrict(await next(), ':\n\n');
   gateway.listeners = 1000;
   const refused = await listen();
@@ -130,7 +126,7 @@ t.test('events tell the cluster at once, and again when somebody comes or goes',
   t.equal(gateway.listeners, 999);
 });
 
-t.test('what took long is told, whichever protocol asked for it', async (t) => {
+t.test('the slow log covers every protocol', async (t) => {
   const rig = await HttpRig.formed();
   rig.cluster.isolate('a');
   await rig.ask('PUT /v1/kv/a%2F1?timeout=200ms', { body: 'x', headers: { 'user-agent': 'tests' } });
@@ -174,7 +170,7 @@ t.test('the slow log has the key of an HTTP request, wherever the request gave i
   }
 });
 
-t.test('the keys that are asked for most are told, whichever protocol asks', async (t) => {
+t.test('hot keys cover every protocol', async (t) => {
   const rig = await HttpRig.formed();
   const { cluster } = rig;
   for (let i = 0; i < 20; i++) {

@@ -43,7 +43,7 @@ t.test('each batch line gets its own result, in order', async (t) => {
   t.equal(lines.length, items.length);
 });
 
-t.test('more than run at a time are all run', async (t) => {
+t.test('a batch larger than the concurrency limit runs completely', async (t) => {
   const rig = await HttpRig.formed();
   const items = Array.from({ length: 100 }, (_, i) => ({ op: 'set', key: `k${i}`, value: `${i}` }));
   const stored = await rig.ask('POST /v1/kv/batch', { body: body(...items) });

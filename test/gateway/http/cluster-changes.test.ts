@@ -12,16 +12,16 @@ function ask(rig: HttpRig, change: object | string, query = '') {
 t.test('a member leaves, after a plan that moves nothing', async (t) => {
   const rig = await HttpRig.formed({ nodes: ['a', 'b', 'c', 'd'] });
   await rig.cluster.eventually(async () => (await rig.ask('GET /v1/status')).json().move === null);
-  const wish = { change: 'leave', name: 'd' };
+  const leave = { change: 'leave', name: 'd' };
   const { epoch } = (await rig.ask('GET /v1/cluster')).json();
-  const planned = await ask(rig, wish, '?plan');
-  t.matchStrict([planned.status, planned.json()], [200, { ...wish, plan: { slots: Number, replicas: 3 } }]);
+  const planned = await ask(rig, leave, '?plan');
+  t.matchStrict([planned.status, planned.json()], [200, { ...leave, plan: { slots: Number, replicas: 3 } }]);
   t.equal((await rig.ask('GET /v1/cluster')).json().epoch, epoch, 'a plan changes nothing');
 
-  const agreed = await ask(rig, wish);
+  const agreed = await ask(rig, leave);
   t.matchStrict(
     [agreed.status, agreed.json()],
-    [202, { ...wish, epoch: (epoch as number) + 1, plan: { slots: Number, replicas: 3 } }],
+    [202, { ...leave, epoch: (epoch as number) + 1, plan: { slots: Number, replicas: 3 } }],
   );
   await rig.cluster.eventually(async () => {
     const { members } = (await rig.ask('GET /v1/cluster')).json();
@@ -39,23 +39,23 @@ t.test('the default quorums change, and the plan warns of what reads lose', asyn
   t.matchStrict((await rig.ask('GET /v1/status')).json(), { readQuorum: 1, writeQuorum: 2 });
 });
 
-t.test('any node tells how far all of them are', async (t) => {
+t.test('any node reports the progress of all moves', async (t) => {
   const rig = await HttpRig.formed({ nodes: ['a', 'b', 'c', 'd'] });
   await rig.cluster.eventually(async () => (await rig.ask('GET /v1/status')).json().move === null);
   await ask(rig, { change: 'pause' });
   await ask(rig, { change: 'leave', name: 'd' });
   await rig.cluster.run(1000);
-  const told = (await rig.askNode('b', 'GET /v1/cluster/moves')).json();
-  t.matchStrict(told, {
+  const progress = (await rig.askNode('b', 'GET /v1/cluster/moves')).json();
+  t.matchStrict(progress, {
     wishes: ['d is leaving'],
     moves: { parts: 16, waitsFor: /resume/, bytesLeft: null },
   });
-  const { slotsLeft, slotsLater } = told.moves as { slotsLeft: number; slotsLater: number };
+  const { slotsLeft, slotsLater } = progress.moves as { slotsLeft: number; slotsLater: number };
   const { share } = ((await rig.ask('GET /v1/status')).json().members as { share: number }[])[3]!;
   t.equal(slotsLeft + slotsLater, Math.round(share * 3 * 4096), 'as many slots as d has');
 });
 
-t.test('a node that may join can be planned for, but joins by itself', async (t) => {
+t.test('a join can be planned, but not requested', async (t) => {
   const rig = await HttpRig.formed();
   const join = { change: 'join', name: 'd', weight: 2 };
   t.matchStrict((await ask(rig, join, '?plan')).json(), { plan: { members: { length: 4 } } });
@@ -88,7 +88,7 @@ t.test('an invalid cluster change is rejected with advice and has no effect', as
   t.equal((await rig.ask('GET /v1/cluster')).json().epoch, epoch);
 });
 
-t.test('nobody can have the last owner of the data go', async (t) => {
+t.test('the last owner of the data cannot leave', async (t) => {
   const rig = await HttpRig.formed({ nodes: ['a'] });
   const detail = /no member would store data/;
   for (const force of [false, true])

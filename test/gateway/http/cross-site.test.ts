@@ -1,14 +1,14 @@
 import t from 'tap';
 import { HttpRig } from './rig.js';
 
-t.test('pages of other sites reach nothing through the browsers of their readers', async (t) => {
+t.test('cross-site requests can neither read nor write', async (t) => {
   const rig = await HttpRig.formed({ nodes: ['a'] });
   await rig.ask('PUT /v1/kv/k', { body: 'x' });
   const cases: [line: string, headers: Record<string, string>, status: number, why: string][] = [
     ['GET /v1/kv/k', { host: '127.0.0.1:8400' }, 200, 'an address'],
     ['GET /v1/kv/k', { host: '[::1]:8400' }, 200, 'an address of IPv6'],
     ['GET /v1/kv/k', { host: 'LOCALHOST' }, 200, 'a name that no other machine has'],
-    ['GET /v1/kv/k', { host: 'known.example' }, 200, 'a name that it was told'],
+    ['GET /v1/kv/k', { host: 'known.example' }, 200, 'a configured name'],
     ['GET /v1/kv/k', { host: 'evil.example:8400' }, 421, 'a name that may have been made to point here'],
     ['GET /v1/kv/k', { host: '127.0.0.1.evil.example' }, 421, 'a name that looks like an address'],
     ['GET /livez', { host: 'evil.example' }, 200, 'probes use all kinds of names'],

@@ -3,7 +3,7 @@ import t from 'tap';
 import { EXAMPLES, routesWithoutExample } from './every-route.js';
 import { HttpRig } from './rig.js';
 
-t.test('there is an example of each route, and it holds', async (t) => {
+t.test('every route has an example that passes', async (t) => {
   t.strictSame(routesWithoutExample(), []);
   const rig = await HttpRig.formed();
   for (const [i, { line, body = '', status, answer, isEndless = false }] of EXAMPLES.entries()) {

@@ -3,7 +3,7 @@ import { HttpGateway } from '../../../src/gateway/http/gateway.js';
 import { TestHttpClient } from '../../support/http-client.js';
 import { answerOf, HttpRig } from './rig.js';
 
-t.test('a node is ready when it takes requests, whatever the others do', async (t) => {
+t.test('readiness does not depend on peers', async (t) => {
   const rig = await HttpRig.formed();
   const ready = await rig.ask('GET /readyz');
   t.strictSame([ready.status, ready.text], [200, 'ok\n']);
@@ -14,7 +14,7 @@ t.test('a node is ready when it takes requests, whatever the others do', async (
   t.strictSame([alone.status, alone.text], [200, 'process: ok\nmember: ok\nstorage: ok\nclock: ok\nok\n']);
 });
 
-t.test('it says so first when it stops, and takes nothing more', async (t) => {
+t.test('a stopping node fails readiness first, and refuses new requests', async (t) => {
   const rig = await HttpRig.formed();
   rig.gateway('a').isStopping = true;
   const ready = await rig.ask('GET /readyz');

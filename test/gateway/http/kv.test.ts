@@ -10,7 +10,7 @@ function outcome(answer: Answered): unknown {
   return [answer.status, status, code, definite];
 }
 
-t.test('what one node stores is there on another one, byte by byte, until it is deleted', async (t) => {
+t.test('a value is readable byte for byte on another node until it is deleted', async (t) => {
   const rig = await HttpRig.formed();
   const bytes = Uint8Array.from({ length: 256 }, (_, i) => i);
   const stored = await rig.askNode('a', 'PUT /v1/kv/k', { body: bytes });
@@ -52,7 +52,7 @@ t.test('keys are bytes: escapes stand for them, and slashes need none', async (t
   }
 });
 
-t.test('a key lives as long as it was told', async (t) => {
+t.test('a key expires after its TTL', async (t) => {
   const rig = await HttpRig.formed();
   const nowMs = Math.floor(rig.cluster.clock.wallMs());
   const ways: [target: string, headers: Record<string, string>][] = [
@@ -72,7 +72,7 @@ t.test('a key lives as long as it was told', async (t) => {
   for (const name of ['a', 'b', 'c', 'd']) t.equal((await rig.ask(`GET /v1/kv/${name}`)).status, 404);
 });
 
-t.test('whoever has the value is not sent it again', async (t) => {
+t.test('a read with the current ETag gets 304', async (t) => {
   const rig = await HttpRig.formed();
   const { ETag = '' } = (await rig.ask('PUT /v1/kv/k', { body: 'x' })).headers;
   for (const known of [ETag, `W/${ETag}`, `"other", ${ETag}`, '*']) {
@@ -152,7 +152,7 @@ t.test('an invalid request is rejected with a reason and changes nothing', async
   t.strictSame(rig.defects, []);
 });
 
-t.test('a number is counted up and down, and everybody counts', async (t) => {
+t.test('increments and decrements all count', async (t) => {
   const rig = await HttpRig.formed();
   const texts = [];
   for (const query of ['', '?by=41', '?by=-2', '?by=0.5', '?by=1e-2'])
@@ -167,7 +167,7 @@ t.test('a number is counted up and down, and everybody counts', async (t) => {
   t.strictSame(rig.defects, []);
 });
 
-t.test('a write with the ETag that was read takes place only if nobody has written since', async (t) => {
+t.test('a write with If-Match takes effect only if the key is unchanged', async (t) => {
   const rig = await HttpRig.formed();
   const write = async (method: string, headers: Record<string, string>) => {
     const { status, headers: answered } = await rig.ask(`${method} /v1/kv/k`, { headers, body: method });
@@ -180,7 +180,7 @@ t.test('a write with the ETag that was read takes place only if nobody has writt
   t.equal(read.headers.ETag, made.etag);
   const changed = await write('PUT', { 'if-match': made.etag });
   t.equal(changed.status, 204);
-  t.equal((await write('PUT', { 'if-match': made.etag })).status, 412, 'somebody has written it since');
+  t.equal((await write('PUT', { 'if-match': made.etag })).status, 412, 'the key has changed since');
   t.equal((await write('DELETE', { 'if-match': made.etag })).status, 412);
   t.equal((await write('DELETE', { 'if-match': changed.etag })).status, 204);
   t.equal((await write('DELETE', { 'if-match': '*' })).status, 412, 'it is gone');
@@ -192,7 +192,7 @@ t.test('errors say whether the write may have happened', async (t) => {
   const { cluster } = rig;
   await rig.ask('PUT /v1/kv/k', { body: 'old' });
   t.strictSame(outcome(await rig.ask('PUT /v1/kv/k?w=4', { body: 'x' })), [400, 400, 'BAD_REQUEST', true]);
-  // The others are gone, and nobody knows yet.
+  // The others are gone, and not suspected yet.
   cluster.isolate('a');
   const unknown = await rig.ask('PUT /v1/kv/k?timeout=200ms', { body: 'new' });
   t.strictSame(outcome(unknown), [504, 504, 'QUORUM_TIMEOUT', false]);
@@ -202,5 +202,5 @@ t.test('errors say whether the write may have happened', async (t) => {
   t.strictSame(outcome(refused), [503, 503, 'QUORUM_UNAVAILABLE', true]);
   t.equal(refused.headers['Retry-After'], '1');
   const alone = await rig.ask('GET /v1/kv/k?r=1');
-  t.equal(alone.status, 200, 'one replica is enough for whoever says so');
+  t.equal(alone.status, 200, 'one replica is enough for a request with that quorum');
 });

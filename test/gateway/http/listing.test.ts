@@ -22,7 +22,7 @@ async function filled(count: number): Promise<{ rig: HttpRig; keys: string[] }> 
   return { rig, keys: keys.sort() };
 }
 
-t.test('all keys come once, a line each, and the last line says that it is the end', async (t) => {
+t.test('a listing has one line per key, and an end marker', async (t) => {
   const { rig, keys } = await filled(1200);
   const answer = await rig.ask('GET /v1/kv?prefix=user:');
   t.matchStrict([answer.status, answer.headers['Content-Type']], [200, 'application/x-ndjson']);
@@ -35,7 +35,7 @@ t.test('all keys come once, a line each, and the last line says that it is the e
   t.strictSame(end, { end: true });
 });
 
-t.test('an answer with a limit says where to go on, on any node', async (t) => {
+t.test('a limited listing has a cursor that works on any node', async (t) => {
   const { rig, keys } = await filled(50);
   for (const accept of ['application/x-ndjson', 'application/json']) {
     const seen: unknown[] = [];
@@ -60,7 +60,7 @@ t.test('an answer with a limit says where to go on, on any node', async (t) => {
   }
 });
 
-t.test('an answer in JSON is bounded, whatever was asked for', async (t) => {
+t.test('a JSON page is bounded, whatever the requested limit', async (t) => {
   const { rig } = await filled(1200);
   const headers = { accept: 'application/json' };
   const many = (await rig.ask('GET /v1/kv?limit=5000', { headers })).json();
@@ -72,7 +72,7 @@ t.test('an answer in JSON is bounded, whatever was asked for', async (t) => {
   t.type(big.cursor, 'string');
 });
 
-t.test('where much was deleted, an answer in JSON says how far it is', async (t) => {
+t.test('among many tombstones, a JSON page returns early with a cursor', async (t) => {
   const { rig, keys } = await filled(1200);
   const client = rig.cluster.client('a');
   await rig.cluster.until(Promise.all(keys.map((key) => client.delete(key))));
@@ -88,7 +88,7 @@ t.test('where much was deleted, an answer in JSON says how far it is', async (t)
   t.ok(asked > 1 && asked < 10, `${asked} answers`);
 });
 
-t.test('what goes wrong before the first line is an error, later the last line', async (t) => {
+t.test('a failure before the first line is an error status, and later the last line', async (t) => {
   const { rig } = await filled(1200);
   for (const query of ['limit=0', 'limit=x', 'cursor=!', 'cursor=_w', 'values=maybe', 'r=8'])
     t.matchStrict((await rig.ask(`GET /v1/kv?${query}`)).json(), { status: 400, code: 'BAD_REQUEST' }, query);

@@ -15,7 +15,7 @@ function numberIn(text: string, name: string): number {
   return Number(line.slice(name.length + 1));
 }
 
-t.test('requests count by how they ended, whoever asked', async (t) => {
+t.test('requests are counted by outcome in every protocol', async (t) => {
   const rig = await HttpRig.formed();
   const { cluster } = rig;
   await rig.ask('PUT /v1/kv/k', { body: 'x' });
@@ -92,7 +92,7 @@ t.test('a counter has its series before its first event, so that rate() sees tha
   );
 });
 
-t.test('a slow replica and a slow disk show, also when nobody waits for them', async (t) => {
+t.test('a slow replica or disk shows even if no request waits for it', async (t) => {
   const rig = await HttpRig.formed();
   const { cluster } = rig;
   cluster.network.setDelay('a', 'c', [10, 20]);
@@ -116,7 +116,7 @@ t.test('a slow replica and a slow disk show, also when nobody waits for them', a
   t.equal(numberIn(text, 'quoral_keys_estimate'), 50);
 });
 
-t.test('slots that a node takes over are told as long as it does', async (t) => {
+t.test('incoming slots are reported as moving until the move ends', async (t) => {
   const rig = await HttpRig.formed();
   const { cluster } = rig;
   for (let i = 0; i < 50; i++) await rig.ask(`PUT /v1/kv/${i}`, { body: 'x' });
@@ -131,18 +131,18 @@ t.test('slots that a node takes over are told as long as it does', async (t) => 
   t.pass('it begins and ends');
 });
 
-t.test('every metric is told as it is described, in a bounded text', async (t) => {
+t.test('every metric matches its declaration, and the scrape is bounded', async (t) => {
   const rig = await HttpRig.formed({ nodes: ['a', 'b', 'c', 'd', 'e'] });
   rig.cluster.crash('e');
   for (let i = 0; i < 20; i++) await rig.ask(`PUT /v1/kv/${i}`, { body: 'x' });
   const { text, headers } = await rig.ask('GET /metrics');
   t.matchStrict(headers['Content-Type'], /^text\/plain; version=0\.0\.4/);
   t.ok(text.length < SCRAPE_BYTES_MAX, `${text.length} bytes`);
-  const told = METRICS.filter((metric) => text.includes(`# TYPE ${fullName(metric)} ${metric.type}\n`));
-  t.ok(told.length > 40, `${told.length} metrics`);
+  const exported = METRICS.filter((metric) => text.includes(`# TYPE ${fullName(metric)} ${metric.type}\n`));
+  t.ok(exported.length > 40, `${exported.length} metrics`);
   const hintBytes = ['bytes', 'memory_bytes'].map((name) => numberIn(text, `quoral_hints_${name}{peer="e"}`));
   t.ok(hintBytes[0]! > 0 && hintBytes[0] === hintBytes[1], 'under both names');
-  for (const metric of told) {
+  for (const metric of exported) {
     const samples = text.match(new RegExp(`^${fullName(metric)}(?:_bucket)?(?:{.*})? .*$`, 'gm')) ?? [];
     const labels = [...(metric.labels ?? []), ...(metric.type === 'histogram' ? ['le'] : [])];
     const wrong = samples.filter((line) => {
@@ -155,7 +155,7 @@ t.test('every metric is told as it is described, in a bounded text', async (t) =
   }
 });
 
-testWith(t, ['promtool'], 'the tool of Prometheus has nothing against it', async (t) => {
+testWith(t, ['promtool'], 'promtool accepts the metrics', async (t) => {
   const rig = await HttpRig.formed();
   await rig.ask('PUT /v1/kv/k', { body: 'x' });
   const { text } = await rig.ask('GET /metrics');

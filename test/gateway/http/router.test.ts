@@ -20,7 +20,7 @@ const router = new Router(
   ].map(route),
 );
 
-t.test('a path is taken as it came; the route that says most of it wins', async (t) => {
+t.test('paths are not normalized, and the most specific route wins', async (t) => {
   const cases: [method: string, path: string, summary: string, captures: string[]][] = [
     ['GET', '/k', 'GET /k', []],
     ['HEAD', '/k/a', 'GET /k/{key}', ['a']],
@@ -39,7 +39,7 @@ t.test('a path is taken as it came; the route that says most of it wins', async 
   }
 });
 
-t.test('what has no route is told from what has another method', async (t) => {
+t.test('an unknown route is distinguished from an unknown method', async (t) => {
   const cases: [method: string, path: string, status: number, allow: string | undefined][] = [
     ['GET', '/', 404, undefined],
     ['GET', '/K', 404, undefined],
@@ -54,7 +54,7 @@ t.test('what has no route is told from what has another method', async (t) => {
   }
 });
 
-t.test('JSON is for those who want it more than bytes', async (t) => {
+t.test('JSON is chosen only if Accept prefers it to bytes', async (t) => {
   const cases: [accept: string | undefined, isJson: boolean][] = [
     [undefined, false],
     ['*/*', false],

@@ -2,7 +2,7 @@
 import t from 'tap';
 import { HttpRig } from './rig.js';
 
-t.test('what programs for simpler stores do works, and meets at the same keys', async (t) => {
+t.test('the short routes read and write the same keys', async (t) => {
   const rig = await HttpRig.formed();
   const steps: [line: string, body: string, status: number, answer: string][] = [
     ['PUT /put', '{"key":"a","value":"1"}', 200, 'ok\n'],

@@ -200,9 +200,9 @@ t.test('administrative commands are logged, and no password appears anywhere', a
     'ACL LIST',
     'ACL DELUSER eve',
   );
-  const stranger = await rig.connect();
+  const anonymous = await rig.connect();
   seen.push(
-    ...(await stranger.lines(
+    ...(await anonymous.lines(
       'AUHT secret-7',
       'secret-8',
       'ACL secret-9',

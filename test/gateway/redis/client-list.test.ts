@@ -26,7 +26,7 @@ t.test('a line has the fields of Redis 7.2 in its order', async (t) => {
   t.matchStrict(await client.text('CLIENT INFO'), / flags=T /);
 });
 
-t.test('the list is of all, or of those asked for', async (t) => {
+t.test('LIST shows all connections, or the selected ones', async (t) => {
   const rig = new Rig();
   const [client, , third] = [rig.connect(), rig.connect(), rig.connect()];
   t.strictSame(ids(await client.text('CLIENT LIST')), ['1', '2', '3']);
@@ -36,7 +36,7 @@ t.test('the list is of all, or of those asked for', async (t) => {
     t.equal(await client.text(`CLIENT LIST TYPE ${type}`), '', type);
   }
   third!.session.onClose();
-  t.strictSame(ids(await client.text('CLIENT LIST')), ['1', '2'], 'without who has gone');
+  t.strictSame(ids(await client.text('CLIENT LIST')), ['1', '2'], 'without the closed connection');
   t.equal(await client.line('CLIENT LIST TYPE foo'), "-ERR Unknown client type 'foo'\r\n");
   t.equal(await client.line('CLIENT LIST ID x'), '-ERR Invalid client ID\r\n');
   for (const line of ['ID', 'TYPE', 'TYPE normal x', 'foo', 'foo bar']) {
@@ -44,7 +44,7 @@ t.test('the list is of all, or of those asked for', async (t) => {
   }
 });
 
-t.test('KILL ends those that all its filters hold for', async (t) => {
+t.test('KILL closes the connections that match all filters', async (t) => {
   const cases: readonly (readonly [filter: string, ended: readonly number[]])[] = [
     ['ID 2', [2]],
     ['ID 99', []],
@@ -72,18 +72,18 @@ t.test('KILL ends those that all its filters hold for', async (t) => {
   }
 });
 
-t.test('the older form names one address, and spares nobody', async (t) => {
+t.test('KILL with one address does not spare the caller', async (t) => {
   const rig = new Rig();
   const [client, other] = [rig.connect('10.0.0.1:1'), rig.connect('10.0.0.2:1')];
   t.equal(await client.line('CLIENT KILL 10.0.0.9:1'), '-ERR No such client\r\n');
   t.equal(await client.line('CLIENT KILL 10.0.0.2:1'), '+OK\r\n');
   t.ok(other.isOver);
   t.notOk(client.isOver);
-  t.equal(await client.line('CLIENT KILL 10.0.0.1:1'), '+OK\r\n', 'it is still told');
+  t.equal(await client.line('CLIENT KILL 10.0.0.1:1'), '+OK\r\n', 'it still gets the reply');
   t.ok(client.isOver);
 });
 
-t.test('filters that are wrong end nobody', async (t) => {
+t.test('invalid filters close no connection', async (t) => {
   const rig = new Rig();
   const [client, other] = [rig.connect(), rig.connect()];
   const cases: readonly (readonly [string, string])[] = [

@@ -4,7 +4,7 @@ import { Rig } from './rig.js';
 const failed = (name: string, problem: string): string =>
   `-ERR CONFIG SET failed (possibly related to argument '${name}') - ${problem}\r\n`;
 
-t.test('parameters say what is true of the node', async (t) => {
+t.test('parameters reflect the settings of the node', async (t) => {
   const rig = new Rig();
   const client = rig.connect();
   const value = async (name: string): Promise<string> => {
@@ -51,7 +51,7 @@ t.test('GET takes names and patterns, each parameter once, and answers a map', a
   t.equal(await client.line('CONFIG GET nothing'), '%0\r\n');
 });
 
-t.test('what can be set takes effect at once', async (t) => {
+t.test('CONFIG SET takes effect at once', async (t) => {
   const rig = new Rig();
   const client = rig.connect();
   t.equal(
@@ -73,7 +73,7 @@ t.test('what can be set takes effect at once', async (t) => {
   }
 });
 
-t.test('what cannot be set is refused in the words of Redis, and nothing is set', async (t) => {
+t.test('an invalid CONFIG SET gets the error of Redis, and changes nothing', async (t) => {
   const rig = new Rig();
   const client = rig.connect();
   const before = { ...rig.runtimeConfig };
@@ -104,7 +104,7 @@ t.test('what cannot be set is refused in the words of Redis, and nothing is set'
   t.equal(await client.ask('CONFIG', 'SET', 'save', ''), '+OK\r\n');
 });
 
-t.test('RESETSTAT begins the counts anew; there is no file to rewrite', async (t) => {
+t.test('RESETSTAT resets the counters, and REWRITE has no file', async (t) => {
   const rig = new Rig();
   const client = rig.connect();
   await client.line('PING');

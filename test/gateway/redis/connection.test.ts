@@ -3,7 +3,7 @@ import { Rig } from './rig.js';
 
 const WRONG_PASSWORD = '-WRONGPASS invalid username-password pair or user is disabled.\r\n';
 
-t.test('what is sent back is sent back as it came', async (t) => {
+t.test('echoed arguments are unchanged', async (t) => {
   const client = new Rig().connect();
   t.equal(await client.line('PING'), '+PONG\r\n');
   t.equal(await client.ask('PING', 'a\r\nb'), '$4\r\na\r\nb\r\n');
@@ -11,7 +11,7 @@ t.test('what is sent back is sent back as it came', async (t) => {
   t.equal(await client.line('PING a b'), "-ERR wrong number of arguments for 'ping' command\r\n");
 });
 
-t.test('HELLO tells who the server is, and chooses the protocol', async (t) => {
+t.test('HELLO describes the server, and selects the protocol', async (t) => {
   const client = new Rig().connect();
   const fields =
     '$6\r\nserver\r\n$6\r\nquoral\r\n$7\r\nversion\r\n$6\r\n7.0.15\r\n$5\r\nproto\r\n:N\r\n$2\r\nid\r\n:1\r\n' +
@@ -70,7 +70,7 @@ t.test('there is one user, without a password, and 16 databases', async (t) => {
   for (const [line, reply] of cases) t.equal(await client.line(line), reply, line);
 });
 
-t.test('commands of a cluster are refused as a server refuses them that is in none', async (t) => {
+t.test('cluster commands are refused as by a standalone Redis', async (t) => {
   const client = new Rig().connect();
   const refused = '-ERR This instance has cluster support disabled\r\n';
   for (const line of [
@@ -86,7 +86,7 @@ t.test('commands of a cluster are refused as a server refuses them that is in no
   t.equal(await client.line('CLUSTER FOO'), "-ERR unknown subcommand 'FOO'. Try CLUSTER HELP.\r\n");
 });
 
-t.test('QUIT is answered, and then it is over', async (t) => {
+t.test('QUIT gets a reply, and closes the connection', async (t) => {
   const client = new Rig().connect();
   client.send('PING');
   t.equal(await client.line('QUIT'), '+PONG\r\n+OK\r\n');
@@ -94,7 +94,7 @@ t.test('QUIT is answered, and then it is over', async (t) => {
   t.equal(await client.line('PING'), '');
 });
 
-t.test('a client that sends nothing more gets what it has asked for, and then the end', async (t) => {
+t.test('a half-closed client gets its replies, and then the close', async (t) => {
   const rig = new Rig();
   const client = rig.connect();
   client.send('GET', 'k');

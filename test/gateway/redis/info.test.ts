@@ -51,7 +51,7 @@ t.test('the layout is that of Redis: lines, and an empty one between sections', 
   t.equal(await client.line('INFO keyspace cluster'), `=${text.length + 4}\r\ntxt:${text}\r\n`);
 });
 
-t.test('what redis-cli --stat and clients look for is there', async (t) => {
+t.test('INFO has the fields that redis-cli --stat and clients read', async (t) => {
   const rig = new Rig();
   const client = rig.connect();
   rig.connect();
@@ -141,7 +141,7 @@ t.test('the cluster is shown as the status has it', async (t) => {
   for (const [name, value] of Object.entries(expected)) t.equal(info.get(name), value, name);
 });
 
-t.test('a node that is in no cluster yet is loading, and a disk that failed is said', async (t) => {
+t.test('INFO reports a joining node as loading, and a failed disk', async (t) => {
   const rig = new Rig();
   const client = rig.connect();
   rig.status = { state: 'joining', storage: { state: 'failed' } };
@@ -169,7 +169,7 @@ t.test('INFO answers when keys cannot be counted, and counts them only where the
   t.equal(await client.text('INFO keyspace'), '# Keyspace\r\n');
 });
 
-t.test('monitoring finds how many reads found their key, and the most memory there was', async (t) => {
+t.test('INFO reports keyspace hits and peak memory', async (t) => {
   const rig = new Rig();
   const client = rig.connect();
   rig.setKey('a', 'v');
@@ -182,7 +182,7 @@ t.test('monitoring finds how many reads found their key, and the most memory the
   t.equal((await fields(client)).get('keyspace_hits'), '0');
 });
 
-t.test('monitoring finds what went over the network, and how fast', async (t) => {
+t.test('INFO reports network bytes and rates', async (t) => {
   const rig = new Rig();
   const client = rig.connect();
   rig.setKey('a', 'v'.repeat(10_000));

@@ -33,7 +33,7 @@ t.test('COMMAND INFO has ten fields for each command, and nil for one that is un
   t.matchStrict(mset, /lastkey\r\n:-1\r\n\$7\r\nkeystep\r\n:2\r\n/);
   const usage = await client.line('COMMAND INFO memory|usage');
   t.matchStrict(usage, /index\r\n:2\r\n/, 'a key behind a subcommand');
-  t.matchStrict(usage, /lastkey\r\n:0\r\n/, 'told from the first key on');
+  t.matchStrict(usage, /lastkey\r\n:0\r\n/, 'counted from the first key on');
 });
 
 t.test('a container lists its subcommands in full', async (t) => {
@@ -48,7 +48,7 @@ t.test('a container lists its subcommands in full', async (t) => {
   );
 });
 
-t.test('COMMAND is all of them, as COMMAND INFO without names', async (t) => {
+t.test('COMMAND equals COMMAND INFO without names', async (t) => {
   const client = new Rig().connect();
   const all = await client.line('COMMAND');
   t.ok(all.startsWith(`*${COMMANDS.commands.length}\r\n*10\r\n`));

@@ -209,7 +209,7 @@ t.test(
   },
 );
 
-t.test('QUORAL shows what Redis does not have', async (t) => {
+t.test('QUORAL subcommands expose the extensions', async (t) => {
   const { client } = await setUp();
   t.matchStrict(await client.run('QUORAL', 'OWNERS', 'k'), /"slot", :\d+.*"hash".*"owners".*"name", "[abc]"/);
   t.matchStrict(await client.run('QUORAL', 'STATUS'), /"name", "a".*"state", "serving"/);
@@ -244,7 +244,7 @@ function wallMs(cluster: Cluster): number {
   return cluster.machine('a').clock.wallMs();
 }
 
-t.test('a command on several keys that has done a part says that it may have happened', async (t) => {
+t.test('a partly applied multi-key command is indeterminate', async (t) => {
   const { cluster, client } = await setUp({ nodes: ['a', 'b', 'c', 'd', 'e'] });
   const downOwners = async (key: string): Promise<number> => {
     const owners = await client.run('QUORAL', 'OWNERS', key);

@@ -4,7 +4,7 @@ import { LatencyMonitor } from '../../../src/gateway/redis/statistics/latency-mo
 import { RuntimeConfig } from '../../../src/service/runtime-config.js';
 import { Rig } from './rig.js';
 
-t.test('a bucket holds what is over half its bound, and up to it', async (t) => {
+t.test('a bucket covers durations above half its bound, up to the bound', async (t) => {
   const cases: readonly (readonly [ms: number, boundUs: number])[] = [
     [0, 1],
     [0.0004, 1],

@@ -168,27 +168,30 @@ if (IS_LONG)
   });
 
 if (IS_LONG)
-  t.test('an EXEC that is cut off tells the truth, and stops the commands behind it', async (t) => {
-    const { cluster, client } = await start({ delayMs: [1, 1] });
-    const outcomes = new Set<string>();
-    for (let cutMs = 1; cutMs < 16; cutMs += 2) {
-      const [a, b] = [`a${cutMs}`, `b${cutMs}`];
-      const sent = ['MULTI', `SET ${a} 1`, `SET ${b} 1`, 'EXEC', 'GET other'].map((line) =>
-        lastOf(client, line),
-      );
-      await cluster.run(cutMs);
-      cluster.isolate('a');
-      const [exec, next] = (await cluster.until(Promise.all(sent))).slice(3) as [string, string];
-      cluster.heal();
-      await cluster.linked();
-      const values = await client.run('MGET', a, b);
-      const outcome = exec.endsWith('; it may have happened') ? 'unknown' : exec.split(/[ ,]/)[0]!;
-      outcomes.add(outcome);
-      if (outcome === 'unknown') t.matchStrict([next, values], [/^-ABORTED/, /^\[(.*), \1\]$/]);
-      else t.equal(values, outcome === '[+OK' ? '["1", "1"]' : '[$-1, $-1]', exec);
-    }
-    t.strictSame([...outcomes].sort(), ['-EXECABORT', '[+OK', 'unknown']);
-  });
+  t.test(
+    'an EXEC that is cut off reports a correct outcome, and aborts the commands behind it',
+    async (t) => {
+      const { cluster, client } = await start({ delayMs: [1, 1] });
+      const outcomes = new Set<string>();
+      for (let cutMs = 1; cutMs < 16; cutMs += 2) {
+        const [a, b] = [`a${cutMs}`, `b${cutMs}`];
+        const sent = ['MULTI', `SET ${a} 1`, `SET ${b} 1`, 'EXEC', 'GET other'].map((line) =>
+          lastOf(client, line),
+        );
+        await cluster.run(cutMs);
+        cluster.isolate('a');
+        const [exec, next] = (await cluster.until(Promise.all(sent))).slice(3) as [string, string];
+        cluster.heal();
+        await cluster.linked();
+        const values = await client.run('MGET', a, b);
+        const outcome = exec.endsWith('; it may have happened') ? 'unknown' : exec.split(/[ ,]/)[0]!;
+        outcomes.add(outcome);
+        if (outcome === 'unknown') t.matchStrict([next, values], [/^-ABORTED/, /^\[(.*), \1\]$/]);
+        else t.equal(values, outcome === '[+OK' ? '["1", "1"]' : '[$-1, $-1]', exec);
+      }
+      t.strictSame([...outcomes].sort(), ['-EXECABORT', '[+OK', 'unknown']);
+    },
+  );
 
 t.test('below the feature level, only transactions that write several keys are refused', async (t) => {
   const { cluster, client } = await start({

@@ -75,7 +75,7 @@ t.test('a pipeline is answered as if its commands ran one by one, however it is 
   }
 });
 
-t.test('commands on different keys run beside each other', async (t) => {
+t.test('commands on different keys run concurrently', async (t) => {
   const cluster = await Cluster.formed({ delayMs: [10, 10] });
   const client = await RespClient.connect(cluster, 'a');
   const before = cluster.clock.monotonicMs();
@@ -179,7 +179,7 @@ t.test('without a quorum the error says so, and whether it may have happened', a
   t.matchStrict(await client.run('QUORAL', 'GET', 'k', 'R', '2'), /^-QUORUM_UNAVAILABLE /);
 });
 
-t.test('a pipeline waits for itself: however slow the cluster is, none of it is refused', async (t) => {
+t.test('a pipeline is never refused for its own load, however slow the cluster is', async (t) => {
   const cluster = await Cluster.formed({ seed: 1, delayMs: [200, 300] });
   const client = await RespClient.connect(cluster, 'a');
   const commands = Array.from({ length: 3000 }, (_, i) => encodeCommand(['SET', `slow:${i}`, `${i}`]));

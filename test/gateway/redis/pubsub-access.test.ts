@@ -51,14 +51,14 @@ t.test('a channel must match a rule, and a pattern must equal one', async (t) =>
 
 t.test('a subscriber that loses a channel is disconnected on any node, and the others stay', async (t) => {
   const loser = await rig.user('feed', '&x &y +@all', 'b');
-  const keeper = await rig.user('feed', '&x &y +@all', 'b');
+  const unaffected = await rig.user('feed', '&x &y +@all', 'b');
   await loser.lines('SUBSCRIBE x');
-  await keeper.lines('SUBSCRIBE y');
+  await unaffected.lines('SUBSCRIBE y');
   await admin.lines('ACL SETUSER feed resetchannels &y');
   await cluster.run(2000);
-  t.strictSame([loser.isClosed, keeper.isClosed], [true, false]);
+  t.strictSame([loser.isClosed, unaffected.isClosed], [true, false]);
   t.strictSame(await admin.lines('PUBLISH x m', 'PUBLISH y m'), [':0', ':1']);
-  keeper.close();
+  unaffected.close();
 });
 
 t.test('a RESP3 subscriber that logs in as a user without the channel gets no more messages', async (t) => {

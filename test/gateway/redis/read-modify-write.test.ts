@@ -163,7 +163,7 @@ for (const [name, cases] of Object.entries(TABLES)) {
   });
 }
 
-t.test('what everybody changes at once is changed by each once', async (t) => {
+t.test('concurrent read-modify-write commands each take effect once', async (t) => {
   const cluster = await Cluster.formed();
   const clients = await Promise.all(cluster.names.map((node) => RespClient.connect(cluster, node)));
   const sums = await cluster.until(
@@ -175,7 +175,7 @@ t.test('what everybody changes at once is changed by each once', async (t) => {
       .map((reply) => Number(reply.slice(1)))
       .sort((a, b) => a - b),
     Array.from({ length: 150 }, (_, i) => i + 1),
-    'each sum is told once',
+    'each sum is returned once',
   );
   const deleted = await cluster.until(Promise.all(clients.map((client) => client.run('DEL', 'n'))));
   t.strictSame([...deleted].sort(), [':0', ':0', ':1'], 'one of them has deleted it');

@@ -43,7 +43,7 @@ import { Flusher } from '../../../src/wire/outbox.js';
 import { encodeCommand } from '../../support/resp-client.js';
 import { VirtualClock } from '../../support/virtual-clock.js';
 
-/** The same for all keys: the sessions of these tests have one command under way at a time. */
+/** The same for all keys: the sessions of these tests have one command in flight at a time. */
 const hasher = new KeyHasher(() => 1n);
 const nothing = (): void => {};
 

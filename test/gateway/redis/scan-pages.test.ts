@@ -33,7 +33,7 @@ function emptied(left?: string) {
   return { client: rig.connect(), read };
 }
 
-t.test('SCAN over a database that was emptied says how far it is', async (t) => {
+t.test('SCAN over an emptied database returns intermediate cursors', async (t) => {
   const { client, read } = emptied();
   let cursor = '0';
   let calls = 0;

@@ -10,7 +10,7 @@ t.test('TIME is the wall clock in seconds and microseconds', async (t) => {
   t.equal(await rig.connect().line('TIME'), `*2\r\n$10\r\n${seconds}\r\n$6\r\n234000\r\n`);
 });
 
-t.test('DBSIZE is what the cluster counts, or why it cannot', async (t) => {
+t.test('DBSIZE returns the count of the cluster, or its error', async (t) => {
   const rig = new Rig();
   const client = rig.connect();
   t.equal(await client.line('DBSIZE'), ':3\r\n');
@@ -31,7 +31,7 @@ t.test('DEBUG SLEEP holds up its own connection only', async (t) => {
   t.equal(rig.clock.pendingTimers, 0);
 });
 
-t.test('the timer of a sleep goes with its connection', async (t) => {
+t.test('closing a connection cancels its DEBUG SLEEP timer', async (t) => {
   const rig = new Rig();
   const client = rig.connect();
   let ended = 0;
@@ -44,7 +44,7 @@ t.test('the timer of a sleep goes with its connection', async (t) => {
   t.equal(rig.clock.pendingTimers, 1);
   client.session.onClose();
   t.equal(rig.clock.pendingTimers, 0);
-  t.equal(ended, 1, 'whoever else waits for the end is told once');
+  t.equal(ended, 1, 'other close listeners are called once');
 });
 
 t.test('DEBUG SLEEP parses a numeric prefix and rejects more than 60 seconds', async (t) => {

@@ -17,7 +17,7 @@ function setUp() {
   return { config, log: new SlowLog(config) };
 }
 
-t.test('the threshold is in microseconds, and includes itself', async (t) => {
+t.test('the threshold is inclusive, in microseconds', async (t) => {
   const { config, log } = setUp();
   config.slowLogSlowerThanUs = 1500;
   t.notOk(log.wants(1.499));
@@ -47,7 +47,7 @@ t.test('the newest are kept, and given first', async (t) => {
   t.strictSame(shown(10), ['6 g'], 'ids are never used again');
 });
 
-t.test('under overload it takes so many in a second, and goes on with the next', async (t) => {
+t.test('the entries per second are limited', async (t) => {
   const { log } = setUp();
   const taken = (nowMs: number) =>
     Array.from({ length: PER_SECOND_MAX + 5 }, () => log.hasRoom(nowMs)).filter(Boolean).length;

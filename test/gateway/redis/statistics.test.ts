@@ -2,7 +2,7 @@ import t from 'tap';
 import { Rate } from '../../../src/gateway/redis/statistics/rate.js';
 import { Statistics } from '../../../src/gateway/redis/statistics/statistics.js';
 
-t.test('commands are counted by how they ended', async (t) => {
+t.test('commands are counted by outcome', async (t) => {
   const statistics = new Statistics();
   statistics.onCommand('get', 2, 'done');
   statistics.onCommand('get', 3, 'failed');
@@ -14,7 +14,7 @@ t.test('commands are counted by how they ended', async (t) => {
   t.equal(statistics.commandsProcessed, 4);
 });
 
-t.test('errors are counted by their code, and not without end', async (t) => {
+t.test('errors are counted for a bounded number of codes', async (t) => {
   const statistics = new Statistics();
   for (const text of ['ERR syntax error', 'ERR other', 'NOPROTO', 'BUSY full']) statistics.onError(text);
   t.strictSame(Object.fromEntries(statistics.errors), { ERR: 2, NOPROTO: 1, BUSY: 1 });
@@ -25,7 +25,7 @@ t.test('errors are counted by their code, and not without end', async (t) => {
   t.equal(statistics.errorReplies, 1005);
 });
 
-t.test('a rate is that since it was last asked for', async (t) => {
+t.test('a rate covers the time since it was last read', async (t) => {
   const rate = new Rate();
   t.equal(rate.of(500, 1000), 500);
   t.equal(rate.of(600, 1050), 500, 'too soon to tell');

@@ -209,14 +209,14 @@ t.test('every command on keys can be in a transaction, on one key or on several'
   }
 });
 
-/** The last reply to these lines, while somebody else lets time pass; undefined: the connection has ended. */
+/** The last reply to these lines, while another task advances the clock; undefined: the connection has ended. */
 async function lastOf(client: RespClient, ...lines: readonly string[]): Promise<string | undefined> {
   const replies = await Promise.all(lines.map((line) => client.ask(...line.split(' '))));
   const last = replies.at(-1);
   return last === undefined ? undefined : show(last);
 }
 
-t.test('nobody comes between the commands of a transaction', async (t) => {
+t.test('no other client interleaves with a transaction', async (t) => {
   const cluster = await Cluster.formed();
   const clients = await Promise.all(cluster.names.map((node) => RespClient.connect(cluster, node)));
   const firsts: number[] = [];
@@ -260,7 +260,7 @@ t.test('no update is lost between WATCH and EXEC', async (t) => {
   t.ok(refused > 0, 'they came in each other’s way');
 });
 
-t.test('nor while nodes crash and links are cut', async (t) => {
+t.test('no update is lost while nodes crash and links are cut', async (t) => {
   for (let seed = 1; seed <= inLong(6, 2); seed++) {
     const cluster = await Cluster.formed({ seed, delayMs: [0.1, 15] });
     const { clock, names } = cluster;
@@ -319,7 +319,7 @@ t.test('a pipeline goes on after EXEC, and a closed connection leaves nothing', 
   t.equal(await other.run('GET', 'k'), '"3"');
 });
 
-t.test('what CLIENT LIST says of it, and how much it may hold', async (t) => {
+t.test('CLIENT LIST shows a queued transaction, whose size is limited', async (t) => {
   const cluster = await Cluster.formed();
   const client = await RespClient.connect(cluster, cluster.names[0]!);
   const other = await RespClient.connect(cluster, cluster.names[0]!);

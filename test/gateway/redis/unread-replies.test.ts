@@ -19,7 +19,7 @@ t.test('a whole pipeline is answered before anything is read', async (t) => {
   t.equal(await client.line('ECHO a'), '+PONG\r\n$1\r\na\r\n', 'what waited comes when it has read');
 });
 
-t.test('when all together leave much unread, each may leave less', async (t) => {
+t.test('the limit on unread replies per client shrinks when their total is high', async (t) => {
   const rig = new Rig();
   const clients = [1, 2, 3].map(() => rig.connect());
   for (const client of clients) {

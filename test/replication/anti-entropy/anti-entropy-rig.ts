@@ -215,7 +215,7 @@ export class Side implements ExchangePeer {
     throw new Error(`no such type: ${type}`);
   }
 
-  /** One exchange with a peer, while somebody else lets time pass. */
+  /** One exchange with a peer, while another task advances the clock. */
   begin(
     peer: ExchangePeer,
     options: ExchangeOptions = {},

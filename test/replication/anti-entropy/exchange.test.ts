@@ -23,7 +23,7 @@ async function pair(): Promise<[Side, Side, () => Promise<void>]> {
   return [here, there, () => clock.advanceAsync(50)];
 }
 
-t.test('both ways, whatever the two hold: afterwards both have the newest of each key', async () => {
+t.test('after a two-way exchange, both replicas have the newest version of each key', async () => {
   const time = fc.nat(3);
   const side = fc.array(time, { minLength: 12, maxLength: 12 });
   await fc.assert(
@@ -52,7 +52,7 @@ t.test('both ways, whatever the two hold: afterwards both have the newest of eac
   );
 });
 
-t.test('equal replicas: one question, and nothing is moved', async (t) => {
+t.test('equal replicas exchange one request and no records', async (t) => {
   const [here, there, settle] = await pair();
   for (const key of keysOf(200)) for (const side of [here, there]) side.put(key, 5);
   await settle();
@@ -82,7 +82,7 @@ t.test('only what differs is moved, and a second exchange moves nothing', async 
   t.strictSame(there.asked, ['TREE_DIGEST']);
 });
 
-t.test('two that help a third at the same time from different ends do not do the same work', async (t) => {
+t.test('two peers that repair a third from opposite ends do not duplicate work', async (t) => {
   const clock = new VirtualClock();
   const behind = await Side.open('behind', clock);
   const helpers = [await Side.open('one', clock), await Side.open('two', clock)];
@@ -101,7 +101,7 @@ t.test('two that help a third at the same time from different ends do not do the
   t.strictSame(behind.times(keys), helpers[0]!.times(keys));
 });
 
-t.test('one direction only', async (t) => {
+t.test('a one-way exchange changes only one replica', async (t) => {
   for (const [direction, fetched, sent] of [
     ['pull', 1, 0],
     ['push', 0, 1],
@@ -172,7 +172,7 @@ t.test('large records come one by one', async (t) => {
   t.equal(there.asked.filter((type) => type === 'RECORDS').length, 4);
 });
 
-t.test('slots of which there is nothing here are taken whole: no key is asked for by name', async (t) => {
+t.test('locally empty slots are copied whole, without requests by key', async (t) => {
   const [here, there, settle] = await pair();
   const keys = keysOf(2600);
   for (const key of keys) there.put(key, 5);
@@ -206,30 +206,27 @@ t.test('whole slots come in pieces that fit into a frame, a large record alone',
   t.ok(longest < 3_000_100, `${longest} B`);
 });
 
-t.test(
-  'a whole slot with a damaged record, or one that is spoilt on the way, is not completed',
-  async (t) => {
-    for (const isOnTheWay of [true, false]) {
-      const [here, there, settle] = await pair();
-      for (const key of ['k', 'other']) there.put(key, 5);
-      await settle();
-      if (!isOnTheWay) there.flip('k');
-      let pages = 0;
-      there.interfere = async (_type, answer) => {
-        const given = await answer();
-        const { records } = given as { records?: Uint8Array };
-        if (!isOnTheWay || records === undefined || pages++ > 0) return given;
-        return { ...given, records: records.map((byte, i) => (i === records.length - 1 ? byte ^ 1 : byte)) };
-      };
-      const result = await here.exchange(there, { direction: 'pull', bulkCopy: true });
-      t.equal(result.failed.length, 1);
-      t.equal(result.completed.length, 4095);
-      t.notOk(result.completed.includes(result.failed[0]!));
-    }
-  },
-);
+t.test('a slot with a record that is corrupt on disk or in transit is not completed', async (t) => {
+  for (const isOnTheWay of [true, false]) {
+    const [here, there, settle] = await pair();
+    for (const key of ['k', 'other']) there.put(key, 5);
+    await settle();
+    if (!isOnTheWay) there.flip('k');
+    let pages = 0;
+    there.interfere = async (_type, answer) => {
+      const given = await answer();
+      const { records } = given as { records?: Uint8Array };
+      if (!isOnTheWay || records === undefined || pages++ > 0) return given;
+      return { ...given, records: records.map((byte, i) => (i === records.length - 1 ? byte ^ 1 : byte)) };
+    };
+    const result = await here.exchange(there, { direction: 'pull', bulkCopy: true });
+    t.equal(result.failed.length, 1);
+    t.equal(result.completed.length, 4095);
+    t.notOk(result.completed.includes(result.failed[0]!));
+  }
+});
 
-t.test('writes under way differ for an instant only', async (t) => {
+t.test('writes in flight cause only a transient difference', async (t) => {
   const [here, there] = await pair();
   here.put('k', 5);
   const exchanging = here.exchange(there, { recheckMs: 250 });
@@ -240,26 +237,29 @@ t.test('writes under way differ for an instant only', async (t) => {
   t.strictSame(there.asked, ['TREE_DIGEST', 'TREE_DIGEST']);
 });
 
-t.test('a corrupt record here or there: the slot is not completed, and whoever has it is told', async (t) => {
-  for (const isOurs of [true, false]) {
-    for (const direction of ['pull', 'push', 'both'] as const) {
-      const [here, there, settle] = await pair();
-      for (const side of [here, there]) side.put('k', 5);
-      here.put('newer', 6);
-      there.put('k', 6);
-      await settle();
-      const damaged = isOurs ? here : there;
-      damaged.flip('k');
-      const slot = slotOfKey('k');
-      const result = await here.exchange(there, { direction });
-      t.notOk(result.completed.includes(slot), `${direction}, ${damaged.name}`);
-      t.ok(result.completed.includes(slotOfKey('newer')));
-      t.strictSame([...new Set(damaged.corrupt)], ['k']);
-      t.notOk(damaged.trees.isBuilt(slot), 'it takes part again when it is mended');
-      t.equal(result.keysFetched, 0);
+t.test(
+  'a corrupt record on either side leaves the slot incomplete, and is reported to its holder',
+  async (t) => {
+    for (const isOurs of [true, false]) {
+      for (const direction of ['pull', 'push', 'both'] as const) {
+        const [here, there, settle] = await pair();
+        for (const side of [here, there]) side.put('k', 5);
+        here.put('newer', 6);
+        there.put('k', 6);
+        await settle();
+        const damaged = isOurs ? here : there;
+        damaged.flip('k');
+        const slot = slotOfKey('k');
+        const result = await here.exchange(there, { direction });
+        t.notOk(result.completed.includes(slot), `${direction}, ${damaged.name}`);
+        t.ok(result.completed.includes(slotOfKey('newer')));
+        t.strictSame([...new Set(damaged.corrupt)], ['k']);
+        t.notOk(damaged.trees.isBuilt(slot), 'it takes part again when it is mended');
+        t.equal(result.keysFetched, 0);
+      }
     }
-  }
-});
+  },
+);
 
 t.test('a record that the peer has nothing for is dead up to the time that is given', async (t) => {
   for (const direction of ['pull', 'push', 'both'] as const) {
@@ -276,7 +276,7 @@ t.test('a record that the peer has nothing for is dead up to the time that is gi
   }
 });
 
-t.test('a record whose twin is damaged there is not taken for dead', async (t) => {
+t.test('a record whose copy on the peer is corrupt is not treated as dead', async (t) => {
   const [here, there, settle] = await pair();
   here.put('k', 5);
   there.put('k', 6);
@@ -287,7 +287,7 @@ t.test('a record whose twin is damaged there is not taken for dead', async (t) =
   t.strictSame(here.times(['k']), [5]);
 });
 
-t.test('a tree that is wrong is noticed: it differs, and no key does', async (t) => {
+t.test('a wrong tree is detected when it differs and no key does', async (t) => {
   const [here, there, settle] = await pair();
   for (const side of [here, there]) side.put('k', 5);
   await settle();
@@ -409,7 +409,7 @@ t.test('a key page that does not advance is rejected as malformed', async (t) =>
   t.matchStrict((await here.exchange(there)).problem, /malformed response/);
 });
 
-t.test('malformed questions are refused, and so are those of another epoch', async (t) => {
+t.test('malformed requests and those of another epoch are refused', async (t) => {
   const [, there, settle] = await pair();
   there.put('k', 5);
   await settle();
@@ -472,7 +472,7 @@ t.test('while the storage of a replica has failed, it answers nothing', async (t
   for (const [type, body] of questions) t.equal(await there.refusal(type, body), 'STORAGE_FAILED');
 });
 
-t.test('when the storage fails, nothing is known of what the trees rest on', async (t) => {
+t.test('a storage failure invalidates all trees', async (t) => {
   const [here, , settle] = await pair();
   here.disk.failure = 'no space left on device';
   here.put('k', 5);

@@ -41,7 +41,7 @@ const keyed: fc.Arbitrary<KeyedRecord> = fc.record({ engineKey: key, record });
 const plain = (value: unknown) =>
   JSON.stringify(value, (_, each) => (each instanceof Uint8Array ? Buffer.from(each).toString('hex') : each));
 
-t.test('what is packed comes out again', async () => {
+t.test('unpacking reverses packing', async () => {
   fc.assert(fc.property(slots, (each) => plain(unpackSlots(packSlots(each))) === plain(each)));
   const groups = fc
     .tuple(slots, fc.nat(255))
@@ -77,7 +77,7 @@ t.test('all slots are one run, four bytes', async (t) => {
   t.strictSame(bitsOf(0b10000101), [0, 2, 7]);
 });
 
-t.test('any other bytes are refused or mean what packing them again gives; nothing throws', async () => {
+t.test('random bytes are refused or round-trip, and never throw', async () => {
   const pairs: [(bytes: Uint8Array) => unknown[] | undefined, (value: never) => Uint8Array][] = [
     [unpackSlots, packSlots],
     [unpackGroups, packGroups],

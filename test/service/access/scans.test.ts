@@ -40,7 +40,7 @@ t.test('the pages of a prefix scan do not tell whether a hidden key has the pref
   );
 });
 
-t.test('nor do those of a scan of all databases, for a user who may not select them', async (t) => {
+t.test('a scan of all databases reveals no hidden key to a user who may not select them', async (t) => {
   const rig = await rigWith(['token:1'], '~* -select');
   const hidden = ['token:7a', 'token:7b', 'token:7c'].map((key) => storedKey(1, toBytes(key)));
   await rig.cluster.until(Promise.all(hidden.map((key) => rig.root().write(key, toBytes('value')))));

@@ -28,7 +28,7 @@ function same(x: Int32Array, y: Int32Array): boolean {
   return x.length === y.length && x.every((word, i) => word === y[i]);
 }
 
-t.test('a damaged manifest is none', async (t) => {
+t.test('a corrupt manifest is rejected', async (t) => {
   const random = new SeededRandom(seed);
   const manifest: Manifest = {
     sequence: 7,
@@ -48,7 +48,7 @@ t.test('a damaged manifest is none', async (t) => {
   t.equal(taken, 0, `SEED=${seed}`);
 });
 
-t.test('a damaged copy of the notes is none', async (t) => {
+t.test('a corrupt copy of the metadata is rejected', async (t) => {
   const random = new SeededRandom(seed);
   const notes = new Map([
     ['\xff\xffidentity', Uint8Array.of(1, 2, 3, 4, 5)],
@@ -67,7 +67,7 @@ t.test('a damaged copy of the notes is none', async (t) => {
   t.equal(taken, 0, `SEED=${seed}`);
 });
 
-t.test('groups of an index stay within it, even where its sum was made to fit', async (t) => {
+t.test('the groups of a corrupt index stay in bounds, even with a valid checksum', async (t) => {
   const random = new SeededRandom(seed);
   const { words } = await log(random);
   const index = new KeyIndex();
@@ -89,26 +89,23 @@ t.test('groups of an index stay within it, even where its sum was made to fit', 
   t.ok(refused > 0);
 });
 
-t.test(
-  'of a damaged log all frames are found but those that were hit, and nothing that was never written',
-  async (t) => {
-    const random = new SeededRandom(seed);
-    const { words, known } = await log(random);
-    let strangers = 0;
-    let fewest = Infinity;
-    for (let i = 0; i < ROUNDS / 10; i++) {
-      const bad = words.slice();
-      for (let hits = 0; hits < 3; hits++) bad[8 + random.below(bad.length - 8)]! ^= 1 << random.below(32);
-      const { operations } = await scan(bad, new KeyIndex());
-      fewest = Math.min(fewest, operations.count);
-      for (let at = 0; at < operations.count * 5; at += 5) {
-        if (!known.has(`${operations.words[at + 1]} ${operations.words[at + 2]}`)) strangers++;
-      }
+t.test('a corrupt log yields exactly its intact entries', async (t) => {
+  const random = new SeededRandom(seed);
+  const { words, known } = await log(random);
+  let unknownEntries = 0;
+  let fewest = Infinity;
+  for (let i = 0; i < ROUNDS / 10; i++) {
+    const bad = words.slice();
+    for (let hits = 0; hits < 3; hits++) bad[8 + random.below(bad.length - 8)]! ^= 1 << random.below(32);
+    const { operations } = await scan(bad, new KeyIndex());
+    fewest = Math.min(fewest, operations.count);
+    for (let at = 0; at < operations.count * 5; at += 5) {
+      if (!known.has(`${operations.words[at + 1]} ${operations.words[at + 2]}`)) unknownEntries++;
     }
-    t.equal(strangers, 0, `SEED=${seed}`);
-    t.ok(fewest >= 97, `at least ${fewest} of 100`);
-  },
-);
+  }
+  t.equal(unknownEntries, 0, `SEED=${seed}`);
+  t.ok(fewest >= 97, `at least ${fewest} of 100`);
+});
 
 function scan(words: Int32Array, index: KeyIndex): ReturnType<typeof scanEntries> {
   return scanEntries(words, { number: 5, isOpen: false, index, hash: new KeyHash(1, 2), pause });

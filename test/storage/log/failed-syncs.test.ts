@@ -1,5 +1,5 @@
 /**
- * A sync that fails is told once: the system then takes for written what is in memory only. Whichever sync of a store it is,
+ * A sync that fails is reported once: the system then takes for written what is in memory only. Whichever sync of a store it is,
  * what had been acknowledged is there after the next opening and a loss of power, or the opening says that it may not be.
  */
 import t from 'tap';
@@ -52,7 +52,7 @@ function missing(engine: LogEngine, acknowledged: ReadonlyMap<string, string>): 
 
 for (const end of ['power', 'memory'] as const) {
   t.test(
-    `then ${end === 'power' ? 'the power goes' : 'the system drops what it takes for written'}`,
+    `acknowledged writes survive a failed fsync and then ${end === 'power' ? 'a power loss' : 'a page cache eviction'}`,
     async (t) => {
       let failed = 0;
       for (let syncsBefore = 0; syncsBefore < 60; syncsBefore++) {

@@ -72,7 +72,7 @@ t.test(
   },
 );
 
-t.test('a loss of power after a kill and a new start takes nothing that start had found', async (t) => {
+t.test('a power loss after a restart loses nothing that the restart had recovered', async (t) => {
   for (let seed = 1; seed <= 10; seed++) {
     const disk = new VirtualFiles(new SeededRandom(seed));
     const killed = engineOn(disk);
@@ -113,7 +113,7 @@ t.test('a full disk leaves one manifest whole, however often it is written', asy
   t.equal((await new ManifestFiles(directory).read(await directory.list()))?.sequence, 2);
 });
 
-t.test('a vital note that only a damaged log still has is copied again', async (t) => {
+t.test('vital metadata that only a corrupt log holds is copied again', async (t) => {
   const disk = new VirtualFiles(random);
   const killed = engineOn(disk);
   await killed.open();
@@ -138,28 +138,25 @@ t.test('a vital note that only a damaged log still has is copied again', async (
   await last.close();
 });
 
-t.test(
-  'a sector of the notes that cannot be read is written anew, also where they are shorter by now',
-  async (t) => {
-    const disk = new VirtualFiles(random);
-    for (const length of [2000, 4]) {
-      const engine = engineOn(disk);
-      await engine.open();
-      const batch = engine.batch();
-      batch.put(IDENTITY_KEY, Buffer.from('x'.repeat(length)));
-      await new Promise((resolve) => batch.write(true, resolve));
-      await engine.close();
-    }
-    const { unreadable } = disk.files.get('notes')!;
-    unreadable.add(3);
-    const mending = engineOn(disk);
-    await mending.open();
-    await mending.close();
-    t.equal(unreadable.size, 0);
-  },
-);
+t.test('an unreadable metadata sector is rewritten, even if the metadata has shrunk', async (t) => {
+  const disk = new VirtualFiles(random);
+  for (const length of [2000, 4]) {
+    const engine = engineOn(disk);
+    await engine.open();
+    const batch = engine.batch();
+    batch.put(IDENTITY_KEY, Buffer.from('x'.repeat(length)));
+    await new Promise((resolve) => batch.write(true, resolve));
+    await engine.close();
+  }
+  const { unreadable } = disk.files.get('notes')!;
+  unreadable.add(3);
+  const mending = engineOn(disk);
+  await mending.open();
+  await mending.close();
+  t.equal(unreadable.size, 0);
+});
 
-t.test('a batch that was torn in one vital note changes none of them', async (t) => {
+t.test('a batch that is torn within vital metadata changes none of it', async (t) => {
   const disk = new VirtualFiles(random);
   const engine = engineOn(disk);
   await engine.open();
@@ -187,7 +184,7 @@ t.test('a batch that was torn in one vital note changes none of them', async (t)
   await next.close();
 });
 
-t.test('a batch that fits no file is refused, and harms nobody', async (t) => {
+t.test('a batch that fits no file is refused, and affects no other', async (t) => {
   const engine = engineOn(new VirtualFiles(random));
   await engine.open();
   const batch = engine.batch();
@@ -203,7 +200,7 @@ t.test('a batch that fits no file is refused, and harms nobody', async (t) => {
   await engine.close();
 });
 
-t.test('what was synced, but failed before it was acknowledged, is not missing afterwards', async (t) => {
+t.test('a batch that was fsynced but not acknowledged is kept', async (t) => {
   const disk = new VirtualFiles(random);
   const engine = engineOn(disk);
   await engine.open();
@@ -224,7 +221,7 @@ t.test('what was synced, but failed before it was acknowledged, is not missing a
   await engine.close();
 });
 
-t.test('whatever fails leaves no file open', async (t) => {
+t.test('no failure leaks a file descriptor', async (t) => {
   const disk = new VirtualFiles(random);
   const first = engineOn(disk);
   await first.open();
@@ -254,7 +251,7 @@ t.test('whatever fails leaves no file open', async (t) => {
   t.equal(disk.openFiles, 0, 'an opening that finds too many files');
 });
 
-t.test('a stop in good order leaves every file with its index', async (t) => {
+t.test('a graceful shutdown writes the index of every file', async (t) => {
   const disk = new VirtualFiles(random);
   const directory = disk.directory(clock);
   const engine = new LogEngine({
@@ -316,7 +313,7 @@ t.test('a merge writes files that are larger than its buffer, even from an earli
   await engine.close();
 });
 
-t.test('closing waits for what is being read', async (t) => {
+t.test('closing waits for reads in flight', async (t) => {
   const disk = new VirtualFiles(random);
   const engine = engineOn(disk);
   await engine.open();
@@ -340,7 +337,7 @@ t.test('closing waits for what is being read', async (t) => {
   t.notOk(engine.hasDroppedWrites);
 });
 
-t.test('a loss found while the store was open is said by the next opening of the same process', async (t) => {
+t.test('a loss found while open is reported by the next open in the same process', async (t) => {
   const engine = engineOn(new VirtualFiles(random));
   await engine.open();
   await engine.recordDropped([7]);
@@ -353,7 +350,7 @@ t.test('a loss found while the store was open is said by the next opening of the
   await engine.close();
 });
 
-t.test('a loss is said again as long as nobody has written since it was said', async (t) => {
+t.test('a loss is reported again until the next write', async (t) => {
   const disk = new VirtualFiles(random);
   const first = engineOn(disk);
   await first.open();
@@ -400,7 +397,7 @@ t.test('the files of a newer release are refused, and left as they are', async (
   t.equal(disk.openFiles, 0);
 });
 
-t.test('a store on a disk that was full keeps nothing that could go', async (t) => {
+t.test('after a full disk, the store reclaims its garbage', async (t) => {
   const disk = new VirtualFiles(new SeededRandom(2));
   const sizes = { fileBytesMax: 4096, fileBytesMin: 4096 };
   const engine = new LogEngine({ directory: disk.directory(clock), clock, random, ...sizes });

@@ -7,7 +7,7 @@ import { Operations } from '../../../src/storage/log/operations.js';
 
 const COUNT = 20_000;
 
-t.test('an index is the same whatever was in the memory that it is written to', async (t) => {
+t.test('an index does not depend on the previous contents of its buffer', async (t) => {
   const random = new SeededRandom(7);
   const index = new KeyIndex();
   const named = ['\xff\xff', '\xff\xfe\x02n2\x00\x07'].map((name) => index.numberOf(name));
@@ -26,7 +26,7 @@ t.test('an index is the same whatever was in the memory that it is written to', 
   t.ok(Buffer.from(second.buffer, 0, second.byteLength).equals(Buffer.from(expected.buffer)));
 });
 
-t.test('operations that outgrow their memory stay as they are', async (t) => {
+t.test('operations are preserved when their buffer grows', async (t) => {
   const operations = new Operations(1);
   const other = new Operations();
   for (let i = 0; i < 7000; i++) other.add(i, i + 1, i + 2, i, i + 3);

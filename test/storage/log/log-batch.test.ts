@@ -8,7 +8,7 @@ import { fc } from '../../support/fast-check.js';
 
 const MIB = 1024 * 1024;
 
-t.test('a batch gives back what one large value has needed, and keeps what many need', async (t) => {
+t.test('a batch releases the buffer of one large value, and keeps that of many small ones', async (t) => {
   const owner = { index: { groupOf: () => 0 }, hash: { of: () => {}, a: 0, b: 0 } } as unknown as BatchOwner;
   const batch = new LogBatch(owner);
   const key = Buffer.from([0, 0, 1]);
@@ -22,7 +22,7 @@ t.test('a batch gives back what one large value has needed, and keeps what many 
   t.equal(batch.bytes, bytes);
 });
 
-t.test('a value is laid down with its sum wherever it lies, and zeros behind it', async (t) => {
+t.test('a value is written with its checksum and zero padding at any offset', async (t) => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), fc.nat(9), (value, before) => {
       const memory = new Uint8Array(before + value.length + 9).fill(0xee);

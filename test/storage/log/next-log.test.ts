@@ -46,7 +46,7 @@ function put(engine: LogEngine, i: number): Promise<void> {
 
 const logs = (path: string) => readdirSync(path).filter((name) => name.endsWith('.data'));
 
-t.test('a log that is almost full has the next one beside it, and a start finds both', async (t) => {
+t.test('the next log is prepared before the current one fills, and startup finds both', async (t) => {
   const directory = t.testdir();
   const path = join(directory, 'store');
   const engine = engineAt(path);
@@ -92,7 +92,7 @@ t.test('a loss of power costs a tail of the last log, and nothing of those befor
   t.strictSame(lost, []);
 });
 
-t.test('there is no moment at which an empty log could be taken for one that is over', async (t) => {
+t.test('a prepared empty log never appears to be finished', async (t) => {
   const directory = new VirtualFiles(new SeededRandom(1)).directory(new SystemClock());
   const state = new LogState(directory, new ManifestFiles(directory), [1, 2], new KeyHash(1, 2));
   const coming = new NextLog(state);

@@ -66,7 +66,7 @@ for (const line of REDIS) {
   t.test(`not HTTP: ${line}`, async (t) => t.strictSame(judged(bytesOf(`${line}\r\n`)), [false]));
 }
 
-t.test('long words are not looked at', async (t) => {
+t.test('long arguments are not inspected', async (t) => {
   t.strictSame(judged(bytesOf(`${'a'.repeat(60_000)}: x\r\n`)), [false]);
   t.strictSame(judged(bytesOf(`GET / ${'HTTP/1.1'.repeat(8000)}\r\n`)), [false]);
   t.strictSame(judged(bytesOf(`GET /${'a'.repeat(60_000)} HTTP/1.1\r\n`)), [true], 'a long path is');

@@ -218,7 +218,7 @@ t.test('limits hold for one reply, not for many', async (t) => {
   );
 });
 
-t.test('whether a reply has begun', async (t) => {
+t.test('the parser reports whether a reply has begun', async (t) => {
   const bytes = bytesOf('|1\r\n+a\r\n+b\r\n*2\r\n$1\r\nx\r\n#t\r\n');
   const reader = new ReplyReader();
   t.notOk(reader.isWithinReply);

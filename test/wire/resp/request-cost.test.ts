@@ -104,7 +104,7 @@ t.test('100,000 arguments, one by one and in other pieces', async (t) => {
   }
 });
 
-t.test('many middling arguments: room for the next is not made one at a time', async (t) => {
+t.test('the buffer does not grow once per argument', async (t) => {
   const bytes = multibulk(Array.from({ length: 3000 }, () => new Uint8Array(6000)));
   const { counter, parser } = countingParser();
   const copied = bytesCopied(() => pushAll(parser, bytes, 5000));
@@ -120,7 +120,7 @@ t.test('a pipeline whose every piece ends within a request', async (t) => {
   t.ok(copied <= 700 * Math.ceil(bytes.length / 16_000), `${copied} bytes copied: only what is cut`);
 });
 
-t.test('what comes while paused, and is then taken one request at a time', async (t) => {
+t.test('input buffered during a pause is cheap to consume one request at a time', async (t) => {
   const bytes = concat(Array.from({ length: 40_000 }, () => GET));
   const { counter, parser } = countingParser((calls) => calls % 2 === 0);
   let lines = 0;
@@ -135,7 +135,7 @@ t.test('what comes while paused, and is then taken one request at a time', async
   t.ok(copied <= 4 * bytes.length, `${copied} bytes copied for ${bytes.length}`);
 });
 
-t.test('what comes while paused in the middle of a last argument', async (t) => {
+t.test('input during a pause within the last argument is cheap to buffer', async (t) => {
   const { counter, parser } = countingParser();
   parser.push(GET.subarray(0, -3));
   parser.pause();
@@ -146,7 +146,7 @@ t.test('what comes while paused in the middle of a last argument', async (t) => 
   t.ok(copied <= 4 * rest.length, `${copied} bytes copied for ${rest.length}`);
 });
 
-t.test('pushing and taking in turn while something is always kept', async (t) => {
+t.test('alternating pushes and reads stay cheap with a permanent backlog', async (t) => {
   const { counter, parser } = countingParser((calls) => calls % 2 === 0);
   const piece = concat([GET, GET]);
   const copied = bytesCopied(() => {
@@ -180,7 +180,7 @@ t.test('a line that comes byte by byte is searched once', async (t) => {
   t.ok(looks() < 15 * line.length, `${looks()} looks at ${line.length} bytes`);
 });
 
-t.test('a count is no reason to take memory', async (t) => {
+t.test('a declared count allocates no memory', async (t) => {
   const before = process.memoryUsage().arrayBuffers;
   const parsers = Array.from({ length: 100 }, () => {
     const { parser } = countingParser();
@@ -193,7 +193,7 @@ t.test('a count is no reason to take memory', async (t) => {
   t.ok(taken < 100 * 4096, `${taken} bytes for 100 connections`);
 });
 
-t.test('after a large request its memory is let go, windows included', async (t) => {
+t.test('the memory of a large request is released, windows included', async (t) => {
   const large = multibulk(Array.from({ length: 200_000 }, () => bytesOf('abcdefgh')));
   collectGarbage();
   const before = process.memoryUsage().arrayBuffers;

@@ -87,7 +87,7 @@ function small(stream: Uint8Array): unknown {
   return { requests: whole.requests.length, errors: whole.errors };
 }
 
-t.test('what is over a limit is skipped, and the next request is read', async (t) => {
+t.test('a request over a limit is skipped, and the next is read', async (t) => {
   const ping = multibulk([bytesOf('PING')]);
   const sized = (...sizes: number[]) => multibulk(sizes.map((size) => new Uint8Array(size).fill(0x2a)));
   for (const [stream, problem] of [
@@ -140,7 +140,7 @@ t.test('an inline request counts as a request too', async (t) => {
   t.strictSame(parse(bytesOf('PINGabcd\n'), [], limits).errors, ['Protocol error: too big request']);
 });
 
-t.test('of a request over the limit nothing is kept', async (t) => {
+t.test('a request over the limit is not buffered', async (t) => {
   const log = new RequestLog();
   const parser = new RequestParser(log, REQUEST_LIMITS);
   parser.push(bytesOf('*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$500000000\r\n'));
@@ -148,7 +148,7 @@ t.test('of a request over the limit nothing is kept', async (t) => {
   t.strictSame([parser.pendingBytes, parser.hasPartialRequest, log.calls], [0, true, 0]);
 });
 
-t.test('after an error nothing is kept, and nothing comes', async (t) => {
+t.test('after an error, nothing is buffered or delivered', async (t) => {
   const log = new RequestLog();
   const parser = new RequestParser(log, REQUEST_LIMITS);
   parser.push(bytesOf('*1\r\n$4\r\nPI'));

@@ -154,7 +154,7 @@ t.test('inline or not', async (t) => {
   t.strictSame(kinds, [false, true, false, true, false]);
 });
 
-t.test('the arguments let go of the bytes after the call', async (t) => {
+t.test('the arguments release their buffer after the handler returns', async (t) => {
   let kept: RequestArguments | undefined;
   const parser = parserThat((args) => {
     kept = args;
@@ -201,7 +201,7 @@ t.test('pendingBytes tells how much of a request has come', async (t) => {
   t.equal(log.requests.length, 3);
 });
 
-t.test('pushing from within the handler is our own bug', async (t) => {
+t.test('pushing from within the handler fails an assertion', async (t) => {
   const parser = parserThat((args) => {
     t.strictSame(argumentsOf(args), ['GET', 'key']);
     t.throws(() => parser.push(GET), /assertion failed/);

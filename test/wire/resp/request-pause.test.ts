@@ -146,7 +146,7 @@ t.test('resumed from within the handler, it goes on by itself', async (t) => {
   }
 });
 
-t.test('resumed from within the handler while it runs out of what was kept', async (t) => {
+t.test('the handler can resume while buffered requests are delivered', async (t) => {
   const log = new RequestLog();
   const parser = new RequestParser(log, REQUEST_LIMITS);
   parser.pause();
@@ -185,7 +185,7 @@ t.test(
   },
 );
 
-t.test('stopped while it hands out what was kept', async (t) => {
+t.test('a stop ends the delivery of buffered requests', async (t) => {
   const log = new RequestLog();
   const parser = new RequestParser(log, REQUEST_LIMITS);
   parser.pause();

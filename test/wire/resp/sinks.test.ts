@@ -84,7 +84,7 @@ t.test('any reservations leave as they were written, in whatever writes', async 
   );
 });
 
-t.test('much does not wait for the end of the turn', async (t) => {
+t.test('over 256 KiB is written before the end of the turn', async (t) => {
   const { connection, outbox } = recordingOutbox();
   put(outbox, 256 * 1024, 1);
   t.equal(connection.writes.length, 0);

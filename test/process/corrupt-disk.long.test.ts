@@ -1,6 +1,6 @@
 /**
  * The disk of a node damages the newest file while the node is down. With --fsync always, and two others of which one was away
- * when the newest values were written, nobody may read an older one: the node must not vote on what it has lost. The short form has one
+ * when the newest values were written, no client may read an older one: the node must not vote on what it has lost. The short form has one
  * damage for each engine; `../storage/log/damaged-files.test.ts` has them all, without nodes.
  */
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -50,7 +50,7 @@ const ENGINES: readonly Engine[] = [
   },
 ];
 
-// Mostly they wait: a node that has lost something votes again when no request from before can be under way.
+// Mostly they wait: a node that has lost something votes again when no request from before can be in flight.
 t.jobs = 4;
 for (const engine of ENGINES)
   for (const [name, damage] of Object.entries(engine.damages).slice(0, IS_LONG ? undefined : 1))
@@ -89,7 +89,7 @@ async function write(client: KvClient, keys: readonly string[], value: string): 
   for (const key of keys) await client.set(key, value.padEnd(400, '.'));
 }
 
-/** What each key reads as; `refused` when nobody can say it. */
+/** What each key reads as; `refused` when the read fails. */
 function outcomes(client: KvClient): Promise<(string | null)[]> {
   return Promise.all(
     KEYS.map((key) =>

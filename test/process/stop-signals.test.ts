@@ -1,4 +1,4 @@
-/** Wishes to stop that come before anybody seems to listen, or by way of others. */
+/** Stop signals that arrive during startup, or through a parent process. */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
@@ -10,7 +10,7 @@ import { until } from './program.js';
 
 const KVD = fileURLToPath(new URL('../../cli/kvd.js', import.meta.url));
 
-t.test('SIGTERM counts from the first line on: PID 1 gets none that it does not listen for', async (t) => {
+t.test('the SIGTERM handler is installed first, because PID 1 ignores unhandled signals', async (t) => {
   // Asks this very process to stop as soon as it listens.
   const program = `process.on('newListener', (name) => {
     if (name === 'SIGTERM') setImmediate(() => process.kill(process.pid, 'SIGTERM'));
@@ -43,8 +43,8 @@ t.test('a node that npm has started ends with npm, however that ends', async (t)
   }
 });
 
-t.test('a node whose log nobody reads ends all the same', async (t) => {
-  // It stands still, and what could be written to it is written.
+t.test('a node stops even if its log is not read', async (t) => {
+  // It stalls, and what could be written to it is written.
   const reader = spawn(process.execPath, ['-e', 'setInterval(() => {}, 1000)'], {
     stdio: ['pipe', 'ignore', 'ignore'],
   });
