@@ -12,7 +12,6 @@ import type {
 } from '../src/client/index.js';
 import type { StoreLimits } from '../src/client/store-limits.js';
 import type { Collection, ValueType } from '../src/collections/collection.js';
-import type { StatusMap } from '../src/monitoring/status-fields.js';
 import type { Version } from '../src/version/version.js';
 import type { Body } from '../src/wire/body.js';
 import type { Access } from './access.js';
@@ -113,8 +112,6 @@ export interface RepairSummary {
   readonly problems: readonly string[];
 }
 
-export type { StatusMap };
-
 export interface CliClient {
   getEntry(key: Uint8Array, options?: RequestOptions): Promise<Entry | null>;
   getAny(key: Uint8Array, options?: RequestOptions): Promise<AnyEntry | null>;
@@ -153,8 +150,8 @@ export interface CliClient {
   scan(options?: ScanOptions): AsyncIterable<ScanEntry>;
   watch(target: Uint8Array | { prefix: Uint8Array }, options?: WatchOptions): AsyncIterable<WatchEvent>;
   ring(): RingInfo | Promise<RingInfo>;
-  /** The status of the node with this name or address; by default, of any node. */
-  status(node?: string, options?: RequestOptions): Promise<StatusMap>;
+  /** The status of the node with this name or address; by default, of any node. Pass it to `readStatus`. */
+  status(node?: string, options?: RequestOptions): Promise<unknown>;
   /** Runs anti-entropy between a node and its peers now. Has no timeout. */
   repair(node: string, options?: { slot?: number; signal?: AbortSignal }): Promise<RepairSummary>;
   /** Sets the node's log level if `level` is given, and returns the current level. */

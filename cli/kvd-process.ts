@@ -2,6 +2,7 @@
 import { readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { readStatus } from '../src/base/node-status.js';
 import type { KvClient } from '../src/client/index.js';
 import { SystemClock } from '../src/os/system-clock.js';
 import { makeNonBlocking } from '../src/os/terminal.js';
@@ -43,7 +44,9 @@ function queries(access: Access): DevQueries {
     fetchMembers: (address) =>
       withClient([address], async (client) => (await client.ring()).members.map(({ name }) => name)),
     fetchStatuses: (addresses) =>
-      withClient(addresses, (client) => Promise.all(addresses.map((address) => client.status(address)))),
+      withClient(addresses, (client) =>
+        Promise.all(addresses.map((address) => client.status(address).then(readStatus))),
+      ),
     fetchOwners: async (address, key, joining) => {
       const { targetOwners } = await import('./ring-shares.js');
       const { members, replicas } = await withClient([address], (client) => client.ring());

@@ -6,7 +6,7 @@
 import { formatDuration } from '../../src/base/duration.js';
 import { describePendingChanges } from '../../src/membership/move-progress.js';
 import { movesLine, progressLine, slotsToCopy } from '../../src/monitoring/progress-text.js';
-import { byName, listOf, type NodeReport, numberOf, text } from '../../src/monitoring/status-fields.js';
+import { byName, type NodeReport, numberOf, text } from '../../src/monitoring/status-fields.js';
 import type { ChangePlan, ClusterChange, ImaginedJoin } from '../client.js';
 import { movesOf } from '../output/moves-view.js';
 import { writeJson, writeLine } from '../output/output.js';
@@ -92,7 +92,7 @@ export async function moves(session: Session, { wait }: WaitFlags): Promise<Exit
   if (wait === true) return waitForRebalance(session, 0);
   const reports = await allReports(session);
   const now = movesOf(reports);
-  const wishes = describePendingChanges(byName(listOf(newestOf(reports).members)));
+  const wishes = describePendingChanges(byName(newestOf(reports).members ?? []));
   if (settings.json) {
     await writeJson(output, { moves: now ?? null, wishes });
     return DONE;
@@ -108,7 +108,7 @@ export async function moves(session: Session, { wait }: WaitFlags): Promise<Exit
 
 /** The members that the node given with -h considers faulty. @throws UsageError if there are none. */
 export async function deadMembers(session: Session): Promise<string[]> {
-  const members = listOf((await statusOfFirstHost(session)).members);
+  const members = (await statusOfFirstHost(session)).members ?? [];
   const dead = members.filter(({ state }) => state === 'faulty').map(({ name }) => text(name));
   if (dead.length === 0) throw new UsageError('no member is dead', { advice: 'see "kvcli members"' });
   return dead;
@@ -165,7 +165,7 @@ export async function waitForRebalance(
 
 /** Names the dead members that block the rebalance, and the two ways to unblock it. Undefined if there are none. */
 function blockedNote(reports: readonly NodeReport[]): string | undefined {
-  const names = byName(listOf(newestOf(reports).members))
+  const names = byName(newestOf(reports).members ?? [])
     .filter(({ state, leaving }) => state === 'faulty' && leaving !== 'dead')
     .map(({ name }) => text(name));
   if (names.length === 0) return undefined;

@@ -1,5 +1,6 @@
 /** `log-level`: shows or changes the log level of a running node. */
 
+import { readStatus } from '../../src/base/node-status.js';
 import { text } from '../../src/monitoring/status-fields.js';
 import { LOG_LEVELS } from '../../src/ports/log.js';
 import { writeJson, writeLine } from '../output/output.js';
@@ -18,7 +19,7 @@ export async function logLevel(
   if (options.all) return logLevelOfAll(session, level);
   const { output, settings } = session;
   const result = await queryFirstHost(session, async (client, host) => {
-    const { name } = await client.status(host, readOptions(settings, session.signal));
+    const { name } = readStatus(await client.status(host, readOptions(settings, session.signal)));
     return { node: text(name), level: await client.logLevel(host, requestOptions(session, level)) };
   });
   if (settings.json) await writeJson(output, result);

@@ -1,7 +1,7 @@
 /** `members [--watch]`: prints the members as one node sees them, once or until Ctrl-C. */
 
-import { byName, listOf, text } from '../../src/monitoring/status-fields.js';
-import type { StatusMap } from '../client.js';
+import { type ReportedMember, type ReportedStatus, readStatus } from '../../src/base/node-status.js';
+import { byName, text } from '../../src/monitoring/status-fields.js';
 import { renderMembers } from '../output/members-view.js';
 import { type Output, writeJson, writeLine } from '../output/output.js';
 import { Repaint } from '../output/repaint.js';
@@ -15,7 +15,7 @@ const RESPONSE_TIMEOUT_MS = 1000;
 export async function members(session: Session, watchMs: number | undefined): Promise<ExitCode> {
   const { output, settings } = session;
   if (watchMs !== undefined) return new MembersWatch(session, watchMs).run();
-  const list = listOf((await statusOfFirstHost(session)).members);
+  const list = (await statusOfFirstHost(session)).members ?? [];
   if (settings.json) for (const member of list) await writeJson(output, member);
   else await output.write(renderMembers(list, styleOf(output)));
   return DONE;
@@ -60,14 +60,14 @@ class MembersWatch {
   }
 
   /** The status of the first node that responds, or undefined if none does. */
-  async #fetchStatus(): Promise<StatusMap | undefined> {
+  async #fetchStatus(): Promise<ReportedStatus | undefined> {
     const { signal, settings } = this.#session;
     const client = await this.#session.client();
     const options = { timeoutMs: settings.timeoutMs ?? RESPONSE_TIMEOUT_MS, signal };
     let refusal: unknown;
     for (const address of this.#addresses) {
       try {
-        const status = await client.status(address, options);
+        const status = readStatus(await client.status(address, options));
         this.#onResponse(address, status);
         return status;
       } catch (error) {
@@ -82,7 +82,7 @@ class MembersWatch {
     return undefined;
   }
 
-  #onResponse(address: string, status: StatusMap): void {
+  #onResponse(address: string, status: ReportedStatus): void {
     if (this.#currentAddress !== '' && this.#currentAddress !== address) this.#note(`switched to ${address}`);
     this.#currentAddress = address;
     this.#isDisconnected = false;
@@ -97,16 +97,16 @@ class MembersWatch {
     this.#note(`no node is responding; retrying ${this.#addresses.join(', ')}`);
   }
 
-  async #show(status: StatusMap): Promise<void> {
+  async #show(status: ReportedStatus): Promise<void> {
     const { output, clock } = this.#session;
-    const list = listOf(status.members);
+    const list = status.members ?? [];
     if (this.#repaint === undefined) return this.#showChanges(status, list);
     const at = new Date(clock.wallMs()).toISOString().slice(11, 19);
     const title = `as seen by ${text(status.name)} at ${at} UTC; press Ctrl-C to exit\n`;
     await this.#repaint.show(`${output.colour.dim(title)}${renderMembers(list, styleOf(output))}`);
   }
 
-  async #showChanges(status: StatusMap, list: readonly StatusMap[]): Promise<void> {
+  async #showChanges(status: ReportedStatus, list: readonly ReportedMember[]): Promise<void> {
     const now = new Map<string, MemberState>();
     for (const member of byName(list)) {
       // A node lists itself as "self". It has just responded, so it is alive.

@@ -1,9 +1,10 @@
 /** Selects and queries the nodes for an operator command: the node given with -h, or every member. */
 import { KvError, messageOf } from '../../src/base/errors.js';
 import { reasonIn } from '../../src/base/network-errors.js';
+import { type ReportedStatus, readStatus } from '../../src/base/node-status.js';
 import { isLoginRefusal } from '../../src/client/login.js';
-import { byName, listOf, type NodeReport, text } from '../../src/monitoring/status-fields.js';
-import type { CliClient, StatusMap } from '../client.js';
+import { byName, type NodeReport, text } from '../../src/monitoring/status-fields.js';
+import type { CliClient } from '../client.js';
 import { viewError } from '../output/error-view.js';
 import { readOptions, type Session } from '../session.js';
 
@@ -50,14 +51,14 @@ export function isRefused(error: unknown): boolean {
 }
 
 /** The status of the node given with -h. */
-export function statusOfFirstHost(session: Session): Promise<StatusMap> {
+export function statusOfFirstHost(session: Session): Promise<ReportedStatus> {
   const options = readOptions(session.settings, session.signal);
-  return queryFirstHost(session, (client, host) => client.status(host, options));
+  return queryFirstHost(session, (client, host) => client.status(host, options)).then(readStatus);
 }
 
 /** The members listed in a status, in natural name order. */
-export function membersOf(status: StatusMap): NamedNode[] {
-  const members = listOf(status.members).filter(({ address }) => typeof address === 'string');
+export function membersOf(status: ReportedStatus): NamedNode[] {
+  const members = (status.members ?? []).filter(({ address }) => typeof address === 'string');
   return byName(members).map(({ name, address }) => ({ name: text(name), address: text(address) }));
 }
 
@@ -69,7 +70,7 @@ export async function reportsOf(session: Session, nodes: readonly NamedNode[]): 
   return Promise.all(
     nodes.map(async ({ name, address }) => {
       try {
-        return { name, address, status: await client.status(address, options) };
+        return { name, address, status: readStatus(await client.status(address, options)) };
       } catch (error) {
         return { name, address, problem: shortProblem(error) };
       }

@@ -3,6 +3,7 @@
  * copies may be stale, so falling back to them requires the operator's `--accept-loss`.
  */
 import { definite, KvError } from '../../src/base/errors.js';
+import { readStatus } from '../../src/base/node-status.js';
 import type { AnyEntry, CliClient, KeyOwners } from '../client.js';
 import { writeJson, writeLine } from '../output/output.js';
 import { DONE, type ExitCode, readOptions, type Session, writeOptions } from '../session.js';
@@ -56,7 +57,7 @@ async function repaired(
 async function requireAll(client: CliClient, owners: KeyOwners['owners']): Promise<void> {
   for (const { name, live } of owners) {
     if (!live) throw definite('QUORUM_UNAVAILABLE', `${name} is down and may hold the key: start it first`);
-    if ((await client.status(name)).state !== 'serving')
+    if (readStatus(await client.status(name)).state !== 'serving')
       throw definite('QUORUM_UNAVAILABLE', `${name} may hold the key but is not serving yet: wait for it`);
   }
 }

@@ -1,9 +1,10 @@
 /** `repair`: runs anti-entropy between a node and all its live peers now, and shows progress. */
 
 import { definite, KvError } from '../../src/base/errors.js';
+import { readStatus } from '../../src/base/node-status.js';
 import { repairLine } from '../../src/monitoring/progress-text.js';
-import { mapOf, numberOf, text } from '../../src/monitoring/status-fields.js';
-import type { CliClient, RepairSummary, StatusMap } from '../client.js';
+import { numberOf, text } from '../../src/monitoring/status-fields.js';
+import type { CliClient, RepairSummary } from '../client.js';
 import { writeJson, writeLine } from '../output/output.js';
 import { type Steps, startSteps } from '../output/progress.js';
 import { repairReport } from '../output/repair-text.js';
@@ -32,7 +33,7 @@ export async function repair(session: Session, flags: RepairFlags): Promise<Exit
 
 async function firstHostNode(session: Session): Promise<NamedNode> {
   return queryFirstHost(session, async (client, host) => {
-    const { name } = await client.status(host);
+    const { name } = readStatus(await client.status(host));
     return { name: text(name), address: host };
   });
 }
@@ -85,10 +86,8 @@ async function watchProgress(
   for (;;) {
     await pause(clock, POLL_MS, ended);
     if (ended.aborted) return;
-    const status: StatusMap = await client
-      .status(node.address, { timeoutMs: 1000, signal: ended })
-      .catch(() => ({}));
-    const now = mapOf(mapOf(status.antiEntropy).repair);
+    const status = await client.status(node.address, { timeoutMs: 1000, signal: ended }).catch(() => ({}));
+    const now = readStatus(status).antiEntropy?.repair ?? {};
     if (ended.aborted || now.comparisons === undefined) continue;
     steps.update(numberOf(now.done), numberOf(now.comparisons), repairLine(now));
   }

@@ -1,6 +1,6 @@
 /** `top`: shows each member's request rates and resource use. Refreshes on a terminal; otherwise prints once. */
 
-import { byName, isNumber, mapOf, type NodeReport, numberOf } from '../../src/monitoring/status-fields.js';
+import { byName, isNumber, type NodeReport, numberOf } from '../../src/monitoring/status-fields.js';
 import { writeJson } from '../output/output.js';
 import { Repaint } from '../output/repaint.js';
 import { type MemberRates, renderTop } from '../output/top-view.js';
@@ -50,8 +50,8 @@ function stateOf({ status }: NodeReport): unknown {
 
 function sampleOf({ name, status }: NodeReport, atMs: number): [string, Sample][] {
   if (status === undefined) return [];
-  const { reads, writes, failures } = mapOf(status.requests);
-  const { userUs, systemUs } = mapOf(status.cpu);
+  const { reads, writes, failures } = status.requests ?? {};
+  const { userUs, systemUs } = status.cpu ?? {};
   const counters = {
     reads: numberOf(reads),
     writes: numberOf(writes),

@@ -3,14 +3,14 @@
  * before it says that they serve, and suggests killing one.
  */
 
+import type { ReportedStatus } from '../../src/base/node-status.js';
 import { isServing, replicationProblems } from '../../src/monitoring/cluster-health.js';
-import { listOf, text } from '../../src/monitoring/status-fields.js';
+import { text } from '../../src/monitoring/status-fields.js';
 import type { Clock } from '../../src/ports/clock.js';
-import type { StatusMap } from '../client.js';
 import { pause } from '../session.js';
 
 /** Fetches the statuses of the nodes at these addresses. */
-export type FetchStatuses = (addresses: readonly string[]) => Promise<readonly StatusMap[]>;
+export type FetchStatuses = (addresses: readonly string[]) => Promise<readonly ReportedStatus[]>;
 
 /** A new cluster needs about a second. The limit avoids waiting for a large or paused rebalance. */
 const WAIT_MS_MAX = 10_000;
@@ -38,10 +38,10 @@ export async function awaitLinks(
   }
 }
 
-function missingLinks(statuses: readonly StatusMap[]): string[] {
+function missingLinks(statuses: readonly ReportedStatus[]): string[] {
   const members = statuses.filter(({ state }) => state !== 'removed' && state !== 'disowned');
   return members.flatMap((status) => {
-    const missing = listOf(status.members)
+    const missing = (status.members ?? [])
       .filter(({ name, state }) => UNLINKED.includes(text(state)) && statusOf(members, name))
       .map(({ name }) => text(name));
     return missing.length === 0 ? [] : [`${text(status.name)} cannot reach ${missing.join(', ')}`];
@@ -49,14 +49,14 @@ function missingLinks(statuses: readonly StatusMap[]): string[] {
 }
 
 /** Clients route by the configured addresses, which follow a change of ports only after a moment. */
-function staleAddresses(statuses: readonly StatusMap[]): string[] {
+function staleAddresses(statuses: readonly ReportedStatus[]): string[] {
   const stale = statuses
-    .flatMap((status) => listOf(status.members))
+    .flatMap((status) => status.members ?? [])
     .filter(({ name, address }) => (statusOf(statuses, name)?.address ?? address) !== address);
   return [...new Set(stale.map(({ name }) => `the configuration has an old address of ${text(name)}`))];
 }
 
-function statusOf(statuses: readonly StatusMap[], name: unknown): StatusMap | undefined {
+function statusOf(statuses: readonly ReportedStatus[], name: unknown): ReportedStatus | undefined {
   return statuses.find((status) => status.name === name);
 }
 

@@ -3,10 +3,10 @@
  * `bootstrapExpect`, which form a new cluster without rebalancing, reopen a stored one at new addresses, and add nodes.
  */
 import { setTimeout as delay } from 'node:timers/promises';
+import type { ReportedStatus } from '../../src/base/node-status.js';
 import { isServing, replicationProblems } from '../../src/monitoring/cluster-health.js';
-import { listOf, text } from '../../src/monitoring/status-fields.js';
+import { text } from '../../src/monitoring/status-fields.js';
 import type { ServerOptions } from '../../src/options/table.js';
-import type { StatusMap } from '../client.js';
 import { hasFiles } from './data-directory.js';
 import { handleOf } from './handle.js';
 import { type LaunchedNode, launchNode } from './node.js';
@@ -61,7 +61,7 @@ async function awaitHealth(launched: readonly LaunchedNode[], startup: Startup):
   }
 }
 
-function problemsOf(statuses: readonly StatusMap[]): string[] {
+function problemsOf(statuses: readonly ReportedStatus[]): string[] {
   const idle = statuses.filter((status) => !isServing(status));
   if (idle.length > 0) return idle.map(({ name, state }) => `${text(name)}: ${text(state)}`);
   const unseen = statuses.filter((node) => !statuses.every((observer) => sees(observer, node)));
@@ -72,8 +72,8 @@ function problemsOf(statuses: readonly StatusMap[]): string[] {
 }
 
 /** Clients route by the addresses in the configuration, which are stale at first in a reopened cluster. */
-function sees(observer: StatusMap, node: StatusMap): boolean {
-  const member = listOf(observer.members).find(({ name }) => name === node.name);
+function sees(observer: ReportedStatus, node: ReportedStatus): boolean {
+  const member = (observer.members ?? []).find(({ name }) => name === node.name);
   return (member?.state === 'alive' || member?.state === 'self') && member.address === node.address;
 }
 

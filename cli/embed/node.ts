@@ -1,8 +1,8 @@
 /** Starts one embedded node, alone or as part of a cluster. */
 
+import type { ReportedStatus } from '../../src/base/node-status.js';
 import type { ServerOptions } from '../../src/options/table.js';
 import { serveEmbedded } from '../../src/server/index.js';
-import type { StatusMap } from '../client.js';
 import { CONSOLE_FOLDER } from '../console-folder.js';
 import { DataDirectory } from './data-directory.js';
 import { handleOf } from './handle.js';
@@ -11,7 +11,7 @@ import type { EmbeddedNode } from './types.js';
 
 export interface LaunchedNode {
   readonly node: EmbeddedNode;
-  status(): StatusMap;
+  status(): ReportedStatus;
 }
 
 export interface LaunchOptions {

@@ -1,13 +1,13 @@
 /** Renders the member table of `kvcli members`. */
 
+import type { ReportedMember } from '../../src/base/node-status.js';
 import { formatShare } from '../../src/base/quantity.js';
 import { describePendingChange } from '../../src/membership/move-progress.js';
 import { byName, duration, isNumber, text, UNKNOWN } from '../../src/monitoring/status-fields.js';
-import type { StatusMap } from '../client.js';
 import { stateCell } from './state-cell.js';
 import { renderTable, type TableStyle } from './table.js';
 
-export function renderMembers(members: readonly StatusMap[], style: TableStyle): string {
+export function renderMembers(members: readonly ReportedMember[], style: TableStyle): string {
   const columns = [
     { title: 'NAME' },
     { title: 'ADDRESS' },
@@ -38,12 +38,12 @@ export function renderMembers(members: readonly StatusMap[], style: TableStyle):
 }
 
 /** How far the member's clock is ahead of the queried node's. */
-export function clockCell({ clockOffsetMs }: StatusMap): string {
+export function clockCell({ clockOffsetMs }: ReportedMember): string {
   return isNumber(clockOffsetMs) ? `${signed(Math.round(clockOffsetMs))} ms` : UNKNOWN;
 }
 
 /** The member's fraction of all replicas. */
-export function shareCell({ share }: StatusMap): string {
+export function shareCell({ share }: ReportedMember): string {
   return isNumber(share) ? formatShare(share) : UNKNOWN;
 }
 

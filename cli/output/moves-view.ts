@@ -1,10 +1,8 @@
 /** Derives the progress of a rebalance from the nodes' statuses. */
 import { type MoveProgress, moveProgress } from '../../src/membership/move-progress.js';
-import { isMap, type NodeReport } from '../../src/monitoring/status-fields.js';
+import type { NodeReport } from '../../src/monitoring/status-fields.js';
 
 /** Undefined if no node reports a rebalance. */
 export function movesOf(reports: readonly NodeReport[]): MoveProgress | undefined {
-  return moveProgress(
-    reports.map(({ name, status = {} }) => ({ name, move: isMap(status.move) ? status.move : undefined })),
-  );
+  return moveProgress(reports.map(({ name, status = {} }) => ({ name, move: status.move })));
 }

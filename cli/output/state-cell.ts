@@ -2,7 +2,7 @@
 import { text } from '../../src/monitoring/status-fields.js';
 import type { Colour } from './colour.js';
 
-export function stateCell(state: unknown, colour: Colour): string {
+export function stateCell(state: string | undefined, colour: Colour): string {
   const name = text(state);
   if (name === 'serving' || name === 'alive' || name === 'self') return colour.green(name);
   const isTransient = name === 'joining' || name === 'syncing' || name === 'suspect';

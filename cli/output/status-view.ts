@@ -4,6 +4,7 @@
  */
 
 import { formatDuration } from '../../src/base/duration.js';
+import type { ReportedMember, ReportedPart, ReportedStatus } from '../../src/base/node-status.js';
 import { formatCount, formatShare, plural } from '../../src/base/quantity.js';
 import { describePendingChange } from '../../src/membership/move-progress.js';
 import { memoryUse } from '../../src/monitoring/memory-status.js';
@@ -14,15 +15,12 @@ import {
   count,
   duration,
   isNumber,
-  listOf,
-  mapOf,
   type NodeReport,
   numberOf,
   text,
   UNKNOWN,
 } from '../../src/monitoring/status-fields.js';
 import { warningLines } from '../../src/monitoring/status-warnings.js';
-import type { StatusMap } from '../client.js';
 import type { Colour } from './colour.js';
 import { clockCell, shareCell } from './members-view.js';
 import { movesOf } from './moves-view.js';
@@ -30,7 +28,7 @@ import { stateCell } from './state-cell.js';
 import { renderFacts, renderTable, type TableStyle } from './table.js';
 
 export interface StatusView {
-  readonly status: StatusMap;
+  readonly status: ReportedStatus;
   /** The statuses of the other members. */
   readonly others: readonly NodeReport[];
   /** Unix time in milliseconds. */
@@ -44,7 +42,7 @@ export function renderStatus(view: StatusView, { colour, width }: TableStyle): s
   const queried = { name: text(status.name), address: text(status.address), status };
   const warnings = warningLines([queried, ...others]).map((line) => `${colour.yellow('!')} ${line}\n`);
   const title = `${colour.bold(queried.name)} at ${queried.address} is ${stateCell(status.state, colour)}\n`;
-  const members = listOf(status.members);
+  const members = status.members ?? [];
   const style = verbose || width === undefined ? { colour } : { colour, width };
   const table = members.length === 0 ? '' : `\n${memberTable(members, [queried, ...others], style)}`;
   return `${title}${warnings.join('')}${renderFacts(factsOf(view), colour)}${table}`;
@@ -67,7 +65,7 @@ export function renderStatusTable(nodes: readonly NodeReport[], style: TableStyl
   ] as const;
   const rows = byName(nodes).map(({ name, address, status }) => {
     if (status === undefined) return [name, address, colour.red('no answer'), ...Array(7).fill(UNKNOWN)];
-    const requests = mapOf(status.requests);
+    const requests = status.requests ?? {};
     return [
       name,
       address,
@@ -77,8 +75,8 @@ export function renderStatusTable(nodes: readonly NodeReport[], style: TableStyl
       count(requests.writes),
       count(requests.readRepairs),
       count(requests.failures),
-      count(mapOf(status.connections).clients),
-      memoryUse(mapOf(status.memory)),
+      count(status.connections?.clients),
+      memoryUse(status.memory),
     ];
   });
   return renderTable(columns, rows, style);
@@ -86,7 +84,7 @@ export function renderStatusTable(nodes: readonly NodeReport[], style: TableStyl
 
 /** STATE, SINCE, INC, CLOCK and SHARE come from the queried node. ITSELF, HINTS and IN SYNC come from each member. */
 function memberTable(
-  members: readonly StatusMap[],
+  members: readonly ReportedMember[],
   reports: readonly NodeReport[],
   style: TableStyle,
 ): string {
@@ -125,14 +123,14 @@ function ownCells(report: NodeReport | undefined, colour: Colour): string[] {
   if (report === undefined) return [UNKNOWN, UNKNOWN, UNKNOWN];
   const { status } = report;
   if (status === undefined) return [colour.red('no answer'), UNKNOWN, UNKNOWN];
-  return [stateCell(status.state, colour), count(mapOf(status.hints).hints), inSyncCell(status)];
+  return [stateCell(status.state, colour), count(status.hints?.hints), inSyncCell(status)];
 }
 
 /** The fraction of a node's slots that it knows to be in sync with its peers. */
-function inSyncCell(status: StatusMap): string {
-  const { replicated, inSync } = mapOf(mapOf(status.antiEntropy).slots);
+function inSyncCell(status: ReportedStatus): string {
+  const { replicated, inSync } = status.antiEntropy?.slots ?? {};
   if (!isNumber(replicated) || !isNumber(inSync) || replicated === 0) return UNKNOWN;
-  const synced = Math.min(inSync, replicated - numberOf(mapOf(status.sync).slotsLeft));
+  const synced = Math.min(inSync, replicated - numberOf(status.sync?.slotsLeft));
   // Round down, so that 100 % means every slot.
   return formatShare(Math.floor((Math.max(0, synced) / replicated) * 1000) / 1000);
 }
@@ -148,35 +146,35 @@ function factsOf(view: StatusView): Fact[] {
   const { status, verbose } = view;
   if (status.state === 'joining' && !verbose) return [upFact(status)];
   const quorums = `${quorum(status.readQuorum)} to read, ${quorum(status.writeQuorum)} to write`;
-  const members = plural(listOf(status.members).length, 'member');
+  const members = plural((status.members ?? []).length, 'member');
   return [
     ['cluster', `${text(status.clusterId)}, epoch ${text(status.epoch)}, ${members}`],
     ['replicas', `${count(status.effectiveReplicas ?? status.replicas)}; ${quorums}`],
-    ...levelFacts(mapOf(status.featureLevel)),
+    ...levelFacts(status.featureLevel),
     upFact(status),
-    ...tlsFacts(mapOf(status.tls)),
+    ...tlsFacts(status.tls),
     ...repairFacts(view),
     ...(verbose ? loadFacts(status) : []),
-    ...memoryFacts(mapOf(status.memory), verbose),
+    ...memoryFacts(status.memory ?? {}, verbose),
   ];
 }
 
-function memoryFacts(memory: StatusMap, verbose: boolean): Fact[] {
+function memoryFacts(memory: ReportedPart<'memory'>, verbose: boolean): Fact[] {
   if (numberOf(memory.limitBytes) === 0) return verbose ? [['memory', memoryUse(memory)]] : [];
   return [['memory', `${memoryUse(memory)}, with a cache of up to ${bytes(memory.cacheLimitBytes)}`]];
 }
 
 /** Nothing for a node that predates feature levels. */
-function levelFacts({ current, supported, heldBackBy }: StatusMap): Fact[] {
+function levelFacts({ current, supported, heldBackBy }: ReportedPart<'featureLevel'> = {}): Fact[] {
   if (!isNumber(current)) return [];
-  const blockers = byName(listOf(heldBackBy)).map(
+  const blockers = byName(heldBackBy ?? []).map(
     ({ name, reason }) => `${text(name)} (${BLOCKER_REASONS.get(reason) ?? text(reason)})`,
   );
   const blocked = blockers.length === 0 ? '' : `; held back by ${blockers.join(', ')}`;
   return [['features', `level ${current} of ${text(supported)}${blocked}`]];
 }
 
-function upFact(status: StatusMap): Fact {
+function upFact(status: ReportedStatus): Fact {
   return ['up', `${duration(status.uptimeMs)}, version ${text(status.software)}`];
 }
 
@@ -185,24 +183,27 @@ function repairFacts({ status, others, nowMs, verbose }: StatusView): Fact[] {
   const facts: Fact[] = [];
   const moves = movesOf([{ name: '', address: '', status }, ...others]);
   if (moves !== undefined) facts.push(['moves', movesLine(moves)]);
-  const { slots, lastRound, repair } = mapOf(status.antiEntropy);
+  const { slots, lastRound, repair } = status.antiEntropy ?? {};
   // During recovery the Merkle tree comparison is meaningless. Recovery progress appears among the warnings.
   if (slots !== undefined && status.sync === undefined)
-    facts.push(['slots', slotsLine(mapOf(slots), listOf(status.members))]);
-  const round = mapOf(lastRound);
+    facts.push(['slots', slotsLine(slots, status.members ?? [])]);
+  const round = lastRound ?? {};
   if (round.peer !== undefined) facts.push(['compared', roundLine(round, nowMs)]);
   else if (verbose) facts.push(['compared', 'with no peer yet']);
-  if (repair !== undefined && repair !== null) facts.push(['repair', repairLine(mapOf(repair))]);
-  const hints = hintsLine(mapOf(status.hints));
+  if (repair !== undefined && repair !== null) facts.push(['repair', repairLine(repair)]);
+  const hints = hintsLine(status.hints);
   if (hints !== '' || verbose) facts.push(['hints', hints === '' ? 'none' : hints]);
-  const tombstones = mapOf(status.tombstones);
+  const tombstones = status.tombstones ?? {};
   if (verbose || text(tombstones.waitsFor) !== UNKNOWN)
     facts.push(['tombstones', tombstonesLine(tombstones)]);
   if (verbose) facts.push(['health', `${text(status.health)} (1 is best)`]);
   return facts;
 }
 
-function slotsLine(slots: StatusMap, members: readonly StatusMap[]): string {
+function slotsLine(
+  slots: NonNullable<ReportedPart<'antiEntropy'>['slots']>,
+  members: readonly ReportedMember[],
+): string {
   const { replicated, inSync, divergent, unbuilt } = slots;
   const kept = `${count(replicated)} on this node`;
   const areAllAlive = members.every(({ state }) => state === 'alive' || state === 'self');
@@ -213,7 +214,7 @@ function slotsLine(slots: StatusMap, members: readonly StatusMap[]): string {
   return parts.join(', ');
 }
 
-function roundLine(round: StatusMap, nowMs: number): string {
+function roundLine(round: NonNullable<ReportedPart<'antiEntropy'>['lastRound']>, nowMs: number): string {
   const ago = isNumber(round.at) ? ` ${formatDuration(Math.max(0, nowMs - round.at))} ago` : '';
   const moved = numberOf(round.keysFetched) + numberOf(round.keysSent);
   const result =
@@ -223,8 +224,8 @@ function roundLine(round: StatusMap, nowMs: number): string {
   return `with ${text(round.peer)}${ago}, ${plural(numberOf(round.slots), 'slot')}: ${result}`;
 }
 
-function hintsLine({ targets }: StatusMap): string {
-  return listOf(targets)
+function hintsLine({ targets = [] }: ReportedPart<'hints'> = {}): string {
+  return targets
     .filter(({ hints, unsyncedSlots }) => numberOf(hints) > 0 || numberOf(unsyncedSlots) > 0)
     .map(({ target, hints, draining, unsyncedSlots }) => {
       const overflowed = numberOf(unsyncedSlots);
@@ -236,17 +237,14 @@ function hintsLine({ targets }: StatusMap): string {
     .join('; ');
 }
 
-function tombstonesLine({ waiting, collected, expired, waitsFor }: StatusMap): string {
+function tombstonesLine({ waiting, collected, expired, waitsFor }: ReportedPart<'tombstones'>): string {
   const waits = text(waitsFor) === UNKNOWN ? '' : `, waiting for ${text(waitsFor)}`;
   return `${count(waiting)} kept${waits}; ${count(collected)} collected, ${count(expired)} keys expired`;
 }
 
-function loadFacts(status: StatusMap): Fact[] {
-  const storage = mapOf(status.storage);
-  const requests = mapOf(status.requests);
-  const connections = mapOf(status.connections);
-  const cpu = mapOf(status.cpu);
-  const totals = mapOf(mapOf(status.antiEntropy).totals);
+function loadFacts(status: ReportedStatus): Fact[] {
+  const { storage = {}, requests = {}, connections = {}, cpu = {} } = status;
+  const totals = status.antiEntropy?.totals ?? {};
   return [
     [
       'rounds',
@@ -270,14 +268,14 @@ function loadFacts(status: StatusMap): Fact[] {
   ];
 }
 
-function tlsFacts({ mode, clientAuth, expiresAtMs }: StatusMap): Fact[] {
+function tlsFacts({ mode, clientAuth, expiresAtMs }: ReportedPart<'tls'> = {}): Fact[] {
   if (!isNumber(expiresAtMs)) return [];
   const clients = clientAuth === true ? ', with client certificates' : '';
   return [['tls', `${text(mode)}${clients}; certificate valid until ${new Date(expiresAtMs).toISOString()}`]];
 }
 
 /** Only some storage engines report disk usage. */
-function diskFacts(storage: StatusMap): Fact[] {
+function diskFacts(storage: ReportedPart<'storage'>): Fact[] {
   const { diskBytes, liveBytes, entries, indexBytes, merges, isMerging } = storage;
   if (!isNumber(diskBytes) || !isNumber(liveBytes)) return [];
   const live = diskBytes === 0 ? 100 : Math.round((liveBytes / diskBytes) * 100);
@@ -288,10 +286,10 @@ function diskFacts(storage: StatusMap): Fact[] {
   ];
 }
 
-function quorum(value: unknown): string {
+function quorum(value: number | undefined): string {
   return value === 0 ? 'a majority' : count(value);
 }
 
-function cpuTime(microseconds: unknown): string {
+function cpuTime(microseconds: number | undefined): string {
   return isNumber(microseconds) ? formatDuration(microseconds / 1000) : UNKNOWN;
 }

@@ -1,6 +1,6 @@
 /** Renders `kvcli top`: one line per member, and a total. */
 import { formatCount } from '../../src/base/quantity.js';
-import { bytes, count, mapOf, type NodeReport, UNKNOWN } from '../../src/monitoring/status-fields.js';
+import { bytes, count, type NodeReport, UNKNOWN } from '../../src/monitoring/status-fields.js';
 import type { Output } from './output.js';
 import { stateCell } from './state-cell.js';
 import { renderTable, styleOf } from './table.js';
@@ -34,8 +34,8 @@ export function renderTop(rows: readonly TopRow[], output: Output): string {
   const { colour } = output;
   const cells = rows.map(({ report: { name, status }, rates }) => {
     if (status === undefined) return [name, colour.red('no answer'), ...Array(6).fill(UNKNOWN)];
-    const { clients } = mapOf(status.connections);
-    const memory = bytes(mapOf(status.memory).rssBytes);
+    const { clients } = status.connections ?? {};
+    const memory = bytes(status.memory?.rssBytes);
     return [
       name,
       stateCell(status.state, colour),

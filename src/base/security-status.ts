@@ -1,4 +1,5 @@
 /** How far a node is secured, and the warnings that follow from it. A node logs them, and kvcli shows them. */
+import type { ReportedPart } from './node-status.js';
 
 /** `open`: the node has no credentials. `optional`: it has, but also accepts callers without. */
 export type AuthMode = 'open' | 'optional' | 'required';
@@ -8,8 +9,7 @@ export function authMode(credentials: readonly unknown[], isOptional: boolean): 
   return isOptional ? 'optional' : 'required';
 }
 
-/** @param security the status field of that name, which is not validated. */
-export function securityWarnings(security: Readonly<Record<string, unknown>>): string[] {
+export function securityWarnings(security: ReportedPart<'security'> = {}): string[] {
   const { peers, clients, exposed, unauthenticatedPeers, anonymousClients } = security;
   const lines: string[] = [];
   if (exposed === true && clients === 'open') {
@@ -20,7 +20,7 @@ export function securityWarnings(security: Readonly<Record<string, unknown>>): s
     );
   }
   if (peers === 'optional' || clients === 'optional') {
-    const names = Array.isArray(unauthenticatedPeers) ? unauthenticatedPeers.join(', ') : '';
+    const names = unauthenticatedPeers?.join(', ') ?? '';
     const details = [
       ...(names === '' ? [] : [`linked without the secret: ${names}`]),
       ...(Number(anonymousClients) > 0 ? [`connections without a login: ${anonymousClients}`] : []),

@@ -9,6 +9,7 @@
  * first phase is idempotent: after a crash any member starts over.
  */
 import { definite, messageOf } from '../base/errors.js';
+import type { StatusPart } from '../base/node-status.js';
 import type { Log } from '../ports/log.js';
 import { type Body, stringField } from '../wire/body.js';
 import { LEVEL_PREPARE } from '../wire/message-type.js';
@@ -102,7 +103,7 @@ export class LevelUpgrade {
   }
 
   /** For the status. `heldBackBy` is empty when this node supports no higher level. */
-  status(config: ClusterConfig): Body {
+  status(config: ClusterConfig): StatusPart<'featureLevel'> {
     const { state, support } = this.#options;
     const current = featureLevelOf(config);
     const supported = support.featureLevelMax;

@@ -1,7 +1,4 @@
-/**
- * Summarizes rebalancing for operators: cluster-wide progress from each member's `move` status, and pending changes.
- */
-import { type Body, mapField, stringField } from '../wire/body.js';
+import type { MoveStatus, ReportedMember, ReportedPart, ReportedStatus } from '../base/node-status.js';
 
 export interface MoveProgress {
   /** Parts of the current move. A change that affects several members takes several moves in sequence. */
@@ -26,23 +23,24 @@ export interface MoveProgress {
 
 export interface MoveReport {
   readonly name: string;
-  /** Undefined if the member did not reply or reports no move. */
-  readonly move: Body | undefined;
+  /** Undefined if the member did not reply; null if it reports no move. */
+  readonly move: ReportedStatus['move'];
 }
 
 const MS_PER_S = 1000;
 
 /** Undefined if no member reports a move. */
 export function moveProgress(reports: readonly MoveReport[]): MoveProgress | undefined {
-  const moving = reports.flatMap(({ name, move }) => (move === undefined ? [] : [{ name, move }]));
+  const moving = reports.flatMap(({ name, move }) => (move ? [{ name, move }] : []));
   if (moving.length === 0) return undefined;
   const moves = moving.map(({ move }) => move);
-  const sum = (field: string): number => moves.reduce((all, move) => all + (numberIn(move, field) ?? 0), 0);
+  const sum = (field: Exclude<keyof MoveStatus, 'waitsFor' | 'problem'>): number =>
+    moves.reduce((all, move) => all + (move[field] ?? 0), 0);
   const bytesLeft = bytesLeftOf(moves);
   const bytesPerSecond = sum('bytesPerSecond');
   return {
-    parts: numberIn(moves[0]!, 'parts') ?? 0,
-    partsMoved: Math.max(...moves.map((move) => numberIn(move, 'partsMoved') ?? 0)),
+    parts: moves[0]!.parts ?? 0,
+    partsMoved: Math.max(...moves.map((move) => move.partsMoved ?? 0)),
     slots: sum('slots'),
     slotsLeft: sum('slotsLeft'),
     slotsLater: sum('slotsLater'),
@@ -51,22 +49,22 @@ export function moveProgress(reports: readonly MoveReport[]): MoveProgress | und
     bytesPerSecond,
     etaMs: etaOf(moves, bytesLeft, bytesPerSecond),
     // Only the member that drives the rebalance reports this.
-    waitsFor: moves.map((move) => stringField(move, 'waitsFor') ?? '').find((text) => text !== '') ?? '',
+    waitsFor: moves.map((move) => move.waitsFor ?? '').find((text) => text !== '') ?? '',
     problems: moving.flatMap(({ name, move }) => {
-      const problem = stringField(move, 'problem') ?? '';
+      const problem = move.problem ?? '';
       return problem === '' ? [] : [`${name}: ${problem}`];
     }),
   };
 }
 
 /** A member that has copied nothing has no estimate of its own, so the other members' average slot size is used. */
-function bytesLeftOf(moves: readonly Body[]): number | null {
+function bytesLeftOf(moves: readonly ReportedPart<'move'>[]): number | null {
   let known = { slots: 0, bytes: 0 };
   let unknown = 0;
   for (const move of moves) {
-    const slots = (numberIn(move, 'slotsLeft') ?? 0) + (numberIn(move, 'slotsLater') ?? 0);
-    const bytes = numberIn(move, 'bytesLeft');
-    if (bytes === undefined) unknown += slots;
+    const slots = (move.slotsLeft ?? 0) + (move.slotsLater ?? 0);
+    const bytes = move.bytesLeft;
+    if (typeof bytes !== 'number') unknown += slots;
     else if (bytes > 0) known = { slots: known.slots + slots, bytes: known.bytes + bytes };
   }
   if (unknown === 0) return known.bytes;
@@ -77,18 +75,22 @@ function bytesLeftOf(moves: readonly Body[]): number | null {
  * The slowest member's estimate, or the total bytes at the total rate if that is longer, since other members may copy
  * later.
  */
-function etaOf(moves: readonly Body[], bytesLeft: number | null, bytesPerSecond: number): number | null {
+function etaOf(
+  moves: readonly ReportedPart<'move'>[],
+  bytesLeft: number | null,
+  bytesPerSecond: number,
+): number | null {
   if (bytesLeft === null || (bytesLeft > 0 && bytesPerSecond === 0)) return null;
   const totalMs = bytesLeft === 0 ? 0 : Math.round((MS_PER_S * bytesLeft) / bytesPerSecond);
-  return Math.max(totalMs, ...moves.map((move) => numberIn(move, 'etaMs') ?? 0));
+  return Math.max(totalMs, ...moves.map((move) => move.etaMs ?? 0));
 }
 
 /** Describes a member's pending change, such as `is leaving` or `weight 2`. Empty if there is none. */
-export function describePendingChange(member: Body): string {
+export function describePendingChange(member: ReportedMember): string {
   const { leaving, weight, zone } = member;
   if (leaving === 'dead') return 'is being removed';
   if (leaving !== undefined) return 'is leaving';
-  const target = mapField(member, 'goal');
+  const target = member.goal;
   if (target === undefined) return '';
   const isNew = weight === 0 && target.weight !== 0;
   const changes = [
@@ -99,14 +101,9 @@ export function describePendingChange(member: Body): string {
 }
 
 /** One line for each member with a pending change, such as `n2 is leaving`. */
-export function describePendingChanges(members: readonly Body[]): string[] {
+export function describePendingChanges(members: readonly ReportedMember[]): string[] {
   return members.flatMap((member) => {
     const description = describePendingChange(member);
     return description === '' ? [] : [`${member.name} ${description}`];
   });
-}
-
-function numberIn(body: Body, name: string): number | undefined {
-  const value = body[name];
-  return typeof value === 'number' && Number.isFinite(value) ? value : undefined;
 }

@@ -4,9 +4,9 @@
  * also works with older nodes.
  */
 
+import type { ReportedMember, ReportedStatus } from '../base/node-status.js';
 import { plural } from '../base/quantity.js';
-import type { StatusMap } from './status-fields.js';
-import { isNumber, listOf, mapOf, type NodeReport, numberOf, text } from './status-fields.js';
+import { isNumber, type NodeReport, numberOf, text } from './status-fields.js';
 
 export interface Health {
   readonly isHealthy: boolean;
@@ -45,7 +45,7 @@ export function healthLine({ serving, missing, states, replication }: Health): s
 }
 
 /** Whether the node is a member, its storage works, and it has no lost data to recover. */
-export function isServing(status: StatusMap | undefined): boolean {
+export function isServing(status: ReportedStatus | undefined): boolean {
   return status?.state === 'serving';
 }
 
@@ -53,10 +53,10 @@ export function isServing(status: StatusMap | undefined): boolean {
  * The reasons why some slot has too few voting replicas although all members are serving. Empty if there are none.
  * @param statuses one per member.
  */
-export function replicationProblems(statuses: readonly StatusMap[]): string[] {
+export function replicationProblems(statuses: readonly ReportedStatus[]): string[] {
   const problems = new Set(statuses.flatMap((status) => missingReplicas(status) ?? []));
   for (const status of statuses) {
-    const { slotsNonVoting, slotsComing } = mapOf(status.move);
+    const { slotsNonVoting, slotsComing } = status.move ?? {};
     const slots = numberOf(slotsNonVoting ?? slotsComing);
     if (slots > 0) problems.add(`${text(status.name)} is not yet voting on ${plural(slots, 'slot')}`);
   }
@@ -69,14 +69,14 @@ export function replicationProblems(statuses: readonly StatusMap[]): string[] {
 }
 
 /** The number of replicas per slot once rebalancing has finished. */
-export function targetReplicas(status: StatusMap): number {
-  const keepsData = ({ weight, goal, leaving }: StatusMap): boolean =>
-    leaving === undefined && numberOf(mapOf(goal).weight ?? weight) > 0;
-  return Math.min(numberOf(status.replicas), listOf(status.members).filter(keepsData).length);
+export function targetReplicas(status: ReportedStatus): number {
+  const keepsData = ({ weight, goal, leaving }: ReportedMember): boolean =>
+    leaving === undefined && numberOf(goal?.weight ?? weight) > 0;
+  return Math.min(numberOf(status.replicas), (status.members ?? []).filter(keepsData).length);
 }
 
-function missingReplicas(status: StatusMap): string | undefined {
-  const fewest = numberOf(mapOf(status.move).replicasMin ?? status.effectiveReplicas);
+function missingReplicas(status: ReportedStatus): string | undefined {
+  const fewest = numberOf(status.move?.replicasMin ?? status.effectiveReplicas);
   const target = targetReplicas(status);
   return fewest < target ? `some slots have ${fewest} of ${target} replicas` : undefined;
 }

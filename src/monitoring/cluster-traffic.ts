@@ -3,11 +3,14 @@
  * the member restarts or leaves. Memory does not grow with the number of samples received.
  */
 import type { Load, Traffic, TrafficOperation, TrafficSeries } from '../base/overview.js';
-import { isNumber, listOf, mapOf } from './status-fields.js';
+import { conform } from '../base/template.js';
+import { isNumber } from './status-fields.js';
 import { addTo, emptySample, loadOf, type Sample, STEP_MS, STEPS } from './traffic-sample.js';
 
 /** The series wait at most this many steps for a member's sample. */
 const LAG_STEPS_MAX = 3;
+
+const REPORT = { firstStep: 0, openStep: 0, samples: [{ step: 0 } as { step: number; counts: unknown }] };
 
 export class ClusterTraffic {
   readonly #sums = new Map<number, Sample>();
@@ -40,11 +43,11 @@ export class ClusterTraffic {
 
   /** @param report a `TrafficReport` from a peer; undefined for an older release. */
   add(name: string, report: unknown): void {
-    const { firstStep, openStep, samples } = mapOf(report);
+    const { firstStep, openStep, samples = [] } = conform(REPORT, report) ?? {};
     if (!isNumber(firstStep) || !isNumber(openStep) || openStep > this.#nowStep + LAG_STEPS_MAX) return;
     const fromStep = Math.max(this.#members.get(name)?.nextStep ?? 0, this.#oldestStep);
     const last = emptySample();
-    for (const { step, counts } of listOf(samples)) {
+    for (const { step, counts } of samples) {
       if (step === openStep - 1) addTo(last, counts);
       if (!isNumber(step) || !Number.isInteger(step) || step < fromStep || step >= openStep) continue;
       this.#sums.set(step, addTo(this.#sums.get(step) ?? emptySample(), counts));

@@ -1,8 +1,10 @@
 /** How many more members may fail before some slot loses its default read or write quorum. */
+
+import type { ReportedStatus } from '../base/node-status.js';
 import { type ClusterConfig, quorumOf } from '../membership/cluster-config.js';
 import type { SlotOwners } from '../membership/slot-owners.js';
 import { SLOT_COUNT } from '../ring/slot.js';
-import { isNumber, mapOf, numberOf, type StatusMap } from './status-fields.js';
+import { isNumber, numberOf } from './status-fields.js';
 
 export interface Tolerance {
   readonly tolerates: number;
@@ -14,7 +16,7 @@ export interface Tolerance {
 export interface Voter {
   readonly isLive: boolean;
   /** Its last status, with `nonVoting` unless it runs an older release. Undefined if unknown. */
-  readonly status: StatusMap | undefined;
+  readonly status: ReportedStatus | undefined;
 }
 
 type Owners = Pick<SlotOwners, 'owners' | 'previous' | 'since'>;
@@ -32,7 +34,7 @@ export function toleranceOf(
   let fewestSpare = Number.POSITIVE_INFINITY;
   let [slotsUnavailable, slotsFull] = [0, 0];
   const isFull = voters.map(({ status }) =>
-    [status?.disk, status?.memory].some((each) => mapOf(each).state === 'full'),
+    [status?.disk, status?.memory].some((each) => each?.state === 'full'),
   );
   for (let slot = 0; slot < SLOT_COUNT; slot++) {
     const owners = slots.owners(slot);
@@ -58,8 +60,8 @@ function votes({ isLive, status }: Voter, member: number, slot: number, slots: O
   if (state !== 'serving' && state !== 'syncing') return false;
   // A status from before the cutover says nothing about catch-up.
   if (isNewOwner && !(isNumber(epoch) && epoch >= slots.since(slot))) return false;
-  if (nonVoting instanceof Uint8Array) return ((nonVoting[slot >>> 3] ?? 0) & (1 << (slot & 7))) === 0;
+  if (nonVoting !== undefined) return ((nonVoting[slot >>> 3] ?? 0) & (1 << (slot & 7))) === 0;
   // An older release reports only on how many slots it does not vote, so assume the worst.
-  const { slotsNonVoting, slotsComing } = mapOf(status.move);
+  const { slotsNonVoting, slotsComing } = status.move ?? {};
   return state === 'serving' && !(isNewOwner && numberOf(slotsNonVoting ?? slotsComing) > 0);
 }

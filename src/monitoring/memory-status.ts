@@ -1,13 +1,12 @@
-/** Describes the `memory` field of a node's status. Older nodes report only `rssBytes`. */
-import type { StatusMap } from './status-fields.js';
+import type { ReportedPart } from '../base/node-status.js';
 import { bytes, numberOf } from './status-fields.js';
 
 /** The use and the limit, or the resident size of a node without a limit. */
-export function memoryUse({ rssBytes, usedBytes, limitBytes }: StatusMap): string {
+export function memoryUse({ rssBytes, usedBytes, limitBytes }: ReportedPart<'memory'> = {}): string {
   return numberOf(limitBytes) > 0 ? `${bytes(usedBytes)} of ${bytes(limitBytes)}` : bytes(rssBytes);
 }
 
-export function memoryWarnings(memory: StatusMap): string[] {
+export function memoryWarnings(memory: ReportedPart<'memory'> = {}): string[] {
   const { state, isHeapLow, heapBytes, heapLimitBytes } = memory;
   if (state !== 'low' && state !== 'full') return [];
   const [use, limit] =

@@ -1,54 +1,55 @@
 /** Condenses a member's status into the fields of an `OverviewMember`. A field that the status lacks is left out. */
-import type { OverviewMember, SpaceState } from '../base/overview.js';
-import { isMap, isNumber, listOf, mapOf, numberOf, type StatusMap, text } from './status-fields.js';
 
-export function reportedFields(status: StatusMap): Partial<OverviewMember> {
+import type { ReportedPart, ReportedStatus } from '../base/node-status.js';
+import type { OverviewMember, SpaceState } from '../base/overview.js';
+import { isNumber, numberOf, text } from './status-fields.js';
+
+export function reportedFields(status: ReportedStatus): Partial<OverviewMember> {
   const { software, uptimeMs, disk, memory, hints, sync, requests } = status;
-  const { slots, repair } = mapOf(status.antiEntropy);
-  const { diskBytes } = mapOf(status.storage);
+  const { slots, repair } = status.antiEntropy ?? {};
+  const { diskBytes } = status.storage ?? {};
   return {
     ...(typeof software === 'string' && { version: software.replace(/^.*\//, '') }),
     ...(isNumber(uptimeMs) && { uptimeMs }),
     ...(isNumber(diskBytes) && { dataBytes: diskBytes }),
-    ...(isMap(disk) && { disk: { ...numbers(disk, 'freeBytes', 'totalBytes'), state: spaceState(disk) } }),
-    ...(isMap(memory) && { memory: memoryOf(memory) }),
-    ...(isMap(hints) && { hints: hintsOf(hints) }),
-    ...(isMap(slots) && { slots: numbers(slots, 'replicated', 'inSync', 'divergent') }),
-    ...(isMap(repair) && {
-      repair: { peer: stringOf(repair.peer), ...numbers(repair, 'done', 'comparisons') },
+    ...(disk && { disk: { ...numbers(disk, 'freeBytes', 'totalBytes'), state: spaceState(disk) } }),
+    ...(memory && { memory: memoryOf(memory) }),
+    ...(hints && { hints: hintsOf(hints) }),
+    ...(slots && { slots: numbers(slots, 'replicated', 'inSync', 'divergent') }),
+    ...(repair && {
+      repair: { peer: repair.peer ?? '', ...numbers(repair, 'done', 'comparisons') },
     }),
-    ...(isMap(sync) && {
+    ...(sync && {
       sync: {
         ...numbers(sync, 'slots', 'slotsLeft'),
-        etaMs: isNumber(sync.etaMs) ? sync.etaMs : null,
-        problem: stringOf(sync.problem),
+        etaMs: sync.etaMs ?? null,
+        problem: sync.problem ?? '',
       },
     }),
-    ...(isMap(requests) && { requests: numbers(requests, 'reads', 'writes', 'failures') }),
+    ...(requests && { requests: numbers(requests, 'reads', 'writes', 'failures') }),
   };
 }
 
-function memoryOf(memory: StatusMap): NonNullable<OverviewMember['memory']> {
+function memoryOf(memory: ReportedPart<'memory'>): NonNullable<OverviewMember['memory']> {
   const limitBytes = numberOf(memory.limitBytes);
   const usedBytes = numberOf(limitBytes > 0 ? memory.usedBytes : memory.rssBytes);
   return { usedBytes, limitBytes, state: spaceState(memory) };
 }
 
-function hintsOf(hints: StatusMap): NonNullable<OverviewMember['hints']> {
-  const targets = listOf(hints.targets)
+function hintsOf(hints: ReportedPart<'hints'>): NonNullable<OverviewMember['hints']> {
+  const targets = (hints.targets ?? [])
     .map((one) => ({ target: text(one.target), hints: numberOf(one.hints), draining: one.draining === true }))
     .filter((one) => one.hints > 0);
   return { ...numbers(hints, 'hints', 'replayed'), targets };
 }
 
-function numbers<Name extends string>(map: StatusMap, ...names: readonly Name[]): Record<Name, number> {
+function numbers<Name extends string>(
+  map: { readonly [K in NoInfer<Name>]?: number | undefined },
+  ...names: readonly Name[]
+): Record<Name, number> {
   return Object.fromEntries(names.map((name) => [name, numberOf(map[name])])) as Record<Name, number>;
 }
 
-function spaceState({ state }: StatusMap): SpaceState {
+function spaceState({ state }: ReportedPart<'disk' | 'memory'>): SpaceState {
   return state === 'low' || state === 'full' ? state : 'ok';
-}
-
-function stringOf(value: unknown): string {
-  return typeof value === 'string' ? value : '';
 }

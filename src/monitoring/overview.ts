@@ -1,4 +1,6 @@
 /** Derives the overview from the configuration and the members' statuses, without I/O. */
+
+import type { ReportedMember } from '../base/node-status.js';
 import type { MemberState, Overview, OverviewLinks, OverviewMember, Verdict } from '../base/overview.js';
 import type { ClusterConfig } from '../membership/cluster-config.js';
 import { describePendingChange, describePendingChanges, moveProgress } from '../membership/move-progress.js';
@@ -8,15 +10,7 @@ import { checkHealth, healthLine } from './cluster-health.js';
 import type { ClusterTraffic } from './cluster-traffic.js';
 import { type Tolerance, toleranceOf } from './failure-tolerance.js';
 import { reportedFields } from './overview-member.js';
-import {
-  byName,
-  isMap,
-  isNumber,
-  listOf,
-  type NodeReport,
-  numberOf,
-  type StatusMap,
-} from './status-fields.js';
+import { byName, isNumber, type NodeReport, numberOf } from './status-fields.js';
 import { warningLines } from './status-warnings.js';
 
 /** The gateway adds `cluster`. */
@@ -61,7 +55,7 @@ export function overviewOf({
   const warnings = warningsOfAll(own, reports);
   const members = config.members.map((member, index): OverviewMember => {
     const { name, address, http, status } = reports[index]!;
-    const change = describePendingChange({ ...member });
+    const change = describePendingChange(member);
     const load = status === undefined ? undefined : traffic.loadOf(name);
     return {
       name,
@@ -76,7 +70,7 @@ export function overviewOf({
     };
   });
   // The other members' statuses may be older than the end of a move.
-  const moving = isMap(own.status?.move) ? reports : [];
+  const moving = own.status?.move ? reports : [];
   return {
     node,
     atMs,
@@ -85,11 +79,8 @@ export function overviewOf({
     tolerates: tolerance.tolerates,
     slotsUnavailable: tolerance.slotsUnavailable,
     moves: {
-      moves:
-        moveProgress(
-          moving.map(({ name, status }) => ({ name, move: isMap(status?.move) ? status.move : undefined })),
-        ) ?? null,
-      wishes: describePendingChanges(config.members.map((member) => ({ ...member }))),
+      moves: moveProgress(moving.map(({ name, status }) => ({ name, move: status?.move }))) ?? null,
+      wishes: describePendingChanges(config.members),
     },
     members: byName(members),
     traffic: traffic.view(reports.filter(({ status }) => status !== undefined).map(({ name }) => name)),
@@ -116,7 +107,7 @@ function warningsOfAll(own: NodeReport, reports: readonly MemberReport[]): strin
       if (status === undefined || down.size === 0) return report;
       return {
         ...report,
-        status: { ...status, members: listOf(status.members).filter(({ name }) => !down.has(name)) },
+        status: { ...status, members: (status.members ?? []).filter(({ name }) => !down.has(name)) },
       };
     });
   return warningLines([own, ...others]);
@@ -155,10 +146,10 @@ export function linksOf(reports: readonly MemberReport[]): OverviewLinks {
   const sorted = byName(reports.map(withoutUnreachable));
   const down = new Set(sorted.filter(({ isLive }) => !isLive).map(({ name }) => name));
   const rows = sorted.map(({ status }) => {
-    const links = new Map(listOf(status?.members).map((member) => [member.name, member]));
-    return sorted.map(({ name }): StatusMap => (down.has(name) ? {} : (links.get(name) ?? {})));
+    const links = new Map((status?.members ?? []).map((member) => [member.name, member]));
+    return sorted.map(({ name }): ReportedMember => (down.has(name) ? {} : (links.get(name) ?? {})));
   });
-  const matrix = (field: string): (number | null)[][] =>
+  const matrix = (field: 'rttMs' | 'clockOffsetMs'): (number | null)[][] =>
     rows.map((row) =>
       row.map(({ state, [field]: value }) =>
         MEASURED.includes(state) && isNumber(value) ? Math.round(value * 100) / 100 : null,

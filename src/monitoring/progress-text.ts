@@ -1,8 +1,9 @@
 /** Describes the progress of a rebalance, a recovery or a repair in one line, for `kvcli` and the web console. */
 import { formatDuration } from '../base/duration.js';
+import type { ReportedPart } from '../base/node-status.js';
 import { formatBytes, plural } from '../base/quantity.js';
 import type { MoveProgress } from '../membership/move-progress.js';
-import { count, isNumber, type StatusMap, text, UNKNOWN } from './status-fields.js';
+import { count, isNumber, text, UNKNOWN } from './status-fields.js';
 
 export function movesLine(moves: MoveProgress): string {
   const waits = moves.waitsFor === '' ? '' : `; waiting for ${moves.waitsFor}`;
@@ -29,14 +30,18 @@ export function slotsToCopy({ slotsLeft, slotsLater }: MoveProgress): number {
 }
 
 /** The progress of a node's recovery, from the `sync` field of its status. */
-export function recoveryLine({ slots, slotsLeft, etaMs, problem }: StatusMap): string {
+export function recoveryLine({ slots, slotsLeft, etaMs, problem }: ReportedPart<'sync'> = {}): string {
   const done = isNumber(slots) && isNumber(slotsLeft) ? slots - slotsLeft : undefined;
   const eta = isNumber(etaMs) ? `, about ${formatDuration(etaMs)} left` : '';
-  const reason = typeof problem === 'string' && problem !== '' ? `; blocked: ${problem}` : '';
+  const reason = problem ? `; blocked: ${problem}` : '';
   return `${count(done)} of ${count(slots)} slots done${eta}${reason}`;
 }
 
-export function repairLine({ peer, done, comparisons }: StatusMap): string {
+export function repairLine({
+  peer,
+  done,
+  comparisons,
+}: NonNullable<ReportedPart<'antiEntropy'>['repair']>): string {
   const partner = text(peer) === UNKNOWN ? 'starting' : `with ${text(peer)}`;
   return `${partner}, ${count(done)} of ${count(comparisons)} comparisons done`;
 }

@@ -6,8 +6,8 @@
  * members are therefore refreshed in a second, oldest first: all of a small cluster, and each of 100 every 10 s.
  */
 import { messageOf } from '../base/errors.js';
+import type { ReportedStatus } from '../base/node-status.js';
 import type { Clock } from '../ports/clock.js';
-import type { StatusMap } from './status-fields.js';
 
 const REQUESTS_PER_SECOND = 10;
 /** After a pause of this length between calls, the statuses are too old to show. */
@@ -22,7 +22,7 @@ export interface PolledMember {
 
 /** The outcome of the last request. */
 export interface Polled {
-  readonly status?: StatusMap;
+  readonly status?: ReportedStatus;
   readonly problem?: string;
   /** This node's epoch when it sent the request. */
   readonly epoch: number;
@@ -37,11 +37,11 @@ interface Entry {
 
 export class StatusPoller {
   readonly #clock: Clock;
-  readonly #fetch: (name: string) => Promise<StatusMap>;
+  readonly #fetch: (name: string) => Promise<ReportedStatus>;
   #entries = new Map<string, Entry>();
   #refreshedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(clock: Clock, fetch: (name: string) => Promise<StatusMap>) {
+  constructor(clock: Clock, fetch: (name: string) => Promise<ReportedStatus>) {
     this.#clock = clock;
     this.#fetch = fetch;
   }

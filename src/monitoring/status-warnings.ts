@@ -1,24 +1,14 @@
 /** Derives operator warnings from the status of one or more nodes. */
 
 import { reasonIn } from '../base/network-errors.js';
+import type { ReportedMember, ReportedPart, ReportedStatus } from '../base/node-status.js';
 import { formatBytes, plural } from '../base/quantity.js';
 import { securityWarnings } from '../base/security-status.js';
 import { STORED_ACCEPTORS_LEVEL } from '../membership/feature-level.js';
 import { targetReplicas } from './cluster-health.js';
 import { memoryWarnings } from './memory-status.js';
 import { recoveryLine } from './progress-text.js';
-import type { StatusMap } from './status-fields.js';
-import {
-  byName,
-  count,
-  duration,
-  isNumber,
-  listOf,
-  mapOf,
-  type NodeReport,
-  numberOf,
-  text,
-} from './status-fields.js';
+import { byName, count, duration, isNumber, type NodeReport, numberOf, text } from './status-fields.js';
 import { tlsWarnings } from './tls-warnings.js';
 
 export interface Warning {
@@ -36,7 +26,7 @@ const DOWN = ['faulty', 'suspect', 'unreachable'];
 /** The clock offset at which keys expire noticeably early or late. */
 const CLOCK_OFFSET_WARNING_MS = 1000;
 
-export function warningsOf(status: StatusMap): Warning[] {
+export function warningsOf(status: ReportedStatus): Warning[] {
   return [...ownWarnings(status).map((text) => ({ text })), ...clusterWarnings(status)];
 }
 
@@ -71,7 +61,7 @@ export function isAboutOneOf({ subject }: Warning, names: readonly string[]): bo
   return names.some((name) => DOWN.some((state) => subject === `${state} ${name}`));
 }
 
-function diskWarnings({ state, freeBytes, reserveBytes }: StatusMap): string[] {
+function diskWarnings({ state, freeBytes, reserveBytes }: ReportedPart<'disk'> = {}): string[] {
   const free = `${formatBytes(numberOf(freeBytes))} free`;
   const advice = 'delete keys, enlarge the disk or add a node';
   if (state === 'full') return [`disk full (${free}); refusing new data: ${advice}`];
@@ -81,7 +71,7 @@ function diskWarnings({ state, freeBytes, reserveBytes }: StatusMap): string[] {
   ];
 }
 
-function ownWarnings(status: StatusMap): string[] {
+function ownWarnings(status: ReportedStatus): string[] {
   const lines: string[] = [];
   if (status.state === 'storage-failed')
     lines.push('storage failed; excluded from quorums until repaired: check the log and the disk');
@@ -90,29 +80,25 @@ function ownWarnings(status: StatusMap): string[] {
   if (status.state === 'disowned')
     lines.push('a node with another data directory has taken over this name: stop this node');
   if (status.state === 'syncing')
-    lines.push(`recovering lost data; excluded from quorums until done: ${recoveryLine(mapOf(status.sync))}`);
-  lines.push(...diskWarnings(mapOf(status.disk)));
-  lines.push(...securityWarnings(mapOf(status.security)));
-  const nonVoting = numberOf(mapOf(status.move).slotsNonVoting);
+    lines.push(`recovering lost data; excluded from quorums until done: ${recoveryLine(status.sync)}`);
+  lines.push(...diskWarnings(status.disk));
+  lines.push(...securityWarnings(status.security));
+  const nonVoting = numberOf(status.move?.slotsNonVoting);
   if (nonVoting > 0) lines.push(`taking over ${plural(nonVoting, 'slot')}; not voting on them yet`);
-  const clock = mapOf(status.clock);
-  if (typeof clock.problem === 'string' && clock.problem !== '') lines.push(clock.problem);
-  lines.push(...memoryWarnings(mapOf(status.memory)));
-  lines.push(...tlsWarnings(mapOf(status.tls)));
-  const { corruptRecords } = mapOf(status.storage);
+  if (status.clock?.problem) lines.push(status.clock.problem);
+  lines.push(...memoryWarnings(status.memory));
+  lines.push(...tlsWarnings(status.tls));
+  const { corruptRecords } = status.storage ?? {};
   if (isNumber(corruptRecords) && corruptRecords > 0)
     lines.push(`${plural(corruptRecords, 'corrupt record')} found on disk`);
   if (isNumber(status.health) && status.health >= HEALTH_WARNING)
     lines.push(`running slowly (health ${text(status.health)}, 1 is best); probe timeouts are extended`);
-  const { problem } = mapOf(mapOf(status.antiEntropy).lastRound);
-  if (typeof problem === 'string' && problem !== '')
-    lines.push(
-      `last anti-entropy exchange with ${text(mapOf(mapOf(status.antiEntropy).lastRound).peer)}: ${problem}`,
-    );
+  const { peer, problem } = status.antiEntropy?.lastRound ?? {};
+  if (problem) lines.push(`last anti-entropy exchange with ${text(peer)}: ${problem}`);
   return lines;
 }
 
-function clusterWarnings(status: StatusMap): Warning[] {
+function clusterWarnings(status: ReportedStatus): Warning[] {
   const warnings: Warning[] = [];
   if (status.underReplicated === true) {
     const has = count(status.effectiveReplicas);
@@ -122,7 +108,7 @@ function clusterWarnings(status: StatusMap): Warning[] {
     warnings.push({ text: line, subject: 'under-replicated' });
   }
   warnings.push(...zoneWarnings(status));
-  const members = listOf(status.members);
+  const members = status.members ?? [];
   for (const state of DOWN) {
     for (const member of members.filter((one) => one.state === state)) {
       warnings.push({ text: memberProblem(state, member), subject: `${state} ${text(member.name)}` });
@@ -138,20 +124,20 @@ function clusterWarnings(status: StatusMap): Warning[] {
 }
 
 /** Nothing for a node that does not report its configuration acceptors. */
-function zoneWarnings(status: StatusMap): Warning[] {
-  const { criticalZones } = mapOf(status.acceptors);
-  if (!Array.isArray(criticalZones) || criticalZones.length === 0) return [];
+function zoneWarnings(status: ReportedStatus): Warning[] {
+  const { criticalZones = [] } = status.acceptors ?? {};
+  if (criticalZones.length === 0) return [];
   const zones = criticalZones.map((zone) =>
     zone === '' ? 'the members without a zone' : `zone ${text(zone)}`,
   );
-  const isSpread = numberOf(mapOf(status.featureLevel).current) >= STORED_ACCEPTORS_LEVEL;
+  const isSpread = numberOf(status.featureLevel?.current) >= STORED_ACCEPTORS_LEVEL;
   const advice = isSpread
     ? 'run members in three zones (weight 0 is enough)'
     : `surviving it needs feature level ${STORED_ACCEPTORS_LEVEL} and members in three zones`;
   return [{ text: `losing ${zones.join(' or ')} would block cluster changes: ${advice}`, subject: 'zones' }];
 }
 
-function memberProblem(state: string, { name, problem }: StatusMap): string {
-  const reason = typeof problem === 'string' && problem !== '' ? ` (${reasonIn(problem)})` : '';
+function memberProblem(state: string, { name, problem }: ReportedMember): string {
+  const reason = problem ? ` (${reasonIn(problem)})` : '';
   return `${text(name)} is ${state}${reason}`;
 }

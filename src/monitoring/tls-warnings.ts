@@ -1,10 +1,10 @@
 /** Derives operator warnings from the `tls` field of a node's status. */
 
+import type { ReportedPart } from '../base/node-status.js';
 import { plural } from '../base/quantity.js';
-import type { StatusMap } from './status-fields.js';
 import { duration, isNumber, numberOf } from './status-fields.js';
 
-export function tlsWarnings(tls: StatusMap): string[] {
+export function tlsWarnings(tls: ReportedPart<'tls'> = {}): string[] {
   const { mode, expiresInMs, expiresSoon, plaintextConnections, problem } = tls;
   const lines: string[] = [];
   if (isNumber(expiresInMs) && expiresInMs < 0)
@@ -13,7 +13,7 @@ export function tlsWarnings(tls: StatusMap): string[] {
     );
   else if (expiresSoon === true)
     lines.push(`the TLS certificate expires in ${duration(expiresInMs)}: renew it`);
-  if (typeof problem === 'string' && problem !== '') lines.push(`TLS: ${problem}`);
+  if (problem) lines.push(`TLS: ${problem}`);
   if (mode === 'optional') {
     const open = plural(numberOf(plaintextConnections), 'connection');
     lines.push(`--tls-optional admits plaintext (${open} now); remove it once all peers and clients use TLS`);

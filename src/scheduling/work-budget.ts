@@ -5,6 +5,8 @@
  * long runs of a turn have taken `turnSteps`, the node rests from them. Meanwhile a run gets a trial, which is enough for an
  * ordinary request. If it needs more, it is discarded, and queues for the whole limit.
  */
+
+import { newCounters, WORK_COUNTERS } from '../base/counters.js';
 import { definite } from '../base/errors.js';
 import { type Allowance, WorkMeter } from '../base/work-meter.js';
 import type { Clock, Timer } from '../ports/clock.js';
@@ -62,7 +64,7 @@ export class WorkBudget {
   /** A run of more steps is long. */
   readonly trialSteps: number;
   /** Since the node started. */
-  readonly counters = { steps: 0, turnStepsMax: 0, yields: 0, refusals: 0 };
+  readonly counters = newCounters(WORK_COUNTERS);
   readonly #clock: Clock;
   readonly #allowances: Readonly<Record<Allowance['kind'] | 'unlimited', Allowance>>;
   readonly #long = new WorkQueue<{ readonly ticket: Ticket; readonly resume: () => void }>();

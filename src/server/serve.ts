@@ -1,11 +1,12 @@
 /** Runs a node on TCP, the system clock and a real storage engine. */
 
 import { definite, messageOf } from '../base/errors.js';
+import type { NodeStatus } from '../base/node-status.js';
 import { securityWarnings } from '../base/security-status.js';
 import { SOFTWARE } from '../base/software.js';
 import { addressProblem, type ClusterConfig, nameProblem } from '../membership/cluster-config.js';
+import { securityStatus } from '../monitoring/security-status.js';
 import { QuoralNode } from '../node/node.js';
-import { securityStatus } from '../node/status/security-status.js';
 import type { ServerOptions } from '../options/table.js';
 import { bootId } from '../os/boot-id.js';
 import { COUNTER_DIRECTORY, CommitCounterFiles } from '../os/commit-counter-files.js';
@@ -27,7 +28,6 @@ import type { Credentials } from '../ports/credentials.js';
 import type { Log } from '../ports/log.js';
 import type { ProcessMemory } from '../ports/usage.js';
 import { loadKeyHasher } from '../ring/hash.js';
-import type { Body } from '../wire/body.js';
 import { memoryLimit } from './memory-limit.js';
 import { openEngine } from './open-engine.js';
 import { openTls } from './open-tls.js';
@@ -50,7 +50,7 @@ export interface RunningServer {
 export interface InspectableServer extends RunningServer {
   /** The advertised HTTP address; empty without HTTP. */
   readonly httpAddress: string;
-  status(): Body;
+  status(): Partial<NodeStatus>;
 }
 
 /** How a node uses the process that it runs in, and what that process learns while the node starts. */

@@ -4,7 +4,8 @@ import type { Body } from '../wire/body.js';
 import type { CallerAccess } from './access/caller-access.js';
 import { READ } from './access/key-access.js';
 import * as permissions from './access/permission.js';
-import type { Administration, BackupService } from './cluster.js';
+import type { Administration } from './cluster/admin.js';
+import type { BackupSteps } from './cluster/backups.js';
 
 /** @param authorize throws if access is denied. An action that changes something has `fields` for the log. */
 export function checkedAdministration(
@@ -38,7 +39,7 @@ export function checkedAdministration(
 }
 
 /** @throws KvError if access is denied. */
-export function checkedBackups(backups: BackupService, access: CallerAccess): BackupService {
+export function checkedBackups(backups: BackupSteps, access: CallerAccess): BackupSteps {
   const problem = access.commandProblem(permissions.BACKUP) ?? access.allKeysProblem(READ);
   if (problem !== undefined) throw problem;
   return {

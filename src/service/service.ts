@@ -8,7 +8,7 @@ import type { WorkBudget } from '../scheduling/work-budget.js';
 import type { Body } from '../wire/body.js';
 import type { Authenticator } from './access/authenticator.js';
 import type { Caller } from './access/principal.js';
-import type { ReadyCheck } from './cluster.js';
+import type { ReadyCheck } from './cluster/readiness.js';
 import type { Collections } from './collections.js';
 import type { FaultBoundary } from './fault-boundary.js';
 import type { PacedReads } from './paced-reads.js';
@@ -102,7 +102,7 @@ export class Service {
     const { executor, monitor } = this.#backend;
     if (quorum <= executor.coordinator.placement.owners(0).length) return undefined;
     const { replicas } = monitor.status();
-    return typeof replicas === 'number' && quorum > replicas ? replicas : undefined;
+    return replicas !== undefined && quorum > replicas ? replicas : undefined;
   }
 
   /** The `clock` field from which native clients choose stamps; empty while the node accepts no request ids. */

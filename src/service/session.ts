@@ -17,6 +17,7 @@ import { encodedBytesMax } from '../ops/sequence.js';
 import { accessOf, type Operation, type ResultOf } from '../ops/table.js';
 import type { Log } from '../ports/log.js';
 import type { HotKeyView } from '../replication/coordinator/hot-keys.js';
+import type { ScanPage, ScanPageRequest } from '../replication/coordinator/scan-page.js';
 import type { Coordinator } from '../replication/coordinator.js';
 import type { Responder } from '../replication/peer.js';
 import { PromiseResponder } from '../replication/promise-responder.js';
@@ -31,29 +32,22 @@ import type { Transactions } from '../transactions/transactions.js';
 import type { ViewAccess } from '../transactions/view.js';
 import type { Version } from '../version/version.js';
 import type { Body } from '../wire/body.js';
-import type { Authenticator } from './access/authenticator.js';
 import { CallerAccess } from './access/caller-access.js';
 import { hasSeparateAccesses, type KeyAccess, keyAccessOf, READ, WRITE } from './access/key-access.js';
 import * as permissions from './access/permission.js';
 import type { Caller } from './access/principal.js';
 import { UserAdmin } from './access/user-admin.js';
 import { checkedAdministration, checkedBackups } from './checked-administration.js';
-import type {
-  Administration,
-  BackupService,
-  DatabaseKeyCounts,
-  KeyCount,
-  Keyspace,
-  Monitor,
-  ScanPage,
-  ScanPageRequest,
-} from './cluster.js';
-import type { Collections } from './collections.js';
-import type { Executed, Executor, RetryIdentity } from './executor.js';
+import type { Administration } from './cluster/admin.js';
+import type { BackupSteps } from './cluster/backups.js';
+import type { ClusterReads } from './cluster/cluster-reads.js';
+import type { DatabaseKeyCounts, KeyCount, KeyCounts } from './cluster/key-counts.js';
+import type { Monitor } from './cluster/monitor.js';
+import type { Executed, RetryIdentity } from './executor.js';
 import { FaultBoundary } from './fault-boundary.js';
 import type { Forwarding } from './forwarding.js';
 import type { ResponderGuards } from './responder-guards.js';
-import { RestoreSteps } from './restore/restore-steps.js';
+import { type RestoreBackend, RestoreSteps } from './restore/restore-steps.js';
 import type { PageMemory } from './scan/page-memory.js';
 import { type Page, type ScanOptions, scanPages } from './scan/pages.js';
 import { scanVisible, withUserKeys } from './scan/visible-scan.js';
@@ -64,21 +58,20 @@ import type { Watches } from './watch/watches.js';
 export type { Responder } from '../replication/peer.js';
 export { PromiseResponder };
 
-export interface Backend {
-  readonly executor: Executor;
-  readonly collections: Collections;
+export interface Backend extends RestoreBackend {
   readonly forwarding: Forwarding;
   readonly transactions: Pick<Transactions, 'run' | 'readTogether' | 'claims'>;
   readonly watches: Pick<Watches, 'open'>;
-  readonly keyspace: Keyspace;
+  readonly clusterReads: Pick<ClusterReads, 'scan' | 'owners'>;
+  readonly keyCounts: Pick<KeyCounts, 'count' | 'countDatabases'>;
+  readonly recentVersionTime: () => number;
   readonly monitor: Monitor;
   readonly administration: Administration;
-  readonly backups: BackupService;
+  readonly backups: BackupSteps;
   readonly hotKeys: { top(count: number): HotKeyView };
   readonly slowLog: SlowLog;
   readonly pages: PageMemory;
   readonly guards: ResponderGuards;
-  readonly authenticator: Authenticator;
   readonly log: Log;
 }
 
@@ -331,7 +324,7 @@ export class ServiceSession {
   /** One page of the keys that the caller may read. With `inAnyDatabase` it has the stored keys of all databases. */
   async scan(request: ScanPageRequest): Promise<ScanPage> {
     this.#require(permissions.SCAN);
-    const { keyspace, executor } = this.#backend;
+    const { clusterReads, executor } = this.#backend;
     const database = request.inAnyDatabase === true ? 0 : this.database;
     const prefix = storedKey(database, request.prefix);
     this.requireDatabase(databaseOf(prefix));
@@ -339,7 +332,7 @@ export class ServiceSession {
       scanVisible(
         { ...request, prefix },
         {
-          scan: (each) => keyspace.scan(each),
+          scan: (each) => clusterReads.scan(each),
           access: this.access,
           slotOf: (key) => slotOf(executor.keyRef(key).hashHi),
         },
@@ -387,13 +380,13 @@ export class ServiceSession {
   async countKeys(): Promise<KeyCount> {
     this.#require(permissions.COUNT_KEYS);
     requireMembership(this.#coordinator.placement);
-    return this.#backend.keyspace.countKeys(this.database);
+    return this.#backend.keyCounts.count(this.database);
   }
 
   async countDatabases(): Promise<DatabaseKeyCounts> {
     this.#require(permissions.COUNT_KEYS);
     requireMembership(this.#coordinator.placement);
-    return this.#backend.keyspace.countDatabases();
+    return this.#backend.keyCounts.countDatabases();
   }
 
   /** Clients route by this, so it needs only a login. */
@@ -402,7 +395,7 @@ export class ServiceSession {
     const stored = storedKey(this.database, key);
     const problem = storedLengthProblem(databaseOf(stored), stored.length);
     if (problem !== undefined) throw problem;
-    return this.#backend.keyspace.owners(stored);
+    return this.#backend.clusterReads.owners(stored);
   }
 
   /** Clients route by this, so it needs only a login. */
@@ -411,9 +404,9 @@ export class ServiceSession {
     return this.#backend.monitor.ring();
   }
 
-  /** See {@link Keyspace.recentVersionTime}. It reveals nothing about any key, so it needs no permission. */
+  /** A version time below those of new writes, and above the tombstones being collected. It needs no permission. */
   recentVersionTime(): number {
-    return this.#backend.keyspace.recentVersionTime();
+    return this.#backend.recentVersionTime();
   }
 
   /** @throws KvError if access is denied. */
@@ -448,7 +441,7 @@ export class ServiceSession {
    * A backup contains every key, and the users' password hashes.
    * @throws KvError if access is denied.
    */
-  backups(): BackupService {
+  backups(): BackupSteps {
     return checkedBackups(this.#backend.backups, this.access);
   }
 

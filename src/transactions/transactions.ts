@@ -4,6 +4,7 @@
  */
 
 import { latin1Bytes } from '../base/bytes.js';
+import { newCounters, TRANSACTION_COUNTERS } from '../base/counters.js';
 import { definite, KvError } from '../base/errors.js';
 import { allOf } from '../base/key-window.js';
 import { REQUEST_TIMEOUT_MS_MAX, TRANSACTION_KEYS_MAX } from '../base/limits.js';
@@ -33,7 +34,7 @@ import type { TransactionOutcome, TransactionRequest } from './request.js';
 import { Resolver } from './resolver.js';
 import { copyOf, readWatched, Snapshot, type SnapshotParts, type TimedStates } from './snapshot.js';
 import { Steps } from './steps.js';
-import { type TransactionCounters, Writer } from './writer.js';
+import { Writer } from './writer.js';
 
 export interface TransactionsOptions {
   /** This member's name. */
@@ -57,7 +58,7 @@ const NEEDS_LEVEL = `a transaction that writes several keys needs cluster featur
 const TURN_AT_INTENT = 2;
 
 export class Transactions {
-  readonly counters: TransactionCounters = { commits: 0, aborts: 0, conflicts: 0, resolved: 0 };
+  readonly counters = newCounters(TRANSACTION_COUNTERS);
   readonly claims: Claims;
   readonly #clock: Clock;
   readonly #coordinator: Coordinator;

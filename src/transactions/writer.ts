@@ -1,4 +1,6 @@
 /** Runs a transaction that writes several keys: repeats attempts under new ids, with rising precedence, until one counts. */
+
+import type { TransactionCounters } from '../base/counters.js';
 import { definite, type KvError } from '../base/errors.js';
 import { allOf } from '../base/key-window.js';
 import { TRANSACTION_KEYS_MAX } from '../base/limits.js';
@@ -14,18 +16,6 @@ import type { Lanes } from './lanes.js';
 import type { Resolver } from './resolver.js';
 import type { Steps } from './steps.js';
 import { TOO_MANY_KEYS } from './view.js';
-
-/** Totals since the node started. */
-export interface TransactionCounters {
-  /** Transactions that committed writes to several keys. */
-  commits: number;
-  /** Attempts that ended without a commit: after a conflict, a changed watch or a failure. */
-  aborts: number;
-  /** The aborts that another transaction or a plain write caused. */
-  conflicts: number;
-  /** Intents that this node resolved for a coordinator that had not. */
-  resolved: number;
-}
 
 export interface WriterParts {
   readonly clock: Clock;

@@ -1,7 +1,4 @@
-/** The optional `http` field of handshakes and member lists. */
-import type { Body } from './body.js';
-
 /** The handshake field for a node's HTTP address; empty if it has none. */
-export function httpField(address: string): Body {
+export function httpField(address: string): { http?: string } {
   return address === '' ? {} : { http: address };
 }

@@ -1,11 +1,11 @@
 /** The health verdict, on the statuses of simulated nodes and checked against what their slots really have. */
 import t from 'tap';
-import type { StatusMap } from '../../cli/client.js';
+import type { ReportedStatus } from '../../src/base/node-status.js';
 import { replicationProblems } from '../../src/monitoring/cluster-health.js';
 import { Cluster } from '../support/cluster.js';
 
 async function problemsOf(cluster: Cluster): Promise<string[]> {
-  const statuses = (await Promise.all(cluster.names.map((name) => cluster.status(name)))) as StatusMap[];
+  const statuses = (await Promise.all(cluster.names.map((name) => cluster.status(name)))) as ReportedStatus[];
   return replicationProblems(statuses);
 }
 
@@ -46,7 +46,7 @@ t.test('the target is min(N, members that keep data)', async (t) => {
   const holder = { weight: 1 };
   const joiner = { weight: 0, goal: { weight: 1 } };
   const twoOfThree = ['some slots have 2 of 3 replicas'];
-  const cases: [name: string, status: StatusMap, problems: string[]][] = [
+  const cases: [name: string, status: ReportedStatus, problems: string[]][] = [
     ['fewer members than N', { members: [holder, holder] }, []],
     ['a member that only coordinates', { members: [holder, holder, { weight: 0 }] }, []],
     ['a member that leaves', { members: [holder, holder, { weight: 0, leaving: 'alive' }] }, []],

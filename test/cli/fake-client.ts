@@ -17,11 +17,11 @@ import type {
   ScanEntry,
   ScanOptions,
   SetOptions,
-  StatusMap,
   TypedValue,
 } from '../../cli/client.js';
 import { definite, type KvError, wrongType } from '../../src/base/errors.js';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/base/limits.js';
+import type { StatusView } from '../../src/client/views.js';
 import {
   type Collection,
   encodeValue,
@@ -52,7 +52,7 @@ export class FakeClient implements CliClient {
   /** Thrown by each read. */
   readError: KvError | undefined;
   ringInfo: RingInfo | undefined;
-  readonly statusOf = new Map<string, StatusMap>();
+  readonly statusOf = new Map<string, StatusView>();
   /** What `repair` of a node ends with. */
   readonly repairOf = new Map<string, RepairSummary | KvError>();
   /** Log levels by node; those that are not here do not answer. */
@@ -240,7 +240,7 @@ export class FakeClient implements CliClient {
     return this.ringInfo;
   }
 
-  async status(address?: string): Promise<StatusMap> {
+  async status(address?: string): Promise<StatusView> {
     this.onStatus(address ?? '');
     const status = this.statusOf.get(address ?? '');
     if (status === undefined)

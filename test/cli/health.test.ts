@@ -1,7 +1,7 @@
 /** What scripts wait for, what members do now, and rows as CSV. */
 import { test } from 'tap';
-import type { StatusMap } from '../../cli/client.js';
 import { definite } from '../../src/base/errors.js';
+import type { ReportedStatus } from '../../src/base/node-status.js';
 import { AutoClock } from './auto-clock.js';
 import { FakeClient } from './fake-client.js';
 import { kvcli } from './kvcli-run.js';
@@ -28,7 +28,7 @@ function cluster(states: readonly (string | undefined)[] = ['serving', 'serving'
   return client;
 }
 
-function setStatus(client: FakeClient, n: number, change: StatusMap): void {
+function setStatus(client: FakeClient, n: number, change: ReportedStatus): void {
   const before = client.statusOf.get(address(n)) ?? { name: `n${n}`, address: address(n), uptimeMs: 1000 };
   client.statusOf.set(address(n), { ...before, ...change });
 }

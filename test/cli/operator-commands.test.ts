@@ -1,7 +1,8 @@
 /** What an operator does: watching the members, repairs, log levels. */
 import { test } from 'tap';
-import type { RepairSummary, StatusMap } from '../../cli/client.js';
+import type { RepairSummary } from '../../cli/client.js';
 import { definite } from '../../src/base/errors.js';
+import type { StatusView } from '../../src/client/views.js';
 import { AutoClock } from './auto-clock.js';
 import { FakeClient } from './fake-client.js';
 import { kvcli } from './kvcli-run.js';
@@ -60,7 +61,7 @@ class Nodes {
   }
 
   update(by: string): void {
-    const members = NAMES.map((name): StatusMap => {
+    const members = NAMES.map((name): StatusView => {
       const state = name === by ? 'self' : this.states[by]![name];
       return { name, address: addressOf(name), state, incarnation: 1 };
     });

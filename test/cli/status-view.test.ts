@@ -1,9 +1,10 @@
 /** What the views make of a status: little while all is well, and a line for whatever is not. */
 import { test } from 'tap';
-import type { StatusMap } from '../../cli/client.js';
 import { colour } from '../../cli/output/colour.js';
 import { heightOf, Repaint } from '../../cli/output/repaint.js';
 import { renderStatus } from '../../cli/output/status-view.js';
+import type { ReportedStatus } from '../../src/base/node-status.js';
+import { type ReportedMember, readStatus } from '../../src/base/node-status.js';
 import type { NodeReport } from '../../src/monitoring/status-fields.js';
 import { warningLines } from '../../src/monitoring/status-warnings.js';
 import { MemoryOutput } from './memory-output.js';
@@ -11,7 +12,7 @@ import { MemoryOutput } from './memory-output.js';
 const NOW = Date.UTC(2030, 0, 1);
 const PLAIN = colour(false);
 
-const member = (name: string, state = 'alive', more: StatusMap = {}): StatusMap => ({
+const member = (name: string, state = 'alive', more: ReportedMember = {}): ReportedMember => ({
   name,
   address: `10.0.0.${name.slice(1)}:7400`,
   state,
@@ -35,7 +36,7 @@ const ROUND = {
 };
 
 /** What a node says that has nothing to complain about. */
-const healthy = (name = 'n1', more: StatusMap = {}): StatusMap => ({
+const healthy = (name = 'n1', more: ReportedStatus = {}): ReportedStatus => ({
   name,
   address: `10.0.0.${name.slice(1)}:7400`,
   clusterId: 'c0ffee',
@@ -57,13 +58,13 @@ const healthy = (name = 'n1', more: StatusMap = {}): StatusMap => ({
   ...more,
 });
 
-const report = (status: StatusMap): NodeReport => ({
+const report = (status: ReportedStatus): NodeReport => ({
   name: String(status.name),
   address: String(status.address),
   status,
 });
 
-const shown = (status: StatusMap, others: readonly NodeReport[] = [], verbose = false) =>
+const shown = (status: ReportedStatus, others: readonly NodeReport[] = [], verbose = false) =>
   renderStatus({ status, others, nowMs: NOW, verbose }, { colour: PLAIN, width: 80 });
 
 const others = [report(healthy('n2')), report(healthy('n3'))];
@@ -100,7 +101,7 @@ test('each problem adds one line to the status', async (t) => {
     { name: 'n1', reason: 'held' },
     { name: 'n2', reason: 'older-version' },
   ];
-  const cases: [name: string, status: StatusMap, lines: readonly string[]][] = [
+  const cases: [name: string, status: ReportedStatus, lines: readonly string[]][] = [
     [
       'a member is dead',
       healthy('n1', { members: dead, hints }),
@@ -263,7 +264,7 @@ test('a status from another version is rendered with the fields it has', async (
     tombstones: null,
     uptimeMs: Number.NaN,
   };
-  const text = shown(odd, [], true);
+  const text = shown(readStatus(odd), [], true);
   t.matchStrict(text, /^5 at - is -\n/);
   t.matchStrict(text, /\nup {11}-, version -\n/);
   t.matchStrict(text, /\nx {5}- {8}- {6}/);

@@ -1,4 +1,5 @@
 import t from 'tap';
+import { readStatus } from '../../src/base/node-status.js';
 import { describePendingChanges, moveProgress } from '../../src/membership/move-progress.js';
 
 const said = (name: string, move: object) => ({
@@ -28,7 +29,11 @@ t.test('what nobody knows is null, and what a node of another kind says does no 
     problem: 'no owner answers',
   });
   t.matchStrict(moveProgress([waiting]), { bytesLeft: null, etaMs: null, problems: ['a: no owner answers'] });
-  t.matchStrict(moveProgress([{ name: 'a', move: { slots: 'many' } }]), { parts: 0, slots: 0, bytesLeft: 0 });
+  t.matchStrict(moveProgress([{ name: 'a', move: readStatus({ move: { slots: 'many' } }).move }]), {
+    parts: 0,
+    slots: 0,
+    bytesLeft: 0,
+  });
   t.equal(moveProgress([{ name: 'a', move: undefined }]), undefined);
 });
 

@@ -1,5 +1,6 @@
 /** The fields of a member in the overview. */
 import t from 'tap';
+import { readStatus } from '../../src/base/node-status.js';
 import { reportedFields } from '../../src/monitoring/overview-member.js';
 
 t.test('an older release lacks fields, and a field of the wrong type is left out', async (t) => {
@@ -9,7 +10,7 @@ t.test('an older release lacks fields, and a field of the wrong type is left out
     disk: 7,
     antiEntropy: { repair: null },
   };
-  t.strictSame(reportedFields(status), {
+  t.strictSame(reportedFields(readStatus(status)), {
     version: '0.1.0',
     memory: { usedBytes: 5, limitBytes: 0, state: 'ok' },
   });

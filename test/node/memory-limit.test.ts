@@ -1,6 +1,6 @@
 /** A node near its memory limit, with readings that the test sets. */
 import t from 'tap';
-import type { StatusMap } from '../../cli/client.js';
+import type { ReportedStatus } from '../../src/base/node-status.js';
 import { warningLines } from '../../src/monitoring/status-warnings.js';
 import { Cluster } from '../support/cluster.js';
 import { RespClient } from '../support/resp-client.js';
@@ -22,7 +22,9 @@ async function limitedNode(limitMib = 116) {
     return `${state}, cache ${Math.round(cacheLimitBytes / MIB)}`;
   };
   const warnings = async () =>
-    warningLines([{ name: 'a', address: '', status: (await cluster.status('a')) as StatusMap }]).join('\n');
+    warningLines([{ name: 'a', address: '', status: (await cluster.status('a')) as ReportedStatus }]).join(
+      '\n',
+    );
   return { cluster, redis, memory, use, warnings };
 }
 

@@ -1,7 +1,7 @@
 /** Which configurations count as exposed, and which of them get a warning. */
 import t from 'tap';
+import { securityStatus } from '../../src/monitoring/security-status.js';
 import { warningsOf } from '../../src/monitoring/status-warnings.js';
-import { securityStatus } from '../../src/node/status/security-status.js';
 import { isExposed } from '../../src/os/exposure.js';
 import { AccessRig, PASSWORD } from '../service/access/rig.js';
 import { RespClient } from '../support/resp-client.js';

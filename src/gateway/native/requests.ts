@@ -9,9 +9,9 @@ import { KEY_BYTES_MAX, REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import { encodeValue } from '../../collections/collection.js';
 import { REPLICAS_MAX } from '../../membership/cluster-config.js';
 import { type OperationName, unknownOperation } from '../../ops/table.js';
-import type { ScanPageEntry } from '../../service/cluster.js';
 import { type RetryIdentity, replyOf } from '../../service/executor.js';
 import { hasCursorLength } from '../../service/scan/cursor.js';
+import type { ScanPageEntry } from '../../service/scan/pages.js';
 import type { ServiceSession } from '../../service/session.js';
 import { type Body, bytesField, frameBody, integerField, mapField, stringField } from '../../wire/body.js';
 import type { Frame } from '../../wire/frame.js';
@@ -111,7 +111,7 @@ async function ring({ host, store, frame }: NativeRequest): Promise<Body> {
 async function status({ store, frame }: NativeRequest): Promise<Body> {
   const monitor = store.monitor();
   const overview = mapField(frameBody(frame) ?? {}, 'overview');
-  return overview === undefined ? monitor.status() : monitor.extendedStatus(overview);
+  return overview === undefined ? monitor.status() : monitor.overviews.extendedStatus(overview);
 }
 
 async function change({ host, store, frame, arrivedMs }: NativeRequest): Promise<Body> {

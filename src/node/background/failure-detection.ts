@@ -3,6 +3,7 @@
  * logs state changes, and provides the member states for the status.
  */
 
+import { DETECTION_COUNTERS, newCounters } from '../../base/counters.js';
 import { FailureDetector, type MemberChange } from '../../membership/failure-detector.js';
 import { StoredIncarnation } from '../../membership/incarnation.js';
 import { type Claim, INCARNATION_MAX, type MemberState } from '../../membership/member-claim.js';
@@ -28,8 +29,7 @@ export class FailureDetection implements BackgroundTask {
   readonly #peers: Peers;
   readonly #parts: NodeParts;
   /** How often this node has seen a member become suspect, and how often it has refuted a suspicion of itself. */
-  suspicions = 0;
-  refutations = 0;
+  readonly counters = newCounters(DETECTION_COUNTERS);
   /** Also handles the peers' probes and gossip. */
   readonly detector: FailureDetector;
 
@@ -110,14 +110,14 @@ export class FailureDetection implements BackgroundTask {
 
   #onIncarnation(stored: StoredIncarnation, incarnation: number): void {
     stored.save(incarnation);
-    this.refutations++;
+    this.counters.refutations++;
     this.#log.info('refuted a failure suspicion', { incarnation });
   }
 
   #onChange({ name, state, incarnation, by }: MemberChange): void {
     const link = this.#peers.get(name);
     if (link !== undefined) link.isSuspect = this.#isSuspect(name);
-    if (state === 'suspect') this.suspicions++;
+    if (state === 'suspect') this.counters.suspicions++;
     if (state === 'faulty') this.#log.warn('member is faulty', { member: name, incarnation });
     else if (state === 'suspect') this.#log.info('member is suspect', { member: name, incarnation, by });
     else this.#log.info('member is alive', { member: name, incarnation });

@@ -3,6 +3,7 @@
  * leads it.
  */
 
+import type { MoveStatus } from '../../base/node-status.js';
 import type { Member } from '../../membership/cluster-config.js';
 import { currentLayout, nextLayout } from '../../membership/config-changes.js';
 import { isSameLayout } from '../../membership/layout.js';
@@ -79,7 +80,7 @@ export class SlotMoves implements BackgroundTask {
   }
 
   /** Rebalance progress for the node status; null once the cluster has reached its target configuration. */
-  status(): Body | null {
+  status(): MoveStatus | null {
     const { state, slots, space } = this.#parts;
     const { config, identity } = state;
     if (config === undefined || !isUnfinished(config)) return null;

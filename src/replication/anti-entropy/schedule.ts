@@ -9,13 +9,15 @@
  * Rounds and manual repairs run one exchange at a time. Those for recovery and slot moves do not wait for them. No
  * round starts during another exchange, while storage has failed or while the event loop is lagging.
  */
+
+import { ANTI_ENTROPY_COUNTERS, newCounters } from '../../base/counters.js';
+import type { NodeStatus } from '../../base/node-status.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import type { Random } from '../../ports/random.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { StopSignal } from '../../scheduling/stop-signal.js';
 import type { TreeBuilder } from '../../storage/tree-builder.js';
-import type { Body } from '../../wire/body.js';
 import type { Coordinator } from '../coordinator.js';
 import { hasSelf, type Placement } from '../peer.js';
 import type { Replica } from '../replica/replica.js';
@@ -101,8 +103,8 @@ export class AntiEntropy {
   readonly #divergent = new Set<Slot>();
   /** Per slot, the monotonic time of the last completed comparison; 0 if there was none. */
   readonly #equalMs = new Float64Array(SLOT_COUNT);
-  #lastRound: Body | null = null;
-  readonly #totals = { rounds: 0, slotsDiffering: 0, keysFetched: 0, keysSent: 0, bytes: 0, treesDoubted: 0 };
+  #lastRound: NodeStatus['antiEntropy']['lastRound'] = null;
+  readonly #totals = newCounters(ANTI_ENTROPY_COUNTERS);
 
   constructor(options: AntiEntropyOptions) {
     this.#options = options;
@@ -200,7 +202,7 @@ export class AntiEntropy {
   }
 
   /** For the node status. Timestamps are Unix milliseconds. */
-  status(): Body {
+  status(): Omit<NodeStatus['antiEntropy'], 'repair'> {
     const { builder, ports } = this.#options;
     const own = this.ownSlots();
     let [built, divergent] = [0, 0];

@@ -6,6 +6,7 @@
  * replica that holds its commits neither changes its storage nor acknowledges anything new.
  */
 import { definite, messageOf, stoppingError } from '../../base/errors.js';
+import type { NodeStatus } from '../../base/node-status.js';
 import type { Timer } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import type { KeyHasher } from '../../ring/hash.js';
@@ -64,7 +65,7 @@ export class BackupViews {
     this.#options = options;
   }
 
-  status(): Body {
+  status(): NodeStatus['backups'] {
     return { running: this.#leases.size, lastTakenAtMs: this.#options.lastBackup.takenAtMs ?? null };
   }
 

@@ -5,6 +5,7 @@
  * no promise, closure or timer.
  */
 
+import type { RequestCounters } from '../../base/counters.js';
 import { showStoredKey } from '../../base/databases.js';
 import type { ErrorCode, KvError } from '../../base/errors.js';
 import { FROM_NODE } from '../../base/origin.js';
@@ -28,31 +29,6 @@ import type { ContendedKeys } from './contended-keys.js';
 import type { WaitingRead } from './large-reads.js';
 import type { OperationCounts, RequestMeter } from './request-meter.js';
 import type { InFlight } from './request-table.js';
-
-/** Totals since the node started. */
-export interface RequestCounters {
-  reads: number;
-  writes: number;
-  /** Batches of atomic operations. */
-  atomics: number;
-  /** Prepare and accept rounds of those batches. */
-  atomicRounds: number;
-  /** Reads that had to wait for a write-back. */
-  readsSettled: number;
-  /** Records written back by reads, whether or not the read waited. */
-  readRepairs: number;
-  /** Reads that asked another replica because one was slow. */
-  hedges: number;
-  /** Writes and proposals retried under a new version. */
-  resends: number;
-  /** Two-phase writes. */
-  carefulWrites: number;
-  /** Reads that found an expired record and replaced it by a tombstone. */
-  expired: number;
-  failures: number;
-  /** Records from other nodes that failed their checksum on arrival here. */
-  damagedRecords: number;
-}
 
 /** The state that all requests of one coordinator share. */
 export interface RequestContext {

@@ -6,11 +6,12 @@
  * coordinator sends it the indexes of the missed replicas. If the hint is lost with its holder, anti-entropy repairs
  * the key.
  */
+
+import type { NodeStatus } from '../../base/node-status.js';
 import type { Member } from '../../membership/cluster-config.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import type { Slot } from '../../ring/slot.js';
 import type { HintStore, HintTarget } from '../../storage/hint-store.js';
-import type { Body } from '../../wire/body.js';
 import type { ReplicaPeer } from '../peer.js';
 
 export class Hints {
@@ -67,7 +68,7 @@ export class Hints {
   }
 
   /** For the node status: counts per target, and totals. */
-  status(): Body {
+  status(): NodeStatus['hints'] {
     const targets = [...this.store.targets()].map((target) => ({
       target: this.nameOf(target) ?? target.identity,
       hints: target.hints,

@@ -2,6 +2,8 @@
  * Measures the progress of copying incoming slots, for the status: bytes copied, rate and estimated time left. The rate
  * is an exponential moving average, so it is smooth but follows a change of the throttle.
  */
+
+import { COPY_COUNTERS, newCounters } from '../../base/counters.js';
 import type { Clock } from '../../ports/clock.js';
 
 /** The time constant of the average: bytes copied this long ago weigh 1/e. */
@@ -22,7 +24,7 @@ export interface PaceView {
 export class CopyPace {
   readonly #clock: Clock;
   /** Slots and bytes copied since the node started. The bytes include catch-up. */
-  readonly total = { slots: 0, bytes: 0 };
+  readonly total = newCounters(COPY_COUNTERS);
   #slots = 0;
   #bytes = 0;
   /** The average of this move, or of the previous one until a slot has been copied. */

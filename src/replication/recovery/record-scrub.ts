@@ -7,6 +7,7 @@
  * the missing keys.
  */
 import { messageOf } from '../../base/errors.js';
+import type { NodeStatus } from '../../base/node-status.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import { KeyRef } from '../../ring/key-ref.js';
@@ -17,7 +18,6 @@ import type { GroupCommitter } from '../../storage/group-committer.js';
 import { slotRange } from '../../storage/keyspace.js';
 import type { RecordStore } from '../../storage/record-store.js';
 import type { SlotTrees } from '../../storage/slot-trees.js';
-import type { Body } from '../../wire/body.js';
 import type { Replica } from '../replica/replica.js';
 import type { RecordCheck } from '../replica/scan-range.js';
 import type { VersionAudit } from './version-audit.js';
@@ -79,7 +79,7 @@ export class RecordScrub {
   /**
    * Totals since the node started. `percent` is null between passes; `ambiguous` counts versions found with two values.
    */
-  status(): Body {
+  status(): NodeStatus['storage']['scrub'] {
     const percent = this.#pass === undefined ? null : Math.floor((100 * this.#slots) / SLOT_COUNT);
     const { found: ambiguous } = this.#options.audit;
     return { passes: this.#passes, percent, records: this.#records, damaged: this.#corrupt, ambiguous };

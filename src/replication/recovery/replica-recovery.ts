@@ -13,6 +13,7 @@
  */
 import { definite, messageOf } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
+import type { NodeStatus } from '../../base/node-status.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
@@ -133,7 +134,7 @@ export class ReplicaRecovery {
   }
 
   /** Progress for the node status; undefined if no slot is non-voting. */
-  status(): Body | undefined {
+  status(): NodeStatus['sync'] {
     const left = this.#options.unsynced.count;
     if (left === 0) return undefined;
     const done = this.#total - left;

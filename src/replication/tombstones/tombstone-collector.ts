@@ -17,6 +17,7 @@
  */
 
 import { definite, messageOf } from '../../base/errors.js';
+import type { NodeStatus } from '../../base/node-status.js';
 import { majority } from '../../membership/cluster-config.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
 import type { Log } from '../../ports/log.js';
@@ -102,7 +103,7 @@ export class TombstoneCollector {
     await this.#pass;
   }
 
-  status(): Body {
+  status(): NodeStatus['tombstones'] {
     const { trees, dueIndex } = this.#options;
     let waiting = 0;
     for (let slot = 0; slot < SLOT_COUNT; slot++) waiting += trees.tombstonesIn(slot);

@@ -2,6 +2,8 @@
  * The one budget for the memory that a node holds for its clients, whatever their protocol (`src/docs/budgets.md`). At the limit,
  * requests wait, and the largest clients that make no progress are disconnected. No timer runs while nothing waits.
  */
+
+import { CLIENT_MEMORY_COUNTERS, newCounters } from '../../base/counters.js';
 import { definite, type KvError, stoppingError } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import type { Clock, Timer } from '../../ports/clock.js';
@@ -28,7 +30,7 @@ export class MemoryBudget implements Arbiter {
   /** For the reads of watches, transactions and background tasks. */
   readonly nodeAccount: MemoryAccount;
   /** Since the start. */
-  readonly counters = { peakBytes: 0, waits: 0, dropped: 0, disconnects: 0 };
+  readonly counters = newCounters(CLIENT_MEMORY_COUNTERS);
   readonly #clock: Clock;
   readonly #log: Log;
   readonly #queue = new FairQueue();

@@ -1,42 +1,29 @@
-/**
- * Administrative requests, shared by all protocols: cluster status, cluster changes, manual repair and the log level.
- */
-import { definite, messageOf } from '../../base/errors.js';
+/** Administrative requests of all protocols: cluster changes, manual repair, the log level and shutdown. */
+import { definite } from '../../base/errors.js';
 import { planOf } from '../../membership/change-plan.js';
 import { type ClusterConfig, memberNamed } from '../../membership/cluster-config.js';
-import { describePendingChanges, moveProgress } from '../../membership/move-progress.js';
 import { LOG_LEVELS, type Log } from '../../ports/log.js';
 import { pause } from '../../ports/pause.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { SLOT_COUNT } from '../../ring/slot.js';
-import { type Body, integerField, mapField } from '../../wire/body.js';
-import { httpField } from '../../wire/http-field.js';
-import { MOVE_PROGRESS } from '../../wire/message-type.js';
-import { type ClusterReads, notAMember } from './cluster-reads.js';
+import { type Body, integerField } from '../../wire/body.js';
+import { notAMember } from './cluster-reads.js';
 import type { ClusterParts } from './parts.js';
 import type { Repairs } from './repairs.js';
 
 export interface AdminOptions {
   readonly name: string;
-  /** The advertised address. */
-  readonly address: () => string;
-  /** Identifies this run of the process. */
-  readonly run: () => string;
   readonly log: Log;
   readonly hasher: KeyHasher;
   /** Undefined if the engine does not report its size. */
   readonly storedBytes: () => number | undefined;
   readonly parts: ClusterParts;
-  readonly reads: ClusterReads;
   readonly repairs: Repairs;
-  /** This node's status. */
-  readonly status: () => Body;
-  /** The `move` field of that status. */
-  readonly ownMove: () => Body | null;
+  readonly onStopRequested: () => void;
 }
 
-/** A member that does not respond within this time is left out. */
-const MOVES_TIMEOUT_MS = 1000;
+export type Administration = Pick<Admin, keyof Admin>;
+
 /** How long a removal waits for the failure detector, which normally suspects a crashed member within a second. */
 const DETECTION_WAIT_MS = 4000;
 const DETECTION_POLL_MS = 50;
@@ -48,63 +35,11 @@ export class Admin {
     this.#options = options;
   }
 
-  /** The configuration, and the names of the members that are live. @throws KvError `NOT_A_MEMBER`. */
-  async ring(): Promise<Body> {
-    const { parts, reads, name, address } = this.#options;
-    const { config } = parts.state;
-    if (config === undefined) throw notAMember();
-    // A process that has given up its identity must not look like a rival to the one that has kept it.
-    if (parts.peers.isClosed) throw definite('NOT_A_MEMBER', 'this node is shutting down');
-    const live = config.members.map((member) => member.name).filter((member) => reads.peer(member).isLive);
-    const members = config.members.map((member) => ({
-      ...member,
-      ...httpField(reads.httpAddress(member.name)),
-    }));
-    const peers = [...parts.peers.links()].filter((link) => link.isHeard);
-    const running = [{ name, address: address() }, ...peers.map(({ name, address }) => ({ name, address }))];
-    return { ...config, members, live, self: name, run: this.#options.run(), running };
-  }
-
-  /**
-   * The status of every member. An unresponsive member delays the result by at most a second. @throws KvError
-   * `NOT_A_MEMBER`.
-   */
-  async statuses(): Promise<readonly Body[]> {
-    const { parts, name: own, status } = this.#options;
-    const { config } = parts.state;
-    if (config === undefined) throw notAMember();
-    return Promise.all(
-      config.members.map(async ({ name, address: configured }) => {
-        if (name === own) return status();
-        const address = parts.peers.get(name)?.address ?? configured;
-        return parts.statusAt(address, name).catch((error: unknown) => {
-          return { name, address, problem: messageOf(error), state: 'no answer' };
-        });
-      }),
-    );
-  }
-
-  /** The pending cluster changes, and their progress over all members. @throws KvError `NOT_A_MEMBER`. */
-  async moves(): Promise<Body> {
-    const { parts, name: own, ownMove } = this.#options;
-    const { config } = parts.state;
-    if (config === undefined) throw notAMember();
-    const requests = config.members.map(async ({ name }) => {
-      if (name === own) return { name, move: ownMove() ?? undefined };
-      const request = parts.peers.call(name, MOVE_PROGRESS, { status: true }, MOVES_TIMEOUT_MS);
-      return { name, move: mapField(await request.catch(() => ({})), 'status') };
-    });
-    return {
-      moves: moveProgress(await Promise.all(requests)) ?? null,
-      wishes: describePendingChanges(config.members.map((member) => ({ ...member }))),
-    };
-  }
-
   /**
    * Requests a cluster change. With `plan`, only returns the data movement that it would cause.
    * @throws KvError if the change is refused, or `NOT_A_MEMBER`.
    */
-  async change(body: Body): Promise<Body> {
+  async changeCluster(body: Body): Promise<Body> {
     const { parts, hasher } = this.#options;
     const untilMs = parts.clock.monotonicMs() + DETECTION_WAIT_MS;
     let config = this.#memberConfig();
@@ -143,6 +78,11 @@ export class Admin {
       throw definite('BAD_REQUEST', `slot must be an integer from 0 to ${SLOT_COUNT - 1}`);
     if (this.#options.parts.state.config === undefined) throw notAMember();
     return this.#options.repairs.repair(slot as number | undefined);
+  }
+
+  /** Begins a graceful shutdown. */
+  requestStop(): void {
+    this.#options.onStopRequested();
   }
 
   /** Returns the log level, after setting it if one is given. @throws KvError `BAD_REQUEST`. */

@@ -22,7 +22,6 @@ import { SLOT_BYTES, slotOfEngineKey } from '../../storage/keyspace.js';
 import { isPlainRecord, packRecords } from '../../wire/backup-records.js';
 import type { Body } from '../../wire/body.js';
 import { BACKUP_HOLD, BACKUP_KEEP, BACKUP_RELEASE, BACKUP_RESUME } from '../../wire/message-type.js';
-import type { BackupService } from '../cluster.js';
 import { BackupIntents, type CutViews } from './backup-intents.js';
 import { type ClusterReads, notAMember } from './cluster-reads.js';
 import type { ClusterParts, ClusterPorts } from './parts.js';
@@ -49,7 +48,10 @@ interface Backup {
   renewedAtMs: number;
 }
 
-export class Backups implements BackupService, BackupMembers {
+/** The steps of BACKUP. Each resolves with its reply, and may throw KvError. */
+export type BackupSteps = Pick<Backups, 'begin' | 'page' | 'keep' | 'end'>;
+
+export class Backups implements BackupMembers {
   readonly #parts: ClusterParts;
   readonly #ports: ClusterPorts;
   readonly #reads: ClusterReads;
@@ -61,6 +63,7 @@ export class Backups implements BackupService, BackupMembers {
     this.#reads = reads;
   }
 
+  /** @param takesAnyType whether the client can store collections and keys of databases other than 0. */
   async begin(takesAnyType: boolean): Promise<Body> {
     const { state, coordinator, clock } = this.#parts;
     const { placement } = coordinator;
@@ -138,6 +141,7 @@ export class Backups implements BackupService, BackupMembers {
     };
   }
 
+  /** Keeps a backup alive while its client requests no pages. */
   async keep(id: string): Promise<Body> {
     this.#use(id);
     return {};

@@ -19,7 +19,6 @@ import { CORRUPT, MISSING } from '../../storage/record-store.js';
 import { isTombstone } from '../../version/record.js';
 import { type Body, bytesField, requireEpoch } from '../../wire/body.js';
 import { COUNT_KEYS } from '../../wire/message-type.js';
-import type { DatabaseKeyCounts, KeyCount } from '../cluster.js';
 import type { ClusterParts, MemberLink } from './parts.js';
 
 /** A stalled member must not delay INFO, which clients send when they connect. */
@@ -27,6 +26,17 @@ const TIMEOUT_MS = 500;
 /** Sent for a slot that the replica cannot count. */
 const UNKNOWN = 0xffffffff;
 const UNKNOWN_BYTE = 0xff;
+
+/** By database, ascending. An empty database may be missing. */
+export type DatabaseKeyCounts = ReadonlyMap<number, KeyCount>;
+
+export interface KeyCount {
+  readonly keys: number;
+  /** The keys that have a TTL. */
+  readonly expiring: number;
+  /** The slots that may hold keys, ascending: those with a key, and those that no replica can count now. */
+  readonly slots: readonly Slot[];
+}
 
 /** A member's tables (`storage/database-counts.ts`). */
 interface Report {

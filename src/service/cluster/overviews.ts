@@ -2,6 +2,8 @@
  * Serves the overview: gathers the members' statuses at most once a second for all viewers, and answers the same
  * request from other members.
  */
+
+import { type NodeStatus, type ReportedStatus, readStatus } from '../../base/node-status.js';
 import type { OverviewLinks } from '../../base/overview.js';
 import { ClusterTraffic } from '../../monitoring/cluster-traffic.js';
 import { linksOf, type MemberReport, type OverviewCore, overviewOf } from '../../monitoring/overview.js';
@@ -22,7 +24,7 @@ export interface OverviewsOptions {
   readonly parts: ClusterParts;
   readonly reads: ClusterReads;
   /** This node's status. */
-  readonly status: () => Body;
+  readonly status: () => NodeStatus;
 }
 
 interface Gathered {
@@ -123,8 +125,8 @@ export class Overviews {
   }
 
   /** Adds the member's samples to the cluster's, and returns the status without them. */
-  #takeTraffic(name: string, { traffic, ...status }: Body): Body {
+  #takeTraffic(name: string, { traffic, ...status }: Body): ReportedStatus {
     this.#traffic.add(name, traffic);
-    return status;
+    return readStatus(status);
   }
 }

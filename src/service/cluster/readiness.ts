@@ -1,6 +1,11 @@
 /** The readiness checks that tell load balancers whether this node accepts client requests. */
-import type { ReadyCheck } from '../cluster.js';
 import type { ClusterParts } from './parts.js';
+
+export interface ReadyCheck {
+  readonly name: string;
+  /** Undefined if the check passes. */
+  readonly problem: string | undefined;
+}
 
 export function readinessOf({ coordinator, committer, hybridClock }: ClusterParts): readonly ReadyCheck[] {
   const isMember = coordinator.placement.epoch !== 0;

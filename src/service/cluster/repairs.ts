@@ -3,6 +3,7 @@
  * and the node status shows its progress.
  */
 import { definite } from '../../base/errors.js';
+import type { NodeStatus } from '../../base/node-status.js';
 import type { Clock } from '../../ports/clock.js';
 import type { AntiEntropy, RepairProgress } from '../../replication/anti-entropy/schedule.js';
 import type { ReplicaPeer } from '../../replication/peer.js';
@@ -41,7 +42,7 @@ export class Repairs {
   }
 
   /** Progress for the node status; null if no repair is running. */
-  status(): Body | null {
+  status(): NodeStatus['antiEntropy']['repair'] {
     const running = this.#running;
     if (running === undefined) return null;
     const { slotsDiffering = 0, keysFetched = 0, keysSent = 0, bytesMoved = 0 } = running.progress ?? {};

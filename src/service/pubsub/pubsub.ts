@@ -5,6 +5,8 @@
  *
  * Gateways check a caller's access to a channel before they call this class.
  */
+
+import { newCounters, PUBSUB_COUNTERS } from '../../base/counters.js';
 import { definite } from '../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../base/limits.js';
 import { COPIED_BYTES_PER_STEP, spend } from '../../base/work-meter.js';
@@ -59,7 +61,7 @@ export interface PubSubOptions extends LinkPorts {
 
 export class PubSub {
   /** Totals since the start. Gateways count `slowSubscribers`. */
-  readonly counters = { published: 0, delivered: 0, forwarded: 0, dropped: 0, slowSubscribers: 0 };
+  readonly counters = newCounters(PUBSUB_COUNTERS);
   readonly #options: PubSubOptions;
   readonly #local = new TopicTable<Set<Subscriber>>();
   readonly #subscriptions = { ...byKind(() => 0) };

@@ -2,6 +2,8 @@
  * A peer's subscribers, and the messages on their way to them. It lives no longer than one connection of the link, and
  * sends each message once, so messages arrive in order or not at all.
  */
+
+import type { PubSubCounters } from '../../base/counters.js';
 import { countsField } from '../../wire/body.js';
 import { PUBLISH } from '../../wire/message-type.js';
 import { ACKNOWLEDGE_TIMEOUT_MS, isResponding, type Link, type LinkPorts } from './link.js';
@@ -14,23 +16,18 @@ export const LINK_BACKLOG_BYTES_MAX = 32 * 1024 * 1024;
 const BATCH_BYTES_MAX = 256 * 1024;
 const WARNING_INTERVAL_MS = 10_000;
 
-export interface ForwardCounters {
-  forwarded: number;
-  dropped: number;
-}
-
 export class RemoteNode {
   /** The number of subscribers. */
   readonly interest = new TopicTable<number>();
   readonly #link: Link;
   readonly #ports: LinkPorts;
-  readonly #counters: ForwardCounters;
+  readonly #counters: PubSubCounters;
   #messages: Message[] = [];
   #resolvers: ((receivers: number) => void)[] = [];
   #bytes = 0;
   #warnedAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(link: Link, ports: LinkPorts, counters: ForwardCounters) {
+  constructor(link: Link, ports: LinkPorts, counters: PubSubCounters) {
     this.#link = link;
     this.#ports = ports;
     this.#counters = counters;

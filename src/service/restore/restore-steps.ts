@@ -19,7 +19,7 @@ import type { CallerAccess } from '../access/caller-access.js';
 import { WRITE } from '../access/key-access.js';
 import { RESTORE, SET_USER } from '../access/permission.js';
 import { UserAdmin } from '../access/user-admin.js';
-import type { Keyspace } from '../cluster.js';
+import type { ClusterReads } from '../cluster/cluster-reads.js';
 import type { Collections } from '../collections.js';
 import type { Executor } from '../executor.js';
 import { hasCursorLength } from '../scan/cursor.js';
@@ -29,7 +29,8 @@ import { writeRecords } from './record-writer.js';
 export interface RestoreBackend {
   readonly collections: Collections;
   readonly executor: Executor;
-  readonly keyspace: Keyspace;
+  readonly clusterReads: Pick<ClusterReads, 'scan'>;
+  readonly advanceClocks: (time: number) => Promise<string[]>;
   readonly authenticator: Authenticator;
 }
 
@@ -92,7 +93,7 @@ export class RestoreSteps {
     if (prefix === undefined || prefix.length > KEY_BYTES_MAX) throw malformed('prefix');
     if (cursor !== undefined && !hasCursorLength(cursor)) throw malformed('cursor');
     const request = { prefix, cursor, limit: PROBE_KEYS, values: false, r: 0, takesUnreadable: true };
-    const page = await this.#backend.keyspace.scan(request);
+    const page = await this.#backend.clusterReads.scan(request);
     const keys = [...page.entries.map(({ key }) => key), ...page.unreadable];
     // Without a prefix, a restore covers all databases.
     const isCovered = (key: Uint8Array) =>
@@ -102,7 +103,7 @@ export class RestoreSteps {
 
   async #clock(body: Body): Promise<Body> {
     const time = countOf(body, 'time');
-    const unreached = await this.#backend.keyspace.advanceClocks(time);
+    const unreached = await this.#backend.advanceClocks(time);
     this.#audit('clock', { time });
     return { unreached };
   }

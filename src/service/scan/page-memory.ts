@@ -1,7 +1,8 @@
 /** Reserves memory for the pages of scans with values. A page's size is known only once it is in memory, so recent pages predict it. */
+
+import type { ScanPage } from '../../replication/coordinator/scan-page.js';
 import type { Payer } from '../../scheduling/memory/account.js';
 import { ResultMemory } from '../../scheduling/memory/result-memory.js';
-import type { ScanPage } from '../cluster.js';
 
 export class PageMemory {
   /** It rises at once, and halves with each smaller page. */

@@ -8,12 +8,12 @@
 
 import { compareBytes } from '../../base/bytes.js';
 import { databaseOf, hasUserPrefix, isUnderPrefix, storedKey, userKey } from '../../base/databases.js';
+import type { ScanPage, ScanPageRequest } from '../../replication/coordinator/scan-page.js';
 import type { Slot } from '../../ring/slot.js';
 import { engineKey, slotOfEngineKey } from '../../storage/keyspace.js';
 import type { CallerAccess } from '../access/caller-access.js';
 import { READ } from '../access/key-access.js';
 import { SELECT } from '../access/permission.js';
-import type { ScanPage, ScanPageRequest } from '../cluster.js';
 import { slotCursor } from './cursor.js';
 
 export interface VisibleScan {

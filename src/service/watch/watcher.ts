@@ -6,6 +6,7 @@
  */
 
 import { latin1Bytes } from '../../base/bytes.js';
+import type { WatchCounters } from '../../base/counters.js';
 import type { KvError } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Target } from '../../replication/watch/target-index.js';
@@ -29,18 +30,10 @@ export interface WatchSource {
   leave(watcher: Watcher): void;
 }
 
-export interface WatchCounts {
-  watches: number;
-  /** Events that carry a key's state. */
-  events: number;
-  /** Resets, other than a watch's first event. */
-  resets: number;
-}
-
 export interface WatcherOptions {
   readonly clock: Clock;
   readonly pace: EventPace;
-  readonly counts: WatchCounts;
+  readonly counts: WatchCounters;
   readonly source: WatchSource;
   readonly access: WatchAccess;
   readonly sink: WatchSink;

@@ -1,6 +1,7 @@
 /** The watches of one node (`src/docs/watch.md`): admits them, and shares one feed among those with the same target. */
 
 import { latin1 } from '../../base/bytes.js';
+import { newCounters, WATCH_COUNTERS } from '../../base/counters.js';
 import { definite, type KvError, stoppingError } from '../../base/errors.js';
 import { membershipProblem, requireFeature } from '../../membership/availability.js';
 import { COLLECTIONS_LEVEL } from '../../membership/feature-level.js';
@@ -19,7 +20,7 @@ import { ReadTurns } from './key-reads.js';
 import { WATCH_LIMITS, type WatchLimits } from './limits.js';
 import { Lister, type ListerOptions } from './lister.js';
 import { ValueCache } from './value-cache.js';
-import { type WatchCounts, Watcher } from './watcher.js';
+import { Watcher } from './watcher.js';
 
 export interface WatchesOptions
   extends Pick<ListerOptions, 'clock' | 'scan'>,
@@ -31,7 +32,7 @@ export interface WatchesOptions
 }
 
 export class Watches {
-  readonly counts: WatchCounts = { watches: 0, events: 0, resets: 0 };
+  readonly counts = newCounters(WATCH_COUNTERS);
   readonly #options: WatchesOptions;
   readonly #clock: Clock;
   readonly #pace: EventPace;

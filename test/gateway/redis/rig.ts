@@ -30,7 +30,10 @@ import { WorkBudget } from '../../../src/scheduling/work-budget.js';
 import { LuaEngine } from '../../../src/scripting/lua-engine.js';
 import { Authenticator } from '../../../src/service/access/authenticator.js';
 import { DEFAULT_PRINCIPAL } from '../../../src/service/access/principal.js';
-import type { Administration, KeyCount, Keyspace, Monitor } from '../../../src/service/cluster.js';
+import type { Administration } from '../../../src/service/cluster/admin.js';
+import type { ClusterReads } from '../../../src/service/cluster/cluster-reads.js';
+import type { KeyCount } from '../../../src/service/cluster/key-counts.js';
+import type { Monitor } from '../../../src/service/cluster/monitor.js';
 import { Collections } from '../../../src/service/collections.js';
 import { Executor } from '../../../src/service/executor.js';
 import type { Forwarding } from '../../../src/service/forwarding.js';
@@ -145,7 +148,7 @@ export class Rig {
   address = '127.0.0.1:7400';
   storage = 'level';
   fsync = 'everysec';
-  scan: Keyspace['scan'] = () => Promise.reject(new Error('not in this test'));
+  scan: ClusterReads['scan'] = () => Promise.reject(new Error('not in this test'));
   countKeys: () => Promise<KeyCount> = async () => ({ keys: 3, expiring: 1, slots: [] });
   stops = 0;
 
@@ -239,14 +242,13 @@ export class Rig {
         isOptional: false,
       }),
       readiness: () => [],
-      keyspace: {
-        advanceClocks: async () => [],
-        scan: (request) => this.scan(request),
-        countKeys: () => this.countKeys(),
+      advanceClocks: async () => [],
+      clusterReads: { scan: (request) => this.scan(request), owners: async () => ({}) },
+      keyCounts: {
+        count: () => this.countKeys(),
         countDatabases: async () => new Map([[0, await this.countKeys()]]),
-        owners: async () => ({}),
-        recentVersionTime: () => 0,
       },
+      recentVersionTime: () => 0,
       monitor: { status: () => this.status, meters: { transactions: () => ({}) } } as Monitor,
       administration: { requestStop: () => void this.stops++ } as Administration,
     });

@@ -8,7 +8,7 @@ import type { MetricSource } from '../../../src/gateway/http/metrics/metric.js';
 import { SWEEPS_MAX } from '../../../src/node/background/transaction-sweeper.js';
 import { View } from '../../../src/replication/backup/view.js';
 import { PAGE_INTENTS_MAX } from '../../../src/replication/coordinator/scan-intents.js';
-import type { ScanPageRequest } from '../../../src/service/cluster.js';
+import type { ScanPageRequest } from '../../../src/replication/coordinator/scan-page.js';
 import { Transactions } from '../../../src/transactions/transactions.js';
 import { unpackRecords } from '../../../src/wire/backup-records.js';
 import { RESTORE } from '../../../src/wire/message-type.js';

@@ -2,19 +2,16 @@
  * The definition of a metric. Metrics keep no state of their own: each reads its value from the node at scrape time.
  */
 
+import type { CounterTable, MetricInfo } from '../../../base/counters.js';
 import type { Histogram } from '../../../base/histogram.js';
+import type { NodeStatus } from '../../../base/node-status.js';
 import type { Usage } from '../../../ports/usage.js';
-import type { Monitor } from '../../../service/cluster.js';
-import type { Body } from '../../../wire/body.js';
+import type { Monitor } from '../../../service/cluster/monitor.js';
 import type { GatewayHost } from '../../host.js';
 
-export interface Metric {
-  /** Without the `quoral_` prefix. */
-  readonly name: string;
-  readonly type: 'counter' | 'gauge' | 'histogram';
+export interface Metric extends MetricInfo {
   /** Label names; absent for a metric with a single value. */
   readonly labels?: readonly string[];
-  readonly help: string;
   /** Export one bucket per power of two instead of four, for histograms with many series. */
   readonly isCoarse?: true;
   /** Returns undefined if the value is unknown or does not apply. */
@@ -31,12 +28,35 @@ export interface Sample {
 export interface MetricSource {
   readonly host: GatewayHost;
   readonly monitor: Monitor;
-  readonly status: Body;
+  readonly status: NodeStatus;
   readonly gauges: Readonly<Record<string, number>>;
   /** The process's resource usage. Read once, because the system calls are slow. */
   readonly usage: Usage;
   /** HTTP response counts by status code. */
   readonly responses: ReadonlyMap<number, number>;
+}
+
+/** The metrics of a table in `base/counters.ts`. */
+export function counterMetrics<Name extends string>(
+  table: CounterTable<Name>,
+  countersOf: (source: MetricSource) => Readonly<Record<NoInfer<Name>, number>>,
+): Metric[] {
+  return (Object.keys(table) as Name[]).flatMap((field): Metric[] => {
+    const info: MetricInfo | null = table[field];
+    return info === null ? [] : [{ ...info, read: (source) => countersOf(source)[field] }];
+  });
+}
+
+/** A sample for each field, with the field's name as the value of the label. */
+export function samplesBy(
+  label: string,
+  values: Readonly<Record<string, number | undefined>>,
+): readonly Sample[] {
+  return samplesOf(
+    Object.keys(values),
+    (name) => ({ [label]: name }),
+    (name) => values[name],
+  );
 }
 
 /** A sample for each item that has a value. */
@@ -54,6 +74,6 @@ export function samplesOf<T>(
 export const MILLISECONDS = 1000;
 
 /** Metrics report all times in seconds. */
-export function seconds(milliseconds: number | undefined): number | undefined {
-  return milliseconds === undefined ? undefined : milliseconds / MILLISECONDS;
+export function seconds(milliseconds: number | null | undefined): number | undefined {
+  return typeof milliseconds === 'number' ? milliseconds / MILLISECONDS : undefined;
 }

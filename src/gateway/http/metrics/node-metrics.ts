@@ -1,11 +1,16 @@
 /** Metrics of the node, its process, and its view of the other members. */
 
-import { quorumOf } from '../../../membership/cluster-config.js';
-import { ALL_SLOTS } from '../../../ring/slot.js';
-import type { Monitor, Placement, ReplicaPeer } from '../../../service/cluster.js';
-import { type Body, mapField, stringField } from '../../../wire/body.js';
-import { listAt, numberAt } from '../status-fields.js';
-import { type Metric, type MetricSource, type Sample, samplesOf, seconds } from './metric.js';
+import { DETECTION_COUNTERS } from '../../../base/counters.js';
+import type { MemberStatus, NodeStatus } from '../../../base/node-status.js';
+import {
+  counterMetrics,
+  type Metric,
+  type MetricSource,
+  type Sample,
+  samplesBy,
+  samplesOf,
+  seconds,
+} from './metric.js';
 
 /** The values of the status field `state`. */
 const NODE_STATES = ['serving', 'syncing', 'joining', 'disowned', 'removed', 'storage-failed'] as const;
@@ -34,11 +39,9 @@ export const NODE_METRICS: readonly Metric[] = [
     labels: ['name', 'zone', 'cluster_id'],
     help: 'Always 1. The labels identify this node.',
     read: ({ host, status }) => {
-      const self = listAt(status, 'members').find(({ state }) => state === 'self');
-      const zone = stringField(self ?? {}, 'zone') ?? '';
-      return [
-        { labels: { name: host.name, zone, cluster_id: stringField(status, 'clusterId') ?? '' }, value: 1 },
-      ];
+      const self = status.members?.find(({ state }) => state === 'self');
+      const zone = self?.zone ?? '';
+      return [{ labels: { name: host.name, zone, cluster_id: status.clusterId ?? '' }, value: 1 }];
     },
   },
   {
@@ -57,25 +60,25 @@ export const NODE_METRICS: readonly Metric[] = [
     name: 'uptime_seconds',
     type: 'gauge',
     help: 'Time since the node started.',
-    read: ({ status }) => seconds(numberAt(status, 'uptimeMs')),
+    read: ({ status }) => seconds(status.uptimeMs),
   },
   {
     name: 'config_epoch',
     type: 'gauge',
     help: 'Epoch of the cluster configuration. Differs between members only while a change propagates.',
-    read: ({ status }) => numberAt(status, 'epoch'),
+    read: ({ status }) => status.epoch,
   },
   {
     name: 'feature_level',
     type: 'gauge',
     help: 'The feature level of the cluster.',
-    read: ({ status }) => numberAt(status, 'featureLevel', 'current'),
+    read: ({ status }) => status.featureLevel?.current,
   },
   {
     name: 'feature_level_supported',
     type: 'gauge',
     help: 'The highest feature level that this node supports.',
-    read: ({ status }) => numberAt(status, 'featureLevel', 'supported'),
+    read: ({ status }) => status.featureLevel?.supported,
   },
   {
     name: 'feature_level_held_back',
@@ -84,8 +87,8 @@ export const NODE_METRICS: readonly Metric[] = [
     help: '1 for each member that keeps the feature level from rising: older-version, held or unreachable.',
     read: ({ status }) =>
       samplesOf(
-        listAt(mapField(status, 'featureLevel'), 'heldBackBy'),
-        ({ name, reason }) => ({ member: String(name), reason: String(reason) }),
+        status.featureLevel?.heldBackBy ?? [],
+        ({ name, reason }) => ({ member: name, reason }),
         () => 1,
       ),
   },
@@ -93,20 +96,19 @@ export const NODE_METRICS: readonly Metric[] = [
     name: 'cluster_under_replicated',
     type: 'gauge',
     help: '1 while there are fewer nodes than the replication factor.',
-    read: ({ status }) => numberAt(status, 'underReplicated'),
+    read: ({ status }) => (status.underReplicated === undefined ? undefined : Number(status.underReplicated)),
   },
   {
     name: 'move_parts_left',
     type: 'gauge',
     help: 'Parts of the key space (out of 16) that the current rebalance has yet to move; 0 if none is running.',
-    read: ({ status }) =>
-      (numberAt(status, 'move', 'parts') ?? 0) - (numberAt(status, 'move', 'partsMoved') ?? 0),
+    read: ({ status }) => (status.move?.parts ?? 0) - (status.move?.partsMoved ?? 0),
   },
   {
     name: 'cluster_available',
     type: 'gauge',
     help: '1 while this node sees enough live replicas for the read and write quorums of every key.',
-    read: ({ monitor }) => Number(isAvailable(monitor)),
+    read: ({ monitor }) => Number(monitor.isAvailable()),
   },
   {
     name: 'peer_up',
@@ -120,14 +122,14 @@ export const NODE_METRICS: readonly Metric[] = [
     type: 'gauge',
     labels: ['peer'],
     help: 'Last measured round-trip time to the peer.',
-    read: (source) => peerSamples(source, (peer) => seconds(numberAt(peer, 'rttMs'))),
+    read: (source) => peerSamples(source, (peer) => seconds(peer.rttMs)),
   },
   {
     name: 'peer_clock_offset_seconds',
     type: 'gauge',
     labels: ['peer'],
     help: 'Offset of the peer clock from the local clock; positive if the peer is ahead.',
-    read: (source) => peerSamples(source, (peer) => seconds(numberAt(peer, 'clockOffsetMs'))),
+    read: (source) => peerSamples(source, (peer) => seconds(peer.clockOffsetMs)),
   },
   {
     name: 'member_state',
@@ -138,7 +140,7 @@ export const NODE_METRICS: readonly Metric[] = [
       peersIn(status).flatMap((peer) =>
         samplesOf(
           MEMBER_STATES,
-          (state) => ({ peer: String(peer.name), state }),
+          (state) => ({ peer: peer.name, state }),
           (state) => Number(peer.state === state),
         ),
       ),
@@ -147,20 +149,9 @@ export const NODE_METRICS: readonly Metric[] = [
     name: 'local_health',
     type: 'gauge',
     help: 'Factor by which this node extends its failure detector timeouts because it is slow itself: 1 (healthy) to 8.',
-    read: ({ status }) => numberAt(status, 'health'),
+    read: ({ status }) => status.health,
   },
-  {
-    name: 'suspicions_total',
-    type: 'counter',
-    help: 'Times that another member was suspected of having failed.',
-    read: ({ monitor }) => monitor.meters.suspicions,
-  },
-  {
-    name: 'refutations_total',
-    type: 'counter',
-    help: 'Failure suspicions that this node has refuted.',
-    read: ({ monitor }) => monitor.meters.refutations,
-  },
+  ...counterMetrics(DETECTION_COUNTERS, ({ monitor }) => monitor.meters.detection),
   {
     name: 'event_loop_lag_seconds',
     type: 'histogram',
@@ -173,50 +164,38 @@ export const NODE_METRICS: readonly Metric[] = [
     labels: ['kind'],
     help: 'Open client connections on the main port, and peer links.',
     read: ({ status }) =>
-      samplesOf(
-        [
-          ['client', 'clients'],
-          ['peer', 'peers'],
-        ] as const,
-        ([kind]) => ({ kind }),
-        ([, name]) => numberAt(status, 'connections', name),
-      ),
+      samplesBy('kind', { client: status.connections.clients, peer: status.connections.peers }),
   },
   {
     name: 'access_denied_total',
     type: 'counter',
     labels: ['reason'],
     help: 'Failed logins of clients (auth) and of nodes (peer), and requests denied for their command, key or channel.',
-    read: ({ host }) =>
-      samplesOf(
-        Object.entries(host.service.authenticator.denials.counts),
-        ([reason]) => ({ reason }),
-        ([, count]) => count,
-      ),
+    read: ({ host }) => samplesBy('reason', host.service.authenticator.denials.counts),
   },
   {
     name: 'tls_certificate_expiry_time_seconds',
     type: 'gauge',
     help: 'When the TLS certificate or its authority expires, in seconds since 1970. Absent without TLS.',
-    read: ({ status }) => seconds(numberAt(status, 'tls', 'expiresAtMs')),
+    read: ({ status }) => seconds(status.tls.expiresAtMs),
   },
   {
     name: 'memory_used_bytes',
     type: 'gauge',
     help: 'Memory that counts against the limit: resident memory without pages of files.',
-    read: ({ status }) => numberAt(status, 'memory', 'usedBytes'),
+    read: ({ status }) => status.memory.usedBytes,
   },
   {
     name: 'memory_limit_bytes',
     type: 'gauge',
     help: "The limit from --max-memory or the node's container; 0 without one.",
-    read: ({ status }) => numberAt(status, 'memory', 'limitBytes'),
+    read: ({ status }) => status.memory.limitBytes,
   },
   {
     name: 'memory_pressure',
     type: 'gauge',
     help: '0 with enough memory, 1 when it is running low, 2 while the node refuses new keys.',
-    read: ({ status }) => MEMORY_PRESSURE.get(mapField(status, 'memory')?.state),
+    read: ({ status }) => MEMORY_PRESSURE.get(status.memory.state),
   },
   {
     name: 'process_cpu_seconds_total',
@@ -238,37 +217,13 @@ export const NODE_METRICS: readonly Metric[] = [
   },
 ];
 
-function peersIn(status: Body): readonly Body[] {
-  return listAt(status, 'members').filter(({ state }) => state !== 'self');
+function peersIn({ members = [] }: NodeStatus): readonly MemberStatus[] {
+  return members.filter(({ state }) => state !== 'self');
 }
 
-function peerSamples({ status }: MetricSource, value: (peer: Body) => number | undefined): readonly Sample[] {
-  return samplesOf(peersIn(status), ({ name }) => ({ peer: String(name) }), value);
-}
-
-/**
- * The distinct owner lists of a placement. Slots with the same owners share one list, so there are far fewer lists than
- * slots.
- */
-const ownersIn = new WeakMap<Placement, ReadonlySet<readonly ReplicaPeer[]>>();
-
-function ownerLists(placement: Placement): ReadonlySet<readonly ReplicaPeer[]> {
-  let lists = ownersIn.get(placement);
-  if (lists === undefined) {
-    lists = new Set(ALL_SLOTS.map((slot) => placement.owners(slot)));
-    ownersIn.set(placement, lists);
-  }
-  return lists;
-}
-
-function isAvailable(monitor: Monitor): boolean {
-  const placement = monitor.placement();
-  for (const owners of ownerLists(placement)) {
-    const reads = quorumOf(placement.readQuorum, owners.length);
-    const writes = quorumOf(placement.writeQuorum, owners.length);
-    let live = 0;
-    for (const owner of owners) if (owner.isLive) live++;
-    if (live < Math.max(reads, writes)) return false;
-  }
-  return true;
+function peerSamples(
+  { status }: MetricSource,
+  value: (peer: MemberStatus) => number | undefined,
+): readonly Sample[] {
+  return samplesOf(peersIn(status), ({ name }) => ({ peer: name }), value);
 }

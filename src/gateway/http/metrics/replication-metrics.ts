@@ -1,8 +1,18 @@
 /** Metrics of replica convergence: hints, anti-entropy, recovery, slot moves and tombstones. */
+
+import { ANTI_ENTROPY_COUNTERS, COPY_COUNTERS } from '../../../base/counters.js';
+import type { NodeStatus } from '../../../base/node-status.js';
 import { TASK_NAMES } from '../../../scheduling/scheduler.js';
-import type { Body } from '../../../wire/body.js';
-import { listAt, numberAt } from '../status-fields.js';
-import { type Metric, type MetricSource, MILLISECONDS, type Sample, samplesOf, seconds } from './metric.js';
+import {
+  counterMetrics,
+  type Metric,
+  type MetricSource,
+  MILLISECONDS,
+  type Sample,
+  samplesBy,
+  samplesOf,
+  seconds,
+} from './metric.js';
 
 const LAG_SECONDS = [0, 10, 60, 600, 3600] as const;
 
@@ -53,7 +63,7 @@ export const REPLICATION_METRICS: readonly Metric[] = [
     name: 'convergence_lag_seconds',
     type: 'gauge',
     help: 'Time since the longest-diverged slot was last equal on all replicas; 0 if no slot diverges.',
-    read: ({ status }) => seconds(numberAt(status, 'antiEntropy', 'divergentForMs')),
+    read: ({ status }) => seconds(status.antiEntropy.divergentForMs),
   },
   {
     name: 'convergence_lag_slots',
@@ -69,74 +79,41 @@ export const REPLICATION_METRICS: readonly Metric[] = [
       );
     },
   },
-  {
-    name: 'anti_entropy_rounds_total',
-    type: 'counter',
-    help: 'Anti-entropy exchanges with peers.',
-    read: ({ status }) => numberAt(status, 'antiEntropy', 'totals', 'rounds'),
-  },
-  {
-    name: 'anti_entropy_slots_differing_total',
-    type: 'counter',
-    help: 'Slots in which anti-entropy found a difference.',
-    read: ({ status }) => numberAt(status, 'antiEntropy', 'totals', 'slotsDiffering'),
-  },
+  ...counterMetrics(ANTI_ENTROPY_COUNTERS, ({ status }) => status.antiEntropy.totals),
   {
     name: 'anti_entropy_keys_total',
     type: 'counter',
     labels: ['direction'],
     help: 'Keys fetched or sent by anti-entropy.',
-    read: ({ status }) =>
-      samplesOf(
-        [
-          ['fetched', 'keysFetched'],
-          ['sent', 'keysSent'],
-        ] as const,
-        ([direction]) => ({ direction }),
-        ([, name]) => numberAt(status, 'antiEntropy', 'totals', name),
-      ),
-  },
-  {
-    name: 'anti_entropy_bytes_total',
-    type: 'counter',
-    help: 'Bytes transferred by anti-entropy.',
-    read: ({ status }) => numberAt(status, 'antiEntropy', 'totals', 'bytes'),
+    read: ({ status }) => {
+      const { keysFetched, keysSent } = status.antiEntropy.totals;
+      return samplesBy('direction', { fetched: keysFetched, sent: keysSent });
+    },
   },
   {
     name: 'sync_slots_left',
     type: 'gauge',
     help: 'Slots that this node has yet to recover after losing data.',
-    read: ({ status }) => numberAt(status, 'sync', 'slotsLeft') ?? 0,
+    read: ({ status }) => status.sync?.slotsLeft ?? 0,
   },
   {
     name: 'sync_eta_seconds',
     type: 'gauge',
     help: 'Estimated time until recovery completes. Present only during recovery.',
-    read: ({ status }) => seconds(numberAt(status, 'sync', 'etaMs')),
+    read: ({ status }) => seconds(status.sync?.etaMs),
   },
-  {
-    name: 'copied_slots_total',
-    type: 'counter',
-    help: 'Slots copied to this node by rebalancing.',
-    read: ({ status }) => numberAt(status, 'copied', 'slots'),
-  },
-  {
-    name: 'copied_bytes_total',
-    type: 'counter',
-    help: 'Bytes copied to this node by rebalancing.',
-    read: ({ status }) => numberAt(status, 'copied', 'bytes'),
-  },
+  ...counterMetrics(COPY_COUNTERS, ({ status }) => status.copied),
   {
     name: 'tombstones',
     type: 'gauge',
     help: 'Tombstones awaiting garbage collection.',
-    read: ({ status }) => numberAt(status, 'tombstones', 'waiting'),
+    read: ({ status }) => status.tombstones.waiting,
   },
   {
     name: 'tombstones_collected_total',
     type: 'counter',
     help: 'Tombstones removed by garbage collection.',
-    read: ({ status }) => numberAt(status, 'tombstones', 'collected'),
+    read: ({ status }) => status.tombstones.collected,
   },
   {
     name: 'background_work_seconds_total',
@@ -147,38 +124,30 @@ export const REPLICATION_METRICS: readonly Metric[] = [
       samplesOf(
         TASK_NAMES,
         (task) => ({ task }),
-        (task) => seconds(numberAt(status, 'scheduler', 'workMs', task)),
+        (task) => seconds(status.scheduler.workMs[task]),
       ),
   },
 ];
 
-function hintSamples(status: Body, field: string): readonly Sample[] {
-  const targets = listAt(status.hints as Body | undefined, 'targets');
+type HintField = 'hints' | 'memoryBytes' | 'replayed' | 'dropped';
+
+function hintSamples(status: NodeStatus, field: HintField): readonly Sample[] {
   return samplesOf(
-    targets,
-    ({ target }) => ({ peer: String(target) }),
-    (target) => numberAt(target, field),
+    status.hints.targets,
+    ({ target }) => ({ peer: target }),
+    (target) => target[field],
   );
 }
 
 /** Zero for a peer that has had no hints, because `rate()` misses the increase that creates a series. */
-function hintCounters({ monitor, status }: MetricSource, field: string): readonly Sample[] {
+function hintCounters({ monitor, status }: MetricSource, field: HintField): readonly Sample[] {
   const samples = hintSamples(status, field);
   const others = monitor.peers().filter(({ name }) => !samples.some(({ labels }) => labels.peer === name));
   return [...samples, ...others.map(({ name }) => ({ labels: { peer: name }, value: 0 }))];
 }
 
 function slotSamples({ monitor, status, gauges }: MetricSource): readonly Sample[] {
-  const counts = [
-    ['in_sync', numberAt(status, 'antiEntropy', 'slots', 'inSync')],
-    ['divergent', numberAt(status, 'antiEntropy', 'slots', 'divergent')],
-    ['unbuilt', numberAt(status, 'antiEntropy', 'slots', 'unbuilt')],
-    ['unsynced', gauges.slotsWithoutVote],
-    ['moving', monitor.meters.slotsComing],
-  ] as const;
-  return samplesOf(
-    counts,
-    ([state]) => ({ state }),
-    ([, count]) => count,
-  );
+  const { inSync, divergent, unbuilt } = status.antiEntropy.slots;
+  const [unsynced, moving] = [gauges.slotsWithoutVote, monitor.meters.incoming.count];
+  return samplesBy('state', { in_sync: inSync, divergent, unbuilt, unsynced, moving });
 }

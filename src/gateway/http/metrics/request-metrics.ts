@@ -1,9 +1,9 @@
 /** Request metrics. They are counted at the coordinator, so they cover all protocols. */
 
+import { REQUEST_COUNTERS } from '../../../base/counters.js';
 import type { ErrorCode } from '../../../base/errors.js';
 import { ORIGINS } from '../../../base/origin.js';
-import { numberAt } from '../status-fields.js';
-import { type Metric, samplesOf } from './metric.js';
+import { counterMetrics, type Metric, samplesOf } from './metric.js';
 
 /** `atomic` covers every read-modify-write operation, such as INCR. */
 const OPERATIONS = ['get', 'set', 'delete', 'atomic'] as const;
@@ -119,42 +119,7 @@ export const REQUEST_METRICS: readonly Metric[] = [
         ([, count]) => count,
       ),
   },
-  {
-    name: 'reads_settled_total',
-    type: 'counter',
-    help: 'Reads that needed a write-back, and so a second round trip, before responding.',
-    read: ({ status }) => numberAt(status, 'requests', 'readsSettled'),
-  },
-  {
-    name: 'read_repairs_total',
-    type: 'counter',
-    help: 'Records written to stale replicas by read repair.',
-    read: ({ status }) => numberAt(status, 'requests', 'readRepairs'),
-  },
-  {
-    name: 'hedges_total',
-    type: 'counter',
-    help: 'Hedged reads: reads sent to an additional replica because one was slow.',
-    read: ({ status }) => numberAt(status, 'requests', 'hedges'),
-  },
-  {
-    name: 'resends_total',
-    type: 'counter',
-    help: 'Writes resent with a new version because of concurrent writes.',
-    read: ({ status }) => numberAt(status, 'requests', 'resends'),
-  },
-  {
-    name: 'careful_writes_total',
-    type: 'counter',
-    help: 'Two-phase writes, which read the current version first, as when a replica is down.',
-    read: ({ status }) => numberAt(status, 'requests', 'carefulWrites'),
-  },
-  {
-    name: 'damaged_records_total',
-    type: 'counter',
-    help: 'Corrupt records received from peers and rejected.',
-    read: ({ status }) => numberAt(status, 'requests', 'damagedRecords'),
-  },
+  ...counterMetrics(REQUEST_COUNTERS, ({ status }) => status.requests),
   {
     name: 'requests_in_flight',
     type: 'gauge',

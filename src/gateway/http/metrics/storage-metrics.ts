@@ -1,6 +1,3 @@
-/** Metrics of the storage engine and the record cache. Not every engine reports all of them. */
-
-import { numberAt } from '../status-fields.js';
 import { type Metric, seconds } from './metric.js';
 
 export const STORAGE_METRICS: readonly Metric[] = [
@@ -14,61 +11,61 @@ export const STORAGE_METRICS: readonly Metric[] = [
     name: 'corrupt_records_total',
     type: 'counter',
     help: 'Corrupt records found on disk.',
-    read: ({ status }) => numberAt(status, 'storage', 'corruptRecords'),
+    read: ({ status }) => status.storage.corruptRecords,
   },
   {
     name: 'disk_used_bytes',
     type: 'gauge',
     help: 'Total size of the data files.',
-    read: ({ status }) => numberAt(status, 'storage', 'diskBytes'),
+    read: ({ status }) => status.storage.diskBytes,
   },
   {
     name: 'disk_live_bytes',
     type: 'gauge',
     help: 'Size of the data files excluding overwritten and deleted records.',
-    read: ({ status }) => numberAt(status, 'storage', 'liveBytes'),
+    read: ({ status }) => status.storage.liveBytes,
   },
   {
     name: 'disk_free_bytes',
     type: 'gauge',
     help: 'Free space on the data disk.',
-    read: ({ status }) => numberAt(status, 'disk', 'freeBytes'),
+    read: ({ status }) => status.disk?.freeBytes,
   },
   {
     name: 'disk_reserve_bytes',
     type: 'gauge',
     help: 'Free space below which the node refuses new data.',
-    read: ({ status }) => numberAt(status, 'disk', 'reserveBytes'),
+    read: ({ status }) => status.disk?.reserveBytes,
   },
   {
     name: 'disk_full',
     type: 'gauge',
     help: '1 while the node refuses new data for lack of disk space.',
-    read: ({ status }) => Number((status.disk as { state?: string } | undefined)?.state === 'full'),
+    read: ({ status }) => Number(status.disk?.state === 'full'),
   },
   {
     name: 'commit_seconds',
     type: 'histogram',
     help: 'Time to write a batch to the log. Includes the fsync with fsync=always.',
-    read: ({ monitor }) => monitor.meters.commits,
+    read: ({ monitor }) => monitor.meters.committer.commitTimes,
   },
   {
     name: 'fsync_seconds',
     type: 'histogram',
     help: 'Time to write and fsync a batch: one batch per second with fsync=everysec, every batch with fsync=always.',
-    read: ({ monitor }) => monitor.meters.syncs,
+    read: ({ monitor }) => monitor.meters.committer.syncTimes,
   },
   {
     name: 'backup_last_success_timestamp_seconds',
     type: 'gauge',
     help: 'Unix time at which the last completed backup that this node knows of was taken.',
-    read: ({ status }) => seconds(numberAt(status, 'backups', 'lastTakenAtMs')),
+    read: ({ status }) => seconds(status.backups.lastTakenAtMs),
   },
   {
     name: 'backups_running',
     type: 'gauge',
     help: 'Backups for which this node keeps a view of its data.',
-    read: ({ status }) => numberAt(status, 'backups', 'running'),
+    read: ({ status }) => status.backups.running,
   },
   {
     name: 'keys_estimate',
@@ -80,36 +77,36 @@ export const STORAGE_METRICS: readonly Metric[] = [
     name: 'storage_entries',
     type: 'gauge',
     help: 'Entries stored on this node, including its metadata.',
-    read: ({ status }) => numberAt(status, 'storage', 'entries'),
+    read: ({ status }) => status.storage.entries,
   },
   {
     name: 'storage_index_bytes',
     type: 'gauge',
     help: 'Memory used by the key index.',
-    read: ({ status }) => numberAt(status, 'storage', 'indexBytes'),
+    read: ({ status }) => status.storage.indexBytes,
   },
   {
     name: 'storage_merges_total',
     type: 'counter',
     help: 'Data files merged (compacted) to reclaim space.',
-    read: ({ status }) => numberAt(status, 'storage', 'merges'),
+    read: ({ status }) => status.storage.merges,
   },
   {
     name: 'cache_hits_total',
     type: 'counter',
     help: 'Local key lookups served from memory, including keys known to be absent.',
-    read: ({ monitor }) => monitor.meters.lookUps - monitor.meters.misses,
+    read: ({ monitor }) => monitor.meters.store.lookUps - monitor.meters.store.misses,
   },
   {
     name: 'cache_misses_total',
     type: 'counter',
     help: 'Local key lookups that were not served from memory.',
-    read: ({ monitor }) => monitor.meters.misses,
+    read: ({ monitor }) => monitor.meters.store.misses,
   },
   {
     name: 'cache_records',
     type: 'gauge',
     help: 'Records in the cache.',
-    read: ({ status }) => numberAt(status, 'storage', 'cacheRecords'),
+    read: ({ status }) => status.storage.cacheRecords,
   },
 ];

@@ -6,7 +6,6 @@ import type { HttpResponse } from '../../../ports/http.js';
 import { LOG_LEVELS } from '../../../ports/log.js';
 import { within } from '../../../ports/pause.js';
 import { SLOT_COUNT } from '../../../ring/slot.js';
-import { mapField } from '../../../wire/body.js';
 import { clusterView } from '../cluster-view.js';
 import type { HttpContext } from '../context.js';
 import { asciiOf, DB, flag, KEY_BASE64, type Parameter, TIMEOUT } from '../parameter.js';
@@ -147,6 +146,6 @@ async function repair(context: HttpContext): Promise<HttpResponse> {
   const timeoutMs = context.param(TIMEOUT) || REQUEST_TIMEOUT_MS_DEFAULT;
   const done = await within(host.clock, timeoutMs, context.admin().repair(context.param(SLOT)));
   if (done !== undefined) return jsonResponse({ node: host.name, ...done });
-  const progress = mapField(mapField(context.monitor().status(), 'antiEntropy') ?? {}, 'repair');
-  return { ...jsonResponse({ node: host.name, repair: progress ?? null }), status: 202 };
+  const progress = context.monitor().status().antiEntropy.repair;
+  return { ...jsonResponse({ node: host.name, repair: progress }), status: 202 };
 }

@@ -15,7 +15,6 @@ import { JSON_TYPE } from '../negotiation.js';
 import { jsonResponse, textResponse } from '../responses.js';
 import type { Route } from '../route.js';
 import { fields, TEXT } from '../schema.js';
-import { listAt, numberAt } from '../status-fields.js';
 
 const BODY_BYTES_MAX = 4096;
 const LOOPBACK = ['localhost', '127.0.0.1', '[::1]'];
@@ -30,7 +29,7 @@ export const COMPATIBILITY_ROUTES: readonly Route[] = [
       parameters: [],
       responses: { 200: 'The number.' },
       produces: ['text/plain'],
-      run: (context) => textResponse(200, `${numberAt(context.monitor().status(), 'purged') ?? 0}\n`),
+      run: (context) => textResponse(200, `${context.monitor().status().purged}\n`),
     }),
   ),
   {
@@ -58,7 +57,7 @@ async function addServer(context: HttpContext): Promise<HttpResponse> {
   const address = typeof url === 'string' ? url.replace(/^https?:\/\//i, '').replace(/\/$/, '') : '';
   if (addressProblem(address) !== undefined || Object.keys(others).length > 0)
     throw definite('BAD_REQUEST', 'the body must be JSON such as {"url":"http://10.0.0.4:8400","weight":2}');
-  const members = listAt(await context.monitor().ring(), 'members');
+  const { members } = await context.monitor().ring();
   const member = memberAt(members, address, host.address());
   if (member === undefined) {
     const advice = `start a node there with "kvd --join ${host.address()}", or use an address from /v1/cluster`;

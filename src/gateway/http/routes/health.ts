@@ -1,6 +1,6 @@
 /** Health probes: `/livez` for process supervisors, and `/readyz` for load balancers. */
 import type { HttpResponse } from '../../../ports/http.js';
-import type { ReadyCheck } from '../../../service/cluster.js';
+import type { ReadyCheck } from '../../../service/cluster/readiness.js';
 import type { HttpContext, HttpNode } from '../context.js';
 import { flag } from '../parameter.js';
 import { textResponse } from '../responses.js';

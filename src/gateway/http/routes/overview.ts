@@ -1,5 +1,6 @@
 /** `/v1/overview`: the cluster's health, members and traffic in one object. `base/overview.ts` describes the fields. */
-import type { Monitor } from '../../../service/cluster.js';
+
+import type { Monitor } from '../../../service/cluster/monitor.js';
 import type { Body } from '../../../wire/body.js';
 import { clusterView } from '../cluster-view.js';
 import { eventOf, eventStream } from '../event-stream.js';
@@ -17,7 +18,7 @@ export const OVERVIEW_ROUTES: readonly Route[] = [
     responses: { 200: 'The cluster as this node sees it.' },
     run: async (context) => {
       const monitor = context.monitor();
-      return jsonResponse(await withCluster(await monitor.overview(), monitor));
+      return jsonResponse(await withCluster(await monitor.overviews.overview(), monitor));
     },
   },
   {
@@ -41,7 +42,7 @@ export const OVERVIEW_ROUTES: readonly Route[] = [
     summary: 'Returns the round-trip time and the clock offset between every two members.',
     parameters: [],
     responses: { 200: 'In `rttMs` and `clockOffsetMs`, row i holds the measurements of `names[i]`.' },
-    run: async (context) => jsonResponse(await context.monitor().links()),
+    run: async (context) => jsonResponse(await context.monitor().overviews.links()),
   },
 ];
 
@@ -53,7 +54,7 @@ async function withCluster(overview: object, monitor: Monitor): Promise<Body> {
 const events = new WeakMap<object, Promise<Uint8Array>>();
 
 async function sharedEvent(monitor: Monitor): Promise<Uint8Array> {
-  const overview = await monitor.overview();
+  const overview = await monitor.overviews.overview();
   const event =
     events.get(overview) ?? withCluster(overview, monitor).then((body) => eventOf('overview', body));
   events.set(overview, event);

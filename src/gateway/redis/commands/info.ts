@@ -3,8 +3,10 @@
  * because tools look for them, and Quoral's own names otherwise. Most Redis fields that do not apply are omitted.
  */
 
-import type { DatabaseKeyCounts, Monitor } from '../../../service/cluster.js';
-import { type Body, integerField, mapField, stringField } from '../../../wire/body.js';
+import type { ReportedStatus } from '../../../base/node-status.js';
+import type { DatabaseKeyCounts } from '../../../service/cluster/key-counts.js';
+import type { Monitor } from '../../../service/cluster/monitor.js';
+import type { Body } from '../../../wire/body.js';
 import type { RedisHost } from '../host.js';
 import { REDIS_VERSION, SERVER_NAME, versionOf } from '../redis-version.js';
 import type { CommandCounts } from '../statistics/statistics.js';
@@ -17,7 +19,7 @@ type Field = readonly [name: string, value: string | number | boolean];
 interface InfoInput {
   readonly host: RedisHost;
   readonly monitor: Monitor;
-  readonly status: Body;
+  readonly status: ReportedStatus;
   /** Undefined if the keys were not counted. */
   readonly keyCounts: DatabaseKeyCounts | undefined;
 }
@@ -89,7 +91,7 @@ function serverFields({ host, status }: InfoInput): Field[] {
     ['server_name', SERVER_NAME],
     [`${SERVER_NAME}_version`, versionOf(host.software)],
     ['node_name', host.name],
-    ['node_state', stringField(status, 'state') ?? 'unknown'],
+    ['node_state', status.state ?? 'unknown'],
     ['run_id', host.runId],
     ['listen_address', address],
     ['tcp_port', address.slice(address.lastIndexOf(':') + 1)],
@@ -105,19 +107,16 @@ function clientFields({ host, status }: InfoInput): Field[] {
     ['maxclients', host.connectionLimit.max],
     ['blocked_clients', 0],
     ['tracking_clients', 0],
-    ...flatten('connections', mapField(status, 'connections')),
+    ...flatten('connections', status.connections),
   ];
 }
 
 /** Reports the memory of the whole process, with no breakdown by engine, cache, requests or fragmentation. */
 function memoryFields({ host, status }: InfoInput): Field[] {
   const { rssBytes, peakRssBytes = rssBytes, machineBytes } = host.usage();
-  const storage = mapField(status, 'storage') ?? {};
-  const memory = mapField(status, 'memory') ?? {};
   const { cache } = host.scripts.shared;
-  const bytesOf = (field: string) => integerField(memory, field, 0, Number.MAX_SAFE_INTEGER);
   // Dashboards divide `used_memory` by `maxmemory`, so it must be what counts against the limit.
-  const usedBytes = host.memoryLimitBytes > 0 ? (bytesOf('usedBytes') ?? rssBytes) : rssBytes;
+  const usedBytes = host.memoryLimitBytes > 0 ? (status.memory?.usedBytes ?? rssBytes) : rssBytes;
   return [
     ['used_memory', usedBytes],
     ['used_memory_human', humanBytes(usedBytes)],
@@ -133,8 +132,8 @@ function memoryFields({ host, status }: InfoInput): Field[] {
     ['maxmemory', host.memoryLimitBytes],
     ['maxmemory_human', humanBytes(host.memoryLimitBytes)],
     ['maxmemory_policy', 'noeviction'],
-    ['record_cache_limit_bytes', bytesOf('cacheLimitBytes') ?? host.cacheBytes],
-    ['record_cache_records', integerField(storage, 'cacheRecords', 0, Number.MAX_SAFE_INTEGER) ?? 0],
+    ['record_cache_limit_bytes', status.memory?.cacheLimitBytes ?? host.cacheBytes],
+    ['record_cache_records', status.storage?.cacheRecords ?? 0],
   ];
 }
 
@@ -143,8 +142,8 @@ function memoryFields({ host, status }: InfoInput): Field[] {
  * retry. The storage engine's log is reported as Redis's append-only file.
  */
 function persistenceFields({ host, status }: InfoInput): Field[] {
-  const storage = mapField(status, 'storage') ?? {};
-  const isJoining = stringField(status, 'state') === 'joining';
+  const storage = status.storage ?? {};
+  const isJoining = status.state === 'joining';
   return [
     ['loading', isJoining ? 1 : 0],
     ...(isJoining ? ([['loading_eta_seconds', 1]] satisfies Field[]) : []),
@@ -152,7 +151,7 @@ function persistenceFields({ host, status }: InfoInput): Field[] {
     ['rdb_bgsave_in_progress', 0],
     ['aof_enabled', isOnDisk(host) ? 1 : 0],
     ['aof_rewrite_in_progress', 0],
-    ['aof_last_write_status', stringField(storage, 'state') === 'failed' ? 'err' : 'ok'],
+    ['aof_last_write_status', storage.state === 'failed' ? 'err' : 'ok'],
     ...flatten('storage', storage),
   ];
 }
@@ -166,7 +165,7 @@ function statsFields({ host, monitor, status }: InfoInput): Field[] {
   const { commandsProcessed, inputBytes, commandRate, inputRate, outputRate } = statistics;
   const { sentBytes } = clients;
   const nowMs = clock.monotonicMs();
-  const requests = mapField(status, 'requests') ?? {};
+  const requests = status.requests ?? {};
   return [
     ['total_connections_received', clients.received],
     ['total_commands_processed', commandsProcessed],
@@ -178,7 +177,7 @@ function statsFields({ host, monitor, status }: InfoInput): Field[] {
     ['rejected_connections', connectionLimit.rejected],
     ['keyspace_hits', statistics.hits],
     ['keyspace_misses', statistics.misses],
-    ['expired_keys', integerField(requests, 'expired', 0, Number.MAX_SAFE_INTEGER) ?? 0],
+    ['expired_keys', requests.expired ?? 0],
     ['evicted_keys', 0],
     ['evicted_scripts', host.scripts.shared.cache.evictions],
     ['pubsub_channels', host.service.pubsub.localCounts('channel').topics],
@@ -192,7 +191,7 @@ function statsFields({ host, monitor, status }: InfoInput): Field[] {
 
 /** Clients check `role` and `connected_slaves` to find a writable server. Every node is writable. */
 function replicationFields({ status }: InfoInput): Field[] {
-  const members = Array.isArray(status.members) ? (status.members as readonly Body[]) : [];
+  const members = status.members ?? [];
   const alive = members.filter(({ state }) => state === 'alive' || state === 'self');
   return [
     ['role', 'master'],
@@ -202,10 +201,10 @@ function replicationFields({ status }: InfoInput): Field[] {
     ['members', members.length],
     ['members_alive', alive.length],
     ...members.map((member, i): Field => [`member${i}`, formatInline(member)]),
-    ...flatten('hints', mapField(status, 'hints')),
-    ...flatten('anti_entropy', mapField(status, 'antiEntropy')),
-    ...flatten('sync', mapField(status, 'sync')),
-    ...flatten('tombstones', mapField(status, 'tombstones')),
+    ...flatten('hints', status.hints),
+    ...flatten('anti_entropy', status.antiEntropy),
+    ...flatten('sync', status.sync),
+    ...flatten('tombstones', status.tombstones),
   ];
 }
 
@@ -253,8 +252,8 @@ function byName<T>(entries: ReadonlyMap<string, T>): [string, T][] {
   return [...entries].sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
-function pick(body: Body, names: readonly string[]): Body {
-  return Object.fromEntries(names.map((name) => [name, body[name]]));
+function pick(status: ReportedStatus, names: readonly (keyof ReportedStatus)[]): Body {
+  return Object.fromEntries(names.map((name) => [name, status[name]]));
 }
 
 /** Flattens part of the status into fields such as `hints_dropped`. Each nesting level extends the prefix. */

@@ -1,7 +1,7 @@
 /** Server commands: INFO, TIME, DBSIZE, DEBUG and SHUTDOWN. */
 
 import { spend } from '../../../base/work-meter.js';
-import type { DatabaseKeyCounts } from '../../../service/cluster.js';
+import type { DatabaseKeyCounts } from '../../../service/cluster/key-counts.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { keywordAt } from '../arguments.js';
 import { type Command, tokenDoc } from '../catalog/command.js';

@@ -1,16 +1,15 @@
 /** The `security` field of the node status. */
-import { authMode } from '../../base/security-status.js';
-import { type Credentials, NO_CREDENTIALS } from '../../ports/credentials.js';
-import type { Body } from '../../wire/body.js';
-import type { PeerLink } from '../links/peer-link.js';
-import type { NodeOptions } from '../options.js';
+
+import type { NodeStatus } from '../base/node-status.js';
+import { authMode } from '../base/security-status.js';
+import { type Credentials, NO_CREDENTIALS } from '../ports/credentials.js';
 
 export function securityStatus(
-  { authOptional = false, isExposed = false }: Partial<Pick<NodeOptions, 'authOptional' | 'isExposed'>>,
+  { authOptional = false, isExposed = false }: { authOptional?: boolean; isExposed?: boolean },
   { clusterSecrets, passwords }: Credentials = NO_CREDENTIALS,
-  links: Iterable<PeerLink> = [],
+  links: Iterable<{ name: string; isUp: boolean; isAuthenticated: boolean }> = [],
   countAnonymous: () => number = () => 0,
-): Body {
+): NodeStatus['security'] {
   const unauthenticated = [...links].filter((link) => link.isUp && !link.isAuthenticated);
   const clients = authMode(passwords, authOptional);
   return {

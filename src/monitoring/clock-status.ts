@@ -2,14 +2,15 @@
  * The `clock` section of the node status: whether the wall clock disagrees with the majority, and whether versions run
  * ahead.
  */
-import { CLOCK_LEAP_MS } from '../../version/version.js';
-import type { Body } from '../../wire/body.js';
-import type { NodeParts } from '../node-parts.js';
+
+import type { NodeStatus } from '../base/node-status.js';
+import type { HybridClock } from '../version/hybrid-clock.js';
+import { CLOCK_LEAP_MS } from '../version/version.js';
 
 const DAY_MS = 86_400_000;
 
-export function clockStatus({ clock, hybridClock }: NodeParts): Body {
-  const { aheadMs } = clock;
+/** @param aheadMs how far the wall clock is ahead of the majority; 0 unless it is being ignored. */
+export function clockStatus(aheadMs: number, hybridClock: HybridClock): NodeStatus['clock'] {
   const versionsAheadMs = Math.round(hybridClock.aheadMs);
   return {
     aheadMs,

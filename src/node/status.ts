@@ -1,37 +1,44 @@
-/** Builds the node status. Its fields are API: new ones may be added, but existing ones never change. */
+/** Collects the node status from the node's parts. */
+
+import type { MemberStatus, NodeStatus } from '../base/node-status.js';
 import {
   effectiveReadQuorum,
   effectiveReplicas,
   effectiveWriteQuorum,
   type Member,
   memberNamed,
-} from '../../membership/cluster-config.js';
-import { acceptorsOf, criticalZones } from '../../membership/config-acceptors.js';
-import type { Share } from '../../membership/layout.js';
-import type { Body } from '../../wire/body.js';
-import type { BackgroundTasks } from '../background/background-tasks.js';
-import type { NodeParts, NodePorts } from '../node-parts.js';
-import type { NodeOptions } from '../options.js';
-import { clockStatus } from './clock-status.js';
-import { securityStatus } from './security-status.js';
+} from '../membership/cluster-config.js';
+import { acceptorsOf, criticalZones } from '../membership/config-acceptors.js';
+import { clockStatus } from '../monitoring/clock-status.js';
+import { securityStatus } from '../monitoring/security-status.js';
+import type { Repairs } from '../service/cluster/repairs.js';
+import type { BackgroundTasks } from './background/background-tasks.js';
+import type { NodeParts, NodePorts } from './node-parts.js';
+import type { NodeOptions } from './options.js';
+
+export interface ConnectionCounts {
+  readonly clients: number;
+  /** The clients that have not logged in. */
+  readonly anonymousClients: number;
+  readonly outboxBytes: number;
+}
 
 export interface StatusInput {
   readonly parts: NodeParts;
   readonly background: BackgroundTasks;
   readonly options: NodeOptions;
   readonly ports: NodePorts;
-  readonly address: string;
-  readonly uptimeMs: number;
-  readonly clients: number;
-  /** Counts the client connections that have not logged in. */
-  readonly countAnonymous: () => number;
-  /** The progress of a manual repair; null if none is running. */
-  readonly repair: Body | null;
+  readonly address: () => string;
+  readonly startedMs: number;
+  readonly connections: () => ConnectionCounts;
+  readonly repairs: Repairs;
 }
 
-export function statusOf(input: StatusInput): Body {
+export function statusOf(input: StatusInput): NodeStatus {
   const { parts, background, options, ports } = input;
   const { config } = parts.state;
+  const connections = input.connections();
+  const sync = background.recovery.status();
   const usage = ports.usage();
   const disk = parts.diskWatch.status();
   const cluster =
@@ -55,13 +62,18 @@ export function statusOf(input: StatusInput): Body {
         };
   return {
     name: options.name,
-    address: input.address,
+    address: input.address(),
     software: options.software,
-    uptimeMs: Math.round(input.uptimeMs),
+    uptimeMs: Math.round(ports.clock.monotonicMs() - input.startedMs),
     state: stateOf(parts),
     health: background.detection.health,
-    clock: clockStatus(parts),
-    security: securityStatus(options, ports.credentials, parts.peers.links(), input.countAnonymous),
+    clock: clockStatus(parts.clock.aheadMs, parts.hybridClock),
+    security: securityStatus(
+      options,
+      ports.credentials,
+      parts.peers.links(),
+      () => connections.anonymousClients,
+    ),
     ...cluster,
     storage: {
       engine: options.storage,
@@ -72,19 +84,19 @@ export function statusOf(input: StatusInput): Body {
       scrub: background.scrub.status(),
       ...ports.engine.use,
     },
-    ...(disk === undefined ? {} : { disk: { ...disk } }),
+    ...(disk && { disk }),
     hints: parts.hints.status(),
-    antiEntropy: { ...background.antiEntropy.status(), repair: input.repair },
-    ...(parts.unsynced.count > 0 ? { sync: background.recovery.status() } : {}),
+    antiEntropy: { ...background.antiEntropy.status(), repair: input.repairs.status() },
+    ...(sync && { sync }),
     copied: background.moving.intake.pace.total,
     purged: background.moving.purged,
     tombstones: background.collector.status(),
     backups: parts.backupViews.status(),
-    scheduler: { ...parts.scheduler.view() },
+    scheduler: parts.scheduler.view(),
     work: parts.coordinator.work.status(),
     requests: { ...parts.coordinator.counters, inFlight: parts.coordinator.inFlight },
     connections: {
-      clients: input.clients,
+      clients: connections.clients,
       peers: [...parts.peers.links()].filter(({ isUp }) => isUp).length,
     },
     tls: { mode: 'off', ...ports.tlsStatus?.() },
@@ -112,11 +124,11 @@ function stateOf({ committer, state, unsynced }: NodeParts): string {
  * One member. `state` is the failure detector's verdict (alive, suspect or faulty), or `unreachable` if the link is not
  * live although the detector still considers the member alive. `sinceMs` is the age of the verdict.
  */
-function memberStatus({ parts, background }: StatusInput, member: Member, index: number): Body {
+function memberStatus({ parts, background }: StatusInput, member: Member, index: number): MemberStatus {
   const link = parts.peers.get(member.name);
   const share = parts.slots?.share(index) ?? 0;
   const { name, address, weight, zone, goal, leaving } = member;
-  const known = { name, address, weight, zone, share, ...pendingChanges(goal, leaving) };
+  const known = { name, address, weight, zone, share, ...(goal && { goal }), ...(leaving && { leaving }) };
   const view = background.detection.view(name);
   if (link === undefined || view === undefined) {
     const { incarnation } = background.detection;
@@ -133,9 +145,4 @@ function memberStatus({ parts, background }: StatusInput, member: Member, index:
     clockOffsetMs: isKnown ? link.clockOffsetMs : null,
     problem: link.lastProblem,
   };
-}
-
-/** The member's pending changes, if any. */
-function pendingChanges(goal: Share | undefined, leaving: Member['leaving']): Body {
-  return { ...(goal === undefined ? {} : { goal }), ...(leaving === undefined ? {} : { leaving }) };
 }

@@ -1,0 +1,159 @@
+/**
+ * The fields of the node status, as a template (`template.ts`). They are API: new ones may be added, but existing ones
+ * never change. `node/status.ts` collects their values.
+ */
+import {
+  ANTI_ENTROPY_COUNTERS,
+  CLIENT_MEMORY_COUNTERS,
+  COPY_COUNTERS,
+  newCounters,
+  REQUEST_COUNTERS,
+  WORK_COUNTERS,
+} from './counters.js';
+import { conform, nullable, optional, type Reported } from './template.js';
+
+const NUMBER_OR_NULL = nullable<number>(0);
+
+const MEMBER = {
+  name: '',
+  address: '',
+  weight: 0,
+  zone: '',
+  share: 0,
+  state: '',
+  incarnation: 0,
+  sinceMs: NUMBER_OR_NULL,
+  rttMs: NUMBER_OR_NULL,
+  clockOffsetMs: NUMBER_OR_NULL,
+  ...optional({ goal: { weight: 0, zone: '' }, leaving: '', problem: '' }),
+};
+
+const MOVE = {
+  parts: 0,
+  partsMoved: 0,
+  waitsFor: '',
+  slots: 0,
+  slotsComing: 0,
+  slotsLeft: 0,
+  slotsNonVoting: 0,
+  replicasMin: 0,
+  slotsLater: 0,
+  bytesCopied: 0,
+  bytesLeft: NUMBER_OR_NULL,
+  bytesPerSecond: 0,
+  etaMs: NUMBER_OR_NULL,
+  problem: '',
+};
+
+/** Absent until the node has joined a cluster. */
+const CLUSTER = {
+  clusterId: '',
+  epoch: 0,
+  replicas: 0,
+  readQuorum: 0,
+  writeQuorum: 0,
+  effectiveReplicas: 0,
+  underReplicated: false,
+  featureLevel: { current: 0, supported: 0, stored: 0, hold: false, heldBackBy: [{ name: '', reason: '' }] },
+  acceptors: { names: [''], criticalZones: [''] as readonly string[] },
+  /** Null unless the cluster is rebalancing. */
+  move: nullable(MOVE),
+  members: [MEMBER],
+};
+
+const EXCHANGE = { peer: '', slotsDiffering: 0, keysFetched: 0, keysSent: 0, tookMs: 0 };
+
+const STATUS = {
+  name: '',
+  address: '',
+  software: '',
+  uptimeMs: 0,
+  state: '',
+  health: 0,
+  clock: { aheadMs: 0, versionsAheadMs: 0, refused: 0, problem: '' },
+  security: {
+    peers: '',
+    clients: '',
+    exposed: false,
+    secrets: 0,
+    passwords: 0,
+    unauthenticatedPeers: [''],
+    ...optional({ anonymousClients: 0 }),
+  },
+  ...optional(CLUSTER),
+  storage: {
+    engine: '',
+    fsync: '',
+    state: '',
+    cacheRecords: 0,
+    corruptRecords: 0,
+    scrub: { passes: 0, percent: NUMBER_OR_NULL, records: 0, damaged: 0, ambiguous: 0 },
+    ...optional({ diskBytes: 0, liveBytes: 0, entries: 0, indexBytes: 0, merges: 0, isMerging: false }),
+  },
+  hints: {
+    loaded: false,
+    hints: 0,
+    replayed: 0,
+    dropped: 0,
+    targets: [
+      { target: '', hints: 0, memoryBytes: 0, draining: false, replayed: 0, dropped: 0, unsyncedSlots: 0 },
+    ],
+  },
+  antiEntropy: {
+    lastRound: nullable({ ...EXCHANGE, at: 0, slots: 0, bytes: 0, problem: nullable<string>('') }),
+    totals: newCounters(ANTI_ENTROPY_COUNTERS),
+    slots: { replicated: 0, inSync: 0, divergent: 0, unbuilt: 0 },
+    trees: { bytes: 0, building: false, slotsBuilt: 0, recordsRead: 0, slotsWaiting: 0 },
+    divergentForMs: 0,
+    /** Null unless a manual repair is running. */
+    repair: nullable({ ...EXCHANGE, slot: NUMBER_OR_NULL, done: 0, comparisons: 0, bytesMoved: 0 }),
+  },
+  copied: newCounters(COPY_COUNTERS),
+  purged: 0,
+  tombstones: { waiting: 0, collected: 0, expired: 0, waitsFor: '', indexBytes: 0 },
+  backups: { running: 0, lastTakenAtMs: NUMBER_OR_NULL },
+  scheduler: { load: 0, workMs: {} as Readonly<Record<string, number>> },
+  work: { ...newCounters(WORK_COUNTERS), waiting: 0 },
+  requests: { ...newCounters(REQUEST_COUNTERS), inFlight: 0 },
+  connections: { clients: 0, peers: 0 },
+  tls: {
+    mode: '',
+    ...optional({ clientAuth: false, fingerprint: '', plaintextConnections: 0, problem: '' }),
+    ...optional({ expiresAtMs: 0, expiresInMs: 0, expiresSoon: false }),
+  },
+  cpu: { userUs: 0, systemUs: 0 },
+  memory: {
+    rssBytes: 0,
+    usedBytes: 0,
+    heapBytes: 0,
+    heapLimitBytes: 0,
+    isHeapLow: false,
+    limitBytes: 0,
+    cacheLimitBytes: 0,
+    state: '',
+  },
+  clientMemory: { usedBytes: 0, limitBytes: 0, ...newCounters(CLIENT_MEMORY_COUNTERS) },
+  ...optional({
+    disk: { freeBytes: 0, totalBytes: 0, reserveBytes: 0, state: '' },
+    /** Present while the node recovers lost data. */
+    sync: { slotsLeft: 0, slots: 0, etaMs: NUMBER_OR_NULL, problem: '' },
+    /** One bit per slot; only in the reply to a request for the overview. */
+    nonVoting: new Uint8Array(0) as Uint8Array,
+  }),
+};
+
+/** This node's own status. */
+export type NodeStatus = Readonly<typeof STATUS>;
+export type MemberStatus = Readonly<typeof MEMBER>;
+export type MoveStatus = Readonly<typeof MOVE>;
+export type StatusPart<Name extends keyof NodeStatus> = NonNullable<NodeStatus[Name]>;
+
+/** The status of a node of any release. */
+export type ReportedStatus = Reported<NodeStatus>;
+export type ReportedMember = Reported<MemberStatus>;
+export type ReportedPart<Name extends keyof NodeStatus> = Reported<StatusPart<Name>>;
+
+/** Checks a status that has arrived over the network. A malformed field counts as missing. */
+export function readStatus(body: unknown): ReportedStatus {
+  return conform(STATUS, body) ?? {};
+}

@@ -1,0 +1,124 @@
+/** Builds the service that the gateways call, and the components behind it, from the node's parts. */
+import { Histogram } from '../base/histogram.js';
+import { COLLECTION_BYTES_MAX_DEFAULT } from '../base/limits.js';
+import { NO_CREDENTIALS } from '../ports/credentials.js';
+import { Authenticator } from '../service/access/authenticator.js';
+import { Admin } from '../service/cluster/admin.js';
+import { Backups } from '../service/cluster/backups.js';
+import { advanceClocks } from '../service/cluster/clock-advance.js';
+import { ClusterReads } from '../service/cluster/cluster-reads.js';
+import { KeyCounts } from '../service/cluster/key-counts.js';
+import { type Meters, Monitor } from '../service/cluster/monitor.js';
+import { readinessOf } from '../service/cluster/readiness.js';
+import { Repairs } from '../service/cluster/repairs.js';
+import { ReplicaScan } from '../service/cluster/replica-scan.js';
+import { Collections } from '../service/collections.js';
+import { Executor } from '../service/executor.js';
+import { Forwarding } from '../service/forwarding.js';
+import { ReceiptForwarder } from '../service/receipt-forwarder.js';
+import { Service } from '../service/service.js';
+import { Watches } from '../service/watch/watches.js';
+import type { BackgroundTasks } from './background/background-tasks.js';
+import type { NodeContext } from './compose.js';
+import { gaugesOf } from './gauges.js';
+import type { NodeParts } from './node-parts.js';
+import { type ConnectionCounts, statusOf } from './status.js';
+
+export interface ServiceContext extends Pick<NodeContext, 'options' | 'ports' | 'address'> {
+  readonly parts: NodeParts;
+  readonly background: BackgroundTasks;
+  /** The inbound connections, which are accepted only once the service exists. */
+  readonly connections: () => ConnectionCounts;
+  /** A client has requested a shutdown. */
+  readonly onStopRequested: () => void;
+}
+
+export type ServiceParts = ReturnType<typeof composeService>;
+
+export function composeService(context: ServiceContext) {
+  const { options, ports, parts, background, onStopRequested } = context;
+  const { clock, hasher, random, crypto, log, credentials = NO_CREDENTIALS } = ports;
+  const { coordinator, transactions } = parts;
+  const { name } = options;
+  const placement = () => coordinator.placement;
+  const startedMs = clock.monotonicMs();
+  const counts = new KeyCounts(parts, hasher);
+  const scan = new ReplicaScan(parts, background.scrub, background.watchLinks.index);
+  const executor = new Executor(clock, hasher, coordinator, log);
+  const forwarding = new Forwarding(
+    executor,
+    new ReceiptForwarder(executor, random),
+    parts.legacy.forwarder(executor, random),
+  );
+  const repairs = new Repairs(parts, background.antiEntropy, name, clock);
+  const reads = new ClusterReads(parts, ports, scan, options.httpAddress ?? '');
+  const backups = new Backups(parts, ports, reads);
+  const watches = new Watches({
+    clock,
+    transactions,
+    subscriptions: background.watchLinks.subscriptions,
+    scan: (prefixes, cursor) => reads.scanVersions(prefixes, cursor),
+    placement,
+    work: coordinator.work,
+    limits: options.watchLimits,
+  });
+  const monitor = new Monitor({
+    name,
+    clock,
+    parts,
+    reads,
+    address: context.address,
+    run: parts.history.run,
+    antiEntropy: background.antiEntropy,
+    status: () => statusOf({ ...context, startedMs, repairs }),
+    ownMove: () => background.moving.status(),
+    gauges: () => gaugesOf(parts, context.connections().outboxBytes),
+    meters: metersOf(context, counts, watches),
+  });
+  const storedBytes = () => ports.engine.use?.liveBytes;
+  const isOptional = options.authOptional;
+  const bytesMax = options.collectionBytesMax ?? COLLECTION_BYTES_MAX_DEFAULT;
+  const service = new Service({
+    executor,
+    forwarding,
+    log,
+    transactions,
+    backups,
+    watches,
+    monitor,
+    authenticator: new Authenticator({ executor, crypto, log, credentials, isOptional }),
+    collections: new Collections({ bytesMax, random, placement }),
+    administration: new Admin({ name, log, hasher, storedBytes, parts, repairs, onStopRequested }),
+    clusterReads: reads,
+    keyCounts: counts,
+    hotKeys: coordinator.hotKeys,
+    pubsub: background.pubsub,
+    readiness: () => readinessOf(parts),
+    advanceClocks: (time) => advanceClocks(parts, time),
+    recentVersionTime: () => background.collector.horizon.recentVersionTime(),
+  });
+  const onTick = (nowMs: number, ownLagMs: number): void => {
+    monitor.meters.lags.record(Math.max(0, ownLagMs));
+    backups.onTick(nowMs);
+    monitor.overviews.onTick();
+    watches.onTick();
+    service.authenticator.onTick();
+  };
+  return { service, monitor, watches, counts, scan, forwarding, startedMs, onTick };
+}
+
+function metersOf({ parts, background }: ServiceContext, counts: KeyCounts, watches: Watches): Meters {
+  const { store, committer, incoming, transactions } = parts;
+  const { detection, antiEntropy, sweeper } = background;
+  return {
+    store,
+    committer,
+    incoming,
+    detection: detection.counters,
+    watches: watches.counts,
+    lags: new Histogram(),
+    slotLagsMs: () => antiEntropy.lagsMs(),
+    keysEstimate: () => counts.estimate(antiEntropy.ownSlots()),
+    transactions: () => ({ ...transactions.counters, ...sweeper.counts() }),
+  };
+}

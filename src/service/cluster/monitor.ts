@@ -1,0 +1,154 @@
+/** Read-only views of the node and the cluster. Gateways reach them only through a session. */
+
+import type { DetectionCounters, TransactionCounters, WatchCounters } from '../../base/counters.js';
+import { definite, messageOf } from '../../base/errors.js';
+import type { Histogram } from '../../base/histogram.js';
+import { type MoveStatus, readStatus } from '../../base/node-status.js';
+import type { SlotMap } from '../../base/slot-map.js';
+import { quorumOf } from '../../membership/cluster-config.js';
+import { describePendingChanges, moveProgress } from '../../membership/move-progress.js';
+import type { AntiEntropy } from '../../replication/anti-entropy/schedule.js';
+import type { RequestMeter } from '../../replication/coordinator/request-meter.js';
+import type { RemotePeer } from '../../replication/peer.js';
+import { ALL_SLOTS } from '../../ring/slot.js';
+import type { Body } from '../../wire/body.js';
+import { httpField } from '../../wire/http-field.js';
+import { MOVE_PROGRESS } from '../../wire/message-type.js';
+import { notAMember } from './cluster-reads.js';
+import { Overviews, type OverviewsOptions } from './overviews.js';
+import type { ClusterParts } from './parts.js';
+import { slotMap, slotViews } from './slots.js';
+
+/** The public numbers and histograms of a component, without its methods. */
+type Readings<T> = { readonly [K in keyof T as T[K] extends number | Histogram ? K : never]: T[K] };
+
+/** Measurements that are not part of the status. */
+export interface Meters {
+  readonly store: Readings<ClusterParts['store']>;
+  readonly committer: Readings<ClusterParts['committer']>;
+  /** The slots that this node is taking over. */
+  readonly incoming: Readings<ClusterParts['incoming']>;
+  readonly detection: Readonly<DetectionCounters>;
+  readonly watches: Readonly<WatchCounters>;
+  /** Event-loop lag: how late the node's timer fired, sampled twice a second. */
+  readonly lags: Histogram;
+  /** For each slot that differs from another replica, how long it has differed. */
+  slotLagsMs(): readonly number[];
+  /** The estimated number of keys in the cluster; undefined until this node has counted one of its slots. */
+  keysEstimate(): number | undefined;
+  /** The names are also fields of INFO. */
+  transactions(): Readonly<TransactionCounters & { intents: number; unresolvedIntents: number }>;
+}
+
+export interface MonitorOptions extends OverviewsOptions {
+  /** The advertised address. */
+  readonly address: () => string;
+  /** Identifies this run of the process. */
+  readonly run: string;
+  readonly antiEntropy: AntiEntropy;
+  readonly ownMove: () => MoveStatus | null;
+  readonly gauges: () => Readonly<Record<string, number>>;
+  readonly meters: Meters;
+}
+
+/** A member that does not respond within this time is left out. */
+const MOVES_TIMEOUT_MS = 1000;
+
+export class Monitor {
+  /** The reply to STATUS. */
+  readonly status: MonitorOptions['status'];
+  /** The current sizes of queues and tables. */
+  readonly gauges: MonitorOptions['gauges'];
+  readonly meters: Meters;
+  readonly requests: RequestMeter;
+  readonly overviews: Overviews;
+  readonly #options: MonitorOptions;
+
+  constructor(options: MonitorOptions) {
+    this.#options = options;
+    this.status = options.status;
+    this.gauges = options.gauges;
+    this.meters = options.meters;
+    this.requests = options.parts.coordinator.meter;
+    this.overviews = new Overviews(options);
+  }
+
+  /** The other members. */
+  peers(): readonly RemotePeer[] {
+    return [...this.#options.parts.peers.links()];
+  }
+
+  /** Whether every slot has enough live replicas for its read and write quorums. */
+  isAvailable(): boolean {
+    const { placement } = this.#options.parts.coordinator;
+    // Slots with the same owners share one list, so there are far fewer lists than slots.
+    return [...new Set(ALL_SLOTS.map((slot) => placement.owners(slot)))].every((owners) => {
+      const live = owners.filter(({ isLive }) => isLive).length;
+      return [placement.readQuorum, placement.writeQuorum].every(
+        (each) => live >= quorumOf(each, owners.length),
+      );
+    });
+  }
+
+  /** The owners of each slot; for this node's slots also their state, keys and tombstones. */
+  slots(): readonly Body[] {
+    return slotViews(this.#options.parts, this.#options.antiEntropy);
+  }
+
+  /** The compact form of {@link slots}, with the slots that are moving. @throws KvError `NOT_A_MEMBER`. */
+  slotMap(): SlotMap {
+    return slotMap(this.#options.parts, this.#options.antiEntropy);
+  }
+
+  /** The configuration, and the names of the members that are live. @throws KvError `NOT_A_MEMBER`. */
+  async ring() {
+    const { parts, reads, name, address } = this.#options;
+    const { config } = parts.state;
+    if (config === undefined) throw notAMember();
+    // A process that has given up its identity must not look like a rival to the one that has kept it.
+    if (parts.peers.isClosed) throw definite('NOT_A_MEMBER', 'this node is shutting down');
+    const live = config.members.map((member) => member.name).filter((member) => reads.peer(member).isLive);
+    const members = config.members.map((member) => ({
+      ...member,
+      ...httpField(reads.httpAddress(member.name)),
+    }));
+    const peers = [...parts.peers.links()].filter((link) => link.isHeard);
+    const running = [{ name, address: address() }, ...peers.map(({ name, address }) => ({ name, address }))];
+    return { ...config, members, live, self: name, run: this.#options.run, running };
+  }
+
+  /**
+   * The status of every member. An unresponsive member delays the result by at most a second. @throws KvError
+   * `NOT_A_MEMBER`.
+   */
+  async statuses(): Promise<readonly Body[]> {
+    const { parts, name: own, status } = this.#options;
+    const { config } = parts.state;
+    if (config === undefined) throw notAMember();
+    return Promise.all(
+      config.members.map(async ({ name, address: configured }) => {
+        if (name === own) return status();
+        const address = parts.peers.get(name)?.address ?? configured;
+        return parts.statusAt(address, name).catch((error: unknown) => {
+          return { name, address, problem: messageOf(error), state: 'no answer' };
+        });
+      }),
+    );
+  }
+
+  /** The pending cluster changes, and their progress over all members. @throws KvError `NOT_A_MEMBER`. */
+  async moves(): Promise<Body> {
+    const { parts, name: own, ownMove } = this.#options;
+    const { config } = parts.state;
+    if (config === undefined) throw notAMember();
+    const requests = config.members.map(async ({ name }) => {
+      if (name === own) return { name, move: ownMove() };
+      const request = parts.peers.call(name, MOVE_PROGRESS, { status: true }, MOVES_TIMEOUT_MS);
+      return { name, move: readStatus({ move: (await request.catch(() => undefined))?.status }).move };
+    });
+    return {
+      moves: moveProgress(await Promise.all(requests)) ?? null,
+      wishes: describePendingChanges(config.members),
+    };
+  }
+}
