@@ -442,6 +442,12 @@ t.test('no files import each other for values', async (t) => {
   t.strictSame(shown(checkImportCycles(sourcesUnder('src', 'cli', 'bench', 'test'))), []);
 });
 
+t.test('no files of the Redis gateway import each other, even for types', async (t) => {
+  const check = (files: readonly SourceFile[]) => shown(checkImportCycles(files, { countsTypes: true }));
+  t.strictSame(check(sourcesUnder('src/gateway/redis')), []);
+  t.equal(check([{ path: 'a.ts', text: `import type { A } from './a.js';` }]).length, 1, 'a planted cycle');
+});
+
 t.test('each dependency is imported by exactly one file', async (t) => {
   const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
   const files = sourcesUnder('src', 'cli', 'bench');

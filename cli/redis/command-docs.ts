@@ -2,17 +2,17 @@
  * Completion and syntax hints from the server's table of Redis commands. The table imports much of the server, so it is
  * loaded lazily to keep the other kvcli commands fast to start.
  */
-import type { Command } from '../../src/gateway/redis/catalog/command.js';
+import type { KnownCommand } from '../../src/gateway/redis/catalog/command.js';
 import type { WordTree } from '../prompt/completer.js';
 import { syntaxOf } from './syntax.js';
 
-export async function redisCommands(): Promise<readonly Command[]> {
+export async function redisCommands(): Promise<readonly KnownCommand[]> {
   const { COMMANDS } = await import('../../src/gateway/redis/commands/all.js');
   return COMMANDS.commands;
 }
 
 /** The upper-case names of all commands, each with its subcommands. */
-export function namesTree(commands: readonly Command[]): WordTree {
+export function namesTree(commands: readonly KnownCommand[]): WordTree {
   const entries = commands.map(
     ({ name, subcommands = [] }) => [name.toUpperCase(), namesTree(subcommands)] as const,
   );
@@ -22,7 +22,7 @@ export function namesTree(commands: readonly Command[]): WordTree {
 const LINE_CHARACTERS = 78;
 
 /** The names of all commands, sorted and wrapped into lines. */
-export function namesText(commands: readonly Command[]): string {
+export function namesText(commands: readonly KnownCommand[]): string {
   const lines: string[] = [];
   for (const name of commands.map((command) => command.name.toUpperCase()).sort()) {
     const longer = `${lines.at(-1) ?? ''} ${name}`;
@@ -38,7 +38,7 @@ export interface CommandHint {
 }
 
 /** The hint for the command or subcommand that `words` start with. Undefined for an unknown command. */
-export function hintOf(words: readonly string[], commands: readonly Command[]): CommandHint | undefined {
+export function hintOf(words: readonly string[], commands: readonly KnownCommand[]): CommandHint | undefined {
   const container = named(commands, words[0]);
   if (container === undefined) return undefined;
   const subcommand = named(container.subcommands ?? [], words[1]);
@@ -46,6 +46,6 @@ export function hintOf(words: readonly string[], commands: readonly Command[]): 
   return { syntax: syntaxOf(subcommand, container), summary: subcommand.summary };
 }
 
-function named(commands: readonly Command[], word: string | undefined): Command | undefined {
+function named(commands: readonly KnownCommand[], word: string | undefined): KnownCommand | undefined {
   return commands.find(({ name }) => name === word?.toLowerCase());
 }

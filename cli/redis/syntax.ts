@@ -1,17 +1,19 @@
 /** Builds a command's syntax line from its entry in the command table, in the style of the Redis documentation. */
-import type { ArgumentDoc, Command } from '../../src/gateway/redis/catalog/command.js';
+
+import type { KnownCommand } from '../../src/gateway/redis/catalog/command.js';
+import type { ArgumentDoc } from '../../src/ops/syntax.js';
 
 /**
  * For example `SET key value [EX seconds | PX milliseconds]`. Keywords are upper case, `[…]` is optional, `<… | …>` is
  * a choice, and `…` marks repetition.
  */
-export function syntaxOf(command: Command, container?: Command): string {
+export function syntaxOf(command: KnownCommand, container?: KnownCommand): string {
   const words = container === undefined ? [command] : [container, command];
   const name = words.map((word) => word.name.toUpperCase()).join(' ');
   return [name, ...argumentsOf(command, words.length)].join(' ');
 }
 
-function argumentsOf(command: Command, words: number): string[] {
+function argumentsOf(command: KnownCommand, words: number): string[] {
   const { arguments: docs, subcommands, arity } = command;
   if (docs !== undefined) return docs.map((doc) => formatArgument(doc));
   if (subcommands !== undefined) {

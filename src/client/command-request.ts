@@ -10,7 +10,7 @@ import { keyIndexesIn } from '../collections/key-positions.js';
 import { type Body, bytesField } from '../wire/body.js';
 import { CHANGE, COMMAND } from '../wire/message-type.js';
 import { type Reply, ReplyReader } from '../wire/resp/reply-reader.js';
-import { READ_COMMANDS, REPLIES_WITH_KEY, SEVERAL_KEYS } from './command-table.js';
+import { READ_COMMANDS, SEVERAL_KEYS } from './command-table.js';
 import { bodyRequest, isBytesLike, keyBytes } from './operations.js';
 import { checkNames } from './option-names.js';
 import { quorumOr, type ReadOptions } from './options.js';
@@ -96,7 +96,8 @@ function replyIn(body: Body | undefined, command: string): Reply | undefined {
   } catch {
     return undefined; // The dispatcher reports it, and closes the connection.
   }
-  if (reply?.type !== 'array' || !REPLIES_WITH_KEY.includes(command)) return reply;
+  // A command that pops from one of several keys begins its reply with that key.
+  if (reply?.type !== 'array' || SEVERAL_KEYS.get(command)?.use !== 'pop') return reply;
   const [key, ...rest] = reply.items;
   return key?.type === 'string'
     ? { ...reply, items: [{ ...key, bytes: userKey(key.bytes) }, ...rest] }

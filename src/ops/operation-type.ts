@@ -13,7 +13,7 @@ export interface OperationType<Args extends Body, Result extends Body, Found = F
   /** A read runs on the result of a quorum read. A write runs as an atomic operation. */
   readonly access: 'read' | 'write';
   /** The lowest cluster feature level at which every node can execute it for a peer. */
-  readonly featureLevel: number;
+  readonly featureLevel: number | ((operation: Body) => number);
   /**
    * Validates untrusted arguments. Its own output must be valid input.
    * @throws KvError `BAD_REQUEST` or `TOO_LARGE`.

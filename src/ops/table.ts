@@ -107,7 +107,8 @@ export function accessOf({ op }: Operation): 'read' | 'write' {
 
 /** The lowest cluster feature level at which a peer can execute this operation. */
 export function featureLevelFor(operation: Body): number {
-  const own = TYPES.get(operation.op)?.featureLevel ?? Number.POSITIVE_INFINITY;
+  const declared = TYPES.get(operation.op)?.featureLevel ?? Number.POSITIVE_INFINITY;
+  const own = typeof declared === 'number' ? declared : declared(operation);
   const nested = (arrayField(operation, 'operations') ?? []) as readonly Body[];
   return nested.reduce((level, each) => Math.max(level, featureLevelFor(each)), own);
 }

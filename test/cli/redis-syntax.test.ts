@@ -2,22 +2,16 @@
 import t from 'tap';
 import { hintOf, namesText, redisCommands } from '../../cli/redis/command-docs.js';
 import { syntaxOf } from '../../cli/redis/syntax.js';
-import type { ArgumentDoc, Command } from '../../src/gateway/redis/catalog/command.js';
+import type { KnownCommand } from '../../src/gateway/redis/catalog/command.js';
+import { compileCommands } from '../../src/gateway/redis/catalog/compile.js';
+import type { ArgumentDoc } from '../../src/ops/syntax.js';
 
 /** A command with only the fields that matter here. */
-function command(name: string, parts: Partial<Command> = {}): Command {
-  return {
-    name,
-    arity: 1,
-    flags: [],
-    group: 'generic',
-    summary: '',
-    since: '1.0.0',
-    complexity: '',
-    order: 'immediate',
-    begin: () => {},
-    ...parts,
-  };
+function command(name: string, parts: Partial<KnownCommand> = {}): KnownCommand {
+  const { commands } = compileCommands([
+    { name, flags: [], group: 'generic', summary: '', since: '1.0.0', begin() {} },
+  ]);
+  return { ...commands[0]!, ...parts };
 }
 
 const KEY: ArgumentDoc = { name: 'key', type: 'key' };

@@ -15,16 +15,15 @@ const see = (promise: Promise<unknown>) => outcome(cluster, promise);
 const BINARY = Uint8Array.of(0xff, 0);
 
 t.test("the library's table agrees with the definitions of the commands", async (t) => {
+  const remedy = 'if not, run node dist/cli/build/client-commands.js';
   const commands = [...COLLECTION_COMMANDS.values()];
   t.strictSame(
     READ_COMMANDS,
     new Set(commands.filter(({ access }) => access === 'read').map(({ name }) => name)),
+    remedy,
   );
-  const several = commands.flatMap(({ name, keys }) => {
-    const { use, ...positions } = keys ?? {};
-    return use === undefined ? [] : [[name, positions] as const];
-  });
-  t.strictSame(Object.fromEntries(SEVERAL_KEYS), Object.fromEntries(several));
+  const several = commands.flatMap(({ name, keys }) => (keys === undefined ? [] : [[name, keys] as const]));
+  t.strictSame(Object.fromEntries(SEVERAL_KEYS), Object.fromEntries(several), remedy);
 });
 
 t.test('concurrent reads of one hash share quorum reads, and each gets its own reply or error', async (t) => {

@@ -7,10 +7,12 @@ import { WatchStream } from '../../src/gateway/http/watch-stream.js';
 import { NativeSession } from '../../src/gateway/native/session.js';
 import { Subscriptions } from '../../src/gateway/redis/clients/subscriptions.js';
 import { RedisSession } from '../../src/gateway/redis/connection/session.js';
-import { BufferedContext } from '../../src/gateway/redis/execution/buffered-context.js';
-import { CommandContext } from '../../src/gateway/redis/execution/command-context.js';
+import { BufferedExchange } from '../../src/gateway/redis/execution/buffered-exchange.js';
+import { Invocation } from '../../src/gateway/redis/execution/invocation.js';
 import { KeySequence } from '../../src/gateway/redis/execution/key-sequence.js';
 import { ManyValues } from '../../src/gateway/redis/execution/many-values.js';
+import { DirectRunner } from '../../src/gateway/redis/pipeline/direct-runner.js';
+import { Pipeline } from '../../src/gateway/redis/pipeline/pipeline.js';
 import { Proposer } from '../../src/replication/atomic/proposer.js';
 import { BatchedReads } from '../../src/replication/coordinator/batched-reads.js';
 import { WriteRequest } from '../../src/replication/coordinator/write-request.js';
@@ -77,25 +79,25 @@ async function checkContained(t: Test): Promise<void> {
 
 const REDIS: readonly (readonly [where: string, lines: string, bug: Bug])[] = [
   ['a request', 'GET k; SET k 2', [RedisSession, 'onRequest']],
-  ['a read callback', 'GET k', [CommandContext, 'onRead']],
-  ['a write callback', 'SET w 1', [CommandContext, 'onWritten']],
+  ['a read callback', 'GET k', [DirectRunner, 'onRead']],
+  ['a write callback', 'SET w 1', [DirectRunner, 'onWritten']],
   ['a read of many keys', 'MGET k j', [ManyValues, 'onRead']],
-  ['a shared read', 'GET large; GET large; GET large', [CommandContext, 'onRead', everyNth(2)]],
-  ['a strict read', 'QUORAL PIPELINE strict; GET k', [CommandContext, 'onRead']],
-  ['a timer', 'DEBUG SLEEP 0.01', [CommandContext, 'reply']],
-  ['the reply to an operation', 'INCR n', [RedisSession, 'beginReply']],
+  ['a shared read', 'GET large; GET large; GET large', [DirectRunner, 'onRead', everyNth(2)]],
+  ['a strict read', 'QUORAL PIPELINE strict; GET k', [DirectRunner, 'onRead']],
+  ['a timer', 'DEBUG SLEEP 0.01', [Invocation, 'reply']],
+  ['the reply to an operation', 'INCR n', [Pipeline, 'beginReply']],
   ['an asynchronous command', 'DBSIZE', [ServiceSession, 'countKeys']],
   ['an asynchronous reply', 'DBSIZE', [ReplyWriter, 'integer']],
   ['a batch', Array(10).fill('INCR n').join('; '), [KeySequence, 'execute', everyNth(2)]],
-  ['a one-key MULTI', 'MULTI; INCR k; INCR k; EXEC', [BufferedContext, 'run', everyNth(2)]],
+  ['a one-key MULTI', 'MULTI; INCR k; INCR k; EXEC', [BufferedExchange, 'run', everyNth(2)]],
   ['a transaction', 'MULTI; INCR k; INCR j; EXEC', [TransactionView, 'execute', everyNth(2)]],
   [
     'a script',
     "EVAL redis.call('INCR','k')redis.pcall('INCR','j') 2 k j",
-    [BufferedContext, 'run', everyNth(2)],
+    [BufferedExchange, 'run', everyNth(2)],
   ],
-  ['a script lookup', `EVALSHA ${'0'.repeat(40)} 0`, [CommandContext, 'fail']],
-  ['a login', 'HELLO 3 AUTH default x', [RedisSession, 'beginReply']],
+  ['a script lookup', `EVALSHA ${'0'.repeat(40)} 0`, [Invocation, 'fail']],
+  ['a login', 'HELLO 3 AUTH default x', [Pipeline, 'beginReply']],
   ['PUBLISH', 'PUBLISH c m', [ReplyWriter, 'integer']],
   ['SUBSCRIBE', 'SUBSCRIBE c', [Subscriptions, 'release']],
   ['UNSUBSCRIBE', 'UNSUBSCRIBE c', [ReplyWriter, 'push']],
@@ -116,9 +118,10 @@ t.test('a bug in one of the reads of a batch leaves the others their replies', a
   while (clients.length < 4) clients.push(await connect());
   for (const client of clients) await client.run('PING');
   const value = await other.run('GET', 'k');
-  plant(t, [CommandContext, 'onRead', everyNth(2)]);
+  plant(t, [DirectRunner, 'onRead', everyNth(2)]);
   // In one turn, so that the reads share a comparison.
-  for (const session of host!.redis.clients.all().slice(1)) session.onData(encodeCommand(['GET', 'k']));
+  for (const session of host!.redis.clients.all().slice(1) as RedisSession[])
+    session.onData(encodeCommand(['GET', 'k']));
   await cluster.run(100);
   t.strictSame(
     clients.map(({ replies }) => replies.slice(1)),
@@ -180,7 +183,7 @@ async function request(method: string, target: string, body = '') {
 const HTTP: readonly (readonly [where: string, target: string, bug: Bug])[] = [
   ['a route', '/v1/kv/k', [ServiceSession, 'execute']],
   ['a Redis request', '/redis/get/k', [RedisSession, 'onRequest']],
-  ['a Redis callback', '/redis/get/k', [CommandContext, 'onRead']],
+  ['a Redis callback', '/redis/get/k', [DirectRunner, 'onRead']],
 ];
 
 for (const [where, target, bug] of HTTP)

@@ -1,6 +1,6 @@
 /**
  * Finds cycles of value imports between files. In such a cycle the entry point decides which module runs first, so a module can
- * read a binding before it is initialized. Type-only imports are erased and do not count.
+ * read a binding before it is initialized. Type-only imports are erased, and count only with `countsTypes`.
  */
 import { importedFile, importsOf } from './source-imports.js';
 import { readSource } from './source-text.js';
@@ -9,6 +9,7 @@ import type { Finding } from './tidy.js';
 /** Reports at least one cycle for every group of files that import each other, at the import that closes it. */
 export function checkImportCycles(
   files: readonly { readonly path: string; readonly text: string }[],
+  { countsTypes = false } = {},
 ): Finding[] {
   const unvisited = new Map(files.map(({ path, text }) => [path, text]));
   const paths = new Set(unvisited.keys());
@@ -20,7 +21,7 @@ export function checkImportCycles(
     unvisited.delete(path);
     stack.push(path);
     for (const { specifier, line, isTypeOnly } of importsOf(readSource(path, text))) {
-      if (isTypeOnly || !specifier.startsWith('.')) continue;
+      if ((isTypeOnly && !countsTypes) || !specifier.startsWith('.')) continue;
       const file = importedFile(path, specifier);
       const target = paths.has(`${file}x`) ? `${file}x` : file;
       if (stack.includes(target)) {

@@ -2,7 +2,6 @@
 
 import type { Random } from '../../ports/random.js';
 import type { GatewayHost } from '../host.js';
-import type { CommandTable } from './catalog/command-table.js';
 import type { Clients } from './clients/clients.js';
 import type { MultiKeyMode, PipelineMode } from './modes.js';
 import type { Scripts } from './scripts/scripts.js';
@@ -10,7 +9,6 @@ import type { LatencyMonitor } from './statistics/latency-monitor.js';
 import type { Statistics } from './statistics/statistics.js';
 
 export interface RedisHost extends GatewayHost {
-  readonly commands: CommandTable;
   /** The modes that a connection starts in. */
   readonly pipelineMode: PipelineMode;
   readonly multiKeyMode: MultiKeyMode;

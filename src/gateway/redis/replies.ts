@@ -1,7 +1,21 @@
-/** Replies that several commands share. */
+/** The type of a reply, and the replies that several commands share. */
 import type { Entry } from '../../ops/keys.js';
 import type { Done } from '../../ops/operation-type.js';
 import type { ReplyWriter } from '../../wire/resp/reply-writer.js';
+
+/** Writes a reply. */
+export interface Reply {
+  (reply: ReplyWriter): void;
+  /** See {@link errorReply}. */
+  readonly errorText?: string;
+}
+
+/** The reply of a command that fails but keeps its writes, as a script may. */
+export function errorReply(errorText: string): Reply {
+  return Object.assign((reply: ReplyWriter) => reply.error(errorText), { errorText });
+}
+
+export const OK: Reply = (reply) => reply.status('OK');
 
 export function replyDone(reply: ReplyWriter, { done }: Done): void {
   reply.integer(done ? 1 : 0);

@@ -6,7 +6,6 @@ import type { HttpHost } from '../../gateway/http/context.js';
 import { InboundConnection } from '../../gateway/inbound-connection.js';
 import type { NativeHost } from '../../gateway/native/requests.js';
 import { Clients } from '../../gateway/redis/clients/clients.js';
-import { COMMANDS } from '../../gateway/redis/commands/all.js';
 import type { RedisHost } from '../../gateway/redis/host.js';
 import type { Scripts } from '../../gateway/redis/scripts/scripts.js';
 import { LatencyMonitor } from '../../gateway/redis/statistics/latency-monitor.js';
@@ -135,7 +134,6 @@ export class Inbound {
       connectionLimit: new ConnectionLimit(log, options.clientsMax),
       parseLegacyId: parts.legacy.parseId,
       hasPublicMetrics: options.publicMetrics,
-      commands: COMMANDS,
       scripts: this.#options.scripts,
       pipelineMode: options.redisPipeline,
       multiKeyMode: options.redisMultikey,

@@ -1,8 +1,11 @@
 /**
- * The definition of a command on collections. The operation table, the Redis command table and the access rules are all
- * derived from these definitions. Names, arities, replies and error texts are those of Redis 7.0.
+ * The definition of a command on collections. The operation table, the Redis command table, the library's table and the
+ * access rules are derived from these definitions. Names, arities, replies and error texts are those of Redis 7.0.
  */
+
+import { assert } from '../../base/errors.js';
 import type { KeyPositions } from '../../collections/key-positions.js';
+import { parseSyntax } from '../syntax.js';
 import type { Reply } from './reply.js';
 import type { Workspace } from './workspace.js';
 
@@ -17,14 +20,13 @@ export interface SeveralKeys extends KeyPositions {
 /** Returns an argument by its index after the key; undefined past the last. */
 export type ArgumentAt = (index: number) => Uint8Array | undefined;
 
-export interface CollectionCommand {
+export interface CollectionDefinition {
   /** Lower case. */
   readonly name: string;
-  readonly group: CollectionGroup;
-  /** The arguments after the name, in the notation of Redis's documentation. */
+  /** The arguments after the name, in the notation of `ops/syntax.ts`. The arity and the positions of the keys follow from it. */
   readonly syntax: string;
-  /** The number of arguments, including the name. If negative, at least −arity. */
-  readonly arity: number;
+  /** The lowest cluster feature level at which every node knows it. Below that level, it runs without being forwarded. */
+  readonly featureLevel: number;
   /** `blind` is a write whose reply reveals no element, so it needs no read access. */
   readonly access: 'read' | 'write' | 'blind';
   /** For a `blind` write: whether its options make it reveal an element after all. */
@@ -33,8 +35,8 @@ export interface CollectionCommand {
   readonly isFast?: boolean;
   /** It can add data. */
   readonly grows?: boolean;
-  /** Absent if the first argument is the only key. */
-  readonly keys?: SeveralKeys;
+  /** Required if the syntax allows several keys. */
+  readonly keyUse?: SeveralKeys['use'];
   /** The Redis version that introduced it. */
   readonly since: string;
   readonly summary: string;
@@ -45,9 +47,26 @@ export interface CollectionCommand {
   run(args: readonly string[], keys: Workspace): Reply;
 }
 
+export interface CollectionCommand extends CollectionDefinition {
+  readonly group: CollectionGroup;
+  /** The number of arguments, including the name. If negative, at least −arity. */
+  readonly arity: number;
+  /** Absent if the first argument is the only key. */
+  readonly keys?: SeveralKeys;
+}
+
 export function inGroup(
   group: CollectionGroup,
-  commands: readonly Omit<CollectionCommand, 'group'>[],
+  definitions: readonly CollectionDefinition[],
 ): readonly CollectionCommand[] {
-  return commands.map((command) => ({ ...command, group }));
+  return definitions.map((definition) => {
+    const { arity, keys } = parseSyntax(definition.syntax);
+    const { keyUse: use } = definition;
+    assert(
+      keys !== undefined && (keys.last === 1) === (use === undefined),
+      'a command on collections has one key, or declares keyUse',
+    );
+    const positions = keys.countAt === undefined ? { last: keys.last } : { countAt: keys.countAt };
+    return { ...definition, group, arity, ...(use && { keys: { ...positions, use } }) };
+  });
 }

@@ -12,7 +12,7 @@ export const HASH_COMMANDS = inGroup('hash', [
   {
     name: 'hset',
     syntax: 'key field value [field value ...]',
-    arity: -4,
+    featureLevel: 6,
     access: 'blind',
     isFast: true,
     grows: true,
@@ -23,7 +23,7 @@ export const HASH_COMMANDS = inGroup('hash', [
   {
     name: 'hmset',
     syntax: 'key field value [field value ...]',
-    arity: -4,
+    featureLevel: 6,
     access: 'blind',
     isFast: true,
     grows: true,
@@ -37,7 +37,7 @@ export const HASH_COMMANDS = inGroup('hash', [
   {
     name: 'hsetnx',
     syntax: 'key field value',
-    arity: 4,
+    featureLevel: 6,
     access: 'blind',
     isFast: true,
     grows: true,
@@ -51,7 +51,7 @@ export const HASH_COMMANDS = inGroup('hash', [
   {
     name: 'hget',
     syntax: 'key field',
-    arity: 3,
+    featureLevel: 6,
     access: 'read',
     isFast: true,
     since: '2.0.0',
@@ -61,7 +61,7 @@ export const HASH_COMMANDS = inGroup('hash', [
   {
     name: 'hmget',
     syntax: 'key field [field ...]',
-    arity: -3,
+    featureLevel: 6,
     access: 'read',
     isFast: true,
     since: '2.0.0',
@@ -74,7 +74,7 @@ export const HASH_COMMANDS = inGroup('hash', [
   {
     name: 'hgetall',
     syntax: 'key',
-    arity: 2,
+    featureLevel: 6,
     access: 'read',
     since: '2.0.0',
     summary: 'Returns all fields and values, sorted by field.',
@@ -83,7 +83,7 @@ export const HASH_COMMANDS = inGroup('hash', [
   {
     name: 'hkeys',
     syntax: 'key',
-    arity: 2,
+    featureLevel: 6,
     access: 'read',
     since: '2.0.0',
     summary: 'Returns all fields, sorted.',
@@ -96,7 +96,7 @@ export const HASH_COMMANDS = inGroup('hash', [
   {
     name: 'hvals',
     syntax: 'key',
-    arity: 2,
+    featureLevel: 6,
     access: 'read',
     since: '2.0.0',
     summary: 'Returns all values, in the order of their fields.',
@@ -109,7 +109,7 @@ export const HASH_COMMANDS = inGroup('hash', [
   {
     name: 'hlen',
     syntax: 'key',
-    arity: 2,
+    featureLevel: 6,
     access: 'read',
     isFast: true,
     since: '2.0.0',
@@ -119,7 +119,7 @@ export const HASH_COMMANDS = inGroup('hash', [
   {
     name: 'hexists',
     syntax: 'key field',
-    arity: 3,
+    featureLevel: 6,
     access: 'read',
     isFast: true,
     since: '2.0.0',
@@ -129,7 +129,7 @@ export const HASH_COMMANDS = inGroup('hash', [
   {
     name: 'hstrlen',
     syntax: 'key field',
-    arity: 3,
+    featureLevel: 6,
     access: 'read',
     isFast: true,
     since: '3.2.0',
@@ -139,7 +139,7 @@ export const HASH_COMMANDS = inGroup('hash', [
   {
     name: 'hdel',
     syntax: 'key field [field ...]',
-    arity: -3,
+    featureLevel: 6,
     access: 'blind',
     isFast: true,
     since: '2.0.0',
@@ -152,7 +152,7 @@ export const HASH_COMMANDS = inGroup('hash', [
   {
     name: 'hincrby',
     syntax: 'key field increment',
-    arity: 4,
+    featureLevel: 6,
     access: 'write',
     isFast: true,
     grows: true,
@@ -163,7 +163,7 @@ export const HASH_COMMANDS = inGroup('hash', [
   {
     name: 'hincrbyfloat',
     syntax: 'key field increment',
-    arity: 4,
+    featureLevel: 6,
     access: 'write',
     isFast: true,
     grows: true,
@@ -174,7 +174,7 @@ export const HASH_COMMANDS = inGroup('hash', [
   {
     name: 'hrandfield',
     syntax: 'key [count [WITHVALUES]]',
-    arity: -2,
+    featureLevel: 6,
     access: 'read',
     since: '6.2.0',
     summary: 'Returns random fields. With a negative count, they may repeat.',
@@ -183,7 +183,7 @@ export const HASH_COMMANDS = inGroup('hash', [
   {
     name: 'hscan',
     syntax: SCAN_SYNTAX,
-    arity: -3,
+    featureLevel: 6,
     access: 'read',
     since: '2.8.0',
     summary: 'Returns all matching fields and their values, in one call.',

@@ -22,7 +22,7 @@ export const LIST_COMMANDS = inGroup('list', [
   {
     name: 'lpush',
     syntax: 'key element [element ...]',
-    arity: -3,
+    featureLevel: 6,
     access: 'blind',
     isFast: true,
     grows: true,
@@ -33,7 +33,7 @@ export const LIST_COMMANDS = inGroup('list', [
   {
     name: 'lpushx',
     syntax: 'key element [element ...]',
-    arity: -3,
+    featureLevel: 6,
     access: 'blind',
     isFast: true,
     grows: true,
@@ -47,7 +47,7 @@ export const LIST_COMMANDS = inGroup('list', [
   {
     name: 'lpop',
     syntax: 'key [count]',
-    arity: -2,
+    featureLevel: 6,
     access: 'write',
     isFast: true,
     since: '1.0.0',
@@ -57,7 +57,7 @@ export const LIST_COMMANDS = inGroup('list', [
   {
     name: 'rpush',
     syntax: 'key element [element ...]',
-    arity: -3,
+    featureLevel: 6,
     access: 'blind',
     isFast: true,
     grows: true,
@@ -68,7 +68,7 @@ export const LIST_COMMANDS = inGroup('list', [
   {
     name: 'rpushx',
     syntax: 'key element [element ...]',
-    arity: -3,
+    featureLevel: 6,
     access: 'blind',
     isFast: true,
     grows: true,
@@ -82,7 +82,7 @@ export const LIST_COMMANDS = inGroup('list', [
   {
     name: 'rpop',
     syntax: 'key [count]',
-    arity: -2,
+    featureLevel: 6,
     access: 'write',
     isFast: true,
     since: '1.0.0',
@@ -92,7 +92,7 @@ export const LIST_COMMANDS = inGroup('list', [
   {
     name: 'llen',
     syntax: 'key',
-    arity: 2,
+    featureLevel: 6,
     access: 'read',
     isFast: true,
     since: '1.0.0',
@@ -102,7 +102,7 @@ export const LIST_COMMANDS = inGroup('list', [
   {
     name: 'lindex',
     syntax: 'key index',
-    arity: 3,
+    featureLevel: 6,
     access: 'read',
     since: '1.0.0',
     summary: 'Returns the element at an index. A negative index counts from the tail.',
@@ -115,7 +115,7 @@ export const LIST_COMMANDS = inGroup('list', [
   {
     name: 'lrange',
     syntax: 'key start stop',
-    arity: 4,
+    featureLevel: 6,
     access: 'read',
     since: '1.0.0',
     summary: 'Returns the elements from start to stop, inclusive.',
@@ -128,7 +128,7 @@ export const LIST_COMMANDS = inGroup('list', [
   {
     name: 'lpos',
     syntax: 'key element [RANK rank] [COUNT num-matches] [MAXLEN len]',
-    arity: -3,
+    featureLevel: 6,
     access: 'read',
     since: '6.0.6',
     summary: 'Returns the indexes of matching elements.',
@@ -137,7 +137,7 @@ export const LIST_COMMANDS = inGroup('list', [
   {
     name: 'lset',
     syntax: 'key index element',
-    arity: 4,
+    featureLevel: 6,
     access: 'blind',
     grows: true,
     since: '1.0.0',
@@ -147,7 +147,7 @@ export const LIST_COMMANDS = inGroup('list', [
   {
     name: 'linsert',
     syntax: 'key BEFORE|AFTER pivot element',
-    arity: 5,
+    featureLevel: 6,
     access: 'blind',
     grows: true,
     since: '2.2.0',
@@ -157,7 +157,7 @@ export const LIST_COMMANDS = inGroup('list', [
   {
     name: 'lrem',
     syntax: 'key count element',
-    arity: 4,
+    featureLevel: 6,
     access: 'blind',
     since: '1.0.0',
     summary: 'Removes matching elements: all for 0, and from the tail for a negative count.',
@@ -166,7 +166,7 @@ export const LIST_COMMANDS = inGroup('list', [
   {
     name: 'ltrim',
     syntax: 'key start stop',
-    arity: 4,
+    featureLevel: 6,
     access: 'blind',
     since: '1.0.0',
     summary: 'Keeps only the elements from start to stop, inclusive.',
@@ -175,10 +175,10 @@ export const LIST_COMMANDS = inGroup('list', [
   {
     name: 'lmove',
     syntax: 'source destination LEFT|RIGHT LEFT|RIGHT',
-    arity: 5,
+    featureLevel: 6,
     access: 'write',
     grows: true,
-    keys: { last: 2, use: 'move' },
+    keyUse: 'move',
     since: '6.2.0',
     summary: 'Atomically moves an element from one list to another, and returns it.',
     run: ([source, destination, from, to], keys) =>
@@ -187,10 +187,10 @@ export const LIST_COMMANDS = inGroup('list', [
   {
     name: 'rpoplpush',
     syntax: 'source destination',
-    arity: 3,
+    featureLevel: 6,
     access: 'write',
     grows: true,
-    keys: { last: 2, use: 'move' },
+    keyUse: 'move',
     since: '1.2.0',
     summary: 'Same as LMOVE with RIGHT LEFT.',
     run: ([source, destination], keys) => move([source!, 'RIGHT'], [destination!, 'LEFT'], keys),
@@ -198,9 +198,9 @@ export const LIST_COMMANDS = inGroup('list', [
   {
     name: 'lmpop',
     syntax: 'numkeys key [key ...] LEFT|RIGHT [COUNT count]',
-    arity: -4,
+    featureLevel: 6,
     access: 'write',
-    keys: { countAt: 1, use: 'pop' },
+    keyUse: 'pop',
     since: '7.0.0',
     summary: 'Removes and returns elements from the first list that exists.',
     run: popFromFirst,

@@ -73,7 +73,7 @@ function wordOf(argument: Uint8Array): string {
 function commandOperation(access: 'read' | 'write'): OperationType<CommandArgs, CommandResult> {
   return {
     access,
-    featureLevel: 6,
+    featureLevel: ({ command }) => COLLECTION_COMMANDS.get(command)?.featureLevel ?? Number.POSITIVE_INFINITY,
     parse(body) {
       const [command, args] = [COLLECTION_COMMANDS.get(body.command), arrayField(body, 'args')];
       const isValid =

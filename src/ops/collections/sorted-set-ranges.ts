@@ -22,7 +22,7 @@ export const SORTED_SET_RANGE_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zrange',
     syntax: 'key start stop [BYSCORE|BYLEX] [REV] [LIMIT offset count] [WITHSCORES]',
-    arity: -4,
+    featureLevel: 6,
     access: 'read',
     since: '1.2.0',
     summary: 'Returns a range of members by rank, by score or in byte order.',
@@ -31,7 +31,7 @@ export const SORTED_SET_RANGE_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zrevrange',
     syntax: 'key start stop [WITHSCORES]',
-    arity: -4,
+    featureLevel: 6,
     access: 'read',
     since: '1.2.0',
     summary: 'Same as ZRANGE with REV.',
@@ -40,7 +40,7 @@ export const SORTED_SET_RANGE_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zrangebyscore',
     syntax: 'key min max [WITHSCORES] [LIMIT offset count]',
-    arity: -4,
+    featureLevel: 6,
     access: 'read',
     since: '1.0.5',
     summary: 'Same as ZRANGE with BYSCORE.',
@@ -49,7 +49,7 @@ export const SORTED_SET_RANGE_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zrevrangebyscore',
     syntax: 'key max min [WITHSCORES] [LIMIT offset count]',
-    arity: -4,
+    featureLevel: 6,
     access: 'read',
     since: '2.2.0',
     summary: 'Same as ZRANGE with BYSCORE REV.',
@@ -58,7 +58,7 @@ export const SORTED_SET_RANGE_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zrangebylex',
     syntax: 'key min max [LIMIT offset count]',
-    arity: -4,
+    featureLevel: 6,
     access: 'read',
     since: '2.8.9',
     summary: 'Same as ZRANGE with BYLEX.',
@@ -67,7 +67,7 @@ export const SORTED_SET_RANGE_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zrevrangebylex',
     syntax: 'key max min [LIMIT offset count]',
-    arity: -4,
+    featureLevel: 6,
     access: 'read',
     since: '2.8.9',
     summary: 'Same as ZRANGE with BYLEX REV.',
@@ -76,10 +76,10 @@ export const SORTED_SET_RANGE_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zrangestore',
     syntax: 'dst src min max [BYSCORE|BYLEX] [REV] [LIMIT offset count]',
-    arity: -5,
+    featureLevel: 6,
     access: 'write',
     grows: true,
-    keys: { last: 2, use: 'store' },
+    keyUse: 'store',
     since: '6.2.0',
     summary: 'Stores a range of members. Returns their number.',
     run: ([destination, ...args], keys) =>
@@ -88,7 +88,7 @@ export const SORTED_SET_RANGE_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zcount',
     syntax: 'key min max',
-    arity: 4,
+    featureLevel: 6,
     access: 'read',
     isFast: true,
     since: '2.0.0',
@@ -98,7 +98,7 @@ export const SORTED_SET_RANGE_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zlexcount',
     syntax: 'key min max',
-    arity: 4,
+    featureLevel: 6,
     access: 'read',
     isFast: true,
     since: '2.8.9',
@@ -108,7 +108,7 @@ export const SORTED_SET_RANGE_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zremrangebyrank',
     syntax: 'key start stop',
-    arity: 4,
+    featureLevel: 6,
     access: 'blind',
     since: '2.0.0',
     summary: 'Removes a range of ranks. Returns how many members it had.',
@@ -117,7 +117,7 @@ export const SORTED_SET_RANGE_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zremrangebyscore',
     syntax: 'key min max',
-    arity: 4,
+    featureLevel: 6,
     access: 'blind',
     since: '1.2.0',
     summary: 'Removes a range of scores. Returns how many members it had.',
@@ -126,7 +126,7 @@ export const SORTED_SET_RANGE_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zremrangebylex',
     syntax: 'key min max',
-    arity: 4,
+    featureLevel: 6,
     access: 'blind',
     since: '2.8.9',
     summary: 'Removes a range in byte order. Returns how many members it had.',

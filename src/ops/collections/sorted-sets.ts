@@ -16,7 +16,7 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zadd',
     syntax: 'key [NX|XX] [GT|LT] [CH] [INCR] score member [score member ...]',
-    arity: -4,
+    featureLevel: 6,
     access: 'blind',
     reveals: hasIncrementOption,
     isFast: true,
@@ -28,7 +28,7 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zincrby',
     syntax: 'key increment member',
-    arity: 4,
+    featureLevel: 6,
     access: 'write',
     isFast: true,
     grows: true,
@@ -39,7 +39,7 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zrem',
     syntax: 'key member [member ...]',
-    arity: -3,
+    featureLevel: 6,
     access: 'blind',
     isFast: true,
     since: '1.2.0',
@@ -52,7 +52,7 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zcard',
     syntax: 'key',
-    arity: 2,
+    featureLevel: 6,
     access: 'read',
     isFast: true,
     since: '1.2.0',
@@ -62,7 +62,7 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zscore',
     syntax: 'key member',
-    arity: 3,
+    featureLevel: 6,
     access: 'read',
     isFast: true,
     since: '1.2.0',
@@ -72,7 +72,7 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zmscore',
     syntax: 'key member [member ...]',
-    arity: -3,
+    featureLevel: 6,
     access: 'read',
     isFast: true,
     since: '6.2.0',
@@ -85,7 +85,7 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zrank',
     syntax: 'key member',
-    arity: 3,
+    featureLevel: 6,
     access: 'read',
     isFast: true,
     since: '2.0.0',
@@ -95,7 +95,7 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zrevrank',
     syntax: 'key member',
-    arity: 3,
+    featureLevel: 6,
     access: 'read',
     isFast: true,
     since: '2.0.0',
@@ -109,7 +109,7 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zpopmin',
     syntax: 'key [count]',
-    arity: -2,
+    featureLevel: 6,
     access: 'write',
     isFast: true,
     since: '5.0.0',
@@ -119,7 +119,7 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zpopmax',
     syntax: 'key [count]',
-    arity: -2,
+    featureLevel: 6,
     access: 'write',
     isFast: true,
     since: '5.0.0',
@@ -129,9 +129,9 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zmpop',
     syntax: 'numkeys key [key ...] MIN|MAX [COUNT count]',
-    arity: -4,
+    featureLevel: 6,
     access: 'write',
-    keys: { countAt: 1, use: 'pop' },
+    keyUse: 'pop',
     since: '7.0.0',
     summary: 'Removes and returns members from the first sorted set that exists.',
     run: popFromFirst,
@@ -139,7 +139,7 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zrandmember',
     syntax: 'key [count [WITHSCORES]]',
-    arity: -2,
+    featureLevel: 6,
     access: 'read',
     since: '6.2.0',
     summary: 'Returns random members. With a negative count, they may repeat.',
@@ -148,7 +148,7 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zscan',
     syntax: SCAN_SYNTAX,
-    arity: -3,
+    featureLevel: 6,
     access: 'read',
     since: '2.8.0',
     summary: 'Returns all matching members and their scores, in one call.',

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import type { Command, CommandGroup } from '../../../src/gateway/redis/catalog/command.js';
+import type { CommandGroup, KnownCommand } from '../../../src/gateway/redis/catalog/command.js';
 import { COMMANDS } from '../../../src/gateway/redis/commands/all.js';
 import { projectRoot } from '../../support/project-root.js';
 
@@ -22,7 +22,7 @@ const GROUPS: readonly [CommandGroup, string][] = [
   ['quoral', 'Quoral'],
 ];
 
-function names(command: Command): string {
+function names(command: KnownCommand): string {
   const name = command.name.toUpperCase();
   const subcommands = command.subcommands?.map((each) => each.name.toUpperCase()) ?? [];
   return subcommands.length === 0 ? name : `${name} (${subcommands.join(', ')})`;

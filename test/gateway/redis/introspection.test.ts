@@ -1,7 +1,8 @@
 import t from 'tap';
 import { categoriesOf } from '../../../src/gateway/redis/catalog/acl-categories.js';
-import type { ArgumentDoc, Command } from '../../../src/gateway/redis/catalog/command.js';
+import type { Definition, KnownCommand } from '../../../src/gateway/redis/catalog/command.js';
 import { COMMANDS } from '../../../src/gateway/redis/commands/all.js';
+import type { ArgumentDoc } from '../../../src/ops/syntax.js';
 import { CATEGORIES } from '../../../src/service/access/permission.js';
 import { Rig } from './rig.js';
 
@@ -120,7 +121,7 @@ t.test('COMMAND GETKEYS finds keys as the command itself would', async (t) => {
 });
 
 t.test('categories follow from flags and group', async (t) => {
-  const command: Command = {
+  const command: Definition = {
     name: 'x',
     arity: 1,
     flags: [],
@@ -152,7 +153,7 @@ t.test('categories follow from flags and group', async (t) => {
 /** Everything that the table says of a command, for what COMMAND and the README show of it. */
 t.test('each entry of the table is complete', async (t) => {
   const seen = new Set<string>();
-  const check = (command: Command, container = ''): void => {
+  const check = (command: KnownCommand, container = ''): void => {
     const name = `${container}${command.name}`;
     t.matchStrict(command.name, /^[a-z_-]+$/, name);
     t.notOk(seen.has(name), `${name} is there once`);

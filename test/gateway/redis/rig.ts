@@ -8,7 +8,6 @@ import { FROM_REDIS } from '../../../src/base/origin.js';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
 import { ConnectionLimit } from '../../../src/gateway/connection-limit.js';
 import { Clients } from '../../../src/gateway/redis/clients/clients.js';
-import { COMMANDS } from '../../../src/gateway/redis/commands/all.js';
 import { RedisSession } from '../../../src/gateway/redis/connection/session.js';
 import type { RedisHost } from '../../../src/gateway/redis/host.js';
 import { Scripts } from '../../../src/gateway/redis/scripts/scripts.js';
@@ -168,7 +167,6 @@ export class Rig {
   #host(): RedisHost {
     const rig = this;
     return {
-      commands: COMMANDS,
       scripts: new Scripts(
         new LuaEngine({ luaBinary: installedLuaBinary, crypto: systemCrypto }),
         this.service.work,

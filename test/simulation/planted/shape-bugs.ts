@@ -1,5 +1,5 @@
 /** Bugs that show only under loads of some kind: quorums that requests name, Redis clients, large values, repairs. */
-import { CommandContext } from '../../../src/gateway/redis/execution/command-context.js';
+import { Invocation } from '../../../src/gateway/redis/execution/invocation.js';
 import { ReadQuorum } from '../../../src/replication/coordinator/read-quorum.js';
 import { WriteQuorum } from '../../../src/replication/coordinator/write-quorum.js';
 import { Coordinator } from '../../../src/replication/coordinator.js';
@@ -54,8 +54,8 @@ const redisReadsOne: PlantedBug = {
   run: simulated('linearizability', { ...BEHIND, redisClients: 6 }),
   seedsMax: 3,
   plant() {
-    const { get } = CommandContext.prototype;
-    return patch(CommandContext.prototype, {
+    const { get } = Invocation.prototype;
+    return patch(Invocation.prototype, {
       get() {
         get.call(this, 1);
       },

@@ -9,6 +9,7 @@ import { VALUE_BYTES_MAX } from '../../../base/limits.js';
 import type { HttpResponse } from '../../../ports/http.js';
 import { changesSubscriptions } from '../../redis/catalog/command.js';
 import { discardedBecause, NEVER_QUEUED } from '../../redis/clients/transaction.js';
+import { COMMANDS } from '../../redis/commands/all.js';
 import type { HttpContext } from '../context.js';
 import { unescapeBytes } from '../escapes.js';
 import { chunksOf, heldResponse, streamedResponse } from '../json-stream.js';
@@ -101,7 +102,7 @@ export const REDIS_ROUTES: readonly Route[] = [
     method: 'HEAD',
     summary: 'Runs the Redis command in the path, unless it is a write or an administrative command.',
     responses: { ...PATH_ROUTE.responses, 405: 'The command could change data or the node.' },
-    run: (context) => runCommands(context, async () => [requireReadOnly(context, await pathArgs(context))]),
+    run: (context) => runCommands(context, async () => [requireReadOnly(await pathArgs(context))]),
   },
 ];
 
@@ -111,7 +112,7 @@ function runCommands(
   isPipeline = false,
 ): Promise<HttpResponse> {
   return withOwnErrors(async () => {
-    const run = await runRedis(context, checked(context, await read()));
+    const run = await runRedis(context, checked(await read()));
     if (isPipeline) return heldResponse(context, resultList(context, run, run.count));
     if (!(await run.awaitReply())) return failure(CLOSED);
     const status = run.results.nextType === '-' ? 400 : 200;
@@ -119,10 +120,10 @@ function runCommands(
   });
 }
 
-function* checked(context: HttpContext, commands: Iterable<CommandArgs>): Generator<CommandArgs> {
+function* checked(commands: Iterable<CommandArgs>): Generator<CommandArgs> {
   for (const command of commands) {
     rejectClientReply(command);
-    rejectSubscription(context, command);
+    rejectSubscription(command);
     yield command;
   }
 }
@@ -199,9 +200,9 @@ async function pathArgs(context: HttpContext): Promise<CommandArgs> {
 }
 
 /** Any other command affects at most its own connection, which ends with the request. */
-function requireReadOnly({ host }: HttpContext, args: CommandArgs): CommandArgs {
+function requireReadOnly(args: CommandArgs): CommandArgs {
   const [name = NO_BODY, subcommand = NO_BODY] = args;
-  const command = host.redis.commands.find(name, 0, name.length);
+  const command = COMMANDS.find(name, 0, name.length);
   const {
     flags = [],
     group,
@@ -221,8 +222,8 @@ function rejectClientReply([name, subcommand]: CommandArgs): void {
 }
 
 /** The session ends with the request, so a subscriber would never receive a message. */
-function rejectSubscription({ host }: HttpContext, [name = NO_BODY]: CommandArgs): void {
-  const command = host.redis.commands.find(name, 0, name.length);
+function rejectSubscription([name = NO_BODY]: CommandArgs): void {
+  const command = COMMANDS.find(name, 0, name.length);
   if (command !== undefined && changesSubscriptions(command))
     throw definite(
       'BAD_REQUEST',

@@ -12,8 +12,7 @@ import { type KeyDenial, keyDenial } from '../../../service/access/key-denial.js
 import { NAME_BYTES_MAX } from '../../../service/pubsub/topics.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { errorText } from '../errors.js';
-import { type Command, lastKeyIndex } from './command.js';
-import type { KnownCommand } from './command-table.js';
+import { type KnownCommand, lastKeyIndex } from './command.js';
 
 /** What a user may not do. `index` is that of the first denied channel or key in the arguments. */
 export type Denied =
@@ -61,7 +60,7 @@ export function findDenied(
 
 function findDeniedTopic(
   grants: Grants,
-  { kind, last }: NonNullable<Command['topics']>,
+  { kind, last }: NonNullable<KnownCommand['topics']>,
   args: RequestArguments,
   offset: number,
 ): Denied | undefined {

@@ -1,18 +1,19 @@
 /** Writes the replies of COMMAND and COMMAND DOCS in the format of Redis 7. */
+
+import type { ArgumentDoc, KeyPositions } from '../../../ops/syntax.js';
 import { type KeyAccess, READ, WRITE } from '../../../service/access/key-access.js';
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
-import { categoriesOf } from './acl-categories.js';
-import { type ArgumentDoc, type Command, fullName, type KeyPositions } from './command.js';
+import type { KnownCommand } from './command.js';
 
 const INFO_FIELDS = 10;
 /** The key specification's `limit` when every key in the range counts. */
 const NO_LIMIT = 0;
 
 /** Name, arity, flags, first key, last key, step, categories, tips, key specifications, subcommands. */
-export function replyInfo(reply: ReplyWriter, command: Command, container?: Command): void {
+export function replyInfo(reply: ReplyWriter, command: KnownCommand): void {
   const { arity, flags, keys, subcommands = [] } = command;
   reply.array(INFO_FIELDS);
-  reply.text(fullName(command, container));
+  reply.text(command.fullName);
   reply.integer(arity);
   replyStatuses(reply, flags);
   const fixed = keys && fixedKeysOf(keys);
@@ -21,13 +22,13 @@ export function replyInfo(reply: ReplyWriter, command: Command, container?: Comm
   reply.integer(fixed?.step ?? 0);
   replyStatuses(
     reply,
-    categoriesOf(command, container).map((category) => `@${category}`),
+    command.permission.categories.map((category) => `@${category}`),
   );
   reply.set(0);
   replyKeySpecs(reply, command);
   if (subcommands.length === 0) return reply.set(0);
   reply.array(subcommands.length);
-  for (const subcommand of subcommands) replyInfo(reply, subcommand, command);
+  for (const subcommand of subcommands) replyInfo(reply, subcommand);
 }
 
 function replyStatuses(reply: ReplyWriter, statuses: readonly string[]): void {
@@ -43,7 +44,7 @@ function fixedKeysOf(keys: KeyPositions): KeyPositions | undefined {
 }
 
 /** A first key with its own access has its own specification. */
-function replyKeySpecs(reply: ReplyWriter, command: Command): void {
+function replyKeySpecs(reply: ReplyWriter, command: KnownCommand): void {
   const { keys, keyFlags = keyFlagsOf(command) } = command;
   if (keys === undefined) return reply.set(0);
   const { first, step } = keys;
@@ -58,7 +59,7 @@ function replyKeySpecs(reply: ReplyWriter, command: Command): void {
   for (const [i, spec] of specs.entries()) replyKeySpec(reply, spec, keyFlags[i]!);
 }
 
-function keyFlagsOf({ keys, flags, keyAccess, firstKeyAccess }: Command): (readonly string[])[] {
+function keyFlagsOf({ keys, flags, keyAccess, firstKeyAccess }: KnownCommand): (readonly string[])[] {
   if (firstKeyAccess !== undefined)
     return [specFlagsOf(firstKeyAccess), specFlagsOf(keyAccess === READ ? READ : WRITE)];
   if (keys?.countAt !== undefined && !flags.includes('readonly')) return [['RW', 'access', 'update']];
@@ -86,7 +87,7 @@ function replyKeySpec(reply: ReplyWriter, keys: KeyPositions, flags: readonly st
 }
 
 /** Writes a command's documentation as a map. */
-export function replyDocs(reply: ReplyWriter, command: Command): void {
+export function replyDocs(reply: ReplyWriter, command: KnownCommand): void {
   const { summary, since, group, complexity, subcommands, arguments: args } = command;
   reply.map(4 + (args === undefined ? 0 : 1) + (subcommands === undefined ? 0 : 1));
   for (const [name, value] of Object.entries({ summary, since, group, complexity })) {
@@ -101,7 +102,7 @@ export function replyDocs(reply: ReplyWriter, command: Command): void {
     reply.text('subcommands');
     reply.map(subcommands.length);
     for (const subcommand of subcommands) {
-      reply.text(fullName(subcommand, command));
+      reply.text(subcommand.fullName);
       replyDocs(reply, subcommand);
     }
   }

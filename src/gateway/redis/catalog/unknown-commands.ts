@@ -1,7 +1,7 @@
 /** The errors for a command or subcommand that does not exist. */
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { errorArgumentAt } from '../arguments.js';
-import type { Command } from './command.js';
+import type { KnownCommand } from './command.js';
 
 const ARGUMENTS_SHOWN_BYTES = 128;
 
@@ -36,7 +36,11 @@ export function unknownCommand(args: RequestArguments, isLoggedIn: boolean): str
   return `ERR unknown command '${name}', with args beginning with: ${shown}`;
 }
 
-export function unknownSubcommand(container: Command, args: RequestArguments, isLoggedIn: boolean): string {
+export function unknownSubcommand(
+  container: KnownCommand,
+  args: RequestArguments,
+  isLoggedIn: boolean,
+): string {
   const name = isLoggedIn ? errorArgumentAt(args, 1).slice(0, ARGUMENTS_SHOWN_BYTES) : '...';
   return `ERR unknown subcommand '${name}'. Try ${container.name.toUpperCase()} HELP.`;
 }

@@ -2,7 +2,7 @@
  * Formats connections for CLIENT LIST and filters them for CLIENT KILL. The fields and their order are those of Redis
  * 7.2. Fields that do not apply to Quoral have Redis's neutral value.
  */
-import type { RedisSession } from '../connection/session.js';
+import type { Client } from './client.js';
 
 export interface ClientContext {
   readonly nowMs: number;
@@ -11,18 +11,18 @@ export interface ClientContext {
 }
 
 /** One line of CLIENT LIST, including the line feed. */
-export function clientLine(session: RedisSession, { nowMs, localAddress }: ClientContext): string {
-  const { pendingBytes, unreadBytes, transaction, subscriptions } = session;
+export function clientLine(client: Client, { nowMs, localAddress }: ClientContext): string {
+  const { pendingBytes, unreadBytes, transaction, subscriptions } = client;
   const fields: readonly [name: string, value: string | number][] = [
-    ['id', session.id],
-    ['addr', session.connection.remote],
+    ['id', client.id],
+    ['addr', client.connection.remote],
     ['laddr', localAddress],
     ['fd', -1],
-    ['name', session.name],
-    ['age', wholeSeconds(nowMs - session.connectedMs)],
-    ['idle', wholeSeconds(nowMs - session.lastCommandMs)],
-    ['flags', flagsOf(session)],
-    ['db', session.store.database],
+    ['name', client.name],
+    ['age', wholeSeconds(nowMs - client.connectedMs)],
+    ['idle', wholeSeconds(nowMs - client.lastCommandMs)],
+    ['flags', flagsOf(client)],
+    ['db', client.store.database],
     ['sub', subscriptions?.countOf('channel') ?? 0],
     ['psub', subscriptions?.countOf('pattern') ?? 0],
     ['ssub', subscriptions?.countOf('shard') ?? 0],
@@ -38,17 +38,17 @@ export function clientLine(session: RedisSession, { nowMs, localAddress }: Clien
     ['omem', unreadBytes],
     ['tot-mem', pendingBytes + unreadBytes + transaction.bytes],
     ['events', 'r'],
-    ['cmd', session.lastCommand],
-    ['user', session.store.access.principal.name],
+    ['cmd', client.lastCommand],
+    ['user', client.store.access.principal.name],
     ['redir', -1],
-    ['resp', session.protocol],
-    ['lib-name', session.libraryName],
-    ['lib-ver', session.libraryVersion],
+    ['resp', client.protocol],
+    ['lib-name', client.libraryName],
+    ['lib-ver', client.libraryVersion],
   ];
   return `${fields.map(([name, value]) => `${name}=${value}`).join(' ')}\n`;
 }
 
-function flagsOf({ isNoEvict, isNoTouch, transaction, subscriptions }: RedisSession): string {
+function flagsOf({ isNoEvict, isNoTouch, transaction, subscriptions }: Client): string {
   const flags = `${subscriptions?.isActive === true ? 'P' : ''}${transaction.isOpen ? 'x' : ''}${isNoEvict ? 'e' : ''}${isNoTouch ? 'T' : ''}`;
   return flags === '' ? 'N' : flags;
 }
@@ -60,7 +60,7 @@ function wholeSeconds(ms: number): number {
 /** Redis's client types. Every Quoral client is `normal` or `pubsub`. */
 export type ClientType = 'normal' | 'master' | 'replica' | 'pubsub';
 
-export function typeOfClient({ subscriptions }: RedisSession): ClientType {
+export function typeOfClient({ subscriptions }: Client): ClientType {
   return subscriptions?.isActive === true ? 'pubsub' : 'normal';
 }
 
@@ -84,17 +84,17 @@ export interface KillFilter {
 }
 
 export function matchesFilter(
-  session: RedisSession,
+  client: Client,
   filter: KillFilter,
-  me: RedisSession,
+  me: Client,
   { nowMs, localAddress }: ClientContext,
 ): boolean {
-  if (filter.skipMe && session === me) return false;
-  if (filter.id !== undefined && filter.id !== session.id) return false;
-  if (filter.type !== undefined && filter.type !== typeOfClient(session)) return false;
-  if (filter.address !== undefined && filter.address !== session.connection.remote) return false;
+  if (filter.skipMe && client === me) return false;
+  if (filter.id !== undefined && filter.id !== client.id) return false;
+  if (filter.type !== undefined && filter.type !== typeOfClient(client)) return false;
+  if (filter.address !== undefined && filter.address !== client.connection.remote) return false;
   if (filter.localAddress !== undefined && filter.localAddress !== localAddress) return false;
-  if (filter.user !== undefined && filter.user !== session.store.access.principal.name) return false;
+  if (filter.user !== undefined && filter.user !== client.store.access.principal.name) return false;
   const { ageMinSeconds } = filter;
-  return ageMinSeconds === undefined || wholeSeconds(nowMs - session.connectedMs) >= ageMinSeconds;
+  return ageMinSeconds === undefined || wholeSeconds(nowMs - client.connectedMs) >= ageMinSeconds;
 }

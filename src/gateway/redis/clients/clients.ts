@@ -1,9 +1,9 @@
 /** The registry of a node's Redis connections, for CLIENT LIST, CLIENT KILL and INFO. */
 import type { Principal } from '../../../service/access/principal.js';
-import type { RedisSession } from '../connection/session.js';
+import type { Client } from './client.js';
 
 export class Clients {
-  readonly #byId = new Map<number, RedisSession>();
+  readonly #byId = new Map<number, Client>();
   #lastId = 0;
   /** Connections accepted since startup or {@link resetCounts}. */
   received = 0;
@@ -16,10 +16,10 @@ export class Clients {
   }
 
   /** Registers a client and returns its id. Ids are never reused. */
-  add(session: RedisSession): number {
+  add(client: Client): number {
     const id = ++this.#lastId;
     this.received++;
-    this.#byId.set(id, session);
+    this.#byId.set(id, client);
     return id;
   }
 
@@ -40,14 +40,14 @@ export class Clients {
     this.#sentBytes -= this.sentBytes;
   }
 
-  find(id: number): RedisSession | undefined {
+  find(id: number): Client | undefined {
     return this.#byId.get(id);
   }
 
   /** Closes a user's connections. Commands in flight are answered first, so a user that deletes itself gets the reply. */
   closeAllOf(principal: Principal): void {
-    for (const session of this.all())
-      if (session.store.access.principal === principal) session.faults.run(() => session.closeAfterReplies());
+    for (const client of this.all())
+      if (client.store.access.principal === principal) client.faults.run(() => client.closeAfterReplies());
   }
 
   /** Closes the connections of subscribers that have lost access to a channel. */
@@ -56,7 +56,7 @@ export class Clients {
   }
 
   /** Oldest connection first. */
-  all(): RedisSession[] {
+  all(): Client[] {
     return [...this.#byId.values()];
   }
 }

@@ -7,12 +7,16 @@
  */
 
 import { latin1Bytes } from '../../../base/bytes.js';
+import type { Connection } from '../../../ports/network.js';
 import type { Grants } from '../../../service/access/grants.js';
+import type { FaultBoundary } from '../../../service/fault-boundary.js';
 import type { Subscriber } from '../../../service/pubsub/pubsub.js';
 import { byKind, type Message, sizeOf, TOPIC_KINDS, type TopicKind } from '../../../service/pubsub/topics.js';
+import type { ServiceSession } from '../../../service/session.js';
+import type { Outbox } from '../../../wire/outbox.js';
 import { ReplyWriter } from '../../../wire/resp/reply-writer.js';
-import { COPIED_EVENT_BYTES_MAX } from '../../connection-memory.js';
-import type { RedisSession } from '../connection/session.js';
+import { COPIED_EVENT_BYTES_MAX, type ConnectionMemory } from '../../connection-memory.js';
+import type { GatewayHost } from '../../host.js';
 import { messageHeader } from './message-encoding.js';
 
 /** Redis's hard limit for a subscriber. The node's memory budget bounds the total. */
@@ -25,8 +29,21 @@ const ONLY_THESE = 'only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET
 /** A channel or pattern, and the connection's number of subscriptions after it was added or removed. */
 export type Confirmation = readonly [name: string | undefined, count: number];
 
+export interface SubscribingClient {
+  readonly host: GatewayHost;
+  readonly connection: Connection;
+  readonly outbox: Outbox;
+  readonly memory: ConnectionMemory;
+  readonly store: ServiceSession;
+  readonly faults: FaultBoundary;
+  readonly protocol: 2 | 3;
+  readonly unreadBytes: number;
+  closeAfterReplies(): void;
+  kill(): void;
+}
+
 export class Subscriptions implements Subscriber {
-  readonly #session: RedisSession;
+  readonly #session: SubscribingClient;
   readonly #names = byKind(() => new Set<string>());
   readonly #writer: ReplyWriter;
   /** Defined while SUBSCRIBE waits for the peers. */
@@ -35,7 +52,7 @@ export class Subscriptions implements Subscriber {
   /** The rules that last allowed all subscriptions. */
   #checkedGrants: Grants | undefined;
 
-  constructor(session: RedisSession) {
+  constructor(session: SubscribingClient) {
     this.#session = session;
     this.#writer = new ReplyWriter(session.outbox);
   }

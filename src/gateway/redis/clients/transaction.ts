@@ -6,12 +6,11 @@ import { keyLengthProblem } from '../../../base/limits.js';
 import type { Watch } from '../../../ops/sequence.js';
 import { REQUEST_LIMITS } from '../../../wire/resp/limits.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { changesSubscriptions, keyIndexes } from '../catalog/command.js';
-import type { KnownCommand } from '../catalog/command-table.js';
+import { type KnownCommand, keyIndexes } from '../catalog/command.js';
 import { ReplyError } from '../errors.js';
 
-export interface QueuedCommand {
-  readonly command: KnownCommand;
+export interface QueuedCommand<Context> {
+  readonly command: KnownCommand<Context>;
   /** `name` or `container|name`. */
   readonly name: string;
   readonly args: RequestArguments;
@@ -22,8 +21,8 @@ export interface QueuedCommand {
 /** The state of each stored key (in Latin-1) when it was first watched, or undefined if it could not be read. */
 export type WatchedKeys = ReadonlyMap<string, Watch | undefined>;
 
-export interface EndedTransaction {
-  readonly commands: readonly QueuedCommand[];
+export interface EndedTransaction<Context> {
+  readonly commands: readonly QueuedCommand<Context>[];
   readonly watched: WatchedKeys;
   /** A command was rejected while queueing, so none is executed. */
   readonly isDirty: boolean;
@@ -38,25 +37,16 @@ export const NEVER_QUEUED: ReadonlySet<string> = new Set([
   'quit',
   'reset',
 ]);
-/** Commands that affect all keys, the node, or how the connection replies. */
-const FORBIDDEN_IN_MULTI: ReadonlySet<string> = new Set([
-  'flushall',
-  'flushdb',
-  'hello',
-  'client|reply',
-  'debug',
-  'shutdown',
-]);
 export const NOT_ALLOWED = 'ERR Command not allowed inside a transaction';
 /** The memory overhead charged for each queued command and each watched key. */
 export const COMMAND_BYTES = 512;
 const BYTES_MAX = REQUEST_LIMITS.requestBytesMax;
 const TOO_MUCH_WATCHED = `ERR watched keys are over the limit of ${BYTES_MAX} bytes; send UNWATCH or EXEC`;
 
-export class Transaction {
+export class Transaction<Context = never> {
   #isOpen = false;
   #isDirty = false;
-  #commands: QueuedCommand[] = [];
+  #commands: QueuedCommand<Context>[] = [];
   #bytes = 0;
   #watched = new Map<string, Watch | undefined>();
   #watchedBytes = 0;
@@ -91,9 +81,8 @@ export class Transaction {
   }
 
   /** Queues a command. Returns an error text if it cannot be queued. */
-  add(command: KnownCommand, name: string, args: RequestArguments): string | undefined {
-    if (command.group === 'quoral' || FORBIDDEN_IN_MULTI.has(name) || changesSubscriptions(command))
-      return NOT_ALLOWED;
+  add(command: KnownCommand<Context>, args: RequestArguments): string | undefined {
+    if (command.isForbiddenInMulti) return NOT_ALLOWED;
     const keys = new Set<string>();
     for (const index of keyIndexes(command, args)) {
       const problem = keyLengthProblem(args.length(index));
@@ -105,7 +94,7 @@ export class Transaction {
     const copy = args.clone();
     this.#bytes += copy.bytes.length + COMMAND_BYTES;
     if (this.#bytes > BYTES_MAX) return `ERR a transaction is over the limit of ${BYTES_MAX} bytes`;
-    this.#commands.push({ command, name, args: copy, keys: [...keys] });
+    this.#commands.push({ command, name: command.fullName, args: copy, keys: [...keys] });
     return undefined;
   }
 
@@ -141,7 +130,7 @@ export class Transaction {
   }
 
   /** Clears the transaction and the watched keys, and returns their previous state. */
-  end(): EndedTransaction {
+  end(): EndedTransaction<Context> {
     const ended = { commands: this.#commands, watched: this.#watched, isDirty: this.#isDirty };
     this.#isOpen = false;
     this.#isDirty = false;

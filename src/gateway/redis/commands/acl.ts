@@ -16,19 +16,13 @@ import type { ReplyValue } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { errorArgumentAt, integerAt, keywordAt, userNameAt } from '../arguments.js';
 import { findDenied } from '../catalog/authorization.js';
-import {
-  type ArgumentDoc,
-  type Command,
-  type CommandFlag,
-  takesArguments,
-  tokenDoc,
-} from '../catalog/command.js';
+import { type CommandFlag, takesArguments } from '../catalog/command.js';
 import { NOT_AN_INTEGER, ReplyError, wrongArguments } from '../errors.js';
-import { type CommandContext, OK, type Reply } from '../execution/command-context.js';
-import { helpCommand } from './help.js';
+import type { Command, CommandContext } from '../execution/command-context.js';
+import { OK, type Reply } from '../replies.js';
+import { containerCommand, helpCommand, type Subcommand } from './container.js';
 
 const PLAIN: readonly CommandFlag[] = ['noscript', 'loading', 'stale'];
-const USER_NAME: ArgumentDoc = { name: 'username', type: 'string' };
 /** The index of the first argument after the user's name. */
 const AFTER_NAME = 3;
 const PASSWORD_BITS_DEFAULT = 256;
@@ -40,118 +34,93 @@ const NO_FILE =
   'ERR Quoral has no ACL file: ACL SETUSER and ACL DELUSER store each change for the whole cluster';
 
 export const ACL_COMMANDS: readonly Command[] = [
-  {
+  containerCommand({
     name: 'acl',
-    arity: -2,
-    flags: [],
     group: 'server',
     summary: 'Manages the users of the cluster and their permissions.',
     since: '6.0.0',
-    complexity: 'depends on the subcommand',
-    order: 'immediate',
-    begin: () => {},
+    // By default a subcommand runs alone, so that pipelined changes to the users take effect in order.
+    shared: { flags: ['admin', ...PLAIN], complexity: 'O(N) where N is the number of users', order: 'alone' },
     subcommands: [
-      subcommand({
+      {
         name: 'setuser',
-        arity: -3,
+        syntax: 'username [rule ...]',
         summary: 'Creates a user, or applies rules to an existing one, on all nodes.',
-        arguments: [USER_NAME, { name: 'rule', type: 'string', optional: true, multiple: true }],
         begin: (context, args) => context.replyWith(setUser(context, args)),
-      }),
-      subcommand({
+      },
+      {
         name: 'getuser',
-        arity: 3,
+        syntax: 'username',
         summary: 'Returns the flags, password hashes and rules of a user.',
-        arguments: [USER_NAME],
         begin: (context, args) => context.replyWith(getUser(context, userNameAt(args, 2))),
-      }),
-      subcommand({
+      },
+      {
         name: 'deluser',
-        arity: -3,
+        syntax: 'username [username ...]',
         summary: 'Deletes users and closes their Redis connections, on all nodes.',
-        arguments: [{ ...USER_NAME, multiple: true }],
         begin: (context, args) => context.replyWith(deleteUsers(context, args)),
-      }),
-      subcommand({
+      },
+      {
         name: 'list',
-        arity: 2,
         summary: 'Returns each user with its rules.',
         begin: (context) => context.replyWith(listUsers(context, userLine)),
-      }),
-      subcommand({
+      },
+      {
         name: 'users',
-        arity: 2,
         summary: 'Returns the names of all users.',
         begin: (context) => context.replyWith(listUsers(context, ({ name }) => name)),
-      }),
-      subcommand({
+      },
+      {
         name: 'cat',
-        arity: -2,
+        syntax: '[categoryname]',
         flags: PLAIN,
         summary: 'Lists the categories, or the commands in one of them.',
         complexity: 'O(N) where N is the number of commands',
-        arguments: [{ name: 'categoryname', type: 'string', optional: true }],
         order: 'immediate',
         begin: listCategory,
-      }),
-      subcommand({
+      },
+      {
         name: 'whoami',
-        arity: 2,
         flags: PLAIN,
         summary: 'Returns the user of this connection.',
         complexity: 'O(1)',
         order: 'immediate',
         begin: (context) => context.reply(replyOf(context.session.store.access.principal.name)),
-      }),
-      subcommand({
+      },
+      {
         name: 'dryrun',
-        arity: -4,
+        syntax: 'username command [arg ...]',
         summary: 'Returns whether a user may run a command, without running it.',
         since: '7.0.0',
-        arguments: [
-          USER_NAME,
-          { name: 'command', type: 'string' },
-          { name: 'arg', type: 'string', optional: true, multiple: true },
-        ],
         begin: (context, args) => context.replyWith(dryRun(context, args.clone())),
-      }),
-      subcommand({
+      },
+      {
         name: 'genpass',
-        arity: -2,
+        syntax: '[bits:integer]',
         flags: PLAIN,
         summary: 'Returns a random password in hex.',
         complexity: 'O(1)',
-        arguments: [{ name: 'bits', type: 'integer', optional: true }],
         order: 'immediate',
         begin: generatePassword,
-      }),
-      subcommand({
+      },
+      {
         name: 'log',
-        arity: -2,
+        syntax: '[operation: count | RESET]',
         summary: 'Returns or clears the recent failed logins and denied requests of this node.',
         complexity: 'O(N) where N is the number of entries',
-        arguments: [
-          {
-            name: 'operation',
-            type: 'oneof',
-            optional: true,
-            arguments: [{ name: 'count', type: 'integer' }, tokenDoc('reset')],
-          },
-        ],
         order: 'immediate',
         begin: denialLog,
-      }),
-      ...['save', 'load'].map((name) =>
-        subcommand({
+      },
+      ...['save', 'load'].map(
+        (name): Subcommand => ({
           name,
-          arity: 2,
           summary: 'Always returns an error: users are stored in the cluster, not in a file.',
           complexity: 'O(1)',
           order: 'immediate',
           begin: (context) => context.fail(NO_FILE),
         }),
       ),
-      helpCommand('acl', 'server', '6.0.0', [
+      helpCommand('acl', '6.0.0', [
         ['SETUSER <username> [<rule> ...]', 'Create a user, or apply rules to an existing one.'],
         ['GETUSER <username>', 'Return the flags, password hashes and rules of a user.'],
         ['DELUSER <username> [<username> ...]', 'Delete users and close their Redis connections.'],
@@ -166,30 +135,16 @@ export const ACL_COMMANDS: readonly Command[] = [
         ['LOAD', 'Not supported.'],
       ]),
     ],
-  },
+  }),
 ];
-
-/** By default it runs alone, so that pipelined changes to the users take effect in order. */
-function subcommand(
-  parts: Pick<Command, 'name' | 'arity' | 'summary' | 'begin'> & Partial<Command>,
-): Command {
-  return {
-    flags: ['admin', ...PLAIN],
-    group: 'server',
-    since: '6.0.0',
-    complexity: 'O(N) where N is the number of users',
-    order: 'alone',
-    ...parts,
-  };
-}
 
 function replyOf(value: ReplyValue): Reply {
   return (reply) => reply.value(value);
 }
 
 /** Everything that a rule can allow. */
-function permissionsOf({ host }: CommandContext): Permission[] {
-  return [...host.commands.all().map(({ permission }) => permission), ...OWN_PERMISSIONS];
+function permissionsOf({ session }: CommandContext): Permission[] {
+  return [...session.commands.all().map(({ permission }) => permission), ...OWN_PERMISSIONS];
 }
 
 async function setUser(context: CommandContext, args: RequestArguments): Promise<Reply> {
@@ -286,7 +241,7 @@ function listCategory(context: CommandContext, args: RequestArguments): void {
 async function dryRun(context: CommandContext, args: RequestArguments): Promise<Reply> {
   const user = await findUser(context, userNameAt(args, 2));
   if (user === undefined) throw new ReplyError(`ERR User '${errorArgumentAt(args, 2)}' not found`);
-  const command = context.host.commands.resolve(args, AFTER_NAME);
+  const command = context.session.commands.resolve(args, AFTER_NAME);
   if (command === undefined)
     throw new ReplyError(`ERR Command '${errorArgumentAt(args, AFTER_NAME)}' not found`);
   const { name } = command.permission;

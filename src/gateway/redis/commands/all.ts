@@ -1,7 +1,4 @@
-/** The table of all Redis commands. */
-
-import type { Command } from '../catalog/command.js';
-import { CommandTable } from '../catalog/command-table.js';
+import { compileCommands } from '../catalog/compile.js';
 import { ACL_COMMANDS } from './acl.js';
 import { BIT_FIELD_COMMANDS } from './bit-fields.js';
 import { BITOP } from './bit-operations.js';
@@ -13,7 +10,7 @@ import { CONFIG_COMMANDS } from './config.js';
 import { CONNECTION_COMMANDS } from './connection.js';
 import { COPY_COMMANDS } from './copy.js';
 import { EXPIRE_COMMANDS } from './expire.js';
-import { introspectionCommands } from './introspection.js';
+import { INTROSPECTION_COMMAND } from './introspection.js';
 import { KEY_COMMANDS } from './keys.js';
 import { PUBSUB_COMMANDS } from './pubsub.js';
 import { QUORAL_COMMANDS } from './quoral.js';
@@ -25,7 +22,7 @@ import { SET_COMMANDS } from './set.js';
 import { STRING_COMMANDS } from './strings.js';
 import { TRANSACTION_COMMANDS } from './transactions.js';
 
-const commands: readonly Command[] = [
+export const COMMANDS = compileCommands([
   ...SET_COMMANDS,
   ...STRING_COMMANDS,
   ...READ_MODIFY_WRITE_COMMANDS,
@@ -47,7 +44,5 @@ const commands: readonly Command[] = [
   ...ACL_COMMANDS,
   ...CLUSTER_COMMANDS,
   ...QUORAL_COMMANDS,
-  ...introspectionCommands(() => commands),
-];
-
-export const COMMANDS = new CommandTable(commands);
+  INTROSPECTION_COMMAND,
+]);

@@ -6,59 +6,37 @@ import { type KeyAccess, READ, READ_WRITE } from '../../../service/access/key-ac
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { keywordAt, parseInteger, wideIntegerAt } from '../arguments.js';
-import { type ArgumentDoc, type Command, keyCommand, tokenDoc } from '../catalog/command.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
+import type { Command } from '../execution/command-context.js';
 import { BAD_OFFSET, BITS_MAX } from './bits.js';
 
 const BAD_TYPE =
   'ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.';
-const ENCODING: ArgumentDoc = { name: 'encoding', type: 'string' };
-const OFFSET: ArgumentDoc = { name: 'offset', type: 'integer' };
+const OPERATIONS = [
+  '<get: GET encoding offset>',
+  '<set: SET encoding offset value:integer>',
+  '<incrby: INCRBY encoding offset increment:integer>',
+  '<overflow: OVERFLOW WRAP|SAT|FAIL>',
+];
 
 export const BIT_FIELD_COMMANDS: readonly Command[] = [
-  keyCommand({
+  {
     name: 'bitfield',
+    syntax: `key [operation: ${OPERATIONS.join(' | ')} ...]`,
+    categories: ['bitmap'],
     flags: ['write', 'denyoom'],
     keyAccess,
+    group: 'string',
     summary: 'Atomically gets, sets and increments integers of arbitrary width in a value.',
     since: '3.2.0',
     complexity: 'O(1) for each integer',
-    arguments: [
-      {
-        name: 'operation',
-        type: 'oneof',
-        optional: true,
-        multiple: true,
-        arguments: [
-          { name: 'get', type: 'block', token: 'GET', arguments: [ENCODING, OFFSET] },
-          {
-            name: 'set',
-            type: 'block',
-            token: 'SET',
-            arguments: [ENCODING, OFFSET, { name: 'value', type: 'integer' }],
-          },
-          {
-            name: 'incrby',
-            type: 'block',
-            token: 'INCRBY',
-            arguments: [ENCODING, OFFSET, { name: 'increment', type: 'integer' }],
-          },
-          {
-            name: 'overflow',
-            type: 'oneof',
-            token: 'OVERFLOW',
-            arguments: [tokenDoc('wrap'), tokenDoc('sat'), tokenDoc('fail')],
-          },
-        ],
-      },
-    ],
     begin(context, args) {
       const operations = parseFieldOperations(args);
       if (typeof operations === 'string') return context.fail(operations);
       const isRead = operations.every(({ kind }) => kind === 'get');
       context.execute({ op: isRead ? 'getFields' : 'changeFields', fields: operations }, replyAll);
     },
-  }),
+  },
 ];
 
 /** Read access is enough if there are only GET and OVERFLOW subcommands. */

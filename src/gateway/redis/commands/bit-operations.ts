@@ -5,9 +5,8 @@ import { EMPTY } from '../../../ops/strings.js';
 import { READ, WRITE } from '../../../service/access/key-access.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { keywordAt } from '../arguments.js';
-import { type Command, tokenDoc } from '../catalog/command.js';
 import { SYNTAX_ERROR } from '../errors.js';
-import type { CommandContext } from '../execution/command-context.js';
+import type { Command, CommandContext } from '../execution/command-context.js';
 import { writeKeyOnView } from '../execution/key-writes.js';
 
 const OPERATORS = ['AND', 'OR', 'XOR', 'NOT'] as const;
@@ -16,9 +15,9 @@ const FIRST_SOURCE = 3;
 
 export const BITOP: Command = {
   name: 'bitop',
-  arity: -4,
+  syntax: '<operation: AND|OR|XOR|NOT> destkey:key key [key ...]',
+  categories: ['bitmap'],
   flags: ['write', 'denyoom'],
-  keys: { first: 2, last: -1, step: 1 },
   firstKeyAccess: WRITE,
   keyAccess: READ,
   needsView: true,
@@ -26,12 +25,6 @@ export const BITOP: Command = {
   summary: 'Atomically stores the bitwise AND, OR, XOR or NOT of values, and returns its length.',
   since: '2.6.0',
   complexity: 'O(N) where N is the total length of the values',
-  arguments: [
-    { name: 'operation', type: 'oneof', arguments: OPERATORS.map((name) => tokenDoc(name.toLowerCase())) },
-    { name: 'destkey', type: 'key' },
-    { name: 'key', type: 'key', keySpec: 1, multiple: true },
-  ],
-  order: 'alone',
   begin,
 };
 

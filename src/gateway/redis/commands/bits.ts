@@ -4,30 +4,22 @@ import { VALUE_BYTES_MAX } from '../../../base/limits.js';
 import type { BitRange } from '../../../ops/bits.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, keywordAt } from '../arguments.js';
-import { type ArgumentDoc, type Command, keyCommand, tokenDoc } from '../catalog/command.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
-import type { CommandContext } from '../execution/command-context.js';
+import type { Command, CommandContext } from '../execution/command-context.js';
 
 /** Redis's limit, which follows from its 512 MiB values. */
 export const BITS_MAX = 2 ** 32;
 export const BAD_OFFSET = 'ERR bit offset is not an integer or out of range';
-const OFFSET: ArgumentDoc = { name: 'offset', type: 'integer' };
-const START: ArgumentDoc = { name: 'start', type: 'integer' };
-const END: ArgumentDoc = { name: 'end', type: 'integer' };
-const UNIT: ArgumentDoc = {
-  name: 'unit',
-  type: 'oneof',
-  optional: true,
-  arguments: [tokenDoc('byte'), tokenDoc('bit')],
-};
 
 export const BIT_COMMANDS: readonly Command[] = [
-  keyCommand({
+  {
     name: 'setbit',
+    syntax: 'key offset value:integer',
+    categories: ['bitmap'],
     flags: ['write', 'denyoom'],
+    group: 'string',
     summary: 'Sets or clears a bit and returns its previous value.',
     since: '2.2.0',
-    arguments: [OFFSET, { name: 'value', type: 'integer' }],
     begin(context, args) {
       const offset = offsetAt(args, VALUE_BYTES_MAX * 8);
       if (offset === undefined) return context.fail(BAD_OFFSET);
@@ -35,45 +27,43 @@ export const BIT_COMMANDS: readonly Command[] = [
       if (bit !== 0 && bit !== 1) return context.fail('ERR bit is not an integer or out of range');
       context.execute({ op: 'setBit', offset, bit }, (reply, was) => reply.integer(was.bit));
     },
-  }),
-  keyCommand({
+  },
+  {
     name: 'getbit',
+    syntax: 'key offset',
+    categories: ['bitmap'],
     flags: ['readonly', 'fast'],
+    group: 'string',
     summary: 'Returns the bit at an offset, or 0 past the end of the value.',
     since: '2.2.0',
-    arguments: [OFFSET],
     begin(context, args) {
       const offset = offsetAt(args, BITS_MAX);
       if (offset === undefined) return context.fail(BAD_OFFSET);
       context.execute({ op: 'getBit', offset }, (reply, { bit }) => reply.integer(bit));
     },
-  }),
-  keyCommand({
+  },
+  {
     name: 'bitcount',
+    syntax: 'key [range: start:integer end:integer [unit: BYTE|BIT]]',
+    categories: ['bitmap'],
     flags: ['readonly'],
+    group: 'string',
     summary: 'Counts the set bits in a value or in a range of it.',
     since: '2.6.0',
     complexity: 'O(N) where N is the length of the range',
-    arguments: [{ name: 'range', type: 'block', optional: true, arguments: [START, END, UNIT] }],
     begin: bitCount,
-  }),
-  keyCommand({
+  },
+  {
     name: 'bitpos',
+    syntax: 'key bit:integer [range: start:integer [end-unit: end:integer [unit: BYTE|BIT]]]',
+    categories: ['bitmap'],
     flags: ['readonly'],
+    group: 'string',
     summary: 'Returns the offset of the first set or clear bit in a value or in a range of it, or -1.',
     since: '2.8.7',
     complexity: 'O(N) where N is the length of the range',
-    arguments: [
-      { name: 'bit', type: 'integer' },
-      {
-        name: 'range',
-        type: 'block',
-        optional: true,
-        arguments: [START, { name: 'end-unit', type: 'block', optional: true, arguments: [END, UNIT] }],
-      },
-    ],
     begin: bitPosition,
-  }),
+  },
 ];
 
 function offsetAt(args: RequestArguments, limit: number): number | undefined {

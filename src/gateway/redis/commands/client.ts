@@ -1,7 +1,8 @@
 /** CLIENT: names, lists and closes connections. */
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, keywordAt, userNameAt } from '../arguments.js';
-import { type ArgumentDoc, type Command, type CommandFlag, tokenDoc } from '../catalog/command.js';
+import type { CommandFlag } from '../catalog/command.js';
+import type { Client } from '../clients/client.js';
 import {
   type ClientContext,
   type ClientType,
@@ -12,157 +13,104 @@ import {
   typeOfClient,
 } from '../clients/client-list.js';
 import { CLIENT_NAME_ERROR, fieldTextError, isFieldText } from '../clients/client-text.js';
-import type { RedisSession } from '../connection/session.js';
 import { ReplyError, SYNTAX_ERROR } from '../errors.js';
-import { type CommandContext, OK, type Reply } from '../execution/command-context.js';
-import { helpCommand } from './help.js';
+import type { Command, CommandContext } from '../execution/command-context.js';
+import { OK, type Reply } from '../replies.js';
+import { containerCommand, helpCommand } from './container.js';
 
 const PLAIN: readonly CommandFlag[] = ['noscript', 'loading', 'stale'];
 const ADMIN: readonly CommandFlag[] = ['admin', ...PLAIN];
-const CLIENT_TYPE: ArgumentDoc = {
-  name: 'client-type',
-  type: 'oneof',
-  token: 'TYPE',
-  optional: true,
-  arguments: ['normal', 'master', 'replica', 'pubsub'].map(tokenDoc),
-};
-const ON_OFF: ArgumentDoc = { name: 'enabled', type: 'oneof', arguments: ['on', 'off'].map(tokenDoc) };
+const CLIENT_TYPE = '[client-type: TYPE NORMAL|MASTER|REPLICA|PUBSUB]';
+const KILL_FILTERS =
+  `[ID client-id:integer] | ${CLIENT_TYPE} | [USER username] | ` +
+  '[ADDR addr] | [LADDR laddr] | [SKIPME skipme] | [MAXAGE maxage:integer]';
 
 export const CLIENT_COMMANDS: readonly Command[] = [
-  {
+  containerCommand({
     name: 'client',
-    arity: -2,
-    flags: [],
     group: 'connection',
     summary: 'Manages client connections.',
     since: '2.4.0',
-    complexity: 'depends on the subcommand',
-    order: 'immediate',
-    begin: () => {},
+    shared: { flags: PLAIN },
     subcommands: [
-      subcommand({
+      {
         name: 'id',
-        arity: 2,
         summary: 'Returns the id of this connection, which is unique until the node restarts.',
         since: '5.0.0',
         begin: (context) => context.reply((reply) => reply.integer(context.session.id)),
-      }),
-      subcommand({
+      },
+      {
         name: 'getname',
-        arity: 2,
         summary: 'Returns the name of this connection.',
         since: '2.6.9',
         begin: (context) =>
           context.reply((reply) =>
             context.session.name === '' ? reply.nil() : reply.text(context.session.name),
           ),
-      }),
-      subcommand({
+      },
+      {
         name: 'setname',
-        arity: 3,
+        syntax: 'connection-name',
         summary: 'Sets the connection name shown by CLIENT LIST and the slow log.',
         since: '2.6.9',
-        arguments: [{ name: 'connection-name', type: 'string' }],
         begin: setName,
-      }),
-      subcommand({
+      },
+      {
         name: 'setinfo',
-        arity: 4,
+        syntax: '<attr: LIB-NAME libname | LIB-VER libver>',
         summary: 'Sets the client library name or version of this connection.',
         since: '7.2.0',
-        arguments: [
-          {
-            name: 'attr',
-            type: 'oneof',
-            arguments: [
-              { name: 'libname', type: 'string', token: 'LIB-NAME' },
-              { name: 'libver', type: 'string', token: 'LIB-VER' },
-            ],
-          },
-        ],
         begin: setInfo,
-      }),
-      subcommand({
+      },
+      {
         name: 'info',
-        arity: 2,
         summary: 'Returns the CLIENT LIST entry of this connection.',
         since: '6.2.0',
         begin: (context) => {
           const line = clientLine(context.session, clientContextOf(context));
           context.reply((reply) => reply.verbatim(line));
         },
-      }),
-      subcommand({
+      },
+      {
         name: 'list',
-        arity: -2,
+        syntax: `${CLIENT_TYPE} [ID client-id:integer ...]`,
         flags: ADMIN,
         summary: 'Lists the Redis clients connected to this node.',
-        since: '2.4.0',
         complexity: 'O(N) where N is the number of connections',
-        arguments: [
-          CLIENT_TYPE,
-          { name: 'client-id', type: 'integer', token: 'ID', optional: true, multiple: true },
-        ],
         begin: list,
-      }),
-      subcommand({
+      },
+      {
         name: 'kill',
-        arity: -3,
+        syntax: `<filter: old-format | <new-format: ${KILL_FILTERS} ...>>`,
         flags: ADMIN,
         summary: 'Closes connections by address or by filter.',
-        since: '2.4.0',
         complexity: 'O(N) where N is the number of connections',
-        arguments: [
-          {
-            name: 'filter',
-            type: 'oneof',
-            arguments: [
-              { name: 'old-format', type: 'string' },
-              {
-                name: 'new-format',
-                type: 'oneof',
-                multiple: true,
-                arguments: [
-                  { name: 'client-id', type: 'integer', token: 'ID', optional: true },
-                  CLIENT_TYPE,
-                  { name: 'username', type: 'string', token: 'USER', optional: true },
-                  { name: 'addr', type: 'string', token: 'ADDR', optional: true },
-                  { name: 'laddr', type: 'string', token: 'LADDR', optional: true },
-                  { name: 'skipme', type: 'string', token: 'SKIPME', optional: true },
-                  { name: 'maxage', type: 'integer', token: 'MAXAGE', optional: true },
-                ],
-              },
-            ],
-          },
-        ],
         begin: kill,
-      }),
-      subcommand({
+      },
+      {
         name: 'reply',
-        arity: 3,
+        syntax: '<on-off-skip: ON|OFF|SKIP>',
+        isForbiddenInMulti: true,
         summary: 'Turns replies on or off, or skips the next reply.',
         since: '3.2.0',
-        arguments: [{ name: 'on-off-skip', type: 'oneof', arguments: ['on', 'off', 'skip'].map(tokenDoc) }],
         begin: replyMode,
-      }),
-      subcommand({
+      },
+      {
         name: 'no-evict',
-        arity: 3,
+        syntax: '<enabled: ON|OFF>',
         flags: ADMIN,
         summary: 'Only sets a flag in CLIENT LIST: Quoral does not evict clients.',
         since: '7.0.0',
-        arguments: [ON_OFF],
         begin: (context, args) => onOff(context, args, (session, isOn) => (session.isNoEvict = isOn)),
-      }),
-      subcommand({
+      },
+      {
         name: 'no-touch',
-        arity: 3,
+        syntax: '<enabled: ON|OFF>',
         summary: 'Only sets a flag in CLIENT LIST: Quoral does not track key access times.',
         since: '7.2.0',
-        arguments: [ON_OFF],
         begin: (context, args) => onOff(context, args, (session, isOn) => (session.isNoTouch = isOn)),
-      }),
-      helpCommand('client', 'connection', '5.0.0', [
+      },
+      helpCommand('client', '5.0.0', [
         ['ID', 'Return the id of this connection.'],
         ['GETNAME', 'Return the name of this connection.'],
         ['SETNAME <name>', 'Set the name of this connection.'],
@@ -179,14 +127,8 @@ export const CLIENT_COMMANDS: readonly Command[] = [
         ['NO-TOUCH (ON|OFF)', 'Set a flag in CLIENT LIST. It has no other effect.'],
       ]),
     ],
-  },
+  }),
 ];
-
-type SubcommandParts = Pick<Command, 'name' | 'arity' | 'summary' | 'since' | 'begin'> & Partial<Command>;
-
-function subcommand(parts: SubcommandParts): Command {
-  return { flags: PLAIN, group: 'connection', complexity: 'O(1)', order: 'immediate', ...parts };
-}
 
 function clientContextOf({ host }: CommandContext): ClientContext {
   return { nowMs: host.clock.monotonicMs(), localAddress: host.address() };
@@ -220,7 +162,7 @@ function list(context: CommandContext, args: RequestArguments): void {
 }
 
 /** Returns the clients to list, or an error text. */
-function clientsToList({ host }: CommandContext, args: RequestArguments): RedisSession[] | string {
+function clientsToList({ host }: CommandContext, args: RequestArguments): Client[] | string {
   if (args.count === 2) return host.clients.all();
   const filter = keywordAt(args, 2);
   if (filter === 'TYPE' && args.count === 4) {
@@ -229,7 +171,7 @@ function clientsToList({ host }: CommandContext, args: RequestArguments): RedisS
     return host.clients.all().filter((session) => typeOfClient(session) === type);
   }
   if (filter !== 'ID' || args.count === 3) return SYNTAX_ERROR;
-  const sessions: RedisSession[] = [];
+  const sessions: Client[] = [];
   for (let i = 3; i < args.count; i++) {
     const id = integerAt(args, i);
     if (id === undefined) return 'ERR Invalid client ID';
@@ -330,14 +272,14 @@ function replyMode(context: CommandContext, args: RequestArguments): void {
   if (mode === 'ON') session.replyMode = 'on';
   else if (mode === 'OFF' || session.replyMode === 'off') session.replyMode = 'off';
   else session.replyMode = 'skip';
-  context.isSilent = mode !== 'ON';
+  context.setSilent(mode !== 'ON');
   context.reply(OK);
 }
 
 function onOff(
   context: CommandContext,
   args: RequestArguments,
-  set: (session: RedisSession, isOn: boolean) => void,
+  set: (session: Client, isOn: boolean) => void,
 ): void {
   const keyword = keywordAt(args, 2);
   if (keyword !== 'ON' && keyword !== 'OFF') return context.fail(SYNTAX_ERROR);

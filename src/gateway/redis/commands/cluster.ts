@@ -4,8 +4,7 @@
  * cluster.
  */
 
-import type { Command } from '../catalog/command.js';
-import type { CommandContext } from '../execution/command-context.js';
+import type { Command, CommandContext } from '../execution/command-context.js';
 
 const REFUSED = 'ERR This instance has cluster support disabled';
 const refuse = (context: CommandContext): void => context.fail(REFUSED);
@@ -18,8 +17,6 @@ export const CLUSTER_COMMANDS: readonly Command[] = [
     group: 'cluster',
     summary: 'Redis Cluster commands. Not supported, because every node serves every key.',
     since: '3.0.0',
-    complexity: 'O(1)',
-    order: 'immediate',
     begin: refuse,
     subcommands: [
       refused('info', 2, '3.0.0'),
@@ -34,7 +31,7 @@ export const CLUSTER_COMMANDS: readonly Command[] = [
       refused('help', 2, '5.0.0'),
     ],
   },
-  { ...refused('asking', 1, '3.0.0'), flags: ['fast'] },
+  { ...refused('asking', 1, '3.0.0'), flags: ['fast'], categories: ['connection'] },
 ];
 
 function refused(name: string, arity: number, since: string): Command {
@@ -45,8 +42,6 @@ function refused(name: string, arity: number, since: string): Command {
     group: 'cluster',
     summary: 'A Redis Cluster command. Always returns an error.',
     since,
-    complexity: 'O(1)',
-    order: 'immediate',
     begin: refuse,
   };
 }

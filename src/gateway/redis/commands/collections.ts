@@ -7,9 +7,8 @@ import type { CollectionCommand } from '../../../ops/collections/command.js';
 import { keyAccessOfCommand, SEVERAL_KEYS_ACCESS } from '../../../service/access/key-access.js';
 import { collectionTransaction } from '../../../service/collection-transaction.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import type { Command, CommandFlag } from '../catalog/command.js';
-import type { CommandContext } from '../execution/command-context.js';
-import { argumentDocs } from '../syntax-docs.js';
+import type { CommandFlag } from '../catalog/command.js';
+import type { Command, CommandContext } from '../execution/command-context.js';
 
 const READS = ['RO', 'access'];
 const POPS = ['RW', 'access', 'delete'];
@@ -27,29 +26,15 @@ const KEY_FLAGS = {
 export const COLLECTION_TYPE_COMMANDS: readonly Command[] = [...COLLECTION_COMMANDS.values()].map(commandOf);
 
 function commandOf(definition: CollectionCommand): Command {
-  const { name, arity, group, since, summary, keys, syntax } = definition;
+  const { name, group, since, summary, keys, syntax } = definition;
   const access = keys === undefined ? { keyAccess: accessToKey(definition) } : SEVERAL_KEYS_ACCESS[keys.use];
-  const common = {
-    ...{ name, arity, group, since, summary, ...access },
+  return {
+    ...{ name, syntax, group, since, summary, ...access },
     flags: flagsOf(definition),
     keyFlags: KEY_FLAGS[keys?.use ?? definition.access],
     complexity: `O(N) where N is the size of the ${keys === undefined ? 'collection' : 'collections'}`,
-    arguments: argumentDocs(syntax, 'firstKeyAccess' in access),
-  };
-  if (keys === undefined) {
-    const begin: Command['begin'] = (context, args) => runOnKey(definition, context, args);
-    return { ...common, keys: { first: 1, last: 1, step: 1 }, order: 'keys', begin };
-  }
-  const { countAt, last = -1 } = keys;
-  return {
-    ...common,
-    keys:
-      countAt === undefined
-        ? { first: 1, last, step: 1 }
-        : { first: countAt === 1 ? 2 : 1, last, step: 1, countAt },
-    needsView: true,
-    order: 'alone',
-    begin: (context, args) => runOnKeys(definition, context, args),
+    needsView: keys !== undefined,
+    begin: (context, args) => (keys === undefined ? runOnKey : runOnKeys)(definition, context, args),
   };
 }
 

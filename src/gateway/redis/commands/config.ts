@@ -4,91 +4,65 @@ import { latin1 } from '../../../base/bytes.js';
 import { Glob } from '../../../base/glob.js';
 import { spend } from '../../../base/work-meter.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import type { Command, CommandFlag } from '../catalog/command.js';
+import type { CommandFlag } from '../catalog/command.js';
 import { SYNTAX_ERROR } from '../errors.js';
-import { type CommandContext, OK } from '../execution/command-context.js';
+import type { Command, CommandContext } from '../execution/command-context.js';
 import type { RedisHost } from '../host.js';
+import { OK } from '../replies.js';
 import { PARAMETERS, type Parameter, parameterNamed } from './config-parameters.js';
-import { helpCommand } from './help.js';
+import { containerCommand, helpCommand } from './container.js';
 
 const FLAGS: readonly CommandFlag[] = ['admin', 'noscript', 'loading', 'stale'];
 const STEPS_PER_COMPARISON = 15;
 const GLOB_CHARACTERS = /[*?[]/;
 
 export const CONFIG_COMMANDS: readonly Command[] = [
-  {
+  containerCommand({
     name: 'config',
-    arity: -2,
-    flags: [],
     group: 'server',
     summary: 'Reads and sets the parameters of this node.',
     since: '2.0.0',
-    complexity: 'depends on the subcommand',
-    order: 'immediate',
-    begin: () => {},
+    shared: { flags: FLAGS },
     subcommands: [
-      subcommand({
+      {
         name: 'get',
-        arity: -3,
+        syntax: 'parameter [parameter ...]',
         summary: 'Returns the parameters that match the patterns, with their values.',
-        since: '2.0.0',
         complexity: 'O(N) where N is the number of patterns',
-        arguments: [{ name: 'parameter', type: 'string', multiple: true }],
         begin: get,
-      }),
-      subcommand({
+      },
+      {
         name: 'set',
-        arity: -4,
+        syntax: '<data: parameter value ...>',
         summary: 'Sets parameters atomically, until the node restarts.',
-        since: '2.0.0',
         complexity: 'O(N) where N is the number of parameters',
-        arguments: [
-          {
-            name: 'data',
-            type: 'block',
-            multiple: true,
-            arguments: [
-              { name: 'parameter', type: 'string' },
-              { name: 'value', type: 'string' },
-            ],
-          },
-        ],
         begin: set,
-      }),
-      subcommand({
+      },
+      {
         name: 'resetstat',
-        arity: 2,
         summary: 'Resets the statistics of INFO and LATENCY HISTOGRAM.',
-        since: '2.0.0',
         begin: (context) => {
           context.audit();
           context.host.statistics.reset();
           context.host.clients.resetCounts();
           context.reply(OK);
         },
-      }),
-      subcommand({
+      },
+      {
         name: 'rewrite',
-        arity: 2,
         summary: 'Always returns an error: a node has no configuration file to rewrite.',
         since: '2.8.0',
         begin: (context) => context.fail('ERR The server is running without a config file'),
-      }),
-      helpCommand('config', 'server', '5.0.0', [
+      },
+      helpCommand('config', '5.0.0', [
         ['GET <pattern> [<pattern> ...]', 'Return matching parameters and their values.'],
         ['SET <name> <value> [<name> <value> ...]', 'Set parameters atomically, until the node restarts.'],
         ['RESETSTAT', 'Reset the statistics of INFO.'],
         ['REWRITE', 'Not supported.'],
       ]),
     ],
-  },
+  }),
 ];
-
-function subcommand(
-  parts: Pick<Command, 'name' | 'arity' | 'summary' | 'since' | 'begin'> & Partial<Command>,
-): Command {
-  return { flags: FLAGS, group: 'server', complexity: 'O(1)', order: 'immediate', ...parts };
-}
 
 function get(context: CommandContext, args: RequestArguments): void {
   const found = new Map<Parameter, string>();

@@ -1,9 +1,10 @@
 /** Connection commands: protocol negotiation, authentication, PING and the like. */
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import type { Command, CommandFlag } from '../catalog/command.js';
+import type { CommandFlag } from '../catalog/command.js';
 import { databaseAt } from '../databases.js';
 import { wrongArguments } from '../errors.js';
-import { type CommandContext, OK } from '../execution/command-context.js';
+import type { Command, CommandContext, Session } from '../execution/command-context.js';
+import { OK } from '../replies.js';
 import { auth, hello } from './login.js';
 
 const NO_CLUSTER = 'ERR This instance has cluster support disabled';
@@ -13,84 +14,53 @@ const BEFORE_AUTH: readonly CommandFlag[] = [...FAST_FLAGS, 'no_auth', 'allow_bu
 export const CONNECTION_COMMANDS: readonly Command[] = [
   {
     name: 'ping',
-    arity: -1,
+    syntax: '[message]',
+    runsInScripts: true,
     flags: ['fast'],
     group: 'connection',
     summary: 'Returns PONG, or the given message.',
     since: '1.0.0',
-    complexity: 'O(1)',
-    arguments: [{ name: 'message', type: 'string', optional: true }],
-    order: 'immediate',
     begin: ping,
   },
   {
     name: 'echo',
-    arity: 2,
+    syntax: 'message',
+    runsInScripts: true,
     flags: ['loading', 'stale', 'fast'],
     group: 'connection',
     summary: 'Returns the given message.',
     since: '1.0.0',
-    complexity: 'O(1)',
-    arguments: [{ name: 'message', type: 'string' }],
-    order: 'immediate',
     begin: (context, args) => echo(context, args, 1),
   },
   {
     name: 'hello',
-    arity: -1,
+    syntax: '[arguments: protover:integer [auth: AUTH username password] [SETNAME clientname]]',
+    isForbiddenInMulti: true,
     flags: BEFORE_AUTH,
     group: 'connection',
     summary: 'Selects the protocol version and returns server information.',
     since: '6.0.0',
-    complexity: 'O(1)',
-    arguments: [
-      {
-        name: 'arguments',
-        type: 'block',
-        optional: true,
-        arguments: [
-          { name: 'protover', type: 'integer' },
-          {
-            name: 'auth',
-            type: 'block',
-            token: 'AUTH',
-            optional: true,
-            arguments: [
-              { name: 'username', type: 'string' },
-              { name: 'password', type: 'string' },
-            ],
-          },
-          { name: 'clientname', type: 'string', token: 'SETNAME', optional: true },
-        ],
-      },
-    ],
     order: 'alone',
     begin: hello,
   },
   {
     name: 'auth',
-    arity: -2,
+    syntax: '[username] password',
     flags: BEFORE_AUTH,
     group: 'connection',
     summary: 'Logs the connection in as a user, or as the default user.',
     since: '1.0.0',
-    complexity: 'O(1)',
-    arguments: [
-      { name: 'username', type: 'string', optional: true },
-      { name: 'password', type: 'string' },
-    ],
     order: 'alone',
     begin: auth,
   },
   {
     name: 'select',
-    arity: 2,
+    syntax: 'index',
+    runsInScripts: true,
     flags: ['loading', 'stale', 'fast'],
     group: 'connection',
     summary: 'Selects the database of the connection, from 0 to 15.',
     since: '1.0.0',
-    complexity: 'O(1)',
-    arguments: [{ name: 'index', type: 'integer' }],
     order: 'alone',
     begin: select,
   },
@@ -101,8 +71,6 @@ export const CONNECTION_COMMANDS: readonly Command[] = [
     group: 'connection',
     summary: 'Closes the connection after all pending replies.',
     since: '1.0.0',
-    complexity: 'O(1)',
-    order: 'immediate',
     begin: (context) => {
       context.reply(OK);
       context.session.closeAfterReplies();
@@ -110,16 +78,14 @@ export const CONNECTION_COMMANDS: readonly Command[] = [
   },
   {
     name: 'reset',
-    arity: 1,
     flags: BEFORE_AUTH,
     group: 'connection',
     summary: 'Resets the connection to its initial state, and logs it out.',
     since: '6.2.0',
-    complexity: 'O(1)',
     order: 'alone',
     begin: (context) => {
-      context.session.reset();
-      context.isSilent = false;
+      reset(context.session);
+      context.setSilent(false);
       context.reply((reply) => reply.status('RESET'));
     },
   },
@@ -130,15 +96,29 @@ export const CONNECTION_COMMANDS: readonly Command[] = [
 function replicaMode(name: string, summary: string): Command {
   return {
     name,
-    arity: 1,
     flags: ['loading', 'stale', 'fast'],
     group: 'cluster',
+    categories: ['connection'],
     summary: `${summary} Not supported, because every node accepts every command.`,
     since: '3.0.0',
-    complexity: 'O(1)',
-    order: 'immediate',
     begin: (context) => context.fail(NO_CLUSTER),
   };
+}
+
+function reset(session: Session): void {
+  session.store.access.logOut();
+  session.store.database = 0;
+  session.store.r = 0;
+  session.store.w = 0;
+  session.pipelineMode = session.host.pipelineMode;
+  session.multiKeyMode = session.host.multiKeyMode;
+  session.protocol = 2;
+  session.name = '';
+  session.replyMode = 'on';
+  session.isNoEvict = false;
+  session.isNoTouch = false;
+  session.transaction.end();
+  session.subscriptions?.clear();
 }
 
 function ping(context: CommandContext, args: RequestArguments): void {

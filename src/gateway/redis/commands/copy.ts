@@ -6,32 +6,25 @@ import { READ, READ_WRITE, WRITE } from '../../../service/access/key-access.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { keywordAt } from '../arguments.js';
-import { type Command, tokenDoc } from '../catalog/command.js';
 import { databaseAt } from '../databases.js';
 import { ReplyError, SYNTAX_ERROR } from '../errors.js';
-import { type CommandContext, OK } from '../execution/command-context.js';
-import { replyDone } from '../replies.js';
+import type { Command, CommandContext } from '../execution/command-context.js';
+import { OK, replyDone } from '../replies.js';
 
 const SAME_OBJECTS = 'ERR source and destination objects are the same';
 
 const SOURCE_AND_DESTINATION = {
-  keys: { first: 1, last: 2, step: 1 },
   keyAccess: WRITE,
   needsView: true,
   group: 'generic',
   complexity: 'O(N) where N is the length of the value',
-  order: 'alone',
 } as const;
 
 const RENAMING = {
   ...SOURCE_AND_DESTINATION,
-  arity: 3,
   firstKeyAccess: READ_WRITE,
   since: '1.0.0',
-  arguments: [
-    { name: 'key', type: 'key' },
-    { name: 'newkey', type: 'key', keySpec: 1 },
-  ],
+  syntax: 'key newkey:key',
 } as const;
 
 export const COPY_COMMANDS: readonly Command[] = [
@@ -52,32 +45,21 @@ export const COPY_COMMANDS: readonly Command[] = [
   {
     ...SOURCE_AND_DESTINATION,
     name: 'copy',
-    arity: -3,
+    syntax: 'source destination [DB destination-db:integer] [REPLACE]',
     flags: ['write', 'denyoom'],
     firstKeyAccess: READ,
     summary: 'Atomically copies the value and TTL of a key. Returns 1 if it was copied.',
     since: '6.2.0',
-    arguments: [
-      { name: 'source', type: 'key' },
-      { name: 'destination', type: 'key', keySpec: 1 },
-      { name: 'destination-db', type: 'integer', token: 'DB', optional: true },
-      { ...tokenDoc('replace'), optional: true },
-    ],
     begin: copy,
   },
   {
     ...SOURCE_AND_DESTINATION,
     name: 'move',
-    arity: 3,
-    keys: { first: 1, last: 1, step: 1 },
+    syntax: 'key db:integer',
     keyAccess: READ_WRITE,
     flags: ['write', 'fast'],
     summary: 'Atomically moves a key to another database, unless it exists there. Returns 1 if it was moved.',
     since: '1.0.0',
-    arguments: [
-      { name: 'key', type: 'key' },
-      { name: 'db', type: 'integer' },
-    ],
     begin: move,
   },
 ];

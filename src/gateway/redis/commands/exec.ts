@@ -4,7 +4,7 @@
  *
  * The other commands run once, outside the transaction. Those that read the whole keyspace, such as KEYS, run before
  * it, and only if it does not write. The rest run after the commit. Beside a script, PUBLISH runs on the view too, so
- * that its message keeps its place among the script's (`run-messages.ts`).
+ * that its message keeps its place among the script's (`execution/run-messages.ts`).
  *
  * Each command runs in the database that the queued SELECTs before it choose, so a transaction can span databases.
  */
@@ -26,15 +26,16 @@ import {
   type QueuedCommand,
   type WatchedKeys,
 } from '../clients/transaction.js';
-import type { RedisSession } from '../connection/session.js';
 import { databaseAt, inDatabase, storedName } from '../databases.js';
 import { errorText, ReplyError } from '../errors.js';
-import { BufferedContext, type BufferedReply } from '../execution/buffered-context.js';
-import type { CommandContext, Keys, Reply } from '../execution/command-context.js';
+import { BufferedExchange, type BufferedReply } from '../execution/buffered-exchange.js';
+import type { CommandContext, Session } from '../execution/command-context.js';
 import { KeySequence } from '../execution/key-sequence.js';
+import type { Keys } from '../execution/key-writes.js';
 import { KeylessWork } from '../execution/keyless-work.js';
-import { transactCounted } from '../execution/run-statistics.js';
-import { runOnView } from '../execution/view-commands.js';
+import { OperationRunner, transactCounted } from '../execution/operation-runner.js';
+import { runOnView } from '../execution/view-runner.js';
+import type { Reply } from '../replies.js';
 
 /** Redis's reply when a watched key has changed. */
 const CHANGED: Reply = (reply) => reply.nilArray();
@@ -42,7 +43,7 @@ const CHANGED: Reply = (reply) => reply.nilArray();
 type Watches = ReadonlyMap<string, Watch>;
 
 /** A queued command in its database. Its `keys` are stored keys. */
-interface PlacedCommand extends QueuedCommand {
+interface PlacedCommand extends QueuedCommand<CommandContext> {
   readonly database: number;
 }
 
@@ -50,21 +51,26 @@ interface PlacedCommand extends QueuedCommand {
  * Executes the queued commands.
  * @throws KvError or ReplyError if the transaction fails as a whole.
  */
-export function execute({ session }: CommandContext, transaction: EndedTransaction): Promise<Reply> {
+export function execute(
+  context: CommandContext,
+  transaction: EndedTransaction<CommandContext>,
+): Promise<Reply> {
+  const { session } = context;
   // EXEC runs alone, so all its steps are for the client's next reply.
   session.store.replyIndex = 0;
   const replies = new Replies(session.store.account);
-  return executeInto(replies, session, transaction).finally(() => replies.release());
+  return executeInto(replies, context, transaction).finally(() => replies.release());
 }
 
 async function executeInto(
   replies: Replies,
-  session: RedisSession,
-  { commands: queuedCommands, watched }: EndedTransaction,
+  context: CommandContext,
+  { commands: queuedCommands, watched }: EndedTransaction<CommandContext>,
 ): Promise<Reply> {
+  const { session } = context;
   const { commands, lastDatabase } = placed(session, queuedCommands);
   for (const [i, queued] of commands.entries())
-    if (queued.command.prepare !== undefined) commands[i] = await prepared(session, queued);
+    if (queued.command.prepare !== undefined) commands[i] = await prepared(context, queued);
   const hasScript = commands.some(({ command }) => command.group === 'scripting' && command.needsView);
   const onKeys = commands.filter(
     ({ command }) => command.keys !== undefined || (hasScript && command.order === 'publish'),
@@ -92,8 +98,8 @@ async function executeInto(
 
 /** Follows the SELECTs. As in Redis, one with an invalid index fails alone. */
 function placed(
-  { store }: RedisSession,
-  queuedCommands: readonly QueuedCommand[],
+  { store }: Session,
+  queuedCommands: readonly QueuedCommand<CommandContext>[],
 ): { commands: PlacedCommand[]; lastDatabase: number } {
   let { database } = store;
   const commands = queuedCommands.map((queued) => {
@@ -155,7 +161,7 @@ class Replies extends Map<PlacedCommand, BufferedReply> {
 
 /** Runs the commands that have no reply yet, in order. Messages keep their order without waiting, and so share a round trip. */
 async function runAfterCommit(
-  session: RedisSession,
+  session: Session,
   commands: readonly PlacedCommand[],
   replies: Replies,
 ): Promise<void> {
@@ -182,12 +188,12 @@ async function runAfterCommit(
   await Promise.all(publishing);
 }
 
-/** Takes the command's preparatory step (`preparation.ts`), unless the user may no longer run it. */
-async function prepared(session: RedisSession, queued: PlacedCommand): Promise<PlacedCommand> {
+/** Takes the command's preparatory step (`execution/preparation.ts`), unless the user may no longer run it. */
+async function prepared(exec: CommandContext, queued: PlacedCommand): Promise<PlacedCommand> {
   const { command, args } = queued;
-  const refusal = refusalNow(session, queued);
+  const refusal = refusalNow(exec.session, queued);
   if (refusal === undefined)
-    return { ...queued, command: { ...command, begin: await command.prepare!(session, args) } };
+    return { ...queued, command: { ...command, begin: await command.prepare!(exec, args) } };
   // The refusal is final, and has been recorded.
   const begin = (context: CommandContext) => context.fail(refusal);
   return { ...queued, keys: [], command: { ...command, needsLogin: false, begin } };
@@ -220,12 +226,12 @@ function onlyKey(commands: readonly PlacedCommand[], watched: Watches): string |
 }
 
 /** The user's rules may have changed since the command was queued. As in Redis, only that command then fails. */
-function refusalNow(session: RedisSession, { command, args, database }: PlacedCommand): string | undefined {
+function refusalNow(session: Session, { command, args, database }: PlacedCommand): string | undefined {
   return refusalOf(session.store.access, command, args, database, true);
 }
 
 function run(
-  session: RedisSession,
+  session: Session,
   { command, name, args }: PlacedCommand,
   keys: Keys,
   refusal: string | undefined,
@@ -239,13 +245,14 @@ function run(
     resolve(reply);
   };
   // Outside the promise, so that a bug stops EXEC before it commits the other commands.
-  new BufferedContext(session, keys, session.protocol, onReply).run(command, args, refusal);
+  const exchange = new BufferedExchange(command, session.protocol, onReply);
+  exchange.run(session, new OperationRunner(session, keys), args, refusal);
   return replied;
 }
 
 /** Runs read-only commands outside the transaction, and adds their replies. */
 async function readEachAlone(
-  session: RedisSession,
+  session: Session,
   commands: readonly PlacedCommand[],
   replies: Replies,
 ): Promise<void> {
@@ -257,14 +264,14 @@ async function readEachAlone(
   }
 }
 
-async function readAlone(session: RedisSession, queued: PlacedCommand, replies: Replies): Promise<void> {
+async function readAlone(session: Session, queued: PlacedCommand, replies: Replies): Promise<void> {
   if (!replies.hold()) throw definite('TOO_LARGE', replies.excess);
   replies.set(queued, await run(session, queued, session.store, refusalNow(session, queued)));
 }
 
 /** Runs the commands as one atomic operation on their key. Returns undefined if the key was watched and has changed. */
 async function runSequence(
-  session: RedisSession,
+  session: Session,
   commands: readonly PlacedCommand[],
   key: string,
   watch: Watch | undefined,
@@ -284,7 +291,7 @@ async function runSequence(
  * @param earlier the replies that EXEC already holds.
  */
 async function runTransaction(
-  session: RedisSession,
+  session: Session,
   commands: readonly PlacedCommand[],
   watched: Watches,
   earlier: Replies,

@@ -5,20 +5,13 @@ import type { ExpiryCondition } from '../../../ops/expiry.js';
 import { WRITE } from '../../../service/access/key-access.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { errorArgumentAt, keywordAt, wideIntegerAt } from '../arguments.js';
-import { type ArgumentDoc, type Command, keyCommand, tokenDoc } from '../catalog/command.js';
 import { NOT_AN_INTEGER } from '../errors.js';
-import type { CommandContext } from '../execution/command-context.js';
+import type { Command, CommandContext } from '../execution/command-context.js';
 import { replyDone } from '../replies.js';
 import { invalidExpiry } from './set.js';
 
 const INT64_MAX = 2n ** 63n - 1n;
 const GENERIC_WRITE = { flags: ['write', 'fast'], group: 'generic', keyAccess: WRITE } as const;
-const CONDITION: ArgumentDoc = {
-  name: 'condition',
-  type: 'oneof',
-  optional: true,
-  arguments: ['nx', 'xx', 'gt', 'lt'].map(tokenDoc),
-};
 
 export const EXPIRE_COMMANDS: readonly Command[] = [
   expireCommand('expire', '1.0.0', 'Sets the TTL of a key in seconds.', 'seconds'),
@@ -35,24 +28,24 @@ export const EXPIRE_COMMANDS: readonly Command[] = [
     'Sets the expiry of a key as Unix time in milliseconds.',
     'unix-time-milliseconds',
   ),
-  keyCommand({
+  {
     ...GENERIC_WRITE,
     name: 'persist',
+    syntax: 'key',
     since: '2.2.0',
     summary: 'Removes the TTL of a key. Returns 1 if it had one.',
     begin: (context) => context.execute({ op: 'persist' }, replyDone),
-  }),
+  },
 ];
 
 function expireCommand(name: string, since: string, summary: string, unit: string): Command {
   const isAbsolute = unit.startsWith('unix-time');
-  const amount: ArgumentDoc = { name: unit, type: isAbsolute ? 'unix-time' : 'integer' };
-  return keyCommand({
+  return {
     ...GENERIC_WRITE,
     name,
+    syntax: `key ${unit} [condition: NX|XX|GT|LT]`,
     since,
     summary,
-    arguments: [amount, CONDITION],
     begin(context, args) {
       const conditions = conditionsOf(args);
       if (typeof conditions === 'string') return context.fail(conditions);
@@ -62,7 +55,7 @@ function expireCommand(name: string, since: string, summary: string, unit: strin
       if (expiryMs === undefined) return context.fail(invalidExpiry(context));
       context.execute({ op: 'expire', expiry: expiryMs, if: conditions }, replyDone);
     },
-  });
+  };
 }
 
 /** The expiry as Unix time in ms, at least 1. Undefined if it overflows 64 bits or is too late to store. */

@@ -1,65 +1,54 @@
 /** LATENCY: latency spikes and per-command histograms. */
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import type { ArgumentDoc, Command } from '../catalog/command.js';
-import type { CommandContext, Reply } from '../execution/command-context.js';
+import type { Command, CommandContext } from '../execution/command-context.js';
+import type { Reply } from '../replies.js';
 import type { LatencyEvent, LatencyMonitor } from '../statistics/latency-monitor.js';
 import type { CommandCounts } from '../statistics/statistics.js';
-import { helpCommand } from './help.js';
+import { containerCommand, helpCommand } from './container.js';
 
-const EVENT: ArgumentDoc = { name: 'event', type: 'string' };
 const GRAPH_ROWS = 40;
 const GRAPH_COLUMNS = 40;
 
 export const LATENCY_COMMANDS: readonly Command[] = [
-  {
+  containerCommand({
     name: 'latency',
-    arity: -2,
-    flags: [],
     group: 'server',
     summary: 'Reports latency spikes and command latency on this node.',
     since: '2.8.13',
-    complexity: 'depends on the subcommand',
-    order: 'immediate',
-    begin: () => {},
+    shared: { flags: ['admin', 'noscript', 'loading', 'stale'] },
     subcommands: [
-      subcommand({
+      {
         name: 'latest',
-        arity: 2,
         summary: 'Returns the latest sample and the maximum latency of each event.',
         begin: (context) => context.reply(latest(context.host.latency)),
-      }),
-      subcommand({
+      },
+      {
         name: 'history',
-        arity: 3,
+        syntax: 'event',
         summary: 'Returns the samples of an event as timestamp and milliseconds.',
-        arguments: [EVENT],
         begin: (context, args) => context.reply(history(context.host.latency.find(args.text(2)))),
-      }),
-      subcommand({
+      },
+      {
         name: 'reset',
-        arity: -2,
+        syntax: '[event ...]',
         summary: 'Clears the named events, or all, and returns how many were cleared.',
-        arguments: [{ ...EVENT, optional: true, multiple: true }],
         begin: reset,
-      }),
-      subcommand({
+      },
+      {
         name: 'histogram',
-        arity: -2,
+        syntax: '[command ...]',
         summary: 'Returns cumulative latency histograms of commands, in microseconds.',
         since: '7.0.0',
-        arguments: [{ name: 'command', type: 'string', optional: true, multiple: true }],
         begin: histogram,
-      }),
-      subcommand({
+      },
+      {
         name: 'graph',
-        arity: 3,
+        syntax: 'event',
         summary: 'Returns a bar chart of the samples of an event.',
-        arguments: [EVENT],
         begin: graph,
-      }),
-      subcommand({
+      },
+      {
         name: 'doctor',
-        arity: 2,
         summary: 'Returns a human-readable latency report with advice.',
         begin: (context) => {
           const text = doctor(
@@ -68,8 +57,8 @@ export const LATENCY_COMMANDS: readonly Command[] = [
           );
           context.reply((reply) => reply.verbatim(text));
         },
-      }),
-      helpCommand('latency', 'server', '2.8.13', [
+      },
+      helpCommand('latency', '2.8.13', [
         ['LATEST', 'Return the latest sample and the maximum of each event.'],
         ['HISTORY <event>', 'Return the samples of an event.'],
         ['RESET [<event> ...]', 'Clear the samples of events (default: all).'],
@@ -81,21 +70,8 @@ export const LATENCY_COMMANDS: readonly Command[] = [
         ['DOCTOR', 'Return a human-readable latency report.'],
       ]),
     ],
-  },
+  }),
 ];
-
-function subcommand(
-  parts: Pick<Command, 'name' | 'arity' | 'summary' | 'begin'> & Partial<Command>,
-): Command {
-  return {
-    flags: ['admin', 'noscript', 'loading', 'stale'],
-    group: 'server',
-    since: '2.8.13',
-    complexity: 'O(1)',
-    order: 'immediate',
-    ...parts,
-  };
-}
 
 function latest(latency: LatencyMonitor): Reply {
   const events = latency.events();

@@ -7,8 +7,9 @@ import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { errorArgumentAt, integerAt, keywordAt, userNameAt } from '../arguments.js';
 import { CLIENT_NAME_ERROR, isFieldText } from '../clients/client-text.js';
 import { errorTextOf, SYNTAX_ERROR } from '../errors.js';
-import { type CommandContext, OK } from '../execution/command-context.js';
+import type { CommandContext } from '../execution/command-context.js';
 import { REDIS_VERSION, SERVER_NAME } from '../redis-version.js';
+import { OK } from '../replies.js';
 
 const NO_PASSWORD =
   'ERR AUTH <password> called without any password configured for the default user. ' +

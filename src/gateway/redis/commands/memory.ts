@@ -4,49 +4,34 @@ import { SLOT_BYTES } from '../../../storage/keyspace.js';
 import { recordBytes } from '../../../version/record.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, keywordAt } from '../arguments.js';
-import type { Command } from '../catalog/command.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
-import type { CommandContext } from '../execution/command-context.js';
-import { helpCommand } from './help.js';
+import type { Command, CommandContext } from '../execution/command-context.js';
+import { containerCommand, helpCommand } from './container.js';
 
 const KEY_INDEX = 2;
 
 export const MEMORY_COMMANDS: readonly Command[] = [
-  {
+  containerCommand({
     name: 'memory',
-    arity: -2,
-    flags: [],
     group: 'server',
     summary: 'Reports the stored size of keys.',
     since: '4.0.0',
-    complexity: 'depends on the subcommand',
-    order: 'immediate',
-    begin: () => {},
     subcommands: [
       {
         name: 'usage',
-        arity: -3,
+        syntax: 'key [SAMPLES count]',
         flags: ['readonly'],
-        keys: { first: KEY_INDEX, last: KEY_INDEX, step: 1 },
-        group: 'server',
         summary: 'Returns the size in bytes of a key and its record on one replica.',
-        since: '4.0.0',
-        complexity: 'O(1)',
-        arguments: [
-          { name: 'key', type: 'key' },
-          { name: 'count', type: 'integer', token: 'SAMPLES', optional: true },
-        ],
-        order: 'keys',
         begin: usage,
       },
-      helpCommand('memory', 'server', '4.0.0', [
+      helpCommand('memory', '4.0.0', [
         [
           'USAGE <key> [SAMPLES <count>]',
           'Return the size in bytes of a key and its record on one replica. SAMPLES is ignored.',
         ],
       ]),
     ],
-  },
+  }),
 ];
 
 function usage(context: CommandContext, args: RequestArguments): void {

@@ -3,10 +3,9 @@ import { latin1Bytes } from '../../../base/bytes.js';
 import { Glob } from '../../../base/glob.js';
 import { type ChannelKind, requireNameLength, type TopicKind } from '../../../service/pubsub/topics.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import type { ArgumentDoc, Command } from '../catalog/command.js';
 import { type Confirmation, Subscriptions } from '../clients/subscriptions.js';
-import type { CommandContext } from '../execution/command-context.js';
-import { helpCommand } from './help.js';
+import type { Command, CommandContext } from '../execution/command-context.js';
+import { containerCommand, helpCommand } from './container.js';
 
 const FLAGS = ['pubsub', 'loading', 'stale'] as const;
 const PER_NAME = 'O(N) where N is the number of channels or patterns';
@@ -14,24 +13,14 @@ const PER_NAME = 'O(N) where N is the number of channels or patterns';
 interface Form {
   readonly prefix: string;
   readonly noun: string;
-  readonly argument: ArgumentDoc;
+  readonly argument: string;
   readonly since: string;
 }
 
 const FORMS: Readonly<Record<TopicKind, Form>> = {
-  channel: { prefix: '', noun: 'channels', argument: { name: 'channel', type: 'string' }, since: '2.0.0' },
-  pattern: {
-    prefix: 'p',
-    noun: 'channel patterns',
-    argument: { name: 'pattern', type: 'pattern' },
-    since: '2.0.0',
-  },
-  shard: {
-    prefix: 's',
-    noun: 'shard channels',
-    argument: { name: 'shardchannel', type: 'string' },
-    since: '7.0.0',
-  },
+  channel: { prefix: '', noun: 'channels', argument: 'channel', since: '2.0.0' },
+  pattern: { prefix: 'p', noun: 'channel patterns', argument: 'pattern', since: '2.0.0' },
+  shard: { prefix: 's', noun: 'shard channels', argument: 'shardchannel', since: '7.0.0' },
 };
 
 export const PUBSUB_COMMANDS: readonly Command[] = [
@@ -40,27 +29,21 @@ export const PUBSUB_COMMANDS: readonly Command[] = [
   ...subscriptionCommands('pattern'),
   publishCommand('shard'),
   ...subscriptionCommands('shard'),
-  {
+  containerCommand({
     name: 'pubsub',
-    arity: -2,
-    flags: [],
     group: 'pubsub',
     summary: 'Describes the subscriptions in the cluster.',
     since: '2.8.0',
-    complexity: 'depends on the subcommand',
-    order: 'immediate',
-    begin: () => {},
     subcommands: [
       ...channelQueries('channel', '', '2.8.0'),
       query({
         name: 'numpat',
-        arity: 2,
         summary: 'Returns the number of distinct patterns that have a subscriber in the cluster.',
         since: '2.8.0',
         begin: countPatterns,
       }),
       ...channelQueries('shard', 'shard', '7.0.0'),
-      helpCommand('pubsub', 'pubsub', '6.2.0', [
+      helpCommand('pubsub', '6.2.0', [
         [
           'CHANNELS [<pattern>]',
           'Return the channels that have a subscriber and match the pattern (default: *).',
@@ -71,22 +54,22 @@ export const PUBSUB_COMMANDS: readonly Command[] = [
         ['SHARDNUMSUB [<shardchannel> ...]', 'Like NUMSUB, for shard channels.'],
       ]),
     ],
-  },
+  }),
 ];
 
 function publishCommand(kind: ChannelKind): Command {
   const { prefix, argument, since } = FORMS[kind];
   return {
     name: `${prefix}publish`,
-    arity: 3,
+    syntax: `${argument} message`,
     flags: [...FLAGS, 'fast'],
     topics: { kind, last: 1 },
     group: 'pubsub',
     summary: `Sends a message to a ${kind === 'shard' ? 'shard ' : ''}channel's subscribers on all nodes, and returns their number.`,
     since,
     complexity: 'O(N+M) where N is the number of receivers and M the number of patterns',
-    arguments: [argument, { name: 'message', type: 'string' }],
     order: 'publish',
+    runsInScripts: true,
     begin(context, args) {
       context.host.service.pubsub.requirePublishable(kind, args.length(1), args.length(2));
       context.publish({ kind, channel: args.text(1), payload: args.copy(2) });
@@ -107,18 +90,16 @@ function subscriptionCommands(kind: TopicKind): Command[] {
     {
       ...common,
       name: `${prefix}subscribe`,
-      arity: -2,
+      syntax: `<${argument} ...>`,
       topics: { kind, last: -1 },
       summary: `Subscribes to ${noun}.`,
-      arguments: [{ ...argument, multiple: true }],
       begin: (context, args) => subscribe(context, kind, namesIn(args, kind, 1)),
     },
     {
       ...common,
       name: `${prefix}unsubscribe`,
-      arity: -1,
+      syntax: `[${argument} ...]`,
       summary: `Unsubscribes from the given ${noun}, or from all.`,
-      arguments: [{ ...argument, optional: true, multiple: true }],
       begin: (context, args) => unsubscribe(context, kind, namesIn(args, kind, 1)),
     },
   ];
@@ -154,11 +135,11 @@ function unsubscribe(context: CommandContext, kind: TopicKind, names: readonly s
 
 /** Confirmations are push messages, which CLIENT REPLY does not suppress. */
 function confirm(context: CommandContext, confirmations: readonly Confirmation[], after?: () => void): void {
-  context.isSilent = false;
+  context.setSilent(false);
   context.reply((reply) => {
     for (const [name, count] of confirmations) {
       reply.push(3);
-      reply.latin1(context.commandName);
+      reply.latin1(context.command.name);
       if (name === undefined) reply.nil();
       else reply.latin1(name);
       reply.integer(count);
@@ -167,14 +148,11 @@ function confirm(context: CommandContext, confirmations: readonly Confirmation[]
   });
 }
 
-function query(
-  parts: Pick<Command, 'name' | 'arity' | 'summary' | 'since' | 'begin' | 'arguments'>,
-): Command {
+function query(parts: Pick<Command, 'name' | 'summary' | 'since' | 'begin' | 'syntax'>): Command {
   return {
     flags: FLAGS,
     group: 'pubsub',
     complexity: PER_NAME,
-    order: 'immediate',
     ...parts,
     begin(context, args) {
       context.host.service.pubsub.requireAvailable();
@@ -188,18 +166,16 @@ function channelQueries(kind: ChannelKind, prefix: string, since: string): Comma
   return [
     query({
       name: `${prefix}channels`,
-      arity: -2,
+      syntax: '[pattern]',
       summary: `Returns the ${noun} that have a subscriber in the cluster.`,
       since,
-      arguments: [{ name: 'pattern', type: 'pattern', optional: true }],
       begin: (context, args) => listChannels(context, kind, args),
     }),
     query({
       name: `${prefix}numsub`,
-      arity: -2,
+      syntax: `[${argument} ...]`,
       summary: `Returns the number of subscribers in the cluster for each of the given ${noun}.`,
       since,
-      arguments: [{ ...argument, optional: true, multiple: true }],
       begin: (context, args) => countSubscribers(context, kind, namesIn(args, kind, 2)),
     }),
   ];

@@ -6,115 +6,92 @@ import type { Body } from '../../../wire/body.js';
 import type { ReplyValue } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, keywordAt } from '../arguments.js';
-import { type ArgumentDoc, type Command, tokenDoc } from '../catalog/command.js';
 import { SYNTAX_ERROR } from '../errors.js';
-import { type CommandContext, OK, type Reply } from '../execution/command-context.js';
+import type { Command, CommandContext } from '../execution/command-context.js';
 import { MULTI_KEY_MODES, PIPELINE_MODES } from '../modes.js';
-import { helpCommand } from './help.js';
-import { EXPIRY, set } from './set.js';
+import { OK, type Reply } from '../replies.js';
+import { containerCommand, helpCommand } from './container.js';
+import { EXPIRY_SYNTAX, set } from './set.js';
 
-const KEY: ArgumentDoc = { name: 'key', type: 'key' };
 const QUORUM_ERROR = `ERR a quorum must be an integer from 1 to ${REPLICAS_MAX}, or 0 for the cluster default`;
 
 export const QUORAL_COMMANDS: readonly Command[] = [
-  {
+  containerCommand({
     name: 'quoral',
-    arity: -2,
     flags: ['readonly'],
     group: 'quoral',
     summary: 'Quoral extensions: quorums, connection modes, replicas and status.',
     since: '1.0.0',
-    complexity: 'depends on the subcommand',
-    order: 'immediate',
-    begin: () => {},
     subcommands: [
-      subcommand({
+      {
         name: 'level',
-        arity: -2,
+        syntax: '[r:integer] [w:integer]',
+        categories: ['connection'],
         flags: ['fast'],
         summary:
           'Sets or returns the read and write quorums of this connection. 0 selects the cluster default.',
-        arguments: [
-          { name: 'r', type: 'integer', optional: true },
-          { name: 'w', type: 'integer', optional: true },
-        ],
         order: 'alone',
         begin: level,
-      }),
-      subcommand({
+      },
+      {
         name: 'pipeline',
-        arity: -2,
+        syntax: '[mode: FENCED|STRICT]',
+        categories: ['connection'],
         flags: ['fast'],
         summary: 'Sets or returns the ordering mode for pipelined commands on this connection.',
-        arguments: [{ name: 'mode', type: 'oneof', optional: true, arguments: PIPELINE_MODES.map(tokenDoc) }],
         order: 'alone',
         begin: (context, args) =>
-          modeCommand(context, args, PIPELINE_MODES, context.session.pipeline.mode, (mode) => {
-            context.session.pipeline.mode = mode;
+          modeCommand(context, args, PIPELINE_MODES, context.session.pipelineMode, (mode) => {
+            context.session.pipelineMode = mode;
           }),
-      }),
-      subcommand({
+      },
+      {
         name: 'multikey',
-        arity: -2,
+        syntax: '[mode: INDEPENDENT|ATOMIC]',
+        categories: ['connection'],
         flags: ['fast'],
         summary:
           'Sets or returns whether MSET, DEL and UNLINK on several keys are atomic on this connection.',
-        arguments: [
-          { name: 'mode', type: 'oneof', optional: true, arguments: MULTI_KEY_MODES.map(tokenDoc) },
-        ],
         order: 'alone',
         begin: (context, args) =>
           modeCommand(context, args, MULTI_KEY_MODES, context.session.multiKeyMode, (mode) => {
             context.session.multiKeyMode = mode;
           }),
-      }),
-      subcommand({
+      },
+      {
         name: 'get',
-        arity: 5,
+        syntax: 'key <R r:integer>',
+        categories: ['string'],
         flags: ['readonly', 'fast'],
-        keys: { first: 2, last: 2, step: 1 },
         summary: 'Like GET, with an explicit read quorum.',
-        arguments: [KEY, { name: 'r', type: 'integer', token: 'R' }],
-        order: 'keys',
         hasOwnQuorum: true,
         begin: getWith,
-      }),
-      subcommand({
+      },
+      {
         name: 'set',
-        arity: -6,
+        syntax: `key value [expiration: ${EXPIRY_SYNTAX}] <W w:integer>`,
+        categories: ['string'],
         flags: ['write'],
         keyAccess: WRITE,
-        keys: { first: 2, last: 2, step: 1 },
         summary: 'Like SET, with an explicit write quorum.',
-        arguments: [
-          KEY,
-          { name: 'value', type: 'string' },
-          EXPIRY,
-          { name: 'w', type: 'integer', token: 'W' },
-        ],
-        order: 'keys',
         hasOwnQuorum: true,
         begin: setWith,
-      }),
-      subcommand({
+      },
+      {
         name: 'owners',
-        arity: 3,
-        flags: ['readonly'],
-        keys: { first: 2, last: 2, step: 1 },
-        summary: 'Returns the name, address and liveness of each replica of a key.',
-        arguments: [KEY],
+        syntax: 'key',
         order: 'immediate',
+        flags: ['readonly'],
+        summary: 'Returns the name, address and liveness of each replica of a key.',
         begin: owners,
-      }),
-      subcommand({
+      },
+      {
         name: 'status',
-        arity: 2,
         flags: ['readonly', 'loading', 'stale'],
         summary: 'Returns the status of this node and its view of the cluster.',
-        order: 'immediate',
         begin: (context) => context.reply(replyMap(context.session.store.monitor().status())),
-      }),
-      helpCommand('quoral', 'quoral', '1.0.0', [
+      },
+      helpCommand('quoral', '1.0.0', [
         [
           'LEVEL [<r> <w>]',
           'Set or return the read and write quorums of this connection. 0 selects the cluster default.',
@@ -133,12 +110,8 @@ export const QUORAL_COMMANDS: readonly Command[] = [
         ['STATUS', 'Return the status of this node and its view of the cluster.'],
       ]),
     ],
-  },
+  }),
 ];
-
-function subcommand(parts: Omit<Command, 'group' | 'since' | 'complexity'>): Command {
-  return { group: 'quoral', since: '1.0.0', complexity: 'O(1)', ...parts };
-}
 
 function level(context: CommandContext, args: RequestArguments): void {
   const { store } = context.session;

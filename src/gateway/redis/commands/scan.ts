@@ -13,9 +13,9 @@ import { ResultMemory } from '../../../scheduling/memory/result-memory.js';
 import type { Page, ScanOptions } from '../../../service/scan/pages.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, keywordAt } from '../arguments.js';
-import type { Command } from '../catalog/command.js';
 import { NOT_AN_INTEGER, ReplyError, SYNTAX_ERROR } from '../errors.js';
-import type { CommandContext, Reply } from '../execution/command-context.js';
+import type { Command, CommandContext } from '../execution/command-context.js';
+import type { Reply } from '../replies.js';
 import { isPastEnd, keyPosition, parseCursor, slotAt, slotPosition } from './scan-position.js';
 
 const COUNT_DEFAULT = 10;
@@ -40,41 +40,33 @@ const NO_PREFIX = new Uint8Array(0);
 export const SCAN_COMMANDS: readonly Command[] = [
   {
     name: 'scan',
-    arity: -2,
+    syntax: 'cursor [MATCH pattern] [COUNT count] [TYPE type]',
     flags: ['readonly'],
     group: 'generic',
     summary: 'Iterates over the keys of the database with a cursor.',
     since: '2.8.0',
     complexity: 'O(1) for each call, O(N) for all keys',
-    arguments: [
-      { name: 'cursor', type: 'integer' },
-      { name: 'pattern', type: 'pattern', token: 'MATCH', optional: true },
-      { name: 'count', type: 'integer', token: 'COUNT', optional: true },
-      { name: 'type', type: 'string', token: 'TYPE', optional: true },
-    ],
     order: 'alone',
     begin: beginScan,
   },
   {
     name: 'keys',
-    arity: 2,
+    syntax: 'pattern',
+    categories: ['keyspace', 'dangerous'],
     flags: ['readonly'],
     group: 'generic',
     summary: 'Returns all keys of the database that match a pattern. Prefer SCAN.',
     since: '1.0.0',
     complexity: 'O(N) where N is the number of keys',
-    arguments: [{ name: 'pattern', type: 'pattern' }],
     order: 'alone',
     begin: (context, args) => context.replyWith(keys(context, args.copy(1))),
   },
   {
     name: 'randomkey',
-    arity: 1,
     flags: ['readonly'],
     group: 'generic',
     summary: 'Returns a random key of the database.',
     since: '1.0.0',
-    complexity: 'O(1)',
     order: 'alone',
     begin: (context) => context.replyWith(randomKey(context)),
   },

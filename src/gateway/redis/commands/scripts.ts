@@ -8,14 +8,13 @@ import type { Script } from '../../../scripting/script.js';
 import { READ, READ_WRITE } from '../../../service/access/key-access.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, keywordAt } from '../arguments.js';
-import { type ArgumentDoc, type Command, tokenDoc } from '../catalog/command.js';
-import type { RedisSession } from '../connection/session.js';
 import { NOT_AN_INTEGER, ReplyError } from '../errors.js';
-import { OK, type Reply } from '../execution/command-context.js';
-import { type Prepare, type Prepared, preparing } from '../execution/preparation.js';
+import type { Command, Session } from '../execution/command-context.js';
+import { type Prepared, preparing } from '../execution/preparation.js';
 import { type ScriptArguments, scriptRequest } from '../execution/script-request.js';
+import { OK, type Reply } from '../replies.js';
 import { NO_SCRIPT } from '../scripts/scripts.js';
-import { helpCommand } from './help.js';
+import { containerCommand, helpCommand } from './container.js';
 
 const SCRIPT_INDEX = 1;
 const COUNT_INDEX = 2;
@@ -23,83 +22,67 @@ const FIRST_KEY_INDEX = 3;
 const SHA_LENGTH = 40;
 const MAY_WRITE = 'ERR Can not execute a script with write flag using *_ro command.';
 
-const SOURCE: ArgumentDoc = { name: 'script', type: 'string' };
-const SHA: ArgumentDoc = { name: 'sha1', type: 'string' };
-
 export const SCRIPT_COMMANDS: readonly Command[] = [
-  evalCommand('eval', 'Runs a Lua script atomically.', SOURCE, false),
-  evalCommand('evalsha', 'Runs a cached Lua script atomically.', SHA, false),
-  evalCommand('eval_ro', 'Runs a read-only Lua script on a snapshot.', SOURCE, true),
-  evalCommand('evalsha_ro', 'Runs a cached, read-only Lua script on a snapshot.', SHA, true),
-  {
+  evalCommand('eval', 'Runs a Lua script atomically.', 'script', false),
+  evalCommand('evalsha', 'Runs a cached Lua script atomically.', 'sha1', false),
+  evalCommand('eval_ro', 'Runs a read-only Lua script on a snapshot.', 'script', true),
+  evalCommand('evalsha_ro', 'Runs a cached, read-only Lua script on a snapshot.', 'sha1', true),
+  containerCommand({
     name: 'script',
-    arity: -2,
-    flags: [],
     group: 'scripting',
     summary: 'Manages the script cache.',
     since: '2.6.0',
-    complexity: 'depends on the subcommand',
-    order: 'immediate',
-    begin: () => {},
+    shared: { flags: ['noscript'], order: 'alone' },
     subcommands: [
-      subcommand(load, {
+      {
         name: 'load',
-        arity: 3,
+        syntax: 'script',
         flags: ['noscript', 'stale'],
         summary: 'Adds a script to the cache of every live node, and returns its SHA-1.',
         complexity: 'O(N) where N is the length of the script',
-        arguments: [SOURCE],
-      }),
-      subcommand(exists, {
+        ...preparing(load),
+      },
+      {
         name: 'exists',
-        arity: -3,
+        syntax: 'sha1 [sha1 ...]',
         summary: 'Returns whether each script is in the cache of a live node.',
         complexity: 'O(N) where N is the number of scripts',
-        arguments: [{ ...SHA, multiple: true }],
-      }),
-      subcommand(flush, {
+        ...preparing(exists),
+      },
+      {
         name: 'flush',
-        arity: -2,
+        syntax: '[mode: ASYNC|SYNC]',
         summary: 'Empties the script cache of every live node.',
-        arguments: [
-          { name: 'mode', type: 'oneof', optional: true, arguments: [tokenDoc('async'), tokenDoc('sync')] },
-        ],
-      }),
-      subcommand(kill, {
+        ...preparing(flush),
+      },
+      {
         name: 'kill',
-        arity: 2,
         flags: ['noscript', 'allow_busy'],
         summary: 'Always fails with NOTBUSY, because a script is stopped at its limit.',
-      }),
-      helpCommand('script', 'scripting', '5.0.0', [
+        ...preparing(kill),
+      },
+      helpCommand('script', '5.0.0', [
         ['LOAD <script>', 'Add a script to the cache of every live node, and return its SHA-1.'],
         ['EXISTS <sha1> [<sha1> ...]', 'Return whether each script is in the cache of a live node.'],
         ['FLUSH [ASYNC|SYNC]', 'Empty the script cache of every live node.'],
         ['KILL', 'Fail with NOTBUSY. A script is stopped at its limit.'],
       ]),
     ],
-  },
+  }),
 ];
 
-function evalCommand(name: string, summary: string, script: ArgumentDoc, isReadOnly: boolean): Command {
-  const form = { isSha: script === SHA, isReadOnly };
+function evalCommand(name: string, summary: string, script: 'script' | 'sha1', isReadOnly: boolean): Command {
+  const form = { isSha: script === 'sha1', isReadOnly };
   return {
     name,
-    arity: -3,
+    syntax: `${script} numkeys [key ...] [arg ...]`,
     flags: [...(isReadOnly ? (['readonly'] as const) : []), 'noscript', 'stale', 'movablekeys'],
-    keys: { first: FIRST_KEY_INDEX, last: -1, step: 1, countAt: COUNT_INDEX },
     keyAccess: isReadOnly ? READ : READ_WRITE,
     needsView: true,
     group: 'scripting',
     summary,
     since: isReadOnly ? '7.0.0' : '2.6.0',
     complexity: 'depends on the script',
-    arguments: [
-      script,
-      { name: 'numkeys', type: 'integer' },
-      { name: 'key', type: 'key', optional: true, multiple: true },
-      { name: 'arg', type: 'string', optional: true, multiple: true },
-    ],
     // A script may acquire or release a lock, and may use keys that it has not declared.
     order: 'keys',
     fence: 'both',
@@ -108,23 +91,8 @@ function evalCommand(name: string, summary: string, script: ArgumentDoc, isReadO
   };
 }
 
-function subcommand(
-  prepare: Prepare,
-  parts: Pick<Command, 'name' | 'arity' | 'summary'> & Partial<Command>,
-): Command {
-  return {
-    flags: ['noscript'],
-    group: 'scripting',
-    since: '2.6.0',
-    complexity: 'O(1)',
-    order: 'alone',
-    ...preparing(prepare),
-    ...parts,
-  };
-}
-
 function prepareEval(
-  session: RedisSession,
+  session: Session,
   args: RequestArguments,
   { isSha, isReadOnly }: { readonly isSha: boolean; readonly isReadOnly: boolean },
 ): Prepared | Promise<Prepared> {
@@ -159,7 +127,7 @@ function parseArguments(args: RequestArguments, isReadOnly: boolean): ScriptArgu
 }
 
 /** @throws ReplyError */
-function runner(session: RedisSession, script: Script, parsed: ScriptArguments): Prepared {
+function runner(session: Session, script: Script, parsed: ScriptArguments): Prepared {
   const hasNoWrites = script.flags?.has('no-writes');
   if (parsed.isReadOnly && hasNoWrites === false) throw new ReplyError(MAY_WRITE);
   const request = scriptRequest(session, script, hasNoWrites ? { ...parsed, isReadOnly: true } : parsed);
@@ -170,19 +138,19 @@ function replying(reply: Reply): Prepared {
   return (context) => context.reply(reply);
 }
 
-async function load({ host: { scripts } }: RedisSession, args: RequestArguments): Promise<Prepared> {
+async function load({ host: { scripts } }: Session, args: RequestArguments): Promise<Prepared> {
   const script = await scripts.fromSource(args.view(2));
   await scripts.shared.load(script);
   return replying((reply) => reply.text(script.sha));
 }
 
-async function exists({ host: { scripts } }: RedisSession, args: RequestArguments): Promise<Prepared> {
+async function exists({ host: { scripts } }: Session, args: RequestArguments): Promise<Prepared> {
   const shas = Array.from({ length: args.count - 2 }, (_, i) => shaAt(args, i + 2));
   const found = await allOf(shas, async (sha) => Number((await scripts.shared.find(sha)) !== undefined));
   return replying((reply) => reply.value(found));
 }
 
-async function flush({ host: { scripts } }: RedisSession, args: RequestArguments): Promise<Prepared> {
+async function flush({ host: { scripts } }: Session, args: RequestArguments): Promise<Prepared> {
   if (args.count > 3 || (args.count === 3 && !['SYNC', 'ASYNC'].includes(keywordAt(args, 2))))
     throw new ReplyError('ERR SCRIPT FLUSH only support SYNC|ASYNC option');
   await scripts.shared.flush();

@@ -4,9 +4,9 @@ import { spend } from '../../../base/work-meter.js';
 import type { DatabaseKeyCounts } from '../../../service/cluster/key-counts.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { keywordAt } from '../arguments.js';
-import { type Command, tokenDoc } from '../catalog/command.js';
 import { SYNTAX_ERROR } from '../errors.js';
-import { type CommandContext, OK, type Reply } from '../execution/command-context.js';
+import type { Command, CommandContext } from '../execution/command-context.js';
+import { OK, type Reply } from '../replies.js';
 import { infoSections, infoText, needsKeyCount } from './info.js';
 import { LATENCY_COMMANDS } from './latency.js';
 import { MEMORY_COMMANDS } from './memory.js';
@@ -20,31 +20,29 @@ const INFO_STEPS = 50_000;
 export const SERVER_COMMANDS: readonly Command[] = [
   {
     name: 'info',
-    arity: -1,
+    syntax: '[section ...]',
+    categories: ['dangerous'],
     flags: ['loading', 'stale'],
     group: 'server',
     summary: 'Returns information and statistics about this node.',
     since: '1.0.0',
     complexity: 'O(1), except for the keyspace section',
-    arguments: [{ name: 'section', type: 'string', optional: true, multiple: true }],
     // Runs after earlier commands, so that the statistics include their writes.
     order: 'alone',
     begin: info,
   },
   {
     name: 'time',
-    arity: 1,
+    runsInScripts: true,
     flags: ['loading', 'stale', 'fast'],
     group: 'server',
     summary: 'Returns the clock of this node as Unix seconds and microseconds.',
     since: '2.6.0',
-    complexity: 'O(1)',
-    order: 'immediate',
     begin: time,
   },
   {
     name: 'dbsize',
-    arity: 1,
+    categories: ['keyspace'],
     flags: ['readonly', 'fast'],
     group: 'server',
     summary: 'Returns the number of keys in the database. Approximate while keys are written or expire.',
@@ -55,35 +53,24 @@ export const SERVER_COMMANDS: readonly Command[] = [
   },
   {
     name: 'debug',
+    syntax: '<SLEEP seconds:string>',
     arity: -2,
+    isForbiddenInMulti: true,
     flags: ['admin', 'noscript', 'loading', 'stale'],
     group: 'server',
     summary: 'DEBUG SLEEP replies after a delay, for testing clients.',
     since: '1.0.0',
-    complexity: 'O(1)',
-    arguments: [{ name: 'seconds', type: 'string', token: 'SLEEP' }],
     order: 'alone',
     begin: debug,
   },
   {
     name: 'shutdown',
-    arity: -1,
+    syntax: '[save-selector: NOSAVE|SAVE] [NOW] [FORCE] [ABORT]',
+    isForbiddenInMulti: true,
     flags: ['admin', 'noscript', 'loading', 'stale', 'allow_busy'],
     group: 'server',
     summary: 'Shuts this node down gracefully.',
     since: '1.0.0',
-    complexity: 'O(1)',
-    arguments: [
-      {
-        name: 'save-selector',
-        type: 'oneof',
-        optional: true,
-        arguments: [tokenDoc('nosave'), tokenDoc('save')],
-      },
-      { ...tokenDoc('now'), optional: true },
-      { ...tokenDoc('force'), optional: true },
-      { ...tokenDoc('abort'), optional: true },
-    ],
     order: 'alone',
     begin: shutdown,
   },

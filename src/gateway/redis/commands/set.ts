@@ -7,69 +7,51 @@ import { EXPIRY_MS_MAX } from '../../../base/limits.js';
 import { type KeyAccess, READ_WRITE, WRITE } from '../../../service/access/key-access.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, keywordAt } from '../arguments.js';
-import { type ArgumentDoc, type Command, type Fence, keyCommand, tokenDoc } from '../catalog/command.js';
+import type { Fence } from '../catalog/command.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
-import type { CommandContext } from '../execution/command-context.js';
+import type { Command, CommandContext } from '../execution/command-context.js';
 import { replyBefore, replyDone } from '../replies.js';
 
 const FAST_WRITE = ['write', 'denyoom', 'fast'] as const;
-const VALUE: ArgumentDoc = { name: 'value', type: 'string' };
-const EXPIRY_OPTIONS: readonly ArgumentDoc[] = [
-  { name: 'seconds', type: 'integer', token: 'EX' },
-  { name: 'milliseconds', type: 'integer', token: 'PX' },
-  { name: 'unix-time-seconds', type: 'unix-time', token: 'EXAT' },
-  { name: 'unix-time-milliseconds', type: 'unix-time', token: 'PXAT' },
-];
-export const EXPIRY = expiryOr();
-
-/** Documents the expiry options, together with keywords that can replace them. */
-export function expiryOr(...others: readonly string[]): ArgumentDoc {
-  return {
-    name: 'expiration',
-    type: 'oneof',
-    optional: true,
-    arguments: [...EXPIRY_OPTIONS, ...others.map(tokenDoc)],
-  };
-}
+export const EXPIRY_SYNTAX =
+  'EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds';
 
 export const SET_COMMANDS: readonly Command[] = [
-  keyCommand({
+  {
     name: 'set',
+    syntax: `key value [condition: NX|XX] [GET] [expiration: ${EXPIRY_SYNTAX} | KEEPTTL]`,
     flags: ['write', 'denyoom'],
+    group: 'string',
     summary: 'Sets the value of a key, optionally with a TTL or a condition.',
     since: '1.0.0',
-    arguments: [
-      VALUE,
-      { name: 'condition', type: 'oneof', optional: true, arguments: [tokenDoc('nx'), tokenDoc('xx')] },
-      { ...tokenDoc('get'), optional: true },
-      expiryOr('keepttl'),
-    ],
     fence: fenceOfSet,
     isPlainWrite: true,
     keyAccess: keyAccessOfSet,
     begin: (context, args) => set(context, args, 1, args.count),
-  }),
-  keyCommand({
+  },
+  {
     name: 'setnx',
+    syntax: 'key value',
     flags: FAST_WRITE,
+    group: 'string',
     summary: 'Sets the value of a key only if it is missing. Returns 1 if it was set.',
     since: '1.0.0',
-    arguments: [VALUE],
     fence: 'acquire',
     keyAccess: WRITE,
     begin: (context, args) => context.execute({ op: 'set', value: args.copy(2), if: 'absent' }, replyDone),
-  }),
+  },
   setForCommand('setex', '2.0.0', 'seconds', 1000),
   setForCommand('psetex', '2.6.0', 'milliseconds', 1),
-  keyCommand({
+  {
     name: 'getset',
+    syntax: 'key value',
     flags: FAST_WRITE,
+    group: 'string',
     summary: 'Sets the value of a key and returns the previous value.',
     since: '1.0.0',
-    arguments: [VALUE],
     fence: 'both',
     begin: (context, args) => context.execute({ op: 'set', value: args.copy(2), get: true }, replyBefore),
-  }),
+  },
 ];
 
 /** SET with NX is SETNX, and SET with GET is GETSET. */
@@ -92,20 +74,21 @@ function keyAccessOfSet(args: RequestArguments, keyIndex: number): KeyAccess {
 }
 
 function setForCommand(name: string, since: string, unit: string, unitMs: number): Command {
-  return keyCommand({
+  return {
     name,
+    syntax: `key ${unit} value`,
     flags: ['write', 'denyoom'],
     keyAccess: WRITE,
     isPlainWrite: true,
+    group: 'string',
     summary: `Sets the value of a key with a TTL in ${unit}.`,
     since,
-    arguments: [{ name: unit, type: 'integer' }, VALUE],
     begin(context, args) {
       const expiryMs = expiryMsOf(context, integerAt(args, 2), { ms: unitMs, isAbsolute: false });
       if (typeof expiryMs === 'string') return context.fail(expiryMs);
       context.put(args.bytes, args.start(3), args.length(3), expiryMs);
     },
-  });
+  };
 }
 
 /**
@@ -220,5 +203,5 @@ function expiryMsOf(
 }
 
 export function invalidExpiry({ command }: CommandContext): string {
-  return `ERR invalid expire time in '${command?.name ?? 'set'}' command`;
+  return `ERR invalid expire time in '${command.name}' command`;
 }

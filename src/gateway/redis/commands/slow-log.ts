@@ -5,44 +5,36 @@ import type { SlowEntry } from '../../../service/slow-log.js';
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt } from '../arguments.js';
-import type { Command } from '../catalog/command.js';
-import { type CommandContext, OK } from '../execution/command-context.js';
-import { helpCommand } from './help.js';
+import type { Command, CommandContext } from '../execution/command-context.js';
+import { OK } from '../replies.js';
+import { containerCommand, helpCommand } from './container.js';
 
 const COUNT_DEFAULT = 10;
 const ALL = -1;
 
 export const SLOW_LOG_COMMANDS: readonly Command[] = [
-  {
+  containerCommand({
     name: 'slowlog',
-    arity: -2,
-    flags: [],
     group: 'server',
     summary: 'Reads and clears the slow log of this node.',
     since: '2.2.12',
-    complexity: 'depends on the subcommand',
-    order: 'immediate',
-    begin: () => {},
+    shared: { flags: ['admin', 'loading', 'stale'] },
     subcommands: [
-      subcommand({
+      {
         name: 'get',
-        arity: -2,
+        syntax: '[count]',
         summary: 'Returns the newest entries: id, time, microseconds, command, client address and name.',
         complexity: 'O(N) where N is the number of entries',
-        arguments: [{ name: 'count', type: 'integer', optional: true }],
         begin: get,
-      }),
-      subcommand({
+      },
+      {
         name: 'len',
-        arity: 2,
         summary: 'Returns the number of entries in the slow log.',
-        complexity: 'O(1)',
         begin: (context) =>
           context.reply((reply) => reply.integer(context.session.store.slowCommands().length)),
-      }),
-      subcommand({
+      },
+      {
         name: 'reset',
-        arity: 2,
         summary: 'Clears the slow log.',
         complexity: 'O(N) where N is the number of entries',
         begin: (context) => {
@@ -50,27 +42,15 @@ export const SLOW_LOG_COMMANDS: readonly Command[] = [
           context.host.service.slowLog.clear();
           context.reply(OK);
         },
-      }),
-      helpCommand('slowlog', 'server', '6.2.0', [
+      },
+      helpCommand('slowlog', '6.2.0', [
         ['GET [<count>]', `Return the newest entries (default: ${COUNT_DEFAULT}; -1 for all).`],
         ['LEN', 'Return the number of entries.'],
         ['RESET', 'Clear the slow log.'],
       ]),
     ],
-  },
+  }),
 ];
-
-function subcommand(
-  parts: Pick<Command, 'name' | 'arity' | 'summary' | 'complexity' | 'begin'> & Partial<Command>,
-): Command {
-  return {
-    flags: ['admin', 'loading', 'stale'],
-    group: 'server',
-    since: '2.2.12',
-    order: 'immediate',
-    ...parts,
-  };
-}
 
 function get(context: CommandContext, args: RequestArguments): void {
   if (args.count > 3)

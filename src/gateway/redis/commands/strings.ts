@@ -4,33 +4,28 @@ import { WRITE } from '../../../service/access/key-access.js';
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt } from '../arguments.js';
-import { type ArgumentDoc, type Command, keyCommand } from '../catalog/command.js';
 import { NOT_AN_INTEGER, wrongArguments } from '../errors.js';
-import { type CommandContext, OK } from '../execution/command-context.js';
-import type { HeldValue } from '../execution/many-values.js';
-import { replyDone } from '../replies.js';
-
-const KEY: ArgumentDoc = { name: 'key', type: 'key' };
+import type { Command, CommandContext, HeldValue } from '../execution/command-context.js';
+import { OK, replyDone } from '../replies.js';
 
 export const STRING_COMMANDS: readonly Command[] = [
-  keyCommand({
+  {
     name: 'get',
+    syntax: 'key',
     flags: ['readonly', 'fast'],
+    group: 'string',
     summary: 'Returns the value of a key.',
     since: '1.0.0',
     begin: (context) => context.get(),
-  }),
+  },
   {
     name: 'mget',
-    arity: -2,
+    syntax: 'key [key ...]',
     flags: ['readonly', 'fast'],
-    keys: { first: 1, last: -1, step: 1 },
     group: 'string',
     summary: 'Returns the values of several keys. Never shows part of a transaction.',
     since: '1.0.0',
     complexity: 'O(N) where N is the number of keys',
-    arguments: [{ ...KEY, multiple: true }],
-    order: 'keys',
     begin: (context, args) => context.readKeys(args, 'values', replyValues),
   },
   pairsCommand(
@@ -46,14 +41,16 @@ export const STRING_COMMANDS: readonly Command[] = [
     ),
     needsView: true,
   },
-  keyCommand({
+  {
     name: 'strlen',
+    syntax: 'key',
     flags: ['readonly', 'fast'],
+    group: 'string',
     summary: 'Returns the length of a value in bytes, or 0 if the key is missing.',
     since: '2.2.0',
     begin: (context) =>
       context.describeString(({ length }) => context.reply((reply) => reply.integer(length))),
-  }),
+  },
   rangeCommand(
     'getrange',
     '2.4.0',
@@ -83,17 +80,13 @@ function pairsCommand(
 ): Command {
   return {
     name,
-    arity: -3,
+    syntax: '<data: key value ...>',
     flags: ['write', 'denyoom'],
-    keys: { first: 1, last: -1, step: 2 },
     keyAccess: WRITE,
     group: 'string',
     summary,
     since: '1.0.1',
     complexity: 'O(N) where N is the number of keys',
-    arguments: [
-      { name: 'data', type: 'block', multiple: true, arguments: [KEY, { name: 'value', type: 'string' }] },
-    ],
     order: 'alone',
     begin(context, args) {
       if (args.count % 2 === 0) return context.fail(wrongArguments(name));
@@ -121,18 +114,16 @@ function setIfAllAbsent(context: CommandContext, pairs: readonly Pair[]): void {
 }
 
 function rangeCommand(name: string, since: string, summary: string): Command {
-  return keyCommand({
+  return {
     name,
+    syntax: 'key start:integer end:integer',
     flags: ['readonly'],
+    group: 'string',
     summary,
     since,
     complexity: 'O(N) where N is the length of the range',
-    arguments: [
-      { name: 'start', type: 'integer' },
-      { name: 'end', type: 'integer' },
-    ],
     begin: getRange,
-  });
+  };
 }
 
 function getRange(context: CommandContext, args: RequestArguments): void {

@@ -9,7 +9,7 @@ import type { Operation, ResultOf } from '../../../ops/table.js';
 import type { Executed } from '../../../service/executor.js';
 import type { Version } from '../../../version/version.js';
 import type { Body } from '../../../wire/body.js';
-import type { Keys } from './command-context.js';
+import { type Keys, writeOperation } from './key-writes.js';
 
 interface Collected {
   readonly operation: Operation;
@@ -34,10 +34,7 @@ export class KeySequence implements Keys {
   }
 
   write(key: Uint8Array, value: Uint8Array | undefined, expiryMs = 0): Promise<unknown> {
-    return this.execute(
-      key,
-      value === undefined ? { op: 'delete' } : { op: 'set', value, expiry: expiryMs || undefined },
-    );
+    return this.execute(key, writeOperation(value, expiryMs));
   }
 
   /**

@@ -1,8 +1,16 @@
 /** The writes of a command on several keys, either as independent requests or on a transaction's view. */
 import { KvError } from '../../../base/errors.js';
 import { forEachKey, PARALLEL } from '../../../base/key-window.js';
+import type { Operation, ResultOf } from '../../../ops/table.js';
+import type { Executed } from '../../../service/executor.js';
 import type { TransactionView } from '../../../transactions/view.js';
-import type { Keys } from './command-context.js';
+
+/** The target of a command's operations: the service or, in a transaction, its key sequence. */
+export interface Keys {
+  execute<O extends Operation>(key: Uint8Array, operation: O): Promise<Executed<ResultOf<O>>>;
+  /** A plain write; `value` undefined deletes the key. */
+  write(key: Uint8Array, value: Uint8Array | undefined, expiryMs?: number): Promise<unknown>;
+}
 
 export interface KeyWrite {
   readonly key: Uint8Array;
@@ -52,7 +60,13 @@ export async function writeKey(keys: Keys, { key, value }: KeyWrite): Promise<bo
 
 /** @returns whether the key was changed. */
 export function writeKeyOnView(view: TransactionView, { key, value }: KeyWrite): boolean {
-  return view.execute(key, value === undefined ? { op: 'delete' } : { op: 'set', value }).done;
+  return view.execute(key, writeOperation(value, 0)).done;
+}
+
+/** A plain write as an operation. `value` must not change afterwards. */
+export function writeOperation(value: Uint8Array | undefined, expiryMs: number) {
+  if (value === undefined) return { op: 'delete' } as const;
+  return { op: 'set', value, expiry: expiryMs || undefined } as const;
 }
 
 /**

@@ -12,6 +12,7 @@ import { KeyWindow } from '../../../base/key-window.js';
 import type { Origin } from '../../../base/origin.js';
 import { isCollection, type Value } from '../../../collections/collection.js';
 import { EMPTY } from '../../../ops/strings.js';
+import type { Operation, ResultOf } from '../../../ops/table.js';
 import { KeyRef } from '../../../ring/key-ref.js';
 import type { MemoryAccount } from '../../../scheduling/memory/account.js';
 import { ResultMemory } from '../../../scheduling/memory/result-memory.js';
@@ -20,7 +21,8 @@ import type { TransactionView } from '../../../transactions/view.js';
 import { holdsCollection, isAbsent, recordMark, valueStart } from '../../../version/record.js';
 import type { Version } from '../../../version/version.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import type { CommandContext } from './command-context.js';
+import type { Counters } from '../statistics/statistics.js';
+import type { CommandContext, HeldValue } from './command-context.js';
 
 /** The maximum total size of the values in one reply. */
 const REPLY_BYTES_MAX = 256 * 1024 * 1024;
@@ -29,13 +31,7 @@ const WINDOW = 128;
 /** Small values share buffers of up to this size. */
 const CHUNK_BYTES_MAX = 64 * 1024;
 
-/** A value, as a range of a buffer. It is empty if only its existence was asked for. */
-export interface HeldValue {
-  /** Undefined if the key is absent or, for MGET, holds a collection. */
-  readonly chunk: Uint8Array | undefined;
-  readonly start: number;
-  readonly length: number;
-}
+type Execute = <const O extends Operation>(key: Uint8Array, operation: O) => Promise<ResultOf<O>>;
 
 /** A key that the command names, once or several times. */
 interface Wanted {
@@ -66,7 +62,7 @@ export class ManyValues implements Responder {
 
   /** @param args every argument after the command's name is a key. They are copied. */
   constructor(context: CommandContext, args: RequestArguments, wantsValues: boolean) {
-    this.origin = context.origin;
+    this.origin = context.session.store.origin;
     this.#context = context;
     this.#args = args.clone();
     this.#wantsValues = wantsValues;
@@ -93,9 +89,9 @@ export class ManyValues implements Responder {
     return this.#memory?.reads;
   }
 
-  /** @throws the first error of any key. */
-  read(): Promise<void> {
-    if (this.#distinct.length === 1) return this.#readOnlyKey();
+  /** @param resultOf reads the key if there is only one. @throws the first error of any key. */
+  read(resultOf: Execute): Promise<void> {
+    if (this.#distinct.length === 1) return this.#readOnlyKey(resultOf);
     return new ResultMemory(this.#context).run((memory) => this.#readAll(memory));
   }
 
@@ -114,13 +110,13 @@ export class ManyValues implements Responder {
       const found = await this.#context.session.store.readTogether(this.#keys(), marks, memory);
       this.#hold(found.map(({ value }) => value));
     }
-    this.#countLookUps();
+    this.#countLookUps(this.#context.host.statistics);
   }
 
   /** The values are valid only during the run. @throws KvError */
-  readFrom(view: TransactionView): void {
+  readFrom(view: TransactionView, counters: Counters): void {
     this.#hold(this.#keys().map((key) => view.read(key).value));
-    this.#countLookUps();
+    this.#countLookUps(counters);
   }
 
   /** The total size of {@link values}, in which a key counts as often as it is named. */
@@ -129,12 +125,12 @@ export class ManyValues implements Responder {
   }
 
   /** A command on one key may be part of a sequence, or be ordered within its pipeline. */
-  async #readOnlyKey(): Promise<void> {
+  async #readOnlyKey(resultOf: Execute): Promise<void> {
     const key = this.#args.view(1);
     if (this.#wantsValues) {
-      const { entry } = await this.#context.resultOf(key, { op: 'get', anyType: true });
+      const { entry } = await resultOf(key, { op: 'get', anyType: true });
       this.#hold([entry?.isCollection === true ? undefined : entry?.value]);
-    } else this.#hold([(await this.#context.resultOf(key, { op: 'describe' })).exists ? EMPTY : undefined]);
+    } else this.#hold([(await resultOf(key, { op: 'describe' })).exists ? EMPTY : undefined]);
   }
 
   #forget(): void {
@@ -164,8 +160,7 @@ export class ManyValues implements Responder {
       throw definite('TOO_LARGE', `the values exceed ${bytesMax} bytes; ask for fewer keys`);
   }
 
-  #countLookUps(): void {
-    const { counters } = this.#context;
+  #countLookUps(counters: Counters): void {
     for (const { chunk } of this.#distinct) counters.onLookUp(chunk === undefined);
   }
 

@@ -3,20 +3,18 @@
  * steps in order before its transaction, which is synchronous and may run several times.
  */
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import type { Command } from '../catalog/command.js';
-import type { RedisSession } from '../connection/session.js';
 import { errorTextOf } from '../errors.js';
-import type { CommandContext } from './command-context.js';
+import type { Command, CommandContext, Session } from './command-context.js';
 
 /** The rest of the command. It takes the place of `begin`. */
 export type Prepared = (context: CommandContext) => void;
 
 /** `args` is valid only until it returns. What it throws becomes the command's reply. */
-export type Prepare = (session: RedisSession, args: RequestArguments) => Prepared | Promise<Prepared>;
+export type Prepare = (session: Session, args: RequestArguments) => Prepared | Promise<Prepared>;
 
 /** The `prepare` and `begin` of such a command. */
-export function preparing(step: Prepare): Pick<Command, 'prepare' | 'begin'> {
-  const prepare: Prepare = (session, args) => {
+export function preparing(step: Prepare): Required<Pick<Command, 'prepare' | 'begin'>> {
+  const prepare = ({ session }: CommandContext, args: RequestArguments) => {
     try {
       const prepared = step(session, args);
       return typeof prepared === 'function' ? prepared : prepared.catch(failing);
@@ -27,7 +25,7 @@ export function preparing(step: Prepare): Pick<Command, 'prepare' | 'begin'> {
   return {
     prepare,
     begin(context, args) {
-      const prepared = prepare(context.session, args);
+      const prepared = prepare(context, args);
       if (typeof prepared === 'function') prepared(context);
       else prepared.then((rest) => rest(context)).catch(context.session.faults.onFault);
     },

@@ -7,10 +7,9 @@ import type { TransactionView } from '../../../transactions/view.js';
 import { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { findDenied, refusalOf } from '../catalog/authorization.js';
 import { takesArguments } from '../catalog/command.js';
-import type { KnownCommand } from '../catalog/command-table.js';
-import type { RedisSession } from '../connection/session.js';
+import type { RunnableCommand, Session } from './command-context.js';
 import { valueOfReply } from './script-values.js';
-import { runOnView } from './view-commands.js';
+import { runOnView } from './view-runner.js';
 
 const UNKNOWN = 'ERR Unknown Redis command called from script';
 const WRONG_ARGUMENTS = 'ERR Wrong number of args calling Redis command from script';
@@ -22,8 +21,6 @@ const KEY_DENIED =
   "ERR The user executing the script can't access at least one of the keys mentioned in the command arguments";
 const CHANNEL_DENIED =
   "ERR The user executing the script can't publish to the channel mentioned in the command";
-/** The commands without keys that reply at once, and have no effect before the commit. */
-const KEYLESS: ReadonlySet<string> = new Set(['ping', 'echo', 'time', 'select', 'publish', 'spublish']);
 
 /** The part of a command's steps, beyond the engine's fixed price for a call, that counts against the script's own limit. */
 const COMMAND_SHARE = 1 / 2;
@@ -33,19 +30,19 @@ const FAILURE_STEPS = 2000;
 export class ScriptCalls {
   /** The steps that were charged both to the scripts and to the work meter, over all runs. */
   sharedSteps = 0;
-  readonly #session: RedisSession;
+  readonly #session: Session;
   readonly #isReadOnly: boolean;
   /** The ACL log gets a request's first denial, however often the script runs. */
   #hasLoggedDenial = false;
 
-  constructor(session: RedisSession, isReadOnly: boolean) {
+  constructor(session: Session, isReadOnly: boolean) {
     this.#session = session;
     this.#isReadOnly = isReadOnly;
   }
 
   run(view: TransactionView, words: readonly Uint8Array[], protocol: 2 | 3, meter: StepMeter): ScriptValue {
     const args = RequestArguments.of(words);
-    const command = this.#session.host.commands.resolve(args, 0);
+    const command = this.#session.commands.resolve(args, 0);
     if (command === undefined) return { type: 'error', text: UNKNOWN };
     const text = this.#refusalOf(view, command, args);
     if (text !== undefined) return { type: 'error', text };
@@ -59,8 +56,8 @@ export class ScriptCalls {
     return valueOfReply(bytes);
   }
 
-  #refusalOf(view: TransactionView, command: KnownCommand, args: RequestArguments): string | undefined {
-    const { flags, keys, group, permission } = command;
+  #refusalOf(view: TransactionView, command: RunnableCommand, args: RequestArguments): string | undefined {
+    const { flags, keys, group } = command;
     if (!takesArguments(command, args.count)) return WRONG_ARGUMENTS;
     if (flags.includes('noscript')) return NOT_ALLOWED;
     const { access } = this.#session.store;
@@ -77,7 +74,7 @@ export class ScriptCalls {
     }
     if (this.#isReadOnly && (flags.includes('write') || command.order === 'publish')) return READ_ONLY;
     if (group === 'quoral') return NOT_ALLOWED;
-    return keys !== undefined || KEYLESS.has(permission.name) ? undefined : NEEDS_KEYS;
+    return keys !== undefined || command.runsInScripts ? undefined : NEEDS_KEYS;
   }
 }
 

@@ -5,11 +5,10 @@ import { encodedBytesMax } from '../../../ops/sequence.js';
 import { LimitError, SCRIPT_STEPS_MAX } from '../../../scripting/limits.js';
 import type { RunRequest, RunResult, Script, ScriptValue } from '../../../scripting/script.js';
 import type { TransactionView } from '../../../transactions/view.js';
-import type { RedisSession } from '../connection/session.js';
 import { ReplyError } from '../errors.js';
+import { errorReply, type Reply } from '../replies.js';
 import { LuaSteps } from '../scripts/lua-steps.js';
-import { errorReply, type Reply } from './command-context.js';
-import type { ViewRequest } from './run-statistics.js';
+import type { Session, ViewRequest } from './command-context.js';
 import { ScriptCalls } from './script-calls.js';
 import { writeValue } from './script-values.js';
 
@@ -33,7 +32,7 @@ export interface ScriptArguments {
 }
 
 export function scriptRequest(
-  session: RedisSession,
+  session: Session,
   script: Script,
   { keys, argv, isReadOnly }: ScriptArguments,
 ): ViewRequest<Reply> {

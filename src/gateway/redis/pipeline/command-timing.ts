@@ -1,19 +1,19 @@
 /** Records a finished command in the statistics, the slow log and the latency monitor. */
 import { storedKey } from '../../../base/databases.js';
-import type { Command } from '../catalog/command.js';
-import type { CommandContext } from '../execution/command-context.js';
+import type { Session } from '../execution/command-context.js';
+import type { PipelineEntry } from './pipeline-entry.js';
 
-export function recordCommand(context: CommandContext, { flags }: Command, failed: boolean): void {
-  const { session } = context;
+export function recordCommand(session: Session, entry: PipelineEntry, failed: boolean): void {
+  const { flags, fullName } = entry.command!;
   const { clock, statistics, service, latency } = session.host;
   const { slowLog } = service;
   const nowMs = clock.monotonicMs();
-  const elapsedMs = nowMs - context.startMs;
-  statistics.onCommand(context.commandName, elapsedMs, failed ? 'failed' : 'done');
+  const elapsedMs = nowMs - entry.startMs;
+  statistics.onCommand(fullName, elapsedMs, failed ? 'failed' : 'done');
   if (slowLog.wants(elapsedMs) && slowLog.hasRoom(nowMs)) {
-    const key = context.slowLogKey;
+    const key = entry.slowLogKey;
     slowLog.add({
-      command: context.commandName,
+      command: fullName,
       key: key && storedKey(session.store.database, key),
       elapsedMs,
       wallMs: clock.wallMs(),

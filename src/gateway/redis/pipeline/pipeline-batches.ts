@@ -1,5 +1,5 @@
 /**
- * Runs the pipelined commands of one connection on one key as batches. A batch is one atomic operation (`key-sequence.ts`), so its
+ * Runs the pipelined commands of one connection on one key as batches. A batch is one atomic operation (`execution/key-sequence.ts`), so its
  * commands share a consensus round and a record.
  *
  * `pipeline-order.ts` links the commands in flight on a key into a chain. A *held* command is in a chain, but has not begun. It begins only
@@ -9,29 +9,22 @@
 import { KvError } from '../../../base/errors.js';
 import type { RequestArguments, RequestParser } from '../../../wire/resp/request-parser.js';
 import { refusalOf } from '../catalog/authorization.js';
-import type { RedisSession } from '../connection/session.js';
 import { ABORTED } from '../errors.js';
-import type { CommandContext } from '../execution/command-context.js';
+import type { Session } from '../execution/command-context.js';
 import { KeySequence } from '../execution/key-sequence.js';
-import { mayBeBatched } from './pipeline-rule.js';
-import { PIPELINE_DEPTH_MAX, type ReplyOrder } from './reply-order.js';
+import { OperationRunner } from '../execution/operation-runner.js';
+import type { Runner } from '../execution/runner.js';
+import type { BatchMember, PipelineEntry } from './pipeline-entry.js';
+import { mayBeBatched, PIPELINE_DEPTH_MAX } from './pipeline-rule.js';
+import type { ReplyOrder } from './reply-order.js';
 
 /** The most request bytes that one connection keeps for batches, and so the most in one batch. Further commands stay in the parser. */
 const REQUEST_BYTES_MAX = 1024 * 1024;
 /** A batch ends before its results exceed this. The largest value fits. */
 const ANSWER_BYTES_MAX = 32 * 1024 * 1024;
 
-/** A command that was admitted for a batch, from then until it ends. */
-export interface BatchMember {
-  readonly context: CommandContext;
-  readonly args: RequestArguments;
-  isHeld: boolean;
-  /** The most commands in a batch that begins with this one. */
-  window: number;
-}
-
 export class PipelineBatches {
-  readonly #session: RedisSession;
+  readonly #session: Session;
   readonly #parser: RequestParser;
   readonly #order: ReplyOrder;
   /** Held commands that are the first of their chains. */
@@ -46,57 +39,57 @@ export class PipelineBatches {
   /** The size of all members' requests. */
   bytes = 0;
 
-  constructor(session: RedisSession, parser: RequestParser, order: ReplyOrder) {
+  constructor(session: Session, parser: RequestParser, order: ReplyOrder) {
     this.#session = session;
     this.#parser = parser;
     this.#order = order;
   }
 
   /** Whether a command that could start now should be held instead, because the next request has arrived and names its key. */
-  shouldLead(context: CommandContext, args: RequestArguments): boolean {
-    if (context.command!.batching !== 'leads' || context.endOffset >= context.receivedOffset) return false;
-    if (!mayBeBatched(context.role)) return false;
+  shouldLead(entry: PipelineEntry, args: RequestArguments): boolean {
+    if (entry.command!.batching !== 'leads' || entry.endOffset >= entry.receivedOffset) return false;
+    if (!mayBeBatched(entry.role)) return false;
     this.#current = args;
-    return this.#parser.isFollowedBy(1, this.#hasCurrentKey) && this.#hasRoomFor(context);
+    return this.#parser.isFollowedBy(1, this.#hasCurrentKey) && this.#hasRoomFor(entry);
   }
 
   /** Whether a command should be held behind `last`, which is the last of its key's chain. */
-  shouldFollow(context: CommandContext, last: CommandContext): boolean {
-    const { batching } = context.command!;
+  shouldFollow(entry: PipelineEntry, last: PipelineEntry): boolean {
+    const { batching } = entry.command!;
     const isWanted = batching === 'joins' ? last.member?.isHeld === true : batching === 'leads';
-    return isWanted && this.#hasRoomFor(context);
+    return isWanted && this.#hasRoomFor(entry);
   }
 
   /** Takes over an admitted command in place of `begin`. */
-  hold(context: CommandContext, args: RequestArguments): void {
-    context.retainKey();
-    context.member = { context, args: args.clone(), isHeld: false, window: PIPELINE_DEPTH_MAX };
-    this.bytes += requestBytesOf(context);
-    this.#setHeld(context.member, true);
-    this.#offer(context);
+  hold(entry: PipelineEntry, args: RequestArguments): void {
+    entry.retainKey();
+    entry.member = { entry, args: args.clone(), isHeld: false, window: PIPELINE_DEPTH_MAX };
+    this.bytes += requestBytesOf(entry);
+    this.#setHeld(entry.member, true);
+    this.#offer(entry);
   }
 
   /** Call for every command, once it has left its chain. @param next its successor there. */
-  onEnd(context: CommandContext, next: CommandContext | undefined): void {
-    if (context.member !== undefined) {
-      this.bytes -= requestBytesOf(context);
-      context.member = undefined;
+  onEnd(entry: PipelineEntry, next: PipelineEntry | undefined): void {
+    if (entry.member !== undefined) {
+      this.bytes -= requestBytesOf(entry);
+      entry.member = undefined;
     }
     this.#offer(next);
   }
 
   /** The command can still take effect at any time, so those held behind it must never run. */
-  abortBehind(context: CommandContext): void {
+  abortBehind(entry: PipelineEntry): void {
     const held: BatchMember[] = [];
-    for (let each = context.laterOnKey; each !== undefined; each = each.laterOnKey)
+    for (let each = entry.laterOnKey; each !== undefined; each = each.laterOnKey)
       if (each.member?.isHeld === true) held.push(each.member);
     for (const member of held) this.#setHeld(member, false);
-    for (const member of held) member.context.fail(ABORTED);
+    for (const member of held) member.entry.invocation.fail(ABORTED);
   }
 
-  #hasRoomFor(context: CommandContext): boolean {
+  #hasRoomFor(entry: PipelineEntry): boolean {
     const { host, store } = this.#session;
-    return this.bytes + requestBytesOf(context) <= REQUEST_BYTES_MAX && host.service.mayBatch(store);
+    return this.bytes + requestBytesOf(entry) <= REQUEST_BYTES_MAX && host.service.mayBatch(store);
   }
 
   #setHeld(member: BatchMember, isHeld: boolean): void {
@@ -106,9 +99,8 @@ export class PipelineBatches {
   }
 
   /** Batches start in a microtask, so that the other requests that have arrived can join them first. */
-  #offer(context: CommandContext | undefined): void {
-    if (context?.member?.isHeld === true && context.earlierOnKey === undefined)
-      this.#ready.add(context.member);
+  #offer(entry: PipelineEntry | undefined): void {
+    if (entry?.member?.isHeld === true && entry.earlierOnKey === undefined) this.#ready.add(entry.member);
     if (this.#isScheduled || this.#ready.size === 0) return;
     this.#isScheduled = true;
     Promise.resolve().then(this.#onMicrotask).catch(this.#session.faults.onFault);
@@ -129,28 +121,29 @@ export class PipelineBatches {
     for (const member of members) this.#setHeld(member, false);
     if (members.length === 1) return this.#begin(first, undefined);
     const sequence = new KeySequence();
+    const runner = new OperationRunner(this.#session, sequence);
     // The others have failed already, for example on a syntax error.
     const collected = members.filter((member) => {
       const before = sequence.length;
-      this.#begin(member, sequence);
+      this.#begin(member, runner);
       return sequence.length > before;
     });
     if (collected.length > 0) this.#commit(sequence, collected).catch(this.#session.faults.onFault);
   }
 
-  /** @param sequence undefined runs the command exactly as if it had never been held. */
-  #begin({ context, args }: BatchMember, sequence: KeySequence | undefined): void {
+  /** @param runner undefined runs the command exactly as if it had never been held. */
+  #begin({ entry, args }: BatchMember, runner: Runner | undefined): void {
     const { host, store, outbox } = this.#session;
-    context.startMs = host.clock.monotonicMs();
+    entry.startMs = host.clock.monotonicMs();
     // As for a request in the parser, the user's present rules apply, and nothing begins on a closed connection.
-    const refusal = outbox.isOpen ? refusalOf(store.access, context.command!, args, store.database) : CLOSED;
-    if (refusal === undefined) context.begin(args, sequence);
-    else context.fail(refusal);
+    const refusal = outbox.isOpen ? refusalOf(store.access, entry.command!, args, store.database) : CLOSED;
+    if (refusal === undefined) entry.invocation.begin(args, runner);
+    else entry.invocation.fail(refusal);
   }
 
   async #commit(sequence: KeySequence, members: readonly BatchMember[]): Promise<void> {
-    const key = members[0]!.context.key.key();
-    this.#session.store.replyIndex = members[0]!.context.replyIndex;
+    const key = members[0]!.entry.key.key();
+    this.#session.store.replyIndex = members[0]!.entry.replyIndex;
     let answered = 0;
     let window = 1;
     try {
@@ -165,7 +158,7 @@ export class PipelineBatches {
     if (rest.length === 0) return;
     rest[0]!.window = window;
     for (const member of rest) this.#setHeld(member, true);
-    this.#offer(rest[0]!.context);
+    this.#offer(rest[0]!.entry);
   }
 }
 
@@ -183,12 +176,12 @@ function failuresOf(error: unknown, count: number): number {
 function batchFrom(first: BatchMember): BatchMember[] {
   const members: BatchMember[] = [];
   let next: BatchMember | undefined = first;
-  for (; next?.isHeld === true && members.length < first.window; next = next.context.laterOnKey?.member)
+  for (; next?.isHeld === true && members.length < first.window; next = next.entry.laterOnKey?.member)
     members.push(next);
   return members;
 }
 
-function requestBytesOf({ startOffset, endOffset }: CommandContext): number {
+function requestBytesOf({ startOffset, endOffset }: PipelineEntry): number {
   return endOffset - startOffset;
 }
 

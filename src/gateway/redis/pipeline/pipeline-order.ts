@@ -15,9 +15,14 @@
  */
 
 import type { PipelineMode } from '../modes.js';
-import type { Step } from './pipeline-rule.js';
-import { followsAll, isFence, mayBeBatched, precedesAll } from './pipeline-rule.js';
-import { PIPELINE_DEPTH_MAX } from './reply-order.js';
+import {
+  followsAll,
+  isFence,
+  mayBeBatched,
+  PIPELINE_DEPTH_MAX,
+  precedesAll,
+  type Step,
+} from './pipeline-rule.js';
 import { type UnknownOutcome, UnknownOutcomes } from './unknown-outcomes.js';
 
 /** Shorter runs stay in order, so that `DEL data; DEL lock1; DEL lock2` releases neither lock early. */

@@ -3,8 +3,7 @@
  * users. Both waiting (`pipeline-order.ts`) and aborting (`unknown-outcomes.ts`) derive from it.
  */
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { hasOneKey } from '../catalog/command.js';
-import type { KnownCommand } from '../catalog/command-table.js';
+import { hasOneKey, type KnownCommand } from '../catalog/command.js';
 import type { PipelineMode } from '../modes.js';
 
 /**
@@ -18,6 +17,8 @@ import type { PipelineMode } from '../modes.js';
  */
 export type Role = 'immediate' | 'read' | 'keyed' | 'acquire' | 'release' | 'both' | 'publish' | 'alone';
 
+/** The maximum number of commands in flight per connection. Must be a power of two. */
+export const PIPELINE_DEPTH_MAX = 128;
 const PIPELINED_MESSAGE_BYTES_MAX = 64 * 1024;
 
 export function roleOf(command: KnownCommand, args: RequestArguments): Role {

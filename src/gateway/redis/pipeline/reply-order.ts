@@ -11,21 +11,20 @@ import type { MemoryAccount } from '../../../scheduling/memory/account.js';
 import type { Outbox } from '../../../wire/outbox.js';
 import { HeldBytes } from '../../../wire/resp/held-bytes.js';
 import type { ByteSink } from '../../../wire/resp/reply-writer.js';
-import type { CommandContext } from '../execution/command-context.js';
+import type { PipelineEntry } from './pipeline-entry.js';
+import { PIPELINE_DEPTH_MAX } from './pipeline-rule.js';
 
-/** The maximum number of commands in flight per connection. Must be a power of two. */
-export const PIPELINE_DEPTH_MAX = 128;
 const INDEX_MASK = PIPELINE_DEPTH_MAX - 1;
 const COMMON_BYTES_MAX = 32 * 1024;
 const COPIED_BYTES_MAX = 64 * 1024;
 
 export class ReplyOrder {
   readonly #outbox: Outbox;
-  readonly #contexts: (CommandContext | undefined)[] = new Array(PIPELINE_DEPTH_MAX).fill(undefined);
+  readonly #entries: (PipelineEntry | undefined)[] = new Array(PIPELINE_DEPTH_MAX).fill(undefined);
   readonly #held = new HeldBytes();
   readonly #discarded = new HeldBytes();
   readonly #memory: MemoryAccount;
-  readonly #separate = new Map<CommandContext, Uint8Array>();
+  readonly #separate = new Map<PipelineEntry, Uint8Array>();
   #separateBytes = 0;
   /** The number of replies in `#held`. */
   #heldCount = 0;
@@ -59,18 +58,18 @@ export class ReplyOrder {
   }
 
   /** Appends a command. The queue must not be full. */
-  push(context: CommandContext): void {
-    this.#contexts[(this.#head + this.#count) & INDEX_MASK] = context;
-    context.replyIndex = ++this.#lastIndex;
+  push(entry: PipelineEntry): void {
+    this.#entries[(this.#head + this.#count) & INDEX_MASK] = entry;
+    entry.replyIndex = ++this.#lastIndex;
     this.#count++;
     this.#running++;
   }
 
   /** Returns the sink for the command's reply. */
-  begin(context: CommandContext): ByteSink {
-    if (context.isSilent) return this.#discarded;
-    if (this.#contexts[this.#head] === context) return this.#outbox;
-    context.heldStart = this.#held.length;
+  begin(entry: PipelineEntry): ByteSink {
+    if (entry.isSilent) return this.#discarded;
+    if (this.#entries[this.#head] === entry) return this.#outbox;
+    entry.heldStart = this.#held.length;
     return this.#held;
   }
 
@@ -78,43 +77,43 @@ export class ReplyOrder {
    * Completes a reply. If the command is at the head, sends the completed replies behind it too, and calls `onDequeued`
    * for each.
    */
-  end(context: CommandContext, onDequeued: (context: CommandContext) => void): void {
-    context.isDone = true;
-    context.heldEnd = this.#held.length;
+  end(entry: PipelineEntry, onDequeued: (entry: PipelineEntry) => void): void {
+    entry.isDone = true;
+    entry.heldEnd = this.#held.length;
     this.#running--;
-    if (context.isSilent) this.#discarded.release();
-    if (this.#contexts[this.#head] !== context) {
-      if (context.isSilent) return;
-      if (context.heldEnd > COMMON_BYTES_MAX) this.#moveOut(context);
+    if (entry.isSilent) this.#discarded.release();
+    if (this.#entries[this.#head] !== entry) {
+      if (entry.isSilent) return;
+      if (entry.heldEnd > COMMON_BYTES_MAX) this.#moveOut(entry);
       else this.#heldCount++;
       return;
     }
     this.#dequeue(onDequeued);
-    while (this.#count > 0 && this.#contexts[this.#head]!.isDone) {
-      const next = this.#contexts[this.#head]!;
+    while (this.#count > 0 && this.#entries[this.#head]!.isDone) {
+      const next = this.#entries[this.#head]!;
       if (!next.isSilent) this.#send(next);
       this.#dequeue(onDequeued);
     }
     if (this.#held.length > 0 && this.#heldCount === 0) this.#held.release();
   }
 
-  #moveOut(context: CommandContext): void {
-    const reply = this.#held.take(context.heldStart);
-    this.#separate.set(context, reply);
+  #moveOut(entry: PipelineEntry): void {
+    const reply = this.#held.take(entry.heldStart);
+    this.#separate.set(entry, reply);
     this.#separateBytes += reply.length;
-    this.#memory.addReordered(reply.length, context.replyIndex);
+    this.#memory.addReordered(reply.length, entry.replyIndex);
   }
 
-  #send(context: CommandContext): void {
-    const { heldStart, heldEnd } = context;
+  #send(entry: PipelineEntry): void {
+    const { heldStart, heldEnd } = entry;
     if (heldEnd <= COMMON_BYTES_MAX) {
       this.#heldCount--;
       return this.#copy(this.#held.bytes.subarray(heldStart, heldEnd));
     }
-    const reply = this.#separate.get(context)!;
-    this.#separate.delete(context);
+    const reply = this.#separate.get(entry)!;
+    this.#separate.delete(entry);
     this.#separateBytes -= reply.length;
-    this.#memory.addReordered(-reply.length, context.replyIndex);
+    this.#memory.addReordered(-reply.length, entry.replyIndex);
     if (reply.length <= COPIED_BYTES_MAX) this.#copy(reply);
     else this.#outbox.sendShared(reply);
   }
@@ -124,11 +123,11 @@ export class ReplyOrder {
     this.#outbox.bytes.set(reply, at);
   }
 
-  #dequeue(onDequeued: (context: CommandContext) => void): void {
-    const context = this.#contexts[this.#head]!;
-    this.#contexts[this.#head] = undefined;
+  #dequeue(onDequeued: (entry: PipelineEntry) => void): void {
+    const entry = this.#entries[this.#head]!;
+    this.#entries[this.#head] = undefined;
     this.#head = (this.#head + 1) & INDEX_MASK;
     this.#count--;
-    onDequeued(context);
+    onDequeued(entry);
   }
 }

@@ -20,6 +20,8 @@ export interface CommandCounts {
 /** Bounds the number of distinct error codes, so that scripts cannot exhaust memory. */
 const ERROR_CODES_MAX = 128;
 
+export type Counters = Pick<Statistics, 'onLookUp' | 'onError'>;
+
 export class Statistics {
   commandsProcessed = 0;
   inputBytes = 0;

@@ -1,0 +1,67 @@
+/** Builds the command table from definitions. All its commands have one object shape, which keeps the hot path monomorphic. */
+
+import { type ArgumentDoc, parseSyntax } from '../../../ops/syntax.js';
+import { READ, READ_WRITE } from '../../../service/access/key-access.js';
+import { categoriesOf } from './acl-categories.js';
+import { changesSubscriptions, type Definition, type KnownCommand } from './command.js';
+import { CommandTable } from './command-table.js';
+
+/** @param container the command whose subcommands they are. */
+export function compileCommands<Context>(
+  definitions: readonly Definition<Context>[],
+  container?: Definition,
+): CommandTable<KnownCommand<Context>> {
+  return new CommandTable(definitions.map((definition) => compile(definition, container)));
+}
+
+function compile<Context>(command: Definition<Context>, container?: Definition): KnownCommand<Context> {
+  const { name, flags, group, firstKeyAccess, abort, needsView = false } = command;
+  const { arity, keys, arguments: docs } = parseSyntax(command.syntax ?? '', container === undefined ? 1 : 2);
+  const fullName = container === undefined ? name : `${container.name}|${name}`;
+  const order = command.order ?? (needsView ? 'alone' : keys === undefined ? 'immediate' : 'keys');
+  const table = command.subcommands && compileCommands(command.subcommands, command);
+  const [isRead, isWrite] = [flags.includes('readonly'), flags.includes('write')];
+  return {
+    name,
+    fullName,
+    arity: command.arity ?? arity,
+    order,
+    keys,
+    begin: command.begin,
+    permission: { name: fullName, categories: categoriesOf(command, container) },
+    needsLogin: !flags.includes('no_auth'),
+    keyAccess: command.keyAccess ?? (isWrite ? READ_WRITE : READ),
+    firstKeyAccess,
+    needsView,
+    needsAllKeys: command.needsAllKeys === true,
+    isForbiddenInMulti: command.isForbiddenInMulti ?? (group === 'quoral' || changesSubscriptions(command)),
+    runsInScripts: command.runsInScripts === true,
+    topics: command.topics,
+    fence: command.fence,
+    variantAt: command.variantAt,
+    prepare: command.prepare,
+    abort,
+    isPlainRead: isRead && command.hasOwnQuorum !== true && !needsView,
+    batching: batchingOf(command),
+    usesData: isRead || isWrite || keys !== undefined || order === 'publish' || abort !== undefined,
+    table,
+    subcommands: table?.commands,
+    flags,
+    keyFlags: command.keyFlags,
+    group,
+    summary: command.summary,
+    since: command.since,
+    complexity: command.complexity ?? 'O(1)',
+    arguments: docs.length === 0 ? undefined : firstKeyAccess === undefined ? docs : withOwnFirstKey(docs),
+  };
+}
+
+function withOwnFirstKey(docs: readonly ArgumentDoc[]): ArgumentDoc[] {
+  const first = docs.findIndex(({ type }) => type === 'key');
+  return docs.map((doc, i) => (i > first && doc.type === 'key' ? { ...doc, keySpec: 1 } : doc));
+}
+
+function batchingOf({ flags, needsView, hasOwnQuorum, isPlainWrite }: Definition): KnownCommand['batching'] {
+  if (needsView === true || hasOwnQuorum === true) return 'never';
+  return flags.includes('write') && isPlainWrite !== true ? 'leads' : 'joins';
+}

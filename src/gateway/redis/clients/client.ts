@@ -1,0 +1,85 @@
+/** The state of a Redis connection that commands read and change. `connection/session.ts` adds its requests and replies. */
+
+import type { Clock } from '../../../ports/clock.js';
+import type { Connection } from '../../../ports/network.js';
+import type { Caller } from '../../../service/access/principal.js';
+import type { FaultBoundary } from '../../../service/fault-boundary.js';
+import type { ServiceSession } from '../../../service/session.js';
+import { type Flusher, Outbox } from '../../../wire/outbox.js';
+import { ConnectionMemory, type ConnectionMemoryOptions } from '../../connection-memory.js';
+import type { GatewayHost } from '../../host.js';
+import type { Subscriptions } from './subscriptions.js';
+import type { Transaction } from './transaction.js';
+
+/**
+ * The limit is high because some libraries write a whole pipeline before they read the first reply, so pausing after a
+ * few megabytes would deadlock. The session pauses earlier while the node's memory budget is full.
+ */
+const UNREAD_BYTES_MAX = 64 * 1024 * 1024;
+
+/** The mode set by CLIENT REPLY. `skip` applies to the next command only. */
+export type ReplyMode = 'on' | 'off' | 'skip';
+
+export type OutputOptions = Pick<ConnectionMemoryOptions, 'unsentBytesMax' | 'relay'>;
+
+export abstract class Client {
+  abstract readonly id: number;
+  abstract readonly transaction: Transaction;
+  /** Bytes of requests that have not run. */
+  abstract readonly pendingBytes: number;
+  abstract readonly unreadBytes: number;
+  readonly connection: Connection;
+  readonly outbox: Outbox;
+  readonly memory: ConnectionMemory;
+  readonly connectedMs: number;
+  /** The connection's service session, which holds its R and W. */
+  readonly store: ServiceSession;
+  readonly faults: FaultBoundary;
+  /** For the connection's timers, which run inside its fault boundary. */
+  readonly clock: Clock;
+  protocol: 2 | 3 = 2;
+  name = '';
+  libraryName = '';
+  libraryVersion = '';
+  isNoEvict = false;
+  isNoTouch = false;
+  replyMode: ReplyMode = 'on';
+  /** Set by SHUTDOWN, which never replies. */
+  hasRequestedShutdown = false;
+  /** Undefined until the connection first subscribes. */
+  subscriptions: Subscriptions | undefined;
+  lastCommand = 'NULL';
+  lastCommandMs: number;
+  /** Called when the connection has closed. */
+  onEnded: () => void = () => {};
+
+  constructor(
+    connection: Connection,
+    flusher: Flusher,
+    host: GatewayHost,
+    caller: Caller,
+    faults?: FaultBoundary,
+    output: OutputOptions = { unsentBytesMax: UNREAD_BYTES_MAX },
+  ) {
+    this.store = host.service.open(caller, faults);
+    this.faults = this.store.faults;
+    this.clock = this.faults.guardClock(host.clock);
+    this.connection = connection;
+    this.outbox = new Outbox(connection, flusher);
+    const disconnect = (): void => {
+      if (this.subscriptions?.isActive) host.service.pubsub.counters.slowSubscribers++;
+      this.kill();
+    };
+    const client = { connection, outbox: this.outbox, disconnect, ...output, waitsWithoutDeadline: true };
+    this.memory = new ConnectionMemory(host.service.memory, client);
+    this.store.account = this.memory.account;
+    this.connectedMs = host.clock.monotonicMs();
+    this.lastCommandMs = this.connectedMs;
+  }
+
+  /** Stops accepting requests, and closes the connection once those in flight are answered. */
+  abstract closeAfterReplies(): void;
+
+  /** Closes the connection immediately, dropping pending replies. */
+  abstract kill(): void;
+}

@@ -1,0 +1,180 @@
+/** Implements a command's context from two parts: a runner for its keys, and an exchange for its reply. */
+
+import { KvError } from '../../../base/errors.js';
+import type { Operation, ResultOf } from '../../../ops/table.js';
+import type { LogFields } from '../../../ports/log.js';
+import type { KeyRef } from '../../../ring/key-ref.js';
+import type { MemoryAccount } from '../../../scheduling/memory/account.js';
+import type { Message } from '../../../service/pubsub/topics.js';
+import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
+import type { RequestArguments } from '../../../wire/resp/request-parser.js';
+import { errorTextOf, isIndeterminate, WRONG_TYPE } from '../errors.js';
+import type { RedisHost } from '../host.js';
+import type { Reply } from '../replies.js';
+import type {
+  CommandContext,
+  HeldValue,
+  ReplyTo,
+  RunnableCommand,
+  Session,
+  ViewRequest,
+} from './command-context.js';
+import { type KeyWrite, writeKeyOnView } from './key-writes.js';
+import { ManyValues } from './many-values.js';
+import type { Runner } from './runner.js';
+
+/** One request and the destination of its reply: a pipeline's entry, or a buffer. */
+export interface Exchange {
+  /** Undefined if the request is answered without running a command. */
+  readonly command: RunnableCommand | undefined;
+  /** The only key. Its bytes are valid during `begin`. */
+  readonly key: KeyRef;
+  readonly protocol: 2 | 3;
+  readonly replyIndex: number;
+  isSilent: boolean;
+  beginReply(): ReplyWriter;
+  endReply(hasFailed: boolean): void;
+  /** The command may or may not have taken effect. */
+  onUnknownOutcome(sendError: () => void): void;
+}
+
+export class Invocation implements CommandContext {
+  readonly session: Session;
+  readonly host: RedisHost;
+  readonly account: MemoryAccount;
+  readonly #exchange: Exchange;
+  readonly #usualRunner: Runner;
+  #runner: Runner;
+
+  constructor(session: Session, exchange: Exchange, runner: Runner) {
+    this.session = session;
+    this.host = session.host;
+    this.account = session.store.account;
+    this.#exchange = exchange;
+    this.#usualRunner = runner;
+    this.#runner = runner;
+  }
+
+  get command(): RunnableCommand {
+    return this.#exchange.command!;
+  }
+
+  get protocol(): 2 | 3 {
+    return this.#exchange.protocol;
+  }
+
+  get replyIndex(): number {
+    return this.#exchange.replyIndex;
+  }
+
+  get nowMs(): number {
+    return this.#runner.nowMs;
+  }
+
+  get database(): number {
+    return this.#runner.scope.database;
+  }
+
+  /** Starts the command. @param runner replaces the usual one for this call. */
+  begin(args: RequestArguments, runner = this.#usualRunner): void {
+    this.#runner = runner;
+    this.session.store.replyIndex = this.replyIndex;
+    try {
+      this.command.begin(this, args);
+    } catch (error) {
+      if (!(error instanceof KvError)) throw error;
+      this.fail(errorTextOf(error));
+    }
+    this.#runner = this.#usualRunner;
+  }
+
+  get(r = this.session.store.r): void {
+    this.#runner.get(this, r);
+  }
+
+  put(value: Uint8Array | undefined, start: number, length: number, expiryMs: number, w?: number): void {
+    this.#runner.put(this, value, start, length, expiryMs, w ?? this.session.store.w);
+  }
+
+  execute<const O extends Operation>(operation: O, reply: ReplyTo<ResultOf<O>>): void {
+    this.#runner.perform(this, this.#exchange.key.key(), operation, (result) => {
+      reply(this.#exchange.beginReply(), result);
+      this.#exchange.endReply(false);
+    });
+  }
+
+  describeString(onResult: (result: ResultOf<{ op: 'describe' }>) => void): void {
+    this.#runner.perform(this, this.#exchange.key.key(), { op: 'describe' }, (result) =>
+      result.type === undefined ? onResult(result) : this.fail(WRONG_TYPE),
+    );
+  }
+
+  failIfExists(text: string, replyIfAbsent: Reply): void {
+    this.describeString(({ exists }) => (exists ? this.fail(text) : this.reply(replyIfAbsent)));
+  }
+
+  readKeys(
+    args: RequestArguments,
+    wanted: 'values' | 'existence',
+    reply: ReplyTo<readonly HeldValue[]>,
+  ): void {
+    const values = new ManyValues(this, args, wanted === 'values');
+    this.#runner.readKeys(this, values, (writer) => reply(writer, values.values));
+  }
+
+  writeKeys(writes: readonly KeyWrite[], reply: ReplyTo<number>): void {
+    const replyOf = (changed: number) => (writer: ReplyWriter) => reply(writer, changed);
+    const writing = this.#runner.writeIndependently(writes);
+    if (writing !== undefined) return this.replyWith(writing.then(replyOf));
+    this.transact({
+      keys: writes.map(({ key }) => key),
+      run: (view) => replyOf(writes.filter((write) => writeKeyOnView(view, write)).length),
+    });
+  }
+
+  transact(request: ViewRequest<Reply>): void {
+    this.#runner.transact(this, request);
+  }
+
+  publish(message: Message): void {
+    this.#runner.publish(this, message);
+  }
+
+  select(database: number): void {
+    this.#runner.scope.database = database;
+  }
+
+  audit(fields?: LogFields): void {
+    this.session.store.access.audit(this.command.fullName, fields);
+  }
+
+  setSilent(isSilent: boolean): void {
+    this.#exchange.isSilent = isSilent;
+  }
+
+  replyWith(pending: Promise<Reply>): void {
+    pending
+      .then(
+        (write) => this.reply(write),
+        (error: unknown) => this.fail(errorTextOf(error)),
+      )
+      .catch(this.session.faults.onFault);
+  }
+
+  reply(write: Reply): void {
+    if (write.errorText !== undefined) return this.#replyError(write.errorText);
+    write(this.#exchange.beginReply());
+    this.#exchange.endReply(false);
+  }
+
+  fail(text: string): void {
+    if (isIndeterminate(text)) this.#exchange.onUnknownOutcome(() => this.#replyError(text));
+    else this.#replyError(text);
+  }
+
+  #replyError(text: string): void {
+    this.#runner.counters.onError(text);
+    this.#exchange.beginReply().error(text);
+    this.#exchange.endReply(true);
+  }
+}

@@ -1,0 +1,129 @@
+/** Runs commands as operations: in a sequence (`key-sequence.ts`), or each as its own request to the service. */
+
+import { assert } from '../../../base/errors.js';
+import type { Watch } from '../../../ops/sequence.js';
+import type { Operation, ResultOf } from '../../../ops/table.js';
+import type { Executed } from '../../../service/executor.js';
+import type { Message } from '../../../service/pubsub/topics.js';
+import { errorTextOf } from '../errors.js';
+import { OK, type Reply } from '../replies.js';
+import type { Counters } from '../statistics/statistics.js';
+import type { CommandContext, Session, ViewRequest } from './command-context.js';
+import { type Keys, type KeyWrite, writeAll, writeKey, writeOperation } from './key-writes.js';
+import type { ManyValues } from './many-values.js';
+import { RunStatistics } from './run-statistics.js';
+import { countLookUp, getByOperation, type Runner } from './runner.js';
+
+export class OperationRunner implements Runner {
+  readonly counters: Counters;
+  readonly scope: { database: number };
+  readonly #session: Session;
+  readonly #keys: Keys;
+
+  constructor(session: Session, keys: Keys = session.store) {
+    this.counters = session.host.statistics;
+    this.scope = session.store;
+    this.#session = session;
+    this.#keys = keys;
+  }
+
+  get nowMs(): number {
+    return this.#session.host.clock.wallMs();
+  }
+
+  get(context: CommandContext, _r: number): void {
+    getByOperation(context);
+  }
+
+  /** The arguments of a queued or held command stay valid until its reply. */
+  put(
+    context: CommandContext,
+    value: Uint8Array | undefined,
+    start: number,
+    length: number,
+    expiryMs: number,
+    _w: number,
+  ): void {
+    context.execute(writeOperation(value?.subarray(start, start + length), expiryMs), OK);
+  }
+
+  perform<O extends Operation>(
+    context: CommandContext,
+    key: Uint8Array,
+    operation: O,
+    onResult: (result: ResultOf<O>) => void,
+  ): void {
+    this.execute(key, operation)
+      .then(
+        ({ result }) => {
+          countLookUp(this.counters, result);
+          onResult(result);
+        },
+        (error: unknown) => context.fail(errorTextOf(error)),
+      )
+      .catch(this.#session.faults.onFault);
+  }
+
+  readKeys(context: CommandContext, values: ManyValues, reply: Reply): void {
+    const reading = values.read(async (key, operation) => {
+      const { result } = await this.execute(key, operation);
+      countLookUp(this.counters, result);
+      return result;
+    });
+    context.replyWith(reading.then(() => reply));
+  }
+
+  writeIndependently(writes: readonly KeyWrite[]): Promise<number> | undefined {
+    if (writes.length > 1 && this.#session.multiKeyMode === 'atomic') return undefined;
+    return writeAll(writes, (write) => writeKey(this.#keys, write));
+  }
+
+  transact(context: CommandContext, request: ViewRequest<Reply>): void {
+    const { store } = this.#session;
+    assert(this.#keys === store, 'a command that calls transact declares needsView');
+    store.replyIndex = context.replyIndex;
+    context.replyWith(transactCounted(this.#session, request) as Promise<Reply>);
+  }
+
+  publish(context: CommandContext, message: Message): void {
+    context.host.service.pubsub
+      .publish(message)
+      .then((count) => context.reply((reply) => reply.integer(count)))
+      .catch(this.#session.faults.onFault);
+  }
+
+  protected execute<O extends Operation>(key: Uint8Array, operation: O): Promise<Executed<ResultOf<O>>> {
+    return this.#keys.execute(key, operation);
+  }
+}
+
+/**
+ * Runs a transaction for a connection, and counts the commands and sends the messages of its last run.
+ * @returns undefined if a watched key has changed.
+ * @throws KvError, or what `run` throws.
+ */
+export async function transactCounted<R>(
+  session: Session,
+  request: ViewRequest<R> & { readonly watched?: ReadonlyMap<string, Watch> },
+): Promise<R | undefined> {
+  const running = session.store.transact({
+    ...request,
+    run(view) {
+      const statistics = new RunStatistics();
+      session.runStatistics = statistics;
+      try {
+        return { value: request.run(view), statistics };
+      } finally {
+        session.runStatistics = undefined;
+      }
+    },
+  });
+  const messages = running.then((outcome) =>
+    outcome.isCommitted ? outcome.result.statistics.messages.list : [],
+  );
+  await session.messageOrder.publish(session.host.service.pubsub, messages);
+  const outcome = await running;
+  if (!outcome.isCommitted) return undefined;
+  outcome.result.statistics.addTo(session.host.statistics);
+  return outcome.result.value;
+}

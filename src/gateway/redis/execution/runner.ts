@@ -1,0 +1,54 @@
+/**
+ * A runner takes a command to its keys, and replies through its context:
+ *
+ * - `pipeline/direct-runner.ts` runs it alone, with the fast path of GET and SET.
+ * - `operation-runner.ts` turns it into an operation, usually for a sequence.
+ * - `view-runner.ts` runs it synchronously on a transaction's view.
+ */
+
+import type { Operation, ResultOf } from '../../../ops/table.js';
+import type { Message } from '../../../service/pubsub/topics.js';
+import type { Body } from '../../../wire/body.js';
+import { type Reply, replyEntry } from '../replies.js';
+import type { Counters } from '../statistics/statistics.js';
+import type { CommandContext, ViewRequest } from './command-context.js';
+import type { KeyWrite } from './key-writes.js';
+import type { ManyValues } from './many-values.js';
+
+export interface Runner {
+  readonly nowMs: number;
+  readonly counters: Counters;
+  /** Holds the selected database. */
+  readonly scope: { database: number };
+  get(context: CommandContext, r: number): void;
+  /** The parameters are positional, so that SET allocates nothing. */
+  put(
+    context: CommandContext,
+    value: Uint8Array | undefined,
+    start: number,
+    length: number,
+    expiryMs: number,
+    w: number,
+  ): void;
+  /** Executes an operation, and either calls `onResult` or fails the command. */
+  perform<O extends Operation>(
+    context: CommandContext,
+    key: Uint8Array,
+    operation: O,
+    onResult: (result: ResultOf<O>) => void,
+  ): void;
+  readKeys(context: CommandContext, values: ManyValues, reply: Reply): void;
+  /** Undefined if the writes must be a transaction. Resolves with the number of changed keys. */
+  writeIndependently(writes: readonly KeyWrite[]): Promise<number> | undefined;
+  transact(context: CommandContext, request: ViewRequest<Reply>): void;
+  publish(context: CommandContext, message: Message): void;
+}
+
+export function getByOperation(context: CommandContext): void {
+  context.execute({ op: 'get' }, (reply, { entry }) => replyEntry(reply, entry));
+}
+
+/** A read, or a write that returns the previous value, counts as a hit or a miss. */
+export function countLookUp(counters: Counters, { exists, before }: Body): void {
+  if (exists !== undefined || before !== undefined) counters.onLookUp(exists === false || before === null);
+}

@@ -1,0 +1,131 @@
+/** Runs Redis commands synchronously on a transaction's view, for EXEC and for scripts. */
+
+import { copyBytes } from '../../../base/bytes.js';
+import { assert, KvError } from '../../../base/errors.js';
+import { COPIED_BYTES_PER_STEP, spend, spendAfterwards, spendOnCopy } from '../../../base/work-meter.js';
+import type { Operation, ResultOf } from '../../../ops/table.js';
+import type { Message } from '../../../service/pubsub/topics.js';
+import type { TransactionView } from '../../../transactions/view.js';
+import type { RequestArguments } from '../../../wire/resp/request-parser.js';
+import { errorTextOf, ReplyError } from '../errors.js';
+import { OK, type Reply } from '../replies.js';
+import { BufferedExchange, type BufferedReply } from './buffered-exchange.js';
+import type { CommandContext, RunnableCommand, Session, ViewRequest } from './command-context.js';
+import { writeOperation } from './key-writes.js';
+import type { ManyValues } from './many-values.js';
+import { RunStatistics } from './run-statistics.js';
+import { countLookUp, getByOperation, type Runner } from './runner.js';
+
+const CONTEXT_STEPS = 400;
+const ARGUMENT_STEPS = 10;
+
+export interface ViewRunOptions {
+  /** An error to reply with instead of running the command. */
+  readonly refusal?: string | undefined;
+  /** Receives the size of the values of a reply such as MGET's before they are encoded, and may throw to prevent that. */
+  readonly beforeValues?: (bytes: number) => void;
+}
+
+/**
+ * Runs a command on keys, or one without keys that replies at once, such as PING. The caller has checked its arity and
+ * the user's access. A command that fails changes nothing. The command is counted if this run commits.
+ * @param args not used after the call.
+ * @throws KvError if the run has exhausted its work meter.
+ */
+export function runOnView(
+  session: Session,
+  view: TransactionView,
+  command: RunnableCommand,
+  args: RequestArguments,
+  protocol: 2 | 3,
+  { refusal, beforeValues }: ViewRunOptions,
+): BufferedReply {
+  spend(CONTEXT_STEPS + args.count * ARGUMENT_STEPS);
+  const statistics = session.runStatistics ?? new RunStatistics();
+  const replies: BufferedReply[] = [];
+  const exchange = new BufferedExchange(command, protocol, (reply) => replies.push(reply));
+  exchange.run(session, new ViewRunner(view, statistics, beforeValues), args, refusal);
+  const reply = replies[0];
+  assert(reply !== undefined, 'a command on a view replies before it returns');
+  statistics.onCommand(command.fullName, reply.hasFailed);
+  spendAfterwards(reply.bytes.length / COPIED_BYTES_PER_STEP);
+  return reply;
+}
+
+class ViewRunner implements Runner {
+  readonly counters: RunStatistics;
+  readonly scope: { database: number };
+  readonly #view: TransactionView;
+  readonly #beforeValues: ViewRunOptions['beforeValues'];
+
+  constructor(view: TransactionView, counters: RunStatistics, beforeValues: ViewRunOptions['beforeValues']) {
+    this.counters = counters;
+    this.scope = view;
+    this.#view = view;
+    this.#beforeValues = beforeValues;
+  }
+
+  get nowMs(): number {
+    return this.#view.nowMs;
+  }
+
+  get(context: CommandContext): void {
+    getByOperation(context);
+  }
+
+  /** The view holds a value until the commit, and a script reuses the buffer of its arguments. */
+  put(
+    context: CommandContext,
+    value: Uint8Array | undefined,
+    start: number,
+    length: number,
+    expiryMs: number,
+  ): void {
+    if (value !== undefined) spendOnCopy(length);
+    context.execute(writeOperation(value && copyBytes(value.subarray(start, start + length)), expiryMs), OK);
+  }
+
+  perform<O extends Operation>(
+    _context: CommandContext,
+    key: Uint8Array,
+    operation: O,
+    onResult: (result: ResultOf<O>) => void,
+  ): void {
+    // `begin` turns a KvError into the reply.
+    const result = this.#view.execute(key, operation);
+    countLookUp(this.counters, result);
+    onResult(result);
+  }
+
+  readKeys(context: CommandContext, values: ManyValues, reply: Reply): void {
+    values.readFrom(this.#view, this.counters);
+    this.#beforeValues?.(values.valuesBytes);
+    this.#view.keepResult(values.valuesBytes);
+    context.reply(reply);
+  }
+
+  writeIndependently(): undefined {}
+
+  transact(context: CommandContext, { run }: ViewRequest<Reply>): void {
+    const savepoint = this.#view.savepoint();
+    const { messages } = this.counters;
+    const messageCount = messages.list.length;
+    let reply: Reply;
+    try {
+      reply = run(this.#view);
+    } catch (error) {
+      if (!(error instanceof KvError || error instanceof ReplyError)) throw error;
+      this.#view.rollBack(savepoint);
+      messages.rollBack(messageCount);
+      return context.fail(errorTextOf(error));
+    }
+    context.reply(reply);
+  }
+
+  publish(context: CommandContext, message: Message): void {
+    const receivers = context.host.service.pubsub.expectedReceivers(message);
+    this.counters.messages.add(message);
+    this.#view.keep(message.payload.length);
+    context.reply((reply) => reply.integer(receivers));
+  }
+}

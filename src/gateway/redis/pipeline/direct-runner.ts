@@ -1,0 +1,89 @@
+/** Runs a pipeline's command alone. GET and SET use the store's callbacks instead of an operation, and so allocate nothing. */
+
+import { storedKey } from '../../../base/databases.js';
+import type { ErrorCode } from '../../../base/errors.js';
+import type { Origin } from '../../../base/origin.js';
+import type { Operation, ResultOf } from '../../../ops/table.js';
+import type { MemoryAccount } from '../../../scheduling/memory/account.js';
+import type { Executed } from '../../../service/executor.js';
+import type { Responder, ServiceSession } from '../../../service/session.js';
+import { holdsCollection, isAbsent, valueStart } from '../../../version/record.js';
+import { errorText, WRONG_TYPE } from '../errors.js';
+import type { CommandContext, Session } from '../execution/command-context.js';
+import type { Exchange } from '../execution/invocation.js';
+import { OperationRunner } from '../execution/operation-runner.js';
+import type { Role } from './pipeline-rule.js';
+
+export interface OrderedExchange extends Exchange {
+  readonly role: Role;
+  readonly invocation: CommandContext;
+  /** Performs the single store access of a command whose role is `read`. */
+  readInOrder(responder: Responder): void;
+}
+
+export class DirectRunner extends OperationRunner implements Responder {
+  readonly origin: Origin;
+  readonly account: MemoryAccount;
+  readonly #store: ServiceSession;
+  readonly #entry: OrderedExchange;
+
+  constructor(session: Session, entry: OrderedExchange) {
+    super(session);
+    this.origin = session.store.origin;
+    this.account = session.store.account;
+    this.#store = session.store;
+    this.#entry = entry;
+  }
+
+  get replyIndex(): number {
+    return this.#entry.replyIndex;
+  }
+
+  override get(_context: CommandContext, r: number): void {
+    if (this.#entry.role === 'read') this.#entry.readInOrder(this);
+    else this.#store.get(this.#entry.key, r, 0, this, 0);
+  }
+
+  override put(
+    _context: CommandContext,
+    value: Uint8Array | undefined,
+    start: number,
+    length: number,
+    expiryMs: number,
+    w: number,
+  ): void {
+    this.#store.put(this.#entry.key, value, start, length, expiryMs, w, 0, this, 0);
+  }
+
+  protected override execute<O extends Operation>(
+    key: Uint8Array,
+    operation: O,
+  ): Promise<Executed<ResultOf<O>>> {
+    if (this.#entry.role !== 'read') return super.execute(key, operation);
+    const { reads } = this.#entry.invocation.host.service;
+    return reads.applyToRead(storedKey(this.#store.database, key), operation, this, (responder) =>
+      this.#entry.readInOrder(responder),
+    );
+  }
+
+  onRead(_token: number, bytes: Uint8Array, start: number, length: number): void {
+    const isMissing = isAbsent(bytes, start, length);
+    this.counters.onLookUp(isMissing);
+    if (!isMissing && holdsCollection(bytes, start)) return this.#entry.invocation.fail(WRONG_TYPE);
+    if (isMissing) this.#entry.beginReply().nil();
+    else {
+      const at = valueStart(bytes, start);
+      this.#entry.beginReply().bulk(bytes, at, start + length - at);
+    }
+    this.#entry.endReply(false);
+  }
+
+  onWritten(): void {
+    this.#entry.beginReply().status('OK');
+    this.#entry.endReply(false);
+  }
+
+  onError(_token: number, code: ErrorCode, message: string, definite: boolean): void {
+    this.#entry.invocation.fail(errorText(code, message, definite));
+  }
+}

@@ -1,0 +1,135 @@
+/** Where one request stands in its pipeline. Entries are pooled, so GET and SET allocate nothing here. */
+
+import { KeyRef } from '../../../ring/key-ref.js';
+import type { Responder } from '../../../service/session.js';
+import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
+import type { RequestArguments } from '../../../wire/resp/request-parser.js';
+import type { RunnableCommand, Session } from '../execution/command-context.js';
+import { Invocation } from '../execution/invocation.js';
+import { DirectRunner, type OrderedExchange } from './direct-runner.js';
+import type { OrderedStep } from './pipeline-order.js';
+import type { Role } from './pipeline-rule.js';
+import { SharedRead } from './shared-read.js';
+import type { StrictReads } from './strict-reads.js';
+import type { UnknownOutcome } from './unknown-outcomes.js';
+
+/** The longest key prefix kept for the slow log. */
+const SLOW_LOG_KEY_BYTES_MAX = 64;
+
+/** A command that was admitted for a batch, from then until it ends. */
+export interface BatchMember {
+  readonly entry: PipelineEntry;
+  readonly args: RequestArguments;
+  isHeld: boolean;
+  /** The most commands in a batch that begins with this one. */
+  window: number;
+}
+
+export interface EntryOwner {
+  readonly strictReads: StrictReads;
+  beginReply(entry: PipelineEntry): ReplyWriter;
+  endReply(entry: PipelineEntry, hasFailed: boolean): void;
+  onUnknownOutcome(entry: PipelineEntry, sendError: () => void): void;
+}
+
+export class PipelineEntry implements OrderedStep, OrderedExchange {
+  readonly invocation: Invocation;
+  readonly key = new KeyRef();
+  command: RunnableCommand | undefined;
+  hasKey = false;
+  role: Role = 'alone';
+  variant = 0;
+  usesData = false;
+  startOffset = 0;
+  endOffset = 0;
+  receivedOffset = 0;
+  keyIndex = -1;
+  earlierOnKey: this | undefined;
+  laterOnKey: this | undefined;
+  /** Set if it was admitted for a batch. */
+  member: BatchMember | undefined;
+  /** The earlier read whose result it shares. */
+  leader: PipelineEntry | undefined;
+  /** Set from its "may have happened" error until that is sent. */
+  unknownOutcome: UnknownOutcome | undefined;
+  startMs = 0;
+  /** The reply is suppressed by CLIENT REPLY. */
+  isSilent = false;
+  /** The reply has been written, either to the outbox or to the reorder buffer. */
+  isDone = false;
+  /** The place of its reply on the connection. */
+  replyIndex = 0;
+  /** What its request counts against the memory budget. */
+  requestBytes = 0;
+  heldStart = 0;
+  heldEnd = 0;
+  readonly #session: Session;
+  readonly #owner: EntryOwner;
+  readonly #read: SharedRead;
+  /** A copy of the key, which outlives `begin`. */
+  #keyCopy = new Uint8Array(SLOW_LOG_KEY_BYTES_MAX);
+
+  constructor(session: Session, owner: EntryOwner) {
+    this.#session = session;
+    this.#owner = owner;
+    this.#read = new SharedRead(session.store, session.host.service, session.faults);
+    this.invocation = new Invocation(session, this, new DirectRunner(session, this));
+  }
+
+  get protocol(): 2 | 3 {
+    return this.#session.protocol;
+  }
+
+  /** Sets {@link key}. `bytes` must stay valid during `begin`. */
+  setKey(bytes: Uint8Array, start: number, length: number, hashHi: number, hashLo: number): void {
+    this.key.set(bytes, start, length, hashHi, hashLo);
+    this.hasKey = true;
+    if (length > this.#keyCopy.length) this.#keyCopy = new Uint8Array(length);
+    if (length > SLOW_LOG_KEY_BYTES_MAX) this.#keyCopy.set(bytes.subarray(start, start + length));
+    else for (let i = 0; i < length; i++) this.#keyCopy[i] = bytes[start + i]!;
+  }
+
+  /** Makes the bytes of {@link key} valid until the command ends. */
+  retainKey(): void {
+    this.key.bytes = this.#keyCopy;
+    this.key.start = 0;
+  }
+
+  get isReading(): boolean {
+    return this.#read.isInFlight;
+  }
+
+  hasKeyOf(other: PipelineEntry): boolean {
+    const { length } = this.key;
+    if (other.key.length !== length) return false;
+    for (let i = 0; i < length; i++) if (this.#keyCopy[i] !== other.#keyCopy[i]) return false;
+    return true;
+  }
+
+  /** A prefix of the key, for the slow log. */
+  get slowLogKey(): Uint8Array | undefined {
+    return this.hasKey
+      ? this.#keyCopy.slice(0, Math.min(this.key.length, SLOW_LOG_KEY_BYTES_MAX))
+      : undefined;
+  }
+
+  readInOrder(responder: Responder): void {
+    const { store, pipelineMode } = this.#session;
+    if (this.leader !== undefined) this.leader.#read.share(responder);
+    else if (pipelineMode === 'strict') this.#owner.strictReads.add(this.key, responder);
+    else store.get(this.key, store.r, 0, this.#read.start(responder), 0);
+  }
+
+  beginReply(): ReplyWriter {
+    return this.#owner.beginReply(this);
+  }
+
+  endReply(hasFailed: boolean): void {
+    this.#owner.endReply(this, hasFailed);
+  }
+
+  onUnknownOutcome(sendError: () => void): void {
+    if (this.usesData) this.#owner.onUnknownOutcome(this, sendError);
+    else sendError();
+  }
+}

@@ -1,0 +1,216 @@
+/** The commands of one connection that are in flight. Starts each when `pipeline-order.ts` allows, and replies in request order. */
+
+import type { KvError } from '../../../base/errors.js';
+import { keyLengthProblem } from '../../../base/limits.js';
+import { UNRESERVED_BYTES_MAX } from '../../../scheduling/memory/ledger.js';
+import { ReplyWriter } from '../../../wire/resp/reply-writer.js';
+import type { RequestArguments, RequestParser } from '../../../wire/resp/request-parser.js';
+import { takesArguments } from '../catalog/command.js';
+import { ABORTED } from '../errors.js';
+import type { CommandContext, RunnableCommand, Session } from '../execution/command-context.js';
+import { KeylessWork } from '../execution/keyless-work.js';
+import { recordCommand } from './command-timing.js';
+import { PipelineBatches } from './pipeline-batches.js';
+import { type EntryOwner, PipelineEntry } from './pipeline-entry.js';
+import { type LookAhead, PipelineOrder } from './pipeline-order.js';
+import { roleOf } from './pipeline-rule.js';
+import { ReplyOrder } from './reply-order.js';
+import { StrictReads } from './strict-reads.js';
+
+/** The estimated memory that a running command takes for each argument, besides its bytes. */
+const ARGUMENT_BYTES = 64;
+const ENTRY_POOL_MAX = 32;
+
+export interface PipelineSession extends Session {
+  /** A command has ended, so a waiting request may be able to start. */
+  onReplied(): void;
+  resumeRequests(): void;
+}
+
+/** The source of the requests (`connection/request-input.ts`). */
+export interface PipelineInput {
+  readonly parser: RequestParser;
+  readonly receivedOffset: number;
+  countMemory(): void;
+  beginBacklog(): void;
+  receiveBacklog(onReceived: () => void): void;
+  endBacklog(): void;
+}
+
+export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
+  readonly order: PipelineOrder<PipelineEntry>;
+  readonly replies: ReplyOrder;
+  readonly strictReads: StrictReads;
+  readonly #session: PipelineSession;
+  readonly #input: PipelineInput;
+  readonly #batches: PipelineBatches;
+  readonly #keyless: KeylessWork;
+  readonly #reply = new ReplyWriter();
+  readonly #pool: PipelineEntry[] = [];
+  readonly #onDequeued = (entry: PipelineEntry) => {
+    if (entry.unknownOutcome !== undefined) {
+      entry.unknownOutcome.untilOffset = this.#input.receivedOffset;
+      entry.unknownOutcome = undefined;
+      this.#input.endBacklog();
+    }
+    // Its key would otherwise pin the buffer of a large request for as long as the connection is idle.
+    entry.retainKey();
+    if (this.#pool.length < ENTRY_POOL_MAX) this.#pool.push(entry);
+  };
+
+  constructor(session: PipelineSession, input: PipelineInput) {
+    const { host, faults } = session;
+    this.#session = session;
+    this.#input = input;
+    this.replies = new ReplyOrder(session.outbox, session.memory.account);
+    this.order = new PipelineOrder(host.pipelineMode, this);
+    this.#batches = new PipelineBatches(session, input.parser, this.replies);
+    this.#keyless = new KeylessWork(host.service.work, () => faults.run(() => session.resumeRequests()));
+    this.strictReads = new StrictReads(session.store, host.clock);
+  }
+
+  /** Bytes of the requests that were admitted for a batch. */
+  get batchedBytes(): number {
+    return this.#batches.bytes;
+  }
+
+  /** The connection has used up its share of the work budget. */
+  get isPaused(): boolean {
+    return this.#keyless.pause !== undefined;
+  }
+
+  /** Takes the request that the parser is delivering. @returns false if it must wait, or an error if its key is invalid. */
+  start(command: RunnableCommand, args: RequestArguments): boolean | KvError {
+    const entry = this.#pool.pop() ?? new PipelineEntry(this.#session, this);
+    const problem = this.#describe(entry, command, args);
+    const decision = problem === undefined ? this.order.admit(entry) : undefined;
+    if (decision === undefined || decision === 'wait') {
+      this.#pool.push(entry);
+      return problem ?? false;
+    }
+    entry.leader = decision === 'share' ? this.order.leader : undefined;
+    this.#session.lastCommand = command.fullName;
+    this.#enqueue(entry);
+    // EXEC takes over the queued commands.
+    const requestBytes =
+      entry.endOffset - entry.startOffset + args.count * ARGUMENT_BYTES + this.#session.transaction.bytes;
+    if (requestBytes > UNRESERVED_BYTES_MAX) this.#beginLargeRequest(entry, requestBytes);
+    if (decision === 'follow' || (decision === 'start' && this.#batches.shouldLead(entry, args)))
+      this.#batches.hold(entry, args);
+    else if (decision !== 'abort' && !command.usesData) this.#beginKeyless(entry, args);
+    else if (decision !== 'abort') entry.invocation.begin(args);
+    else if (command.abort === undefined) entry.invocation.fail(ABORTED);
+    else command.abort(entry.invocation, args, ABORTED);
+    return true;
+  }
+
+  #beginKeyless(entry: PipelineEntry, args: RequestArguments): void {
+    const before = this.#session.unreadBytes;
+    this.#keyless.run(args.count, () => {
+      entry.invocation.begin(args);
+      return this.#session.unreadBytes - before;
+    });
+  }
+
+  /** Sets the entry's ordering fields. Returns an error if the key is invalid. */
+  #describe(entry: PipelineEntry, command: RunnableCommand, args: RequestArguments): KvError | undefined {
+    const role = roleOf(command, args);
+    entry.command = command;
+    entry.role = role;
+    entry.variant = this.#variantOf(command, args);
+    entry.usesData = command.usesData;
+    entry.startOffset = this.#input.parser.startOffset;
+    entry.endOffset = this.#input.parser.endOffset;
+    entry.receivedOffset = this.#input.receivedOffset;
+    entry.hasKey = false;
+    if (role === 'immediate' || role === 'publish' || role === 'alone') return undefined;
+    const start = args.start(command.keys!.first);
+    const length = args.length(command.keys!.first);
+    const problem = keyLengthProblem(length);
+    if (problem !== undefined) return problem;
+    const { hasher } = this.#session.host;
+    hasher.hashRange(args.bytes, start, length);
+    entry.setKey(args.bytes, start, length, hasher.hi, hasher.lo);
+    return undefined;
+  }
+
+  #variantOf({ variantAt }: RunnableCommand, args: RequestArguments): number {
+    if (variantAt === undefined) return 0;
+    const { hasher } = this.#session.host;
+    hasher.hashRange(args.bytes, args.start(variantAt), args.length(variantAt));
+    // Small enough for V8 to store it without allocating.
+    return hasher.lo >> 1;
+  }
+
+  isRepeated({ command, variant, role }: PipelineEntry, count: number): boolean {
+    return this.#input.parser.isFollowedBy(count, (args) => {
+      const next = this.#session.commands.find(args.bytes, args.start(0), args.length(0));
+      return (
+        next !== undefined &&
+        next === command &&
+        takesArguments(next, args.count) &&
+        roleOf(next, args) === role &&
+        this.#variantOf(next, args) === variant
+      );
+    });
+  }
+
+  shouldFollow(entry: PipelineEntry, last: PipelineEntry): boolean {
+    return this.#batches.shouldFollow(entry, last);
+  }
+
+  /** For a request that is answered without running a command. */
+  startWithoutCommand(): Pick<CommandContext, 'reply' | 'fail'> {
+    const entry = this.#pool.pop() ?? new PipelineEntry(this.#session, this);
+    entry.command = undefined;
+    entry.usesData = false;
+    this.#enqueue(entry);
+    return entry.invocation;
+  }
+
+  #enqueue(entry: PipelineEntry): void {
+    entry.isDone = false;
+    entry.startMs = this.#session.host.clock.monotonicMs();
+    entry.isSilent = this.#session.replyMode !== 'on';
+    if (this.#session.replyMode === 'skip') this.#session.replyMode = 'on';
+    this.#session.lastCommandMs = entry.startMs;
+    this.replies.push(entry);
+  }
+
+  beginReply(entry: PipelineEntry): ReplyWriter {
+    this.#reply.sink = this.replies.begin(entry);
+    this.#reply.protocol = this.#session.protocol;
+    return this.#reply;
+  }
+
+  endReply(entry: PipelineEntry, failed: boolean): void {
+    if (entry.command !== undefined) {
+      recordCommand(this.#session, entry, failed);
+      const next = entry.laterOnKey;
+      this.order.onEnd(entry);
+      this.#batches.onEnd(entry, next);
+    }
+    if (entry.requestBytes > 0) this.#endLargeRequest(entry);
+    this.replies.end(entry, this.#onDequeued);
+    this.#session.onReplied();
+  }
+
+  #beginLargeRequest(entry: PipelineEntry, bytes: number): void {
+    entry.requestBytes = bytes;
+    this.#session.memory.account.addRunning(bytes);
+  }
+
+  #endLargeRequest(entry: PipelineEntry): void {
+    this.#session.memory.account.addRunning(-entry.requestBytes);
+    entry.requestBytes = 0;
+    this.#input.countMemory();
+  }
+
+  /** The requests that the client has already sent are received first, so that they count as pipelined behind the command. */
+  onUnknownOutcome(entry: PipelineEntry, sendError: () => void): void {
+    entry.unknownOutcome = this.order.onUnknownOutcome(entry);
+    this.#input.beginBacklog();
+    this.#batches.abortBehind(entry);
+    this.#input.receiveBacklog(sendError);
+  }
+}

@@ -1,0 +1,155 @@
+/**
+ * Derives a command's arity, key positions and documented arguments from its syntax, in the notation of Redis's documentation:
+ *
+ * - `NX` is a keyword, and `NX|XX` a choice of keywords.
+ * - `start:integer` is an argument with its type. Without one, {@link TYPES} gives it, or it is a string.
+ * - `[…]` is an optional group, and `<…>` a required one. A group may begin with its name, as in `[condition: NX|XX]`, and may
+ *   hold alternatives, as in `[EX seconds | KEEPTTL]`.
+ * - A group that ends with `...` can be repeated. `x y [x y ...]` means `<x y ...>`.
+ * - `numkeys` is the number of keys that follow it.
+ */
+import { assert } from '../base/errors.js';
+
+/** The argument indexes of the keys. The command name is argument 0. */
+export interface KeyPositions {
+  readonly first: number;
+  /** −1 means the last argument. */
+  readonly last: number;
+  readonly step: number;
+  /** The index of an argument that gives the number of keys after it, as in EVAL. It replaces `last`. A key may precede it. */
+  readonly countAt?: number;
+}
+
+/** One argument, for COMMAND DOCS and for hints. */
+export interface ArgumentDoc {
+  readonly name: string;
+  readonly type: 'key' | 'string' | 'integer' | 'unix-time' | 'pattern' | 'pure-token' | 'oneof' | 'block';
+  /** The keyword that precedes the argument, such as `EX`. */
+  readonly token?: string;
+  /** For a key: the index of its key specification, which is 1 after a first key with its own access. */
+  readonly keySpec?: number;
+  readonly optional?: boolean;
+  readonly multiple?: boolean;
+  readonly arguments?: readonly ArgumentDoc[];
+}
+
+export interface Syntax {
+  readonly arguments: readonly ArgumentDoc[];
+  /** The number of arguments, including the names. If negative, at least −arity. */
+  readonly arity: number;
+  readonly keys: KeyPositions | undefined;
+}
+
+/** The names that imply each type. */
+const TYPES: readonly (readonly [ArgumentDoc['type'], RegExp])[] = [
+  ['key', /^(key|source|destination|src|dst)$/],
+  ['integer', /^(count|cursor|index|len|limit|num-matches|numkeys|offset|rank|seconds|milliseconds)$/],
+  ['unix-time', /^unix-time-/],
+  ['pattern', /^pattern$/],
+  ['string', /^[a-z][a-z\d-]*$/],
+];
+const REPEATED = /(?<![\w:-])([a-z][a-z\d :-]*) \[\1 \.\.\.\]/g;
+const SEQUENCE_ENDS = new Set([undefined, ']', '>', '|', '...']);
+
+/** @param nameCount the names before the arguments: 2 for a subcommand. */
+export function parseSyntax(syntax: string, nameCount = 1): Syntax {
+  const tokens = syntax.replace(REPEATED, '<$1 ...>').match(/[[\]<>]|[^[\]<> ]+/g) ?? [];
+  const docs = parseSequence(tokens);
+  assert(tokens.length === 0, 'a syntax has alternatives, repetitions and closing brackets only in groups');
+  const count = nameCount + countOfAll(docs);
+  return { arguments: docs, arity: docs.some(isVariable) ? -count : count, keys: keysOf(docs, nameCount) };
+}
+
+function parseSequence(tokens: string[]): ArgumentDoc[] {
+  const docs: ArgumentDoc[] = [];
+  while (!SEQUENCE_ENDS.has(tokens[0])) {
+    const token = tokens.shift()!;
+    if (token === '[') docs.push({ ...parseGroup(tokens, ']'), optional: true });
+    else docs.push(token === '<' ? parseGroup(tokens, '>') : docOf(token));
+  }
+  return docs;
+}
+
+function parseGroup(tokens: string[], end: string): ArgumentDoc {
+  const take = (token: string): boolean => tokens[0] === token && tokens.shift() === token;
+  const label = tokens[0]?.endsWith(':') ? tokens.shift()!.slice(0, -1) : undefined;
+  const choices = [blockOf(parseSequence(tokens))];
+  while (take('|')) choices.push(blockOf(parseSequence(tokens)));
+  const doc = combined('oneof', choices);
+  const multiple = take('...');
+  assert(take(end), 'a syntax closes its groups');
+  return { ...doc, name: label ?? doc.name, ...(multiple && { multiple }) };
+}
+
+/** A leading keyword becomes the token of what follows it. */
+function blockOf(docs: readonly ArgumentDoc[]): ArgumentDoc {
+  const [first, ...rest] = docs;
+  if (first?.type !== 'pure-token' || rest.length === 0) return combined('block', docs);
+  return { ...combined('block', rest), token: first.token! };
+}
+
+function combined(type: 'oneof' | 'block', docs: readonly ArgumentDoc[]): ArgumentDoc {
+  return docs.length === 1
+    ? docs[0]!
+    : { name: docs.map(({ name }) => name).join('_'), type, arguments: docs };
+}
+
+function docOf(token: string): ArgumentDoc {
+  if (token.includes('|')) return combined('oneof', token.split('|').map(docOf));
+  if (/^[A-Z]/.test(token)) return { name: token.toLowerCase(), type: 'pure-token', token };
+  const [name = '', given] = token.split(':');
+  const type = TYPES.find(([each, names]) => (given === undefined ? names.test(name) : each === given))?.[0];
+  assert(type !== undefined, 'a syntax has only valid names and types');
+  return { name, type };
+}
+
+function countOfAll(docs: readonly ArgumentDoc[]): number {
+  return docs.reduce((sum, doc) => sum + (doc.optional ? 0 : countOf(doc)), 0);
+}
+
+/** The fewest arguments that one occurrence takes. */
+function countOf({ type, token, arguments: parts }: ArgumentDoc): number {
+  const keywords = token === undefined || type === 'pure-token' ? 0 : 1;
+  if (parts === undefined) return keywords + 1;
+  return keywords + (type === 'block' ? countOfAll(parts) : Math.min(...parts.map(countOf)));
+}
+
+function isVariable({ type, optional, multiple, arguments: parts = [] }: ArgumentDoc): boolean {
+  return (
+    optional ||
+    multiple ||
+    parts.some(isVariable) ||
+    (type === 'oneof' && new Set(parts.map(countOf)).size > 1)
+  );
+}
+
+function hasKey({ type, arguments: parts = [] }: ArgumentDoc): boolean {
+  return type === 'key' || parts.some(hasKey);
+}
+
+function keysOf(docs: readonly ArgumentDoc[], nameCount: number): KeyPositions | undefined {
+  const [first, last] = [docs.findIndex(hasKey), docs.findLastIndex(hasKey)];
+  if (first < 0) return undefined;
+  const count = docs.findIndex(({ name }) => name === 'numkeys');
+  const doc = docs[last]!;
+  // Access checks rely on the positions, so a syntax that they cannot describe must not pass.
+  assert(
+    docs
+      .slice(0, last)
+      .every(
+        (each, i) => !isVariable(each) && countOf(each) === 1 && (i < first || i === count || hasKey(each)),
+      ),
+    'the keys of a syntax are consecutive, and follow only single arguments',
+  );
+  const isBounded = count >= 0 || (!doc.optional && (!doc.multiple || last === docs.length - 1));
+  assert(
+    isBounded && doc.token === undefined && (doc.arguments?.findLastIndex(hasKey) ?? 0) === 0,
+    'the last key of a syntax has a known position',
+  );
+  return {
+    first: nameCount + first,
+    last: doc.multiple ? -1 : nameCount + last,
+    step: countOf(doc),
+    ...(count >= 0 && { countAt: nameCount + count }),
+  };
+}
