@@ -16,7 +16,6 @@
  * here.
  */
 
-import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
 import { majority } from '../membership/cluster-config.js';
 import type { LegacyId } from '../replication/legacy-hooks.js';
 import type { RemotePeer, ReplicaPeer } from '../replication/peer.js';
@@ -24,10 +23,10 @@ import type { AcceptanceStatus, Acceptor } from '../replication/replica/acceptor
 import type { KeyRef } from '../ring/key-ref.js';
 import { slotOf } from '../ring/slot.js';
 import { type Version, versionId } from '../version/version.js';
-import { arrayField, type Body, integerField, writeBody } from '../wire/body.js';
-import { CALL_FATE, CALL_NOTE } from '../wire/message-type.js';
+import { writeBody } from '../wire/body.js';
+import type { PeerRpc } from '../wire/peer-rpc.js';
 import type { Attempt, AttemptTable } from './attempt-table.js';
-import { replicaCountOf } from './attempt-transfer.js';
+import { CALL_FATE, CALL_NOTE } from './rpcs.js';
 
 /** The local replica. */
 export interface LegacyReplica extends Pick<Acceptor, 'acceptanceStatusOf'> {
@@ -129,9 +128,9 @@ export class AttemptCheck {
       this.#ask(
         replica,
         CALL_NOTE,
-        { ballot: pairOf(ballot), calls: requests, slot, replicas: this.#owners.length },
+        { ballot, calls: requests, slot, replicas: this.#owners.length },
         (answer) => {
-          this.#reports[replica] = answer === undefined ? this.#makeReport(0, []) : this.#parseReport(answer);
+          this.#reports[replica] = this.#makeReport(answer?.knownFor ?? 0, answer?.tries ?? []);
         },
       );
   }
@@ -141,10 +140,10 @@ export class AttemptCheck {
     if (!this.hasRequests) return;
     const slot = slotOf(this.#key.hashHi);
     const [ballot, requests, replicas] = [this.#ballot, this.#requests, this.#owners.length];
-    const body = { ballot: pairOf(ballot), calls: requests, slot, answers: replies, replicas };
+    const body = CALL_NOTE.request.write({ ballot, calls: requests, slot, answers: replies, replicas });
     for (const peer of this.#owners) {
       if (peer.isSelf) this.#replica.attempts.record({ slot, ballot, requests, replies, replicas });
-      else if (peer.isLive) writeBody(peer.outbox, CALL_NOTE, NO_REPLY, body);
+      else if (peer.isLive) writeBody(peer.outbox, CALL_NOTE.type, NO_REPLY, body);
     }
   }
 
@@ -266,34 +265,14 @@ export class AttemptCheck {
     }
     report.statuses.set(text, 'asked');
     const body = {
-      ...{ ballot: pairOf(this.#ballot), calls: this.#requests, version: pairOf(version) },
+      ...{ ballot: this.#ballot, calls: this.#requests, version },
       ...{ slot: slotOf(key.hashHi), key: key.key(), hash: [key.hashHi, key.hashLo] },
     };
     this.#ask(replica, CALL_FATE, body, (answer) => {
-      report.statuses.set(text, STATUSES.find((status) => status === answer?.fate) ?? 'unsure');
-      if (answer !== undefined)
-        this.#reports[replica] = { ...report, attempts: this.#parseReport(answer).attempts };
+      report.statuses.set(text, answer?.fate ?? 'unsure');
+      if (answer !== undefined) this.#reports[replica] = { ...report, attempts: answer.tries ?? [] };
     });
     return 'asked';
-  }
-
-  #parseReport(answer: Body): Report {
-    const attempts = (arrayField(answer, 'tries') ?? []) as readonly (readonly [
-      number,
-      number,
-      unknown,
-      boolean,
-      unknown,
-    ][])[];
-    return this.#makeReport(
-      integerField(answer, 'knownFor', 0, REQUEST_TIMEOUT_MS_MAX) ?? 0,
-      attempts.map((each) =>
-        each.map(([time, node, reply, isIdReused, replicas]) => ({
-          ...{ time, node, isIdReused, replicas: replicaCountOf(replicas) },
-          reply: reply instanceof Uint8Array ? reply : undefined,
-        })),
-      ),
-    );
   }
 
   #makeReport(coverageMs: number, attempts: Report['attempts']): Report {
@@ -301,18 +280,21 @@ export class AttemptCheck {
   }
 
   /** @param onResponse not called if a newer announcement has been sent to the replica. */
-  #ask(replica: number, type: number, body: Body, onResponse: (answer: Body | undefined) => void): void {
+  #ask<Q, R>(
+    replica: number,
+    rpc: PeerRpc<Q, R>,
+    request: NoInfer<Q>,
+    onResponse: (answer: R | undefined) => void,
+  ): void {
     const queryId = this.#queryIds[replica];
-    const end = (answer: Body | undefined): void => {
+    const end = (answer: R | undefined): void => {
       if (queryId !== this.#queryIds[replica]) return;
       onResponse(answer);
       this.#onReply();
     };
-    (this.#owners[replica] as RemotePeer).call(type, body, TIMEOUT_MS).then(end, () => end(undefined));
+    (this.#owners[replica] as RemotePeer).call(rpc, request, TIMEOUT_MS).then(end, () => end(undefined));
   }
 }
-
-const STATUSES: readonly AcceptanceStatus[] = ['taken', 'never', 'unsure'];
 
 function attemptsOf(
   known: AttemptTable,
@@ -324,10 +306,6 @@ function attemptsOf(
 
 function isAbove(a: Version, b: Version): boolean {
   return a.time > b.time || (a.time === b.time && a.node > b.node);
-}
-
-function pairOf({ time, node }: Version): readonly [number, number] {
-  return [time, node];
 }
 
 function textOf({ time, node }: Version): string {

@@ -220,12 +220,3 @@ export function idText(request: Uint8Array): string {
 function checksumOf(request: Uint8Array): string {
   return latin1(request, LEGACY_ID_BYTES);
 }
-
-export function isCheckedId(value: unknown): value is Uint8Array {
-  return value instanceof Uint8Array && value.length === CHECKED_ID_BYTES;
-}
-
-/** Decodes the `answers` of a message. An element that is not bytes is an unknown reply. */
-export function decodeReplies(replies: readonly unknown[]): (Uint8Array | undefined)[] {
-  return replies.map((reply) => (reply instanceof Uint8Array ? reply : undefined));
-}

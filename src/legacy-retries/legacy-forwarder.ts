@@ -12,14 +12,15 @@ import type { RemotePeer } from '../replication/peer.js';
 import type { Executor, RetryIdentity } from '../service/executor.js';
 import {
   type Batch,
+  batchOf,
+  CHANGES,
   executeBatch,
   type Forwarder,
   forwardingTarget,
-  parseBatch,
   retryBatch,
 } from '../service/forwarded-batch.js';
 import type { Body } from '../wire/body.js';
-import { CHANGES } from '../wire/message-type.js';
+import type { RequestOf } from '../wire/peer-rpc.js';
 import { LEGACY_ID_BYTES } from './attempt-table.js';
 import { idField, legacyIdOf } from './legacy-id.js';
 
@@ -70,8 +71,8 @@ export class LegacyForwarder implements Forwarder {
   }
 
   /** Executes a batch that another node has forwarded, if its ticket is recent. */
-  async onChanges(body: Body): Promise<Body> {
-    const [batch, id] = [parseBatch(body), idField(body)];
+  async onChanges(body: RequestOf<typeof CHANGES>): Promise<Body> {
+    const [batch, id] = [batchOf(body), idField(body)];
     if (!this.#isRecent(body.stamp)) return { stamp: this.#ticket() };
     const identity = identityOf(id, batch, this.#executor.clock.monotonicMs(), false);
     const { answers } = await executeBatch(this.#executor, batch, identity);

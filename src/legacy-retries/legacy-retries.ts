@@ -14,8 +14,8 @@ import type { Slot } from '../ring/slot.js';
 import type { Executor } from '../service/executor.js';
 import type { Forwarder } from '../service/forwarded-batch.js';
 import type { Body } from '../wire/body.js';
-import type { LegacyReplica } from './attempt-check.js';
-import { onCallFate, onCallNote } from './attempt-rpcs.js';
+import type { RpcHandler } from '../wire/peer-rpc.js';
+import { attemptHandlers } from './attempt-handlers.js';
 import { AttemptTable } from './attempt-table.js';
 import { decodeAttempts, encodeAttempts } from './attempt-transfer.js';
 import { legacyCheckOn } from './batch-check.js';
@@ -38,13 +38,14 @@ export class TransferableAttemptTable extends AttemptTable implements LegacyTabl
 export class LegacyRetries {
   readonly table: TransferableAttemptTable;
   readonly check: LegacyCheckFactory;
-  readonly #replica: LegacyReplica;
+  readonly handlers: readonly RpcHandler[];
 
   /** @param isRestart an earlier process on this data directory may have seen requests. */
   constructor(clock: Clock, isRestart: boolean, acceptanceStatusOf: Acceptor['acceptanceStatusOf']) {
     this.table = new TransferableAttemptTable(clock, isRestart);
-    this.#replica = { attempts: this.table, acceptanceStatusOf };
-    this.check = legacyCheckOn(this.#replica);
+    const replica = { attempts: this.table, acceptanceStatusOf };
+    this.check = legacyCheckOn(replica);
+    this.handlers = attemptHandlers(replica);
   }
 
   forwarder(executor: Executor, random: Random): Forwarder {
@@ -52,12 +53,4 @@ export class LegacyRetries {
   }
 
   readonly parseId = parseLegacyId;
-
-  onCallNote(body: Body): Promise<Body> {
-    return onCallNote(this.#replica, body);
-  }
-
-  onCallFate(body: Body): Promise<Body> {
-    return onCallFate(this.#replica, body);
-  }
 }

@@ -8,14 +8,15 @@
  * member is unreachable, and stays non-voting until it has recovered (`replication/recovery/replica-recovery.ts`).
  */
 import { definite, type KvError, messageOf } from '../base/errors.js';
-import { type Body, mapField, stringField } from '../wire/body.js';
-import { CONFIG_PULL } from '../wire/message-type.js';
+import type { Body } from '../wire/body.js';
+import { handle, type ReplyOf, type RequestOf } from '../wire/peer-rpc.js';
 import { type Agreement, changeRejected, type MemberRpc } from './agreement.js';
 import { type ChangeRequest, parseChangeRequest, plannedJoin } from './change-request.js';
-import { type ClusterConfig, type Member, memberNamed, parseConfig, parseMember } from './cluster-config.js';
+import { type ClusterConfig, type Member, memberNamed } from './cluster-config.js';
 import type { ClusterState } from './cluster-state.js';
 import { join, replaceLost } from './config-changes.js';
-import { featureLevelOf, parseSupport, supportProblem } from './feature-level.js';
+import { featureLevelOf, supportProblem } from './feature-level.js';
+import { CONFIG_PULL, CONFIG_PUSH, JOIN } from './rpcs.js';
 
 export interface AdmissionOptions {
   readonly name: string;
@@ -35,6 +36,11 @@ export interface AdmissionOptions {
 const PROBE_TIMEOUT_MS = 1000;
 
 export class Admission {
+  readonly handlers = [
+    handle(JOIN, (request) => this.onJoin(request)),
+    handle(CONFIG_PUSH, (request) => this.onConfig(request)),
+    handle(CONFIG_PULL, () => ({ config: this.#options.state.config })),
+  ];
   readonly #options: AdmissionOptions;
   /** The identities of permanently lost members, by name. A node with a new identity has asked to replace each. */
   readonly #lost = new Map<string, string>();
@@ -44,16 +50,14 @@ export class Admission {
   }
 
   /** JOIN. Resolves with a `{ config }` that includes the new member. */
-  async onJoin(body: Body): Promise<Body> {
+  async onJoin(request: RequestOf<typeof JOIN>): Promise<ReplyOf<typeof JOIN>> {
     const { state, agreement } = this.#options;
     if (state.config === undefined) throw changeRejected('this node is still joining its cluster');
-    const member = parseMember(mapField(body, 'member'));
-    if (member === undefined) throw definite('BAD_REQUEST', 'malformed JOIN: invalid member');
-    const { featureLevelMax } = parseSupport(body);
+    const { member, featureLevelMax } = request;
     requireLevel(state.config, member, featureLevelMax);
     const known = memberNamed(state.config, member.name);
     // Fix the identity to replace now. By the time the change is chosen, another node may have taken over the name.
-    const replaces = stringField(body, 'replaces') ?? known?.identity ?? '';
+    const replaces = request.replaces ?? known?.identity ?? '';
     const isLost = known !== undefined && known.identity !== member.identity;
     if (isLost) {
       await this.#requireDown(known);
@@ -131,8 +135,7 @@ export class Admission {
   }
 
   /** CONFIG_PUSH. Adopts the configuration if it is newer. */
-  async onConfig(body: Body): Promise<Body> {
-    const config = parseConfig(mapField(body, 'config'));
+  async onConfig({ config }: RequestOf<typeof CONFIG_PUSH>): Promise<ReplyOf<typeof CONFIG_PUSH>> {
     if (config === undefined) throw definite('BAD_REQUEST', 'malformed configuration');
     await this.#options.state.adopt(config);
     return { epoch: this.#options.state.epoch };

@@ -37,25 +37,17 @@ import type { Clock } from '../ports/clock.js';
 import type { Log } from '../ports/log.js';
 import { pause } from '../ports/pause.js';
 import type { Random } from '../ports/random.js';
-import { type Body, mapField } from '../wire/body.js';
-import { CONFIG_ACCEPT, CONFIG_PREPARE, CONFIG_PULL, CONFIG_PUSH } from '../wire/message-type.js';
-import {
-  type Accepted,
-  type Ballot,
-  compareBallots,
-  NO_BALLOT,
-  parseAccepted,
-  parseBallot,
-} from './ballot.js';
-import { type ClusterConfig, type Member, majority, memberNamed, parseConfig } from './cluster-config.js';
+import { callLocally, handle, type PeerRpc, type RequestOf, type RpcMembers } from '../wire/peer-rpc.js';
+import { type Accepted, type Ballot, compareBallots, NO_BALLOT } from './ballot.js';
+import { type ClusterConfig, type Member, majority, memberNamed } from './cluster-config.js';
 import type { ClusterState } from './cluster-state.js';
 import { acceptorsByAge, acceptorsOf, withAcceptors } from './config-acceptors.js';
 import { featureLevelOf } from './feature-level.js';
 import { isUnformedFork } from './fork.js';
+import { type AcceptorReply, CONFIG_ACCEPT, CONFIG_PREPARE, CONFIG_PULL, CONFIG_PUSH } from './rpcs.js';
 
 /** Peer RPC to the other members, by name. */
-export interface MemberRpc {
-  call(name: string, type: number, body: Body, timeoutMs: number): Promise<Body>;
+export interface MemberRpc extends RpcMembers {
   /** `live`: connected and responsive. `silent`: connected, but its heartbeats are overdue. `down`: not connected. */
   connection(name: string): 'live' | 'silent' | 'down';
 }
@@ -104,6 +96,10 @@ const BACKOFF_MS = 60;
 const ATTEMPTS_MAX = 12;
 
 export class Agreement {
+  readonly handlers = [
+    handle(CONFIG_PREPARE, (request) => this.onPrepare(request)),
+    handle(CONFIG_ACCEPT, (request) => this.onAccept(request)),
+  ];
   readonly #options: AgreementOptions;
   /**
    * The highest round that this proposer has used or seen. It need not be durable: acceptors reject a prepare that repeats a
@@ -263,31 +259,33 @@ export class Agreement {
    * of `base`. So every remaining member must reply, and the attempt fails if one has a newer configuration.
    */
   async #requireLatestBase(base: ClusterConfig, lost: readonly Member[]): Promise<void> {
-    const { name: own, members, state } = this.#options;
-    for (const member of base.members) {
-      const { name } = member;
-      if (name === own || isAmong(lost, member)) continue;
-      const reply = await members.call(name, CONFIG_PULL, {}, RPC_TIMEOUT_MS);
-      const config = parseConfig(mapField(reply, 'config'));
-      if (config !== undefined) await state.adopt(config);
-    }
+    const { name: own, state } = this.#options;
+    for (const member of base.members)
+      if (member.name !== own && !isAmong(lost, member)) await this.#adoptFrom(member.name);
     if (state.epoch !== base.epoch) throw new Error('another change was committed first');
   }
 
   /** Sends a request to the acceptors. Resolves once `needed` have agreed, and rejects once that is impossible. */
-  #askQuorum(names: readonly string[], type: number, body: Body, needed: number): Promise<Body[]> {
+  #askQuorum<Q>(
+    names: readonly string[],
+    rpc: PeerRpc<Q, AcceptorReply>,
+    request: NoInfer<Q>,
+    needed: number,
+  ): Promise<AcceptorReply[]> {
     const { name: own, members } = this.#options;
-    const agreed: Body[] = [];
+    const agreed: AcceptorReply[] = [];
     let failed = 0;
     return new Promise((resolve, reject) => {
       for (const name of names) {
-        const request =
-          name === own ? this.#callSelf(type, body) : members.call(name, type, body, RPC_TIMEOUT_MS);
-        request.then(
+        const call =
+          name === own
+            ? callLocally(this.handlers, own, rpc, request)
+            : members.call(name, rpc, request, RPC_TIMEOUT_MS);
+        call.then(
           (reply) => {
-            this.#observeRound(reply);
-            if (reply.agreed === true && agreed.push(reply) === needed) resolve(agreed);
-            if (reply.agreed !== true) this.#onRejected(name, reply).then(countFailure, countFailure);
+            this.#round = Math.max(this.#round, reply.promised?.round ?? 0);
+            if (reply.agreed && agreed.push(reply) === needed) resolve(agreed);
+            if (!reply.agreed) this.#onRejected(name, reply).then(countFailure, countFailure);
           },
           (error) => countFailure(`${name}: ${messageOf(error)}`),
         );
@@ -300,28 +298,22 @@ export class Agreement {
     });
   }
 
-  #callSelf(type: number, body: Body): Promise<Body> {
-    return type === CONFIG_PREPARE ? this.onPrepare(body) : this.onAccept(body);
-  }
-
-  #observeRound(reply: Body): void {
-    const promised = parseBallot(mapField(reply, 'promised'));
-    if (promised !== undefined) this.#round = Math.max(this.#round, promised.round);
-  }
-
   /**
    * If the acceptor rejected the request because it has a newer configuration, fetches and adopts that configuration.
    */
-  async #onRejected(name: string, reply: Body): Promise<void> {
-    const { state, members, name: own } = this.#options;
-    if (reply.isNewer !== true || name === own) return;
-    const config = parseConfig(mapField(await members.call(name, CONFIG_PULL, {}, RPC_TIMEOUT_MS), 'config'));
+  async #onRejected(name: string, { isNewer }: AcceptorReply): Promise<void> {
+    if (isNewer === true && name !== this.#options.name) await this.#adoptFrom(name);
+  }
+
+  async #adoptFrom(name: string): Promise<void> {
+    const { state, members } = this.#options;
+    const { config } = await members.call(name, CONFIG_PULL, {}, RPC_TIMEOUT_MS);
     if (config !== undefined) await state.adopt(config);
   }
 
   /** CONFIG_PREPARE: the acceptor promises to reject lower ballots, and returns the value that it has accepted. */
-  onPrepare(body: Body): Promise<Body> {
-    return this.#asAcceptor(body, async (ballot) => {
+  onPrepare({ base, ballot }: RequestOf<typeof CONFIG_PREPARE>): Promise<AcceptorReply> {
+    return this.#asAcceptor(base, async () => {
       const { state } = this.#options;
       const { promised = NO_BALLOT, accepted } = state.vote ?? {};
       if (compareBallots(ballot, promised) <= 0) return { agreed: false, promised };
@@ -331,11 +323,10 @@ export class Agreement {
   }
 
   /** CONFIG_ACCEPT: the acceptor accepts the configuration, unless it has promised a higher ballot. */
-  onAccept(body: Body): Promise<Body> {
-    return this.#asAcceptor(body, async (ballot, { epoch }) => {
+  onAccept({ base, ballot, config }: RequestOf<typeof CONFIG_ACCEPT>): Promise<AcceptorReply> {
+    return this.#asAcceptor(base, async () => {
       const { state } = this.#options;
-      const config = parseConfig(mapField(body, 'config'));
-      if (config?.epoch !== epoch + 1)
+      if (config?.epoch !== base.epoch + 1)
         throw definite('BAD_REQUEST', 'malformed CONFIG_ACCEPT: invalid configuration or epoch');
       if (featureLevelOf(config) < featureLevelOf(state.config))
         throw definite('BAD_REQUEST', 'the proposed configuration lowers the feature level');
@@ -358,19 +349,15 @@ export class Agreement {
     return this.#options.state.epoch === epoch;
   }
 
-  /** The checks that both acceptor requests share. Brings this node up to the request's base, then runs `handle`. */
-  #asAcceptor(body: Body, handle: (ballot: Ballot, base: ClusterConfig) => Promise<Body>): Promise<Body> {
+  /** The checks that both acceptor requests share. Brings this node up to the request's base, then runs `vote`. */
+  #asAcceptor(base: ClusterConfig, vote: () => Promise<AcceptorReply>): Promise<AcceptorReply> {
     const { state } = this.#options;
     const result = this.#acceptorQueue.then(async () => {
-      const base = parseConfig(mapField(body, 'base'));
-      const ballot = parseBallot(mapField(body, 'ballot'));
-      if (base === undefined || ballot === undefined)
-        throw definite('BAD_REQUEST', 'malformed proposal: invalid base or ballot');
       await state.adopt(base);
       if (state.config?.clusterId !== base.clusterId)
         throw definite('NOT_A_MEMBER', 'the proposal is for another cluster');
       if (!this.isInInstanceAfter(base)) return { agreed: false, isNewer: true }; // This acceptor is ahead.
-      return handle(ballot, base);
+      return vote();
     });
     this.#acceptorQueue = result.catch(() => undefined);
     return result;
@@ -407,10 +394,9 @@ function isAmong(members: readonly Member[], { name, identity }: Member): boolea
 }
 
 /** The accepted value with the highest ballot. It may already have been chosen, so the proposer must propose it. */
-function highestAccepted(promises: readonly Body[]): Accepted | undefined {
+function highestAccepted(promises: readonly AcceptorReply[]): Accepted | undefined {
   let best: Accepted | undefined;
-  for (const promise of promises) {
-    const accepted = parseAccepted(mapField(promise, 'accepted'));
+  for (const { accepted } of promises) {
     if (accepted !== undefined && (best === undefined || compareBallots(accepted.ballot, best.ballot) > 0))
       best = accepted;
   }

@@ -1,5 +1,6 @@
 /** Paxos ballots and acceptor state for the configuration agreement (`agreement.ts`), and their parsers. */
-import { type Body, integerField, mapField, stringField } from '../wire/body.js';
+
+import * as s from '../wire/schema.js';
 import { type ClusterConfig, parseConfig } from './cluster-config.js';
 
 /** Ordered by round, then by the proposer's name. */
@@ -13,7 +14,7 @@ export interface Vote {
   readonly epoch: number;
   /** The acceptor rejects every lower ballot. */
   readonly promised: Ballot;
-  readonly accepted?: Accepted;
+  readonly accepted?: Accepted | undefined;
 }
 
 export interface Accepted {
@@ -29,24 +30,11 @@ export function compareBallots(a: Ballot, b: Ballot): number {
   return a.by < b.by ? -1 : a.by > b.by ? 1 : 0;
 }
 
-export function parseBallot(body: Body | undefined): Ballot | undefined {
-  const round = body === undefined ? undefined : integerField(body, 'round', 0, ROUND_MAX);
-  const by = body === undefined ? undefined : stringField(body, 'by');
-  return round === undefined || by === undefined ? undefined : { round, by };
-}
-
-export function parseAccepted(body: Body | undefined): Accepted | undefined {
-  if (body === undefined) return undefined;
-  const ballot = parseBallot(mapField(body, 'ballot'));
-  const config = parseConfig(mapField(body, 'config'));
-  return ballot === undefined || config === undefined ? undefined : { ballot, config };
-}
-
-export function parseVote(body: Body | undefined): Vote | undefined {
-  if (body === undefined) return undefined;
-  const epoch = integerField(body, 'epoch', 1, 0xffffffff);
-  const promised = parseBallot(mapField(body, 'promised'));
-  if (epoch === undefined || promised === undefined) return undefined;
-  const accepted = parseAccepted(mapField(body, 'accepted'));
-  return { epoch, promised, ...(accepted === undefined ? {} : { accepted }) };
-}
+export const configSchema = s.convert(s.opaqueMap, parseConfig, (config) => ({ ...config }));
+export const ballotSchema: s.Schema<Ballot> = s.map({ round: s.integer(0, ROUND_MAX), by: s.string });
+export const acceptedSchema: s.Schema<Accepted> = s.map({ ballot: ballotSchema, config: configSchema });
+export const voteSchema: s.Schema<Vote> = s.map({
+  epoch: s.integer(1, 0xffffffff),
+  promised: ballotSchema,
+  accepted: s.lenient(acceptedSchema),
+});

@@ -5,7 +5,8 @@
 import { assert, definite } from '../base/errors.js';
 import type { Log } from '../ports/log.js';
 import { mapField } from '../wire/body.js';
-import { type Ballot, compareBallots, parseVote, type Vote } from './ballot.js';
+import * as s from '../wire/schema.js';
+import { type Ballot, compareBallots, type Vote, voteSchema } from './ballot.js';
 import {
   areValidAcceptors,
   type ClusterConfig,
@@ -49,7 +50,7 @@ export class ClusterState {
     this.#config = parseConfig(mapField(stored, 'config'));
     requireSupported(identity.name, this.#config);
     this.#newest = this.#config;
-    this.#vote = parseVote(mapField(stored, 'vote'));
+    this.#vote = s.parse(voteSchema, stored.vote);
     this.#guardedLevel = readGuard(storage);
     this.#newestGuard = this.#guardedLevel;
   }

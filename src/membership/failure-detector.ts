@@ -15,31 +15,16 @@
 import { definite, KvError } from '../base/errors.js';
 import type { Clock, Timer } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
-import type { Body } from '../wire/body.js';
-import { GOSSIP, PROBE, PROBE_REQUEST, PUSH_PULL } from '../wire/message-type.js';
+import { handle, type ReplyOf, type RequestOf } from '../wire/peer-rpc.js';
+import type { MemberRpc } from './agreement.js';
 import { LocalHealth } from './local-health.js';
 import { type Claim, type MemberState, suspectors } from './member-claim.js';
 import type { MemberRecord, Moment } from './member-table.js';
 import { MemberView } from './member-view.js';
 import { Probe } from './probe.js';
 import { Rotation } from './rotation.js';
-import {
-  claimsBody,
-  parseClaims,
-  parseProbe,
-  parseProbeRequest,
-  probeBody,
-  probeRequestBody,
-} from './swim-messages.js';
+import { GOSSIP, PROBE, PROBE_REQUEST, PUSH_PULL } from './swim-rpcs.js';
 import * as timing from './swim-timing.js';
-
-/** Peer RPC to the other members, by name. */
-export interface MemberLinks {
-  /** Rejects immediately if there is no link. */
-  call(name: string, type: number, body: Body, timeoutMs: number): Promise<Body>;
-  /** `live`: connected and responsive. `silent`: connected, but its heartbeats are overdue. `down`: not connected. */
-  connection(name: string): 'live' | 'silent' | 'down';
-}
 
 export interface MemberChange {
   readonly name: string;
@@ -55,7 +40,7 @@ export interface FailureDetectorOptions {
   readonly identity: string;
   readonly clock: Clock;
   readonly random: Random;
-  readonly links: MemberLinks;
+  readonly links: MemberRpc;
   /** The initial incarnation, which is above that of every earlier run of this node. */
   readonly incarnation: number;
   /** Called when this node raises its incarnation, normally to refute a suspicion. */
@@ -78,6 +63,12 @@ const ROUNDING_MS = 0.001;
 const EXCHANGE_TIMEOUT_MS = 5000;
 
 export class FailureDetector {
+  readonly handlers = [
+    handle(PROBE, (request, { name }) => this.onProbe(name, request)),
+    handle(PROBE_REQUEST, (request, { name }) => this.onProbeRequest(name, request)),
+    handle(GOSSIP, (request, { name }) => this.onGossip(name, request)),
+    handle(PUSH_PULL, (request, { name }) => this.onPushPull(name, request)),
+  ];
   readonly health = new LocalHealth();
   readonly #options: FailureDetectorOptions;
   readonly #view: MemberView;
@@ -171,19 +162,20 @@ export class FailureDetector {
     this.#arm();
   }
 
-  // Request handlers. Each rejects with a KvError if the message is invalid.
+  // Request handlers.
 
-  async onProbe(from: string, body: Body): Promise<Body> {
-    const { incarnation, claims } = parseProbe(body);
-    this.#view.applyAlive(from, incarnation);
-    this.#view.applyAll(claims, from, false);
+  async onProbe(from: string, request: RequestOf<typeof PROBE>): Promise<ReplyOf<typeof PROBE>> {
+    this.#applyProbe(from, request);
     this.#arm();
     return this.#probeBody(from);
   }
 
   /** Probes a member on behalf of a peer that got no reply, and returns an ack or a nack. */
-  async onProbeRequest(from: string, body: Body): Promise<Body> {
-    const { target, timeoutMs, claims } = parseProbeRequest(body);
+  async onProbeRequest(
+    from: string,
+    request: RequestOf<typeof PROBE_REQUEST>,
+  ): Promise<ReplyOf<typeof PROBE_REQUEST>> {
+    const { target, timeoutMs, claims } = request;
     if (this.#view.record(target) === undefined)
       throw definite('BAD_REQUEST', `cannot probe ${target}: not a peer of this node`);
     this.#view.applyAll(claims, from, false);
@@ -191,16 +183,19 @@ export class FailureDetector {
     return incarnation === undefined ? { isAnswered: false } : { isAnswered: true, incarnation };
   }
 
-  async onGossip(from: string, body: Body): Promise<Body> {
-    this.#view.applyAll(parseClaims(body), from, false);
+  async onGossip(from: string, { claims }: RequestOf<typeof GOSSIP>): Promise<ReplyOf<typeof GOSSIP>> {
+    this.#view.applyAll(claims, from, false);
     this.#arm();
     return {};
   }
 
-  async onPushPull(from: string, body: Body): Promise<Body> {
-    this.#view.applyAll(parseClaims(body), from, true);
+  async onPushPull(
+    from: string,
+    { claims }: RequestOf<typeof PUSH_PULL>,
+  ): Promise<ReplyOf<typeof PUSH_PULL>> {
+    this.#view.applyAll(claims, from, true);
     this.#arm();
-    return claimsBody(this.#view.allClaims());
+    return { claims: this.#view.allClaims() };
   }
 
   // Scheduling.
@@ -272,7 +267,7 @@ export class FailureDetector {
     const { target } = probe;
     probe.onSent(this.#nowMs());
     const timeoutMs = timing.probeIntervalMs(this.health.multiplier);
-    this.#call(target, PROBE, this.#probeBody(target), timeoutMs).then(
+    this.#options.links.call(target, PROBE, this.#probeBody(target), timeoutMs).then(
       (reply) => this.#onAck(probe, reply),
       (error: unknown) => {
         // An error from the target still proves that it is alive. A local error does not.
@@ -287,10 +282,15 @@ export class FailureDetector {
     const { target } = probe;
     const helpers = this.#helpers(target);
     const { multiplier } = this.health;
-    const body = probeRequestBody(target, timing.nackTimeoutMs(multiplier), this.#view.accusationOf(target));
+    const body = {
+      target,
+      timeoutMs: timing.nackTimeoutMs(multiplier),
+      claims: this.#view.accusationOf(target),
+    };
     probe.onAsked(helpers.length);
     for (const helper of helpers) {
-      this.#call(helper, PROBE_REQUEST, body, timing.probeIntervalMs(multiplier))
+      this.#options.links
+        .call(helper, PROBE_REQUEST, body, timing.probeIntervalMs(multiplier))
         .then(
           (reply) => this.#onHelperReply(probe, reply),
           () => probe.onHelperLost(),
@@ -311,11 +311,10 @@ export class FailureDetector {
     return helpers;
   }
 
-  #onHelperReply(probe: Probe, reply: Body): void {
-    const { isAnswered, incarnation } = reply;
+  #onHelperReply(probe: Probe, { isAnswered, incarnation }: ReplyOf<typeof PROBE_REQUEST>): void {
     if (isAnswered !== true) return probe.onNack();
     // The ack is second-hand, but it carries the incarnation that the target has just reported to the helper.
-    if (typeof incarnation === 'number' && Number.isSafeInteger(incarnation) && incarnation >= 0) {
+    if (incarnation !== undefined) {
       const record = this.#view.record(probe.target);
       if (record !== undefined)
         this.#view.apply({ ...record.claim, incarnation, state: 'alive', by: [] }, probe.target);
@@ -323,9 +322,9 @@ export class FailureDetector {
     this.#onAlive(probe);
   }
 
-  #onAck(probe: Probe, reply: Body): void {
+  #onAck(probe: Probe, reply: ReplyOf<typeof PROBE>): void {
     this.#onAlive(probe);
-    this.#applyReply(probe.target, reply);
+    this.#applyProbe(probe.target, reply);
     this.#arm();
   }
 
@@ -360,8 +359,8 @@ export class FailureDetector {
       };
       const relay: Relay = { dueMs: this.#nowMs() + timeoutMs, nack: () => end(undefined) };
       this.#relays.add(relay);
-      this.#call(target, PROBE, this.#probeBody(target), timeoutMs).then((reply) => {
-        this.#applyReply(target, reply);
+      this.#options.links.call(target, PROBE, this.#probeBody(target), timeoutMs).then((reply) => {
+        this.#applyProbe(target, reply);
         end(this.#view.record(target)?.claim.incarnation);
         this.#arm();
       }, relay.nack);
@@ -383,14 +382,10 @@ export class FailureDetector {
 
   // Incoming updates.
 
-  #applyReply(from: string, reply: Body): void {
-    try {
-      const { incarnation, claims } = parseProbe(reply);
-      this.#view.applyAlive(from, incarnation);
-      this.#view.applyAll(claims, from, false);
-    } catch (error) {
-      if (!(error instanceof KvError)) throw error; // A malformed reply shows only that the member is alive.
-    }
+  #applyProbe(from: string, message: ReplyOf<typeof PROBE>): void {
+    if (message === undefined) return;
+    this.#view.applyAlive(from, message.incarnation);
+    this.#view.applyAll(message.claims, from, false);
   }
 
   /** Reacts to a change in a member's record, whatever its source. */
@@ -416,8 +411,8 @@ export class FailureDetector {
       const target = this.#gossiping.next((name) => this.#isUp(name) && !sentTo.has(name));
       if (target === undefined) return;
       sentTo.add(target);
-      const body = claimsBody(this.#view.takeUpdates());
-      this.#call(target, GOSSIP, body, EXCHANGE_TIMEOUT_MS).catch(ignore);
+      const body = { claims: this.#view.takeUpdates() };
+      this.#options.links.call(target, GOSSIP, body, EXCHANGE_TIMEOUT_MS).catch(ignore);
     }
   }
 
@@ -429,20 +424,17 @@ export class FailureDetector {
 
   /** Exchanges the full member table with one peer. */
   #exchange(name: string): void {
-    this.#call(name, PUSH_PULL, claimsBody(this.#view.allClaims()), EXCHANGE_TIMEOUT_MS)
+    this.#options.links
+      .call(name, PUSH_PULL, { claims: this.#view.allClaims() }, EXCHANGE_TIMEOUT_MS)
       .then((reply) => {
-        this.#view.applyAll(parseClaims(reply), name, true);
+        this.#view.applyAll(reply.claims, name, true);
         this.#arm();
       })
       .catch(ignore);
   }
 
-  #probeBody(target: string): Body {
-    return probeBody(this.#view.incarnation, this.#view.claimsFor(target));
-  }
-
-  #call(name: string, type: number, body: Body, timeoutMs: number): Promise<Body> {
-    return this.#options.links.call(name, type, body, timeoutMs);
+  #probeBody(target: string): RequestOf<typeof PROBE> {
+    return { incarnation: this.#view.incarnation, claims: this.#view.claimsFor(target) };
   }
 
   #stateOf(name: string): MemberState | undefined {

@@ -1,4 +1,5 @@
-import { type Body, integerField } from '../wire/body.js';
+import type { Body } from '../wire/body.js';
+import * as s from '../wire/schema.js';
 
 /** The level that every release supports, and the default for a configuration without one. */
 export const BASE_LEVEL = 1;
@@ -18,6 +19,14 @@ export const LASTING_MARKS_LEVEL = 7;
 export const FEATURE_LEVEL_MAX = LASTING_MARKS_LEVEL;
 /** The highest number that is valid as a level, in any version. */
 const LEVEL_NUMBER_MAX = 0xffff;
+
+export const levelSchema = s.integer(BASE_LEVEL, LEVEL_NUMBER_MAX);
+
+/** The fields of a {@link LevelSupport}. Versions that predate feature levels send none. */
+export const supportFields = {
+  featureLevelMax: s.fallback(levelSchema, BASE_LEVEL),
+  holdFeatureLevel: s.fallback(s.boolean, false),
+};
 
 /** The level support that a node advertises in JOIN, HELLO and WELCOME. */
 export interface LevelSupport {
@@ -46,7 +55,7 @@ export function featureLevelOf(config: { readonly featureLevel?: number } | unde
 
 /** The level in a field of a message or of stored metadata; undefined when the field is absent or invalid. */
 export function levelField(body: Body, name: string): number | undefined {
-  return integerField(body, name, BASE_LEVEL, LEVEL_NUMBER_MAX);
+  return s.parse(levelSchema, body[name]);
 }
 
 /** The support that a node with these options advertises. */
@@ -55,12 +64,9 @@ export function ownSupport(options: Partial<LevelSupport>): LevelSupport {
   return { featureLevelMax, holdFeatureLevel };
 }
 
-/** The support advertised in a JOIN, HELLO or WELCOME. Versions that predate feature levels advertise none. */
+/** The support advertised in a HELLO or WELCOME. */
 export function parseSupport(body: Body): LevelSupport {
-  return {
-    featureLevelMax: levelField(body, 'featureLevelMax') ?? BASE_LEVEL,
-    holdFeatureLevel: body.holdFeatureLevel === true,
-  };
+  return s.parse(s.map(supportFields), body)!;
 }
 
 /** The highest level that a node agrees to enter from the `current` one. */

@@ -1,9 +1,10 @@
 /** The joining node's side of JOIN: it tries the seed addresses in turn until a member admits or rejects it. */
 import { definite, type ErrorCode, KvError, messageOf } from '../base/errors.js';
 import type { Body } from '../wire/body.js';
-import { mapField } from '../wire/body.js';
-import { type ClusterConfig, type Member, memberNamed, parseConfig } from './cluster-config.js';
+import { type RequestOf, readResult } from '../wire/peer-rpc.js';
+import { type ClusterConfig, type Member, memberNamed } from './cluster-config.js';
 import type { LevelSupport } from './feature-level.js';
+import { JOIN } from './rpcs.js';
 
 export interface JoiningOptions {
   readonly seeds: readonly string[];
@@ -47,8 +48,8 @@ export async function joinOnce(
   address: string,
 ): Promise<ClusterConfig | string> {
   try {
-    const reply = await ask(address, { member: member as unknown as Body, ...support });
-    const config = parseConfig(mapField(reply, 'config'));
+    const reply = await ask(address, { member, ...support } satisfies RequestOf<typeof JOIN>);
+    const { config } = readResult(JOIN, reply, address);
     if (config !== undefined && memberNamed(config, member.name) !== undefined) return config;
     return 'the reply has no configuration that includes this node';
   } catch (error) {

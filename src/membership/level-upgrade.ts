@@ -11,8 +11,7 @@
 import { definite, messageOf } from '../base/errors.js';
 import type { StatusPart } from '../base/node-status.js';
 import type { Log } from '../ports/log.js';
-import { type Body, stringField } from '../wire/body.js';
-import { LEVEL_PREPARE } from '../wire/message-type.js';
+import { handle, type ReplyOf, type RequestOf } from '../wire/peer-rpc.js';
 import type { Agreement, MemberRpc } from './agreement.js';
 import type { ClusterConfig } from './cluster-config.js';
 import type { ClusterState } from './cluster-state.js';
@@ -21,11 +20,11 @@ import {
   featureLevelOf,
   type LevelSupport,
   levelBlockers,
-  levelField,
   type MemberSupport,
   reachableLevel,
   willingLevel,
 } from './feature-level.js';
+import { LEVEL_PREPARE } from './rpcs.js';
 
 export interface LevelUpgradeOptions {
   readonly state: ClusterState;
@@ -43,6 +42,7 @@ const PREPARE_TIMEOUT_MS = 2000;
 const STAGGER_MS = 1000;
 
 export class LevelUpgrade {
+  readonly handlers = [handle(LEVEL_PREPARE, (request) => this.onPrepare(request))];
   readonly #options: LevelUpgradeOptions;
   #attempt: Promise<void> | undefined;
   /** When this node makes its next attempt; undefined while the level cannot rise. */
@@ -92,10 +92,8 @@ export class LevelUpgrade {
   }
 
   /** LEVEL_PREPARE: this node guards its storage at the level. @throws KvError `BAD_REQUEST` when it is not willing to enter it. */
-  async onPrepare(body: Body): Promise<Body> {
+  async onPrepare({ level }: RequestOf<typeof LEVEL_PREPARE>): Promise<ReplyOf<typeof LEVEL_PREPARE>> {
     const { state, support } = this.#options;
-    const level = levelField(body, 'level');
-    if (level === undefined) throw definite('BAD_REQUEST', 'malformed LEVEL_PREPARE');
     if (level > willingLevel(featureLevelOf(state.config), support))
       throw definite('BAD_REQUEST', `${state.identity.name} does not agree to feature level ${level}`);
     await state.guard(level);
@@ -136,6 +134,6 @@ export class LevelUpgrade {
     const reply = await (name === state.identity.name
       ? this.onPrepare({ level })
       : members.call(name, LEVEL_PREPARE, { level }, PREPARE_TIMEOUT_MS));
-    return stringField(reply, 'identity');
+    return reply.identity;
   }
 }

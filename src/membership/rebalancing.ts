@@ -7,14 +7,14 @@
 import { assert, messageOf } from '../base/errors.js';
 import type { Clock, Timer } from '../ports/clock.js';
 import type { Log } from '../ports/log.js';
-import { type Body, integerField } from '../wire/body.js';
-import { MOVE_PROGRESS } from '../wire/message-type.js';
+import type { ReplyOf } from '../wire/peer-rpc.js';
 import type { Agreement, MemberRpc } from './agreement.js';
 import type { ClusterConfig } from './cluster-config.js';
 import type { ClusterState } from './cluster-state.js';
 import { currentLayout, nextLayout } from './config-changes.js';
 import { isSameLayout } from './layout.js';
 import { nextStep, type Progress } from './next-step.js';
+import { MOVE_PROGRESS } from './rpcs.js';
 import type { PartChange } from './slot-owners.js';
 
 export interface RebalancingOptions {
@@ -25,7 +25,7 @@ export interface RebalancingOptions {
   readonly agreement: Agreement;
   readonly members: MemberRpc;
   /** This node's own reply to MOVE_PROGRESS. */
-  readonly ownProgress: () => Body;
+  readonly ownProgress: () => ReplyOf<typeof MOVE_PROGRESS>;
   readonly changesOf: (config: ClusterConfig) => readonly PartChange[];
 }
 
@@ -108,7 +108,7 @@ export class Rebalancing {
 
   async #pollProgress(config: ClusterConfig): Promise<Progress> {
     const { name: own, members, ownProgress } = this.#options;
-    const replies = new Map<string, Body>();
+    const replies = new Map<string, ReplyOf<typeof MOVE_PROGRESS>>();
     const requests = config.members.map(async ({ name }) => {
       const request = name === own ? ownProgress() : members.call(name, MOVE_PROGRESS, {}, POLL_TIMEOUT_MS);
       const reply = await Promise.resolve(request).catch(() => undefined);
@@ -116,17 +116,16 @@ export class Rebalancing {
     });
     await Promise.all(requests);
     // Progress reported under another epoch may refer to another move.
-    const parts = (name: string, field: string): number => {
+    const parts = (name: string, field: 'copied' | 'voted'): number => {
       const reply = replies.get(name);
-      return reply?.epoch === config.epoch ? (integerField(reply, field, 0, 0xffffffff) ?? 0) : 0;
+      return reply?.epoch === config.epoch ? reply[field] : 0;
     };
     return {
       isUp: (name) => replies.has(name),
       copied: (name) => parts(name, 'copied'),
       voted: (name) => parts(name, 'voted'),
       isEmpty: (name) => replies.get(name)?.isEmpty === true,
-      isSmall: (name) =>
-        (integerField(replies.get(name) ?? {}, 'records', 0, 2 ** 50) ?? FEW_RECORDS) < FEW_RECORDS,
+      isSmall: (name) => (replies.get(name)?.records ?? FEW_RECORDS) < FEW_RECORDS,
     };
   }
 }

@@ -5,9 +5,10 @@ import { ownSupport } from '../membership/feature-level.js';
 import { Forming } from '../membership/forming.js';
 import { founderListProblem } from '../membership/founders.js';
 import { JOIN_TIMEOUT_MS, joinOnce } from '../membership/joining.js';
+import { JOIN } from '../membership/rpcs.js';
 import type { StopSignal } from '../scheduling/stop-signal.js';
 import type { Body } from '../wire/body.js';
-import { FORM, JOIN } from '../wire/message-type.js';
+import { FORM } from '../wire/message-type.js';
 import { ownFounder } from './bootstrap.js';
 import type { NodeContext } from './compose.js';
 import type { LinkContext } from './links/link-context.js';
@@ -45,7 +46,7 @@ export function composeForming({ node, member, links, stopSignal, formerPeers }:
   const joiner = {
     member,
     support: ownSupport(options),
-    ask: (address: string, body: Body) => request(address, JOIN, body, JOIN_TIMEOUT_MS),
+    ask: (address: string, body: Body) => request(address, JOIN.type, body, JOIN_TIMEOUT_MS),
   };
   const sender = { member: { name: member.name, identity: member.identity } };
   return new Forming({

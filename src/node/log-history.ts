@@ -11,7 +11,9 @@
  * they may have lost, so that they are not mistaken for a rollback.
  */
 
-import { arrayField, type Body, decodeBody, encodeBody, integerField, stringField } from '../wire/body.js';
+import { arrayField, decodeBody, encodeBody, integerField } from '../wire/body.js';
+import { peerRpc } from '../wire/peer-rpc.js';
+import * as s from '../wire/schema.js';
 
 /** One step of one run. */
 export interface LogPosition {
@@ -19,6 +21,11 @@ export interface LogPosition {
   /** Keeps increasing across runs. */
   readonly step: number;
 }
+
+export const logPosition: s.Schema<LogPosition> = s.map({ run: s.string, step: s.integer(1) });
+
+/** A member reports its log position. */
+export const REMEMBER = peerRpc('REMEMBER', 0x6b, { request: logPosition, reply: s.empty });
 
 /** More steps than any run can reach. */
 export const ANY_STEPS = 1_000_000_000;
@@ -44,7 +51,7 @@ export class LogHistory {
     this.#since = integerField(found, 'since', 0, Number.MAX_SAFE_INTEGER) ?? 0;
     this.#step = this.#since;
     for (const entry of arrayField(found, 'runs') ?? []) {
-      const known = parsePosition(entry);
+      const known = s.parse(logPosition, entry);
       if (known === undefined) continue;
       this.#runs.set(known.run, known.step);
       this.#step = known.step;
@@ -86,12 +93,4 @@ export class LogHistory {
   encode(): Uint8Array {
     return encodeBody({ since: this.#since, runs: [...this.#runs].map(([run, step]) => ({ run, step })) });
   }
-}
-
-/** Parses a position from a message or stored metadata; undefined if it is invalid. */
-export function parsePosition(value: unknown): LogPosition | undefined {
-  if (typeof value !== 'object' || value === null) return undefined;
-  const run = stringField(value as Body, 'run');
-  const step = integerField(value as Body, 'step', 1, Number.MAX_SAFE_INTEGER);
-  return run === undefined || step === undefined ? undefined : { run, step };
 }

@@ -5,13 +5,13 @@ import { ownSupport } from '../membership/feature-level.js';
 import type { Forming } from '../membership/forming.js';
 import { firstConfig } from '../membership/founders.js';
 import { JOIN_TIMEOUT_MS, join } from '../membership/joining.js';
+import { JOIN } from '../membership/rpcs.js';
 import { SlotOwners } from '../membership/slot-owners.js';
 import { randomId } from '../ports/random-id.js';
 import type { ReplicaPeer } from '../replication/peer.js';
 import type { StopSignal } from '../scheduling/stop-signal.js';
 import { numberedNode } from '../version/version.js';
 import type { Body } from '../wire/body.js';
-import { JOIN } from '../wire/message-type.js';
 import type { BackgroundTasks } from './background/background-tasks.js';
 import { ownFounder, ownMember } from './bootstrap.js';
 import type { NodeContext } from './compose.js';
@@ -187,7 +187,7 @@ export class OwnMembership {
       member,
       support: ownSupport(options),
       ask: (address, body) =>
-        requestOnce(this.#parts.links, { address, type: JOIN, body }, JOIN_TIMEOUT_MS, (cancel) => {
+        requestOnce(this.#parts.links, { address, type: JOIN.type, body }, JOIN_TIMEOUT_MS, (cancel) => {
           stopSignal.interrupt = cancel;
         }),
       pause: (milliseconds) => stopSignal.sleep(milliseconds),

@@ -8,8 +8,8 @@ import type { Operation, Origin } from '../base/origin.js';
 import type { KeyRef } from '../ring/key-ref.js';
 import type { MemoryAccount } from '../scheduling/memory/account.js';
 import type { Resource } from '../storage/space.js';
-import type { Body } from '../wire/body.js';
 import type { Outbox } from '../wire/outbox.js';
+import type { PeerRpc, RpcPeer } from '../wire/peer-rpc.js';
 import type { ReplyTimes } from './reply-times.js';
 
 export interface ReplicaPeer {
@@ -39,11 +39,11 @@ export interface ReplicaPeer {
 }
 
 /** A replica on another node, which also accepts peer RPCs. */
-export interface RemotePeer extends ReplicaPeer {
+export interface RemotePeer extends ReplicaPeer, RpcPeer {
   /** How far its wall clock is ahead of ours, in milliseconds; 0 until known. */
   readonly clockOffsetMs: number;
-  /** Sends a peer RPC. Rejects with a KvError on a refusal or a timeout. */
-  call(type: number, body: Body, timeoutMs: number): Promise<Body>;
+  /** Whether the RPC's link feature and feature level allow sending it to this peer. */
+  supports(rpc: PeerRpc): boolean;
 }
 
 /** Receives the results of requests: exactly one per token. Byte ranges are valid only during the call. */

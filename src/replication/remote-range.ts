@@ -2,12 +2,11 @@
 import { definite } from '../base/errors.js';
 import type { ClusterState } from '../membership/cluster-state.js';
 import type { KeyHasher } from '../ring/hash.js';
-import { REPLICA_SCAN } from '../wire/message-type.js';
-import { checkScanRange } from './coordinator/scan-page.js';
 import type { Coordinator } from './coordinator.js';
 import type { RemotePeer } from './peer.js';
 import { hasArrivedIntact } from './replica/record-check.js';
 import type { ScanRangeRequest, ScanRangeResult } from './replica/scan-range.js';
+import { REPLICA_SCAN } from './replica/scan-rpc.js';
 
 const TIMEOUT_MS = 5000;
 
@@ -18,9 +17,7 @@ export async function fetchRange(
   member: RemotePeer,
   range: ScanRangeRequest,
 ): Promise<ScanRangeResult> {
-  const result = checkScanRange(
-    await member.call(REPLICA_SCAN, { ...range, epoch: state.epoch }, TIMEOUT_MS),
-  );
+  const result = await member.call(REPLICA_SCAN, { ...range, epoch: state.epoch }, TIMEOUT_MS);
   for (const [engineKey, record] of result.entries) {
     if (hasArrivedIntact(hasher, engineKey, range.values ? record : undefined)) continue;
     coordinator.counters.damagedRecords++;

@@ -1,10 +1,13 @@
 /** A batch of operations on one key that one node forwards to another (CHANGES): its target, parsing and execution. */
-import { definite, indefinite, KvError } from '../base/errors.js';
+import { indefinite, KvError } from '../base/errors.js';
 import { requireKey } from '../base/limits.js';
 import { FROM_NODE } from '../base/origin.js';
 import { areMaps } from '../ops/sequence.js';
 import type { RemotePeer } from '../replication/peer.js';
-import { arrayField, type Body, bytesField } from '../wire/body.js';
+import type { Body } from '../wire/body.js';
+import { peerRpc, type RequestOf } from '../wire/peer-rpc.js';
+import { requestIdSchema } from '../wire/request-id.js';
+import * as s from '../wire/schema.js';
 import { type Executor, type RetryIdentity, replyOf } from './executor.js';
 
 /** How long the sender waits for a reply at most, and how long the receiver tries. */
@@ -12,6 +15,21 @@ export const FORWARD_TIMEOUT_MS = 500;
 
 /** A batch with a request id ends before its answers exceed this, so that they fit in a receipt. */
 export const ANSWER_BYTES_MAX = 16 * 1024;
+
+export const CHANGES = peerRpc('CHANGES', 0x6e, {
+  request: s.map({
+    key: s.bytes,
+    /** Each operation is validated when it runs, and fails alone. */
+    changes: s.matching((wire): wire is readonly Body[] => Array.isArray(wire) && areMaps(wire)),
+    wantsVersion: s.flag,
+    request: s.optional(requestIdSchema),
+    /** Instead of `request` at feature level 1; read by `legacy-retries/legacy-forwarder.ts`. */
+    id: s.opaque,
+    stamp: s.opaque,
+  }),
+  /** The reply to a client's CHANGE, which the sender reads as a client does. */
+  reply: s.opaqueMap,
+});
 
 export interface Batch {
   readonly key: Uint8Array;
@@ -32,7 +50,7 @@ export interface Forwarder {
    */
   forward(batch: Batch, timeoutMs: number, deadlineMs: number): Promise<Body | undefined>;
   /** Executes a batch that a peer has forwarded. */
-  onChanges(body: Body): Promise<Body>;
+  onChanges(body: RequestOf<typeof CHANGES>): Promise<Body>;
 }
 
 /** The node that operations on this key should be forwarded to, if any. */
@@ -41,11 +59,9 @@ export function forwardingTarget(executor: Executor, key: Uint8Array): RemotePee
   return coordinator.hasContendedKeys ? coordinator.forwardingTargetOf(executor.keyRef(key)) : undefined;
 }
 
-/** @throws KvError `BAD_REQUEST` */
-export function parseBatch(body: Body): Batch {
-  const [key, changes] = [bytesField(body, 'key'), arrayField(body, 'changes')];
-  if (key === undefined || !areMaps(changes)) throw definite('BAD_REQUEST', 'malformed CHANGES');
-  return { key: requireKey(key), changes, wantsVersion: body.wantsVersion === true };
+/** @throws KvError if the key is empty or too long. */
+export function batchOf({ key, changes, wantsVersion = false }: RequestOf<typeof CHANGES>): Batch {
+  return { key: requireKey(key), changes, wantsVersion };
 }
 
 /** Executes the batch as one atomic operation. Resolves with the reply to CHANGES. @throws KvError */

@@ -12,8 +12,15 @@ import { isVersionPair } from '../ops/keys.js';
 import { areMaps, encodedBytesMax } from '../ops/sequence.js';
 import { featureLevelFor, type Operation, type ResultOf } from '../ops/table.js';
 import { arrayField, type Body } from '../wire/body.js';
+import { handle, type RequestOf } from '../wire/peer-rpc.js';
 import type { Executed, Execution, Executor } from './executor.js';
-import { ANSWER_BYTES_MAX, FORWARD_TIMEOUT_MS, type Forwarder, forwardingTarget } from './forwarded-batch.js';
+import {
+  ANSWER_BYTES_MAX,
+  CHANGES,
+  FORWARD_TIMEOUT_MS,
+  type Forwarder,
+  forwardingTarget,
+} from './forwarded-batch.js';
 
 interface Waiting {
   readonly operation: Operation;
@@ -39,6 +46,7 @@ const SWEEP_MS = 50;
 const OVERDUE = 'the forwarded atomic operation timed out';
 
 export class Forwarding {
+  readonly handlers = [handle(CHANGES, (request) => this.onChanges(request))];
   readonly #executor: Executor;
   readonly #forwarder: Forwarder;
   readonly #legacyForwarder: Forwarder;
@@ -72,7 +80,7 @@ export class Forwarding {
   }
 
   /** CHANGES from a peer. Its kind of id decides, not the feature level, so all attempts meet the same mechanism while the level rises. */
-  onChanges(body: Body): Promise<Body> {
+  onChanges(body: RequestOf<typeof CHANGES>): Promise<Body> {
     return (body.id === undefined ? this.#forwarder : this.#legacyForwarder).onChanges(body);
   }
 

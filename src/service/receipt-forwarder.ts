@@ -2,17 +2,18 @@
 import { KvError } from '../base/errors.js';
 import type { Random } from '../ports/random.js';
 import type { Body } from '../wire/body.js';
-import { CHANGES } from '../wire/message-type.js';
-import { parseRequestId, type RequestId, requestIdField } from '../wire/request-id.js';
+import type { RequestOf } from '../wire/peer-rpc.js';
+import type { RequestId } from '../wire/request-id.js';
 import { type OpenRequest, REFUSALS_MAX, RequestIssuer, stampAbove } from '../wire/request-issuer.js';
 import type { Executor, RetryIdentity } from './executor.js';
 import {
   ANSWER_BYTES_MAX,
   type Batch,
+  batchOf,
+  CHANGES,
   executeBatch,
   type Forwarder,
   forwardingTarget,
-  parseBatch,
   retryBatch,
 } from './forwarded-batch.js';
 
@@ -58,7 +59,7 @@ export class ReceiptForwarder implements Forwarder {
     open: OpenRequest | undefined,
     timeoutMs: number,
   ): Promise<Body> | undefined {
-    const request = open && requestIdField(this.#issuer.attempt(open, false));
+    const request = open && this.#issuer.attempt(open, false);
     return forwardingTarget(this.#executor, key)?.call(
       CHANGES,
       { key, changes, wantsVersion, request },
@@ -66,10 +67,10 @@ export class ReceiptForwarder implements Forwarder {
     );
   }
 
-  async onChanges(body: Body): Promise<Body> {
-    const request = parseRequestId(body);
+  async onChanges(body: RequestOf<typeof CHANGES>): Promise<Body> {
+    const { request } = body;
     try {
-      return await executeBatch(this.#executor, bounded(parseBatch(body)), request && identityOf(request));
+      return await executeBatch(this.#executor, bounded(batchOf(body)), request && identityOf(request));
     } catch (error) {
       return this.#executor.refusalOf(error);
     }

@@ -21,7 +21,7 @@ import type { KeyHasher } from '../ring/hash.js';
 import { slotOf } from '../ring/slot.js';
 import type { ResultMemory } from '../scheduling/memory/result-memory.js';
 import type { Version } from '../version/version.js';
-import type { Body } from '../wire/body.js';
+import type { RpcHandler } from '../wire/peer-rpc.js';
 import type { Claims } from './contention/claims.js';
 import { Contention } from './contention/contention.js';
 import { Precedence } from './contention/precedence.js';
@@ -73,7 +73,6 @@ export class Transactions {
     const steps = new Steps(registers);
     const contention = new Contention({
       ...options,
-      isEnabled: () => this.#isEnabled,
       hashOf: (key) => registers.keyRef(key).hashLo >>> 0,
     });
     const resolver = new Resolver(steps, contention.running, () => counters.resolved++);
@@ -149,9 +148,8 @@ export class Transactions {
     };
   }
 
-  /** Handles CONTEND. */
-  onContend(member: string, body: Body): Promise<Body> {
-    return this.#parts.contention.onContend(member, body);
+  get handlers(): readonly RpcHandler[] {
+    return this.#parts.contention.handlers;
   }
 
   /** For shutdown: lets the running attempts release their keys, and deletes this node's transaction records. */

@@ -6,7 +6,6 @@
 
 import { Decoder, Encoder } from '@msgpack/msgpack';
 import { copyRange } from '../base/bytes.js';
-import { definite, type KvError } from '../base/errors.js';
 import { isBoundedBody } from './body-shape.js';
 import type { Frame } from './frame.js';
 import type { Outbox } from './outbox.js';
@@ -55,7 +54,7 @@ export function writeBody(
   outbox.bytes.set(body, at + keyBytes);
 }
 
-function isMap(value: unknown): value is Body {
+export function isMap(value: unknown): value is Body {
   return (
     typeof value === 'object' && value !== null && !Array.isArray(value) && !(value instanceof Uint8Array)
   );
@@ -96,24 +95,4 @@ export function countsField(body: Body, name: string): readonly number[] | undef
 export function mapField(body: Body, name: string): Body | undefined {
   const value = body[name];
   return isMap(value) ? value : undefined;
-}
-
-/**
- * Fences a request that was sent under a different configuration.
- * @param epoch this node's epoch.
- * @throws KvError `EPOCH_MISMATCH`.
- */
-export function requireEpoch(body: Body, epoch: number): void {
-  if (integerField(body, 'epoch', 1, 0xffffffff) !== epoch) throw epochMismatch(epoch);
-}
-
-/** Like {@link requireEpoch}, but accepts requests from older epochs. */
-export function requireEpochReached(body: Body, epoch: number): void {
-  const requested = integerField(body, 'epoch', 1, 0xffffffff);
-  if (requested === undefined || requested > epoch) throw epochMismatch(epoch);
-}
-
-/** @param epoch this node's epoch. */
-export function epochMismatch(epoch: number): KvError {
-  return definite('EPOCH_MISMATCH', `this node's configuration is at epoch ${epoch}`);
 }

@@ -1,7 +1,9 @@
 /**
  * Message types and header flags. A type is one byte, and its number is never changed or reused. Client requests are
- * 0x10–0x1f and 0x30–0x3f, their replies 0x20–0x2f, and peer messages 0x40–0x7f. FORMAT.md has the body and an example of each.
+ * 0x10–0x1f and 0x30–0x3f, their replies 0x20–0x2f, and peer messages 0x40–0x7f. FORMAT.md lists them all.
+ * A peer RPC has its number in its declaration (`peer-rpc.ts`).
  */
+import { assert } from '../base/errors.js';
 
 // Connection.
 export const HELLO = 0x01;
@@ -39,67 +41,14 @@ export const RESULT = 0x23;
 export const EVENT = 0x24;
 
 // Cluster configuration, between peers.
-export const JOIN = 0x40;
-export const CONFIG_PUSH = 0x41;
-export const CONFIG_PULL = 0x42;
 /** FREEZE and RELEASE are obsolete. Version 0.1.0 used them, when nodes could join only an empty cluster. */
 export const FREEZE = 0x43;
 export const RELEASE = 0x44;
-export const CONFIG_PREPARE = 0x49;
-export const CONFIG_ACCEPT = 0x4a;
-export const MOVE_PROGRESS = 0x4b;
-export const LEVEL_PREPARE = 0x4c;
 export const FORM = 0x55;
-
-// The failure detector, between peers.
-export const PROBE = 0x45;
-export const PROBE_REQUEST = 0x46;
-export const GOSSIP = 0x47;
-export const PUSH_PULL = 0x48;
-
-// Repair, tombstone GC, legacy request ids and forwarding, between peers.
-export const HINTS_OFFER = 0x60;
-export const TREE_DIGEST = 0x61;
-export const TREE_LEAVES = 0x62;
-export const TREE_KEYS = 0x63;
-export const RECORDS = 0x64;
-export const RECORDS_PUSH = 0x65;
-export const HINT = 0x66;
-export const BARRIER = 0x67;
-export const COLLECT_PROMISE = 0x68;
-export const COLLECT = 0x69;
-export const COUNT_KEYS = 0x6a;
-export const REMEMBER = 0x6b;
-export const CALL_NOTE = 0x6c;
-export const CALL_FATE = 0x6d;
-export const CHANGES = 0x6e;
-export const EXPIRE_SLOTS = 0x6f;
-
-// Backup and restore, between peers.
-export const BACKUP_HOLD = 0x70;
-export const BACKUP_RESUME = 0x71;
-export const BACKUP_KEEP = 0x72;
-export const BACKUP_RELEASE = 0x73;
-export const ADVANCE_CLOCK = 0x74;
-
-// Transactions, between peers.
-export const CONTEND = 0x75;
-
-// The script cache, between peers.
-export const SCRIPTS = 0x76;
-
-// Watches, between peers.
-export const WATCH_TARGETS = 0x77;
-export const WATCH_POLL = 0x78;
-
-// Pub/sub, between peers.
-export const INTEREST = 0x7b;
-export const PUBLISH = 0x7c;
 
 // Replica requests and replies, between peers.
 export const REPLICA_READ = 0x50;
 export const REPLICA_APPLY = 0x51;
-export const REPLICA_SCAN = 0x52;
 export const REPLICA_PROMISE = 0x53;
 export const REPLICA_COMPARE = 0x54;
 export const READ_SAME = 0x58;
@@ -109,48 +58,6 @@ export const APPLIED = 0x5b;
 export const STALE = 0x5c;
 export const UNSURE = 0x5d;
 export const COMPARED = 0x5e;
-
-/** The peer RPCs: requests with a MessagePack body, whose reply is RESULT or ERROR. */
-export type PeerRequestType =
-  | typeof JOIN
-  | typeof CONFIG_PUSH
-  | typeof CONFIG_PULL
-  | typeof CONFIG_PREPARE
-  | typeof CONFIG_ACCEPT
-  | typeof MOVE_PROGRESS
-  | typeof LEVEL_PREPARE
-  | typeof PROBE
-  | typeof PROBE_REQUEST
-  | typeof GOSSIP
-  | typeof PUSH_PULL
-  | typeof HINTS_OFFER
-  | typeof TREE_DIGEST
-  | typeof TREE_LEAVES
-  | typeof TREE_KEYS
-  | typeof RECORDS
-  | typeof RECORDS_PUSH
-  | typeof HINT
-  | typeof BARRIER
-  | typeof COLLECT_PROMISE
-  | typeof COLLECT
-  | typeof EXPIRE_SLOTS
-  | typeof COUNT_KEYS
-  | typeof ADVANCE_CLOCK
-  | typeof WATCH_TARGETS
-  | typeof WATCH_POLL
-  | typeof CONTEND
-  | typeof SCRIPTS
-  | typeof REMEMBER
-  | typeof INTEREST
-  | typeof PUBLISH
-  | typeof CALL_NOTE
-  | typeof CALL_FATE
-  | typeof CHANGES
-  | typeof BACKUP_HOLD
-  | typeof BACKUP_RESUME
-  | typeof BACKUP_KEEP
-  | typeof BACKUP_RELEASE
-  | typeof REPLICA_SCAN;
 
 /** The protocol version in HELLO and WELCOME. */
 export const PROTOCOL_VERSION = 1;
@@ -198,7 +105,7 @@ export const FLAG_UNANSWERED = 2;
 export const FLAG_NO_DISK = 4;
 export const FLAG_NO_MEMORY = 8;
 
-const NAMES: Readonly<Record<number, string>> = {
+const NAMES: Record<number, string> = {
   [HELLO]: 'HELLO',
   [WELCOME]: 'WELCOME',
   [ERROR]: 'ERROR',
@@ -228,50 +135,11 @@ const NAMES: Readonly<Record<number, string>> = {
   [WATCH]: 'WATCH',
   [UNWATCH]: 'UNWATCH',
   [EVENT]: 'EVENT',
-  [JOIN]: 'JOIN',
   [FORM]: 'FORM',
-  [CONFIG_PUSH]: 'CONFIG_PUSH',
-  [CONFIG_PULL]: 'CONFIG_PULL',
   [FREEZE]: 'FREEZE',
   [RELEASE]: 'RELEASE',
-  [CONFIG_PREPARE]: 'CONFIG_PREPARE',
-  [CONFIG_ACCEPT]: 'CONFIG_ACCEPT',
-  [MOVE_PROGRESS]: 'MOVE_PROGRESS',
-  [LEVEL_PREPARE]: 'LEVEL_PREPARE',
-  [PROBE]: 'PROBE',
-  [PROBE_REQUEST]: 'PROBE_REQUEST',
-  [GOSSIP]: 'GOSSIP',
-  [PUSH_PULL]: 'PUSH_PULL',
-  [HINTS_OFFER]: 'HINTS_OFFER',
-  [TREE_DIGEST]: 'TREE_DIGEST',
-  [TREE_LEAVES]: 'TREE_LEAVES',
-  [TREE_KEYS]: 'TREE_KEYS',
-  [RECORDS]: 'RECORDS',
-  [RECORDS_PUSH]: 'RECORDS_PUSH',
-  [HINT]: 'HINT',
-  [BARRIER]: 'BARRIER',
-  [COLLECT_PROMISE]: 'COLLECT_PROMISE',
-  [COLLECT]: 'COLLECT',
-  [EXPIRE_SLOTS]: 'EXPIRE_SLOTS',
-  [COUNT_KEYS]: 'COUNT_KEYS',
-  [ADVANCE_CLOCK]: 'ADVANCE_CLOCK',
-  [WATCH_TARGETS]: 'WATCH_TARGETS',
-  [WATCH_POLL]: 'WATCH_POLL',
-  [CONTEND]: 'CONTEND',
-  [SCRIPTS]: 'SCRIPTS',
-  [REMEMBER]: 'REMEMBER',
-  [INTEREST]: 'INTEREST',
-  [PUBLISH]: 'PUBLISH',
-  [CALL_NOTE]: 'CALL_NOTE',
-  [CALL_FATE]: 'CALL_FATE',
-  [CHANGES]: 'CHANGES',
-  [BACKUP_HOLD]: 'BACKUP_HOLD',
-  [BACKUP_RESUME]: 'BACKUP_RESUME',
-  [BACKUP_KEEP]: 'BACKUP_KEEP',
-  [BACKUP_RELEASE]: 'BACKUP_RELEASE',
   [REPLICA_READ]: 'REPLICA_READ',
   [REPLICA_APPLY]: 'REPLICA_APPLY',
-  [REPLICA_SCAN]: 'REPLICA_SCAN',
   [REPLICA_PROMISE]: 'REPLICA_PROMISE',
   [REPLICA_COMPARE]: 'REPLICA_COMPARE',
   [READ_SAME]: 'READ_SAME',
@@ -282,6 +150,12 @@ const NAMES: Readonly<Record<number, string>> = {
   [UNSURE]: 'UNSURE',
   [COMPARED]: 'COMPARED',
 };
+
+/** Claims the number of a type that is declared elsewhere. */
+export function nameType(type: number, name: string): void {
+  assert(NAMES[type] === undefined, `${name} has another type number than ${NAMES[type]}`);
+  NAMES[type] = name;
+}
 
 /** The name of a type for logs and error messages; unknown ones in hex. */
 export function typeName(type: number): string {

@@ -2,8 +2,10 @@
 import { definite } from '../base/errors.js';
 import type { ClockReading } from '../version/hybrid-clock.js';
 import { arrayField, type Body } from './body.js';
+import * as s from './schema.js';
 
 export const SEQUENCE_MAX = 0xffffffff;
+const MALFORMED = 'request must be [client, sequence, acknowledged, stamp, retry]';
 
 /** Identifies one attempt of a request. All attempts share `client`, `sequence` and `stamp`. */
 export interface RequestId {
@@ -25,11 +27,21 @@ export function requestIdField({ client, sequence, acknowledged, stamp, isRetry 
 /** Undefined when the body has no `request` field. @throws KvError `BAD_REQUEST` when the field is malformed. */
 export function parseRequestId(body: Body): RequestId | undefined {
   if (body.request === undefined) return undefined;
-  const [client, sequence, acknowledged, stamp, isRetry] = arrayField(body, 'request') ?? [];
+  const request = requestIdOf(body.request);
+  if (request === undefined) throw definite('BAD_REQUEST', MALFORMED);
+  return request;
+}
+
+export const requestIdSchema = s.described(MALFORMED, s.convert(s.opaque, requestIdOf, requestIdField));
+
+function requestIdOf(field: unknown): RequestId | undefined {
+  const [client, sequence, acknowledged, stamp, isRetry]: readonly unknown[] = Array.isArray(field)
+    ? field
+    : [];
   const areNumbers = isCount(client) && isCount(sequence) && isCount(acknowledged) && isCount(stamp);
   if (areNumbers && sequence <= SEQUENCE_MAX && acknowledged <= sequence && typeof isRetry === 'boolean')
     return { client, sequence, acknowledged, stamp, isRetry };
-  throw definite('BAD_REQUEST', 'request must be [client, sequence, acknowledged, stamp, retry]');
+  return undefined;
 }
 
 /** The `clock` field, from which clients choose stamps. A node sends it only if it accepts request ids. */

@@ -2,7 +2,8 @@
 
 import t from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
-import { HELLO, JOIN, PING, SCAN, STATUS } from '../../src/wire/message-type.js';
+import { JOIN } from '../../src/membership/rpcs.js';
+import { HELLO, PING, SCAN, STATUS } from '../../src/wire/message-type.js';
 import { Cluster } from '../support/cluster.js';
 import { fc } from '../support/fast-check.js';
 import { brief } from '../support/frame-client.js';
@@ -22,7 +23,7 @@ t.test('malformed requests are answered one by one, and the connection goes on',
   t.equal(brief(await cluster.until(client.call(SCAN, { cursor: new Uint8Array(9000) }))), 'BAD_REQUEST!');
   t.equal(brief(await cluster.until(client.call(SCAN, { prefix: new Uint8Array(9000) }))), 'TOO_LARGE!');
   t.equal(brief(await cluster.until(client.call(SCAN, { r: 99 }))), 'BAD_REQUEST!');
-  t.equal(brief(await cluster.until(client.call(JOIN, { member: 7 }))), 'BAD_REQUEST!');
+  t.equal(brief(await cluster.until(client.call(JOIN.type, { member: 7 }))), 'BAD_REQUEST!');
   t.equal(brief(await cluster.until(client.call(HELLO, { protocol: 9 }))), 'PROTOCOL!');
   t.equal(brief(await cluster.until(client.set('k', 'v', { expiryMs: 2 ** 50 }))), 'BAD_REQUEST!');
   t.equal(brief(await cluster.until(client.set('k', 'v'))), 'done');

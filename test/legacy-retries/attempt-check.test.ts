@@ -3,10 +3,11 @@
 import t from 'tap';
 import { AttemptCheck } from '../../src/legacy-retries/attempt-check.js';
 import { CHECKED_ID_BYTES } from '../../src/legacy-retries/attempt-table.js';
+import { CALL_NOTE } from '../../src/legacy-retries/rpcs.js';
 import type { ReplicaPeer } from '../../src/replication/peer.js';
 import type { Body } from '../../src/wire/body.js';
-import { CALL_NOTE } from '../../src/wire/message-type.js';
 import { type ReplicaRig, replicaRig } from '../replication/replica-rig.js';
+import { callOver } from '../support/peer-rpcs.js';
 import { legacyReplica } from './legacy-replica.js';
 
 const BALLOT = { time: 50, node: 2 };
@@ -30,12 +31,12 @@ function asked(rig: ReplicaRig, says: readonly Says[][]): Asked {
       ({
         isSelf: false,
         isLive: true,
-        call: async (type: number) => {
-          t.equal(type, CALL_NOTE);
+        call: callOver(async (type) => {
+          t.equal(type, CALL_NOTE.type);
           const answer = answers.shift()!;
           if (answer === 'lost') throw new Error('the link is gone');
           return answer;
-        },
+        }),
       }) as unknown as ReplicaPeer,
   );
   const check = new AttemptCheck(legacyReplica(rig), () => {});
@@ -105,10 +106,14 @@ for (const [title, tries, taken, expected] of [
   t.test(`${title}: ${expected}`, async (t) => {
     const rig = await replicaRig();
     const said = { knownFor: 10_000, tries: [tries] };
-    const call = async (type: number, { version }: { version: [number, number] }): Promise<Body> =>
-      type === CALL_NOTE
+    const call = callOver(async (type, { version }) =>
+      type === CALL_NOTE.type
         ? said
-        : { ...said, fate: (taken as readonly number[]).includes(version[0]) ? 'taken' : 'never' };
+        : {
+            ...said,
+            fate: (taken as readonly number[]).includes((version as number[])[0]!) ? 'taken' : 'never',
+          },
+    );
     const check = new AttemptCheck(legacyReplica(rig), () => {});
     check.begin([CALL], rig.key('k'), BALLOT, [
       { isSelf: false, isLive: true, call } as unknown as ReplicaPeer,

@@ -1,11 +1,13 @@
 import t from 'tap';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
-import { onCallFate, onCallNote } from '../../src/legacy-retries/attempt-rpcs.js';
+import { attemptHandlers } from '../../src/legacy-retries/attempt-handlers.js';
 import { AttemptTable, CHECKED_ID_BYTES, LEGACY_ID_BYTES } from '../../src/legacy-retries/attempt-table.js';
+import { CALL_FATE, CALL_NOTE } from '../../src/legacy-retries/rpcs.js';
 import type { Slot } from '../../src/ring/slot.js';
 import { encodeRecord } from '../../src/version/record.js';
 import { RecordRef } from '../../src/version/record-ref.js';
 import { HASH_HI, HASH_LO, replicaRig } from '../replication/replica-rig.js';
+import { serveRpc } from '../support/peer-rpcs.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 import { legacyReplica } from './legacy-replica.js';
 
@@ -69,12 +71,16 @@ t.test('a replica reports whether it ever accepted a version', async (t) => {
   const { replica, key, client, settle } = rig;
   const fateOf = async (time: number) =>
     (
-      await onCallFate(legacyReplica(rig), {
+      await serveRpc({ handlers: attemptHandlers(legacyReplica(rig)) }, CALL_FATE.type, {
         ...{ ballot: [99, 2], calls: [call(1)], slot: SLOT, version: [time, 2] },
         ...{ key: Uint8Array.of(107), hash: [HASH_HI, HASH_LO] },
       })
     ).fate;
-  await onCallNote(legacyReplica(rig), { ballot: [10, 2], calls: [call(1)], slot: SLOT });
+  await serveRpc({ handlers: attemptHandlers(legacyReplica(rig)) }, CALL_NOTE.type, {
+    ballot: [10, 2],
+    calls: [call(1)],
+    slot: SLOT,
+  });
   for (const time of [10, 20, 30]) {
     const record = encodeRecord(
       { time, node: 2, tombstone: true, expiryMs: 0, value: new Uint8Array(0) },
@@ -98,10 +104,21 @@ t.test('malformed queries are refused', async (t) => {
     { ballot, calls: [] },
     { ballot, calls: [Uint8Array.of(1)], slot: SLOT },
   ])
-    await t.rejects(onCallNote(legacyReplica(rig), body), { code: 'BAD_REQUEST' }, JSON.stringify(body));
-  await t.rejects(onCallFate(legacyReplica(rig), { ballot, calls: [call(1)], slot: SLOT }), {
-    code: 'BAD_REQUEST',
-  });
+    await t.rejects(
+      serveRpc({ handlers: attemptHandlers(legacyReplica(rig)) }, CALL_NOTE.type, body),
+      { code: 'BAD_REQUEST' },
+      JSON.stringify(body),
+    );
+  await t.rejects(
+    serveRpc({ handlers: attemptHandlers(legacyReplica(rig)) }, CALL_FATE.type, {
+      ballot,
+      calls: [call(1)],
+      slot: SLOT,
+    }),
+    {
+      code: 'BAD_REQUEST',
+    },
+  );
 });
 
 t.test('stored replies are bounded, and eviction shortens the coverage', async (t) => {

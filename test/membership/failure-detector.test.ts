@@ -3,8 +3,11 @@ import t from 'tap';
 import { definite } from '../../src/base/errors.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { FailureDetector, type MemberChange } from '../../src/membership/failure-detector.js';
+import type { Claim } from '../../src/membership/member-claim.js';
+import { GOSSIP, PROBE, PROBE_REQUEST, PUSH_PULL } from '../../src/membership/swim-rpcs.js';
 import type { Body } from '../../src/wire/body.js';
-import { GOSSIP, PROBE, PROBE_REQUEST, PUSH_PULL, typeName } from '../../src/wire/message-type.js';
+import { typeName } from '../../src/wire/message-type.js';
+import { callOver } from '../support/peer-rpcs.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 
 type Answer = Body | 'silence' | 'refused';
@@ -29,7 +32,7 @@ class Rig {
       clock: this.clock,
       random: new SeededRandom(1),
       links: {
-        call: (name, type, body) => this.#call(name, type, body),
+        call: (name, rpc, request) => callOver((type, body) => this.#call(name, type, body))(rpc, request),
         connection: (name) => (this.down.has(name) ? 'down' : 'live'),
       },
       incarnation: 5,
@@ -62,12 +65,17 @@ class Rig {
 }
 
 function wellOf(type: number): Body {
-  if (type === PROBE) return { incarnation: 1, claims: [] };
-  if (type === PROBE_REQUEST) return { isAnswered: true, incarnation: 1 };
-  return type === PUSH_PULL ? { claims: [] } : {};
+  if (type === PROBE.type) return { incarnation: 1, claims: [] };
+  if (type === PROBE_REQUEST.type) return { isAnswered: true, incarnation: 1 };
+  return type === PUSH_PULL.type ? { claims: [] } : {};
 }
 
-const claim = (name: string, state: string, incarnation: number, by: readonly string[] = []): Body => {
+const claim = (
+  name: string,
+  state: Claim['state'],
+  incarnation: number,
+  by: readonly string[] = [],
+): Claim => {
   return { name, identity: `i${name}`, incarnation, state, by };
 };
 
@@ -85,7 +93,7 @@ t.test('no answer: after 500 ms three others are asked, after 1 s it is suspect,
   const rig = new Rig(['b', 'c', 'd', 'e', 'f']);
   rig.answer = (name, type) => {
     if (name === 'b') return 'silence';
-    return type === PROBE_REQUEST ? { isAnswered: false } : wellOf(type);
+    return type === PROBE_REQUEST.type ? { isAnswered: false } : wellOf(type);
   };
   await rig.clock.advanceAsync(6500);
   const first = rig.asked.find(({ what }) => what === 'PROBE b')!.at;
@@ -106,9 +114,9 @@ t.test('no answer: after 500 ms three others are asked, after 1 s it is suspect,
 t.test('an answer through any helper is enough, and so is an error of the member', async (t) => {
   const rig = new Rig(['b', 'c', 'd']);
   rig.answer = (name, type) => {
-    if (type === PROBE && name === 'b') return 'silence';
-    if (type === PROBE && name === 'c') return 'refused';
-    return type === PROBE_REQUEST ? { isAnswered: name === 'd', incarnation: 1 } : wellOf(type);
+    if (type === PROBE.type && name === 'b') return 'silence';
+    if (type === PROBE.type && name === 'c') return 'refused';
+    return type === PROBE_REQUEST.type ? { isAnswered: name === 'd', incarnation: 1 } : wellOf(type);
   };
   await rig.clock.advanceAsync(20_000);
   t.ok(rig.count('PROBE_REQUEST d') >= 3);
@@ -131,7 +139,7 @@ t.test(
   async (t) => {
     const rig = new Rig(['b', 'c', 'd']);
     await rig.clock.advanceAsync(100);
-    rig.answer = (_name, type) => (type === PROBE_REQUEST ? { isAnswered: false } : wellOf(type));
+    rig.answer = (_name, type) => (type === PROBE_REQUEST.type ? { isAnswered: false } : wellOf(type));
     rig.down.add('b');
     rig.detector.onLinkDown('b');
     await rig.clock.advanceAsync(1);
@@ -155,7 +163,7 @@ t.test('confirmations shorten a suspicion; whoever hears of one looks for himsel
   const rig = new Rig(['b', 'c', 'd', 'e']);
   rig.answer = (name, type) => {
     if (name === 'b') return 'silence';
-    return type === PROBE_REQUEST ? { isAnswered: false } : wellOf(type);
+    return type === PROBE_REQUEST.type ? { isAnswered: false } : wellOf(type);
   };
   await rig.clock.advanceAsync(10);
   const before = rig.count('PROBE b');
@@ -181,7 +189,7 @@ t.test('an accusation is refuted with a higher incarnation, at once, and stored'
   await rig.clock.advanceAsync(10);
   const answer = await rig.detector.onPushPull('b', { claims: [claim('a', 'faulty', 7)] });
   t.strictSame(rig.stored, [8]);
-  t.matchStrict((answer.claims as Body[])[0], { name: 'a', incarnation: 8, state: 'alive' });
+  t.matchStrict(answer.claims[0], { name: 'a', incarnation: 8, state: 'alive' });
   t.equal(rig.detector.health.multiplier, 2, 'somebody did not hear us');
   await rig.clock.advanceAsync(1);
   t.matchStrict(rig.asked.filter(({ what }) => what.startsWith('GOSSIP')).length, 2);
@@ -196,7 +204,7 @@ t.test('an accusation is refuted with a higher incarnation, at once, and stored'
 t.test('refuted in time, a suspicion is over; what a probe finds of before does not count', async (t) => {
   const rig = new Rig(['b', 'c', 'd', 'e']);
   rig.answer = (name, type) =>
-    name === 'b' ? 'silence' : type === PROBE_REQUEST ? { isAnswered: false } : wellOf(type);
+    name === 'b' ? 'silence' : type === PROBE_REQUEST.type ? { isAnswered: false } : wellOf(type);
   await rig.detector.onGossip('c', { claims: [claim('b', 'suspect', 0, ['c'])] });
   await rig.clock.advanceAsync(300);
   await rig.detector.onGossip('b', { claims: [claim('b', 'alive', 1)] });
@@ -228,7 +236,7 @@ t.test(
 t.test('a late timer voids what is under way, and the clocks of suspicions stand still', async (t) => {
   const rig = new Rig(['b', 'c', 'd', 'e']);
   rig.answer = (name, type) =>
-    name === 'b' ? 'silence' : type === PROBE_REQUEST ? { isAnswered: false } : wellOf(type);
+    name === 'b' ? 'silence' : type === PROBE_REQUEST.type ? { isAnswered: false } : wellOf(type);
   await rig.detector.onGossip('c', { claims: [claim('b', 'suspect', 0, ['c'])] });
   await rig.clock.advanceAsync(100);
   rig.detector.onLag(100);
@@ -284,5 +292,5 @@ t.test('faulty members are asked again as soon as there is a link; news goes to 
     'and told, so that it can object',
   );
   t.equal(rig.state('b'), 'alive', 'it answered with a higher incarnation');
-  t.equal(rig.count(typeName(GOSSIP)) < 40, true);
+  t.equal(rig.count(GOSSIP.name) < 40, true);
 });

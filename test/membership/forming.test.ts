@@ -1,10 +1,11 @@
 /** How clusters form: one node, more nodes, many at the same moment, and who is not let in. */
 import t from 'tap';
 import { ownSupport } from '../../src/membership/feature-level.js';
+import { JOIN } from '../../src/membership/rpcs.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import { versionNode } from '../../src/version/version.js';
 import type { Body } from '../../src/wire/body.js';
-import { JOIN, OWNERS, RING } from '../../src/wire/message-type.js';
+import { OWNERS, RING } from '../../src/wire/message-type.js';
 import { Cluster } from '../support/cluster.js';
 import { codeOf } from '../support/code-of.js';
 import { brief } from '../support/frame-client.js';
@@ -117,7 +118,7 @@ t.test('a question that comes late takes the place of nobody who was let in sinc
   const { epoch } = await cluster.status('a');
   const member = { name: 'c', identity: 'of an earlier life', address: 'c:7400', weight: 1, zone: '' };
   const ask = async (body: Body): Promise<string> =>
-    brief(await cluster.until(cluster.client('a').call(JOIN, { ...body, ...ownSupport({}) })));
+    brief(await cluster.until(cluster.client('a').call(JOIN.type, { ...body, ...ownSupport({}) })));
   t.equal(await ask({ member, replaces: 'whoever was there before' }), 'CONFIG_CHANGING!');
   t.equal((await cluster.status('a')).epoch, epoch);
   // The same question in time.

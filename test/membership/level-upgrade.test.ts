@@ -2,10 +2,11 @@
 import t from 'tap';
 import { type ClusterConfig, parseConfig } from '../../src/membership/cluster-config.js';
 import { featureLevelOf } from '../../src/membership/feature-level.js';
+import { CONFIG_ACCEPT, LEVEL_PREPARE } from '../../src/membership/rpcs.js';
 import type { NodeOptions } from '../../src/node/options.js';
 import { CLUSTER_KEY, IDENTITY_KEY } from '../../src/storage/keyspace.js';
 import { type Body, decodeBody, mapField } from '../../src/wire/body.js';
-import { CONFIG_ACCEPT, HELLO, LEVEL_PREPARE } from '../../src/wire/message-type.js';
+import { HELLO } from '../../src/wire/message-type.js';
 import { Cluster, type ClusterOptions } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';
 import { impostor } from '../support/impostor.js';
@@ -125,7 +126,7 @@ t.test('one held member keeps the level down, and every member can be rolled bac
 t.test('a member guards its storage at LEVEL_PREPARE, unless it is held or lacks the level', async (t) => {
   const cluster = await Cluster.formed({ options: HELD });
   const prepare = async (level: unknown) =>
-    brief(await cluster.until((await impostor(cluster)).call(LEVEL_PREPARE, { level })));
+    brief(await cluster.until((await impostor(cluster)).call(LEVEL_PREPARE.type, { level })));
   cluster.crash('c');
   t.equal(await prepare(7), 'BAD_REQUEST!');
   await restartAs(cluster, 'a', NEW);
@@ -261,7 +262,7 @@ t.test('an acceptor refuses a configuration that drops the level or the acceptor
   const peer = await impostor(cluster);
   const accept = async (changes: Body) => {
     const config = { ...base, epoch: base.epoch + 1, ...changes };
-    return cluster.until(peer.call(CONFIG_ACCEPT, { base, ballot: { round: 99, by: 'c' }, config }));
+    return cluster.until(peer.call(CONFIG_ACCEPT.type, { base, ballot: { round: 99, by: 'c' }, config }));
   };
   for (const featureLevel of [undefined, 3])
     t.equal(brief(await accept({ featureLevel, acceptors: undefined })), 'BAD_REQUEST!');

@@ -1,20 +1,16 @@
 /** What a peer may send to the failure detector, and what is refused. */
 import t from 'tap';
 import type { Claim } from '../../src/membership/member-claim.js';
-import * as messages from '../../src/membership/swim-messages.js';
-import { type Body, decodeBody, encodeBody } from '../../src/wire/body.js';
+import { GOSSIP, PROBE, PROBE_REQUEST } from '../../src/membership/swim-rpcs.js';
+import { readRequest } from '../../src/wire/peer-rpc.js';
 
 const SUSPECT: Claim = { name: 'x', identity: 'i', incarnation: 3, state: 'suspect', by: ['a', 'b'] };
 const ALIVE: Claim = { name: 'y', identity: '', incarnation: 0, state: 'alive', by: [] };
 
-const travelled = (body: Body): Body => decodeBody(encodeBody(body))!;
-
-t.test('what is written is read', async (t) => {
-  const probe = messages.parseProbe(travelled(messages.probeBody(9, [SUSPECT, ALIVE])));
-  t.strictSame(probe, { incarnation: 9, claims: [SUSPECT, ALIVE] });
-  const request = messages.parseProbeRequest(travelled(messages.probeRequestBody('x', 400, [SUSPECT])));
-  t.strictSame(request, { target: 'x', timeoutMs: 400, claims: [SUSPECT] });
-  t.strictSame(messages.parseClaims(travelled(messages.claimsBody([]))), []);
+t.test('a claim without suspectors omits the field', async (t) => {
+  const { by: _by, ...alive } = ALIVE;
+  t.strictSame(GOSSIP.request.write({ claims: [SUSPECT, ALIVE] }), { claims: [SUSPECT, alive] });
+  t.strictSame(readRequest(GOSSIP, { claims: [SUSPECT, alive] }), { claims: [SUSPECT, ALIVE] });
 });
 
 t.test('every field is checked', async (t) => {
@@ -33,15 +29,15 @@ t.test('every field is checked', async (t) => {
     { ...good, by: ['not a name'] },
     { ...good, by: new Array(65).fill('a') },
   ];
-  t.strictSame(messages.parseClaims({ claims: [good] }), [good]);
+  t.strictSame(readRequest(GOSSIP, { claims: [good] }).claims, [good]);
   for (const claim of wrong) {
-    t.throws(() => messages.parseClaims({ claims: [good, claim] }), { code: 'BAD_REQUEST', definite: true });
+    t.throws(() => readRequest(GOSSIP, { claims: [good, claim] }), { code: 'BAD_REQUEST', definite: true });
   }
   for (const claims of [undefined, 'x', [5], [null], [[]]]) {
-    t.throws(() => messages.parseClaims({ claims }), { code: 'BAD_REQUEST' });
+    t.throws(() => readRequest(GOSSIP, { claims }), { code: 'BAD_REQUEST' });
   }
   for (const incarnation of [undefined, -1, 'x', Number.NaN]) {
-    t.throws(() => messages.parseProbe({ incarnation, claims: [] }), { code: 'BAD_REQUEST' });
+    t.throws(() => readRequest(PROBE, { incarnation, claims: [] }), { code: 'BAD_REQUEST' });
   }
   for (const [target, timeoutMs] of [
     [5, 400],
@@ -50,12 +46,12 @@ t.test('every field is checked', async (t) => {
     ['x', undefined],
     [undefined, 400],
   ]) {
-    t.throws(() => messages.parseProbeRequest({ target, timeoutMs, claims: [] }), { code: 'BAD_REQUEST' });
+    t.throws(() => readRequest(PROBE_REQUEST, { target, timeoutMs, claims: [] }), { code: 'BAD_REQUEST' });
   }
 });
 
 t.test('only a suspicion has suspectors', async (t) => {
-  t.strictSame(messages.parseClaims({ claims: [{ ...SUSPECT, state: 'faulty' }] }), [
+  t.strictSame(readRequest(GOSSIP, { claims: [{ ...SUSPECT, state: 'faulty' }] }).claims, [
     { ...SUSPECT, state: 'faulty', by: [] },
   ]);
 });

@@ -1,6 +1,7 @@
 /** The server side of backups, on a virtual cluster. The simulator checks the cut itself under faults. */
 import t from 'tap';
 import { CLIENT_LEASE_MS, HOLD_MS_MAX, VIEW_LEASE_MS } from '../../src/replication/backup/limits.js';
+import { BACKUP_HOLD } from '../../src/replication/backup/rpcs.js';
 import { BackupViews } from '../../src/replication/backup/views.js';
 import { Backups } from '../../src/service/cluster/backups.js';
 import { Space, type SpaceLevel } from '../../src/storage/space.js';
@@ -177,9 +178,9 @@ t.test('a hold ends by itself if the resume is late, and its view then does not 
   const sleep = (ms: number) => new Promise<void>((resolve) => cluster.clock.setTimer(ms, resolve));
   t.teardown(
     patch(Backups.prototype, {
-      async call(name, type, body, timeoutMs) {
-        if (body.epoch === undefined) await sleep(HOLD_MS_MAX + 500);
-        return call.call(this, name, type, body, timeoutMs);
+      async call(name, rpc, request, timeoutMs) {
+        if (rpc.type !== BACKUP_HOLD.type) await sleep(HOLD_MS_MAX + 500);
+        return call.bind(this)(name, rpc, request, timeoutMs);
       },
     }),
   );

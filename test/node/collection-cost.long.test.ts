@@ -1,8 +1,9 @@
 /** Tombstone GC and expiry read only the records that they remove, and keep up with writes. */
 import t, { type Test } from 'tap';
 import { PeerLink } from '../../src/node/links/peer-link.js';
+import { COLLECT_PROMISE, EXPIRE_SLOTS } from '../../src/replication/tombstones/rpcs.js';
 import { RecordStore } from '../../src/storage/record-store.js';
-import { COLLECT_PROMISE, EXPIRE_SLOTS } from '../../src/wire/message-type.js';
+import type { PeerRpc, RequestOf } from '../../src/wire/peer-rpc.js';
 import { Cluster } from '../support/cluster.js';
 
 const GRACE_MS = 4000;
@@ -113,11 +114,12 @@ t.test('large values expire a few at a time', async (t) => {
 t.test('peers without the feature get small rounds, and expired forms from anti-entropy', async (t) => {
   const { call } = PeerLink.prototype;
   const sent = { expiries: 0, slotsMax: 0 };
+  t.intercept(PeerLink.prototype, 'supports', { value: (rpc: PeerRpc) => rpc !== EXPIRE_SLOTS });
   t.intercept(PeerLink.prototype, 'call', {
     value(this: PeerLink, ...args: Parameters<PeerLink['call']>) {
-      this.canExpire = false;
       if (args[0] === EXPIRE_SLOTS) sent.expiries++;
-      if (args[0] === COLLECT_PROMISE) sent.slotsMax = Math.max(sent.slotsMax, (args[1].slots as []).length);
+      if (args[0] === COLLECT_PROMISE)
+        sent.slotsMax = Math.max(sent.slotsMax, (args[1] as RequestOf<typeof COLLECT_PROMISE>).slots.length);
       return call.apply(this, args);
     },
   });

@@ -3,6 +3,7 @@ import t from 'tap';
 import { FailureDetector } from '../../src/membership/failure-detector.js';
 import { ownSupport } from '../../src/membership/feature-level.js';
 import type { MemberRecord } from '../../src/membership/member-table.js';
+import { GOSSIP, PROBE, PROBE_REQUEST, PUSH_PULL } from '../../src/membership/swim-rpcs.js';
 import { decodeBody, encodeBody } from '../../src/wire/body.js';
 import { FrameDecoder } from '../../src/wire/frame-decoder.js';
 import * as type from '../../src/wire/message-type.js';
@@ -157,8 +158,8 @@ t.test('an implausible incarnation is refused, and said so once (memberlist #359
     for (const name of ['a', 'b']) {
       for (const state of ['suspect', 'faulty', 'alive']) {
         const claims = [{ name, identity: identityOf(cluster, name), incarnation, state }];
-        await cluster.until(peer.call(type.GOSSIP, { claims }));
-        await cluster.until(peer.call(type.PUSH_PULL, { claims }));
+        await cluster.until(peer.call(GOSSIP.type, { claims }));
+        await cluster.until(peer.call(PUSH_PULL.type, { claims }));
       }
     }
   }
@@ -169,7 +170,7 @@ t.test('an implausible incarnation is refused, and said so once (memberlist #359
   t.equal(refused.length, 2, 'once for each member');
   t.matchStrict(refused[0], /"member":"a","incarnation":1048676,"from":"c"/);
   const claims = [{ name: 'b', identity: identityOf(cluster, 'b'), incarnation: 2 ** 20, state: 'suspect' }];
-  await cluster.until(peer.call(type.GOSSIP, { claims }));
+  await cluster.until(peer.call(GOSSIP.type, { claims }));
   await cluster.run(500);
   t.matchStrict(
     (await membersSeenBy(cluster, 'a'))[1],
@@ -189,8 +190,8 @@ t.test('what is said of another identity under a name counts for nothing', async
     incarnation: 900,
     state: 'faulty',
   }));
-  await cluster.until(peer.call(type.GOSSIP, { claims }));
-  await cluster.until(peer.call(type.PUSH_PULL, { claims }));
+  await cluster.until(peer.call(GOSSIP.type, { claims }));
+  await cluster.until(peer.call(PUSH_PULL.type, { claims }));
   t.matchStrict(await membersSeenBy(cluster, 'a'), [{ incarnation: 1 }, { incarnation: 1, state: 'alive' }]);
   peer.close();
 });
@@ -200,19 +201,19 @@ t.test('malformed messages are answered, and change nothing', async (t) => {
   await cluster.run(500);
   const peer = await impostor(cluster);
   const wrong: [number, Record<string, unknown>][] = [
-    [type.PROBE, {}],
-    [type.PROBE, { incarnation: -1, claims: [] }],
-    [type.PROBE_REQUEST, { target: 'b', timeoutMs: 1e9, claims: [] }],
-    [type.PROBE_REQUEST, { target: 'nobody', timeoutMs: 400, claims: [] }],
-    [type.PROBE_REQUEST, { target: 'a', timeoutMs: 400, claims: [] }],
-    [type.GOSSIP, { claims: [{ name: 'b' }] }],
-    [type.PUSH_PULL, { claims: 'all' }],
+    [PROBE.type, {}],
+    [PROBE.type, { incarnation: -1, claims: [] }],
+    [PROBE_REQUEST.type, { target: 'b', timeoutMs: 1e9, claims: [] }],
+    [PROBE_REQUEST.type, { target: 'nobody', timeoutMs: 400, claims: [] }],
+    [PROBE_REQUEST.type, { target: 'a', timeoutMs: 400, claims: [] }],
+    [GOSSIP.type, { claims: [{ name: 'b' }] }],
+    [PUSH_PULL.type, { claims: 'all' }],
   ];
   for (const [number, body] of wrong) {
     t.equal(brief(await cluster.until(peer.call(number, body))), 'BAD_REQUEST!', type.typeName(number));
   }
   const probe = await cluster.until(
-    peer.call(type.PROBE_REQUEST, { target: 'b', timeoutMs: 400, claims: [] }),
+    peer.call(PROBE_REQUEST.type, { target: 'b', timeoutMs: 400, claims: [] }),
   );
   t.matchStrict(probe, { body: { isAnswered: true, incarnation: 1 } }, 'a well-formed one is');
   t.equal((await states(cluster, 'a')).b, 'alive');
@@ -222,9 +223,12 @@ t.test('malformed messages are answered, and change nothing', async (t) => {
 t.test('five idle nodes: messages and bytes of the failure detector', async (t) => {
   const cluster = await Cluster.formed({ nodes: NODES });
   await cluster.run(5000);
-  const { PROBE, PROBE_REQUEST, GOSSIP, PUSH_PULL, RESULT } = type;
+  const { RESULT } = type;
   const names = new Map(
-    [PROBE, PROBE_REQUEST, GOSSIP, PUSH_PULL, RESULT].map((each) => [each, type.typeName(each)]),
+    [PROBE.type, PROBE_REQUEST.type, GOSSIP.type, PUSH_PULL.type, RESULT].map((each) => [
+      each,
+      type.typeName(each),
+    ]),
   );
   const [messages, bytes] = [new Map<string, number>(), new Map<string, number>()];
   cluster.network.onWrite = (_socket, written) => {

@@ -3,6 +3,7 @@ import t from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { parseConfig } from '../../src/membership/cluster-config.js';
 import { partOf } from '../../src/membership/move.js';
+import { REPLICA_SCAN } from '../../src/replication/replica/scan-rpc.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import { slotOf } from '../../src/ring/slot.js';
 import { encodeRecord } from '../../src/version/record.js';
@@ -14,7 +15,6 @@ import {
   ERROR,
   REPLICA_APPLY,
   REPLICA_READ,
-  REPLICA_SCAN,
   RESULT,
   RING,
   SCAN,
@@ -168,7 +168,7 @@ t.test('a record or a key that was damaged on the way is not listed', async (t) 
     const body = encodeBody({ entries, upTo: null });
     const decoder = new FrameDecoder({
       onFrame({ type, id }) {
-        if (type === REPLICA_SCAN)
+        if (type === REPLICA_SCAN.type)
           void peer.sendRaw(rawFrame({ type: RESULT, flags: 0, id, key: NOTHING, body }));
       },
       onRefused() {},

@@ -1,6 +1,7 @@
 /** What each side of a peer login refuses. The other side is played by hand. */
 import t from 'tap';
 import { ownSupport } from '../../src/membership/feature-level.js';
+import { CONFIG_PULL, JOIN } from '../../src/membership/rpcs.js';
 import type { NodeOptions } from '../../src/node/options.js';
 import type { Connection } from '../../src/ports/network.js';
 import { type Body, decodeBody, writeBody } from '../../src/wire/body.js';
@@ -21,7 +22,7 @@ import {
   sendChallenge,
 } from '../support/peer-login.js';
 
-const { HELLO, JOIN, PEER_CHALLENGE, PEER_PROOF, RESULT, RING, STATUS, WELCOME } = type;
+const { HELLO, PEER_CHALLENGE, PEER_PROOF, RESULT, RING, STATUS, WELCOME } = type;
 const bytes = (text: string) => new TextEncoder().encode(text);
 const CREDENTIALS = { clusterSecrets: [bytes(SECRET)], passwords: [] };
 const WELCOMED = `type ${WELCOME}?`;
@@ -144,15 +145,15 @@ t.test('only what was proved may follow', async (t) => {
       return client.call(next, body);
     });
   t.equal(await after({}, HELLO, hello), WELCOMED);
-  t.equal(await after({ purpose: JOIN, to: '' }, JOIN, join), 'result');
+  t.equal(await after({ purpose: JOIN.type, to: '' }, JOIN.type, join), 'result');
   t.equal(await after({ name: 'c' }, HELLO, hello), 'AUTH_FAILED!');
   t.equal(await after({ identity: 'x' }, HELLO, hello), 'AUTH_FAILED!');
   t.equal(await after({}, HELLO, { ...hello, to: 'c' }), 'AUTH_FAILED!');
-  t.equal(await after({ purpose: JOIN, name: 'c' }, JOIN, join), 'AUTH_FAILED!');
-  t.equal(await after({ purpose: JOIN, identity: 'x' }, JOIN, join), 'AUTH_FAILED!');
-  for (const purpose of [STATUS, JOIN]) t.equal(await after({ purpose }, HELLO, hello), 'AUTH_FAILED!');
-  t.equal(await after({ purpose: STATUS }, JOIN, join), 'AUTH_FAILED!');
-  for (const next of [JOIN, STATUS])
+  t.equal(await after({ purpose: JOIN.type, name: 'c' }, JOIN.type, join), 'AUTH_FAILED!');
+  t.equal(await after({ purpose: JOIN.type, identity: 'x' }, JOIN.type, join), 'AUTH_FAILED!');
+  for (const purpose of [STATUS, JOIN.type]) t.equal(await after({ purpose }, HELLO, hello), 'AUTH_FAILED!');
+  t.equal(await after({ purpose: STATUS }, JOIN.type, join), 'AUTH_FAILED!');
+  for (const next of [JOIN.type, STATUS])
     t.equal(await after({}, next, join), 'PROTOCOL!', 'after a login for a link');
   t.equal(await after({ purpose: STATUS }, type.SCAN, {}), 'PERMISSION_DENIED!');
 });
@@ -171,8 +172,8 @@ t.test('a client is no peer, and its HELLO has no effect', async (t) => {
       return client.call(next, body);
     });
   t.equal(await asClient(HELLO, hello), 'AUTH_REQUIRED!');
-  t.equal(await asClient(JOIN, join), 'AUTH_REQUIRED!');
-  t.equal(await asClient(type.CONFIG_PULL, {}), 'UNKNOWN_TYPE!');
+  t.equal(await asClient(JOIN.type, join), 'AUTH_REQUIRED!');
+  t.equal(await asClient(CONFIG_PULL.type, {}), 'UNKNOWN_TYPE!');
   const newer = { ...hello, name: 'x', address: addressOf('x'), epoch: 99 };
   t.equal(await asClient(HELLO, newer), 'AUTH_REQUIRED!');
   t.equal(await asClient(HELLO, { ...hello, epoch: 99, toIdentity: 'new' }), 'AUTH_REQUIRED!');

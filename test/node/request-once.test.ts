@@ -2,18 +2,18 @@
 import t from 'tap';
 import type { KvError } from '../../src/base/errors.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
+import { JOIN } from '../../src/membership/rpcs.js';
 import { PeerAuth } from '../../src/node/links/peer-auth.js';
 import { requestOnce } from '../../src/node/links/request-once.js';
 import { systemCrypto } from '../../src/os/system-crypto.js';
 import { NO_CREDENTIALS } from '../../src/ports/credentials.js';
 import { FrameDecoder } from '../../src/wire/frame-decoder.js';
-import { JOIN } from '../../src/wire/message-type.js';
 import { Flusher } from '../../src/wire/outbox.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 import { VirtualNetwork } from '../support/virtual-network.js';
 import { FrameLog } from '../support/wire.js';
 
-const QUESTION = { address: 'node:1', type: JOIN, body: {} };
+const QUESTION = { address: 'node:1', type: JOIN.type, body: {} };
 
 function setUp() {
   const clock = new VirtualClock();
@@ -57,7 +57,7 @@ t.test(
     const asked = outcome(requestOnce(ports, QUESTION, 1000));
     await clock.advanceAsync(1050);
     t.equal(await asked, 'TIMEOUT?');
-    t.equal(heard.frames[0]?.type, JOIN);
+    t.equal(heard.frames[0]?.type, JOIN.type);
     t.equal(network.socketCount('asker'), 0);
   },
 );

@@ -6,20 +6,19 @@
 import t, { type Test } from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import type { KvClient } from '../../src/client/index.js';
+import { CONFIG_PUSH, JOIN } from '../../src/membership/rpcs.js';
+import { REPLICA_SCAN } from '../../src/replication/replica/scan-rpc.js';
 import { encodeBody } from '../../src/wire/body.js';
 import {
-  CONFIG_PUSH,
   ERROR,
   FREEZE,
   GET,
   HELLO,
-  JOIN,
   PING,
   PONG,
   RELEASE,
   REPLICA_APPLY,
   REPLICA_READ,
-  REPLICA_SCAN,
   VALUE,
 } from '../../src/wire/message-type.js';
 import { RealCluster } from '../support/real-cluster.js';
@@ -114,7 +113,7 @@ t.test('hostile clients', async (t) => {
     raw.frame({ type: GET, id: 4, key: Buffer.alloc(9000, 'k'), body: GET_BODY });
     raw.frame({ type: HELLO, id: 5, body: Buffer.from('no map') });
     raw.frame({ type: HELLO, id: 6, body: encodeBody({ protocol: 99, role: 'client' }) });
-    raw.frame({ type: JOIN, id: 7, body: encodeBody({ member: { name: '../..' } }) });
+    raw.frame({ type: JOIN.type, id: 7, body: encodeBody({ member: { name: '../..' } }) });
     raw.frame({ type: GET, id: 8, key: Buffer.from('key'), body: GET_BODY });
     await raw.answers(8);
     const refusals = new Map(raw.refusals.map(({ id, code }) => [id, code]));
@@ -127,7 +126,7 @@ t.test('hostile clients', async (t) => {
 
   await attacked('peer messages from non-members are refused', async (t) => {
     const raw = await open(t);
-    const types = [REPLICA_APPLY, REPLICA_READ, REPLICA_SCAN, CONFIG_PUSH, FREEZE, RELEASE];
+    const types = [REPLICA_APPLY, REPLICA_READ, REPLICA_SCAN.type, CONFIG_PUSH.type, FREEZE, RELEASE];
     types.forEach((type, i) => {
       raw.frame({ type, id: i + 1, key: Buffer.from('key'), body: encodeBody({ epoch: 3 }) });
     });

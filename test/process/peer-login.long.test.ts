@@ -3,10 +3,11 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
 import { ownSupport } from '../../src/membership/feature-level.js';
+import { CONFIG_PULL, JOIN } from '../../src/membership/rpcs.js';
 import { SystemClock } from '../../src/os/system-clock.js';
 import { TcpNetwork } from '../../src/os/tcp-network.js';
 import type { Body } from '../../src/wire/body.js';
-import { CONFIG_PULL, HELLO, JOIN, PEER_PROOF, RING, WELCOME } from '../../src/wire/message-type.js';
+import { HELLO, PEER_PROOF, RING, WELCOME } from '../../src/wire/message-type.js';
 import { brief, FrameClient } from '../support/frame-client.js';
 import { challengeOf, logInAsPeer, OTHER_SECRET, proofOf, sendChallenge } from '../support/peer-login.js';
 import { RealCluster } from '../support/real-cluster.js';
@@ -84,8 +85,8 @@ t.test('a secured node', async (t) => {
     const sender = { name: member.name, identity: member.identity, to: 'n1' };
     const hello = { protocol: 1, role: 'peer', clusterId: ring.clusterId, ...sender, ...ownSupport({}) };
     t.equal(brief(await asClient(HELLO, hello)), 'AUTH_REQUIRED!');
-    t.equal(brief(await asClient(JOIN, { member, ...ownSupport({}) })), 'AUTH_REQUIRED!');
-    t.equal(brief(await asClient(CONFIG_PULL, {})), 'UNKNOWN_TYPE!');
+    t.equal(brief(await asClient(JOIN.type, { member, ...ownSupport({}) })), 'AUTH_REQUIRED!');
+    t.equal(brief(await asClient(CONFIG_PULL.type, {})), 'UNKNOWN_TYPE!');
 
     const [challenge, honest] = [challengeOf(sender), connect()];
     const proofs = [proofOf(secret, 'dialler', challenge, await sendChallenge(honest, challenge))];

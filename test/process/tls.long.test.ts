@@ -9,12 +9,13 @@ import { buffer, text } from 'node:stream/consumers';
 import { connect as connectTls } from 'node:tls';
 import t, { type Test } from 'tap';
 import { connect } from '../../src/client/index.js';
+import { JOIN } from '../../src/membership/rpcs.js';
 import { SystemClock } from '../../src/os/system-clock.js';
 import { type ClientTls, TcpNetwork } from '../../src/os/tcp-network.js';
 import type { NodePem } from '../../src/os/tls/settings.js';
 import type { TlsStatus } from '../../src/ports/tls.js';
 import type { Body } from '../../src/wire/body.js';
-import { HELLO, JOIN, PEER_CHALLENGE, PROTOCOL_VERSION, STATUS } from '../../src/wire/message-type.js';
+import { HELLO, PEER_CHALLENGE, PROTOCOL_VERSION, STATUS } from '../../src/wire/message-type.js';
 import { FrameClient } from '../support/frame-client.js';
 import { PATIENT, RealCluster } from '../support/real-cluster.js';
 import { encodeCommand } from '../support/resp-client.js';
@@ -120,7 +121,7 @@ t.test('a cluster with TLS', async (t) => {
   });
 
   await t.test('refuses the messages of a peer from a caller without a certificate', async (t) => {
-    for (const type of [HELLO, JOIN, PEER_CHALLENGE]) {
+    for (const type of [HELLO, JOIN.type, PEER_CHALLENGE]) {
       const answer = await frameClient(t, n1.address, trusting).call(type, {
         protocol: PROTOCOL_VERSION,
         role: 'peer',

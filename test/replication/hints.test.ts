@@ -2,12 +2,8 @@
 import t from 'tap';
 import { type ErrorCode, KvError } from '../../src/base/errors.js';
 import { CREDIT_MS, CREDIT_TOTAL, HintCredit } from '../../src/replication/hints/hint-credit.js';
-import {
-  HINT_DONE,
-  HINT_KEPT,
-  HINT_RECORDS_MAX,
-  HintReceiver,
-} from '../../src/replication/hints/hint-receiver.js';
+import { HINT_DONE, HINT_KEPT, HintReceiver } from '../../src/replication/hints/hint-receiver.js';
+import { HINT, HINT_RECORDS_MAX, HINTS_OFFER } from '../../src/replication/hints/rpcs.js';
 import type { Replica } from '../../src/replication/replica/replica.js';
 import type { ReplicaClient } from '../../src/replication/replica/replica-client.js';
 import { Reply } from '../../src/replication/reply.js';
@@ -21,6 +17,7 @@ import { encodeRecord } from '../../src/version/record.js';
 import type { RecordRef } from '../../src/version/record-ref.js';
 import { packTime } from '../../src/version/version.js';
 import type { Body } from '../../src/wire/body.js';
+import { serveRpc } from '../support/peer-rpcs.js';
 import { VIRTUAL_START_MS, VirtualClock } from '../support/virtual-clock.js';
 
 const hasher = await loadKeyHasher();
@@ -135,19 +132,21 @@ t.test('HINT has a result per record, and acknowledges only logged records', asy
     [entry('x')[0], Uint8Array.of(1, 2)],
     'nothing',
   ];
-  const { answers } = await target.onHint('a', { epoch: 3, clock, records });
+  const { answers } = await serveRpc(target, HINT.type, { epoch: 3, clock, records });
   const expected = [HINT_DONE, HINT_DONE, ...new Array(7).fill(HINT_KEPT)];
   t.strictSame([...(answers as Uint8Array)], expected);
   t.strictSame(applied, ['applied', 'stale', 'refused', 'lost'], 'all of them as repairs');
   t.ok(hybridClock.current() >= clock, 'the clock of the sender was heard');
-  t.strictSame(await target.onHint('a', { epoch: 3, clock, records: [] }), { answers: new Uint8Array(0) });
+  t.strictSame(await serveRpc(target, HINT.type, { epoch: 3, clock, records: [] }), {
+    answers: new Uint8Array(0),
+  });
 });
 
 t.test('HINT and HINTS_OFFER that are refused', async (t) => {
   const { receiver: target, applied } = receiver();
   const records = [entry('k')];
-  const hint = (body: Body): Promise<string> => rejection(target.onHint('a', body));
-  const offer = (body: Body): Promise<string> => rejection((async () => target.onOffer('a', body))());
+  const hint = (body: Body): Promise<string> => rejection(serveRpc(target, HINT.type, body));
+  const offer = (body: Body): Promise<string> => rejection(serveRpc(target, HINTS_OFFER.type, body));
   t.equal(await hint({ epoch: 3, clock: 1, records }), 'BUSY', 'without credit');
   t.equal(await offer({ epoch: 4, count: 1 }), 'EPOCH_MISMATCH');
   t.equal(await offer({ epoch: 3, count: 0 }), 'BAD_REQUEST');
@@ -171,7 +170,9 @@ t.test('hints that wait for their turn reduce the credit, and are not applied af
   const offer = (): unknown => target.onOffer('a', { epoch: 3, count: 5000 }).credit;
   t.equal(offer(), CREDIT_TOTAL);
   const records = new Array(250).fill(entry('k'));
-  const waiting = [1, 2, 3, 4].map(() => rejection(target.onHint('a', { epoch: 3, clock: 0, records })));
+  const waiting = [1, 2, 3, 4].map(() =>
+    rejection(serveRpc(target, HINT.type, { epoch: 3, clock: 0, records })),
+  );
   t.equal(offer(), (CREDIT_TOTAL * 3) / 4);
   scheduler.stop();
   t.strictSame(await Promise.all(waiting), new Array(4).fill('CLOSED'));

@@ -1,9 +1,14 @@
 /** The transfer of outstanding promises from previous owners to new ones. */
 import t from 'tap';
+import { BARRIER } from '../../src/replication/recovery/recovery-reports.js';
 import type { KeyPromises, TransferredPromise } from '../../src/replication/replica/acceptor/key-promises.js';
-import { decodePromises, encodePromises } from '../../src/replication/replica/acceptor/promise-transfer.js';
+import {
+  promisesBySlot,
+  promisesToTransfer,
+} from '../../src/replication/replica/acceptor/promise-transfer.js';
 import type { Slot } from '../../src/ring/slot.js';
 import { type Body, decodeBody, encodeBody } from '../../src/wire/body.js';
+import { readResult } from '../../src/wire/peer-rpc.js';
 
 const [SLOT, OTHER_SLOT] = [5 as Slot, 6 as Slot];
 
@@ -11,12 +16,26 @@ function promised(slot: Slot, id: number): TransferredPromise {
   return { slot, key: Uint8Array.of(id >>> 8, id), ballot: { time: 10 + id, node: 2 } };
 }
 
+function decodePromises(reply: Body) {
+  const { promises } = readResult(BARRIER, reply, 'b');
+  return promises && promisesBySlot(promises);
+}
+
 /** Round-trips a body through the wire encoding. */
 function transferred(
   open: readonly TransferredPromise[],
 ): ReadonlyMap<Slot, readonly TransferredPromise[]> | undefined {
   const promises = { fromEarlierEpoch: () => open } as unknown as KeyPromises;
-  return decodePromises(decodeBody(encodeBody(encodePromises(promises, [SLOT, OTHER_SLOT])))!);
+  return decodePromises(
+    decodeBody(
+      encodeBody(
+        BARRIER.reply.write({
+          ...readResult(BARRIER, {}, 'b'),
+          promises: promisesToTransfer(promises, [SLOT, OTHER_SLOT]),
+        }),
+      ),
+    )!,
+  );
 }
 
 t.test('a new owner receives every promise, grouped by slot', async (t) => {

@@ -17,11 +17,12 @@ import type { RemotePeer } from '../../src/replication/peer.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import type { KeyRef } from '../../src/ring/key-ref.js';
 import { type Execution, Executor } from '../../src/service/executor.js';
+import { CHANGES } from '../../src/service/forwarded-batch.js';
 import { Forwarding } from '../../src/service/forwarding.js';
 import { ReceiptForwarder } from '../../src/service/receipt-forwarder.js';
-import type { Body } from '../../src/wire/body.js';
-import { decodeBody, encodeBody } from '../../src/wire/body.js';
+import { type Body, decodeBody, encodeBody } from '../../src/wire/body.js';
 import { parseRequestId } from '../../src/wire/request-id.js';
+import { callOver, serveRpc } from '../support/peer-rpcs.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 
 const KEY = new TextEncoder().encode('n');
@@ -48,7 +49,7 @@ async function node(
   const clock = new VirtualClock();
   const operations: AtomicOperation[] = [];
   let held: KeyState = { value: undefined, expiryMs: 0 };
-  const place = { call: (_type: number, body: Body) => better!(body) } as unknown as RemotePeer;
+  const place = { call: callOver((_type, body) => better!(body)) } as unknown as RemotePeer;
   const coordinator = {
     hasContendedKeys: better !== undefined,
     forwardingTargetOf: () => place,
@@ -86,7 +87,8 @@ const failing =
 
 t.test('a batch with a legacy id runs only with a recent ticket', async (t) => {
   const { clock, forwarding, value } = await node();
-  const ask = (stamp: unknown) => forwarding.onChanges({ key: KEY, id: ID, changes: [COUNT], stamp });
+  const ask = (stamp: unknown) =>
+    serveRpc(forwarding, CHANGES.type, { key: KEY, id: ID, changes: [COUNT], stamp });
   const first = await ask(null);
   t.strictSame(Object.keys(first), ['stamp'], 'the first one gets a ticket');
   const second = await ask(first.stamp);
@@ -98,13 +100,19 @@ t.test('a batch with a legacy id runs only with a recent ticket', async (t) => {
   const [run, atMs] = second.stamp as [number, number];
   t.strictSame(Object.keys(await ask([run + 1, atMs + 3000])), ['stamp'], 'from another process');
   t.equal(value(), '2');
-  await t.rejects(forwarding.onChanges({ key: KEY, id: ID, changes: [null] }), { code: 'BAD_REQUEST' });
+  await t.rejects(serveRpc(forwarding, CHANGES.type, { key: KEY, id: ID, changes: [null] }), {
+    code: 'BAD_REQUEST',
+  });
 });
 
 t.test('each forwarded operation has its own result or error', async (t) => {
   const { forwarding, value } = await node();
   const changes = [COUNT, { op: 'append', value: Uint8Array.of(120) }, COUNT, { op: 'unheard of' }];
-  const { answers } = await forwarding.onChanges({ key: KEY, changes, request: [9, 1, 1, 5, false] });
+  const { answers } = await serveRpc(forwarding, CHANGES.type, {
+    key: KEY,
+    changes,
+    request: [9, 1, 1, 5, false],
+  });
   t.matchStrict(answers, [{ value: '1' }, { length: 2 }, { code: 'BAD_REQUEST' }, { code: 'BAD_REQUEST' }]);
   t.equal(value(), '1x');
 });
@@ -188,7 +196,7 @@ async function pair(featureLevel = RECEIPTS_LEVEL) {
   const sender = await node(
     (body) => {
       sizes.push((body.changes as Body[]).length);
-      return target.forwarding.onChanges(decodeBody(encodeBody(body))!);
+      return serveRpc(target.forwarding, CHANGES.type, decodeBody(encodeBody(body))!);
     },
     { featureLevel },
   );

@@ -2,16 +2,17 @@
 import t from 'tap';
 import { FEATURE_LEVEL_MAX } from '../../src/membership/feature-level.js';
 import { WorkBudget } from '../../src/scheduling/work-budget.js';
-import { encodeInterests, encodeMessages } from '../../src/service/pubsub/peer-messages.js';
 import { PubSub } from '../../src/service/pubsub/pubsub.js';
 import { LINK_BACKLOG_BYTES_MAX } from '../../src/service/pubsub/remote-node.js';
+import { INTEREST, PUBLISH } from '../../src/service/pubsub/rpcs.js';
 import type { Message } from '../../src/service/pubsub/topics.js';
 import type { Body } from '../../src/wire/body.js';
 import { Flusher } from '../../src/wire/outbox.js';
+import { callOver, serveRpc } from '../support/peer-rpcs.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 
 const MESSAGE: Message = { kind: 'channel', channel: 'c', payload: Buffer.from('m') };
-const INTEREST = encodeInterests([{ kind: 'channel', name: 'c', count: 1 }]);
+const SUBSCRIBED = { topics: [{ kind: 'channel', name: 'c', count: 1 }] } as const;
 
 function rig() {
   const clock = new VirtualClock();
@@ -23,10 +24,10 @@ function rig() {
     isClosed: false,
     heardAtMs: 0,
     outbox: { pendingBytes: 0 },
-    async call(_type: number, body: Body): Promise<Body> {
+    call: callOver(async (_type, body) => {
       sent.push(body);
       return { receivers: [1] };
-    },
+    }),
   };
   const ignore = (): void => {};
   const pubsub = new PubSub({
@@ -57,7 +58,7 @@ t.test('without subscribers, nothing is sent to a peer', async (t) => {
 
 t.test('messages for a congested link are dropped, with one warning', async (t) => {
   const { pubsub, link, sent, warnings, publish } = rig();
-  await pubsub.onInterest(link, INTEREST);
+  await pubsub.onInterest(link, SUBSCRIBED);
   link.outbox.pendingBytes = LINK_BACKLOG_BYTES_MAX;
   t.strictSame([await publish(), await publish(), sent.length, pubsub.counters.dropped], [0, 0, 0, 2]);
   t.strictSame(warnings, ['dropping pub/sub messages for a slow peer']);
@@ -67,7 +68,7 @@ t.test('messages for a congested link are dropped, with one warning', async (t) 
 
 t.test('a message does not move to the next connection of its link', async (t) => {
   const { pubsub, link, sent, clock } = rig();
-  await pubsub.onInterest(link, INTEREST);
+  await pubsub.onInterest(link, SUBSCRIBED);
   const published = pubsub.publish(MESSAGE);
   pubsub.onLinkDown(link);
   pubsub.onLinkUp(link);
@@ -77,11 +78,11 @@ t.test('a message does not move to the next connection of its link', async (t) =
 
 t.test('a closed link loses its subscribers, and its late frames are refused', async (t) => {
   const { pubsub, link } = rig();
-  await pubsub.onInterest(link, INTEREST);
+  await pubsub.onInterest(link, SUBSCRIBED);
   link.isClosed = true;
   pubsub.onClusterChange();
-  await t.rejects(pubsub.onInterest(link, INTEREST), { code: 'CLOSED' });
-  await t.rejects(pubsub.onPublish(link, encodeMessages([MESSAGE])), { code: 'CLOSED' });
+  await t.rejects(pubsub.onInterest(link, SUBSCRIBED), { code: 'CLOSED' });
+  await t.rejects(pubsub.onPublish(link, { messages: [MESSAGE] }), { code: 'CLOSED' });
   t.equal(pubsub.subscriberCount('channel', 'c'), 0);
 });
 
@@ -98,10 +99,14 @@ t.test('a malformed peer message is refused as a whole', async (t) => {
     [1, Buffer.alloc(257), 1],
   ];
   for (const entry of invalid) {
-    await t.rejects(pubsub.onInterest(link, { topics: [[0, name, 1], entry] }), { code: 'BAD_REQUEST' });
-    await t.rejects(pubsub.onPublish(link, { messages: [entry] }), { code: 'BAD_REQUEST' });
+    await t.rejects(serveRpc(pubsub, INTEREST.type, { topics: [[0, name, 1], entry] }, link), {
+      code: 'BAD_REQUEST',
+    });
+    await t.rejects(serveRpc(pubsub, PUBLISH.type, { messages: [entry] }, link), { code: 'BAD_REQUEST' });
   }
-  await t.rejects(pubsub.onPublish(link, { messages: [[1, name, name]] }), { code: 'BAD_REQUEST' });
-  await t.rejects(pubsub.onInterest(link, {}), { code: 'BAD_REQUEST' });
+  await t.rejects(serveRpc(pubsub, PUBLISH.type, { messages: [[1, name, name]] }, link), {
+    code: 'BAD_REQUEST',
+  });
+  await t.rejects(serveRpc(pubsub, INTEREST.type, {}, link), { code: 'BAD_REQUEST' });
   t.equal(pubsub.subscriberCount('channel', 'c'), 0);
 });

@@ -1,3 +1,15 @@
+import { CALL_FATE, CALL_NOTE } from '../../src/legacy-retries/rpcs.js';
+import {
+  CONFIG_ACCEPT,
+  CONFIG_PREPARE,
+  CONFIG_PULL,
+  CONFIG_PUSH,
+  JOIN,
+  LEVEL_PREPARE,
+  MOVE_PROGRESS,
+} from '../../src/membership/rpcs.js';
+import { GOSSIP, PROBE, PROBE_REQUEST, PUSH_PULL } from '../../src/membership/swim-rpcs.js';
+import { REMEMBER } from '../../src/node/log-history.js';
 import { systemCrypto } from '../../src/os/system-crypto.js';
 import {
   packGroups,
@@ -8,9 +20,32 @@ import {
   packSlots,
   packVersions,
 } from '../../src/replication/anti-entropy/packed.js';
+import {
+  RECORDS,
+  RECORDS_PUSH,
+  TREE_DIGEST,
+  TREE_KEYS,
+  TREE_LEAVES,
+} from '../../src/replication/anti-entropy/rpcs.js';
+import {
+  BACKUP_HOLD,
+  BACKUP_KEEP,
+  BACKUP_RELEASE,
+  BACKUP_RESUME,
+} from '../../src/replication/backup/rpcs.js';
+import { HINT, HINTS_OFFER } from '../../src/replication/hints/rpcs.js';
+import { BARRIER } from '../../src/replication/recovery/recovery-reports.js';
+import { REPLICA_SCAN } from '../../src/replication/replica/scan-rpc.js';
+import { COLLECT, COLLECT_PROMISE, EXPIRE_SLOTS } from '../../src/replication/tombstones/rpcs.js';
+import { WATCH_POLL, WATCH_TARGETS } from '../../src/replication/watch/rpcs.js';
 import type { Slot } from '../../src/ring/slot.js';
-import { encodeInterests, encodeMessages } from '../../src/service/pubsub/peer-messages.js';
+import { ADVANCE_CLOCK } from '../../src/service/cluster/clock-advance.js';
+import { COUNT_KEYS } from '../../src/service/cluster/key-counts.js';
+import { CHANGES } from '../../src/service/forwarded-batch.js';
+import { INTEREST, PUBLISH } from '../../src/service/pubsub/rpcs.js';
+import { SCRIPTS } from '../../src/service/scripts/shared-scripts.js';
 import { SlotTrees } from '../../src/storage/slot-trees.js';
+import { CONTEND } from '../../src/transactions/contention/rpcs.js';
 import { encodeRecord } from '../../src/version/record.js';
 import { RecordRef } from '../../src/version/record-ref.js';
 import { NO_VERSION, packTime } from '../../src/version/version.js';
@@ -177,7 +212,7 @@ const ROOT = Uint8Array.from(Buffer.from('6c1a8a0c35ff41d6', 'hex'));
 const TREES = new SlotTrees();
 TREES.declareBuilt(SLOT);
 TREES.replace(HASH_HI, HASH_LO, RECORD, -1, RECORD, 0);
-const REPLICA_SCAN = {
+const RANGE = {
   from: Uint8Array.of(0x02, 0x68),
   prefix: text('user:'),
   limit: 100,
@@ -230,17 +265,23 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
   REPAIR: map(type.REPAIR, { slot: 615 }),
   'RESULT (to REPAIR)': map(type.RESULT, REPAIR_RESULT),
   RESTORE: map(type.RESTORE, { step: 'progress', run: '5e1f', blocks: 41 }),
-  ADVANCE_CLOCK: map(type.ADVANCE_CLOCK, { time: 4096 }),
-  CONTEND: map(type.CONTEND, { step: 'release', id: '9' }),
-  WATCH_TARGETS: map(type.WATCH_TARGETS, {
+  ADVANCE_CLOCK: map(ADVANCE_CLOCK.type, { time: 4096 }),
+  CONTEND: map(CONTEND.type, { step: 'release', id: '9' }),
+  WATCH_TARGETS: map(WATCH_TARGETS.type, {
     subscription: 1,
     isFirst: true,
     edits: [[Buffer.from('k:'), true, true]],
   }),
-  WATCH_POLL: map(type.WATCH_POLL, { subscription: 1 }),
-  SCRIPTS: map(type.SCRIPTS, { step: 'flush' }),
-  INTEREST: map(type.INTEREST, encodeInterests([{ kind: 'channel', name: 'news', count: 2 }])),
-  PUBLISH: map(type.PUBLISH, encodeMessages([{ kind: 'channel', channel: 'news', payload: text('hi') }])),
+  WATCH_POLL: map(WATCH_POLL.type, { subscription: 1 }),
+  SCRIPTS: map(SCRIPTS.type, { step: 'flush' }),
+  INTEREST: map(
+    INTEREST.type,
+    INTEREST.request.write({ topics: [{ kind: 'channel', name: 'news', count: 2 }] }),
+  ),
+  PUBLISH: map(
+    PUBLISH.type,
+    PUBLISH.request.write({ messages: [{ kind: 'channel', channel: 'news', payload: text('hi') }] }),
+  ),
   LOG_LEVEL: map(type.LOG_LEVEL, { level: 'debug' }),
   'RESULT (to LOG_LEVEL)': map(type.RESULT, { level: 'debug' }),
   CHANGE_CLUSTER: map(type.CHANGE_CLUSTER, { change: 'leave', name: 'n2' }),
@@ -262,43 +303,43 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
   'VALUE (without the value)': (outbox) => writeValue(outbox, ID, RECORD, 0, RECORD.length, true),
   ABSENT: (outbox) => writeAbsent(outbox, ID),
   DONE: (outbox) => writeDone(outbox, ID, TIME, NODE, type.FLAG_EXISTED),
-  JOIN: map(type.JOIN, { member: N2 }),
+  JOIN: map(JOIN.type, { member: N2 }),
   'RESULT (to JOIN)': map(type.RESULT, { config: CONFIG }),
   FORM: map(type.FORM, { member: { name: 'n1', identity: '5f1c' } }),
   'RESULT (to FORM)': map(type.RESULT, {
     founder: { member: N2, count: 3, replicas: 3, readQuorum: 0, writeQuorum: 0, featureLevel: 3 },
     proposal: 'c0ffee',
   }),
-  CONFIG_PUSH: map(type.CONFIG_PUSH, { config: CONFIG }),
+  CONFIG_PUSH: map(CONFIG_PUSH.type, { config: CONFIG }),
   'RESULT (to CONFIG_PUSH)': map(type.RESULT, { epoch: EPOCH }),
-  CONFIG_PULL: map(type.CONFIG_PULL, {}),
+  CONFIG_PULL: map(CONFIG_PULL.type, {}),
   FREEZE: map(type.FREEZE, { epoch: EPOCH }),
   RELEASE: map(type.RELEASE, { epoch: EPOCH }),
   'RESULT (to FREEZE and RELEASE)': map(type.RESULT, {}),
   'RESULT (to CONFIG_PULL, while data moves)': map(type.RESULT, { config: MOVING }),
-  CONFIG_PREPARE: map(type.CONFIG_PREPARE, { base: CONFIG, ballot: BALLOT }),
+  CONFIG_PREPARE: map(CONFIG_PREPARE.type, { base: CONFIG, ballot: BALLOT }),
   'RESULT (to CONFIG_PREPARE, promised)': map(type.RESULT, { agreed: true }),
   'RESULT (to CONFIG_PREPARE, refused)': map(type.RESULT, {
     agreed: false,
     promised: { round: 7, by: 'n2' },
   }),
-  CONFIG_ACCEPT: map(type.CONFIG_ACCEPT, { base: CONFIG, ballot: BALLOT, config: { ...CONFIG, epoch: 4 } }),
-  MOVE_PROGRESS: map(type.MOVE_PROGRESS, {}),
+  CONFIG_ACCEPT: map(CONFIG_ACCEPT.type, { base: CONFIG, ballot: BALLOT, config: { ...CONFIG, epoch: 4 } }),
+  MOVE_PROGRESS: map(MOVE_PROGRESS.type, {}),
   'RESULT (to MOVE_PROGRESS)': map(type.RESULT, {
     ...{ epoch: 5, copied: 65535, voted: 65534 },
     ...{ records: 41_700, voteless: 0, isEmpty: false },
   }),
-  LEVEL_PREPARE: map(type.LEVEL_PREPARE, { level: 2 }),
+  LEVEL_PREPARE: map(LEVEL_PREPARE.type, { level: 2 }),
   'RESULT (to LEVEL_PREPARE)': map(type.RESULT, { identity: '93ab' }),
-  PROBE: map(type.PROBE, { incarnation: 4, claims: [IS_SUSPECT] }),
+  PROBE: map(PROBE.type, { incarnation: 4, claims: [IS_SUSPECT] }),
   'RESULT (to PROBE)': map(type.RESULT, { incarnation: 10, claims: [] }),
-  PROBE_REQUEST: map(type.PROBE_REQUEST, { target: 'n2', timeoutMs: 400, claims: [] }),
+  PROBE_REQUEST: map(PROBE_REQUEST.type, { target: 'n2', timeoutMs: 400, claims: [] }),
   'RESULT (to PROBE_REQUEST, answered)': map(type.RESULT, { isAnswered: true, incarnation: 10 }),
   'RESULT (to PROBE_REQUEST, not answered)': map(type.RESULT, { isAnswered: false }),
-  GOSSIP: map(type.GOSSIP, { claims: [IS_FAULTY] }),
+  GOSSIP: map(GOSSIP.type, { claims: [IS_FAULTY] }),
   'RESULT (to GOSSIP)': map(type.RESULT, {}),
-  PUSH_PULL: map(type.PUSH_PULL, { claims: [IS_ALIVE, IS_FAULTY] }),
-  BARRIER: map(type.BARRIER, { epoch: EPOCH, slots: [615], calls: true }),
+  PUSH_PULL: map(PUSH_PULL.type, { claims: [IS_ALIVE, IS_FAULTY] }),
+  BARRIER: map(BARRIER.type, { epoch: EPOCH, slots: [615], calls: true }),
   'RESULT (to BARRIER)': map(type.RESULT, {
     slots: [615],
     weak: [],
@@ -309,24 +350,24 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
     calls: [[615, TIME, NODE, [CALL], [null], 3]],
     promises: [[615, KEY, TIME, NODE]],
   }),
-  COLLECT_PROMISE: map(type.COLLECT_PROMISE, { epoch: EPOCH, slots: [615], horizon: HORIZON }),
+  COLLECT_PROMISE: map(COLLECT_PROMISE.type, { epoch: EPOCH, slots: [615], horizon: HORIZON }),
   'RESULT (to COLLECT_PROMISE)': map(type.RESULT, { digests: [DIGEST, null] }),
-  COLLECT: map(type.COLLECT, { epoch: EPOCH, slots: [615], horizon: HORIZON, digests: [DIGEST] }),
+  COLLECT: map(COLLECT.type, { epoch: EPOCH, slots: [615], horizon: HORIZON, digests: [DIGEST] }),
   'RESULT (to COLLECT)': map(type.RESULT, { count: 1 }),
   BACKUP: map(type.BACKUP, { op: 'page', backup: 'c4e1', cursor: Uint8Array.of(2, 0x67) }),
-  BACKUP_HOLD: map(type.BACKUP_HOLD, { backup: 'c4e1', epoch: EPOCH }),
-  BACKUP_RESUME: map(type.BACKUP_RESUME, { backup: 'c4e1' }),
-  BACKUP_KEEP: map(type.BACKUP_KEEP, { backup: 'c4e1' }),
-  BACKUP_RELEASE: map(type.BACKUP_RELEASE, { backup: 'c4e1' }),
-  EXPIRE_SLOTS: map(type.EXPIRE_SLOTS, { epoch: EPOCH, slots: [615], untilMs: [1_793_836_800_000] }),
+  BACKUP_HOLD: map(BACKUP_HOLD.type, { backup: 'c4e1', epoch: EPOCH }),
+  BACKUP_RESUME: map(BACKUP_RESUME.type, { backup: 'c4e1' }),
+  BACKUP_KEEP: map(BACKUP_KEEP.type, { backup: 'c4e1' }),
+  BACKUP_RELEASE: map(BACKUP_RELEASE.type, { backup: 'c4e1' }),
+  EXPIRE_SLOTS: map(EXPIRE_SLOTS.type, { epoch: EPOCH, slots: [615], untilMs: [1_793_836_800_000] }),
   'RESULT (to EXPIRE_SLOTS)': map(type.RESULT, { count: 1 }),
-  COUNT_KEYS: map(type.COUNT_KEYS, { epoch: EPOCH }),
+  COUNT_KEYS: map(COUNT_KEYS.type, { epoch: EPOCH }),
   'RESULT (to COUNT_KEYS)': map(type.RESULT, {
     counts: Uint8Array.of(0, 0, 0, 2, 0, 0, 0, 1, 255, 255, 255, 255, 255, 255, 255, 255),
   }),
-  CALL_NOTE: map(type.CALL_NOTE, { ballot: [TIME, NODE], calls: [CALL], slot: 615, replicas: 3 }),
+  CALL_NOTE: map(CALL_NOTE.type, { ballot: [TIME, NODE], calls: [CALL], slot: 615, replicas: 3 }),
   'RESULT (to CALL_NOTE)': map(type.RESULT, { knownFor: 10_000, tries: [[[TIME, NODE, null, false, 3]]] }),
-  CHANGES: map(type.CHANGES, {
+  CHANGES: map(CHANGES.type, {
     key: text('n'),
     id: CALL.slice(0, 16),
     changes: [{ op: 'increment' }, { op: 'append', value: Uint8Array.of(33) }],
@@ -340,7 +381,7 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
     ],
   }),
   'RESULT (to CHANGES, not done)': map(type.RESULT, { stamp: [7, 1500] }),
-  CALL_FATE: map(type.CALL_FATE, {
+  CALL_FATE: map(CALL_FATE.type, {
     ballot: [TIME, NODE],
     calls: [CALL],
     version: [TIME, NODE],
@@ -353,7 +394,7 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
     tries: [[[TIME, NODE, Uint8Array.of(0x80), false, 3]]],
     fate: 'taken',
   }),
-  REMEMBER: map(type.REMEMBER, { run: '5e1f', step: 41 }),
+  REMEMBER: map(REMEMBER.type, { run: '5e1f', step: 41 }),
   REPLICA_READ: (outbox) => writeReplicaRead(outbox, ID, PREFIX, KEY, KEY.length, TIME, NODE, false),
   REPLICA_APPLY: (outbox) =>
     writeReplicaApply(outbox, ID, PREFIX, KEY, KEY.length, new RecordRef().setWhole(RECORD), false),
@@ -386,19 +427,19 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
     writeReplicaCompare(outbox, ID, CLOCK, EPOCH, named);
   },
   COMPARED: (outbox) => markSame(outbox, beginCompared(outbox, ID, CLOCK, 1), 0),
-  REPLICA_SCAN: map(type.REPLICA_SCAN, REPLICA_SCAN),
+  REPLICA_SCAN: map(REPLICA_SCAN.type, RANGE),
   'RESULT (to REPLICA_SCAN)': map(type.RESULT, { entries: [[POSITION, RECORD]], upTo: null, voteless: [] }),
-  TREE_DIGEST: map(type.TREE_DIGEST, { epoch: EPOCH, slots: SLOTS, digest: TREES.digest([SLOT]) }),
+  TREE_DIGEST: map(TREE_DIGEST.type, { epoch: EPOCH, slots: SLOTS, digest: TREES.digest([SLOT]) }),
   'RESULT (to TREE_DIGEST, equal)': map(type.RESULT, { same: true }),
   'RESULT (to TREE_DIGEST, not equal)': map(type.RESULT, { roots: ROOT, unbuilt: NONE }),
-  'TREE_LEAVES (the groups of slots)': map(type.TREE_LEAVES, { epoch: EPOCH, slots: SLOTS }),
+  'TREE_LEAVES (the groups of slots)': map(TREE_LEAVES.type, { epoch: EPOCH, slots: SLOTS }),
   'RESULT (to TREE_LEAVES, groups)': map(type.RESULT, { groups: TREES.groups(SLOT), unbuilt: NONE }),
-  'TREE_LEAVES (the leaves of groups)': map(type.TREE_LEAVES, {
+  'TREE_LEAVES (the leaves of groups)': map(TREE_LEAVES.type, {
     epoch: EPOCH,
     groups: packGroups([{ slot: SLOT, groups: 1 << 4 }]),
   }),
   'RESULT (to TREE_LEAVES, leaves)': map(type.RESULT, { leaves: TREES.leaves(SLOT, 4), unbuilt: NONE }),
-  TREE_KEYS: map(type.TREE_KEYS, {
+  TREE_KEYS: map(TREE_KEYS.type, {
     epoch: EPOCH,
     leaves: packLeaves([{ slot: SLOT, leaves: Uint8Array.of(0, 0, 0, 0, 1 << 4, 0, 0, 0) }]),
   }),
@@ -407,16 +448,16 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
     upTo: null,
     corrupt: NONE,
   }),
-  RECORDS: map(type.RECORDS, { epoch: EPOCH, keys: packKeys([POSITION]) }),
+  RECORDS: map(RECORDS.type, { epoch: EPOCH, keys: packKeys([POSITION]) }),
   'RESULT (to RECORDS)': map(type.RESULT, { records: packRecords([RECORD]) }),
-  RECORDS_PUSH: map(type.RECORDS_PUSH, {
+  RECORDS_PUSH: map(RECORDS_PUSH.type, {
     epoch: EPOCH,
     records: packKeyedRecords([{ engineKey: POSITION, record: RECORD }]),
   }),
   'RESULT (to RECORDS_PUSH)': map(type.RESULT, { logged: Uint8Array.of(1) }),
-  HINTS_OFFER: map(type.HINTS_OFFER, { epoch: EPOCH, count: 40_000 }),
+  HINTS_OFFER: map(HINTS_OFFER.type, { epoch: EPOCH, count: 40_000 }),
   'RESULT (to HINTS_OFFER)': map(type.RESULT, { credit: 512 }),
-  HINT: map(type.HINT, { epoch: EPOCH, clock: CLOCK, records: [[POSITION, RECORD]] }),
+  HINT: map(HINT.type, { epoch: EPOCH, clock: CLOCK, records: [[POSITION, RECORD]] }),
   'RESULT (to HINT)': map(type.RESULT, { answers: Uint8Array.of(1) }),
   READ_SAME: (outbox) => writeReadSame(outbox, ID, CLOCK),
   READ_VERSION: (outbox) => writeReadVersion(outbox, ID, CLOCK, TIME, NODE),

@@ -2,15 +2,18 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+// Loads the declarations of all peer RPCs.
+import '../../src/node/node.js';
 import * as limits from '../../src/base/limits.js';
 import { parseConfig, parseMember } from '../../src/membership/cluster-config.js';
-import { CLIENT_FEATURES } from '../../src/node/links/features.js';
+import { clientFeatures } from '../../src/node/links/features.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import { checkRecord, isRecordShape } from '../../src/version/record.js';
 import { decodeBody, mapField } from '../../src/wire/body.js';
 import * as bodyShape from '../../src/wire/body-shape.js';
 import { FrameDecoder } from '../../src/wire/frame-decoder.js';
 import * as messageType from '../../src/wire/message-type.js';
+import { declaredRpcs } from '../../src/wire/peer-rpc.js';
 import { projectRoot } from '../support/project-root.js';
 import { concat, FrameLog, type SeenFrame, written } from '../support/wire.js';
 import {
@@ -115,7 +118,10 @@ const GIVEN_OUT: Readonly<Record<string, number>> = {
   COMPARED: 0x5e,
 };
 
-const CONSTANTS: Readonly<Record<string, unknown>> = { ...messageType };
+const CONSTANTS: Readonly<Record<string, unknown>> = {
+  ...messageType,
+  ...Object.fromEntries(declaredRpcs().map(({ name, type }) => [name, type])),
+};
 const CODE_TYPES = Object.keys(CONSTANTS).filter(
   (name) => typeof CONSTANTS[name] === 'number' && !name.startsWith('FLAG_') && name !== 'PROTOCOL_VERSION',
 );
@@ -149,7 +155,7 @@ t.test('the table lists exactly the types of the code, in order', async (t) => {
 
 t.test('the table of features lists exactly those of the code', async (t) => {
   const listed = parseTable(DOCUMENT, 'Feature').map((row) => row.Feature);
-  t.strictSame(listed.sort(), [...CLIENT_FEATURES].sort());
+  t.strictSame(listed.sort(), clientFeatures().sort());
 });
 
 t.test('flags and replies in the table exist', async (t) => {

@@ -12,11 +12,11 @@ import type { ReplicaRecovery } from '../../replication/recovery/replica-recover
 import type { AcceptedBound } from '../../replication/replica/accepted-bound.js';
 import type { CommitListener, GroupCommitter } from '../../storage/group-committer.js';
 import { HISTORY_KEY } from '../../storage/keyspace.js';
-import { type Body, mapField } from '../../wire/body.js';
-import { REMEMBER } from '../../wire/message-type.js';
+import type { Body } from '../../wire/body.js';
+import * as s from '../../wire/schema.js';
 import type { PeerLink } from '../links/peer-link.js';
 import type { Peers } from '../links/peers.js';
-import { ANY_STEPS, type LogHistory, parsePosition } from '../log-history.js';
+import { ANY_STEPS, type LogHistory, logPosition, REMEMBER } from '../log-history.js';
 import type { BackgroundTask } from './background-task.js';
 
 const STEP_MS = 1000;
@@ -66,7 +66,7 @@ export class RollbackDetection implements BackgroundTask, CommitListener {
   /** Checks the log position that a peer remembers for this node against the local history. */
   onHandshake(peer: string, body: Body): void {
     const { history, recovery, log } = this.#options;
-    const remembered = parsePosition(mapField(body, 'remembered'));
+    const remembered = s.parse(logPosition, body.remembered);
     if (remembered === undefined || history.has(remembered)) return;
     log.error('rollback detected: the data directory is an old copy and lacks acknowledged writes', {
       peer,

@@ -9,17 +9,19 @@ import { currentLayout, nextLayout } from '../../membership/config-changes.js';
 import { isSameLayout } from '../../membership/layout.js';
 import { PARTS, partsOf } from '../../membership/move.js';
 import { isUnfinished, Rebalancing } from '../../membership/rebalancing.js';
+import { MOVE_PROGRESS } from '../../membership/rpcs.js';
 import { SlotOwners } from '../../membership/slot-owners.js';
 import { COPY } from '../../replication/anti-entropy/exchange.js';
 import type { ExchangeTask } from '../../replication/anti-entropy/exchange-task.js';
 import type { AntiEntropy } from '../../replication/anti-entropy/schedule.js';
 import { SlotIntake } from '../../replication/moving/slot-intake.js';
 import { SlotPurge } from '../../replication/moving/slot-purge.js';
-import type { Body } from '../../wire/body.js';
+import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
 import type { NodeParts, NodePorts } from '../node-parts.js';
 import type { BackgroundTask } from './background-task.js';
 
 export class SlotMoves implements BackgroundTask {
+  readonly handlers = [handle(MOVE_PROGRESS, (request) => this.onProgress(request))];
   readonly intake: SlotIntake;
   readonly #purge: SlotPurge;
   readonly #rebalancing: Rebalancing;
@@ -108,8 +110,8 @@ export class SlotMoves implements BackgroundTask {
    * MOVE_PROGRESS: this node's progress, for the member that drives the move. With `status`, also the fields for
    * operators.
    */
-  onProgress(body: Body): Body {
-    return body.status === true ? { ...this.#progress(), status: this.status() } : this.#progress();
+  onProgress(request: RequestOf<typeof MOVE_PROGRESS>): ReplyOf<typeof MOVE_PROGRESS> {
+    return request.status === true ? { ...this.#progress(), status: this.status() } : this.#progress();
   }
 
   /** A move that replaces a dead or unreachable member restores lost redundancy. */
@@ -121,7 +123,7 @@ export class SlotMoves implements BackgroundTask {
     return state.config?.members.some(isLost) === true ? 'rebuild' : 'move';
   }
 
-  #progress(): Body {
+  #progress(): ReplyOf<typeof MOVE_PROGRESS> {
     const { state, unsynced } = this.#parts;
     const { copiedParts, votedParts, records } = this.intake;
     return {

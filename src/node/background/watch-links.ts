@@ -4,9 +4,8 @@ import { Notifier } from '../../replication/watch/notifier.js';
 import { PrefixIndex } from '../../replication/watch/prefix-index.js';
 import { Subscriptions } from '../../replication/watch/subscriptions.js';
 import type { KeyHasher } from '../../ring/hash.js';
-import { WATCH_POLL } from '../../wire/message-type.js';
+import { callLocally } from '../../wire/peer-rpc.js';
 import type { PeerLink } from '../links/peer-link.js';
-import { notConnected } from '../links/pending-rpcs.js';
 import type { NodeParts } from '../node-parts.js';
 import type { NodeOptions } from '../options.js';
 import type { BackgroundTask } from './background-task.js';
@@ -30,8 +29,7 @@ export class WatchLinks implements BackgroundTask {
     const self: WatchMember = {
       name,
       isLive: true,
-      call: (type, body) =>
-        type === WATCH_POLL ? notifier.onPoll(name, body) : notifier.onTargets(name, body),
+      call: (rpc, request) => callLocally(notifier.handlers, name, rpc, request),
     };
     this.notifier = notifier;
     const bytesMax = indexBytesMax ?? (memoryLimitBytes ? memoryLimitBytes * INDEX_MEMORY_SHARE : undefined);
@@ -59,11 +57,7 @@ export class WatchLinks implements BackgroundTask {
       get isLive() {
         return link.isLive;
       },
-      // `link.call` would take a peer that holds a poll for stalled.
-      call: (type, body) =>
-        link.isUp
-          ? link.rpcs.send(link.outbox, type, body, TIMEOUT_MS)
-          : Promise.reject(notConnected(link.name)),
+      call: (rpc, request) => link.call(rpc, request, TIMEOUT_MS),
     });
     this.subscriptions.onClusterChange();
   }

@@ -7,6 +7,7 @@ import { definite } from '../../base/errors.js';
 import { FRAME_BYTES_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../base/limits.js';
 import { bodyOf } from '../../gateway/native/requests.js';
 import type { NativeSession } from '../../gateway/native/session.js';
+import { JOIN } from '../../membership/rpcs.js';
 import type { Service } from '../../service/service.js';
 import { type Body, decodeBody, integerField, mapField, stringField, writeBody } from '../../wire/body.js';
 import type { Frame } from '../../wire/frame.js';
@@ -14,14 +15,14 @@ import { httpField } from '../../wire/http-field.js';
 import {
   FORM,
   HELLO,
-  JOIN,
   PEER_CHALLENGE,
   PEER_PROOF,
   PROTOCOL_VERSION,
   typeName,
   WELCOME,
 } from '../../wire/message-type.js';
-import { CLIENT_FEATURES, FEATURES } from '../links/features.js';
+import { readRequest } from '../../wire/peer-rpc.js';
+import { clientFeatures, linkFeatures } from '../links/features.js';
 import type { NodeParts } from '../node-parts.js';
 import type { NodeOptions } from '../options.js';
 import { PeerLogins } from './peer-logins.js';
@@ -50,7 +51,7 @@ export class MembershipFrames {
     const { peerRefusal } = session.channel.connection;
     if (peerRefusal !== undefined && actsAsPeer(frame)) return session.channel.refuse(frame.id, peerRefusal);
     if (frame.type === HELLO) this.#onHello(session, frame);
-    else if (frame.type === JOIN || frame.type === FORM) this.#onNewcomer(session, frame);
+    else if (frame.type === JOIN.type || frame.type === FORM) this.#onNewcomer(session, frame);
     else if (frame.type === PEER_CHALLENGE && logins.isEnabled) logins.onChallenge(session, frame);
     else if (frame.type === PEER_PROOF && logins.isEnabled) logins.onProof(session, frame);
     else session.refuse(frame, 'UNKNOWN_TYPE', `this node does not support ${typeName(frame.type)}`);
@@ -62,7 +63,7 @@ export class MembershipFrames {
     const member = mapField(decodeBody(frame.body()) ?? {}, 'member') ?? {};
     if (this.#logins.admits(session, frame, member))
       session.respond(frame, async () =>
-        frame.type === FORM ? onForm() : parts.admission.onJoin(bodyOf(frame)),
+        frame.type === FORM ? onForm() : parts.admission.onJoin(readRequest(JOIN, bodyOf(frame))),
       );
   }
 
@@ -77,7 +78,7 @@ export class MembershipFrames {
     session.logIn(id, body, () =>
       writeBody(session.channel.outbox, WELCOME, id, {
         ...this.#welcome(),
-        features: CLIENT_FEATURES,
+        features: clientFeatures(),
         ...this.#options.service.clockField(),
       }),
     );
@@ -135,7 +136,7 @@ export class MembershipFrames {
       identity: identity.id,
       clusterId: config?.clusterId ?? '',
       epoch: parts.state.epoch,
-      features: FEATURES,
+      features: linkFeatures(),
       limits: { keyBytesMax: KEY_BYTES_MAX, valueBytesMax: VALUE_BYTES_MAX, frameBytesMax: FRAME_BYTES_MAX },
     };
   }
@@ -143,5 +144,5 @@ export class MembershipFrames {
 
 function actsAsPeer(frame: Frame): boolean {
   if (frame.type === HELLO) return decodeBody(frame.body())?.role === 'peer';
-  return [JOIN, FORM, PEER_CHALLENGE, PEER_PROOF].includes(frame.type);
+  return [JOIN.type, FORM, PEER_CHALLENGE, PEER_PROOF].includes(frame.type);
 }

@@ -5,9 +5,10 @@
 import { messageOf } from '../../base/errors.js';
 import type { Admission } from '../../membership/admission.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
+import { CONFIG_PULL, CONFIG_PUSH } from '../../membership/rpcs.js';
 import type { Log } from '../../ports/log.js';
-import { integerField } from '../../wire/body.js';
-import { CONFIG_PULL, CONFIG_PUSH, RING } from '../../wire/message-type.js';
+import { RING } from '../../wire/message-type.js';
+import { readRequest } from '../../wire/peer-rpc.js';
 import type { PeerLink } from './peer-link.js';
 import { type OneShotPorts, requestOnce } from './request-once.js';
 
@@ -60,9 +61,8 @@ export class ConfigExchange {
   /** Uses RING, which a node also serves to non-members. */
   async #fetchFrom(address: string, name: string): Promise<void> {
     const { admission, ports } = this.#options;
-    await admission.onConfig({
-      config: await requestOnce(ports, { address, name, type: RING, body: {} }, TIMEOUT_MS),
-    });
+    const config = await requestOnce(ports, { address, name, type: RING, body: {} }, TIMEOUT_MS);
+    await admission.onConfig(readRequest(CONFIG_PUSH, { config }));
   }
 
   /** @param peer a name or an address. */
@@ -86,6 +86,6 @@ export class ConfigExchange {
   /** @returns the peer's epoch after the push. */
   async #push(link: PeerLink): Promise<number> {
     const response = await link.call(CONFIG_PUSH, { config: this.#options.state.config }, TIMEOUT_MS);
-    return integerField(response, 'epoch', 0, 0xffffffff) ?? 0;
+    return response.epoch;
   }
 }

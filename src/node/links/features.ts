@@ -3,7 +3,7 @@
  * has it.
  */
 import { DATABASES_FEATURE } from '../../base/databases.js';
-import type { Body } from '../../wire/body.js';
+import { declaredRpcs } from '../../wire/peer-rpc.js';
 
 /** The node handles REPLICA_COMPARE. */
 export const COMPARES = 'compare';
@@ -11,18 +11,12 @@ export const COMPARES = 'compare';
 /** The node understands APPLIED with the version that a tombstone replaced. */
 export const READS_REPLACED = 'replaced';
 
-/** The node handles EXPIRE_SLOTS, and tombstone GC rounds of more than 64 slots. */
-export const EXPIRES = 'expire';
-
-/** The node handles the BACKUP_ messages, and REPLICA_SCAN of a backup's view. */
-export const BACKS_UP = 'backup';
-
-export const FEATURES: readonly string[] = [COMPARES, READS_REPLACED, EXPIRES, BACKS_UP];
+/** Advertised to peers: the features above, and those that peer RPCs declare. */
+export function linkFeatures(): string[] {
+  return [COMPARES, READS_REPLACED, ...new Set(declaredRpcs().flatMap(({ feature }) => feature ?? []))];
+}
 
 /** Advertised to clients. */
-export const CLIENT_FEATURES: readonly string[] = [...FEATURES, DATABASES_FEATURE];
-
-/** Whether the sender of this HELLO or WELCOME advertises the feature. */
-export function hasFeature({ features }: Body, feature: string): boolean {
-  return Array.isArray(features) && features.includes(feature);
+export function clientFeatures(): string[] {
+  return [...linkFeatures(), DATABASES_FEATURE];
 }

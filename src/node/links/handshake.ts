@@ -3,7 +3,6 @@
  * WELCOME.
  */
 
-import { definite } from '../../base/errors.js';
 import { addressProblem, type Member, memberNamed } from '../../membership/cluster-config.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
 import {
@@ -16,9 +15,10 @@ import { forkName } from '../../membership/fork.js';
 import { type Body, integerField, stringField } from '../../wire/body.js';
 import { httpField } from '../../wire/http-field.js';
 import { PROTOCOL_VERSION } from '../../wire/message-type.js';
-import { type LogPosition, parsePosition } from '../log-history.js';
+import { handle } from '../../wire/peer-rpc.js';
+import { type LogPosition, REMEMBER } from '../log-history.js';
 import type { NodeOptions } from '../options.js';
-import { FEATURES } from './features.js';
+import { linkFeatures } from './features.js';
 
 export interface HandshakeOptions {
   readonly state: ClusterState;
@@ -27,6 +27,12 @@ export interface HandshakeOptions {
 }
 
 export class Handshake {
+  readonly handlers = [
+    handle(REMEMBER, (position, { member }: { readonly member: Member }) => {
+      this.#remembered.set(member.name, { ...position, identity: member.identity });
+      return {};
+    }),
+  ];
   readonly #options: HandshakeOptions;
   /** The last log position that each member has reported, by name. Used for rollback detection. */
   readonly #remembered = new Map<string, LogPosition & { readonly identity: string }>();
@@ -58,7 +64,7 @@ export class Handshake {
       clusterId,
       epoch: state.epoch,
       address,
-      features: FEATURES,
+      features: linkFeatures(),
       ...this.support,
       to: to.name,
       toIdentity: to.identity,
@@ -71,14 +77,6 @@ export class Handshake {
   remembered({ name, identity }: Member): Body {
     const known = this.#remembered.get(name);
     return known?.identity === identity ? { remembered: { run: known.run, step: known.step } } : {};
-  }
-
-  /** REMEMBER: a member reports its log position. */
-  onRemember({ name, identity }: Member, body: Body): Body {
-    const position = parsePosition(body);
-    if (position === undefined) throw definite('BAD_REQUEST', 'malformed REMEMBER');
-    this.#remembered.set(name, { ...position, identity });
-    return {};
   }
 
   /**

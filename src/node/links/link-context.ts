@@ -11,10 +11,10 @@ import type { KeyHasher } from '../../ring/hash.js';
 import type { HybridClock } from '../../version/hybrid-clock.js';
 import type { Body } from '../../wire/body.js';
 import type { Flusher } from '../../wire/outbox.js';
+import type { RpcHandler } from '../../wire/peer-rpc.js';
 import type { CheckedClock } from '../checked-clock.js';
 import type { PeerAuth } from './peer-auth.js';
 import type { PeerLink } from './peer-link.js';
-import type { PeerRpcHandler } from './rpc-handler.js';
 
 export interface LinkContext {
   /** This node's name. */
@@ -52,5 +52,5 @@ export interface LinkContext {
   /** An unknown node at this address has announced a newer configuration. */
   onNewerConfig(address: string, name: string): void;
   /** The handler of a peer RPC; undefined for an unknown type. */
-  handlerOf(type: number): PeerRpcHandler | undefined;
+  handlerOf(type: number): RpcHandler<PeerLink> | undefined;
 }

@@ -35,6 +35,7 @@ import {
   typeName,
   UNSURE,
 } from '../../wire/message-type.js';
+import { type RpcHandler, readRequest } from '../../wire/peer-rpc.js';
 import {
   missedReplicas,
   PING_BYTES,
@@ -56,7 +57,6 @@ import { storageFlags } from './heartbeat-flags.js';
 import type { LinkContext } from './link-context.js';
 import type { PeerLink } from './peer-link.js';
 import { readReply } from './reply-frames.js';
-import type { PeerRpcHandler } from './rpc-handler.js';
 
 /** A peer's reads are rejected while more than this many response bytes are queued for it. */
 const UNREAD_BYTES_MAX = 64 * 1024 * 1024;
@@ -234,14 +234,14 @@ function onError(link: PeerLink, context: LinkContext, frame: Frame): void {
   }
 }
 
-async function onRpc(link: PeerLink, frame: Frame, handler: PeerRpcHandler): Promise<void> {
+async function onRpc(link: PeerLink, frame: Frame, { rpc, run }: RpcHandler<PeerLink>): Promise<void> {
   const { id } = frame;
   const { generation } = link;
   const body = decodeBody(frame.body());
   if (body === undefined) return refuseMalformed(link, frame);
   let respond: (() => void) | undefined;
   try {
-    const result = await handler(link, body);
+    const result = rpc.reply.write(await run(readRequest(rpc, body), link));
     respond = () => writeBody(link.outbox, RESULT, id, result);
   } catch (error) {
     const known = asKvError(error);

@@ -21,16 +21,17 @@ import { type Connection, LOOKUP_MS_MAX } from '../../ports/network.js';
 import type { ReplicaPeer } from '../../replication/peer.js';
 import { ReplyTimes } from '../../replication/reply-times.js';
 import type { Resource } from '../../storage/space.js';
-import { type Body, decodeBody, integerField, stringField, writeBody } from '../../wire/body.js';
+import { arrayField, type Body, decodeBody, integerField, stringField, writeBody } from '../../wire/body.js';
 import { readError } from '../../wire/error-message.js';
 import type { Frame } from '../../wire/frame.js';
 import { FrameConnection, type FrameConsumer } from '../../wire/frame-connection.js';
 import { FRAMES_AHEAD } from '../../wire/frame-decoder.js';
 import { ERROR, FLAG_NOT_SERVING, FLAG_UNANSWERED, HELLO, WELCOME } from '../../wire/message-type.js';
 import type { Outbox } from '../../wire/outbox.js';
+import type { PeerRpc } from '../../wire/peer-rpc.js';
 import { readHashesAhead, readPingWallField, writePing } from '../../wire/replica-messages.js';
 import { DiallerLogin } from './dialler-login.js';
-import { BACKS_UP, COMPARES, EXPIRES, hasFeature, READS_REPLACED } from './features.js';
+import { COMPARES, READS_REPLACED } from './features.js';
 import { shortageIn, storageFlags } from './heartbeat-flags.js';
 import type { LinkContext } from './link-context.js';
 import { dispatchPeerFrame } from './peer-frames.js';
@@ -64,6 +65,8 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   /** The login on the current connection, if this node dialled it. */
   #login: DiallerLogin | undefined;
   #isEstablished = false;
+  /** From the peer's last handshake. */
+  #features: readonly unknown[] = [];
   #liveness: Liveness = 'alive';
   #isServing = true;
   #attempts = 0;
@@ -98,8 +101,6 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   client: LinkClient | undefined;
   latencyMs = 1;
   canCompare = false;
-  canExpire = false;
-  canBackUp = false;
   shortage: Resource | undefined;
   /** The feature levels that the peer advertised in its last handshake. */
   levelSupport: LevelSupport | undefined;
@@ -219,10 +220,19 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   }
 
   /** Sends a peer RPC. Not for the request path. */
-  call(type: number, body: Body, timeoutMs: number): Promise<Body> {
+  call<Q, R>(rpc: PeerRpc<Q, R>, request: NoInfer<Q>, timeoutMs: number): Promise<R> {
     if (!this.#isEstablished) return Promise.reject(notConnected(this.name));
-    this.replyTimes.onAsked();
-    return this.rpcs.send(this.outbox, type, body, timeoutMs);
+    if (!this.supports(rpc))
+      return Promise.reject(
+        definite('UNKNOWN_TYPE', `${rpc.name} cannot be sent to ${this.name} until it is upgraded`),
+      );
+    if (rpc.mayWait !== true) this.replyTimes.onAsked();
+    return this.rpcs.send(this.outbox, rpc, request, timeoutMs);
+  }
+
+  supports({ feature, level }: PeerRpc): boolean {
+    if (feature !== undefined && !this.#features.includes(feature)) return false;
+    return level === undefined || level <= this.#context.coordinator.placement.featureLevel;
   }
 
   /** Checks timeouts and sends a heartbeat. Called at every heartbeat interval. */
@@ -373,9 +383,8 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
     this.#context.onHandshake(this.member, body);
     // Requests that wait for this link take their versions before the first heartbeat arrives.
     this.#context.hybridClock.observe(integerField(body, 'time', 0, Number.MAX_SAFE_INTEGER) ?? 0);
-    this.canCompare = hasFeature(body, COMPARES);
-    this.canExpire = hasFeature(body, EXPIRES);
-    this.canBackUp = hasFeature(body, BACKS_UP);
+    this.#features = arrayField(body, 'features') ?? [];
+    this.canCompare = this.#features.includes(COMPARES);
     this.levelSupport = parseSupport(body);
     this.handshakeEpoch = integerField(body, 'epoch', 0, 0xffffffff) ?? 0;
     const http = stringField(body, 'http') ?? '';
@@ -391,7 +400,7 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
     const supportsReceipts = this.levelSupport!.featureLevelMax >= RECEIPTS_LEVEL;
     this.client = new LinkClient(channel.outbox, this.#context.hybridClock, {
       watermarks: supportsReceipts,
-      replacedVersions: hasFeature(body, READS_REPLACED),
+      replacedVersions: this.#features.includes(READS_REPLACED),
     });
     this.#context.log.info('peer connected', { peer: this.name, address: this.address });
     this.#pings = 0;

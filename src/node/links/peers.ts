@@ -2,7 +2,7 @@
 import type { MemberRpc } from '../../membership/agreement.js';
 import type { ClusterConfig } from '../../membership/cluster-config.js';
 import type { LevelSupport } from '../../membership/feature-level.js';
-import type { Body } from '../../wire/body.js';
+import type { PeerRpc } from '../../wire/peer-rpc.js';
 import type { LinkContext } from './link-context.js';
 import { PeerLink } from './peer-link.js';
 import { notConnected } from './pending-rpcs.js';
@@ -59,9 +59,9 @@ export class Peers implements MemberRpc {
     }
   }
 
-  call(name: string, type: number, body: Body, timeoutMs: number): Promise<Body> {
+  call<Q, R>(name: string, rpc: PeerRpc<Q, R>, request: NoInfer<Q>, timeoutMs: number): Promise<R> {
     const link = this.#links.get(name);
-    return link === undefined ? Promise.reject(notConnected(name)) : link.call(type, body, timeoutMs);
+    return link === undefined ? Promise.reject(notConnected(name)) : link.call(rpc, request, timeoutMs);
   }
 
   generation(name: string): number {

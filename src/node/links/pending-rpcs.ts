@@ -1,13 +1,14 @@
 /** Tracks the peer RPCs of one link: promise-based requests off the request path, which end with RESULT or ERROR. */
-import { definite, indefinite, type KvError } from '../../base/errors.js';
+import { definite, indefinite, type KvError, requireKvError } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
 import { REQUEST_ID_LIMIT } from '../../replication/coordinator/request-table.js';
 import { type Body, writeBody } from '../../wire/body.js';
 import type { Outbox } from '../../wire/outbox.js';
+import { type PeerRpc, readResult } from '../../wire/peer-rpc.js';
 
 interface PendingRpc {
   readonly deadlineMs: number;
-  readonly type: number;
+  /** @throws KvError if the body does not match the schema. */
   readonly resolve: (body: Body) => void;
   readonly reject: (error: KvError) => void;
 }
@@ -36,21 +37,29 @@ export class PendingRpcs {
   }
 
   /** Sends a MessagePack request. Resolves with its RESULT; rejects on ERROR, timeout or disconnection. */
-  send(outbox: Outbox, type: number, body: Body, timeoutMs: number): Promise<Body> {
+  send<Q, R>(outbox: Outbox, rpc: PeerRpc<Q, R>, request: NoInfer<Q>, timeoutMs: number): Promise<R> {
     if (this.#isClosed) return Promise.reject(notConnected(this.#peer));
     const id = REQUEST_ID_LIMIT + this.#next;
     this.#next = (this.#next + 1) % REQUEST_ID_LIMIT;
     return new Promise((resolve, reject) => {
       const deadlineMs = this.#clock.monotonicMs() + timeoutMs;
-      this.#waiting.set(id, { deadlineMs, type, resolve, reject });
-      writeBody(outbox, type, id, body);
+      this.#waiting.set(id, {
+        deadlineMs,
+        resolve: (body) => resolve(readResult(rpc, body, this.#peer)),
+        reject,
+      });
+      writeBody(outbox, rpc.type, id, rpc.request.write(request));
     });
   }
 
   onResult(id: number, body: Body | undefined): void {
     const rpc = this.#take(id);
-    if (body !== undefined) rpc?.resolve(body);
-    else rpc?.reject(indefinite('PROTOCOL', `${this.#peer} sent a malformed response`));
+    try {
+      if (body === undefined) throw indefinite('PROTOCOL', `${this.#peer} sent a malformed response`);
+      rpc?.resolve(body);
+    } catch (error) {
+      rpc?.reject(requireKvError(error));
+    }
   }
 
   onError(id: number, error: KvError): void {

@@ -2,20 +2,20 @@
  * Sends the peer RPCs of one anti-entropy exchange. Adds the epoch and the task to each request, and counts the bytes
  * transferred.
  */
-import { definite, type KvError } from '../../base/errors.js';
+import type { KvError } from '../../base/errors.js';
 import type { StopSignal } from '../../scheduling/stop-signal.js';
 import type { Resource } from '../../storage/space.js';
 import type { Body } from '../../wire/body.js';
-import { typeName } from '../../wire/message-type.js';
+import { malformedResult, type PeerRpc, type RpcPeer } from '../../wire/peer-rpc.js';
+import type { Schema } from '../../wire/schema.js';
 import type { ExchangeTask } from './exchange-task.js';
 import { RPC_TIMEOUT_MS } from './limits.js';
 
 /** The link to the other replica. */
-export interface ExchangePeer {
+export interface ExchangePeer extends RpcPeer {
   readonly name: string;
   /** The resource of which the peer is short, if any. */
   readonly shortage?: Resource | undefined;
-  call(type: number, body: Body, timeoutMs: number): Promise<Body>;
 }
 
 export interface ExchangeRpcPorts {
@@ -39,17 +39,24 @@ export class ExchangeRpc {
     this.#ports = ports;
   }
 
-  async request(type: number, body: Body): Promise<Body> {
+  async request<Q, R>(rpc: PeerRpc<Q, R>, fields: Omit<Q, 'epoch' | 'task'>): Promise<R> {
     const { epoch, stopSignal } = this.#ports;
     if (stopSignal.isStopped) throw new Error('this node is shutting down');
-    this.bytesMoved += bytesOf(body);
-    const response = await this.peer.call(type, { epoch: epoch(), task: this.task, ...body }, RPC_TIMEOUT_MS);
-    this.bytesMoved += bytesOf(response);
-    return response;
+    const counted = { ...rpc, request: this.#counted(rpc.request), reply: this.#counted(rpc.reply) };
+    return await this.peer.call(counted, { epoch: epoch(), task: this.task, ...fields } as Q, RPC_TIMEOUT_MS);
   }
 
-  malformedResponse(type: number): KvError {
-    return definite('PROTOCOL', `${this.peer.name} sent a malformed response to ${typeName(type)}`);
+  malformedResponse(rpc: PeerRpc): KvError {
+    return malformedResult(rpc, this.peer.name);
+  }
+
+  /** Only the schema sees a message in its packed form. */
+  #counted<T>({ read, write }: Schema<T>): Schema<T> {
+    const count = (body: unknown): unknown => {
+      this.bytesMoved += bytesOf(body as Body);
+      return body;
+    };
+    return { read: (body) => read(count(body)), write: (value) => count(write(value)) };
   }
 }
 

@@ -16,25 +16,15 @@ import { keyOfEngineKey } from '../../storage/keyspace.js';
 import type { RecordStore } from '../../storage/record-store.js';
 import { type SlotTrees, TREE_HASH_BYTES } from '../../storage/slot-trees.js';
 import { checkRecord } from '../../version/record.js';
-import { type Body, bytesField, integerField, requireEpochReached } from '../../wire/body.js';
-import { readWork, taskOf } from './exchange-task.js';
+import { requireEpochReached } from '../../wire/epoch.js';
+import { handle, malformedRequest, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
+import { type ExchangeTask, readWork } from './exchange-task.js';
 import { type LeafKeys, type LeafKeysPorts, LeafListing } from './leaf-keys.js';
-import { KEYS_MAX, RECORDS_BYTES_MAX, SLOTS_MAX } from './limits.js';
+import { RECORDS_BYTES_MAX } from './limits.js';
 import { OpenListings } from './open-listings.js';
-import {
-  bitsOf,
-  packCounts,
-  packKeyedRecords,
-  packRecords,
-  packSlots,
-  packVersions,
-  unpackGroups,
-  unpackKeyedRecords,
-  unpackKeys,
-  unpackLeaves,
-  unpackSlots,
-} from './packed.js';
+import { bitsOf, packLeaves } from './packed.js';
 import type { RecordApplier } from './record-applier.js';
+import { RECORDS, RECORDS_PUSH, TREE_DIGEST, TREE_KEYS, TREE_LEAVES } from './rpcs.js';
 
 export interface AntiEntropyHandlersOptions extends LeafKeysPorts {
   readonly trees: SlotTrees;
@@ -52,6 +42,13 @@ const READ_BATCH_MAX = 64;
 const EMPTY = new Uint8Array(0);
 
 export class AntiEntropyHandlers {
+  readonly handlers = [
+    handle(TREE_DIGEST, (request) => this.onDigest(request)),
+    handle(TREE_LEAVES, (request) => this.onLeaves(request)),
+    handle(TREE_KEYS, (request) => this.onKeys(request)),
+    handle(RECORDS, (request) => this.onRecords(request)),
+    handle(RECORDS_PUSH, (request) => this.onPush(request)),
+  ];
   readonly #options: AntiEntropyHandlersOptions;
   readonly #listings: OpenListings;
 
@@ -69,67 +66,52 @@ export class AntiEntropyHandlers {
   }
 
   /** TREE_DIGEST: confirms that the slots are all equal, or returns their roots. */
-  async onDigest(body: Body): Promise<Body> {
-    requireEpochReached(body, this.#options.epoch());
-    const slots = unpackSlots(bytesField(body, 'slots'));
-    const digest = bytesField(body, 'digest');
-    if (slots === undefined || digest?.length !== TREE_HASH_BYTES) throw malformed('TREE_DIGEST');
+  async onDigest(request: RequestOf<typeof TREE_DIGEST>): Promise<ReplyOf<typeof TREE_DIGEST>> {
+    requireEpochReached(request, this.#options.epoch());
+    const { task, slots, digest } = request;
     const { trees } = this.#options;
-    const unbuilt = this.#unbuilt(body, slots);
+    const unbuilt = this.#unbuilt(task, slots);
     if (unbuilt.length === 0 && equalBytes(trees.digest(slots), digest)) {
       return this.#onceLogged({ same: true });
     }
-    const counts =
-      body.counts === true ? { counts: packCounts(slots.map((slot) => trees.recordsIn(slot))) } : {};
-    return this.#onceLogged({ roots: rootsOf(trees, slots), unbuilt: packSlots(unbuilt), ...counts });
+    const counts = request.counts === true ? { counts: slots.map((slot) => trees.recordsIn(slot)) } : {};
+    return this.#onceLogged({ roots: rootsOf(trees, slots), unbuilt, ...counts });
   }
 
   /** TREE_LEAVES: returns the group hashes of slots, or the leaf hashes of groups. */
-  async onLeaves(body: Body): Promise<Body> {
-    requireEpochReached(body, this.#options.epoch());
+  async onLeaves(request: RequestOf<typeof TREE_LEAVES>): Promise<ReplyOf<typeof TREE_LEAVES>> {
+    requireEpochReached(request, this.#options.epoch());
     const { trees, scheduler } = this.#options;
-    const slots = unpackSlots(bytesField(body, 'slots'));
-    if (slots !== undefined && slots.length <= SLOTS_MAX) {
-      await scheduler.turn(taskOf(body), { read: slots.length });
+    const { task, slots, groups: masks } = request;
+    if (slots !== undefined) {
+      await scheduler.turn(task, { read: slots.length });
       const groups = concat(slots.map((slot) => trees.groups(slot)));
-      return this.#onceLogged({ groups, unbuilt: packSlots(this.#unbuilt(body, slots)) });
+      return this.#onceLogged({ groups, unbuilt: this.#unbuilt(task, slots) });
     }
-    const masks = unpackGroups(bytesField(body, 'groups'));
-    if (masks === undefined || masks.length > SLOTS_MAX) throw malformed('TREE_LEAVES');
-    await scheduler.turn(taskOf(body), { read: masks.length });
+    if (masks === undefined) throw malformedRequest(TREE_LEAVES);
+    await scheduler.turn(task, { read: masks.length });
     const leaves = concat(
       masks.flatMap(({ slot, groups }) => bitsOf(groups).map((group) => trees.leaves(slot, group))),
     );
     const unbuilt = this.#unbuilt(
-      body,
+      task,
       masks.map(({ slot }) => slot),
     );
-    return this.#onceLogged({ leaves, unbuilt: packSlots(unbuilt) });
+    return this.#onceLogged({ leaves, unbuilt });
   }
 
   /** TREE_KEYS: lists the keys in the given leaves, with their versions or full records. */
-  async onKeys(body: Body): Promise<Body> {
-    requireEpochReached(body, this.#options.epoch());
-    const packed = bytesField(body, 'leaves');
-    const leaves = unpackLeaves(packed);
-    const from = body.from === undefined ? undefined : bytesField(body, 'from');
-    if (
-      packed === undefined ||
-      leaves === undefined ||
-      leaves.length > SLOTS_MAX ||
-      (body.from !== undefined && from === undefined)
-    ) {
-      throw malformed('TREE_KEYS');
-    }
+  async onKeys(request: RequestOf<typeof TREE_KEYS>): Promise<ReplyOf<typeof TREE_KEYS>> {
+    requireEpochReached(request, this.#options.epoch());
+    const { task, leaves, from, cursor } = request;
+    const packed = packLeaves(leaves);
     this.#checkStorage();
-    const withRecords = body.records === true;
-    const cursor = integerField(body, 'cursor', 0, Number.MAX_SAFE_INTEGER);
+    const withRecords = request.records === true;
     const resumed =
       cursor === undefined || from === undefined
         ? undefined
         : this.#listings.take(cursor, { leaves: packed, from, withRecords });
-    const listing =
-      resumed ?? new LeafListing(this.#options, { task: taskOf(body), leaves, from, withRecords });
+    const listing = resumed ?? new LeafListing(this.#options, { task, leaves, from, withRecords });
     const page = await listing.nextPage().catch(async (error) => {
       await listing.close();
       throw error;
@@ -144,10 +126,9 @@ export class AntiEntropyHandlers {
   }
 
   /** RECORDS: returns the records of as many keys as fit in one response. A missing or corrupt record is sent empty. */
-  async onRecords(body: Body): Promise<Body> {
-    requireEpochReached(body, this.#options.epoch());
-    const keys = unpackKeys(bytesField(body, 'keys'));
-    if (keys === undefined || keys.length > KEYS_MAX) throw malformed('RECORDS');
+  async onRecords(request: RequestOf<typeof RECORDS>): Promise<ReplyOf<typeof RECORDS>> {
+    requireEpochReached(request, this.#options.epoch());
+    const { task, keys } = request;
     this.#checkStorage();
     const records: Uint8Array[] = [];
     let bytes = 0;
@@ -157,33 +138,27 @@ export class AntiEntropyHandlers {
       const count = records.length === 0 ? 4 : Math.ceil((left * records.length) / (bytes + 1));
       const batch = keys.slice(records.length, records.length + Math.min(count, READ_BATCH_MAX));
       const stored = await this.#options.store.readStored(batch);
-      await this.#options.scheduler.turn(taskOf(body), readWork(stored));
+      await this.#options.scheduler.turn(task, readWork(stored));
       for (const [i, key] of batch.entries()) {
         const record = this.#validOrEmpty(key, stored[i]);
         if (records.length > 0 && bytes + record.length > RECORDS_BYTES_MAX) {
-          return { records: packRecords(records) };
+          return { records };
         }
         records.push(record);
         bytes += record.length;
       }
     }
-    return { records: packRecords(records) };
+    return { records };
   }
 
   /** RECORDS_PUSH: applies records. Returns one byte per record: 1 if it, or a newer version, is in the log. */
-  async onPush(body: Body): Promise<Body> {
-    requireEpochReached(body, this.#options.epoch());
-    const records = unpackKeyedRecords(bytesField(body, 'records'));
+  async onPush(request: RequestOf<typeof RECORDS_PUSH>): Promise<ReplyOf<typeof RECORDS_PUSH>> {
+    requireEpochReached(request, this.#options.epoch());
+    const { task, records } = request;
     const { applier } = this.#options;
-    if (
-      records === undefined ||
-      records.length > KEYS_MAX ||
-      !records.every((each) => applier.isValid(each))
-    ) {
-      throw malformed('RECORDS_PUSH');
-    }
+    if (!records.every((each) => applier.isValid(each))) throw malformedRequest(RECORDS_PUSH);
     this.#checkStorage();
-    const outcomes = await applier.apply(records, taskOf(body));
+    const outcomes = await applier.apply(records, task);
     return { logged: Uint8Array.from(outcomes, (isInLog) => (isInLog ? 1 : 0)) };
   }
 
@@ -197,14 +172,14 @@ export class AntiEntropyHandlers {
   }
 
   /** The slots that the initiator cannot compare now. */
-  #unbuilt(request: Body, slots: readonly Slot[]): Slot[] {
+  #unbuilt(task: ExchangeTask, slots: readonly Slot[]): Slot[] {
     const { trees, isRebuilding } = this.#options;
-    const isRepair = taskOf(request) === 'antiEntropy';
+    const isRepair = task === 'antiEntropy';
     return slots.filter((slot) => !trees.isBuilt(slot) || (isRepair && isRebuilding(slot)));
   }
 
   /** Delays a response until the queued records that the trees include are in the log. */
-  async #onceLogged(response: Body): Promise<Body> {
+  async #onceLogged<R>(response: R): Promise<R> {
     if (await this.#options.committer.whenCommitted()) return response;
     throw storageFailed();
   }
@@ -214,11 +189,14 @@ export class AntiEntropyHandlers {
   }
 }
 
-function pageBody({ keys, records, upTo, corrupt }: LeafKeys, withRecords: boolean): Body {
+function pageBody(
+  { keys, records, upTo, corrupt }: LeafKeys,
+  withRecords: boolean,
+): ReplyOf<typeof TREE_KEYS> {
   return {
-    ...(withRecords ? { records: packKeyedRecords(records) } : { keys: packVersions(keys) }),
+    ...(withRecords ? { records } : { keys }),
     upTo: upTo ?? null,
-    corrupt: packSlots([...corrupt].sort((a, b) => a - b)),
+    corrupt: [...corrupt].sort((a, b) => a - b),
   };
 }
 
@@ -234,10 +212,6 @@ function rootsOf(trees: SlotTrees, slots: readonly Slot[]): Uint8Array {
 
 function concat(parts: readonly Uint8Array[]): Uint8Array {
   return Buffer.concat(parts);
-}
-
-function malformed(type: string): KvError {
-  return definite('BAD_REQUEST', `malformed ${type}`);
 }
 
 function storageFailed(): KvError {

@@ -10,20 +10,13 @@ import { compareBytes } from '../../base/bytes.js';
 import type { Slot } from '../../ring/slot.js';
 import { idOfEngineKey, slotOfEngineKey } from '../../storage/keyspace.js';
 import { compareVersions } from '../../version/version.js';
-import { type Body, bytesField, integerField } from '../../wire/body.js';
-import { TREE_KEYS } from '../../wire/message-type.js';
+import type { ReplyOf } from '../../wire/peer-rpc.js';
 import type { ExchangeRpc } from './exchange-rpc.js';
 import { type LeafKeysPorts, LeafListing } from './leaf-keys.js';
-import {
-  type KeyVersion,
-  packLeaves,
-  type SlotLeaves,
-  unpackKeyedRecords,
-  unpackSlots,
-  unpackVersions,
-} from './packed.js';
+import type { KeyVersion, SlotLeaves } from './packed.js';
 import type { RecordApplier } from './record-applier.js';
 import type { RecordMover } from './record-mover.js';
+import { TREE_KEYS } from './rpcs.js';
 
 /** The direction of record transfers: from the peer, to the peer, or both. */
 export type ExchangeDirection = 'pull' | 'push' | 'both';
@@ -74,7 +67,7 @@ export class KeyComparison {
   async run(leaves: readonly SlotLeaves[]): Promise<void> {
     const ours = new LeafListing(this.#ports, { task: this.#rpc.task, leaves });
     try {
-      const pages = this.#pages(leaves, {}, (response) => unpackVersions(bytesField(response, 'keys')));
+      const pages = this.#pages(leaves, {}, ({ keys }) => keys);
       for await (const page of pages) await this.#compare(ours, page);
     } finally {
       await ours.close();
@@ -83,57 +76,34 @@ export class KeyComparison {
 
   /** Copies the peer's records without a comparison: it sends them instead of their keys. */
   async bulkCopy(leaves: readonly SlotLeaves[]): Promise<void> {
-    const unpack = (response: Body) => unpackKeyedRecords(bytesField(response, 'records'));
-    for await (const { entries } of this.#pages(leaves, { records: true }, unpack))
+    for await (const { entries } of this.#pages(leaves, { records: true }, ({ records }) => records))
       await this.#mover.applyFetched(entries);
   }
 
   async *#pages<Entry extends Keyed>(
     leaves: readonly SlotLeaves[],
-    fields: Body,
-    unpack: (response: Body) => Entry[] | undefined,
+    fields: { readonly records?: true },
+    entriesOf: (response: ReplyOf<typeof TREE_KEYS>) => readonly Entry[] | undefined,
   ): AsyncGenerator<Page<Entry>> {
-    const request = { leaves: packLeaves(leaves), ...fields };
     let from: Uint8Array | undefined;
     let cursor = 0;
     do {
       if (from !== undefined) this.#beforeNextPage();
-      const response = await this.#rpc.request(TREE_KEYS, {
-        ...request,
+      const response: ReplyOf<typeof TREE_KEYS> = await this.#rpc.request(TREE_KEYS, {
+        leaves,
+        ...fields,
         cursor,
-        ...(from === undefined ? {} : { from }),
+        from,
       });
-      const entries = unpack(response);
-      const upTo = this.#checkPage(response, entries, leaves, from);
-      yield { entries: entries!, upTo };
+      const [entries, upTo] = [entriesOf(response), response.upTo ?? undefined];
+      const isOrdered = upTo === undefined || isBefore(from, upTo);
+      if (entries === undefined || !isOrdered || !isWithinRequest(entries, leaves, from, upTo))
+        throw this.#rpc.malformedResponse(TREE_KEYS);
+      for (const slot of response.corrupt) this.#mover.failed.add(slot);
+      yield { entries, upTo };
       from = upTo;
-      cursor = integerField(response, 'cursor', 0, Number.MAX_SAFE_INTEGER) ?? 0;
+      cursor = response.cursor ?? 0;
     } while (from !== undefined && slotOfEngineKey(from) <= leaves.at(-1)!.slot);
-  }
-
-  /**
-   * @returns the end of the page; undefined for the last page.
-   * @throws KvError if the page does not match the request.
-   */
-  #checkPage(
-    response: Body,
-    keys: readonly Keyed[] | undefined,
-    leaves: readonly SlotLeaves[],
-    from: Uint8Array | undefined,
-  ): Uint8Array | undefined {
-    const corrupt = unpackSlots(bytesField(response, 'corrupt'));
-    const upTo = response.upTo === null ? undefined : bytesField(response, 'upTo');
-    const isOrdered = upTo === undefined ? response.upTo === null : isBefore(from, upTo) && upTo.length >= 2;
-    if (
-      keys === undefined ||
-      corrupt === undefined ||
-      !isOrdered ||
-      !isWithinRequest(keys, leaves, from, upTo)
-    ) {
-      throw this.#rpc.malformedResponse(TREE_KEYS);
-    }
-    for (const slot of corrupt) this.#mover.failed.add(slot);
-    return upTo;
   }
 
   async #compare(listing: LeafListing, page: Page<KeyVersion>): Promise<void> {

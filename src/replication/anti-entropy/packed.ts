@@ -56,8 +56,8 @@ export function packSlots(slots: readonly Slot[]): Uint8Array {
   return bytes;
 }
 
-export function unpackSlots(bytes: Uint8Array | undefined): Slot[] | undefined {
-  if (bytes === undefined || bytes.length % RUN_BYTES !== 0) return undefined;
+export function unpackSlots(bytes: Uint8Array): Slot[] | undefined {
+  if (bytes.length % RUN_BYTES !== 0) return undefined;
   const view = viewOf(bytes);
   const slots: Slot[] = [];
   let above = -2;
@@ -79,8 +79,8 @@ export function packCounts(counts: readonly number[]): Uint8Array {
   return bytes;
 }
 
-export function unpackCounts(bytes: Uint8Array | undefined): number[] | undefined {
-  if (bytes === undefined || bytes.length % COUNT_BYTES !== 0) return undefined;
+export function unpackCounts(bytes: Uint8Array): number[] | undefined {
+  if (bytes.length % COUNT_BYTES !== 0) return undefined;
   const view = viewOf(bytes);
   return Array.from({ length: bytes.length / COUNT_BYTES }, (_, i) => view.getUint32(i * COUNT_BYTES));
 }
@@ -94,8 +94,8 @@ export function packGroups(masks: readonly SlotGroups[]): Uint8Array {
   return bytes;
 }
 
-export function unpackGroups(bytes: Uint8Array | undefined): SlotGroups[] | undefined {
-  if (bytes === undefined || bytes.length % GROUPS_BYTES !== 0) return undefined;
+export function unpackGroups(bytes: Uint8Array): SlotGroups[] | undefined {
+  if (bytes.length % GROUPS_BYTES !== 0) return undefined;
   const view = viewOf(bytes);
   const masks: SlotGroups[] = [];
   for (let at = 0; at < bytes.length; at += GROUPS_BYTES) {
@@ -116,8 +116,8 @@ export function packLeaves(masks: readonly SlotLeaves[]): Uint8Array {
   return bytes;
 }
 
-export function unpackLeaves(bytes: Uint8Array | undefined): SlotLeaves[] | undefined {
-  if (bytes === undefined || bytes.length % LEAVES_BYTES !== 0) return undefined;
+export function unpackLeaves(bytes: Uint8Array): SlotLeaves[] | undefined {
+  if (bytes.length % LEAVES_BYTES !== 0) return undefined;
   const view = viewOf(bytes);
   const masks: SlotLeaves[] = [];
   for (let at = 0; at < bytes.length; at += LEAVES_BYTES) {
@@ -146,8 +146,7 @@ export function packVersions(keys: readonly KeyVersion[]): Uint8Array {
   return bytes;
 }
 
-export function unpackVersions(bytes: Uint8Array | undefined): KeyVersion[] | undefined {
-  if (bytes === undefined) return undefined;
+export function unpackVersions(bytes: Uint8Array): KeyVersion[] | undefined {
   const view = viewOf(bytes);
   const keys: KeyVersion[] = [];
   for (let at = 0; at < bytes.length; ) {
@@ -173,8 +172,7 @@ export function packKeys(engineKeys: readonly Uint8Array[]): Uint8Array {
   return bytes;
 }
 
-export function unpackKeys(bytes: Uint8Array | undefined): Uint8Array[] | undefined {
-  if (bytes === undefined) return undefined;
+export function unpackKeys(bytes: Uint8Array): Uint8Array[] | undefined {
   const keys: Uint8Array[] = [];
   for (let at = 0; at < bytes.length; ) {
     const key = takeKey(bytes, at);
@@ -193,8 +191,7 @@ export function packRecords(records: readonly Uint8Array[]): Uint8Array {
   return bytes;
 }
 
-export function unpackRecords(bytes: Uint8Array | undefined): Uint8Array[] | undefined {
-  if (bytes === undefined) return undefined;
+export function unpackRecords(bytes: Uint8Array): Uint8Array[] | undefined {
   const records: Uint8Array[] = [];
   for (let at = 0; at < bytes.length; ) {
     const record = takeRecord(bytes, at);
@@ -213,8 +210,7 @@ export function packKeyedRecords(records: readonly KeyedRecord[]): Uint8Array {
   return bytes;
 }
 
-export function unpackKeyedRecords(bytes: Uint8Array | undefined): KeyedRecord[] | undefined {
-  if (bytes === undefined) return undefined;
+export function unpackKeyedRecords(bytes: Uint8Array): KeyedRecord[] | undefined {
   const records: KeyedRecord[] = [];
   for (let at = 0; at < bytes.length; ) {
     const engineKey = takeKey(bytes, at);

@@ -6,14 +6,13 @@ import type { Scheduler } from '../../scheduling/scheduler.js';
 import { keyOfEngineKey, slotOfEngineKey } from '../../storage/keyspace.js';
 import type { RecordStore } from '../../storage/record-store.js';
 import { checkRecord } from '../../version/record.js';
-import { bytesField } from '../../wire/body.js';
-import { RECORDS, RECORDS_PUSH } from '../../wire/message-type.js';
 import type { RecordCheck } from '../replica/scan-range.js';
 import type { ExchangeRpc } from './exchange-rpc.js';
 import { readWork } from './exchange-task.js';
 import { RECORDS_BYTES_MAX } from './limits.js';
-import { type KeyedRecord, keyedRecordBytes, packKeyedRecords, packKeys, unpackRecords } from './packed.js';
+import { type KeyedRecord, keyedRecordBytes } from './packed.js';
 import type { RecordApplier } from './record-applier.js';
+import { RECORDS, RECORDS_PUSH } from './rpcs.js';
 
 export interface RecordMoverPorts {
   readonly store: RecordStore;
@@ -45,9 +44,8 @@ export class RecordMover {
   async fetch(engineKeys: readonly Uint8Array[]): Promise<void> {
     for (let at = 0; at < engineKeys.length; ) {
       const requested = engineKeys.slice(at, at + KEYS_PER_MESSAGE);
-      const response = await this.#rpc.request(RECORDS, { keys: packKeys(requested) });
-      const records = unpackRecords(bytesField(response, 'records'));
-      if (records === undefined || records.length === 0 || records.length > requested.length) {
+      const { records } = await this.#rpc.request(RECORDS, { keys: requested });
+      if (records.length === 0 || records.length > requested.length) {
         throw this.#rpc.malformedResponse(RECORDS);
       }
       await this.applyFetched(records.map((record, i) => ({ engineKey: requested[i]!, record })));
@@ -94,9 +92,8 @@ export class RecordMover {
   }
 
   async #push(records: readonly KeyedRecord[]): Promise<void> {
-    const response = await this.#rpc.request(RECORDS_PUSH, { records: packKeyedRecords(records) });
-    const logged = bytesField(response, 'logged');
-    if (logged?.length !== records.length) throw this.#rpc.malformedResponse(RECORDS_PUSH);
+    const { logged } = await this.#rpc.request(RECORDS_PUSH, { records });
+    if (logged.length !== records.length) throw this.#rpc.malformedResponse(RECORDS_PUSH);
     for (const [i, each] of records.entries()) if (this.#require(each, logged[i] === 1)) this.sent++;
   }
 

@@ -16,19 +16,11 @@ import {
   type SlotTrees,
   TREE_HASH_BYTES,
 } from '../../storage/slot-trees.js';
-import { type Body, bytesField } from '../../wire/body.js';
-import { TREE_DIGEST, TREE_LEAVES } from '../../wire/message-type.js';
+import type { PeerRpc } from '../../wire/peer-rpc.js';
 import type { ExchangeRpc } from './exchange-rpc.js';
 import { SLOTS_MAX } from './limits.js';
-import {
-  bitsOf,
-  packGroups,
-  packSlots,
-  type SlotGroups,
-  type SlotLeaves,
-  unpackCounts,
-  unpackSlots,
-} from './packed.js';
+import { bitsOf, type SlotGroups, type SlotLeaves } from './packed.js';
+import { TREE_DIGEST, TREE_LEAVES } from './rpcs.js';
 
 export interface Comparison<Difference> {
   readonly equal: readonly Slot[];
@@ -68,20 +60,17 @@ export class TreeComparison {
     for (const slot of slots) (this.#trees.isBuilt(slot) ? built : found.unbuilt).push(slot);
     if (built.length === 0) return found;
     const settled = this.#committer.whenCommitted();
-    const body = {
-      slots: packSlots(built),
-      digest: this.#trees.digest(built),
-      ...(withCounts ? { counts: true } : {}),
-    };
+    const body = { slots: built, digest: this.#trees.digest(built), ...(withCounts ? { counts: true } : {}) };
     const response = await this.#rpc.request(TREE_DIGEST, body);
     if (response.same === true) {
       await requireLogged(settled);
       found.equal.push(...built);
       return found;
     }
-    const roots = this.#hashes(TREE_DIGEST, response, 'roots', built.length);
-    const unbuilt = this.#unbuilt(TREE_DIGEST, response);
-    const counts = unpackCounts(bytesField(response, 'counts'));
+    const roots = this.#hashes(TREE_DIGEST, response.roots, built.length);
+    if (response.unbuilt === undefined) throw this.#rpc.malformedResponse(TREE_DIGEST);
+    const unbuilt = new Set(response.unbuilt);
+    const { counts } = response;
     for (const [i, slot] of built.entries()) {
       if (unbuilt.has(slot) || !this.#trees.isBuilt(slot)) found.unbuilt.push(slot);
       else if (isRoot(this.#trees, slot, roots, i)) found.equal.push(slot);
@@ -99,10 +88,10 @@ export class TreeComparison {
     const found = new ComparisonResult<LeafDifference>();
     const groups = await this.#groups(slots.slice(0, SLOTS_MAX), found);
     if (groups.length === 0) return found;
-    const response = await this.#rpc.request(TREE_LEAVES, { groups: packGroups(groups) });
+    const response = await this.#rpc.request(TREE_LEAVES, { groups });
     const count = groups.reduce((sum, mask) => sum + bitsOf(mask.groups).length, 0);
-    const theirs = this.#hashes(TREE_LEAVES, response, 'leaves', count * LEAVES_PER_GROUP);
-    const unbuilt = this.#unbuilt(TREE_LEAVES, response);
+    const theirs = this.#hashes(TREE_LEAVES, response.leaves, count * LEAVES_PER_GROUP);
+    const unbuilt = new Set(response.unbuilt);
     let at = 0;
     for (const mask of groups) {
       const { slot } = mask;
@@ -127,9 +116,9 @@ export class TreeComparison {
   }
 
   async #groups(slots: readonly Slot[], found: ComparisonResult<LeafDifference>): Promise<SlotGroups[]> {
-    const response = await this.#rpc.request(TREE_LEAVES, { slots: packSlots(slots) });
-    const theirs = this.#hashes(TREE_LEAVES, response, 'groups', slots.length * GROUP_COUNT);
-    const unbuilt = this.#unbuilt(TREE_LEAVES, response);
+    const response = await this.#rpc.request(TREE_LEAVES, { slots });
+    const theirs = this.#hashes(TREE_LEAVES, response.groups, slots.length * GROUP_COUNT);
+    const unbuilt = new Set(response.unbuilt);
     const masks: SlotGroups[] = [];
     for (const [i, slot] of slots.entries()) {
       const at = i * GROUP_COUNT * TREE_HASH_BYTES;
@@ -142,16 +131,9 @@ export class TreeComparison {
     return masks;
   }
 
-  #hashes(type: number, response: Body, field: string, count: number): Uint8Array {
-    const bytes = bytesField(response, field);
+  #hashes(rpc: PeerRpc, bytes: Uint8Array | undefined, count: number): Uint8Array {
     if (bytes?.length === count * TREE_HASH_BYTES) return bytes;
-    throw this.#rpc.malformedResponse(type);
-  }
-
-  #unbuilt(type: number, response: Body): Set<Slot> {
-    const slots = unpackSlots(bytesField(response, 'unbuilt'));
-    if (slots !== undefined) return new Set(slots);
-    throw this.#rpc.malformedResponse(type);
+    throw this.#rpc.malformedResponse(rpc);
   }
 }
 

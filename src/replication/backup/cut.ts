@@ -8,22 +8,15 @@ import { definite, messageOf } from '../../base/errors.js';
 import { majority } from '../../membership/cluster-config.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import { SLOT_COUNT } from '../../ring/slot.js';
-import { type Body, countsField, integerField } from '../../wire/body.js';
-import { BACKUP_HOLD, type BACKUP_KEEP, BACKUP_RELEASE, BACKUP_RESUME } from '../../wire/message-type.js';
+import type { RpcMembers } from '../../wire/peer-rpc.js';
 import type { Placement } from '../peer.js';
 import { ATTEMPT_MS_MAX, HOLD_MS_MAX, SPARE_WAIT_MS } from './limits.js';
-
-export type ViewRequestType =
-  | typeof BACKUP_HOLD
-  | typeof BACKUP_RESUME
-  | typeof BACKUP_RELEASE
-  | typeof BACKUP_KEEP;
+import { BACKUP_HOLD, BACKUP_RELEASE, BACKUP_RESUME } from './rpcs.js';
 
 /** The cluster's members by name, including this node. */
-export interface BackupMembers {
+export interface BackupMembers extends RpcMembers {
   /** Why the member cannot take part now; undefined if it can. */
   problemOf(name: string): string | undefined;
-  call(name: string, type: ViewRequestType, body: Body, timeoutMs: number): Promise<Body>;
 }
 
 export interface Cut {
@@ -110,13 +103,10 @@ export class CutAttempt {
           spareTimer = clock.setTimer(SPARE_WAIT_MS, end);
       };
       for (const name of names) {
-        this.#members
-          .call(name, BACKUP_HOLD, body, HOLD_MS_MAX)
-          .then((reply) => new Set(countsField(reply, 'voteless') ?? malformed()))
-          .then(
-            (voteless) => onReply(name, () => this.#counted.set(name, voteless)),
-            (error: unknown) => onReply(name, () => this.#problems.set(name, messageOf(error))),
-          );
+        this.#members.call(name, BACKUP_HOLD, body, HOLD_MS_MAX).then(
+          ({ voteless }) => onReply(name, () => this.#counted.set(name, new Set(voteless))),
+          (error: unknown) => onReply(name, () => this.#problems.set(name, messageOf(error))),
+        );
       }
     });
   }
@@ -126,7 +116,7 @@ export class CutAttempt {
     const times = [...this.#counted.keys()].map(async (name) => {
       try {
         const reply = await this.#members.call(name, BACKUP_RESUME, { backup: this.#id }, 2 * HOLD_MS_MAX);
-        return integerField(reply, 'versionTime', 0, Number.MAX_SAFE_INTEGER) ?? malformed();
+        return reply.versionTime;
       } catch (error) {
         this.#counted.delete(name);
         this.#problems.set(name, messageOf(error));
@@ -168,8 +158,4 @@ export class CutAttempt {
     const message = `a backup needs a majority of the replicas of every slot; ${votes} (${reasons.join('; ')})`;
     throw definite('QUORUM_UNAVAILABLE', message);
   }
-}
-
-function malformed(): never {
-  throw definite('PROTOCOL', 'sent a malformed reply');
 }

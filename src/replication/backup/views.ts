@@ -15,7 +15,8 @@ import { SLOT_BYTES } from '../../storage/keyspace.js';
 import type { Resource } from '../../storage/space.js';
 import { SystemSnapshot } from '../../storage/system-snapshot.js';
 import type { HybridClock } from '../../version/hybrid-clock.js';
-import { type Body, bytesField, epochMismatch, requireEpoch, stringField } from '../../wire/body.js';
+import { epochMismatch, requireEpoch } from '../../wire/epoch.js';
+import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
 import type { ReplicaOptions } from '../replica/replica-options.js';
 import {
   type RecordCheck,
@@ -25,6 +26,7 @@ import {
 } from '../replica/scan-range.js';
 import type { LastBackup } from './last-backup.js';
 import { BACKUPS_MAX, HOLD_MS_MAX, VIEW_LEASE_MS } from './limits.js';
+import { BACKUP_HOLD, BACKUP_KEEP, BACKUP_RELEASE, BACKUP_RESUME } from './rpcs.js';
 import { noView, View } from './view.js';
 
 export interface BackupViewsOptions
@@ -57,6 +59,12 @@ interface Lease {
 }
 
 export class BackupViews {
+  readonly handlers = [
+    handle(BACKUP_HOLD, (request) => this.onHold(request)),
+    handle(BACKUP_RESUME, (request) => this.onResume(request)),
+    handle(BACKUP_KEEP, (request) => this.onKeep(request)),
+    handle(BACKUP_RELEASE, (request) => this.onRelease(request)),
+  ];
   readonly #options: BackupViewsOptions;
   readonly #leases = new Map<string, Lease>();
   #hold: Hold | undefined;
@@ -70,10 +78,10 @@ export class BackupViews {
   }
 
   /** BACKUP_HOLD. Replies once the view is pinned, with the slots in which it does not count. */
-  async onHold(body: Body): Promise<Body> {
+  async onHold(request: RequestOf<typeof BACKUP_HOLD>): Promise<ReplyOf<typeof BACKUP_HOLD>> {
     const { clock, committer, store, space } = this.#options;
-    const [id, epoch, { failures }] = [idOf(body), this.#options.epoch(), committer];
-    requireEpoch(body, epoch);
+    const [id, epoch, { failures }] = [request.backup, this.#options.epoch(), committer];
+    requireEpoch(request, epoch);
     if (this.#options.scheduler.isStopped) throw stoppingError();
     if (space.isExhausted) throw definite('NO_SPACE', space.message);
     if (this.#hold !== undefined) throw definite('BUSY', 'another backup is starting');
@@ -104,9 +112,9 @@ export class BackupViews {
   }
 
   /** BACKUP_RESUME. A reply confirms that the hold was unbroken, and bounds the version times in the view. */
-  async onResume(body: Body): Promise<Body> {
+  async onResume(request: RequestOf<typeof BACKUP_RESUME>): Promise<ReplyOf<typeof BACKUP_RESUME>> {
     const { hybridClock, accepted } = this.#options;
-    const [id, hold, epoch] = [idOf(body), this.#hold, this.#options.epoch()];
+    const [id, hold, epoch] = [request.backup, this.#hold, this.#options.epoch()];
     if (hold?.id !== id)
       throw definite('BUSY', `its hold ended after ${HOLD_MS_MAX} ms, before all replicas were ready`);
     this.#endHold(id);
@@ -117,17 +125,16 @@ export class BackupViews {
   }
 
   /** BACKUP_KEEP: renews the lease, and discards the part of the view that the backup has passed. */
-  async onKeep(body: Body): Promise<Body> {
-    const { view } = this.#renew(idOf(body));
-    const cursor = bytesField(body, 'cursor');
-    if (cursor !== undefined) await view.discardBefore(cursor);
+  async onKeep(request: RequestOf<typeof BACKUP_KEEP>): Promise<ReplyOf<typeof BACKUP_KEEP>> {
+    const { view } = this.#renew(request.backup);
+    if (request.cursor !== undefined) await view.discardBefore(request.cursor);
     return {};
   }
 
   /** BACKUP_RELEASE. It names a time if the backup is complete. */
-  async onRelease(body: Body): Promise<Body> {
-    this.#release(idOf(body));
-    if (Number.isSafeInteger(body.takenAtMs)) await this.#options.lastBackup.store(body.takenAtMs as number);
+  async onRelease(request: RequestOf<typeof BACKUP_RELEASE>): Promise<ReplyOf<typeof BACKUP_RELEASE>> {
+    this.#release(request.backup);
+    if (request.takenAtMs !== undefined) await this.#options.lastBackup.store(request.takenAtMs);
     return {};
   }
 
@@ -189,10 +196,4 @@ export class BackupViews {
       );
     this.#leases.delete(id);
   }
-}
-
-function idOf(body: Body): string {
-  const id = stringField(body, 'backup');
-  if (id === undefined) throw definite('BAD_REQUEST', 'the request names no backup');
-  return id;
 }

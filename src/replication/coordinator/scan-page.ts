@@ -31,7 +31,6 @@ import {
 import {
   holdsCollection,
   isProvisional,
-  isRecordShape,
   isTombstone,
   recordExpiryMs,
   recordNode,
@@ -40,7 +39,6 @@ import {
   typedValue,
 } from '../../version/record.js';
 import { compareVersions, type Version } from '../../version/version.js';
-import type { Body } from '../../wire/body.js';
 import {
   EXAMINED_MAX,
   type ScanRangeEntry,
@@ -399,35 +397,10 @@ function isSkipped({ isHidden }: ScanPageRequest, engineKey: Uint8Array, record:
   return isSystemKey(key) || isHidden?.(key) === true;
 }
 
-/** Validates a peer's response to REPLICA_SCAN. */
-export function checkScanRange({ entries, upTo, voteless = [], damaged = [] }: Body): ScanRangeResult {
-  if (!Array.isArray(entries) || !(upTo === null || (upTo instanceof Uint8Array && upTo.length >= 2)))
-    throw malformed();
-  if (!Array.isArray(voteless) || !voteless.every((slot) => typeof slot === 'number')) throw malformed();
-  if (!Array.isArray(damaged) || !damaged.every(isEngineKey)) throw malformed();
-  let previous: Uint8Array = NO_VALUE;
-  const checked = entries.map((entry): [Uint8Array, Uint8Array] => {
-    const [key, record] = Array.isArray(entry) ? (entry as unknown[]) : [];
-    if (!isEngineKey(key) || !(record instanceof Uint8Array)) throw malformed();
-    if (!isRecordShape(record) || compareBytes(previous, key) >= 0) throw malformed();
-    previous = key;
-    return [key, record];
-  });
-  return { entries: checked, upTo, voteless, damaged };
-}
-
-function isEngineKey(key: unknown): key is Uint8Array {
-  return key instanceof Uint8Array && key.length > SLOT_BYTES && slotOfEngineKey(key) < SLOT_COUNT;
-}
-
 function corruptKeyError(key: Uint8Array, isPermanent: boolean): KvError {
   const what = `cannot scan past ${formatKey(key)}: its record is corrupt`;
   const why = isPermanent
     ? 'on too many replicas; write the key again, or see "kvcli repair --key"'
     : 'on one replica while others are unavailable';
   return definite('QUORUM_UNAVAILABLE', `${what} ${why}`);
-}
-
-function malformed(): KvError {
-  return definite('PROTOCOL', 'malformed scan response from a replica');
 }

@@ -4,7 +4,7 @@
  * log.
  */
 
-import { definite, type KvError } from '../../base/errors.js';
+import { definite } from '../../base/errors.js';
 import { KEY_BYTES_MAX } from '../../base/limits.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { KeyRef } from '../../ring/key-ref.js';
@@ -14,19 +14,16 @@ import { keyOfEngineKey, SLOT_BYTES, slotOfEngineKey } from '../../storage/keysp
 import type { HybridClock } from '../../version/hybrid-clock.js';
 import { checkRecord, isRecordShape } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
-import { VERSION_TIME_MAX } from '../../version/version.js';
-import { arrayField, type Body, integerField, requireEpochReached } from '../../wire/body.js';
+import { requireEpochReached } from '../../wire/epoch.js';
+import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
 import { Outcomes } from '../replica/outcomes.js';
 import type { Replica } from '../replica/replica.js';
 import type { HintCredit } from './hint-credit.js';
+import { HINT, HINTS_OFFER, type HintEntry } from './rpcs.js';
 
 /** The values of the HINT response, one byte per record. */
 export const HINT_KEPT = 0;
 export const HINT_DONE = 1;
-
-/** Records per HINT message. */
-export const HINT_RECORDS_MAX = 256;
-const COUNT_MAX = 0xffffffff;
 
 export interface HintReceiverOptions {
   readonly credit: HintCredit;
@@ -38,6 +35,10 @@ export interface HintReceiverOptions {
 }
 
 export class HintReceiver {
+  readonly handlers = [
+    handle(HINTS_OFFER, (request, { name }) => this.onOffer(name, request)),
+    handle(HINT, (request, { name }) => this.onHint(name, request)),
+  ];
   readonly #options: HintReceiverOptions;
   readonly #key = new KeyRef();
 
@@ -45,21 +46,16 @@ export class HintReceiver {
     this.#options = options;
   }
 
-  /** HINTS_OFFER. @throws KvError if the request is malformed or from a newer epoch. */
-  onOffer(holder: string, body: Body): Body {
-    requireEpochReached(body, this.#options.epoch());
-    const count = integerField(body, 'count', 1, COUNT_MAX);
-    if (count === undefined) throw malformed('HINTS_OFFER');
-    return { credit: this.#options.credit.grant(holder, count) };
+  /** HINTS_OFFER. @throws KvError if the request is from a newer epoch. */
+  onOffer(holder: string, request: RequestOf<typeof HINTS_OFFER>): ReplyOf<typeof HINTS_OFFER> {
+    requireEpochReached(request, this.#options.epoch());
+    return { credit: this.#options.credit.grant(holder, request.count) };
   }
 
   /** HINT. Resolves when the outcome of every record is known. Rejects like {@link onOffer}, or with BUSY or CLOSED. */
-  async onHint(holder: string, body: Body): Promise<Body> {
-    requireEpochReached(body, this.#options.epoch());
-    const clock = integerField(body, 'clock', 0, VERSION_TIME_MAX);
-    const records = arrayField(body, 'records');
-    if (clock === undefined || records === undefined || records.length > HINT_RECORDS_MAX)
-      throw malformed('HINT');
+  async onHint(holder: string, request: RequestOf<typeof HINT>): Promise<ReplyOf<typeof HINT>> {
+    requireEpochReached(request, this.#options.epoch());
+    const { clock, records } = request;
     if (!this.#options.credit.use(holder, records.length)) {
       throw definite('BUSY', 'hints exceed the granted credit; request more credit');
     }
@@ -76,11 +72,10 @@ export class HintReceiver {
     return { answers: Uint8Array.from(isInLog, (isDone) => (isDone ? HINT_DONE : HINT_KEPT)) };
   }
 
-  #apply(entry: unknown, outcomes: Outcomes, index: number): void {
+  #apply(entry: HintEntry, outcomes: Outcomes, index: number): void {
     const { hasher, replica } = this.#options;
-    const [position, record] = Array.isArray(entry) ? entry : [];
-    if (!(position instanceof Uint8Array) || !(record instanceof Uint8Array))
-      return outcomes.setOutcome(index, false);
+    if (entry === undefined) return outcomes.setOutcome(index, false);
+    const [position, record] = entry;
     const key = keyOfEngineKey(position);
     if (key.length === 0 || key.length > KEY_BYTES_MAX) return outcomes.setOutcome(index, false);
     hasher.hash(key);
@@ -95,13 +90,6 @@ export class HintReceiver {
   }
 }
 
-function recordBytes(entries: readonly unknown[]): number {
-  let bytes = 0;
-  for (const entry of entries)
-    if (Array.isArray(entry) && entry[1] instanceof Uint8Array) bytes += entry[1].length;
-  return bytes;
-}
-
-function malformed(name: string): KvError {
-  return definite('BAD_REQUEST', `malformed ${name}`);
+function recordBytes(entries: readonly HintEntry[]): number {
+  return entries.reduce((bytes, entry) => bytes + (entry?.[1].length ?? 0), 0);
 }

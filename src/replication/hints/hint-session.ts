@@ -16,10 +16,10 @@ import { engineKey } from '../../storage/keyspace.js';
 import { COLD, COMMITTED, CORRUPT, MISSING, type RecordStore } from '../../storage/record-store.js';
 import type { Resource } from '../../storage/space.js';
 import { checkRecord } from '../../version/record.js';
-import { type Body, bytesField, integerField } from '../../wire/body.js';
-import { HINT, HINTS_OFFER } from '../../wire/message-type.js';
+import type { PeerRpc, RpcPeer } from '../../wire/peer-rpc.js';
 import type { ReplicaPeer } from '../peer.js';
 import { HINT_DONE } from './hint-receiver.js';
+import { HINT, HINTS_OFFER } from './rpcs.js';
 
 /** Record bytes per message. A single record may exceed this; no message follows it until it is answered. */
 const MESSAGE_BYTES_MAX = 256 * 1024;
@@ -33,11 +33,10 @@ const CREDIT_VALID_MS = 2000;
 const RPC_TIMEOUT_MS = 10_000;
 
 /** The link to the target. */
-export interface HintPeer {
+export interface HintPeer extends RpcPeer {
   readonly isLive: boolean;
   /** The resource of which the target is short, if any. */
   readonly shortage?: Resource | undefined;
-  call(type: number, body: Body, timeoutMs: number): Promise<Body>;
 }
 
 export interface HintSessionOptions {
@@ -147,7 +146,7 @@ export class HintSession {
     // The link keeps the order, so the target has charged the messages in flight to the old grant by then.
     const count = Math.max(1, this.target.hints - this.target.sending.size);
     const response = await this.#call(HINTS_OFFER, { epoch: epoch(), count });
-    this.#credit = integerField(response, 'credit', 0, Number.MAX_SAFE_INTEGER) ?? 0;
+    this.#credit = response.credit;
     this.#creditUntilMs = clock.monotonicMs() + CREDIT_VALID_MS;
     if (this.#credit === 0) await this.#pause(NO_CREDIT_PAUSE_MS);
     return this.#credit > 0;
@@ -226,7 +225,7 @@ export class HintSession {
     let outcomes: Uint8Array | undefined;
     try {
       const body = { epoch: epoch(), clock: hybridTime(), records };
-      outcomes = bytesField(await this.#call(HINT, body), 'answers');
+      outcomes = (await this.#call(HINT, body)).answers;
       this.refused += outcomes?.filter((outcome) => outcome !== HINT_DONE).length ?? 0;
     } finally {
       for (const [i, { key }] of replays.entries()) this.#onOutcome(key, outcomes?.[i] === HINT_DONE);
@@ -238,10 +237,12 @@ export class HintSession {
     this.#options.store.end(this.target, key, isDone);
   }
 
-  #call(type: number, body: Body): Promise<Body> {
+  #call<Q, R>(rpc: PeerRpc<Q, R>, request: NoInfer<Q>): Promise<R> {
     const peer = this.#options.peer(this.#name);
     if (peer === undefined) return Promise.reject(endedError());
-    return this.#wait((resolve, reject) => void peer.call(type, body, RPC_TIMEOUT_MS).then(resolve, reject));
+    return this.#wait(
+      (resolve, reject) => void peer.call(rpc, request, RPC_TIMEOUT_MS).then(resolve, reject),
+    );
   }
 
   #turn(work: Work): Promise<void> {

@@ -1,14 +1,12 @@
 /** Safety checks before dead members are force-removed: the remaining members must hold every acknowledged write. */
 import { definite } from '../../base/errors.js';
 import { majority } from '../../membership/cluster-config.js';
+import { MOVE_PROGRESS } from '../../membership/rpcs.js';
 import { SLOT_COUNT } from '../../ring/slot.js';
-import type { Body } from '../../wire/body.js';
-import { MOVE_PROGRESS } from '../../wire/message-type.js';
 import type { Placement, RemotePeer } from '../peer.js';
 import type { NonVotingSlots } from '../replica/non-voting-slots.js';
 
 const RPC_TIMEOUT_MS = 1000;
-const NO_RESPONSE: Body = {};
 
 /**
  * A new owner catches up from n − majority + 1 of a slot's n replicas. Fewer replicas may lack acknowledged writes.
@@ -39,8 +37,8 @@ export async function requireVotes(
 ): Promise<void> {
   const others = [...peers.links()].filter(({ name, isLive }) => isLive && !without.includes(name));
   const requests = others.map(async (peer) => {
-    const { voteless } = await peer.call(MOVE_PROGRESS, {}, RPC_TIMEOUT_MS).catch(() => NO_RESPONSE);
-    return Number(voteless) > 0 ? [peer.name] : [];
+    const { voteless } = await peer.call(MOVE_PROGRESS, {}, RPC_TIMEOUT_MS).catch(() => ({ voteless: 0 }));
+    return voteless > 0 ? [peer.name] : [];
   });
   const recovering = (await Promise.all(requests)).flat();
   if (recovering.length === 0 && unsynced.count === 0) return;

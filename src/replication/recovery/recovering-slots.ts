@@ -12,12 +12,14 @@ import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import type { GroupCommitter } from '../../storage/group-committer.js';
 import { LOSS_KEY, UNSYNCED_KEY } from '../../storage/keyspace.js';
 import type { SlotWatermarks } from '../../storage/slot-watermarks.js';
-import { epochMismatch } from '../../wire/body.js';
+import { epochMismatch } from '../../wire/epoch.js';
+import type { ReplyOf } from '../../wire/peer-rpc.js';
 import type { Coordinator } from '../coordinator.js';
 import { isReplicaOf, type ReplicaPeer } from '../peer.js';
 import type { KeyPromises } from '../replica/acceptor/key-promises.js';
 import { NonVotingSlots } from '../replica/non-voting-slots.js';
 import { type Loss, type RecoveryDecision, RecoveryQuorum, type RecoveryReport } from './recovery-quorum.js';
+import type { BARRIER } from './recovery-reports.js';
 
 /**
  * The first byte of the stored state if only the log tail was lost. Two bitmaps follow: the non-voting slots and the
@@ -28,7 +30,7 @@ const LOST_TAIL = 1;
 /** Decisions that take effect once they are on disk. */
 type Recovered = ReadonlyMap<Slot, Exclude<RecoveryDecision, 'wait'>>;
 
-type OwnReportField = 'slots' | 'weak' | 'collected' | 'watermarks' | 'promising' | 'promisingBefore';
+type OwnReport = Omit<ReplyOf<typeof BARRIER>, 'promising'> & { readonly promising: readonly Slot[] };
 
 export interface RecoveringSlotsOptions {
   readonly state: ClusterState;
@@ -255,7 +257,7 @@ export class RecoveringSlots {
    * @throws KvError `EPOCH_MISMATCH` if a slot has moved away and may have been purged; the requester's configuration
    *   is stale.
    */
-  ownReport(requested: readonly Slot[]): Readonly<Record<OwnReportField, number[]>> {
+  ownReport(requested: readonly Slot[]): OwnReport {
     const { unsynced, incoming, gcWatermarks, promises, coordinator, state } = this.#options;
     if (!requested.every((slot) => isReplicaOf(coordinator.placement, slot)))
       throw epochMismatch(state.epoch);

@@ -1,14 +1,40 @@
 /** BARRIER: asks a peer how complete its copy of some slots is, before its records are copied. */
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import { arrayField, type Body, countsField } from '../../wire/body.js';
-import { BARRIER } from '../../wire/message-type.js';
+import type { Body } from '../../wire/body.js';
+import { senderEpoch } from '../../wire/epoch.js';
+import { peerRpc, type ReplyOf } from '../../wire/peer-rpc.js';
+import * as s from '../../wire/schema.js';
 import type { RemotePeer } from '../peer.js';
 import type { TransferredPromise } from '../replica/acceptor/key-promises.js';
-import { decodePromises } from '../replica/acceptor/promise-transfer.js';
-import { slotsField } from '../slots-field.js';
+import { promiseSchema, promisesBySlot } from '../replica/acceptor/promise-transfer.js';
+import { slotSchema } from '../slot-schemas.js';
 import type { RecoveryReport } from './recovery-quorum.js';
 
 const TIMEOUT_MS = 5000;
+
+const slotList = s.arrayOrEmpty(slotSchema, SLOT_COUNT);
+/** An invalid element must not hide the others. */
+const markedSlots = s.arrayOrEmpty(s.lenient(slotSchema));
+
+export const BARRIER = peerRpc('BARRIER', 0x67, {
+  request: s.map({ epoch: senderEpoch, slots: slotList, calls: s.flag }),
+  reply: s.map({
+    /** Without those that the peer has lost. */
+    slots: s.fallback(slotList, []),
+    weak: markedSlots,
+    /** A node of version 0.1.0 omits this field. */
+    collected: s.fallback(s.array(s.count), []),
+    watermarks: s.lenient(s.array(s.count)),
+    promising: markedSlots,
+    promisingBefore: markedSlots,
+    hasOldRecords: s.flag,
+    /** Missing if the list is too long, or from an older release. */
+    promises: s.lenient(s.array(promiseSchema)),
+    /** Read by `legacy-retries/attempt-transfer.ts`. */
+    callsKnownFor: s.opaque,
+    calls: s.opaque,
+  }),
+});
 
 /**
  * Copies a peer's records of these slots, and removes local records up to `deadUpTo` that the peer lacks. Resolves with the slots
@@ -32,7 +58,7 @@ export interface RecoveryReports {
   readonly deadUpTo: ReadonlyMap<Slot, number>;
   /** The peer's highest GC watermark ever, which is valid even in a weak report; 0 if it has none. */
   watermarkOf(slot: Slot): number;
-  /** The raw reply. */
+  /** The whole reply. */
   readonly reply: Body;
 }
 
@@ -46,21 +72,17 @@ export async function requestReports(
   slots: readonly Slot[],
   more: { readonly calls?: true } = {},
 ): Promise<RecoveryReports> {
-  return parseReports(await peer.call(BARRIER, { epoch, slots, ...more }, TIMEOUT_MS));
+  return reportsOf(await peer.call(BARRIER, { epoch, slots, ...more }, TIMEOUT_MS));
 }
 
-/** A BARRIER reply omits the slots that the peer has lost. */
-function parseReports(response: Body): RecoveryReports {
-  const slots = slotsField(response, SLOT_COUNT) ?? [];
-  const weak = new Set(arrayField(response, 'weak') ?? []);
-  // A node of version 0.1.0 omits this field.
-  const collected = countsField(response, 'collected') ?? [];
-  const reported = countsField(response, 'watermarks') ?? collected;
+function reportsOf(response: ReplyOf<typeof BARRIER>): RecoveryReports {
+  const { slots, collected, watermarks: reported = collected } = response;
+  const weak = new Set(response.weak);
   const watermarks = new Map(slots.map((slot, i) => [slot, reported[i] ?? 0]));
   const known = new Set(slots);
-  const promising = new Set(arrayField(response, 'promising') ?? []);
-  const promises = decodePromises(response);
-  const promisingBefore = new Set(arrayField(response, 'promisingBefore') ?? []);
+  const promising = new Set(response.promising);
+  const promises = response.promises && promisesBySlot(response.promises);
+  const promisingBefore = new Set(response.promisingBefore);
   const mayLackOldRecords = (slot: Slot): boolean => weak.has(slot) && response.hasOldRecords !== true;
   return {
     reportOn: (slot) => (weak.has(slot) ? 'weak' : known.has(slot) ? 'sure' : 'lost'),

@@ -11,24 +11,24 @@
  *    response does.
  * 4. Store the slots that have enough reports as recovered, and vote on them again.
  */
-import { definite, messageOf } from '../../base/errors.js';
+import { messageOf } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import type { NodeStatus } from '../../base/node-status.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
-import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
+import type { Slot } from '../../ring/slot.js';
 import { ShortageBackoff } from '../../scheduling/shortage-backoff.js';
 import { UNSYNCED_KEY } from '../../storage/keyspace.js';
 import type { Space } from '../../storage/space.js';
-import { type Body, requireEpochReached } from '../../wire/body.js';
+import { requireEpochReached } from '../../wire/epoch.js';
+import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
 import type { RemotePeer } from '../peer.js';
-import { encodePromises } from '../replica/acceptor/promise-transfer.js';
+import { promisesToTransfer } from '../replica/acceptor/promise-transfer.js';
 import type { Replica } from '../replica/replica.js';
-import { slotsField } from '../slots-field.js';
 import { RecoveringSlots, type RecoveringSlotsOptions } from './recovering-slots.js';
 import type { Loss } from './recovery-quorum.js';
-import { type PullSlots, requestReports } from './recovery-reports.js';
+import { BARRIER, type PullSlots, requestReports } from './recovery-reports.js';
 
 /** Slots copied from one peer before moving on to the next. */
 const SLOTS_PER_ROUND = 256;
@@ -53,6 +53,7 @@ export interface ReplicaRecoveryOptions extends RecoveringSlotsOptions {
 }
 
 export class ReplicaRecovery {
+  readonly handlers = [handle(BARRIER, (request) => this.onBarrier(request))];
   readonly #options: ReplicaRecoveryOptions;
   readonly #slots: RecoveringSlots;
   readonly #backoff: ShortageBackoff;
@@ -241,20 +242,19 @@ export class ReplicaRecovery {
   }
 
   /** BARRIER: reports how complete this node's copy of some slots is, to a peer that is recovering or catching up. */
-  async onBarrier(body: Body): Promise<Body> {
-    const slots = slotsField(body, SLOT_COUNT);
-    if (slots === undefined) throw definite('BAD_REQUEST', 'malformed BARRIER');
-    requireEpochReached(body, this.#options.state.epoch);
+  async onBarrier(request: RequestOf<typeof BARRIER>): Promise<ReplyOf<typeof BARRIER>> {
+    const { slots } = request;
+    requireEpochReached(request, this.#options.state.epoch);
     const { keepsCollected } = this.#options.gcWatermarks;
     const report = { ...this.#slots.ownReport(slots), ...(keepsCollected && { hasOldRecords: true }) };
     // Resolve abandoned promises now. They block the requester unless all replicas report, and one may never return.
     const { promises, coordinator } = this.#options;
     for (const key of promises.abandonedIn(new Set(report.promising))) coordinator.rewrite(key);
-    if (body.calls !== true) return report;
+    if (request.calls !== true) return report;
     return {
       ...report,
       ...this.#options.replica.legacyTable.export(slots),
-      ...encodePromises(promises, slots),
+      promises: promisesToTransfer(promises, slots),
     };
   }
 }

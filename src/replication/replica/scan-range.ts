@@ -9,48 +9,15 @@ import { ChunkSize } from '../../storage/chunk-size.js';
 import { SLOT_BYTES, slotOfEngineKey, slotRange } from '../../storage/keyspace.js';
 import type { RecordStore } from '../../storage/record-store.js';
 import { typedHeaderOf } from '../../version/record.js';
+import type { ReplyOf, RequestOf } from '../../wire/peer-rpc.js';
 import type { ReplicaOptions } from './replica-options.js';
+import { type REPLICA_SCAN, RUN_RECORDS_MAX } from './scan-rpc.js';
 
-export interface ScanRangeRequest {
-  /** The engine key (slot and key) to start at, inclusive. */
-  readonly from: Uint8Array;
-  /** The engine key to end before. Like `finishesSlot`, it only saves work, and older nodes ignore it. */
-  readonly to?: Uint8Array;
-  /** Only keys with this prefix are returned. */
-  readonly prefix: Uint8Array;
-  /** The prefix applies to the user keys of all databases. Older nodes ignore it, and have only database 0. */
-  readonly inAnyDatabase?: boolean;
-  /** Only keys under these watched prefixes are needed, and the replica may index them. Older nodes ignore it. */
-  readonly watched?: readonly Uint8Array[];
-  /** The maximum number of records, and their approximate maximum size. */
-  readonly limit: number;
-  readonly bytesMax: number;
-  /** The run continues past `limit` to the end of a slot, if that is near enough. */
-  readonly finishesSlot?: boolean;
-  /** False omits the values. */
-  readonly values: boolean;
-  /** The request is part of a scrub, and the replica schedules it as background work. */
-  readonly isAudit?: boolean;
-  /** Read the view that is pinned for the backup with this id, instead of the current records. */
-  readonly backup?: string;
-  /** With `backup`: return only the system key at `from`, wherever the view has been read up to. */
-  readonly isLookup?: boolean;
-  /** The coordinator accepts a list of keys with corrupt records. Nodes of version 0.1.0 do not. */
-  readonly takesDamaged: boolean;
-}
+export type ScanRangeRequest = Omit<RequestOf<typeof REPLICA_SCAN>, 'epoch'>;
+export type ScanRangeResult = ReplyOf<typeof REPLICA_SCAN>;
 
 /** Engine key and record, as stored or without its value. */
-export type ScanRangeEntry = [engineKey: Uint8Array, record: Uint8Array];
-
-export interface ScanRangeResult {
-  readonly entries: ScanRangeEntry[];
-  /** The run covers everything before this engine key; null means everything to the end. */
-  readonly upTo: Uint8Array | null;
-  /** Slots whose entries must be ignored: the replica is non-voting on them, or cannot read all their keys. */
-  readonly voteless?: readonly number[];
-  /** Engine keys in the run whose records are corrupt. The replica does not vote on them. */
-  readonly damaged?: readonly Uint8Array[];
-}
+export type ScanRangeEntry = readonly [engineKey: Uint8Array, record: Uint8Array];
 
 /** Whether a stored record passes its checksum. The implementation starts recovery of one that fails. */
 export type RecordCheck = (engineKey: Uint8Array, record: Uint8Array) => boolean;
@@ -59,8 +26,6 @@ export type RecordCheck = (engineKey: Uint8Array, record: Uint8Array) => boolean
 export const EXAMINED_MAX = 16_384;
 /** It also ends after this many bytes, so that a scan for keys among large values does not time out. */
 export const EXAMINED_BYTES_MAX = 32 * 1024 * 1024;
-/** The most records in one run. */
-export const RUN_RECORDS_MAX = 10_000;
 /** A run reads at most this much more to finish a slot. */
 const FINISHING_BYTES_MAX = 16 * 1024 * 1024;
 

@@ -4,20 +4,14 @@
  */
 import { equalBytes } from '../../base/bytes.js';
 import type { Slot } from '../../ring/slot.js';
-import { arrayField, type Body } from '../../wire/body.js';
-import { COLLECT, COLLECT_PROMISE, EXPIRE_SLOTS } from '../../wire/message-type.js';
 import type { Placement, RemotePeer } from '../peer.js';
+import { COLLECT, COLLECT_PROMISE, EXPIRE_SLOTS } from './rpcs.js';
 import type { SlotCollection } from './slot-collection.js';
 import type { SlotExpiry } from './slot-expiry.js';
 
-export interface CollectionPeer extends RemotePeer {
-  /** Whether the peer handles EXPIRE_SLOTS. One that does not also reads every slot that it collects. */
-  readonly canExpire: boolean;
-}
-
 export interface Round {
   readonly placement: Placement;
-  readonly peer: (name: string) => CollectionPeer | undefined;
+  readonly peer: (name: string) => RemotePeer | undefined;
   /** Whether the placement still holds, and the node is still running. */
   readonly isCurrent: () => boolean;
 }
@@ -37,7 +31,7 @@ export async function expiryRound(
 ): Promise<number> {
   const { epoch } = round.placement;
   const calls = slotsByPeer(round, slots)
-    .filter(([peer]) => peer.isLive && peer.canExpire)
+    .filter(([peer]) => peer.isLive && peer.supports(EXPIRE_SLOTS))
     .map(([peer, shared]) =>
       peer.call(EXPIRE_SLOTS, { epoch, slots: shared, untilMs: shared.map(untilMs) }, RPC_TIMEOUT_MS),
     );
@@ -60,27 +54,26 @@ export async function collectionRound(
   const agreed = new Map<Slot, Uint8Array>();
   for (const [i, digest] of own.entries()) if (digest !== undefined) agreed.set(slots[i]!, digest);
   for (const [i, response] of (await Promise.allSettled(promises)).entries()) {
-    const digests =
-      (response.status === 'fulfilled' ? arrayField(response.value, 'digests') : undefined) ?? [];
+    const digests = response.status === 'fulfilled' ? response.value.digests : [];
     for (const [j, slot] of peers[i]![1].entries())
       if (!isDigest(digests[j], agreed.get(slot))) agreed.delete(slot);
   }
   if (agreed.size === 0 || !round.isCurrent()) return 0;
   const calls = slotsByPeer(round, [...agreed.keys()]).map(([peer, shared]) => {
-    const digests = shared.map((slot) => agreed.get(slot));
+    const digests = shared.map((slot) => agreed.get(slot)!);
     return peer.call(COLLECT, { epoch, slots: shared, horizon, digests }, RPC_TIMEOUT_MS);
   });
   return afterAll(local.collect([...agreed.keys()], horizon, [...agreed.values()]), calls);
 }
 
 /** Waits for the local work even if a call fails, so that none is running when the node stops. */
-async function afterAll<T>(local: Promise<T>, calls: readonly Promise<Body>[]): Promise<T> {
+async function afterAll<T>(local: Promise<T>, calls: readonly Promise<unknown>[]): Promise<T> {
   await Promise.allSettled([local, ...calls]);
   return local;
 }
 
-function slotsByPeer({ placement, peer }: Round, slots: readonly Slot[]): [CollectionPeer, Slot[]][] {
-  const shared = new Map<CollectionPeer, Slot[]>();
+function slotsByPeer({ placement, peer }: Round, slots: readonly Slot[]): [RemotePeer, Slot[]][] {
+  const shared = new Map<RemotePeer, Slot[]>();
   for (const slot of slots) {
     for (const { name, isSelf } of placement.owners(slot)) {
       if (isSelf) continue;
@@ -93,6 +86,6 @@ function slotsByPeer({ placement, peer }: Round, slots: readonly Slot[]): [Colle
   return [...shared];
 }
 
-function isDigest(value: unknown, digest: Uint8Array | undefined): boolean {
-  return value instanceof Uint8Array && digest !== undefined && equalBytes(value, digest);
+function isDigest(value: Uint8Array | undefined, digest: Uint8Array | undefined): boolean {
+  return value !== undefined && digest !== undefined && equalBytes(value, digest);
 }

@@ -23,13 +23,14 @@ import type { ClusterState } from '../../membership/cluster-state.js';
 import type { Log } from '../../ports/log.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import type { HybridClock } from '../../version/hybrid-clock.js';
-import { arrayField, type Body, countsField, integerField, requireEpoch } from '../../wire/body.js';
+import { requireEpoch } from '../../wire/epoch.js';
+import { handle, malformedRequest, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
 import type { Coordinator } from '../coordinator.js';
-import { isMoving, type ReplicaPeer } from '../peer.js';
-import { slotsField } from '../slots-field.js';
+import { isMoving, type RemotePeer, type ReplicaPeer } from '../peer.js';
 import { DueWork } from './due-work.js';
 import { Horizon } from './horizon.js';
-import { type CollectionPeer, collectionRound, expiryRound, type Round } from './rounds.js';
+import { collectionRound, expiryRound, type Round } from './rounds.js';
+import { COLLECT, COLLECT_PROMISE, EXPIRE_SLOTS, SLOTS_PER_ROUND } from './rpcs.js';
 import { SlotCollection, type SlotCollectionOptions } from './slot-collection.js';
 import { SlotExpiry } from './slot-expiry.js';
 
@@ -37,7 +38,7 @@ export interface TombstoneCollectorOptions extends Omit<SlotCollectionOptions, '
   readonly state: ClusterState;
   readonly coordinator: Coordinator;
   readonly hybridClock: HybridClock;
-  readonly peer: (name: string) => CollectionPeer | undefined;
+  readonly peer: (name: string) => RemotePeer | undefined;
   readonly log: Log;
   /** The minimum age of a collected tombstone. Must exceed the time that any message is in flight. */
   readonly graceMs: number;
@@ -51,7 +52,6 @@ interface DueSlot {
 
 /** The time between two searches for due slots. */
 const PASS_INTERVAL_MS = 1000;
-const SLOTS_PER_ROUND = 256;
 /** The replicas' trees differ while they work through a round, so a round is small. */
 const RECORDS_PER_ROUND = 4096;
 /** Slots per pass if a replica is of an older release, which reads them whole and without pauses. */
@@ -62,6 +62,11 @@ const BACKOFF_MS = 5000;
 const EXPIRY_MARGIN_MS = 1000;
 
 export class TombstoneCollector {
+  readonly handlers = [
+    handle(EXPIRE_SLOTS, (request) => this.onExpire(request)),
+    handle(COLLECT_PROMISE, (request) => this.onPromise(request)),
+    handle(COLLECT, (request) => this.onCollect(request)),
+  ];
   readonly horizon: Horizon;
   readonly #options: TombstoneCollectorOptions;
   readonly #collection: SlotCollection;
@@ -168,7 +173,7 @@ export class TombstoneCollector {
       if (absent !== undefined) this.#waitsFor = absent.name;
       if (old === 0 || absent !== undefined) continue;
       toCollect.push({ slot, records: trees.digestUpTo(slot, horizon) === undefined ? records : old });
-      hasOldPeer ||= owners.some(({ name }) => this.#options.peer(name)?.canExpire === false);
+      hasOldPeer ||= owners.some(({ name }) => this.#options.peer(name)?.supports(EXPIRE_SLOTS) === false);
     }
     // The slots that have waited longest come first.
     toCollect.sort((a, b) => this.#backoffUntilMs[a.slot]! - this.#backoffUntilMs[b.slot]!);
@@ -183,44 +188,33 @@ export class TombstoneCollector {
     return Math.max(0, Math.floor(clock.wallMs() + offsetMs) - EXPIRY_MARGIN_MS);
   }
 
-  async onExpire(body: Body): Promise<Body> {
-    const slots = this.#parseSlots(body, 'EXPIRE_SLOTS');
-    const untilMs = countsField(body, 'untilMs');
-    if (untilMs?.length !== slots.length) throw definite('BAD_REQUEST', 'malformed EXPIRE_SLOTS');
+  async onExpire(request: RequestOf<typeof EXPIRE_SLOTS>): Promise<ReplyOf<typeof EXPIRE_SLOTS>> {
+    const { slots, untilMs } = request;
+    this.#requireStableOwners(request);
     const ownMs = this.#options.clock.wallMs();
     const limits = untilMs.map((ms) => Math.min(ms, ownMs));
     return { count: await this.#expiry.expire(slots, limits) };
   }
 
-  async onPromise(body: Body): Promise<Body> {
-    const horizon = this.#parseHorizon(body, 'COLLECT_PROMISE');
-    const digests = await this.#collection.promise(this.#parseSlots(body, 'COLLECT_PROMISE'), horizon);
-    return { digests: digests.map((digest) => digest ?? null) };
+  async onPromise(request: RequestOf<typeof COLLECT_PROMISE>): Promise<ReplyOf<typeof COLLECT_PROMISE>> {
+    const { slots, horizon } = request;
+    if (horizon > this.#options.hybridClock.current()) throw malformedRequest(COLLECT_PROMISE);
+    this.#requireStableOwners(request);
+    return { digests: await this.#collection.promise(slots, horizon) };
   }
 
-  async onCollect(body: Body): Promise<Body> {
-    const horizon = this.#parseHorizon(body, 'COLLECT');
-    const slots = this.#parseSlots(body, 'COLLECT');
-    const digests = arrayField(body, 'digests');
-    if (digests?.length !== slots.length || !digests.every((each) => each instanceof Uint8Array))
-      throw definite('BAD_REQUEST', 'malformed COLLECT');
-    return { count: await this.#collection.collect(slots, horizon, digests as Uint8Array[]) };
+  async onCollect(request: RequestOf<typeof COLLECT>): Promise<ReplyOf<typeof COLLECT>> {
+    const { slots, horizon, digests } = request;
+    if (horizon > this.#options.hybridClock.current()) throw malformedRequest(COLLECT);
+    this.#requireStableOwners(request);
+    return { count: await this.#collection.collect(slots, horizon, digests) };
   }
 
-  #parseHorizon(body: Body, type: string): number {
-    const horizon = integerField(body, 'horizon', 1, this.#options.hybridClock.current());
-    if (horizon === undefined) throw definite('BAD_REQUEST', `malformed ${type}`);
-    return horizon;
-  }
-
-  #parseSlots(body: Body, type: string): readonly Slot[] {
+  #requireStableOwners(request: { readonly epoch: number; readonly slots: readonly Slot[] }): void {
     const { state, coordinator } = this.#options;
-    const slots = slotsField(body, SLOTS_PER_ROUND);
-    if (slots === undefined) throw definite('BAD_REQUEST', `malformed ${type}`);
-    requireEpoch(body, state.epoch);
-    if (slots.some((slot) => isMoving(coordinator.placement, slot)))
+    requireEpoch(request, state.epoch);
+    if (request.slots.some((slot) => isMoving(coordinator.placement, slot)))
       throw definite('CONFIG_CHANGING', 'the slot is moving to new owners');
-    return slots;
   }
 }
 

@@ -2,16 +2,16 @@
  * This node's subscription at one member, over one connection. It sends the edits of its targets in order, and keeps one
  * poll outstanding. After any failed RPC it may have missed a notification, so it stops for good.
  */
-import type { Body } from '../../wire/body.js';
-import { WATCH_POLL, WATCH_TARGETS } from '../../wire/message-type.js';
+
+import type { PeerRpc } from '../../wire/peer-rpc.js';
 import {
   BATCH_BYTES_MAX,
   BATCH_ITEMS_MAX,
-  encodeEdits,
   type Notification,
-  parsePollReply,
   type TargetEdit,
-} from './messages.js';
+  WATCH_POLL,
+  WATCH_TARGETS,
+} from './rpcs.js';
 import type { Target } from './target-index.js';
 
 /** This node, or one connection to a peer. */
@@ -19,7 +19,7 @@ export interface WatchMember {
   readonly name: string;
   readonly isLive: boolean;
   /** Rejects on a refusal, a timeout or the loss of the connection. */
-  call(type: typeof WATCH_TARGETS | typeof WATCH_POLL, body: Body): Promise<Body>;
+  call<Q, R>(rpc: PeerRpc<Q, R>, request: NoInfer<Q>): Promise<R>;
 }
 
 export interface ChannelOwner {
@@ -108,7 +108,7 @@ export class Channel {
   }
 
   #send(edits: readonly TargetEdit[]): Promise<unknown> {
-    const body = { subscription: this.#id, isFirst: !this.#isOpen, edits: encodeEdits(edits) };
+    const body = { subscription: this.#id, isFirst: !this.#isOpen, edits };
     return this.#member.call(WATCH_TARGETS, body).catch(() => this.stop());
   }
 
@@ -125,9 +125,8 @@ export class Channel {
       this.#isWaking = false;
       const reply = await this.#member
         .call(WATCH_POLL, { subscription: this.#id, ...(flushes > 0 && { isFlush: true }) })
-        .then(parsePollReply)
         .catch(() => this.stop());
-      for (const notification of reply?.notifications ?? []) this.#owner.onNotification(notification);
+      for (const notification of reply?.stored ?? []) this.#owner.onNotification(notification);
       for (const resolve of this.#flushes.splice(0, flushes)) resolve(reply?.epoch);
     }
   }

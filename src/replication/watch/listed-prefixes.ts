@@ -1,8 +1,8 @@
 /** The prefixes that a listing names in REPLICA_SCAN. Every page carries them, so their number and size are bounded. */
 import { latin1Bytes } from '../../base/bytes.js';
+import { LISTED_PREFIXES_MAX } from '../replica/scan-rpc.js';
 import { commonLength, type Target } from './target-index.js';
 
-export const LISTED_PREFIXES_MAX = 1024;
 const LISTED_BYTES_MAX = 256 * 1024;
 
 export interface ListedPrefixes {

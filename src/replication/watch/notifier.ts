@@ -11,18 +11,17 @@ import type { Clock } from '../../ports/clock.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import type { GroupCommitter } from '../../storage/group-committer.js';
 import type { Version } from '../../version/version.js';
-import type { Body } from '../../wire/body.js';
+import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
 import type { StoreListener } from '../replica/local-records.js';
 import type { Replica } from '../replica/replica.js';
 import {
   BATCH_BYTES_MAX,
   BATCH_ITEMS_MAX,
-  encodePollReply,
   type Notification,
-  parseEdits,
-  parseSubscriptionId,
   type TargetEdit,
-} from './messages.js';
+  WATCH_POLL,
+  WATCH_TARGETS,
+} from './rpcs.js';
 import { TargetIndex } from './target-index.js';
 
 /** The default limit on the memory of one subscription's waiting notifications. */
@@ -94,6 +93,10 @@ class Subscription {
 }
 
 export class Notifier implements StoreListener {
+  readonly handlers = [
+    handle(WATCH_TARGETS, (request, { name }) => this.onTargets(name, request)),
+    handle(WATCH_POLL, (request, { name }) => this.onPoll(name, request)),
+  ];
   readonly #options: NotifierOptions;
   readonly #subscriptions = new Map<string, Subscription>();
   readonly #index = new TargetIndex<Subscription>();
@@ -114,9 +117,12 @@ export class Notifier implements StoreListener {
   }
 
   /** Handles WATCH_TARGETS. The reply waits for the log, because a scan does not see the records that are still queued. */
-  async onTargets(member: string, body: Body): Promise<Body> {
-    const [id, edits] = [parseSubscriptionId(body), parseEdits(body)];
-    if (body.isFirst === true) {
+  async onTargets(
+    member: string,
+    request: RequestOf<typeof WATCH_TARGETS>,
+  ): Promise<ReplyOf<typeof WATCH_TARGETS>> {
+    const { subscription: id, edits } = request;
+    if (request.isFirst === true) {
       this.drop(member);
       this.#subscriptions.set(member, new Subscription(member, id));
       this.#options.replica.listen(this);
@@ -129,14 +135,14 @@ export class Notifier implements StoreListener {
   }
 
   /** Handles WATCH_POLL. Without notifications, it replies at the next tick, unless the poll is a flush. */
-  async onPoll(member: string, body: Body): Promise<Body> {
-    const subscription = this.#use(member, parseSubscriptionId(body));
-    const isFlush = body.isFlush === true;
+  async onPoll(member: string, request: RequestOf<typeof WATCH_POLL>): Promise<ReplyOf<typeof WATCH_POLL>> {
+    const subscription = this.#use(member, request.subscription);
+    const isFlush = request.isFlush === true;
     if (subscription.isEmpty && !isFlush) await subscription.wait();
     const notifications = subscription.take();
     const epoch = isFlush && subscription.isEmpty ? this.#options.epoch() : undefined;
     if (notifications.length > 0) await this.#options.committer.whenCommitted();
-    return encodePollReply({ notifications, epoch });
+    return { stored: notifications, epoch };
   }
 
   onTick(nowMs: number): void {

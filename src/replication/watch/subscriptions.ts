@@ -11,7 +11,7 @@ import { SLOT_COUNT, slotOf } from '../../ring/slot.js';
 import type { Version } from '../../version/version.js';
 import type { Placement } from '../peer.js';
 import { Channel, type ChannelOwner, type WatchMember } from './channel.js';
-import type { Notification } from './messages.js';
+import type { Notification } from './rpcs.js';
 import { type Target, TargetIndex } from './target-index.js';
 
 export interface TargetListener {

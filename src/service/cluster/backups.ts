@@ -7,13 +7,9 @@ import { compareBytes } from '../../base/bytes.js';
 import { asKvError, definite } from '../../base/errors.js';
 import { COLLECTIONS_LEVEL } from '../../membership/feature-level.js';
 import { randomId } from '../../ports/random-id.js';
-import {
-  type BackupMembers,
-  type Cut,
-  CutAttempt,
-  type ViewRequestType,
-} from '../../replication/backup/cut.js';
+import { type BackupMembers, type Cut, CutAttempt } from '../../replication/backup/cut.js';
 import { CLIENT_LEASE_MS, VIEW_RENEWAL_MS } from '../../replication/backup/limits.js';
+import { BACKUP_HOLD, BACKUP_KEEP, BACKUP_RELEASE } from '../../replication/backup/rpcs.js';
 import { scanPage } from '../../replication/coordinator/scan-page.js';
 import type { ScanMember, ScanPlacement } from '../../replication/coordinator/scan-plan.js';
 import type { Placement } from '../../replication/peer.js';
@@ -21,7 +17,7 @@ import { SLOT_COUNT } from '../../ring/slot.js';
 import { SLOT_BYTES, slotOfEngineKey } from '../../storage/keyspace.js';
 import { isPlainRecord, packRecords } from '../../wire/backup-records.js';
 import type { Body } from '../../wire/body.js';
-import { BACKUP_HOLD, BACKUP_KEEP, BACKUP_RELEASE, BACKUP_RESUME } from '../../wire/message-type.js';
+import { callLocally, type PeerRpc } from '../../wire/peer-rpc.js';
 import { BackupIntents, type CutViews } from './backup-intents.js';
 import { type ClusterReads, notAMember } from './cluster-reads.js';
 import type { ClusterParts, ClusterPorts } from './parts.js';
@@ -184,15 +180,14 @@ export class Backups implements BackupMembers {
     const { self, peers } = this.#parts;
     const link = peers.get(name);
     if ((name === self.name ? self : link)?.isLive !== true) return 'is down, or its storage has failed';
-    return link?.canBackUp === false ? 'runs a release without backups' : undefined;
+    return link?.supports(BACKUP_HOLD) === false ? 'runs a release without backups' : undefined;
   }
 
-  call(name: string, type: ViewRequestType, body: Body, timeoutMs: number): Promise<Body> {
-    const { self, peers, backupViews: views } = this.#parts;
-    if (name !== self.name) return peers.call(name, type, body, timeoutMs);
-    if (type === BACKUP_HOLD) return views.onHold(body);
-    if (type === BACKUP_RESUME) return views.onResume(body);
-    return type === BACKUP_KEEP ? views.onKeep(body) : views.onRelease(body);
+  call<Q, R>(name: string, rpc: PeerRpc<Q, R>, request: NoInfer<Q>, timeoutMs: number): Promise<R> {
+    const { self, peers, backupViews } = this.#parts;
+    return name === self.name
+      ? callLocally(backupViews.handlers, name, rpc, request)
+      : peers.call(name, rpc, request, timeoutMs);
   }
 
   #use(id: string): Backup {

@@ -4,8 +4,8 @@
  */
 import { definite, KvError } from '../../base/errors.js';
 import { CLOCK_LEAP_MS, timeToWallMs } from '../../version/version.js';
-import { type Body, integerField } from '../../wire/body.js';
-import { ADVANCE_CLOCK } from '../../wire/message-type.js';
+import { handle, peerRpc, type RpcHandler } from '../../wire/peer-rpc.js';
+import * as s from '../../wire/schema.js';
 import type { ClusterParts, MemberLink } from './parts.js';
 
 type Clocks = Pick<ClusterParts, 'clock' | 'hybridClock'>;
@@ -14,6 +14,11 @@ const HOUR_MS = 3_600_000;
 /** Members ignore times that are more than a day ahead of their wall clocks. The margin is for members that lag. */
 const AHEAD_MS_MAX = CLOCK_LEAP_MS - HOUR_MS;
 const TIMEOUT_MS = 5000;
+
+export const ADVANCE_CLOCK = peerRpc('ADVANCE_CLOCK', 0x74, {
+  request: s.map({ time: s.count }),
+  reply: s.empty,
+});
 
 /**
  * @returns the members that are down. They learn the time from their peers when they return.
@@ -38,12 +43,11 @@ export async function advanceClocks(
   return unreached;
 }
 
-/** Handles ADVANCE_CLOCK. */
-export async function onAdvanceClock(parts: Clocks, body: Body): Promise<Body> {
-  const time = integerField(body, 'time', 0, Number.MAX_SAFE_INTEGER);
-  if (time === undefined) throw definite('BAD_REQUEST', 'malformed ADVANCE_CLOCK');
-  advanceOwn(parts, time);
-  return {};
+export function clockAdvanceHandler(parts: Clocks): RpcHandler {
+  return handle(ADVANCE_CLOCK, ({ time }) => {
+    advanceOwn(parts, time);
+    return {};
+  });
 }
 
 function advanceOwn({ hybridClock }: Clocks, time: number): void {

@@ -17,8 +17,9 @@ import { SLOT_COUNT, type Slot, slotOf } from '../../ring/slot.js';
 import { COUNT_TABLE_BYTES, decodeCountTables, SLOT_COUNTS_BYTES } from '../../storage/database-counts.js';
 import { CORRUPT, MISSING } from '../../storage/record-store.js';
 import { isTombstone } from '../../version/record.js';
-import { type Body, bytesField, requireEpoch } from '../../wire/body.js';
-import { COUNT_KEYS } from '../../wire/message-type.js';
+import { requireEpoch, senderEpoch } from '../../wire/epoch.js';
+import { handle, peerRpc, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
+import * as s from '../../wire/schema.js';
 import type { ClusterParts, MemberLink } from './parts.js';
 
 /** A stalled member must not delay INFO, which clients send when they connect. */
@@ -38,6 +39,11 @@ export interface KeyCount {
   readonly slots: readonly Slot[];
 }
 
+export const COUNT_KEYS = peerRpc('COUNT_KEYS', 0x6a, {
+  request: s.map({ epoch: senderEpoch }),
+  reply: s.map({ counts: s.bytes, databases: s.lenient(s.bytes) }),
+});
+
 /** A member's tables (`storage/database-counts.ts`). */
 interface Report {
   /** For all databases together. Only this table marks the slots that are {@link UNKNOWN}. */
@@ -49,6 +55,7 @@ interface Report {
 type Reports = Map<ReplicaPeer, Report>;
 
 export class KeyCounts {
+  readonly handlers = [handle(COUNT_KEYS, (request) => this.onCount(request))];
   readonly #parts: ClusterParts;
   readonly #systemKeys: readonly KeyRef[];
 
@@ -114,12 +121,12 @@ export class KeyCounts {
     if (report !== undefined) reports.set(link, report);
   }
 
-  async onCount(body: Body): Promise<Body> {
-    requireEpoch(body, this.#parts.state.epoch);
+  async onCount(request: RequestOf<typeof COUNT_KEYS>): Promise<ReplyOf<typeof COUNT_KEYS>> {
+    requireEpoch(request, this.#parts.state.epoch);
     return this.#ownReport();
   }
 
-  #ownReport(): Body {
+  #ownReport(): ReplyOf<typeof COUNT_KEYS> {
     const databases = this.#parts.trees.databases.encode();
     return { counts: this.#own(), ...(databases.length === 0 ? {} : { databases }) };
   }
@@ -149,12 +156,11 @@ export class KeyCounts {
   }
 }
 
-/** Undefined if the body is malformed. */
-function reportOf(body: Body): Report | undefined {
-  const total = bytesField(body, 'counts');
-  const others = decodeCountTables(bytesField(body, 'databases') ?? new Uint8Array(0));
-  return total?.length === COUNT_TABLE_BYTES && others !== undefined
-    ? { total: viewOf(total), others }
+/** Undefined if a table is malformed. */
+function reportOf({ counts, databases }: ReplyOf<typeof COUNT_KEYS>): Report | undefined {
+  const others = decodeCountTables(databases ?? new Uint8Array(0));
+  return counts.length === COUNT_TABLE_BYTES && others !== undefined
+    ? { total: viewOf(counts), others }
     : undefined;
 }
 

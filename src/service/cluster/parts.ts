@@ -33,7 +33,6 @@ export interface MemberLink extends RemotePeer {
   /** Empty if the member has none, or has not connected yet. */
   readonly httpAddress: string;
   readonly isHeard: boolean;
-  readonly canBackUp: boolean;
 }
 
 export interface MemberLinks extends MemberRpc {

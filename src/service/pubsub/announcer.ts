@@ -2,9 +2,8 @@
  * Tells the peers how many subscribers this node has for each channel and pattern: everything when a link comes up, and
  * the changes once per turn. A peer forgets the counts when the link goes down, so nothing is ever retried.
  */
-import { INTEREST } from '../../wire/message-type.js';
 import { ACKNOWLEDGE_TIMEOUT_MS, isResponding, type Link, type LinkPorts } from './link.js';
-import { encodeInterests, type Interest } from './peer-messages.js';
+import { INTEREST, type Interest } from './rpcs.js';
 import { byKind, TOPIC_KINDS, type TopicKind, type TopicTable } from './topics.js';
 
 /** With the longest names, a frame has about 4 MiB. */
@@ -60,9 +59,9 @@ export class Announcer {
   #send(links: readonly Link[], interests: readonly Interest[]): Promise<unknown> {
     const awaited: Promise<unknown>[] = [];
     for (let at = 0; at < interests.length; at += TOPICS_PER_FRAME) {
-      const body = encodeInterests(interests.slice(at, at + TOPICS_PER_FRAME));
+      const topics = interests.slice(at, at + TOPICS_PER_FRAME);
       for (const link of links) {
-        const done = link.call(INTEREST, body, ACKNOWLEDGE_TIMEOUT_MS).catch(() => undefined);
+        const done = link.call(INTEREST, { topics }, ACKNOWLEDGE_TIMEOUT_MS).catch(() => undefined);
         if (isResponding(link, this.#ports.clock)) awaited.push(done);
       }
     }

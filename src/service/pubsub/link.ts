@@ -2,14 +2,13 @@
 import { SILENCE_SUSPECT_MS } from '../../membership/heartbeat.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
-import type { Body } from '../../wire/body.js';
-import type { INTEREST, PUBLISH } from '../../wire/message-type.js';
 import type { Flusher } from '../../wire/outbox.js';
+import type { RpcPeer } from '../../wire/peer-rpc.js';
 
 /** A stalled peer delays a subscription or a publisher by this much, plus at most one heartbeat interval. */
 export const ACKNOWLEDGE_TIMEOUT_MS = 1000;
 
-export interface Link {
+export interface Link extends RpcPeer {
   readonly name: string;
   readonly isUp: boolean;
   readonly isLive: boolean;
@@ -18,7 +17,6 @@ export interface Link {
   readonly heardAtMs: number;
   /** Only while the link is up. */
   readonly outbox: { readonly pendingBytes: number };
-  call(type: typeof INTEREST | typeof PUBLISH, body: Body, timeoutMs: number): Promise<Body>;
 }
 
 export interface LinkPorts {

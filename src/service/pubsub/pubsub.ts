@@ -13,12 +13,12 @@ import { COPIED_BYTES_PER_STEP, spend } from '../../base/work-meter.js';
 import { requireFeature } from '../../membership/availability.js';
 import { COLLECTIONS_LEVEL } from '../../membership/feature-level.js';
 import type { WorkBudget } from '../../scheduling/work-budget.js';
-import type { Body } from '../../wire/body.js';
+import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
 import { Announcer } from './announcer.js';
 import { DeliveryQueue } from './delivery-queue.js';
 import type { Link, LinkPorts } from './link.js';
-import { parseInterests, parseMessages } from './peer-messages.js';
 import { RemoteNode } from './remote-node.js';
+import { INTEREST, PUBLISH } from './rpcs.js';
 import {
   byKind,
   type ChannelKind,
@@ -60,6 +60,10 @@ export interface PubSubOptions extends LinkPorts {
 }
 
 export class PubSub {
+  readonly handlers = [
+    handle(INTEREST, (request, link: Link) => this.onInterest(link, request)),
+    handle(PUBLISH, (request, link: Link) => this.onPublish(link, request)),
+  ];
   /** Totals since the start. Gateways count `slowSubscribers`. */
   readonly counters = newCounters(PUBSUB_COUNTERS);
   readonly #options: PubSubOptions;
@@ -160,22 +164,18 @@ export class PubSub {
     return { topics: this.#local.of(kind).size, subscriptions: this.#subscriptions[kind] };
   }
 
-  /** Handles INTEREST. The sender may have learned of the feature level before this node, so it is not checked. */
-  async onInterest(link: Link, body: Body): Promise<Body> {
-    const interests = parseInterests(body);
+  async onInterest(link: Link, { topics }: RequestOf<typeof INTEREST>): Promise<ReplyOf<typeof INTEREST>> {
     requireOpen(link);
     const node = this.#remote.get(link) ?? new RemoteNode(link, this.#options, this.counters);
     this.#remote.set(link, node);
-    for (const { kind, name, count } of interests) {
+    for (const { kind, name, count } of topics) {
       if (count === 0) node.interest.delete(kind, name);
       else node.interest.set(kind, name, count);
     }
     return {};
   }
 
-  /** Handles PUBLISH. */
-  async onPublish(link: Link, body: Body): Promise<Body> {
-    const messages = parseMessages(body);
+  async onPublish(link: Link, { messages }: RequestOf<typeof PUBLISH>): Promise<ReplyOf<typeof PUBLISH>> {
     requireOpen(link);
     if (this.#deliveries.isFull) {
       this.counters.dropped += messages.length;

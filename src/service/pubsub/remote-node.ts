@@ -4,10 +4,8 @@
  */
 
 import type { PubSubCounters } from '../../base/counters.js';
-import { countsField } from '../../wire/body.js';
-import { PUBLISH } from '../../wire/message-type.js';
 import { ACKNOWLEDGE_TIMEOUT_MS, isResponding, type Link, type LinkPorts } from './link.js';
-import { encodeMessages } from './peer-messages.js';
+import { PUBLISH } from './rpcs.js';
 import { type Message, sizeOf, TopicTable } from './topics.js';
 
 /** Beyond this backlog, messages are dropped. The link stays open, because quorums depend on it. */
@@ -67,8 +65,8 @@ export class RemoteNode {
     const finish = (counts: readonly number[] = []): void => {
       for (const [i, resolve] of resolvers.entries()) resolve(counts[i] ?? 0);
     };
-    this.#link.call(PUBLISH, encodeMessages(messages), ACKNOWLEDGE_TIMEOUT_MS).then(
-      (result) => finish(countsField(result, 'receivers')),
+    this.#link.call(PUBLISH, { messages }, ACKNOWLEDGE_TIMEOUT_MS).then(
+      ({ receivers }) => finish(receivers),
       () => finish(),
     );
   }

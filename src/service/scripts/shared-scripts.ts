@@ -3,8 +3,9 @@
  * a client that gets NOSCRIPT sends the source again.
  */
 import { definite } from '../../base/errors.js';
-import { type Body, bytesField, stringField } from '../../wire/body.js';
-import { SCRIPTS } from '../../wire/message-type.js';
+import { TRANSACTIONS_LEVEL } from '../../membership/feature-level.js';
+import { handle, peerRpc, type ReplyOf, type RequestOf, type RpcPeer } from '../../wire/peer-rpc.js';
+import * as s from '../../wire/schema.js';
 import { type CachedScript, SCRIPT_BYTES_MAX, ScriptCache } from './script-cache.js';
 
 /** A stalled member delays a load or a miss by this much. */
@@ -12,9 +13,16 @@ const TIMEOUT_MS = 1000;
 const FLUSH_TIMEOUT_MS = 5000;
 const SHA = /^[0-9a-f]{40}$/;
 
-export interface ScriptPeer {
+const scriptSource = s.where(s.bytes, ({ length }) => length <= SCRIPT_BYTES_MAX);
+
+export const SCRIPTS = peerRpc('SCRIPTS', 0x76, {
+  level: TRANSACTIONS_LEVEL,
+  request: s.steps({ store: { source: scriptSource }, fetch: { sha: s.string }, flush: {} }),
+  reply: s.map({ source: s.lenient(scriptSource) }),
+});
+
+export interface ScriptPeer extends RpcPeer {
   readonly name: string;
-  call(type: typeof SCRIPTS, body: Body, timeoutMs: number): Promise<Body>;
 }
 
 export interface SharedScriptsOptions {
@@ -25,6 +33,7 @@ export interface SharedScriptsOptions {
 }
 
 export class SharedScripts {
+  readonly handlers = [handle(SCRIPTS, (request) => this.onRequest(request))];
   readonly cache = new ScriptCache();
   readonly #shaOf: SharedScriptsOptions['shaOf'];
   readonly #peers: SharedScriptsOptions['peers'];
@@ -68,28 +77,16 @@ export class SharedScripts {
       throw definite('QUORUM_TIMEOUT', `${names.join(', ')} may still have scripts; send SCRIPT FLUSH again`);
   }
 
-  /** Handles SCRIPTS. */
-  async onRequest(body: Body): Promise<Body> {
-    const [sha, source] = [stringField(body, 'sha'), sourceIn(body)];
-    if (body.step === 'fetch' && sha !== undefined) {
-      const own = this.cache.get(sha);
-      return own === undefined ? {} : { source: own.source };
-    }
-    if (body.step === 'store' && source !== undefined)
-      this.cache.add({ sha: this.#shaOf(source), source }, 'loaded');
-    else if (body.step === 'flush') this.cache.flush();
-    else throw definite('BAD_REQUEST', 'malformed SCRIPTS');
+  async onRequest(request: RequestOf<typeof SCRIPTS>): Promise<ReplyOf<typeof SCRIPTS>> {
+    if (request.step === 'fetch') return { source: this.cache.get(request.sha)?.source };
+    if (request.step === 'flush') this.cache.flush();
+    else this.cache.add({ sha: this.#shaOf(request.source), source: request.source }, 'loaded');
     return {};
   }
 
   async #fetch(peer: ScriptPeer, sha: string): Promise<CachedScript> {
-    const source = sourceIn(await peer.call(SCRIPTS, { step: 'fetch', sha }, TIMEOUT_MS));
+    const { source } = await peer.call(SCRIPTS, { step: 'fetch', sha }, TIMEOUT_MS);
     if (source === undefined || this.#shaOf(source) !== sha) throw new Error(`${peer.name} lacks the script`);
     return { sha, source };
   }
-}
-
-function sourceIn(body: Body): Uint8Array | undefined {
-  const source = bytesField(body, 'source');
-  return source === undefined || source.length > SCRIPT_BYTES_MAX ? undefined : source;
 }

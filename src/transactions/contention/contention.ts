@@ -2,13 +2,13 @@
  * Makes contending transactions progress, and handles the peer RPC CONTEND. Everything here is advisory: it decides who
  * goes first, while the intents alone decide what is serializable.
  */
-import { definite } from '../../base/errors.js';
-import { TRANSACTION_KEYS_MAX } from '../../base/limits.js';
+
 import { RecencyMap } from '../../base/recency-map.js';
 import type { Clock } from '../../ports/clock.js';
-import { type Body, bytesField, countsField, stringField } from '../../wire/body.js';
+import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
 import { Claims } from './claims.js';
 import { Members, type MembersOptions } from './members.js';
+import { CONTEND } from './rpcs.js';
 import { Running } from './running.js';
 import { Turns } from './turns.js';
 
@@ -22,6 +22,7 @@ export interface ContentionOptions extends MembersOptions {
 }
 
 export class Contention {
+  readonly handlers = [handle(CONTEND, (request, { name }) => this.onContend(name, request))];
   readonly members: Members;
   readonly running: Running;
   readonly turns: Turns;
@@ -70,23 +71,13 @@ export class Contention {
     this.claims.remove(`${member} ${id}`);
   }
 
-  /** Handles CONTEND. @throws KvError `BAD_REQUEST` */
-  async onContend(member: string, body: Body): Promise<Body> {
-    const { step } = body;
-    const transaction = bytesField(body, 'id');
-    if (step === 'await' && transaction !== undefined) return this.running.onAwait(transaction);
-    const id = stringField(body, 'id');
-    const hashes = countsField(body, 'hashes') ?? [];
-    if (id === undefined || hashes.length > TRANSACTION_KEYS_MAX) throw malformed();
-    if (step === 'turn') return this.turns.onTurn(member, { id, hashes, isBrief: body.brief === true });
+  async onContend(member: string, request: RequestOf<typeof CONTEND>): Promise<ReplyOf<typeof CONTEND>> {
+    if (request.step === 'await') return this.running.onAwait(request.id);
+    const { step, id, hashes = [] } = request;
+    if (step === 'turn') return this.turns.onTurn(member, { id, hashes, isBrief: request.brief === true });
     if (step === 'release') this.turns.onRelease(member, id);
-    else if (step === 'claim') this.onClaim(member, id, hashes, body.hold === true);
-    else if (step === 'unclaim') this.onUnclaim(member, id);
-    else throw malformed();
+    else if (step === 'claim') this.onClaim(member, id, hashes, request.hold === true);
+    else this.onUnclaim(member, id);
     return {};
   }
-}
-
-function malformed(): Error {
-  return definite('BAD_REQUEST', 'malformed CONTEND');
 }

@@ -1,9 +1,9 @@
 /** The other members, as the advisory messages of `contention/` see them. No failure here affects safety. */
 import type { Clock } from '../../ports/clock.js';
 import type { RemotePeer } from '../../replication/peer.js';
-import type { Body } from '../../wire/body.js';
-import { CONTEND } from '../../wire/message-type.js';
+import type { ReplyOf, RequestOf } from '../../wire/peer-rpc.js';
 import { endsWithin } from '../deadline.js';
+import { CONTEND } from './rpcs.js';
 
 /** A request that waits for an event is answered after this long anyway, and is then repeated. */
 export const POLL_MS = 150;
@@ -14,8 +14,6 @@ export interface MembersOptions {
   readonly name: string;
   readonly clock: Clock;
   readonly peers: () => readonly RemotePeer[];
-  /** Whether the feature level allows CONTEND. */
-  readonly isEnabled: () => boolean;
 }
 
 export class Members {
@@ -28,7 +26,7 @@ export class Members {
   }
 
   get live(): RemotePeer[] {
-    return this.#options.isEnabled() ? this.#options.peers().filter(({ isLive }) => isLive) : [];
+    return this.#options.peers().filter((peer) => peer.isLive && peer.supports(CONTEND));
   }
 
   /** The member that gives out turns: the responsive one with the lowest name. Undefined for this node. */
@@ -41,12 +39,15 @@ export class Members {
   }
 
   /** @returns undefined if the member did not answer in time. */
-  async ask(peer: RemotePeer, body: Body): Promise<Body | undefined> {
-    const reply = peer.call(CONTEND, body, PATIENCE_MS).catch(() => undefined);
+  async ask(
+    peer: RemotePeer,
+    request: RequestOf<typeof CONTEND>,
+  ): Promise<ReplyOf<typeof CONTEND> | undefined> {
+    const reply = peer.call(CONTEND, request, PATIENCE_MS).catch(() => undefined);
     return (await endsWithin(this.#options.clock, PATIENCE_MS, reply)) ? reply : undefined;
   }
 
-  tell(peer: RemotePeer, body: Body): void {
-    peer.call(CONTEND, body, PATIENCE_MS).catch(() => {});
+  tell(peer: RemotePeer, request: RequestOf<typeof CONTEND>): void {
+    peer.call(CONTEND, request, PATIENCE_MS).catch(() => {});
   }
 }

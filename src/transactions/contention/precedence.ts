@@ -76,7 +76,7 @@ export class Precedence {
       this.#renewLater();
     }
     contention.onClaim(members.ownName, claim.id, hashes, holdsWrites);
-    const body = { step: 'claim', id: claim.id, hashes, hold: holdsWrites };
+    const body = { step: 'claim', id: claim.id, hashes, hold: holdsWrites } as const;
     await Promise.all(
       peers.map((peer) => (peer.replyTimes.isStalled ? members.tell(peer, body) : members.ask(peer, body))),
     );

@@ -1,11 +1,12 @@
 /** The attempts that this node coordinates, and the wait for an attempt's end on any member. */
 import { latin1 } from '../../base/bytes.js';
 import type { Clock } from '../../ports/clock.js';
-import type { Body } from '../../wire/body.js';
+import type { ReplyOf } from '../../wire/peer-rpc.js';
 import { endsWithin } from '../deadline.js';
 import type { TransactionId } from '../intent.js';
 import type { Holder } from '../steps.js';
 import { type Members, POLL_MS } from './members.js';
+import type { CONTEND } from './rpcs.js';
 
 export class Running {
   readonly #clock: Clock;
@@ -54,7 +55,7 @@ export class Running {
     return replies.some((reply) => reply?.state === 'running');
   }
 
-  async onAwait(id: TransactionId): Promise<Body> {
+  async onAwait(id: TransactionId): Promise<ReplyOf<typeof CONTEND>> {
     const ended = this.#own.get(latin1(id));
     if (ended === undefined) return { state: 'unknown' };
     return { state: (await endsWithin(this.#clock, POLL_MS, ended)) ? 'ended' : 'running' };

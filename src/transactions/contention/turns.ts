@@ -1,9 +1,10 @@
 /** Takes turns from this node's table or from the cluster's arbiter, and serves as the arbiter for other members. */
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { RemotePeer } from '../../replication/peer.js';
-import type { Body } from '../../wire/body.js';
+import type { ReplyOf } from '../../wire/peer-rpc.js';
 import { type Deadline, endsWithin } from '../deadline.js';
 import { type Members, PATIENCE_MS, POLL_MS } from './members.js';
+import type { CONTEND } from './rpcs.js';
 import { type Turn, TurnTable } from './turn-table.js';
 
 /** Another member's turn ends this long after its last request, so that a dead member blocks no one for longer. */
@@ -55,7 +56,7 @@ export class Turns {
       : this.#takeFrom(arbiter, request, deadline);
   }
 
-  async onTurn(member: string, { id, hashes, isBrief }: TurnRequest): Promise<Body> {
+  async onTurn(member: string, { id, hashes, isBrief }: TurnRequest): Promise<ReplyOf<typeof CONTEND>> {
     const name = `${member} ${id}`;
     const lease = this.#leases.get(name);
     if (lease !== undefined) this.#clock.clearTimer(lease.timer);
@@ -77,7 +78,7 @@ export class Turns {
   async #takeFrom(arbiter: RemotePeer, request: TurnRequest, deadline: Deadline): Promise<TakenTurn> {
     const { id, hashes, isBrief } = request;
     const release = (): void => this.#members.tell(arbiter, { step: 'release', id });
-    const body = { step: 'turn', id, hashes, brief: isBrief };
+    const body = { step: 'turn', id, hashes, brief: isBrief } as const;
     const renew = (): void => this.#members.tell(arbiter, body);
     while (deadline.remainingMs > 0) {
       const reply = await this.#members.ask(arbiter, body);

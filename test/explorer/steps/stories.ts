@@ -1,6 +1,8 @@
 /** What only plots do: they wait until somebody is so far, and say that they have come to their point. */
+
+import { CHANGES } from '../../../src/service/forwarded-batch.js';
 import { LENGTH_BYTES } from '../../../src/wire/frame.js';
-import { CHANGES, REPLICA_COMPARE, REPLICA_READ } from '../../../src/wire/message-type.js';
+import { REPLICA_COMPARE, REPLICA_READ } from '../../../src/wire/message-type.js';
 import { keySlot } from '../holdings.js';
 import type { World } from '../world.js';
 import { isWriteBack } from './course.js';
@@ -20,7 +22,7 @@ const CONDITIONS: Readonly<Record<string, (world: World, ...words: string[]) => 
   held: (world, library) => (world.libraries.byName.get(library!)?.proxy.attempts.length ?? 0) > 0,
   running: (world, library) => (world.libraries.byName.get(library!)?.proxy.running.size ?? 0) > 0,
   forwarding: (world, from, to) =>
-    isOnItsWay(world, from!, to!, (frame) => frame?.[LENGTH_BYTES] === CHANGES),
+    isOnItsWay(world, from!, to!, (frame) => frame?.[LENGTH_BYTES] === CHANGES.type),
   repairing: (world, from, to) => isOnItsWay(world, from!, to!, isWriteBack),
   well: (world, node) => world.site(node!).isServing && world.site(node!).isWell,
   alone: (world, node, key) => world.holdings.owners(key!).join() === node,

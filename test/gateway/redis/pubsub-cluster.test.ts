@@ -2,7 +2,7 @@
 import t from 'tap';
 import { SUBSCRIBER_BYTES_MAX } from '../../../src/gateway/redis/clients/subscriptions.js';
 import { TRANSACTIONS_LEVEL } from '../../../src/membership/feature-level.js';
-import { PUBLISH } from '../../../src/wire/message-type.js';
+import { PUBLISH } from '../../../src/service/pubsub/rpcs.js';
 import { Cluster } from '../../support/cluster.js';
 import { RespClient } from '../../support/resp-client.js';
 import { formCluster, pipeline, pubsubOf, sendAll, subscriber, takePayloads } from './pubsub-rig.js';
@@ -56,7 +56,7 @@ t.test('a healthy cluster', async (t) => {
   await t.test('pipelined messages keep their order and share frames, also inside MULTI', async (t) => {
     const client = await subscriber(cluster, 'b', 'SUBSCRIBE burst');
     const commands = numbers(500).map((n) => `PUBLISH burst ${n}`);
-    const frameStart = Buffer.from([PUBLISH, 0, 0, 0]);
+    const frameStart = Buffer.from([PUBLISH.type, 0, 0, 0]);
     let writes = 0;
     cluster.network.onWrite = (_socket, bytes) => {
       if (Buffer.from(bytes).includes(frameStart) && Buffer.from(bytes).includes('burst')) writes++;

@@ -10,16 +10,21 @@ import {
   SCRIPT_BYTES_MAX,
   ScriptCache,
 } from '../../../src/service/scripts/script-cache.js';
-import { type ScriptPeer, SharedScripts } from '../../../src/service/scripts/shared-scripts.js';
+import { SCRIPTS, SharedScripts } from '../../../src/service/scripts/shared-scripts.js';
+import type { Body } from '../../../src/wire/body.js';
 import { engine } from '../../scripting/rig.js';
+import { callOver, serveRpc } from '../../support/peer-rpcs.js';
 import { VirtualClock } from '../../support/virtual-clock.js';
 
 const SOURCE = Uint8Array.of(1);
 const shaOf = (source: Uint8Array) => String(source[0]).repeat(40);
 const SHA = shaOf(SOURCE);
 
-function sharedWith(...calls: readonly ScriptPeer['call'][]): SharedScripts {
-  return new SharedScripts({ shaOf, peers: () => calls.map((call, i) => ({ name: `n${i}`, call })) });
+function sharedWith(...calls: readonly (() => Promise<Body>)[]): SharedScripts {
+  return new SharedScripts({
+    shaOf,
+    peers: () => calls.map((call, i) => ({ name: `n${i}`, call: callOver(call) })),
+  });
 }
 
 t.test('each pool drops its least recently used scripts, by count and by size', async (t) => {
@@ -67,7 +72,7 @@ t.test('a malformed SCRIPTS is refused', async (t) => {
     { step: 'store', source: 'text' },
     { step: 'store', source: tooLarge },
   ])
-    await t.rejects(sharedWith().onRequest(body), { code: 'BAD_REQUEST' });
+    await t.rejects(serveRpc(sharedWith(), SCRIPTS.type, body), { code: 'BAD_REQUEST' });
 });
 
 t.test('slow compilations get a turn each, even if they fail, and do not delay a quick one', async (t) => {

@@ -6,18 +6,14 @@ import { type ClusterConfig, type Member, memberNamed } from '../../../src/membe
 import { ClusterState } from '../../../src/membership/cluster-state.js';
 import { FEATURE_LEVEL_MAX, type LevelSupport, ownSupport } from '../../../src/membership/feature-level.js';
 import type { StateStorage } from '../../../src/membership/identity.js';
+import { CONFIG_PULL, CONFIG_PUSH, JOIN } from '../../../src/membership/rpcs.js';
 import { Handshake } from '../../../src/node/links/handshake.js';
 import type { Clock } from '../../../src/ports/clock.js';
-import { type Body, decodeBody, encodeBody, mapField } from '../../../src/wire/body.js';
-import {
-  CONFIG_ACCEPT,
-  CONFIG_PREPARE,
-  CONFIG_PULL,
-  CONFIG_PUSH,
-  JOIN,
-  PROTOCOL_VERSION,
-} from '../../../src/wire/message-type.js';
+import { type Body, decodeBody, encodeBody } from '../../../src/wire/body.js';
+import { PROTOCOL_VERSION } from '../../../src/wire/message-type.js';
+import { readRequest } from '../../../src/wire/peer-rpc.js';
 import { RecordedLog } from '../../storage/fixtures/recorded-log.js';
+import { callOver, serveRpc } from '../../support/peer-rpcs.js';
 import type { AcceptorWorld } from './acceptor-world.js';
 import { Level3Agreement } from './level3-agreement.js';
 
@@ -130,7 +126,7 @@ export class Machine {
   /** It looks for a newer configuration than its own, as members do all the time. */
   async lookAt(name: string): Promise<void> {
     const { state } = this.program!;
-    const config = mapField(await this.#call(state, name, CONFIG_PULL, {}), 'config');
+    const { config } = await this.#members(state).call(name, CONFIG_PULL, {}, 0);
     if (config !== undefined) await this.program?.admission.onConfig({ config });
   }
 
@@ -140,9 +136,9 @@ export class Machine {
     const asked = other.program!.admission;
     const request = copied({ member: this.member, ...this.#support });
     const answer = await this.#world.call(this, other, () =>
-      other.program?.admission === asked ? asked.onJoin(request) : NEVER,
+      other.program?.admission === asked ? asked.onJoin(readRequest(JOIN, request)) : NEVER,
     );
-    await admission.onConfig(answer);
+    await admission.onConfig(readRequest(CONFIG_PUSH, answer));
   }
 
   /** An operator asks it for a change. @returns `done`, or why not; `refused` tells that it will not be. */
@@ -188,7 +184,8 @@ export class Machine {
   #members(state: ClusterState): MemberRpc {
     const world = this.#world;
     return {
-      call: (name, type, body) => this.#call(state, name, type, body),
+      call: (name, rpc, request) =>
+        callOver((type, body) => this.#call(state, name, type, body))(rpc, request),
       connection: (name) =>
         world.machine(name).program !== undefined && world.machine(name).isIn(state.config) ? 'live' : 'down',
     };
@@ -218,13 +215,8 @@ export class Machine {
   }
 
   async #answer(type: number, body: Body): Promise<Body> {
-    const { state, agreement, admission } = this.program!;
-    if (type === CONFIG_PREPARE) return agreement.onPrepare(body);
-    if (type === CONFIG_ACCEPT) return agreement.onAccept(body);
-    if (type === CONFIG_PUSH) return admission.onConfig(body);
-    if (type === CONFIG_PULL) return { config: state.config };
-    if (type === JOIN) return admission.onJoin(body);
-    throw new Error(`nobody answers ${type}`);
+    const { agreement, admission } = this.program!;
+    return serveRpc({ handlers: [...agreement.handlers, ...admission.handlers] }, type, body);
   }
 }
 

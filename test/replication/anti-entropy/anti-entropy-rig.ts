@@ -34,15 +34,10 @@ import { HybridClock } from '../../../src/version/hybrid-clock.js';
 import { type DecodedRecord, decodeRecord, encodeRecord } from '../../../src/version/record.js';
 import { RecordRef } from '../../../src/version/record-ref.js';
 import { type Body, decodeBody, encodeBody } from '../../../src/wire/body.js';
-import {
-  RECORDS,
-  RECORDS_PUSH,
-  TREE_DIGEST,
-  TREE_KEYS,
-  TREE_LEAVES,
-  typeName,
-} from '../../../src/wire/message-type.js';
+import { typeName } from '../../../src/wire/message-type.js';
+import type { PeerRpc } from '../../../src/wire/peer-rpc.js';
 import { RecordedLog } from '../../storage/fixtures/recorded-log.js';
+import { callOver, serveRpc } from '../../support/peer-rpcs.js';
 import type { VirtualClock } from '../../support/virtual-clock.js';
 import { VirtualDisk } from '../../support/virtual-disk.js';
 import { WordsClient } from '../replica-rig.js';
@@ -199,20 +194,18 @@ export class Side implements ExchangePeer {
     this.store.forgetMemory();
   }
 
-  async call(type: number, body: Body): Promise<Body> {
+  call<Q, R>(rpc: PeerRpc<Q, R>, request: Q): Promise<R> {
+    return callOver((type, body) => this.#receive(type, body), this.name)(rpc, request);
+  }
+
+  async #receive(type: number, body: Body): Promise<Body> {
     this.asked.push(typeName(type));
     const question = decodeBody(encodeBody(body))!;
     return this.interfere(type, async () => decodeBody(encodeBody(await this.answer(type, question)))!);
   }
 
   answer(type: number, body: Body): Promise<Body> {
-    const { answers } = this;
-    if (type === TREE_DIGEST) return answers.onDigest(body);
-    if (type === TREE_LEAVES) return answers.onLeaves(body);
-    if (type === TREE_KEYS) return answers.onKeys(body);
-    if (type === RECORDS) return answers.onRecords(body);
-    if (type === RECORDS_PUSH) return answers.onPush(body);
-    throw new Error(`no such type: ${type}`);
+    return serveRpc(this.answers, type, body);
   }
 
   /** One exchange with a peer, while another task advances the clock. */

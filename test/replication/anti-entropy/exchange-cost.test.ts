@@ -4,6 +4,7 @@ import { BULK_LANES, COPY } from '../../../src/replication/anti-entropy/exchange
 import { RPC_TIMEOUT_MS } from '../../../src/replication/anti-entropy/limits.js';
 import { OPEN_LISTINGS_MAX } from '../../../src/replication/anti-entropy/open-listings.js';
 import { packLeaves, unpackVersions } from '../../../src/replication/anti-entropy/packed.js';
+import { TREE_DIGEST, TREE_KEYS } from '../../../src/replication/anti-entropy/rpcs.js';
 import {
   AntiEntropy,
   type AntiEntropyOptions,
@@ -13,7 +14,6 @@ import {
 import { type Slot, slotOf } from '../../../src/ring/slot.js';
 import type { Work } from '../../../src/scheduling/scheduler.js';
 import type { Body } from '../../../src/wire/body.js';
-import { TREE_DIGEST, TREE_KEYS } from '../../../src/wire/message-type.js';
 import { RecordedLog } from '../../storage/fixtures/recorded-log.js';
 import { VirtualClock } from '../../support/virtual-clock.js';
 import { ALL_SLOTS, hasher, Side, slotOfKey } from './anti-entropy-rig.js';
@@ -176,7 +176,7 @@ t.test('when one batch of a bulk copy fails, only the finished batches are compl
   await fill(there, DENSE_KEYS);
   let pages = 0;
   there.interfere = (type, answer) =>
-    type === TREE_KEYS && pages++ === 0 ? Promise.reject(new Error('lost')) : answer();
+    type === TREE_KEYS.type && pages++ === 0 ? Promise.reject(new Error('lost')) : answer();
   const { problem, completed } = await here.exchange(there, COPY, DENSE_SLOTS);
   t.equal(problem, 'lost');
   t.strictSame([...completed].sort(), DENSE_SLOTS.slice(2));
@@ -189,7 +189,7 @@ t.test('a responder continues a listing only for its cursor, and closes abandone
   const leavesOf = (slots: readonly Slot[]) =>
     packLeaves(slots.map((slot) => ({ slot, leaves: new Uint8Array(8).fill(0xff) })));
   const page = async (fields: Body): Promise<Body> => {
-    const response = there.answer(TREE_KEYS, { epoch: 1, leaves: leavesOf(DENSE_SLOTS), ...fields });
+    const response = there.answer(TREE_KEYS.type, { epoch: 1, leaves: leavesOf(DENSE_SLOTS), ...fields });
     await there.clock.advanceAsync(20);
     return response;
   };
@@ -292,7 +292,7 @@ t.test('a copy does not wait for a round that is stuck', async (t) => {
   await fill(there, DENSE_KEYS);
   const schedule = scheduleOf(here, there);
   there.interfere = (type, answer) =>
-    type === TREE_DIGEST && there.asked.length === 1 ? new Promise(() => {}) : answer();
+    type === TREE_DIGEST.type && there.asked.length === 1 ? new Promise(() => {}) : answer();
   schedule.start();
   schedule.onTick(Number.MAX_VALUE, 0);
   await here.clock.advanceAsync(1);
@@ -321,7 +321,7 @@ t.test('a page of keys examines a bounded number of bytes', async (t) => {
   const pages: number[] = [];
   there.interfere = async (type, answer) => {
     const response = await answer();
-    if (type === TREE_KEYS) pages.push(unpackVersions(response.keys as Uint8Array)!.length);
+    if (type === TREE_KEYS.type) pages.push(unpackVersions(response.keys as Uint8Array)!.length);
     return response;
   };
   makeOld(there);

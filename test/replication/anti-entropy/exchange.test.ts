@@ -1,15 +1,15 @@
 import t from 'tap';
 import { packKeyedRecords, packSlots, packVersions } from '../../../src/replication/anti-entropy/packed.js';
-import type { Slot } from '../../../src/ring/slot.js';
-import { encodeRecord } from '../../../src/version/record.js';
-import type { Body } from '../../../src/wire/body.js';
 import {
   RECORDS,
   RECORDS_PUSH,
   TREE_DIGEST,
   TREE_KEYS,
   TREE_LEAVES,
-} from '../../../src/wire/message-type.js';
+} from '../../../src/replication/anti-entropy/rpcs.js';
+import type { Slot } from '../../../src/ring/slot.js';
+import { encodeRecord } from '../../../src/version/record.js';
+import type { Body } from '../../../src/wire/body.js';
 import { fc } from '../../support/fast-check.js';
 import { VirtualClock } from '../../support/virtual-clock.js';
 import { ALL_SLOTS, engineKeyOf, refOf, Side, slotOfKey } from './anti-entropy-rig.js';
@@ -354,7 +354,7 @@ t.test('a record that is gone, or changed on the way, is not taken', async (t) =
     const [here, there, settle] = await pair();
     there.put('k', 5);
     await settle();
-    there.interfere = async (type, answer) => (type === RECORDS ? change(await answer()) : answer());
+    there.interfere = async (type, answer) => (type === RECORDS.type ? change(await answer()) : answer());
     const result = await here.exchange(there);
     t.strictSame(result.failed, [slotOfKey('k')], name);
     t.strictSame(here.times(['k']), [0], name);
@@ -367,28 +367,28 @@ t.test('a malformed response ends the exchange', async (t) => {
   const keyOf = (key: string) => ({ engineKey: engineKeyOf(key), time: 9, node: 2 });
   const none = packSlots([]);
   const nonsense: [string, number, Body][] = [
-    ['a digest without roots', TREE_DIGEST, {}],
-    ['too few roots', TREE_DIGEST, { roots: bytes(8), unbuilt: none }],
-    ['roots without the unbuilt', TREE_DIGEST, { roots: bytes(8 * 4096) }],
-    ['too few groups', TREE_LEAVES, { groups: bytes(8), unbuilt: none }],
-    ['unbuilt slots that are none', TREE_LEAVES, { groups: bytes(64), unbuilt: bytes(3) }],
-    ['no keys', TREE_KEYS, { upTo: null, corrupt: none }],
+    ['a digest without roots', TREE_DIGEST.type, {}],
+    ['too few roots', TREE_DIGEST.type, { roots: bytes(8), unbuilt: none }],
+    ['roots without the unbuilt', TREE_DIGEST.type, { roots: bytes(8 * 4096) }],
+    ['too few groups', TREE_LEAVES.type, { groups: bytes(8), unbuilt: none }],
+    ['unbuilt slots that are none', TREE_LEAVES.type, { groups: bytes(64), unbuilt: bytes(3) }],
+    ['no keys', TREE_KEYS.type, { upTo: null, corrupt: none }],
     [
       'keys that were not asked for',
-      TREE_KEYS,
+      TREE_KEYS.type,
       { keys: packVersions([keyOf('other')]), upTo: null, corrupt: none },
     ],
-    ['no progress', TREE_KEYS, { keys: bytes(0), upTo: bytes(0), corrupt: none }],
-    ['no end', TREE_KEYS, { keys: bytes(0), corrupt: none }],
-    ['keys in place of whole records', TREE_KEYS, { keys: bytes(0), upTo: null, corrupt: none }],
-    ['no records', RECORDS, { records: bytes(0) }],
-    ['more records than asked for', RECORDS, { records: bytes(8) }],
-    ['no outcome', RECORDS_PUSH, {}],
-    ['too many outcomes', RECORDS_PUSH, { logged: bytes(2) }],
+    ['no progress', TREE_KEYS.type, { keys: bytes(0), upTo: bytes(0), corrupt: none }],
+    ['no end', TREE_KEYS.type, { keys: bytes(0), corrupt: none }],
+    ['keys in place of whole records', TREE_KEYS.type, { keys: bytes(0), upTo: null, corrupt: none }],
+    ['no records', RECORDS.type, { records: bytes(0) }],
+    ['more records than asked for', RECORDS.type, { records: bytes(8) }],
+    ['no outcome', RECORDS_PUSH.type, {}],
+    ['too many outcomes', RECORDS_PUSH.type, { logged: bytes(2) }],
   ];
   for (const [name, type, answer] of nonsense) {
     const [here, there, settle] = await pair();
-    const isPush = type === RECORDS_PUSH;
+    const isPush = type === RECORDS_PUSH.type;
     (isPush ? here : there).put('k', 5);
     await settle();
     there.interfere = async (asked, honest) => (asked === type ? answer : honest());
@@ -405,7 +405,7 @@ t.test('a key page that does not advance is rejected as malformed', async (t) =>
   await settle();
   const upTo = engineKeyOf('k');
   there.interfere = async (type, honest) =>
-    type === TREE_KEYS ? { keys: new Uint8Array(0), upTo, corrupt: packSlots([]) } : honest();
+    type === TREE_KEYS.type ? { keys: new Uint8Array(0), upTo, corrupt: packSlots([]) } : honest();
   t.matchStrict((await here.exchange(there)).problem, /malformed response/);
 });
 
@@ -416,12 +416,12 @@ t.test('malformed requests and those of another epoch are refused', async (t) =>
   const slots = packSlots(ALL_SLOTS);
   const some = packSlots(ALL_SLOTS.slice(0, 257) as Slot[]);
   const good: [number, Body][] = [
-    [TREE_DIGEST, { epoch: 1, slots, digest: new Uint8Array(8) }],
-    [TREE_LEAVES, { epoch: 1, slots: packSlots([1 as Slot]) }],
-    [TREE_LEAVES, { epoch: 1, groups: Uint8Array.of(0, 1, 255) }],
-    [TREE_KEYS, { epoch: 1, leaves: new Uint8Array(10) }],
-    [RECORDS, { epoch: 1, keys: new Uint8Array(0) }],
-    [RECORDS_PUSH, { epoch: 1, records: new Uint8Array(0) }],
+    [TREE_DIGEST.type, { epoch: 1, slots, digest: new Uint8Array(8) }],
+    [TREE_LEAVES.type, { epoch: 1, slots: packSlots([1 as Slot]) }],
+    [TREE_LEAVES.type, { epoch: 1, groups: Uint8Array.of(0, 1, 255) }],
+    [TREE_KEYS.type, { epoch: 1, leaves: new Uint8Array(10) }],
+    [RECORDS.type, { epoch: 1, keys: new Uint8Array(0) }],
+    [RECORDS_PUSH.type, { epoch: 1, records: new Uint8Array(0) }],
   ];
   for (const [type, body] of good) {
     t.equal(await there.refusal(type, body), 'none');
@@ -435,21 +435,29 @@ t.test('malformed requests and those of another epoch are refused', async (t) =>
   };
   const misplaced = { ...record('k', 'k'), engineKey: Uint8Array.of(0, 0, 0x6b) };
   const bad: [string, number, Body][] = [
-    ['a short digest', TREE_DIGEST, { epoch: 1, slots, digest: new Uint8Array(7) }],
-    ['half a run of slots', TREE_DIGEST, { epoch: 1, slots: new Uint8Array(2), digest: new Uint8Array(8) }],
-    ['leaves of too many slots', TREE_LEAVES, { epoch: 1, slots: some }],
-    ['keys of half a slot', TREE_KEYS, { epoch: 1, leaves: new Uint8Array(9) }],
-    ['from a text', TREE_KEYS, { epoch: 1, leaves: new Uint8Array(10), from: 'a' }],
+    ['a short digest', TREE_DIGEST.type, { epoch: 1, slots, digest: new Uint8Array(7) }],
+    [
+      'half a run of slots',
+      TREE_DIGEST.type,
+      { epoch: 1, slots: new Uint8Array(2), digest: new Uint8Array(8) },
+    ],
+    ['leaves of too many slots', TREE_LEAVES.type, { epoch: 1, slots: some }],
+    ['keys of half a slot', TREE_KEYS.type, { epoch: 1, leaves: new Uint8Array(9) }],
+    ['from a text', TREE_KEYS.type, { epoch: 1, leaves: new Uint8Array(10), from: 'a' }],
     [
       'too many keys',
-      RECORDS,
+      RECORDS.type,
       { epoch: 1, keys: Uint8Array.from({ length: 5 * 1001 }, (_, i) => [0, 3, 0, 0, 97][i % 5]!) },
     ],
-    ['a record under another key', RECORDS_PUSH, { epoch: 1, records: packKeyedRecords([record('k', 'j')]) }],
-    ['a record in another slot', RECORDS_PUSH, { epoch: 1, records: packKeyedRecords([misplaced]) }],
+    [
+      'a record under another key',
+      RECORDS_PUSH.type,
+      { epoch: 1, records: packKeyedRecords([record('k', 'j')]) },
+    ],
+    ['a record in another slot', RECORDS_PUSH.type, { epoch: 1, records: packKeyedRecords([misplaced]) }],
     [
       'no record at all',
-      RECORDS_PUSH,
+      RECORDS_PUSH.type,
       { epoch: 1, records: packKeyedRecords([{ engineKey: engineKeyOf('k'), record: new Uint8Array(0) }]) },
     ],
   ];
@@ -463,11 +471,11 @@ t.test('while the storage of a replica has failed, it answers nothing', async (t
   there.put('k', 5);
   await here.clock.advanceAsync(50);
   const questions: [number, Body][] = [
-    [TREE_DIGEST, { epoch: 1, slots: packSlots([]), digest: new Uint8Array(8) }],
-    [TREE_LEAVES, { epoch: 1, slots: packSlots([1 as Slot]) }],
-    [TREE_KEYS, { epoch: 1, leaves: new Uint8Array(10) }],
-    [RECORDS, { epoch: 1, keys: new Uint8Array(0) }],
-    [RECORDS_PUSH, { epoch: 1, records: new Uint8Array(0) }],
+    [TREE_DIGEST.type, { epoch: 1, slots: packSlots([]), digest: new Uint8Array(8) }],
+    [TREE_LEAVES.type, { epoch: 1, slots: packSlots([1 as Slot]) }],
+    [TREE_KEYS.type, { epoch: 1, leaves: new Uint8Array(10) }],
+    [RECORDS.type, { epoch: 1, keys: new Uint8Array(0) }],
+    [RECORDS_PUSH.type, { epoch: 1, records: new Uint8Array(0) }],
   ];
   for (const [type, body] of questions) t.equal(await there.refusal(type, body), 'STORAGE_FAILED');
 });

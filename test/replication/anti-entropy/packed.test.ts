@@ -128,6 +128,4 @@ t.test('malformed lists', async (t) => {
     ['keyed records: no record', unpackKeyedRecords(hex('0003 0001 61'))],
   ];
   for (const [name, value] of bad) t.equal(value, undefined, name);
-  for (const unpack of [unpackSlots, unpackGroups, unpackLeaves, unpackVersions, unpackKeys, unpackRecords])
-    t.equal(unpack(undefined), undefined);
 });

@@ -4,12 +4,12 @@ import t from 'tap';
 import { latin1Bytes } from '../../../src/base/bytes.js';
 import type { Placement } from '../../../src/replication/peer.js';
 import type { WatchMember } from '../../../src/replication/watch/channel.js';
-import { BATCH_ITEMS_MAX } from '../../../src/replication/watch/messages.js';
 import { Notifier } from '../../../src/replication/watch/notifier.js';
+import { BATCH_ITEMS_MAX } from '../../../src/replication/watch/rpcs.js';
 import { Subscriptions } from '../../../src/replication/watch/subscriptions.js';
 import type { KeyHasher } from '../../../src/ring/hash.js';
 import type { KeyRef } from '../../../src/ring/key-ref.js';
-import { WATCH_POLL } from '../../../src/wire/message-type.js';
+import { callLocally } from '../../../src/wire/peer-rpc.js';
 import { VirtualClock } from '../../support/virtual-clock.js';
 
 const PREFIX = { text: 'k', isPrefix: true };
@@ -27,8 +27,7 @@ async function rig() {
     {
       name: 'a',
       isLive: true,
-      call: (type, body) =>
-        type === WATCH_POLL ? notifier.onPoll('w', body) : notifier.onTargets('w', body),
+      call: (rpc, request) => callLocally(notifier.handlers, 'w', rpc, request),
     },
   ];
   const subscriptions = new Subscriptions({

@@ -2,10 +2,11 @@
 import t from 'tap';
 import { latin1Bytes } from '../../../src/base/bytes.js';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { parseEdits, parsePollReply, parseSubscriptionId } from '../../../src/replication/watch/messages.js';
+import { WATCH_POLL, WATCH_TARGETS } from '../../../src/replication/watch/rpcs.js';
 import { type Target, TargetIndex, targetId } from '../../../src/replication/watch/target-index.js';
 import { Expiries } from '../../../src/service/watch/expiries.js';
 import { Entry } from '../../../src/service/watch/state-log.js';
+import { readRequest, readResult } from '../../../src/wire/peer-rpc.js';
 import { VirtualClock } from '../../support/virtual-clock.js';
 
 t.test('the index finds exactly the covering targets while they come and go', async (t) => {
@@ -54,8 +55,8 @@ t.test('each key expires once, at its last expiry, and no timer remains', async 
 t.test('malformed peer messages are refused', async (t) => {
   const key = Uint8Array.of(1);
   for (const edits of [undefined, [1], [[key]], [['k', true, true]]])
-    t.throws(() => parseEdits({ edits }), { code: 'BAD_REQUEST' });
+    t.throws(() => readRequest(WATCH_TARGETS, { subscription: 1, edits }), { code: 'BAD_REQUEST' });
   for (const stored of [undefined, [[key, -1, 0]], [[new Uint8Array(0), 1, 0]]])
-    t.throws(() => parsePollReply({ stored }), { code: 'BAD_REQUEST' });
-  t.throws(() => parseSubscriptionId({ subscription: 0 }), { code: 'BAD_REQUEST' });
+    t.throws(() => readResult(WATCH_POLL, { stored }, 'b'), { code: 'PROTOCOL' });
+  t.throws(() => readRequest(WATCH_POLL, { subscription: 0 }), { code: 'BAD_REQUEST' });
 });

@@ -1,8 +1,7 @@
 /** Rules by which the members agree on the next configuration, seen where nothing but that takes place. */
 
 import { Agreement } from '../../../src/membership/agreement.js';
-import type { Vote } from '../../../src/membership/ballot.js';
-import { compareBallots } from '../../../src/membership/ballot.js';
+import { compareBallots, type Vote } from '../../../src/membership/ballot.js';
 import { type ClusterConfig, type Member, memberNamed } from '../../../src/membership/cluster-config.js';
 import { ClusterState } from '../../../src/membership/cluster-state.js';
 import { acceptorsByZone } from '../../../src/membership/config-acceptors.js';
@@ -41,7 +40,7 @@ function saying(said: (accepted: Body) => Body): () => () => void {
     return patch(Agreement.prototype, {
       async onPrepare(body) {
         const { accepted, ...answer } = await onPrepare.call(this, body);
-        return accepted === undefined ? answer : { ...answer, ...said(accepted as Body) };
+        return accepted === undefined ? answer : { ...answer, ...said({ ...accepted }) };
       },
     });
   };

@@ -1,12 +1,13 @@
 /** Rules of the point-in-time cut. */
 
+import type { BACKUP_HOLD } from '../../../src/replication/backup/rpcs.js';
 import { View } from '../../../src/replication/backup/view.js';
 import { BackupViews } from '../../../src/replication/backup/views.js';
 import { Replica } from '../../../src/replication/replica/replica.js';
 import { ReplicaScan } from '../../../src/service/cluster/replica-scan.js';
 import { GroupCommitter } from '../../../src/storage/group-committer.js';
 import { RecordRef } from '../../../src/version/record-ref.js';
-import type { Body } from '../../../src/wire/body.js';
+import type { RequestOf } from '../../../src/wire/peer-rpc.js';
 import { backupBesideARecoveringReplica } from '../scenarios/backup-beside-a-recovering-replica.js';
 import { backupWithALateReplica } from '../scenarios/backup-with-a-late-replica.js';
 import { SHORT } from './checked-bugs.js';
@@ -51,7 +52,7 @@ const repairsPass: PlantedBug = {
     // The parts of a node do not expose each other, so they are matched by the calls that pass between them.
     let caller: Replica | BackupViews;
     const committers = new WeakMap<Replica | BackupViews, GroupCommitter>();
-    const holds = new WeakMap<BackupViews, Body>();
+    const holds = new WeakMap<BackupViews, RequestOf<typeof BACKUP_HOLD>>();
     const heldWrites = new Map<GroupCommitter | undefined, (() => void)[]>();
     return undoAll(
       patch(GroupCommitter.prototype, {

@@ -12,7 +12,6 @@ import { RecoveryQuorum } from '../../../src/replication/recovery/recovery-quoru
 import { ReplicaRecovery } from '../../../src/replication/recovery/replica-recovery.js';
 import { NonVotingSlots } from '../../../src/replication/replica/non-voting-slots.js';
 import { SLOT_COUNT } from '../../../src/ring/slot.js';
-import type { Body } from '../../../src/wire/body.js';
 import { ORDER_ONLY } from '../../explorer/exploration.js';
 import { forceRemovedMemberComesBack } from '../scenarios/force-removed-member-comes-back.js';
 import { explored, type PlantedBug, patch, playing } from './planted-bug.js';
@@ -33,7 +32,7 @@ const flipUnknown: PlantedBug = {
   run: DURING_WRITE,
   seedsMax: 20,
   plant() {
-    const anyEpoch = (body: Body): Body => ({ ...body, epoch: 1 });
+    const anyEpoch = <T>(body: T): T => ({ ...body, epoch: 1 });
     const { onBarrier } = ReplicaRecovery.prototype;
     const { onDigest, onLeaves, onKeys, onRecords } = AntiEntropyHandlers.prototype;
     const leaveSync = patch(ReplicaRecovery.prototype, {

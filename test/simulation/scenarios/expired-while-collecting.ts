@@ -1,4 +1,4 @@
-import { COLLECT_PROMISE } from '../../../src/wire/message-type.js';
+import { COLLECT_PROMISE } from '../../../src/replication/tombstones/rpcs.js';
 import { written } from '../../support/written.js';
 import type { Scenario, World } from '../scenario.js';
 
@@ -21,7 +21,7 @@ export const expiredWhileCollecting: Scenario = {
     world.equal(await world.set('a', dead, 'v', { quorum: 3 }), 'done', 'another key of the same slot');
     world.equal(await world.delete('a', dead, { quorum: 3 }), 'done', 'its deletion');
     cluster.network.setDelay(leader!, far!, [700, 700]);
-    await world.until(written(cluster.network, leader!, far!, COLLECT_PROMISE));
+    await world.until(written(cluster.network, leader!, far!, COLLECT_PROMISE.type));
     await world.quiet();
     world.note('two replicas have said what they hold, and the third one is still to be asked');
     cluster.skew(near!, 2 * HOUR_MS);

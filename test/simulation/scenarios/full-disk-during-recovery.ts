@@ -1,4 +1,4 @@
-import { TREE_KEYS } from '../../../src/wire/message-type.js';
+import { TREE_KEYS } from '../../../src/replication/anti-entropy/rpcs.js';
 import { written } from '../../support/written.js';
 import { keysOf, type Scenario } from '../scenario.js';
 
@@ -17,7 +17,7 @@ export const fullDiskDuringRecovery: Scenario = {
     cluster.disk('c').lose();
     await world.restart('b');
     const starting = cluster.start('c');
-    await world.until(written(cluster.network, 'c', 'a', TREE_KEYS));
+    await world.until(written(cluster.network, 'c', 'a', TREE_KEYS.type));
     cluster.disk('c').failure = 'input/output error';
     // What b misses it could only get from c.
     cluster.cut('a', 'b');

@@ -1,4 +1,4 @@
-import { HINT } from '../../../src/wire/message-type.js';
+import { HINT } from '../../../src/replication/hints/rpcs.js';
 import { written } from '../../support/written.js';
 import { keysOf, type Scenario } from '../scenario.js';
 
@@ -14,7 +14,7 @@ export const hintsRefusedByAFullDisk: Scenario = {
     const writing = keys.map((key) => world.client('a').set(key, 'v'));
     world.equal(await world.tally(writing), { 'done, new': 100 }, 'writes that one replica misses');
     await world.restart('c');
-    await world.until(written(cluster.network, 'a', 'c', HINT));
+    await world.until(written(cluster.network, 'a', 'c', HINT.type));
     cluster.disk('c').failure = 'no space left on device';
     await world.quiet(200);
     world.equal(await hintsAt('a'), 100, 'hints of the holder, after they were sent');

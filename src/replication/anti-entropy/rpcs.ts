@@ -1,0 +1,92 @@
+/** The peer RPCs of an anti-entropy exchange. Lists travel as the byte strings of `packed.ts`. */
+
+import { TREE_HASH_BYTES } from '../../storage/slot-trees.js';
+import { senderEpoch } from '../../wire/epoch.js';
+import { peerRpc } from '../../wire/peer-rpc.js';
+import * as s from '../../wire/schema.js';
+import { positionSchema } from '../slot-schemas.js';
+import { EXCHANGE_TASKS } from './exchange-task.js';
+import { KEYS_MAX, SLOTS_MAX } from './limits.js';
+import {
+  packCounts,
+  packGroups,
+  packKeyedRecords,
+  packKeys,
+  packLeaves,
+  packRecords,
+  packSlots,
+  packVersions,
+  unpackCounts,
+  unpackGroups,
+  unpackKeyedRecords,
+  unpackKeys,
+  unpackLeaves,
+  unpackRecords,
+  unpackSlots,
+  unpackVersions,
+} from './packed.js';
+
+function packed<T>(
+  unpack: (bytes: Uint8Array) => readonly T[] | undefined,
+  pack: (items: readonly T[]) => Uint8Array,
+  lengthMax = Infinity,
+): s.Schema<readonly T[]> {
+  return s.where(s.convert(s.bytes, unpack, pack), ({ length }) => length <= lengthMax);
+}
+
+const slots = packed(unpackSlots, packSlots);
+/** In every request. An older node names no task, and paces its requests itself. */
+const exchange = { epoch: senderEpoch, task: s.fallback(s.oneOf(...EXCHANGE_TASKS), 'move') };
+
+/** The reply has either `same`, or `roots` and `unbuilt`. */
+export const TREE_DIGEST = peerRpc('TREE_DIGEST', 0x61, {
+  request: s.map({
+    ...exchange,
+    slots,
+    digest: s.where(s.bytes, ({ length }) => length === TREE_HASH_BYTES),
+    counts: s.flag,
+  }),
+  reply: s.map({
+    same: s.flag,
+    roots: s.lenient(s.bytes),
+    unbuilt: s.lenient(slots),
+    counts: s.lenient(packed(unpackCounts, packCounts)),
+  }),
+});
+
+/** Asks either for the `groups` of `slots`, or for the `leaves` of `groups`. */
+export const TREE_LEAVES = peerRpc('TREE_LEAVES', 0x62, {
+  request: s.map({
+    ...exchange,
+    slots: s.lenient(packed(unpackSlots, packSlots, SLOTS_MAX)),
+    groups: s.lenient(packed(unpackGroups, packGroups, SLOTS_MAX)),
+  }),
+  reply: s.map({ groups: s.lenient(s.bytes), leaves: s.lenient(s.bytes), unbuilt: slots }),
+});
+
+export const TREE_KEYS = peerRpc('TREE_KEYS', 0x63, {
+  request: s.map({
+    ...exchange,
+    leaves: packed(unpackLeaves, packLeaves, SLOTS_MAX),
+    records: s.flag,
+    cursor: s.lenient(s.count),
+    from: s.optional(s.bytes),
+  }),
+  reply: s.map({
+    keys: s.lenient(packed(unpackVersions, packVersions)),
+    records: s.lenient(packed(unpackKeyedRecords, packKeyedRecords)),
+    upTo: s.nullable(positionSchema),
+    corrupt: slots,
+    cursor: s.lenient(s.count),
+  }),
+});
+
+export const RECORDS = peerRpc('RECORDS', 0x64, {
+  request: s.map({ ...exchange, keys: packed(unpackKeys, packKeys, KEYS_MAX) }),
+  reply: s.map({ records: packed(unpackRecords, packRecords) }),
+});
+
+export const RECORDS_PUSH = peerRpc('RECORDS_PUSH', 0x65, {
+  request: s.map({ ...exchange, records: packed(unpackKeyedRecords, packKeyedRecords, KEYS_MAX) }),
+  reply: s.map({ logged: s.bytes }),
+});

@@ -1,0 +1,24 @@
+/** The advisory peer RPC with which contending transactions decide who goes first. */
+
+import { TRANSACTION_KEYS_MAX } from '../../base/limits.js';
+import { TRANSACTIONS_LEVEL } from '../../membership/feature-level.js';
+import { peerRpc } from '../../wire/peer-rpc.js';
+import * as s from '../../wire/schema.js';
+
+/** The name of a turn or a claim, and the hashes of its keys. */
+const named = {
+  id: s.string,
+  hashes: s.where(s.lenient(s.array(s.count)), (hashes = []) => hashes.length <= TRANSACTION_KEYS_MAX),
+};
+
+export const CONTEND = peerRpc('CONTEND', 0x75, {
+  level: TRANSACTIONS_LEVEL,
+  request: s.steps({
+    await: { id: s.bytes },
+    turn: { ...named, brief: s.flag },
+    release: named,
+    claim: { ...named, hold: s.flag },
+    unclaim: named,
+  }),
+  reply: s.map({ state: s.lenient(s.oneOf('running', 'ended', 'unknown')), granted: s.flag, waited: s.flag }),
+});

@@ -1,0 +1,165 @@
+/** Properties of every declared peer RPC, checked on its examples and on seeded mutations of them. QUORAL_FUZZ_SEED sets the seed. */
+import { isDeepStrictEqual } from 'node:util';
+import t from 'tap';
+import { SeededRandom } from '../../src/base/seeded-random.js';
+import { FEATURE_LEVEL_MAX } from '../../src/membership/feature-level.js';
+import { CONFIG_PULL } from '../../src/membership/rpcs.js';
+import { PROBE } from '../../src/membership/swim-rpcs.js';
+import { PeerLink } from '../../src/node/links/peer-link.js';
+import { type Body, decodeBody, encodeBody, isMap } from '../../src/wire/body.js';
+import { HEADER_BYTES } from '../../src/wire/frame.js';
+import { GET } from '../../src/wire/message-type.js';
+import { declaredRpcs, type PeerRpc, peerRpc } from '../../src/wire/peer-rpc.js';
+import * as s from '../../src/wire/schema.js';
+import { Cluster } from '../support/cluster.js';
+import { brief } from '../support/frame-client.js';
+import { impostor } from '../support/impostor.js';
+import { written } from '../support/wire.js';
+import { notation } from './format-document.js';
+import { EXAMPLES } from './format-examples.js';
+
+const SEED = Number(process.env.QUORAL_FUZZ_SEED ?? 1);
+const ROUNDS = 200;
+const ODD_VALUES = [
+  undefined,
+  null,
+  true,
+  false,
+  -1,
+  0,
+  1,
+  1.5,
+  4096,
+  2 ** 32,
+  2 ** 53,
+  '',
+  'constructor',
+  [],
+  [[]],
+  {},
+  new Uint8Array(0),
+  new Uint8Array(3),
+];
+
+const transmitted = (body: unknown): Body => decodeBody(encodeBody(body))!;
+
+function examplesOf(title: RegExp): Body[] {
+  return Object.entries(EXAMPLES)
+    .filter(([name]) => title.test(name))
+    .map(([, write]) => decodeBody(written(write).subarray(HEADER_BYTES))!);
+}
+
+/** Replaces or removes one value, at any depth. */
+function mutated(value: unknown, random: SeededRandom, isRoot = true): unknown {
+  if (!isRoot && random.below(3) === 0) return ODD_VALUES[random.below(ODD_VALUES.length)];
+  if (value instanceof Uint8Array) return value.slice(0, random.below(value.length + 1));
+  if (Array.isArray(value)) {
+    const at = random.below(value.length + 1);
+    return value.toSpliced(at, 1, mutated(value[at], random, false));
+  }
+  if (!isMap(value)) return mutated(value, random, false);
+  const names = [...Object.keys(value), 'other'];
+  const name = names[random.below(names.length)]!;
+  return { ...value, [name]: mutated(value[name], random, false) };
+}
+
+/** The property that the schema violates for this body, if any. */
+function violation(schema: s.Schema<unknown>, body: Body): string | undefined {
+  const value = s.parse(schema, body);
+  if (schema !== s.opaqueMap && !isDeepStrictEqual(s.parse(schema, { ...body, newerField: 1 }), value))
+    return 'an unknown field matters';
+  if (value !== undefined && !isDeepStrictEqual(schema.read(transmitted(schema.write(value))), value))
+    return 'a value changes in transit';
+  return undefined;
+}
+
+for (const { name, request, reply } of declaredRpcs()) {
+  t.test(`${name} keeps its fields, ignores unknown ones, and never throws (seed ${SEED})`, async (t) => {
+    const random = new SeededRandom(SEED);
+    const cases = [
+      ...examplesOf(new RegExp(`^${name}\\b`)).map((example) => [request, example] as const),
+      ...examplesOf(new RegExp(`^RESULT \\(to ${name}\\b`)).map((example) => [reply, example] as const),
+    ];
+    t.not(cases.length, 0, 'it has an example');
+    for (const [schema, example] of cases) {
+      const rewritten = transmitted(schema.write(schema.read(example)));
+      t.strictSame(
+        Object.fromEntries(Object.keys(example).map((field) => [field, rewritten[field]])),
+        example,
+      );
+      const bodies = Array.from({ length: ROUNDS }, () => transmitted(mutated(example, random)));
+      const failed = bodies.find((body) => violation(schema, body) !== undefined);
+      t.equal(failed && `${violation(schema, failed)}: ${notation(failed)}`, undefined);
+    }
+  });
+}
+
+t.test('each schema accepts and refuses the values that it documents', async (t) => {
+  const REFUSED = Symbol('refused');
+  const digit = s.integer(0, 9);
+  const steps = s.steps({ a: { n: digit }, b: {} });
+  const rows: [schema: s.Schema<unknown>, ...cases: [wire: unknown, value: unknown][]][] = [
+    [digit, [0, 0], [9, 9], [-1, REFUSED], [10, REFUSED], [1.5, REFUSED], ['1', REFUSED]],
+    [s.count, [2 ** 53 - 1, 2 ** 53 - 1], [2 ** 53, REFUSED]],
+    [s.optional(digit), [undefined, undefined], [null, REFUSED], [10, REFUSED]],
+    [s.nullable(digit), [null, null], [undefined, REFUSED]],
+    [s.lenient(digit), [10, undefined], [0, 0]],
+    [s.fallback(digit, 7), [undefined, 7], [10, 7], [0, 0]],
+    [s.array(digit, 1), [[1], [1]], [[1, 1], REFUSED], [[10], REFUSED], [undefined, REFUSED]],
+    [s.arrayOrEmpty(digit), ['x', []], [[10], REFUSED]],
+    [s.tuple(digit), [[1, 'surplus'], [1]], [[], REFUSED]],
+    [s.empty, [{ n: 1 }, {}], [[], REFUSED], [new Uint8Array(0), REFUSED]],
+    [
+      steps,
+      [{ step: 'b', n: 1 }, { step: 'b' }],
+      [{ step: 'a' }, REFUSED],
+      [{ step: 'constructor' }, REFUSED],
+    ],
+  ];
+  for (const [row, [schema, ...cases]] of rows.entries())
+    for (const [wire, expected] of cases) {
+      const value = schema.read(wire);
+      t.strictSame(value instanceof s.Invalid ? REFUSED : value, expected, `row ${row}: ${notation(wire)}`);
+    }
+});
+
+t.test('a type number cannot be declared twice', async (t) => {
+  for (const type of [GET, PROBE.type])
+    t.throws(() => peerRpc('SECOND', type, { request: s.empty, reply: s.empty }), /assertion failed/);
+});
+
+t.test('a node has a handler for every RPC', async (t) => {
+  const cluster = await Cluster.formed();
+  cluster.crash('c');
+  await cluster.run(20);
+  const peer = await impostor(cluster);
+  for (const { name, type } of declaredRpcs())
+    t.matchStrict(
+      brief(await cluster.until(peer.call(type, {}))),
+      /^(result|BAD_REQUEST!|EPOCH_MISMATCH!)$/,
+      name,
+    );
+});
+
+t.test('a link sends an RPC only if its feature and its level allow it', async (t) => {
+  const links: PeerLink[] = [];
+  const { start } = PeerLink.prototype;
+  t.intercept(PeerLink.prototype, 'start', {
+    value(this: PeerLink) {
+      links.push(this);
+      start.call(this);
+    },
+  });
+  const cluster = await Cluster.formed();
+  const link = links.find(({ isUp }) => isUp)!;
+  const outcome = (gate: Pick<PeerRpc, 'feature' | 'level'>) =>
+    cluster.until(
+      link.call({ ...CONFIG_PULL, ...gate }, {}, 1000).then(
+        () => 'sent',
+        ({ code }) => code,
+      ),
+    );
+  t.equal(await outcome({ feature: 'backup', level: FEATURE_LEVEL_MAX }), 'sent');
+  t.equal(await outcome({ feature: 'future' }), 'UNKNOWN_TYPE');
+  t.equal(await outcome({ level: FEATURE_LEVEL_MAX + 1 }), 'UNKNOWN_TYPE');
+});
