@@ -26,7 +26,7 @@ export interface AppendOptions extends AskOptions {
 }
 
 export interface AskOptions {
-  /** R or W; the cluster's default by default. */
+  /** R or W; the cluster's by default. */
   readonly quorum?: number;
   readonly budgetMs?: number;
 }
