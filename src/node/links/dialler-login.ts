@@ -1,5 +1,5 @@
 /**
- * The dialler's side of a peer login, which precedes a link's HELLO or a one-shot request. `serving/peer-logins.ts` is
+ * The dialler's side of a peer login, which precedes a link's HELLO or a one-shot request. `inbound/peer-logins.ts` is
  * the other side, and `wire/FORMAT.md` describes the exchange.
  */
 import { definite, type KvError } from '../../base/errors.js';
