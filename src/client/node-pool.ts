@@ -72,9 +72,10 @@ export class NodePool {
     if (request.pinned !== undefined) return request.pinned.connection();
     const owners = this.#ownersOf(request);
     const node = this.#choose(request, owners);
-    const isBest =
-      node !== undefined && node === owners[0] && node.health === 'ready' && !node.needsConnections;
-    if (!isBest) ownerToOpen(owners, nowMs)?.open();
+    const { avoid } = request;
+    const isFirst = node !== undefined && node === owners[0] && node !== avoid;
+    if (!isFirst || node.health !== 'ready' || node.needsConnections)
+      ownerToOpen(owners, nowMs, avoid)?.open();
     return node?.connection();
   }
 

@@ -44,13 +44,17 @@ export function chooseNode<N extends RouteNode>(
   );
 }
 
-/** The owner to connect to for the benefit of later requests, if any. */
-export function ownerToOpen<N extends RouteNode>(owners: readonly N[], nowMs: number): N | undefined {
+/** The owner to connect to for the benefit of later attempts and requests, if any. `avoid` has just failed the request. */
+export function ownerToOpen<N extends RouteNode>(
+  owners: readonly N[],
+  nowMs: number,
+  avoid?: N,
+): N | undefined {
   for (let i = 0; i < owners.length; i++) {
     const owner = owners[i]!;
     if (owner.isLive && owner.canOpen(nowMs)) return owner;
     // One usable owner is enough, since requests would not go to those after it.
-    if (owner.isOpening || owner.health === 'ready') return undefined;
+    if (owner !== avoid && (owner.isOpening || owner.health === 'ready')) return undefined;
   }
   return undefined;
 }

@@ -263,3 +263,18 @@ t.test('a connection that cannot be opened is given up in time', async (t) => {
   await cluster.run(kv.get(key!));
   t.equal(other!.attempts, 2);
 });
+
+t.test('a retry connects to another owner if only the failing node is connected', async (t) => {
+  const cluster = new ScriptedCluster();
+  const kv = await cluster.connect();
+  const connected = cluster.nodes.filter(({ openLinks }) => openLinks.length > 0);
+  const [isolated, ...others] = connected;
+  for (const node of others) node.drop();
+  await cluster.pass(100);
+  const [key] = await cluster.keysOf(isolated!, 1);
+  isolated!.script = (request) => {
+    request.error('QUORUM_UNAVAILABLE', true);
+    return true;
+  };
+  await t.resolves(cluster.run(kv.set(key!, 'v')));
+});
