@@ -5,7 +5,7 @@
  * The server is bundled as one CommonJS file. V8 compiles that as a single function and treats its constants, classes and functions as
  * constant. At the top level of an ES module esbuild turns them into variables, which V8 looks up on every use.
  */
-import { chmodSync, readdirSync, rmSync } from 'node:fs';
+import { chmodSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type BuildOptions, build, type Plugin } from 'esbuild';
 import { CONSOLE_BUILD, writeConsole } from './bundle-console.js';
@@ -28,7 +28,16 @@ const shared = {
   logLevel: 'warning',
 } as const satisfies BuildOptions;
 
-const externalServer = external(/\/server\/index\.js$/, `./${SERVER}`);
+/** Loads the server with `require`. An `import` makes Node scan the whole bundle for its exports, which takes a fifth of a node's start. */
+const externalServer: Plugin = {
+  name: SERVER,
+  setup: ({ onLoad }) =>
+    onLoad({ filter: /src[\\/]server[\\/]index\.ts$/ }, ({ path }) => {
+      const names = readFileSync(path, 'utf8').match(/(?<=^export \{)[^}]+/gm);
+      const exports = `export const {${names}} = createRequire(import.meta.url)('./${SERVER}');`;
+      return { contents: `import { createRequire } from 'node:module';\n${exports}` };
+    }),
+};
 
 /** Leaves the imports that match `filter` out of a bundle, which imports `path` instead. */
 function external(filter: RegExp, path: string): Plugin {
