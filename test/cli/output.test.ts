@@ -1,9 +1,11 @@
 /** What becomes of an output that cannot be written. */
 
-import { spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, openSync } from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import t from 'tap';
 import { StreamOutput } from '../../cli/output/output.js';
 import { projectRoot } from '../support/project-root.js';
@@ -37,13 +39,11 @@ t.test('output to a file fails if the last write is cut short', async (t) => {
   t.matchStrict(String(stderr), /^kvcli: cannot write standard output: /);
 });
 
-t.test('kvcli exits 0 when its reader closes the pipe early', async (t) => {
-  const { status, stdout } = spawnSync(
-    'sh',
-    ['-c', `{ "${process.execPath}" "${KVCLI}" --help; echo "exit $?" >&2; } 2>&1 >/dev/null | head -1`],
-    { stdio: 'pipe' },
-  );
-  t.strictSame([status, String(stdout)], [0, 'exit 0\n']);
+t.test('kvcli exits quietly if the reader has closed the pipe', async (t) => {
+  const kvcli = spawn(process.execPath, [KVCLI, '--help']);
+  kvcli.stdout.destroy();
+  const [stderr, [code]] = await Promise.all([text(kvcli.stderr), once(kvcli, 'close')]);
+  t.strictSame([code, stderr], [0, '']);
 });
 
 t.test('a terminal of unknown size has room for a table', async (t) => {

@@ -164,7 +164,9 @@ function useFrame(frame: Frame): void {
   for (const before of [0, REPLY_PREFIX_BYTES, REPLICA_PREFIX_BYTES]) {
     if (bodyLength >= before) useRecord(bytes, bodyStart + before, bodyLength - before);
   }
-  must(readError(frame).code.length >= 0, 'ERROR');
+  const { code, definite } = readError(frame);
+  if (decodeBody(frame.body()) === undefined)
+    must(code === 'PROTOCOL' && !definite, 'a malformed ERROR is believed');
   useBody(frame.body());
 }
 

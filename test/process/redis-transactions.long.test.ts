@@ -1,21 +1,16 @@
-/** Redis transactions on three real nodes: under contention, beside plain writes, at a large size, and when a coordinator is killed. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { encodeCommand, RespClient, type Word } from '../clients/resp-client.js';
 import { show } from '../clients/resp-reply.js';
 import { RealCluster } from '../support/real-cluster.js';
-import { expectLoad, until } from './program.js';
+import { until } from './program.js';
 
 const CLIENTS = 50;
 const TRANSFERS_PER_CLIENT = 10;
 const ACCOUNTS = Array.from({ length: 10 }, (_, i) => `account:${i}`);
 const BALANCE = 1000;
 const TOTAL = ACCOUNTS.length * BALANCE;
-/** If an uncontended INCR takes this long, the machine is too starved to serve a queue of 50 before its deadline. */
-const STARVED_MS = 250;
 
-expectLoad();
 const cluster = await RealCluster.start(t, 3);
 const random = new SeededRandom(1);
 
@@ -46,30 +41,6 @@ function transfer(client: RespClient): Promise<string> {
     ['DECRBY', ACCOUNTS[from]!, amount],
     ['INCRBY', ACCOUNTS[to]!, amount],
   ]);
-}
-
-/**
- * Measures an unrelated key from now on. The returned function stops that, and drops the timeouts from `replies` if the
- * machine was starved.
- */
-async function watchForStarvation(t: Test) {
-  const client = await connect(t, 2);
-  let slowestMs = 0;
-  let isRunning = true;
-  const probing = (async () => {
-    while (isRunning) {
-      const startMs = performance.now();
-      await client.command('INCR', 'probe');
-      slowestMs = Math.max(slowestMs, performance.now() - startMs);
-      await sleep(100);
-    }
-  })();
-  return async (replies: readonly string[]): Promise<readonly string[]> => {
-    isRunning = false;
-    await probing;
-    t.comment(`the slowest uncontended INCR took ${slowestMs.toFixed(0)} ms`);
-    return slowestMs < STARVED_MS ? replies : replies.filter((reply) => !/^-.*QUORUM_/.test(reply));
-  };
 }
 
 /** The sum of the balances in a reply, or the reply if it is an error. */
@@ -140,7 +111,6 @@ await until('the cluster accepts transactions', async () => {
 });
 
 await t.test('50 clients on 10 accounts all commit, and the sum never changes', async (t) => {
-  const unexcused = await watchForStarvation(t);
   const bank = await startBank(t);
   const startMs = performance.now();
   await bank.commitMore(CLIENTS * TRANSFERS_PER_CLIENT);
@@ -150,7 +120,7 @@ await t.test('50 clients on 10 accounts all commit, and the sum never changes', 
   t.comment(
     `${perSecond.toFixed(0)} transfers/s, worst share ${worstShare.toFixed(2)}, ${bank.sums.length} audits`,
   );
-  t.strictSame((await unexcused(bank.errors)).slice(0, 5), []);
+  t.strictSame(bank.errors.slice(0, 5), []);
   t.strictSame([...new Set(bank.sums)], [TOTAL]);
   t.ok(worstShare >= 0.25, `each client commits a quarter of the mean: ${bank.commits}`);
 });
@@ -165,7 +135,6 @@ for (const stream of [
     const writing = writers.map(async (writer) => {
       while (isRunning) await writer.command(...stream);
     });
-    const unexcused = await watchForStarvation(t);
     const cold = `cold:${stream[0]}`;
     const replies: string[] = [];
     const startMs = performance.now();
@@ -180,8 +149,7 @@ for (const stream of [
     isRunning = false;
     await Promise.all(writing);
     const failures = replies.filter((reply) => !/^\[:\d+, :\d+\]$/.test(reply));
-    t.strictSame(await unexcused(failures), []);
-    t.ok(failures.length < replies.length);
+    t.strictSame(failures, []);
   });
 
 await t.test('a transaction of 1,000 keys and 8 MiB commits', async (t) => {
