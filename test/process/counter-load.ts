@@ -72,7 +72,8 @@ export class CounterLoad {
       t.strictSame(violations, [], `${name}: no increment is counted twice or lost`);
       const errors = increments.filter(({ outcome }) => outcome.status !== 'ok').map(formatOperation);
       const rate = `${name}: ${errors.length} of ${increments.length} increments failed`;
-      t.ok(errors.length < errorRateMax * increments.length, rate, { errors: errors.slice(0, 20) });
+      for (const error of errors.slice(0, 10)) t.comment(error);
+      t.ok(errors.length < errorRateMax * increments.length, rate);
     }
   }
 

@@ -9,6 +9,7 @@ import type { ProgramName } from './program.js';
 
 await testWithRelease(
   t,
+  '0.2.0',
   'a node with an optional secret joins, admits and links with the release',
   async (t, release) => {
     const program = join(release, 'dist/cli/kvd.js') as ProgramName;

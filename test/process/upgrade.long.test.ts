@@ -1,13 +1,15 @@
-/** Rolling upgrades from the last release to this build, and back, under load. */
+/** Rolling upgrades from earlier releases to this build, and back, under load. */
+
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import t, { type Test } from 'tap';
+import { FEATURE_LEVEL_MAX } from '../../src/membership/feature-level.js';
 import { projectRoot } from '../support/project-root.js';
 import { type Launch, ProxiedCluster } from '../support/proxied-cluster.js';
 import { PATIENT, RealCluster } from '../support/real-cluster.js';
 import { testWithRelease } from '../support/released-build.js';
 import { CounterLoad } from './counter-load.js';
-import { expectLoad, type ProgramName, until } from './program.js';
+import { type ProgramName, until } from './program.js';
 import { stopAndCompare, untilInSync } from './replica-data.js';
 import { Writers } from './writers.js';
 
@@ -23,11 +25,32 @@ const LEVEL_6_COMMANDS = [
   'PUBLISH channel m',
 ].map((line) => line.split(' '));
 
-expectLoad();
+await testWithRelease(
+  t,
+  '0.3.0',
+  'an upgrade from 0.3.0 counts every increment once and raises the feature level',
+  async (t, release) => {
+    const { cluster, load } = await startUnderLoad(t, release);
+    await untilLevel(cluster, 6);
+    for (const name of NAMES) {
+      t.strictSame(await levelsOf(cluster, NAMES), [6, 6, 6], 'the level stays while a released node runs');
+      await restartEach(cluster, load, CURRENT, [name]);
+      await setBoth(cluster, name);
+      await send(cluster, ['RPUSH', 'upgraded', name]);
+    }
+    await untilLevel(cluster, FEATURE_LEVEL_MAX);
+    await load.progress();
+    t.strictSame(await send(cluster, ['LRANGE', 'upgraded', '0', '-1']), NAMES);
+    t.equal(await send(cluster, ['EXISTS', ...NAMES.flatMap((name) => [`${name}:1`, `${name}:2`])]), 6);
+    await load.verify(t);
+    await refusesDowngrade(t, cluster, release);
+  },
+);
 
 await testWithRelease(
   t,
-  'an upgrade counts every increment once and raises the feature level',
+  '0.2.0',
+  'an upgrade from 0.2.0 counts every increment once and raises the feature level',
   async (t, release) => {
     const { cluster, load } = await startUnderLoad(t, release);
     await restartEach(cluster, load, CURRENT, ['n1', 'n2']);
@@ -40,7 +63,7 @@ await testWithRelease(
         `${command[0]} is refused`,
       );
     await restartEach(cluster, load, CURRENT, ['n3']);
-    await until('the level is 7', async () => (await levelsOf(cluster, NAMES)).every((level) => level === 7));
+    await untilLevel(cluster, FEATURE_LEVEL_MAX);
     await until('a transaction commits', () => setBoth(cluster, 'late'));
     const client = await cluster.real.client(PATIENT);
     const values = await until('its keys are read', () =>
@@ -54,25 +77,20 @@ await testWithRelease(
     await load.progress();
     await load.progress();
     await load.verify(t);
-
-    await cluster.stop('n1', 'SIGTERM');
-    const downgraded = await cluster.prepare('n1', launchOf(release));
-    downgraded.start();
-    t.equal((await downgraded.program.ended()).code, 1, 'the release refuses the data directory');
-    t.matchStrict(downgraded.program.stderr, /feature level/, 'and its message names the feature level');
-    await cluster.start('n1', CURRENT);
-    t.strictSame(await levelsOf(cluster, ['n1']), [7], 'this build still opens the directory');
+    await refusesDowngrade(t, cluster, release);
   },
 );
 
 await testWithRelease(
   t,
+  '0.3.0',
   'a rollback under --hold-feature-level counts every increment once',
   async (t, release) => {
     const { cluster, load } = await startUnderLoad(t, release);
+    await untilLevel(cluster, 6);
     await restartEach(cluster, load, HOLDING, NAMES);
     await load.progress();
-    t.strictSame(await levelsOf(cluster, NAMES), [1, 1, 1], 'the level is held');
+    t.strictSame(await levelsOf(cluster, NAMES), [6, 6, 6], 'the level is held');
     await restartEach(cluster, load, launchOf(release), NAMES);
     await load.verify(t);
   },
@@ -80,6 +98,7 @@ await testWithRelease(
 
 await testWithRelease(
   t,
+  '0.3.0',
   'a released node joins during an upgrade, and no plain write is lost',
   async (t, release) => {
     const { program } = launchOf(release);
@@ -133,7 +152,7 @@ async function startUnderLoad(
   const load = await CounterLoad.start(t, cluster, [
     { name: 'this library', protocol: 'library', build: projectRoot(), errorRateMax: 0.001 },
     { name: 'the released library', protocol: 'library', build: release, errorRateMax: 0.001 },
-    // Released nodes cannot always tell the outcome of a conflict while a replica is down, and an INCR has no id to retry with.
+    // Nodes of 0.2.0 cannot always tell the outcome of a conflict while a replica is down, and an INCR has no id to retry with.
     { name: 'contended Redis INCR', protocol: 'redis', build: projectRoot(), errorRateMax: 0.01 },
   ]);
   await load.progress();
@@ -152,6 +171,22 @@ async function restartEach(
     await cluster.healthy();
     await load.progress();
   }
+}
+
+async function refusesDowngrade(t: Test, cluster: ProxiedCluster, release: string): Promise<void> {
+  await cluster.stop('n1', 'SIGTERM');
+  const downgraded = await cluster.prepare('n1', launchOf(release));
+  downgraded.start();
+  t.equal((await downgraded.program.ended()).code, 1, 'the release refuses the data directory');
+  t.matchStrict(downgraded.program.stderr, /feature level/, 'and its message names the feature level');
+  await cluster.start('n1', CURRENT);
+  t.strictSame(await levelsOf(cluster, ['n1']), [FEATURE_LEVEL_MAX], 'this build still opens the directory');
+}
+
+async function untilLevel(cluster: ProxiedCluster, wanted: number): Promise<void> {
+  await until(`the level is ${wanted}`, async () =>
+    (await levelsOf(cluster, NAMES)).every((level) => level === wanted),
+  );
 }
 
 /** Writes two keys in one transaction. */

@@ -1,14 +1,20 @@
-/** The last release, built from git history, for tests of compatibility. The build is cached in `node_modules/.cache`. */
+/** Earlier releases, built from git history, for tests of compatibility. The builds are cached in `node_modules/.cache`. */
+
 import { execFile } from 'node:child_process';
-import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, readFile, rename, rm } from 'node:fs/promises';
+import { existsSync, mkdirSync, readdirSync } from 'node:fs';
+import { mkdir, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Test } from 'tap';
+import { isRunning, until } from '../process/program.js';
 import { projectRoot } from './project-root.js';
 
 /** In full, because `git fetch` accepts no abbreviation. */
-const RELEASED_COMMIT = 'a7669d5cae0fd068ff7b2a33c6540edda47c8ee2';
+const COMMITS = {
+  '0.2.0': 'a7669d5cae0fd068ff7b2a33c6540edda47c8ee2',
+  '0.3.0': 'c3e9bae3f82ae06c4bdff00baec3acdc71f4881f',
+};
+const BUILD_MS_MAX = 600_000;
 const FETCH_MS_MAX = 60_000;
 
 const exec = promisify(execFile);
@@ -19,27 +25,36 @@ const exec = promisify(execFile);
  */
 export async function testWithRelease(
   t: Test,
+  version: keyof typeof COMMITS,
   name: string,
   body: (t: Test, release: string) => Promise<void>,
 ): Promise<void> {
-  const release = await releasedBuild();
-  const reason = `commit ${RELEASED_COMMIT} is not in the git history and cannot be fetched`;
+  const commit = COMMITS[version];
+  const release = await releasedBuild(commit);
+  const reason = `commit ${commit} is not in the git history and cannot be fetched`;
   if (release !== undefined) await t.test(name, (t) => body(t, release));
   else if (process.env.QUORAL_CLIENT_TOOLS === 'required') t.fail(`${name}: ${reason}`);
   else await t.test(name, { skip: reason }, async () => {});
 }
 
 /** @returns undefined if the commit is unavailable. @throws Error if the build fails. */
-async function releasedBuild(): Promise<string | undefined> {
+async function releasedBuild(commit: string): Promise<string | undefined> {
   const cache = join(projectRoot(), 'node_modules/.cache');
-  const release = join(cache, `quoral-${RELEASED_COMMIT}`);
+  const release = join(cache, `quoral-${commit}`);
   if (existsSync(release)) return release;
-  if (!(await obtainCommit())) return undefined;
+  if (!(await obtainCommit(commit))) return undefined;
   await mkdir(cache, { recursive: true });
-  const draft = await mkdtemp(`${release}-`);
+  const isBuilding = () =>
+    readdirSync(cache).some(
+      (name) => name.startsWith(`${commit}-`) && isRunning(Number(name.slice(commit.length + 1))),
+    );
+  await until('no other test builds the release', () => !isBuilding(), BUILD_MS_MAX);
+  if (existsSync(release)) return release;
+  const draft = join(cache, `${commit}-${process.pid}`);
+  mkdirSync(draft);
   try {
-    await build(draft);
-    // The rename publishes a complete build, unless another test process was faster.
+    await build(commit, draft);
+    // The rename publishes a complete build, unless another test process began at the same moment and was faster.
     await rename(draft, release).catch((error) => {
       if (!existsSync(release)) throw error;
     });
@@ -49,7 +64,7 @@ async function releasedBuild(): Promise<string | undefined> {
   return release;
 }
 
-async function obtainCommit(): Promise<boolean> {
+async function obtainCommit(commit: string): Promise<boolean> {
   const options = {
     cwd: projectRoot(),
     timeout: FETCH_MS_MAX,
@@ -60,16 +75,18 @@ async function obtainCommit(): Promise<boolean> {
       () => true,
       () => false,
     );
-  return (await succeeds('cat-file', '-e', RELEASED_COMMIT)) || succeeds('fetch', 'origin', RELEASED_COMMIT);
+  return (await succeeds('cat-file', '-e', commit)) || succeeds('fetch', 'origin', commit);
 }
 
-async function build(directory: string): Promise<void> {
+async function build(commit: string, directory: string): Promise<void> {
   const archive = join(directory, 'source.tar');
-  await exec('git', ['archive', '--output', archive, RELEASED_COMMIT], { cwd: projectRoot() });
+  await exec('git', ['archive', '--output', archive, commit, '.', ':!test', ':!bench'], {
+    cwd: projectRoot(),
+  });
   await exec('tar', ['-xf', archive], { cwd: directory });
   await rm(archive);
   // Node and npm search parent directories, so the release finds this checkout's packages unless it installs its own.
-  if (!(await hasSamePackages(directory))) await exec('npm', ['ci'], { cwd: directory });
+  if (!(await hasSamePackages(directory))) await exec('npm', ['ci', '--ignore-scripts'], { cwd: directory });
   await exec('npm', ['run', 'build'], { cwd: directory });
 }
 
