@@ -2,6 +2,7 @@
  * Runs every Redis command and HTTP route with its largest input, and checks both budgets. Two measures do not depend on the budgets' own
  * counters, so that an entry that bypasses them fails: the loop iterations that V8 counts, and the bytes that the sockets hold.
  */
+// @ownProcess because V8 counts blocks only in code that is loaded later.
 import t from 'tap';
 import type { CommandContext } from '../../src/gateway/redis/execution/command-context.js';
 import { hottestBlock } from './executed-blocks.js';

@@ -3,14 +3,12 @@ import { Redis } from 'ioredis';
 import t from 'tap';
 import { formHttpCluster } from '../process/http-cluster.js';
 import { freePorts, HOST } from '../process/ports.js';
-import { expectLoad } from '../process/program.js';
 
 type Pipeline = (...commands: string[]) => Promise<unknown[]>;
 
 const UPDATES = 40;
 const READ_PIPELINES = 80;
 
-expectLoad();
 const { cluster, urls } = await formHttpCluster(t);
 
 function overRedis(address: string): Pipeline {

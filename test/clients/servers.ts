@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import root, { type Test } from 'tap';
 import { freePorts, HOST } from '../process/ports.js';
-import { expectLoad, until } from '../process/program.js';
+import { until } from '../process/program.js';
 import { RealCluster } from '../support/real-cluster.js';
 import { RespClient } from './resp-client.js';
 import { show } from './resp-reply.js';
@@ -33,7 +33,6 @@ let nodes: Promise<RealCluster> | undefined;
 /** Three nodes, which others have used before: what they have left there may still be in them. */
 export function sharedNodes(): Promise<RealCluster> {
   if (nodes === undefined) {
-    expectLoad();
     nodes = RealCluster.start(root, 3);
   }
   return nodes;

@@ -9,8 +9,6 @@ import { STEPS } from './steps/all.js';
 import { TRANSACTION_STEPS } from './steps/transactions.js';
 import { PLAYING } from './strategies.js';
 
-t.setTimeout(600_000);
-
 const RUNS_MAX = 8;
 const taken = new Map<string, number>();
 

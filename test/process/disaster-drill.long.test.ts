@@ -11,10 +11,8 @@ import { recordsIn } from '../cli/backup/backup-files.js';
 import { codeBlocks, readPage } from '../docs/pages.js';
 import { PATIENT, RealCluster } from '../support/real-cluster.js';
 import { freeAddresses } from './ports.js';
-import { expectLoad, run, startProgram, until } from './program.js';
+import { run, startProgram, until } from './program.js';
 import { WriteChains } from './write-chains.js';
-
-expectLoad();
 
 const COMMAND_MS_MAX = 300_000;
 /** Together several times the cache of a node, so that the backup reads from the disks. */

@@ -8,7 +8,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { Test } from 'tap';
-import { inLong } from '../support/long.js';
+import { LATE_OPTIMIZATION } from '../support/v8-flags.js';
 
 /** One of ours as it was built, or the path of any script. */
 export type ProgramName = 'kvd' | 'kvcli' | `/${string}`;
@@ -37,18 +37,11 @@ export const BOUND_MS = 60_000;
 const POLL_MS = 25;
 const POLL_SHARE = 0.05;
 const LOG_LINES_SHOWN = 40;
-/** Most programs here do little after their start: in the short form they are spared what V8 spends on making code faster. */
-let nodeFlags = inLong([], ['--no-opt']);
 
 const running = new Set<Program>();
 process.on('exit', () => {
   for (const program of running) program.kill('SIGKILL');
 });
-
-/** Programs that are started from now on have much to do: their code is to be fast. */
-export function expectLoad(): void {
-  nodeFlags = [];
-}
 
 /** One process of `kvd` or `kvcli`. */
 export class Program {
@@ -64,7 +57,7 @@ export class Program {
       ? name
       : fileURLToPath(new URL(`../../cli/${name}.js`, import.meta.url));
     this.#label = `${name} ${args.join(' ')}`;
-    this.#child = spawn(process.execPath, [...nodeFlags, path, ...args], {
+    this.#child = spawn(process.execPath, [...LATE_OPTIMIZATION, path, ...args], {
       stdio: ['pipe', 'pipe', 'pipe', ...(hasChannel ? (['ipc'] as const) : [])],
       env: { ...plainEnvironment(), ...env },
     });
@@ -212,5 +205,7 @@ export function isRunning(pid: number): boolean {
 
 /** What the person who runs the tests has set for nodes of their own must not reach ours. */
 function plainEnvironment(): NodeJS.ProcessEnv {
-  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('QUORAL_')));
+  return Object.fromEntries(
+    Object.entries(process.env).filter(([name]) => !/^(QUORAL_|NODE_EXTRA_CA_CERTS$)/.test(name)),
+  );
 }

@@ -6,10 +6,8 @@ import { makeTrialCertificates } from '../../cli/tls/certificates.js';
 import { type ConnectOptions, connect } from '../../src/client/index.js';
 import { PATIENT, RealCluster } from '../support/real-cluster.js';
 import { HOST } from './ports.js';
-import { expectLoad, run, until } from './program.js';
+import { run, until } from './program.js';
 import { Writers } from './writers.js';
-
-expectLoad();
 
 t.test('a cluster is secured and its credentials are rotated, and no request fails', async (t) => {
   const cluster = await RealCluster.start(t, 3);

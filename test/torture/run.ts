@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { messageOf } from '../../src/base/errors.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
-import { expectLoad, type ProgramName, until } from '../process/program.js';
+import { type ProgramName, until } from '../process/program.js';
 import { ProxiedCluster } from '../support/proxied-cluster.js';
 import { CALM_OPERATIONS_MIN, type Episode } from './availability.js';
 import { loadLibrary } from './clients/library.js';
@@ -56,7 +56,6 @@ export class Run {
 
   async #execute(): Promise<void> {
     const { seed, build, clientBuild, nodeOptions, hasTransactions } = this.#options;
-    expectLoad();
     const program = join(build, 'dist/cli/kvd.js') as ProgramName;
     const cluster = await ProxiedCluster.create({
       program,

@@ -1,4 +1,5 @@
 /** `npm run torture` passes on this build, and catches a cluster whose quorums do not overlap. */
+// @runsAlone because it judges availability.
 import { fileURLToPath } from 'node:url';
 import t, { type Test } from 'tap';
 import { type ProgramName, run } from '../process/program.js';

@@ -2,7 +2,7 @@
 
 import t from 'tap';
 import { testWith } from '../../clients/tools.js';
-import { expectLoad, Program } from '../../process/program.js';
+import { Program } from '../../process/program.js';
 import { inLong } from '../../support/long.js';
 import { RealCluster } from '../../support/real-cluster.js';
 import { type Command, differingKeys, dump, send, startSource } from './rig.js';
@@ -32,7 +32,6 @@ await testWith(
   ['redis-server'],
   `${KEYS} keys are copied, and --verify finds a planted difference`,
   async (t) => {
-    expectLoad();
     const [source, cluster] = await Promise.all([startSource(t), RealCluster.start(t, 1)]);
     for (let from = 0; from < KEYS; from += BATCH_KEYS) {
       const commands = Array.from({ length: BATCH_KEYS }, (_, n) => commandsFor(from + n)).flat();

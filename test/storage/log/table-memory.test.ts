@@ -14,6 +14,7 @@ function processBytes(field: 'VmSize' | 'VmRSS'): number {
 }
 
 /** Leaves out V8's heap, which grows by tens of megabytes whenever V8 decides to. */
+// @ownProcess because it measures the heap.
 function residentOutsideHeap(): number {
   collectGarbage();
   return processBytes('VmRSS') - getHeapStatistics().total_physical_size;

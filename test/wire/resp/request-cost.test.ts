@@ -1,4 +1,5 @@
 /** What parsing costs, in bytes copied, lines read and memory kept rather than in time: nothing grows with the square. */
+// @ownProcess because it measures the process.
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import t from 'tap';

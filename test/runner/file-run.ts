@@ -1,14 +1,15 @@
-/** Test files as a process, and what its TAP says. */
+/** Runs test files in a process, and parses its TAP output. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { constants, setPriority } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { IS_LONG } from './long.js';
+import { LATE_OPTIMIZATION } from '../support/v8-flags.js';
+import type { Cost } from './durations.js';
 
 export interface TestRun {
-  /** Of the file; or its folder, and how many of them. */
+  /** The first file, and the number of others. */
   readonly name: string;
   readonly ms: number;
   /** Assertions that held. */
@@ -21,11 +22,13 @@ export interface TestRun {
   readonly failures: readonly string[];
   /** Skipped tests and assertions, each with its reason. They count as neither passed nor failed. */
   readonly skips: readonly string[];
+  /** The cost of each file that ran to its end. */
+  readonly costs: ReadonlyMap<string, Cost>;
   readonly output: string;
 }
 
 export interface FileRunOptions {
-  /** For the whole process; by default 15 minutes, and one for each further file. */
+  /** For the whole process; 15 minutes by default. */
   readonly timeoutMs?: number;
   /**
    * What a failed test leaves behind, such as a load that is never stopped, keeps its process alive: that is ended when it has said
@@ -36,19 +39,20 @@ export interface FileRunOptions {
   readonly isBackground?: boolean;
 }
 
-const TOGETHER = fileURLToPath(new URL('./together.js', import.meta.url));
+const BATCH_PROCESS = fileURLToPath(new URL('./batch-process.js', import.meta.url));
 /** Tests leave much garbage, and most of it at once. */
 const SEMI_SPACE_MIB = 64;
 const NODE_FLAGS = [
   `--min-semi-space-size=${SEMI_SPACE_MIB}`,
   `--max-semi-space-size=${SEMI_SPACE_MIB}`,
-  ...(IS_LONG ? [] : ['--import', new URL('./no-domains.js', import.meta.url).href]),
+  ...LATE_OPTIMIZATION,
+  '--import',
+  new URL('../support/no-domains.js', import.meta.url).href,
 ];
 /** Of TAP, for each test that a line is in. */
 const INDENT = 4;
 const TIMEOUT_MS = 900_000;
 const BACKGROUND_TIMEOUT_MS = 5_400_000;
-const FURTHER_FILE_MS = 60_000;
 const SILENT_MS = 120_000;
 /** For tap to say which test hangs, before the process is killed. */
 const LAST_WORDS_MS = 3000;
@@ -59,21 +63,18 @@ export async function runFiles(
   names: readonly string[],
   {
     isBackground = false,
-    timeoutMs = (isBackground ? BACKGROUND_TIMEOUT_MS : TIMEOUT_MS) + (names.length - 1) * FURTHER_FILE_MS,
+    timeoutMs = isBackground ? BACKGROUND_TIMEOUT_MS : TIMEOUT_MS,
     silentMs = SILENT_MS,
   }: FileRunOptions = {},
 ): Promise<TestRun> {
   const startMs = performance.now();
   const paths = names.map((name) => join(folder, `${name}.test.js`));
-  const args = paths.length === 1 ? paths : [TOGETHER, ...paths];
-  const name =
-    names.length === 1 ? `test/${names[0]}.test.ts` : `${names.length} files of ${folderOf(names)}`;
-  const child = spawn(process.execPath, [...NODE_FLAGS, ...args], {
+  const name = `test/${names[0]}.test.ts${names.length === 1 ? '' : ` and ${names.length - 1} more`}`;
+  const child = spawn(process.execPath, [...NODE_FLAGS, BATCH_PROCESS, ...paths], {
     stdio: ['ignore', 'pipe', 'pipe'],
     env: { ...process.env, TAP_TIMEOUT: process.env.TAP_TIMEOUT ?? String(timeoutMs / 1000) },
   });
-  if (isBackground && child.pid !== undefined)
-    setPriority(child.pid, constants.priority.PRIORITY_BELOW_NORMAL);
+  if (isBackground && child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_LOW);
   let output = '';
   let ending: string | undefined;
   const end = (reason: string): void => {
@@ -101,18 +102,22 @@ export async function runFiles(
   clearTimeout(silence);
   const exit = signal === null ? `exit code ${code}` : `ended by ${signal}`;
   const { total, pass, fail } = countsIn(output);
-  const problem = ending ?? (code !== 0 ? exit : total === 0 ? 'it has tested nothing' : undefined);
+  const costs = costsIn(output, names);
+  if (code !== 0) ending ??= exit;
+  if (total === 0) ending ??= 'it has tested nothing';
+  if (costs.size < names.length) ending ??= `the process ended during ${names[costs.size]}`;
+  const problem = ending;
   const ms = performance.now() - startMs;
   const { failures, skips } = resultsIn(output);
   const failed = Math.max(fail, failures.length, problem === undefined ? 0 : 1);
-  return { name, ms, passed: pass, failed, problem, failures, skips, output };
+  return { name, ms, passed: pass, failed, problem, failures, skips, costs, output };
 }
 
-/** What their paths have in common. */
-function folderOf(names: readonly string[]): string {
-  let folder = `test/${names[0]}`;
-  while (!names.every((name) => `test/${name}`.startsWith(`${folder}/`))) folder = dirname(folder);
-  return folder;
+function costsIn(output: string, names: readonly string[]): Map<string, Cost> {
+  const lines = [...output.matchAll(/^# cost (-?\d+) (\d+)$/gm)];
+  return new Map(
+    lines.map(([, cpu, wall], i) => [names[i]!, { cpuMs: Math.max(0, Number(cpu)), wallMs: Number(wall) }]),
+  );
 }
 
 /** What tap sums up at the end of a file; nothing for one that did not come so far. */

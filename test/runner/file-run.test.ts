@@ -1,14 +1,14 @@
 /** What `npm test` says of one file that fails, and of one that does not. */
 import { join } from 'node:path';
 import t from 'tap';
+import { projectRoot } from '../support/project-root.js';
 import { runFiles } from './file-run.js';
-import { projectRoot } from './project-root.js';
 
 const FOLDER = join(projectRoot(), 'dist/test');
 
 t.test('a file that fails is ended, and its failures are named', async (t) => {
   const run = await runFiles(FOLDER, ['support/fixtures/failing'], { silentMs: 500 });
-  t.matchStrict(run, { passed: 0, problem: 'it did not end by itself after a failure' });
+  t.matchStrict(run, { passed: 1, problem: 'it did not end by itself after a failure' });
   t.strictSame(run.failures, ['outer > inner > this does not', 'throws > thrown', 'hangs > timeout!']);
   t.equal(run.failed, 3);
   t.matchStrict(run.output, 'this holds');
@@ -34,6 +34,7 @@ t.test('assertions that hold are counted', async (t) => {
   const run = await runFiles(FOLDER, ['base/errors']);
   t.matchStrict(run, { failed: 0, problem: undefined, failures: { length: 0 } });
   t.ok(run.passed > 5);
+  t.strictSame([...run.costs.keys()], ['base/errors']);
 });
 
 t.test('skips are named, and do not count as passes', async (t) => {
@@ -49,10 +50,9 @@ t.test('several files run in one process', async (t) => {
   const run = await runFiles(FOLDER, ['base/errors', 'base/crc32', 'support/fixtures/failing'], {
     silentMs: 500,
   });
-  t.matchStrict(run, { name: '3 files of test', failures: { length: 3 } });
+  t.matchStrict(run, { name: 'test/base/errors.test.ts and 2 more', failures: { length: 3 } });
   const [one, other] = [await runFiles(FOLDER, ['base/errors']), await runFiles(FOLDER, ['base/crc32'])];
   t.matchStrict(await runFiles(FOLDER, ['base/errors', 'base/crc32']), {
-    name: '2 files of test/base',
     problem: undefined,
     passed: one.passed + other.passed,
   });

@@ -1,0 +1,76 @@
+/**
+ * Decides which test files share a process, and when each process starts.
+ *
+ * Real-time tests wait for much of their time, but fail if they starve. They start only while their recorded demand fits the cores.
+ * All other tests are CPU-bound, and no delay can fail them. They run at the lowest priority, one per core, on the time that is left.
+ */
+import type { TestFile } from './test-files.js';
+
+/** The files of one process. */
+export interface Batch {
+  readonly files: readonly TestFile[];
+  readonly isRealTime: boolean;
+  readonly expectedMs: number;
+  /** The cores that it is expected to keep busy. */
+  readonly demand: number;
+}
+
+/** Loading and warming up the product takes longer than most files, so they share a process for up to this long. */
+const BATCH_MS_MAX = 30_000;
+/** Even a test that mostly waits has bursts, such as the start of a cluster. */
+const DEMAND_MIN = 0.4;
+
+/** @returns the longest batch first. */
+export function planBatches(files: readonly TestFile[]): Batch[] {
+  const groups: TestFile[][] = [];
+  const open = new Map<string, TestFile[]>();
+  for (const file of files) {
+    const key = sharingKey(file);
+    const group = open.get(key);
+    if (group !== undefined && batchOf([...group, file]).expectedMs <= BATCH_MS_MAX) group.push(file);
+    else {
+      groups.push([file]);
+      if (batchOf([file]).expectedMs < BATCH_MS_MAX) open.set(key, groups.at(-1)!);
+    }
+  }
+  return groups.map(batchOf).sort((a, b) => b.expectedMs - a.expectedMs);
+}
+
+/** Starts each batch, in order, as soon as its demand fits beside the running ones. A batch that can never fit runs by itself. */
+export async function runWithin(
+  cores: number,
+  batches: readonly Batch[],
+  run: (batch: Batch) => Promise<void>,
+): Promise<void> {
+  const waiting = new Set(batches);
+  const running = new Map<Batch, Promise<unknown>>();
+  while (waiting.size + running.size > 0) {
+    for (const batch of waiting) {
+      const demand = [...running.keys()].reduce((sum, { demand }) => sum + demand, batch.demand);
+      if (running.size > 0 && demand > cores) continue;
+      waiting.delete(batch);
+      running.set(
+        batch,
+        run(batch).then(() => running.delete(batch)),
+      );
+    }
+    await Promise.race(running.values());
+  }
+}
+
+/** Files with the same key may share a process. */
+function sharingKey({ name, isRealTime, hasOwnProcess, runsAlone }: TestFile): string {
+  if (hasOwnProcess || runsAlone) return name;
+  if (!isRealTime) return '';
+  // The servers that a file starts at its top level run until the process ends.
+  return name.endsWith('.long') ? name : name.split('/')[0]!;
+}
+
+function batchOf(files: readonly TestFile[]): Batch {
+  const { isRealTime, runsAlone } = files[0]!;
+  const cpuMs = files.reduce((sum, { cost }) => sum + cost.cpuMs, 0);
+  if (!isRealTime) return { files, isRealTime, expectedMs: cpuMs, demand: 1 };
+  const wallMs = files.reduce((sum, { cost }) => sum + cost.wallMs, 0);
+  const demand = runsAlone ? Number.POSITIVE_INFINITY : Math.min(1, Math.max(DEMAND_MIN, cpuMs / wallMs));
+  return { files, isRealTime, expectedMs: wallMs, demand };
+}
