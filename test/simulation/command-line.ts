@@ -17,7 +17,7 @@ export const USAGE = `npm run sim -- [options]
   --watch                 with watchers of keys and prefixes, and clients of a list
   --scenario NAME         a scenario of scenarios/, with --seed; 'all' for all of them
   --explore [--runs 10000] explorations of the order of messages; with --seed 42 that one, with --minutes 10 for so long
-  --planted [--name PART] the planted bugs, or those with PART in their names: which seed finds each
+  --planted [--name PART] runs the planted bugs, or those with PART in their names, and replaces stale seeds
   --sizes 10,30,100       what a member costs in clusters of these sizes; 100 take some minutes
   --list                  the scenarios with their stories, and the faults
   --trace                 the transcript: time, who, what

@@ -5,7 +5,7 @@
 import { exploreSeeds } from '../explorer/report.js';
 import { collectGarbage } from '../support/collect-garbage.js';
 import { type CommandLine, commandOf, freshSeed, parseCommandLine, USAGE } from './command-line.js';
-import { printPlantedTable } from './planted/planted-table.js';
+import { recordSeeds } from './planted/known-seeds.js';
 import { failureText, line, listText, Report } from './report.js';
 import { runScenario, SCENARIOS } from './scenarios/index.js';
 import { simulate } from './simulator.js';
@@ -88,7 +88,7 @@ async function main(): Promise<void> {
     return;
   }
   if (planted !== undefined) {
-    process.exitCode = (await printPlantedTable(planted)) ? 0 : 1;
+    process.exitCode = (await recordSeeds(planted)) ? 0 : 1;
     return;
   }
   const report = new Report(() => performance.now());

@@ -18,7 +18,7 @@ import { ALL_CHECKERS } from './checkers.js';
 import { ConfigWatch } from './config-watch.js';
 import type { Stage } from './fault.js';
 import { Nemesis } from './faults.js';
-import type { Checker, FinishedRun, Leftovers, Settled } from './finished-run.js';
+import type { FinishedRun, Leftovers, Settled } from './finished-run.js';
 import { GaugeWatch, limitsOf } from './gauge-watch.js';
 import { History } from './history.js';
 import { type Keys, keysOf } from './keys.js';
@@ -33,8 +33,6 @@ import { WatchWorkload, watchLimitsOf } from './watches.js';
 import { Client, type Protocol, type WorkloadContext } from './workload.js';
 
 export interface SimulationHooks {
-  /** All of them unless told. */
-  readonly checkers?: readonly Checker[];
   /** Takes the lines of the transcript. */
   readonly onLine?: LineSink;
   /** Messages between nodes and clients as lines, too. */
@@ -97,7 +95,6 @@ export async function simulate(
 
 class Simulation {
   readonly #options: SimulationOptions;
-  readonly #hooks: SimulationHooks;
   readonly #cluster: Cluster;
   readonly #transcript: Transcript;
   readonly #history: History;
@@ -116,7 +113,6 @@ class Simulation {
 
   constructor(options: SimulationOptions, hooks: SimulationHooks) {
     this.#options = options;
-    this.#hooks = hooks;
     this.#keys = keysOf(options);
     this.#history = new History(replicasMax(options));
     const { seed, replicas, fsync, cacheBytes, tombstoneGraceMs, delayMs } = options;
@@ -460,8 +456,7 @@ class Simulation {
   }
 
   #check(run: FinishedRun): string[] {
-    const checkers = this.#hooks.checkers ?? ALL_CHECKERS;
-    return checkers.flatMap((checker) => checker.check(run).map((text) => `${checker.name}: ${text}`));
+    return ALL_CHECKERS.flatMap((checker) => checker.check(run).map((text) => `${checker.name}: ${text}`));
   }
 
   #pause(): Promise<void> {

@@ -1,4 +1,4 @@
-/** Rules by which the members agree on the next configuration, seen where nothing but that takes place. */
+/** Rules by which the members agree on the next configuration, tested on configuration acceptors alone. */
 
 import { Agreement } from '../../../src/membership/agreement.js';
 import { compareBallots, type Vote } from '../../../src/membership/ballot.js';
@@ -8,21 +8,25 @@ import { acceptorsByZone } from '../../../src/membership/config-acceptors.js';
 import { Handshake } from '../../../src/node/links/handshake.js';
 import type { Body } from '../../../src/wire/body.js';
 import { agree, agreeDuringUpgrade } from '../../membership/acceptors/agree.js';
-import { type Finder, type PlantedBug, patch } from './planted-bug.js';
+import { finder } from './finders.js';
+import { type PlantedBug, patch } from './planted-bug.js';
+import { FORKED_CONFIG } from './violations.js';
 
-const KEEPERS: Finder = Object.assign((seed: number) => agree(seed), { title: 'keepers alone' });
-/** How all of these are found. */
-const AMONG_KEEPERS = { run: KEEPERS, seedsMax: 60 } as const;
+const ACCEPTORS = finder('explorer', agree);
+/** Acceptors reject a configuration of the wrong epoch, so mixing up instances blocks changes and forks nothing. */
+const NO_PROGRESS = /is asked for a change, and says: .*CONFIG_ACCEPT/;
 
 const promisesForgotten: PlantedBug = {
-  name: 'a keeper forgets what it has promised and accepted',
-  ...AMONG_KEEPERS,
+  name: 'an acceptor forgets its vote',
+  run: ACCEPTORS,
+  violation: FORKED_CONFIG,
   plant: () => patch(ClusterState.prototype, { vote: undefined }),
 };
 
 const saidEarly: PlantedBug = {
-  name: 'a keeper says what is not in its log yet',
-  ...AMONG_KEEPERS,
+  name: 'an acceptor replies before its vote is durable',
+  run: ACCEPTORS,
+  violation: FORKED_CONFIG,
   plant() {
     const { recordVote: cast } = ClusterState.prototype;
     return patch(ClusterState.prototype, {
@@ -33,7 +37,7 @@ const saidEarly: PlantedBug = {
   },
 };
 
-/** @param said what becomes of what a keeper says that it has accepted. */
+/** @param said rewrites the accepted proposal that an acceptor reports. */
 function saying(said: (accepted: Body) => Body): () => () => void {
   return () => {
     const { onPrepare } = Agreement.prototype;
@@ -47,20 +51,23 @@ function saying(said: (accepted: Body) => Body): () => () => void {
 }
 
 const acceptedUnsaid: PlantedBug = {
-  name: 'a keeper does not say what it has accepted',
-  ...AMONG_KEEPERS,
+  name: 'an acceptor does not report the configuration that it has accepted',
+  run: ACCEPTORS,
+  violation: FORKED_CONFIG,
   plant: saying(() => ({})),
 };
 
 const anyAccepted: PlantedBug = {
-  name: 'of what keepers have accepted, any is proposed again, and not that of the highest ballot',
-  ...AMONG_KEEPERS,
+  name: 'a proposer adopts any accepted configuration, not that of the highest ballot',
+  run: ACCEPTORS,
+  violation: FORKED_CONFIG,
   plant: saying((accepted) => ({ accepted: { ...accepted, ballot: { round: 1, by: '' } } })),
 };
 
 const lowerAccepted: PlantedBug = {
-  name: 'a keeper accepts what is below its promise',
-  ...AMONG_KEEPERS,
+  name: 'an acceptor accepts a ballot below its promise',
+  run: ACCEPTORS,
+  violation: FORKED_CONFIG,
   plant() {
     const { recordVote: cast } = ClusterState.prototype;
     const restoreAgreement = patch(Agreement.prototype, { mayAccept: () => true });
@@ -78,7 +85,7 @@ const lowerAccepted: PlantedBug = {
   },
 };
 
-/** @param wrong what is wrongly believed of those who decide. */
+/** @param wrong overrides fields of the electorate. */
 function deciding(wrong: Partial<ReturnType<Agreement['electorate']>>): () => () => void {
   return () => {
     const { electorate } = Agreement.prototype;
@@ -91,14 +98,16 @@ function deciding(wrong: Partial<ReturnType<Agreement['electorate']>>): () => ()
 }
 
 const fewDecide: PlantedBug = {
-  name: 'one keeper decides for all',
-  ...AMONG_KEEPERS,
+  name: 'one acceptor is a quorum',
+  run: ACCEPTORS,
+  violation: FORKED_CONFIG,
   plant: deciding({ needed: 1 }),
 };
 
 const effectBeforeDecision: PlantedBug = {
-  name: 'a keeper goes by a configuration that it has accepted, and that is not decided',
-  ...AMONG_KEEPERS,
+  name: 'an acceptor adopts a configuration that is accepted but not chosen',
+  run: ACCEPTORS,
+  violation: FORKED_CONFIG,
   plant() {
     const { recordVote: cast } = ClusterState.prototype;
     return patch(ClusterState.prototype, {
@@ -111,14 +120,16 @@ const effectBeforeDecision: PlantedBug = {
 };
 
 const anyInstance: PlantedBug = {
-  name: 'a keeper takes part in a decision that is over',
-  ...AMONG_KEEPERS,
+  name: 'an acceptor votes in an instance that has ended',
+  run: ACCEPTORS,
+  violation: NO_PROGRESS,
   plant: () => patch(Agreement.prototype, { isInInstanceAfter: () => true }),
 };
 
 const oldVoteCounts: PlantedBug = {
-  name: 'what a keeper has said of one epoch counts for the next',
-  ...AMONG_KEEPERS,
+  name: 'the vote of an acceptor carries over to the next epoch',
+  run: ACCEPTORS,
+  violation: NO_PROGRESS,
   plant() {
     const { recordVote: cast } = ClusterState.prototype;
     const votes = new WeakMap<ClusterState, Vote>();
@@ -135,8 +146,9 @@ const oldVoteCounts: PlantedBug = {
 };
 
 const lostDiskDecides: PlantedBug = {
-  name: 'a keeper that has lost its disk decides as the one that it was',
-  ...AMONG_KEEPERS,
+  name: 'an acceptor that has lost its disk votes under its old identity',
+  run: ACCEPTORS,
+  violation: FORKED_CONFIG,
   plant: () =>
     patch(Handshake.prototype, {
       findMember: ({ name, identity, address }) =>
@@ -147,15 +159,16 @@ const lostDiskDecides: PlantedBug = {
 };
 
 const nobodyAsked: PlantedBug = {
-  name: 'the last keepers decide without asking what the others have heard of',
-  ...AMONG_KEEPERS,
+  name: 'a minority of surviving acceptors decides without asking the other members',
+  run: ACCEPTORS,
+  violation: FORKED_CONFIG,
   plant: deciding({ isMajority: true }),
 };
 
 const spreadWithoutLevel: PlantedBug = {
   name: 'upgraded nodes spread the acceptors over zones without waiting for the feature level',
-  run: Object.assign((seed: number) => agreeDuringUpgrade(seed), { title: 'acceptors during an upgrade' }),
-  seedsMax: 60,
+  run: finder('explorer', agreeDuringUpgrade),
+  violation: FORKED_CONFIG,
   plant() {
     const { electorate } = Agreement.prototype;
     return patch(Agreement.prototype, {
@@ -190,8 +203,9 @@ function numbering(
 
 /** Each new member gets the number after the highest that one of the members has. */
 export const numbersAgain: PlantedBug = {
-  name: 'the number of a member that has gone is given again',
-  ...AMONG_KEEPERS,
+  name: 'the number of a removed member is reused',
+  run: ACCEPTORS,
+  violation: /both have the number/,
   plant: numbering((next) => ({
     ...next,
     numbers: Math.max(...next.members.map(({ number = 0 }) => number)),
@@ -199,8 +213,9 @@ export const numbersAgain: PlantedBug = {
 };
 
 export const numberInherited: PlantedBug = {
-  name: 'a node that takes the place of a lost one gets its number',
-  ...AMONG_KEEPERS,
+  name: 'a replacement inherits the number of the lost member',
+  run: ACCEPTORS,
+  violation: /both have the number/,
   plant: numbering((next, before) => ({
     ...next,
     members: next.members.map((member) => ({ ...member, ...numberOf(memberNamed(before, member.name)) })),

@@ -1,4 +1,4 @@
-/** All planted bugs, without a list that somebody could forget: the arrays that the files `…-bugs.ts` export. */
+/** All planted bugs: the arrays that the files `…-bugs.ts` export. */
 import { readdirSync } from 'node:fs';
 import type { PlantedBug } from './planted-bug.js';
 

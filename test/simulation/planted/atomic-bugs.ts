@@ -23,7 +23,9 @@ import { promiseAfterARestart } from '../scenarios/promise-after-a-restart.js';
 import { promiseLostWithADisk } from '../scenarios/promise-lost-with-a-disk.js';
 import { promisesAfterABlackout } from '../scenarios/promises-after-a-blackout.js';
 import { twoPhaseWriteRacesAnAppend } from '../scenarios/two-phase-write-races-an-append.js';
-import { explored, type PlantedBug, patch, playing, workload } from './planted-bug.js';
+import { explored, playing, workload } from './finders.js';
+import { type PlantedBug, patch } from './planted-bug.js';
+import { EXECUTED_TWICE, NOT_LINEARIZABLE } from './violations.js';
 
 /** One key that everybody appends to, over slow links. */
 const CROWDED: Partial<WorkloadOptions> = {
@@ -38,16 +40,16 @@ const CROWDED: Partial<WorkloadOptions> = {
 };
 
 const nothingBarred: PlantedBug = {
-  name: 'a promise to an atomic operation keeps nothing out',
+  name: 'a promise blocks no write',
   run: workload(CROWDED),
-  seedsMax: 10,
+  violation: NOT_LINEARIZABLE,
   plant: () => patch(KeyPromises.prototype, { blockerOf: () => undefined, rivalOf: () => undefined }),
 };
 
 const baseNotSettled: PlantedBug = {
-  name: 'atomic operations are computed from what is not settled',
+  name: 'an atomic operation uses an uncommitted base',
   run: workload(CROWDED),
-  seedsMax: 10,
+  violation: NOT_LINEARIZABLE,
   plant() {
     const { decide } = PromiseQuorum.prototype;
     return patch(PromiseQuorum.prototype, {
@@ -60,16 +62,16 @@ const baseNotSettled: PlantedBug = {
 };
 
 const baseBelowPromise: PlantedBug = {
-  name: 'a base is taken below what another atomic operation was promised',
+  name: 'a replica stores a base below an outstanding promise',
   run: workload(CROWDED),
-  seedsMax: 200,
+  violation: NOT_LINEARIZABLE,
   plant: () => patch(KeyPromises.prototype, { isBelowOutstanding: () => false, rivalOf: () => undefined }),
 };
 
 const passedIsAccepted: PlantedBug = {
-  name: 'a careful write takes its place before an atomic operation that knew nothing of it',
+  name: 'a two-phase write is ordered before an atomic operation that did not see it',
   run: playing(twoPhaseWriteRacesAnAppend),
-  seedsMax: 1,
+  violation: /^a read at b: expected new, found old\+$/,
   plant() {
     return patch(Reply.prototype, {
       passed() {
@@ -82,14 +84,14 @@ const passedIsAccepted: PlantedBug = {
 const spanIgnored: PlantedBug = {
   name: 'a replica counts a write as accepted although its promise skipped it',
   run: playing(twoPhaseWriteRacesAnAppend),
-  seedsMax: 1,
+  violation: /^a read at b: expected new, found old\+$/,
   plant: () => patch(PromiseSpan.prototype, { statusOf: () => 'clear' }),
 };
 
 const skippedProposalAccepted: PlantedBug = {
   name: 'a replica counts a proposal as accepted although a later promise skipped it',
   run: workload({ ...CROWDED, delayMs: [0.1, 300], durationMs: 8000 }),
-  seedsMax: 20,
+  violation: NOT_LINEARIZABLE,
   plant() {
     const { statusOf } = PromiseSpan.prototype;
     return patch(PromiseSpan.prototype, {
@@ -101,23 +103,23 @@ const skippedProposalAccepted: PlantedBug = {
 };
 
 const countedOnIsDenied: PlantedBug = {
-  name: 'a replica denies a version that something was computed from',
+  name: 'a replica denies a version that was used as a base',
   run: playing(appendToAnUncommittedWrite),
-  seedsMax: 1,
+  violation: /^a read at c: expected new\+, found new$/,
   plant: () => patch(RecentRepairs.prototype, { wasUsedAsBase: () => false }),
 };
 
 const promisesForgotten: PlantedBug = {
   name: 'promises to atomic operations do not outlive a restart',
   run: playing(promiseAfterARestart),
-  seedsMax: 1,
+  violation: /^a read at b, back again: expected new, found old\+$/,
   plant: () => patch(KeyPromises.prototype, { load: async () => {} }),
 };
 
 const syncIgnoresPromises: PlantedBug = {
-  name: 'a replica that has lost its disk votes again though others have promises open',
+  name: 'a recovering replica ignores the outstanding promises of its peers',
   run: playing(promiseLostWithADisk),
-  seedsMax: 1,
+  violation: /what was read is not lost/,
   plant() {
     const { addReport: hear } = RecoveryQuorum.prototype;
     return patch(RecoveryQuorum.prototype, {
@@ -129,9 +131,9 @@ const syncIgnoresPromises: PlantedBug = {
 };
 
 const promiseBarsSync: PlantedBug = {
-  name: 'a replica without a vote refuses what is below its promise',
+  name: 'a non-voting replica refuses records below its promise',
   run: playing(promisesAfterABlackout),
-  seedsMax: 1,
+  violation: /all nodes vote again/,
   plant() {
     const { apply } = Replica.prototype;
     return patch(Replica.prototype, {
@@ -143,23 +145,23 @@ const promiseBarsSync: PlantedBug = {
 };
 
 const movesIgnorePromises: PlantedBug = {
-  name: 'a new owner of a slot does not take over what the owners before have promised',
+  name: 'a new owner does not inherit the promises of the previous owners',
   run: explored({ strategy: 'moved with an append open' }),
-  seedsMax: 20,
+  violation: NOT_LINEARIZABLE,
   plant: () => patch(KeyPromises.prototype, { inherit: () => {} }),
 };
 
 const heldBelowAPromiseCounts: PlantedBug = {
-  name: 'what a new owner holds counts though it has taken over a promise above it',
+  name: 'the record of a new owner counts although it is below an inherited promise',
   run: playing(ownerDiesWithAnOutstandingPromise),
-  seedsMax: 1,
+  violation: /^a read at c, while d is silent: expected new, found old\+$/,
   plant: () => patch(KeyPromises.prototype, { isNonVotingKey: () => false }),
 };
 
 const promiseHeardOnce: PlantedBug = {
-  name: 'a replica that had a promise open is not heard again when it is over',
+  name: 'recovery does not ask a replica again after its outstanding promise has ended',
   run: playing(lostDiskBesideADeadCoordinator),
-  seedsMax: 1,
+  violation: /^a read at all that are left: expected old, found QUORUM_UNAVAILABLE!$/,
   plant() {
     const { hasReportFrom: hasHeard } = RecoveryQuorum.prototype;
     return patch(RecoveryQuorum.prototype, {
@@ -171,9 +173,9 @@ const promiseHeardOnce: PlantedBug = {
 };
 
 const callsNotChecked: PlantedBug = {
-  name: 'an increment that is sent again takes place again',
+  name: 'a retried increment executes twice',
   run: playing(incrementSentAgain),
-  seedsMax: 1,
+  violation: /^sent again to b: expected 1, found 2$/,
   plant: () =>
     patch(AttemptCheck.prototype, {
       judge: (_promised, _isLast, calls) => calls.map(() => ({ kind: 'run' })),
@@ -181,9 +183,9 @@ const callsNotChecked: PlantedBug = {
 };
 
 const triesForgotten: PlantedBug = {
-  name: 'a replica forgets an increment that somebody has overwritten',
+  name: 'a replica forgets an increment once it is overwritten',
   run: playing(incrementSentAgain),
-  seedsMax: 1,
+  violation: /while others count: .* found .*QUORUM_CONTESTED/,
   plant: () => patch(AttemptTable.prototype, { isBallot: () => false }),
 };
 
@@ -197,9 +199,9 @@ const FOLLOWED: Partial<WorkloadOptions> = {
 };
 
 const notAdjacent: PlantedBug = {
-  name: 'an atomic operation follows another one, but not right after it',
+  name: 'the fast path leaves a gap after the previous version',
   run: workload(FOLLOWED),
-  seedsMax: 10,
+  violation: NOT_LINEARIZABLE,
   plant() {
     return patch(FastPath.prototype, {
       after: ({ version: { time, node } }) => ({ time: time + 20 * COUNTER_LIMIT, node: node + 2 }),
@@ -208,37 +210,37 @@ const notAdjacent: PlantedBug = {
 };
 
 const expiredIsFollowed: PlantedBug = {
-  name: 'an atomic operation follows what may have been found expired',
+  name: 'the fast path builds on a record that may have expired',
   run: workload({ ...FOLLOWED, clients: 2, thinkMs: 200, ttlMs: 1000, faults: ['skew'], durationMs: 4000 }),
-  seedsMax: 40,
+  violation: NOT_LINEARIZABLE,
   plant: () => patch(FastPath.prototype, { allows: ({ value }) => value !== undefined }),
 };
 
 const followedTwice: PlantedBug = {
-  name: 'a version is used again when nobody knows what became of it',
+  name: 'a version is reused although its outcome is unknown',
   run: playing(appendThatOnlyOneHas),
-  seedsMax: 8,
+  violation: /^the fourth append, to: expected 123, found 12$/,
   plant: () => patch(FastPath.prototype, { consume: () => undefined }),
 };
 
 const firstTryBelieved: PlantedBug = {
-  name: 'an increment that comes late is taken for new, though it was sent again meanwhile',
+  name: 'a late first attempt of an increment executes after its retry',
   run: playing(firstAttemptArrivesLast),
-  seedsMax: 1,
+  violation: /^the first try, at a: expected 2 in 1 rounds, found 4 in 2 rounds$/,
   plant: () => patch(AttemptTable.prototype, { attemptsOf: () => [] }),
 };
 
 const allIsKnown: PlantedBug = {
-  name: 'a replica that has restarted says that it knows all calls',
+  name: 'a restarted replica claims that its deduplication table is complete',
   run: explored({ strategy: 'sent again, then forgotten', isAtomic: true, isLevelHeld: true }),
-  seedsMax: 5,
+  violation: EXECUTED_TWICE,
   plant: () => patch(AttemptTable.prototype, { coverageMs: () => REQUEST_TIMEOUT_MS_MAX }),
 };
 
 const newOwnerNotTold: PlantedBug = {
-  name: 'a new owner does not hear from those before which calls they know',
+  name: 'a new owner does not copy the deduplication tables of the previous owners',
   run: explored({ strategy: 'sent again, then moved', isAtomic: true, isLevelHeld: true }),
-  seedsMax: 20,
+  violation: EXECUTED_TWICE,
   plant: () => patch(AttemptTable.prototype, { batchesIn: () => [][Symbol.iterator]() as never }),
 };
 

@@ -11,7 +11,8 @@ import type { RequestOf } from '../../../src/wire/peer-rpc.js';
 import { backupBesideARecoveringReplica } from '../scenarios/backup-beside-a-recovering-replica.js';
 import { backupWithALateReplica } from '../scenarios/backup-with-a-late-replica.js';
 import { SHORT } from './checked-bugs.js';
-import { type PlantedBug, patch, playing, simulated, undoAll } from './planted-bug.js';
+import { playing, simulated } from './finders.js';
+import { type PlantedBug, patch, undoAll } from './planted-bug.js';
 
 const { onHold, onResume } = BackupViews.prototype;
 const { read } = View.prototype;
@@ -22,20 +23,20 @@ const { putWithin, whenCommitted } = GroupCommitter.prototype;
 const noHold: PlantedBug = {
   name: 'a replica pins its view for a backup, but does not hold writes',
   run: playing(backupWithALateReplica),
-  seedsMax: 1,
+  violation: /^payments without their orders/,
   plant: () => patch(GroupCommitter.prototype, { hold: whenCommitted }),
 };
 
 const noView: PlantedBug = {
   name: 'the pages of a backup read current records instead of the views',
-  run: simulated('backups', {
+  run: simulated({
     ...SHORT,
     engine: 'level',
     changeEveryMs: 0,
     backupEveryMs: 500,
     virtualSeconds: 2,
   }),
-  seedsMax: 3,
+  violation: /^backups: .* after its cut/,
   plant: () =>
     patch(ReplicaScan.prototype, {
       range({ backup: _, ...request }) {
@@ -47,7 +48,7 @@ const noView: PlantedBug = {
 const repairsPass: PlantedBug = {
   name: 'repairs pass the hold of a backup, and a replica pins its view when it resumes',
   run: playing(backupWithALateReplica),
-  seedsMax: 1,
+  violation: /^payments without their orders/,
   plant() {
     // The parts of a node do not expose each other, so they are matched by the calls that pass between them.
     let caller: Replica | BackupViews;
@@ -101,7 +102,7 @@ const repairsPass: PlantedBug = {
 const recoveringCounts: PlantedBug = {
   name: 'a recovering replica counts towards the coverage of a backup',
   run: playing(backupBesideARecoveringReplica),
-  seedsMax: 1,
+  violation: /the refusal: none/,
   plant: () =>
     undoAll(
       patch(BackupViews.prototype, {

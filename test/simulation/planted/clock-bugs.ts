@@ -3,12 +3,13 @@ import { CheckedClock } from '../../../src/node/checked-clock.js';
 import { HybridClock } from '../../../src/version/hybrid-clock.js';
 import { clockOfAnotherYear } from '../scenarios/clock-of-another-year.js';
 import { versionsOfAnotherYear } from '../scenarios/versions-of-another-year.js';
-import { type PlantedBug, patch, playing } from './planted-bug.js';
+import { playing } from './finders.js';
+import { type PlantedBug, patch } from './planted-bug.js';
 
 const ownClockBelieved: PlantedBug = {
   name: 'a node believes its wall clock though all others contradict it',
   run: playing(clockOfAnotherYear),
-  seedsMax: 1,
+  violation: /^a read at c: expected v, found absent$/,
   plant() {
     return patch(CheckedClock.prototype, {
       wallMs() {
@@ -19,9 +20,9 @@ const ownClockBelieved: PlantedBug = {
 };
 
 const everyClockFollowed: PlantedBug = {
-  name: 'versions follow whatever time others speak of',
+  name: 'the hybrid clock follows any timestamp of a peer',
   run: playing(versionsOfAnotherYear),
-  seedsMax: 1,
+  violation: /^years that these are ahead/,
   plant() {
     return patch(HybridClock.prototype, {
       observe(time) {

@@ -7,7 +7,9 @@ import { COMMITTED, QUEUED, RecordStore } from '../../../src/storage/record-stor
 import type { WorkloadOptions } from '../../support/workload.js';
 import { coldReadsBesideAWrite } from '../scenarios/cold-reads-beside-a-write.js';
 import { runFallBack } from './fall-back.js';
-import { type PlantedBug, patch, playing, workload } from './planted-bug.js';
+import { finder, playing, workload } from './finders.js';
+import { type PlantedBug, patch } from './planted-bug.js';
+import { NOT_LINEARIZABLE } from './violations.js';
 
 /** Slow disks, and now and then the power fails everywhere. */
 const POWER_CUTS: Partial<WorkloadOptions> = {
@@ -22,7 +24,7 @@ const POWER_CUTS: Partial<WorkloadOptions> = {
 const acknowledgedBeforeLog: PlantedBug = {
   name: 'writes are acknowledged when they are queued',
   run: workload(POWER_CUTS),
-  seedsMax: 3,
+  violation: NOT_LINEARIZABLE,
   plant() {
     return patch(GroupCommitter.prototype, {
       wait(_seq, listener, a, b) {
@@ -35,7 +37,7 @@ const acknowledgedBeforeLog: PlantedBug = {
 const readFromQueue: PlantedBug = {
   name: 'reads are answered from queued records',
   run: workload(POWER_CUTS),
-  seedsMax: 8,
+  violation: NOT_LINEARIZABLE,
   plant() {
     const { findForRead } = RecordStore.prototype;
     return patch(RecordStore.prototype, {
@@ -49,8 +51,8 @@ const readFromQueue: PlantedBug = {
 
 const boundNotStored: PlantedBug = {
   name: 'the bound of the clock is not stored',
-  run: Object.assign(runFallBack, { title: 'clocks that fall back' }),
-  seedsMax: 10,
+  run: finder('script', runFallBack),
+  violation: NOT_LINEARIZABLE,
   plant() {
     const { putDurable } = GroupCommitter.prototype;
     return patch(GroupCommitter.prototype, {
@@ -65,7 +67,7 @@ const boundNotStored: PlantedBug = {
 export const expiryNotSettled: PlantedBug = {
   name: 'expiry is judged by the clock of each reader',
   run: workload({ durationMs: 4000, quietMs: 2000, keys: 2, ttlMs: 2000, faults: ['skew'] }),
-  seedsMax: 3,
+  violation: NOT_LINEARIZABLE,
   plant() {
     const { adopt, decide, needsRepair, reset } = ReadQuorum.prototype;
     const hasAdopted = new WeakSet<ReadQuorum>();
@@ -89,9 +91,9 @@ export const expiryNotSettled: PlantedBug = {
 };
 
 const queuedOverlooked: PlantedBug = {
-  name: 'what the engine has takes the place of what waits for the log',
+  name: 'a record from the engine replaces a queued write',
   run: playing(coldReadsBesideAWrite),
-  seedsMax: 10,
+  violation: /^a read after that: expected new, found old$/,
   plant() {
     const { warm } = RecordStore.prototype;
     const { find } = RecordCache.prototype;

@@ -14,23 +14,25 @@ import { NonVotingSlots } from '../../../src/replication/replica/non-voting-slot
 import { SLOT_COUNT } from '../../../src/ring/slot.js';
 import { ORDER_ONLY } from '../../explorer/exploration.js';
 import { forceRemovedMemberComesBack } from '../scenarios/force-removed-member-comes-back.js';
-import { explored, type PlantedBug, patch, playing } from './planted-bug.js';
+import { explored, playing } from './finders.js';
+import { type PlantedBug, patch } from './planted-bug.js';
+import { NOT_COMMITTED, NOT_LINEARIZABLE } from './violations.js';
 
 const DURING_WRITE = explored({ strategy: 'moved during a write', weights: ORDER_ONLY });
 const AFTER_WRITE = explored({ strategy: 'moved after a write', weights: ORDER_ONLY });
 
 const notFenced: PlantedBug = {
-  name: 'an owner of before takes a write though it knows of the new owners',
+  name: 'a previous owner accepts a write after it knows of the cutover',
   run: DURING_WRITE,
-  seedsMax: 20,
+  violation: NOT_COMMITTED,
   plant: () => patch(Coordinator.prototype, { admits: () => true }),
 };
 
 /** What is asked under a newer configuration is answered as if it were the own one. */
 const flipUnknown: PlantedBug = {
-  name: 'a new owner hears those who do not know of it yet, and still take writes',
+  name: 'a new owner catches up from previous owners that do not know of the cutover',
   run: DURING_WRITE,
-  seedsMax: 20,
+  violation: NOT_COMMITTED,
   plant() {
     const anyEpoch = <T>(body: T): T => ({ ...body, epoch: 1 });
     const { onBarrier } = ReplicaRecovery.prototype;
@@ -64,14 +66,14 @@ const flipUnknown: PlantedBug = {
 const nobodyHeard: PlantedBug = {
   name: 'a new owner votes as soon as the slot is its own',
   run: AFTER_WRITE,
-  seedsMax: 20,
+  violation: NOT_COMMITTED,
   plant: () => patch(SlotOwners.prototype, { previous: () => undefined }),
 };
 
 const oneIsEnough: PlantedBug = {
-  name: 'a new owner votes when it has heard one of those before',
+  name: 'a new owner votes after catching up from one previous owner',
   run: AFTER_WRITE,
-  seedsMax: 20,
+  violation: NOT_COMMITTED,
   plant() {
     const { hasReportFrom: hasHeard } = RecoveryQuorum.prototype;
     // All that are counted right after the decision.
@@ -89,9 +91,9 @@ const oneIsEnough: PlantedBug = {
 };
 
 const givenUpVotes: PlantedBug = {
-  name: 'a member that was given up as dead, and comes back, votes on what it has never copied',
+  name: 'a force-removed member returns and votes on slots that it never copied',
   run: playing(forceRemovedMemberComesBack),
-  seedsMax: 1,
+  violation: /^reads of one replica at e: expected value 12, found absent 12$/,
   plant() {
     const { has } = NonVotingSlots.prototype;
     return patch(NonVotingSlots.prototype, {
@@ -103,16 +105,16 @@ const givenUpVotes: PlantedBug = {
 };
 
 const settledUnasked: PlantedBug = {
-  name: 'a move is settled without asking whether the new owners have their votes',
+  name: 'a move is finalized before the new owners vote',
   run: AFTER_WRITE,
-  seedsMax: 20,
+  violation: NOT_COMMITTED,
   plant: () => patch(SlotIntake.prototype, { votedParts: otherParts(0) }),
 };
 
 const purgedEarly: PlantedBug = {
-  name: 'an owner of before deletes a slot while the new one may still ask for it',
+  name: 'a previous owner deletes a slot before the new owner has caught up',
   run: AFTER_WRITE,
-  seedsMax: 20,
+  violation: NOT_COMMITTED,
   plant: () => patch(SlotPurge.prototype, { isPreviousOwner: () => false }),
 };
 
@@ -120,7 +122,7 @@ const purgedEarly: PlantedBug = {
 const oldVoteCounts: PlantedBug = {
   name: 'a new owner votes because it has owned the slot before',
   run: AFTER_WRITE,
-  seedsMax: 20,
+  violation: NOT_COMMITTED,
   plant() {
     const { enter } = SlotIntake.prototype;
     const votedSince = new WeakMap<SlotIntake, Map<number, number>>();
@@ -146,9 +148,9 @@ function isNew(placement: Placement, slot: number): boolean {
 }
 
 const lostVouches: PlantedBug = {
-  name: 'a new owner believes one that has lost its disk',
+  name: 'a new owner catches up from a replica that has lost its disk',
   run: explored({ strategy: 'moved after a loss', weights: ORDER_ONLY }),
-  seedsMax: 20,
+  violation: NOT_COMMITTED,
   plant() {
     const { ownReport: ownWord } = RecoveringSlots.prototype;
     return patch(RecoveringSlots.prototype, {
@@ -161,16 +163,16 @@ const lostVouches: PlantedBug = {
 };
 
 const sentAnew: PlantedBug = {
-  name: 'a write that crosses a flip takes another version',
+  name: 'a write that crosses a cutover gets a new version',
   run: explored({ strategy: 'moved around a write', weights: ORDER_ONLY }),
-  seedsMax: 20,
+  violation: NOT_LINEARIZABLE,
   plant: () => patch(WriteQuorum.prototype, { isNowhere: true }),
 };
 
 const fewerUnheard: PlantedBug = {
-  name: 'N is lowered once more though those that stay have not heard each other',
+  name: 'N is lowered again before the remaining owners have caught up',
   run: explored({ strategy: 'fewer after a write', weights: ORDER_ONLY }),
-  seedsMax: 20,
+  violation: NOT_COMMITTED,
   plant() {
     const { changes } = SlotOwners.prototype;
     return patch(SlotOwners.prototype, {

@@ -13,10 +13,10 @@ const READS = 4;
 const TRIES_MAX = 5;
 const RETRY_MS = 100;
 
-/** @returns the key, if no order explains what was seen of it. */
+/** @returns the violation, if the history is not linearizable. */
 export async function runFallBack(seed: number): Promise<string[]> {
   const run = new FallBack(await Cluster.formed({ seed }));
-  return isLinearizable(await run.history()) ? [] : [KEY];
+  return isLinearizable(await run.history()) ? [] : [`no order explains the operations on ${KEY}`];
 }
 
 class FallBack {

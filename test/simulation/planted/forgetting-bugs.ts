@@ -20,19 +20,21 @@ import { oldCopyOfADisk } from '../scenarios/old-copy-of-a-disk.js';
 import { oldWriteMeetsACorruptRecord } from '../scenarios/old-write-meets-a-corrupt-record.js';
 import { powerLossIsWaitedOut } from '../scenarios/power-loss-is-waited-out.js';
 import { powerLossOfOneMachine } from '../scenarios/power-loss-of-one-machine.js';
-import { explored, type PlantedBug, patch, playing } from './planted-bug.js';
+import { explored, playing } from './finders.js';
+import { type PlantedBug, patch } from './planted-bug.js';
+import { NOT_COMMITTED } from './violations.js';
 
 const oneWordIsEnough: PlantedBug = {
-  name: 'a replica that has forgotten takes one word for enough',
+  name: 'a recovering replica votes after one report',
   run: playing(powerLossOfOneMachine),
-  seedsMax: 1,
+  violation: /^reads at b with a down: nothing stale: expected QUORUM_UNAVAILABLE! 20, found old 20$/,
   plant: () => patch(RecoveryQuorum.prototype, { decide: () => 'sure' }),
 };
 
 const diskLikePower: PlantedBug = {
-  name: 'a replica that has lost its disk votes by the weak word of one other',
+  name: 'a recovering replica votes after one report from another recovering replica',
   run: explored({ strategy: 'one weak word', weights: ORDER_ONLY }),
-  seedsMax: 20,
+  violation: NOT_COMMITTED,
   plant() {
     const { decide } = RecoveryQuorum.prototype;
     return patch(RecoveryQuorum.prototype, {
@@ -44,9 +46,9 @@ const diskLikePower: PlantedBug = {
 };
 
 const lossNotWaitedOut: PlantedBug = {
-  name: 'a sync begins while requests from before a loss of power are under way',
+  name: 'recovery begins while requests from before a power loss are in flight',
   run: playing(powerLossIsWaitedOut),
-  seedsMax: 1,
+  violation: /^a read at b with a down: expected QUORUM_UNAVAILABLE!, found old$/,
   plant() {
     const { onTick } = ReplicaRecovery.prototype;
     return patch(ReplicaRecovery.prototype, {
@@ -58,9 +60,9 @@ const lossNotWaitedOut: PlantedBug = {
 };
 
 const lossUnnoticed: PlantedBug = {
-  name: 'a loss of power is not noted',
+  name: 'a power loss is not detected',
   run: playing(powerLossOfOneMachine),
-  seedsMax: 1,
+  violation: /^reads at b with a down: nothing stale: expected QUORUM_UNAVAILABLE! 20, found old 20$/,
   plant() {
     const { write } = VirtualDisk.prototype;
     const note = latin1(LOSS_KEY);
@@ -77,23 +79,23 @@ const lossUnnoticed: PlantedBug = {
 };
 
 const oldCopyVotes: PlantedBug = {
-  name: 'an old copy of a disk is taken for the disk',
+  name: 'a rolled-back disk is not detected',
   run: playing(oldCopyOfADisk),
-  seedsMax: 1,
+  violation: /^reads at b: nothing stale: expected QUORUM_UNAVAILABLE! 20, found old 20$/,
   plant: () => patch(LogHistory.prototype, { has: () => true }),
 };
 
 const restoredAtOnce: PlantedBug = {
-  name: 'a damaged record is put right while requests count on what it was',
+  name: 'a corrupt record is restored while requests that counted on it are in flight',
   run: playing(corruptionRepairWaitsForRequests),
-  seedsMax: 1,
+  violation: /^a read at c with b down: expected QUORUM_UNAVAILABLE!, found old$/,
   plant: () => patch(CorruptRecovery.prototype, { isDue: () => true }),
 };
 
 const restoredFromOne: PlantedBug = {
-  name: 'a damaged record is put right from one replica',
+  name: 'a corrupt record is restored from one replica',
   run: playing(corruptionRepairNeedsTwoReplicas),
-  seedsMax: 1,
+  violation: /^a read at c: expected QUORUM_UNAVAILABLE!, found old$/,
   plant() {
     return patch(Coordinator.prototype, {
       recover(key, _from, responder, token) {
@@ -104,9 +106,9 @@ const restoredFromOne: PlantedBug = {
 };
 
 const anythingReplacesDamage: PlantedBug = {
-  name: 'whatever is written takes the place of a damaged record',
+  name: 'any write replaces a corrupt record',
   run: playing(oldWriteMeetsACorruptRecord),
-  seedsMax: 1,
+  violation: /^a read at c, with b down: expected QUORUM_UNAVAILABLE!, found early$/,
   plant: () => patch(CorruptKeys.prototype, { boundOf: () => 0 }),
 };
 

@@ -2,23 +2,22 @@
 import { majority } from '../../../src/membership/cluster-config.js';
 import { Forming } from '../../../src/membership/forming.js';
 import { exploreForming } from '../../explorer/forming-exploration.js';
-import { type Finder, type PlantedBug, patch } from './planted-bug.js';
+import { finder } from './finders.js';
+import { type PlantedBug, patch } from './planted-bug.js';
 
-const run: Finder = Object.assign(async (seed: number) => (await exploreForming(seed)).problems, {
-  title: 'exploration of forming',
-});
+const run = finder('explorer', async (seed) => (await exploreForming(seed)).problems);
 
 const noConfirmation: PlantedBug = {
   name: 'a founder forms the cluster without waiting for the proposals of the others',
   run,
-  seedsMax: 30,
+  violation: /are in different clusters/,
   plant: () => patch(Forming.prototype, { isUnanimous: () => true }),
 };
 
 const majorityForms: PlantedBug = {
   name: 'a majority of the listed nodes forms a cluster while the rest do not reply',
   run,
-  seedsMax: 10,
+  violation: /are in different clusters/,
   plant: () =>
     patch(Forming.prototype, {
       rulesOutCluster: (findings) =>

@@ -18,12 +18,14 @@ import { oldValueOfferedDuringRecovery } from '../scenarios/old-value-offered-du
 import { readerOutlivesATombstone } from '../scenarios/reader-outlives-a-tombstone.js';
 import { tombstoneLostWithTheLog } from '../scenarios/tombstone-lost-with-the-log.js';
 import { writeOutlivesItsTombstone } from '../scenarios/write-outlives-its-tombstone.js';
-import { explored, type PlantedBug, patch, playing } from './planted-bug.js';
+import { explored, playing } from './finders.js';
+import { type PlantedBug, patch } from './planted-bug.js';
+import { NOT_COMMITTED } from './violations.js';
 
 const floorsIgnored: PlantedBug = {
-  name: 'a replica accepts what is older than its floors',
+  name: 'a replica accepts records below its GC watermark',
   run: playing(writeOutlivesItsTombstone),
-  seedsMax: 1,
+  violation: /^on the disks after it has arrived: expected none, found late 1$/,
   plant() {
     const { apply } = Replica.prototype;
     const { collected, proposed: promised } = SlotWatermarks.prototype;
@@ -52,29 +54,29 @@ const floorsIgnored: PlantedBug = {
 
 const lateWriteTaken: PlantedBug = {
   ...floorsIgnored,
-  name: 'a write that was long on its way is taken after its tombstone was collected',
+  name: 'a delayed write is accepted after its tombstone was collected',
   run: explored({ strategy: 'collected during a write' }),
-  seedsMax: 5,
+  violation: NOT_COMMITTED,
 };
 
 const floorsForgotten: PlantedBug = {
-  name: 'a replica forgets its floors when it restarts',
+  name: 'a replica forgets its GC watermarks when it restarts',
   run: playing(readerOutlivesATombstone),
-  seedsMax: 5,
+  violation: /^on the disks after the reader has ended: expected none, found old 1$/,
   plant: () => patch(SlotWatermarks.prototype, { load: () => Promise.resolve([]) }),
 };
 
 const deadValuesStay: PlantedBug = {
-  name: 'a replica keeps what the others have deleted for good',
+  name: 'a replica keeps a value whose tombstone the others have collected',
   run: playing(tombstoneLostWithTheLog),
-  seedsMax: 1,
+  violation: /^a read of those two: expected absent, found QUORUM_UNAVAILABLE!$/,
   plant: () => patch(RecordApplier.prototype, { dropDead: async () => {} }),
 };
 
 const floorsNotTakenOver: PlantedBug = {
-  name: 'a replica that has synced takes back what was deleted for good',
+  name: 'a recovered replica accepts a value whose tombstone was collected',
   run: playing(oldValueOfferedDuringRecovery),
-  seedsMax: 1,
+  violation: /does not reach c: .* found .* b old/,
   plant() {
     const { addReport: hear } = RecoveringSlots.prototype;
     return patch(RecoveringSlots.prototype, {
@@ -86,9 +88,9 @@ const floorsNotTakenOver: PlantedBug = {
 };
 
 const collectedUnseen: PlantedBug = {
-  name: 'tombstones are collected without another look at what is held',
+  name: 'tombstones are collected without checking the held version again',
   run: playing(expiredWhileCollecting),
-  seedsMax: 1,
+  violation: /^reads later: .* found .*QUORUM_/,
   plant() {
     const { collect, promise } = SlotCollection.prototype;
     return patch(SlotCollection.prototype, {
@@ -102,7 +104,7 @@ const collectedUnseen: PlantedBug = {
 const checkpointStays: PlantedBug = {
   name: 'the checkpoint of hash trees stays valid after the start',
   run: playing(crashAfterACleanStop),
-  seedsMax: 1,
+  violation: /after half a minute: .* found .*old/,
   plant() {
     const { deleteDurable } = GroupCommitter.prototype;
     return patch(GroupCommitter.prototype, {
@@ -117,7 +119,7 @@ const checkpointStays: PlantedBug = {
 const refusedHintsGo: PlantedBug = {
   name: 'a hint that its target has refused counts as delivered',
   run: playing(hintsRefusedByAFullDisk),
-  seedsMax: 1,
+  violation: /^hints of the holder, after they were sent: expected 100, found 0$/,
   plant() {
     const { onHint } = HintReceiver.prototype;
     return patch(HintReceiver.prototype, {
@@ -132,7 +134,7 @@ const refusedHintsGo: PlantedBug = {
 const refusedRecordsCount: PlantedBug = {
   name: 'an exchange has completed a slot though the replica refused its records',
   run: playing(fullDiskDuringRecovery),
-  seedsMax: 1,
+  violation: /which votes again, .* found absent/,
   plant() {
     const { apply } = RecordApplier.prototype;
     return patch(RecordApplier.prototype, {
@@ -144,9 +146,9 @@ const refusedRecordsCount: PlantedBug = {
 };
 
 const renewedHintsGo: PlantedBug = {
-  name: 'a hint goes though its key was written again while it was sent',
+  name: 'a hint is dropped although its key was written during the replay',
   run: playing(hintReplayedWhileWritten),
-  seedsMax: 3,
+  violation: /^the target, without a read: expected two, found one$/,
   plant() {
     const { end } = HintStore.prototype;
     return patch(HintStore.prototype, {

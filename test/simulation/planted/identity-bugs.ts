@@ -5,13 +5,14 @@ import { Coordinator } from '../../../src/replication/coordinator.js';
 import { lostNodeIssuesNewVersions } from '../scenarios/lost-node-issues-new-versions.js';
 import { removedNodeLearnsIt } from '../scenarios/removed-node-learns-it.js';
 import { numberInherited, numbersAgain } from './agreement-bugs.js';
-import { type Finder, type PlantedBug, patch, playing } from './planted-bug.js';
+import { playing } from './finders.js';
+import { type PlantedBug, patch } from './planted-bug.js';
 
 /** As it was before nodes had numbers. */
 const namesInVersions: PlantedBug = {
   name: 'versions bear the name of a node in the place of its number',
   run: playing(lostNodeIssuesNewVersions),
-  seedsMax: 1,
+  violation: /^a read at a: expected second, found first$/,
   plant() {
     const { setPlacement } = Coordinator.prototype;
     return patch(Coordinator.prototype, {
@@ -22,34 +23,34 @@ const namesInVersions: PlantedBug = {
   },
 };
 
-/** What comes of it when numbers are given again; that they are is seen sooner among keepers alone. */
-const AFTERWARDS: Finder = Object.assign(playing(lostNodeIssuesNewVersions), { isLong: true });
+/** Shows the effect of reused numbers on data. `agreement-bugs.ts` detects the reuse itself. */
+const AFTERWARDS = playing(lostNodeIssuesNewVersions);
 
 const versionsAgain: PlantedBug = {
   ...numberInherited,
   name: 'a node in the place of a lost one issues its versions again',
   run: AFTERWARDS,
-  seedsMax: 1,
+  violation: /^a read at a: expected second, found first$/,
 };
 
 const versionsOfTheGone: PlantedBug = {
   ...numbersAgain,
   name: 'a new member issues the versions of one that has gone again',
   run: AFTERWARDS,
-  seedsMax: 1,
+  violation: /^a read at a: expected second, found first$/,
 };
 
 const replacementUnnoticed: PlantedBug = {
-  name: 'a node that was replaced while it was away is not told so by who calls it',
+  name: 'a replaced node does not learn so from the peers that dial it',
   run: playing(removedNodeLearnsIt),
-  seedsMax: 1,
+  violation: /^a read of one replica at d: expected NOT_A_MEMBER!, found QUORUM_UNAVAILABLE!$/,
   plant: () => patch(Handshake.prototype, { isReplaced: () => false }),
 };
 
 const removalUnnoticed: PlantedBug = {
-  name: 'a node that was removed while it was away does not ask why nobody knows it',
+  name: 'a removed node does not ask why its peers refuse it',
   run: playing(removedNodeLearnsIt),
-  seedsMax: 1,
+  violation: /^a read of one replica at d: expected NOT_A_MEMBER!, found old$/,
   plant: () => patch(ConfigExchange.prototype, { onNotAMember: () => {} }),
 };
 

@@ -29,7 +29,8 @@ import { findProvisional } from '../transactions/at-rest.js';
 import type { Group } from '../transactions/groups.js';
 import { type Outcome, recordOf, type Step } from '../transactions/port.js';
 import { RedisTransactionPort } from '../transactions/redis-port.js';
-import { type Finder, patch, undoAll } from './planted-bug.js';
+import { type Finder, finder } from './finders.js';
+import { patch, undoAll } from './planted-bug.js';
 
 const STEP_NAMES = ['begin', 'lock', 'commit', 'readRecord', 'release', 'deleteRecord'] as const;
 /** `get` is any read of a key, by a client or by the protocol. */
@@ -51,7 +52,7 @@ export function interleaved(script: (run: Interleaving) => Promise<void>): Finde
       restore();
     }
   };
-  return Object.assign(run, { title: 'interleaving' });
+  return finder('script', run, script);
 }
 
 /** The next step of one kind. Each method lets time pass until its effects have ended. */

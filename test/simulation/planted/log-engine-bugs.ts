@@ -2,12 +2,14 @@
 import { LogBatch } from '../../../src/storage/log/log-batch.js';
 import { ORDER_ONLY } from '../../explorer/exploration.js';
 import { powerLostEverywhere } from '../scenarios/power-lost-everywhere.js';
-import { explored, type PlantedBug, patch, playing } from './planted-bug.js';
+import { explored, playing } from './finders.js';
+import { type PlantedBug, patch } from './planted-bug.js';
+import { NOT_COMMITTED } from './violations.js';
 
 const acknowledgedBeforeDisk: PlantedBug = {
   name: 'the log engine acknowledges what is not on the disk yet',
   run: playing(powerLostEverywhere),
-  seedsMax: 1,
+  violation: /^a read after the restart: expected 1, found absent$/,
   plant() {
     const { write } = LogBatch.prototype;
     return patch(LogBatch.prototype, {
@@ -21,7 +23,7 @@ const acknowledgedBeforeDisk: PlantedBug = {
 const acknowledgedBeforeFile: PlantedBug = {
   name: 'the log engine acknowledges what its file does not have yet',
   run: explored({ engine: 'log', nodes: 4, clients: 3, budgetMs: 2000, weights: ORDER_ONLY }),
-  seedsMax: 3,
+  violation: NOT_COMMITTED,
   plant() {
     const { write } = LogBatch.prototype;
     return patch(LogBatch.prototype, {

@@ -6,9 +6,11 @@ import { ORDER_ONLY } from '../../explorer/exploration.js';
 import type { GivenOptions } from '../options.js';
 import { readReachesOnlyPreviousOwners } from '../scenarios/read-reaches-only-previous-owners.js';
 import { SHORT } from './checked-bugs.js';
-import { explored, type PlantedBug, patch, playing, simulated } from './planted-bug.js';
+import { explored, playing, simulated } from './finders.js';
+import { type PlantedBug, patch } from './planted-bug.js';
+import { FORKED_CONFIG, NOT_COMMITTED, NOT_LINEARIZABLE } from './violations.js';
 
-/** Somebody changes the cluster all the time. */
+/** The cluster changes continuously. */
 const MOVING: GivenOptions = {
   ...SHORT,
   nodes: 5,
@@ -16,39 +18,45 @@ const MOVING: GivenOptions = {
   hotKeys: 8,
   coldKeys: 5,
   stillKeys: 5,
-  thinkMs: 3,
+  thinkMs: 20,
   changeEveryMs: 300,
   delayMs: [0.1, 20],
-  virtualSeconds: 15,
+  virtualSeconds: 8,
 };
 
 const notFenced: PlantedBug = {
   name: 'a replica takes requests that were sent to other owners of the slot',
   run: playing(readReachesOnlyPreviousOwners),
-  seedsMax: 8,
+  violation: /that are behind the writes/,
   plant: () => patch(Coordinator.prototype, { admits: () => true }),
 };
 
 const notFencedFromLost: PlantedBug = {
   ...notFenced,
-  name: 'a replica takes requests that count on another one that has lost its disk since',
+  name: 'a replica accepts requests that count on a peer that has since lost its disk',
   run: explored({ strategy: 'replaced during a write', weights: ORDER_ONLY }),
-  seedsMax: 20,
+  violation: NOT_COMMITTED,
 };
 
 const votesAtOnce: PlantedBug = {
-  name: 'new owners of a slot vote before they have heard the owners before',
-  run: simulated('linearizability', MOVING),
-  seedsMax: 32,
+  name: 'new owners vote before they have caught up from the previous owners',
+  // With one replica, no other hides the writes that the new owner has missed.
+  run: simulated({ ...MOVING, replicas: 1 }),
+  violation: NOT_LINEARIZABLE,
   plant: () => patch(SlotOwners.prototype, { previous: () => undefined }),
 };
 
-/** Seen by the checker here; `agreement-bugs.ts` has this rule among its like. */
-const keepersForget: PlantedBug = {
-  name: 'two members hold different configurations of one epoch, for keepers forget',
-  run: simulated('configurations', MOVING),
-  seedsMax: 8,
+/** `agreement-bugs.ts` has the same bug; this one tests the checker of the simulator. */
+const acceptorsForget: PlantedBug = {
+  name: 'acceptors forget their votes, and members hold different configurations of one epoch',
+  run: simulated(MOVING),
+  violation: FORKED_CONFIG,
   plant: () => patch(ClusterState.prototype, { vote: undefined }),
 };
 
-export const MOVING_BUGS: readonly PlantedBug[] = [notFenced, notFencedFromLost, votesAtOnce, keepersForget];
+export const MOVING_BUGS: readonly PlantedBug[] = [
+  notFenced,
+  notFencedFromLost,
+  votesAtOnce,
+  acceptorsForget,
+];

@@ -11,16 +11,18 @@ import { COMMITTED, QUEUED, RecordStore } from '../../../src/storage/record-stor
 import { compareVersions, EXPIRED_BIT } from '../../../src/version/version.js';
 import { CRASHES, ORDER_ONLY } from '../../explorer/exploration.js';
 import { writeOfAnOldEpoch } from '../scenarios/write-of-an-old-epoch.js';
-import { explored, type PlantedBug, patch, playing } from './planted-bug.js';
+import { explored, playing } from './finders.js';
+import { type PlantedBug, patch } from './planted-bug.js';
+import { NOT_COMMITTED, NOT_LINEARIZABLE } from './violations.js';
 
 /** Coordinators that are no replicas, and much at once on one key. */
 const CROWDED = { nodes: 5, keys: ['k1'], clients: 6, budgetMs: 2000, steps: 600, isChanging: false };
 
 /** Every replica that has answered a read counts for the newest version when it accepts an older one. */
 const acceptsUnderAnotherName: PlantedBug = {
-  name: 'a write-back counts for a version that was heard of after it had been sent',
+  name: 'a write-back counts for a version that was reported after it was sent',
   run: explored({ ...CROWDED, strategy: 'around write-backs', weights: ORDER_ONLY }),
-  seedsMax: 60,
+  violation: NOT_COMMITTED,
   plant() {
     const { onVersion: hear, reset } = ReadQuorum.prototype;
     const heard = new WeakMap<ReadQuorum, Set<number>>();
@@ -47,7 +49,7 @@ const failedWriteBackCounts: PlantedBug = {
     strategy: 'around write-backs',
     weights: { ...CRASHES, crash: 0.2, fail: 0.2 },
   }),
-  seedsMax: 60,
+  violation: NOT_COMMITTED,
   plant() {
     const { onReply } = ReadRequest.prototype;
     const accepted = new Reply().applied(false);
@@ -62,9 +64,9 @@ const failedWriteBackCounts: PlantedBug = {
 };
 
 const expiredFormCounts: PlantedBug = {
-  name: 'whoever holds a record that has expired counts as holding its tombstone',
+  name: 'an expired record counts as its tombstone',
   run: explored({ clients: 6, skewMs: 50, isChanging: false }),
-  seedsMax: 120,
+  violation: NOT_LINEARIZABLE,
   plant() {
     const { adopt, onVersion: hear, reset } = ReadQuorum.prototype;
     const heard = new WeakMap<ReadQuorum, Map<number, string>>();
@@ -90,14 +92,14 @@ const expiredFormCounts: PlantedBug = {
 const neverUnsure: PlantedBug = {
   name: 'a replica whose log has failed is never unsure',
   run: explored({ ...CROWDED, strategy: 'forgotten write-backs', steps: 250, weights: ORDER_ONLY }),
-  seedsMax: 60,
+  violation: NOT_LINEARIZABLE,
   plant: () => patch(RecentRepairs.prototype, { mayHaveForgotten: () => false }),
 };
 
 const staleBeforeLog: PlantedBug = {
-  name: 'STALE is answered before the log has what is newer',
+  name: 'STALE is answered before the newer record is durable',
   run: explored({ clients: 6, isChanging: false, weights: { power: 0, disk: 0 } }),
-  seedsMax: 60,
+  violation: NOT_COMMITTED,
   plant() {
     const { findVersion } = RecordStore.prototype;
     return patch(RecordStore.prototype, {
@@ -118,9 +120,9 @@ interface RequestInside {
 }
 
 const settledAcrossEpochs: PlantedBug = {
-  name: 'a request that began with other replicas goes on as if they were still those',
+  name: 'a request ignores that its replicas have changed',
   run: playing(writeOfAnOldEpoch),
-  seedsMax: 1,
+  violation: /sent to it again: .* found .* c old/,
   plant: () =>
     patch(Request.prototype as unknown as RequestInside, {
       onPlacement() {
@@ -132,23 +134,23 @@ const settledAcrossEpochs: PlantedBug = {
 /** A coordinator whose replica was replaced while it waited for the others. */
 const writeGoesOn: PlantedBug = {
   ...settledAcrossEpochs,
-  name: 'a write counts the word of a replica that has lost its disk since',
+  name: 'a write counts the response of a replica that has since lost its disk',
   run: explored({ strategy: 'replaced during a write', weights: ORDER_ONLY }),
-  seedsMax: 20,
+  violation: NOT_COMMITTED,
 };
 
 const readGoesOn: PlantedBug = {
   ...settledAcrossEpochs,
-  name: 'a read counts the word of a replica that has lost its disk since',
+  name: 'a read counts the response of a replica that has since lost its disk',
   run: explored({ strategy: 'replaced during a read', weights: ORDER_ONLY }),
-  seedsMax: 20,
+  violation: NOT_COMMITTED,
 };
 
 /** What such a replica lacks, a majority may count as gone. */
 const votelessScanned: PlantedBug = {
   name: 'a scan counts replicas that have no vote',
   run: explored({ strategy: 'one weak word', weights: { scan: 6, disk: 0.3, power: 0.3 } }),
-  seedsMax: 10,
+  violation: /^the scan .* misses /,
   plant() {
     const { range } = ReplicaScan.prototype;
     return patch(ReplicaScan.prototype, {
@@ -163,16 +165,16 @@ const votelessScanned: PlantedBug = {
 const READING = { nodes: 3, clients: 6, isChanging: false, strategy: 'chance', steps: 600 };
 
 const comparedBeforeLog: PlantedBug = {
-  name: 'a replica says that it holds a version, among others, which is not in its log yet',
+  name: 'a shared read reports a version that is not durable yet',
   run: explored({ ...READING, weights: { ...CRASHES, crash: 0.3 } }),
-  seedsMax: 60,
+  violation: NOT_COMMITTED,
   plant: () => patch(HeldVersions.prototype, { isInLog: () => true }),
 };
 
 const comparedWithoutVote: PlantedBug = {
-  name: 'a replica that has forgotten something says which versions it holds',
+  name: 'a non-voting replica answers a shared read',
   run: explored({ strategy: 'compared with a forgetful one', weights: ORDER_ONLY }),
-  seedsMax: 20,
+  violation: NOT_LINEARIZABLE,
   plant: () => patch(HeldVersions.prototype, { canVote: () => true }),
 };
 

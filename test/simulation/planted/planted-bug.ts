@@ -1,71 +1,79 @@
-/** A rule of the store that can be left out for the duration of a run, to see that the checkers notice. */
-import { explore, type GivenPlan, planOf } from '../../explorer/exploration.js';
-import { runWorkload, type WorkloadOptions } from '../../support/workload.js';
-import { ALL_CHECKERS } from '../checkers.js';
-import type { GivenOptions } from '../options.js';
-import { play, type Scenario } from '../scenario.js';
-import { simulate } from '../simulator.js';
+/** A planted bug leaves out one rule of the store for the duration of a run, to show that the checkers notice. */
+import type { Finder } from './finders.js';
 
 export interface PlantedBug {
   readonly name: string;
   readonly run: Finder;
-  /** One of so many seeds, from 1 on, finds it. */
-  readonly seedsMax: number;
-  /** Leaves the rule out. @returns what puts it back. */
+  /** The violation that the bug must cause. No other failure counts as detection. */
+  readonly violation: RegExp;
+  /** Leaves the rule out. @returns a function that restores it. */
   plant(): () => void;
 }
 
-/** Circumstances in which a bug shows. */
-export interface Finder {
-  /** @returns what is wrong: keys whose histories no order explains, or sentences. */
-  (seed: number): Promise<readonly string[]>;
-  /** What it is, for the table of planted bugs; the function's name unless told. */
-  readonly title?: string;
-  /** It takes whole runs of the simulator: seconds instead of a moment. */
-  readonly isLong?: boolean;
+export interface Trial {
+  /** `broken`: the patch no longer fits the product, whatever else the run shows. */
+  readonly verdict: 'caught' | 'missed' | 'broken';
+  readonly problems: readonly string[];
 }
 
-/** Clients and misfortunes of one kind. */
-export function workload(profile: Partial<WorkloadOptions>): Finder {
-  const run = async (seed: number) => (await runWorkload({ ...profile, seed })).illegal;
-  return Object.assign(run, { title: 'small workload' });
-}
+const PROGRAMMING_ERROR = /\b(TypeError|ReferenceError)\b/;
 
-/** A run of the simulator, seen by one of its checkers only. It takes no backups unless `given` asks for them. */
-export function simulated(checker: string, given: GivenOptions): Finder {
-  const checkers = ALL_CHECKERS.filter(({ name }) => name === checker);
-  if (checkers.length !== 1) throw new Error(`no checker is called ${checker}`);
-  const run = async (seed: number) =>
-    (await simulate(seed, { backupEveryMs: 0, ...given }, { checkers })).failures;
-  return Object.assign(run, { title: `checker \`${checker}\``, isLong: true });
-}
+/** During a trial, receives what patched methods throw. The product may turn that into a refusal, which looks like a violation. */
+let onPatchError: ((error: unknown) => void) | undefined;
 
-/** A scenario, where chance would hardly ever bring the circumstances about. */
-export function playing(scenario: Scenario): Finder {
-  const run = async (seed: number) => {
-    const { failure } = await play(scenario, seed);
-    return failure === undefined ? [] : [failure];
+/** Runs one seed with the bug planted. */
+export async function tryBug(bug: PlantedBug, seed: number): Promise<Trial> {
+  const errors = new Set<string>();
+  onPatchError = (error) => {
+    if (error instanceof TypeError || error instanceof ReferenceError) errors.add(String(error.stack));
   };
-  return Object.assign(run, { title: `scenario \`${scenario.name}\`` });
+  let problems: readonly string[];
+  let remove: (() => void) | undefined;
+  try {
+    remove = bug.plant();
+    problems = await bug.run.problems(seed);
+  } catch (error) {
+    problems = [`the run broke off: ${error instanceof Error ? error.stack : String(error)}`];
+  } finally {
+    remove?.();
+    onPatchError = undefined;
+  }
+  const broken = [...errors, ...problems.filter((problem) => PROGRAMMING_ERROR.test(problem))];
+  if (broken.length > 0) return { verdict: 'broken', problems: broken };
+  return { verdict: problems.some((problem) => bug.violation.test(problem)) ? 'caught' : 'missed', problems };
 }
 
-/** Explorations of a kind, each with the order of its steps chosen by its seed. */
-export function explored(given: GivenPlan): Finder {
-  const run = async (seed: number) =>
-    (await explore(planOf(seed, { engine: 'level', isAtomic: false, ...given }))).problems;
-  return Object.assign(run, { title: 'exploration' });
-}
-
-/** Gives a class's prototype other methods, and getters other values. @returns a function that gives it its own again. */
+/** Replaces methods and getters of a prototype. A getter may be given as a constant. @returns a function that restores them. */
 export function patch<T extends object>(prototype: T, methods: Partial<T> & ThisType<T>): () => void {
-  const names = Object.keys(methods) as (keyof T & string)[];
-  const own = names.map((name) => [name, Object.getOwnPropertyDescriptor(prototype, name)!] as const);
-  for (const [name, descriptor] of own) {
-    const changed = descriptor.get === undefined ? { value: methods[name] } : { get: () => methods[name] };
+  const originals = Object.keys(methods).map((name) => {
+    const descriptor = Object.getOwnPropertyDescriptor(prototype, name);
+    if (descriptor === undefined)
+      throw new TypeError(`${prototype.constructor.name} has no ${name} to patch`);
+    return [name, descriptor] as const;
+  });
+  for (const [name, descriptor] of originals) {
+    const { value, get = () => value } = Object.getOwnPropertyDescriptor(methods, name)!;
+    const changed = descriptor.get === undefined ? { value: reporting(value) } : { get: reporting(get) };
     Object.defineProperty(prototype, name, { ...descriptor, ...changed });
   }
   return () => {
-    for (const [name, descriptor] of own) Object.defineProperty(prototype, name, descriptor);
+    for (const [name, descriptor] of originals) Object.defineProperty(prototype, name, descriptor);
+  };
+}
+
+/** Reports a method's errors to the current trial. It returns the method's own promise, so the order of events stays. */
+function reporting(method: (...args: unknown[]) => unknown): typeof method {
+  const report = onPatchError;
+  if (report === undefined) return method;
+  return function (this: unknown, ...args) {
+    try {
+      const result = method.apply(this, args);
+      if (result instanceof Promise) result.catch(report);
+      return result;
+    } catch (error) {
+      report(error);
+      throw error;
+    }
   };
 }
 

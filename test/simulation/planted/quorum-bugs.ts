@@ -5,7 +5,9 @@ import { RESEND, WAIT, WriteQuorum } from '../../../src/replication/coordinator/
 import { RecentRepairs } from '../../../src/replication/replica/recent-repairs.js';
 import type { WorkloadOptions } from '../../support/workload.js';
 import { readNeverGoesBack } from '../scenarios/read-never-goes-back.js';
-import { type PlantedBug, patch, playing, workload } from './planted-bug.js';
+import { playing, workload } from './finders.js';
+import { type PlantedBug, patch } from './planted-bug.js';
+import { NOT_LINEARIZABLE } from './violations.js';
 
 const BUSY: Partial<WorkloadOptions> = { durationMs: 4000, quietMs: 2000, keys: 1, thinkMs: 30 };
 
@@ -38,7 +40,7 @@ const LATE_APPLIES: Partial<WorkloadOptions> = {
 export const readsAskOne: PlantedBug = {
   name: 'reads ask one replica',
   run: workload(BUSY),
-  seedsMax: 5,
+  violation: NOT_LINEARIZABLE,
   plant() {
     const { reset } = ReadQuorum.prototype;
     return patch(ReadQuorum.prototype, {
@@ -52,7 +54,7 @@ export const readsAskOne: PlantedBug = {
 const writesWaitForOne: PlantedBug = {
   name: 'writes wait for one replica',
   run: workload(BUSY),
-  seedsMax: 15,
+  violation: NOT_LINEARIZABLE,
   plant() {
     const { reset } = WriteQuorum.prototype;
     return patch(WriteQuorum.prototype, {
@@ -66,7 +68,7 @@ const writesWaitForOne: PlantedBug = {
 const staleIsAccepted: PlantedBug = {
   name: 'STALE counts as accepted',
   run: workload(DIVIDED),
-  seedsMax: 5,
+  violation: NOT_LINEARIZABLE,
   plant() {
     const { decide } = WriteQuorum.prototype;
     return patch(WriteQuorum.prototype, {
@@ -82,7 +84,7 @@ const staleIsAccepted: PlantedBug = {
 export const nothingWrittenBack: PlantedBug = {
   name: 'reads write nothing back',
   run: playing(readNeverGoesBack),
-  seedsMax: 1,
+  violation: /^a read from b and c: expected new, found old$/,
   plant() {
     const { decide } = ReadQuorum.prototype;
     return patch(ReadQuorum.prototype, {
@@ -97,7 +99,7 @@ export const nothingWrittenBack: PlantedBug = {
 const olderAfterStale: PlantedBug = {
   name: 'a reader keeps the older record after a STALE write-back',
   run: workload(LATE_APPLIES),
-  seedsMax: 15,
+  violation: NOT_LINEARIZABLE,
   plant() {
     const { onReply } = ReadRequest.prototype;
     return patch(ReadRequest.prototype, {
@@ -111,7 +113,7 @@ const olderAfterStale: PlantedBug = {
 const resentAtFirstStale: PlantedBug = {
   name: 'a write is sent again at the first STALE',
   run: workload(LATE_APPLIES),
-  seedsMax: 40,
+  violation: NOT_LINEARIZABLE,
   plant() {
     const { decide } = WriteQuorum.prototype;
     return patch(WriteQuorum.prototype, {
@@ -126,7 +128,7 @@ const resentAtFirstStale: PlantedBug = {
 const writtenBackForgotten: PlantedBug = {
   name: 'replicas forget which versions a write-back had brought',
   run: workload(LATE_APPLIES),
-  seedsMax: 20,
+  violation: NOT_LINEARIZABLE,
   plant: () => patch(RecentRepairs.prototype, { has: () => false }),
 };
 

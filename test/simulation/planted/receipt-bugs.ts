@@ -13,7 +13,9 @@ import { RESEND, UNKNOWN, WriteQuorum } from '../../../src/replication/coordinat
 import { RecoveringSlots } from '../../../src/replication/recovery/recovering-slots.js';
 import { Executor } from '../../../src/service/executor.js';
 import { type GivenPlan, ORDER_ONLY } from '../../explorer/exploration.js';
-import { explored, type Finder, type PlantedBug, patch } from './planted-bug.js';
+import { explored, type Finder } from './finders.js';
+import { type PlantedBug, patch } from './planted-bug.js';
+import { EXECUTED_TWICE, NOT_COMMITTED, NOT_LINEARIZABLE } from './violations.js';
 
 const HOUR_MS = 3_600_000;
 
@@ -57,14 +59,14 @@ function whileCoordinating(applies: (isRetry: boolean) => boolean, plant: () => 
 const receiptIgnored: PlantedBug = {
   name: 'retries: the coordinator does not look for a receipt',
   run: plotted('late retry'),
-  seedsMax: 10,
+  violation: EXECUTED_TWICE,
   plant: () => patch(ReceiptTable.prototype, { find: () => undefined }),
 };
 
 const versionNotKept: PlantedBug = {
   name: 'retries: a receipt is answered with another version than its request wrote',
   run: plotted('late retry'),
-  seedsMax: 10,
+  violation: EXECUTED_TWICE,
   plant() {
     const { find } = ReceiptTable.prototype;
     return patch(ReceiptTable.prototype, {
@@ -79,7 +81,7 @@ const versionNotKept: PlantedBug = {
 const acknowledgedIgnored: PlantedBug = {
   name: 'retries: a request runs although its client has acknowledged it',
   run: plotted('late after its receipt'),
-  seedsMax: 10,
+  violation: EXECUTED_TWICE,
   plant: () => patch(ReceiptTable.prototype, { isAcknowledged: () => false }),
 };
 
@@ -95,28 +97,28 @@ function horizonIgnored(isRetry: boolean): () => void {
 const retryHorizonIgnored: PlantedBug = {
   name: 'retries: a retry runs although its stamp is behind the horizon',
   run: plotted('overwritten at once'),
-  seedsMax: 10,
+  violation: EXECUTED_TWICE,
   plant: () => horizonIgnored(true),
 };
 
 const firstHorizonIgnored: PlantedBug = {
   name: 'retries: a first attempt runs although its stamp is behind the horizon',
   run: plotted('late first attempt'),
-  seedsMax: 10,
+  violation: EXECUTED_TWICE,
   plant: () => horizonIgnored(false),
 };
 
 const writtenBelowStamp: PlantedBug = {
   name: 'retries: a record is written below the stamp of its request',
   run: plotted('overwritten at once'),
-  seedsMax: 10,
+  violation: EXECUTED_TWICE,
   plant: () => patch(AtomicBatch.prototype, { highestStamp: () => 0 }),
 };
 
 const fastPathBelowStamp: PlantedBug = {
   name: 'retries: the fast path writes below the stamp of a request',
   run: plotted('overwritten at once'),
-  seedsMax: 10,
+  violation: EXECUTED_TWICE,
   plant() {
     const { baseOf } = FastPath.prototype;
     const { highestStamp } = AtomicBatch.prototype;
@@ -144,14 +146,14 @@ const fastPathBelowStamp: PlantedBug = {
 const noChangeNoReceipt: PlantedBug = {
   name: 'retries: a retry that changes nothing leaves no receipt',
   run: plotted('late after no change'),
-  seedsMax: 10,
+  violation: NOT_LINEARIZABLE,
   plant: () => patch(AtomicBatch.prototype, { needsReceipt: (_request, hasChanged) => hasChanged }),
 };
 
 const evictionKeepsRetryHorizon: PlantedBug = {
   name: 'retries: evicting a receipt does not raise the retry horizon',
   run: plotted('retry after eviction', { skewMs: HOUR_MS }),
-  seedsMax: 10,
+  violation: EXECUTED_TWICE,
   plant: () =>
     patch(ReceiptTable.prototype, {
       onEvicted({ retryStamp }) {
@@ -163,7 +165,7 @@ const evictionKeepsRetryHorizon: PlantedBug = {
 const evictionKeepsFirstHorizon: PlantedBug = {
   name: 'retries: evicting the receipt of a retry does not raise the first-attempt horizon',
   run: plotted('late after its receipt', { skewMs: HOUR_MS }),
-  seedsMax: 10,
+  violation: EXECUTED_TWICE,
   plant: () =>
     patch(ReceiptTable.prototype, {
       onEvicted({ stamp }) {
@@ -175,14 +177,14 @@ const evictionKeepsFirstHorizon: PlantedBug = {
 const watermarkIgnored: PlantedBug = {
   name: 'retries: the horizons of an absent key ignore the tombstone GC watermark',
   run: plotted('late after collection'),
-  seedsMax: 10,
+  violation: EXECUTED_TWICE,
   plant: () => patch(PromiseQuorum.prototype, { onWatermark() {} }),
 };
 
 const oldTombstoneTrusted: PlantedBug = {
   name: 'retries: the horizons of a tombstone ignore the tombstone GC watermark',
   run: plotted('late after an old tombstone'),
-  seedsMax: 10,
+  violation: EXECUTED_TWICE,
   plant() {
     const { of } = ReceiptTable;
     return patch(ReceiptTable, {
@@ -204,21 +206,21 @@ function watermarkNotReported(): () => void {
 const rebuiltWithoutWatermark: PlantedBug = {
   name: 'retries: a rebuilt replica does not inherit the tombstone GC watermark',
   run: plotted('late after wipes'),
-  seedsMax: 10,
+  violation: EXECUTED_TWICE,
   plant: watermarkNotReported,
 };
 
 const movedWithoutWatermark: PlantedBug = {
   name: 'retries: a new owner of a slot does not inherit the tombstone GC watermark',
   run: plotted('late after a move'),
-  seedsMax: 10,
+  violation: EXECUTED_TWICE,
   plant: watermarkNotReported,
 };
 
 const answeredFromMinority: PlantedBug = {
   name: 'retries: a retry is answered from a record that is not committed',
   run: plotted('receipt at one replica'),
-  seedsMax: 10,
+  violation: NOT_COMMITTED,
   plant() {
     const { decide } = PromiseQuorum.prototype;
     const trustingAnyBase = () =>
@@ -236,7 +238,7 @@ const answeredFromMinority: PlantedBug = {
 const unknownOutcomeRerun: PlantedBug = {
   name: 'retries: the coordinator reruns a proposal with an unknown outcome as a first attempt',
   run: plotted('outcome unknown'),
-  seedsMax: 10,
+  violation: EXECUTED_TWICE,
   plant() {
     const { decide } = WriteQuorum.prototype;
     const rerunning = () =>
@@ -253,7 +255,7 @@ const unknownOutcomeRerun: PlantedBug = {
 const abandonedReplyRead: PlantedBug = {
   name: 'retries: the client accepts the reply to a first attempt after it has sent a retry',
   run: plotted('late reply'),
-  seedsMax: 10,
+  violation: NOT_LINEARIZABLE,
   plant() {
     const { onReply } = Dispatcher.prototype;
     const { attempt } = RequestIds.prototype;
@@ -288,7 +290,7 @@ const abandonedReplyRead: PlantedBug = {
 const startsOverInDoubt: PlantedBug = {
   name: 'retries: the client starts over after a refusal although an earlier attempt is unanswered',
   run: plotted('overwritten at once'),
-  seedsMax: 10,
+  violation: EXECUTED_TWICE,
   plant() {
     const { onReply } = RequestIds.prototype;
     return patch(RequestIds.prototype, {
@@ -303,7 +305,7 @@ const startsOverInDoubt: PlantedBug = {
 const forwarderStartsOver: PlantedBug = {
   name: 'retries: a node retries a forwarded operation without its request id',
   run: plotted('late forwarded attempt'),
-  seedsMax: 10,
+  violation: EXECUTED_TWICE,
   plant() {
     const { write } = Executor.prototype;
     return patch(Executor.prototype, {

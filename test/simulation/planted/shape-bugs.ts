@@ -7,7 +7,9 @@ import { Repairs } from '../../../src/service/cluster/repairs.js';
 import { SlotTrees } from '../../../src/storage/slot-trees.js';
 import type { GivenOptions } from '../options.js';
 import { SHORT } from './checked-bugs.js';
-import { type PlantedBug, patch, simulated } from './planted-bug.js';
+import { simulated } from './finders.js';
+import { type PlantedBug, patch } from './planted-bug.js';
+import { NOT_LINEARIZABLE } from './violations.js';
 
 /** Replicas are behind now and then, and somebody looks. */
 const BEHIND: GivenOptions = {
@@ -23,8 +25,8 @@ const BEHIND: GivenOptions = {
 
 const oneOfTwoIsBoth: PlantedBug = {
   name: 'a write that both of two replicas must accept is answered after one',
-  run: simulated('weak reads', { ...BEHIND, replicas: 2 }),
-  seedsMax: 5,
+  run: simulated({ ...BEHIND, replicas: 2 }),
+  violation: /^weak reads: /,
   plant() {
     const { reset } = WriteQuorum.prototype;
     return patch(WriteQuorum.prototype, {
@@ -37,8 +39,8 @@ const oneOfTwoIsBoth: PlantedBug = {
 
 const oneIsTwoOfFour: PlantedBug = {
   name: 'a read that asks two of four replicas is answered from one',
-  run: simulated('version order', { ...BEHIND, nodes: 4, replicas: 4 }),
-  seedsMax: 30,
+  run: simulated({ ...BEHIND, nodes: 4, replicas: 4 }),
+  violation: /^version order: /,
   plant() {
     const { reset } = ReadQuorum.prototype;
     return patch(ReadQuorum.prototype, {
@@ -51,8 +53,8 @@ const oneIsTwoOfFour: PlantedBug = {
 
 const redisReadsOne: PlantedBug = {
   name: 'a GET of a Redis client asks one replica',
-  run: simulated('linearizability', { ...BEHIND, redisClients: 6 }),
-  seedsMax: 3,
+  run: simulated({ ...BEHIND, redisClients: 6 }),
+  violation: NOT_LINEARIZABLE,
   plant() {
     const { get } = Invocation.prototype;
     return patch(Invocation.prototype, {
@@ -65,8 +67,8 @@ const redisReadsOne: PlantedBug = {
 
 const largeIsCut: PlantedBug = {
   name: 'the last byte of a large value is not stored',
-  run: simulated('linearizability', { ...SHORT, thinkMs: 10, largeKeys: 2, largeBytes: 200_000 }),
-  seedsMax: 2,
+  run: simulated({ ...SHORT, thinkMs: 10, largeKeys: 2, largeBytes: 200_000 }),
+  violation: /^linearizability: .* damaged/,
   plant() {
     const { put } = Coordinator.prototype;
     return patch(Coordinator.prototype, {
@@ -78,16 +80,16 @@ const largeIsCut: PlantedBug = {
 };
 
 const repairsHang: PlantedBug = {
-  name: 'a repair that somebody asks for is never answered',
-  run: simulated('liveness', { ...SHORT, repairEveryMs: 1000 }),
-  seedsMax: 1,
+  name: 'a requested repair is never answered',
+  run: simulated({ ...SHORT, repairEveryMs: 1000 }),
+  violation: /^liveness: . had not ended its repair/,
   plant: () => patch(Repairs.prototype, { repair: () => new Promise(() => {}) }),
 };
 
 const treesMissUpdates: PlantedBug = {
   name: 'hash trees miss some updates, and repairs find differences where there are none',
-  run: simulated('repairs', SHORT),
-  seedsMax: 2,
+  run: simulated(SHORT),
+  violation: /^repairs: .* slots different/,
   plant() {
     const { replace } = SlotTrees.prototype;
     let updates = 0;

@@ -27,8 +27,10 @@ import { NO_VERSION } from '../../../src/version/version.js';
 import { markOf } from '../../support/appends.js';
 import type { GivenOptions } from '../options.js';
 import type { Step } from '../transactions/port.js';
+import { simulated } from './finders.js';
 import { type HeldStep, type Interleaving, interleaved } from './interleaving.js';
-import { type PlantedBug, patch, simulated, undoAll } from './planted-bug.js';
+import { type PlantedBug, patch, undoAll } from './planted-bug.js';
+import { FRACTURED_READ, NOT_SERIALIZABLE } from './violations.js';
 
 const { begin, lock, commit, release } = Steps.prototype;
 const { lockAll, expire, validate, settle, cleanUp } = Attempt.prototype;
@@ -44,10 +46,11 @@ const appendBoth = (name: string): Step[] => [append('x', name), append('y', nam
 
 function bug(
   name: string,
+  violation: RegExp,
   script: (run: Interleaving) => Promise<void>,
   plant: () => () => void,
 ): PlantedBug {
-  return { name, run: interleaved(script), seedsMax: 1, plant };
+  return { name, run: interleaved(script), violation, plant };
 }
 
 /** The keys that a transaction will write, from a run on absent keys. */
@@ -122,18 +125,21 @@ async function commitBetweenReads(run: Interleaving, startReader: () => Promise<
 
 const noValidation = bug(
   'a transaction does not validate its locks',
+  NOT_SERIALIZABLE,
   (run) => writesBetweenLocks(run, get('x'), append('y', 'v1')),
   () => validating(() => false),
 );
 
 const overwritesNotValidated = bug(
   'a transaction does not validate the keys that it overwrites',
+  NOT_SERIALIZABLE,
   (run) => writesBetweenLocks(run, set('x', 'v1'), set('y', 'v1')),
   () => validating((isWritten) => !isWritten),
 );
 
 const readsNotLocked = bug(
   'a transaction does not lock the keys that it only reads',
+  NOT_SERIALIZABLE,
   async (run) => {
     const lockY = run.hold('lock', 'y');
     await run.start('a', get('x'), append('y', 'v1'));
@@ -157,6 +163,7 @@ const readsNotLocked = bug(
 
 const noAbort = bug(
   'a reader resolves the intent of a pending transaction without aborting it',
+  NOT_SERIALIZABLE,
   readBeforeCommit,
   () =>
     patch(Resolver.prototype, {
@@ -168,6 +175,7 @@ const noAbort = bug(
 
 const unconditionalCommit = bug(
   'a transaction commits though its record is no longer pending',
+  NOT_SERIALIZABLE,
   readBeforeCommit,
   () =>
     patch(Steps.prototype, {
@@ -178,18 +186,23 @@ const unconditionalCommit = bug(
     }),
 );
 
-const recordLast = bug('a transaction writes its record after its intents', readBeforeCommit, () =>
-  patch(Steps.prototype, {
-    async begin() {},
-    async commit(id, writes) {
-      await begin.call(this, id, {});
-      return commit.call(this, id, writes);
-    },
-  }),
+const recordLast = bug(
+  'a transaction writes its record after its intents',
+  NOT_SERIALIZABLE,
+  readBeforeCommit,
+  () =>
+    patch(Steps.prototype, {
+      async begin() {},
+      async commit(id, writes) {
+        await begin.call(this, id, {});
+        return commit.call(this, id, writes);
+      },
+    }),
 );
 
 const beginRepeated = bug(
   'a transaction repeats a Begin whose outcome is unknown',
+  NOT_SERIALIZABLE,
   async (run) => {
     const [firstBegin, committing] = [run.hold('begin'), run.hold('commit')];
     await run.start('a', ...appendBoth('v1'));
@@ -208,6 +221,7 @@ const beginRepeated = bug(
 
 const lockRepeated = bug(
   'a transaction repeats a Lock whose outcome is unknown',
+  NOT_SERIALIZABLE,
   async (run) => {
     const [lockX, lockY] = [run.hold('lock', 'x'), run.hold('lock', 'y')];
     await run.start('a', ...appendBoth('v1'));
@@ -227,6 +241,7 @@ const lockRepeated = bug(
 
 const missingIsAborted = bug(
   'a transaction whose commit timed out takes a missing record for an abort',
+  NOT_SERIALIZABLE,
   async (run) => {
     const committing = run.hold('commit');
     await run.start('a', ...appendBoth('v1'));
@@ -245,6 +260,7 @@ const missingIsAborted = bug(
 
 const coordinatorDropsRecord = bug(
   'a transaction gives up its record though a release timed out',
+  NOT_SERIALIZABLE,
   async (run) => {
     await (await commitWithoutRelease(run, 'v1')).timeOut();
     await reuseLane(run);
@@ -260,6 +276,7 @@ const coordinatorDropsRecord = bug(
 
 const resolverDropsRecord = bug(
   'a reader deletes the record of a transaction whose other keys are still locked',
+  NOT_SERIALIZABLE,
   async (run) => {
     const releaseX = run.hold('release', 'x');
     const releaseY = await commitWithoutRelease(run, 'v1');
@@ -278,6 +295,7 @@ const resolverDropsRecord = bug(
 
 const releasesAnyIntent = bug(
   'a late release resolves the intent of another transaction',
+  NOT_SERIALIZABLE,
   async (run) => {
     const releaseY = await commitWithoutRelease(run, 'v1');
     await run.start('b', get('y'));
@@ -303,6 +321,7 @@ const releasesAnyIntent = bug(
 
 const noReread = bug(
   'a reader answers from the intent and the transaction record, and does not read the key again',
+  NOT_SERIALIZABLE,
   async (run) => {
     const releaseY = await commitWithoutRelease(run, 'v1');
     const lookUp = run.hold('readRecord');
@@ -329,6 +348,7 @@ const noReread = bug(
 
 const singlePass = bug(
   'a read-only transaction makes no second pass over its keys',
+  NOT_SERIALIZABLE,
   (run) => commitBetweenReads(run, () => run.start('b', get('x'), get('y'))),
   () =>
     patch(Snapshot.prototype, {
@@ -341,6 +361,7 @@ const singlePass = bug(
 
 const mgetSinglePass = bug(
   'MGET makes no second pass after it has seen the mark of a transaction',
+  FRACTURED_READ,
   (run) => commitBetweenReads(run, () => run.startMget('b')),
   () =>
     patch(ManyValues.prototype, {
@@ -355,6 +376,7 @@ const mgetSinglePass = bug(
 
 const markDropped = bug(
   'an atomic operation drops the mark of a transaction',
+  FRACTURED_READ,
   async (run) => {
     const readY = run.hold('get', 'y');
     await run.startMget('b');
@@ -382,12 +404,14 @@ async function expiryBetweenLocks(run: Interleaving): Promise<void> {
 
 const expiryPerLock = bug(
   'a transaction evaluates expiry only as it locks each key',
+  NOT_SERIALIZABLE,
   expiryBetweenLocks,
   () => patch(Attempt.prototype, { expire() {} }),
 );
 
 const expiryNotCommitted = bug(
   'a transaction does not commit an expiry that it has seen',
+  NOT_SERIALIZABLE,
   (run) => {
     run.cluster.skew('c', -60_000);
     return expiryBetweenLocks(run);
@@ -403,6 +427,7 @@ const expiryNotCommitted = bug(
 
 const expiryDropsMark = bug(
   'the expired form drops the mark of a transaction',
+  NOT_SERIALIZABLE,
   async (run) => {
     await run.start('a', set('x', 'v1'));
     await run.start('a', set('y', 'v2'));
@@ -416,6 +441,7 @@ const expiryDropsMark = bug(
 
 const backupAsksCluster = bug(
   'a backup resolves an intent from the live transaction record, not from its cut',
+  /^backup at .* violation: /,
   async (run) => {
     const releaseY = await commitWithoutRelease(run, 'v1');
     const readBackup = await run.cutBackup('b');
@@ -434,6 +460,7 @@ const backupAsksCluster = bug(
 
 const sweepsOnlyRecords = bug(
   'the sweeper finishes transaction records, but does not look for intents in storage',
+  /is left with an intent/,
   async (run) => {
     const lockY = run.hold('lock', 'y');
     await run.start('a', ...appendBoth('v1'));
@@ -450,6 +477,7 @@ const sweepsOnlyRecords = bug(
 
 const rewriteDropsFlag = bug(
   'an internal rewrite turns the intent of a transaction into a value',
+  NOT_SERIALIZABLE,
   async (run) => {
     const releaseY = await commitWithoutRelease(run, 'v1');
     await run.rewrite('y');
@@ -466,6 +494,7 @@ const rewriteDropsFlag = bug(
 
 const laneReusedEarly = bug(
   'a transaction reuses a lane on which a Begin may still arrive',
+  NOT_SERIALIZABLE,
   async (run) => {
     const firstBegin = run.hold('begin');
     const releaseY = await commitWithoutRelease(run, 'v1');
@@ -479,6 +508,7 @@ const laneReusedEarly = bug(
 
 const unconditionalDelete = bug(
   'a late delete removes the record of the next transaction in its lane',
+  NOT_SERIALIZABLE,
   async (run) => {
     const firstRelease = await commitWithoutRelease(run, 'v1');
     const deletion = run.hold('deleteRecord');
@@ -510,8 +540,8 @@ const SMALL_RUN: GivenOptions = {
 
 const watchIgnored: PlantedBug = {
   name: 'a transaction locks a key without checking its WATCH',
-  run: simulated('serializability', { ...SMALL_RUN, delayMs: [1, 10] }),
-  seedsMax: 3,
+  run: simulated({ ...SMALL_RUN, delayMs: [1, 10] }),
+  violation: NOT_SERIALIZABLE,
   plant: () =>
     patch(Steps.prototype, {
       lock(key, owner, _watch, options) {
@@ -522,8 +552,8 @@ const watchIgnored: PlantedBug = {
 
 const recordsStay: PlantedBug = {
   name: 'the record of a finished transaction is never deleted',
-  run: simulated('intents', { ...SMALL_RUN, virtualSeconds: 2 }),
-  seedsMax: 1,
+  run: simulated({ ...SMALL_RUN, virtualSeconds: 2 }),
+  violation: /^intents: . is left with /,
   plant: () => patch(Steps.prototype, { async deleteRecord() {} }),
 };
 

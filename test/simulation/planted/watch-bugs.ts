@@ -6,7 +6,9 @@ import { Feed } from '../../../src/service/watch/feed.js';
 import { KeyReads } from '../../../src/service/watch/key-reads.js';
 import { lateCommit } from '../late-commit.js';
 import { joinAfterOverflow, joinBeforeNotification } from '../late-join.js';
-import { type Finder, type PlantedBug, patch, simulated } from './planted-bug.js';
+import { finder, simulated } from './finders.js';
+import { type PlantedBug, patch } from './planted-bug.js';
+import { OUTDATED_WATCH } from './violations.js';
 
 const WATCHING = {
   watch: true,
@@ -20,8 +22,8 @@ const WATCHING = {
 
 const notificationLost: PlantedBug = {
   name: 'a replica loses the watch notifications of every tenth version',
-  run: simulated('watches', { ...WATCHING, faults: [], virtualSeconds: 4 }),
-  seedsMax: 2,
+  run: simulated({ ...WATCHING, faults: [], virtualSeconds: 4 }),
+  violation: OUTDATED_WATCH,
   plant() {
     const { onStored } = Notifier.prototype;
     return patch(Notifier.prototype, {
@@ -34,14 +36,14 @@ const notificationLost: PlantedBug = {
 
 const gapIgnored: PlantedBug = {
   name: 'a watch does not read again after a gap in its notifications',
-  run: simulated('watches', {
+  run: simulated({
     ...WATCHING,
     faults: ['isolate'],
     faultEveryMs: 500,
     faultForMs: 8000,
     delayMs: [0.1, 1],
   }),
-  seedsMax: 6,
+  violation: OUTDATED_WATCH,
   plant() {
     const { onGap, join } = Feed.prototype;
     const joined = new WeakSet<Feed>();
@@ -57,15 +59,15 @@ const gapIgnored: PlantedBug = {
   },
 };
 
-const afterLateCommit: Finder = async (seed) => {
+const afterLateCommit = finder('script', async (seed) => {
   const [, , shown] = await lateCommit(seed, 'k');
   return shown === 'new' ? [] : [`the watcher of k shows ${shown}`];
-};
+});
 
 const lostChannelIgnored: PlantedBug = {
   name: 'a watch reads again after it gains a replica, but not after it loses one',
   run: afterLateCommit,
-  seedsMax: 1,
+  violation: /^the watcher of k shows old/,
   plant() {
     const { onClusterChange, reportGap } = Subscriptions.prototype;
     let isClosing = false;
@@ -82,29 +84,29 @@ const lostChannelIgnored: PlantedBug = {
   },
 };
 
-const afterLateJoin: Finder = async (seed) => {
+const afterLateJoin = finder('script', async (seed) => {
   const listed = [await joinBeforeNotification(seed), await joinAfterOverflow(seed)];
   return listed.flatMap((value) => (value === 'new' ? [] : [`a new watcher lists k as ${value}`]));
-};
+});
 
 const flushSkipped: PlantedBug = {
   name: 'a further watcher of a prefix starts before the notifications have arrived',
-  run: simulated('watches', { ...WATCHING, faults: ['isolate'], faultEveryMs: 500, thinkMs: 100 }),
-  seedsMax: 10,
+  run: simulated({ ...WATCHING, faults: ['isolate'], faultEveryMs: 500, thinkMs: 100 }),
+  violation: /^watches: no order explains /,
   plant: () => patch(Subscriptions.prototype, { flush: async () => true }),
 };
 
 const notifiedKeysUnread: PlantedBug = {
   name: 'a further watcher of a prefix starts before the notified keys are read',
   run: afterLateJoin,
-  seedsMax: 1,
+  violation: /^a new watcher lists k as /,
   plant: () => patch(KeyReads.prototype, { keys: () => [] }),
 };
 
 const indexNotUpdated: PlantedBug = {
   name: 'the index of a watched prefix misses the keys that are written after its build',
-  run: simulated('watches', { ...WATCHING, faults: ['isolate'], faultEveryMs: 500, thinkMs: 100 }),
-  seedsMax: 10,
+  run: simulated({ ...WATCHING, faults: ['isolate'], faultEveryMs: 500, thinkMs: 100 }),
+  violation: OUTDATED_WATCH,
   plant: () => patch(PrefixIndex.prototype, { onPut() {} }),
 };
 

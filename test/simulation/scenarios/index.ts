@@ -96,6 +96,7 @@ import { slowMemberBlocksNoWrite } from './slow-member-blocks-no-write.js';
 import { stalledNodeSuspectsNoPeer } from './stalled-node-suspects-no-peer.js';
 import { strictQuorumWrites } from './strict-quorum-writes.js';
 import { tombstoneLostWithTheLog } from './tombstone-lost-with-the-log.js';
+import { tombstonesWaitForAStaleReplica } from './tombstones-wait-for-a-stale-replica.js';
 import { tombstonesWaitForAll } from './tombstones-wait-for-all.js';
 import { tornBatch } from './torn-batch.js';
 import { twoActorsOneId } from './two-actors-one-id.js';
@@ -135,6 +136,7 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map(
     deletedKeysStayAway,
     deletedWhileAwayForLong,
     tombstonesWaitForAll,
+    tombstonesWaitForAStaleReplica,
     equalKeysAreNotRepaired,
     equalTimestampsCommute,
     errorsAreHonest,

@@ -2,6 +2,7 @@ import type { Scenario } from '../scenario.js';
 
 /** Longer than the scenario. */
 const NEVER_MS = 60_000;
+const RECOVERY_MS = 40_000;
 
 export const promisesAfterABlackout: Scenario = {
   name: 'promises-after-a-blackout',
@@ -26,7 +27,10 @@ export const promisesAfterABlackout: Scenario = {
     await world.until(Promise.all(cluster.names.map((name) => cluster.start(name))));
     world.note('all have their power again');
     const isServing = async (name: string) => (await cluster.status(name)).state === 'serving';
-    await cluster.eventually(async () => (await Promise.all(cluster.names.map(isServing))).every(Boolean));
+    const areServing = async () => (await Promise.all(cluster.names.map(isServing))).every(Boolean);
+    const deadlineMs = world.nowMs + RECOVERY_MS;
+    while (!(await areServing()) && world.nowMs < deadlineMs) await cluster.run(1000);
+    world.ok(await areServing(), 'all nodes vote again');
     world.equal(await world.get('a', 'k'), 'new', 'a read at a, when all vote again');
   },
 };

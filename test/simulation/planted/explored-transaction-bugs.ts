@@ -1,0 +1,26 @@
+/** Bugs of `transaction-bugs.ts` that the explorer must catch as well, without a script. */
+import { explore, type GivenPlan, ORDER_ONLY } from '../../explorer/exploration.js';
+import { transactionPlanOf } from '../../explorer/transaction-plan.js';
+import { finder } from './finders.js';
+import type { PlantedBug } from './planted-bug.js';
+import { TRANSACTION_BUGS } from './transaction-bugs.js';
+
+/** A run that has one plot, and little besides. */
+export const ONE_PLOT: GivenPlan = { steps: 45, engine: 'level', weights: ORDER_ONLY };
+
+export function transactionBug(part: string): PlantedBug {
+  return TRANSACTION_BUGS.find(({ name }) => name.includes(part))!;
+}
+
+function inPlot(part: string, strategy: string): PlantedBug {
+  const bug = transactionBug(part);
+  const problems = async (seed: number) =>
+    (await explore(transactionPlanOf(seed, { ...ONE_PLOT, strategy }))).problems;
+  return { ...bug, name: `explored: ${bug.name}`, run: finder('explorer', problems) };
+}
+
+export const EXPLORED_TRANSACTION_BUGS: readonly PlantedBug[] = [
+  inPlot('a transaction does not validate its locks', 'half locked'),
+  inPlot('read-only transaction makes no second pass', 'half read'),
+  inPlot('commits though its record is no longer pending', 'stalled while locked'),
+];

@@ -1,0 +1,58 @@
+/** What counts as catching a planted bug. */
+import t from 'tap';
+import { patch, type Trial, tryBug } from './planted-bug.js';
+
+class Store {
+  value = 'new';
+
+  get current(): string {
+    return this.value;
+  }
+
+  async read(): Promise<string> {
+    return this.current;
+  }
+}
+
+/** Like the product, it turns any error into a refusal. */
+async function problems(): Promise<string[]> {
+  try {
+    const value = await new Store().read();
+    return value === 'new' ? [] : [`found ${value}`];
+  } catch {
+    return ['refused'];
+  }
+}
+
+function mistype(): never {
+  throw new TypeError('x is not a function');
+}
+
+const TABLE: readonly [title: string, methods: Partial<Store>, verdict: Trial['verdict']][] = [
+  ['the declared violation', { current: 'old' }, 'caught'],
+  ['a deliberate error', { read: () => Promise.reject(new Error('full')) }, 'caught'],
+  ['no violation', {}, 'missed'],
+  ['another violation', { current: 'absent' }, 'missed'],
+  ['a TypeError that the product swallows', { read: mistype }, 'broken'],
+  ['a TypeError in an async method', { read: async () => mistype() }, 'broken'],
+  ['a member that the prototype lacks', { value: 'old' }, 'broken'],
+];
+
+for (const [name, methods, verdict] of TABLE)
+  t.test(`${name}: ${verdict}`, async (t) => {
+    const run = { kind: 'script', id: name, problems } as const;
+    const plant = () => patch(Store.prototype, methods);
+    t.equal((await tryBug({ name, run, violation: /found old|refused/, plant }, 1)).verdict, verdict);
+    t.strictSame(await problems(), [], 'the patch is removed');
+  });
+
+t.test('a patched getter runs on the instance', async (t) => {
+  t.teardown(
+    patch(Store.prototype, {
+      get current() {
+        return `${this.value}er`;
+      },
+    }),
+  );
+  t.equal(new Store().current, 'newer');
+});

@@ -1,0 +1,4 @@
+/** The planted bugs that the small workload catches. */
+import { testPlantedBugs } from './planted-tests.js';
+
+await testPlantedBugs('workload');
