@@ -211,11 +211,11 @@ function numberZones(members: readonly RingMember[]): number[] {
 function preferenceLists(owners: Int32Array, replicas: number): readonly number[][] {
   const lists = new Map<string, number[]>();
   return Array.from({ length: SLOT_COUNT }, (_, slot) => {
-    const list = Array.from(owners.subarray(slot * replicas, (slot + 1) * replicas));
-    const key = list.join();
-    const known = lists.get(key) ?? list;
-    lists.set(key, known);
-    return known;
+    const [start, end] = [slot * replicas, (slot + 1) * replicas];
+    let key = '';
+    for (let at = start; at < end; at++) key += String.fromCharCode(owners[at]!);
+    if (!lists.has(key)) lists.set(key, Array.from(owners.subarray(start, end)));
+    return lists.get(key)!;
   });
 }
 
