@@ -106,9 +106,8 @@ export class Holdings {
     this.ownership.look(name);
     for (const holdings of this.#keys) {
       const bytes = disk.get(holdings.place);
-      if (isDamaged(holdings, bytes)) continue;
       const before = holdings.held.get(name);
-      if (bytes === before?.bytes || isSame(bytes, before?.bytes)) continue;
+      if (bytes === before?.bytes || isSame(bytes, before?.bytes) || isDamaged(holdings, bytes)) continue;
       if (bytes === undefined) this.#onGone(holdings, name, before);
       else holdings.held.set(name, { bytes, version: decodeRecord(bytes).version });
       this.#compare(holdings, name);

@@ -37,7 +37,9 @@ export class Transcript {
   /** Bytes that arrived. Hashed, not told. */
   onPiece(from: string, to: string, bytes: Uint8Array): void {
     this.pieces++;
-    this.#add(`${this.#clock.monotonicMs()} ${from}>${to} ${bytes.length} ${crc32(bytes)}`);
+    // Integers are much faster to format than fractions.
+    const atUs = Math.round(this.#clock.monotonicMs() * 1000);
+    this.#add(`${atUs} ${from}>${to} ${bytes.length} ${crc32(bytes) | 0}`);
   }
 
   /** Told but not hashed: the hash covers the bytes themselves. */

@@ -1,4 +1,5 @@
 /** One direction of a virtual connection: pieces on their way, in order, and what waits with the sender. */
+import { pooledCopy } from './pooled-copy.js';
 import type { VirtualNetwork, VirtualSocket } from './virtual-network.js';
 
 interface Piece {
@@ -29,7 +30,7 @@ export class VirtualPipe {
   /** Takes a copy of the bytes. False when they do not fit into the window: `onDrain` follows. */
   write(bytes: Uint8Array): boolean {
     if (this.#last !== undefined || bytes.length === 0) return true;
-    this.#waiting.push(Uint8Array.from(bytes));
+    this.#waiting.push(pooledCopy(bytes));
     this.waitingBytes += bytes.length;
     this.#pump();
     if (this.waitingBytes === 0) return true;
