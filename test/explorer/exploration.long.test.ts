@@ -15,7 +15,7 @@ const SHORT: GivenPlan = {
   weights: ORDER_ONLY,
 };
 
-t.test('a seed takes the same steps again, and a schedule has the same end', async (t) => {
+t.test('a seed repeats its schedule, and a replay has the same result', async (t) => {
   const plan = planOf(7);
   const first = await explore(plan);
   t.ok(first.schedule.length >= 50);
@@ -23,7 +23,7 @@ t.test('a seed takes the same steps again, and a schedule has the same end', asy
   t.strictSame(await replay(plan, first.schedule), first.problems);
 });
 
-t.test('a bug is told as a short story', async (t) => {
+t.test('a failing schedule is shrunk and printed step by step', async (t) => {
   const bug = ORDER_BUGS.find(({ name }) => name.startsWith('STALE is answered before'))!;
   t.teardown(bug.plant());
   for (let seed = 1; seed <= SEEDS_MAX; seed++) {
@@ -39,12 +39,12 @@ t.test('a bug is told as a short story', async (t) => {
   t.fail(`not found by ${SEEDS_MAX} seeds`);
 });
 
-t.test('a cluster is formed with everybody linked', async (t) => {
+t.test('a formed cluster has all its links', async (t) => {
   const { world } = planOf(1, { nodes: 5 });
   t.ok((await World.formed(world)).isWell);
 });
 
-t.test('two disks are not lost when nobody else has what an atomic operation has answered', async (t) => {
+t.test('the explorer does not destroy the last copy of an acknowledged atomic operation', async (t) => {
   const steps = ['request 2 c k0 append +v28;', 'crash a stored', 'pass 600', 'disk b', 'disk c'];
   t.strictSame(
     await replay(planOf(210509174, { engine: 'log', strategy: 'forgotten write-backs' }), steps),
@@ -52,27 +52,24 @@ t.test('two disks are not lost when nobody else has what an atomic operation has
   );
 });
 
-t.test(
-  'a write that one replica took, and is left alone with the key, is not written once more',
-  async (t) => {
-    const steps = [
-      'request 4 c k1 set v7',
-      'change a replicas 1',
-      'until alone:b:k1',
-      'request 6 b k1 get',
-      'message a b',
-      'request 5 b k1 delete',
-      'message b c &',
-      'request 4 c k1 set v12',
-      'message b c',
-      'log b',
-      'request 3 b k1 set v16',
-      'onward',
-      'request 3 b k1 get',
-    ];
-    t.strictSame(
-      await replay(planOf(653799463, { engine: 'level', strategy: 'sent again, then moved' }), steps),
-      [],
-    );
-  },
-);
+t.test('a write is not resent when the one replica that accepted it becomes the only owner', async (t) => {
+  const steps = [
+    'request 4 c k1 set v7',
+    'change a replicas 1',
+    'until alone:b:k1',
+    'request 6 b k1 get',
+    'message a b',
+    'request 5 b k1 delete',
+    'message b c &',
+    'request 4 c k1 set v12',
+    'message b c',
+    'log b',
+    'request 3 b k1 set v16',
+    'onward',
+    'request 3 b k1 get',
+  ];
+  t.strictSame(
+    await replay(planOf(653799463, { engine: 'level', strategy: 'sent again, then moved' }), steps),
+    [],
+  );
+});

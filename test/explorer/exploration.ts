@@ -1,6 +1,6 @@
 /**
  * One exploration: a cluster, a strategy, and so many steps, all drawn from a seed. After each step the invariants are asked;
- * after the last one everybody is well again, every node is asked for every key, and some order must explain all answers.
+ * after the last one all faults end, every node is asked for every key, and some order must explain all answers.
  * A schedule that was taken can be taken again, whole or in part.
  */
 import { SeededRandom } from '../../src/base/seeded-random.js';
@@ -185,7 +185,7 @@ function choose(offers: readonly Offer[], weigh: Bias, random: SeededRandom): Of
   return offers.at(-1)!; // Rounding.
 }
 
-/** Everybody comes back, everything arrives, and every node is asked for every key. */
+/** All nodes restart, everything arrives, and every node is asked for every key. */
 async function finish(world: World): Promise<readonly string[]> {
   world.heldLinks.clear();
   const sites = [...world.sites.values()];
@@ -225,7 +225,7 @@ async function finish(world: World): Promise<readonly string[]> {
   return problems;
 }
 
-/** Somebody asks for it as often as it takes. @returns whether it has to be asked for once more. */
+/** The operator requests the removal as often as it takes. @returns whether it has to be asked for once more. */
 async function removeBuried(world: World): Promise<boolean> {
   const { buried, ownership } = world;
   if (buried === undefined || ownership.isBeingRemoved(buried.name)) return false;
@@ -246,5 +246,5 @@ async function readLast(world: World, at: string, key: string): Promise<void> {
     await world.pass(RETRY_MS);
   }
   if (!world.isWrong)
-    throw new Error(`${at} cannot read ${key} though everybody is well (seed ${world.options.seed})`);
+    throw new Error(`${at} cannot read ${key} though all nodes are healthy (seed ${world.options.seed})`);
 }

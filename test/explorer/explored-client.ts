@@ -28,7 +28,7 @@ export class ExploredClient {
     return this.#onAnswer === undefined;
   }
 
-  /** @returns false when nobody listens there: nothing was asked. */
+  /** @returns false when no node listens there: nothing was asked. */
   ask(
     address: string,
     write: (outbox: Outbox, id: number) => void,

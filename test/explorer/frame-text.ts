@@ -125,7 +125,7 @@ export function answerText(answer: Answer): string {
     case 'value':
       return answer.value;
     case 'error':
-      return `${answer.code}${answer.definite ? ', it did not happen' : ', nobody knows'}`;
+      return `${answer.code}${answer.definite ? ', it did not happen' : ', the outcome is unknown'}`;
     default:
       return answer.kind;
   }

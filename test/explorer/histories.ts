@@ -1,4 +1,4 @@
-/** What clients did and saw of each key, for the checker. What nobody knows the outcome of stays open. */
+/** What clients did and saw of each key, for the checker. An operation without a reply is indeterminate. */
 import { arrayField } from '../../src/wire/body.js';
 import type { Scan } from '../simulation/checkers/scans.js';
 import type { Answer } from '../support/frame-client.js';
@@ -52,7 +52,7 @@ export class Histories {
     return transaction;
   }
 
-  /** Somebody asks which keys there are. @returns what the answer is given to. */
+  /** A client starts a scan. @returns what the answer is given to. */
   beginScan(by: string): (answer: Answer) => void {
     const startedAt = this.#moment++;
     return (answer) => {

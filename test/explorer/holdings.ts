@@ -28,10 +28,10 @@ interface KeyHoldings {
   readonly place: Uint8Array;
   /** By node. */
   readonly held: Map<string, Held>;
-  /** The highest version that somebody was told of, and what it said. */
+  /** The highest version that a client has seen, and its value. */
   told: Version;
   toldValue: string;
-  /** The highest tombstone that was collected: all replicas have agreed on it, so whoever has nothing is as good as holding it. */
+  /** The highest tombstone that was collected: all replicas have agreed on it, so a replica that has nothing is as good as holding it. */
   collected: Version;
   /** The bytes of each version that has been on a disk. */
   readonly bytesOf: Map<string, Uint8Array>;
@@ -95,7 +95,7 @@ export class Holdings {
     this.#check(holdings);
   }
 
-  /** The disks of these nodes may have changed; or somebody has got a vote, or other slots. */
+  /** The disks of these nodes may have changed; or a node has got a vote, or other slots. */
   look(names: Iterable<string>): void {
     for (const name of names) this.#read(name);
     for (const holdings of this.#keys) this.#check(holdings);

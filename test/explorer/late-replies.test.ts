@@ -1,6 +1,6 @@
 /**
- * A node that stood still finds replies and overdue timers at the same time, in any order. What others do once no request can be
- * under way any more rests on this: a reply that comes after the longest budget counts no more.
+ * A node that stalled finds replies and overdue timers at the same time, in any order. What others do once no request can be
+ * in flight any more rests on this: a reply that comes after the longest budget counts no more.
  */
 import t, { type Test } from 'tap';
 import { ORDER_ONLY, planOf, replay } from './exploration.js';
@@ -24,7 +24,7 @@ async function answerAfter(t: Test, steps: readonly string[], question = 'client
   return answer?.split(' → ')[1] ?? story.join('\n');
 }
 
-/** c asks two replicas, which answer; it stands still for so long, and sees their answers before its own clock. */
+/** c asks two replicas, which answer; it stalls for so long, and sees their answers before its own clock. */
 function stalledFor(ms: number, request: string): string[] {
   return [
     `request 1 c k4 ${request}`,
@@ -36,17 +36,17 @@ function stalledFor(ms: number, request: string): string[] {
   ];
 }
 
-t.test('a write is not done by replies that come too late', async (t) => {
+t.test('replies after the deadline do not complete a write', async (t) => {
   t.equal(await answerAfter(t, stalledFor(5000, 'set v1')), 'done');
-  t.matchStrict(await answerAfter(t, stalledFor(10_500, 'set v1')), 'QUORUM_TIMEOUT, nobody knows');
+  t.matchStrict(await answerAfter(t, stalledFor(10_500, 'set v1')), 'QUORUM_TIMEOUT, the outcome is unknown');
 });
 
-t.test('nor is a read', async (t) => {
+t.test('replies after the deadline do not complete a read', async (t) => {
   t.equal(await answerAfter(t, stalledFor(5000, 'get')), 'absent');
   t.matchStrict(await answerAfter(t, stalledFor(10_500, 'get')), 'QUORUM_TIMEOUT, it did not happen');
 });
 
-t.test('nor is a read that a replica has asked about together with others', async (t) => {
+t.test('replies after the deadline do not complete a shared read', async (t) => {
   const stalled = (ms: number): string[] => [
     'request 1 e k4 set v1',
     'pass 100',

@@ -4,10 +4,10 @@ import { keySlot } from './holdings.js';
 import { calmed, FAILED_MS, HEDGED_MS, type Plot } from './plots.js';
 import type { World } from './world.js';
 
-/** Until a node has deleted what it must not delete yet; those whom nobody hears so long are not taken for silent. */
+/** Until a node has deleted what it must not delete yet; too short for a held link to time out. */
 const PURGED_MS = 1200;
 
-/** Until nobody takes a node that was killed for alive. */
+/** Until no member takes a node that was killed for alive. */
 const GIVEN_UP_MS = 3000;
 
 /** Longer than a write waits for the owners before once it knows of the new ones. */
@@ -27,7 +27,7 @@ interface MovingCast {
 
 /**
  * A machine that joins takes the place of one of the key's owners. The first node proposes it, and has to be heard by all: it is not among
- * them. The new owner asks them one after the other: whoever does not answer comes last.
+ * them. The new owner asks them one after the other: one that does not answer comes last.
  */
 function movingCast({ ownership, sites, keys, clients }: World): MovingCast | undefined {
   const [first, ...others] = ownership.config.members.map(({ name }) => name);
@@ -76,7 +76,7 @@ export const movedDuringWrite: Plot = (world, random) => {
   ];
 };
 
-/** The steps in which a write is taken by its coordinator and one more replica, and by nobody else. */
+/** The steps in which a write is taken by its coordinator and one more replica, and by no other node. */
 function takenByTwo(coordinator: string, other: string): string[] {
   const steps = [
     `message ${coordinator} ${other}`,

@@ -25,7 +25,7 @@ async function isTakenWith(given: GivenPlan, step: string): Promise<boolean> {
 }
 
 for (const { name } of PLAYING)
-  t.test(`the plot “${name}” comes to its point`, async (t) => {
+  t.test(`the plot “${name}” reaches its point`, async (t) => {
     t.ok(
       await isTakenWith({ strategy: name }, `point ${name.replaceAll(' ', '-')}`),
       `within ${RUNS_MAX} runs`,

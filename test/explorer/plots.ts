@@ -1,5 +1,5 @@
 /**
- * Plots: stories that chance would hardly ever tell, of somebody who forgets at the worst time. Each is a list of steps for a
+ * Plots: schedules that chance rarely produces, in which a node loses data at the worst time. Each is a list of steps for a
  * moment at which enough clients are idle; what comes before and after is explored as always.
  */
 import type { SeededRandom } from '../../src/base/seeded-random.js';
@@ -13,7 +13,7 @@ export type Plot = (world: World, random: SeededRandom) => readonly string[];
 interface Cast {
   readonly key: string;
   readonly owners: readonly string[];
-  /** Nodes that are no replicas of the key, as far as there are enough. Who is one has nobody's word but theirs. */
+  /** Nodes that are no replicas of the key, as far as there are enough. Such a coordinator depends on remote responses alone. */
   readonly writer: string;
   readonly reader: string;
   /** Idle. */
@@ -48,7 +48,7 @@ const WAITED_OUT_MS = 12_000;
 /** Until a read has asked a third replica because one of the first two does not answer. */
 export const HEDGED_MS = 100;
 
-/** Somebody whose requests count on a replica that loses its disk. */
+/** A coordinator whose requests count on a replica that loses its disk. */
 interface Loss {
   readonly key: string;
   readonly coordinator: string;
@@ -77,10 +77,10 @@ function lossOf(world: World, random: SeededRandom): Loss | undefined {
 }
 
 function canDecideWithout(names: readonly string[], absent: readonly string[]): boolean {
-  const keepers = names.slice(0, names.length < 5 ? 3 : 5);
+  const acceptors = names.slice(0, names.length < 5 ? 3 : 5);
   return (
     !absent.includes(names[0]!) &&
-    keepers.filter((name) => !absent.includes(name)).length >= majority(keepers.length)
+    acceptors.filter((name) => !absent.includes(name)).length >= majority(acceptors.length)
   );
 }
 
@@ -181,7 +181,7 @@ export const oneWeakWord: Plot = (world, random) => {
 
 /**
  * A write is on its way while its key is deleted, and the tombstone is collected everywhere. Only then the write arrives, and
- * nobody has anything newer.
+ * no replica has anything newer.
  */
 export const collectedDuringWrite: Plot = (world, random) => {
   const { key, owners, writer, clients } = castOf(world, random);

@@ -21,7 +21,7 @@ export const forgottenCall: Plot = (world, random) => {
   if (coordinator === undefined || owners.length !== 3) return [];
   const [knowing, ...others] = owners as [string, string, string];
   const held = owners.map((name) => `${coordinator} ${name}`);
-  // After a standstill it reads requests only when its links are back.
+  // After a stall it reads requests only when its links are back.
   const standstill = [`stall ${coordinator}`, `pass ${SILENT_MS}`, `wake ${coordinator}`];
   return [
     ...calmed(world),

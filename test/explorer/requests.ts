@@ -24,7 +24,7 @@ export interface RequestKind {
   /** The words that follow its name in a schedule. `value` was never written before. */
   draw(random: SeededRandom, value: string, read?: LastRead): string[];
   write(outbox: Outbox, id: number, key: Uint8Array, words: readonly string[], budgetMs: number): void;
-  /** `answer` is undefined, or an error that is not definite, when nobody knows what became of it. */
+  /** `answer` is undefined, or an error that is not definite, when the outcome is unknown. */
   effect(words: readonly string[], answer: Answer | undefined): Effect | undefined;
 }
 

@@ -6,7 +6,7 @@ import { exploreSeeds } from './report.js';
 
 const SEEDS = fixedSeeds('explorer').slice(0, inLong(undefined, 1));
 
-t.test('whatever the order, what was answered stays true', async (t) => {
+t.test('in every order, acknowledged records survive and histories are linearizable', async (t) => {
   const tally = await exploreSeeds(SEEDS, (line) => t.comment(line));
   t.strictSame(tally, { runs: SEEDS.length, failed: 0 });
 });

@@ -50,7 +50,7 @@ export class Site {
   engine: StorageEngine | undefined;
   /** It has started, and is a member of the cluster. */
   isServing = false;
-  /** It stands still, as after SIGSTOP or within a long callback: what comes due or arrives waits. */
+  /** It stalls, as after SIGSTOP or within a long callback: what comes due or arrives waits. */
   isStalled = false;
   /** It has lost what it had stored, or the end of it: until it has got that back, its word must not count. */
   hasForgotten = false;
@@ -80,7 +80,7 @@ export class Site {
     return this.node !== undefined;
   }
 
-  /** @param weight what it is started with: whoever comes back without its disk has to say the same as before. */
+  /** @param weight what it is started with: a node that has lost its disk must keep its weight. */
   start(weight: number): void {
     const { time, network, hasher, seed, skewMs, onInfo = SILENT.info } = this.#options;
     const clock = new ExploredClock(time);
@@ -108,7 +108,7 @@ export class Site {
       () => {
         if (this.node === node) this.isServing = true;
       },
-      // Its program ends; somebody starts it again.
+      // Its program ends; a supervisor starts it again.
       () => {
         if (this.node === node) this.crash(true);
       },

@@ -52,7 +52,7 @@ export interface Strategy {
   begin(random: SeededRandom, nodes: readonly string[]): Tactics;
 }
 
-/** Far less than `kvd` takes: tombstones are collected at once, while everything is under way. */
+/** Far less than `kvd` takes: tombstones are collected at once, while everything is in flight. */
 export const BRIEF_GRACE_MS = 100;
 /** How seldom something happens that is to come late, but may come. */
 const LATE = 0.02;
@@ -139,7 +139,7 @@ const priorities: Strategy = {
   },
 };
 
-/** Now and then a story is played that somebody has thought out. */
+/** Now and then a plot is played. */
 export function playing(name: string, plot: Plot, needs: Needs): Strategy {
   return {
     name,

@@ -49,7 +49,7 @@ export interface WorldOptions {
   readonly skewsMs: readonly number[];
   readonly fsync: FsyncPolicy;
   readonly engine: ExploredEngine;
-  /** Nodes have been up for long: they know all that can still be under way. */
+  /** Nodes have been up for long: they know all that can still be in flight. */
   readonly isSettled: boolean;
   /** Clients append, too, not only set and delete. */
   readonly isAtomic: boolean;
@@ -57,7 +57,7 @@ export interface WorldOptions {
   readonly isLevelHeld: boolean;
   /** How long tombstones are kept at least. */
   readonly graceMs: number;
-  /** There is one machine more than nodes, and somebody has members join, leave and take other shares. */
+  /** There is one machine more than nodes, and the operator has members join, leave and take other shares. */
   readonly isChanging: boolean;
   /** Redis clients run transactions on several keys; see `transaction-plan.ts`. */
   readonly hasTransactions?: boolean;
@@ -84,7 +84,7 @@ export class World {
   readonly libraries = new Libraries(this);
   readonly redis = new ExploredRedis(this);
   readonly keys: readonly string[];
-  /** Whoever asks for changes of the cluster. */
+  /** The client that asks for changes of the cluster. */
   readonly operator: ExploredClient;
   readonly histories: Histories;
   readonly holdings: Holdings;
@@ -144,7 +144,7 @@ export class World {
     return this.members.find(({ isBuried }) => isBuried);
   }
 
-  /** Whether all members have what they had, and somebody counts on it. */
+  /** Whether all members are intact, and none is being removed. */
   get isWhole(): boolean {
     const isLost = ({ name, isBuried }: Site): boolean => isBuried || this.ownership.isBeingRemoved(name);
     return !this.members.some(isLost) && !this.holdings.hasDamage;
@@ -315,7 +315,7 @@ export class World {
   }
 
   /**
-   * Lets time pass with everybody at ease, but for links that are held.
+   * Lets time pass without faults, but for links that are held.
    * @param ms how much of it, at most.
    * @param what `background`: messages of requests do not arrive, nor what comes behind them.
    * @returns whether `isOver` was true by then.

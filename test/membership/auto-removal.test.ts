@@ -13,7 +13,7 @@ async function membersOf(cluster: Cluster, name: string): Promise<string> {
   return (members as { name: string }[]).map((member) => member.name).join(' ');
 }
 
-t.test('one that is dead for long is removed, whoever it was', async (t) => {
+t.test('any member that stays dead is removed automatically', async (t) => {
   const cluster = await formed(['a', 'b', 'c', 'd', 'e']);
   for (const [dead, left] of [
     ['d', 'a b c e'],
@@ -30,7 +30,7 @@ t.test('one that is dead for long is removed, whoever it was', async (t) => {
   t.equal(await membersOf(cluster, 'c'), 'b c e', 'never when fewer members than replicas would be left');
 });
 
-t.test('not while several are dead, nor one that has come back, nor unless told', async (t) => {
+t.test('no member is removed while several are dead, after it returns, or by default', async (t) => {
   const cluster = await formed(['a', 'b', 'c', 'd', 'e']);
   cluster.crash('b');
   cluster.crash('d');

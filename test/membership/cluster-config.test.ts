@@ -56,7 +56,7 @@ t.test('replicas and quorums are bounded by the members that own data', async (t
   }
 });
 
-t.test('names', async (t) => {
+t.test('member names are validated', async (t) => {
   for (const name of ['a', 'n1', 'rack-1.node_2', 'A'.repeat(64)])
     t.equal(nameProblem(name), undefined, name);
   for (const name of ['', ' ', 'a b', 'ä', 'a/b', 'a\n', 'A'.repeat(65)]) {
@@ -64,7 +64,7 @@ t.test('names', async (t) => {
   }
 });
 
-t.test('addresses', async (t) => {
+t.test('member addresses are validated', async (t) => {
   const good = ['127.0.0.1:7400', 'localhost:0', 'db.example.org:65535', '[::1]:7400', '[fe80::1.2.3.4]:1'];
   for (const address of good) t.equal(addressProblem(address), undefined, address);
   const bad = [
@@ -97,7 +97,7 @@ t.test('fields that are not known are dropped, so that a later version may add s
   t.strictSame(parseConfig(decodeBody(encodeBody(later))), CONFIG);
 });
 
-t.test('a member with something wrong is refused', async (t) => {
+t.test('an invalid member is refused', async (t) => {
   t.strictSame(parseMember(decodeBody(encodeBody(MEMBER))), MEMBER);
   const wrong: [string, unknown[]][] = [
     ['name', ['', 'a b', 5, null, undefined]],
@@ -115,7 +115,7 @@ t.test('a member with something wrong is refused', async (t) => {
     t.strictSame(parseMember({ ...MEMBER, weight }), { ...MEMBER, weight });
 });
 
-t.test('a configuration with something wrong is refused', async (t) => {
+t.test('an invalid configuration is refused', async (t) => {
   const wrong: [keyof ClusterConfig, unknown[]][] = [
     ['clusterId', [undefined, 1, 'x'.repeat(8193)]],
     ['epoch', [0, -1, 1.5, 2 ** 32, '1', undefined]],
@@ -135,7 +135,7 @@ t.test('a configuration with something wrong is refused', async (t) => {
   t.equal(parseConfig(undefined), undefined);
 });
 
-t.test('what is parsed is always within its bounds', async () => {
+t.test('a parsed configuration is always within its bounds', async () => {
   const loose = fc.record(
     {
       clusterId: fc.string(),

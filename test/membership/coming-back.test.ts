@@ -5,7 +5,7 @@ import { accusations, membersSeenBy, states } from '../support/member-states.js'
 
 const NODES = ['a', 'b', 'c', 'd', 'e'];
 
-/** Milliseconds until nobody accuses anybody any more. */
+/** Milliseconds until no member is suspect or faulty. */
 async function reconciledMs(cluster: Cluster): Promise<number> {
   const sinceMs = cluster.clock.monotonicMs();
   await cluster.eventually(async () => (await accusations(cluster)).length === 0, 20_000);
@@ -50,7 +50,7 @@ t.test('a node that has forgotten its incarnation is alive again too', async (t)
   t.ok(tookMs < 1500, `${tookMs} ms`);
 });
 
-t.test('all restart at the same moment, some of them taken for failed', async (t) => {
+t.test('all members are alive after a simultaneous restart, including faulty ones', async (t) => {
   const cluster = await Cluster.formed({ nodes: NODES });
   cluster.crash('d');
   await cluster.run(5000);
@@ -93,7 +93,7 @@ for (const [what, cut] of Object.entries(CUTS)) {
     t.ok(tookMs < 6000, `${tookMs} ms`);
     await cluster.run(40_000);
     t.strictSame(await accusations(cluster), [], 'and it stays so');
-    t.strictSame(faulty, [], 'nobody is condemned by what the other side says');
+    t.strictSame(faulty, [], 'gossip from the other side makes no member faulty');
   });
 }
 

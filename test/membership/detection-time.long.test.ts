@@ -1,4 +1,4 @@
-/** How long the failure detector takes, over many seeds: until somebody says faulty, and until everybody does. */
+/** How long the failure detector takes, over many seeds: until the first member declares the failure, and until all do. */
 import t, { type Test } from 'tap';
 import { Cluster } from '../support/cluster.js';
 import { inLong } from '../support/long.js';
@@ -7,7 +7,7 @@ const NODES = ['a', 'b', 'c', 'd', 'e'];
 const SEEDS = Number(process.env.QUORAL_DETECTION_SEEDS ?? inLong(50, 15));
 /** Of few seeds the median says less. */
 const MEDIAN_MS_MAX = inLong(3000, 4000);
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
 interface Detection {
   readonly firstMs: number;
@@ -34,7 +34,7 @@ async function detection(
   await cluster.run(2000 + cluster.random.below(4000));
   strike(cluster, victim);
   const struckMs = cluster.clock.monotonicMs();
-  await cluster.eventually(() => foundAtMs.length >= NODES.length - 1, PATIENCE_MS);
+  await cluster.eventually(() => foundAtMs.length >= NODES.length - 1, TIMEOUT_MS);
   if (accused.size !== 1 || !accused.has(victim)) throw new Error(`seed ${seed}: ${[...accused]} accused`);
   return { firstMs: foundAtMs[0]!, allMs: foundAtMs.at(-1)! };
 }
@@ -57,10 +57,10 @@ async function measure(t: Test, strike: (cluster: Cluster, victim: string) => vo
   t.ok(all.worst < 10_000, `worst ${all.worst}`);
 }
 
-t.test('one of five is killed: its connections are reset', (t) =>
+t.test('a killed member, whose connections are reset, is detected in time', (t) =>
   measure(t, (cluster, victim) => cluster.crash(victim)),
 );
 
-t.test('one of five is cut off: nobody is told anything', (t) =>
+t.test('a partitioned member, whose connections stay open, is detected in time', (t) =>
   measure(t, (cluster, victim) => cluster.isolate(victim)),
 );

@@ -12,7 +12,7 @@ import { VirtualClock } from '../support/virtual-clock.js';
 
 type Answer = Body | 'silence' | 'refused';
 
-/** Node `a` with members whose answers the test decides; everybody answers well until told otherwise. */
+/** Node `a` with members whose answers the test decides; by default all reply. */
 class Rig {
   readonly clock = new VirtualClock();
   readonly asked: { readonly at: number; readonly what: string; readonly body: Body }[] = [];
@@ -79,7 +79,7 @@ const claim = (
   return { name, identity: `i${name}`, incarnation, state, by };
 };
 
-t.test('one member each second, each once in a round; all is well', async (t) => {
+t.test('one member is probed each second, and each once per round', async (t) => {
   const rig = new Rig(['b', 'c', 'd']);
   await rig.clock.advanceAsync(29_000);
   const probed = rig.asked.filter(({ what }) => what.startsWith('PROBE ')).map(({ what }) => what.slice(6));
@@ -89,7 +89,7 @@ t.test('one member each second, each once in a round; all is well', async (t) =>
   t.equal(rig.detector.health.multiplier, 1);
 });
 
-t.test('no answer: after 500 ms three others are asked, after 1 s it is suspect, then faulty', async (t) => {
+t.test('a silent member is probed indirectly after 500 ms, suspect after 1 s, and then faulty', async (t) => {
   const rig = new Rig(['b', 'c', 'd', 'e', 'f']);
   rig.answer = (name, type) => {
     if (name === 'b') return 'silence';
@@ -124,7 +124,7 @@ t.test('an answer through any helper is enough, and so is an error of the member
   t.strictSame(rig.changes, []);
 });
 
-t.test('silent helpers say that the fault may be ours', async (t) => {
+t.test('silent relays lower the local health', async (t) => {
   const rig = new Rig(['b', 'c', 'd', 'e']);
   rig.answer = () => 'silence';
   await rig.clock.advanceAsync(3000);
@@ -159,7 +159,7 @@ t.test(
   },
 );
 
-t.test('confirmations shorten a suspicion; whoever hears of one looks for himself', async (t) => {
+t.test('confirmations shorten a suspicion, and a node that learns of one probes the member', async (t) => {
   const rig = new Rig(['b', 'c', 'd', 'e']);
   rig.answer = (name, type) => {
     if (name === 'b') return 'silence';
@@ -190,7 +190,7 @@ t.test('an accusation is refuted with a higher incarnation, at once, and stored'
   const answer = await rig.detector.onPushPull('b', { claims: [claim('a', 'faulty', 7)] });
   t.strictSame(rig.stored, [8]);
   t.matchStrict(answer.claims[0], { name: 'a', incarnation: 8, state: 'alive' });
-  t.equal(rig.detector.health.multiplier, 2, 'somebody did not hear us');
+  t.equal(rig.detector.health.multiplier, 2, 'a peer did not hear us');
   await rig.clock.advanceAsync(1);
   t.matchStrict(rig.asked.filter(({ what }) => what.startsWith('GOSSIP')).length, 2);
   await rig.detector.onGossip('b', { claims: [claim('a', 'suspect', 7, ['c'])] });
@@ -198,10 +198,10 @@ t.test('an accusation is refuted with a higher incarnation, at once, and stored'
   await rig.detector.onGossip('b', { claims: [claim('a', 'suspect', 2 ** 30, ['c'])] });
   t.strictSame([rig.stored, rig.implausible], [[8], ['a by b']]);
   await rig.detector.onGossip('b', { claims: [{ ...claim('a', 'faulty', 9), identity: 'another' }] });
-  t.strictSame(rig.stored, [8], 'that was somebody else');
+  t.strictSame(rig.stored, [8], 'that was another identity');
 });
 
-t.test('refuted in time, a suspicion is over; what a probe finds of before does not count', async (t) => {
+t.test('a refutation ends a suspicion, and an earlier probe no longer counts', async (t) => {
   const rig = new Rig(['b', 'c', 'd', 'e']);
   rig.answer = (name, type) =>
     name === 'b' ? 'silence' : type === PROBE_REQUEST.type ? { isAnswered: false } : wellOf(type);
@@ -215,25 +215,22 @@ t.test('refuted in time, a suspicion is over; what a probe finds of before does 
   t.equal(rig.state('b'), 'alive', 'it has objected to that');
 });
 
-t.test(
-  'that a member is faulty is believed of one that is not heard, and looked into otherwise',
-  async (t) => {
-    const rig = new Rig(['b', 'c', 'd']);
-    rig.answer = () => 'silence';
-    rig.down.add('c');
-    await rig.detector.onGossip('d', { claims: [claim('b', 'faulty', 0), claim('c', 'faulty', 0)] });
-    t.strictSame([rig.state('b'), rig.state('c')], ['suspect', 'faulty']);
-    await rig.detector.onGossip('d', { claims: [claim('b', 'faulty', 0)] });
-    t.equal(rig.state('b'), 'suspect', 'said twice too');
-    const other = new Rig(['b', 'c', 'd']);
-    other.answer = () => 'silence';
-    other.down.add('c');
-    await other.detector.onPushPull('d', { claims: [claim('c', 'faulty', 0)] });
-    t.equal(other.state('c'), 'suspect', 'a table may be old');
-  },
-);
+t.test('a faulty claim is accepted for a silent member, and verified otherwise', async (t) => {
+  const rig = new Rig(['b', 'c', 'd']);
+  rig.answer = () => 'silence';
+  rig.down.add('c');
+  await rig.detector.onGossip('d', { claims: [claim('b', 'faulty', 0), claim('c', 'faulty', 0)] });
+  t.strictSame([rig.state('b'), rig.state('c')], ['suspect', 'faulty']);
+  await rig.detector.onGossip('d', { claims: [claim('b', 'faulty', 0)] });
+  t.equal(rig.state('b'), 'suspect', 'said twice too');
+  const other = new Rig(['b', 'c', 'd']);
+  other.answer = () => 'silence';
+  other.down.add('c');
+  await other.detector.onPushPull('d', { claims: [claim('c', 'faulty', 0)] });
+  t.equal(other.state('c'), 'suspect', 'a table may be old');
+});
 
-t.test('a late timer voids what is under way, and the clocks of suspicions stand still', async (t) => {
+t.test('a late timer voids the probes in flight, and pauses suspicion timeouts', async (t) => {
   const rig = new Rig(['b', 'c', 'd', 'e']);
   rig.answer = (name, type) =>
     name === 'b' ? 'silence' : type === PROBE_REQUEST.type ? { isAnswered: false } : wellOf(type);
@@ -272,7 +269,7 @@ t.test('a relay answers for the member, or says in time that it could not', asyn
   t.equal(rig.clock.pendingTimers, 0);
 });
 
-t.test('faulty members are asked again as soon as there is a link; news goes to everybody', async (t) => {
+t.test('a faulty member is probed as soon as its link is up, and all members learn the result', async (t) => {
   const rig = new Rig(['b', 'c', 'd', 'e']);
   rig.down.add('b');
   await rig.detector.onGossip('c', { claims: [claim('b', 'faulty', 0)] });

@@ -1,4 +1,4 @@
-/** Whom the failure detector must not take for failed: nodes that stood still or are slow, and everybody they know. */
+/** Stalled and slow nodes cause no false positives in the failure detector. */
 import t from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { Cluster } from '../support/cluster.js';
@@ -13,7 +13,7 @@ interface Judgement {
   readonly of: string;
 }
 
-/** A cluster of five, and everybody who is ever said to be faulty in it. */
+/** A cluster of five, and every member that is ever declared faulty in it. */
 async function watched(seed: number): Promise<{ cluster: Cluster; faulty: Judgement[] }> {
   const faulty: Judgement[] = [];
   const cluster = await Cluster.formed({
@@ -28,7 +28,7 @@ async function watched(seed: number): Promise<{ cluster: Cluster; faulty: Judgem
 }
 
 for (const pauseMs of [10_000, 2000]) {
-  t.test(`a node that stood still for ${pauseMs / 1000} s condemns nobody when it goes on`, async (t) => {
+  t.test(`a node that stalled for ${pauseMs / 1000} s declares no peer faulty when it resumes`, async (t) => {
     for (let seed = 1; seed <= 3 * SEEDS; seed++) {
       const { cluster, faulty } = await watched(seed);
       const sleeper = NODES[seed % NODES.length]!;
@@ -53,10 +53,10 @@ for (const pauseMs of [10_000, 2000]) {
   });
 }
 
-t.test('a suspicion that is under way when its holder stands still goes on where it was', async (t) => {
+t.test('a suspicion does not expire while the suspecting node is stalled', async (t) => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const { cluster, faulty } = await watched(seed);
-    // e cannot be heard for a moment; a suspects it, then stands still past the end of the suspicion.
+    // e cannot be heard for a moment; a suspects it, then stalls past the end of the suspicion.
     cluster.isolate('e');
     await cluster.eventually(async () => (await states(cluster, 'a')).e === 'suspect', 10_000);
     cluster.pause('a');
@@ -73,7 +73,7 @@ t.test('a suspicion that is under way when its holder stands still goes on where
   }
 });
 
-t.test('a tenth of the messages late, for a minute: nobody is condemned', async (t) => {
+t.test('no member is declared faulty while a tenth of the messages are late', async (t) => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const { cluster, faulty } = await watched(seed);
     const random = new SeededRandom(seed);
@@ -93,28 +93,25 @@ t.test('a tenth of the messages late, for a minute: nobody is condemned', async 
   }
 });
 
-t.test(
-  'two nodes flap under load, for a minute: nobody else is condemned, and they are not for long',
-  async (t) => {
-    for (let seed = 1; seed <= SEEDS; seed++) {
-      const { cluster, faulty } = await watched(seed);
-      const random = new SeededRandom(seed);
-      for (let round = 0; round < 60; round++) {
-        for (const name of ['b', 'd']) {
-          // Now and then a blocked event loop, now and then everything late, now and then a broken connection.
-          cluster.machine(name).clock.lagMs = random.below(3) === 0 ? 100 + random.below(400) : 0;
-          if (random.below(5) === 0) cluster.pause(name);
-          if (random.below(5) === 0) cluster.network.reset(name, NODES[random.below(5)]!);
-        }
-        await cluster.run(300 + random.below(700));
-        cluster.resume('b');
-        cluster.resume('d');
-        await cluster.run(200);
+t.test('no member is declared faulty while two nodes flap under load', async (t) => {
+  for (let seed = 1; seed <= SEEDS; seed++) {
+    const { cluster, faulty } = await watched(seed);
+    const random = new SeededRandom(seed);
+    for (let round = 0; round < 60; round++) {
+      for (const name of ['b', 'd']) {
+        // Now and then a blocked event loop, now and then everything late, now and then a broken connection.
+        cluster.machine(name).clock.lagMs = random.below(3) === 0 ? 100 + random.below(400) : 0;
+        if (random.below(5) === 0) cluster.pause(name);
+        if (random.below(5) === 0) cluster.network.reset(name, NODES[random.below(5)]!);
       }
-      t.strictSame(faulty, [], `seed ${seed}`);
-      for (const name of ['b', 'd']) cluster.machine(name).clock.lagMs = 0;
-      await cluster.run(5000);
-      t.strictSame(await accusations(cluster), [], `seed ${seed}`);
+      await cluster.run(300 + random.below(700));
+      cluster.resume('b');
+      cluster.resume('d');
+      await cluster.run(200);
     }
-  },
-);
+    t.strictSame(faulty, [], `seed ${seed}`);
+    for (const name of ['b', 'd']) cluster.machine(name).clock.lagMs = 0;
+    await cluster.run(5000);
+    t.strictSame(await accusations(cluster), [], `seed ${seed}`);
+  }
+});

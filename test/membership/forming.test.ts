@@ -49,7 +49,7 @@ t.test('two nodes: both replicas for everything, one cannot write alone', async 
   });
 });
 
-t.test('as soon as all nodes are members, every key has as many owners as are wanted', async (t) => {
+t.test('as soon as all nodes are members, every key has N owners', async (t) => {
   for (const nodes of [
     ['a', 'b', 'c'],
     ['a', 'b', 'c', 'd', 'e'],
@@ -111,7 +111,7 @@ t.test('the answer to a JOIN is lost: asked again, it is the same member', async
   for (const name of cluster.names) t.strictSame(await members(cluster, name), ['a', 'b', 'c']);
 });
 
-t.test('a question that comes late takes the place of nobody who was let in since', async (t) => {
+t.test('a late JOIN does not replace a member that was admitted since', async (t) => {
   const cluster = await Cluster.formed();
   cluster.crash('c');
   await cluster.run(8000);
@@ -140,7 +140,7 @@ t.test('a node that crashes while it joins comes back as the same member', async
 });
 
 t.test(
-  'a name that is taken: refused while the member runs, let in to take its place when it is gone',
+  'a name is refused while its member runs, and admitted as a replacement once it is gone',
   async (t) => {
     const cluster = await Cluster.formed();
     const { epoch } = await cluster.status('a');
@@ -156,7 +156,7 @@ t.test(
   },
 );
 
-t.test('the founder itself can be replaced, when most of those who decide are there', async (t) => {
+t.test('the founder can be replaced while a majority of the acceptors is up', async (t) => {
   const cluster = await Cluster.formed();
   const { epoch } = await cluster.status('b');
   cluster.crash('a');
@@ -201,20 +201,17 @@ t.test('one of two members is down: joining waits for it, and then succeeds', as
   t.strictSame(await members(cluster, 'c'), ['a', 'b', 'c']);
 });
 
-t.test(
-  'who was away learns of the cluster from whoever it meets, also from one whom it does not know',
-  async (t) => {
-    const cluster = await Cluster.formed();
-    cluster.crash('b');
-    cluster.add('d');
-    await cluster.until(cluster.start('d'));
-    for (const name of ['a', 'c']) cluster.crash(name);
-    await cluster.until(cluster.start('b'));
-    await cluster.eventually(async () => (await members(cluster, 'b')).includes('d'));
-    await cluster.linked();
-    t.strictSame(await members(cluster, 'b'), ['a', 'b', 'c', 'd']);
-  },
-);
+t.test('a returning node learns the configuration from any member, even an unknown one', async (t) => {
+  const cluster = await Cluster.formed();
+  cluster.crash('b');
+  cluster.add('d');
+  await cluster.until(cluster.start('d'));
+  for (const name of ['a', 'c']) cluster.crash(name);
+  await cluster.until(cluster.start('b'));
+  await cluster.eventually(async () => (await members(cluster, 'b')).includes('d'));
+  await cluster.linked();
+  t.strictSame(await members(cluster, 'b'), ['a', 'b', 'c', 'd']);
+});
 
 t.test('the configuration reaches a member that was down when it changed', async (t) => {
   const cluster = await Cluster.formed({ nodes: ['a', 'b', 'c'] });

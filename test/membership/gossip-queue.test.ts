@@ -4,7 +4,7 @@ import { SeededRandom } from '../../src/base/seeded-random.js';
 import { GossipQueue } from '../../src/membership/gossip-queue.js';
 import { Rotation } from '../../src/membership/rotation.js';
 
-t.test('news goes out so many times, least told first', async (t) => {
+t.test('a claim is gossiped a limited number of times, least sent first', async (t) => {
   const queue = new GossipQueue();
   queue.add('a');
   queue.add('b');
@@ -18,7 +18,7 @@ t.test('news goes out so many times, least told first', async (t) => {
   t.strictSame(queue.take(9, 3), []);
 });
 
-t.test('newer news of a member takes the place of what is still to be told of it', async (t) => {
+t.test('a newer claim about a member replaces the queued one', async (t) => {
   const queue = new GossipQueue();
   queue.add('a');
   queue.take(9, 3);
@@ -32,7 +32,7 @@ t.test('newer news of a member takes the place of what is still to be told of it
   t.equal(queue.size, 0);
 });
 
-t.test('a rotation: everybody once before anybody twice, in changing order', async (t) => {
+t.test('a rotation visits each member once per round, in changing order', async (t) => {
   const names = ['a', 'b', 'c', 'd', 'e'];
   const rotation = new Rotation(new SeededRandom(7));
   rotation.update(names);
@@ -45,7 +45,7 @@ t.test('a rotation: everybody once before anybody twice, in changing order', asy
   t.ok(rounds.size > 10, `${rounds.size} orders`);
 });
 
-t.test('a rotation: the unfit are passed over, newcomers come up, those that left do not', async (t) => {
+t.test('a rotation skips ineligible and departed members, and includes new ones', async (t) => {
   const rotation = new Rotation(new SeededRandom(3));
   t.equal(
     rotation.next(() => true),

@@ -19,7 +19,7 @@ async function ask(client: FrameClient, key: string, written: Map<string, string
   }
 }
 
-t.test('requests under way at a member that leaves are carried out', async (t) => {
+t.test('requests in flight at a leaving member are executed', async (t) => {
   for (let seed = 1; seed <= 3; seed++) {
     const cluster = await Cluster.formed({ seed, nodes: ['a', 'b', 'c', 'd'] });
     const written = new Map<string, string>();
@@ -49,10 +49,10 @@ t.test('a scan at a member that leaves finds every key, or is refused', async (t
   t.equal(await cluster.until(scanning), REFUSED);
 });
 
-t.test('requests under way at a node that is disowned are refused, or their outcome is open', async (t) => {
+t.test('requests in flight at a force-removed node are refused or indeterminate', async (t) => {
   const cluster = await Cluster.formed({ nodes: ['a', 'b', 'c', 'd'] });
   const written = new Map<string, string>();
-  // Nobody hears of b, and b hears of nobody: it is given up, learns it later, and has requests of clients then.
+  // Node b is isolated: it is force-removed, learns it later, and has requests of clients then.
   cluster.isolate('b');
   await cluster.run(9000);
   t.equal(await cluster.change('a', 'remove', { name: 'b' }), 'done');

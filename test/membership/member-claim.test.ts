@@ -54,7 +54,7 @@ t.test('the higher incarnation holds, then the worse state, then both suspicions
   }
 });
 
-t.test('nothing new gives back the very claim', async (t) => {
+t.test('a merge without news returns the same claim object', async (t) => {
   const held = claim('suspect 2 a,b');
   for (const heard of ['suspect 2 a', 'suspect 2 b,a', 'alive 2', 'faulty 1'])
     t.equal(merge(held, claim(heard)), held);
@@ -83,7 +83,7 @@ t.test('merging is commutative, associative and idempotent: the order of news do
   );
 });
 
-t.test('what others may say of an incarnation', async (t) => {
+t.test('incarnations that peers report must be plausible', async (t) => {
   const cases: readonly [known: number, claimed: number, boolean][] = [
     [0, 0, true],
     [7, 1, true],
@@ -101,7 +101,7 @@ t.test('what others may say of an incarnation', async (t) => {
 const MOMENT = { monotonicMs: 1000, detectorMs: 900 };
 const LATER = { monotonicMs: 3000, detectorMs: 2900 };
 
-t.test('a table: claims of strangers and of other identities count for nothing', async (t) => {
+t.test('the table ignores claims about non-members and other identities', async (t) => {
   const table = new MemberTable();
   table.update([{ name: 'x', identity: 'i' }], MOMENT);
   t.equal(table.apply({ ...claim('faulty 1'), name: 'y' }, LATER).outcome, 'nothing');
@@ -111,7 +111,7 @@ t.test('a table: claims of strangers and of other identities count for nothing',
   t.strictSame([table.get('x')?.claim, table.get('x')?.sinceMs], [claim('faulty 1'), 3000]);
 });
 
-t.test('a table: another identity under the name starts anew, and so does nobody else', async (t) => {
+t.test('the table resets only a member whose identity has changed', async (t) => {
   const table = new MemberTable();
   const y = { name: 'y', identity: 'j' };
   table.update([{ name: 'x', identity: 'i' }, y, { name: 'z', identity: 'k' }], MOMENT);
@@ -123,7 +123,7 @@ t.test('a table: another identity under the name starts anew, and so does nobody
   t.equal(table.get('z'), undefined);
 });
 
-t.test('a table: since when, and when a suspicion began', async (t) => {
+t.test('the table records when a state and a suspicion began', async (t) => {
   const table = new MemberTable();
   table.update([{ name: 'x', identity: 'i' }], MOMENT);
   table.apply(claim('suspect 1 a'), MOMENT);

@@ -7,7 +7,7 @@ const said = (name: string, move: object) => ({
   move: { parts: 16, partsMoved: 3, waitsFor: '', problem: '', slotsLater: 0, ...move },
 });
 
-t.test('all members together', async (t) => {
+t.test('progress is summed over all members', async (t) => {
   const copying = { slots: 1000, slotsLeft: 500, bytesCopied: 5e6, bytesLeft: 5e6, bytesPerSecond: 1e6 };
   const progress = moveProgress([
     said('a', { slots: 0, slotsLeft: 0, bytesCopied: 0, bytesLeft: 0, bytesPerSecond: 0, etaMs: 0 }),
@@ -21,7 +21,7 @@ t.test('all members together', async (t) => {
   t.matchStrict(progress, { waitsFor: 'b to copy its share', problems: { length: 0 } });
 });
 
-t.test('what nobody knows is null, and what a node of another kind says does no harm', async (t) => {
+t.test('unknown progress is null, and malformed reports are ignored', async (t) => {
   const waiting = said('a', {
     slotsLeft: 5,
     bytesLeft: null,

@@ -60,7 +60,7 @@ async function membersOf(cluster: Cluster, name: string): Promise<string> {
     .join(' ');
 }
 
-t.test('nodes join one that holds data, and nobody notices', async (t) => {
+t.test('nodes join a cluster that holds data, and no request fails', async (t) => {
   const cluster = await filled(['a']);
   const end = busy(cluster, ['a']);
   for (const name of ['b', 'c', 'd', 'e']) {
@@ -73,7 +73,7 @@ t.test('nodes join one that holds data, and nobody notices', async (t) => {
   await cluster.eventually(() => copies(cluster) === '3');
 });
 
-t.test('whoever takes a key over is named among its replicas while there are fewer than N', async (t) => {
+t.test('an incoming owner is listed among the replicas while there are fewer than N', async (t) => {
   const cluster = await filled(['a', 'b']);
   cluster.add('c');
   await cluster.until(cluster.start('c'));
@@ -103,7 +103,7 @@ t.test('a cluster that proxies have founded has its first owners as soon as they
   t.equal(brief(await cluster.until(cluster.client('a').get('key'))), 'value');
 });
 
-t.test('no write fails that is under way while its key moves, however slow the disks are', async (t) => {
+t.test('no write fails that is in flight while its key moves, however slow the disks are', async (t) => {
   const cluster = await Cluster.formed({ nodes: ['a'] });
   cluster.disk('a').writeMs = SLOW_MS;
   const answers = new Set<string>();
@@ -138,7 +138,7 @@ t.test('leaving members transfer their data before they are removed', async (t) 
   );
 });
 
-t.test('a dead member is given up, and every key has its replicas again', async (t) => {
+t.test('a dead member is force-removed, and every key has its replicas again', async (t) => {
   const cluster = await filled(['a', 'b', 'c', 'd']);
   t.matchStrict(await cluster.change('a', 'remove', { name: 'b' }), /^BAD_REQUEST! b is running/);
   cluster.crash('b');
@@ -180,7 +180,7 @@ t.test(
   },
 );
 
-t.test('who was removed while it was away learns it', async (t) => {
+t.test('a node that was removed while it was down learns so', async (t) => {
   const cluster = await filled(['a', 'b', 'c', 'd']);
   for (const name of ['a', 'd']) {
     cluster.crash(name);
@@ -193,7 +193,7 @@ t.test('who was removed while it was away learns it', async (t) => {
   }
 });
 
-t.test('what only dead members may know is given up when told so', async (t) => {
+t.test('acceptLoss gives up the data that only dead members may hold', async (t) => {
   const cluster = await filled(['a', 'b', 'c', 'd', 'e']);
   cluster.crash('b');
   cluster.crash('d');
@@ -226,7 +226,7 @@ t.test('replacing dead members with acceptLoss does not wait for them', async (t
   t.strictSame([...new Set(read.map(brief))], ['v0']);
 });
 
-t.test('N is lowered: what two of three have just accepted is with the one that stays', async (t) => {
+t.test('when N is lowered, the remaining owner has every committed write', async (t) => {
   const cluster = await filled(['a', 'b', 'c']);
   cluster.network.setDelayOneWay('b', 'c', [2000, 2000]);
   const client = cluster.client('b');
@@ -268,24 +268,21 @@ t.test(
   },
 );
 
-t.test(
-  'a vote that could not be noted is noted later: a disk that fails for a moment holds up no move',
-  async (t) => {
-    const cluster = await filled(['a', 'b', 'c', 'd']);
-    const { putDurable } = GroupCommitter.prototype;
-    let failures = 0;
-    t.intercept(GroupCommitter.prototype, 'putDurable', {
-      value(this: GroupCommitter, key: Uint8Array, value: Uint8Array, done: (error?: Error) => void) {
-        if (key !== VOTES_KEY || failures > 2) return putDurable.call(this, key, value, done);
-        failures++;
-        done(new Error('no space left on device'));
-      },
-    });
-    t.equal(await cluster.change('a', 'leave', { name: 'b' }), 'done');
-    await cluster.eventually(async () => (await membersOf(cluster, 'a')) === 'a1 c1 d1');
-    t.equal(failures, 3);
-  },
-);
+t.test('a vote that could not be stored is retried, so a brief disk failure blocks no move', async (t) => {
+  const cluster = await filled(['a', 'b', 'c', 'd']);
+  const { putDurable } = GroupCommitter.prototype;
+  let failures = 0;
+  t.intercept(GroupCommitter.prototype, 'putDurable', {
+    value(this: GroupCommitter, key: Uint8Array, value: Uint8Array, done: (error?: Error) => void) {
+      if (key !== VOTES_KEY || failures > 2) return putDurable.call(this, key, value, done);
+      failures++;
+      done(new Error('no space left on device'));
+    },
+  });
+  t.equal(await cluster.change('a', 'leave', { name: 'b' }), 'done');
+  await cluster.eventually(async () => (await membersOf(cluster, 'a')) === 'a1 c1 d1');
+  t.equal(failures, 3);
+});
 
 t.test('a change that is aborted is undone', async (t) => {
   const cluster = await filled(['a', 'b', 'c', 'd']);
@@ -319,7 +316,7 @@ t.test('a change that is aborted after its last cutover is reversed without losi
 });
 
 t.test(
-  'nobody sees a move that dies half-way: joiner, leaver and whoever decides are killed in the middle',
+  'clients are unaffected when the joiner, the leaver or the leader is killed during a move',
   async (t) => {
     for (let seed = 0; seed < 6; seed++) {
       const cluster = await filled(['a', 'b', 'c', 'd', 'e']);
@@ -346,16 +343,13 @@ t.test(
   },
 );
 
-t.test(
-  'a cluster that was founded by a proxy keeps data when the first ones who do have joined',
-  async (t) => {
-    const cluster = new Cluster({ nodes: [] });
-    cluster.add('a', { weight: 0 });
-    for (const name of ['b', 'c', 'd']) cluster.add(name);
-    for (const name of cluster.names) await cluster.until(cluster.start(name));
-    await cluster.settled();
-    const client = cluster.client('a');
-    await cluster.until(Promise.all(KEYS.map((key) => client.set(key, 'v0'))));
-    t.equal(copies(cluster), '3');
-  },
-);
+t.test('a cluster that a proxy founded stores data once weighted members have joined', async (t) => {
+  const cluster = new Cluster({ nodes: [] });
+  cluster.add('a', { weight: 0 });
+  for (const name of ['b', 'c', 'd']) cluster.add(name);
+  for (const name of cluster.names) await cluster.until(cluster.start(name));
+  await cluster.settled();
+  const client = cluster.client('a');
+  await cluster.until(Promise.all(KEYS.map((key) => client.set(key, 'v0'))));
+  t.equal(copies(cluster), '3');
+});

@@ -49,7 +49,7 @@ t.test('a node is admitted only once it is reachable at its advertised address',
   const joining = cluster.start('b');
   await cluster.run(3000);
   t.matchStrict(cluster.log.join('\n'), /a cannot reach b at database\.example:7400: .*; set --advertise/);
-  t.equal(await addresses(cluster, 'a'), 'a:7400', 'nobody waits for a member that is not there');
+  t.equal(await addresses(cluster, 'a'), 'a:7400', 'no node waits for a member that is not there');
   cluster.network.aliases.set('database.example:7400', 'a:7400');
   await cluster.run(1000);
   t.matchStrict(

@@ -91,7 +91,7 @@ for (const [name, config] of cases)
     t.equal(at.replicas, config.replicasGoal ?? config.replicas);
   });
 
-t.test('who is dead goes before those who leave', async (t) => {
+t.test('dead members are removed before leaving ones', async (t) => {
   const config = leave(leaving(clusterOf(5), 'n1', 'n2'), 'n4', 'dead');
   t.strictSame(namesIn(nextLayout(config)), ['n1', 'n2', 'n3', 'n5']);
 });

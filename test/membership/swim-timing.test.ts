@@ -28,7 +28,7 @@ t.test('a suspicion lasts longer among many members, and shorter when others sha
   }
 });
 
-t.test('who can confirm a suspicion', async (t) => {
+t.test('the number of expected confirmations depends on the cluster size', async (t) => {
   for (const [members, wanted] of [
     [1, 0],
     [2, 0],
@@ -55,7 +55,7 @@ t.test('news is passed on more often among many members', async (t) => {
   }
 });
 
-t.test('a node that does badly gives others more time', async (t) => {
+t.test('a node in poor health uses longer timeouts', async (t) => {
   for (const [health, interval, timeout, nack, late] of [
     [1, 1000, 500, 400, 250],
     [2, 2000, 1000, 800, 500],

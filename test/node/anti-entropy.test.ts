@@ -74,7 +74,7 @@ t.test(
   },
 );
 
-t.test('a second round moves nothing, and costs one small question', async (t) => {
+t.test('a second round transfers nothing, and costs one small request', async (t) => {
   const cluster = await Cluster.formed();
   const keys = keysOf(300);
   await writeAll(cluster, keys, 'v');
@@ -179,7 +179,7 @@ t.test('a record that is corrupt at one replica is mended, and its slot takes pa
   );
 });
 
-t.test('the storage of a node fails and comes back: what it has lost it gets again', async (t) => {
+t.test('a node whose storage fails and reopens regains the records that it lost', async (t) => {
   const cluster = await Cluster.formed();
   const keys = keysOf(200);
   cluster.disk('c').failure = 'no space left on device';
@@ -191,25 +191,22 @@ t.test('the storage of a node fails and comes back: what it has lost it gets aga
   t.ok(await isBuiltEverywhere(cluster));
 });
 
-t.test(
-  'five nodes: only the slots that two replicate are compared, and nobody gets what is not theirs',
-  async (t) => {
-    const cluster = await Cluster.formed({ nodes: ['a', 'b', 'c', 'd', 'e'] });
-    const keys = keysOf(200);
-    await writeAll(cluster, keys, 'v');
-    await cluster.run(100);
-    cluster.crash('d');
-    const lost = keys.filter((key) => cluster.stored('d', key) !== undefined).slice(0, 30);
-    for (const key of lost) lose(cluster, 'd', key);
-    await cluster.restart('d');
-    await cluster.run(2 * HEALED_MS);
-    for (const key of keys) {
-      const values = cluster.storedValues(key).filter((value) => value !== '');
-      t.strictSame(values, ['v', 'v', 'v'], key);
-    }
-    t.equal((await total(cluster, 'keysFetched')) + (await total(cluster, 'keysSent')), lost.length);
-  },
-);
+t.test('two of five nodes compare and exchange only the slots that both own', async (t) => {
+  const cluster = await Cluster.formed({ nodes: ['a', 'b', 'c', 'd', 'e'] });
+  const keys = keysOf(200);
+  await writeAll(cluster, keys, 'v');
+  await cluster.run(100);
+  cluster.crash('d');
+  const lost = keys.filter((key) => cluster.stored('d', key) !== undefined).slice(0, 30);
+  for (const key of lost) lose(cluster, 'd', key);
+  await cluster.restart('d');
+  await cluster.run(2 * HEALED_MS);
+  for (const key of keys) {
+    const values = cluster.storedValues(key).filter((value) => value !== '');
+    t.strictSame(values, ['v', 'v', 'v'], key);
+  }
+  t.equal((await total(cluster, 'keysFetched')) + (await total(cluster, 'keysSent')), lost.length);
+});
 
 t.test('writes go on during the exchanges, and in the end all is equal', async (t) => {
   const cluster = await Cluster.formed({ seed: 7 });
@@ -227,7 +224,7 @@ t.test('writes go on during the exchanges, and in the end all is equal', async (
   t.equal((await stateOf(cluster, 'c')).slots.divergent, 0);
 });
 
-t.test('hash trees that lie on a damaged disk are not believed', async (t) => {
+t.test('Merkle trees on a corrupt disk are discarded', async (t) => {
   const cluster = await Cluster.formed();
   const keys = keysOf(100);
   await writeAll(cluster, keys, 'v');

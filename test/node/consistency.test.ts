@@ -1,4 +1,4 @@
-/** What a reader may see: values never go back, whatever the clocks say, whoever is down, and when they expire. */
+/** What a reader may see: values never go back, whatever the clocks say, whichever node is down, and when they expire. */
 import t from 'tap';
 import { OWNERS } from '../../src/wire/message-type.js';
 import { Cluster } from '../support/cluster.js';
@@ -17,30 +17,33 @@ async function keyOwnedBy(cluster: Cluster, nodes: string): Promise<string> {
   }
 }
 
-t.test('a record that one replica has is settled before it is read, and never goes back', async (t) => {
-  const cluster = await Cluster.formed();
-  const a = cluster.client('a');
-  await cluster.until(a.set('k', 'old'));
-  await cluster.run(50);
-  // The new value reaches a alone.
-  cluster.network.cutOneWay('a', 'b');
-  cluster.network.cutOneWay('a', 'c');
-  t.matchStrict(await cluster.until(a.set('k', 'new', { budgetMs: 300 })), { definite: false });
-  t.strictSame(cluster.storedValues('k'), ['new', 'old', 'old']);
-  cluster.crash('a');
-  cluster.heal();
-  await cluster.restart('a');
-  await cluster.linked();
-  const seen = [];
-  for (const name of ['b', 'a', 'c', 'b', 'c', 'a']) {
-    seen.push(brief(await cluster.until(cluster.client(name).get('k'))));
-  }
-  const first = seen.indexOf('new');
-  t.ok(first >= 0 && seen.slice(first).every((value) => value === 'new'), seen.join());
-  t.equal(cluster.storedValues('k').filter((value) => value === 'new').length >= 2, true);
-});
+t.test(
+  'a record on one replica is written back before it is returned, and reads never go back',
+  async (t) => {
+    const cluster = await Cluster.formed();
+    const a = cluster.client('a');
+    await cluster.until(a.set('k', 'old'));
+    await cluster.run(50);
+    // The new value reaches a alone.
+    cluster.network.cutOneWay('a', 'b');
+    cluster.network.cutOneWay('a', 'c');
+    t.matchStrict(await cluster.until(a.set('k', 'new', { budgetMs: 300 })), { definite: false });
+    t.strictSame(cluster.storedValues('k'), ['new', 'old', 'old']);
+    cluster.crash('a');
+    cluster.heal();
+    await cluster.restart('a');
+    await cluster.linked();
+    const seen = [];
+    for (const name of ['b', 'a', 'c', 'b', 'c', 'a']) {
+      seen.push(brief(await cluster.until(cluster.client(name).get('k'))));
+    }
+    const first = seen.indexOf('new');
+    t.ok(first >= 0 && seen.slice(first).every((value) => value === 'new'), seen.join());
+    t.equal(cluster.storedValues('k').filter((value) => value === 'new').length >= 2, true);
+  },
+);
 
-t.test('a write that overtakes a write-back is not taken for settled with it', async (t) => {
+t.test('a write that overtakes a write-back does not count as committed', async (t) => {
   const cluster = await Cluster.formed({ nodes: ['a', 'b', 'c', 'd'], delayMs: [0.5, 0.5] });
   const { network } = cluster;
   const key = await keyOwnedBy(cluster, 'abc');
@@ -111,7 +114,7 @@ t.test('a write under a version that is too low is sent again', async (t) => {
   t.equal(seen.size, 1, [...seen].join());
 });
 
-t.test('expiry: once somebody saw it expired, nobody sees it alive again', async (t) => {
+t.test('a key that one client saw expired is never read again', async (t) => {
   for (let seed = 0; seed < 20; seed++) {
     const cluster = await Cluster.formed({ seed });
     cluster.skew('a', 400);

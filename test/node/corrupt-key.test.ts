@@ -28,7 +28,7 @@ async function damagedAt(...names: readonly string[]): Promise<Cluster> {
   return cluster;
 }
 
-t.test('damaged at two of three: it is not read, but it is written', async (t) => {
+t.test('a key that is corrupt on two of three replicas can be written but not read', async (t) => {
   const cluster = await damagedAt('a', 'b');
   t.equal(await ask(cluster, 'c', (client) => client.get('k')), 'QUORUM_UNAVAILABLE!');
   t.equal(await ask(cluster, 'c', (client) => client.set('k', 'new')), 'done');
@@ -37,13 +37,13 @@ t.test('damaged at two of three: it is not read, but it is written', async (t) =
   t.strictSame(cluster.storedValues('k'), ['new', 'new', 'new']);
 });
 
-t.test('damaged everywhere: it is deleted', async (t) => {
+t.test('a key that is corrupt on all replicas can be deleted', async (t) => {
   const cluster = await damagedAt('a', 'b', 'c');
   t.equal(await ask(cluster, 'b', (client) => client.delete('k')), 'done');
   for (const name of cluster.names) t.equal(await ask(cluster, name, (client) => client.get('k')), 'absent');
 });
 
-t.test('damaged at one with another one down: it is written at once', async (t) => {
+t.test('a key that is corrupt on one replica can be written while another is down', async (t) => {
   const cluster = await damagedAt('a');
   cluster.crash('c');
   await cluster.run(3000);
@@ -51,7 +51,7 @@ t.test('damaged at one with another one down: it is written at once', async (t) 
   t.equal(await ask(cluster, 'a', (client) => client.get('k')), 'new');
 });
 
-t.test('damaged at one: it has its word on the key again at once', async (t) => {
+t.test('a replica with a corrupt record votes on the key again at once', async (t) => {
   const cluster = await damagedAt('a');
   t.equal(await ask(cluster, 'a', (client) => client.get('k')), 'right');
   await cluster.run(1000);
@@ -61,7 +61,7 @@ t.test('damaged at one: it has its word on the key again at once', async (t) => 
   t.equal(await ask(cluster, 'b', (client) => client.get('k')), 'right');
 });
 
-t.test('damage to records that nobody asks for is found and mended while the others have them', async (t) => {
+t.test('corrupt records that no client reads are found and repaired from the peers', async (t) => {
   for (const storage of ['level', 'log'] as const) {
     const cluster = await Cluster.formed({ storage });
     const client = cluster.client('a');

@@ -72,33 +72,30 @@ t.test('a loss of power is remembered by the start after one that was killed at 
   }
 });
 
-t.test(
-  'what a damaged log has lost is remembered, however many starts are refused before one is not',
-  async (t) => {
-    const cluster = await Cluster.formed();
-    await setAll(cluster, 'a', 'old', 3);
-    await cluster.run(3000);
-    await cluster.restart('c');
-    await cluster.linked();
-    cluster.pause('b');
-    await setAll(cluster, 'a', 'new');
+t.test('a loss from a corrupt log is remembered across failed starts', async (t) => {
+  const cluster = await Cluster.formed();
+  await setAll(cluster, 'a', 'old', 3);
+  await cluster.run(3000);
+  await cluster.restart('c');
+  await cluster.linked();
+  cluster.pause('b');
+  await setAll(cluster, 'a', 'new');
+  cluster.crash('c');
+  cluster.disk('c').damageLog(true);
+  const machine = cluster.machine('c');
+  const { options } = machine;
+  machine.options = { ...options, name: 'other' };
+  for (let i = 0; i < 3; i++) {
+    t.equal(await codeOf(cluster.until(cluster.start('c'))), 'NOT_A_MEMBER');
     cluster.crash('c');
-    cluster.disk('c').damageLog(true);
-    const machine = cluster.machine('c');
-    const { options } = machine;
-    machine.options = { ...options, name: 'other' };
-    for (let i = 0; i < 3; i++) {
-      t.equal(await codeOf(cluster.until(cluster.start('c'))), 'NOT_A_MEMBER');
-      cluster.crash('c');
-    }
-    machine.options = options;
-    await cluster.until(cluster.start('c'));
-    await leaveOnlyBAndC(cluster);
-    t.strictSame(await readAll(cluster, 'b'), ['QUORUM_UNAVAILABLE!']);
-  },
-);
+  }
+  machine.options = options;
+  await cluster.until(cluster.start('c'));
+  await leaveOnlyBAndC(cluster);
+  t.strictSame(await readAll(cluster, 'b'), ['QUORUM_UNAVAILABLE!']);
+});
 
-t.test('what is left out of a damaged log when it is opened again costs the vote', async (t) => {
+t.test('a replica that drops part of a corrupt log on reopening becomes non-voting', async (t) => {
   const cluster = await newValuesAtAAndC();
   const disk = cluster.disk('c');
   disk.damageLog();
@@ -113,26 +110,23 @@ t.test('what is left out of a damaged log when it is opened again costs the vote
   t.strictSame(await readAll(cluster, 'c'), ['new']);
 });
 
-t.test(
-  'a log of which nothing is left is opened again, and costs the vote, also after a restart',
-  async (t) => {
-    for (const isRestarted of [false, true]) {
-      const cluster = await newValuesAtAAndC();
-      const disk = cluster.disk('c');
-      disk.damageLog(true);
-      disk.failure = 'input/output error';
-      await cluster.until(cluster.client('c').set('other', 'x', { budgetMs: 100 }));
-      disk.failure = undefined;
-      await cluster.run(5000);
-      if (isRestarted) await cluster.restart('c');
-      await leaveOnlyBAndC(cluster);
-      t.strictSame(await readAll(cluster, 'b'), ['QUORUM_UNAVAILABLE!']);
-      await cluster.until(cluster.start('a'));
-      await cluster.eventually(async () => (await stateOf(cluster, 'c')) === 'serving');
-      t.strictSame(await readAll(cluster, 'c'), ['new']);
-    }
-  },
-);
+t.test('a replica that reopens an empty log is non-voting, also after a restart', async (t) => {
+  for (const isRestarted of [false, true]) {
+    const cluster = await newValuesAtAAndC();
+    const disk = cluster.disk('c');
+    disk.damageLog(true);
+    disk.failure = 'input/output error';
+    await cluster.until(cluster.client('c').set('other', 'x', { budgetMs: 100 }));
+    disk.failure = undefined;
+    await cluster.run(5000);
+    if (isRestarted) await cluster.restart('c');
+    await leaveOnlyBAndC(cluster);
+    t.strictSame(await readAll(cluster, 'b'), ['QUORUM_UNAVAILABLE!']);
+    await cluster.until(cluster.start('a'));
+    await cluster.eventually(async () => (await stateOf(cluster, 'c')) === 'serving');
+    t.strictSame(await readAll(cluster, 'c'), ['new']);
+  }
+});
 
 t.test('a founder whose log is gone still knows its cluster after a restart', async (t) => {
   const cluster = await Cluster.formed();
@@ -150,7 +144,7 @@ t.test('a founder whose log is gone still knows its cluster after a restart', as
   await cluster.eventually(async () => (await stateOf(cluster, 'a')) === 'serving');
 });
 
-t.test('a replica without its disk does not take the word of one without the end of its log', async (t) => {
+t.test('a replica that lost its disk does not trust the report of one with a truncated log', async (t) => {
   const cluster = await newValuesAtAAndC();
   // b has lost nothing by it, but cannot know that; what c had is with a alone, which goes before c has it back.
   cluster.losePower('b');
@@ -168,7 +162,7 @@ t.test('a replica without its disk does not take the word of one without the end
   t.strictSame(await readAll(cluster, 'c'), ['new']);
 });
 
-t.test('a founder that has lost its disk, and then its power, is called home without a vote', async (t) => {
+t.test('a founder that loses its disk and then its power rejoins as non-voting', async (t) => {
   const cluster = await Cluster.formed();
   const { epoch } = await cluster.status('a');
   await setAll(cluster, 'c', 'v');
@@ -209,7 +203,7 @@ t.test('a corrupt record on a peer does not block recovery from a lost disk fore
   t.strictSame(await readAll(cluster, 'a'), ['v'], 'a and c have everything');
 });
 
-t.test('two disks lost at the same time: what the third has is all there is', async (t) => {
+t.test('when two disks are lost together, both recover from the third', async (t) => {
   const cluster = await Cluster.formed();
   await setAll(cluster, 'a', 'v', 3);
   for (const name of ['b', 'c']) {
@@ -224,7 +218,7 @@ t.test('two disks lost at the same time: what the third has is all there is', as
   t.strictSame(await readAll(cluster, 'b'), ['v']);
 });
 
-t.test('what is damaged on the disk and sound in memory is written again', async (t) => {
+t.test('a record that is corrupt on disk but intact in memory is rewritten', async (t) => {
   const cluster = await Cluster.formed();
   await setAll(cluster, 'a', 'v', 3);
   await cluster.run(3000);

@@ -15,7 +15,7 @@ import { FrameLog, rawFrame } from '../support/wire.js';
 const NODES = ['a', 'b', 'c', 'd', 'e'];
 const NOTHING = new Uint8Array(0);
 
-t.test('the status says what is held true of each member, and the log every change', async (t) => {
+t.test('the status shows the state of each member, and the log every change', async (t) => {
   const cluster = await Cluster.formed({ nodes: NODES });
   await cluster.run(3000);
   const status = await cluster.status('a');
@@ -25,7 +25,11 @@ t.test('the status says what is held true of each member, and the log every chan
   t.matchStrict(other, { name: 'b', state: 'alive', incarnation: 1, sinceMs: /^\d{4}$/ });
   cluster.crash('c');
   await cluster.run(20);
-  t.equal((await states(cluster, 'a')).c, 'unreachable', 'the link is down, and nobody has judged');
+  t.equal(
+    (await states(cluster, 'a')).c,
+    'unreachable',
+    'the link is down, and the member is not suspect yet',
+  );
   await cluster.run(700);
   t.equal((await states(cluster, 'a')).c, 'suspect');
   await cluster.run(1500);
@@ -150,7 +154,7 @@ function identityOf(cluster: Cluster, name: string): string {
   return String(decodeBody(stored)!.id);
 }
 
-t.test('an implausible incarnation is refused, and said so once (memberlist #359)', async (t) => {
+t.test('an implausible incarnation is refused, and logged once (memberlist #359)', async (t) => {
   const cluster = await Cluster.formed();
   await cluster.run(1000);
   const peer = await impostor(cluster);
@@ -180,7 +184,7 @@ t.test('an implausible incarnation is refused, and said so once (memberlist #359
   peer.close();
 });
 
-t.test('what is said of another identity under a name counts for nothing', async (t) => {
+t.test('claims about another identity with the same name are ignored', async (t) => {
   const cluster = await Cluster.formed();
   await cluster.run(1000);
   const peer = await impostor(cluster);

@@ -3,7 +3,7 @@ import t from 'tap';
 import { Cluster } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';
 
-/** Until a corrupt record has been found again and fetched: by then no request is under way that was when it was found. */
+/** Until a corrupt record has been found again and fetched: by then no request is in flight that was when it was found. */
 const MENDED_MS = 15_000;
 
 t.test('one replica down: everything works, and writes ask for versions first', async (t) => {
@@ -33,7 +33,7 @@ t.test('two replicas down: W=2 and R=2 fail at once, definitely; R=1 reads', asy
   const beforeMs = cluster.clock.monotonicMs();
   const write = await cluster.until(client.set('k', 'two'));
   const read = await cluster.until(client.get('k'));
-  t.ok(cluster.clock.monotonicMs() - beforeMs < 20, 'nobody waited for a timeout');
+  t.ok(cluster.clock.monotonicMs() - beforeMs < 20, 'no request waited for a timeout');
   t.matchStrict(write, {
     code: 'QUORUM_UNAVAILABLE',
     definite: true,
@@ -96,7 +96,7 @@ t.test('a replica that is lost after it answered is neither repaired nor asked a
   }
 });
 
-t.test('peers cut off: writes under way time out as indefinite, reads as definite', async (t) => {
+t.test('peers cut off: writes in flight time out as indefinite, reads as definite', async (t) => {
   const cluster = await Cluster.formed();
   const client = cluster.client('a');
   cluster.isolate('a');
@@ -159,18 +159,21 @@ t.test('storage fails: nothing acknowledged is lost, peers pass it over, and it 
   for (let i = 0; i < 20; i++) t.equal(brief(await cluster.until(cluster.client('b').get(`k${i}`))), `v${i}`);
 });
 
-t.test('storage of a node that is alone fails: it says so, definitely or not', async (t) => {
-  const cluster = await Cluster.formed({ nodes: ['a'] });
-  const client = cluster.client('a');
-  cluster.disk('a').failure = 'no space left on device';
-  t.matchStrict(await cluster.until(client.set('k', 'x')), { kind: 'error', definite: false });
-  t.matchStrict(await cluster.until(client.set('k', 'x')), { kind: 'error', definite: true });
-  t.matchStrict(await cluster.until(client.get('k')), { kind: 'error', definite: true });
-  cluster.disk('a').failure = undefined;
-  await cluster.run(20_000);
-  t.equal(brief(await cluster.until(client.set('k', 'y'))), 'done');
-  t.equal(brief(await cluster.until(client.get('k'))), 'y');
-});
+t.test(
+  'a single node with failed storage returns definite or indefinite errors as appropriate',
+  async (t) => {
+    const cluster = await Cluster.formed({ nodes: ['a'] });
+    const client = cluster.client('a');
+    cluster.disk('a').failure = 'no space left on device';
+    t.matchStrict(await cluster.until(client.set('k', 'x')), { kind: 'error', definite: false });
+    t.matchStrict(await cluster.until(client.set('k', 'x')), { kind: 'error', definite: true });
+    t.matchStrict(await cluster.until(client.get('k')), { kind: 'error', definite: true });
+    cluster.disk('a').failure = undefined;
+    await cluster.run(20_000);
+    t.equal(brief(await cluster.until(client.set('k', 'y'))), 'done');
+    t.equal(brief(await cluster.until(client.get('k'))), 'y');
+  },
+);
 
 t.test('a corrupt record is never answered, and is fetched from the peers', async (t) => {
   const cluster = await Cluster.formed();
@@ -200,7 +203,7 @@ t.test('a corrupt record in a cluster of two is fetched from the other', async (
   t.strictSame(cluster.storedValues('k'), ['right', 'right']);
 });
 
-t.test('a corrupt record of which the others hold nothing goes', async (t) => {
+t.test('a corrupt record is removed if no peer holds the key', async (t) => {
   const cluster = await Cluster.formed();
   cluster.crash('b');
   cluster.crash('c');
@@ -221,7 +224,7 @@ t.test('a corrupt record of which the others hold nothing goes', async (t) => {
   t.equal(brief(await cluster.until(cluster.client('b').set('k', 'new', { quorum: 3 }))), 'done');
 });
 
-t.test('a node that stops ends what it has begun, and refuses the rest for sure', async (t) => {
+t.test('a stopping node finishes the requests in flight, and refuses new ones definitely', async (t) => {
   const cluster = await Cluster.formed({ delayMs: [20, 20] });
   const client = cluster.client('a');
   await cluster.until(client.get('k'));
@@ -272,37 +275,30 @@ t.test(
   },
 );
 
-t.test(
-  'a storage that comes back empty after a failure is not this one: it stays failed until the right one is there',
-  async (t) => {
-    const cluster = await Cluster.formed();
-    cluster.crash('a');
-    await cluster.run(3000);
-    await cluster.until(cluster.client('b').set('k', 'v'));
-    const disk = cluster.disk('b');
-    const content = new Map(disk.content);
-    disk.content.clear();
-    disk.failure = 'input/output error';
-    await cluster.until(cluster.client('c').set('other', 'v', { quorum: 1 }));
-    await cluster.run(1000);
-    disk.failure = undefined;
-    await cluster.run(5000);
-    t.matchStrict(await cluster.status('b'), { state: 'storage-failed' });
-    t.equal(
-      cluster.log.filter((line) => line.startsWith('b error the data directory no longer holds')).length,
-      1,
-    );
-    cluster.crash('c');
-    await cluster.until(cluster.start('a'));
-    await cluster.run(3000);
-    t.equal(
-      brief(await cluster.until(cluster.client('a').get('k'))),
-      'QUORUM_UNAVAILABLE!',
-      'b says nothing',
-    );
-    for (const [key, value] of content) disk.content.set(key, value);
-    await cluster.run(12_000);
-    t.matchStrict(await cluster.status('b'), { state: 'serving' });
-    t.equal(brief(await cluster.until(cluster.client('a').get('k'))), 'v');
-  },
-);
+t.test('storage that reopens empty stays failed until the original returns', async (t) => {
+  const cluster = await Cluster.formed();
+  cluster.crash('a');
+  await cluster.run(3000);
+  await cluster.until(cluster.client('b').set('k', 'v'));
+  const disk = cluster.disk('b');
+  const content = new Map(disk.content);
+  disk.content.clear();
+  disk.failure = 'input/output error';
+  await cluster.until(cluster.client('c').set('other', 'v', { quorum: 1 }));
+  await cluster.run(1000);
+  disk.failure = undefined;
+  await cluster.run(5000);
+  t.matchStrict(await cluster.status('b'), { state: 'storage-failed' });
+  t.equal(
+    cluster.log.filter((line) => line.startsWith('b error the data directory no longer holds')).length,
+    1,
+  );
+  cluster.crash('c');
+  await cluster.until(cluster.start('a'));
+  await cluster.run(3000);
+  t.equal(brief(await cluster.until(cluster.client('a').get('k'))), 'QUORUM_UNAVAILABLE!', 'b says nothing');
+  for (const [key, value] of content) disk.content.set(key, value);
+  await cluster.run(12_000);
+  t.matchStrict(await cluster.status('b'), { state: 'serving' });
+  t.equal(brief(await cluster.until(cluster.client('a').get('k'))), 'v');
+});

@@ -7,7 +7,7 @@ import { writePing } from '../../src/wire/replica-messages.js';
 import { Cluster } from '../support/cluster.js';
 import { impostor } from '../support/impostor.js';
 
-t.test('one heartbeat of four wants an answer, and only such are answered', async (t) => {
+t.test('one heartbeat in four requests a reply, and only those get one', async (t) => {
   const cluster = await Cluster.formed();
   cluster.crash('c');
   await cluster.run(50);

@@ -335,7 +335,7 @@ t.test('several holders at once: the credit of the target bounds what is on its 
   }
 });
 
-t.test('a target that comes and goes is left alone', async (t) => {
+t.test('hints are not replayed to a flapping target', async (t) => {
   const cluster = await Cluster.formed();
   cluster.crash('c');
   await cluster.run(20);

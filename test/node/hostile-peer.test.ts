@@ -1,4 +1,4 @@
-/** A member that sends nonsense over its link: nobody crashes, nothing is left in flight, and the others go on. */
+/** A member that sends nonsense over its link: no node crashes, nothing is left in flight, and the others go on. */
 import t from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { parseConfig } from '../../src/membership/cluster-config.js';

@@ -6,7 +6,7 @@ import { RespClient } from '../support/resp-client.js';
 
 const KEYS = 4000;
 
-t.test('after a crash of all nodes it is an estimate, then exact', async (t) => {
+t.test('after a crash of all nodes the key count is an estimate, then exact', async (t) => {
   const cluster = await Cluster.formed({ nodes: ['a', 'b', 'c'] });
   const writer = cluster.client('a');
   await cluster.until(Promise.all(Array.from({ length: KEYS }, (_, i) => writer.set(`k${i}`, 'v'))));

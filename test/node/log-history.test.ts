@@ -11,7 +11,7 @@ function run(name: string, steps: number, on?: LogHistory, explained = 0): LogHi
 
 const last = ({ run: name, step }: LogHistory) => ({ run: name, step });
 
-t.test('steps go on from run to run, and all of them are known', async (t) => {
+t.test('the log history continues across runs', async (t) => {
   const first = run('r1', 3);
   const second = run('r2', 2, first);
   t.strictSame([first.step, second.step], [4, 7]);
@@ -19,7 +19,7 @@ t.test('steps go on from run to run, and all of them are known', async (t) => {
   t.notOk(first.has(last(second)));
 });
 
-t.test('what came after a copy is missed, however often and long the copy has run', async (t) => {
+t.test('a rollback to a copy is detected, however often and long the copy has run', async (t) => {
   const copied = run('r1', 3);
   const lost = [run('r1', 5), run('r2', 0, copied), run('r3', 0, run('r2', 0, copied))];
   let copy = copied;
@@ -30,7 +30,7 @@ t.test('what came after a copy is missed, however often and long the copy has ru
   t.ok(copy.has(last(copied)));
 });
 
-t.test('what is on its way back is missed no more, nor what was lost with it', async (t) => {
+t.test('a loss that is being recovered is not reported again', async (t) => {
   const copied = run('r1', 3);
   const lost = run('r3', 5, run('r2', 5, copied));
   const copy = run('r4', 0, copied);
@@ -41,7 +41,7 @@ t.test('what is on its way back is missed no more, nor what was lost with it', a
   t.ok(copy.step > lost.step, 'what comes now is told apart from it');
 });
 
-t.test('a loss that is known explains the steps that went with it', async (t) => {
+t.test('a known loss accounts for the steps that are missing', async (t) => {
   const stored = run('r1', 3);
   const next = run('r2', 0, stored, 3);
   t.ok(next.has({ run: 'r1', step: stored.step + 3 }));
@@ -49,7 +49,7 @@ t.test('a loss that is known explains the steps that went with it', async (t) =>
   t.ok(run('r2', 0, stored, ANY_STEPS).has({ run: 'r1', step: stored.step + 30 }));
 });
 
-t.test('the note stays small, and what is no note counts as none', async (t) => {
+t.test('the stored history stays small, and a malformed one counts as absent', async (t) => {
   let history = run('r0', 1);
   const first = last(history);
   for (let i = 1; i < 500; i++) history = run(`r${i}`, 1, history);

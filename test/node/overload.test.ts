@@ -4,7 +4,7 @@ import { Cluster } from '../support/cluster.js';
 import type { Answer } from '../support/frame-client.js';
 import { brief } from '../support/frame-client.js';
 
-t.test('it refuses early what would be late, and is back to normal soon after', async (t) => {
+t.test('an overloaded node refuses requests that would time out, and soon recovers', async (t) => {
   const cluster = await Cluster.formed({ nodes: ['a', 'b', 'c'] });
   const client = cluster.client('a');
   /** 200 sets every 100 ms, whatever becomes of those before. */

@@ -185,7 +185,7 @@ t.test('a client is no peer, and its HELLO has no effect', async (t) => {
   );
 });
 
-t.test('a stranger cannot make a single node leave its cluster', async (t) => {
+t.test('a non-member cannot make a single node leave its cluster', async (t) => {
   const cluster = await Cluster.formed({ nodes: ['a'], credentials: CREDENTIALS });
   const hello = {
     protocol: 1,

@@ -31,7 +31,7 @@ for (const name of ['a', 'b', 'c']) {
     t.equal(await get(cluster, name, 1), 'NOT_A_MEMBER!');
     t.ok(cluster.log.some((line) => line.startsWith(`${name} error this node was replaced`)));
     await cluster.run(20_000);
-    t.equal(await get(cluster, other!, 3), 'QUORUM_UNAVAILABLE!', 'nobody counts on it');
+    t.equal(await get(cluster, other!, 3), 'QUORUM_UNAVAILABLE!', 'no coordinator counts on it');
     t.equal(await get(cluster, other!, 0), 'new');
   });
 }

@@ -46,7 +46,7 @@ t.test('a node that lost its disk takes its place again, and has everything befo
   t.strictSame(await readAll(cluster, 'b'), ['w']);
 });
 
-t.test('until then it makes no majority', async (t) => {
+t.test('a recovering replica does not count towards a majority', async (t) => {
   const cluster = await Cluster.formed();
   // Only a and c have it.
   cluster.pause('b');
@@ -59,7 +59,7 @@ t.test('until then it makes no majority', async (t) => {
   await cluster.run(2000);
   cluster.crash('a');
   await cluster.until(cluster.start('b'));
-  // b has never had the keys, c has lost them: without a nobody may say that they are absent.
+  // b has never had the keys, c has lost them: without a, no node may say that they are absent.
   await cluster.run(8000);
   t.strictSame(await readAll(cluster, 'b'), ['QUORUM_UNAVAILABLE!']);
   await cluster.until(cluster.start('a'));
@@ -70,7 +70,7 @@ t.test('until then it makes no majority', async (t) => {
   t.strictSame(await readAll(cluster, 'b'), ['v'], 'b and c have it now');
 });
 
-t.test('a crash in the middle of syncing goes on where it was', async (t) => {
+t.test('recovery resumes after a crash', async (t) => {
   for (let step = 1; step <= 6; step++) {
     const cluster = await Cluster.formed({ seed: step, delayMs: [1, 20] });
     await setAll(cluster, 'a', 'v');
@@ -87,7 +87,7 @@ t.test('a crash in the middle of syncing goes on where it was', async (t) => {
   }
 });
 
-t.test('writes while it syncs are not missing at the end', async (t) => {
+t.test('writes during recovery reach the recovering replica', async (t) => {
   const cluster = await Cluster.formed({ delayMs: [1, 10] });
   await setAll(cluster, 'a', 'v');
   cluster.crash('c');
@@ -104,7 +104,7 @@ t.test('writes while it syncs are not missing at the end', async (t) => {
   t.strictSame(await readAll(cluster, 'b'), ['w9']);
 });
 
-t.test('the machine lost its power and took back acknowledged writes: it syncs first', async (t) => {
+t.test('a node that lost acknowledged writes in a power loss recovers before it votes', async (t) => {
   const cluster = await Cluster.formed();
   await setAll(cluster, 'a', 'old', 3);
   await cluster.run(3000);
@@ -127,7 +127,7 @@ t.test('the machine lost its power and took back acknowledged writes: it syncs f
   t.strictSame(await readAll(cluster, 'c'), ['new']);
 });
 
-t.test('kill -9 takes nothing back, and nor does fsync=always', async (t) => {
+t.test('no recovery is needed after kill -9, or with fsync=always', async (t) => {
   const killed = await Cluster.formed();
   await setAll(killed, 'a', 'v');
   await killed.restart('c');
@@ -182,7 +182,7 @@ t.test('the founder lost its disk: the next member lets it in', async (t) => {
   t.strictSame(await readAll(cluster, 'a2'), ['v']);
 });
 
-t.test('the founder lost its disk and founds a cluster of its own: it is called home', async (t) => {
+t.test('a founder that lost its disk and bootstrapped a new cluster rejoins the original', async (t) => {
   const cluster = await Cluster.formed();
   const { epoch } = await cluster.status('a');
   await setAll(cluster, 'b', 'v');
@@ -213,7 +213,7 @@ t.test('a founder that holds records of a new cluster by then refuses everything
   t.strictSame(await readAll(cluster, 'b'), ['v'], 'the others go on');
 });
 
-t.test('a node whose place was taken has no say any more', async (t) => {
+t.test('a replaced node no longer votes', async (t) => {
   const cluster = await Cluster.formed();
   await setAll(cluster, 'a', 'v');
   cluster.isolate('c');

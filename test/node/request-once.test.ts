@@ -42,27 +42,24 @@ function outcome(promise: Promise<unknown>): Promise<string> {
   );
 }
 
-t.test('nobody listens', async (t) => {
+t.test('a request to an address without a listener fails', async (t) => {
   const { clock, ports } = setUp();
   const asked = outcome(requestOnce(ports, QUESTION, 1000));
   await clock.advanceAsync(50);
   t.equal(await asked, 'CONNECT_FAILED!');
 });
 
-t.test(
-  'no answer in time: the question is out, so it is indefinite, and the connection is gone',
-  async (t) => {
-    const { clock, network, ports, heard, listen } = setUp();
-    await listen();
-    const asked = outcome(requestOnce(ports, QUESTION, 1000));
-    await clock.advanceAsync(1050);
-    t.equal(await asked, 'TIMEOUT?');
-    t.equal(heard.frames[0]?.type, JOIN.type);
-    t.equal(network.socketCount('asker'), 0);
-  },
-);
+t.test('a timeout after sending is indefinite, and closes the connection', async (t) => {
+  const { clock, network, ports, heard, listen } = setUp();
+  await listen();
+  const asked = outcome(requestOnce(ports, QUESTION, 1000));
+  await clock.advanceAsync(1050);
+  t.equal(await asked, 'TIMEOUT?');
+  t.equal(heard.frames[0]?.type, JOIN.type);
+  t.equal(network.socketCount('asker'), 0);
+});
 
-t.test('a connection that comes too late asks nothing and does not stay', async (t) => {
+t.test('a connection that opens after the timeout is closed without a request', async (t) => {
   const { clock, network, ports, heard, listen } = setUp();
   await listen();
   network.cut('asker', 'node');

@@ -92,7 +92,7 @@ t.test('a replica names the versions that it holds, under the configuration that
   peer.close();
 });
 
-t.test('a member that does not say that it can compare is asked for each key', async (t) => {
+t.test('a peer without the compare feature gets one read per key', async (t) => {
   const cluster = await Cluster.formed();
   await cluster.until(cluster.client('a').set('k', 'v', { quorum: 3 }));
   cluster.crash('b');

@@ -1,4 +1,4 @@
-/** A node that stops is through with everything, and a link that is closed owes nobody an answer. */
+/** A node that stops is through with everything, and a link that is closed leaves no RPC pending. */
 import t from 'tap';
 import { timeToWallMs } from '../../src/version/version.js';
 import { writeGet, writeSet } from '../../src/wire/client-messages.js';
@@ -7,7 +7,7 @@ import { connected, outcome } from '../client/on-cluster.js';
 import { Cluster } from '../support/cluster.js';
 import { RespClient } from '../support/resp-client.js';
 
-t.test('a node that is told to stop within a tick of its own plans no other', async (t) => {
+t.test('a node that is stopped during a tick schedules no further tick', async (t) => {
   const cluster = await Cluster.formed();
   const client = await RespClient.connect(cluster, 'a');
   cluster.isolate('a');
@@ -69,7 +69,7 @@ t.test('a node that stops leaves no write of the library in doubt, whenever that
   t.strictSame([...outcomes], ['done']);
 });
 
-t.test('while it has requests under way, a node that stops does not say that it has none', async (t) => {
+t.test('a stopping node does not report that it is drained while requests are in flight', async (t) => {
   const cluster = await Cluster.formed();
   const channel = (await cluster.until(cluster.client('a').connect()))!;
   const heard: string[] = [];
@@ -92,7 +92,7 @@ t.test('while it has requests under way, a node that stops does not say that it 
   t.strictSame(heard.slice(2), ['ERROR 5', 'ERROR 0', 'closed']);
 });
 
-t.test('nodes that are stopped and started again do not carry the clock of the cluster away', async (t) => {
+t.test('restarts do not push the hybrid clock ahead', async (t) => {
   const cluster = await Cluster.formed();
   const client = cluster.client('b');
   for (let i = 0; i < 12; i++) {

@@ -191,23 +191,20 @@ t.test(
   },
 );
 
-t.test(
-  'a slot whose floor cannot be read any more is synced, and gets it back from the others',
-  async (t) => {
-    const cluster = await formed();
-    await write(cluster, 'a', 'v');
-    await write(cluster, 'b', undefined);
-    await cluster.run(A_WHILE_MS);
-    await cluster.stop('c');
-    const { content } = cluster.disk('c');
-    const floor = [...content.keys()].find((key) => key.startsWith('\xff\xfffloor-'))!;
-    const stored = content.get(floor);
-    content.set(floor, new Uint8Array(0));
-    await cluster.until(cluster.start('c'));
-    const warning = cluster.log.find((line) => line.startsWith('c warn this node may have lost'));
-    t.matchStrict(warning, /"slots":1}/, 'that slot only');
-    await cluster.eventually(async () => (await cluster.status('c')).state === 'serving');
-    await cluster.run(2000);
-    t.strictSame(content.get(floor), stored);
-  },
-);
+t.test('a slot with an unreadable GC watermark recovers it from the peers', async (t) => {
+  const cluster = await formed();
+  await write(cluster, 'a', 'v');
+  await write(cluster, 'b', undefined);
+  await cluster.run(A_WHILE_MS);
+  await cluster.stop('c');
+  const { content } = cluster.disk('c');
+  const floor = [...content.keys()].find((key) => key.startsWith('\xff\xfffloor-'))!;
+  const stored = content.get(floor);
+  content.set(floor, new Uint8Array(0));
+  await cluster.until(cluster.start('c'));
+  const warning = cluster.log.find((line) => line.startsWith('c warn this node may have lost'));
+  t.matchStrict(warning, /"slots":1}/, 'that slot only');
+  await cluster.eventually(async () => (await cluster.status('c')).state === 'serving');
+  await cluster.run(2000);
+  t.strictSame(content.get(floor), stored);
+});

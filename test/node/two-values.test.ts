@@ -18,7 +18,7 @@ async function falsify(cluster: Cluster, name: string, key: string): Promise<voi
   await cluster.linked();
 }
 
-t.test('the daily reading finds it, whoever has the other value', async (t) => {
+t.test('the daily scrub finds two values under one version, on any replica', async (t) => {
   for (const name of ['a', 'b', 'c']) {
     const cluster = await Cluster.formed();
     const client = cluster.client('a');

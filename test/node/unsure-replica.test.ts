@@ -6,7 +6,7 @@ import t from 'tap';
 import { Cluster } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';
 
-t.test('who has heard UNSURE asks that replica for versions first, until it must know again', async (t) => {
+t.test('after UNSURE, a coordinator uses two-phase writes until the replica can be sure again', async (t) => {
   const cluster = await Cluster.formed({ seed: 5, delayMs: [1, 30] });
   await cluster.until(cluster.client('a').set('k', 'first'));
   cluster.crash('c');

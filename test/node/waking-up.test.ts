@@ -1,10 +1,10 @@
-/** What a node answers that has stood still, as a suspended machine does: its links look dead to it, and often are. */
+/** What a node answers that has stalled, as a suspended machine does: its links look dead to it, and often are. */
 import t from 'tap';
 import { Cluster } from '../support/cluster.js';
 import { encodeCommand, RespClient } from '../support/resp-client.js';
 
 for (const pauseMs of [1500, 4000, 7000, 10_000, 10_300, 13_000, 60_000]) {
-  t.test(`what has waited for ${pauseMs} ms is answered`, async (t) => {
+  t.test(`a request that has waited for ${pauseMs} ms is answered`, async (t) => {
     const cluster = await Cluster.formed({ nodes: ['a', 'b', 'c'] });
     const client = await RespClient.connect(cluster, 'b');
     t.equal(await client.run('SET', 'k', 'v'), '+OK');
@@ -19,7 +19,7 @@ for (const pauseMs of [1500, 4000, 7000, 10_000, 10_300, 13_000, 60_000]) {
   });
 }
 
-t.test('a call that is sent after a long standstill is not taken for one from before', async (t) => {
+t.test('a request that is sent after a long stall is not mistaken for an old one', async (t) => {
   const cluster = await Cluster.formed({ nodes: ['a', 'b', 'c'] });
   const client = cluster.client('b');
   await cluster.until(client.set('k', 'v'));

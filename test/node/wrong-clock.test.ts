@@ -1,4 +1,4 @@
-/** A clock in another year harms nobody but itself, and there is a way back from it. */
+/** A clock in another year harms only its own node, and there is a way back from it. */
 import t from 'tap';
 import { encodeBound } from '../../src/node/metadata.js';
 import { CLOCK_KEY } from '../../src/storage/keyspace.js';
@@ -37,7 +37,7 @@ function endClock(cluster: Cluster, name: string): void {
   cluster.disk(name).content.set(Buffer.from(CLOCK_KEY).toString('latin1'), encodeBound(LAST_TIME));
 }
 
-t.test('a node whose clock is at its end says so, and stops nobody else', async (t) => {
+t.test('a node with an exhausted clock reports it, and blocks no peer', async (t) => {
   const cluster = await Cluster.formed();
   endClock(cluster, 'c');
   void cluster.start('c').catch(() => undefined);
@@ -50,12 +50,12 @@ t.test('a node whose clock is at its end says so, and stops nobody else', async 
   t.equal(await get(cluster, 'c', 'k'), 'v', 'it answers reads');
   t.matchStrict(await cluster.status('c'), { clock: { problem: /versions are .* days ahead/ } });
   t.equal(await set(cluster, 'a', 'last'), 'CLOCK_NOT_READY?', 'nothing is higher');
-  t.equal(await set(cluster, 'a', 'k'), 'done', 'and nobody tries');
+  t.equal(await set(cluster, 'a', 'k'), 'done', 'and no node tries');
   await cluster.restart('a');
   t.equal(await set(cluster, 'a', 'k'), 'done', 'nor after a restart');
 });
 
-t.test('a cluster whose clocks are all at their end comes back, node by node', async (t) => {
+t.test('a cluster whose clocks are all exhausted recovers node by node', async (t) => {
   const cluster = await Cluster.formed();
   t.equal(await set(cluster, 'a', 'k', 'kept'), 'done');
   await cluster.run(3000);

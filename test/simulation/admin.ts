@@ -1,5 +1,5 @@
 /**
- * Somebody who changes the cluster while everything goes on: weights, N, members that leave and come back as new ones, and second
+ * An operator who changes the cluster while everything goes on: weights, N, members that leave and come back as new ones, and second
  * thoughts. In the end everything is as it was.
  */
 import { SeededRandom } from '../../src/base/seeded-random.js';
@@ -121,7 +121,7 @@ export class Admin {
     const { cluster, options } = this.#context;
     const at = cluster.names.find((name) => cluster.isRunning(name) && !cluster.isRemoved(name));
     const ring = at === undefined ? undefined : await this.#ring(at);
-    if (at === undefined || ring === undefined) return 'nobody answers';
+    if (at === undefined || ring === undefined) return 'no node answers';
     const members = ring.members as readonly SeenMember[];
     for (const [i, name] of cluster.names.entries()) {
       const member = members.find((each) => each.name === name);

@@ -10,7 +10,7 @@ import type { TakenBackup } from './checkers/backups.js';
 import { nameOf } from './values.js';
 import type { WorkloadContext } from './workload.js';
 
-const PATIENCE_MS = 20_000;
+const TIMEOUT_MS = 20_000;
 const PAGE_ATTEMPTS = 3;
 
 export class BackupTaker {
@@ -73,7 +73,7 @@ export class BackupTaker {
     const { cluster } = this.#context;
     const client = cluster.client(node);
     const answer = await new Promise<Answer>((resolve) => {
-      const timer = cluster.clock.setTimer(PATIENCE_MS, () => resolve(LOST));
+      const timer = cluster.clock.setTimer(TIMEOUT_MS, () => resolve(LOST));
       void client.call(BACKUP, body).then((reply) => {
         cluster.clock.clearTimer(timer);
         resolve(reply);

@@ -42,7 +42,7 @@ export interface CommandLine {
 /** Seeds that people type are small; fresh ones come from all of these. */
 const SEED_LIMIT = 2 ** 31;
 
-/** Explorations of fresh seeds, unless told. */
+/** Explorations of fresh seeds, by default. */
 const RUNS_DEFAULT = 10_000;
 
 /** @throws Error with what is wrong. */

@@ -54,7 +54,7 @@ for (const seed of SEEDS) {
   });
 }
 
-t.test('looking closer changes nothing', async (t) => {
+t.test('tracing messages does not change the run', async (t) => {
   const [plain, close] = [await firstTraceOf(SEEDS[0]!), await traceOf(SEEDS[0]!, true)];
   t.equal(close.hash, plain.hash);
   t.ok(close.lines.length > plain.lines.length * 2);

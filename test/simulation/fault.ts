@@ -1,4 +1,4 @@
-/** What a misfortune is, what it works on, and how it chooses whom to strike. */
+/** What a fault is, what it works on, and how it chooses its target. */
 import type { SeededRandom } from '../../src/base/seeded-random.js';
 import type { Cluster } from '../support/cluster.js';
 

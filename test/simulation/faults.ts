@@ -1,5 +1,5 @@
 /**
- * Misfortunes. Each strikes once with parameters of its own, and says how it ends; which, whom, when and for how long is
+ * Faults. Each strikes once with parameters of its own, and says how it ends; which, whom, when and for how long is
  * drawn from the seed by {@link Nemesis}.
  *
  * They stay within what the store promises to survive: at most a minority of a key's stored records is damaged at a

@@ -69,7 +69,7 @@ export interface FinishedRun extends Circumstances {
   readonly leftovers: readonly Leftovers[];
   /** Operations that still failed when they should have succeeded again, a sentence each. */
   readonly unrecovered: readonly string[];
-  /** Keys that nobody had read, and whose replicas still differed when they should have been equal, a sentence each. */
+  /** Keys that no client had read, and whose replicas still differed when they should have been equal, a sentence each. */
   readonly divergent: readonly string[];
   /** What the repair of a node found when everything was equal, a sentence each. */
   readonly repaired: readonly string[];

@@ -1,9 +1,9 @@
 /**
- * Misfortunes after which a node starts again: it was killed or stopped, its machine lost its power, its disk is gone or
+ * Faults after which a node starts again: it was killed or stopped, its machine lost its power, its disk is gone or
  * damaged, its starts fail. Some of what it had stored may be missing then, and it must not vote as if nothing were.
  *
  * One node at a time may forget, and no key may lose more than a minority of its stored records, but for one that
- * everybody holds alike.
+ * every replica holds alike.
  */
 import { type Fault, fault, pick, type Stage, type Struck, someNode } from './fault.js';
 
@@ -13,7 +13,7 @@ const EARLY_MS = 1000;
 
 type Ending = 'kill' | 'lose power' | 'stop';
 
-/** Whether everybody else has everything that this node may be about to forget. */
+/** Whether every other replica has everything that this node may be about to forget. */
 function mayForget(stage: Stage, name: string): boolean {
   const { cluster, lost, off, isAnyoneAlone } = stage;
   if (isAnyoneAlone || lost.size + off.size > 0 || cluster.names.some((each) => cluster.losses.has(each)))
@@ -76,7 +76,7 @@ function latePower(stage: Stage): Struck | undefined {
   let isOver = false;
   lost.add(name);
   end(stage, name, ending, () => {
-    // Another misfortune may have had it started again by now.
+    // Another fault may have had it started again by now.
     cluster.losePower(name);
     lost.delete(name);
     if (isOver) startAgain(stage, name);
@@ -88,7 +88,7 @@ function latePower(stage: Stage): Struck | undefined {
   return { what: `${ending} ${name}, then lose its power`, end: restart };
 }
 
-/** It is started time and again, and never gets far: somebody has its port, or it is killed early. */
+/** It is started time and again, and never gets far: another process has its port, or it is killed early. */
 function failedStarts(stage: Stage): Struck | undefined {
   const { cluster, random } = stage;
   const name = someNode(stage);
@@ -129,8 +129,8 @@ function lostDisk(stage: Stage): Struck | undefined {
 }
 
 /**
- * A record of one key is damaged, nobody has noticed, and another of its replicas loses its disk. The key is one that all hold
- * alike and nobody writes: of any other key what only these two had would be gone.
+ * A record of one key is damaged, no node has noticed, and another of its replicas loses its disk. The key is one that all hold
+ * alike and no client writes: of any other key what only these two had would be gone.
  */
 function lostDiskBesideDamage(stage: Stage): Struck | undefined {
   const { cluster, random } = stage;

@@ -13,7 +13,7 @@ import { WATCHERS } from './watches.js';
 import { BATCH_MAX } from './workload.js';
 
 const EVERY_MS = 1000;
-/** How often a client may have asked for the same while nobody answered. */
+/** How often a client may have asked for the same while no node answered. */
 const ROUNDS_MAX = 2;
 /** The same, of a replica whose slow disk ends a log and begins the next: ten calls of the disk come before any write. */
 const ROUNDS_OF_LOG_MAX = 4;
@@ -46,7 +46,7 @@ export class GaugeWatch {
     this.#plan();
   }
 
-  /** The load has gone: everybody must be as before. */
+  /** The load has gone: every gauge must be back at its baseline. */
   finish(limits: Gauges): Growth {
     this.#isOn = false;
     return {
@@ -83,7 +83,7 @@ export function limitsOf(options: SimulationOptions, keys: Keys, history: Histor
     (options.transactions ? TRANSACTION_CLIENTS : 0) +
     (options.watch ? WATCHERS + LIST_CLIENTS : 0);
   const perKey = keys.stored.length;
-  // A client gives up and asks again, elsewhere or there, while a node that stands still has not seen what it asked first.
+  // A client gives up and asks again, elsewhere or there, while a node that stalls has not seen what it asked first.
   const asked = clients * BATCH_MAX * ROUNDS_MAX;
   const written = clients * BATCH_MAX * (options.engine === 'log' ? ROUNDS_OF_LOG_MAX : ROUNDS_MAX);
   // A client works on one large value at a time; the last reads ask for all of them at once.

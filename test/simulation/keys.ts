@@ -3,7 +3,7 @@ import type { SimulationOptions } from './options.js';
 import { GROUPS } from './transactions/groups.js';
 
 export interface Keys {
-  /** Used by everybody. */
+  /** Used by all clients. */
   readonly hot: readonly string[];
   /** Used now and then. */
   readonly cold: readonly string[];

@@ -29,7 +29,7 @@ function commandLine(): CommandLine {
 /** Runs whose log engines may lie in memory together. */
 const COLLECT_EVERY = 5;
 
-/** For whoever has to say which seed did it. */
+/** The current seed, for the report of an unhandled rejection. */
 let running = 0;
 
 function* seedsToRun(seeds: CommandLine['seeds']): Generator<number> {
@@ -67,7 +67,7 @@ async function main(): Promise<void> {
   const { given, seeds, scenario, explore, planted, sizes, list, trace, messages } = commandLine();
   process.on('unhandledRejection', (error) => {
     console.error(
-      `seed ${running}: nobody handles`,
+      `seed ${running}: unhandled rejection`,
       error,
       `\nrepeat it with: ${explore ? `${commandOf(running, given)} --explore` : commandOf(running, given)}`,
     );
@@ -106,6 +106,6 @@ async function main(): Promise<void> {
   process.exitCode = report.failed.length === 0 ? 0 : 1;
 }
 
-// Whoever reads the transcript may have seen enough.
+// The reader of the transcript may close the pipe early.
 process.stdout.on('error', () => process.exit());
 await main();

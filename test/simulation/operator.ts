@@ -1,4 +1,4 @@
-/** Somebody who asks nodes to compare what they keep with the others, as `kvcli repair` does, whatever goes on. */
+/** An operator who asks nodes to compare what they keep with the others, as `kvcli repair` does, whatever goes on. */
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { SLOT_COUNT } from '../../src/ring/slot.js';
 import type { Body } from '../../src/wire/body.js';
@@ -8,7 +8,7 @@ import { type Answer, brief } from '../support/frame-client.js';
 import type { WorkloadContext } from './workload.js';
 
 /** A node compares one slot, or all, with one peer after the other, and gives each of them up when it does not answer. */
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
 export class Operator {
   readonly #context: WorkloadContext;
@@ -33,7 +33,7 @@ export class Operator {
       const node = cluster.names[this.#random.below(cluster.names.length)]!;
       const body = this.#random.below(2) === 0 ? {} : { slot: this.#random.below(SLOT_COUNT) };
       if ((await this.#repair(node, body)) === undefined)
-        this.unanswered.push(`${node} had not ended its repair after ${PATIENCE_MS} ms`);
+        this.unanswered.push(`${node} had not ended its repair after ${TIMEOUT_MS} ms`);
     }
   }
 
@@ -53,7 +53,7 @@ export class Operator {
     const calledAt = clock.monotonicMs();
     const client = cluster.client(node);
     const answer = await new Promise<Answer | undefined>((resolve) => {
-      const timer = clock.setTimer(PATIENCE_MS, () => resolve(undefined));
+      const timer = clock.setTimer(TIMEOUT_MS, () => resolve(undefined));
       void client.call(REPAIR, body).then((answer) => {
         clock.clearTimer(timer);
         resolve(answer);

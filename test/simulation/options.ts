@@ -1,6 +1,6 @@
 /**
  * What a run is made of. Everything is drawn from the seed, so that many seeds try many shapes of clusters, loads and
- * misfortunes; whatever is given explicitly stays as given, and changes nothing else that is drawn.
+ * faults; whatever is given explicitly stays as given, and changes nothing else that is drawn.
  */
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import type { FsyncPolicy } from '../../src/storage/group-committer.js';
@@ -29,7 +29,7 @@ export interface SimulationOptions {
   readonly tombstoneGraceMs: number;
   /** Bounds of the usual delay of a message, in milliseconds. */
   readonly delayMs: readonly [number, number];
-  /** Keys that everybody uses. */
+  /** Keys that every client uses. */
   readonly hotKeys: number;
   /** Keys that are used now and then. */
   readonly coldKeys: number;
@@ -49,7 +49,7 @@ export interface SimulationOptions {
   readonly redisClients: number;
   /** Bounds of the time that a client gives a request, in milliseconds. Redis clients cannot name any. */
   readonly budgetMs: readonly [number, number];
-  /** Longest time between two repairs that somebody asks for; 0: nobody does. */
+  /** Longest time between two requested repairs; 0 for none. */
   readonly repairEveryMs: number;
   /** Longest time between two changes of the cluster: of its members, their weights, and N; 0: there are none. */
   readonly changeEveryMs: number;
@@ -121,7 +121,7 @@ const DELAYS_MS = [
   [1, 60],
 ] as const;
 
-/** So many more replicas than in the beginning a key may have while somebody changes the cluster. */
+/** So many more replicas than in the beginning a key may have while the operator changes the cluster. */
 export const REPLICAS_ADDED_MAX = 2;
 
 /** The most replicas that a key has during the run: how many must answer, so that every majority at any time has heard of it. */

@@ -114,7 +114,7 @@ export class FramePort implements Port {
     return answer;
   }
 
-  /** This node did not answer: another one may. What is under way at the old one ends as lost. */
+  /** This node did not answer: another one may. What is in flight at the old one ends as lost. */
   #moveOn(from: FrameClient): void {
     if (this.#client !== from) return;
     from.close();

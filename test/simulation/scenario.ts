@@ -35,7 +35,7 @@ export interface ScenarioOutcome {
   readonly failure: string | undefined;
 }
 
-/** Long enough for what is under way between healthy nodes to end, in virtual milliseconds. */
+/** Long enough for what is in flight between healthy nodes to end, in virtual milliseconds. */
 const QUIET_MS = 50;
 const ENTRIES_SHOWN_MAX = 120;
 
@@ -77,7 +77,7 @@ export class World {
     return this.#cluster?.clock.monotonicMs() ?? 0;
   }
 
-  /** A cluster whose nodes all serve and see each other; `a`, `b` and `c` unless told otherwise. */
+  /** A cluster whose nodes all serve and see each other; `a`, `b` and `c` by default. */
   async formed(options: ClusterOptions = {}): Promise<Cluster> {
     const cluster = this.machines(options);
     for (const name of cluster.names) await cluster.until(cluster.start(name));
@@ -197,7 +197,7 @@ export class World {
     return this.cluster.names.filter((name) => !owners.includes(name));
   }
 
-  /** Whom each running node sees as unreachable, suspect or faulty; nodes that see everybody are left out. */
+  /** Whom each running node sees as unreachable, suspect or faulty; nodes that see all members are left out. */
   async unreachable(): Promise<Record<string, string[]>> {
     const views: Record<string, string[]> = {};
     for (const name of this.running()) {
@@ -236,7 +236,7 @@ export class World {
     return keys;
   }
 
-  /** Lets what is under way between healthy nodes end. */
+  /** Lets what is in flight between healthy nodes end. */
   quiet(ms = QUIET_MS): Promise<void> {
     return this.cluster.run(ms);
   }

@@ -14,10 +14,10 @@ t.test('one file for each scenario, named like it, and none is left out', async 
   t.strictSame([...SCENARIOS.keys()].sort(), files.sort());
 });
 
-t.test('what does not come as expected is a failure, with the reason', async (t) => {
+t.test('a failed expectation fails the scenario, with the reason', async (t) => {
   const broken = await play({
     name: 'broken',
-    story: 'A read of what nobody wrote.',
+    story: 'A read of an absent key.',
     run: async (world) => {
       await world.formed();
       world.equal(await world.get('a', 'k'), 'v', 'the read');

@@ -7,7 +7,7 @@ import { simulate } from './simulator.js';
 t.test('fixed seeds, some faults each', (t) => runAll(t, SEEDS, LENGTH));
 
 t.test('no faults: nothing fails', async (t) => {
-  // Requests have enough time, no table is full, and nobody asks a node to repair what it does not keep.
+  // Requests have enough time, no table is full, and no operator asks a node to repair what it does not keep.
   const ample: GivenOptions = { budgetMs: [300, 1800], requestsMax: 100_000, repairEveryMs: 0 };
   const result = await simulate(1, { faults: [], virtualSeconds: 20, ...ample });
   t.strictSame(result.failures, []);

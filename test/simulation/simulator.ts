@@ -1,5 +1,5 @@
 /**
- * One run: a cluster of real nodes on a virtual clock, clients, misfortunes, and then peace. All of it follows from the
+ * One run: a cluster of real nodes on a virtual clock, clients, faults, and then recovery. All of it follows from the
  * seed. When the faults are over every key must be readable and writable again at every node; then all nodes are stopped,
  * and the checkers look at what is left.
  */
@@ -68,14 +68,14 @@ export const RECOVERY_MS = 40_000;
 export const CONVERGENCE_MS = 60_000;
 /** A write that is on its way arrives within this. */
 const WRITTEN_MS = 200;
-/** How long what was asked last may be under way. */
+/** How long what was asked last may be in flight. */
 const QUIET_MS = 11_000;
 /** Enough for what travels between healthy nodes to arrive. */
 const CALM_MS = 500;
 const RETRY_MS = 200;
 /** Most requests may have less time than they need. */
 const PREPARING_TRIES_MAX = 100;
-const CLIENT_PATIENCE_MS = 120_000;
+const CLIENT_TIMEOUT_MS = 120_000;
 const CLOCK_FAULTS = ['skew', 'drift', 'jump'];
 /** Faults after which every replica still has what it had. Any other may make one forget. */
 const KEEPING: ReadonlySet<string> = new Set([
@@ -229,7 +229,7 @@ class Simulation {
       cluster.names.every((name) => cluster.isSound(name, key)),
     );
     // What is damaged on a disk, and was read from memory until now, is a difference.
-    const repair = () => cluster.until(new Operator(context).repairInTheEnd(), CLIENT_PATIENCE_MS);
+    const repair = () => cluster.until(new Operator(context).repairInTheEnd(), CLIENT_TIMEOUT_MS);
     const repaired = isSound ? await repair() : [];
     const leftovers = await this.#stop();
     return this.#check({
@@ -311,12 +311,12 @@ class Simulation {
       nemesis.finish();
       this.#healedAt = cluster.clock.monotonicMs();
     });
-    const patienceMs = context.endMs + CLIENT_PATIENCE_MS;
+    const timeoutMs = context.endMs + CLIENT_TIMEOUT_MS;
     await cluster.until(
       Promise.all([...clients, operator, admin, ...others].map((each) => each.run())),
-      patienceMs,
+      timeoutMs,
     );
-    this.#unrecovered.push(...operator.unanswered, ...(await cluster.until(admin.restore(), patienceMs)));
+    this.#unrecovered.push(...operator.unanswered, ...(await cluster.until(admin.restore(), timeoutMs)));
   }
 
   #protocolOf(client: number): Protocol {
@@ -377,7 +377,7 @@ class Simulation {
     return true;
   }
 
-  /** Lets time pass until all disks agree, though two keys of three are not read by anybody. */
+  /** Lets time pass until all disks agree, though two keys of three are never read. */
   async #converge(): Promise<void> {
     let differences: string[];
     do {
@@ -420,7 +420,7 @@ class Simulation {
     client.close();
     const seen = this.#look(when, keys);
     if (findReplicaDifferences(seen.stored, seen.owners).length === 0) return seen;
-    // What an atomic operation has left behind is written again by whoever promised it something, perhaps in this very moment.
+    // A replica may be rewriting the key just now, to resolve an abandoned promise.
     await cluster.run(WRITTEN_MS);
     return this.#look(when, keys);
   }

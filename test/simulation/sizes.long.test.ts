@@ -8,7 +8,7 @@ const [FEW, MANY] = [5, inLong(15, 10)];
 const TOLERANCE = 1.1;
 
 t.test(
-  'what a member costs grows no faster than the cluster; one joins, one dies, and all settles',
+  'the cost per member grows at most linearly, and the cluster handles a join and a failure',
   async (t) => {
     const few = await measureSize(FEW, 1);
     const many = await measureSize(MANY, 1);

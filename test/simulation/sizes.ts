@@ -9,7 +9,7 @@ import { Cluster } from '../support/cluster.js';
 export interface SizeResult {
   readonly members: number;
   readonly configurationBytes: number;
-  /** Of one member, while nobody asks for anything: sent, and used of the processor with its part of the emulated network. */
+  /** The traffic and CPU time of one idle member, including its part of the emulated network. */
   readonly idleBytesPerSecond: number;
   readonly idleCpuMsPerSecond: number;
   /** In virtual time, until all data was where it belongs. */
@@ -20,7 +20,7 @@ export interface SizeResult {
 }
 
 const IDLE_MS = 20_000;
-const PATIENCE_MS = 600_000;
+const TIMEOUT_MS = 600_000;
 
 export async function measureSize(members: number, seed: number): Promise<SizeResult> {
   const names = Array.from({ length: members }, (_, i) => `n${i + 1}`);
@@ -31,10 +31,10 @@ export async function measureSize(members: number, seed: number): Promise<SizeRe
     sentBytes += bytes.length;
   };
   await cluster.until(cluster.start(first));
-  await cluster.until(Promise.all(names.slice(1).map((name) => cluster.start(name))), PATIENCE_MS);
+  await cluster.until(Promise.all(names.slice(1).map((name) => cluster.start(name))), TIMEOUT_MS);
   const took = async (condition: () => Promise<boolean>): Promise<number> => {
     const startMs = cluster.clock.monotonicMs();
-    await cluster.eventually(condition, PATIENCE_MS);
+    await cluster.eventually(condition, TIMEOUT_MS);
     return Math.round(cluster.clock.monotonicMs() - startMs);
   };
   const hasSettled = (count: number) => async (): Promise<boolean> => {
@@ -54,7 +54,7 @@ export async function measureSize(members: number, seed: number): Promise<SizeRe
   const configurationBytes = encodeBody(await configOf(cluster, first)).length;
 
   cluster.add('late');
-  await cluster.until(cluster.start('late'), PATIENCE_MS);
+  await cluster.until(cluster.start('late'), TIMEOUT_MS);
   const joinMs = await took(hasSettled(members + 1));
   cluster.crash(last);
   const running = names.slice(0, -1);
@@ -62,7 +62,7 @@ export async function measureSize(members: number, seed: number): Promise<SizeRe
     for (const name of running) if (stateOf(await cluster.status(name), last) !== 'faulty') return false;
     return true;
   });
-  await cluster.until(cluster.change(first, 'remove', { names: [last] }), PATIENCE_MS);
+  await cluster.until(cluster.change(first, 'remove', { names: [last] }), TIMEOUT_MS);
   const removalMs = await took(hasSettled(members));
   return { members, configurationBytes, idleBytesPerSecond, idleCpuMsPerSecond, joinMs, deathMs, removalMs };
 }

@@ -5,7 +5,7 @@ import type { World } from './scenario.js';
 const NEVER_MS = 60_000;
 
 /**
- * a has promised b to take nothing before an append, whose result nobody but b gets; and c alone holds an older write. What a sends to
+ * a has promised b to take nothing before an append, whose result only b gets; and c alone holds an older write. What a sends to
  * b stays late.
  */
 export async function unheardAppend(

@@ -23,7 +23,7 @@ export function valueNamed(name: string): string {
   return bytes === undefined ? name : `${name} `.repeat(Math.ceil(Number(bytes) / (name.length + 1)));
 }
 
-/** The name of a value. One that is not as it was written gets a name that nobody has written. */
+/** The name of a value. One that is not as it was written gets a name that no client has written. */
 export function nameOf(value: string): string {
   const nameLength = value.indexOf(' ');
   if (nameLength < 0) return value;

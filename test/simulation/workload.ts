@@ -44,7 +44,7 @@ const KINDS = [
 ] as const;
 type Kind = (typeof KINDS)[number]['kind'];
 
-/** Most requests that a client has under way at once. */
+/** Most requests that a client has in flight at once. */
 export const BATCH_MAX = 8;
 const TRIES_MAX = 5;
 /** A call is not sent again after so long. */
@@ -330,7 +330,7 @@ export class Client {
     return this.set(key, this.#values.next(), ttlMs === 0 ? {} : { ttlMs });
   }
 
-  /** How long a value for this key shall live; 0: until somebody takes it away. */
+  /** How long a value for this key shall live; 0: no TTL. */
   #lifeOf(key: string): number {
     const { keys, options } = this.#context;
     const mayBeBrief = options.hotExpiries && keys.hot.includes(key);

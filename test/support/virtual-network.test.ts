@@ -121,7 +121,7 @@ t.test('a paused reader blocks the sender until a drain', async (t) => {
 t.test('connecting: refused, held up by a cut, and addresses that are taken', async (t) => {
   const { clock, network, listener } = await pair();
   const lost = new End();
-  network.host('a').connect('b:2', lost, () => t.fail('nobody is there'));
+  network.host('a').connect('b:2', lost, () => t.fail('nothing listens there'));
   clock.advance(10);
   t.equal(lost.closed, 'nobody listens on b:2');
   const late = new End();

@@ -2,7 +2,7 @@
  * A network in memory, on a virtual clock: byte streams between named hosts, with delays, cuts and resets. Bytes arrive
  * in order, split where a real network could split them; everything follows from the seed of `random`.
  *
- * A cut works as a lost cable does: nothing arrives, nobody is told, and what was sent arrives when the cut is healed,
+ * A cut works as a lost cable does: nothing arrives, neither end notices, and what was sent arrives when the cut is healed,
  * unless the connection was given up meanwhile. An end and a reset travel like bytes, behind those already sent.
  */
 import { definite } from '../../src/base/errors.js';
@@ -102,7 +102,7 @@ export class VirtualNetwork {
     this.#release();
   }
 
-  /** The host's programs stand still: their connections stay open, and nothing is handed to them. */
+  /** The host's programs stall: their connections stay open, and nothing is handed to them. */
   pauseHost(name: string): void {
     this.#paused.add(name);
   }

@@ -36,7 +36,7 @@ const FIELDS: Readonly<Record<string, (subject: string, weight: string) => Body>
 };
 
 /**
- * `change a leave c`, `change a remove c`, `change a weight c 2`, `change a replicas 4`: an operator asks a for it; `change a abort`: nobody
+ * `change a leave c`, `change a remove c`, `change a weight c 2`, `change a replicas 4`: an operator asks a for it; `change a abort`: no member
  * wants it any more.
  */
 export const change: StepKind = {
@@ -69,7 +69,7 @@ export const change: StepKind = {
 };
 
 /**
- * `onward`: data moves on to the next configuration. Time passes with everybody at ease, but messages of requests stay where they are, and
+ * `onward`: data moves on to the next configuration. Time passes without faults, but messages of requests stay where they are, and
  * what comes behind them.
  */
 export const onward: StepKind = {

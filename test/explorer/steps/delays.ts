@@ -2,7 +2,7 @@
 import { offerAt, type StepKind } from './step-kind.js';
 
 /**
- * `stall a`: a stands still. When it goes on, what has arrived meanwhile can come before the timers that are overdue, as after a long
+ * `stall a`: a stalls. When it goes on, what has arrived meanwhile can come before the timers that are overdue, as after a long
  * callback.
  */
 export const stall: StepKind = {
@@ -71,7 +71,7 @@ export const release: StepKind = {
   },
 };
 
-/** `pass 2000`: so much time passes with everybody at ease, but for links that are held. */
+/** `pass 2000`: so much time passes without faults, but for links that are held. */
 export const pass: StepKind = {
   name: 'pass',
   weight: 0.05,

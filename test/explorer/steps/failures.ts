@@ -5,11 +5,11 @@ import { keySlot, placeOf } from '../holdings.js';
 import type { World } from '../world.js';
 import { offerAt, type StepKind } from './step-kind.js';
 
-/** With fewer there may be nobody else who has something. */
+/** With fewer a record may have no other copy. */
 const REPLICAS_MIN = 3;
 const ALL_SLOTS = Array.from({ length: SLOT_COUNT }, (_, slot) => slot);
 
-/** Whether everybody else still has what this one may be about to forget. */
+/** Whether every other replica still has what this one may be about to forget. */
 function mayForget(world: World, name: string): boolean {
   const haveVotes = world.members.every((site) => site.name === name || site.hasVote);
   // A transaction record may be in any slot.
@@ -19,7 +19,7 @@ function mayForget(world: World, name: string): boolean {
 }
 
 /**
- * A whole disk may go, too, while others lack a vote: somebody who has forgotten nothing has all that was answered, and nothing is under way
+ * A whole disk may go, too, while others lack a vote: an intact replica has all that was answered, and nothing is in flight
  * that could still be. Those who are left may have to decide who the members are: so each of them knows what was decided last.
  */
 function mayLoseAll(world: World, name: string): boolean {
@@ -75,7 +75,7 @@ export const disk: StepKind = {
   },
 };
 
-/** `bury a`: a is killed, and its machine does not come back. Somebody removes it: `change b remove a`. */
+/** `bury a`: a is killed, and its machine does not come back. The operator removes it: `change b remove a`. */
 export const bury: StepKind = {
   name: 'bury',
   weight: 0.01,
@@ -93,7 +93,7 @@ export const bury: StepKind = {
   },
 };
 
-/** `unearth a`: it comes back all the same, when somebody has given it up. */
+/** `unearth a`: it comes back all the same, after it was force-removed. */
 export const unearth: StepKind = {
   name: 'unearth',
   weight: 0.05,

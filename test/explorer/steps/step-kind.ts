@@ -14,7 +14,7 @@ export interface Offer {
   readonly node: string;
   /** Of a message: who sent it. */
   readonly from: string;
-  /** Of a message: a read or somebody else brings a record that the replica is behind with. */
+  /** Of a message: a read or another repair brings a record that the replica is behind with. */
   readonly isWriteBack: boolean;
 }
 

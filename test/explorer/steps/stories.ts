@@ -1,4 +1,4 @@
-/** What only plots do: they wait until somebody is so far, and say that they have come to their point. */
+/** What only plots do: they wait until a node reaches a state, and say that they have come to their point. */
 
 import { CHANGES } from '../../../src/service/forwarded-batch.js';
 import { LENGTH_BYTES } from '../../../src/wire/frame.js';
@@ -8,7 +8,7 @@ import type { World } from '../world.js';
 import { isWriteBack } from './course.js';
 import type { StepKind } from './step-kind.js';
 
-/** As long as a node that hears nobody meanwhile does not take the others for silent. */
+/** As long as a node that hears no peer meanwhile does not take the others for silent. */
 const WAIT_MS_MAX = 1400;
 
 /** What a plot may wait for or count on. The words are names of nodes, clients, libraries and keys. */

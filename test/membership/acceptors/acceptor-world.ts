@@ -30,7 +30,7 @@ export interface Upgrade {
   readonly old: readonly string[];
 }
 
-/** What is under way ends within so many. */
+/** What is in flight ends within so many. */
 const STEPS_MAX = 20_000;
 
 export class AcceptorWorld {
@@ -70,7 +70,7 @@ export class AcceptorWorld {
     }
   }
 
-  /** Of all configurations that anybody has taken over, and not lost since. */
+  /** Of all configurations that any node has adopted, and not lost since. */
   get newest(): ClusterConfig {
     const known = [...this.#seen.values()].filter(isKnown).map(({ config }) => config);
     return known.reduce((newest, config) => (config.epoch > newest.epoch ? config : newest));
@@ -147,7 +147,7 @@ export class AcceptorWorld {
     });
   }
 
-  /** The connection between two machines is lost, with all that was under way; what was asked may have been done. */
+  /** The connection between two machines is lost, with all that was in flight; what was asked may have been done. */
   lose(a: Machine, b: Machine): void {
     for (const name of [`message ${a.name} ${b.name}`, `message ${b.name} ${a.name}`])
       this.#steps.delete(name);
@@ -193,7 +193,7 @@ export function concerns(step: string, name: string): boolean {
   return step.split(' ').includes(name);
 }
 
-/** Whether somebody still has it. */
+/** Whether any node still has it. */
 function isKnown({ by }: Seen): boolean {
   return [...by].some(([machine, identity]) => machine.identity === identity);
 }

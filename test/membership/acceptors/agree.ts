@@ -16,7 +16,7 @@ const EVENT_RATE = 0.15;
 /** A node asks again until it is let in. */
 const JOINS_MAX = 20;
 
-/** Nobody holds any data. */
+/** No member holds any data. */
 const DONE = { isUp: () => true, copied: () => 0, voted: () => 0, isEmpty: () => true, isSmall: () => true };
 
 /** What may happen. Each run has a liking for some of it. */
@@ -63,7 +63,7 @@ class Run {
   readonly #events: readonly ((run: Run) => void)[];
   /** What comes last: all that concerns a machine, only what it sends, or only its log. */
   readonly #isLate: (step: string) => boolean;
-  /** Who has been asked to leave: nobody is twice. */
+  /** The members that were asked to leave, each only once. */
   readonly #leaving = new Set<string>();
   readonly #isUpgrade: boolean;
   #rate = 1000;
@@ -106,7 +106,7 @@ class Run {
     this.#pick(this.#events)?.(this);
   }
 
-  /** All are there again, and nothing is lost any more: then everybody can change the cluster, and all know of it. */
+  /** All are there again, and nothing is lost any more: then every member can change the cluster, and all know of it. */
   async #calm(): Promise<void> {
     const world = this.#world;
     for (const machine of world.machines) if (machine.isOld) this.#upgrade(machine);
@@ -144,7 +144,7 @@ class Run {
     for (const { name } of this.#members()) if (name !== machine.name) machine.lookAt(name).catch(() => {});
   }
 
-  /** A change that nobody can refuse. */
+  /** A change that no member can refuse. */
   async #ask(machine: Machine): Promise<string> {
     const rate = ++this.#rate;
     const { said, isRefused } = await machine.change({ change: 'throttle', bytesPerSecond: rate });

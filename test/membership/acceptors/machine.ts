@@ -116,7 +116,7 @@ export class Machine {
     this.life++;
   }
 
-  /** It ends, and will start with an empty disk, as somebody else. */
+  /** It ends, and will start with an empty disk, under a new identity. */
   loseDisk(): void {
     this.crash();
     this.#disk = new Map();
@@ -207,7 +207,7 @@ export class Machine {
       const isKnown = typeof handshake.findMember(greeting) !== 'string' && !handshake.isReplaced(greeting);
       if (isKnown && handshake.welcomeProblem(known, welcome) === undefined)
         return copied(await other.#answer(type, question));
-      // Whoever is refused looks what has become of the cluster, and so does who hears of news.
+      // A node fetches the configuration when it is refused, or learns of a newer one.
       if (handshake.newerConfigAddress(greeting) !== undefined) its.adopt(config).catch(() => {});
       if (its.config !== undefined) state.adopt(its.config).catch(() => {});
       throw new Error(`${name} and ${this.name} do not know each other`);

@@ -106,7 +106,7 @@ t.test('weak reads', async (t) => {
     ['absence of what has replaced that', [at(3, expiring('a', 0, 1)), at(3, write('b', 2, 3))], '', 1],
     ['absence of what may have been deleted', [...everywhere, at(2, write('', 4))], '', 0],
     ['what may have been written', [...everywhere, at(2, write('c', 4))], 'c', 0],
-    ['what nobody wrote', everywhere, 'x', 1],
+    ['what no client wrote', everywhere, 'x', 1],
     ['what was written later', [...everywhere, at(2, write('c', 12, 13))], 'c', 1],
     ['what all were seen without', [...written, at(3, read('', 4, 5))], 'b', 1],
   ];
@@ -114,7 +114,7 @@ t.test('weak reads', async (t) => {
     t.equal(findStaleReads('k', [at(1, read(value, 10, 11))], history, 3).length, count, name);
 });
 
-t.test('what is gone stays away', async (t) => {
+t.test('a deleted or replaced value is never read again', async (t) => {
   const table: readonly [string, readonly Operation[], number][] = [
     ['a deleted value', [write('a', 0, 1), write('', 2, 3), read('', 4, 5), read('', 6, 7)], 0],
     ['a deleted value comes back', [write('a', 0, 1), write('', 2), read('', 4, 5), read('a', 6, 7)], 1],
@@ -173,7 +173,7 @@ t.test('scans', async (t) => {
     ],
     ['one that had expired', [expiring('a', 0, 1), read('', 2, 3)], 1, 0],
     ['one that was deleted after it', [...lived, write('', 22, 23)], 0, 1],
-    ['one that nobody wrote', [], 1, 0],
+    ['one that no client wrote', [], 1, 0],
   ];
   for (const [name, history, given, missing] of table) {
     const histories = new Map([['k1', history]]);
@@ -216,7 +216,7 @@ t.test('replicas', async (t) => {
   t.equal(differences(record(1, 'x'), record(1, '')), 1, 'a tombstone');
   t.equal(differences(record(1, 'x'), { ...record(1, 'x'), expiryMs: 9 }), 1, 'another expiry');
   t.equal(differences(record(1, 'x'), undefined), 1, 'nothing');
-  t.equal(differences(record(1, 'x'), record(1, 'x'), record(1, 'x')), 1, 'somebody else has it');
+  t.equal(differences(record(1, 'x'), record(1, 'x'), record(1, 'x')), 1, 'a non-owner has it');
 });
 
 t.test('growth', async (t) => {
@@ -239,7 +239,5 @@ t.test('growth', async (t) => {
   t.strictSame(problems({ timers: 1 }, { timers: 1 }, { timers: 4 }), [
     'timers of a was 1 before the load, and 4 after it',
   ]);
-  t.strictSame(problems({ other: 1 }, { other: 1 }, { other: 1 }), [
-    'nobody has said how large other may be',
-  ]);
+  t.strictSame(problems({ other: 1 }, { other: 1 }, { other: 1 }), ['the gauge other has no limit']);
 });

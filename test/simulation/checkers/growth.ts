@@ -21,7 +21,7 @@ export interface Growth {
   readonly after: readonly GaugeSample[];
   /** The most that the load explains, for each gauge. */
   readonly limits: Gauges;
-  /** How much more than before there may be afterwards, for each gauge; none unless told. */
+  /** How much more than before there may be afterwards, for each gauge; none by default. */
   readonly slack: Gauges;
 }
 
@@ -33,7 +33,7 @@ export function findGrowth({ before, during, after, limits, slack }: Growth): st
     for (const [name, value] of Object.entries(gauges)) {
       const limit = limits[name];
       const id = `${node} ${name}`;
-      if (limit === undefined) highest.set(id, `nobody has said how large ${name} may be`);
+      if (limit === undefined) highest.set(id, `the gauge ${name} has no limit`);
       else if (value > Math.max(limit, most.get(id) ?? 0)) {
         most.set(id, value);
         const told = `${name} of ${node} was ${value} at ${Math.round(atMs)} ms, and the load explains ${limit}`;

@@ -1,5 +1,5 @@
 /**
- * In the end all replicas of a key hold the same record, and nobody else holds one. Where tombstones are being collected some
+ * In the end all replicas of a key hold the same record, and no other node holds one. Where tombstones are being collected some
  * hold one, and others nothing any more: that is the same.
  */
 import type { DecodedRecord } from '../../../src/version/record.js';
@@ -10,7 +10,7 @@ export type StoredRecords = ReadonlyMap<string, ReadonlyMap<string, DecodedRecor
 
 /**
  * @param owners the names of each key's replicas.
- * @returns a sentence for each key that its replicas disagree on, or that somebody else has.
+ * @returns a sentence for each key that its replicas disagree on, or that a non-owner has.
  */
 export function findReplicaDifferences(
   stored: StoredRecords,

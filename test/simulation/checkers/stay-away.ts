@@ -1,5 +1,5 @@
 /**
- * What is gone stays away: once a value was known to be in place, and somebody has then seen the key without it, nobody
+ * What is gone stays away: once a value was known to be in place, and a client has then seen the key without it, no client
  * reads that value again. It holds for deleted, expired and replaced values alike, if every value is written once.
  */
 import type { Operation } from '../../support/linearizability.js';

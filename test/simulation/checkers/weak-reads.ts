@@ -11,7 +11,7 @@ export interface QuorumOperation extends Operation {
 
 /**
  * @param history what was done to the key through majorities, and writes that fewer acknowledged as open ones.
- * @returns a sentence for each read of what nobody had written, or what was known to be replaced.
+ * @returns a sentence for each read of what no client had written, or what was known to be replaced.
  */
 export function findStaleReads(
   key: string,
@@ -26,7 +26,7 @@ export function findStaleReads(
     const { value, calledAt, returnedAt, by, quorum } = read;
     const what = `${key}: ${by} read ${value || 'absent'} from ${quorum} of ${replicas} replicas at ${Math.round(calledAt)} ms`;
     const possible = writes.filter((each) => canLeave(each, value) && each.calledAt <= returnedAt);
-    if (possible.length === 0 && value !== '') return [`${what}, which nobody had written`];
+    if (possible.length === 0 && value !== '') return [`${what}, which no client had written`];
     const newer = lastKnown(latestFirst, briefValues, read, replicas);
     if (newer === undefined || possible.some((write) => write.returnedAt >= newer.calledAt)) return [];
     const known = `${newer.by} had ${newer.kind === 'read' ? 'read' : 'written'} ${newer.value || 'absence'}`;

@@ -27,7 +27,7 @@ import { explored, playing, workload } from './finders.js';
 import { type PlantedBug, patch } from './planted-bug.js';
 import { EXECUTED_TWICE, NOT_LINEARIZABLE } from './violations.js';
 
-/** One key that everybody appends to, over slow links. */
+/** One key that every client appends to, over slow links. */
 const CROWDED: Partial<WorkloadOptions> = {
   appends: 4,
   keys: 1,

@@ -57,7 +57,7 @@ class FallBack {
     await this.#cluster.run(10);
   }
 
-  /** Everybody crashes; a and b come back. */
+  /** Every node crashes; a and b come back. */
   async #fallBack(): Promise<void> {
     for (const name of this.#cluster.names) this.#cluster.crash(name);
     this.#cluster.heal();

@@ -1,7 +1,7 @@
 /**
  * Rules of replicas that have forgotten something: when they may vote again, and from whom they take what they lack.
  *
- * That a barrier asks for the epoch and for what is under way is no such rule, see `src/replication/recovery/replica-recovery.ts`: the exchange
+ * That a barrier asks for the epoch and for what is in flight is no such rule, see `src/replication/recovery/replica-recovery.ts`: the exchange
  * that follows it sees to both.
  */
 

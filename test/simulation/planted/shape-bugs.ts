@@ -11,7 +11,7 @@ import { simulated } from './finders.js';
 import { type PlantedBug, patch } from './planted-bug.js';
 import { NOT_LINEARIZABLE } from './violations.js';
 
-/** Replicas are behind now and then, and somebody looks. */
+/** Replicas are behind now and then, while clients read. */
 const BEHIND: GivenOptions = {
   ...SHORT,
   hotKeys: 1,

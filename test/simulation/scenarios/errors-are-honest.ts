@@ -10,7 +10,7 @@ export const errorsAreHonest: Scenario = {
   async run(world) {
     const { network } = await world.formed();
     const { cluster } = world;
-    // Nothing can be written: too few replicas, too many asked for, nobody there, no time.
+    // Nothing can be written: too few replicas, too many asked for, node down, no time.
     world.equal(
       await world.set('a', 'quorum of four', 'x', { quorum: 4 }),
       'QUORUM_UNAVAILABLE!',
@@ -26,7 +26,7 @@ export const errorsAreHonest: Scenario = {
     await cluster.run(1000);
     world.crash('b', 'c');
     await world.quiet();
-    world.equal(await world.set('b', 'nobody there', 'x'), 'CONNECT_FAILED!', 'at a node that is down');
+    world.equal(await world.set('b', 'node down', 'x'), 'CONNECT_FAILED!', 'at a node that is down');
     world.equal(await world.set('a', 'alone', 'x'), 'QUORUM_UNAVAILABLE!', 'with two replicas down');
     await world.restart('b', 'c');
     // It is on its way, and what becomes of it is not known.
@@ -70,14 +70,14 @@ export const errorsAreHonest: Scenario = {
     for (const name of ['b', 'c']) cluster.disk(name).failure = undefined;
     await cluster.linked();
     await cluster.run(5000);
-    const definite = ['quorum of four', 'clock jumped', 'nobody there', 'alone', 'log known to be failed'];
+    const definite = ['quorum of four', 'clock jumped', 'node down', 'alone', 'log known to be failed'];
     world.equal(world.stored(definite), {}, 'stored of the five that definitely failed');
     for (const key of definite) world.equal(await world.get('c', key), 'absent', `read of “${key}”`);
     world.equal(await world.get('b', 'unanswered'), 'x', 'what was taken and not answered did happen');
     world.equal(
       await world.everywhere('log failed'),
       { a: 'x', b: 'x', c: 'x' },
-      'and what one log had taken, once somebody read it there',
+      'and what one log had taken, once a client read it there',
     );
   },
 };

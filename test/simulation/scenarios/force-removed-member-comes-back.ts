@@ -29,6 +29,6 @@ export const forceRemovedMemberComesBack: Scenario = {
       world.tally(gained.map((key) => world.client('e').get(key, { quorum: 1 })));
     world.equal(await reads(), { value: gained.length }, 'reads of one replica at e');
     cluster.isolate('e');
-    world.equal(await reads(), { 'QUORUM_TIMEOUT!': gained.length }, 'the same when it hears nobody');
+    world.equal(await reads(), { 'QUORUM_TIMEOUT!': gained.length }, 'the same when it hears no peer');
   },
 };

@@ -36,13 +36,13 @@ export const implausibleIncarnation: Scenario = {
       await cluster.run(8000);
       world.equal((await states(cluster, 'a')).c, 'faulty', 'c, standing still, as a sees it');
       cluster.resume('c');
-      // One that has just woken may suspect somebody for a moment, who objects.
+      // One that has just woken may suspect a peer for a moment, which refutes it.
       await cluster.run(1000);
       await cluster.eventually(async () => Object.keys(await world.unreachable()).length === 0, 3000);
       const accused = cluster.log.filter(
         (line) => /warn member is faulty/.test(line) && !line.includes('"c"'),
       );
-      world.equal(accused, [], 'healthy members that were called faulty, and everybody is seen again');
+      world.equal(accused, [], 'healthy members that were called faulty, and every member is seen again');
     }
   },
 };

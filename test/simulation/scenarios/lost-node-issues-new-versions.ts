@@ -1,10 +1,10 @@
 import type { Scenario, World } from '../scenario.js';
 
-/** How far the clock of the proxy is ahead: nobody else comes to its times by himself. */
+/** How far the clock of the proxy is ahead: no other clock reaches its timestamps. */
 const AHEAD_MS = 3_600_000;
 const TRIES_MAX = 20;
 
-/** A clock that stands still gives the same times again when it is started again. */
+/** A clock that stalls gives the same times again when it is started again. */
 function stopClock({ cluster }: World, name: string, atMs: number): void {
   cluster.skew(name, atMs - cluster.clock.wallMs());
   cluster.drift(name, -1);

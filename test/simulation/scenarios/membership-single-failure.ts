@@ -13,13 +13,9 @@ export const membershipSingleFailure: Scenario = {
     await cluster.run(4000);
     const views = await world.unreachable();
     const others = TEN.filter((name) => name !== 'd');
-    world.equal(views.d, others, 'd misses everybody');
+    world.equal(views.d, others, 'd misses all others');
     delete views.d;
-    world.equal(
-      views,
-      Object.fromEntries(others.map((name) => [name, ['d']])),
-      'everybody misses d and nobody else',
-    );
+    world.equal(views, Object.fromEntries(others.map((name) => [name, ['d']])), 'all others miss only d');
     cluster.heal();
     await cluster.run(4000);
     world.equal(await world.unreachable(), {}, 'who misses whom after the cut has healed');

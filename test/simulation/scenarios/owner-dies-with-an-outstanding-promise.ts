@@ -15,7 +15,7 @@ export const ownerDiesWithAnOutstandingPromise: Scenario = {
     while (!(await world.owners('k')).includes('d')) await cluster.run(5);
     cluster.isolate('c');
     world.note(`on the disks then: ${JSON.stringify(world.disks('k'))}`);
-    // What d writes arrives at a later than what it says, and somebody reads all the time.
+    // What d writes arrives at a later than what it says, and a client reads all the time.
     cluster.network.setDelayOneWay('d', 'a', [30, 30]);
     let seen: string | undefined;
     while (seen === undefined) {

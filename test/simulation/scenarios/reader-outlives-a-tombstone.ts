@@ -17,7 +17,7 @@ export const readerOutlivesATombstone: Scenario = {
     await world.quiet();
     cluster.network.setDelayOneWay(outside!, slow!, [5000, 5000]);
     const reading = world.client(outside!).get('k', { budgetMs: 10_000 });
-    // By now it has the value from the first one, and has found nobody to ask in the place of the slow one.
+    // By now it has the value from the first one, and has found no replica to ask in the place of the slow one.
     await cluster.run(400);
     cluster.network.setDelayOneWay(outside!, slow!, undefined);
     cluster.heal();

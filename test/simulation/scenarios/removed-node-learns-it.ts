@@ -3,7 +3,7 @@ import type { Scenario } from '../scenario.js';
 /** Members try to reach each other once a second at least. */
 const MEETING_MS = 1500;
 
-/** Whom it happens to. Nobody calls a member that was removed: c calls d. Nor does a replaced d call anybody: those before it in the alphabet do. */
+/** The affected node. The lower name dials, so a removed c dials d, and a replaced d is only dialled. */
 const WAYS = [
   ['d', 'replaced', 'disowned'],
   ['c', 'removed', 'removed'],

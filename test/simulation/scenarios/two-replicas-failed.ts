@@ -23,7 +23,7 @@ export const twoReplicasFailed: Scenario = {
       ];
       world.equal(await world.tally(asking), { 'QUORUM_UNAVAILABLE!': 4 }, `requests at ${name}`);
     }
-    world.ok(world.nowMs - sinceMs < 60, 'nobody waited for a timeout');
+    world.ok(world.nowMs - sinceMs < 60, 'no request waited for a timeout');
     await world.quiet();
     world.equal(cluster.stored(survivor!, 'k'), before, 'the survivor’s record is what it was');
     await world.restart(...failed);

@@ -17,7 +17,7 @@ export const TRANSACTION_CLIENTS = 6;
 /** The longest pause of a client between two operations. */
 const THINK_MS = [100, 300, 1000] as const;
 const RETRY_MS = 200;
-const PATIENCE_MS = 6000;
+const TIMEOUT_MS = 6000;
 
 export class TransactionWorkload {
   readonly #context: WorkloadContext;
@@ -102,7 +102,7 @@ export class TransactionWorkload {
   async #ask(node: string, send: (client: FrameClient) => Promise<Answer>): Promise<Answer> {
     const { cluster } = this.#context;
     const client = cluster.client(node);
-    const answer = await withPatience(cluster.clock, PATIENCE_MS, send(client));
+    const answer = await withPatience(cluster.clock, TIMEOUT_MS, send(client));
     client.close();
     return answer;
   }
