@@ -17,6 +17,7 @@ async function isTakenWith(given: GivenPlan, step: string): Promise<boolean> {
   let isTaken = false;
   for (let seed = 1; seed <= RUNS_MAX && !isTaken; seed++) {
     const outcome = await explore(planOf(seed, given));
+    if (outcome.problems.length > 0) throw new Error(`seed ${seed}: ${outcome.problems.join('\n')}`);
     for (const [name, count] of outcome.taken) taken.set(name, (taken.get(name) ?? 0) + count);
     isTaken = outcome.taken.has(step);
   }

@@ -17,7 +17,7 @@ export class Report {
   readonly #startedMs: number;
   readonly #now: () => number;
   readonly #outcomes = new Map<string, number>();
-  readonly #faults = new Map<string, number>();
+  readonly faults = new Map<string, number>();
   readonly failed: number[] = [];
   runs = 0;
   #virtualMs = 0;
@@ -43,7 +43,7 @@ export class Report {
     this.#pieces += result.pieces;
     if (result.convergedMs !== undefined) this.#convergedMs.push(result.convergedMs);
     addAll(this.#outcomes, result.outcomes);
-    addAll(this.#faults, result.faults);
+    addAll(this.faults, result.faults);
     if (!result.ok) this.failed.push(result.options.seed);
   }
 
@@ -55,7 +55,7 @@ export class Report {
       `${this.#operations} operations of clients, ${this.#pieces} pieces of messages`,
       `all disks agreed after the last fault within ${secondsOf(this.#convergedMs, 0.5)} s (median), ${secondsOf(this.#convergedMs, 0.99)} s (99 %), ${secondsOf(this.#convergedMs, 1)} s (all)`,
       `operations: ${listed(this.#outcomes)}`,
-      `faults: ${listed(this.#faults)}`,
+      `faults: ${listed(this.faults)}`,
       ...(this.failed.length === 0 ? [] : [`failed: ${this.failed.join(' ')}`]),
     ].join('\n');
   }

@@ -1,4 +1,4 @@
-/** Runs the simulator on fixed seeds. Each kind of run has its own test file, because together they would exceed a file's time limit. */
+/** Runs the simulator on fixed seeds. Each kind of run has its own test file, so that they can run in parallel. */
 import type { Test } from 'tap';
 import { inLong } from '../support/long.js';
 import { fixedSeeds } from '../support/seeds.js';
@@ -14,7 +14,12 @@ export const ALL_FAULTS: GivenOptions = { ...LENGTH, faults: FAULT_NAMES };
 /** What a run has at least, whatever goes wrong in it: less would say that it tests nothing. */
 const OPERATIONS_MIN = 100;
 
-export async function runAll(t: Test, seeds: readonly number[], given: GivenOptions): Promise<void> {
+/** @returns how often each fault struck. */
+export async function runAll(
+  t: Test,
+  seeds: readonly number[],
+  given: GivenOptions,
+): Promise<ReadonlyMap<string, number>> {
   const report = new Report(() => performance.now());
   for (const seed of seeds) {
     const result = await simulate(seed, given);
@@ -24,4 +29,5 @@ export async function runAll(t: Test, seeds: readonly number[], given: GivenOpti
   }
   t.comment(report.summary());
   t.equal(report.runs - report.failed.length, seeds.length, 'seeds that passed');
+  return report.faults;
 }

@@ -1,5 +1,16 @@
 /** Runs of the simulator with the seeds of `simulator.txt` and all faults. */
 import t from 'tap';
+import { IS_LONG } from '../support/long.js';
+import { FAULT_NAMES } from './faults.js';
 import { ALL_FAULTS, runAll, SEEDS } from './seed-runs.js';
 
-t.test('fixed seeds, all faults', (t) => runAll(t, SEEDS, ALL_FAULTS));
+/** Faults that lose data have preconditions, which other faults often spoil. One that strikes less often gets its own run. */
+const STRIKES_MIN = 3;
+const ALONE = { nodes: 4, replicas: 3, changeEveryMs: 0, faultEveryMs: 1000, virtualSeconds: 20 };
+
+t.test('fixed seeds, all faults', async (t) => {
+  const strikes = await runAll(t, SEEDS, ALL_FAULTS);
+  if (!IS_LONG) return;
+  for (const fault of FAULT_NAMES.filter((name) => (strikes.get(name) ?? 0) < STRIKES_MIN))
+    t.ok((await runAll(t, [2], { ...ALONE, faults: [fault] })).has(fault), `${fault} strikes in its own run`);
+});

@@ -6,13 +6,11 @@ import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import t from 'tap';
-import { inLong } from '../support/long.js';
 import { FAULT_NAMES } from './faults.js';
 import { simulate } from './simulator.js';
 
-const SECONDS = inLong(10, 5);
-const SEEDS = inLong([3, 17], [3]);
-const PROCESSES = inLong(2, 1);
+const SECONDS = 10;
+const SEEDS = [3, 17];
 const MAIN = fileURLToPath(new URL('./main.js', import.meta.url));
 
 async function traceOf(seed: number, messages = false): Promise<{ hash: string; lines: string[] }> {
@@ -47,10 +45,9 @@ for (const seed of SEEDS) {
     const [first, second] = [await firstTraceOf(seed), await traceOf(seed)];
     t.ok(first.lines.length > 100, 'a story worth telling');
     t.strictSame(second, first, 'again in this process');
-    for (const stdout of await Promise.all(Array.from({ length: PROCESSES }, () => traceOfProcess(seed)))) {
-      t.strictSame(stdout.slice(0, first.lines.length), first.lines, 'in a process of its own');
-      t.matchStrict(stdout[first.lines.length], first.hash.slice(0, 16));
-    }
+    const stdout = await traceOfProcess(seed);
+    t.strictSame(stdout.slice(0, first.lines.length), first.lines, 'in a process of its own');
+    t.matchStrict(stdout[first.lines.length], first.hash.slice(0, 16));
   });
 }
 
@@ -61,6 +58,6 @@ t.test('tracing messages does not change the run', async (t) => {
 });
 
 t.test('another seed gives another transcript', async (t) => {
-  const [one, other] = [await firstTraceOf(SEEDS[0]!), await traceOf(1)];
+  const [one, other] = [await firstTraceOf(SEEDS[0]!), await firstTraceOf(SEEDS[1]!)];
   t.not(one.hash, other.hash);
 });
