@@ -12,26 +12,29 @@ import { KvError, messageOf } from '../src/base/errors.js';
 import { SystemClock } from '../src/os/system-clock.js';
 import { TcpNetwork } from '../src/os/tcp-network.js';
 import type { Address } from '../src/ports/network.js';
-import { withAccess } from './access.js';
-import type { ClusterOptions } from './cluster.js';
-import { collections } from './collections/command.js';
+import type { Shell } from './harness/shell.js';
 import {
   type Command,
   type CommandHost,
   type CommandReport,
   type Stoppable,
   withCluster,
-} from './command.js';
-import { formatComparison, parseResult } from './compare.js';
-import { compare } from './comparison/command.js';
-import { faults } from './faults/command.js';
-import { healing } from './healing/command.js';
-import { heavy } from './heavy/command.js';
-import { http } from './http/command.js';
-import { moving } from './moving/command.js';
-import { type BenchOptions, helpText, matrixSyncRun, parseOptions } from './options.js';
-import { overload } from './overload/command.js';
-import { formatResult } from './report.js';
+} from './harness/suite.js';
+import { needsKeys } from './load/workload.js';
+import type { ClusterOptions } from './servers/cluster.js';
+import { collections } from './suites/collections/suite.js';
+import { compare } from './suites/compare/command.js';
+import { faults } from './suites/faults/suite.js';
+import { healing } from './suites/healing/suite.js';
+import { heavy } from './suites/heavy/suite.js';
+import { http } from './suites/http.js';
+import { moving } from './suites/moving/suite.js';
+import { overload } from './suites/overload/suite.js';
+import { scale } from './suites/scale/suite.js';
+import { withAccess } from './suites/throughput/access.js';
+import { formatComparison, parseResult } from './suites/throughput/compare.js';
+import { type BenchOptions, helpText, matrixSyncRun, parseOptions } from './suites/throughput/options.js';
+import { formatResult } from './suites/throughput/report.js';
 import {
   type BenchResult,
   type Environment,
@@ -39,12 +42,9 @@ import {
   type RunResult,
   type RunSettings,
   runName,
-} from './result.js';
-import { loadKeys, runLoad, type Target } from './run.js';
-import { scale } from './scale/command.js';
-import type { Shell } from './shell.js';
-import { watch } from './watch/command.js';
-import { needsKeys } from './workload.js';
+} from './suites/throughput/result.js';
+import { loadKeys, runLoad, type Target } from './suites/throughput/run.js';
+import { watch } from './suites/watch/suite.js';
 
 const EXIT_FAILED = 1;
 const EXIT_USAGE = 2;

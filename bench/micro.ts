@@ -7,8 +7,8 @@
 
 import { SystemClock } from '../src/os/system-clock.js';
 import type { Clock } from '../src/ports/clock.js';
-import { MICRO_CASES, type MicroCase } from './micro-cases.js';
-import { textTable } from './text-table.js';
+import { textTable } from './harness/table.js';
+import { MICRO_CASES, type MicroCase } from './suites/micro-cases.js';
 
 const BATCH_MS = 20;
 const BATCHES = 25;

@@ -1,16 +1,16 @@
 /** The command line of `npm run bench -- compare etcd`. */
 import { definite } from '../../src/base/errors.js';
-import { GET_SET_LOADS, TRANSACTION_LOADS } from '../comparison/loads.js';
+import { type CommandOptions, GivenOptions, groupLines, type OptionSpecs } from '../harness/options.js';
+import { transactionSize, WORKLOADS } from '../load/workload.js';
+import { ETCD_VALUE_BYTES_MAX, transactionValueBytesMax } from '../protocols/etcd-messages.js';
+import { GET_SET_LOADS, TRANSACTION_LOADS } from '../suites/compare/loads.js';
 import {
   type ComparisonSettings,
   chosenLoads,
   comparisonSettings,
   comparisonSpecs,
-} from '../comparison/options.js';
-import type { Load } from '../comparison/result.js';
-import { type CommandOptions, GivenOptions, groupLines, type OptionSpecs } from '../given-options.js';
-import { transactionSize, WORKLOADS } from '../workload.js';
-import { ETCD_VALUE_BYTES_MAX, transactionValueBytesMax } from './messages.js';
+} from '../suites/compare/options.js';
+import type { Load } from '../suites/compare/result.js';
 
 export interface EtcdSettings extends ComparisonSettings {
   /** The etcd members that the throughput rounds connect to. The kill test always connects to all. */

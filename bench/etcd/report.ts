@@ -1,9 +1,10 @@
 /** The text report of `compare etcd`. */
-import { formatLoad, legendLines, methodLine } from '../comparison/report.js';
-import type { KillResult } from '../faults/kill-timeline.js';
-import { happenings } from '../faults/report.js';
-import { environmentLine } from '../report.js';
-import { duration, grouped, textTable } from '../text-table.js';
+
+import { duration, grouped, textTable } from '../harness/table.js';
+import type { KillResult } from '../suites/compare/kill-timeline.js';
+import { formatLoad, legendLines, methodLine } from '../suites/compare/report.js';
+import { happenings } from '../suites/faults/report.js';
+import { environmentLine } from '../suites/throughput/report.js';
 import { type EtcdComparison, STORES } from './result.js';
 
 const KILL_HEAD = ['longest gap', 'p50', 'p99', 'max', 'succeeded', 'failed', 'indeterminate'];

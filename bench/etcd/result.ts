@@ -1,7 +1,8 @@
 /** The result of `compare etcd`, as `--json` saves it. */
-import type { LoadResult } from '../comparison/result.js';
-import type { KillResult } from '../faults/kill-timeline.js';
-import type { Environment } from '../result.js';
+
+import type { KillResult } from '../suites/compare/kill-timeline.js';
+import type { LoadResult } from '../suites/compare/result.js';
+import type { Environment } from '../suites/throughput/result.js';
 import type { EtcdSettings } from './options.js';
 
 /** Version of the JSON format. */

@@ -5,7 +5,7 @@ import {
   groupLines,
   type OptionSpecs,
   SHARED_SPECS,
-} from '../given-options.js';
+} from '../harness/options.js';
 
 export interface HttpBenchSettings {
   readonly nodes: number;

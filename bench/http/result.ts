@@ -1,10 +1,11 @@
 /** What `npm run bench -- http` has measured, and its report. */
-import { shown } from '../comparison/report.js';
-import { median } from '../comparison/result.js';
-import { environmentLine, errorCount } from '../report.js';
-import type { Environment } from '../result.js';
-import { duration, grouped, textTable } from '../text-table.js';
-import type { Turn } from '../turn.js';
+
+import { duration, grouped, textTable } from '../harness/table.js';
+import type { Turn } from '../load/turn.js';
+import { shown } from '../suites/compare/report.js';
+import { median } from '../suites/compare/result.js';
+import { environmentLine, errorCount } from '../suites/throughput/report.js';
+import type { Environment } from '../suites/throughput/result.js';
 import type { HttpBenchSettings } from './options.js';
 
 /** Version of the saved form. */

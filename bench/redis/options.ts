@@ -1,13 +1,14 @@
 /** The command line of `npm run bench -- compare redis`. */
-import { COUNTER_LOADS, GET_SET_LOADS, TRANSACTION_LOADS } from '../comparison/loads.js';
+
+import { type CommandOptions, GivenOptions, groupLines, type OptionSpecs } from '../harness/options.js';
+import { COUNTER_LOADS, GET_SET_LOADS, TRANSACTION_LOADS } from '../suites/compare/loads.js';
 import {
   type ComparisonSettings,
   chosenLoads,
   comparisonSettings,
   comparisonSpecs,
-} from '../comparison/options.js';
-import type { Load } from '../comparison/result.js';
-import { type CommandOptions, GivenOptions, groupLines, type OptionSpecs } from '../given-options.js';
+} from '../suites/compare/options.js';
+import type { Load } from '../suites/compare/result.js';
 
 export interface RedisOptions extends CommandOptions<ComparisonSettings> {
   readonly loads: readonly Load[];

@@ -1,8 +1,9 @@
 /** The text report of `compare redis`. */
-import { formatLoad, legendLines, methodLine, ratioCells, TITLES } from '../comparison/report.js';
-import { type LoadResult, ratioPerRound } from '../comparison/result.js';
-import { environmentLine } from '../report.js';
-import { textTable } from '../text-table.js';
+
+import { textTable } from '../harness/table.js';
+import { formatLoad, legendLines, methodLine, ratioCells, TITLES } from '../suites/compare/report.js';
+import { type LoadResult, ratioPerRound } from '../suites/compare/result.js';
+import { environmentLine } from '../suites/throughput/report.js';
 import type { RedisComparison } from './result.js';
 
 export function formatRedisComparison(result: RedisComparison): string {

@@ -1,7 +1,7 @@
 /** The result of `compare redis`, as `--json` saves it. */
-import type { ComparisonSettings } from '../comparison/options.js';
-import type { LoadResult } from '../comparison/result.js';
-import type { Environment } from '../result.js';
+import type { ComparisonSettings } from '../suites/compare/options.js';
+import type { LoadResult } from '../suites/compare/result.js';
+import type { Environment } from '../suites/throughput/result.js';
 
 /** Version of the JSON format. */
 export const REDIS_COMPARISON_FORMAT = 1;

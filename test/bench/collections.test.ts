@@ -1,7 +1,7 @@
 import t from 'tap';
-import { parseCollectionsOptions } from '../../bench/collections/options.js';
-import { COLLECTIONS_FORMAT, formatCollections } from '../../bench/collections/result.js';
-import { WORKLOADS } from '../../bench/collections/workloads.js';
+import { parseCollectionsOptions } from '../../bench/suites/collections/options.js';
+import { COLLECTIONS_FORMAT, formatCollections } from '../../bench/suites/collections/result.js';
+import { WORKLOADS } from '../../bench/suites/collections/workloads.js';
 import { Cluster } from '../support/cluster.js';
 import { RespClient } from '../support/resp-client.js';
 import { RESULT } from './results.js';

@@ -3,7 +3,7 @@ import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
 import { type EtcdComparison, STORES } from '../../bench/etcd/result.js';
-import { wrongAnswers } from '../../bench/faults/result.js';
+import { wrongAnswers } from '../../bench/suites/faults/result.js';
 import { testWith } from '../clients/tools.js';
 import { inLong } from '../support/long.js';
 import { Run } from './bench-run.js';

@@ -1,6 +1,6 @@
 import t from 'tap';
-import { formatComparison, parseResult } from '../../bench/compare.js';
-import type { BenchResult } from '../../bench/result.js';
+import { formatComparison, parseResult } from '../../bench/suites/throughput/compare.js';
+import type { BenchResult } from '../../bench/suites/throughput/result.js';
 import { CLOSED_RUN, OPEN_RUN, RESULT } from './results.js';
 
 const COMPARISON = `compared with 2026-01-02T03:04:05.678Z (node v20.20.2)

@@ -1,8 +1,8 @@
 /** Runs the script and transaction loads of `compare redis`, and `compare build`. Asserts nothing about speed. */
 import { fileURLToPath } from 'node:url';
 import t, { type Test } from 'tap';
-import type { LoadResult } from '../../bench/comparison/result.js';
-import type { Turn } from '../../bench/turn.js';
+import type { Turn } from '../../bench/load/turn.js';
+import type { LoadResult } from '../../bench/suites/compare/result.js';
 import { testWith } from '../clients/tools.js';
 import { Run } from './bench-run.js';
 

@@ -1,7 +1,7 @@
 import t from 'tap';
-import { ControlConnection } from '../../bench/control-connection.js';
-import { fetchRing } from '../../bench/node-facts.js';
-import type { Shell } from '../../bench/shell.js';
+import type { Shell } from '../../bench/harness/shell.js';
+import { ControlConnection } from '../../bench/protocols/control-connection.js';
+import { fetchRing } from '../../bench/servers/node-info.js';
 import { writeBody } from '../../src/wire/body.js';
 import { HELLO, OWNERS, RESULT, RING, STATUS } from '../../src/wire/message-type.js';
 import { ScriptedNetwork, type ScriptedNode, TurningClock } from './scripted-network.js';

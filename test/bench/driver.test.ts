@@ -1,10 +1,14 @@
 import t from 'tap';
-import { type ConnectionSettings, type LoadConnection, openConnections } from '../../bench/connection.js';
-import { LoadDriver } from '../../bench/driver.js';
-import { Measurement } from '../../bench/measurement.js';
-import { Payload } from '../../bench/payload.js';
-import { RateSchedule } from '../../bench/rate-schedule.js';
-import { Workload, type WorkloadName, WriteEach } from '../../bench/workload.js';
+import { LoadDriver } from '../../bench/load/driver.js';
+import { Measurement } from '../../bench/load/measurement.js';
+import { Payload } from '../../bench/load/payload.js';
+import { RateSchedule } from '../../bench/load/rate-schedule.js';
+import { Workload, type WorkloadName, WriteEach } from '../../bench/load/workload.js';
+import {
+  type ConnectionSettings,
+  type LoadConnection,
+  openConnections,
+} from '../../bench/protocols/native-connection.js';
 import { frameBody, writeBody } from '../../src/wire/body.js';
 import { writeAbsent, writeDone } from '../../src/wire/client-messages.js';
 import type { Frame } from '../../src/wire/frame.js';

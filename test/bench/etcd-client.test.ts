@@ -8,12 +8,19 @@ import {
 } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import t, { type Test } from 'tap';
-import { EtcdClient } from '../../bench/etcd/etcd-client.js';
-import { EtcdConnection } from '../../bench/etcd/etcd-connection.js';
-import { GrpcConnection, type GrpcOutcome } from '../../bench/etcd/grpc-connection.js';
-import { PUT, putRequest, RANGE, rangeRequest, rangeValue, roleOf } from '../../bench/etcd/messages.js';
-import { Payload } from '../../bench/payload.js';
-import { type Kind, READ, WRITE, WRITE_2 } from '../../bench/workload.js';
+import { Payload } from '../../bench/load/payload.js';
+import { type Kind, READ, WRITE, WRITE_2 } from '../../bench/load/workload.js';
+import { EtcdClient } from '../../bench/protocols/etcd-client.js';
+import { EtcdConnection } from '../../bench/protocols/etcd-connection.js';
+import {
+  PUT,
+  putRequest,
+  RANGE,
+  rangeRequest,
+  rangeValue,
+  roleOf,
+} from '../../bench/protocols/etcd-messages.js';
+import { GrpcConnection, type GrpcOutcome } from '../../bench/protocols/grpc-connection.js';
 import { SystemClock } from '../../src/os/system-clock.js';
 import { TcpNetwork } from '../../src/os/tcp-network.js';
 import type { Network } from '../../src/ports/network.js';

@@ -1,14 +1,14 @@
 /** The options, text report and charts of `compare etcd`. */
 import t from 'tap';
-import { GET_SET_LOADS } from '../../bench/comparison/loads.js';
-import { comparisonChart, killChart } from '../../bench/etcd/charts.js';
 import { parseEtcdOptions } from '../../bench/etcd/options.js';
 import { formatEtcdComparison } from '../../bench/etcd/report.js';
 import type { EtcdComparison } from '../../bench/etcd/result.js';
-import type { KillResult } from '../../bench/faults/kill-timeline.js';
-import { PhaseTally } from '../../bench/faults/phase-tally.js';
-import { phaseResult } from '../../bench/faults/result.js';
-import type { Turn } from '../../bench/turn.js';
+import type { Turn } from '../../bench/load/turn.js';
+import { comparisonChart, killChart } from '../../bench/suites/compare/charts.js';
+import type { KillResult } from '../../bench/suites/compare/kill-timeline.js';
+import { GET_SET_LOADS } from '../../bench/suites/compare/loads.js';
+import { PhaseTally } from '../../bench/suites/faults/phase-tally.js';
+import { phaseResult } from '../../bench/suites/faults/result.js';
 import { RESULT } from './results.js';
 
 const TURN: Turn = {

@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import t from 'tap';
-import { faultScript, victimsOf } from '../../bench/faults/script.js';
-import { SmallDisk } from '../../bench/faults/small-disk.js';
-import { NodeProcess } from '../../bench/node-process.js';
+import { NodeProcess } from '../../bench/servers/node-process.js';
+import { faultScript, victimsOf } from '../../bench/suites/faults/script.js';
+import { SmallDisk } from '../../bench/suites/faults/small-disk.js';
 import { skip } from '../support/skip.js';
 
 const nodes = (count: number) =>

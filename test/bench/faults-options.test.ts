@@ -1,5 +1,5 @@
 import t from 'tap';
-import { faultsHelp, parseFaultsOptions } from '../../bench/faults/options.js';
+import { faultsHelp, parseFaultsOptions } from '../../bench/suites/faults/options.js';
 
 t.test('without options: five nodes, 100,000 keys, half gets', async (t) => {
   const { help, settings, json } = parseFaultsOptions([]);

@@ -1,6 +1,6 @@
 import t from 'tap';
-import { formatFaults } from '../../bench/faults/report.js';
-import { FAULTS_FORMAT, type FaultsResult, type PhaseResult } from '../../bench/faults/result.js';
+import { formatFaults } from '../../bench/suites/faults/report.js';
+import { FAULTS_FORMAT, type FaultsResult, type PhaseResult } from '../../bench/suites/faults/result.js';
 import { RESULT } from './results.js';
 
 const QUIET: PhaseResult = {

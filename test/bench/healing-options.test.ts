@@ -1,5 +1,5 @@
 import t from 'tap';
-import { healingHelp, parseHealingOptions } from '../../bench/healing/options.js';
+import { healingHelp, parseHealingOptions } from '../../bench/suites/healing/options.js';
 
 const settings = (args: string) =>
   parseHealingOptions(args.split(' ').filter((word) => word !== '')).settings;

@@ -1,8 +1,8 @@
 import t from 'tap';
-import { HealingProgress } from '../../bench/healing/progress.js';
-import { cpuResult } from '../../bench/healing/result.js';
-import { between, growth, type Sample } from '../../bench/healing/watch.js';
-import { parseState } from '../../bench/node-state.js';
+import { parseState } from '../../bench/servers/node-state.js';
+import { between, growth, type Sample } from '../../bench/suites/healing/monitor.js';
+import { HealingProgress } from '../../bench/suites/healing/progress.js';
+import { cpuResult } from '../../bench/suites/healing/result.js';
 
 interface Round {
   readonly at: number;

@@ -1,6 +1,6 @@
 import t from 'tap';
-import { formatHealing } from '../../bench/healing/report.js';
-import { HEALING_FORMAT, type HealingResult, type QuietResult } from '../../bench/healing/result.js';
+import { formatHealing } from '../../bench/suites/healing/report.js';
+import { HEALING_FORMAT, type HealingResult, type QuietResult } from '../../bench/suites/healing/result.js';
 import { RESULT } from './results.js';
 
 const MIB = 2 ** 20;

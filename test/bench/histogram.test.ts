@@ -1,5 +1,5 @@
 import t from 'tap';
-import { LATENCY_MS_MAX, LatencyHistogram } from '../../bench/histogram.js';
+import { LATENCY_MS_MAX, LatencyHistogram } from '../../bench/load/histogram.js';
 
 t.test('percentiles are in microseconds, right to three digits', async (t) => {
   const histogram = new LatencyHistogram();

@@ -1,5 +1,4 @@
 import t from 'tap';
-import { HttpConnection } from '../../bench/http/http-connection.js';
 import { httpBenchHelp, parseHttpBenchOptions } from '../../bench/http/options.js';
 import {
   formatHttpBench,
@@ -7,9 +6,10 @@ import {
   type HttpBenchResult,
   isComplete,
 } from '../../bench/http/result.js';
-import { Payload } from '../../bench/payload.js';
-import type { Turn } from '../../bench/turn.js';
-import { type Kind, READ, WRITE } from '../../bench/workload.js';
+import { Payload } from '../../bench/load/payload.js';
+import type { Turn } from '../../bench/load/turn.js';
+import { type Kind, READ, WRITE } from '../../bench/load/workload.js';
+import { HttpConnection } from '../../bench/protocols/http-connection.js';
 import { SystemClock } from '../../src/os/system-clock.js';
 import type { Connection, Network } from '../../src/ports/network.js';
 import { RESULT } from './results.js';

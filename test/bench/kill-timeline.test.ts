@@ -1,9 +1,9 @@
 /** The kill measurement, on virtual time, against a store that stalls for a known time. */
 import t from 'tap';
-import { type KillResult, measureKill } from '../../bench/faults/kill-timeline.js';
-import { Payload } from '../../bench/payload.js';
-import { sleep } from '../../bench/shell.js';
-import { Workload } from '../../bench/workload.js';
+import { sleep } from '../../bench/harness/shell.js';
+import { Payload } from '../../bench/load/payload.js';
+import { Workload } from '../../bench/load/workload.js';
+import { type KillResult, measureKill } from '../../bench/suites/compare/kill-timeline.js';
 import { indefinite } from '../../src/base/errors.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 

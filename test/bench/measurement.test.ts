@@ -1,6 +1,6 @@
 import t from 'tap';
-import { Measurement } from '../../bench/measurement.js';
-import { READ, WRITE } from '../../bench/workload.js';
+import { Measurement } from '../../bench/load/measurement.js';
+import { READ, WRITE } from '../../bench/load/workload.js';
 
 t.test('the window decides what counts as throughput and what as latency', async (t) => {
   const cases: [string, number, number, { operation: boolean; latency: boolean }][] = [

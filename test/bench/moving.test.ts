@@ -1,7 +1,12 @@
 import t from 'tap';
-import type { PhaseResult } from '../../bench/faults/result.js';
-import { movingHelp, parseMovingOptions } from '../../bench/moving/options.js';
-import { formatMoving, MOVING_FORMAT, type MoveResult, recordBytes } from '../../bench/moving/result.js';
+import type { PhaseResult } from '../../bench/suites/faults/result.js';
+import { movingHelp, parseMovingOptions } from '../../bench/suites/moving/options.js';
+import {
+  formatMoving,
+  MOVING_FORMAT,
+  type MoveResult,
+  recordBytes,
+} from '../../bench/suites/moving/result.js';
 import { RESULT } from './results.js';
 
 const LATENCY = { count: 9, mean: 1500, p50: 1234, p95: 3000, p99: 4567, p99_9: 9876, max: 23_456 };

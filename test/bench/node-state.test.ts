@@ -1,5 +1,5 @@
 import t from 'tap';
-import { parseState, wholeProblem } from '../../bench/node-state.js';
+import { parseState, wholeProblem } from '../../bench/servers/node-state.js';
 
 const STATUS = {
   state: 'serving',

@@ -1,8 +1,8 @@
 import t from 'tap';
-import { type LoadClient, OpenLoad, settled } from '../../bench/faults/open-load.js';
-import { PhaseTally } from '../../bench/faults/phase-tally.js';
-import { Payload } from '../../bench/payload.js';
-import { Workload } from '../../bench/workload.js';
+import { Payload } from '../../bench/load/payload.js';
+import { Workload } from '../../bench/load/workload.js';
+import { type LoadClient, OpenLoad, settled } from '../../bench/suites/faults/open-load.js';
+import { PhaseTally } from '../../bench/suites/faults/phase-tally.js';
 import { definite, indefinite } from '../../src/base/errors.js';
 import type { Clock } from '../../src/ports/clock.js';
 import { TurningClock } from './scripted-network.js';

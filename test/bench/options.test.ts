@@ -1,6 +1,6 @@
 import t from 'tap';
-import { helpText, matrixSyncRun, parseOptions } from '../../bench/options.js';
-import { runName } from '../../bench/result.js';
+import { helpText, matrixSyncRun, parseOptions } from '../../bench/suites/throughput/options.js';
+import { runName } from '../../bench/suites/throughput/result.js';
 
 const OWN = { nodes: 3, fsync: 'everysec', storage: 'log' } as const;
 const names = (args: string[]) => parseOptions(args).runs.map((run) => runName(run, OWN));

@@ -1,8 +1,8 @@
 import t from 'tap';
-import { overloadHelp, parseOverloadOptions } from '../../bench/overload/options.js';
-import { PhaseTally } from '../../bench/overload/phase-tally.js';
-import { phaseResult } from '../../bench/overload/result.js';
-import { READ } from '../../bench/workload.js';
+import { READ } from '../../bench/load/workload.js';
+import { overloadHelp, parseOverloadOptions } from '../../bench/suites/overload/options.js';
+import { phaseResult } from '../../bench/suites/overload/result.js';
+import { PhaseTally } from '../../bench/suites/overload/tally.js';
 
 const settings = (args: string) =>
   parseOverloadOptions(args.split(' ').filter((word) => word !== '')).settings;

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { KEY_BYTES, Payload } from '../../bench/payload.js';
+import { KEY_BYTES, Payload } from '../../bench/load/payload.js';
 import { withFrame, written } from '../support/wire.js';
 import { writeRecord } from './scripted-network.js';
 

@@ -1,6 +1,6 @@
 import t from 'tap';
-import { failureCount, PhaseTally } from '../../bench/faults/phase-tally.js';
-import { phaseResult } from '../../bench/faults/result.js';
+import { failureCount, PhaseTally } from '../../bench/suites/faults/phase-tally.js';
+import { phaseResult } from '../../bench/suites/faults/result.js';
 
 function tallyOf(successes: number, latencyMs: number): PhaseTally {
   const tally = new PhaseTally();

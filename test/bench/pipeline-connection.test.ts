@@ -1,10 +1,17 @@
 import { createHash } from 'node:crypto';
 import t from 'tap';
-import { LoadDriver } from '../../bench/driver.js';
-import { Measurement } from '../../bench/measurement.js';
-import { Payload } from '../../bench/payload.js';
-import { PipelineConnection } from '../../bench/redis/pipeline-connection.js';
-import { type Kind, LIMIT, type OperationSource, READ, WRITE_2, WriteEach } from '../../bench/workload.js';
+import { LoadDriver } from '../../bench/load/driver.js';
+import { Measurement } from '../../bench/load/measurement.js';
+import { Payload } from '../../bench/load/payload.js';
+import {
+  type Kind,
+  LIMIT,
+  type OperationSource,
+  READ,
+  WRITE_2,
+  WriteEach,
+} from '../../bench/load/workload.js';
+import { PipelineConnection } from '../../bench/protocols/pipeline-connection.js';
 import type { Connection, ConnectionHandler, Network } from '../../src/ports/network.js';
 import { Flusher } from '../../src/wire/outbox.js';
 import { TurningClock } from './scripted-network.js';

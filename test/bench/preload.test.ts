@@ -1,7 +1,7 @@
 import t from 'tap';
-import type { ConnectionSettings } from '../../bench/connection.js';
-import { Payload } from '../../bench/payload.js';
-import { preload } from '../../bench/preload.js';
+import { Payload } from '../../bench/load/payload.js';
+import { preload } from '../../bench/load/preload.js';
+import type { ConnectionSettings } from '../../bench/protocols/native-connection.js';
 import { writeBody } from '../../src/wire/body.js';
 import { ERROR, SET } from '../../src/wire/message-type.js';
 import { Flusher } from '../../src/wire/outbox.js';

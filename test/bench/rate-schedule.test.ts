@@ -1,5 +1,5 @@
 import t from 'tap';
-import { RateSchedule } from '../../bench/rate-schedule.js';
+import { RateSchedule } from '../../bench/load/rate-schedule.js';
 
 t.test('operations are meant to start at equal distances', async (t) => {
   const schedule = new RateSchedule(4, 100);

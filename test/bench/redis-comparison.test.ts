@@ -1,13 +1,13 @@
 import t from 'tap';
-import type { CommandHost } from '../../bench/command.js';
-import { compare } from '../../bench/comparison/command.js';
-import { orderOf } from '../../bench/comparison/contest.js';
-import { COUNTER_LOADS, GET_SET_LOADS as LOADS } from '../../bench/comparison/loads.js';
-import { isComplete, type Round, summarize } from '../../bench/comparison/result.js';
+import type { CommandHost } from '../../bench/harness/suite.js';
+import type { Turn } from '../../bench/load/turn.js';
 import { parseRedisOptions, redisHelp } from '../../bench/redis/options.js';
 import { formatRedisComparison } from '../../bench/redis/report.js';
 import type { RedisComparison } from '../../bench/redis/result.js';
-import type { Turn } from '../../bench/turn.js';
+import { compare } from '../../bench/suites/compare/command.js';
+import { orderOf } from '../../bench/suites/compare/contest.js';
+import { COUNTER_LOADS, GET_SET_LOADS as LOADS } from '../../bench/suites/compare/loads.js';
+import { isComplete, type Round, summarize } from '../../bench/suites/compare/result.js';
 import { RESULT } from './results.js';
 
 const TURN: Turn = {

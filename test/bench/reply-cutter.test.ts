@@ -7,7 +7,7 @@ import {
   NIL_LENGTH,
   ReplyCutter,
   STATUS,
-} from '../../bench/redis/reply-cutter.js';
+} from '../../bench/protocols/reply-parser.js';
 
 type Cut = readonly [type: number, content: string | number];
 

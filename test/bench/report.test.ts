@@ -1,6 +1,6 @@
 import t from 'tap';
-import { formatResult, formatRun } from '../../bench/report.js';
-import { duration, grouped, textTable } from '../../bench/text-table.js';
+import { duration, grouped, textTable } from '../../bench/harness/table.js';
+import { formatResult, formatRun } from '../../bench/suites/throughput/report.js';
 import { CLOSED_RUN, OPEN_RUN, RESULT } from './results.js';
 
 const REPORT = `node v20.20.2, linux x64, 8 × Example CPU, 2026-01-02T03:04:05.678Z

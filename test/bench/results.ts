@@ -1,5 +1,5 @@
 /** Results to print and compare, with round figures. */
-import type { BenchResult, RunResult } from '../../bench/result.js';
+import type { BenchResult, RunResult } from '../../bench/suites/throughput/result.js';
 
 export const CLOSED_RUN: RunResult = {
   name: 'get 50×1',

@@ -1,7 +1,7 @@
 import t from 'tap';
-import type { RunResult, RunSettings } from '../../bench/result.js';
-import { loadKeys, runLoad } from '../../bench/run.js';
-import type { Shell } from '../../bench/shell.js';
+import type { Shell } from '../../bench/harness/shell.js';
+import type { RunResult, RunSettings } from '../../bench/suites/throughput/result.js';
+import { loadKeys, runLoad } from '../../bench/suites/throughput/run.js';
 import { GET } from '../../src/wire/message-type.js';
 import { ScriptedNetwork, type ScriptedNode, TurningClock } from './scripted-network.js';
 

@@ -1,7 +1,7 @@
 /** `npm run bench -- scale` on real processes, at a tiny size. It checks that rows are measured, not their figures. */
 import { readdir } from 'node:fs/promises';
 import t from 'tap';
-import type { ScaleResult } from '../../bench/scale/result.js';
+import type { ScaleResult } from '../../bench/suites/scale/report.js';
 import { skip } from '../support/skip.js';
 import { isRunning, Run } from './bench-run.js';
 

@@ -1,13 +1,13 @@
 /** The parts of `npm run bench -- scale` that need no servers: options, checks, verdicts and the report. */
 import t from 'tap';
-import { Payload } from '../../bench/payload.js';
-import { failure, inSeconds, moreThan } from '../../bench/scale/figure.js';
-import { parseScaleOptions } from '../../bench/scale/options.js';
-import { whileCollecting } from '../../bench/scale/removal.js';
-import { type Cell, formatScale, SCALE_FORMAT } from '../../bench/scale/result.js';
-import { rowsAt } from '../../bench/scale/rows.js';
-import { SeenKeys } from '../../bench/scale/scans.js';
-import { levelsOf, type SteadyInterval } from '../../bench/scale/steady.js';
+import { Payload } from '../../bench/load/payload.js';
+import { failure, inSeconds, moreThan } from '../../bench/suites/scale/figure.js';
+import { parseScaleOptions } from '../../bench/suites/scale/options.js';
+import { whileCollecting } from '../../bench/suites/scale/removal.js';
+import { type Cell, formatScale, SCALE_FORMAT } from '../../bench/suites/scale/report.js';
+import { rowsAt } from '../../bench/suites/scale/rows.js';
+import { SeenKeys } from '../../bench/suites/scale/scans.js';
+import { levelsOf, type SteadyInterval } from '../../bench/suites/scale/steady.js';
 
 const settingsOf = (...args: string[]) => parseScaleOptions(args).settings;
 

@@ -1,6 +1,6 @@
 import t from 'tap';
-import { parseWatchOptions } from '../../bench/watch/options.js';
-import { runScenario } from '../../bench/watch/scenario.js';
+import { parseWatchOptions } from '../../bench/suites/watch/options.js';
+import { runScenario } from '../../bench/suites/watch/scenario.js';
 import { connected } from '../client/on-cluster.js';
 import { Cluster } from '../support/cluster.js';
 

@@ -7,7 +7,7 @@ import {
   Workload,
   type WorkloadName,
   WriteEach,
-} from '../../bench/workload.js';
+} from '../../bench/load/workload.js';
 
 t.test('each workload has its share of reads', async (t) => {
   const cases: [WorkloadName, number][] = [

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { scatter } from '../../bench/ycsb-hash.js';
+import { scatter } from '../../bench/load/ycsb-hash.js';
 
 /** `Utils.fnvhash64(item) % records` of YCSB, run in Java. */
 const SCATTERED: readonly [item: number, of1000: number, of100000: number, of4294967295: number][] = [

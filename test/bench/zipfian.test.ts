@@ -1,5 +1,11 @@
 import t from 'tap';
-import { ScrambledZipfianKeys, UniformKeys, ZIPFIAN_THETA, ZipfianRanks, zeta } from '../../bench/zipfian.js';
+import {
+  ScrambledZipfianKeys,
+  UniformKeys,
+  ZIPFIAN_THETA,
+  ZipfianRanks,
+  zeta,
+} from '../../bench/load/zipfian.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { fc } from '../support/fast-check.js';
 

@@ -1,0 +1,181 @@
+/**
+ * Workloads: which operation comes next, on which key. The letters are YCSB's core workloads (Cooper et al. 2010).
+ */
+import { SeededRandom } from '../../src/base/seeded-random.js';
+import { type KeyChooser, ScrambledZipfianKeys, UniformKeys } from './zipfian.js';
+
+/** The kinds of operations, as small integers: they are kept per request in flight. */
+export const READ = 1;
+export const WRITE = 2;
+/** Adds 1 to a counter. */
+export const INCREMENT = 3;
+/** The same with an id, as the client library does it, so that it could be sent again. */
+export const INCREMENT_ONCE = 5;
+/** Reads a value with its version, and replaces it if it still has that; else again. */
+export const SWAP = 4;
+/** Runs a rate limiter's script, which increments a counter and makes a new one expire. */
+export const LIMIT = 6;
+/** Writes a key and the next one in one transaction. */
+export const WRITE_2 = 7;
+/** Writes a key and the next nine in one transaction. */
+export const WRITE_10 = 8;
+export type Kind =
+  | typeof READ
+  | typeof WRITE
+  | typeof INCREMENT
+  | typeof INCREMENT_ONCE
+  | typeof SWAP
+  | typeof LIMIT
+  | typeof WRITE_2
+  | typeof WRITE_10;
+
+/** The number of keys that a transaction of this kind writes; 0 for any other operation. */
+export function transactionSize(kind: Kind | undefined): number {
+  if (kind === WRITE_2) return 2;
+  return kind === WRITE_10 ? 10 : 0;
+}
+
+export type WorkloadName =
+  | 'get'
+  | 'set'
+  | 'a'
+  | 'b'
+  | 'c'
+  | 'incr'
+  | 'incr-id'
+  | 'cas'
+  | 'hot-incr'
+  | 'limiter'
+  | 'txn-2'
+  | 'txn-10';
+export type Distribution = 'uniform' | 'zipfian';
+
+/** A stream of operations. `advance` makes the next one current; its fields are read before the next `advance`. */
+export interface OperationSource {
+  /** False: there are no more. */
+  advance(): boolean;
+  readonly kind: Kind;
+  /** Index of the key, from 0. */
+  readonly key: number;
+}
+
+interface WorkloadShape {
+  readonly readShare: number;
+  /** What is not a read; writes unless told. */
+  readonly change?: Kind;
+  readonly distribution: Distribution;
+  readonly about: string;
+  /** Always so many. */
+  readonly keys?: number;
+  /** So many unless told. */
+  readonly connections?: number;
+  /** The load generator sends it to a node only over the Redis protocol, so only the comparisons offer it. */
+  readonly needsRedisProtocol?: true;
+}
+
+export const WORKLOADS: Readonly<Record<WorkloadName, WorkloadShape>> = {
+  get: { readShare: 1, distribution: 'uniform', about: 'reads only' },
+  set: { readShare: 0, distribution: 'uniform', about: 'writes only' },
+  a: { readShare: 0.5, distribution: 'zipfian', about: 'YCSB A, 50 % reads, 50 % writes' },
+  b: { readShare: 0.95, distribution: 'zipfian', about: 'YCSB B, 95 % reads, 5 % writes' },
+  c: { readShare: 1, distribution: 'zipfian', about: 'YCSB C, reads only' },
+  incr: { readShare: 0, change: INCREMENT, distribution: 'uniform', about: 'increments' },
+  'incr-id': {
+    readShare: 0,
+    change: INCREMENT_ONCE,
+    distribution: 'uniform',
+    about: 'idempotent increments, with request ids',
+  },
+  cas: { readShare: 0, change: SWAP, distribution: 'uniform', about: 'reads, then compare-and-set' },
+  'hot-incr': {
+    readShare: 0,
+    change: INCREMENT,
+    distribution: 'uniform',
+    about: 'increments of one key, by 200 connections',
+    keys: 1,
+    connections: 200,
+  },
+  limiter: {
+    readShare: 0,
+    change: LIMIT,
+    distribution: 'uniform',
+    about: "a rate limiter's script",
+    needsRedisProtocol: true,
+  },
+  'txn-2': {
+    readShare: 0,
+    change: WRITE_2,
+    distribution: 'uniform',
+    about: 'transactions that write 2 keys',
+    needsRedisProtocol: true,
+  },
+  'txn-10': {
+    readShare: 0,
+    change: WRITE_10,
+    distribution: 'uniform',
+    about: 'transactions that write 10 keys',
+    needsRedisProtocol: true,
+  },
+};
+
+/** Whether a workload is of keys that have been written before. Counters begin with nothing. */
+export function needsKeys(workload: WorkloadName): boolean {
+  const { change } = WORKLOADS[workload];
+  return change !== INCREMENT && change !== INCREMENT_ONCE && change !== LIMIT;
+}
+
+/** What a workload is drawn from. Equal choices give equal streams. */
+export interface WorkloadChoice {
+  readonly workload: WorkloadName;
+  readonly distribution: Distribution;
+  readonly keys: number;
+  readonly seed: number;
+  /** In the place of the workload's own. */
+  readonly readShare?: number;
+}
+
+/** An endless stream of random operations. */
+export class Workload implements OperationSource {
+  kind: Kind = READ;
+  key = 0;
+  readonly #random: SeededRandom;
+  readonly #chooser: KeyChooser;
+  readonly #readShare: number;
+  readonly #change: Kind;
+
+  constructor(choice: WorkloadChoice) {
+    this.#random = new SeededRandom(choice.seed);
+    this.#readShare = choice.readShare ?? WORKLOADS[choice.workload].readShare;
+    this.#change = WORKLOADS[choice.workload].change ?? WRITE;
+    // A stream of its own, so that the same keys are drawn whatever the mix of reads and writes.
+    const random = new SeededRandom(choice.seed + 1);
+    const Chooser = choice.distribution === 'zipfian' ? ScrambledZipfianKeys : UniformKeys;
+    this.#chooser = new Chooser(random, choice.keys);
+  }
+
+  advance(): boolean {
+    this.key = this.#chooser.next();
+    this.kind = this.#random.next() < this.#readShare ? READ : this.#change;
+    return true;
+  }
+}
+
+/** Writes each of the given keys once, in order. */
+export class WriteEach implements OperationSource {
+  readonly kind: Kind = WRITE;
+  key = 0;
+  readonly count: number;
+  readonly #keyAt: (position: number) => number;
+  #position = 0;
+
+  constructor(count: number, keyAt: (position: number) => number) {
+    this.count = count;
+    this.#keyAt = keyAt;
+  }
+
+  advance(): boolean {
+    if (this.#position === this.count) return false;
+    this.key = this.#keyAt(this.#position++);
+    return true;
+  }
+}

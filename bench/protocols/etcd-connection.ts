@@ -1,0 +1,83 @@
+/** A load generator connection to etcd. It checks every response, as `connection.ts` does for Quoral. */
+import type { Clock } from '../../src/ports/clock.js';
+import type { Address } from '../../src/ports/network.js';
+import type { Payload } from '../load/payload.js';
+import { type Kind, READ, transactionSize } from '../load/workload.js';
+import {
+  hasRevision,
+  hasSucceeded,
+  PUT,
+  putRequest,
+  RANGE,
+  rangeRequest,
+  rangeValue,
+  TXN,
+  txnRequest,
+} from './etcd-messages.js';
+import { GrpcConnection, type GrpcOutcome, type GrpcSettings } from './grpc-connection.js';
+import type { ConnectionOwner, DrivenConnection } from './native-connection.js';
+
+export interface EtcdConnectionSettings extends GrpcSettings {
+  readonly clock: Clock;
+  readonly payload: Payload;
+  /** Maximum number of concurrent streams. */
+  readonly pipeline: number;
+}
+
+export class EtcdConnection implements DrivenConnection {
+  owner: ConnectionOwner | undefined;
+  readonly #grpc: GrpcConnection;
+  readonly #settings: EtcdConnectionSettings;
+  #inFlight = 0;
+
+  constructor(address: Address, settings: EtcdConnectionSettings) {
+    this.#grpc = new GrpcConnection(address, settings);
+    this.#settings = settings;
+  }
+
+  open(): Promise<void> {
+    return this.#grpc.open();
+  }
+
+  get isOpen(): boolean {
+    return this.#grpc.isOpen;
+  }
+
+  get canSend(): boolean {
+    return this.isOpen && this.#inFlight < this.#settings.pipeline;
+  }
+
+  /** Any `kind` other than a read or a transaction is sent as a put. */
+  send(kind: Kind, key: number, startMs: number): void {
+    const { payload, clock } = this.#settings;
+    const onOutcome = (outcome: GrpcOutcome) => {
+      this.#inFlight--;
+      const problem = this.#problemOf(outcome, kind, key);
+      if (problem === undefined) this.owner?.onSuccess(this, kind, startMs, clock.monotonicMs());
+      else this.owner?.onFailure(this, key, problem, clock.monotonicMs());
+    };
+    this.#inFlight++;
+    const size = transactionSize(kind);
+    if (kind === READ) this.#grpc.call(RANGE, rangeRequest(payload.key(key)), onOutcome);
+    else if (size === 0) this.#grpc.call(PUT, this.#put(key), onOutcome);
+    else
+      this.#grpc.call(TXN, txnRequest(Array.from({ length: size }, (_, i) => this.#put(key + i))), onOutcome);
+  }
+
+  close(): void {
+    this.owner = undefined;
+    this.#grpc.close();
+  }
+
+  #put(key: number): Uint8Array {
+    const { payload } = this.#settings;
+    return putRequest(payload.key(key), payload.value(key));
+  }
+
+  #problemOf(outcome: GrpcOutcome, kind: Kind, key: number): string | undefined {
+    if (typeof outcome === 'string') return outcome;
+    if (kind === READ) return this.#settings.payload.problemOfValue(rangeValue(outcome), key);
+    const isWritten = transactionSize(kind) === 0 ? hasRevision(outcome) : hasSucceeded(outcome);
+    return isWritten ? undefined : 'PROTOCOL';
+  }
+}

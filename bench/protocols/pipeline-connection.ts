@@ -1,0 +1,248 @@
+/**
+ * A connection of the load generator that speaks the Redis protocol, to a node of ours or to Redis.
+ *
+ * Requests go out in pipelines: as many commands as it may hold, in one write, and the next ones when all of them have their
+ * replies. Where writes are to be on replicas too, a pipeline with writes ends with `WAIT`, and its operations are done
+ * when that is answered. So an operation's latency is that of its pipeline, whichever server answers.
+ *
+ * States: new → (open) ready ⇄ (a pipeline is full, or its turn ends) waiting → closed.
+ */
+import { indefinite, type KvError } from '../../src/base/errors.js';
+import type { Address, Connection, ConnectionHandler } from '../../src/ports/network.js';
+import { Outbox } from '../../src/wire/outbox.js';
+import { INCREMENT, type Kind, LIMIT, READ, transactionSize, WRITE } from '../load/workload.js';
+import { CommandWriter, waitCommand } from './command-writer.js';
+import type { ConnectionOwner, ConnectionSettings, DrivenConnection } from './native-connection.js';
+import { ARRAY, BULK, FAILURE, INTEGER, NIL_LENGTH, ReplyCutter, STATUS } from './reply-parser.js';
+
+/** As long as a node of ours tries by default. */
+const WAIT_MS = 2000;
+
+export interface PipelineSettings extends Omit<ConnectionSettings, 'r' | 'w'> {
+  /** Replicas that must have a write beside the server that is asked; 0 where its own reply says enough. */
+  readonly replicasAwaited: number;
+  /** Makes every key that is set expire. */
+  readonly ttlMs?: number | undefined;
+}
+
+/** What was sent together. Used again and again. */
+class Pipeline {
+  readonly kinds: Kind[] = [];
+  readonly keys: number[] = [];
+  readonly starts: number[] = [];
+  /** An error code for each reply that was not the right one. */
+  readonly problems: (string | undefined)[] = [];
+  count = 0;
+  /** Operations that have all their replies, and then the `WAIT`. */
+  answered = 0;
+  /** Replies so far to the transaction that is being answered. */
+  transactionReplies = 0;
+  hasWrites = false;
+
+  add(kind: Kind, key: number, startMs: number): void {
+    const at = this.count++;
+    this.kinds[at] = kind;
+    this.keys[at] = key;
+    this.starts[at] = startMs;
+    this.problems[at] = undefined;
+    this.hasWrites ||= kind !== READ;
+  }
+
+  clear(): void {
+    this.count = 0;
+    this.answered = 0;
+    this.hasWrites = false;
+  }
+}
+
+export class PipelineConnection implements DrivenConnection, ConnectionHandler {
+  readonly address: Address;
+  owner: ConnectionOwner | undefined;
+  readonly #settings: PipelineSettings;
+  readonly #wait: Uint8Array;
+  readonly #replies = new ReplyCutter();
+  #connection: Connection | undefined;
+  #outbox: Outbox | undefined;
+  #commands: CommandWriter | undefined;
+  #isClosed = false;
+  #failure: Error | undefined;
+  #opening: { resolve: () => void; reject: (error: Error) => void } | undefined;
+  #current = new Pipeline();
+  #done = new Pipeline();
+  /** The current pipeline has left, or is about to. */
+  #isSealed = false;
+  readonly #endTurn = () => this.#seal();
+
+  constructor(address: Address, settings: PipelineSettings) {
+    this.address = address;
+    this.#settings = settings;
+    this.#wait = waitCommand(settings.replicasAwaited, WAIT_MS);
+  }
+
+  /** @throws KvError `CONNECT_FAILED` when the server cannot be reached. */
+  open(): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#opening = { resolve, reject };
+      this.#settings.network.connect(this.address, this, (connection) => this.#onConnect(connection));
+    });
+  }
+
+  get canSend(): boolean {
+    return this.isOpen && !this.#isSealed;
+  }
+
+  get isOpen(): boolean {
+    return this.#commands !== undefined;
+  }
+
+  send(kind: Kind, key: number, startMs: number): void {
+    const pipeline = this.#current;
+    pipeline.add(kind, key, startMs);
+    if (kind === READ) this.#commands!.get(key);
+    else if (kind === INCREMENT) this.#commands!.increment(key);
+    else if (kind === LIMIT) this.#commands!.limit(key);
+    else if (transactionSize(kind) > 0) this.#commands!.setTogether(key, transactionSize(kind));
+    else this.#commands!.set(key);
+    if (pipeline.count === this.#settings.pipeline) this.#seal();
+    else if (pipeline.count === 1) this.#settings.clock.defer(this.#endTurn);
+  }
+
+  close(): void {
+    this.owner = undefined;
+    this.#isClosed = true;
+    this.#end();
+    this.#connection?.destroy();
+  }
+
+  onData(bytes: Uint8Array): void {
+    if (this.#failure !== undefined) return;
+    const nowMs = this.#settings.clock.monotonicMs();
+    try {
+      this.#replies.push(bytes);
+      while (this.isOpen && this.#replies.next()) this.#onReply(nowMs);
+    } catch (error) {
+      this.#drop(error as KvError);
+    }
+  }
+
+  onDrain(): void {}
+
+  onClose(error?: Error): void {
+    const wasOpen = this.isOpen;
+    this.#end();
+    if (wasOpen) this.#failAll();
+    const cause = this.#failure ?? error;
+    const reason = cause === undefined ? 'connection closed by the server' : cause.message;
+    this.#opening?.reject(
+      indefinite('CONNECT_FAILED', `cannot connect to ${this.address}: ${reason}`, cause),
+    );
+    this.#opening = undefined;
+  }
+
+  #onConnect(connection: Connection): void {
+    this.#connection = connection;
+    if (this.#isClosed) {
+      connection.destroy();
+      return;
+    }
+    this.#outbox = new Outbox(connection, this.#settings.flusher);
+    this.#commands = new CommandWriter(this.#outbox, this.#settings.payload, this.#settings.ttlMs);
+    this.#opening?.resolve();
+    this.#opening = undefined;
+  }
+
+  /** Nothing is added to the current pipeline any more. */
+  #seal(): void {
+    if (this.#isSealed || this.#current.count === 0 || !this.isOpen) return;
+    this.#isSealed = true;
+    if (this.#isWaiting) this.#commands!.made(this.#wait);
+  }
+
+  /** Whether the current pipeline ends with a `WAIT`. */
+  get #isWaiting(): boolean {
+    return this.#current.hasWrites && this.#settings.replicasAwaited > 0;
+  }
+
+  #onReply(nowMs: number): void {
+    const pipeline = this.#current;
+    const at = pipeline.answered;
+    if (at < pipeline.count) {
+      const kind = pipeline.kinds[at]!;
+      if (transactionSize(kind) === 0) pipeline.problems[at] = this.#problemOf(kind, pipeline.keys[at]!);
+      else if (!this.#onTransactionReply(pipeline, transactionSize(kind))) return;
+    } else if (at === pipeline.count && this.#isSealed && this.#isWaiting) this.#onWaited(pipeline);
+    else throw indefinite('PROTOCOL', `${this.address} sent a reply without a pending command`);
+    pipeline.answered++;
+    const replies = pipeline.count + (this.#isWaiting ? 1 : 0);
+    if (this.#isSealed && pipeline.answered === replies) this.#report(nowMs);
+  }
+
+  /**
+   * Takes one reply to a transaction of `size` SETs, and returns whether it was the last. MULTI and each SET have a status;
+   * EXEC has an error, or an array with one more status for each SET.
+   */
+  #onTransactionReply(pipeline: Pipeline, size: number): boolean {
+    const { type, number } = this.#replies;
+    const position = pipeline.transactionReplies++;
+    const isExec = position === size + 1;
+    const hasResults = isExec && type === ARRAY && number === size;
+    if (!hasResults) {
+      const problem = this.#problemOf(WRITE, 0) ?? (isExec ? 'PROTOCOL' : undefined);
+      pipeline.problems[pipeline.answered] ??= problem;
+    }
+    const isLast = isExec ? !hasResults : position === 2 * size + 1;
+    if (isLast) pipeline.transactionReplies = 0;
+    return isLast;
+  }
+
+  /** What is wrong with the current reply, as an error code; undefined when it is the right one. */
+  #problemOf(kind: Kind, key: number): string | undefined {
+    const { type, bytes, start, length } = this.#replies;
+    // Its elements would be taken for the replies to later commands.
+    if (type === ARRAY) throw indefinite('PROTOCOL', `${this.address} sent an unexpected array`);
+    if (type === FAILURE) return this.#replies.text().split(' ', 1)[0];
+    if (kind === WRITE) return type === STATUS ? undefined : 'PROTOCOL';
+    if (kind === INCREMENT || kind === LIMIT) return type === INTEGER ? undefined : 'PROTOCOL';
+    if (type !== BULK) return 'PROTOCOL';
+    return length === NIL_LENGTH ? 'ABSENT' : this.#settings.payload.problemWithin(bytes, start, length, key);
+  }
+
+  /** The reply to `WAIT` is how many replicas have the writes, be they enough or not. */
+  #onWaited(pipeline: Pipeline): void {
+    const { type, number } = this.#replies;
+    if (type === INTEGER && number >= this.#settings.replicasAwaited) return;
+    for (let i = 0; i < pipeline.count; i++) {
+      if (pipeline.kinds[i] !== READ) pipeline.problems[i] ??= 'NOT_REPLICATED';
+    }
+  }
+
+  /** Tells the owner, who sends the next pipeline meanwhile. */
+  #report(nowMs: number): void {
+    const pipeline = this.#current;
+    this.#current = this.#done;
+    this.#done = pipeline;
+    this.#current.clear();
+    this.#isSealed = false;
+    for (let i = 0; i < pipeline.count; i++) {
+      const problem = pipeline.problems[i];
+      if (problem === undefined) this.owner?.onSuccess(this, pipeline.kinds[i]!, pipeline.starts[i]!, nowMs);
+      else this.owner?.onFailure(this, pipeline.keys[i]!, problem, nowMs);
+    }
+  }
+
+  #failAll(): void {
+    const nowMs = this.#settings.clock.monotonicMs();
+    const { keys, count } = this.#current;
+    for (let i = 0; i < count; i++) this.owner?.onFailure(this, keys[i]!, 'CONNECTION_LOST', nowMs);
+  }
+
+  #end(): void {
+    this.#commands = undefined;
+    this.#outbox?.close();
+  }
+
+  #drop(error: Error): void {
+    this.#failure = error;
+    this.#connection?.destroy();
+  }
+}

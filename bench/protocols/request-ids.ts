@@ -1,0 +1,49 @@
+/** Gives the increments of one connection request ids, as the client library does. */
+import { randomBytes } from 'node:crypto';
+import { NodeClock } from '../../src/client/node-clock.js';
+import { systemRandom } from '../../src/os/system-random.js';
+import type { Clock } from '../../src/ports/clock.js';
+import type { Body } from '../../src/wire/body.js';
+import { parseClock, replyTime, requestIdField } from '../../src/wire/request-id.js';
+import { type OpenRequest, RequestIssuer } from '../../src/wire/request-issuer.js';
+
+/** The connections of one run, which share a clock, are one client. */
+const issuers = new WeakMap<Clock, RequestIssuer>();
+
+export class RequestIds {
+  readonly #clock: Clock;
+  readonly #issuer: RequestIssuer;
+  /** By slot of the connection. */
+  readonly #open: (OpenRequest | undefined)[] = [];
+  #nodeClock: NodeClock | undefined;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#issuer = issuers.get(clock) ?? new RequestIssuer(clock, systemRandom());
+    issuers.set(clock, this.#issuer);
+  }
+
+  /** Takes the node's clock from a WELCOME or a reply, if it is there. */
+  readClock(body: Body): void {
+    const reading = parseClock(body);
+    if (reading !== undefined) this.#nodeClock = new NodeClock(reading, this.#clock.monotonicMs());
+    else this.#nodeClock?.observe(replyTime(body));
+  }
+
+  /** The id fields of a CHANGE: a legacy id for nodes that accept no request ids. */
+  open(slot: number, key: Uint8Array): Body {
+    if (this.#nodeClock === undefined) return { id: randomBytes(16) };
+    const request = this.#issuer.open(key, this.#nodeClock.stamp(this.#clock.monotonicMs()));
+    this.#open[slot] = request;
+    return { request: requestIdField(this.#issuer.attempt(request, false)) };
+  }
+
+  /** @returns whether the request was refused, and has to start over. */
+  close(slot: number, reply: Body = {}): boolean {
+    const request = this.#open[slot];
+    this.#open[slot] = undefined;
+    if (request !== undefined) this.#issuer.close(request, reply);
+    this.readClock(reply);
+    return reply.refused === true;
+  }
+}

@@ -1,0 +1,75 @@
+/**
+ * Starts Redis for the comparison: a primary and two replicas on loopback. Each fsyncs its append-only file every second, as
+ * the Quoral nodes do. No configuration file is read.
+ */
+import { openRedis } from '../../cli/redis/connection.js';
+import { messageOf } from '../../src/base/errors.js';
+import type { Address } from '../../src/ports/network.js';
+import type { Shell } from '../harness/shell.js';
+import { freeAddress } from './free-ports.js';
+import type { ServerGroup } from './server-group.js';
+import type { Program } from './server-process.js';
+
+export const REPLICAS = 2;
+const REPLY_TIMEOUT_MS = 2000;
+
+export const REDIS: Program = {
+  name: 'redis-server',
+  versionPattern: /\bv=(\S+)/,
+  installAdvice: 'install the package redis-server (called redis on some systems)',
+};
+
+/** Returns the primary's address once both replicas follow it. */
+export async function startRedis(group: ServerGroup): Promise<Address> {
+  const primary = await addServer(group, []);
+  const untilReply = (command: readonly string[], expected: string) =>
+    group.untilReady(async () => {
+      const reply = await replyTo(command, primary, group.shell);
+      return reply === expected ? undefined : `${command.join(' ')} returned ${reply}`;
+    });
+  await untilReply(['PING'], 'PONG');
+  for (let i = 0; i < REPLICAS; i++) await addReplica(group, primary);
+  // WAIT counts a replica only once it has caught up (https://redis.io/commands/wait).
+  await untilReply(['WAIT', `${REPLICAS}`, '100'], `${REPLICAS}`);
+  return primary;
+}
+
+/** Starts a replica, and does not wait for it. */
+export function addReplica(group: ServerGroup, primary: Address): Promise<Address> {
+  return addServer(group, ['--replicaof', ...primary.split(':')]);
+}
+
+async function addServer(group: ServerGroup, options: readonly string[]): Promise<Address> {
+  const address = await freeAddress();
+  const [host, port] = address.split(':');
+  const listen = ['--bind', host!, '--port', port!];
+  const log = ['--save', '', '--appendonly', 'yes', '--appendfsync', 'everysec'];
+  // By default the primary delays the first replica by 5 s, in case more replicas connect.
+  const sync = ['--repl-diskless-sync-delay', '0'];
+  await group.add(address, (data) => [...listen, '--dir', data, ...log, ...sync, ...options]);
+  return address;
+}
+
+/** The reply as text, or the error message. */
+export async function replyTo(command: readonly string[], address: Address, shell: Shell): Promise<string> {
+  const { clock, network } = shell;
+  const options = { clock, network, signal: new AbortController().signal, onPush() {} };
+  const greeting = { greeting: command, timeoutMs: REPLY_TIMEOUT_MS };
+  try {
+    const { connection, reply } = await openRedis([address], greeting, options);
+    connection.close();
+    if (reply.type === 'integer') return `${reply.value}`;
+    return 'bytes' in reply ? Buffer.from(reply.bytes).toString() : reply.type;
+  } catch (error) {
+    return messageOf(error);
+  }
+}
+
+/** Names a server that is rewriting its append-only file; undefined if none is. */
+export async function rewriteInProgress(group: ServerGroup): Promise<string | undefined> {
+  for (const address of group.addresses) {
+    const info = await replyTo(['INFO', 'persistence'], address, group.shell);
+    if (/aof_rewrite_(in_progress|scheduled):1/.test(info)) return `${address} is rewriting its log`;
+  }
+  return undefined;
+}

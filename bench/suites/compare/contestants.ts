@@ -1,0 +1,49 @@
+/** Makes contestants of running servers, for each protocol that a Quoral node speaks. */
+import type { Address } from '../../../src/ports/network.js';
+import { Flusher } from '../../../src/wire/outbox.js';
+import type { Shell } from '../../harness/shell.js';
+import { Payload } from '../../load/payload.js';
+import { WORKLOADS } from '../../load/workload.js';
+import { openConnections, openEach } from '../../protocols/native-connection.js';
+import { PipelineConnection } from '../../protocols/pipeline-connection.js';
+import type { Contestant } from './contest.js';
+import type { ComparisonSettings } from './options.js';
+
+interface Servers {
+  /** The servers that clients connect to. */
+  readonly addresses: readonly Address[];
+  readonly pids: readonly number[];
+}
+
+/** @param replicasAwaited the argument of the `WAIT` that follows writes; 0 sends no `WAIT`. */
+export function redisContestant(
+  { addresses, pids }: Servers,
+  replicasAwaited: number,
+  settings: ComparisonSettings,
+  shell: Shell,
+): Contestant {
+  const shared = { ...connectionSettings(settings, shell), replicasAwaited };
+  return {
+    pids,
+    connect: (count, pipeline) =>
+      openEach(addresses, count, (address) => new PipelineConnection(address, { ...shared, pipeline })),
+  };
+}
+
+/** Uses the native protocol, except for the workloads that need the Redis protocol. */
+export function nativeContestant(nodes: Servers, settings: ComparisonSettings, shell: Shell): Contestant {
+  const shared = { ...connectionSettings(settings, shell), r: 0, w: 0 };
+  const overRedis = redisContestant(nodes, 0, settings, shell);
+  return {
+    pids: nodes.pids,
+    connect: (count, pipeline, workload) =>
+      WORKLOADS[workload].needsRedisProtocol
+        ? overRedis.connect(count, pipeline, workload)
+        : openConnections(nodes.addresses, count, { ...shared, pipeline }),
+  };
+}
+
+/** What all connections of one contestant share. */
+export function connectionSettings({ valueBytes, seed }: ComparisonSettings, { clock, network }: Shell) {
+  return { clock, network, flusher: new Flusher(clock), payload: new Payload(valueBytes, seed) };
+}

@@ -1,0 +1,80 @@
+/** The parts of the text report that all comparisons share. */
+
+import { duration, grouped, textTable } from '../../harness/table.js';
+import type { Turn } from '../../load/turn.js';
+import { errorCount } from '../throughput/report.js';
+import type { ComparisonSettings } from './options.js';
+import { type LoadResult, type Metric, type Rival, type Summary, summarize } from './result.js';
+
+/** Above this share of a core, the load generator's single thread may be the bottleneck. */
+const GENERATOR_BUSY_CORES = 0.9;
+
+export const TITLES = { quoral: 'Quoral', redis: 'Redis', etcd: 'etcd', other: 'Other build' } as const;
+
+const METRICS: readonly [name: string, metric: Metric, format: (value: number) => string][] = [
+  ['ops/s', 'operationsPerSecond', grouped],
+  ['p50', 'p50Us', duration],
+  ['p99', 'p99Us', duration],
+  ['server µs/op', 'serverCpuUs', (us) => us.toFixed(1)],
+  ['client cores', 'generatorCores', (cores) => cores.toFixed(2)],
+];
+
+export function methodLine({ rounds, durationS, keys, valueBytes }: ComparisonSettings): string {
+  const data = `${grouped(keys)} keys, ${valueBytes} B values`;
+  return `${data}; ${rounds} × ${durationS} s per load and store, alternating, after one warm-up round`;
+}
+
+export function legendLines(rival: Rival): string[] {
+  return [
+    `Values are medians over the rounds. ratio, range: median and range of Quoral / ${TITLES[rival]} per round.`,
+    'server µs/op: user + system CPU time of all three processes. client cores: CPU use of the load generator (one thread).',
+  ];
+}
+
+/** The table of one load, followed by its warnings. */
+export function formatLoad<R extends Rival>(
+  { load, rounds }: LoadResult<R>,
+  rival: R,
+  ourTitle: string = TITLES.quoral,
+): string[] {
+  const rows = METRICS.map(([name, metric, format]) => {
+    const summary = summarize(rounds, rival, metric);
+    return [
+      `  ${name}`,
+      shown(summary.quoral, format),
+      shown(summary.rival, format),
+      ...ratioCells(summary.ratio),
+    ];
+  });
+  const turnsOf = (store: 'quoral' | R): Turn[] => rounds.map((round) => round[store]);
+  return [
+    ...textTable([[load.name, ourTitle, TITLES[rival], 'ratio', 'range'], ...rows]),
+    ...warnings(ourTitle, turnsOf('quoral')),
+    ...warnings(TITLES[rival], turnsOf(rival)),
+  ];
+}
+
+export function shown(value: number | null, format: (value: number) => string): string {
+  return value === null ? 'unknown' : format(value);
+}
+
+/** The median and the range. */
+export function ratioCells(ratio: Summary['ratio']): string[] {
+  if (ratio === null) return [];
+  return [ratio.median.toFixed(2), `${ratio.min.toFixed(2)}–${ratio.max.toFixed(2)}`];
+}
+
+function warnings(title: string, turns: readonly Turn[]): string[] {
+  const lines: string[] = [];
+  const errors = turns.reduce((sum, turn) => sum + errorCount(turn.errors), 0);
+  const codes = [...new Set(turns.flatMap((turn) => Object.keys(turn.errors)))].sort();
+  if (errors > 0) lines.push(`${grouped(errors)} errors, not counted as operations: ${codes.join(', ')}`);
+  const lost = turns.reduce((sum, turn) => sum + turn.connectionsLost, 0);
+  if (lost > 0) lines.push(`connections lost: ${grouped(lost)}`);
+  if (turns.some((turn) => turn.generatorCores > GENERATOR_BUSY_CORES)) {
+    lines.push(
+      'the load generator was saturated and may have limited throughput; CPU per operation is still valid',
+    );
+  }
+  return lines.map((line) => `  ! ${title}: ${line}`);
+}

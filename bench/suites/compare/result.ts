@@ -1,0 +1,70 @@
+/** Measurements of Quoral and a rival, which is another store or another build, and their medians and ratios. */
+import type { Turn } from '../../load/turn.js';
+import type { WorkloadName } from '../../load/workload.js';
+
+export type Rival = 'redis' | 'etcd' | 'other';
+
+export interface Load {
+  /** For example `get 50×1`: the workload, then connections × requests in flight on each. */
+  readonly name: string;
+  readonly workload: WorkloadName;
+  readonly connections: number;
+  readonly pipeline: number;
+}
+
+export type Metric = 'operationsPerSecond' | 'p50Us' | 'p99Us' | 'serverCpuUs' | 'generatorCores';
+
+/** One turn on each store, back to back. `floor` is the optional baseline of `redis/floor-node.ts`. */
+export type Round<R extends Rival> = Readonly<Record<'quoral' | R, Turn>> & { readonly floor?: Turn };
+
+export interface LoadResult<R extends Rival> {
+  readonly load: Load;
+  readonly rounds: readonly Round<R>[];
+}
+
+/** Medians over the rounds; null if any round lacks the metric. */
+export interface Summary {
+  readonly quoral: number | null;
+  readonly rival: number | null;
+  /** Quoral / rival, computed per round, so that a disturbance which slows both stores cancels out. */
+  readonly ratio: { readonly median: number; readonly min: number; readonly max: number } | null;
+}
+
+export function summarize<R extends Rival>(rounds: readonly Round<R>[], rival: R, metric: Metric): Summary {
+  const ours = rounds.map((round) => round.quoral[metric]);
+  const theirs = rounds.map((round) => round[rival][metric]);
+  return { quoral: median(ours), rival: median(theirs), ratio: ratioPerRound(ours, theirs) };
+}
+
+/** Divides two series of measurements round by round; null if a value is unknown. */
+export function ratioPerRound(
+  dividends: readonly (number | null)[],
+  divisors: readonly (number | null)[],
+): Summary['ratio'] {
+  const ratios = allKnown(dividends.map((value, i) => ratio(value, divisors[i] ?? null)));
+  return ratios && { median: median(ratios)!, min: Math.min(...ratios), max: Math.max(...ratios) };
+}
+
+/** Whether every turn completed operations and kept all its connections. */
+export function isComplete<R extends Rival>(loads: readonly LoadResult<R>[]): boolean {
+  const turns = loads.flatMap(({ rounds }) => rounds.flatMap((round): Turn[] => Object.values(round)));
+  return turns.every((turn) => turn.operationsPerSecond > 0 && turn.connectionsLost === 0);
+}
+
+function ratio(quoral: number | null, rival: number | null): number | null {
+  return quoral === null || rival === null || rival === 0 ? null : quoral / rival;
+}
+
+/** Null if there are no values or one is unknown. */
+export function median(values: readonly (number | null)[]): number | null {
+  const sorted = allKnown(values)?.sort((a, b) => a - b);
+  if (sorted === undefined) return null;
+  const middle = sorted.length >> 1;
+  return sorted.length % 2 === 1 ? sorted[middle]! : (sorted[middle - 1]! + sorted[middle]!) / 2;
+}
+
+/** A copy; null if there are no values or one is unknown. */
+function allKnown(values: readonly (number | null)[]): number[] | null {
+  const known = values.filter((value) => value !== null);
+  return known.length === values.length && known.length > 0 ? known : null;
+}

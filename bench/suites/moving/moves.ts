@@ -1,0 +1,86 @@
+/** Has the cluster change, waits until all data is where it belongs, and adds up what that took. */
+import { definite } from '../../../src/base/errors.js';
+import type { ClusterChange, KvClient } from '../../../src/client/index.js';
+import { SLOT_COUNT } from '../../../src/ring/slot.js';
+import { type Shell, sleep } from '../../harness/shell.js';
+import type { Cluster } from '../../servers/cluster.js';
+import type { NodeProcess } from '../../servers/node-process.js';
+import { fetchState, type MovingState } from '../../servers/node-state.js';
+
+const POLL_MS = 200;
+/** Without an end by then there is none. */
+const MOVE_MS_MAX = 600_000;
+
+export interface Moved {
+  readonly seconds: number;
+  readonly slots: number;
+  readonly bytes: number;
+  readonly slotsIdeal: number;
+}
+
+export interface MovesOptions {
+  readonly shell: Shell;
+  readonly cluster: Cluster;
+  readonly client: KvClient;
+}
+
+export class Moves {
+  readonly #options: MovesOptions;
+
+  constructor(options: MovesOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * @param subject who comes or goes.
+   * @throws KvError why the cluster does not change, `TIMEOUT` when it does not come to an end.
+   */
+  async make(change: ClusterChange, subject: string, limitMs = MOVE_MS_MAX): Promise<Moved> {
+    const { shell, client } = this.#options;
+    const plan = await client.planChange(change);
+    const { before, after } = plan.members.find(({ name }) => name === subject)!;
+    const replicas = Math.min(plan.replicas, plan.members.length) * SLOT_COUNT;
+    const slotsIdeal = Math.round((before?.share || after?.share || 0) * replicas);
+    const copiedBefore = await this.#states();
+    const startMs = shell.clock.monotonicMs();
+    const epoch = await client.changeCluster(change);
+    const copied = await this.#untilDone(epoch, startMs + limitMs);
+    const seconds = (shell.clock.monotonicMs() - startMs) / 1000;
+    const grown = (field: 'slotsCopied' | 'bytesCopied'): number =>
+      [...copied].reduce(
+        (sum, [name, state]) => sum + state[field] - (copiedBefore.get(name)?.[field] ?? 0),
+        0,
+      );
+    return { seconds, slots: grown('slotsCopied'), bytes: grown('bytesCopied'), slotsIdeal };
+  }
+
+  /** One that has left the cluster ends by itself. */
+  async untilEnded(node: NodeProcess): Promise<void> {
+    const { cluster, shell } = this.#options;
+    while (!node.hasEnded) await sleep(shell.clock, POLL_MS);
+    cluster.forget(node);
+  }
+
+  async #untilDone(epoch: number, deadlineMs: number): Promise<Map<string, MovingState>> {
+    const { clock } = this.#options.shell;
+    for (;;) {
+      const states = await this.#states();
+      const isDone = [...states.values()].every((state) => !state.isUnfinished && state.epoch >= epoch);
+      if (isDone && states.size > 0) return states;
+      if (clock.monotonicMs() > deadlineMs)
+        throw definite('TIMEOUT', 'timed out waiting for the rebalance to complete');
+      await sleep(clock, POLL_MS);
+    }
+  }
+
+  /** Of the members that answer: one that leaves is gone in the end. */
+  async #states(): Promise<Map<string, MovingState>> {
+    const { cluster, shell } = this.#options;
+    const states = new Map<string, MovingState>();
+    for (const { name, address } of cluster.nodes) {
+      const state = await fetchState(address, shell);
+      if (state !== undefined && state.state !== 'removed') states.set(name, state.moving);
+    }
+    return states;
+  }
+}

@@ -1,0 +1,87 @@
+/** The Quoral cluster under test: a {@link Store} whose nodes can also be watched, stopped and restarted. */
+import { connect, type KvClient } from '../../../src/client/index.js';
+import type { Shell } from '../../harness/shell.js';
+import type { Cluster } from '../../servers/cluster.js';
+import type { NodeState } from '../../servers/node-state.js';
+import { HealingBench } from '../healing/bench.js';
+import { type Sample, Watch, type WatchTimes } from '../healing/monitor.js';
+import type { ScaleSettings } from './settings.js';
+import { Store } from './store.js';
+
+export const NODES = 3;
+/** The shortest `--tombstone-grace` that `kvd` accepts. */
+export const GRACE_S = 15;
+const HINTS_MAX = 100_000;
+/** Restoring the cluster after a row may take this many times `--wait`, because later rows depend on it. */
+const RESTORE_WAITS = 4;
+const TIMES: WatchTimes = { sampleMs: 250, settleWindowMs: 1000, settleMsMax: 90_000 };
+
+export class ClusterStore extends Store {
+  readonly cluster: Cluster;
+  readonly watch: Watch;
+  readonly healing: HealingBench;
+
+  constructor(cluster: Cluster, keys: number, settings: ScaleSettings, shell: Shell) {
+    const addresses = () => cluster.nodes.filter((node) => !node.hasEnded).map((node) => node.address);
+    super({ addresses, pids: () => cluster.pids, replicasAwaited: 0 }, keys, settings, shell);
+    this.cluster = cluster;
+    this.watch = new Watch(cluster, shell, {
+      ...TIMES,
+      settleMsMax: Math.min(TIMES.settleMsMax, this.restoreMs),
+    });
+    const { valueBytes, seed } = settings;
+    const { fsync } = cluster.options;
+    const healing = {
+      keys,
+      hints: Math.min(keys, HINTS_MAX),
+      differing: 0,
+      quietS: TIMES.sampleMs / 1000,
+      valueBytes,
+      seed,
+      fsync,
+    };
+    this.healing = new HealingBench(healing, cluster, shell, this.watch);
+  }
+
+  get waitMs(): number {
+    return this.settings.waitS * 1000;
+  }
+
+  get restoreMs(): number {
+    return RESTORE_WAITS * this.waitMs;
+  }
+
+  /** Restarts the nodes that an earlier row left down, and waits until the cluster is idle. */
+  async recover(): Promise<void> {
+    for (const node of this.cluster.nodes.filter(({ hasEnded }) => hasEnded)) {
+      this.shell.say(`restarting ${node.obituary.split('\n', 1)[0]}`);
+      this.cluster.restart(node);
+    }
+    await this.watch.settle();
+  }
+
+  /** Waits until the tombstones of earlier rows are gone, so that their collection does not disturb the next. */
+  async untilCollected(limitMs = this.waitMs): Promise<void> {
+    const isDone = await this.watch.until(
+      (sample) => perNode(sample, 'tombstones') === 0,
+      GRACE_S * 1000 + limitMs,
+    );
+    if (!isDone) this.shell.say('the cluster is not idle: tombstones are waiting for collection');
+  }
+
+  async withClient<T>(use: (client: KvClient) => Promise<T>): Promise<T> {
+    const client = await connect(this.cluster.addresses);
+    try {
+      return await use(client);
+    } finally {
+      await client.close();
+    }
+  }
+}
+
+type Gauge = keyof Pick<NodeState, 'tombstones' | 'rssBytes' | 'diskBytes'>;
+
+/** The mean over the nodes; NaN if one did not answer. */
+export function perNode({ states }: Sample, gauge: Gauge): number {
+  return states.reduce((sum, state) => sum + (state?.[gauge] ?? Number.NaN), 0) / states.length;
+}

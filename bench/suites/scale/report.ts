@@ -1,0 +1,117 @@
+/** The result of `scale`, as `--json` saves it and as text. */
+import { formatBytes } from '../../../src/base/quantity.js';
+import { duration, grouped, textTable } from '../../harness/table.js';
+import { environmentLine } from '../throughput/report.js';
+import type { Environment } from '../throughput/result.js';
+import type { Figure } from './figure.js';
+import { ROWS } from './rows.js';
+import type { ScaleSettings } from './settings.js';
+import { type Levels, STEADY_TTL_S, type SteadyInterval } from './steady.js';
+
+export const SCALE_FORMAT = 1;
+
+/** Measured at every size, because the other rows are relative to them. */
+const BASE_ROWS = [
+  { name: 'load', title: 'Loading the keys', target: '' },
+  { name: 'set', title: 'Hot SET, pipelined: the unit', target: '' },
+  { name: 'get', title: 'Hot GET, pipelined', target: '' },
+];
+
+export interface Cell extends Figure {
+  readonly row: string;
+  readonly store: 'Quoral' | 'Redis';
+  readonly keys: number;
+}
+
+export interface SteadyResult {
+  readonly intervals: readonly SteadyInterval[];
+  /** Null if the run failed. */
+  readonly levels: Levels | null;
+  readonly problem: string | null;
+}
+
+export interface ScaleResult {
+  readonly format: number;
+  readonly command: 'scale';
+  readonly environment: Environment;
+  readonly settings: ScaleSettings;
+  /** The version of Redis, or why it was skipped. */
+  readonly redis: string;
+  readonly cells: readonly Cell[];
+  readonly steady: SteadyResult | null;
+}
+
+export function cellLine(cell: Cell): string {
+  const { target } = [...BASE_ROWS, ...ROWS].find(({ name }) => name === cell.row)!;
+  const goal = target === '' || cell.store === 'Redis' ? '' : ` [target ${target}]`;
+  return `${placeOf(cell)}: ${cell.text}${goal}${cell.note === undefined ? '' : ` (${cell.note})`}`;
+}
+
+function placeOf({ row, store, keys }: Cell): string {
+  return `${row}, ${store} at ${grouped(keys)}`;
+}
+
+const STEADY_HEADINGS = ['minute', 'writes/s', 'p99', 'errors', 'RSS', 'disk', 'DBSIZE', 'tombstones'];
+
+function intervalCells(interval: SteadyInterval): string[] {
+  const { endS, rate, p99Us, errors, rssBytes, diskBytes, dbsize, tombstones } = interval;
+  const sizes = [rssBytes, diskBytes].map((bytes) => formatBytes(Math.round(bytes)));
+  return [
+    `${Number((endS / 60).toFixed(2))}`,
+    grouped(rate),
+    duration(p99Us),
+    grouped(errors),
+    ...sizes,
+    grouped(dbsize),
+    grouped(tombstones),
+  ];
+}
+
+export function intervalLine(interval: SteadyInterval): string {
+  return `steady: ${intervalCells(interval)
+    .map((text, i) => `${STEADY_HEADINGS[i]} ${text}`)
+    .join(', ')}`;
+}
+
+export function formatScale({ environment, settings, redis, cells, steady }: ScaleResult): string {
+  const lines = [environmentLine(environment), `three nodes, ${settings.valueBytes}-byte values; ${redis}`];
+  if (settings.kvd !== undefined) lines.push(`nodes run ${settings.kvd}`);
+  lines.push('', ...figureTable(cells, settings));
+  const notes = cells
+    .filter(({ note }) => note !== undefined)
+    .map((cell) => `${placeOf(cell)}: ${cell.note}`);
+  if (notes.length > 0) lines.push('', ...notes);
+  if (steady !== null) lines.push('', ...steadyLines(steady, settings));
+  return `${lines.join('\n')}\n`;
+}
+
+function figureTable(cells: readonly Cell[], { sizes }: ScaleSettings): string[] {
+  const columns = ['Quoral', 'Redis']
+    .flatMap((store) =>
+      sizes.map((keys) => ({
+        heading: `${store} ${grouped(keys)}`,
+        cells: cells.filter((cell) => cell.store === store && cell.keys === keys),
+      })),
+    )
+    .filter((column) => column.cells.length > 0);
+  const rows = [...BASE_ROWS, ...ROWS]
+    .filter(({ name }) => cells.some(({ row }) => row === name))
+    .map(({ name, title, target }) => [
+      title,
+      target,
+      ...columns.map((column) => column.cells.find(({ row }) => row === name)?.text ?? ''),
+    ]);
+  return textTable([['', 'target', ...columns.map(({ heading }) => heading)], ...rows]);
+}
+
+function steadyLines({ intervals, levels, problem }: SteadyResult, { rate, sizes }: ScaleSettings): string[] {
+  const title = `Steady run: ${grouped(rate)} keys/s that live ${STEADY_TTL_S} s, beside ${grouped(sizes[1])} permanent keys`;
+  const rows = [STEADY_HEADINGS, ...intervals.map(intervalCells)];
+  if (levels === null) return [title, ...textTable(rows), `failed: ${problem}`];
+  const verdicts = [levels.rssBytes, levels.diskBytes, levels.dbsize, levels.tombstones].map(verdict);
+  return [title, ...textTable([...rows, ['level', verdict(levels.rate), '', '', ...verdicts]])];
+}
+
+function verdict(isLevel: boolean): string {
+  return isLevel ? 'yes' : 'NO';
+}
