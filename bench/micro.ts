@@ -4,7 +4,6 @@
  * Each case is timed in batches of about 20 ms, many times over. The lowest figure is the cost without disturbance, the
  * median is the usual one; where they differ much, the machine was busy.
  */
-
 import { SystemClock } from '../src/os/system-clock.js';
 import type { Clock } from '../src/ports/clock.js';
 import { textTable } from './harness/table.js';
@@ -14,19 +13,14 @@ const BATCH_MS = 20;
 const BATCHES = 25;
 const NS_PER_MS = 1e6;
 
-interface MicroResult {
-  readonly name: string;
-  readonly minNs: number;
-  readonly medianNs: number;
-}
-
-async function measureCase(micro: MicroCase, clock: Clock): Promise<MicroResult> {
-  const operation = await micro.prepare();
+/** The lowest and the median time per operation, in nanoseconds. */
+async function measureCase(prepare: MicroCase, clock: Clock): Promise<number[]> {
+  const operation = await prepare();
   const count = await calibrate(operation, clock);
   const times: number[] = [];
   while (times.length < BATCHES) times.push(((await timeBatch(operation, count, clock)) * NS_PER_MS) / count);
   times.sort((a, b) => a - b);
-  return { name: micro.name, minNs: times[0]!, medianNs: times[BATCHES >> 1]! };
+  return [times[0]!, times[BATCHES >> 1]!];
 }
 
 /** How many operations take about one batch; doubling up to it also warms the code up. */
@@ -51,10 +45,9 @@ async function timeBatch(operation: () => unknown, count: number, clock: Clock):
 const wanted = process.argv[2] ?? '';
 const clock = new SystemClock();
 const rows = [['case', 'min ns/op', 'median ns/op']];
-for (const micro of MICRO_CASES) {
-  if (!micro.name.includes(wanted)) continue;
-  const { name, minNs, medianNs } = await measureCase(micro, clock);
-  rows.push([name, minNs.toFixed(1), medianNs.toFixed(1)]);
+for (const [name, prepare] of Object.entries(MICRO_CASES)) {
+  if (!name.includes(wanted)) continue;
+  rows.push([name, ...(await measureCase(prepare, clock)).map((ns) => ns.toFixed(1))]);
 }
 process.stdout.write(`node ${process.version}\n${textTable(rows).join('\n')}\n`);
 if (sink === Symbol.iterator) process.stdout.write(''); // Reads the sink, which no operation can foresee.

@@ -1,158 +1,152 @@
-/** Command lines of the load generator: one table of options serves parsing and help. */
-import { existsSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { resolve } from 'node:path';
+/** Command-line options. One declaration gives an option's parsing, validation, help line and type. */
 import { parseArgs } from 'node:util';
-import { definite, messageOf } from '../../src/base/errors.js';
-import { VALUE_BYTES_MAX } from '../../src/base/limits.js';
-import { addressProblem } from '../../src/membership/cluster-config.js';
-import type { Address } from '../../src/ports/network.js';
-import type { Fsync } from '../servers/cluster.js';
+import { definite, type KvError, messageOf } from '../../src/base/errors.js';
 
-export interface OptionSpec {
-  /** Under which title of the help. */
-  readonly group: string;
-  /** Name of its value in the help; none for a switch. */
-  readonly value?: string;
-  readonly fallback?: string;
+/** The text of each option on a command line, by flag; true for a switch. */
+export type Arguments = Readonly<Record<string, string | boolean | undefined>>;
+
+export interface Option<T> {
+  readonly flag: string;
+  /** Names the value in the help. A switch has none. */
+  readonly placeholder?: string;
   readonly help: string;
+  /** False keeps the value out of the `settings` of a saved result. */
+  readonly isSaved?: boolean;
+  /** @throws KvError `BAD_REQUEST` that names the flag and its valid values. */
+  read(given: Arguments): T;
 }
 
-export type OptionSpecs = Readonly<Record<string, OptionSpec>>;
+/** Options by their heading in the help, and then by the name of their value. */
+export type OptionGroups = Readonly<Record<string, Readonly<Record<string, Option<unknown>>>>>;
 
-/** The parsed command line of a subcommand. */
-export interface CommandOptions<Settings> {
-  readonly help: boolean;
-  readonly settings: Settings;
-  readonly dataParent: string;
-  readonly json: string | undefined;
+/** The intersection of all groups. */
+type Flat<G> = { [H in keyof G]: (group: G[H]) => void }[keyof G] extends (all: infer F) => void ? F : never;
+type ValueOf<O> = O extends Option<infer T> ? T : never;
+
+export type Values<G> = { readonly [K in keyof Flat<G>]: ValueOf<Flat<G>[K]> };
+
+/** The values that are saved with a result. */
+export type Settings<G> = {
+  readonly [K in keyof Flat<G> as Flat<G>[K] extends { isSaved: false } ? never : K]: ValueOf<Flat<G>[K]>;
+};
+
+/** An option without a default is undefined unless it is given. */
+type Default = string | number | undefined;
+type WithDefault<T, D> = Option<T | Extract<D, undefined>>;
+
+export function usageError(message: string, cause?: unknown): KvError {
+  return definite('BAD_REQUEST', message, cause);
 }
 
-/** Options that mean the same wherever they are taken. */
-export const SHARED_SPECS = {
-  kvd: { group: 'cluster', value: 'FILE', help: 'measure another build, given its dist/cli/kvd.js' },
-  data: {
-    group: 'cluster',
-    value: 'DIR',
-    help: 'parent of the temporary data directory (system default)',
-  },
-  fsync: { group: 'cluster', value: 'MODE', fallback: 'everysec', help: 'always, everysec or never' },
-  gets: { group: 'load', value: 'PERCENT', fallback: '50', help: 'percentage of gets; the rest are sets' },
-  valueSize: { group: 'load', value: 'BYTES', fallback: '100', help: 'value size' },
-  seed: { group: 'load', value: 'N', fallback: '1', help: 'seed of the random operations' },
-  json: { group: 'report', value: 'FILE', help: 'save the result as JSON; - for standard output' },
-  help: { group: 'report', help: 'show this help' },
-} satisfies OptionSpecs;
-
-/** The lines of the help: each group under its title, after an empty line. */
-export function groupLines(specs: OptionSpecs, titles: Readonly<Record<string, string>>): string[] {
-  const lines: string[] = [];
-  for (const [group, title] of Object.entries(titles)) {
-    lines.push('', `${title}:`);
-    for (const [name, spec] of Object.entries(specs)) {
-      if (spec.group === group) lines.push(optionLine(name, spec));
-    }
-  }
-  return lines;
+/** @param usage the flag and its placeholder, such as `duration SECONDS`. The default placeholder is `N`. */
+export function option<T, D extends Default>(
+  usage: string,
+  fallback: D,
+  help: string,
+  parse: (text: string, flag: string) => T,
+): WithDefault<T, D> {
+  const [flag = '', placeholder = 'N'] = usage.split(' ');
+  const read = (given: Arguments) => {
+    const text = given[flag] ?? fallback;
+    return text === undefined ? (text as Extract<D, undefined>) : parse(`${text}`, `--${flag}`);
+  };
+  return { flag, placeholder, help: fallback === undefined ? help : `${help} (${fallback})`, read };
 }
 
-function optionLine(name: string, spec: OptionSpec): string {
-  const usage = `--${name}${spec.value === undefined ? '' : ` ${spec.value}`}`;
-  const fallback = spec.fallback === undefined ? '' : ` (${spec.fallback})`;
-  return `  ${usage.padEnd(22)} ${spec.help}${fallback}`;
+export function toggle(flag: string, help: string): Option<boolean> {
+  return { flag, help, read: (given) => given[flag] === true };
 }
 
-/** The options as text, with their fallbacks, and readers that check them: each throws `BAD_REQUEST`. */
-export class GivenOptions {
-  readonly #specs: OptionSpecs;
-  readonly #values: Readonly<Record<string, string | boolean | undefined>>;
+export function optionalText(usage: string, help: string): Option<string | undefined> {
+  return option(usage, undefined, help, String);
+}
 
-  /** @throws KvError `BAD_REQUEST` for an option that is none. */
-  constructor(specs: OptionSpecs, args: readonly string[]) {
-    this.#specs = specs;
-    const options: Record<string, { type: 'string' | 'boolean' }> = {};
-    for (const [name, spec] of Object.entries(specs)) {
-      options[name] = { type: spec.value === undefined ? 'boolean' : 'string' };
-    }
-    try {
-      this.#values = parseArgs({ args: [...args], options, strict: true }).values as Record<
-        string,
-        string | boolean
-      >;
-    } catch (error) {
-      throw definite('BAD_REQUEST', messageOf(error), error);
-    }
-  }
-
-  isSet(name: string): boolean {
-    return this.#values[name] === true;
-  }
-
-  isExplicit(name: string): boolean {
-    return this.#values[name] !== undefined;
-  }
-
-  text(name: string): string | undefined {
-    return (this.#values[name] as string | undefined) ?? this.#specs[name]?.fallback;
-  }
-
-  number(name: string, min: number, max = Number.POSITIVE_INFINITY): number {
-    const text = this.text(name)!;
-    const value = Number(text);
-    if (text.trim() !== '' && Number.isFinite(value) && value >= min && value <= max) return value;
-    const range = max === Number.POSITIVE_INFINITY ? `of at least ${min}` : `from ${min} to ${max}`;
-    throw definite('BAD_REQUEST', `--${name} must be a number ${range}, not "${text}"`);
-  }
-
-  integer(name: string, min: number, max: number): number {
-    const text = this.text(name)!;
+export function integer<D extends Default>(
+  usage: string,
+  fallback: D,
+  [min, max]: readonly [min: number, max: number],
+  help: string,
+) {
+  return option(usage, fallback, help, (text, flag) => {
     const value = Number(text);
     if (text.trim() !== '' && Number.isInteger(value) && value >= min && value <= max) return value;
-    throw definite('BAD_REQUEST', `--${name} must be an integer from ${min} to ${max}, not "${text}"`);
-  }
+    throw usageError(`${flag} must be an integer from ${min} to ${max}, not "${text}"`);
+  });
+}
 
-  oneOf<T extends string>(name: string, choices: readonly T[]): T {
-    const text = this.text(name)!;
+export function decimal<D extends Default>(
+  usage: string,
+  fallback: D,
+  [min, max]: readonly [min: number, max?: number],
+  help: string,
+) {
+  return option(usage, fallback, help, (text, flag) => {
+    const value = Number(text);
+    if (text.trim() !== '' && Number.isFinite(value) && value >= min && value <= (max ?? value)) return value;
+    const range = max === undefined ? `of at least ${min}` : `from ${min} to ${max}`;
+    throw usageError(`${flag} must be a number ${range}, not "${text}"`);
+  });
+}
+
+export function oneOf<const T extends string, D extends Default>(
+  usage: string,
+  fallback: D,
+  choices: readonly T[],
+  help: string,
+) {
+  return option(usage, fallback, help, (text, flag): T => {
     const choice = choices.find((candidate) => candidate === text);
     if (choice !== undefined) return choice;
-    throw definite('BAD_REQUEST', `--${name} must be one of ${choices.join(', ')}, not "${text}"`);
-  }
+    throw usageError(`${flag} must be one of ${choices.join(', ')}, not "${text}"`);
+  });
+}
 
-  fsync(): Fsync {
-    return this.oneOf<Fsync>('fsync', ['always', 'everysec', 'never']);
-  }
+/** Converts an option's value. `given` lets the conversion read other options. */
+export function mapped<T, U>(source: Option<T>, convert: (value: T, given: Arguments) => U): Option<U> {
+  return { ...source, read: (given) => convert(source.read(given), given) };
+}
 
-  valueBytes(): number {
-    return this.integer('value-size', 0, VALUE_BYTES_MAX);
-  }
+export function unsaved<T>(source: Option<T>): Option<T> & { readonly isSaved: false } {
+  return { ...source, isSaved: false };
+}
 
-  seed(): number {
-    return this.integer('seed', 0, Number.MAX_SAFE_INTEGER - 1);
-  }
+/** @throws KvError `BAD_REQUEST` for an unknown or invalid option. */
+export function parseOptions<G extends OptionGroups>(groups: G, args: readonly string[]) {
+  const options = Object.values(groups).flatMap((group) => Object.entries(group));
+  const given = splitArguments(
+    options.map(([, spec]) => spec),
+    args,
+  );
+  const entries = options.map(([name, spec]) => [name, spec.read(given)] as const);
+  const saved = entries.filter((_, i) => options[i]![1].isSaved !== false);
+  return {
+    given,
+    values: Object.fromEntries(entries) as Values<G>,
+    settings: Object.fromEntries(saved) as Settings<G>,
+  };
+}
 
-  /** The absolute path of another build's `kvd.js`. */
-  kvd(): string | undefined {
-    const path = this.text('kvd');
-    if (path === undefined) return undefined;
-    if (path.endsWith('.js') && existsSync(path)) return resolve(path);
-    throw definite(
-      'BAD_REQUEST',
-      `--kvd: ${path} is not an existing .js file; give the dist/cli/kvd.js of a built checkout`,
-    );
+function splitArguments(specs: readonly Option<unknown>[], args: readonly string[]): Arguments {
+  const types = specs.map(
+    ({ flag, placeholder }) => [flag, { type: placeholder ? 'string' : 'boolean' }] as const,
+  );
+  try {
+    return parseArgs({ args: [...args], options: Object.fromEntries(types), strict: true }).values;
+  } catch (error) {
+    throw usageError(messageOf(error), error);
   }
+}
 
-  /** Adds the options that every subcommand has to its own settings. */
-  withSettings<Settings>(settings: Settings): CommandOptions<Settings> {
-    const dataParent = this.text('data') ?? tmpdir();
-    return { help: this.isSet('help'), settings, dataParent, json: this.text('json') };
-  }
+export function optionLines(groups: OptionGroups): string[] {
+  const lineOf = ({ flag, placeholder, help }: Option<unknown>) =>
+    helpLine(placeholder ? `--${flag} ${placeholder}` : `--${flag}`, help);
+  return Object.entries(groups).flatMap(([heading, group]) => [
+    '',
+    `${heading}:`,
+    ...Object.values(group).map(lineOf),
+  ]);
+}
 
-  addresses(name: string): Address[] | undefined {
-    const addresses = this.text(name)?.split(',');
-    for (const address of addresses ?? []) {
-      const problem = addressProblem(address);
-      if (problem !== undefined) throw definite('BAD_REQUEST', `--${name}: ${problem}`);
-    }
-    return addresses;
-  }
+export function helpLine(term: string, meaning: string): string {
+  return `  ${term.padEnd(22)} ${meaning}`;
 }

@@ -1,7 +1,10 @@
 /** What the load generator needs of the world, so that tests can give it another one. */
 import type { LoginFields } from '../../src/client/login.js';
+import { SystemClock } from '../../src/os/system-clock.js';
+import { TcpNetwork } from '../../src/os/tcp-network.js';
 import type { Clock } from '../../src/ports/clock.js';
 import type { Network } from '../../src/ports/network.js';
+import { pause } from '../../src/ports/pause.js';
 
 /** CPU time of this process so far, in microseconds. */
 export interface CpuTime {
@@ -19,8 +22,30 @@ export interface Shell {
   say(line: string): void;
 }
 
-export function sleep(clock: Clock, ms: number): Promise<void> {
-  return new Promise((resolve) => {
-    clock.setTimer(ms, resolve);
-  });
+export function systemShell(): Shell {
+  return {
+    clock: new SystemClock(),
+    network: new TcpNetwork(),
+    ownCpu() {
+      const { user, system } = process.cpuUsage();
+      return { userUs: user, systemUs: system };
+    },
+    say(line) {
+      process.stderr.write(`${line}\n`);
+    },
+  };
+}
+
+/** Calls `isDone` every `intervalMs` until it returns true. Returns false if `limitMs` passes first. */
+export async function poll(
+  clock: Clock,
+  { intervalMs, limitMs }: { intervalMs: number; limitMs: number },
+  isDone: () => boolean | Promise<boolean>,
+): Promise<boolean> {
+  const deadlineMs = clock.monotonicMs() + limitMs;
+  while (!(await isDone())) {
+    if (clock.monotonicMs() >= deadlineMs) return false;
+    await pause(clock, intervalMs);
+  }
+  return true;
 }

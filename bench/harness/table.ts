@@ -1,3 +1,21 @@
+/** Text tables, and the formats of their cells. */
+import type { LatencySummary } from '../load/histogram.js';
+
+export type Column<Row> = readonly [heading: string, cell: (row: Row) => string];
+
+export function table<Row>(
+  rows: readonly Row[],
+  columns: readonly Column<NoInfer<Row>>[],
+  ...footers: string[][]
+): string[] {
+  const cells = rows.map((row) => columns.map(([, cell]) => cell(row)));
+  return textTable([columns.map(([heading]) => heading), ...cells, ...footers]);
+}
+
+export function latencyColumns(...points: (keyof LatencySummary)[]): Column<{ latencyUs: LatencySummary }>[] {
+  return points.map((point) => [point.replace('_', '.'), (row) => duration(row.latencyUs[point])]);
+}
+
 /** Columns of plain text. The first is aligned left, the others right: they are numbers. */
 export function textTable(rows: readonly (readonly string[])[]): string[] {
   const widths: number[] = [];
@@ -24,4 +42,8 @@ export function duration(us: number): string {
   if (us >= 10_000_000) return `${(us / 1e6).toFixed(1)} s`;
   const ms = us / 1000;
   return `${ms.toFixed(ms < 1 ? 3 : ms < 100 ? 2 : 1)} ms`;
+}
+
+export function shown(value: number | null, format: (value: number) => string): string {
+  return value === null ? 'unknown' : format(value);
 }

@@ -7,7 +7,7 @@
  * of the event loop when its next request is near, and so keeps one core busy.
  */
 import type { Clock, Timer } from '../../src/ports/clock.js';
-import type { ConnectionOwner, DrivenConnection } from '../protocols/native-connection.js';
+import type { ConnectionOwner, DrivenConnection } from '../protocols/connection.js';
 import type { RateSchedule } from './rate-schedule.js';
 import type { Kind, OperationSource } from './workload.js';
 

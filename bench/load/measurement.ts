@@ -5,7 +5,6 @@
  * some moment of it (from their intended start, in an open loop), however late they finish: a stall at either end of
  * the window is not left out.
  */
-
 import type { Tally } from './driver.js';
 import { LatencyHistogram } from './histogram.js';
 import { type Kind, READ } from './workload.js';
@@ -34,6 +33,13 @@ export class Measurement implements Tally {
   /** Length of the window. */
   get seconds(): number {
     return (this.#toMs - this.#fromMs) / 1000;
+  }
+
+  allLatencies(): LatencyHistogram {
+    const all = new LatencyHistogram();
+    all.add(this.reads);
+    all.add(this.writes);
+    return all;
   }
 
   success(kind: Kind, startMs: number, nowMs: number): void {

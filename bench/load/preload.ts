@@ -5,12 +5,11 @@
 import { definite, indefinite } from '../../src/base/errors.js';
 import type { Clock } from '../../src/ports/clock.js';
 import type { Address } from '../../src/ports/network.js';
-import { sleep } from '../harness/shell.js';
-import {
-  type ConnectionSettings,
-  type DrivenConnection,
-  openConnections,
-} from '../protocols/native-connection.js';
+import { pause } from '../../src/ports/pause.js';
+import type { Shell } from '../harness/shell.js';
+import type { ConnectionSettings, DrivenConnection } from '../protocols/connection.js';
+import { connectionSettings } from '../protocols/connection.js';
+import { openConnections } from '../protocols/native-connection.js';
 import { LoadDriver, type Tally } from './driver.js';
 import { type Kind, WriteEach } from './workload.js';
 
@@ -61,6 +60,16 @@ export function preload(
   return preloadOver(open, keys, settings.clock);
 }
 
+/** Announces and writes the keys of a load. */
+export function loadKeys(
+  addresses: readonly Address[],
+  load: { keys: number; valueBytes: number; seed: number; w?: number },
+  shell: Shell,
+): Promise<void> {
+  shell.say(`writing ${load.keys} keys`);
+  return preload(addresses, load.keys, connectionSettings(load, shell));
+}
+
 /** As {@link preload}, over connections of any kind: `open` gives new ones for each attempt. */
 export async function preloadOver(
   open: () => Promise<readonly DrivenConnection[]>,
@@ -73,7 +82,7 @@ export async function preloadOver(
     if (round === ROUNDS_MAX) {
       throw definite('BUSY', `preload: ${again.length} of ${keys} keys were rejected (${failed.lastCode})`);
     }
-    await sleep(clock, PAUSE_MS);
+    await pause(clock, PAUSE_MS);
     failed = await writeAll(open, new WriteEach(again.length, (position) => again[position]!), clock);
   }
 }

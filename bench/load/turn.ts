@@ -1,11 +1,11 @@
 /** One load over some connections, for a short while: what comparisons take turns with. */
-
-import { type CpuTime, type Shell, sleep } from '../harness/shell.js';
-import type { DrivenConnection } from '../protocols/native-connection.js';
+import { pause } from '../../src/ports/pause.js';
+import type { Shell } from '../harness/shell.js';
+import { growthPer } from '../harness/statistics.js';
+import { processGroupCpuUs } from '../servers/process-cpu.js';
+import type { DriverOptions } from './driver.js';
 import { LoadDriver } from './driver.js';
-import { LatencyHistogram } from './histogram.js';
 import { Measurement } from './measurement.js';
-import { Workload, type WorkloadChoice } from './workload.js';
 
 /** Longer than a server takes to give up a request. */
 const DRAIN_MS = 10_000;
@@ -24,63 +24,62 @@ export interface Turn {
   readonly connectionsLost: number;
 }
 
-export interface TurnOptions {
-  /** Open, and closed at the end. */
-  readonly connections: readonly DrivenConnection[];
-  readonly choice: WorkloadChoice;
-  /** CPU time of all server processes so far, in microseconds. */
-  readonly serverUs: () => number | undefined;
+export interface WindowOptions<Sample> extends Omit<DriverOptions, 'clock' | 'tally'> {
   readonly times: { readonly warmupS: number; readonly durationS: number };
-  readonly shell: Shell;
+  /** Reads the servers' counters, at both ends of the window. */
+  readonly sample: () => Sample | Promise<Sample>;
 }
 
-export async function measureTurn({
-  connections,
-  choice,
-  serverUs,
-  times,
-  shell,
-}: TurnOptions): Promise<Turn> {
+/** Warms up, measures, waits for the requests in flight, and closes the connections. */
+export async function measureWindow<Sample>(options: WindowOptions<Sample>, shell: Shell) {
+  const { connections, schedule, times, sample } = options;
   const { clock } = shell;
   const measurement = new Measurement();
-  const driver = new LoadDriver({ clock, connections, source: new Workload(choice), tally: measurement });
-  const use = (): Use => ({ serverUs: serverUs(), own: shell.ownCpu() });
+  const driver = new LoadDriver({ ...options, clock, tally: measurement });
   try {
     driver.start();
-    await sleep(clock, times.warmupS * 1000);
-    const before = use();
+    await pause(clock, times.warmupS * 1000);
+    const before = await sample();
+    const start = shell.ownCpu();
     measurement.begin(clock.monotonicMs());
-    await sleep(clock, times.durationS * 1000);
+    await pause(clock, times.durationS * 1000);
     measurement.end(clock.monotonicMs());
-    const after = use();
+    const end = shell.ownCpu();
+    const overdue = schedule?.overdue(clock.monotonicMs()) ?? 0;
+    const after = await sample();
     driver.stop();
     if (!(await driver.idle(DRAIN_MS))) measurement.unanswered(driver.inFlight);
-    const connectionsLost = connections.filter(({ isOpen }) => !isOpen).length;
-    return { ...turnOf(measurement, before, after), connectionsLost };
+
+    const ownCpu = { userUs: end.userUs - start.userUs, systemUs: end.systemUs - start.systemUs };
+    const summary = {
+      operationsPerSecond: measurement.operations / measurement.seconds,
+      generatorCores: (ownCpu.userUs + ownCpu.systemUs) / (measurement.seconds * 1e6),
+      errors: Object.fromEntries([...measurement.errors].sort(([a], [b]) => (a < b ? -1 : 1))),
+      connectionsLost: connections.filter(({ isOpen }) => !isOpen).length,
+    };
+    return { measurement, summary, before, after, ownCpu, overdue };
   } finally {
     for (const connection of connections) connection.close();
   }
 }
 
-/** CPU time so far. */
-interface Use {
-  readonly serverUs: number | undefined;
-  readonly own: CpuTime;
+/** @param pids the server processes whose CPU time is counted. */
+export async function measureTurn(
+  load: Omit<WindowOptions<never>, 'sample'>,
+  pids: readonly number[],
+  shell: Shell,
+): Promise<Turn> {
+  const sample = () => processGroupCpuUs(pids);
+  const { measurement, summary, before, after } = await measureWindow({ ...load, sample }, shell);
+  const { p50, p99 } = measurement.allLatencies().summary();
+  return {
+    ...summary,
+    p50Us: p50,
+    p99Us: p99,
+    serverCpuUs: growthPer(before, after, measurement.operations),
+  };
 }
 
-function turnOf(measurement: Measurement, before: Use, after: Use): Omit<Turn, 'connectionsLost'> {
-  const { operations, seconds, reads, writes, errors } = measurement;
-  const latencies = new LatencyHistogram();
-  latencies.add(reads);
-  latencies.add(writes);
-  const isKnown = before.serverUs !== undefined && after.serverUs !== undefined && operations > 0;
-  const ownUs = after.own.userUs + after.own.systemUs - before.own.userUs - before.own.systemUs;
-  return {
-    operationsPerSecond: operations / seconds,
-    p50Us: latencies.percentileUs(50),
-    p99Us: latencies.percentileUs(99),
-    serverCpuUs: isKnown ? (after.serverUs - before.serverUs) / operations : null,
-    generatorCores: ownUs / (seconds * 1e6),
-    errors: Object.fromEntries(errors),
-  };
+export function isTurnComplete(turn: Turn): boolean {
+  return turn.operationsPerSecond > 0 && turn.connectionsLost === 0;
 }

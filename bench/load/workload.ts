@@ -35,19 +35,7 @@ export function transactionSize(kind: Kind | undefined): number {
   return kind === WRITE_10 ? 10 : 0;
 }
 
-export type WorkloadName =
-  | 'get'
-  | 'set'
-  | 'a'
-  | 'b'
-  | 'c'
-  | 'incr'
-  | 'incr-id'
-  | 'cas'
-  | 'hot-incr'
-  | 'limiter'
-  | 'txn-2'
-  | 'txn-10';
+export type WorkloadName = keyof typeof SHAPES;
 export type Distribution = 'uniform' | 'zipfian';
 
 /** A stream of operations. `advance` makes the next one current; its fields are read before the next `advance`. */
@@ -60,10 +48,12 @@ export interface OperationSource {
 }
 
 interface WorkloadShape {
-  readonly readShare: number;
+  /** Default: 0. */
+  readonly readShare?: number;
   /** What is not a read; writes unless told. */
   readonly change?: Kind;
-  readonly distribution: Distribution;
+  /** Default: uniform. */
+  readonly distribution?: Distribution;
   readonly about: string;
   /** Always so many. */
   readonly keys?: number;
@@ -73,50 +63,27 @@ interface WorkloadShape {
   readonly needsRedisProtocol?: true;
 }
 
-export const WORKLOADS: Readonly<Record<WorkloadName, WorkloadShape>> = {
-  get: { readShare: 1, distribution: 'uniform', about: 'reads only' },
-  set: { readShare: 0, distribution: 'uniform', about: 'writes only' },
+const SHAPES = {
+  get: { readShare: 1, about: 'reads only' },
+  set: { about: 'writes only' },
   a: { readShare: 0.5, distribution: 'zipfian', about: 'YCSB A, 50 % reads, 50 % writes' },
   b: { readShare: 0.95, distribution: 'zipfian', about: 'YCSB B, 95 % reads, 5 % writes' },
   c: { readShare: 1, distribution: 'zipfian', about: 'YCSB C, reads only' },
-  incr: { readShare: 0, change: INCREMENT, distribution: 'uniform', about: 'increments' },
-  'incr-id': {
-    readShare: 0,
-    change: INCREMENT_ONCE,
-    distribution: 'uniform',
-    about: 'idempotent increments, with request ids',
-  },
-  cas: { readShare: 0, change: SWAP, distribution: 'uniform', about: 'reads, then compare-and-set' },
+  incr: { change: INCREMENT, about: 'increments' },
+  'incr-id': { change: INCREMENT_ONCE, about: 'idempotent increments, with request ids' },
+  cas: { change: SWAP, about: 'reads, then compare-and-set' },
   'hot-incr': {
-    readShare: 0,
     change: INCREMENT,
-    distribution: 'uniform',
     about: 'increments of one key, by 200 connections',
     keys: 1,
     connections: 200,
   },
-  limiter: {
-    readShare: 0,
-    change: LIMIT,
-    distribution: 'uniform',
-    about: "a rate limiter's script",
-    needsRedisProtocol: true,
-  },
-  'txn-2': {
-    readShare: 0,
-    change: WRITE_2,
-    distribution: 'uniform',
-    about: 'transactions that write 2 keys',
-    needsRedisProtocol: true,
-  },
-  'txn-10': {
-    readShare: 0,
-    change: WRITE_10,
-    distribution: 'uniform',
-    about: 'transactions that write 10 keys',
-    needsRedisProtocol: true,
-  },
-};
+  limiter: { change: LIMIT, about: "a rate limiter's script", needsRedisProtocol: true },
+  'txn-2': { change: WRITE_2, about: 'transactions that write 2 keys', needsRedisProtocol: true },
+  'txn-10': { change: WRITE_10, about: 'transactions that write 10 keys', needsRedisProtocol: true },
+} satisfies Record<string, WorkloadShape>;
+
+export const WORKLOADS: Readonly<Record<WorkloadName, WorkloadShape>> = SHAPES;
 
 /** Whether a workload is of keys that have been written before. Counters begin with nothing. */
 export function needsKeys(workload: WorkloadName): boolean {
@@ -127,7 +94,8 @@ export function needsKeys(workload: WorkloadName): boolean {
 /** What a workload is drawn from. Equal choices give equal streams. */
 export interface WorkloadChoice {
   readonly workload: WorkloadName;
-  readonly distribution: Distribution;
+  /** Default: uniform. */
+  readonly distribution?: Distribution;
   readonly keys: number;
   readonly seed: number;
   /** In the place of the workload's own. */
@@ -145,7 +113,7 @@ export class Workload implements OperationSource {
 
   constructor(choice: WorkloadChoice) {
     this.#random = new SeededRandom(choice.seed);
-    this.#readShare = choice.readShare ?? WORKLOADS[choice.workload].readShare;
+    this.#readShare = choice.readShare ?? WORKLOADS[choice.workload].readShare ?? 0;
     this.#change = WORKLOADS[choice.workload].change ?? WRITE;
     // A stream of its own, so that the same keys are drawn whatever the mix of reads and writes.
     const random = new SeededRandom(choice.seed + 1);

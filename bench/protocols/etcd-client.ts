@@ -8,6 +8,7 @@ import type { Address } from '../../src/ports/network.js';
 import { Flusher } from '../../src/wire/outbox.js';
 import type { Shell } from '../harness/shell.js';
 import type { LoadClient } from '../suites/faults/open-load.js';
+import { openEach } from './connection.js';
 import {
   hasRevision,
   PUT,
@@ -19,7 +20,6 @@ import {
   STATUS,
 } from './etcd-messages.js';
 import { GrpcConnection } from './grpc-connection.js';
-import { openEach } from './native-connection.js';
 
 const READ_ATTEMPTS_MAX = 5;
 

@@ -3,6 +3,7 @@ import type { Clock } from '../../src/ports/clock.js';
 import type { Address } from '../../src/ports/network.js';
 import type { Payload } from '../load/payload.js';
 import { type Kind, READ, transactionSize } from '../load/workload.js';
+import type { DrivenConnection } from './connection.js';
 import {
   hasRevision,
   hasSucceeded,
@@ -15,7 +16,6 @@ import {
   txnRequest,
 } from './etcd-messages.js';
 import { GrpcConnection, type GrpcOutcome, type GrpcSettings } from './grpc-connection.js';
-import type { ConnectionOwner, DrivenConnection } from './native-connection.js';
 
 export interface EtcdConnectionSettings extends GrpcSettings {
   readonly clock: Clock;
@@ -24,23 +24,13 @@ export interface EtcdConnectionSettings extends GrpcSettings {
   readonly pipeline: number;
 }
 
-export class EtcdConnection implements DrivenConnection {
-  owner: ConnectionOwner | undefined;
-  readonly #grpc: GrpcConnection;
+export class EtcdConnection extends GrpcConnection implements DrivenConnection {
   readonly #settings: EtcdConnectionSettings;
   #inFlight = 0;
 
   constructor(address: Address, settings: EtcdConnectionSettings) {
-    this.#grpc = new GrpcConnection(address, settings);
+    super(address, settings);
     this.#settings = settings;
-  }
-
-  open(): Promise<void> {
-    return this.#grpc.open();
-  }
-
-  get isOpen(): boolean {
-    return this.#grpc.isOpen;
   }
 
   get canSend(): boolean {
@@ -58,15 +48,9 @@ export class EtcdConnection implements DrivenConnection {
     };
     this.#inFlight++;
     const size = transactionSize(kind);
-    if (kind === READ) this.#grpc.call(RANGE, rangeRequest(payload.key(key)), onOutcome);
-    else if (size === 0) this.#grpc.call(PUT, this.#put(key), onOutcome);
-    else
-      this.#grpc.call(TXN, txnRequest(Array.from({ length: size }, (_, i) => this.#put(key + i))), onOutcome);
-  }
-
-  close(): void {
-    this.owner = undefined;
-    this.#grpc.close();
+    if (kind === READ) this.call(RANGE, rangeRequest(payload.key(key)), onOutcome);
+    else if (size === 0) this.call(PUT, this.#put(key), onOutcome);
+    else this.call(TXN, txnRequest(Array.from({ length: size }, (_, i) => this.#put(key + i))), onOutcome);
   }
 
   #put(key: number): Uint8Array {

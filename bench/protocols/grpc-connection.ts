@@ -8,9 +8,10 @@
  * with one complete message succeeded, and any other stream failed. A request must fit in one DATA frame.
  */
 import { latin1Bytes, setU32At, u32At } from '../../src/base/bytes.js';
-import { assert, definite } from '../../src/base/errors.js';
-import type { Address, Connection, ConnectionHandler, Network } from '../../src/ports/network.js';
+import { assert } from '../../src/base/errors.js';
+import type { Address, Connection, Network } from '../../src/ports/network.js';
 import { type Flusher, Outbox } from '../../src/wire/outbox.js';
+import { ClientConnection } from './connection.js';
 
 const PREFACE = latin1Bytes('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
 const FRAME_HEADER_BYTES = 9;
@@ -57,49 +58,22 @@ interface Call {
   response: Uint8Array;
 }
 
-export class GrpcConnection implements ConnectionHandler {
-  readonly address: Address;
+export class GrpcConnection extends ClientConnection {
   readonly #settings: GrpcSettings;
   readonly #headers: HeaderEncoder;
   /** By stream id. */
   readonly #inFlight = new Map<number, Call>();
   /** Calls that wait for room in the connection's send window. */
   readonly #queued: Call[] = [];
-  #connection: Connection | undefined;
-  #outbox: Outbox | undefined;
-  #opening: { resolve: () => void; reject: (error: Error) => void } | undefined;
-  #isOpen = false;
-  #isClosed = false;
   #nextStreamId = 1;
   #sendWindowBytes = INITIAL_WINDOW_BYTES;
   #receivedBytes = 0;
   #partialFrame: Uint8Array = EMPTY;
 
   constructor(address: Address, settings: GrpcSettings) {
-    this.address = address;
+    super(address, settings.network);
     this.#settings = settings;
     this.#headers = new HeaderEncoder(address);
-  }
-
-  get isOpen(): boolean {
-    return this.#isOpen;
-  }
-
-  /** Resolves when the server's SETTINGS arrive. @throws KvError `CONNECT_FAILED` */
-  open(): Promise<void> {
-    return new Promise((resolve, reject) => {
-      this.#opening = { resolve, reject };
-      this.#settings.network.connect(this.address, this, (connection) => {
-        this.#connection = connection;
-        if (this.#isClosed) return connection.destroy();
-        const outbox = new Outbox(connection, this.#settings.flusher);
-        this.#outbox = outbox;
-        const at = outbox.reserve(PREFACE.length);
-        outbox.bytes.set(PREFACE, at);
-        this.#writeFrame(SETTINGS, 0, 0, EMPTY);
-        this.#growReceiveWindow(RECEIVE_WINDOW_BYTES);
-      });
-    });
   }
 
   /** Only while {@link isOpen}. `request` must not change afterwards; `onOutcome` is called exactly once. */
@@ -109,16 +83,10 @@ export class GrpcConnection implements ConnectionHandler {
     this.#sendQueued();
   }
 
-  close(): void {
-    this.#isOpen = false;
-    this.#isClosed = true;
-    this.#connection?.destroy();
-  }
-
   onData(chunk: Uint8Array): void {
     const bytes = this.#partialFrame.length === 0 ? chunk : concat(this.#partialFrame, chunk);
     let at = 0;
-    while (!this.#isClosed && bytes.length - at >= FRAME_HEADER_BYTES) {
+    while (!this.isClosed && bytes.length - at >= FRAME_HEADER_BYTES) {
       const end = at + FRAME_HEADER_BYTES + (u32At(bytes, at) >>> 8);
       if (end > bytes.length) break;
       const payload = bytes.subarray(at + FRAME_HEADER_BYTES, end);
@@ -128,13 +96,16 @@ export class GrpcConnection implements ConnectionHandler {
     this.#partialFrame = at === bytes.length ? EMPTY : concat(EMPTY, bytes.subarray(at));
   }
 
-  onDrain(): void {}
+  /** The connection is open once the server's SETTINGS arrive. */
+  protected onConnect(socket: Connection): void {
+    this.outbox = new Outbox(socket, this.#settings.flusher);
+    const at = this.outbox.reserve(PREFACE.length);
+    this.outbox.bytes.set(PREFACE, at);
+    this.#writeFrame(SETTINGS, 0, 0, EMPTY);
+    this.#growReceiveWindow(RECEIVE_WINDOW_BYTES);
+  }
 
-  onClose(error?: Error): void {
-    this.#isOpen = false;
-    this.#outbox?.close();
-    const reason = error?.message ?? 'connection closed';
-    this.#opening?.reject(definite('CONNECT_FAILED', `cannot connect to ${this.address}: ${reason}`, error));
+  protected failPending(): void {
     const calls = [...this.#inFlight.values(), ...this.#queued.splice(0)];
     this.#inFlight.clear();
     for (const call of calls) call.onOutcome('CONNECTION_LOST');
@@ -156,7 +127,10 @@ export class GrpcConnection implements ConnectionHandler {
         if (!(flags & ACK)) this.#writeFrame(PING, ACK, 0, payload);
         return;
       case GOAWAY:
-        return this.close();
+        // Unlike close(), this keeps the owner, which must learn of the lost calls.
+        this.isOpen = false;
+        this.isClosed = true;
+        return this.socket?.destroy();
       case WINDOW_UPDATE:
         // Stream windows need no accounting: a single frame is smaller than their initial size.
         if (streamId === 0) this.#sendWindowBytes += u32At(payload, 0);
@@ -166,9 +140,7 @@ export class GrpcConnection implements ConnectionHandler {
 
   #onSettings(): void {
     this.#writeFrame(SETTINGS, ACK, 0, EMPTY);
-    this.#isOpen = true;
-    this.#opening?.resolve();
-    this.#opening = undefined;
+    this.markOpen();
   }
 
   #onResponseBytes(streamId: number, payload: Uint8Array): void {
@@ -201,7 +173,7 @@ export class GrpcConnection implements ConnectionHandler {
       this.#inFlight.set(streamId, call);
       this.#writeFrame(HEADERS, END_HEADERS, streamId, this.#headers.encode(call.method));
       const at = this.#beginFrame(DATA, END_STREAM, streamId, size);
-      const { bytes } = this.#outbox!;
+      const { bytes } = this.outbox!;
       bytes[at] = 0;
       setU32At(bytes, at + 1, call.request.length);
       bytes.set(call.request, at + MESSAGE_PREFIX_BYTES);
@@ -210,18 +182,18 @@ export class GrpcConnection implements ConnectionHandler {
 
   #growReceiveWindow(byBytes: number): void {
     const at = this.#beginFrame(WINDOW_UPDATE, 0, 0, 4);
-    setU32At(this.#outbox!.bytes, at, byBytes);
+    setU32At(this.outbox!.bytes, at, byBytes);
   }
 
   #writeFrame(type: number, flags: number, streamId: number, payload: Uint8Array): void {
     const at = this.#beginFrame(type, flags, streamId, payload.length);
-    this.#outbox!.bytes.set(payload, at);
+    this.outbox!.bytes.set(payload, at);
   }
 
   /** Writes a frame header, and returns the offset of the payload in the outbox. */
   #beginFrame(type: number, flags: number, streamId: number, payloadBytes: number): number {
-    const at = this.#outbox!.reserve(FRAME_HEADER_BYTES + payloadBytes);
-    const { bytes } = this.#outbox!;
+    const at = this.outbox!.reserve(FRAME_HEADER_BYTES + payloadBytes);
+    const { bytes } = this.outbox!;
     setU32At(bytes, at, (payloadBytes << 8) | type);
     bytes[at + 4] = flags;
     setU32At(bytes, at + 5, streamId);

@@ -4,23 +4,19 @@
  *
  * States: new → (open) ready ⇄ (send, the answer) waiting → closed.
  */
-import { indefinite } from '../../src/base/errors.js';
-import type { Address, Connection, ConnectionHandler, Network } from '../../src/ports/network.js';
+import type { Address } from '../../src/ports/network.js';
 import { type Kind, READ } from '../load/workload.js';
-import type { ConnectionOwner, ConnectionSettings, DrivenConnection } from './native-connection.js';
+import type { ConnectionSettings, DrivenConnection } from './connection.js';
+import { ClientConnection } from './connection.js';
 
 const HEAD_END = Buffer.from('\r\n\r\n');
 const LENGTH = /\r\ncontent-length: (\d+)/i;
 const NONE = Buffer.alloc(0);
 
-export type HttpSettings = Pick<ConnectionSettings, 'clock' | 'payload'> & { readonly network: Network };
+export type HttpSettings = Pick<ConnectionSettings, 'clock' | 'payload' | 'network'>;
 
-export class HttpConnection implements DrivenConnection, ConnectionHandler {
-  readonly address: Address;
-  owner: ConnectionOwner | undefined;
+export class HttpConnection extends ClientConnection implements DrivenConnection {
   readonly #settings: HttpSettings;
-  #connection: Connection | undefined;
-  #opening: { resolve: () => void; reject: (error: Error) => void } | undefined;
   #isWaiting = false;
   #kind: Kind = READ;
   #key = 0;
@@ -28,28 +24,12 @@ export class HttpConnection implements DrivenConnection, ConnectionHandler {
   #received: Buffer = NONE;
 
   constructor(address: Address, settings: HttpSettings) {
-    this.address = address;
+    super(address, settings.network);
     this.#settings = settings;
-  }
-
-  /** @throws KvError `CONNECT_FAILED` when the node cannot be reached. */
-  open(): Promise<void> {
-    return new Promise((resolve, reject) => {
-      this.#opening = { resolve, reject };
-      this.#settings.network.connect(this.address, this, (connection) => {
-        this.#connection = connection;
-        this.#opening = undefined;
-        resolve();
-      });
-    });
   }
 
   get canSend(): boolean {
     return this.isOpen && !this.#isWaiting;
-  }
-
-  get isOpen(): boolean {
-    return this.#connection !== undefined;
   }
 
   send(kind: Kind, key: number, startMs: number): void {
@@ -57,16 +37,11 @@ export class HttpConnection implements DrivenConnection, ConnectionHandler {
     const { payload } = this.#settings;
     const path = `/v1/kv/${Buffer.from(payload.key(key)).toString('latin1')}`;
     const head = `HTTP/1.1\r\nHost: ${this.address}\r\n`;
-    if (kind === READ) this.#write(Buffer.from(`GET ${path} ${head}\r\n`));
+    if (kind === READ) this.socket!.write(Buffer.from(`GET ${path} ${head}\r\n`));
     else {
       const request = `PUT ${path} ${head}Content-Length: ${payload.valueBytes}\r\n\r\n`;
-      this.#write(Buffer.concat([Buffer.from(request), payload.value(key)]));
+      this.socket!.write(Buffer.concat([Buffer.from(request), payload.value(key)]));
     }
-  }
-
-  close(): void {
-    this.owner = undefined;
-    this.#connection?.destroy();
   }
 
   onData(bytes: Uint8Array): void {
@@ -83,19 +58,13 @@ export class HttpConnection implements DrivenConnection, ConnectionHandler {
     this.#report(this.#problemOf(head.slice(9, 12), body));
   }
 
-  onDrain(): void {}
-
-  onClose(error?: Error): void {
-    this.#connection = undefined;
-    const message = `cannot connect to ${this.address}: ${error?.message ?? 'connection closed by the server'}`;
-    this.#opening?.reject(indefinite('CONNECT_FAILED', message, error));
-    this.#opening = undefined;
-    if (this.#isWaiting) this.#report('CONNECTION_LOST');
-    this.#isWaiting = false;
+  protected onConnect(): void {
+    this.markOpen();
   }
 
-  #write(bytes: Uint8Array): void {
-    this.#connection!.write(bytes);
+  protected failPending(): void {
+    if (this.#isWaiting) this.#report('CONNECTION_LOST');
+    this.#isWaiting = false;
   }
 
   /** As an error code; undefined: it is the right answer. */

@@ -8,13 +8,11 @@
  *
  * States: new → (open) opening → ready → closed.
  */
-
 import { readU64 } from '../../src/base/bytes.js';
-import { indefinite, KvError } from '../../src/base/errors.js';
+import { indefinite, type KvError } from '../../src/base/errors.js';
 import { parseError } from '../../src/client/errors.js';
-import { isLoginRefusal, type LoginFields } from '../../src/client/login.js';
 import type { Clock } from '../../src/ports/clock.js';
-import type { Address, Connection, ConnectionHandler, Network } from '../../src/ports/network.js';
+import type { Address, Connection } from '../../src/ports/network.js';
 import { frameBody, stringField, writeBody } from '../../src/wire/body.js';
 import { type SetFields, writeGet, writeSet } from '../../src/wire/client-messages.js';
 import type { Frame } from '../../src/wire/frame.js';
@@ -30,67 +28,27 @@ import {
   VALUE,
   WELCOME,
 } from '../../src/wire/message-type.js';
-import { type Flusher, Outbox } from '../../src/wire/outbox.js';
+import { Outbox } from '../../src/wire/outbox.js';
 import type { Payload } from '../load/payload.js';
 import { INCREMENT, INCREMENT_ONCE, type Kind, READ, SWAP, WRITE } from '../load/workload.js';
+import type { ConnectionSettings, DrivenConnection } from './connection.js';
+import { ClientConnection, openEach } from './connection.js';
 import { RequestIds } from './request-ids.js';
 
 /** The first message of every connection. */
 export const HELLO_BODY = { protocol: PROTOCOL_VERSION, role: 'client', software: 'quoral-bench' };
 
-/** What load can be driven over, whatever it speaks. */
-export interface DrivenConnection {
-  /** Set before the first request. */
-  owner: ConnectionOwner | undefined;
-  /** Whether one more request may be sent now. */
-  readonly canSend: boolean;
-  readonly isOpen: boolean;
-  /** Sends a request. Only when {@link canSend}. `startMs` is given back with the answer. */
-  send(kind: Kind, key: number, startMs: number): void;
-  /** Ends the connection; requests in flight are not reported. */
-  close(): void;
-}
-
-/** Who is told what became of the requests. Times are {@link Clock.monotonicMs}. */
-export interface ConnectionOwner {
-  onSuccess(connection: DrivenConnection, kind: Kind, startMs: number, nowMs: number): void;
-  /** `code` is the node's error code, or one of ours: ABSENT, WRONG_SIZE, WRONG_VALUE, PROTOCOL, CONNECTION_LOST. */
-  onFailure(connection: DrivenConnection, key: number, code: string, nowMs: number): void;
-}
-
-/** What all connections of a run share. */
-export interface ConnectionSettings {
-  readonly network: Network;
-  readonly login?: LoginFields | undefined;
-  readonly clock: Clock;
-  readonly flusher: Flusher;
-  readonly payload: Payload;
-  /** Most requests in flight per connection. */
-  readonly pipeline: number;
-  /** Quorums of the requests; 0 for the cluster's. */
-  readonly r: number;
-  readonly w: number;
-}
-
 const FREE = 0;
 const INCREMENT_BODY = { op: 'increment' };
 const INTEGER = /^-?\d+$/;
 
-export class LoadConnection implements DrivenConnection, ConnectionHandler, FrameHandler {
-  readonly address: Address;
-  owner: ConnectionOwner | undefined;
+export class LoadConnection extends ClientConnection implements DrivenConnection, FrameHandler {
   readonly #settings: ConnectionSettings;
   readonly #clock: Clock;
   readonly #payload: Payload;
   readonly #setFields: SetFields;
   readonly #ids: RequestIds;
   readonly #decoder = new FrameDecoder(this);
-  #connection: Connection | undefined;
-  #outbox: Outbox | undefined;
-  #ready = false;
-  #closed = false;
-  #failure: Error | undefined;
-  #opening: { resolve: () => void; reject: (error: Error) => void } | undefined;
 
   readonly #kinds: Uint8Array;
   readonly #keys: Uint32Array;
@@ -102,7 +60,7 @@ export class LoadConnection implements DrivenConnection, ConnectionHandler, Fram
   #nowMs = 0;
 
   constructor(address: Address, settings: ConnectionSettings) {
-    this.address = address;
+    super(address, settings.network);
     this.#settings = settings;
     this.#clock = settings.clock;
     this.#ids = new RequestIds(settings.clock);
@@ -115,31 +73,13 @@ export class LoadConnection implements DrivenConnection, ConnectionHandler, Fram
     this.#freeCount = settings.pipeline;
   }
 
-  /**
-   * Connects and shakes hands.
-   * @throws KvError `CONNECT_FAILED` when the node cannot be reached or does not welcome us; the node's code if it refuses the login.
-   */
-  open(): Promise<void> {
-    return new Promise((resolve, reject) => {
-      this.#opening = { resolve, reject };
-      this.#settings.network.connect(this.address, this, (connection) => {
-        this.#connection = connection;
-        if (this.#closed) {
-          connection.destroy();
-          return;
-        }
-        this.#outbox = new Outbox(connection, this.#settings.flusher);
-        writeBody(this.#outbox, HELLO, 0, { ...HELLO_BODY, ...this.#settings.login });
-      });
-    });
+  protected onConnect(socket: Connection): void {
+    this.outbox = new Outbox(socket, this.#settings.flusher);
+    writeBody(this.outbox, HELLO, 0, { ...HELLO_BODY, ...this.#settings.login });
   }
 
   get canSend(): boolean {
-    return this.#ready && this.#freeCount > 0;
-  }
-
-  get isOpen(): boolean {
-    return this.#ready;
+    return this.isOpen && this.#freeCount > 0;
   }
 
   send(kind: Kind, key: number, startMs: number): void {
@@ -148,9 +88,9 @@ export class LoadConnection implements DrivenConnection, ConnectionHandler, Fram
     this.#keys[slot] = key;
     this.#starts[slot] = startMs;
     const { payload, r } = this.#settings;
-    if (kind === READ || kind === SWAP) writeGet(this.#outbox!, slot + 1, payload.key(key), r, 0, false);
+    if (kind === READ || kind === SWAP) writeGet(this.outbox!, slot + 1, payload.key(key), r, 0, false);
     else if (kind === WRITE)
-      writeSet(this.#outbox!, slot + 1, payload.key(key), payload.value(key), this.#setFields);
+      writeSet(this.outbox!, slot + 1, payload.key(key), payload.value(key), this.#setFields);
     else this.#increment(slot);
   }
 
@@ -158,15 +98,7 @@ export class LoadConnection implements DrivenConnection, ConnectionHandler, Fram
     const key = this.#payload.counter(this.#keys[slot]!);
     const body =
       this.#kinds[slot] === INCREMENT ? INCREMENT_BODY : { ...INCREMENT_BODY, ...this.#ids.open(slot, key) };
-    writeBody(this.#outbox!, CHANGE, slot + 1, body, key);
-  }
-
-  close(): void {
-    this.owner = undefined;
-    this.#ready = false;
-    this.#closed = true;
-    this.#outbox?.close();
-    this.#connection?.destroy();
+    writeBody(this.outbox!, CHANGE, slot + 1, body, key);
   }
 
   onData(bytes: Uint8Array): void {
@@ -174,10 +106,8 @@ export class LoadConnection implements DrivenConnection, ConnectionHandler, Fram
     this.#decoder.push(bytes);
   }
 
-  onDrain(): void {}
-
   onFrame(frame: Frame): void {
-    if (!this.#ready) {
+    if (!this.isOpen) {
       this.#onHandshake(frame);
       return;
     }
@@ -199,24 +129,10 @@ export class LoadConnection implements DrivenConnection, ConnectionHandler, Fram
     this.#drop(error);
   }
 
-  onClose(error?: Error): void {
-    const wasReady = this.#ready;
-    this.#ready = false;
-    this.#outbox?.close();
-    if (wasReady) this.#failAll();
-    const cause = this.#failure ?? error;
-    const reason = cause === undefined ? 'connection closed by the server' : cause.message;
-    const code = cause instanceof KvError && isLoginRefusal(cause) ? cause.code : 'CONNECT_FAILED';
-    this.#opening?.reject(indefinite(code, `cannot connect to ${this.address}: ${reason}`, cause));
-    this.#opening = undefined;
-  }
-
   #onHandshake(frame: Frame): void {
     if (frame.type === WELCOME) {
       this.#ids.readClock(frameBody(frame) ?? {});
-      this.#ready = true;
-      this.#opening?.resolve();
-      this.#opening = undefined;
+      this.markOpen();
       return;
     }
     const body = frameBody(frame);
@@ -231,11 +147,11 @@ export class LoadConnection implements DrivenConnection, ConnectionHandler, Fram
     if (frame.type === VALUE && payload.problemOf(frame, key) === undefined) {
       const version = [readU64(frame.view, frame.bodyStart), frame.view.getUint32(frame.bodyStart + 8)];
       const body = { op: 'set', value: payload.value(key), if: version };
-      writeBody(this.#outbox!, CHANGE, slot + 1, body, payload.key(key));
+      writeBody(this.outbox!, CHANGE, slot + 1, body, payload.key(key));
       return true;
     }
     if (frame.type !== RESULT || frameBody(frame)?.done !== false) return false;
-    writeGet(this.#outbox!, slot + 1, payload.key(key), r, 0, false);
+    writeGet(this.outbox!, slot + 1, payload.key(key), r, 0, false);
     return true;
   }
 
@@ -258,7 +174,7 @@ export class LoadConnection implements DrivenConnection, ConnectionHandler, Fram
     this.#free[this.#freeCount++] = slot;
   }
 
-  #failAll(): void {
+  protected failPending(): void {
     const nowMs = this.#clock.monotonicMs();
     for (let slot = 0; slot < this.#kinds.length; slot++) {
       if (this.#kinds[slot] === FREE) continue;
@@ -267,36 +183,15 @@ export class LoadConnection implements DrivenConnection, ConnectionHandler, Fram
   }
 
   #drop(error: Error): void {
-    this.#failure = error;
     this.#decoder.stop();
-    this.#connection?.destroy();
+    this.abort(error);
   }
 }
 
-/**
- * Opens `count` connections, spread evenly over `addresses`.
- * @throws KvError `CONNECT_FAILED` when any of them fails; the others are closed then.
- */
 export function openConnections(
   addresses: readonly Address[],
   count: number,
   settings: ConnectionSettings,
 ): Promise<LoadConnection[]> {
   return openEach(addresses, count, (address) => new LoadConnection(address, settings));
-}
-
-/** As {@link openConnections}, for connections of any kind. */
-export async function openEach<C extends { open(): Promise<void>; close(): void }>(
-  addresses: readonly Address[],
-  count: number,
-  create: (address: Address) => C,
-): Promise<C[]> {
-  const connections = Array.from({ length: count }, (_, i) => create(addresses[i % addresses.length]!));
-  try {
-    await Promise.all(connections.map((connection) => connection.open()));
-  } catch (error) {
-    for (const connection of connections) connection.close();
-    throw error;
-  }
-  return connections;
 }

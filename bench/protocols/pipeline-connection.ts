@@ -8,11 +8,12 @@
  * States: new → (open) ready ⇄ (a pipeline is full, or its turn ends) waiting → closed.
  */
 import { indefinite, type KvError } from '../../src/base/errors.js';
-import type { Address, Connection, ConnectionHandler } from '../../src/ports/network.js';
+import type { Address, Connection } from '../../src/ports/network.js';
 import { Outbox } from '../../src/wire/outbox.js';
 import { INCREMENT, type Kind, LIMIT, READ, transactionSize, WRITE } from '../load/workload.js';
 import { CommandWriter, waitCommand } from './command-writer.js';
-import type { ConnectionOwner, ConnectionSettings, DrivenConnection } from './native-connection.js';
+import type { ConnectionSettings, DrivenConnection } from './connection.js';
+import { ClientConnection } from './connection.js';
 import { ARRAY, BULK, FAILURE, INTEGER, NIL_LENGTH, ReplyCutter, STATUS } from './reply-parser.js';
 
 /** As long as a node of ours tries by default. */
@@ -55,18 +56,11 @@ class Pipeline {
   }
 }
 
-export class PipelineConnection implements DrivenConnection, ConnectionHandler {
-  readonly address: Address;
-  owner: ConnectionOwner | undefined;
+export class PipelineConnection extends ClientConnection implements DrivenConnection {
   readonly #settings: PipelineSettings;
   readonly #wait: Uint8Array;
   readonly #replies = new ReplyCutter();
-  #connection: Connection | undefined;
-  #outbox: Outbox | undefined;
   #commands: CommandWriter | undefined;
-  #isClosed = false;
-  #failure: Error | undefined;
-  #opening: { resolve: () => void; reject: (error: Error) => void } | undefined;
   #current = new Pipeline();
   #done = new Pipeline();
   /** The current pipeline has left, or is about to. */
@@ -74,25 +68,13 @@ export class PipelineConnection implements DrivenConnection, ConnectionHandler {
   readonly #endTurn = () => this.#seal();
 
   constructor(address: Address, settings: PipelineSettings) {
-    this.address = address;
+    super(address, settings.network);
     this.#settings = settings;
     this.#wait = waitCommand(settings.replicasAwaited, WAIT_MS);
   }
 
-  /** @throws KvError `CONNECT_FAILED` when the server cannot be reached. */
-  open(): Promise<void> {
-    return new Promise((resolve, reject) => {
-      this.#opening = { resolve, reject };
-      this.#settings.network.connect(this.address, this, (connection) => this.#onConnect(connection));
-    });
-  }
-
   get canSend(): boolean {
     return this.isOpen && !this.#isSealed;
-  }
-
-  get isOpen(): boolean {
-    return this.#commands !== undefined;
   }
 
   send(kind: Kind, key: number, startMs: number): void {
@@ -107,48 +89,21 @@ export class PipelineConnection implements DrivenConnection, ConnectionHandler {
     else if (pipeline.count === 1) this.#settings.clock.defer(this.#endTurn);
   }
 
-  close(): void {
-    this.owner = undefined;
-    this.#isClosed = true;
-    this.#end();
-    this.#connection?.destroy();
-  }
-
   onData(bytes: Uint8Array): void {
-    if (this.#failure !== undefined) return;
+    if (this.failure !== undefined) return;
     const nowMs = this.#settings.clock.monotonicMs();
     try {
       this.#replies.push(bytes);
       while (this.isOpen && this.#replies.next()) this.#onReply(nowMs);
     } catch (error) {
-      this.#drop(error as KvError);
+      this.abort(error as KvError);
     }
   }
 
-  onDrain(): void {}
-
-  onClose(error?: Error): void {
-    const wasOpen = this.isOpen;
-    this.#end();
-    if (wasOpen) this.#failAll();
-    const cause = this.#failure ?? error;
-    const reason = cause === undefined ? 'connection closed by the server' : cause.message;
-    this.#opening?.reject(
-      indefinite('CONNECT_FAILED', `cannot connect to ${this.address}: ${reason}`, cause),
-    );
-    this.#opening = undefined;
-  }
-
-  #onConnect(connection: Connection): void {
-    this.#connection = connection;
-    if (this.#isClosed) {
-      connection.destroy();
-      return;
-    }
-    this.#outbox = new Outbox(connection, this.#settings.flusher);
-    this.#commands = new CommandWriter(this.#outbox, this.#settings.payload, this.#settings.ttlMs);
-    this.#opening?.resolve();
-    this.#opening = undefined;
+  protected onConnect(connection: Connection): void {
+    this.outbox = new Outbox(connection, this.#settings.flusher);
+    this.#commands = new CommandWriter(this.outbox, this.#settings.payload, this.#settings.ttlMs);
+    this.markOpen();
   }
 
   /** Nothing is added to the current pipeline any more. */
@@ -230,19 +185,9 @@ export class PipelineConnection implements DrivenConnection, ConnectionHandler {
     }
   }
 
-  #failAll(): void {
+  protected failPending(): void {
     const nowMs = this.#settings.clock.monotonicMs();
     const { keys, count } = this.#current;
     for (let i = 0; i < count; i++) this.owner?.onFailure(this, keys[i]!, 'CONNECTION_LOST', nowMs);
-  }
-
-  #end(): void {
-    this.#commands = undefined;
-    this.#outbox?.close();
-  }
-
-  #drop(error: Error): void {
-    this.#failure = error;
-    this.#connection?.destroy();
   }
 }

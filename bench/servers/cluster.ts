@@ -6,7 +6,8 @@ import { join } from 'node:path';
 import type { TrialCertificates } from '../../cli/tls/certificates.js';
 import { definite, messageOf } from '../../src/base/errors.js';
 import type { Address } from '../../src/ports/network.js';
-import { type Shell, sleep } from '../harness/shell.js';
+import { pause } from '../../src/ports/pause.js';
+import type { Shell } from '../harness/shell.js';
 import { ControlConnection } from '../protocols/control-connection.js';
 import { freeAddress } from './free-ports.js';
 import { fetchRing } from './node-info.js';
@@ -19,9 +20,10 @@ export type Fsync = 'always' | 'everysec' | 'never';
 export type Storage = 'log' | 'level' | 'memory';
 
 export interface ClusterOptions {
-  readonly size: number;
-  readonly fsync: Fsync;
-  readonly storage: Storage;
+  /** Default: 3 nodes on the log engine, which fsync every second. */
+  readonly nodes?: number;
+  readonly fsync?: Fsync;
+  readonly storage?: Storage;
   /** Where a temporary directory for the data is made. */
   readonly dataParent: string;
   /** Directories for the data of single nodes, by name, when they are not to be in that one. */
@@ -42,32 +44,33 @@ export class Cluster {
   readonly #nodes: NodeProcess[] = [];
   readonly #tlsFlags: string[] = [];
   #directory: string | undefined;
+  #hasStarted = false;
   #stopping: Promise<void> | undefined;
 
-  private constructor(options: ClusterOptions, shell: Shell) {
+  constructor(options: ClusterOptions, shell: Shell) {
     this.options = options;
     this.#shell = shell;
   }
 
   /**
-   * Starts the nodes one after the other and waits until every one sees all of them alive.
-   * `onCreated` is called first, so that a signal in the middle of it can {@link stop} what has been started.
-   * @throws KvError `CONNECT_FAILED` with a node's last output when it does not come up.
+   * Starts the nodes, and waits until each reports all of them alive.
+   * @throws KvError `CONNECT_FAILED` with the last output of a node that does not start.
    */
-  static async start(
-    options: ClusterOptions,
-    shell: Shell,
-    onCreated: (cluster: Cluster) => void,
-  ): Promise<Cluster> {
-    const cluster = new Cluster(options, shell);
-    onCreated(cluster);
-    try {
-      await cluster.#startAll();
-    } catch (error) {
-      await cluster.stop();
-      throw error;
+  async start(): Promise<void> {
+    const { nodes = 3, dataParent } = this.options;
+    this.#directory = await mkdtemp(join(dataParent, 'quoral-bench-'));
+    for (const [part, pem] of Object.entries(this.options.tls ?? {})) {
+      const path = join(this.#directory, `${part}.pem`);
+      await writeFile(path, pem);
+      this.#tlsFlags.push(`--tls-${part}`, path);
     }
-    return cluster;
+    for (let count = 1; count <= nodes; count++) {
+      const http = this.options.http?.[count - 1];
+      this.#nodes.push(await this.#startNode(`n${count}`, http === undefined ? [] : ['--http', http]));
+      // The first member admits the others one at a time; starting them together would only make them wait.
+      await this.#untilAllLive();
+    }
+    this.#hasStarted = true;
   }
 
   get nodes(): readonly NodeProcess[] {
@@ -76,7 +79,7 @@ export class Cluster {
 
   /** Process ids of the nodes that run. */
   get pids(): number[] {
-    return this.#nodes.filter(({ hasEnded }) => !hasEnded).map(({ pid }) => pid);
+    return this.#nodes.filter(({ hasExited }) => !hasExited).map(({ pid }) => pid);
   }
 
   /** Starts a node again that has ended. It joins by the others, for it may have lost what it knew. Does not wait for it. */
@@ -104,7 +107,7 @@ export class Cluster {
 
   /** The first node that has ended by itself, with its last output; undefined when all run. */
   get problem(): string | undefined {
-    return this.#nodes.find((node) => node.hasEnded)?.obituary;
+    return this.#hasStarted ? this.#nodes.find((node) => node.hasExited)?.obituary : undefined;
   }
 
   /** Ends the nodes and removes their data. */
@@ -113,24 +116,8 @@ export class Cluster {
     return this.#stopping;
   }
 
-  async #startAll(): Promise<void> {
-    const { size, dataParent } = this.options;
-    this.#directory = await mkdtemp(join(dataParent, 'quoral-bench-'));
-    for (const [part, pem] of Object.entries(this.options.tls ?? {})) {
-      const path = join(this.#directory, `${part}.pem`);
-      await writeFile(path, pem);
-      this.#tlsFlags.push(`--tls-${part}`, path);
-    }
-    for (let count = 1; count <= size; count++) {
-      const http = this.options.http?.[count - 1];
-      this.#nodes.push(await this.#startNode(`n${count}`, http === undefined ? [] : ['--http', http]));
-      // The first member admits the others one at a time; starting them together would only make them wait.
-      await this.#untilAllLive();
-    }
-  }
-
   async #startNode(name: string, more: readonly string[] = []): Promise<NodeProcess> {
-    const { fsync, storage, dataOf, kvd, flags = [] } = this.options;
+    const { fsync = 'everysec', storage = 'log', dataOf, kvd, flags = [] } = this.options;
     const first = this.#nodes[0];
     const node = new NodeProcess({
       name,
@@ -155,12 +142,12 @@ export class Cluster {
     for (const node of this.#nodes) {
       let reason = await this.#notReady(node);
       while (reason !== undefined) {
-        if (node.hasEnded) throw definite('CONNECT_FAILED', node.obituary);
+        if (node.hasExited) throw definite('CONNECT_FAILED', node.obituary);
         if (this.#shell.clock.monotonicMs() > deadlineMs) {
           const waited = `${node.name} was not ready after ${START_TIMEOUT_MS / 1000} s: ${reason}`;
           throw definite('CONNECT_FAILED', `${waited}\n${node.output}`);
         }
-        await sleep(this.#shell.clock, POLL_MS);
+        await pause(this.#shell.clock, POLL_MS);
         reason = await this.#notReady(node);
       }
     }

@@ -5,7 +5,8 @@
 import type { Address } from '../../src/ports/network.js';
 import { arrayField, type Body, mapField, stringField } from '../../src/wire/body.js';
 import { STATUS } from '../../src/wire/message-type.js';
-import { type Shell, sleep } from '../harness/shell.js';
+import type { Shell } from '../harness/shell.js';
+import { poll } from '../harness/shell.js';
 import { ControlConnection } from '../protocols/control-connection.js';
 
 const POLL_MS = 100;
@@ -108,14 +109,11 @@ export async function fetchState(address: Address, shell: Shell): Promise<NodeSt
 }
 
 /** Waits until a node answers as a member, at most `limitMs`; false when it does not. */
-export async function untilAnswers(address: Address, shell: Shell, limitMs: number): Promise<boolean> {
-  const deadlineMs = shell.clock.monotonicMs() + limitMs;
-  for (;;) {
-    const state = (await fetchState(address, shell))?.state ?? '';
-    if (state === 'serving' || state === 'syncing') return true;
-    if (shell.clock.monotonicMs() > deadlineMs) return false;
-    await sleep(shell.clock, POLL_MS);
-  }
+export function untilAnswers(address: Address, shell: Shell, limitMs: number): Promise<boolean> {
+  return poll(shell.clock, { intervalMs: POLL_MS, limitMs }, async () => {
+    const state = (await fetchState(address, shell))?.state;
+    return state === 'serving' || state === 'syncing';
+  });
 }
 
 /** Why a cluster of these nodes is not whole again; undefined when it is: all serve, see each other, keep no hints. */

@@ -1,10 +1,10 @@
 /** The server processes of a rival store and their temporary data directory, for the duration of a comparison. */
-import { mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { definite } from '../../src/base/errors.js';
 import type { Address } from '../../src/ports/network.js';
-import { type Shell, sleep } from '../harness/shell.js';
-import type { CommandHost } from '../harness/suite.js';
+import { pause } from '../../src/ports/pause.js';
+import type { Shell } from '../harness/shell.js';
 import { type Program, ServerProcess } from './server-process.js';
 
 const READY_TIMEOUT_MS = 60_000;
@@ -34,7 +34,7 @@ export class ServerGroup {
   /** Describes a server that exited unexpectedly; undefined if all are running. */
   get problem(): string | undefined {
     const exited = this.#servers.find(({ hasExited }) => hasExited);
-    return exited && `${this.#program.name} at ${exited.address} exited\n${exited.output}`;
+    return exited && `${this.#program.name} at ${exited.address} exited\n${exited.output.trimEnd()}`;
   }
 
   /** Starts a server. `args` builds its command line from its new, empty data directory. */
@@ -43,7 +43,7 @@ export class ServerGroup {
     await mkdir(data, { mode: 0o700 });
     if (this.#stopping !== undefined)
       throw definite('CLOSED', `stopped while starting ${this.#program.name}`);
-    this.#servers.push(new ServerProcess(this.#program, address, args(data)));
+    this.#servers.push(ServerProcess.withWatchdog(this.#program, address, args(data)));
   }
 
   /**
@@ -57,9 +57,9 @@ export class ServerGroup {
       if (this.problem !== undefined) throw definite('CONNECT_FAILED', this.problem);
       if (clock.monotonicMs() > deadlineMs) {
         const message = `${this.#program.name} was not ready after ${READY_TIMEOUT_MS / 1000} s: ${reason}`;
-        throw definite('CONNECT_FAILED', `${message}\n${this.#servers.at(-1)!.output}`);
+        throw definite('CONNECT_FAILED', `${message}\n${this.#servers.at(-1)!.output.trimEnd()}`);
       }
-      await sleep(clock, POLL_MS);
+      await pause(clock, POLL_MS);
     }
   }
 
@@ -79,23 +79,5 @@ export class ServerGroup {
   async #stopAll(): Promise<void> {
     await Promise.all(this.#servers.map((server) => server.kill()));
     await rm(this.#directory, { recursive: true, force: true });
-  }
-}
-
-/** Runs `use` on a new, empty group, then reports any server that exited and stops the group. */
-export async function withServerGroup<T>(
-  program: Program,
-  dataParent: string,
-  host: CommandHost,
-  use: (group: ServerGroup) => Promise<T>,
-): Promise<T> {
-  const directory = await mkdtemp(join(dataParent, `quoral-bench-${program.name}-`));
-  const group = new ServerGroup(program, directory, host.shell);
-  host.track(group);
-  try {
-    return await use(group);
-  } finally {
-    if (group.problem !== undefined) host.shell.say(group.problem);
-    await group.stop();
   }
 }

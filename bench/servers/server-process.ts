@@ -1,15 +1,11 @@
-/**
- * One server process of a rival store. Neither Redis nor etcd exits with its parent, so a watchdog shell kills the server if
- * the benchmark dies without calling {@link ServerProcess.kill}.
- */
+/** A server that runs as a child process. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
 import { definite } from '../../src/base/errors.js';
 import type { Address } from '../../src/ports/network.js';
 
 /** Blocks on a pipe from this process, and kills the given pid at end of file. */
 const WATCHDOG = 'read -r _; kill -9 "$1"';
-const OUTPUT_CHARACTERS_KEPT = 2000;
+const OUTPUT_CHARACTERS_KEPT = 4000;
 
 export interface Program {
   readonly name: string;
@@ -30,54 +26,61 @@ export function programVersion({ name, versionPattern, installAdvice, env }: Pro
 export class ServerProcess {
   /** The address that serves clients. */
   readonly address: Address;
-  readonly #child: ChildProcess;
-  readonly #exited: Promise<unknown>;
-  #hasExited = false;
-  #output = '';
+  hasExited = true;
+  /** The tail of its standard output and standard error, across restarts. */
+  output = '';
+  protected exitReason = 'was not started';
+  protected exited: Promise<void> = Promise.resolve();
+  #child: ChildProcess | undefined;
 
-  constructor({ name, env }: Program, address: Address, args: readonly string[]) {
+  constructor(address: Address) {
     this.address = address;
-    const child = spawn(name, args, { stdio: ['ignore', 'pipe', 'pipe'], env });
-    this.#child = child;
-    const keep = (text: string) => {
-      this.#output = (this.#output + text).slice(-OUTPUT_CHARACTERS_KEPT);
-    };
-    child.stdout.setEncoding('utf8').on('data', keep);
-    child.stderr.setEncoding('utf8').on('data', keep);
-    const watchdog = child.pid === undefined ? undefined : startWatchdog(child.pid);
-    this.#exited = once(child, 'exit')
-      .catch((error: Error) => keep(error.message))
-      .finally(() => {
-        this.#hasExited = true;
-        watchdog?.kill('SIGKILL');
-      });
   }
 
-  get hasExited(): boolean {
-    return this.#hasExited;
+  /** Neither Redis nor etcd exits with its parent, so a watchdog shell kills the server if the benchmark dies. */
+  static withWatchdog({ name, env }: Program, address: Address, args: readonly string[]): ServerProcess {
+    const server = new ServerProcess(address);
+    server.attach(spawn(name, args, { stdio: ['ignore', 'pipe', 'pipe'], env }));
+    if (server.pid === 0) return server;
+    // In its own session, so that signals from the terminal do not reach it.
+    const watchdog = spawn('sh', ['-c', WATCHDOG, 'sh', `${server.pid}`], {
+      detached: true,
+      stdio: ['pipe', 'ignore', 'ignore'],
+    });
+    void server.exited.then(() => watchdog.kill('SIGKILL'));
+    return server;
   }
 
   /** 0 if the process could not be started. */
   get pid(): number {
-    return this.#child.pid ?? 0;
+    return this.#child?.pid ?? 0;
   }
 
-  /** The tail of its standard output and standard error. */
-  get output(): string {
-    return this.#output.trimEnd();
+  signal(signal: NodeJS.Signals): void {
+    this.#child?.kill(signal);
   }
 
-  /** Sends SIGKILL and waits for the exit. The data is disposable, so there is no graceful shutdown. */
   async kill(): Promise<void> {
-    this.#child.kill('SIGKILL');
-    await this.#exited;
+    this.signal('SIGKILL');
+    await this.exited;
   }
-}
 
-/** The watchdog runs in its own session, so that signals from the terminal do not reach it. */
-function startWatchdog(pid: number): ChildProcess {
-  return spawn('sh', ['-c', WATCHDOG, 'sh', `${pid}`], {
-    detached: true,
-    stdio: ['pipe', 'ignore', 'ignore'],
-  });
+  protected attach(child: ChildProcess): void {
+    this.#child = child;
+    this.hasExited = false;
+    const keep = (text: string) => {
+      this.output = (this.output + text).slice(-OUTPUT_CHARACTERS_KEPT);
+    };
+    child.stdout?.setEncoding('utf8').on('data', keep);
+    child.stderr?.setEncoding('utf8').on('data', keep);
+    this.exited = new Promise((resolve) => {
+      const end = (reason: string) => {
+        this.hasExited = true;
+        this.exitReason = reason;
+        resolve();
+      };
+      child.once('error', (error) => end(`could not be started: ${error.message}`));
+      child.once('exit', (code, signal) => end(`exited with ${signal ?? `code ${code}`}`));
+    });
+  }
 }

@@ -1,142 +1,143 @@
-/** `npm run bench -- http`: what HTTP costs beside frames. See {@link httpBenchHelp}. */
-import type { Address } from '../../src/ports/network.js';
-import { Flusher } from '../../src/wire/outbox.js';
-import { type Shell, sleep } from '../harness/shell.js';
-import { type CommandHost, type CommandReport, withCluster } from '../harness/suite.js';
-import { type HttpBenchSettings, httpBenchHelp, parseHttpBenchOptions } from '../http/options.js';
-import {
-  formatHttpBench,
-  HTTP_BENCH_FORMAT,
-  type HttpBenchResult,
-  type HttpLoadResult,
-  isComplete,
-  PROTOCOLS,
-  type Protocol,
-  type Scrapes,
-} from '../http/result.js';
-import { Payload } from '../load/payload.js';
-import { preload } from '../load/preload.js';
-import { measureTurn, type Turn } from '../load/turn.js';
+/** `npm run bench -- http` */
+import { pause } from '../../src/ports/pause.js';
+import type { Settings } from '../harness/options.js';
+import { decimal, integer } from '../harness/options.js';
+import { DATA, keyCount, nodeCount, SEED, TURN_TIMES, VALUE_SIZE } from '../harness/shared-options.js';
+import type { Shell } from '../harness/shell.js';
+import { errorCount, growthPer, median } from '../harness/statistics.js';
+import { defineSuite } from '../harness/suite.js';
+import type { Column } from '../harness/table.js';
+import { duration, grouped, shown, table } from '../harness/table.js';
+import { loadKeys } from '../load/preload.js';
+import type { Turn } from '../load/turn.js';
+import { isTurnComplete, measureTurn } from '../load/turn.js';
+import { Workload } from '../load/workload.js';
+import { connectionSettings, openEach } from '../protocols/connection.js';
 import { HttpConnection } from '../protocols/http-connection.js';
-import { type DrivenConnection, openConnections, openEach } from '../protocols/native-connection.js';
+import { openConnections } from '../protocols/native-connection.js';
 import type { Cluster } from '../servers/cluster.js';
 import { freeAddresses } from '../servers/free-ports.js';
 import { processCpuUs, processGroupCpuUs } from '../servers/process-cpu.js';
+import { SERVER_METRICS } from './compare/report.js';
 
-/** What the load has left to do is done by then. */
-const SETTLE_MS = 10_000;
+/** Background work that the load caused has ended by then. */
+const COOL_DOWN_MS = 10_000;
+/** In the saved result, the native protocol is called `frames`. */
+const PROTOCOLS = ['http', 'frames'] as const;
 
-export async function http(args: readonly string[], host: CommandHost): Promise<CommandReport> {
-  const { help, settings, dataParent, json } = parseHttpBenchOptions(args);
-  if (help) return { text: httpBenchHelp(), isComplete: true };
-  const { shell } = host;
-  const { nodes: size } = settings;
-  shell.say(`starting ${size} nodes`);
-  const addresses = await freeAddresses(size);
-  const options = { size, fsync: 'everysec', storage: 'log', dataParent, http: addresses } as const;
-  return withCluster(options, host, async (cluster) => {
-    const bench = new HttpBench(settings, shell, cluster, addresses);
-    const loads = await bench.loads();
-    const scrapes = await bench.scrape();
-    // Last: by now their code is compiled, and what they do after their start has ended.
-    const idleMsPerSecond = await bench.idle();
-    const result: HttpBenchResult = {
-      format: HTTP_BENCH_FORMAT,
-      command: 'http',
-      environment: host.environment(),
-      settings,
-      idleMsPerSecond,
-      loads,
-      scrapes,
+const OPTIONS = {
+  Cluster: { nodes: nodeCount(5), dataParent: DATA },
+  Load: {
+    rounds: integer('rounds', 5, [1, 1000], 'measured turns per load and protocol'),
+    connections: integer(
+      'connections',
+      50,
+      [1, 10_000],
+      'client connections, each with one request in flight',
+    ),
+    ...TURN_TIMES,
+    keys: keyCount(10_000),
+    valueBytes: VALUE_SIZE,
+    seed: SEED,
+  },
+  'Other measurements': {
+    scrapes: integer('scrapes', 500, [1, 1_000_000], 'requests for /metrics, sent to one node'),
+    idleS: decimal('idle SECONDS', 30, [0.1], 'length of the idle measurement'),
+  },
+};
+
+const COLUMNS: readonly Column<{ name: string; turns: readonly Turn[] }>[] = [
+  ['', ({ name }) => name],
+  ...SERVER_METRICS.map(
+    ([heading, metric, format]): Column<{ turns: readonly Turn[] }> => [
+      heading,
+      ({ turns }) => shown(median(turns.map((turn) => turn[metric])), format),
+    ],
+  ),
+  ['errors', ({ turns }) => grouped(turns.reduce((sum, turn) => sum + errorCount(turn.errors), 0))],
+];
+
+export const httpSuite = defineSuite({
+  name: 'http',
+  summary: 'HTTP compared with the native protocol',
+  about: `
+Runs the same load over HTTP and over the native protocol, in alternating turns. Also measures the
+size and CPU cost of a /metrics scrape, and the CPU use of an idle cluster.`,
+  options: OPTIONS,
+
+  async run(settings, host) {
+    const { shell } = host;
+    shell.say(`starting ${settings.nodes} nodes`);
+    const cluster = await host.startCluster({ ...settings, http: await freeAddresses(settings.nodes) });
+    await loadKeys(cluster.addresses, settings, shell);
+    return {
+      loads: await measureLoads(cluster, settings, shell),
+      scrapes: await measureScrapes(cluster, settings.scrapes, shell),
+      // Last, so that JIT compilation and startup work have ended.
+      idleMsPerSecond: await measureIdle(cluster, settings.idleS, shell),
     };
-    const isWhole = cluster.problem === undefined && isComplete(loads);
-    return { text: formatHttpBench(result), result, json, isComplete: isWhole };
-  });
-}
+  },
 
-class HttpBench {
-  readonly #settings: HttpBenchSettings;
-  readonly #shell: Shell;
-  readonly #cluster: Cluster;
-  readonly #http: readonly Address[];
-  readonly #payload: Payload;
-  readonly #flusher: Flusher;
+  isComplete: ({ loads }) => loads.every(({ turns }) => Object.values(turns).flat().every(isTurnComplete)),
 
-  constructor(settings: HttpBenchSettings, shell: Shell, cluster: Cluster, http: readonly Address[]) {
-    this.#settings = settings;
-    this.#shell = shell;
-    this.#cluster = cluster;
-    this.#http = http;
-    this.#payload = new Payload(settings.valueBytes, settings.seed);
-    this.#flusher = new Flusher(shell.clock);
-  }
+  report({ loads, scrapes, idleMsPerSecond }, { nodes, connections, rounds, durationS, valueBytes }) {
+    const rows = loads.flatMap(({ workload, turns }) => [
+      { name: `${workload}, http`, turns: turns.http },
+      { name: `${workload}, native`, turns: turns.frames },
+    ]);
+    const scrapeCpu = shown(scrapes.cpuUs, duration);
+    const idle = shown(idleMsPerSecond, (ms) => `${ms.toFixed(1)} ms per second`);
+    return [
+      `${nodes} nodes, values of ${valueBytes} B, ${connections} connections with one request at a time`,
+      `${rounds} × ${durationS} s per load and protocol, alternating, after one warm-up round; medians`,
+      '',
+      ...table(rows, COLUMNS),
+      '',
+      `/metrics: ${grouped(scrapes.bytes)} bytes, ${scrapeCpu} of CPU for each of ${grouped(scrapes.count)} scrapes`,
+      `idle: ${idle} of CPU time, all nodes together`,
+    ];
+  },
+});
 
-  /** CPU of all nodes together while nobody asks for anything, in milliseconds per second; null where the system does not say. */
-  async idle(): Promise<number | null> {
-    const { idleS } = this.#settings;
-    this.#shell.say(`${idleS} s without requests`);
-    await sleep(this.#shell.clock, SETTLE_MS);
-    const before = this.#serverUs();
-    await sleep(this.#shell.clock, idleS * 1000);
-    const after = this.#serverUs();
-    return before === undefined || after === undefined ? null : (after - before) / idleS / 1000;
-  }
-
-  /** The first round does not count: nodes compile their code while they run. */
-  async loads(): Promise<HttpLoadResult[]> {
-    const { keys, rounds, seed } = this.#settings;
-    const { clock, network } = this.#shell;
-    this.#shell.say(`writing ${keys} keys`);
-    const settings = { clock, network, flusher: this.#flusher, payload: this.#payload, r: 0, w: 0 };
-    await preload(this.#cluster.addresses, keys, { ...settings, pipeline: 1 });
-    const results = (['get', 'set'] as const).map((workload) => ({
-      workload,
-      turns: { http: [] as Turn[], frames: [] as Turn[] },
-    }));
-    for (let round = 0; round <= rounds; round++) {
-      this.#shell.say(round === 0 ? 'warm-up round' : `round ${round} of ${rounds}`);
-      for (const { workload, turns } of results) {
-        for (const protocol of round % 2 === 0 ? PROTOCOLS : PROTOCOLS.toReversed()) {
-          const turn = await measureTurn({
-            connections: await this.#connect(protocol),
-            choice: { workload, distribution: 'uniform', keys, seed: seed + round },
-            serverUs: () => this.#serverUs(),
-            times: this.#settings,
-            shell: this.#shell,
-          });
-          if (round > 0) turns[protocol].push(turn);
-        }
+async function measureLoads(cluster: Cluster, settings: Settings<typeof OPTIONS>, shell: Shell) {
+  const { keys, rounds, seed, connections: count } = settings;
+  const shared = connectionSettings(settings, shell);
+  const open = {
+    http: () => openEach(cluster.options.http!, count, (address) => new HttpConnection(address, shared)),
+    frames: () => openConnections(cluster.addresses, count, shared),
+  };
+  const results = (['get', 'set'] as const).map((workload) => ({
+    workload,
+    turns: { http: [] as Turn[], frames: [] as Turn[] },
+  }));
+  for (let round = 0; round <= rounds; round++) {
+    shell.say(round === 0 ? 'warm-up round' : `round ${round} of ${rounds}`);
+    for (const { workload, turns } of results) {
+      for (const protocol of round % 2 === 0 ? PROTOCOLS : PROTOCOLS.toReversed()) {
+        const connections = await open[protocol]();
+        const source = new Workload({ workload, keys, seed: seed + round });
+        const turn = await measureTurn({ connections, source, times: settings }, cluster.pids, shell);
+        if (round > 0) turns[protocol].push(turn);
       }
     }
-    return results;
   }
+  return results;
+}
 
-  /** One after the other, of one node. */
-  async scrape(): Promise<Scrapes> {
-    const { scrapes: count } = this.#settings;
-    this.#shell.say(`${count} scrapes of /metrics`);
-    const url = `http://${this.#http[0]}/metrics`;
-    const pid = this.#cluster.pids[0]!;
-    const text = await (await fetch(url)).text();
-    const before = processCpuUs(pid);
-    for (let i = 0; i < count; i++) await (await fetch(url)).arrayBuffer();
-    const after = processCpuUs(pid);
-    const isKnown = before !== undefined && after !== undefined;
-    return { count, bytes: Buffer.byteLength(text), cpuUs: isKnown ? (after - before) / count : null };
-  }
+async function measureScrapes({ options, pids }: Cluster, count: number, shell: Shell) {
+  shell.say(`${count} scrapes of /metrics`);
+  const scrape = async () => (await fetch(`http://${options.http![0]}/metrics`)).arrayBuffer();
+  const bytes = (await scrape()).byteLength;
+  const before = processCpuUs(pids[0]!);
+  for (let i = 0; i < count; i++) await scrape();
+  return { count, bytes, cpuUs: growthPer(before, processCpuUs(pids[0]!), count) };
+}
 
-  #serverUs(): number | undefined {
-    return processGroupCpuUs(this.#cluster.pids);
-  }
-
-  #connect(protocol: Protocol): Promise<readonly DrivenConnection[]> {
-    const { connections: count } = this.#settings;
-    const { clock, network } = this.#shell;
-    const shared = { clock, network, payload: this.#payload };
-    if (protocol === 'http') {
-      return openEach(this.#http, count, (address) => new HttpConnection(address, shared));
-    }
-    const settings = { ...shared, flusher: this.#flusher, pipeline: 1, r: 0, w: 0 };
-    return openConnections(this.#cluster.addresses, count, settings);
-  }
+/** The CPU time of all nodes, in milliseconds per second. */
+async function measureIdle({ pids }: Cluster, seconds: number, shell: Shell): Promise<number | null> {
+  shell.say(`${seconds} s without requests`);
+  await pause(shell.clock, COOL_DOWN_MS);
+  const before = processGroupCpuUs(pids);
+  await pause(shell.clock, seconds * 1000);
+  return growthPer(before, processGroupCpuUs(pids), seconds * 1000);
 }

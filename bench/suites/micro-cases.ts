@@ -12,11 +12,8 @@ import { LatencyHistogram } from '../load/histogram.js';
 import { Payload } from '../load/payload.js';
 import { Workload } from '../load/workload.js';
 
-export interface MicroCase {
-  readonly name: string;
-  /** Makes the inputs; the function it returns is what is timed, and returns something that depends on the work. */
-  readonly prepare: () => (() => unknown) | Promise<() => unknown>;
-}
+/** Makes the inputs, and returns the operation to time. Its result must depend on the work. */
+export type MicroCase = () => (() => unknown) | Promise<() => unknown>;
 
 const VALUE_BYTES = 100;
 const KEYS = 100_000;
@@ -24,145 +21,99 @@ const FRAMES_PER_CHUNK = 16;
 const SET_FIELDS = { w: 0, budgetMs: 0, expiry: 0, absolute: false };
 const STATUS_LIKE = { name: 'n1', cpu: { userUs: 123456789, systemUs: 23456789 }, live: ['n1', 'n2', 'n3'] };
 
-export const MICRO_CASES: readonly MicroCase[] = [
-  {
-    name: 'key hash, 16 bytes',
-    async prepare() {
-      const hasher = await loadKeyHasher();
-      const key = new Payload(VALUE_BYTES, 1).key(12345);
-      return () => {
-        hasher.hash(key);
-        return hasher.hi ^ hasher.lo;
-      };
-    },
+export const MICRO_CASES: Readonly<Record<string, MicroCase>> = {
+  'key hash, 16 bytes': async () => {
+    const hasher = await loadKeyHasher();
+    const key = new Payload(VALUE_BYTES, 1).key(12345);
+    return () => {
+      hasher.hash(key);
+      return hasher.hi ^ hasher.lo;
+    };
   },
-  {
-    name: 'frame write, GET',
-    prepare() {
-      const { outbox, written } = outboxToNowhere();
-      const payload = new Payload(VALUE_BYTES, 1);
-      const key = payload.key(12345);
-      return everyFlush(outbox, written, (id) => writeGet(outbox, id, key, 0, 0, false));
-    },
+  'frame write, GET': () => {
+    const { outbox, written } = outboxToNowhere();
+    const payload = new Payload(VALUE_BYTES, 1);
+    const key = payload.key(12345);
+    return everyFlush(outbox, written, (id) => writeGet(outbox, id, key, 0, 0, false));
   },
-  {
-    name: `frame write, SET of ${VALUE_BYTES} bytes`,
-    prepare() {
-      const { outbox, written } = outboxToNowhere();
-      const payload = new Payload(VALUE_BYTES, 1);
-      const [key, value] = [payload.key(12345), payload.value(12345)];
-      return everyFlush(outbox, written, (id) => writeSet(outbox, id, key, value, SET_FIELDS));
-    },
+  [`frame write, SET of ${VALUE_BYTES} bytes`]: () => {
+    const { outbox, written } = outboxToNowhere();
+    const payload = new Payload(VALUE_BYTES, 1);
+    const [key, value] = [payload.key(12345), payload.value(12345)];
+    return everyFlush(outbox, written, (id) => writeSet(outbox, id, key, value, SET_FIELDS));
   },
-  {
-    name: `frame decode, VALUE of ${VALUE_BYTES} bytes, whole`,
-    prepare() {
-      const chunk = valueFrames(FRAMES_PER_CHUNK);
-      const counter = new FrameCounter();
-      const decoder = new FrameDecoder(counter);
-      let left = 0;
-      return () => {
-        // One operation is one frame: a chunk is pushed once for every 16 calls.
-        if (left === 0) {
-          decoder.push(chunk);
-          left = FRAMES_PER_CHUNK;
-        }
-        left--;
-        return counter.bodyBytes;
-      };
-    },
+  [`frame decode, VALUE of ${VALUE_BYTES} bytes, whole`]: () => {
+    const chunk = valueFrames(FRAMES_PER_CHUNK);
+    const counter = new FrameCounter();
+    const decoder = new FrameDecoder(counter);
+    let left = 0;
+    return () => {
+      // One operation is one frame: a chunk is pushed once for every 16 calls.
+      if (left === 0) {
+        decoder.push(chunk);
+        left = FRAMES_PER_CHUNK;
+      }
+      left--;
+      return counter.bodyBytes;
+    };
   },
-  {
-    name: `frame decode, VALUE of ${VALUE_BYTES} bytes, cut in two`,
-    prepare() {
-      const frame = valueFrames(1);
-      const [head, tail] = [frame.slice(0, 40), frame.slice(40)];
-      const counter = new FrameCounter();
-      const decoder = new FrameDecoder(counter);
-      return () => {
-        decoder.push(head);
-        decoder.push(tail);
-        return counter.bodyBytes;
-      };
-    },
+  [`frame decode, VALUE of ${VALUE_BYTES} bytes, cut in two`]: () => {
+    const frame = valueFrames(1);
+    const [head, tail] = [frame.slice(0, 40), frame.slice(40)];
+    const counter = new FrameCounter();
+    const decoder = new FrameDecoder(counter);
+    return () => {
+      decoder.push(head);
+      decoder.push(tail);
+      return counter.bodyBytes;
+    };
   },
-  {
-    name: `record seal, ${VALUE_BYTES} bytes`,
-    prepare() {
-      const record = sampleRecord();
-      return () => {
-        sealRecord(record, 7);
-        return record[0];
-      };
-    },
+  [`record seal, ${VALUE_BYTES} bytes`]: () => {
+    const record = sampleRecord();
+    return () => {
+      sealRecord(record, 7);
+      return record[0];
+    };
   },
-  {
-    name: `record check, ${VALUE_BYTES} bytes`,
-    prepare() {
-      const record = sampleRecord();
-      return () => checkRecord(record, 7);
-    },
+  [`record check, ${VALUE_BYTES} bytes`]: () => {
+    const record = sampleRecord();
+    return () => checkRecord(record, 7);
   },
-  {
-    name: `record encode, ${VALUE_BYTES} bytes`,
-    prepare() {
-      return () => sampleRecord();
-    },
+  [`record encode, ${VALUE_BYTES} bytes`]: () => () => sampleRecord(),
+  'crc32, 4096 bytes': () => {
+    const bytes = new Uint8Array(4096).fill(7);
+    return () => crc32(bytes);
   },
-  {
-    name: 'crc32, 4096 bytes',
-    prepare() {
-      const bytes = new Uint8Array(4096).fill(7);
-      return () => crc32(bytes);
-    },
+  'MessagePack encode, small map': () => () => encodeBody(STATUS_LIKE).length,
+  'MessagePack decode, small map': () => {
+    const bytes = encodeBody(STATUS_LIKE);
+    return () => decodeBody(bytes);
   },
-  {
-    name: 'MessagePack encode, small map',
-    prepare() {
-      return () => encodeBody(STATUS_LIKE).length;
-    },
+  'generator: next zipfian operation': () => {
+    const workload = new Workload({ workload: 'a', distribution: 'zipfian', keys: KEYS, seed: 1 });
+    return () => {
+      workload.advance();
+      return workload.key;
+    };
   },
-  {
-    name: 'MessagePack decode, small map',
-    prepare() {
-      const bytes = encodeBody(STATUS_LIKE);
-      return () => decodeBody(bytes);
-    },
+  'generator: key and value': () => {
+    const payload = new Payload(VALUE_BYTES, 1);
+    let index = 0;
+    return () => {
+      index = (index + 1) % KEYS;
+      return payload.key(index)[15]! + payload.value(index)[3]!;
+    };
   },
-  {
-    name: 'generator: next zipfian operation',
-    prepare() {
-      const workload = new Workload({ workload: 'a', distribution: 'zipfian', keys: KEYS, seed: 1 });
-      return () => {
-        workload.advance();
-        return workload.key;
-      };
-    },
+  'generator: record a latency': () => {
+    const histogram = new LatencyHistogram();
+    let ms = 0;
+    return () => {
+      ms = ms > 5 ? 0.1 : ms * 1.01 + 0.001;
+      histogram.record(ms);
+      return ms;
+    };
   },
-  {
-    name: 'generator: key and value',
-    prepare() {
-      const payload = new Payload(VALUE_BYTES, 1);
-      let index = 0;
-      return () => {
-        index = (index + 1) % KEYS;
-        return payload.key(index)[15]! + payload.value(index)[3]!;
-      };
-    },
-  },
-  {
-    name: 'generator: record a latency',
-    prepare() {
-      const histogram = new LatencyHistogram();
-      let ms = 0;
-      return () => {
-        ms = ms > 5 ? 0.1 : ms * 1.01 + 0.001;
-        histogram.record(ms);
-        return ms;
-      };
-    },
-  },
-];
+};
 
 class FrameCounter {
   bodyBytes = 0;

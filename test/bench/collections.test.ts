@@ -1,10 +1,9 @@
 import t from 'tap';
-import { parseCollectionsOptions } from '../../bench/suites/collections/options.js';
-import { COLLECTIONS_FORMAT, formatCollections } from '../../bench/suites/collections/result.js';
+import { collectionsSuite } from '../../bench/suites/collections/suite.js';
 import { WORKLOADS } from '../../bench/suites/collections/workloads.js';
 import { Cluster } from '../support/cluster.js';
 import { RespClient } from '../support/resp-client.js';
-import { RESULT } from './results.js';
+import { reportOf, valuesOf } from './suites.js';
 
 t.test('a node gives the replies that each workload expects', async (t) => {
   const cluster = await Cluster.formed({ nodes: ['a'] });
@@ -24,11 +23,7 @@ t.test('the report has a row for the write and the read of each collection', asy
     sequential: { latencyUs: us, cpuUs: 2 * us },
     pipelined: { latencyUs: 3 * us, cpuUs: null },
   });
-  const text = formatCollections({
-    format: COLLECTIONS_FORMAT,
-    command: 'collections',
-    environment: RESULT.environment,
-    settings: parseCollectionsOptions([]).settings,
+  const text = reportOf(collectionsSuite, {
     collections: [{ type: 'hash', elements: 1000, bytes: 34_000, write: costs(1000), read: costs(100) }],
     appends: { ...costs(5000), transaction: { latencyUs: 60_000, cpuUs: 700 } },
   });
@@ -39,5 +34,8 @@ t.test('the report has a row for the write and the read of each collection', asy
 
 t.test('invalid sizes are refused', async (t) => {
   for (const sizes of ['', '0', '10,x', '1.5', '1000000'])
-    t.throws(() => parseCollectionsOptions(['--sizes', sizes]), { code: 'BAD_REQUEST', message: /--sizes/ });
+    t.throws(() => valuesOf(collectionsSuite, ['--sizes', sizes]), {
+      code: 'BAD_REQUEST',
+      message: /--sizes/,
+    });
 });

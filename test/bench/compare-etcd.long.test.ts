@@ -2,7 +2,8 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
-import { type EtcdComparison, STORES } from '../../bench/etcd/result.js';
+import type { EtcdComparison } from '../../bench/suites/compare/charts.js';
+import { STORES } from '../../bench/suites/compare/charts.js';
 import { wrongAnswers } from '../../bench/suites/faults/result.js';
 import { testWith } from '../clients/tools.js';
 import { inLong } from '../support/long.js';

@@ -1,7 +1,7 @@
 /** Runs `npm run bench -- compare redis` as a user does, and checks its report and its cleanup. */
 import { readdir } from 'node:fs/promises';
 import t from 'tap';
-import type { RedisComparison } from '../../bench/redis/result.js';
+import type { LoadResult } from '../../bench/suites/compare/result.js';
 import { testWith } from '../clients/tools.js';
 import { until } from '../process/program.js';
 import { IS_LONG, inLong } from '../support/long.js';
@@ -14,7 +14,7 @@ testWith(t, ['redis-server'], 'both stores are measured under each load without 
   const only = ['--only', 'get,set,incr,hot-incr'];
   const run = await Run.start(t, ['compare', 'redis', '--keys', '500', ...only, ...options, '--floor']);
   t.equal(await run.exited, 0, run.stderr);
-  const result: RedisComparison = JSON.parse(run.stdout);
+  const result: { loads: LoadResult<'redis'>[] } = JSON.parse(run.stdout);
   t.strictSame(
     result.loads.map(({ load }) => load.name),
     LOADS,

@@ -2,6 +2,7 @@ import t from 'tap';
 import { formatComparison, parseResult } from '../../bench/suites/throughput/compare.js';
 import type { BenchResult } from '../../bench/suites/throughput/result.js';
 import { CLOSED_RUN, OPEN_RUN, RESULT } from './results.js';
+import { printed } from './suites.js';
 
 const COMPARISON = `compared with 2026-01-02T03:04:05.678Z (node v20.20.2)
 
@@ -37,7 +38,7 @@ t.test('runs with the same name are shown side by side with their ratios', async
       { ...OPEN_RUN, name: 'b 50×1' },
     ],
   };
-  t.equal(formatComparison(RESULT, now), COMPARISON);
+  t.equal(printed(formatComparison(RESULT, now)), COMPARISON);
 });
 
 t.test('a saved result is read back as it was', async (t) => {
@@ -53,6 +54,6 @@ t.test('what is not a result of this version is refused by name', async (t) => {
 
 t.test('rounds are compared where a run has them', async (t) => {
   const counting = { ...RESULT, runs: [{ ...CLOSED_RUN, rounds: 1.5 }] };
-  t.matchStrict(formatComparison(RESULT, counting), /\n {2}rounds\/op +unknown +1\.50\n/);
-  t.matchStrict(formatComparison(counting, counting), /\n {2}rounds\/op +1\.50 +1\.50 +1\.00×\n/);
+  t.matchStrict(printed(formatComparison(RESULT, counting)), /\n {2}rounds\/op +unknown +1\.50\n/);
+  t.matchStrict(printed(formatComparison(counting, counting)), /\n {2}rounds\/op +1\.50 +1\.50 +1\.00×\n/);
 });

@@ -4,16 +4,14 @@ import { Measurement } from '../../bench/load/measurement.js';
 import { Payload } from '../../bench/load/payload.js';
 import { RateSchedule } from '../../bench/load/rate-schedule.js';
 import { Workload, type WorkloadName, WriteEach } from '../../bench/load/workload.js';
-import {
-  type ConnectionSettings,
-  type LoadConnection,
-  openConnections,
-} from '../../bench/protocols/native-connection.js';
+import { connectionSettings } from '../../bench/protocols/connection.js';
+import type { LoadConnection } from '../../bench/protocols/native-connection.js';
+import { openConnections } from '../../bench/protocols/native-connection.js';
 import { frameBody, writeBody } from '../../src/wire/body.js';
 import { writeAbsent, writeDone } from '../../src/wire/client-messages.js';
 import type { Frame } from '../../src/wire/frame.js';
 import { CHANGE, ERROR, GET, HELLO, RESULT } from '../../src/wire/message-type.js';
-import { Flusher, type Outbox } from '../../src/wire/outbox.js';
+import type { Outbox } from '../../src/wire/outbox.js';
 import { ScriptedNetwork, type ScriptedNode, TurningClock, writeRecord } from './scripted-network.js';
 
 const KEYS = 20;
@@ -48,15 +46,7 @@ class Bench {
       bench.nodes[0]!.store.set(Buffer.from(payload.key(key)).toString('latin1'), payload.value(key).slice());
     }
     prepare(bench);
-    const settings: ConnectionSettings = {
-      network: bench.network,
-      clock: bench.clock,
-      flusher: new Flusher(bench.clock),
-      payload,
-      pipeline: setup.pipeline ?? 1,
-      r: 0,
-      w: 0,
-    };
+    const settings = connectionSettings({ ...setup, valueBytes: VALUE_BYTES, seed: SEED }, bench);
     const opening = openConnections([...bench.network.nodes.keys()], setup.connections ?? 1, settings);
     opening.catch(() => {}); // Whoever awaits it sees the error.
     await bench.clock.advanceAsync(5);
@@ -120,7 +110,7 @@ t.test('a connection takes only requests that belong to it', async (t) => {
   const driver = new LoadDriver({
     clock: bench.clock,
     connections: bench.connections,
-    source: new Workload({ workload: 'get', distribution: 'uniform', keys: KEYS, seed: SEED }),
+    source: new Workload({ workload: 'get', keys: KEYS, seed: SEED }),
     tally: bench.measurement,
     takes: (connection, { key }) => connection === bench.connections[key % 2],
   });
@@ -200,7 +190,7 @@ t.test('an open loop sends its whole backlog when a pipeline has been answered',
     canSend: true,
     send: () => void sent++,
   } as unknown as LoadConnection;
-  const source = new Workload({ workload: 'get', distribution: 'uniform', keys: KEYS, seed: SEED });
+  const source = new Workload({ workload: 'get', keys: KEYS, seed: SEED });
   const schedule = new RateSchedule(1000, clock.monotonicMs());
   const driver = new LoadDriver({
     clock,
@@ -220,7 +210,7 @@ t.test('a rate above what the nodes serve leaves operations overdue', async (t) 
   const bench = await Bench.start({}); // About 900 a second, one at a time.
   await bench.runFor(0);
   const schedule = new RateSchedule(3000, bench.clock.monotonicMs());
-  const source = new Workload({ workload: 'get', distribution: 'uniform', keys: KEYS, seed: SEED });
+  const source = new Workload({ workload: 'get', keys: KEYS, seed: SEED });
   const { clock, connections } = bench;
   const measurement = new Measurement();
   measurement.begin(clock.monotonicMs());

@@ -1,25 +1,14 @@
 /** The options, text report and charts of `compare etcd`. */
 import t from 'tap';
-import { parseEtcdOptions } from '../../bench/etcd/options.js';
-import { formatEtcdComparison } from '../../bench/etcd/report.js';
-import type { EtcdComparison } from '../../bench/etcd/result.js';
-import type { Turn } from '../../bench/load/turn.js';
+import type { EtcdComparison } from '../../bench/suites/compare/charts.js';
 import { comparisonChart, killChart } from '../../bench/suites/compare/charts.js';
+import { etcdSuite } from '../../bench/suites/compare/etcd.js';
 import type { KillResult } from '../../bench/suites/compare/kill-timeline.js';
 import { GET_SET_LOADS } from '../../bench/suites/compare/loads.js';
 import { PhaseTally } from '../../bench/suites/faults/phase-tally.js';
 import { phaseResult } from '../../bench/suites/faults/result.js';
-import { RESULT } from './results.js';
-
-const TURN: Turn = {
-  operationsPerSecond: 20_000,
-  p50Us: 2000,
-  p99Us: 9000,
-  serverCpuUs: 30,
-  generatorCores: 0.5,
-  errors: {},
-  connectionsLost: 0,
-};
+import { RESULT, TURN } from './results.js';
+import { reportOf, valuesOf } from './suites.js';
 
 /** One interval per latency, starting just before the kill; null stands for a timeout. */
 function kill(name: string, longestGapMs: number, latenciesMs: readonly (number | null)[]): KillResult {
@@ -35,10 +24,8 @@ function kill(name: string, longestGapMs: number, latenciesMs: readonly (number 
 }
 
 const COMPARISON: EtcdComparison = {
-  format: 1,
-  command: 'compare etcd',
   environment: RESULT.environment,
-  settings: parseEtcdOptions([]).settings,
+  settings: valuesOf(etcdSuite),
   etcdVersion: '3.4.23<&>',
   loads: [
     {
@@ -53,9 +40,12 @@ const COMPARISON: EtcdComparison = {
 };
 
 t.test('options are parsed, and invalid ones are rejected with their valid range', async (t) => {
-  const parse = (args: string) => parseEtcdOptions(args.split(' '));
+  const parse = (args: string) => valuesOf(etcdSuite, args);
   t.matchStrict(parse('--endpoints all --kill-rate 50 --kill-duration 9 --rounds 2 --charts out'), {
-    settings: { endpoints: 'all', killRate: 50, killDurationS: 9, rounds: 2 },
+    endpoints: 'all',
+    killRate: 50,
+    killDurationS: 9,
+    rounds: 2,
     charts: 'out',
   });
   const invalid: [args: string, message: RegExp][] = [
@@ -70,14 +60,14 @@ t.test('options are parsed, and invalid ones are rejected with their valid range
 
 t.test('transactions that are too large for one request are left out', async (t) => {
   const transactions = (valueBytes: number) =>
-    parseEtcdOptions(['--value-size', `${valueBytes}`])
+    valuesOf(etcdSuite, ['--value-size', `${valueBytes}`])
       .loads.slice(4)
       .map(({ workload }) => workload);
   t.strictSame([1568, 1569, 16_000].map(transactions), [['txn-2', 'txn-10'], ['txn-2'], []]);
 });
 
 t.test('the report shows ratios, client CPU use, and the gap and errors of each kill', async (t) => {
-  const text = formatEtcdComparison(COMPARISON);
+  const text = reportOf(etcdSuite, COMPARISON);
   t.matchStrict(text, /ops\/s +20,000 +5,000 +4\.00 /);
   t.matchStrict(text, /client cores +0\.50 +0\.50 /);
   t.matchStrict(text, /one Quoral node +8\.00 ms .* 3 +0 +0\n/);

@@ -1,29 +1,25 @@
 import t from 'tap';
-import { faultsHelp, parseFaultsOptions } from '../../bench/suites/faults/options.js';
+import { faultsSuite } from '../../bench/suites/faults/suite.js';
+import { helpOf, valuesOf } from './suites.js';
 
 t.test('without options: five nodes, 100,000 keys, half gets', async (t) => {
-  const { help, settings, json } = parseFaultsOptions([]);
+  const settings = valuesOf(faultsSuite);
   t.matchStrict(settings, { nodes: 5, keys: 100_000, getShare: 0.5, durationS: 15, fsync: 'everysec' });
-  t.strictSame([help, json], [false, undefined]);
 });
 
 t.test('every option arrives', async (t) => {
   const args = '--nodes 3 --keys 10 --rate 7.5 --gets 95 --duration 4 --value-size 8 --fsync always --seed 2';
-  const options = parseFaultsOptions(`${args} --json - --data /somewhere`.split(' '));
+  const options = valuesOf(faultsSuite, `${args} --data /somewhere`);
   t.strictSame(options, {
-    help: false,
-    settings: {
-      nodes: 3,
-      keys: 10,
-      rate: 7.5,
-      getShare: 0.95,
-      durationS: 4,
-      valueBytes: 8,
-      fsync: 'always',
-      seed: 2,
-    },
+    nodes: 3,
+    keys: 10,
+    rate: 7.5,
+    getShare: 0.95,
+    durationS: 4,
+    valueBytes: 8,
+    fsync: 'always',
+    seed: 2,
     dataParent: '/somewhere',
-    json: '-',
   });
 });
 
@@ -37,11 +33,11 @@ t.test('invalid options are rejected with their valid range', async (t) => {
     [['--workload', 'a'], /workload/],
   ];
   for (const [args, message] of wrong) {
-    t.throws(() => parseFaultsOptions(args), { code: 'BAD_REQUEST', message }, args.join(' '));
+    t.throws(() => valuesOf(faultsSuite, args), { code: 'BAD_REQUEST', message }, args.join(' '));
   }
 });
 
 t.test('the help names every option', async (t) => {
-  const help = faultsHelp();
+  const help = await helpOf(faultsSuite);
   for (const name of ['nodes', 'rate', 'gets', 'keys', 'duration', 'json']) t.matchStrict(help, `--${name} `);
 });

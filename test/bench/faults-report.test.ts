@@ -1,7 +1,7 @@
 import t from 'tap';
-import { formatFaults } from '../../bench/suites/faults/report.js';
-import { FAULTS_FORMAT, type FaultsResult, type PhaseResult } from '../../bench/suites/faults/result.js';
-import { RESULT } from './results.js';
+import type { PhaseResult } from '../../bench/suites/faults/result.js';
+import { faultsSuite } from '../../bench/suites/faults/suite.js';
+import { reportOf } from './suites.js';
 
 const QUIET: PhaseResult = {
   name: 'quiet',
@@ -33,32 +33,19 @@ const KILLED: PhaseResult = {
   notes: ['n5 was killed at the start of the phase and stays down'],
 };
 
-const RESULT_OF_FAULTS: FaultsResult = {
-  format: FAULTS_FORMAT,
-  command: 'faults',
-  environment: RESULT.environment,
-  settings: {
-    nodes: 5,
-    keys: 100_000,
-    valueBytes: 100,
-    rate: 3000,
-    getShare: 0.5,
-    durationS: 15,
-    fsync: 'everysec',
-    seed: 1,
-  },
+const RESULT_OF_FAULTS = {
   phases: [QUIET, KILLED],
   between: { ...QUIET, name: 'between the phases', seconds: 0 },
   skipped: ['the full disk phase: cannot mount a file system'],
 };
 
 t.test('the report has a row per phase, followed by its events', async (t) => {
-  const lines = formatFaults(RESULT_OF_FAULTS).split('\n');
+  const lines = reportOf(faultsSuite, RESULT_OF_FAULTS).split('\n');
   t.equal(
-    lines[1],
+    lines[0],
     '5 nodes, fsync everysec; 3,000 operations per second (50 % gets) over 100,000 keys, values of 100 B',
   );
-  t.strictSame(lines.slice(3, 14), [
+  t.strictSame(lines.slice(2, 13), [
     'phase       seconds   ops/s       p50       p99     p99.9        max   sent late   failed   indeterminate   server µs/op   load',
     'quiet          15.0   2,998   1.23 ms   4.57 ms   9.88 ms   23.46 ms     1.10 ms        0               0           98.8    1.3',
     'n5 killed      15.0   2,998   1.23 ms   4.57 ms   9.88 ms   23.46 ms     1.10 ms        3           1,234              -    1.3',
@@ -75,12 +62,12 @@ t.test('the report has a row per phase, followed by its events', async (t) => {
 
 t.test('what happened between the phases has a row when there was time', async (t) => {
   const between = { ...RESULT_OF_FAULTS.between, seconds: 4 };
-  t.matchStrict(formatFaults({ ...RESULT_OF_FAULTS, between }), /\nbetween the phases {2,}4\.0 /);
+  t.matchStrict(reportOf(faultsSuite, { ...RESULT_OF_FAULTS, between }), /\nbetween the phases {2,}4\.0 /);
 });
 
 t.test('reads of a missing or wrong value are flagged', async (t) => {
   const failedByCode = { ABSENT: { count: 2, longestMs: 1 }, WRONG_VALUE: { count: 1, longestMs: 1 } };
-  const text = formatFaults({ ...RESULT_OF_FAULTS, phases: [{ ...QUIET, failedByCode }] });
+  const text = reportOf(faultsSuite, { ...RESULT_OF_FAULTS, phases: [{ ...QUIET, failedByCode }] });
   t.matchStrict(text, /! 3 reads returned a missing or wrong value/);
-  t.notMatch(formatFaults(RESULT_OF_FAULTS), /reads returned/);
+  t.notMatch(reportOf(faultsSuite, RESULT_OF_FAULTS), /reads returned/);
 });

@@ -1,8 +1,8 @@
 import t from 'tap';
-import { healingHelp, parseHealingOptions } from '../../bench/suites/healing/options.js';
+import { healingSuite } from '../../bench/suites/healing/suite.js';
+import { helpOf, valuesOf } from './suites.js';
 
-const settings = (args: string) =>
-  parseHealingOptions(args.split(' ').filter((word) => word !== '')).settings;
+const settings = (args: string) => valuesOf(healingSuite, args);
 
 t.test('without options: a million keys, of which 1 % will differ', async (t) => {
   t.matchStrict(settings(''), { keys: 1_000_000, hints: 100_000, differing: 10_000, valueBytes: 100 });
@@ -28,6 +28,6 @@ t.test('invalid options are rejected with their valid range', async (t) => {
 });
 
 t.test('the help names every option', async (t) => {
-  const help = healingHelp();
+  const help = await helpOf(healingSuite);
   for (const name of ['keys', 'hints', 'differ', 'quiet', 'json']) t.matchStrict(help, `--${name} `);
 });

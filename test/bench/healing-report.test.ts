@@ -1,7 +1,7 @@
 import t from 'tap';
-import { formatHealing } from '../../bench/suites/healing/report.js';
-import { HEALING_FORMAT, type HealingResult, type QuietResult } from '../../bench/suites/healing/result.js';
-import { RESULT } from './results.js';
+import type { HealingResult, QuietResult } from '../../bench/suites/healing/result.js';
+import { healingSuite } from '../../bench/suites/healing/suite.js';
+import { reportOf } from './suites.js';
 
 const MIB = 2 ** 20;
 const QUIET: QuietResult = {
@@ -16,18 +16,6 @@ const QUIET: QuietResult = {
 const CPU = { seconds: 10, grossUs: 5_000_000, quietUs: 1_000_000, netUs: 4_000_000 };
 
 const RESULT_OF_HEALING: HealingResult = {
-  format: HEALING_FORMAT,
-  command: 'healing',
-  environment: RESULT.environment,
-  settings: {
-    keys: 2_000_000,
-    hints: 100_000,
-    differing: 20_000,
-    valueBytes: 100,
-    quietS: 12,
-    fsync: 'everysec',
-    seed: 1,
-  },
   emptyRssBytes: [70 * MIB, 70 * MIB, 70 * MIB],
   loading: { ...CPU, seconds: 33.33, netUs: 50_000_000 },
   hints: {
@@ -74,8 +62,8 @@ const RESULT_OF_HEALING: HealingResult = {
 };
 
 t.test('the report shows the idle cluster, then the cost of each repair', async (t) => {
-  const lines = formatHealing(RESULT_OF_HEALING).split('\n');
-  t.strictSame(lines.slice(1, -3), [
+  const lines = reportOf(healingSuite, RESULT_OF_HEALING, '--keys', '2000000').split('\n');
+  t.strictSame(lines.slice(0, -3), [
     'three nodes, storage log, fsync everysec; 2,000,000 keys, values of 100 B',
     'written in 33.3 s, CPU 25.0 µs per write',
     '',
@@ -123,7 +111,7 @@ t.test('the report shows the idle cluster, then the cost of each repair', async 
 
 t.test('timeouts and unknown values are reported', async (t) => {
   const { hints, antiEntropy, trees, deletes } = RESULT_OF_HEALING;
-  const text = formatHealing({
+  const text = reportOf(healingSuite, {
     ...RESULT_OF_HEALING,
     loading: null,
     hints: { ...hints, drainedAfterS: null, hintsLeft: 500, cpu: null },
@@ -139,7 +127,7 @@ t.test('timeouts and unknown values are reported', async (t) => {
   t.matchStrict(text, /CPU +unknown/);
   const unverified = { ...antiEntropy, slotsDifferingAfter: null, problems: ['the repair failed: gone'] };
   t.matchStrict(
-    formatHealing({ ...RESULT_OF_HEALING, antiEntropy: unverified }),
+    reportOf(healingSuite, { ...RESULT_OF_HEALING, antiEntropy: unverified }),
     /a full check +unknown +the repair failed: gone/,
   );
 });

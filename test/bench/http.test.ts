@@ -1,54 +1,42 @@
 import t from 'tap';
-import { httpBenchHelp, parseHttpBenchOptions } from '../../bench/http/options.js';
-import {
-  formatHttpBench,
-  HTTP_BENCH_FORMAT,
-  type HttpBenchResult,
-  isComplete,
-} from '../../bench/http/result.js';
 import { Payload } from '../../bench/load/payload.js';
 import type { Turn } from '../../bench/load/turn.js';
 import { type Kind, READ, WRITE } from '../../bench/load/workload.js';
 import { HttpConnection } from '../../bench/protocols/http-connection.js';
+import { httpSuite } from '../../bench/suites/http.js';
 import { SystemClock } from '../../src/os/system-clock.js';
 import type { Connection, Network } from '../../src/ports/network.js';
-import { RESULT } from './results.js';
+import { TURN } from './results.js';
+import { helpOf, reportOf, valuesOf } from './suites.js';
 
-const TURN: Turn = {
-  operationsPerSecond: 20_000,
-  p50Us: 2000,
-  p99Us: 9000,
-  serverCpuUs: 30,
-  generatorCores: 0.5,
-  errors: {},
-  connectionsLost: 0,
-};
 const turns = (...cpuUs: number[]): Turn[] => cpuUs.map((serverCpuUs) => ({ ...TURN, serverCpuUs }));
-const result: HttpBenchResult = {
-  format: HTTP_BENCH_FORMAT,
-  command: 'http',
-  environment: RESULT.environment,
-  settings: parseHttpBenchOptions([]).settings,
+const result = {
   idleMsPerSecond: 12.34,
-  loads: [{ workload: 'get', turns: { http: turns(50, 90, 60), frames: turns(31, 30, 32) } }],
+  loads: [{ workload: 'get' as const, turns: { http: turns(50, 90, 60), frames: turns(31, 30, 32) } }],
   scrapes: { count: 500, bytes: 30_733, cpuUs: 1100 },
 };
 
 t.test('the report shows medians, the cost of a scrape and idle CPU use', async (t) => {
-  const text = formatHttpBench(result);
+  const text = reportOf(httpSuite, result);
   t.matchStrict(text, /get, http .* 60\.0 +0\n/);
   t.matchStrict(text, /get, native .* 31\.0 +0\n/);
   t.matchStrict(text, '/metrics: 30,733 bytes, 1.10 ms of CPU for each of 500 scrapes');
   t.matchStrict(text, 'idle: 12.3 ms per second');
-  t.equal(isComplete(result.loads), true);
+  t.equal(httpSuite.isComplete!(result), true);
   const lost = [{ ...TURN, connectionsLost: 1 }];
-  t.equal(isComplete([{ workload: 'set', turns: { http: lost, frames: turns(1) } }]), false);
+  t.equal(
+    httpSuite.isComplete!({
+      ...result,
+      loads: [{ workload: 'set', turns: { http: lost, frames: turns(1) } }],
+    }),
+    false,
+  );
 });
 
 t.test('the help names every option, and wrong ones are refused', async (t) => {
   for (const name of ['nodes', 'rounds', 'idle', 'scrapes', 'json'])
-    t.matchStrict(httpBenchHelp(), `--${name} `);
-  t.throws(() => parseHttpBenchOptions(['--nodes', '0']), { code: 'BAD_REQUEST', message: /--nodes/ });
+    t.matchStrict(await helpOf(httpSuite), `--${name} `);
+  t.throws(() => valuesOf(httpSuite, ['--nodes', '0']), { code: 'BAD_REQUEST', message: /--nodes/ });
 });
 
 t.test('a connection counts only the right answer, however it is cut', async (t) => {

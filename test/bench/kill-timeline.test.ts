@@ -1,10 +1,10 @@
 /** The kill measurement, on virtual time, against a store that stalls for a known time. */
 import t from 'tap';
-import { sleep } from '../../bench/harness/shell.js';
 import { Payload } from '../../bench/load/payload.js';
 import { Workload } from '../../bench/load/workload.js';
 import { type KillResult, measureKill } from '../../bench/suites/compare/kill-timeline.js';
 import { indefinite } from '../../src/base/errors.js';
+import { pause } from '../../src/ports/pause.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 
 /** 100 writes per second for 3 s, of which 2 s follow the kill. A write takes 2 ms, except during the outage. */
@@ -16,14 +16,14 @@ async function killFor(outageMs: number, during: 'stall' | 'fail'): Promise<Kill
     async set() {
       const remainingMs = Math.max(0, recoveryMs - clock.monotonicMs());
       if (remainingMs > 0 && during === 'fail') throw indefinite('CONNECTION_LOST', 'down');
-      await sleep(clock, remainingMs + 2);
+      await pause(clock, remainingMs + 2);
     },
   };
   const result = measureKill({
     name: 'victim',
     clock,
     client,
-    source: new Workload({ workload: 'set', distribution: 'uniform', keys: 10, seed: 1 }),
+    source: new Workload({ workload: 'set', keys: 10, seed: 1 }),
     payload: new Payload(8, 1),
     rate: 100,
     durationS: 3,

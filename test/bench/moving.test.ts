@@ -1,13 +1,8 @@
 import t from 'tap';
 import type { PhaseResult } from '../../bench/suites/faults/result.js';
-import { movingHelp, parseMovingOptions } from '../../bench/suites/moving/options.js';
-import {
-  formatMoving,
-  MOVING_FORMAT,
-  type MoveResult,
-  recordBytes,
-} from '../../bench/suites/moving/result.js';
-import { RESULT } from './results.js';
+import type { MoveResult } from '../../bench/suites/moving/suite.js';
+import { movingSuite, recordBytes } from '../../bench/suites/moving/suite.js';
+import { helpOf, reportOf, valuesOf } from './suites.js';
 
 const LATENCY = { count: 9, mean: 1500, p50: 1234, p95: 3000, p99: 4567, p99_9: 9876, max: 23_456 };
 const BEFORE: PhaseResult = {
@@ -37,24 +32,19 @@ const JOIN: MoveResult = {
 };
 
 t.test('options: small unless told, and what cannot be is refused', async (t) => {
-  const { settings } = parseMovingOptions([]);
+  const settings = valuesOf(movingSuite);
   t.matchStrict(settings, { nodes: 3, keys: 20_000, rate: 2000, durationS: 5, fsync: 'everysec' });
-  t.matchStrict(parseMovingOptions(['--nodes', '5', '--keys', '7']).settings, { nodes: 5, keys: 7 });
-  t.throws(() => parseMovingOptions(['--nodes', '2']), {
+  t.matchStrict(valuesOf(movingSuite, ['--nodes', '5', '--keys', '7']), { nodes: 5, keys: 7 });
+  t.throws(() => valuesOf(movingSuite, ['--nodes', '2']), {
     message: /--nodes must be an integer from 3 to 20/,
   });
-  for (const name of ['nodes', 'rate', 'keys', 'duration', 'json']) t.matchStrict(movingHelp(), `--${name} `);
+  for (const name of ['nodes', 'rate', 'keys', 'duration', 'json'])
+    t.matchStrict(await helpOf(movingSuite), `--${name} `);
 });
 
 t.test('each move with what it cost, beside what it had to', async (t) => {
-  const { settings } = parseMovingOptions([]);
-  const { environment } = RESULT;
   const moves = [JOIN, { ...JOIN, name: 'n2 leaves', extraCpuUs: null }];
-  const text = formatMoving({
-    format: MOVING_FORMAT,
-    command: 'moving',
-    environment,
-    settings,
+  const text = reportOf(movingSuite, {
     phases: [BEFORE],
     moves,
   });
@@ -64,6 +54,6 @@ t.test('each move with what it cost, beside what it had to', async (t) => {
 });
 
 t.test('the ideal is keys, headers and values of the slots that move', async (t) => {
-  const { settings } = parseMovingOptions(['--keys', '1000', '--value-size', '67']);
+  const settings = valuesOf(movingSuite, ['--keys', '1000', '--value-size', '67']);
   t.equal(recordBytes(0.5, settings), 50_000);
 });

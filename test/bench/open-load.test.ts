@@ -57,7 +57,7 @@ function loadOn(readShare: number, answerMs: number, tickMs = 1) {
     client.store.set(Buffer.from(payload.key(key)).toString(), payload.value(key).slice());
   }
   const tally = new PhaseTally();
-  const source = new Workload({ workload: 'a', distribution: 'uniform', keys: KEYS, seed: 1, readShare });
+  const source = new Workload({ workload: 'a', keys: KEYS, seed: 1, readShare });
   const load = new OpenLoad({ clock: late, client, source, payload, rate: RATE, tally });
   return { clock, client, tally, load };
 }

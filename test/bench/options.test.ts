@@ -1,15 +1,17 @@
 import t from 'tap';
-import { helpText, matrixSyncRun, parseOptions } from '../../bench/suites/throughput/options.js';
+import { COMMANDS } from '../../bench/suites/commands.js';
+import { mainHelp, matrixSyncRun, parseThroughputOptions } from '../../bench/suites/throughput/options.js';
 import { runName } from '../../bench/suites/throughput/result.js';
+import { printed } from './suites.js';
 
 const OWN = { nodes: 3, fsync: 'everysec', storage: 'log' } as const;
-const names = (args: string[]) => parseOptions(args).runs.map((run) => runName(run, OWN));
+const names = (args: string[]) => parseThroughputOptions(args).runs.map((run) => runName(run, OWN));
 
 t.test('without options: gets, then sets, in a closed loop on a new cluster', async (t) => {
-  const options = parseOptions([]);
+  const options = parseThroughputOptions([]);
   t.strictSame(names([]), ['get 50×1', 'set 50×1']);
-  t.equal(options.nodes, undefined);
-  t.matchStrict(options.cluster, { size: 3, fsync: 'everysec', storage: 'log' });
+  t.equal(options.addresses, undefined);
+  t.matchStrict(options, { nodes: 3, fsync: 'everysec', storage: 'log' });
   t.matchStrict(options.runs[0], {
     keys: 100_000,
     valueBytes: 100,
@@ -20,14 +22,14 @@ t.test('without options: gets, then sets, in a closed loop on a new cluster', as
 });
 
 t.test('the distribution follows the workload unless it is given', async (t) => {
-  const distributions = (args: string[]) => parseOptions(args).runs.map((run) => run.distribution);
+  const distributions = (args: string[]) => parseThroughputOptions(args).runs.map((run) => run.distribution);
   t.strictSame(distributions(['--workload', 'get,a,c']), ['uniform', 'zipfian', 'zipfian']);
   t.strictSame(distributions(['--workload', 'get,a', '--distribution', 'zipfian']), ['zipfian', 'zipfian']);
   t.strictSame(distributions(['--workload', 'a', '--distribution', 'uniform']), ['uniform']);
 });
 
 t.test('a hot key is one key, of more connections unless told', async (t) => {
-  const runs = (args: string[]) => parseOptions(['--workload', 'incr,hot-incr', ...args]).runs;
+  const runs = (args: string[]) => parseThroughputOptions(['--workload', 'incr,hot-incr', ...args]).runs;
   t.matchStrict(runs([]), [
     { keys: 100_000, connections: 50 },
     { keys: 1, connections: 200 },
@@ -42,8 +44,8 @@ t.test('every option arrives', async (t) => {
   const args =
     '--nodes 10.0.0.1:1,[::1]:2 --workload b --keys 5 --value-size 7 --connections 8 --pipeline 9 --rate 2.5';
   const more = '--duration 0.5 --warmup 0 --r 1 --w 3 --seed 4 --json - --compare old.json --no-preload';
-  const options = parseOptions(`${args} ${more}`.split(' '));
-  t.strictSame(options.nodes, ['10.0.0.1:1', '[::1]:2']);
+  const options = parseThroughputOptions(`${args} ${more}`.split(' '));
+  t.strictSame(options.addresses, ['10.0.0.1:1', '[::1]:2']);
   t.matchStrict(options.runs, [
     {
       workload: 'b',
@@ -59,12 +61,12 @@ t.test('every option arrives', async (t) => {
       seed: 4,
     },
   ]);
-  t.matchStrict(options, { preload: false, json: '-', compare: 'old.json' });
+  t.matchStrict(options, { skipsPreload: true, json: '-', compare: 'old.json' });
 });
 
 t.test('the matrix is the standard set', async (t) => {
   t.strictSame(names(['--matrix']), ['get 50×1', 'set 50×1', 'get 16×16', 'set 16×16']);
-  const sync = matrixSyncRun(parseOptions(['--matrix']).runs[0]!);
+  const sync = matrixSyncRun(parseThroughputOptions(['--matrix']).runs[0]!);
   t.equal(runName(sync, { ...OWN, fsync: 'always' }), 'set 256×1 fsync=always');
 });
 
@@ -86,12 +88,12 @@ t.test('a wrong option is refused by name', async (t) => {
     ['get', /get/],
   ];
   for (const [args, message] of cases) {
-    t.throws(() => parseOptions(args.split(' ')), { code: 'BAD_REQUEST', message }, args);
+    t.throws(() => parseThroughputOptions(args.split(' ')), { code: 'BAD_REQUEST', message }, args);
   }
 });
 
 t.test('the help names every option and fits a terminal', async (t) => {
-  const help = helpText();
+  const help = printed(mainHelp(COMMANDS));
   for (const name of ['nodes', 'matrix', 'rate', 'json', 'compare', 'fsync', 'warmup', 'data']) {
     t.matchStrict(help, `--${name}`);
   }

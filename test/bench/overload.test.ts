@@ -1,11 +1,10 @@
 import t from 'tap';
 import { READ } from '../../bench/load/workload.js';
-import { overloadHelp, parseOverloadOptions } from '../../bench/suites/overload/options.js';
-import { phaseResult } from '../../bench/suites/overload/result.js';
-import { PhaseTally } from '../../bench/suites/overload/tally.js';
+import { overloadSuite } from '../../bench/suites/overload/suite.js';
+import { OverloadTally, overloadPhase } from '../../bench/suites/overload/tally.js';
+import { helpOf, valuesOf } from './suites.js';
 
-const settings = (args: string) =>
-  parseOverloadOptions(args.split(' ').filter((word) => word !== '')).settings;
+const settings = (args: string) => valuesOf(overloadSuite, args);
 
 t.test('without options: 500 connections ask for three times what can be done', async (t) => {
   t.matchStrict(settings(''), { connections: 500, factor: 3, getShare: 0.5 });
@@ -22,20 +21,24 @@ t.test('invalid options are rejected with their valid range', async (t) => {
 
 t.test('the help names every option', async (t) => {
   for (const name of ['factor', 'connections', 'gets', 'duration', 'json'])
-    t.matchStrict(overloadHelp(), `--${name} `);
+    t.matchStrict(await helpOf(overloadSuite), `--${name} `);
 });
 
 t.test('an answer is useful in time only, and a refusal is no failure', async (t) => {
-  const tally = new PhaseTally(1000);
+  const tally = new OverloadTally(1000);
   tally.success(READ, 1000, 1010);
   tally.success(READ, 1000, 3500);
   for (const code of ['BUSY', 'BUSY', 'QUORUM_TIMEOUT']) tally.failure(code, 0, 1100);
   t.equal(tally.useful, 1);
-  t.matchStrict(phaseResult(tally, 1, 4), { late: 1, busy: 2, failed: { QUORUM_TIMEOUT: 1, NO_ANSWER: 4 } });
+  t.matchStrict(overloadPhase(tally, 1, 4), {
+    late: 1,
+    busy: 2,
+    failed: { QUORUM_TIMEOUT: 1, NO_ANSWER: 4 },
+  });
 });
 
 t.test('it is calm from the first second on in which all was fast', async (t) => {
-  const tally = new PhaseTally(0);
+  const tally = new OverloadTally(0);
   for (let atMs = 0; atMs < 4000; atMs += 50) tally.success(READ, atMs, atMs + (atMs < 1100 ? 900 : 3));
   t.equal(tally.calmFromMs(5), 1250);
   tally.failure('BUSY', 0, 1300);

@@ -1,10 +1,8 @@
 import t from 'tap';
-import { Payload } from '../../bench/load/payload.js';
 import { preload } from '../../bench/load/preload.js';
-import type { ConnectionSettings } from '../../bench/protocols/native-connection.js';
+import { connectionSettings } from '../../bench/protocols/connection.js';
 import { writeBody } from '../../src/wire/body.js';
 import { ERROR, SET } from '../../src/wire/message-type.js';
-import { Flusher } from '../../src/wire/outbox.js';
 import { ScriptedNetwork, type ScriptedNode, TurningClock } from './scripted-network.js';
 
 const KEYS = 1000;
@@ -20,15 +18,7 @@ async function preloadOver(script: ScriptedNode['script'], ms = 60_000): Promise
   const network = new ScriptedNetwork(clock, 3);
   const nodes = network.addNodes(2);
   for (const node of nodes) node.script = script;
-  const settings: ConnectionSettings = {
-    network,
-    clock,
-    flusher: new Flusher(clock),
-    payload: new Payload(30, 1),
-    pipeline: 1,
-    r: 0,
-    w: 0,
-  };
+  const settings = connectionSettings({ valueBytes: 30, seed: 1 }, { clock, network });
   let error: unknown = 'not finished';
   const done = preload([...network.nodes.keys()], KEYS, settings).then(
     () => {

@@ -1,24 +1,12 @@
 import t from 'tap';
-import type { CommandHost } from '../../bench/harness/suite.js';
 import type { Turn } from '../../bench/load/turn.js';
-import { parseRedisOptions, redisHelp } from '../../bench/redis/options.js';
-import { formatRedisComparison } from '../../bench/redis/report.js';
-import type { RedisComparison } from '../../bench/redis/result.js';
 import { compare } from '../../bench/suites/compare/command.js';
 import { orderOf } from '../../bench/suites/compare/contest.js';
 import { COUNTER_LOADS, GET_SET_LOADS as LOADS } from '../../bench/suites/compare/loads.js';
+import { redisSuite } from '../../bench/suites/compare/redis.js';
 import { isComplete, type Round, summarize } from '../../bench/suites/compare/result.js';
-import { RESULT } from './results.js';
-
-const TURN: Turn = {
-  operationsPerSecond: 20_000,
-  p50Us: 2000,
-  p99Us: 9000,
-  serverCpuUs: 30,
-  generatorCores: 0.5,
-  errors: {},
-  connectionsLost: 0,
-};
+import { TURN } from './results.js';
+import { helpOf, NO_HOST, printed, reportOf, valuesOf } from './suites.js';
 
 /** Redis is twice as fast as `TURN`, ours as fast as it, times `factor`. */
 function round(factor: number, ours: Partial<Turn> = {}): Round<'redis'> {
@@ -28,27 +16,30 @@ function round(factor: number, ours: Partial<Turn> = {}): Round<'redis'> {
   };
 }
 
-const parse = (args: string) => parseRedisOptions(args.split(' ').filter(Boolean));
-
-/** Help and usage errors must not start anything, so they need no host. */
-const NO_HOST = {} as CommandHost;
+const parse = (args: string) => valuesOf(redisSuite, args);
 
 t.test('every option is parsed and has a default', async (t) => {
   t.matchStrict(parse(''), {
-    help: false,
-    settings: { rounds: 5, keys: 100_000, valueBytes: 100, durationS: 2, warmupS: 0.5, seed: 1 },
-    withFloor: false,
-    json: undefined,
+    rounds: 5,
+    keys: 100_000,
+    valueBytes: 100,
+    durationS: 2,
+    warmupS: 0.5,
+    seed: 1,
+    withBaseline: false,
   });
   const args =
-    '--rounds 3 --keys 7 --value-size 8 --duration 0.5 --warmup 0 --seed 9 --data /there --floor --json - --only set';
+    '--rounds 3 --keys 7 --value-size 8 --duration 0.5 --warmup 0 --seed 9 --data /there --floor --only set';
   t.strictSame(parse(args), {
-    help: false,
-    withFloor: true,
+    withBaseline: true,
     loads: [LOADS[1], LOADS[3]],
-    settings: { rounds: 3, keys: 7, valueBytes: 8, durationS: 0.5, warmupS: 0, seed: 9 },
+    rounds: 3,
+    keys: 7,
+    valueBytes: 8,
+    durationS: 0.5,
+    warmupS: 0,
+    seed: 9,
     dataParent: '/there',
-    json: '-',
   });
 });
 
@@ -77,8 +68,8 @@ t.test('invalid arguments are rejected with the valid choices', async (t) => {
 });
 
 t.test('--help lists the stores, or the options of the named store', async (t) => {
-  t.matchStrict((await compare(['--help'], NO_HOST)).text, /compare etcd.*\n.*compare redis/);
-  t.equal((await compare(['redis', '--help'], NO_HOST)).text, redisHelp());
+  t.matchStrict(printed((await compare(['--help'], NO_HOST)).lines), /compare etcd.*\n.*compare redis/);
+  t.equal(printed((await compare(['redis', '--help'], NO_HOST)).lines), await helpOf(redisSuite));
   for (const name of [
     'rounds',
     'duration',
@@ -90,7 +81,7 @@ t.test('--help lists the stores, or the options of the named store', async (t) =
     'floor',
     'json',
   ]) {
-    t.matchStrict(redisHelp(), `--${name} `);
+    t.matchStrict(await helpOf(redisSuite), `--${name} `);
   }
 });
 
@@ -143,18 +134,14 @@ t.test('a turn without operations, or with lost connections, is not complete', a
 
 t.test('the report shows both stores side by side, with warnings', async (t) => {
   const troubled = { errors: { QUORUM_TIMEOUT: 2, BUSY: 1 }, connectionsLost: 1, serverCpuUs: null };
-  const result: RedisComparison = {
-    format: 1,
-    command: 'compare redis',
-    environment: RESULT.environment,
-    settings: parse('--rounds 3').settings,
+  const result = {
     redisVersion: '7.0.15',
     loads: [
       { load: LOADS[0]!, rounds: [round(1), round(2), round(1.5)] },
       { load: LOADS[1]!, rounds: [round(1, troubled), round(1, { generatorCores: 0.99 })] },
     ],
   };
-  const text = formatRedisComparison(result);
+  const text = reportOf(redisSuite, result);
   t.matchStrict(
     text,
     `
@@ -179,7 +166,7 @@ get 50×1          Quoral     Redis   ratio       range
     { load: COUNTER_LOADS[1]!, rounds: costing(150, 240, 200) },
   ];
   t.matchStrict(
-    formatRedisComparison({ ...result, loads }),
+    reportOf(redisSuite, { ...result, loads }),
     /limiter \/ incr.*\n +Quoral +1\.50 +1\.20–2\.00\n +Redis +1\.00 /,
     'the script is compared with INCR round by round',
   );

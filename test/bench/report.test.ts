@@ -2,6 +2,7 @@ import t from 'tap';
 import { duration, grouped, textTable } from '../../bench/harness/table.js';
 import { formatResult, formatRun } from '../../bench/suites/throughput/report.js';
 import { CLOSED_RUN, OPEN_RUN, RESULT } from './results.js';
+import { printed } from './suites.js';
 
 const REPORT = `node v20.20.2, linux x64, 8 × Example CPU, 2026-01-02T03:04:05.678Z
 
@@ -40,7 +41,7 @@ Closed loop: each request waits for the previous response, so a stall delays few
 `;
 
 t.test('the report of a closed and an open loop', async (t) => {
-  t.equal(formatResult(RESULT), REPORT);
+  t.equal(printed(formatResult(RESULT)), REPORT);
 });
 
 t.test('a saturated load generator is reported only in a closed loop', async (t) => {

@@ -1,4 +1,5 @@
 /** Results to print and compare, with round figures. */
+import type { Turn } from '../../bench/load/turn.js';
 import type { BenchResult, RunResult } from '../../bench/suites/throughput/result.js';
 
 export const CLOSED_RUN: RunResult = {
@@ -73,4 +74,14 @@ export const RESULT: BenchResult = {
     arguments: [],
   },
   runs: [CLOSED_RUN, OPEN_RUN],
+};
+
+export const TURN: Turn = {
+  operationsPerSecond: 20_000,
+  p50Us: 2000,
+  p99Us: 9000,
+  serverCpuUs: 30,
+  generatorCores: 0.5,
+  errors: {},
+  connectionsLost: 0,
 };

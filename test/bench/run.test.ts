@@ -1,7 +1,8 @@
 import t from 'tap';
 import type { Shell } from '../../bench/harness/shell.js';
+import { loadKeys } from '../../bench/load/preload.js';
 import type { RunResult, RunSettings } from '../../bench/suites/throughput/result.js';
-import { loadKeys, runLoad } from '../../bench/suites/throughput/run.js';
+import { runLoad } from '../../bench/suites/throughput/run.js';
 import { GET } from '../../src/wire/message-type.js';
 import { ScriptedNetwork, type ScriptedNode, TurningClock } from './scripted-network.js';
 
@@ -41,7 +42,7 @@ async function runOver(settings: RunSettings, prepare: (nodes: ScriptedNode[], c
   const target = { addresses: [...network.nodes.keys()], cluster };
   let outcome: Outcome | undefined;
   const run = async () => {
-    await loadKeys(target, settings, shell);
+    await loadKeys(target.addresses, settings, shell);
     prepare(nodes, clock);
     outcome = { result: await runLoad(target, settings, shell), said };
   };

@@ -2,14 +2,15 @@
 import t from 'tap';
 import { Payload } from '../../bench/load/payload.js';
 import { failure, inSeconds, moreThan } from '../../bench/suites/scale/figure.js';
-import { parseScaleOptions } from '../../bench/suites/scale/options.js';
 import { whileCollecting } from '../../bench/suites/scale/removal.js';
-import { type Cell, formatScale, SCALE_FORMAT } from '../../bench/suites/scale/report.js';
+import type { Cell } from '../../bench/suites/scale/report.js';
 import { rowsAt } from '../../bench/suites/scale/rows.js';
 import { SeenKeys } from '../../bench/suites/scale/scans.js';
 import { levelsOf, type SteadyInterval } from '../../bench/suites/scale/steady.js';
+import { scaleSuite } from '../../bench/suites/scale/suite.js';
+import { reportOf, valuesOf } from './suites.js';
 
-const settingsOf = (...args: string[]) => parseScaleOptions(args).settings;
+const settingsOf = (...args: string[]) => valuesOf(scaleSuite, args);
 
 function minutes(change: (minute: number) => Partial<SteadyInterval>): SteadyInterval[] {
   const level = {
@@ -104,11 +105,7 @@ t.test('the report shows each figure beside its target, and why a row failed', a
     { row: 'prefix', store: 'Quoral', keys: 300_000, ...failure('a key is missing') },
   ];
   const intervals = minutes((minute) => ({ tombstones: minute * 1e5 }));
-  const text = formatScale({
-    format: SCALE_FORMAT,
-    command: 'scale',
-    environment: { date: '', node: '', platform: '', cpuModel: '', cpus: 2, memoryBytes: 0, arguments: [] },
-    settings: settingsOf(),
+  const text = reportOf(scaleSuite, {
     redis: 'Redis 7',
     cells,
     steady: { intervals, levels: levelsOf(intervals, 5000), problem: null },

@@ -1,12 +1,13 @@
 import t from 'tap';
-import { parseWatchOptions } from '../../bench/suites/watch/options.js';
 import { runScenario } from '../../bench/suites/watch/scenario.js';
+import { watchSuite } from '../../bench/suites/watch/suite.js';
 import { connected } from '../client/on-cluster.js';
 import { Cluster } from '../support/cluster.js';
+import { valuesOf } from './suites.js';
 
 t.test('the default is 10,000 watchers', async (t) => {
-  t.equal(parseWatchOptions([]).settings.watchers, 10_000);
-  t.throws(() => parseWatchOptions(['--rate', '0']), { code: 'BAD_REQUEST' });
+  t.equal(valuesOf(watchSuite).watchers, 10_000);
+  t.throws(() => valuesOf(watchSuite, ['--rate', '0']), { code: 'BAD_REQUEST' });
 });
 
 t.test('a scenario times one event for each measured write and each watcher of its key', async (t) => {

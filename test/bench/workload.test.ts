@@ -18,7 +18,7 @@ t.test('each workload has its share of reads', async (t) => {
     ['c', 1],
   ];
   for (const [workload, share] of cases) {
-    const source = new Workload({ workload, distribution: 'uniform', keys: 10, seed: 1 });
+    const source = new Workload({ workload, keys: 10, seed: 1 });
     let reads = 0;
     for (let i = 0; i < 20_000; i++) {
       source.advance();
@@ -30,7 +30,7 @@ t.test('each workload has its share of reads', async (t) => {
 
 t.test('what is changed by what it holds', async (t) => {
   const kindOf = (workload: WorkloadName) => {
-    const source = new Workload({ workload, distribution: 'uniform', keys: 10, seed: 1 });
+    const source = new Workload({ workload, keys: 10, seed: 1 });
     return source.advance() && source.kind;
   };
   t.strictSame([kindOf('incr'), kindOf('hot-incr'), kindOf('cas')], [INCREMENT, INCREMENT, SWAP]);
@@ -49,7 +49,7 @@ t.test('the keys do not depend on the mix', async (t) => {
 });
 
 t.test('reads and writes go to the same keys', async (t) => {
-  const source = new Workload({ workload: 'a', distribution: 'uniform', keys: 10, seed: 5 });
+  const source = new Workload({ workload: 'a', keys: 10, seed: 5 });
   const seen = { reads: new Set<number>(), writes: new Set<number>() };
   for (let i = 0; i < 1000; i++) {
     source.advance();

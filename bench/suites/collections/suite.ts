@@ -1,46 +1,96 @@
-/** `npm run bench -- collections`: what commands on collections cost at several sizes. See {@link collectionsHelp}. */
+/** `npm run bench -- collections` */
 import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { type Shell, sleep } from '../../harness/shell.js';
-import { type CommandHost, type CommandReport, withCluster } from '../../harness/suite.js';
+import { pause } from '../../../src/ports/pause.js';
+import type { Settings } from '../../harness/options.js';
+import { decimal, integer, option, usageError } from '../../harness/options.js';
+import { DATA, FSYNC, SEED } from '../../harness/shared-options.js';
+import type { Shell } from '../../harness/shell.js';
+import { growthPer, median } from '../../harness/statistics.js';
+import { defineSuite } from '../../harness/suite.js';
+import { duration, grouped, shown, textTable } from '../../harness/table.js';
 import { BatchConnection, itemsOf, textOf } from '../../protocols/batch-connection.js';
 import type { Cluster } from '../../servers/cluster.js';
 import { preciseGroupCpuUs } from '../../servers/process-cpu.js';
-import { median } from '../compare/result.js';
-import { type CollectionsSettings, collectionsHelp, parseCollectionsOptions } from './options.js';
-import {
-  type AppendResult,
-  COLLECTIONS_FORMAT,
-  type CollectionResult,
-  type CollectionsResult,
-  type Cost,
-  type Costs,
-  formatCollections,
-} from './result.js';
 import { type Request, WORKLOADS, type Workload } from './workloads.js';
 
 const ELEMENTS_PER_FILL = 10_000;
 const READY_MS_MAX = 30_000;
 const POLL_MS = 100;
 
-export async function collections(args: readonly string[], host: CommandHost): Promise<CommandReport> {
-  const { help, settings, dataParent, json } = parseCollectionsOptions(args);
-  if (help) return { text: collectionsHelp(), isComplete: true };
-  host.shell.say('starting 3 nodes');
-  return withCluster(
-    { size: 3, fsync: settings.fsync, storage: 'log', dataParent },
-    host,
-    async (cluster) => {
-      const bench = new CollectionsBench(settings, host.shell, cluster);
-      const result: CollectionsResult = {
-        format: COLLECTIONS_FORMAT,
-        command: 'collections',
-        environment: host.environment(),
-        settings,
-        ...(await bench.run()),
-      };
-      return { text: formatCollections(result), result, json, isComplete: cluster.problem === undefined };
-    },
-  );
+/** A sorted set of this many elements is just within the default size limit of a collection. */
+const ELEMENTS_MAX = 150_000;
+
+interface Cost {
+  /** The median time from sending a command, or a whole pipeline, to its last reply. */
+  readonly latencyUs: number;
+  /** Of all nodes together, per command; null where the system does not say. */
+  readonly cpuUs: number | null;
+}
+
+const OPTIONS = {
+  Cluster: { fsync: FSYNC, dataParent: DATA },
+  Load: {
+    sizes: option('sizes N,N', '10,1000,100000', 'elements per collection', sizesOf),
+    depth: integer('pipeline', 100, [2, 10_000], 'commands per pipeline or transaction'),
+    durationS: decimal('duration SECONDS', 0.7, [0.01], 'measured time per figure'),
+    warmupS: decimal('warmup SECONDS', 0.2, [0], 'unmeasured time before each figure'),
+    appendBytes: integer('append-size BYTES', 1_000_000, [1, 8_000_000], 'size of the value for APPEND'),
+    seed: SEED,
+  },
+};
+
+type CollectionsSettings = Settings<typeof OPTIONS>;
+
+export const collectionsSuite = defineSuite({
+  name: 'collections',
+  summary: 'hashes, sets, sorted sets and lists by size',
+  about: `
+Measures a write and a point read on a hash, a set, a sorted set and a list of each size, one at a time
+and pipelined, and then APPENDs to a large string. One Redis connection drives three nodes.`,
+  options: OPTIONS,
+
+  async run(settings, host) {
+    host.shell.say('starting 3 nodes');
+    return new CollectionsBench(settings, host.shell, await host.startCluster(settings)).run();
+  },
+
+  report({ collections, appends }, { fsync, depth, durationS, appendBytes }) {
+    const tableOf = (title: string, kind: 'read' | 'write') =>
+      textTable([
+        [title, 'elements', 'bytes', 'latency', 'CPU/command', `pipeline of ${depth}`, 'CPU/command'],
+        ...collections.map(({ type, elements, bytes, [kind]: { sequential, pipelined } }) => [
+          type,
+          grouped(elements),
+          grouped(bytes),
+          ...cellsOf(sequential),
+          ...cellsOf(pipelined),
+        ]),
+      ]);
+    return [
+      `3 nodes, fsync ${fsync}, one connection, ${durationS} s per figure; median latency, CPU of all nodes together`,
+      '',
+      ...tableOf('write', 'write'),
+      '',
+      ...tableOf('point read', 'read'),
+      '',
+      ...textTable([
+        [`APPEND to ${grouped(appendBytes)} bytes`, 'latency', 'CPU/command'],
+        ['one', ...cellsOf(appends.sequential)],
+        [`${depth} pipelined`, ...cellsOf(appends.pipelined)],
+        [`${depth} in MULTI`, ...cellsOf(appends.transaction)],
+      ]),
+    ];
+  },
+});
+
+function cellsOf({ latencyUs, cpuUs }: Cost): string[] {
+  return [duration(latencyUs), shown(cpuUs, duration)];
+}
+
+function sizesOf(text: string): number[] {
+  const sizes = text.split(',').map(Number);
+  if (sizes.every((size) => Number.isInteger(size) && size >= 1 && size <= ELEMENTS_MAX)) return sizes;
+  throw usageError(`--sizes must be integers from 1 to ${ELEMENTS_MAX}, not "${text}"`);
 }
 
 /** Any error or wrong reply ends the benchmark. */
@@ -59,14 +109,14 @@ class CollectionsBench {
     this.#random = new SeededRandom(settings.seed);
   }
 
-  async run(): Promise<Pick<CollectionsResult, 'collections' | 'appends'>> {
+  async run() {
     const { sizes } = this.#settings;
     await this.#connection.open();
     try {
       await this.#untilCollectionsAreAccepted();
       // The nodes compile their code while they run, so the first collection does not count.
       await this.#collection(WORKLOADS[0]!, sizes[0]!);
-      const collections: CollectionResult[] = [];
+      const collections = [];
       for (const size of sizes)
         for (const workload of WORKLOADS) collections.push(await this.#collection(workload, size));
       return { collections, appends: await this.#appends() };
@@ -85,12 +135,12 @@ class CollectionsBench {
         return;
       } catch (error) {
         if (clock.monotonicMs() > deadlineMs) throw error;
-        await sleep(clock, POLL_MS);
+        await pause(clock, POLL_MS);
       }
     }
   }
 
-  async #collection(workload: Workload, size: number): Promise<CollectionResult> {
+  async #collection(workload: Workload, size: number) {
     const { type } = workload;
     const key = `${type}:${size}`;
     this.#shell.say(`${type} of ${size} elements`);
@@ -107,7 +157,7 @@ class CollectionsBench {
     return { type, elements: size, bytes, read, write };
   }
 
-  async #appends(): Promise<AppendResult> {
+  async #appends() {
     const { appendBytes, depth } = this.#settings;
     this.#shell.say(`APPEND to ${appendBytes} bytes`);
     await this.#connection.call(['SET', 'string', 'x'.repeat(appendBytes)]);
@@ -116,7 +166,7 @@ class CollectionsBench {
     return { ...(await this.#costsOf(next)), transaction: await this.#costOf(next, depth, true) };
   }
 
-  async #costsOf(next: () => Request): Promise<Costs> {
+  async #costsOf(next: () => Request) {
     const sequential = await this.#costOf(next, 1, false);
     return { sequential, pipelined: await this.#costOf(next, this.#settings.depth, false) };
   }
@@ -127,9 +177,7 @@ class CollectionsBench {
     await this.#repeat(exchange, warmupS);
     const before = preciseGroupCpuUs(this.#cluster.pids);
     const latenciesUs = await this.#repeat(exchange, durationS);
-    const after = preciseGroupCpuUs(this.#cluster.pids);
-    const cpuUs =
-      before === undefined || after === undefined ? null : (after - before) / latenciesUs.length / depth;
+    const cpuUs = growthPer(before, preciseGroupCpuUs(this.#cluster.pids), latenciesUs.length * depth);
     return { latencyUs: median(latenciesUs)!, cpuUs };
   }
 

@@ -1,65 +1,56 @@
-/** `npm run bench -- compare build`: the same load on this build and on another. See {@link buildHelp}. */
-
-import { type CommandHost, type CommandReport, withCluster } from '../../harness/suite.js';
-import { type BuildSettings, buildHelp, parseBuildOptions } from '../../other-build/options.js';
-import type { Cluster } from '../../servers/cluster.js';
-import { environmentLine } from '../throughput/report.js';
-import type { Environment } from '../throughput/result.js';
-import { Contest } from './contest.js';
+/** `npm run bench -- compare build` */
+import { oneOf, unsaved } from '../../harness/options.js';
+import { DATA, KVD } from '../../harness/shared-options.js';
+import { defineSuite } from '../../harness/suite.js';
+import { runContest } from './contest.js';
 import { nativeContestant, redisContestant } from './contestants.js';
+import { GET_SET_LOADS } from './loads.js';
+import { loadOptions } from './options.js';
 import { formatLoad, legendLines, methodLine } from './report.js';
-import { isComplete, type LoadResult } from './result.js';
+import { isComplete } from './result.js';
 
-const NODES = 3;
-/** Version of the JSON format. */
-const FORMAT = 1;
+export const buildSuite = defineSuite({
+  name: 'compare build',
+  summary: 'the same load on another build',
+  usage: '--kvd FILE [options]',
+  about: `
+Runs the same gets and sets on three nodes of this build and on three of another, in alternating turns.
+Reports throughput, latency and server CPU time per operation. Both clusters run on loopback with
+temporary data.`,
+  options: {
+    Load: {
+      ...loadOptions(GET_SET_LOADS),
+      protocol: oneOf('protocol NAME', 'native', ['native', 'redis'], 'native or redis'),
+    },
+    Servers: {
+      dataParent: DATA,
+      kvd: unsaved({
+        ...KVD,
+        help: "the other build's dist/cli/kvd.js (this build's, which shows the noise)",
+      }),
+    },
+  },
 
-/** The result, as `--json` saves it. */
-export interface BuildComparison {
-  readonly format: typeof FORMAT;
-  readonly command: 'compare build';
-  readonly environment: Environment;
-  readonly settings: BuildSettings;
-  /** The other build's `kvd.js`; null if this build ran on both sides. */
-  readonly kvd: string | null;
-  readonly loads: readonly LoadResult<'other'>[];
-}
+  async run(settings, host) {
+    const { shell } = host;
+    const start = async (kvd?: string) => {
+      const cluster = await host.startCluster({ ...settings, kvd });
+      return settings.protocol === 'redis'
+        ? redisContestant(cluster, 0, settings, shell)
+        : nativeContestant(cluster, settings, shell);
+    };
+    shell.say('starting 3 nodes of each build');
+    const contestants = { other: await start(settings.kvd), quoral: await start() };
+    return { kvd: settings.kvd ?? null, loads: await runContest('other', contestants, settings, shell) };
+  },
 
-export async function compareWithBuild(args: readonly string[], host: CommandHost): Promise<CommandReport> {
-  const { help, settings, loads, kvd, dataParent, json } = parseBuildOptions(args);
-  if (help) return { text: buildHelp(), isComplete: true };
-  const { shell } = host;
-  const contestant = (cluster: Cluster) =>
-    settings.protocol === 'redis'
-      ? redisContestant(cluster, 0, settings, shell)
-      : nativeContestant(cluster, settings, shell);
-  const options = { size: NODES, fsync: 'everysec', storage: 'log', dataParent } as const;
-  shell.say(`starting ${NODES} nodes of each build`);
-  return withCluster({ ...options, kvd }, host, (other) =>
-    withCluster(options, host, async (own) => {
-      const contestants = { quoral: contestant(own), other: contestant(other) };
-      const result: BuildComparison = {
-        format: FORMAT,
-        command: 'compare build',
-        environment: host.environment(),
-        settings,
-        kvd: kvd ?? null,
-        loads: await new Contest('other', contestants, settings, shell).run(loads),
-      };
-      const allRunning = own.problem === undefined && other.problem === undefined;
-      return { text: format(result), result, json, isComplete: allRunning && isComplete(result.loads) };
-    }),
-  );
-}
+  isComplete: ({ loads }) => isComplete(loads),
 
-function format({ environment, settings, kvd, loads }: BuildComparison): string {
-  const lines = [
-    environmentLine(environment),
+  report: ({ kvd, loads }, settings) => [
     `Quoral: this build. Other build: ${kvd ?? 'the same'}. Three nodes each, ${settings.protocol} protocol.`,
     methodLine(settings),
     ...loads.flatMap((load) => ['', ...formatLoad(load, 'other')]),
     '',
     ...legendLines('other'),
-  ];
-  return `${lines.join('\n')}\n`;
-}
+  ],
+});

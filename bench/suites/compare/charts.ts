@@ -1,11 +1,22 @@
 /** Draws the two charts of `compare etcd`: the results per load, and latency through a kill. */
-
-import { type EtcdComparison, STORES, type Store } from '../../etcd/result.js';
-import { grouped } from '../../harness/table.js';
+import type { Environment } from '../../harness/environment.js';
+import { grouped, shown } from '../../harness/table.js';
 import { INTERVAL_MS, type Interval, type KillResult } from './kill-timeline.js';
-import { shown } from './report.js';
+import type { ComparisonSettings } from './options.js';
+import type { LoadResult } from './result.js';
 import { type Metric, summarize } from './result.js';
 import { BLUE, element, image, line, ORANGE, text } from './svg.js';
+
+export const STORES = ['quoral', 'etcd'] as const;
+type Store = (typeof STORES)[number];
+
+export interface EtcdComparison {
+  readonly environment: Environment;
+  readonly settings: ComparisonSettings & { readonly killRate: number };
+  readonly etcdVersion: string;
+  readonly loads: LoadResult<'etcd'>[];
+  readonly kills: Readonly<Record<Store, KillResult>>;
+}
 
 const WIDTH = 840;
 const COLOURS: Readonly<Record<Store, string>> = { quoral: BLUE, etcd: ORANGE };

@@ -1,9 +1,10 @@
 /** `npm run bench -- compare NAME`: selects the comparison with Redis, etcd or another build. */
-import { definite } from '../../../src/base/errors.js';
-import type { CommandHost, CommandReport } from '../../harness/suite.js';
-import { compareWithBuild } from './build.js';
-import { compareWithEtcd } from './etcd.js';
-import { compareWithRedis } from './redis.js';
+import type { Host } from '../../harness/host.js';
+import { usageError } from '../../harness/options.js';
+import type { Command, CommandOutput } from '../../harness/suite.js';
+import { buildSuite } from './build.js';
+import { etcdSuite } from './etcd.js';
+import { redisSuite } from './redis.js';
 
 const HELP = `Usage: npm run bench -- compare etcd [options]    durable, linearizable operations, then a kill
        npm run bench -- compare redis [options]   a Redis primary with two replicas
@@ -11,18 +12,17 @@ const HELP = `Usage: npm run bench -- compare etcd [options]    durable, lineari
 
 Runs the same load on Quoral and on another store or build, in alternating turns.
 Each comparison has its own --help.
-To compare with a saved result instead, use: npm run bench -- --compare FILE
-`;
+To compare with a saved result instead, use: npm run bench -- --compare FILE`;
 
-export async function compare(args: readonly string[], host: CommandHost): Promise<CommandReport> {
+export const COMPARISONS: readonly Command[] = [etcdSuite, redisSuite, buildSuite];
+
+export async function compare(args: readonly string[], host: Host): Promise<CommandOutput> {
   const [name, ...options] = args;
-  if (name === 'etcd') return compareWithEtcd(options, host);
-  if (name === 'redis') return compareWithRedis(options, host);
-  if (name === 'build') return compareWithBuild(options, host);
-  if (args.includes('--help')) return { text: HELP, isComplete: true };
+  const suite = COMPARISONS.find((candidate) => candidate.name === `compare ${name}`);
+  if (suite !== undefined) return suite.execute(options, host);
+  if (args.includes('--help')) return { lines: [HELP], isComplete: true };
   const cause = name === undefined || name.startsWith('-') ? 'missing store' : `unknown store "${name}"`;
-  throw definite(
-    'BAD_REQUEST',
+  throw usageError(
     `${cause}: use "compare etcd", "compare redis" or "compare build", or --compare FILE for a saved result`,
   );
 }

@@ -1,10 +1,9 @@
 /** Makes contestants of running servers, for each protocol that a Quoral node speaks. */
 import type { Address } from '../../../src/ports/network.js';
-import { Flusher } from '../../../src/wire/outbox.js';
 import type { Shell } from '../../harness/shell.js';
-import { Payload } from '../../load/payload.js';
 import { WORKLOADS } from '../../load/workload.js';
-import { openConnections, openEach } from '../../protocols/native-connection.js';
+import { connectionSettings, openEach } from '../../protocols/connection.js';
+import { openConnections } from '../../protocols/native-connection.js';
 import { PipelineConnection } from '../../protocols/pipeline-connection.js';
 import type { Contestant } from './contest.js';
 import type { ComparisonSettings } from './options.js';
@@ -32,7 +31,7 @@ export function redisContestant(
 
 /** Uses the native protocol, except for the workloads that need the Redis protocol. */
 export function nativeContestant(nodes: Servers, settings: ComparisonSettings, shell: Shell): Contestant {
-  const shared = { ...connectionSettings(settings, shell), r: 0, w: 0 };
+  const shared = connectionSettings(settings, shell);
   const overRedis = redisContestant(nodes, 0, settings, shell);
   return {
     pids: nodes.pids,
@@ -41,9 +40,4 @@ export function nativeContestant(nodes: Servers, settings: ComparisonSettings, s
         ? overRedis.connect(count, pipeline, workload)
         : openConnections(nodes.addresses, count, { ...shared, pipeline }),
   };
-}
-
-/** What all connections of one contestant share. */
-export function connectionSettings({ valueBytes, seed }: ComparisonSettings, { clock, network }: Shell) {
-  return { clock, network, flusher: new Flusher(clock), payload: new Payload(valueBytes, seed) };
 }

@@ -1,132 +1,176 @@
-/** `npm run bench -- compare etcd`: the same load on Quoral and on etcd, then a kill of each. See {@link etcdHelp}. */
+/** `npm run bench -- compare etcd` */
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { connect } from '../../../src/client/index.js';
-import { type EtcdSettings, etcdHelp, parseEtcdOptions } from '../../etcd/options.js';
-import { formatEtcdComparison } from '../../etcd/report.js';
-import { ETCD_COMPARISON_FORMAT, type EtcdComparison } from '../../etcd/result.js';
+import type { Host } from '../../harness/host.js';
+import type { Arguments, Settings } from '../../harness/options.js';
+import { decimal, integer, mapped, oneOf, optionalText, unsaved, usageError } from '../../harness/options.js';
+import { DATA } from '../../harness/shared-options.js';
 import type { Shell } from '../../harness/shell.js';
-import { type CommandHost, type CommandReport, withCluster } from '../../harness/suite.js';
+import { defineSuite } from '../../harness/suite.js';
+import { duration, grouped, latencyColumns, table } from '../../harness/table.js';
 import { Payload } from '../../load/payload.js';
-import { Workload } from '../../load/workload.js';
+import { transactionSize, WORKLOADS, Workload } from '../../load/workload.js';
+import { connectionSettings, openEach } from '../../protocols/connection.js';
 import { EtcdClient } from '../../protocols/etcd-client.js';
 import { EtcdConnection } from '../../protocols/etcd-connection.js';
-import { openEach } from '../../protocols/native-connection.js';
+import { ETCD_VALUE_BYTES_MAX, transactionValueBytesMax } from '../../protocols/etcd-messages.js';
 import type { Cluster } from '../../servers/cluster.js';
 import { ETCD, leaderOf, MEMBERS, startEtcd } from '../../servers/etcd-group.js';
-import { type ServerGroup, withServerGroup } from '../../servers/server-group.js';
+import type { ServerGroup } from '../../servers/server-group.js';
 import { programVersion } from '../../servers/server-process.js';
-import { wrongAnswers } from '../faults/result.js';
+import { IN_FLIGHT_MAX } from '../faults/phased-load.js';
+import { FAILURE_COLUMNS, happenings } from '../faults/report.js';
+import { isPhaseCorrect } from '../faults/result.js';
 import { victimsOf } from '../faults/script.js';
-import { IN_FLIGHT_MAX } from '../faults/start-load.js';
-import { comparisonChart, killChart } from './charts.js';
-import { Contest, type Contestants } from './contest.js';
-import { connectionSettings, nativeContestant } from './contestants.js';
-import { type KillResult, measureKill, OPERATION_TIMEOUT_MS } from './kill-timeline.js';
+import { comparisonChart, killChart, STORES } from './charts.js';
+import type { Contestant } from './contest.js';
+import { runContest } from './contest.js';
+import { nativeContestant } from './contestants.js';
+import type { KillResult } from './kill-timeline.js';
+import { measureKill, OPERATION_TIMEOUT_MS } from './kill-timeline.js';
+import { GET_SET_LOADS, TRANSACTION_LOADS } from './loads.js';
+import { loadOptions } from './options.js';
+import { formatLoad, legendLines, methodLine } from './report.js';
+import type { Load } from './result.js';
 import { isComplete } from './result.js';
 
-interface Setup {
-  readonly cluster: Cluster;
-  readonly etcd: ServerGroup;
-  readonly settings: EtcdSettings;
-  readonly shell: Shell;
-}
+const LOAD = loadOptions([...GET_SET_LOADS, ...TRANSACTION_LOADS]);
+const ETCD_VALUE_SIZE = integer('value-size BYTES', 100, [0, ETCD_VALUE_BYTES_MAX], 'value size');
 
-export async function compareWithEtcd(args: readonly string[], host: CommandHost): Promise<CommandReport> {
-  const { help, settings, loads, dataParent, json, charts } = parseEtcdOptions(args);
-  if (help) return { text: etcdHelp(), isComplete: true };
-  const { shell } = host;
-  const etcdVersion = programVersion(ETCD);
-  // Fail on an unusable path now, not after minutes of measuring.
-  if (charts !== undefined) await mkdir(charts, { recursive: true });
-  shell.say(`starting etcd ${etcdVersion} with ${MEMBERS} members`);
-  return withServerGroup(ETCD, dataParent, host, async (etcd) => {
+const OPTIONS = {
+  Load: { ...LOAD, loads: unsaved(mapped(LOAD.loads, fittingLoads)), valueBytes: ETCD_VALUE_SIZE },
+  'Kill test': {
+    killRate: decimal('kill-rate', 1000, [20, 10_000], 'operations per second, half of them gets'),
+    killDurationS: decimal(
+      'kill-duration',
+      6,
+      [1, 60],
+      'measured seconds per store; the kill comes after a third',
+    ),
+  },
+  Servers: {
+    dataParent: DATA,
+    /** The kill test always connects to all members. */
+    endpoints: oneOf('endpoints WHICH', 'leader', ['leader', 'all'], 'etcd members to load: leader or all'),
+  },
+  Report: { charts: unsaved(optionalText('charts DIR', 'write etcd.svg and kill.svg to this directory')) },
+};
+
+type EtcdSettings = Settings<typeof OPTIONS>;
+
+export const etcdSuite = defineSuite({
+  name: 'compare etcd',
+  summary: 'the same load on etcd, then a kill of each',
+  about: `
+Runs the same load on three Quoral nodes and on three etcd members, in alternating turns, each over
+its native protocol. Both fsync before they acknowledge a write, and both serve linearizable reads.
+Then kills the etcd leader and one Quoral node with SIGKILL under a constant load, and reports the
+longest gap between responses. Requires etcd on the PATH (tested with 3.4). Both stores run on
+loopback with temporary data.`,
+  options: OPTIONS,
+
+  async run(settings, host) {
+    const { shell, environment } = host;
+    const { charts, dataParent } = settings;
+    const etcdVersion = programVersion(ETCD);
+    // Fail on an unusable path now, not after minutes of measuring.
+    if (charts !== undefined) await mkdir(charts, { recursive: true });
+    shell.say(`starting etcd ${etcdVersion} with ${MEMBERS} members`);
+    const etcd = await host.serverGroup(ETCD, dataParent);
     await startEtcd(etcd);
     shell.say(`starting ${MEMBERS} nodes`);
-    const options = { size: MEMBERS, fsync: 'always', storage: 'log', dataParent } as const;
-    return withCluster(options, host, async (cluster) => {
-      const setup = { cluster, etcd, settings, shell };
-      const result: EtcdComparison = {
-        format: ETCD_COMPARISON_FORMAT,
-        command: 'compare etcd',
-        environment: host.environment(),
-        settings,
-        etcdVersion,
-        loads: await new Contest('etcd', contestants(setup), settings, shell).run(loads),
-        kills: { quoral: await killQuoralNode(setup), etcd: await killEtcdLeader(setup) },
-      };
-      if (charts !== undefined) {
-        await writeFile(join(charts, 'etcd.svg'), comparisonChart(result));
-        await writeFile(join(charts, 'kill.svg'), killChart(result));
-      }
-      const allRunning = cluster.problem === undefined && etcd.problem === undefined;
-      return { text: formatEtcdComparison(result), result, json, isComplete: allRunning && isValid(result) };
-    });
+    const cluster = await host.startCluster({ nodes: MEMBERS, fsync: 'always', dataParent });
+    const contestants = {
+      quoral: nativeContestant(cluster, settings, shell),
+      etcd: etcdContestant(etcd, settings),
+    };
+    const loads = await runContest('etcd', contestants, settings, shell);
+    const kills = {
+      quoral: await host.scoped(() => killQuoralNode(cluster, settings, host)),
+      etcd: await host.scoped(() => killEtcdLeader(etcd, settings, host)),
+    };
+    const result = { etcdVersion, loads, kills };
+    if (charts !== undefined) {
+      await writeFile(join(charts, 'etcd.svg'), comparisonChart({ ...result, settings, environment }));
+      await writeFile(join(charts, 'kill.svg'), killChart({ ...result, settings, environment }));
+    }
+    return result;
+  },
+
+  isComplete: ({ loads, kills }) => isComplete(loads) && Object.values(kills).every(isPhaseCorrect),
+
+  report(result, settings) {
+    const endpoints = settings.endpoints === 'leader' ? 'the leader' : 'all members';
+    const kills = STORES.map((store) => result.kills[store]);
+    return [
+      `Quoral: three nodes, fsync always. etcd ${result.etcdVersion}: three members, gRPC to ${endpoints}. Linearizable reads.`,
+      methodLine(settings),
+      ...result.loads.flatMap((load) => ['', ...formatLoad(load, 'etcd')]),
+      '',
+      ...table(kills, [
+        [`kill -9 at ${grouped(settings.killRate)} ops/s`, (kill) => `  ${kill.name}`],
+        ['longest gap', (kill) => duration(kill.longestGapMs * 1000)],
+        ...latencyColumns('p50', 'p99', 'max'),
+        ['succeeded', (kill) => grouped(kill.operations)],
+        ...FAILURE_COLUMNS,
+      ]),
+      ...kills.flatMap(happenings),
+      '',
+      ...legendLines('etcd'),
+      '16×16: 16 connections with 16 requests in flight on each.',
+      'txn-N: one transaction that writes N keys; MULTI and EXEC over the Redis protocol for Quoral, Txn for etcd.',
+      'longest gap: the longest time without a successful response after the kill. Latencies in the kill test cover',
+      'successful operations, from their scheduled start. Both clients retry reads, and neither resends an indeterminate write.',
+    ];
+  },
+});
+
+/** Leaves out the transactions that are too large for the gRPC client, unless `--only` asks for one. */
+function fittingLoads(loads: readonly Load[], given: Arguments): Load[] {
+  const valueBytes = ETCD_VALUE_SIZE.read(given);
+  return loads.filter(({ workload }) => {
+    const size = transactionSize(WORKLOADS[workload].change);
+    if (size === 0 || valueBytes <= transactionValueBytesMax(size)) return true;
+    if (given.only === undefined) return false;
+    throw usageError(`--value-size must be at most ${transactionValueBytesMax(size)} for ${workload}`);
   });
 }
 
-function isValid({ loads, kills }: EtcdComparison): boolean {
-  return (
-    isComplete(loads) && Object.values(kills).every((kill) => kill.operations > 0 && wrongAnswers(kill) === 0)
-  );
-}
-
-function contestants({ cluster, etcd, settings, shell }: Setup): Contestants<'etcd'> {
-  const shared = connectionSettings(settings, shell);
+function etcdContestant(etcd: ServerGroup, settings: EtcdSettings): Contestant {
+  const shared = connectionSettings(settings, etcd.shell);
   return {
-    quoral: nativeContestant(cluster, settings, shell),
-    etcd: {
-      pids: etcd.pids,
-      async connect(count, pipeline) {
-        const addresses = settings.endpoints === 'leader' ? [await leaderOf(etcd)] : etcd.addresses;
-        return openEach(addresses, count, (address) => new EtcdConnection(address, { ...shared, pipeline }));
-      },
+    pids: etcd.pids,
+    async connect(count, pipeline) {
+      const addresses = settings.endpoints === 'leader' ? [await leaderOf(etcd)] : etcd.addresses;
+      return openEach(addresses, count, (address) => new EtcdConnection(address, { ...shared, pipeline }));
     },
   };
 }
 
-async function killQuoralNode(setup: Setup): Promise<KillResult> {
-  const { cluster, shell } = setup;
-  shell.say('killing one Quoral node under load');
-  const client = await connect(cluster.addresses, {
-    timeoutMs: OPERATION_TIMEOUT_MS,
-    inFlightMax: IN_FLIGHT_MAX,
-  });
+async function killQuoralNode(cluster: Cluster, settings: EtcdSettings, host: Host): Promise<KillResult> {
+  host.shell.say('killing one Quoral node under load');
+  const limits = { timeoutMs: OPERATION_TIMEOUT_MS, inFlightMax: IN_FLIGHT_MAX };
+  const client = host.closing(await connect(cluster.addresses, limits));
   const { killed } = victimsOf(cluster.nodes);
-  const kill = async () => {
-    await killed.kill();
-    cluster.forget(killed);
-  };
-  try {
-    return await measureKill({ ...killLoad(setup), name: 'one Quoral node', client, kill });
-  } finally {
-    await client.close();
-  }
+  const kill = () => killed.kill().then(() => cluster.forget(killed));
+  return measureKill({ ...killLoad(settings, host.shell), name: 'one Quoral node', client, kill });
 }
 
-async function killEtcdLeader(setup: Setup): Promise<KillResult> {
-  const { etcd, shell } = setup;
-  shell.say('killing the etcd leader under load');
+async function killEtcdLeader(etcd: ServerGroup, settings: EtcdSettings, host: Host): Promise<KillResult> {
+  host.shell.say('killing the etcd leader under load');
   const leader = await leaderOf(etcd);
-  const client = await EtcdClient.connect(etcd.addresses, OPERATION_TIMEOUT_MS, shell);
-  try {
-    return await measureKill({
-      ...killLoad(setup),
-      name: 'etcd leader',
-      client,
-      kill: () => etcd.kill(leader),
-    });
-  } finally {
-    client.close();
-  }
+  const client = host.closing(await EtcdClient.connect(etcd.addresses, OPERATION_TIMEOUT_MS, host.shell));
+  const kill = () => etcd.kill(leader);
+  return measureKill({ ...killLoad(settings, host.shell), name: 'etcd leader', client, kill });
 }
 
 /** The same sequence of operations for both stores. */
-function killLoad({ settings, shell }: Setup) {
+function killLoad(settings: EtcdSettings, shell: Shell) {
   const { keys, seed, valueBytes, killRate, killDurationS } = settings;
   return {
     clock: shell.clock,
-    source: new Workload({ workload: 'a', distribution: 'uniform', keys, seed }),
+    source: new Workload({ workload: 'a', keys, seed }),
     payload: new Payload(valueBytes, seed),
     rate: killRate,
     durationS: killDurationS,

@@ -1,7 +1,7 @@
 /** Measures latency over time while one server is killed under a constant, open-loop load. */
 import { loadavg } from 'node:os';
 import type { Clock } from '../../../src/ports/clock.js';
-import { sleep } from '../../harness/shell.js';
+import { pause } from '../../../src/ports/pause.js';
 import { OpenLoad, type OpenLoadOptions, settled } from '../faults/open-load.js';
 import { PhaseTally } from '../faults/phase-tally.js';
 import { type PhaseResult, phaseResult } from '../faults/result.js';
@@ -42,13 +42,13 @@ export async function measureKill(options: KillOptions): Promise<KillResult> {
   let startMs: number;
   let killMs: number;
   try {
-    await sleep(clock, leadMs);
+    await pause(clock, leadMs);
     load.countWith(tally);
     startMs = clock.monotonicMs();
-    await sleep(clock, leadMs);
+    await pause(clock, leadMs);
     killMs = clock.monotonicMs();
     await options.kill();
-    await sleep(clock, durationS * 1000 - leadMs);
+    await pause(clock, durationS * 1000 - leadMs);
   } finally {
     load.stop();
   }

@@ -1,58 +1,93 @@
-/** `npm run bench -- compare redis`: the same load on Quoral and on Redis. See {@link redisHelp}. */
-import { type CommandHost, type CommandReport, withCluster } from '../../harness/suite.js';
-import { parseRedisOptions, redisHelp } from '../../redis/options.js';
-import { formatRedisComparison } from '../../redis/report.js';
-import { REDIS_COMPARISON_FORMAT, type RedisComparison } from '../../redis/result.js';
+/** `npm run bench -- compare redis` */
+import { toggle, unsaved } from '../../harness/options.js';
+import { DATA } from '../../harness/shared-options.js';
+import { defineSuite } from '../../harness/suite.js';
+import { textTable } from '../../harness/table.js';
 import { FloorGroup } from '../../servers/baseline-group.js';
 import { REDIS, REPLICAS, startRedis } from '../../servers/redis-group.js';
-import { withServerGroup } from '../../servers/server-group.js';
 import { programVersion } from '../../servers/server-process.js';
-import { Contest } from './contest.js';
+import { runContest } from './contest.js';
 import { redisContestant } from './contestants.js';
-import { isComplete } from './result.js';
+import { COUNTER_LOADS, GET_SET_LOADS, TRANSACTION_LOADS } from './loads.js';
+import { loadOptions } from './options.js';
+import { formatLoad, legendLines, methodLine, ratioCells, TITLES } from './report.js';
+import type { LoadResult } from './result.js';
+import { isComplete, ratioPerRound } from './result.js';
 
-const NODES = REPLICAS + 1;
 /** With the primary this makes two copies of three, as in a Quoral write quorum. */
 const REPLICAS_AWAITED = 1;
 
-export async function compareWithRedis(args: readonly string[], host: CommandHost): Promise<CommandReport> {
-  const { help, settings, loads, withFloor, dataParent, json } = parseRedisOptions(args);
-  if (help) return { text: redisHelp(), isComplete: true };
-  const { shell } = host;
-  const redisVersion = programVersion(REDIS);
-  shell.say(`starting Redis ${redisVersion} with ${REPLICAS} replicas`);
-  return withServerGroup(REDIS, dataParent, host, async (redis) => {
-    const primary = await startRedis(redis);
-    shell.say(`starting ${NODES} nodes`);
-    const options = { size: NODES, fsync: 'everysec', storage: 'log', dataParent } as const;
-    return withCluster(options, host, async (cluster) => {
-      const floor = withFloor ? new FloorGroup() : undefined;
-      try {
-        await floor?.start(NODES, settings.valueBytes);
-        const contestants = {
-          quoral: redisContestant(cluster, 0, settings, shell),
-          redis: redisContestant(
-            { addresses: [primary], pids: redis.pids },
-            REPLICAS_AWAITED,
-            settings,
-            shell,
-          ),
-          floor: floor && redisContestant(floor, 0, settings, shell),
-        };
-        const result: RedisComparison = {
-          format: REDIS_COMPARISON_FORMAT,
-          command: 'compare redis',
-          environment: host.environment(),
-          settings,
-          redisVersion,
-          loads: await new Contest('redis', contestants, settings, shell).run(loads),
-        };
-        const allRunning = cluster.problem === undefined && redis.problem === undefined;
-        const text = formatRedisComparison(result);
-        return { text, result, json, isComplete: allRunning && isComplete(result.loads) };
-      } finally {
-        floor?.stop();
-      }
-    });
+export const redisSuite = defineSuite({
+  name: 'compare redis',
+  summary: 'the same load on Redis',
+  about: `
+Runs the same load over the Redis protocol on three Quoral nodes and on a Redis primary with two
+replicas, in alternating turns. Reports throughput, latency and server CPU time per operation.
+Requires redis-server on the PATH. Both stores run on loopback with temporary data.`,
+  options: {
+    Load: loadOptions([...GET_SET_LOADS, ...COUNTER_LOADS, ...TRANSACTION_LOADS]),
+    Servers: {
+      dataParent: DATA,
+      withBaseline: unsaved(
+        toggle('floor', 'also measure a baseline: three Node processes that only relay gets'),
+      ),
+    },
+  },
+
+  async run(settings, host) {
+    const { shell } = host;
+    const redisVersion = programVersion(REDIS);
+    shell.say(`starting Redis ${redisVersion} with ${REPLICAS} replicas`);
+    const group = await host.serverGroup(REDIS, settings.dataParent);
+    const redis = { addresses: [await startRedis(group)], pids: group.pids };
+    shell.say('starting 3 nodes');
+    const cluster = await host.startCluster(settings);
+    const baseline = settings.withBaseline ? host.track(new FloorGroup()) : undefined;
+    await baseline?.start(cluster.nodes.length, settings.valueBytes);
+    const contestants = {
+      quoral: redisContestant(cluster, 0, settings, shell),
+      redis: redisContestant(redis, REPLICAS_AWAITED, settings, shell),
+      baseline: baseline && redisContestant(baseline, 0, settings, shell),
+    };
+    return { redisVersion, loads: await runContest('redis', contestants, settings, shell) };
+  },
+
+  isComplete: ({ loads }) => isComplete(loads),
+
+  report: (result, settings) => [
+    `Quoral: three nodes. Redis ${result.redisVersion}: a primary with two replicas. Both fsync every second.`,
+    methodLine(settings),
+    ...result.loads.flatMap((load) => ['', ...formatLoad(load, 'redis'), ...formatBaseline(load)]),
+    ...formatScriptCost(result.loads),
+    '',
+    ...legendLines('redis'),
+    'get: Quoral reads a majority of the replicas; Redis reads only its primary.',
+    'limiter: EVALSHA of INCR, with PEXPIRE for a new counter. txn-N: MULTI, N SETs and EXEC, counted as one operation.',
+    'Writes complete once two of three copies have the write; Redis gets one WAIT 1 at the end of each pipeline.',
+    '16×16: 16 connections with pipelines of 16 commands. Each command has the latency of its whole pipeline.',
+  ],
+});
+
+/** The script's CPU time as a multiple of an INCR's on the same store, if both loads ran. */
+function formatScriptCost(loads: readonly LoadResult<'redis'>[]): string[] {
+  const [script, increment] = ['limiter', 'incr'].map((name) =>
+    loads.find(({ load }) => load.workload === name),
+  );
+  if (script === undefined || increment === undefined) return [];
+  const rows = (['quoral', 'redis'] as const).map((store) => {
+    const cpuOf = ({ rounds }: LoadResult<'redis'>) => rounds.map((round) => round[store].serverCpuUs);
+    return [`  ${TITLES[store]}`, ...ratioCells(ratioPerRound(cpuOf(script), cpuOf(increment)))];
   });
+  return ['', ...textTable([['limiter / incr, server CPU', 'ratio', 'range'], ...rows])];
+}
+
+/** The table of the `--floor` baseline, which takes Quoral's column. */
+function formatBaseline(result: LoadResult<'redis'>): string[] {
+  const rounds = result.rounds.flatMap(({ floor, redis }) => (floor ? [{ quoral: floor, redis }] : []));
+  if (rounds.length === 0) return [];
+  return [
+    '',
+    ...formatLoad({ ...result, rounds }, 'redis', 'Baseline'),
+    '  Baseline: three Node processes that only relay the messages of a get',
+  ];
 }

@@ -1,8 +1,7 @@
 /** The parts of the text report that all comparisons share. */
-
-import { duration, grouped, textTable } from '../../harness/table.js';
+import { errorCount } from '../../harness/statistics.js';
+import { duration, grouped, shown, textTable } from '../../harness/table.js';
 import type { Turn } from '../../load/turn.js';
-import { errorCount } from '../throughput/report.js';
 import type { ComparisonSettings } from './options.js';
 import { type LoadResult, type Metric, type Rival, type Summary, summarize } from './result.js';
 
@@ -11,11 +10,15 @@ const GENERATOR_BUSY_CORES = 0.9;
 
 export const TITLES = { quoral: 'Quoral', redis: 'Redis', etcd: 'etcd', other: 'Other build' } as const;
 
-const METRICS: readonly [name: string, metric: Metric, format: (value: number) => string][] = [
+export const SERVER_METRICS: readonly [name: string, metric: Metric, format: (value: number) => string][] = [
   ['ops/s', 'operationsPerSecond', grouped],
   ['p50', 'p50Us', duration],
   ['p99', 'p99Us', duration],
   ['server µs/op', 'serverCpuUs', (us) => us.toFixed(1)],
+];
+
+const METRICS: typeof SERVER_METRICS = [
+  ...SERVER_METRICS,
   ['client cores', 'generatorCores', (cores) => cores.toFixed(2)],
 ];
 
@@ -52,10 +55,6 @@ export function formatLoad<R extends Rival>(
     ...warnings(ourTitle, turnsOf('quoral')),
     ...warnings(TITLES[rival], turnsOf(rival)),
   ];
-}
-
-export function shown(value: number | null, format: (value: number) => string): string {
-  return value === null ? 'unknown' : format(value);
 }
 
 /** The median and the range. */

@@ -1,5 +1,7 @@
 /** Measurements of Quoral and a rival, which is another store or another build, and their medians and ratios. */
+import { allKnown, median } from '../../harness/statistics.js';
 import type { Turn } from '../../load/turn.js';
+import { isTurnComplete } from '../../load/turn.js';
 import type { WorkloadName } from '../../load/workload.js';
 
 export type Rival = 'redis' | 'etcd' | 'other';
@@ -48,23 +50,9 @@ export function ratioPerRound(
 /** Whether every turn completed operations and kept all its connections. */
 export function isComplete<R extends Rival>(loads: readonly LoadResult<R>[]): boolean {
   const turns = loads.flatMap(({ rounds }) => rounds.flatMap((round): Turn[] => Object.values(round)));
-  return turns.every((turn) => turn.operationsPerSecond > 0 && turn.connectionsLost === 0);
+  return turns.every(isTurnComplete);
 }
 
 function ratio(quoral: number | null, rival: number | null): number | null {
   return quoral === null || rival === null || rival === 0 ? null : quoral / rival;
-}
-
-/** Null if there are no values or one is unknown. */
-export function median(values: readonly (number | null)[]): number | null {
-  const sorted = allKnown(values)?.sort((a, b) => a - b);
-  if (sorted === undefined) return null;
-  const middle = sorted.length >> 1;
-  return sorted.length % 2 === 1 ? sorted[middle]! : (sorted[middle - 1]! + sorted[middle]!) / 2;
-}
-
-/** A copy; null if there are no values or one is unknown. */
-function allKnown(values: readonly (number | null)[]): number[] | null {
-  const known = values.filter((value) => value !== null);
-  return known.length === values.length && known.length > 0 ? known : null;
 }

@@ -9,6 +9,7 @@
  */
 import { KvError } from '../../../src/base/errors.js';
 import type { Clock } from '../../../src/ports/clock.js';
+import { poll } from '../../harness/shell.js';
 import type { Payload } from '../../load/payload.js';
 import { RateSchedule } from '../../load/rate-schedule.js';
 import { type OperationSource, READ } from '../../load/workload.js';
@@ -96,8 +97,5 @@ export class OpenLoad {
 
 /** Waits until everything that these count has its outcome, at most `limitMs`. */
 export async function settled(tallies: readonly PhaseTally[], clock: Clock, limitMs: number): Promise<void> {
-  const deadlineMs = clock.monotonicMs() + limitMs;
-  while (tallies.some(({ underWay }) => underWay > 0) && clock.monotonicMs() < deadlineMs) {
-    await new Promise<void>((resolve) => clock.setTimer(POLL_MS, resolve));
-  }
+  await poll(clock, { intervalMs: POLL_MS, limitMs }, () => tallies.every(({ underWay }) => underWay === 0));
 }

@@ -1,72 +1,37 @@
 /** The report of `faults` as text: a table of the phases, then what happened in them. */
-
-import { duration, grouped, textTable } from '../../harness/table.js';
-import { environmentLine } from '../throughput/report.js';
-import type { FaultsSettings } from './options.js';
+import type { Column } from '../../harness/table.js';
+import { duration, grouped, latencyColumns } from '../../harness/table.js';
 import type { Failures } from './phase-tally.js';
-import { type FaultsResult, type PhaseResult, wrongAnswers } from './result.js';
+import type { PhaseSettings } from './phased-load.js';
+import type { PhaseResult } from './result.js';
+import { wrongAnswers } from './result.js';
 
-/** Also of other commands that have phases under a constant load. */
-export const PHASE_HEAD = [
-  'phase',
-  'seconds',
-  'ops/s',
-  'p50',
-  'p99',
-  'p99.9',
-  'max',
-  'sent late',
-  'failed',
-  'indeterminate',
-  'server µs/op',
-  'load',
+export const FAILURE_COLUMNS: readonly Column<PhaseResult>[] = [
+  ['failed', (phase) => grouped(phase.failed + phase.unanswered)],
+  ['indeterminate', (phase) => grouped(phase.inDoubt)],
+];
+
+export const PHASE_COLUMNS: readonly Column<PhaseResult>[] = [
+  ['phase', (phase) => phase.name],
+  ['seconds', (phase) => phase.seconds.toFixed(1)],
+  ['ops/s', (phase) => grouped(phase.operationsPerSecond)],
+  ...latencyColumns('p50', 'p99', 'p99_9', 'max'),
+  ['sent late', (phase) => duration(phase.sentLateUs.p99)],
+  ...FAILURE_COLUMNS,
+  ['server µs/op', (phase) => phase.serverUsPerOperation?.toFixed(1) ?? '-'],
+  ['load', (phase) => phase.loadAverage.toFixed(1)],
 ];
 
 /** From this lateness on, what is measured is the machine and not the cluster. */
 const STARVED_US = 500_000;
 
-export function formatFaults(result: FaultsResult): string {
-  const { settings, phases, between } = result;
-  const lines = [
-    environmentLine(result.environment),
-    settingsLine(settings),
-    '',
-    ...textTable([PHASE_HEAD, ...phases.map(phaseRow), ...(between.seconds > 0 ? [phaseRow(between)] : [])]),
-    '',
-    ...phases.flatMap(happenings),
-    ...happenings(between),
-    ...result.skipped.map((reason) => `skipped: ${reason}`),
-    '',
-    'An operation belongs to the phase of its scheduled start, and its latency counts from that time (open loop).',
-    'failed: did not take effect. indeterminate: may have taken effect. Latencies exclude both. The client library retries',
-    'reads, and writes that definitely failed. server µs/op: CPU time of all nodes, including process startup.',
-    'load: one-minute load average. sent late: p99 of the load generator’s own delay, which is part of the latency.',
-  ];
-  return `${lines.join('\n')}\n`;
-}
-
-/** What was run. */
-export function settingsLine(settings: FaultsSettings): string {
+export function settingsLine(settings: PhaseSettings): string {
   const { nodes, fsync, rate, getShare, keys, valueBytes } = settings;
   const mix = `${Math.round(getShare * 100)} % gets`;
   return (
     `${nodes} nodes, fsync ${fsync}; ${grouped(rate)} operations per second (${mix}) ` +
     `over ${grouped(keys)} keys, values of ${valueBytes} B`
   );
-}
-
-export function phaseRow(phase: PhaseResult): string[] {
-  const { latencyUs: l } = phase;
-  return [
-    phase.name,
-    phase.seconds.toFixed(1),
-    grouped(phase.operationsPerSecond),
-    ...[l.p50, l.p99, l.p99_9, l.max, phase.sentLateUs.p99].map(duration),
-    grouped(phase.failed + phase.unanswered),
-    grouped(phase.inDoubt),
-    phase.serverUsPerOperation === null ? '-' : phase.serverUsPerOperation.toFixed(1),
-    phase.loadAverage.toFixed(1),
-  ];
 }
 
 /** What else there is to say of it; nothing when all went well. */

@@ -1,11 +1,6 @@
 /** The result of `faults`, as it is printed and saved. */
 import type { LatencySummary } from '../../load/histogram.js';
-import type { Environment } from '../throughput/result.js';
-import type { FaultsSettings } from './options.js';
 import { type Failures, failureCount, type PhaseTally } from './phase-tally.js';
-
-/** Version of the saved form. */
-export const FAULTS_FORMAT = 1;
 
 export interface PhaseResult {
   readonly name: string;
@@ -27,18 +22,6 @@ export interface PhaseResult {
   /** Of the machine, over the last minute, at the end of the phase. */
   readonly loadAverage: number;
   readonly notes: readonly string[];
-}
-
-export interface FaultsResult {
-  readonly format: typeof FAULTS_FORMAT;
-  readonly command: 'faults';
-  readonly environment: Environment;
-  readonly settings: FaultsSettings;
-  readonly phases: readonly PhaseResult[];
-  /** What was begun between the phases, while the cluster became whole. */
-  readonly between: PhaseResult;
-  /** Phases that could not be tried here, and why. */
-  readonly skipped: readonly string[];
 }
 
 export interface PhaseEvidence {
@@ -77,4 +60,8 @@ export function phaseResult(evidence: PhaseEvidence): PhaseResult {
 export function wrongAnswers(phase: PhaseResult): number {
   const codes = ['ABSENT', 'WRONG_SIZE', 'WRONG_VALUE'];
   return codes.reduce((sum, code) => sum + (phase.failedByCode[code]?.count ?? 0), 0);
+}
+
+export function isPhaseCorrect(phase: PhaseResult): boolean {
+  return phase.operations > 0 && wrongAnswers(phase) === 0;
 }

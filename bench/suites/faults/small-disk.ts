@@ -5,13 +5,13 @@
 import { spawnSync } from 'node:child_process';
 import { appendFile, mkdtemp, rm, rmdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Stoppable } from '../../harness/suite.js';
+import type { Resource } from '../../harness/host.js';
 
 const DISK_MIB = 256;
 const BLOCK = Buffer.alloc(256 * 1024);
 const SMALL_BLOCK = Buffer.alloc(4096);
 
-export class SmallDisk implements Stoppable {
+export class SmallDisk implements Resource {
   readonly #directory: string;
   readonly #mebibytes: number;
   #isMounted = true;

@@ -1,92 +1,70 @@
-/** `npm run bench -- faults`: what clients notice while nodes fail. See {@link faultsHelp}. */
+/** `npm run bench -- faults` */
 import { loadavg } from 'node:os';
-import { sleep } from '../../harness/shell.js';
-import { type CommandHost, type CommandReport, withCluster } from '../../harness/suite.js';
-import type { Cluster } from '../../servers/cluster.js';
-import { settled } from './open-load.js';
-import { type FaultsOptions, type FaultsSettings, faultsHelp, parseFaultsOptions } from './options.js';
-import { type FaultBench, runPhase } from './phase.js';
-import { PhaseTally } from './phase-tally.js';
-import { formatFaults } from './report.js';
-import { FAULTS_FORMAT, type FaultsResult, type PhaseEvidence, phaseResult, wrongAnswers } from './result.js';
+import { pause } from '../../../src/ports/pause.js';
+import { decimal, integer } from '../../harness/options.js';
+import { defineSuite } from '../../harness/suite.js';
+import { table } from '../../harness/table.js';
+import { runPhase } from './phase.js';
+import { phaseOptions, startPhasedLoad } from './phased-load.js';
+import { happenings, PHASE_COLUMNS, settingsLine } from './report.js';
+import { isPhaseCorrect, phaseResult } from './result.js';
 import { faultScript, victimsOf } from './script.js';
 import { SmallDisk } from './small-disk.js';
-import { startLoad } from './start-load.js';
 
 const WARM_UP_MS = 3000;
-/** Longer than any operation may take. */
-const OUTCOME_MS_MAX = 5000;
 
-export async function faults(args: readonly string[], host: CommandHost): Promise<CommandReport> {
-  const options = parseFaultsOptions(args);
-  if (options.help) return { text: faultsHelp(), isComplete: true };
-  const { settings, dataParent } = options;
-  const disk = await SmallDisk.mount(dataParent);
-  if (disk !== undefined) host.track(disk);
-  try {
-    const { shell } = host;
-    shell.say(`starting ${settings.nodes} nodes, fsync ${settings.fsync}`);
-    return await withCluster(clusterOptions(options, disk), host, async (cluster) => {
-      const result = await measure({ settings, host, cluster, disk });
-      const isComplete = result.phases.every((phase) => phase.operations > 0 && wrongAnswers(phase) === 0);
-      return { text: formatFaults(result), result, json: options.json, isComplete };
+export const faultsSuite = defineSuite({
+  name: 'faults',
+  summary: 'latency while nodes fail and restart',
+  about: `
+Measures client latency and errors while nodes of a temporary cluster fail. The client library, with
+its retries and failover, sends operations at a constant rate (open loop), so a stall shows in every
+operation that was due during it. Phases: no fault; a node killed; the same node restarted; a node
+paused with SIGSTOP; a node restarted without its data; a rolling restart; a full disk (needs
+permission to mount a file system); no fault.`,
+  options: phaseOptions(
+    { rate: 3000, keys: 100_000 },
+    integer('nodes', 5, [3, 20], 'nodes to start, at least 3'),
+    decimal('duration SECONDS', 15, [3, 60], 'length of each phase, from 3 to 60'),
+  ),
+  stopsNodes: true,
+
+  async run(settings, host) {
+    const { clock } = host.shell;
+    const disk = await SmallDisk.mount(settings.dataParent);
+    if (disk !== undefined) host.track(disk);
+    const load = await startPhasedLoad({ ...settings, dataOf: disk ? { n2: disk.data } : {} }, host);
+    await pause(clock, WARM_UP_MS);
+    const startMs = clock.monotonicMs();
+    for (const spec of faultScript(victimsOf(load.cluster.nodes), disk))
+      await runPhase(load, spec, settings.durationS);
+    const totalS = (clock.monotonicMs() - startMs) / 1000;
+    const phases = await load.finish();
+    const between = phaseResult({
+      name: 'between the phases',
+      seconds: phases.reduce((rest, { seconds }) => rest - seconds, totalS),
+      cpuUs: null,
+      tally: load.between,
+      loadAverage: loadavg()[0]!,
+      notes: [],
     });
-  } finally {
-    await disk?.stop();
-  }
-}
+    return { phases, between, skipped: disk ? [] : ['the full disk phase: cannot mount a file system'] };
+  },
 
-function clusterOptions({ settings, dataParent }: FaultsOptions, disk: SmallDisk | undefined) {
-  const { nodes: size, fsync } = settings;
-  return { size, fsync, storage: 'log', dataParent, dataOf: disk ? { n2: disk.data } : {} } as const;
-}
+  isComplete: ({ phases }) => phases.every(isPhaseCorrect),
 
-interface Setting {
-  readonly settings: FaultsSettings;
-  readonly host: CommandHost;
-  readonly cluster: Cluster;
-  readonly disk: SmallDisk | undefined;
-}
-
-async function measure({ settings, host, cluster, disk }: Setting): Promise<FaultsResult> {
-  const { shell } = host;
-  const { clock } = shell;
-  const { client, load } = await startLoad(settings, cluster.addresses, shell);
-  const between = new PhaseTally();
-  const phases: PhaseEvidence[] = [];
-  let phaseSeconds = 0;
-  const startMs = clock.monotonicMs();
-  try {
-    await sleep(clock, WARM_UP_MS);
-    const warmUpS = (clock.monotonicMs() - startMs) / 1000;
-    const bench: FaultBench = { shell, cluster, load, durationS: settings.durationS, between };
-    for (const spec of faultScript(victimsOf(cluster.nodes), disk)) {
-      shell.say(spec.name);
-      const phase = await runPhase(bench, spec);
-      phaseSeconds += phase.seconds;
-      phases.push(phase);
-    }
-    load.stop();
-    const betweenS = (clock.monotonicMs() - startMs) / 1000 - warmUpS - phaseSeconds;
-    await settled([between, ...phases.map(({ tally }) => tally)], clock, OUTCOME_MS_MAX);
-    await client.close();
-    return {
-      format: FAULTS_FORMAT,
-      command: 'faults',
-      environment: host.environment(),
-      settings,
-      phases: phases.map(phaseResult),
-      between: phaseResult({
-        name: 'between the phases',
-        seconds: betweenS,
-        cpuUs: null,
-        tally: between,
-        loadAverage: loadavg()[0]!,
-        notes: [],
-      }),
-      skipped: disk ? [] : ['the full disk phase: cannot mount a file system'],
-    };
-  } finally {
-    load.stop();
-  }
-}
+  report: ({ phases, between, skipped }, settings) => [
+    settingsLine(settings),
+    '',
+    ...table(between.seconds > 0 ? [...phases, between] : phases, PHASE_COLUMNS),
+    '',
+    ...phases.flatMap(happenings),
+    ...happenings(between),
+    ...skipped.map((reason) => `skipped: ${reason}`),
+    '',
+    'An operation belongs to the phase of its scheduled start, and its latency counts from that time (open loop).',
+    'failed: did not take effect. indeterminate: may have taken effect. Latencies exclude both. The client library retries',
+    'reads, and writes that definitely failed. server µs/op: CPU time of all nodes, including process startup.',
+    'load: one-minute load average. sent late: p99 of the load generator’s own delay, which is part of the latency.',
+  ],
+});

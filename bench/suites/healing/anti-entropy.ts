@@ -14,7 +14,7 @@ import { type AntiEntropyResult, cpuResult } from './result.js';
 
 const HEAL_MS_MAX = 180_000;
 
-export async function measureAntiEntropy(bench: HealingBench): Promise<AntiEntropyResult> {
+export async function measureAntiEntropy(bench: HealingBench, differing: number): Promise<AntiEntropyResult> {
   const { watch, settings, cluster, patient, shell } = bench;
   const copy = `${patient.data}-before`;
   await watch.settle();
@@ -22,7 +22,7 @@ export async function measureAntiEntropy(bench: HealingBench): Promise<AntiEntro
   await cp(patient.data, copy, { recursive: true });
   await bench.startPatient();
   await watch.settle();
-  await bench.write(settings.differing, cluster.addresses, cluster.nodes.length);
+  await bench.write(differing, cluster.addresses, cluster.nodes.length);
   await watch.settle();
   const quiet = await watch.quiet(settings.quietS);
   await patient.stop(shell);
@@ -31,7 +31,6 @@ export async function measureAntiEntropy(bench: HealingBench): Promise<AntiEntro
   await bench.startPatient();
   const start = await watch.sample();
   const { length: others } = bench.others;
-  const { differing } = settings;
   const healing = new HealingProgress({ start, patientIndex: bench.patientIndex, others, differing });
   const isEqual = await watch.until((sample) => healing.onSample(sample), HEAL_MS_MAX);
   const { first, last } = healing;

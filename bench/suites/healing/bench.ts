@@ -1,30 +1,32 @@
 /** What the parts of `healing` share: a cluster that is watched, and the writing of keys. */
 import type { Address } from '../../../src/ports/network.js';
-import { Flusher } from '../../../src/wire/outbox.js';
 import type { Shell } from '../../harness/shell.js';
-import { Payload } from '../../load/payload.js';
 import { preload } from '../../load/preload.js';
+import type { ConnectionSettings } from '../../protocols/connection.js';
+import { connectionSettings } from '../../protocols/connection.js';
 import type { Cluster } from '../../servers/cluster.js';
 import type { NodeProcess } from '../../servers/node-process.js';
 import { untilAnswers } from '../../servers/node-state.js';
 import { Watch } from './monitor.js';
-import type { HealingSettings } from './options.js';
 
 const UP_MS_MAX = 60_000;
+
+/** The options of `healing` that `scale` sets too. */
+export type HealingSettings = Readonly<Record<'keys' | 'hints' | 'valueBytes' | 'quietS' | 'seed', number>>;
 
 export class HealingBench {
   readonly settings: HealingSettings;
   readonly cluster: Cluster;
   readonly shell: Shell;
   readonly watch: Watch;
-  readonly #payload: Payload;
+  readonly #connection: ConnectionSettings;
 
   constructor(settings: HealingSettings, cluster: Cluster, shell: Shell, watch = new Watch(cluster, shell)) {
     this.settings = settings;
     this.cluster = cluster;
     this.shell = shell;
     this.watch = watch;
-    this.#payload = new Payload(settings.valueBytes, settings.seed);
+    this.#connection = connectionSettings(settings, shell);
   }
 
   /** The node that repairs are made for. */
@@ -42,9 +44,7 @@ export class HealingBench {
 
   /** Writes the first keys; every one is acknowledged by `w` replicas, 0 for a majority. */
   write(count: number, to: readonly Address[], w: number): Promise<void> {
-    const { clock, network } = this.shell;
-    const connection = { network, clock, flusher: new Flusher(clock), payload: this.#payload };
-    return preload(to, count, { ...connection, pipeline: 1, r: 0, w });
+    return preload(to, count, { ...this.#connection, w });
   }
 
   /**

@@ -25,11 +25,8 @@ export async function measureDeletes(bench: HealingBench): Promise<DeletesResult
     .finally(() => client.close());
   const startMs = watch.nowMs();
   const { slotsDifferingAfter, problems } = await verify(bench);
-  let last: Sample | undefined;
-  const areCollected = await watch.until((sample) => {
-    last = sample;
-    return tombstonesOf(sample).every((count) => count === 0);
-  }, COLLECT_MS_MAX);
+  const hasNone = (sample: Sample) => tombstonesOf(sample).every((count) => count === 0);
+  const areCollected = await watch.until(hasNone, COLLECT_MS_MAX);
   const seconds = (watch.nowMs() - startMs) / 1000;
   await watch.calm();
   return {
@@ -38,7 +35,7 @@ export async function measureDeletes(bench: HealingBench): Promise<DeletesResult
     slotsDifferingAfter,
     problems,
     collectedAfterS: areCollected ? seconds : null,
-    tombstonesLeft: last === undefined ? [] : tombstonesOf(last),
+    tombstonesLeft: tombstonesOf(watch.latest),
     after: await watch.quiet(settings.quietS),
   };
 }

@@ -2,7 +2,7 @@
  * Hints: a node is away while keys are overwritten, comes back, and is sent what it missed. It is stopped in good order and
  * not killed, so that it finds its hash trees on its disk: building them would be in the CPU otherwise (`trees.ts` has it).
  */
-import { sleep } from '../../harness/shell.js';
+import { pause } from '../../../src/ports/pause.js';
 import type { HealingBench } from './bench.js';
 import { between, growth, type Sample } from './monitor.js';
 import { cpuResult, type HintsResult } from './result.js';
@@ -16,18 +16,15 @@ export async function measureHints(bench: HealingBench, limitMs = DRAIN_MS_MAX):
   await watch.settle();
   const quiet = await watch.quiet(settings.quietS);
   await patient.stop(shell);
-  await sleep(shell.clock, NOTICED_MS);
+  await pause(shell.clock, NOTICED_MS);
   const addresses = others.map(({ address }) => address);
   const writing = await watch.measure(quiet, () => bench.write(settings.hints, addresses, 0));
   await watch.calm();
   const hints = hintsIn(await watch.sample());
   const upAfterS = await bench.startPatient();
   const start = await watch.sample();
-  let last = start;
-  const isDrained = await watch.until((sample) => {
-    last = sample;
-    return hintsIn(sample) === 0;
-  }, limitMs);
+  const isDrained = await watch.until((sample) => hintsIn(sample) === 0, limitMs);
+  const last = watch.latest;
   const seconds = (last.atMs - start.atMs) / 1000;
   const hintsLeft = hintsIn(last);
   return {

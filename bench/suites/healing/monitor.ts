@@ -3,7 +3,8 @@
  * the others, so that what the asking costs is in both.
  */
 import { loadavg } from 'node:os';
-import { type Shell, sleep } from '../../harness/shell.js';
+import { pause } from '../../../src/ports/pause.js';
+import type { Shell } from '../../harness/shell.js';
 import type { Cluster } from '../../servers/cluster.js';
 import { fetchState, type NodeState, wholeProblem } from '../../servers/node-state.js';
 import { serverCpuUs } from '../../servers/process-cpu.js';
@@ -33,6 +34,8 @@ export interface Sample {
 export class Watch {
   readonly shell: Shell;
   readonly cluster: Cluster;
+  /** The most recent {@link sample}. */
+  latest: Sample = { atMs: 0, cpuUs: undefined, states: [] };
   readonly #times: WatchTimes;
 
   constructor(cluster: Cluster, shell: Shell, times = DEFAULT_TIMES) {
@@ -52,10 +55,11 @@ export class Watch {
 
   async sample(): Promise<Sample> {
     const asked = this.cluster.nodes.map((node) =>
-      node.hasEnded ? undefined : fetchState(node.address, this.shell),
+      node.hasExited ? undefined : fetchState(node.address, this.shell),
     );
     const states = await Promise.all(asked);
-    return { atMs: this.nowMs(), cpuUs: this.cpuUs(), states };
+    this.latest = { atMs: this.nowMs(), cpuUs: this.cpuUs(), states };
+    return this.latest;
   }
 
   /** Samples until `isDone`, at most `limitMs`; every sample is shown to it. False: it was not done. */
@@ -63,7 +67,7 @@ export class Watch {
     const deadlineMs = this.nowMs() + limitMs;
     while (this.nowMs() < deadlineMs) {
       if (isDone(await this.sample())) return true;
-      await sleep(this.shell.clock, this.#times.sampleMs);
+      await pause(this.shell.clock, this.#times.sampleMs);
     }
     return false;
   }
@@ -96,11 +100,8 @@ export class Watch {
   /** Measures a cluster that has settled. */
   async quiet(seconds: number): Promise<QuietResult> {
     const before = await this.sample();
-    let after = before;
-    await this.until((sample) => {
-      after = sample;
-      return false;
-    }, seconds * 1000);
+    await this.until(() => false, seconds * 1000);
+    const after = this.latest;
     const lengthS = (after.atMs - before.atMs) / 1000;
     const rounds = growth(before, after, (state) => state.antiEntropy.rounds);
     const bytes = growth(before, after, (state) => state.antiEntropy.bytes);
@@ -128,7 +129,7 @@ export class Watch {
   async #coresOver(ms: number): Promise<number | undefined> {
     const fromMs = this.nowMs();
     const cpuBefore = this.cpuUs();
-    await sleep(this.shell.clock, ms);
+    await pause(this.shell.clock, ms);
     const cpuUs = between(cpuBefore, this.cpuUs());
     return cpuUs && cpuUs / (this.nowMs() - fromMs) / 1000;
   }

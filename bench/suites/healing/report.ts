@@ -1,7 +1,7 @@
 /** The report of `healing` as text. */
-
-import { grouped, textTable } from '../../harness/table.js';
-import { environmentLine } from '../throughput/report.js';
+import { grouped, table } from '../../harness/table.js';
+import type { Fsync } from '../../servers/cluster.js';
+import type { HealingSettings } from './bench.js';
 import type {
   AntiEntropyResult,
   CpuResult,
@@ -16,10 +16,9 @@ import type {
 type Compared = Pick<AntiEntropyResult, 'slotsDifferingAfter' | 'problems'>;
 type Fact = readonly [name: string, value: string, note?: string];
 
-export function formatHealing(result: HealingResult): string {
-  const { settings, hints, antiEntropy, trees, deletes, loading } = result;
-  const lines = [
-    environmentLine(result.environment),
+export function formatHealing(result: HealingResult, settings: HealingSettings & { fsync: Fsync }): string[] {
+  const { hints, antiEntropy, trees, deletes, loading } = result;
+  return [
     `three nodes, storage log, fsync ${settings.fsync}; ${grouped(settings.keys)} keys, values of ${settings.valueBytes} B`,
     `written in ${loading === null ? '?' : loading.seconds.toFixed(1)} s, CPU ${perItem(loading, settings.keys, 'write')}`,
     '',
@@ -40,38 +39,27 @@ export function formatHealing(result: HealingResult): string {
     'CPU: user + system time of all nodes (for the rebuild: of that node), minus the idle use measured just before.',
     'Durations are accurate to 0.5 s, and start at the first response of the restarted node.',
   ];
-  return `${lines.join('\n')}\n`;
 }
 
 function quietTable({ hints, antiEntropy, trees, deletes, emptyRssBytes }: HealingResult): string[] {
-  const head = [
-    'idle cluster',
-    'seconds',
-    'cores',
-    'rounds',
-    'bytes/round',
-    'trees',
-    'memory per node',
-    'load',
+  const rows: (Partial<QuietResult> & { name: string })[] = [
+    { name: 'without keys', rssBytes: emptyRssBytes },
+    { name: 'before hints', ...hints.quiet },
+    { name: 'before anti-entropy', ...antiEntropy.quiet },
+    { name: 'before the rebuild', ...trees.quiet },
+    { name: 'before the deletes', ...deletes.before },
+    { name: 'after the deletes', ...deletes.after },
   ];
-  const row = (name: string, quiet: QuietResult) => [
-    name,
-    quiet.seconds.toFixed(1),
-    quiet.cores === null ? '-' : quiet.cores.toFixed(3),
-    grouped(quiet.rounds),
-    grouped(quiet.bytesPerRound),
-    quiet.treeBytes.map(mebibytes).join(' + '),
-    quiet.rssBytes.map(mebibytes).join(' + '),
-    quiet.loadAverage.toFixed(1),
-  ];
-  return textTable([
-    head,
-    ['without keys', '', '', '', '', '', emptyRssBytes.map(mebibytes).join(' + '), ''],
-    row('before hints', hints.quiet),
-    row('before anti-entropy', antiEntropy.quiet),
-    row('before the rebuild', trees.quiet),
-    row('before the deletes', deletes.before),
-    row('after the deletes', deletes.after),
+  const count = (value?: number) => (value === undefined ? '' : grouped(value));
+  return table(rows, [
+    ['idle cluster', (row) => row.name],
+    ['seconds', (row) => row.seconds?.toFixed(1) ?? ''],
+    ['cores', (row) => (row.cores === null ? '-' : (row.cores?.toFixed(3) ?? ''))],
+    ['rounds', (row) => count(row.rounds)],
+    ['bytes/round', (row) => count(row.bytesPerRound)],
+    ['trees', (row) => row.treeBytes?.map(mebibytes).join(' + ') ?? ''],
+    ['memory per node', (row) => row.rssBytes?.map(mebibytes).join(' + ') ?? ''],
+    ['load', (row) => row.loadAverage?.toFixed(1) ?? ''],
   ]);
 }
 

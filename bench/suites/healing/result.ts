@@ -1,9 +1,4 @@
 /** The result of `healing`, as it is printed and saved, and the arithmetic that is common to its parts. */
-import type { Environment } from '../throughput/result.js';
-import type { HealingSettings } from './options.js';
-
-/** Version of the saved form. */
-export const HEALING_FORMAT = 1;
 
 /** The cluster when nobody asks anything of it: what every repair is compared with. */
 export interface QuietResult {
@@ -92,10 +87,6 @@ export interface DeletesResult {
 }
 
 export interface HealingResult {
-  readonly format: typeof HEALING_FORMAT;
-  readonly command: 'healing';
-  readonly environment: Environment;
-  readonly settings: HealingSettings;
   /** Of the empty cluster, for each node. */
   readonly emptyRssBytes: readonly number[];
   /** Writing all keys; nothing is taken off. */

@@ -1,63 +1,72 @@
-/** `npm run bench -- healing`: what repairs in the background cost. See {@link healingHelp}. */
-import { type CommandHost, type CommandReport, withCluster } from '../../harness/suite.js';
+/** `npm run bench -- healing` */
+import { decimal, integer, mapped } from '../../harness/options.js';
+import { DATA, FSYNC, SEED, VALUE_SIZE } from '../../harness/shared-options.js';
+import { defineSuite } from '../../harness/suite.js';
 import { measureAntiEntropy } from './anti-entropy.js';
 import { HealingBench } from './bench.js';
 import { measureDeletes } from './deletes.js';
 import { measureHints } from './hints.js';
-import { healingHelp, parseHealingOptions } from './options.js';
 import { formatHealing } from './report.js';
-import { HEALING_FORMAT, type HealingResult } from './result.js';
+import type { HealingResult } from './result.js';
 import { measureTrees } from './trees.js';
 
-const NODES = 3;
+const KEYS = integer('keys', 1_000_000, [100, 20_000_000], 'number of keys');
 
-export async function healing(args: readonly string[], host: CommandHost): Promise<CommandReport> {
-  const { help, settings, dataParent, json } = parseHealingOptions(args);
-  if (help) return { text: healingHelp(), isComplete: true };
-  const { shell } = host;
-  shell.say(`starting ${NODES} nodes, fsync ${settings.fsync}`);
-  const options = { size: NODES, fsync: settings.fsync, storage: 'log', dataParent } as const;
-  return withCluster(options, host, async (cluster) => {
-    const result = await measure(new HealingBench(settings, cluster, shell), host);
-    return { text: formatHealing(result), result, json, isComplete: isComplete(result) };
-  });
-}
+export const healingSuite = defineSuite({
+  name: 'healing',
+  summary: 'cost of hints, anti-entropy and Merkle trees',
+  about: `
+Measures the cost of background repair on a temporary three-node cluster without client load: hinted
+handoff to a node that was down, anti-entropy for a replica that diverged without hints, rebuilding
+Merkle trees after a kill, and the CPU and memory still in use after every key is deleted. The CPU
+use of the idle cluster is measured before each step, and subtracted.`,
+  options: {
+    Cluster: { fsync: FSYNC, dataParent: DATA },
+    Data: {
+      keys: KEYS,
+      hints: mapped(
+        integer('hints', 100_000, [1, 1_000_000], 'keys overwritten while a node is down'),
+        (hints, given) => Math.min(hints, KEYS.read(given)),
+      ),
+      differing: mapped(
+        decimal('differ PERCENT', 1, [0, 100], 'percentage of keys that differ on one replica'),
+        (percent, given) => Math.max(1, Math.round((KEYS.read(given) * percent) / 100)),
+      ),
+      valueBytes: VALUE_SIZE,
+      quietS: decimal('quiet SECONDS', 12, [2, 120], 'length of each idle measurement, from 2 to 120'),
+      seed: { ...SEED, help: 'seed of the random values (1)' },
+    },
+  },
+  stopsNodes: true,
 
-async function measure(bench: HealingBench, host: CommandHost): Promise<HealingResult> {
-  const { shell, settings, watch, cluster } = bench;
-  const empty = await watch.sample();
-  shell.say(`writing ${settings.keys} keys`);
-  const loading = await watch.measure(undefined, () => bench.write(settings.keys, cluster.addresses, 0));
-  shell.say('hints');
-  const hints = await measureHints(bench);
-  shell.say('anti-entropy');
-  const antiEntropy = await measureAntiEntropy(bench);
-  shell.say('Merkle trees');
-  const trees = await measureTrees(bench);
-  shell.say('deletes');
-  const deletes = await measureDeletes(bench);
-  return {
-    format: HEALING_FORMAT,
-    command: 'healing',
-    environment: host.environment(),
-    settings,
-    emptyRssBytes: empty.states.map((state) => state?.rssBytes ?? 0),
-    loading,
-    hints,
-    antiEntropy,
-    trees,
-    deletes,
-  };
-}
+  async run(settings, host): Promise<HealingResult> {
+    const { shell } = host;
+    shell.say(`starting 3 nodes, fsync ${settings.fsync}`);
+    const cluster = await host.startCluster(settings);
+    const bench = new HealingBench(settings, cluster, shell);
+    const { watch } = bench;
+    const emptyRssBytes = (await watch.sample()).states.map((state) => state?.rssBytes ?? 0);
+    shell.say(`writing ${settings.keys} keys`);
+    const loading = await watch.measure(undefined, () => bench.write(settings.keys, cluster.addresses, 0));
+    shell.say('hints');
+    const hints = await measureHints(bench);
+    shell.say('anti-entropy');
+    const antiEntropy = await measureAntiEntropy(bench, settings.differing);
+    shell.say('Merkle trees');
+    const trees = await measureTrees(bench);
+    shell.say('deletes');
+    const deletes = await measureDeletes(bench);
+    return { emptyRssBytes, loading, hints, antiEntropy, trees, deletes };
+  },
 
-function isComplete({ hints, antiEntropy, trees, deletes }: HealingResult): boolean {
-  return (
+  isComplete: ({ hints, antiEntropy, trees, deletes }) =>
     hints.drainedAfterS !== null &&
     antiEntropy.equalAfterS !== null &&
     antiEntropy.slotsDifferingAfter === 0 &&
     antiEntropy.problems.length === 0 &&
     trees.builtAfterS !== null &&
     deletes.slotsDifferingAfter === 0 &&
-    deletes.collectedAfterS !== null
-  );
-}
+    deletes.collectedAfterS !== null,
+
+  report: formatHealing,
+});

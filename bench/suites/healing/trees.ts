@@ -14,11 +14,11 @@ export async function measureTrees(bench: HealingBench, limitMs = BUILD_MS_MAX):
   const upAfterS = await bench.startPatient();
   const startMs = watch.nowMs();
   const upCpuUs = processCpuUs(patient.pid);
-  let state = (await watch.sample()).states[patientIndex];
-  const isBuilt = await watch.until((sample) => {
-    state = sample.states[patientIndex];
-    return state !== undefined && state.antiEntropy.slotsUnbuilt === 0;
-  }, limitMs);
+  const isBuilt = await watch.until(
+    ({ states }) => states[patientIndex]?.antiEntropy.slotsUnbuilt === 0,
+    limitMs,
+  );
+  const state = watch.latest.states[patientIndex];
   const seconds = (watch.nowMs() - startMs) / 1000;
   const quietCores = quiet.cores === null ? null : quiet.cores / cluster.nodes.length;
   return {

@@ -1,78 +1,64 @@
 /** `npm run bench -- heavy`: a node's memory, and the delay of another client's GET, under each of `loads.ts`. Linux only. */
 import { readFileSync, writeFileSync } from 'node:fs';
-import { definite, messageOf } from '../../../src/base/errors.js';
+import { messageOf } from '../../../src/base/errors.js';
 import { pause } from '../../../src/ports/pause.js';
-import { GivenOptions, groupLines, type OptionSpecs, SHARED_SPECS } from '../../harness/options.js';
+import { optionalText, unsaved, usageError } from '../../harness/options.js';
+import { DATA, KVD, nodeCount } from '../../harness/shared-options.js';
 import type { Shell } from '../../harness/shell.js';
-import { type CommandHost, type CommandReport, withCluster } from '../../harness/suite.js';
-import { grouped, textTable } from '../../harness/table.js';
+import { defineSuite } from '../../harness/suite.js';
+import { grouped, table } from '../../harness/table.js';
 import type { Cluster } from '../../servers/cluster.js';
 import { freeAddress } from '../../servers/free-ports.js';
 import { preciseGroupCpuUs } from '../../servers/process-cpu.js';
-import { environmentLine } from '../throughput/report.js';
 import { Clients } from './clients.js';
 import { HEAVY_LOADS, type HeavyLoad } from './loads.js';
 
 const PROBE_PAUSE_MS = 5;
 
-const SPECS: OptionSpecs = {
-  nodes: { group: 'cluster', value: 'N', fallback: '3', help: 'nodes to start' },
-  kvd: SHARED_SPECS.kvd,
-  data: SHARED_SPECS.data,
-  loads: { group: 'load', value: 'NAMES', help: 'the loads to run, separated by commas (default: all)' },
-  json: SHARED_SPECS.json,
-  help: SHARED_SPECS.help,
-};
+export const heavySuite = defineSuite({
+  name: 'heavy',
+  summary: 'memory and delays under very large requests',
+  about: `
+Runs each heavy load on a new cluster with --max-memory 512MiB. Reports the peak resident size of any node,
+and the most CPU time that the loaded node spent during another client's GET.`,
+  options: {
+    Cluster: { nodes: nodeCount(3), kvd: unsaved(KVD), dataParent: DATA },
+    Load: {
+      names: unsaved(optionalText('loads NAMES', 'the loads to run, separated by commas (default: all)')),
+    },
+  },
 
-const HELP = [
-  'Usage: npm run bench -- heavy [options]',
-  '',
-  'Runs each heavy load on a new cluster with --max-memory 512MiB. Reports the peak resident size of any node,',
-  "and the most CPU time that the loaded node spent during another client's GET.",
-  ...groupLines(SPECS, { cluster: 'Cluster', load: 'Load', report: 'Report' }),
-];
+  async run(settings, host) {
+    const known = Object.keys(HEAVY_LOADS);
+    const names = settings.names?.split(',') ?? known;
+    if (!names.every((name) => known.includes(name))) throw usageError(`--loads takes ${known.join(', ')}`);
+    const loads = [];
+    for (const name of names) {
+      host.shell.say(name);
+      const options = { ...settings, flags: ['--max-memory', '512MiB'], http: [await freeAddress()] };
+      const onNewCluster = async () =>
+        measure(HEAVY_LOADS[name]!, await host.startCluster(options), host.shell);
+      loads.push({ name, ...(await host.scoped(onNewCluster)) });
+    }
+    return { loads };
+  },
 
-interface HeavyResult {
-  readonly peakMib: number;
-  readonly delayCpuMs: number;
-  readonly elapsedMs: number;
-  readonly receivedMb: number;
-  readonly outcome: string;
-}
+  isComplete: ({ loads }) => loads.every(({ outcome }) => outcome === 'ok'),
 
-export async function heavy(args: readonly string[], host: CommandHost): Promise<CommandReport> {
-  const given = new GivenOptions(SPECS, args);
-  const { help, settings, dataParent, json } = given.withSettings({ nodes: given.integer('nodes', 1, 20) });
-  if (help) return { text: `${HELP.join('\n')}\n`, isComplete: true };
-  const [kvd, known] = [given.kvd(), Object.keys(HEAVY_LOADS)];
-  const names = given.text('loads')?.split(',') ?? known;
-  if (!names.every((name) => known.includes(name)))
-    throw definite('BAD_REQUEST', `--loads takes ${known.join(', ')}`);
-  const common = { size: settings.nodes, dataParent, kvd, flags: ['--max-memory', '512MiB'] };
-  const loads: (HeavyResult & { name: string })[] = [];
-  for (const name of names) {
-    host.shell.say(name);
-    const options = { ...common, fsync: 'everysec', storage: 'log', http: [await freeAddress()] } as const;
-    loads.push({
-      name,
-      ...(await withCluster(options, host, (cluster) => measure(HEAVY_LOADS[name]!, cluster, host.shell))),
-    });
-  }
-  const environment = host.environment();
-  const table = textTable([
-    ['load', 'peak RSS, MiB', 'GET delay, CPU ms', 'elapsed ms', 'received MB', 'outcome'],
-    ...loads.map((load) => [
-      load.name,
-      ...[load.peakMib, load.delayCpuMs, load.elapsedMs, load.receivedMb].map(grouped),
-      load.outcome,
+  report: ({ loads }) => [
+    '',
+    ...table(loads, [
+      ['load', (load) => load.name],
+      ['peak RSS, MiB', (load) => grouped(load.peakMib)],
+      ['GET delay, CPU ms', (load) => grouped(load.delayCpuMs)],
+      ['elapsed ms', (load) => grouped(load.elapsedMs)],
+      ['received MB', (load) => grouped(load.receivedMb)],
+      ['outcome', (load) => load.outcome],
     ]),
-  ]);
-  const text = `${[environmentLine(environment), '', ...table].join('\n')}\n`;
-  const result = { format: 1, command: 'heavy', environment, settings, loads };
-  return { text, result, json, isComplete: loads.every(({ outcome }) => outcome === 'ok') };
-}
+  ],
+});
 
-async function measure(load: HeavyLoad, cluster: Cluster, { clock }: Shell): Promise<HeavyResult> {
+async function measure(load: HeavyLoad, cluster: Cluster, { clock }: Shell) {
   const [address, http] = [cluster.addresses[0]!, cluster.options.http![0]!];
   const [clients, other] = [new Clients(address, http), new Clients(address, http)];
   const loaded = cluster.pids.slice(0, 1);

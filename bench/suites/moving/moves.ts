@@ -1,8 +1,9 @@
 /** Has the cluster change, waits until all data is where it belongs, and adds up what that took. */
 import { definite } from '../../../src/base/errors.js';
 import type { ClusterChange, KvClient } from '../../../src/client/index.js';
+import { pause } from '../../../src/ports/pause.js';
 import { SLOT_COUNT } from '../../../src/ring/slot.js';
-import { type Shell, sleep } from '../../harness/shell.js';
+import type { Shell } from '../../harness/shell.js';
 import type { Cluster } from '../../servers/cluster.js';
 import type { NodeProcess } from '../../servers/node-process.js';
 import { fetchState, type MovingState } from '../../servers/node-state.js';
@@ -13,8 +14,10 @@ const MOVE_MS_MAX = 600_000;
 
 export interface Moved {
   readonly seconds: number;
+  /** The slot replicas copied, and all traffic for them. */
   readonly slots: number;
   readonly bytes: number;
+  /** The slot replicas that the joining node gains or the leaving node held. */
   readonly slotsIdeal: number;
 }
 
@@ -57,7 +60,7 @@ export class Moves {
   /** One that has left the cluster ends by itself. */
   async untilEnded(node: NodeProcess): Promise<void> {
     const { cluster, shell } = this.#options;
-    while (!node.hasEnded) await sleep(shell.clock, POLL_MS);
+    while (!node.hasExited) await pause(shell.clock, POLL_MS);
     cluster.forget(node);
   }
 
@@ -69,7 +72,7 @@ export class Moves {
       if (isDone && states.size > 0) return states;
       if (clock.monotonicMs() > deadlineMs)
         throw definite('TIMEOUT', 'timed out waiting for the rebalance to complete');
-      await sleep(clock, POLL_MS);
+      await pause(clock, POLL_MS);
     }
   }
 

@@ -1,138 +1,125 @@
-/** `npm run bench -- moving`: what clients notice while the cluster changes, and what it costs. See {@link movingHelp}. */
-import { loadavg } from 'node:os';
+/** `npm run bench -- moving` */
 import type { ClusterChange } from '../../../src/client/index.js';
+import { pause } from '../../../src/ports/pause.js';
 import { SLOT_COUNT } from '../../../src/ring/slot.js';
-import { type Shell, sleep } from '../../harness/shell.js';
-import { type CommandHost, type CommandReport, withCluster } from '../../harness/suite.js';
-import type { Cluster } from '../../servers/cluster.js';
-import { serverCpuUs } from '../../servers/process-cpu.js';
-import { type OpenLoad, settled } from '../faults/open-load.js';
-import type { FaultsSettings } from '../faults/options.js';
-import { PhaseTally } from '../faults/phase-tally.js';
-import { type PhaseEvidence, phaseResult, wrongAnswers } from '../faults/result.js';
-import { startLoad } from '../faults/start-load.js';
+import { RECORD_HEADER_BYTES } from '../../../src/version/record.js';
+import { decimal, integer } from '../../harness/options.js';
+import { defineSuite } from '../../harness/suite.js';
+import type { Column } from '../../harness/table.js';
+import { grouped, table } from '../../harness/table.js';
+import { KEY_BYTES } from '../../load/payload.js';
+import type { PhasedLoad, PhaseSettings } from '../faults/phased-load.js';
+import { phaseOptions, startPhasedLoad } from '../faults/phased-load.js';
+import { happenings, PHASE_COLUMNS, settingsLine } from '../faults/report.js';
+import { isPhaseCorrect } from '../faults/result.js';
+import type { Moved } from './moves.js';
 import { Moves } from './moves.js';
-import { movingHelp, parseMovingOptions } from './options.js';
-import { formatMoving, MOVING_FORMAT, type MoveResult, type MovingResult, recordBytes } from './result.js';
 
-/** The nodes have just been started: their code is slow until it has run for a while. */
+/** New nodes are slow until the JIT compiler has run. */
 const WARM_UP_MS = 5000;
-/** Longer than any operation may take. */
-const OUTCOME_MS_MAX = 5000;
 const NO_SHARE = ['--weight', '0'];
 
-export async function moving(args: readonly string[], host: CommandHost): Promise<CommandReport> {
-  const { help, settings, dataParent, json } = parseMovingOptions(args);
-  if (help) return { text: movingHelp(), isComplete: true };
-  const { shell } = host;
-  const { nodes: size, fsync } = settings;
-  shell.say(`starting ${size} nodes, fsync ${fsync}`);
-  return withCluster({ size, fsync, storage: 'log', dataParent }, host, async (cluster) => {
-    const measured = await measure(settings, shell, cluster);
-    const result: MovingResult = {
-      format: MOVING_FORMAT,
-      command: 'moving',
-      environment: host.environment(),
-      settings,
-      ...measured,
-    };
-    const isComplete = result.phases.every((phase) => phase.operations > 0 && wrongAnswers(phase) === 0);
-    return { text: formatMoving(result), result, json, isComplete };
-  });
+export interface MoveResult extends Moved {
+  readonly name: string;
+  /** The size of the records in {@link Moved.slotsIdeal}. */
+  readonly bytesIdeal: number;
+  /** The CPU time of all nodes, minus that of the same load before the first change; null if unknown. */
+  readonly extraCpuUs: number | null;
 }
 
-async function measure(
-  settings: FaultsSettings,
-  shell: Shell,
-  cluster: Cluster,
-): Promise<Pick<MovingResult, 'phases' | 'moves'>> {
-  const { clock } = shell;
-  const { client, load } = await startLoad(settings, cluster.addresses, shell);
-  try {
-    await sleep(clock, WARM_UP_MS);
-    const bench = new MovingBench(settings, shell, cluster, load, new Moves({ shell, cluster, client }));
-    await bench.run();
-    load.stop();
-    await settled(
-      bench.phases.map(({ tally }) => tally),
-      clock,
-      OUTCOME_MS_MAX,
-    );
-    return { phases: bench.phases.map(phaseResult), moves: bench.moves };
-  } finally {
-    load.stop();
-    await client.close();
-  }
-}
+const MOVE_COLUMNS: readonly Column<MoveResult>[] = [
+  ['move', (move) => move.name],
+  ['took', (move) => `${move.seconds.toFixed(1)} s`],
+  ['slots', (move) => grouped(move.slots)],
+  ['of ideal', (move) => (move.slots / move.slotsIdeal).toFixed(2)],
+  ['MB', (move) => (move.bytes / 1e6).toFixed(1)],
+  ['of ideal', (move) => (move.bytes / move.bytesIdeal).toFixed(2)],
+  ['MB/s', (move) => (move.bytes / 1e6 / move.seconds).toFixed(1)],
+  ['CPU', (move) => cpuPer(move, 1, 1)],
+  ['CPU per GiB', (move) => cpuPer(move, move.bytes / 2 ** 30, 0)],
+];
 
-class MovingBench {
-  readonly phases: PhaseEvidence[] = [];
-  readonly moves: MoveResult[] = [];
-  readonly #settings: FaultsSettings;
-  readonly #shell: Shell;
-  readonly #cluster: Cluster;
-  readonly #load: OpenLoad;
-  readonly #moves: Moves;
+export const movingSuite = defineSuite({
+  name: 'moving',
+  summary: 'cost of adding, removing and replacing a node',
+  about: `
+Measures client latency and the cost of rebalancing while the client library sends operations at a
+constant rate to a temporary cluster. One node joins, one leaves and one is replaced; each phase
+lasts until the rebalance completes. New nodes are started in advance with weight 0, so process
+startup is not measured.`,
+  options: phaseOptions(
+    { rate: 2000, keys: 20_000 },
+    integer('nodes', 3, [3, 20], 'initial number of nodes, at least 3'),
+    decimal('duration SECONDS', 5, [2, 60], 'time measured before and after each change, from 2 to 60'),
+  ),
+  stopsNodes: true,
 
-  constructor(settings: FaultsSettings, shell: Shell, cluster: Cluster, load: OpenLoad, moves: Moves) {
-    this.#settings = settings;
-    this.#shell = shell;
-    this.#cluster = cluster;
-    this.#load = load;
-    this.#moves = moves;
-  }
+  async run(settings, host) {
+    const load = await startPhasedLoad(settings, host);
+    await pause(host.shell.clock, WARM_UP_MS);
+    const moves = await changeMembers(load, settings);
+    return { phases: await load.finish(), moves };
+  },
 
-  async run(): Promise<void> {
-    const cluster = this.#cluster;
-    const [, leaver, replaced] = cluster.nodes;
-    const count = cluster.nodes.length;
-    const [joiner, heir] = [`n${count + 1}`, `n${count + 2}`];
-    await cluster.add(joiner, NO_SHARE);
-    await this.#quiet('before');
-    await this.#move(`${joiner} joins`, { change: 'weight', name: joiner, weight: 1 }, joiner);
-    await this.#quiet('after it');
-    await this.#move(`${leaver!.name} leaves`, { change: 'leave', name: leaver!.name }, leaver!.name);
-    await this.#moves.untilEnded(leaver!);
-    await cluster.add(heir, NO_SHARE);
-    await this.#quiet('after it');
-    const { name } = replaced!;
-    await this.#move(`${heir} replaces ${name}`, { change: 'replace', name, by: heir }, name);
-    await this.#moves.untilEnded(replaced!);
-    await this.#quiet('after it');
-  }
+  isComplete: ({ phases }) => phases.every(isPhaseCorrect),
 
-  #quiet(name: string): Promise<void> {
-    const { clock } = this.#shell;
-    return this.#phase(name, () => sleep(clock, this.#settings.durationS * 1000));
-  }
+  report: ({ phases, moves }, settings) => [
+    settingsLine(settings),
+    '',
+    ...table(phases, PHASE_COLUMNS),
+    '',
+    ...table(moves, MOVE_COLUMNS),
+    '',
+    ...phases.flatMap(happenings),
+    'slots: slot replicas copied; the ideal is the number that the joining node gains or the leaving node held.',
+    'MB: all rebalance traffic, in 10^6 bytes; the ideal is the size of the records alone. CPU: all nodes, minus the CPU',
+    'time of the load before the first change. sent late: p99 of the load generator’s own delay.',
+  ],
+});
 
-  async #move(name: string, change: ClusterChange, subject: string): Promise<void> {
-    // Later ones have the members before delete what they held.
-    const usual = this.phases[0]!;
-    await this.#phase(name, async () => {
-      const moved = await this.#moves.make(change, subject);
-      const bytesIdeal = recordBytes(moved.slotsIdeal / SLOT_COUNT, this.#settings);
-      this.moves.push({ name, ...moved, bytesIdeal, extraCpuUs: null });
+async function changeMembers(load: PhasedLoad, settings: PhaseSettings): Promise<MoveResult[]> {
+  const { cluster, shell } = load;
+  const moves = new Moves(load);
+  const [leaver, replaced] = [cluster.nodes[1]!, cluster.nodes[2]!];
+  const [joiner, replacement] = [`n${settings.nodes + 1}`, `n${settings.nodes + 2}`];
+  const quiet = (name: string) => load.measure(name, () => pause(shell.clock, settings.durationS * 1000));
+  await cluster.add(joiner, NO_SHARE);
+  // Later quiet phases are no baseline, because previous owners delete their copies during them.
+  const baseline = await quiet('before');
+  const results: MoveResult[] = [];
+
+  async function move(name: string, change: ClusterChange & { name: string }): Promise<void> {
+    let moved!: Moved;
+    const { cpuUs, seconds } = await load.measure(name, async () => {
+      moved = await moves.make(change, change.name);
     });
-    const { cpuUs, seconds } = this.phases.at(-1)!;
-    if (cpuUs === null || usual.cpuUs === null) return;
-    const extraCpuUs = cpuUs - (usual.cpuUs / usual.seconds) * seconds;
-    this.moves.push({ ...this.moves.pop()!, extraCpuUs });
+    const bytesIdeal = recordBytes(moved.slotsIdeal / SLOT_COUNT, settings);
+    const extraCpuUs =
+      cpuUs === null || baseline.cpuUs === null
+        ? null
+        : cpuUs - (baseline.cpuUs / baseline.seconds) * seconds;
+    results.push({ name, ...moved, bytesIdeal, extraCpuUs });
   }
 
-  /** The load goes on as ever; this counts it while something happens. */
-  async #phase(name: string, act: () => Promise<void>): Promise<void> {
-    const { clock, say } = this.#shell;
-    say(name);
-    const tally = new PhaseTally();
-    this.#load.countWith(tally);
-    const [startMs, cpuBefore] = [clock.monotonicMs(), serverCpuUs(this.#cluster.pids)];
-    await act();
-    const cpuAfter = serverCpuUs(this.#cluster.pids);
-    const seconds = (clock.monotonicMs() - startMs) / 1000;
-    // What is begun until the next phase is in none.
-    this.#load.countWith(new PhaseTally());
-    const cpuUs = cpuBefore === undefined || cpuAfter === undefined ? null : cpuAfter - cpuBefore;
-    this.phases.push({ name, seconds, cpuUs, tally, loadAverage: loadavg()[0]!, notes: [] });
-  }
+  await move(`${joiner} joins`, { change: 'weight', name: joiner, weight: 1 });
+  await quiet('after it');
+  await move(`${leaver.name} leaves`, { change: 'leave', name: leaver.name });
+  await moves.untilEnded(leaver);
+  await cluster.add(replacement, NO_SHARE);
+  await quiet('after it');
+  const { name } = replaced;
+  await move(`${replacement} replaces ${name}`, { change: 'replace', name, by: replacement });
+  await moves.untilEnded(replaced);
+  await quiet('after it');
+  return results;
+}
+
+/** Of the records in so many of the slots, keys included. */
+export function recordBytes(slotShare: number, { keys, valueBytes }: PhaseSettings): number {
+  return Math.round(slotShare * keys * (KEY_BYTES + RECORD_HEADER_BYTES + valueBytes));
+}
+
+function cpuPer({ extraCpuUs }: MoveResult, units: number, digits: number): string {
+  if (extraCpuUs === null || units === 0) return '-';
+  return `${(Math.max(0, extraCpuUs) / 1e6 / units).toFixed(digits)} s`;
 }

@@ -1,23 +1,30 @@
-/** `npm run bench -- overload`: a cluster that is asked for more than it can do. See {@link overloadHelp}. */
-import { Flusher } from '../../../src/wire/outbox.js';
-import { type Shell, sleep } from '../../harness/shell.js';
-import { type CommandHost, type CommandReport, withCluster } from '../../harness/suite.js';
+/** `npm run bench -- overload` */
+import type { Address } from '../../../src/ports/network.js';
+import { pause } from '../../../src/ports/pause.js';
+import type { Settings } from '../../harness/options.js';
+import { decimal, integer } from '../../harness/options.js';
+import {
+  DATA,
+  FSYNC,
+  GET_SHARE,
+  keyCount,
+  nodeCount,
+  SEED,
+  VALUE_SIZE,
+} from '../../harness/shared-options.js';
+import type { Shell } from '../../harness/shell.js';
+import { errorCount } from '../../harness/statistics.js';
+import { defineSuite } from '../../harness/suite.js';
+import type { Column } from '../../harness/table.js';
+import { duration, grouped, latencyColumns, table } from '../../harness/table.js';
 import { LoadDriver } from '../../load/driver.js';
-import { Payload } from '../../load/payload.js';
-import { preload } from '../../load/preload.js';
+import { loadKeys } from '../../load/preload.js';
 import { RateSchedule } from '../../load/rate-schedule.js';
 import { Workload } from '../../load/workload.js';
-import { type ConnectionSettings, openConnections } from '../../protocols/native-connection.js';
-import type { Cluster } from '../../servers/cluster.js';
-import { type OverloadSettings, overloadHelp, parseOverloadOptions } from './options.js';
-import {
-  formatOverload,
-  OVERLOAD_FORMAT,
-  type OverloadResult,
-  type PhaseResult,
-  phaseResult,
-} from './result.js';
-import { PhaseTally } from './tally.js';
+import { connectionSettings } from '../../protocols/connection.js';
+import { openConnections } from '../../protocols/native-connection.js';
+import type { OverloadPhase } from './tally.js';
+import { OverloadTally, overloadPhase } from './tally.js';
 
 /** The nodes have just been started: their code is slow until it has run for a while. */
 const WARM_UP_MS = 8000;
@@ -28,56 +35,51 @@ const PEAK_PIPELINE = 2;
 /** The same when nobody waits: more than are ever open. */
 const SLOTS = 4096;
 
-export async function overload(args: readonly string[], host: CommandHost): Promise<CommandReport> {
-  const { help, settings, dataParent, json } = parseOverloadOptions(args);
-  if (help) return { text: overloadHelp(), isComplete: true };
-  const { shell } = host;
-  const { nodes: size, fsync } = settings;
-  shell.say(`starting ${size} nodes, fsync ${fsync}`);
-  return withCluster({ size, fsync, storage: 'log', dataParent }, host, async (cluster) => {
-    const phases = await new OverloadBench(settings, shell, cluster).run();
-    const result: OverloadResult = {
-      format: OVERLOAD_FORMAT,
-      command: 'overload',
-      environment: host.environment(),
-      settings,
-      ...phases,
-    };
-    const isComplete =
-      cluster.problem === undefined && phases.peak.usefulPerSecond > 0 && phases.overload.usefulPerSecond > 0;
-    return { text: formatOverload(result), result, json, isComplete };
-  });
-}
+const OPTIONS = {
+  Cluster: { nodes: nodeCount(3), fsync: FSYNC, dataParent: DATA },
+  Load: {
+    factor: decimal('factor', 3, [1, 10], 'load as a multiple of peak throughput, from 1 to 10'),
+    connections: integer('connections', 500, [1, 10_000], 'client connections, spread evenly over the nodes'),
+    getShare: GET_SHARE,
+    keys: keyCount(100_000),
+    valueBytes: VALUE_SIZE,
+    durationS: decimal('duration SECONDS', 10, [3, 60], 'length of each phase, from 3 to 60'),
+    seed: SEED,
+  },
+};
 
-type Phases = Pick<OverloadResult, 'peak' | 'quiet' | 'overload' | 'after' | 'recoveredAfterMs'>;
+const COLUMNS: readonly Column<OverloadPhase & { name: string }>[] = [
+  ['phase', (phase) => phase.name],
+  ['useful/s', (phase) => grouped(phase.usefulPerSecond)],
+  ...latencyColumns('p50', 'p99', 'max'),
+  ['busy', (phase) => grouped(phase.busy)],
+  ['late', (phase) => grouped(phase.late)],
+  ['failed', (phase) => grouped(errorCount(phase.failed))],
+  ['sent late', (phase) => duration(phase.sendDelayUs.p99)],
+];
 
-class OverloadBench {
-  readonly #settings: OverloadSettings;
-  readonly #shell: Shell;
-  readonly #cluster: Cluster;
-  readonly #connection: Omit<ConnectionSettings, 'pipeline'>;
+export const overloadSuite = defineSuite({
+  name: 'overload',
+  summary: 'behaviour above peak throughput',
+  about: `
+Measures a temporary cluster under more load than it can serve. Phases: a closed loop, which finds
+the peak throughput; an open loop at half the peak; an open loop at a multiple of the peak; and half
+the peak again, which shows how long the cluster takes to recover.`,
+  options: OPTIONS,
 
-  constructor(settings: OverloadSettings, shell: Shell, cluster: Cluster) {
-    this.#settings = settings;
-    this.#shell = shell;
-    this.#cluster = cluster;
-    const { clock, network } = shell;
-    const payload = new Payload(settings.valueBytes, settings.seed);
-    this.#connection = { network, clock, flusher: new Flusher(clock), payload, r: 0, w: 0 };
-  }
-
-  async run(): Promise<Phases> {
-    const { keys, factor, durationS } = this.#settings;
-    this.#shell.say(`writing ${keys} keys`);
-    await preload(this.#cluster.addresses, keys, { ...this.#connection, pipeline: 1 });
-    const durationMs = durationS * 1000;
-    await (await this.#phase(null, WARM_UP_MS)).ended;
-    const peak = await (await this.#phase(null, durationMs)).ended;
+  async run(settings, host) {
+    const { shell } = host;
+    shell.say(`starting ${settings.nodes} nodes, fsync ${settings.fsync}`);
+    const { addresses } = await host.startCluster(settings);
+    await loadKeys(addresses, settings, shell);
+    const phase = phaseRunner(addresses, settings, shell);
+    await (await phase(null, WARM_UP_MS)).ended;
+    const peak = await (await phase(null)).ended;
     const half = peak.usefulPerSecond / 2;
-    const quiet = await (await this.#phase(half, durationMs)).ended;
-    const overload = await this.#phase(peak.usefulPerSecond * factor, durationMs);
+    const quiet = await (await phase(half)).ended;
+    const overload = await phase(peak.usefulPerSecond * settings.factor);
     // What is left of the overload is answered beside this one.
-    const after = await this.#phase(half, durationMs);
+    const after = await phase(half);
     const normalMs = Math.max(quiet.latencyUs.max / 1000, 1);
     return {
       peak,
@@ -86,38 +88,58 @@ class OverloadBench {
       after: await after.ended,
       recoveredAfterMs: after.tally.calmFromMs(normalMs) ?? null,
     };
-  }
+  },
 
-  /**
-   * Resolves when it is over; `ended` when everything has its outcome.
-   * @param rate operations per second over all connections; null: each sends its next when it has its answer.
-   */
-  async #phase(
-    rate: number | null,
-    durationMs: number,
-  ): Promise<{ readonly tally: PhaseTally; readonly ended: Promise<PhaseResult> }> {
-    const { clock } = this.#shell;
-    const { connections: count, getShare: readShare } = this.#settings;
-    this.#shell.say(
-      rate === null ? 'measuring peak throughput' : `${Math.round(rate)} operations per second`,
-    );
-    const connections = await openConnections(this.#cluster.addresses, count, {
-      ...this.#connection,
-      pipeline: rate === null ? PEAK_PIPELINE : SLOTS,
-    });
+  isComplete: ({ peak, overload }) => peak.usefulPerSecond > 0 && overload.usefulPerSecond > 0,
+
+  report({ peak, quiet, overload, after, recoveredAfterMs }, settings) {
+    const rows = [
+      { name: 'peak', ...peak },
+      { name: '0.5 × peak', ...quiet },
+      { name: `${settings.factor} × peak`, ...overload },
+      { name: '0.5 × peak again', ...after },
+    ];
+    const share = Math.round((100 * overload.usefulPerSecond) / Math.max(1, peak.usefulPerSecond));
+    const recovered =
+      recoveredAfterMs === null ? 'not within the phase' : `after ${recoveredAfterMs / 1000} s`;
+    return [
+      `${settings.nodes} nodes, fsync ${settings.fsync}; ${grouped(settings.connections)} connections, ` +
+        `${Math.round(settings.getShare * 100)} % gets over ${grouped(settings.keys)} keys, values of ${settings.valueBytes} B`,
+      '',
+      ...table(rows, COLUMNS),
+      '',
+      `Useful throughput under overload: ${share} % of the peak. Latency back to normal: ${recovered}.`,
+      ...rows.flatMap(({ name, failed }) =>
+        Object.entries(failed).map(([code, count]) => `${name}: ${code} ${grouped(count)}`),
+      ),
+      '',
+      'useful: completed within the default client timeout (2 s). late: completed after it. busy: rejected with BUSY, no effect.',
+      'failed: any other error, or no response; a write may have taken effect. Latencies count from the scheduled start.',
+    ];
+  },
+});
+
+/** A phase resolves when it stops sending, and its `ended` once every request has an outcome. A null rate is a closed loop. */
+function phaseRunner(addresses: readonly Address[], settings: Settings<typeof OPTIONS>, shell: Shell) {
+  const { clock } = shell;
+  const shared = connectionSettings(settings, shell);
+  return async (rate: number | null, durationMs = settings.durationS * 1000) => {
+    shell.say(rate === null ? 'measuring peak throughput' : `${Math.round(rate)} operations per second`);
+    const pipeline = rate === null ? PEAK_PIPELINE : SLOTS;
+    const connections = await openConnections(addresses, settings.connections, { ...shared, pipeline });
     const startMs = clock.monotonicMs();
-    const tally = new PhaseTally(startMs);
-    const source = new Workload({ ...this.#settings, workload: 'a', distribution: 'uniform', readShare });
+    const tally = new OverloadTally(startMs);
+    const source = new Workload({ ...settings, workload: 'a', readShare: settings.getShare });
     const schedule = rate === null ? {} : { schedule: new RateSchedule(rate, startMs), isRelaxed: true };
     const driver = new LoadDriver({ clock, connections, source, tally, ...schedule });
     driver.start();
-    await sleep(clock, durationMs);
+    await pause(clock, durationMs);
     driver.stop();
     const usefulPerSecond = (1000 * tally.useful) / (clock.monotonicMs() - startMs);
     const ended = driver.idle(DRAIN_MS).then(() => {
       for (const connection of connections) connection.close();
-      return phaseResult(tally, usefulPerSecond, driver.inFlight);
+      return overloadPhase(tally, usefulPerSecond, driver.inFlight);
     });
     return { tally, ended };
-  }
+  };
 }

@@ -4,13 +4,14 @@
  */
 import { REQUEST_TIMEOUT_MS_DEFAULT } from '../../../src/base/limits.js';
 import type { Tally } from '../../load/driver.js';
+import type { LatencySummary } from '../../load/histogram.js';
 import { LatencyHistogram } from '../../load/histogram.js';
 import type { Kind } from '../../load/workload.js';
 
 const SLICE_MS = 250;
 const CALM_SLICES = 4;
 
-export class PhaseTally implements Tally {
+export class OverloadTally implements Tally {
   readonly latencies = new LatencyHistogram();
   readonly sendDelays = new LatencyHistogram();
   /** By code. */
@@ -57,4 +58,36 @@ export class PhaseTally implements Tally {
     while (this.#slowestMs.length <= slice) this.#slowestMs.push(0);
     this.#slowestMs[slice] = Math.max(this.#slowestMs[slice]!, latencyMs);
   }
+}
+
+export interface OverloadPhase {
+  /** Answered in time, while the phase lasted. */
+  readonly usefulPerSecond: number;
+  /** Answered when a client would have given up. */
+  readonly late: number;
+  /** Refused, definitely not done. */
+  readonly busy: number;
+  /** Every other error, by code, and what was never answered as `NO_ANSWER`: writes among them may have been done. */
+  readonly failed: Readonly<Record<string, number>>;
+  readonly latencyUs: LatencySummary;
+  /** How late the load generator itself was: what it adds to the latencies, and no node can help. */
+  readonly sendDelayUs: LatencySummary;
+}
+
+/** @param unanswered operations that have no outcome, long after the phase. */
+export function overloadPhase(
+  tally: OverloadTally,
+  usefulPerSecond: number,
+  unanswered: number,
+): OverloadPhase {
+  const { BUSY: busy = 0, ...others } = Object.fromEntries(tally.errors);
+  const failed = unanswered === 0 ? others : { ...others, NO_ANSWER: unanswered };
+  return {
+    usefulPerSecond,
+    late: tally.late,
+    busy,
+    failed,
+    latencyUs: tally.latencies.summary(),
+    sendDelayUs: tally.sendDelays.summary(),
+  };
 }

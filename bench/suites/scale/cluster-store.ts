@@ -22,24 +22,14 @@ export class ClusterStore extends Store {
   readonly healing: HealingBench;
 
   constructor(cluster: Cluster, keys: number, settings: ScaleSettings, shell: Shell) {
-    const addresses = () => cluster.nodes.filter((node) => !node.hasEnded).map((node) => node.address);
+    const addresses = () => cluster.nodes.filter((node) => !node.hasExited).map((node) => node.address);
     super({ addresses, pids: () => cluster.pids, replicasAwaited: 0 }, keys, settings, shell);
     this.cluster = cluster;
     this.watch = new Watch(cluster, shell, {
       ...TIMES,
       settleMsMax: Math.min(TIMES.settleMsMax, this.restoreMs),
     });
-    const { valueBytes, seed } = settings;
-    const { fsync } = cluster.options;
-    const healing = {
-      keys,
-      hints: Math.min(keys, HINTS_MAX),
-      differing: 0,
-      quietS: TIMES.sampleMs / 1000,
-      valueBytes,
-      seed,
-      fsync,
-    };
+    const healing = { ...settings, keys, hints: Math.min(keys, HINTS_MAX), quietS: TIMES.sampleMs / 1000 };
     this.healing = new HealingBench(healing, cluster, shell, this.watch);
   }
 
@@ -53,7 +43,7 @@ export class ClusterStore extends Store {
 
   /** Restarts the nodes that an earlier row left down, and waits until the cluster is idle. */
   async recover(): Promise<void> {
-    for (const node of this.cluster.nodes.filter(({ hasEnded }) => hasEnded)) {
+    for (const node of this.cluster.nodes.filter(({ hasExited }) => hasExited)) {
       this.shell.say(`restarting ${node.obituary.split('\n', 1)[0]}`);
       this.cluster.restart(node);
     }

@@ -159,14 +159,9 @@ export async function diskAfterDeleting(store: ClusterStore, loadedBytes: number
   if ((await store.dbsize()) > 0 && !(await flush(store, waitS)))
     return moreThan(waitS, 'FLUSHALL did not finish');
   const startS = store.nowS();
-  let last = await store.watch.sample();
-  await store.watch.until(
-    (sample) => {
-      last = sample;
-      return perNode(sample, 'diskBytes') <= DISK_SHARE_TARGET * loadedBytes;
-    },
-    GRACE_S * 1000 + store.waitMs,
-  );
+  const isFreed = (sample: Sample) => perNode(sample, 'diskBytes') <= DISK_SHARE_TARGET * loadedBytes;
+  await store.watch.until(isFreed, GRACE_S * 1000 + store.waitMs);
+  const last = store.watch.latest;
   const bytes = perNode(last, 'diskBytes');
   const value = (100 * bytes) / loadedBytes;
   const sizes = `${formatBytes(Math.round(bytes))} of ${formatBytes(Math.round(loadedBytes))} per node`;

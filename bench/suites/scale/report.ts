@@ -1,14 +1,11 @@
 /** The result of `scale`, as `--json` saves it and as text. */
 import { formatBytes } from '../../../src/base/quantity.js';
-import { duration, grouped, textTable } from '../../harness/table.js';
-import { environmentLine } from '../throughput/report.js';
-import type { Environment } from '../throughput/result.js';
+import type { Column } from '../../harness/table.js';
+import { duration, grouped, table, textTable } from '../../harness/table.js';
 import type { Figure } from './figure.js';
 import { ROWS } from './rows.js';
 import type { ScaleSettings } from './settings.js';
 import { type Levels, STEADY_TTL_S, type SteadyInterval } from './steady.js';
-
-export const SCALE_FORMAT = 1;
 
 /** Measured at every size, because the other rows are relative to them. */
 const BASE_ROWS = [
@@ -31,10 +28,6 @@ export interface SteadyResult {
 }
 
 export interface ScaleResult {
-  readonly format: number;
-  readonly command: 'scale';
-  readonly environment: Environment;
-  readonly settings: ScaleSettings;
   /** The version of Redis, or why it was skipped. */
   readonly redis: string;
   readonly cells: readonly Cell[];
@@ -51,30 +44,23 @@ function placeOf({ row, store, keys }: Cell): string {
   return `${row}, ${store} at ${grouped(keys)}`;
 }
 
-const STEADY_HEADINGS = ['minute', 'writes/s', 'p99', 'errors', 'RSS', 'disk', 'DBSIZE', 'tombstones'];
-
-function intervalCells(interval: SteadyInterval): string[] {
-  const { endS, rate, p99Us, errors, rssBytes, diskBytes, dbsize, tombstones } = interval;
-  const sizes = [rssBytes, diskBytes].map((bytes) => formatBytes(Math.round(bytes)));
-  return [
-    `${Number((endS / 60).toFixed(2))}`,
-    grouped(rate),
-    duration(p99Us),
-    grouped(errors),
-    ...sizes,
-    grouped(dbsize),
-    grouped(tombstones),
-  ];
-}
+const STEADY_COLUMNS: readonly Column<SteadyInterval>[] = [
+  ['minute', (row) => `${Number((row.endS / 60).toFixed(2))}`],
+  ['writes/s', (row) => grouped(row.rate)],
+  ['p99', (row) => duration(row.p99Us)],
+  ['errors', (row) => grouped(row.errors)],
+  ['RSS', (row) => formatBytes(Math.round(row.rssBytes))],
+  ['disk', (row) => formatBytes(Math.round(row.diskBytes))],
+  ['DBSIZE', (row) => grouped(row.dbsize)],
+  ['tombstones', (row) => grouped(row.tombstones)],
+];
 
 export function intervalLine(interval: SteadyInterval): string {
-  return `steady: ${intervalCells(interval)
-    .map((text, i) => `${STEADY_HEADINGS[i]} ${text}`)
-    .join(', ')}`;
+  return `steady: ${STEADY_COLUMNS.map(([heading, cell]) => `${heading} ${cell(interval)}`).join(', ')}`;
 }
 
-export function formatScale({ environment, settings, redis, cells, steady }: ScaleResult): string {
-  const lines = [environmentLine(environment), `three nodes, ${settings.valueBytes}-byte values; ${redis}`];
+export function formatScale({ redis, cells, steady }: ScaleResult, settings: ScaleSettings): string[] {
+  const lines = [`three nodes, ${settings.valueBytes}-byte values; ${redis}`];
   if (settings.kvd !== undefined) lines.push(`nodes run ${settings.kvd}`);
   lines.push('', ...figureTable(cells, settings));
   const notes = cells
@@ -82,7 +68,7 @@ export function formatScale({ environment, settings, redis, cells, steady }: Sca
     .map((cell) => `${placeOf(cell)}: ${cell.note}`);
   if (notes.length > 0) lines.push('', ...notes);
   if (steady !== null) lines.push('', ...steadyLines(steady, settings));
-  return `${lines.join('\n')}\n`;
+  return lines;
 }
 
 function figureTable(cells: readonly Cell[], { sizes }: ScaleSettings): string[] {
@@ -106,10 +92,9 @@ function figureTable(cells: readonly Cell[], { sizes }: ScaleSettings): string[]
 
 function steadyLines({ intervals, levels, problem }: SteadyResult, { rate, sizes }: ScaleSettings): string[] {
   const title = `Steady run: ${grouped(rate)} keys/s that live ${STEADY_TTL_S} s, beside ${grouped(sizes[1])} permanent keys`;
-  const rows = [STEADY_HEADINGS, ...intervals.map(intervalCells)];
-  if (levels === null) return [title, ...textTable(rows), `failed: ${problem}`];
+  if (levels === null) return [title, ...table(intervals, STEADY_COLUMNS), `failed: ${problem}`];
   const verdicts = [levels.rssBytes, levels.diskBytes, levels.dbsize, levels.tombstones].map(verdict);
-  return [title, ...textTable([...rows, ['level', verdict(levels.rate), '', '', ...verdicts]])];
+  return [title, ...table(intervals, STEADY_COLUMNS, ['level', verdict(levels.rate), '', '', ...verdicts])];
 }
 
 function verdict(isLevel: boolean): string {

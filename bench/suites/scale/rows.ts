@@ -65,6 +65,17 @@ function onBoth(measure: (store: Store, context: Context) => Promise<Figure>): P
   return { quoral: measure, redis: measure };
 }
 
+function coldRow(operation: 'get' | 'set'): Row {
+  const title = `${operation.toUpperCase()} of any key ÷ hot ${operation.toUpperCase()} at the smaller size`;
+  const measures = onBoth((store, { smallerHotUs }) => coldCost(store, operation, smallerHotUs[operation]));
+  return { name: `cold-${operation}`, title, target: '', ...measures };
+}
+
+function atomicRow(name: 'del' | 'expire' | 'incr'): Row {
+  const title = `${name.toUpperCase()}, pipelined`;
+  return { name, title, target: '≤ 3 SETs', ...onBoth((store) => atomicCost(store, name)) };
+}
+
 function flushRow(store: Store): Promise<Figure> {
   const { sizes, waitS, durationS } = store.settings;
   return flushCost(store, store.keys === sizes[0] ? waitS : FLUSH_DURATIONS * durationS);
@@ -73,18 +84,8 @@ function flushRow(store: Store): Promise<Figure> {
 const ifCopiesLarge = (settings: ScaleSettings) => settings.copiesLarge;
 
 export const ROWS: readonly Row[] = [
-  {
-    name: 'cold-get',
-    title: 'GET of any key ÷ hot GET at the smaller size',
-    target: '',
-    ...onBoth((store, { smallerHotUs }) => coldCost(store, 'get', smallerHotUs.get)),
-  },
-  {
-    name: 'cold-set',
-    title: 'SET of any key ÷ hot SET at the smaller size',
-    target: '',
-    ...onBoth((store, { smallerHotUs }) => coldCost(store, 'set', smallerHotUs.set)),
-  },
+  coldRow('get'),
+  coldRow('set'),
   { name: 'scan', title: 'Default SCAN, per key', target: '≤ 1 SET', ...onBoth(scanCost) },
   {
     name: 'prefix',
@@ -96,25 +97,10 @@ export const ROWS: readonly Row[] = [
   { name: 'dbsize', title: 'DBSIZE, per call', target: '≤ 80 SETs', ...onBoth(dbsizeCost) },
   { name: 'info', title: 'INFO, per call', target: '≤ 80 SETs', ...onBoth(infoCost) },
   { name: 'mget', title: 'MGET, per key', target: '≤ 0.18 SETs', ...onBoth(mgetCost) },
-  {
-    name: 'del',
-    title: 'DEL, pipelined',
-    target: '≤ 3 SETs',
-    ...onBoth((store) => atomicCost(store, 'del')),
-  },
-  {
-    name: 'expire',
-    title: 'EXPIRE, pipelined',
-    target: '≤ 3 SETs',
-    ...onBoth((store) => atomicCost(store, 'expire')),
-  },
+  atomicRow('del'),
+  atomicRow('expire'),
   { name: 'set-nx', title: 'SET NX, pipelined', target: '≤ 3 SETs', ...onBoth(setNxCost) },
-  {
-    name: 'incr',
-    title: 'INCR, pipelined',
-    target: '≤ 3 SETs',
-    ...onBoth((store) => atomicCost(store, 'incr')),
-  },
+  atomicRow('incr'),
   { name: 'backup', title: 'Backup ÷ load time', target: '≤ 1 ×', quoral: backupTime },
   { name: 'backup-pause', title: 'Pause of writes for a backup', target: '≤ 100 ms', quoral: backupPause },
   { name: 'restore', title: 'Restore ÷ load time', target: '≤ 1 ×', quoral: restoreTime },

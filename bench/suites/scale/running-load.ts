@@ -4,7 +4,7 @@ import { LoadDriver, type Tally } from '../../load/driver.js';
 import { LatencyHistogram } from '../../load/histogram.js';
 import { RateSchedule } from '../../load/rate-schedule.js';
 import type { Kind, OperationSource } from '../../load/workload.js';
-import type { DrivenConnection } from '../../protocols/native-connection.js';
+import type { DrivenConnection } from '../../protocols/connection.js';
 
 const DRAIN_MS = 10_000;
 /** The load generator's codes for a response that arrived but is not right. */

@@ -1,5 +1,4 @@
 /** The rows that measure scans, and the check that a scan returns each key exactly once. */
-
 import { grouped } from '../../harness/table.js';
 import { indexOfKey } from '../../load/payload.js';
 import { type BatchConnection, itemsOf, textOf, type Words } from '../../protocols/batch-connection.js';

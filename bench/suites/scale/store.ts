@@ -1,12 +1,13 @@
 /** A store that holds the permanent keys of one size, and the loads that Quoral and Redis share. */
 import type { Address } from '../../../src/ports/network.js';
-import { Flusher } from '../../../src/wire/outbox.js';
-import { type Shell, sleep } from '../../harness/shell.js';
-import { Payload } from '../../load/payload.js';
+import { pause } from '../../../src/ports/pause.js';
+import type { Shell } from '../../harness/shell.js';
+import type { Payload } from '../../load/payload.js';
 import { preloadOver } from '../../load/preload.js';
 import { type OperationSource, Workload, WriteEach } from '../../load/workload.js';
 import { BatchConnection, textOf, type Words } from '../../protocols/batch-connection.js';
-import { openEach } from '../../protocols/native-connection.js';
+import type { ConnectionSettings } from '../../protocols/connection.js';
+import { connectionSettings, openEach } from '../../protocols/connection.js';
 import { PipelineConnection } from '../../protocols/pipeline-connection.js';
 import { preciseGroupCpuUs } from '../../servers/process-cpu.js';
 import { type Figure, rounded } from './figure.js';
@@ -60,6 +61,7 @@ export class Store {
   /** DBSIZE before the first short-lived key was written. */
   settledSize: number | undefined;
   readonly #servers: Servers;
+  readonly #connection: ConnectionSettings;
   /** Short-lived keys continue the numbering of the permanent ones. */
   #nextKey: number;
 
@@ -70,7 +72,8 @@ export class Store {
     this.#nextKey = keys;
     this.settings = settings;
     this.shell = shell;
-    this.payload = new Payload(settings.valueBytes, settings.seed);
+    this.#connection = connectionSettings(settings, shell);
+    this.payload = this.#connection.payload;
   }
 
   nowS(): number {
@@ -78,7 +81,7 @@ export class Store {
   }
 
   sleep(seconds: number): Promise<void> {
-    return sleep(this.shell.clock, seconds * 1000);
+    return pause(this.shell.clock, seconds * 1000);
   }
 
   keyText(index: number): string {
@@ -153,7 +156,7 @@ export class Store {
   /** Gets and sets draw different keys, so that one load does not warm the cache for the next. */
   randomKeys(readShare: number, keys: number): OperationSource {
     const seed = this.settings.seed + 4 * readShare;
-    return new Workload({ workload: 'get', distribution: 'uniform', keys, seed, readShare });
+    return new Workload({ workload: 'get', keys, seed, readShare });
   }
 
   /** Runs `use` while the load runs. @throws Error if a response of the load was wrong. */
@@ -230,23 +233,9 @@ export class Store {
     }
   }
 
-  #connect({
-    connections,
-    pipeline,
-    ttlMs,
-    addresses = this.#servers.addresses(),
-  }: LoadShape): Promise<PipelineConnection[]> {
-    const { clock, network } = this.shell;
-    const { replicasAwaited } = this.#servers;
-    const settings = {
-      clock,
-      network,
-      flusher: new Flusher(clock),
-      payload: this.payload,
-      replicasAwaited,
-      pipeline,
-      ttlMs,
-    };
+  #connect(shape: LoadShape): Promise<PipelineConnection[]> {
+    const { connections, pipeline, ttlMs, addresses = this.#servers.addresses() } = shape;
+    const settings = { ...this.#connection, replicasAwaited: this.#servers.replicasAwaited, pipeline, ttlMs };
     return openEach(addresses, connections, (address) => new PipelineConnection(address, settings));
   }
 }

@@ -2,56 +2,55 @@
  * `npm run bench -- scale`: runs the rows at both sizes, first on Redis and then on Quoral, so that the two never compete
  * for the CPU. Each figure is printed as soon as it is known, and a failure costs only its own row.
  */
-import { definite, messageOf } from '../../../src/base/errors.js';
-import { type CommandHost, type CommandReport, withCluster } from '../../harness/suite.js';
+import { messageOf } from '../../../src/base/errors.js';
+import type { Host } from '../../harness/host.js';
+import { helpLine } from '../../harness/options.js';
+import { defineSuite } from '../../harness/suite.js';
 import { grouped } from '../../harness/table.js';
 import { processCpuUs } from '../../servers/process-cpu.js';
 import { REDIS, rewriteInProgress, startRedis } from '../../servers/redis-group.js';
-import { withServerGroup } from '../../servers/server-group.js';
 import { programVersion } from '../../servers/server-process.js';
 import { ClusterStore, GRACE_S, NODES, perNode } from './cluster-store.js';
 import { type Figure, failure, inSeconds } from './figure.js';
-import { parseScaleOptions, scaleHelp } from './options.js';
-import {
-  type Cell,
-  cellLine,
-  formatScale,
-  intervalLine,
-  SCALE_FORMAT,
-  type ScaleResult,
-  type SteadyResult,
-} from './report.js';
-import { type Row, rowsAt, STEADY } from './rows.js';
+import type { Cell, ScaleResult, SteadyResult } from './report.js';
+import { cellLine, formatScale, intervalLine } from './report.js';
+import { ROW_NAMES, ROWS, type Row, rowsAt, STEADY } from './rows.js';
 import type { ScaleSettings } from './settings.js';
+import { scaleOptions } from './settings.js';
 import { levelsOf, runSteady, type SteadyInterval } from './steady.js';
 import { Store } from './store.js';
 
-export async function scale(args: readonly string[], host: CommandHost): Promise<CommandReport> {
-  const { help, settings, dataParent, json } = parseScaleOptions(args);
-  if (help) return { text: scaleHelp(), isComplete: true };
-  if (processCpuUs(process.pid) === undefined)
-    throw new Error('scale reads CPU time from /proc; run it on Linux');
-  const redis = findRedis(settings);
-  host.shell.say(redis.description);
-  const run = new ScaleRun(settings, dataParent, host);
-  for (const keys of settings.sizes) {
-    if (redis.isAvailable) await run.measureRedis(keys);
-    await run.measureQuoral(keys);
-  }
-  const { cells, steady } = run;
-  const environment = host.environment();
-  const result: ScaleResult = {
-    format: SCALE_FORMAT,
-    command: 'scale',
-    environment,
-    settings,
-    redis: redis.description,
-    cells,
-    steady,
-  };
-  const isComplete = cells.every(({ failed }) => failed !== true) && steady?.levels !== null;
-  return { text: formatScale(result), result, json, isComplete };
-}
+export const scaleSuite = defineSuite({
+  name: 'scale',
+  summary: 'scans, deletes and repair at millions of keys',
+  about: `
+Measures scans, deletes, expiry and repair on a temporary three-node cluster at two sizes, a factor of
+ten apart, beside Redis where it does the same work. A steady run then writes short-lived keys beside
+the permanent ones, and reports whether throughput, memory and disk use stay level. Needs Linux.`,
+  epilogue: [
+    '',
+    'Rows:',
+    ...ROWS.map(({ name, title }) => helpLine(name, title)),
+    helpLine(STEADY, 'The steady run'),
+  ],
+  options: scaleOptions(ROW_NAMES),
+
+  async run(settings, host): Promise<ScaleResult> {
+    if (processCpuUs(process.pid) === undefined)
+      throw new Error('scale reads CPU time from /proc; run it on Linux');
+    const redis = findRedis(settings);
+    host.shell.say(redis.description);
+    const run = new ScaleRun(settings, settings.dataParent, host);
+    for (const keys of settings.sizes) {
+      if (redis.isAvailable) await run.measureRedis(keys);
+      await run.measureQuoral(keys);
+    }
+    return { redis: redis.description, cells: run.cells, steady: run.steady };
+  },
+
+  isComplete: ({ cells, steady }) => cells.every(({ failed }) => failed !== true) && steady?.levels !== null,
+  report: formatScale,
+});
 
 function findRedis({ withRedis }: ScaleSettings): { isAvailable: boolean; description: string } {
   if (!withRedis) return { isAvailable: false, description: 'Redis skipped: --no-redis' };
@@ -69,40 +68,30 @@ class ScaleRun {
   steady: SteadyResult | null = null;
   readonly #settings: ScaleSettings;
   readonly #dataParent: string;
-  readonly #host: CommandHost;
+  readonly #host: Host;
   /** Each store's hot costs at the first size that ran. */
   readonly #smallerHotUs: Partial<Record<Cell['store'], Store['hotUs']>> = {};
-  #isInterrupted = false;
 
-  constructor(settings: ScaleSettings, dataParent: string, host: CommandHost) {
+  constructor(settings: ScaleSettings, dataParent: string, host: Host) {
     this.#settings = settings;
     this.#dataParent = dataParent;
-    // A signal stops the servers. The run must then end, instead of taking that for a failed row and starting new ones.
-    const track: CommandHost['track'] = (resource) =>
-      host.track({
-        stop: () => {
-          this.#isInterrupted = true;
-          return resource.stop();
-        },
-      });
-    this.#host = { ...host, track };
+    this.#host = host;
   }
 
   async measureRedis(keys: number): Promise<void> {
     const rows = rowsAt(keys, this.#settings).filter(({ redis }) => redis !== undefined);
     if (rows.length === 0) return;
     const place: Place = { store: 'Redis', keys };
-    await this.#unlessSetUpFails(place, () =>
-      withServerGroup(REDIS, this.#dataParent, this.#host, async (group) => {
-        const primary = await startRedis(group);
-        const servers = { addresses: () => [primary], pids: () => group.pids, replicasAwaited: 1 };
-        const store = new Store(servers, keys, this.#settings, this.#host.shell);
-        const settle = () => group.untilReady(() => rewriteInProgress(group));
-        const context = { smallerHotUs: await this.#prepare(place, store, settle), group, primary };
-        for (const { name, redis } of rows)
-          await this.#measure(name, place, () => settle().then(() => redis!(store, context)));
-      }),
-    );
+    await this.#unlessSetUpFails(place, async () => {
+      const group = await this.#host.serverGroup(REDIS, this.#dataParent);
+      const primary = await startRedis(group);
+      const servers = { addresses: () => [primary], pids: () => group.pids, replicasAwaited: 1 };
+      const store = new Store(servers, keys, this.#settings, this.#host.shell);
+      const settle = () => group.untilReady(() => rewriteInProgress(group));
+      const context = { smallerHotUs: await this.#prepare(place, store, settle), group, primary };
+      for (const { name, redis } of rows)
+        await this.#measure(name, place, () => settle().then(() => redis!(store, context)));
+    });
   }
 
   async measureQuoral(keys: number): Promise<void> {
@@ -111,36 +100,25 @@ class ScaleRun {
     const hasSteady = keys === sizes[1] && minutes > 0 && names.includes(STEADY);
     if (rows.length === 0 && !hasSteady) return;
     const place: Place = { store: 'Quoral', keys };
-    const flags = [
-      '--tombstone-grace',
-      `${GRACE_S}`,
-      ...(cacheMb === undefined ? [] : ['--cache-mb', `${cacheMb}`]),
-    ];
-    const options = {
-      size: NODES,
-      fsync: 'everysec',
-      storage: 'log',
-      dataParent: this.#dataParent,
-      kvd,
-      flags,
-    } as const;
-    await this.#unlessSetUpFails(place, () =>
-      withCluster(options, this.#host, async (cluster) => {
-        const store = new ClusterStore(cluster, keys, this.#settings, this.#host.shell);
-        let loadedBytes = 0;
-        const smallerHotUs = await this.#prepare(place, store, async () => {
-          await store.recover();
-          loadedBytes = perNode(await store.watch.sample(), 'diskBytes');
-        });
-        const measure = ({ name, quoral }: Row) =>
-          this.#measure(name, place, () =>
-            store.recover().then(() => quoral(store, { smallerHotUs, loadedBytes })),
-          );
-        for (const row of rows) if (!row.isAfterSteady) await measure(row);
-        if (hasSteady) this.steady = await this.#runSteady(store);
-        for (const row of rows) if (row.isAfterSteady) await measure(row);
-      }),
-    );
+    const flags = ['--tombstone-grace', `${GRACE_S}`];
+    if (cacheMb !== undefined) flags.push('--cache-mb', `${cacheMb}`);
+    const options = { nodes: NODES, dataParent: this.#dataParent, kvd, flags };
+    await this.#unlessSetUpFails(place, async () => {
+      const cluster = await this.#host.startCluster(options);
+      const store = new ClusterStore(cluster, keys, this.#settings, this.#host.shell);
+      let loadedBytes = 0;
+      const smallerHotUs = await this.#prepare(place, store, async () => {
+        await store.recover();
+        loadedBytes = perNode(await store.watch.sample(), 'diskBytes');
+      });
+      const measure = ({ name, quoral }: Row) =>
+        this.#measure(name, place, () =>
+          store.recover().then(() => quoral(store, { smallerHotUs, loadedBytes })),
+        );
+      for (const row of rows) if (!row.isAfterSteady) await measure(row);
+      if (hasSteady) this.steady = await this.#runSteady(store);
+      for (const row of rows) if (row.isAfterSteady) await measure(row);
+    });
   }
 
   /** Loads the keys and measures the unit of cost. Returns the hot costs at the smaller size. */
@@ -164,7 +142,7 @@ class ScaleRun {
       });
       return { intervals, levels: levelsOf(intervals, this.#settings.rate), problem: null };
     } catch (error) {
-      this.#checkNotInterrupted();
+      this.#host.checkNotInterrupted();
       return { intervals, levels: null, problem: messageOf(error) };
     }
   }
@@ -175,18 +153,13 @@ class ScaleRun {
 
   /** A store that cannot be started or loaded fails its `load` row, and the run continues with the next. */
   async #unlessSetUpFails(place: Place, run: () => Promise<void>): Promise<void> {
-    this.#checkNotInterrupted();
-    await run().catch((error) => this.#record('load', place, failure(messageOf(error))));
+    await this.#host.scoped(run).catch((error) => this.#record('load', place, failure(messageOf(error))));
   }
 
   #record(row: string, place: Place, figure: Figure): void {
-    this.#checkNotInterrupted();
+    this.#host.checkNotInterrupted();
     const cell = { row, ...place, ...figure };
     this.cells.push(cell);
     this.#host.shell.say(cellLine(cell));
-  }
-
-  #checkNotInterrupted(): void {
-    if (this.#isInterrupted) throw definite('ABORTED', 'interrupted');
   }
 }

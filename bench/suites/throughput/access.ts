@@ -1,27 +1,19 @@
 /** The options for a running cluster that requires a login or TLS. They are the same as kvcli's. */
 import { ACCESS_OPTIONS, type AccessFlags, resolveAccess } from '../../../cli/access.js';
 import { UsageError } from '../../../cli/usage-error.js';
-import { definite } from '../../../src/base/errors.js';
 import { loginOf } from '../../../src/client/login.js';
 import { type ClusterUrl, isUrlLike, parseUrl } from '../../../src/client/url.js';
 import { TcpNetwork } from '../../../src/os/tcp-network.js';
-import type { GivenOptions, OptionSpecs } from '../../harness/options.js';
+import type { Arguments } from '../../harness/options.js';
+import { optionalText, usageError } from '../../harness/options.js';
 import type { Shell } from '../../harness/shell.js';
 
-const SHARED_WITH_KVCLI: OptionSpecs = Object.fromEntries(
-  ACCESS_OPTIONS.map(({ name, value, help }) => [
-    name,
-    { group: 'access', help, ...(value !== undefined && { value: value.toUpperCase() }) },
-  ]),
-);
+const LOGIN_FLAGS = ACCESS_OPTIONS.filter(({ name }) => name !== 'tls');
 
-export const ACCESS_SPECS: OptionSpecs = {
-  ...SHARED_WITH_KVCLI,
-  tls: {
-    group: 'cluster',
-    help: 'use TLS; also between the nodes that it starts',
-  },
-};
+/** {@link accessOf} reads their values. */
+export const LOGIN_OPTIONS: Record<never, never> = Object.fromEntries(
+  LOGIN_FLAGS.map(({ name, value, help }) => [name, optionalText(`${name} ${value?.toUpperCase()}`, help)]),
+);
 
 export interface BenchAccess {
   readonly flags: AccessFlags;
@@ -30,18 +22,19 @@ export interface BenchAccess {
 }
 
 /** @throws KvError `BAD_REQUEST` */
-export function accessOf(given: GivenOptions): BenchAccess {
-  const nodes = given.text('nodes');
-  const stray = ACCESS_OPTIONS.find(({ name }) => name !== 'tls' && given.isExplicit(name));
+export function accessOf(given: Arguments): BenchAccess {
+  const text = (flag: string) => given[flag]?.toString();
+  const nodes = text('nodes');
+  const stray = LOGIN_FLAGS.find(({ name }) => name in given);
   if (nodes === undefined && stray !== undefined)
-    throw definite('BAD_REQUEST', `--${stray.name} applies only to a cluster given with --nodes`);
+    throw usageError(`--${stray.name} applies only to a cluster given with --nodes`);
   const flags = {
-    user: given.text('user'),
-    passwordFile: given.text('password-file'),
-    tls: given.isSet('tls'),
-    tlsCa: given.text('tls-ca'),
-    tlsCert: given.text('tls-cert'),
-    tlsKey: given.text('tls-key'),
+    user: text('user'),
+    passwordFile: text('password-file'),
+    tls: given.tls === true,
+    tlsCa: text('tls-ca'),
+    tlsCert: text('tls-cert'),
+    tlsKey: text('tls-key'),
   };
   return { flags, url: nodes !== undefined && isUrlLike(nodes) ? parseUrl(nodes) : undefined };
 }
@@ -50,7 +43,7 @@ export function accessOf(given: GivenOptions): BenchAccess {
 export async function withAccess(shell: Shell, { flags, url }: BenchAccess): Promise<Shell> {
   const access = await resolveAccess(flags, url, process.env).catch((error: unknown) => {
     if (!(error instanceof UsageError)) throw error;
-    throw definite('BAD_REQUEST', [error.message, error.advice].filter(Boolean).join('; '), error);
+    throw usageError([error.message, error.advice].filter(Boolean).join('; '), error);
   });
   return { ...shell, network: new TcpNetwork({ tls: access.tls }), login: await loginOf(access)?.() };
 }

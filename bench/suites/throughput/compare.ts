@@ -1,8 +1,10 @@
 /** Puts a saved result beside a new one. Runs are matched by name. */
-import { definite, messageOf } from '../../../src/base/errors.js';
+import { messageOf } from '../../../src/base/errors.js';
+import { usageError } from '../../harness/options.js';
+import { errorCount } from '../../harness/statistics.js';
+import { RESULT_FORMAT } from '../../harness/suite.js';
 import { duration, grouped, textTable } from '../../harness/table.js';
-import { errorCount } from './report.js';
-import { type BenchResult, RESULT_FORMAT, type RunResult, type RunSettings } from './result.js';
+import type { BenchResult, RunResult, RunSettings } from './result.js';
 
 interface Metric {
   readonly name: string;
@@ -36,22 +38,22 @@ export function parseResult(text: string, name: string): BenchResult {
   try {
     value = JSON.parse(text);
   } catch (error) {
-    throw definite('BAD_REQUEST', `${name} is not JSON: ${messageOf(error)}`, error);
+    throw usageError(`${name} is not JSON: ${messageOf(error)}`, error);
   }
   const result = value as Partial<BenchResult> | null;
   if (result?.format !== RESULT_FORMAT || !Array.isArray(result.runs) || result.environment === undefined) {
-    throw definite('BAD_REQUEST', `${name} is not a result saved by --json in this version`);
+    throw usageError(`${name} is not a result saved by --json in this version`);
   }
   return result as BenchResult;
 }
 
-export function formatComparison(before: BenchResult, now: BenchResult): string {
+export function formatComparison(before: BenchResult, now: BenchResult): string[] {
   const lines = [`compared with ${before.environment.date} (node ${before.environment.node})`];
   for (const run of now.runs) {
     const earlier = before.runs.find((candidate) => candidate.name === run.name);
     lines.push('', ...(earlier ? compareRuns(earlier, run) : [`${run.name}: not in the earlier result`]));
   }
-  return `${lines.join('\n')}\n`;
+  return lines;
 }
 
 function compareRuns(before: RunResult, now: RunResult): string[] {

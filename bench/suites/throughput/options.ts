@@ -1,128 +1,110 @@
-/** The command line of the load generator: one table serves parsing and `--help`. */
-import { tmpdir } from 'node:os';
-import { definite } from '../../../src/base/errors.js';
-import { REPLICAS_MAX } from '../../../src/membership/cluster-config.js';
+/** The command line of `npm run bench` without a subcommand. */
+import { isUrlLike, parseUrl } from '../../../src/client/url.js';
+import { addressProblem, REPLICAS_MAX } from '../../../src/membership/cluster-config.js';
 import type { Address } from '../../../src/ports/network.js';
-import { GivenOptions, groupLines, type OptionSpecs, SHARED_SPECS } from '../../harness/options.js';
-import { type Distribution, WORKLOADS, type WorkloadName } from '../../load/workload.js';
-import type { ClusterOptions, Storage } from '../../servers/cluster.js';
-import { ACCESS_SPECS, accessOf, type BenchAccess } from './access.js';
+import type { Arguments, Values } from '../../harness/options.js';
+import {
+  decimal,
+  integer,
+  oneOf,
+  option,
+  optionalText,
+  optionLines,
+  parseOptions,
+  toggle,
+  usageError,
+} from '../../harness/options.js';
+import { DATA, FSYNC, HELP, JSON_FILE, keyCount, SEED, VALUE_SIZE } from '../../harness/shared-options.js';
+import type { Command } from '../../harness/suite.js';
+import type { WorkloadName } from '../../load/workload.js';
+import { WORKLOADS } from '../../load/workload.js';
+import { GET_SET_LOADS } from '../compare/loads.js';
+import { accessOf, LOGIN_OPTIONS } from './access.js';
 import type { RunSettings } from './result.js';
-
-/** What the command line asks for. */
-export interface BenchOptions {
-  readonly help: boolean;
-  /** Nodes of a cluster that runs already; undefined: start one. */
-  readonly nodes: readonly Address[] | undefined;
-  readonly access: BenchAccess;
-  readonly preload: boolean;
-  readonly matrix: boolean;
-  readonly cluster: ClusterOptions;
-  readonly runs: readonly RunSettings[];
-  /** Where to save the result: a file, or `-` for standard output. */
-  readonly json: string | undefined;
-  /** A saved result to compare with. */
-  readonly compare: string | undefined;
-}
 
 const NATIVE_WORKLOADS = Object.entries(WORKLOADS).filter(([, shape]) => !shape.needsRedisProtocol);
 
-const SPECS: OptionSpecs = {
-  nodes: {
-    group: 'cluster',
-    value: 'HOST:PORT,…',
-    help: 'use a running cluster instead of starting one; may be a URL',
+const OPTIONS = {
+  Cluster: {
+    addresses: option(
+      'nodes HOST:PORT,…',
+      undefined,
+      'use a running cluster instead of starting one; may be a URL',
+      parseAddresses,
+    ),
+    tls: toggle('tls', 'use TLS; also between the nodes that it starts'),
+    nodes: integer('cluster-size', 3, [1, 50], 'nodes to start'),
+    fsync: FSYNC,
+    storage: oneOf('storage ENGINE', 'log', ['log', 'level', 'memory'], 'log, level or memory'),
+    dataParent: DATA,
   },
-  ...ACCESS_SPECS,
-  'cluster-size': { group: 'cluster', value: 'N', fallback: '3', help: 'nodes to start' },
-  fsync: SHARED_SPECS.fsync,
-  storage: { group: 'cluster', value: 'ENGINE', fallback: 'log', help: 'log, level or memory' },
-  data: SHARED_SPECS.data,
-  workload: {
-    group: 'load',
-    value: 'NAME,…',
-    fallback: 'get,set',
-    help: 'workloads to run in order; see below',
+  'With --nodes': LOGIN_OPTIONS,
+  Load: {
+    workloads: option('workload NAME,…', 'get,set', 'workloads to run in order; see below', parseWorkloads),
+    matrix: toggle('matrix', 'get and set at 50×1 and 16×16, then set at 256×1 with fsync=always'),
+    keys: keyCount(100_000, 2 ** 32 - 1),
+    distribution: oneOf(
+      'distribution NAME',
+      undefined,
+      ['uniform', 'zipfian'],
+      'uniform or zipfian (θ 0.99); zipfian for a, b and c',
+    ),
+    valueBytes: VALUE_SIZE,
+    connections: integer('connections', 50, [1, 20_000], 'client connections, spread evenly over the nodes'),
+    pipeline: integer('pipeline', 1, [1, 65_536], 'requests in flight per connection'),
+    routed: toggle('routed', 'send each request to the key’s first replica, as the client library does'),
+    rate: decimal('rate', undefined, [0.01], 'open loop: operations per second over all connections'),
+    durationS: decimal('duration SECONDS', 10, [0.1], 'measured time per run'),
+    warmupS: decimal('warmup SECONDS', 2, [0], 'unmeasured time before each run'),
+    r: integer('r', 0, [0, REPLICAS_MAX], 'read quorum; 0 for the cluster default'),
+    w: integer('w', 0, [0, REPLICAS_MAX], 'write quorum; 0 for the cluster default'),
+    seed: SEED,
+    skipsPreload: toggle('no-preload', 'skip writing the keys; reuse the data of an earlier run'),
   },
-  matrix: {
-    group: 'load',
-    help: 'get and set at 50×1 and 16×16, then set at 256×1 with fsync=always',
+  Report: {
+    json: JSON_FILE,
+    compare: optionalText('compare FILE', 'compare with a result saved by --json'),
+    help: HELP,
   },
-  keys: { group: 'load', value: 'N', fallback: '100000', help: 'number of keys' },
-  distribution: { group: 'load', value: 'NAME', help: 'uniform or zipfian (θ 0.99); zipfian for a, b and c' },
-  'value-size': SHARED_SPECS.valueSize,
-  connections: {
-    group: 'load',
-    value: 'N',
-    fallback: '50',
-    help: 'client connections, spread evenly over the nodes',
-  },
-  pipeline: { group: 'load', value: 'N', fallback: '1', help: 'requests in flight per connection' },
-  routed: {
-    group: 'load',
-    help: 'send each request to the key’s first replica, as the client library does',
-  },
-  rate: { group: 'load', value: 'N', help: 'open loop: operations per second over all connections' },
-  duration: { group: 'load', value: 'SECONDS', fallback: '10', help: 'measured time per run' },
-  warmup: { group: 'load', value: 'SECONDS', fallback: '2', help: 'unmeasured time before each run' },
-  r: { group: 'load', value: 'N', fallback: '0', help: 'read quorum; 0 for the cluster default' },
-  w: { group: 'load', value: 'N', fallback: '0', help: 'write quorum; 0 for the cluster default' },
-  seed: SHARED_SPECS.seed,
-  'no-preload': { group: 'load', help: 'skip writing the keys; reuse the data of an earlier run' },
-  json: SHARED_SPECS.json,
-  compare: { group: 'report', value: 'FILE', help: 'compare with a result saved by --json' },
-  help: SHARED_SPECS.help,
 };
 
-const GROUP_TITLES = { cluster: 'Cluster', access: 'With --nodes', load: 'Load', report: 'Report' } as const;
+export type ThroughputOptions = ReturnType<typeof parseThroughputOptions>;
 
-export function helpText(): string {
-  const lines = [
+export function mainHelp(commands: readonly Command[]): string[] {
+  return [
     'Usage: npm run bench -- [options]',
-    '       npm run bench -- faults [options]          latency while nodes fail and restart',
-    '       npm run bench -- healing [options]         cost of hints, anti-entropy and Merkle trees',
-    '       npm run bench -- moving [options]          cost of adding, removing and replacing a node',
-    '       npm run bench -- overload [options]        behaviour above peak throughput',
-    '       npm run bench -- http [options]            HTTP compared with the native protocol',
-    '       npm run bench -- scale [options]           scans, deletes and repair at millions of keys',
-    '       npm run bench -- collections [options]     hashes, sets, sorted sets and lists by size',
-    '       npm run bench -- heavy [options]           memory and delays under very large requests',
-    '       npm run bench -- watch [options]           latency from a write to 10,000 watchers',
-    '       npm run bench -- compare etcd [options]    the same load on etcd, then a kill of each',
-    '       npm run bench -- compare redis [options]   the same load on Redis',
-    '       npm run bench -- compare build [options]   the same load on another build',
+    ...commands.map(({ name, summary }) => `       npm run bench -- ${name} [options]`.padEnd(50) + summary),
     '',
     'Measures throughput, latency and CPU time of a temporary cluster, or of a running one.',
     'Each subcommand has its own --help.',
+    ...optionLines(OPTIONS),
+    '',
+    'Workloads:',
+    ...NATIVE_WORKLOADS.map(
+      ([name, { about, distribution = 'uniform' }]) => `  ${name.padEnd(9)} ${about} (${distribution})`,
+    ),
+    '',
+    'Examples:',
+    '  npm run bench -- --matrix --json before.json',
+    '  npm run bench -- --matrix --compare before.json',
+    '  npm run bench -- --nodes 127.0.0.1:7400,127.0.0.1:7401 --workload a --rate 5000',
   ];
-  lines.push(...groupLines(SPECS, GROUP_TITLES));
-  lines.push('', 'Workloads:');
-  for (const [name, { about, distribution }] of NATIVE_WORKLOADS) {
-    lines.push(`  ${name.padEnd(9)} ${about} (${distribution})`);
-  }
-  lines.push('', 'Examples:');
-  lines.push('  npm run bench -- --matrix --json before.json');
-  lines.push('  npm run bench -- --matrix --compare before.json');
-  lines.push('  npm run bench -- --nodes 127.0.0.1:7400,127.0.0.1:7401 --workload a --rate 5000');
-  return `${lines.join('\n')}\n`;
 }
 
-/** @throws KvError `BAD_REQUEST` saying which option is wrong, and what it may be. */
-export function parseOptions(args: readonly string[]): BenchOptions {
-  const given = new GivenOptions(SPECS, args);
-  const matrix = given.isSet('matrix');
-  const access = accessOf(given);
-  return {
-    help: given.isSet('help'),
-    nodes: access.url?.addresses ?? given.addresses('nodes'),
-    access,
-    preload: !given.isSet('no-preload'),
-    matrix,
-    cluster: clusterOptions(given),
-    runs: matrix ? matrixRuns(given) : workloadNames(given).map((name) => runSettings(given, name)),
-    json: given.text('json'),
-    compare: given.text('compare'),
-  };
+/** @throws KvError `BAD_REQUEST` for an unknown or invalid option. */
+export function parseThroughputOptions(args: readonly string[]) {
+  const { given, values } = parseOptions(OPTIONS, args);
+  const conflict = ['workload', 'connections', 'pipeline', 'rate', 'fsync'].find((flag) => flag in given);
+  if (values.matrix && conflict) throw usageError(`--matrix cannot be combined with --${conflict}`);
+  const runOf = (workload: WorkloadName) => runSettings(workload, values, given);
+  const runs = values.matrix
+    ? GET_SET_LOADS.map(({ workload, connections, pipeline }) => ({
+        ...runOf(workload),
+        connections,
+        pipeline,
+      }))
+    : values.workloads.map(runOf);
+  return { ...values, access: accessOf(given), runs };
 }
 
 /** The run with fsync=always that the matrix makes on a cluster of its own. */
@@ -130,61 +112,39 @@ export function matrixSyncRun(base: RunSettings): RunSettings {
   return { ...base, workload: 'set', connections: 256, pipeline: 1 };
 }
 
-function matrixRuns(given: GivenOptions): RunSettings[] {
-  for (const name of ['workload', 'connections', 'pipeline', 'rate', 'fsync']) {
-    if (given.isExplicit(name)) throw definite('BAD_REQUEST', `--matrix cannot be combined with --${name}`);
-  }
-  const runs: RunSettings[] = [];
-  for (const [connections, pipeline] of [
-    [50, 1],
-    [16, 16],
-  ] as const) {
-    for (const workload of ['get', 'set'] as const) {
-      runs.push({ ...runSettings(given, workload), connections, pipeline });
-    }
-  }
-  return runs;
-}
-
-function clusterOptions(given: GivenOptions): ClusterOptions {
-  return {
-    size: given.integer('cluster-size', 1, 50),
-    fsync: given.fsync(),
-    storage: given.oneOf<Storage>('storage', ['log', 'level', 'memory']),
-    dataParent: given.text('data') ?? tmpdir(),
-  };
-}
-
-function workloadNames(given: GivenOptions): WorkloadName[] {
-  const known = NATIVE_WORKLOADS.map(([name]) => name);
-  const names = given.text('workload')!.split(',');
-  for (const name of names) {
-    if (!known.includes(name)) {
-      throw definite('BAD_REQUEST', `--workload must be one or more of ${known.join(', ')}, not "${name}"`);
-    }
-  }
-  return names as WorkloadName[];
-}
-
-function runSettings(given: GivenOptions, workload: WorkloadName): RunSettings {
-  const usual = WORKLOADS[workload];
+function runSettings(workload: WorkloadName, values: Values<typeof OPTIONS>, given: Arguments): RunSettings {
+  const { connections, valueBytes, pipeline, rate = null, durationS, warmupS, r, w, seed } = values;
+  const shape = WORKLOADS[workload];
   return {
     workload,
-    distribution: given.isExplicit('distribution')
-      ? given.oneOf<Distribution>('distribution', ['uniform', 'zipfian'])
-      : usual.distribution,
-    keys: usual.keys ?? given.integer('keys', 1, 2 ** 32 - 1),
-    valueBytes: given.valueBytes(),
-    connections: given.isExplicit('connections')
-      ? given.integer('connections', 1, 20_000)
-      : (usual.connections ?? given.integer('connections', 1, 20_000)),
-    pipeline: given.integer('pipeline', 1, 65_536),
-    rate: given.isExplicit('rate') ? given.number('rate', 0.01) : null,
-    durationS: given.number('duration', 0.1),
-    warmupS: given.number('warmup', 0),
-    r: given.integer('r', 0, REPLICAS_MAX),
-    w: given.integer('w', 0, REPLICAS_MAX),
-    seed: given.seed(),
-    ...(given.isSet('routed') && { routed: true }),
+    distribution: values.distribution ?? shape.distribution ?? 'uniform',
+    keys: shape.keys ?? values.keys,
+    connections: 'connections' in given ? connections : (shape.connections ?? connections),
+    valueBytes,
+    pipeline,
+    rate,
+    durationS,
+    warmupS,
+    r,
+    w,
+    seed,
+    ...(values.routed && { routed: true }),
   };
+}
+
+function parseWorkloads(list: string): WorkloadName[] {
+  const known = NATIVE_WORKLOADS.map(([name]) => name);
+  const unknown = list.split(',').find((name) => !known.includes(name));
+  if (unknown === undefined) return list.split(',') as WorkloadName[];
+  throw usageError(`--workload must be one or more of ${known.join(', ')}, not "${unknown}"`);
+}
+
+function parseAddresses(list: string): readonly Address[] {
+  if (isUrlLike(list)) return parseUrl(list).addresses;
+  const problem = list
+    .split(',')
+    .map((address) => addressProblem(address))
+    .find(Boolean);
+  if (problem === undefined) return list.split(',');
+  throw usageError(`--nodes: ${problem}`);
 }

@@ -1,8 +1,10 @@
 /** The report as text, for people. `--json` has the same and more for programs. */
-
-import { duration, grouped, textTable } from '../../harness/table.js';
+import { environmentLine } from '../../harness/environment.js';
+import { errorCount } from '../../harness/statistics.js';
+import type { Column } from '../../harness/table.js';
+import { duration, grouped, latencyColumns, table } from '../../harness/table.js';
 import type { LatencyBucket, LatencySummary } from '../../load/histogram.js';
-import type { BenchResult, CpuPerOperation, Environment, RunResult, RunSettings } from './result.js';
+import type { BenchResult, CpuPerOperation, RunResult, RunSettings } from './result.js';
 
 const BAR_CHARACTERS = 40;
 /** Less of the schedule than this is overdue at any moment, by chance. */
@@ -11,16 +13,12 @@ const OVERDUE_S = 0.1;
 const GENERATOR_BUSY_CORES = 0.9;
 
 /** Everything: each run by itself, then one line for each, if there are several. */
-export function formatResult(result: BenchResult): string {
+export function formatResult(result: BenchResult): string[] {
   const lines = [environmentLine(result.environment)];
   for (const run of result.runs) lines.push('', ...formatRun(run));
-  if (result.runs.length > 1) lines.push('', ...formatSummary(result.runs));
+  if (result.runs.length > 1) lines.push('', ...table(result.runs, SUMMARY_COLUMNS));
   lines.push('', ...footnotes(result.runs));
-  return `${lines.join('\n')}\n`;
-}
-
-export function environmentLine(env: Environment): string {
-  return `node ${env.node}, ${env.platform}, ${env.cpus} × ${env.cpuModel}, ${env.date}`;
+  return lines;
 }
 
 export function formatRun(run: RunResult): string[] {
@@ -44,18 +42,15 @@ export function formatRun(run: RunResult): string[] {
   ];
 }
 
-/** One line per run. */
-export function formatSummary(runs: readonly RunResult[]): string[] {
-  const head = ['run', 'ops/s', 'p50', 'p95', 'p99', 'p99.9', 'max', 'server µs/op', 'errors'];
-  const rows = runs.map(({ latencyUs: l, ...run }) => [
-    run.name,
-    grouped(run.operationsPerSecond),
-    ...[l.p50, l.p95, l.p99, l.p99_9, l.max].map(duration),
-    run.serverCpu === null ? 'unknown' : run.serverCpu.us.toFixed(1),
-    grouped(errorCount(run.errors)),
-  ]);
-  return textTable([head, ...rows]);
-}
+const PERCENTILES = latencyColumns('p50', 'p95', 'p99', 'p99_9', 'max');
+
+const SUMMARY_COLUMNS: readonly Column<RunResult>[] = [
+  ['run', (run) => run.name],
+  ['ops/s', (run) => grouped(run.operationsPerSecond)],
+  ...PERCENTILES,
+  ['server µs/op', (run) => run.serverCpu?.us.toFixed(1) ?? 'unknown'],
+  ['errors', (run) => grouped(errorCount(run.errors))],
+];
 
 export function formatBuckets(buckets: readonly LatencyBucket[]): string[] {
   const total = buckets.reduce((sum, bucket) => sum + bucket.count, 0);
@@ -85,16 +80,9 @@ function throughput(run: RunResult): string {
   return `${grouped(run.operationsPerSecond)} ops/s (${grouped(run.operations)} in ${run.seconds.toFixed(1)} s)`;
 }
 
-function latency(l: LatencySummary): string {
-  if (l.count === 0) return 'none';
-  const points = [
-    ['p50', l.p50],
-    ['p95', l.p95],
-    ['p99', l.p99],
-    ['p99.9', l.p99_9],
-    ['max', l.max],
-  ] as const;
-  return points.map(([name, us]) => `${name} ${duration(us)}`).join('  ');
+function latency(latencyUs: LatencySummary): string {
+  if (latencyUs.count === 0) return 'none';
+  return PERCENTILES.map(([name, cell]) => `${name} ${cell({ latencyUs })}`).join('  ');
 }
 
 function errors(run: RunResult): string {
@@ -154,10 +142,6 @@ function footnotes(runs: readonly RunResult[]): string[] {
     );
   }
   return lines;
-}
-
-export function errorCount(errorsByCode: Readonly<Record<string, number>>): number {
-  return Object.values(errorsByCode).reduce((sum, count) => sum + count, 0);
 }
 
 function bound(us: number): string {

@@ -1,11 +1,9 @@
 /** The result of a benchmark, as it is printed, saved (`--json`) and compared (`--compare`). */
-
+import type { Environment } from '../../harness/environment.js';
+import type { RESULT_FORMAT } from '../../harness/suite.js';
 import type { LatencyBucket, LatencySummary } from '../../load/histogram.js';
 import type { Distribution, WorkloadName } from '../../load/workload.js';
 import type { Fsync, Storage } from '../../servers/cluster.js';
-
-/** Version of the saved form; another one is refused by `--compare`. */
-export const RESULT_FORMAT = 1;
 
 /** What one run does. */
 export interface RunSettings {
@@ -90,17 +88,6 @@ export interface RunResult {
   readonly rounds?: number | null;
   /** Null for a closed loop. */
   readonly openLoop: OpenLoopResult | null;
-}
-
-export interface Environment {
-  readonly date: string;
-  readonly node: string;
-  readonly platform: string;
-  readonly cpuModel: string;
-  readonly cpus: number;
-  readonly memoryBytes: number;
-  /** The command line. */
-  readonly arguments: readonly string[];
 }
 
 export interface BenchResult {

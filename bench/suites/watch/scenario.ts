@@ -1,7 +1,7 @@
 /** One scenario of the watch benchmark: opens the watches, writes at a fixed rate, and times every event. */
 import type { KvClient, Watch } from '../../../src/client/index.js';
 import type { Clock } from '../../../src/ports/clock.js';
-import { sleep } from '../../harness/shell.js';
+import { pause } from '../../../src/ports/pause.js';
 import { LatencyHistogram, type LatencySummary } from '../../load/histogram.js';
 
 const POLL_MS = 10;
@@ -50,7 +50,7 @@ export async function runScenario(
   const onFailure = (): void => void failures++;
   const until = async (isDone: () => boolean): Promise<void> => {
     const endMs = clock.monotonicMs() + WAIT_MS_MAX;
-    while (!isDone() && failures === 0 && clock.monotonicMs() < endMs) await sleep(clock, POLL_MS);
+    while (!isDone() && failures === 0 && clock.monotonicMs() < endMs) await pause(clock, POLL_MS);
   };
   const follow = async (watch: Watch, index: number): Promise<void> => {
     for await (const { valueText } of watch) {
@@ -80,7 +80,7 @@ export async function runScenario(
   const pending: Promise<void>[] = [];
   for (let number = 0, atMs = 0; atMs < warmUpMs + durationMs; atMs = (++number * 1000) / rate) {
     // A timer may fire early.
-    while (clock.monotonicMs() < firstMs + atMs) await sleep(clock, firstMs + atMs - clock.monotonicMs());
+    while (clock.monotonicMs() < firstMs + atMs) await pause(clock, firstMs + atMs - clock.monotonicMs());
     pending.push(write(number, firstMs + atMs, atMs >= warmUpMs).catch(onFailure));
   }
   await Promise.all(pending);

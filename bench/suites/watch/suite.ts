@@ -1,71 +1,72 @@
-/** `npm run bench -- watch`: the time from a write to its events. See {@link watchHelp}. */
-import { type KvClient, openClient } from '../../../src/client/kv-client.js';
+/** `npm run bench -- watch` */
+import type { KvClient } from '../../../src/client/index.js';
+import { openClient } from '../../../src/client/kv-client.js';
 import { systemRandom } from '../../../src/os/system-random.js';
 import { loadKeyHasher } from '../../../src/ring/hash.js';
-import type { Shell } from '../../harness/shell.js';
-import { type CommandHost, type CommandReport, withCluster } from '../../harness/suite.js';
-import { duration, grouped, textTable } from '../../harness/table.js';
-import { environmentLine } from '../throughput/report.js';
-import { parseWatchOptions, type WatchSettings, watchHelp } from './options.js';
-import { runScenario, type ScenarioResult } from './scenario.js';
+import { decimal, integer } from '../../harness/options.js';
+import { DATA, FSYNC, nodeCount, VALUE_SIZE } from '../../harness/shared-options.js';
+import { defineSuite } from '../../harness/suite.js';
+import type { Column } from '../../harness/table.js';
+import { duration, grouped, table } from '../../harness/table.js';
+import type { ScenarioResult } from './scenario.js';
+import { runScenario } from './scenario.js';
 
-/** The version of the saved result. */
-const WATCH_FORMAT = 1;
+const COLUMNS: readonly Column<ScenarioResult>[] = [
+  ['watchers', (row) => grouped(row.watchers)],
+  ['keys', (row) => grouped(row.keys)],
+  ['writes/s', (row) => `${row.rate}`],
+  ['opened in', (row) => duration(row.openedMs * 1000)],
+  ['write p50', (row) => duration(row.writeUs.p50)],
+  ['event p50', (row) => duration(row.eventUs.p50)],
+  ['event p99', (row) => duration(row.eventUs.p99)],
+  ['event max', (row) => duration(row.eventUs.max)],
+  ['events', (row) => grouped(row.eventUs.count)],
+  ['skipped', (row) => grouped(row.skipped)],
+  ['failures', (row) => grouped(row.failures)],
+  ['stale', (row) => grouped(row.stale)],
+];
 
-export async function watch(args: readonly string[], host: CommandHost): Promise<CommandReport> {
-  const { help, settings, dataParent, json } = parseWatchOptions(args);
-  if (help) return { text: watchHelp(), isComplete: true };
-  const { nodes: size, fsync } = settings;
-  host.shell.say(`starting ${size} nodes, fsync ${fsync}`);
-  return withCluster({ size, fsync, storage: 'log', dataParent }, host, async (cluster) => {
-    const scenarios = await measure(settings, cluster.addresses, host.shell);
-    const environment = host.environment();
-    const result = { format: WATCH_FORMAT, command: 'watch', environment, settings, scenarios };
-    const isComplete =
-      cluster.problem === undefined && scenarios.every(({ failures, stale }) => failures + stale === 0);
-    const text = `${[environmentLine(environment), '', ...tableOf(scenarios)].join('\n')}\n`;
-    return { text, result, json, isComplete };
-  });
-}
+export const watchSuite = defineSuite({
+  name: 'watch',
+  summary: 'latency from a write to 10,000 watchers',
+  about: `
+Measures the time from the start of a write to its event in the client library, on a temporary cluster:
+first with all watchers on one key, then with one key per watcher.`,
+  options: {
+    Cluster: { nodes: nodeCount(3), fsync: FSYNC, dataParent: DATA },
+    Load: {
+      watchers: integer('watchers', 10_000, [1, 1_000_000], 'number of watchers'),
+      clients: integer('clients', 99, [1, 3000], 'clients that share the watchers, spread over the nodes'),
+      sharedRate: decimal('shared-rate', 2, [0.1, 10_000], 'writes per second to the one shared key'),
+      rate: decimal('rate', 500, [0.1, 100_000], 'writes per second with one key per watcher'),
+      valueBytes: VALUE_SIZE,
+      durationS: decimal('duration SECONDS', 10, [1, 600], 'measured time of each scenario'),
+    },
+  },
 
-async function measure(
-  { watchers, clients: count, sharedRate, rate, durationS, valueBytes }: WatchSettings,
-  addresses: readonly string[],
-  { clock, network, say }: Shell,
-): Promise<ScenarioResult[]> {
-  const opened: KvClient[] = [];
-  try {
+  async run(settings, host) {
+    const { nodes, fsync, watchers, clients: count, sharedRate, rate, durationS, valueBytes } = settings;
+    const { clock, network, say } = host.shell;
+    say(`starting ${nodes} nodes, fsync ${fsync}`);
+    const { addresses } = await host.startCluster(settings);
+    const opened: KvClient[] = [];
     // A client watches through the node to which it is already connected.
     for (let i = 0; i <= count; i++) {
       const ports = { clock, network, random: systemRandom(), hasher: await loadKeyHasher() };
-      opened.push(await openClient(ports, addresses[i % addresses.length]!, { timeoutMs: 10_000 }));
+      opened.push(host.closing(await openClient(ports, addresses[i % nodes]!, { timeoutMs: 10_000 })));
     }
     const common = { watchers, durationMs: durationS * 1000, valueBytes };
-    const results: ScenarioResult[] = [];
+    const scenarios: ScenarioResult[] = [];
     for (const scenario of [
       { ...common, name: 'shared', keys: 1, rate: sharedRate },
       { ...common, name: 'own', keys: watchers, rate },
     ]) {
       say(`watchers ${watchers}, keys ${scenario.keys}, writes per second ${scenario.rate}`);
-      results.push(await runScenario(scenario, { clock, writer: opened[0]!, clients: opened.slice(1) }));
+      scenarios.push(await runScenario(scenario, { clock, writer: opened[0]!, clients: opened.slice(1) }));
     }
-    return results;
-  } finally {
-    await Promise.all(opened.map((client) => client.close()));
-  }
-}
+    return { scenarios };
+  },
 
-function tableOf(scenarios: readonly ScenarioResult[]): string[] {
-  const head =
-    'watchers,keys,writes/s,opened in,write p50,event p50,event p99,event max,events,skipped,failures,stale';
-  const rows = scenarios.map(
-    ({ watchers, keys, rate, openedMs, writeUs, eventUs, skipped, failures, stale }) => [
-      grouped(watchers),
-      grouped(keys),
-      String(rate),
-      ...[openedMs * 1000, writeUs.p50, eventUs.p50, eventUs.p99, eventUs.max].map((us) => duration(us)),
-      ...[eventUs.count, skipped, failures, stale].map(grouped),
-    ],
-  );
-  return textTable([head.split(','), ...rows]);
-}
+  isComplete: ({ scenarios }) => scenarios.every(({ failures, stale }) => failures + stale === 0),
+  report: ({ scenarios }) => ['', ...table(scenarios, COLUMNS)],
+});

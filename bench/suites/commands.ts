@@ -1,0 +1,35 @@
+/** The subcommands, in the order of the help. */
+import type { Host } from '../harness/host.js';
+import type { Command, CommandOutput } from '../harness/suite.js';
+import { collectionsSuite } from './collections/suite.js';
+import { COMPARISONS, compare } from './compare/command.js';
+import { faultsSuite } from './faults/suite.js';
+import { healingSuite } from './healing/suite.js';
+import { heavySuite } from './heavy/suite.js';
+import { httpSuite } from './http.js';
+import { movingSuite } from './moving/suite.js';
+import { overloadSuite } from './overload/suite.js';
+import { scaleSuite } from './scale/suite.js';
+import { measureThroughput } from './throughput/suite.js';
+import { watchSuite } from './watch/suite.js';
+
+const SUITES = [
+  faultsSuite,
+  healingSuite,
+  movingSuite,
+  overloadSuite,
+  httpSuite,
+  scaleSuite,
+  collectionsSuite,
+  heavySuite,
+  watchSuite,
+];
+
+export const COMMANDS: readonly Command[] = [...SUITES, ...COMPARISONS];
+
+export function dispatch(args: readonly string[], host: Host): Promise<CommandOutput> {
+  const [name, ...rest] = args;
+  if (name === 'compare') return compare(rest, host);
+  const suite = SUITES.find((candidate) => candidate.name === name);
+  return suite ? suite.execute(rest, host) : measureThroughput(args, host, COMMANDS);
+}

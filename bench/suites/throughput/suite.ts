@@ -1,0 +1,75 @@
+/** `npm run bench` without a subcommand. Its help lists the subcommands, and its result has settings per run. */
+import { readFile } from 'node:fs/promises';
+import { makeTrialCertificates } from '../../../cli/tls/certificates.js';
+import { TcpNetwork } from '../../../src/os/tcp-network.js';
+import type { Address } from '../../../src/ports/network.js';
+import type { Host } from '../../harness/host.js';
+import type { Shell } from '../../harness/shell.js';
+import type { Command, CommandOutput } from '../../harness/suite.js';
+import { RESULT_FORMAT } from '../../harness/suite.js';
+import { loadKeys } from '../../load/preload.js';
+import { needsKeys } from '../../load/workload.js';
+import type { Fsync } from '../../servers/cluster.js';
+import { withAccess } from './access.js';
+import { formatComparison, parseResult } from './compare.js';
+import type { ThroughputOptions } from './options.js';
+import { mainHelp, matrixSyncRun, parseThroughputOptions } from './options.js';
+import { formatResult } from './report.js';
+import type { BenchResult, RunResult, RunSettings } from './result.js';
+import { runName } from './result.js';
+import type { Target } from './run.js';
+import { runLoad } from './run.js';
+
+export async function measureThroughput(
+  args: readonly string[],
+  host: Host,
+  subcommands: readonly Command[],
+): Promise<CommandOutput> {
+  const options = parseThroughputOptions(args);
+  const { help, addresses, compare, json } = options;
+  if (help) return { lines: mainHelp(subcommands), isComplete: true };
+  // Read first, so that a wrong file name does not waste a run.
+  const earlier = compare === undefined ? undefined : parseResult(await readFile(compare, 'utf8'), compare);
+  const runs = await (addresses ? onRunningCluster(addresses, options, host) : onNewClusters(options, host));
+  const result: BenchResult = { format: RESULT_FORMAT, environment: host.environment, runs };
+  const lines = [...formatResult(result), ...(earlier ? ['', ...formatComparison(earlier, result)] : [])];
+  const isComplete = runs.every(
+    (run) => run.operations > 0 && run.connectionsLost < run.settings.connections,
+  );
+  return { lines, result, json, isComplete };
+}
+
+async function onRunningCluster(addresses: readonly Address[], options: ThroughputOptions, host: Host) {
+  const shell = await withAccess(host.shell, options.access);
+  if (options.matrix) shell.say('skipping the fsync=always run: it cannot be combined with --nodes');
+  const cluster = { nodes: addresses.length, fsync: null, storage: null };
+  return runAll({ addresses, cluster }, options, shell);
+}
+
+async function onNewClusters(options: ThroughputOptions, host: Host): Promise<RunResult[]> {
+  const { nodes, storage, dataParent } = options;
+  const tls = options.tls && (await makeTrialCertificates(['127.0.0.1']));
+  const shell = tls ? { ...host.shell, network: new TcpNetwork({ tls: { ca: tls.ca } }) } : host.shell;
+  const onCluster = (fsync: Fsync, runs: RunSettings[]) =>
+    host.scoped(async () => {
+      shell.say(`starting ${nodes} nodes, fsync ${fsync}, storage ${storage}${tls ? ', TLS' : ''}`);
+      const cluster = { nodes, fsync, storage };
+      const { addresses } = await host.startCluster({ ...cluster, dataParent, ...(tls && { tls }) }, shell);
+      return runAll({ addresses, cluster }, { ...options, runs }, shell);
+    });
+  const results = await onCluster(options.fsync, options.runs);
+  if (options.matrix) results.push(...(await onCluster('always', [matrixSyncRun(options.runs[0]!)])));
+  return results;
+}
+
+async function runAll(target: Target, { runs, skipsPreload }: ThroughputOptions, shell: Shell) {
+  const first = runs.find(({ workload }) => needsKeys(workload));
+  if (!skipsPreload && first !== undefined) await loadKeys(target.addresses, first, shell);
+  const results: RunResult[] = [];
+  for (const settings of runs) {
+    const times = `${settings.warmupS} s of warm-up, ${settings.durationS} s measured`;
+    shell.say(`${runName(settings, target.cluster)}: ${times}`);
+    results.push(await runLoad(target, settings, shell));
+  }
+  return results;
+}
