@@ -1,6 +1,6 @@
 /**
- * `npm run bench`: measures a cluster and reports. Progress and problems go to standard error, the report to standard
- * output. Exit code 0 when every run went to its end, 1 when something failed, 2 when the command line is wrong.
+ * `npm run bench`. The report goes to standard output, and progress and errors to standard error. The exit code is 1 if a run
+ * failed or is incomplete, and 2 for an invalid command line.
  */
 import { writeFile } from 'node:fs/promises';
 import { adviceOnAccess } from '../cli/output/access-advice.js';
@@ -17,7 +17,7 @@ const EXIT_USAGE = 2;
 const EXIT_INTERRUPTED = 130;
 
 async function publish({ lines, result, json }: CommandOutput): Promise<void> {
-  // With the JSON on standard output, the text goes beside it, so that the output stays JSON.
+  // Standard output must stay valid JSON.
   (json === '-' ? process.stderr : process.stdout).write(`${lines.join('\n')}\n`);
   if (json === undefined || result === undefined) return;
   const saved = `${JSON.stringify(result, undefined, 2)}\n`;

@@ -33,7 +33,7 @@ async function calibrate(operation: () => unknown, clock: Clock): Promise<number
 /** Results end up here, so that the compiler cannot leave the work out. */
 let sink: unknown;
 
-/** The clock stands still until whoever reads it awaits something. */
+/** The clock caches its reading until the next await. */
 async function timeBatch(operation: () => unknown, count: number, clock: Clock): Promise<number> {
   await undefined;
   const startMs = clock.monotonicMs();
@@ -50,4 +50,4 @@ for (const [name, prepare] of Object.entries(MICRO_CASES)) {
   rows.push([name, ...(await measureCase(prepare, clock)).map((ns) => ns.toFixed(1))]);
 }
 process.stdout.write(`node ${process.version}\n${textTable(rows).join('\n')}\n`);
-if (sink === Symbol.iterator) process.stdout.write(''); // Reads the sink, which no operation can foresee.
+if (sink === Symbol.iterator) process.stdout.write(''); // Keeps the sink live.

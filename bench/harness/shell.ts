@@ -1,4 +1,4 @@
-/** What the load generator needs of the world, so that tests can give it another one. */
+/** The load generator's ports, which tests replace. */
 import type { LoginFields } from '../../src/client/login.js';
 import { SystemClock } from '../../src/os/system-clock.js';
 import { TcpNetwork } from '../../src/os/tcp-network.js';
@@ -18,7 +18,7 @@ export interface Shell {
   /** The credentials that native connections present. */
   readonly login?: LoginFields | undefined;
   ownCpu(): CpuTime;
-  /** Tells the user how far we are; not part of the report. */
+  /** Prints progress, which is not part of the report. */
   say(line: string): void;
 }
 

@@ -16,7 +16,7 @@ export function latencyColumns(...points: (keyof LatencySummary)[]): Column<{ la
   return points.map((point) => [point.replace('_', '.'), (row) => duration(row.latencyUs[point])]);
 }
 
-/** Columns of plain text. The first is aligned left, the others right: they are numbers. */
+/** The first column is aligned left, and the others right. */
 export function textTable(rows: readonly (readonly string[])[]): string[] {
   const widths: number[] = [];
   for (const row of rows) {

@@ -1,10 +1,9 @@
 /**
- * Drives load over a set of connections until its source ends or it is stopped.
+ * Sends load over a set of connections until the source ends or the driver is stopped.
  *
- * Closed loop: every slot of every connection sends its next request when it has its answer. Open loop: requests leave
- * on a schedule; one that finds all slots taken leaves with the next answer, and its latency counts from the moment
- * that the schedule meant. To keep to the schedule between the ticks of a 1 ms timer, the open loop polls once per turn
- * of the event loop when its next request is near, and so keeps one core busy.
+ * In a closed loop, each response triggers the next request. In an open loop, requests follow a schedule: one that finds every
+ * pipeline full is sent after the next response, and its latency counts from its scheduled start. Timers are too coarse for the
+ * schedule, so the open loop polls when the next request is near, which keeps one core busy.
  */
 import type { Clock, Timer } from '../../src/ports/clock.js';
 import type { ConnectionOwner, DrivenConnection } from '../protocols/connection.js';
@@ -13,14 +12,14 @@ import type { Kind, OperationSource } from './workload.js';
 
 /** Closer than this the open loop polls: timers may be late by more than a millisecond. */
 const POLL_WITHIN_MS = 2;
-/** Operations that are passed over for one that belongs to a connection. */
+/** How many operations may be skipped to find one that a connection accepts. */
 const ATTEMPTS_MAX = 100;
 
-/** Who counts. Times are {@link Clock.monotonicMs}. */
+/** Counts outcomes. Times are {@link Clock.monotonicMs}. */
 export interface Tally {
   success(kind: Kind, startMs: number, nowMs: number): void;
   failure(code: string, key: number, nowMs: number): void;
-  /** Open loop only: a request that was meant to leave at `intendedMs` left now. */
+  /** Open loop only: a request scheduled for `intendedMs` was sent. */
   sent(intendedMs: number, nowMs: number): void;
 }
 
@@ -29,11 +28,11 @@ export interface DriverOptions {
   readonly connections: readonly DrivenConnection[];
   readonly source: OperationSource;
   readonly tally: Tally;
-  /** Present: an open loop. */
+  /** Makes the loop open. */
   readonly schedule?: RateSchedule;
-  /** Whether a connection takes requests for this key; all do unless told. */
-  readonly takes?: (connection: DrivenConnection, source: OperationSource) => boolean;
-  /** Whether the open loop may be a few milliseconds late, and leaves its core to others meanwhile. */
+  /** Whether a connection accepts the source's current key. By default, all do. */
+  readonly accepts?: (connection: DrivenConnection, source: OperationSource) => boolean;
+  /** Turns off polling, so the open loop may be a few milliseconds late. */
   readonly isRelaxed?: boolean;
 }
 
@@ -44,7 +43,7 @@ export class LoadDriver implements ConnectionOwner {
   readonly #tally: Tally;
   readonly #schedule: RateSchedule | undefined;
   readonly #pollWithinMs: number;
-  readonly #takes: DriverOptions['takes'];
+  readonly #accepts: DriverOptions['accepts'];
   #inFlight = 0;
   #stopped = false;
   #cursor = 0;
@@ -57,11 +56,10 @@ export class LoadDriver implements ConnectionOwner {
     this.#source = options.source;
     this.#tally = options.tally;
     this.#schedule = options.schedule;
-    this.#takes = options.takes;
+    this.#accepts = options.accepts;
     this.#pollWithinMs = options.isRelaxed === true ? 0 : POLL_WITHIN_MS;
   }
 
-  /** Requests that have no answer yet. */
   get inFlight(): number {
     return this.#inFlight;
   }
@@ -83,7 +81,7 @@ export class LoadDriver implements ConnectionOwner {
     this.#stopped = true;
   }
 
-  /** Waits until nothing is in flight, at most `limitMs`; false when something still is. */
+  /** Waits until no request is in flight. Returns false if `limitMs` passes first. */
   idle(limitMs: number): Promise<boolean> {
     if (this.#inFlight === 0) return Promise.resolve(true);
     return new Promise((resolve) => {
@@ -101,15 +99,15 @@ export class LoadDriver implements ConnectionOwner {
 
   onSuccess(connection: DrivenConnection, kind: Kind, startMs: number, nowMs: number): void {
     this.#tally.success(kind, startMs, nowMs);
-    this.#onAnswer(connection, nowMs);
+    this.#onResponse(connection, nowMs);
   }
 
   onFailure(connection: DrivenConnection, key: number, code: string, nowMs: number): void {
     this.#tally.failure(code, key, nowMs);
-    this.#onAnswer(connection, nowMs);
+    this.#onResponse(connection, nowMs);
   }
 
-  #onAnswer(connection: DrivenConnection, nowMs: number): void {
+  #onResponse(connection: DrivenConnection, nowMs: number): void {
     this.#inFlight--;
     const schedule = this.#schedule;
     if (schedule === undefined) {
@@ -128,8 +126,8 @@ export class LoadDriver implements ConnectionOwner {
   #issue(connection: DrivenConnection, startMs: number): boolean {
     const source = this.#source;
     if (this.#stopped || !source.advance()) return false;
-    // The keys of a run are spread evenly, so this takes a few attempts; a node that is first for none takes any.
-    for (let i = 0; i < ATTEMPTS_MAX && this.#takes?.(connection, source) === false; i++)
+    // Keys are spread evenly, so this takes a few attempts. A node that is the first replica of no key gets any key.
+    for (let i = 0; i < ATTEMPTS_MAX && this.#accepts?.(connection, source) === false; i++)
       if (!source.advance()) return false;
     this.#inFlight++;
     connection.send(source.kind, source.key, startMs);
@@ -151,12 +149,12 @@ export class LoadDriver implements ConnectionOwner {
     this.#sendDue(schedule, nowMs);
     const waitMs = schedule.nextMs - nowMs;
     if (waitMs <= 0)
-      this.#clock.setTimer(1, this.#pace); // All slots are taken: the answers send what is due.
+      this.#clock.setTimer(1, this.#pace); // All pipelines are full, so responses trigger the overdue requests.
     else if (waitMs <= this.#pollWithinMs) this.#clock.defer(this.#pace);
     else this.#clock.setTimer(waitMs - this.#pollWithinMs, this.#pace);
   }
 
-  /** Sends what is due, round the connections, as far as there are free slots. */
+  /** Sends the due requests round-robin, until all pipelines are full. */
   #sendDue(schedule: RateSchedule, nowMs: number): void {
     let full = 0;
     while (schedule.nextMs <= nowMs && full < this.#connections.length) {

@@ -1,13 +1,11 @@
-/**
- * Latency histograms with three significant digits (HdrHistogram, Gil Tene). The only file that imports the library.
- */
+/** Latency histograms with three significant digits (HdrHistogram, Gil Tene). The only file that imports the library. */
 import { build, JsHistogram } from 'hdr-histogram-js';
 
 /** Latencies are kept in units of 100 ns: finer than the clock, and a minute still fits 32 bits. */
 const UNITS_PER_MS = 10_000;
 const UNITS_PER_US = 10;
 
-/** Longest latency told apart; longer ones count as this. */
+/** Longer latencies are clamped to this. */
 export const LATENCY_MS_MAX = 200_000;
 const HIGHEST = LATENCY_MS_MAX * UNITS_PER_MS;
 
@@ -35,7 +33,6 @@ export class LatencyHistogram {
     this.#histogram.recordValue(Math.min(HIGHEST, Math.max(0, Math.round(latencyMs * UNITS_PER_MS))));
   }
 
-  /** Adds everything that `other` has recorded. */
   add(other: LatencyHistogram): void {
     this.#histogram.add(other.#histogram);
   }
@@ -46,7 +43,7 @@ export class LatencyHistogram {
 
   /** The latency in microseconds that `percent` of all do not exceed. */
   percentileUs(percent: number): number {
-    // The library answers with the upper end of a cell, which can lie above the largest value.
+    // The library returns the upper bound of a bucket, which can exceed the largest value.
     return Math.min(this.#histogram.getValueAtPercentile(percent), this.#histogram.maxValue) / UNITS_PER_US;
   }
 

@@ -1,9 +1,8 @@
 /**
- * What is counted during a run. Nothing counts before {@link Measurement.begin} but the errors of the warm-up.
+ * The counters of one run. Before {@link Measurement.begin}, only warm-up errors are counted.
  *
- * Throughput counts the operations that finish within the window. Latencies are of all operations that are under way at
- * some moment of it (from their intended start, in an open loop), however late they finish: a stall at either end of
- * the window is not left out.
+ * Throughput counts the operations that finish within the window. Latencies cover every operation that overlaps the window,
+ * however late it finishes, so that a stall at either end is included.
  */
 import type { Tally } from './driver.js';
 import { LatencyHistogram } from './histogram.js';
@@ -12,7 +11,7 @@ import { type Kind, READ } from './workload.js';
 export class Measurement implements Tally {
   readonly reads = new LatencyHistogram();
   readonly writes = new LatencyHistogram();
-  /** Open loop: how late requests left, from the moment that the schedule meant. */
+  /** Open loop: the delay from each request's scheduled start until it was sent. */
   readonly sendDelays = new LatencyHistogram();
   /** By code, from the beginning of the window on. */
   readonly errors = new Map<string, number>();
@@ -57,7 +56,7 @@ export class Measurement implements Tally {
     if (this.#isWithin(nowMs)) this.sendDelays.record(nowMs - intendedMs);
   }
 
-  /** Requests that never had an answer. */
+  /** Counts requests without a response as timeouts. */
   unanswered(count: number): void {
     if (count > 0) this.errors.set('TIMEOUT', (this.errors.get('TIMEOUT') ?? 0) + count);
   }

@@ -1,9 +1,8 @@
 /**
- * Keys and values, made without allocating: one key buffer that is filled in per request, and a pool of values.
+ * Generates keys and values without allocating: one key buffer that is rewritten per request, and a pool of values.
  *
- * Computing a key costs less than fetching a prebuilt one: a hundred thousand small arrays are a cache miss each. Values
- * are random bytes, for a compressing storage engine would make equal ones vanish, and begin with the index of their
- * key, so that every reply to a get can be checked.
+ * Computing a key is cheaper than the cache miss of fetching a prebuilt one. Values are random, so that a storage engine cannot
+ * compress them, and begin with the index of their key, so that every response to a get can be checked.
  */
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { VALUE_BODY_BYTES_MIN } from '../../src/wire/client-messages.js';
@@ -50,12 +49,12 @@ export class Payload {
     return withIndex(this.#key, index);
   }
 
-  /** As {@link key}, of a key that holds an integer. */
+  /** As {@link key}, for a counter. */
   counter(index: number): Uint8Array {
     return withIndex(this.#counter, index);
   }
 
-  /** As {@link key}, of a rate limiter's counter, which expires. */
+  /** As {@link key}, for a rate limiter's counter, which expires. */
   limit(index: number): Uint8Array {
     return withIndex(this.#limit, index);
   }
@@ -71,7 +70,7 @@ export class Payload {
     return value;
   }
 
-  /** What is wrong with a VALUE frame as the answer for this key, as an error code; undefined when it is right. */
+  /** Checks a VALUE frame against its key. Returns an error code, or undefined if it is correct. */
   problemOf(frame: Frame, index: number): string | undefined {
     if (frame.bodyLength !== VALUE_BODY_BYTES_MIN + this.valueBytes) return 'WRONG_SIZE';
     if (this.valueBytes < STAMP_BYTES) return undefined;
@@ -93,7 +92,7 @@ export class Payload {
   }
 }
 
-/** The index of the key that lies in `bytes` from `start` on. */
+/** The index of the key at offset `start`. */
 export function indexOfKey(bytes: Uint8Array, start: number): number {
   let index = 0;
   for (let at = start + KEY_PREFIX.length; at < start + KEY_BYTES; at++)

@@ -1,7 +1,4 @@
-/**
- * Writes every key once before the measurement, pipelined with a bounded number in flight, and insists on an
- * acknowledgement for each: a benchmark over half the data measures something else.
- */
+/** Writes every key before a measurement. Each write must be acknowledged, because missing data would change the result. */
 import { definite, indefinite } from '../../src/base/errors.js';
 import type { Clock } from '../../src/ports/clock.js';
 import type { Address } from '../../src/ports/network.js';
@@ -13,15 +10,14 @@ import { openConnections } from '../protocols/native-connection.js';
 import { LoadDriver, type Tally } from './driver.js';
 import { type Kind, WriteEach } from './workload.js';
 
-/** In flight altogether: two connections per node, with this many each. */
 const PIPELINE = 64;
 const CONNECTIONS_PER_NODE = 2;
 
-/** Keys that were refused (a new cluster may be BUSY) are tried again this often, after a pause. */
+/** Rejected keys are retried, because a new cluster may reply BUSY. */
 const ROUNDS_MAX = 10;
 const PAUSE_MS = 500;
 
-/** Without a single answer for this long, there will be none. */
+/** The preload fails after this long without any response. */
 const STALL_MS = 10_000;
 
 class PreloadTally implements Tally {
@@ -47,8 +43,7 @@ class PreloadTally implements Tally {
 
 /**
  * Writes the keys 0 to `keys` − 1.
- * @throws KvError `TIMEOUT` when the nodes stop answering, `CONNECTION_LOST` when all connections are lost, `BUSY` when
- *   some key was refused to the end.
+ * @throws KvError `TIMEOUT` if the nodes stop responding, `CONNECTION_LOST`, or `BUSY` if a key is rejected in every round.
  */
 export function preload(
   addresses: readonly Address[],
@@ -97,7 +92,7 @@ async function writeAll(
   try {
     const driver = new LoadDriver({ clock, connections, source, tally });
     driver.start();
-    await settle(driver, tally);
+    await untilIdle(driver, tally);
   } finally {
     for (const connection of connections) connection.close();
   }
@@ -107,8 +102,7 @@ async function writeAll(
   return tally;
 }
 
-/** Waits until nothing is in flight. */
-async function settle(driver: LoadDriver, tally: PreloadTally): Promise<void> {
+async function untilIdle(driver: LoadDriver, tally: PreloadTally): Promise<void> {
   let answered = -1;
   while (!(await driver.idle(STALL_MS))) {
     if (tally.answered === answered) {

@@ -1,7 +1,6 @@
 /**
- * The schedule of an open loop: operation i is meant to start at `startMs + i / rate`, whatever became of those before.
- * Latencies counted from that moment include the wait behind a stall, which a closed loop leaves out ("coordinated
- * omission", Gil Tene). A backlog needs no queue: it is what is due and not taken yet.
+ * The schedule of an open loop: operation i starts at `startMs + i / rate`, regardless of earlier ones. Latency from that time
+ * includes the wait behind a stall, which a closed loop misses ("coordinated omission", Gil Tene).
  */
 export class RateSchedule {
   readonly #startMs: number;
@@ -16,16 +15,16 @@ export class RateSchedule {
     this.#nextMs = startMs;
   }
 
-  /** The moment at which the next operation is meant to start. */
+  /** The scheduled start of the next operation. */
   get nextMs(): number {
     return this.#nextMs;
   }
 
-  /** Takes the next operation; returns the moment at which it is meant to start. */
+  /** Consumes the next operation, and returns its scheduled start. */
   take(): number {
     const intendedMs = this.#nextMs;
     this.#taken++;
-    // From the index, not by adding up: the rounding errors of millions of additions would bend the rate.
+    // Computed from the index, because rounding errors would accumulate over millions of additions.
     this.#nextMs = this.#startMs + this.#taken * this.#intervalMs;
     return intendedMs;
   }

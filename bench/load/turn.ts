@@ -1,4 +1,4 @@
-/** One load over some connections, for a short while: what comparisons take turns with. */
+/** Runs a load for a measured window. */
 import { pause } from '../../src/ports/pause.js';
 import type { Shell } from '../harness/shell.js';
 import { growthPer } from '../harness/statistics.js';
@@ -7,15 +7,15 @@ import type { DriverOptions } from './driver.js';
 import { LoadDriver } from './driver.js';
 import { Measurement } from './measurement.js';
 
-/** Longer than a server takes to give up a request. */
+/** Longer than a server's request timeout. */
 const DRAIN_MS = 10_000;
 
-/** One load on one of those that are compared, once. */
+/** One window of one load on one of the compared stores. */
 export interface Turn {
   readonly operationsPerSecond: number;
   readonly p50Us: number;
   readonly p99Us: number;
-  /** User and system time of all its server processes, per operation; null where the system does not say. */
+  /** The user and system time of all server processes, per operation; null if unknown. */
   readonly serverCpuUs: number | null;
   /** Cores that the load generator kept busy; it has one thread. */
   readonly generatorCores: number;

@@ -1,6 +1,4 @@
-/**
- * Workloads: which operation comes next, on which key. The letters are YCSB's core workloads (Cooper et al. 2010).
- */
+/** Workloads: which operation comes next, on which key. The letters are YCSB's core workloads (Cooper et al. 2010). */
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { type KeyChooser, ScrambledZipfianKeys, UniformKeys } from './zipfian.js';
 
@@ -9,10 +7,10 @@ export const READ = 1;
 export const WRITE = 2;
 /** Adds 1 to a counter. */
 export const INCREMENT = 3;
-/** The same with an id, as the client library does it, so that it could be sent again. */
-export const INCREMENT_ONCE = 5;
-/** Reads a value with its version, and replaces it if it still has that; else again. */
-export const SWAP = 4;
+/** An increment with a request id, as the client library sends it. */
+export const INCREMENT_WITH_ID = 5;
+/** Reads a value and replaces it by compare-and-set, retrying on conflict. */
+export const COMPARE_AND_SET = 4;
 /** Runs a rate limiter's script, which increments a counter and makes a new one expire. */
 export const LIMIT = 6;
 /** Writes a key and the next one in one transaction. */
@@ -23,8 +21,8 @@ export type Kind =
   | typeof READ
   | typeof WRITE
   | typeof INCREMENT
-  | typeof INCREMENT_ONCE
-  | typeof SWAP
+  | typeof INCREMENT_WITH_ID
+  | typeof COMPARE_AND_SET
   | typeof LIMIT
   | typeof WRITE_2
   | typeof WRITE_10;
@@ -40,7 +38,7 @@ export type Distribution = 'uniform' | 'zipfian';
 
 /** A stream of operations. `advance` makes the next one current; its fields are read before the next `advance`. */
 export interface OperationSource {
-  /** False: there are no more. */
+  /** Returns false at the end. */
   advance(): boolean;
   readonly kind: Kind;
   /** Index of the key, from 0. */
@@ -50,14 +48,14 @@ export interface OperationSource {
 interface WorkloadShape {
   /** Default: 0. */
   readonly readShare?: number;
-  /** What is not a read; writes unless told. */
-  readonly change?: Kind;
+  /** The kind of the operations that are not reads. Default: {@link WRITE}. */
+  readonly writeKind?: Kind;
   /** Default: uniform. */
   readonly distribution?: Distribution;
   readonly about: string;
-  /** Always so many. */
+  /** Overrides `--keys`. */
   readonly keys?: number;
-  /** So many unless told. */
+  /** The default of `--connections`. */
   readonly connections?: number;
   /** The load generator sends it to a node only over the Redis protocol, so only the comparisons offer it. */
   readonly needsRedisProtocol?: true;
@@ -69,36 +67,36 @@ const SHAPES = {
   a: { readShare: 0.5, distribution: 'zipfian', about: 'YCSB A, 50 % reads, 50 % writes' },
   b: { readShare: 0.95, distribution: 'zipfian', about: 'YCSB B, 95 % reads, 5 % writes' },
   c: { readShare: 1, distribution: 'zipfian', about: 'YCSB C, reads only' },
-  incr: { change: INCREMENT, about: 'increments' },
-  'incr-id': { change: INCREMENT_ONCE, about: 'idempotent increments, with request ids' },
-  cas: { change: SWAP, about: 'reads, then compare-and-set' },
+  incr: { writeKind: INCREMENT, about: 'increments' },
+  'incr-id': { writeKind: INCREMENT_WITH_ID, about: 'idempotent increments, with request ids' },
+  cas: { writeKind: COMPARE_AND_SET, about: 'reads, then compare-and-set' },
   'hot-incr': {
-    change: INCREMENT,
+    writeKind: INCREMENT,
     about: 'increments of one key, by 200 connections',
     keys: 1,
     connections: 200,
   },
-  limiter: { change: LIMIT, about: "a rate limiter's script", needsRedisProtocol: true },
-  'txn-2': { change: WRITE_2, about: 'transactions that write 2 keys', needsRedisProtocol: true },
-  'txn-10': { change: WRITE_10, about: 'transactions that write 10 keys', needsRedisProtocol: true },
+  limiter: { writeKind: LIMIT, about: "a rate limiter's script", needsRedisProtocol: true },
+  'txn-2': { writeKind: WRITE_2, about: 'transactions that write 2 keys', needsRedisProtocol: true },
+  'txn-10': { writeKind: WRITE_10, about: 'transactions that write 10 keys', needsRedisProtocol: true },
 } satisfies Record<string, WorkloadShape>;
 
 export const WORKLOADS: Readonly<Record<WorkloadName, WorkloadShape>> = SHAPES;
 
-/** Whether a workload is of keys that have been written before. Counters begin with nothing. */
+/** Whether the workload needs preloaded keys. Counters start absent. */
 export function needsKeys(workload: WorkloadName): boolean {
-  const { change } = WORKLOADS[workload];
-  return change !== INCREMENT && change !== INCREMENT_ONCE && change !== LIMIT;
+  const { writeKind } = WORKLOADS[workload];
+  return writeKind !== INCREMENT && writeKind !== INCREMENT_WITH_ID && writeKind !== LIMIT;
 }
 
-/** What a workload is drawn from. Equal choices give equal streams. */
+/** Equal choices give equal streams of operations. */
 export interface WorkloadChoice {
   readonly workload: WorkloadName;
   /** Default: uniform. */
   readonly distribution?: Distribution;
   readonly keys: number;
   readonly seed: number;
-  /** In the place of the workload's own. */
+  /** Overrides the workload's share. */
   readonly readShare?: number;
 }
 
@@ -109,12 +107,12 @@ export class Workload implements OperationSource {
   readonly #random: SeededRandom;
   readonly #chooser: KeyChooser;
   readonly #readShare: number;
-  readonly #change: Kind;
+  readonly #writeKind: Kind;
 
   constructor(choice: WorkloadChoice) {
     this.#random = new SeededRandom(choice.seed);
     this.#readShare = choice.readShare ?? WORKLOADS[choice.workload].readShare ?? 0;
-    this.#change = WORKLOADS[choice.workload].change ?? WRITE;
+    this.#writeKind = WORKLOADS[choice.workload].writeKind ?? WRITE;
     // A stream of its own, so that the same keys are drawn whatever the mix of reads and writes.
     const random = new SeededRandom(choice.seed + 1);
     const Chooser = choice.distribution === 'zipfian' ? ScrambledZipfianKeys : UniformKeys;
@@ -123,7 +121,7 @@ export class Workload implements OperationSource {
 
   advance(): boolean {
     this.key = this.#chooser.next();
-    this.kind = this.#random.next() < this.#readShare ? READ : this.#change;
+    this.kind = this.#random.next() < this.#readShare ? READ : this.#writeKind;
     return true;
   }
 }

@@ -1,8 +1,6 @@
 /**
- * Where YCSB puts the items that it draws: FNV-1a of the item's eight bytes, the lowest first, without its sign, modulo the
- * number of records (`Utils.fnvhash64` and `ScrambledZipfianGenerator` there).
- *
- * The 64 bits are two halves, for a BigInt would cost more than the rest of an operation.
+ * YCSB's mapping from items to records: the absolute FNV-1a hash of the item's eight little-endian bytes, modulo the number of
+ * records (its `Utils.fnvhash64`). The hash is kept in two halves, because a BigInt would cost more than the rest of an operation.
  */
 
 const OFFSET_HIGH = 0xcbf29ce4;

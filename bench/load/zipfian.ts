@@ -8,7 +8,7 @@ import { scatter } from './ycsb-hash.js';
 /** Skew of YCSB. */
 export const ZIPFIAN_THETA = 0.99;
 
-/** YCSB draws from so many items, however many records there are, and has their ζ written down. */
+/** YCSB always draws from this many items, and hard-codes their ζ. */
 const YCSB_ITEMS = 10_000_000_000;
 const YCSB_ZETA = 26.46902820178302;
 

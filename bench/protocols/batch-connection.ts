@@ -7,7 +7,7 @@ import { encodeCommands } from './command-writer.js';
 
 const TIMEOUT_MS = 20_000;
 
-export type Words = readonly string[];
+export type CommandArgs = readonly string[];
 
 export class BatchConnection implements ConnectionHandler {
   readonly #address: Address;
@@ -35,7 +35,7 @@ export class BatchConnection implements ConnectionHandler {
   }
 
   /** @throws KvError `TIMEOUT` or `CONNECTION_LOST`, after which the connection is closed. */
-  async send(commands: readonly Words[], timeoutMs = TIMEOUT_MS): Promise<Reply[]> {
+  async send(commands: readonly CommandArgs[], timeoutMs = TIMEOUT_MS): Promise<Reply[]> {
     if (this.#failure !== undefined) throw this.#failure;
     const { clock } = this.#shell;
     const timer = clock.setTimer(timeoutMs, () =>
@@ -53,7 +53,7 @@ export class BatchConnection implements ConnectionHandler {
   }
 
   /** As {@link send}, for one command. @throws Error for an error reply. */
-  async call(command: Words, timeoutMs?: number): Promise<Reply> {
+  async call(command: CommandArgs, timeoutMs?: number): Promise<Reply> {
     const reply = (await this.send([command], timeoutMs))[0]!;
     if (reply.type === 'error') throw new Error(`${command[0]} failed: ${textOf(reply)}`);
     return reply;

@@ -25,7 +25,7 @@ const LIMITER_END = Buffer.from(`\r\n${bulkStrings([`${LIMITER_WINDOW_MS}`])}`);
 export class CommandWriter {
   readonly #sink: ByteSink;
   readonly #payload: Payload;
-  /** What stands between a key and its value. */
+  /** The bytes between a key and its value. */
   readonly #valueLength: Uint8Array;
   readonly #setStart: Uint8Array;
   readonly #setEnd: Uint8Array;
@@ -78,13 +78,13 @@ export class CommandWriter {
 
   /** Sets `count` consecutive keys in one transaction. */
   setTogether(firstKey: number, count: number): void {
-    this.made(MULTI);
+    this.raw(MULTI);
     for (let i = 0; i < count; i++) this.set(firstKey + i);
-    this.made(EXEC);
+    this.raw(EXEC);
   }
 
-  /** A command that was made before. */
-  made(command: Uint8Array): void {
+  /** Appends a command that is already encoded. */
+  raw(command: Uint8Array): void {
     this.#at = this.#sink.reserve(command.length);
     this.#append(command);
   }
@@ -95,16 +95,16 @@ export class CommandWriter {
   }
 }
 
-/** Asks for a reply when `replicas` have all that its connection wrote, at the latest after `timeoutMs`. */
+/** WAIT replies once `replicas` replicas have the connection's writes, or after `timeoutMs`. */
 export function waitCommand(replicas: number, timeoutMs: number): Uint8Array {
   return encodeCommands([['WAIT', `${replicas}`, `${timeoutMs}`]]);
 }
 
-/** Encodes any commands whose words are ASCII. */
+/** Encodes any commands whose arguments are ASCII. */
 export function encodeCommands(commands: readonly (readonly string[])[]): Uint8Array {
-  return Buffer.from(commands.map((words) => `*${words.length}\r\n${bulkStrings(words)}`).join(''), 'latin1');
+  return Buffer.from(commands.map((args) => `*${args.length}\r\n${bulkStrings(args)}`).join(''), 'latin1');
 }
 
-function bulkStrings(words: readonly string[]): string {
-  return words.map((word) => `$${word.length}\r\n${word}\r\n`).join('');
+function bulkStrings(args: readonly string[]): string {
+  return args.map((word) => `$${word.length}\r\n${word}\r\n`).join('');
 }

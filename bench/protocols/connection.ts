@@ -7,23 +7,23 @@ import type { Shell } from '../harness/shell.js';
 import { Payload } from '../load/payload.js';
 import type { Kind } from '../load/workload.js';
 
-/** What load can be driven over, whatever it speaks. */
+/** A connection of any protocol that a driver can send load over. */
 export interface DrivenConnection {
   /** Set before the first request. */
   owner: ConnectionOwner | undefined;
   /** Whether one more request may be sent now. */
   readonly canSend: boolean;
   readonly isOpen: boolean;
-  /** Sends a request. Only when {@link canSend}. `startMs` is given back with the answer. */
+  /** Requires {@link canSend}. `startMs` is passed back with the outcome. */
   send(kind: Kind, key: number, startMs: number): void;
   /** Ends the connection; requests in flight are not reported. */
   close(): void;
 }
 
-/** Who is told what became of the requests. Times are {@link Clock.monotonicMs}. */
+/** Receives the outcome of each request. Times are {@link Clock.monotonicMs}. */
 export interface ConnectionOwner {
   onSuccess(connection: DrivenConnection, kind: Kind, startMs: number, nowMs: number): void;
-  /** `code` is the node's error code, or one of ours: ABSENT, WRONG_SIZE, WRONG_VALUE, PROTOCOL, CONNECTION_LOST. */
+  /** `code` is the server's error code, or ABSENT, WRONG_SIZE, WRONG_VALUE, PROTOCOL or CONNECTION_LOST. */
   onFailure(connection: DrivenConnection, key: number, code: string, nowMs: number): void;
 }
 

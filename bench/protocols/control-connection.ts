@@ -1,6 +1,4 @@
-/**
- * A connection for the few requests that are not load (RING, STATUS): one promise per request, MessagePack bodies.
- */
+/** A connection for the few requests that are not load (RING, STATUS): one promise per request, MessagePack bodies. */
 import { type ErrorCode, indefinite, KvError } from '../../src/base/errors.js';
 import type { Timer } from '../../src/ports/clock.js';
 import type { Address, Connection } from '../../src/ports/network.js';
@@ -32,7 +30,7 @@ export class ControlConnection extends ClientConnection implements FrameHandler 
     this.#shell = shell;
   }
 
-  /** @throws KvError `CONNECT_FAILED` when the node cannot be reached, or what it answers instead of a welcome. */
+  /** @throws KvError `CONNECT_FAILED`, or the node's error if it rejects the handshake. */
   static async open(address: Address, shell: Shell): Promise<ControlConnection> {
     const control = new ControlConnection(address, shell);
     await control.open();
@@ -45,7 +43,7 @@ export class ControlConnection extends ClientConnection implements FrameHandler 
     return control;
   }
 
-  /** @throws KvError what the node answered, `TIMEOUT` after 10 s, or `CONNECTION_LOST`. */
+  /** @throws KvError the node's error, `TIMEOUT` after 10 s, or `CONNECTION_LOST`. */
   request(type: number, body: object = {}): Promise<Body> {
     return new Promise((resolve, reject) => {
       if (!this.isOpen) {
@@ -69,7 +67,7 @@ export class ControlConnection extends ClientConnection implements FrameHandler 
 
   onFrame(frame: Frame): void {
     const request = this.#pending.get(frame.id);
-    if (request === undefined) return; // It came after its timeout.
+    if (request === undefined) return; // The request has timed out.
     this.#pending.delete(frame.id);
     this.#shell.clock.clearTimer(request.timer);
     const body = frameBody(frame);

@@ -1,9 +1,4 @@
-/**
- * A connection of the load generator that speaks HTTP: one request, its answer, and the next one. It reads of an answer what it needs,
- * so that the generator takes little of the processor from the nodes.
- *
- * States: new → (open) ready ⇄ (send, the answer) waiting → closed.
- */
+/** An HTTP connection with one request in flight. It parses as little as possible, to leave the CPU to the nodes. */
 import type { Address } from '../../src/ports/network.js';
 import { type Kind, READ } from '../load/workload.js';
 import type { ConnectionSettings, DrivenConnection } from './connection.js';
@@ -67,7 +62,7 @@ export class HttpConnection extends ClientConnection implements DrivenConnection
     this.#isWaiting = false;
   }
 
-  /** As an error code; undefined: it is the right answer. */
+  /** An error code, or undefined for a correct response. */
   #problemOf(status: string, body: Uint8Array): string | undefined {
     if (status !== (this.#kind === READ ? '200' : '204')) return `HTTP_${status}`;
     if (this.#kind !== READ) return undefined;

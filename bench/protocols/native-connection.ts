@@ -1,12 +1,8 @@
 /**
- * One connection of the load generator. It speaks the wire directly: the client library's promises would cost more
- * than the requests that are measured.
+ * Sends load over the native protocol directly, because the client library's promises would cost more than the requests.
  *
- * A request in flight is a slot: its kind, key and start are in typed arrays, its request id is the slot + 1, and
- * nothing is allocated from sending it to its answer. Every answer is checked; whatever is not the right one is a
- * failure, never an operation.
- *
- * States: new → (open) opening → ready → closed.
+ * Each request in flight has an entry in typed arrays, and its frame id is the entry's index + 1, so a get or set allocates
+ * nothing. Every response is checked, and a wrong one counts as a failure.
  */
 import { readU64 } from '../../src/base/bytes.js';
 import { indefinite, type KvError } from '../../src/base/errors.js';
@@ -30,7 +26,7 @@ import {
 } from '../../src/wire/message-type.js';
 import { Outbox } from '../../src/wire/outbox.js';
 import type { Payload } from '../load/payload.js';
-import { INCREMENT, INCREMENT_ONCE, type Kind, READ, SWAP, WRITE } from '../load/workload.js';
+import { COMPARE_AND_SET, INCREMENT, INCREMENT_WITH_ID, type Kind, READ, WRITE } from '../load/workload.js';
 import type { ConnectionSettings, DrivenConnection } from './connection.js';
 import { ClientConnection, openEach } from './connection.js';
 import { RequestIds } from './request-ids.js';
@@ -42,7 +38,7 @@ const FREE = 0;
 const INCREMENT_BODY = { op: 'increment' };
 const INTEGER = /^-?\d+$/;
 
-export class LoadConnection extends ClientConnection implements DrivenConnection, FrameHandler {
+export class NativeConnection extends ClientConnection implements DrivenConnection, FrameHandler {
   readonly #settings: ConnectionSettings;
   readonly #clock: Clock;
   readonly #payload: Payload;
@@ -53,10 +49,10 @@ export class LoadConnection extends ClientConnection implements DrivenConnection
   readonly #kinds: Uint8Array;
   readonly #keys: Uint32Array;
   readonly #starts: Float64Array;
-  /** A stack of free slots; the first `#freeCount` are valid. */
+  /** A stack of free entries; the first `#freeCount` are valid. */
   readonly #free: Uint32Array;
   #freeCount: number;
-  /** When the bytes at hand arrived: the clock is read once per arrival, not per frame. */
+  /** The arrival time of the current chunk. The clock is read once per chunk, not per frame. */
   #nowMs = 0;
 
   constructor(address: Address, settings: ConnectionSettings) {
@@ -69,7 +65,7 @@ export class LoadConnection extends ClientConnection implements DrivenConnection
     this.#kinds = new Uint8Array(settings.pipeline);
     this.#keys = new Uint32Array(settings.pipeline);
     this.#starts = new Float64Array(settings.pipeline);
-    this.#free = Uint32Array.from({ length: settings.pipeline }, (_, slot) => slot);
+    this.#free = Uint32Array.from({ length: settings.pipeline }, (_, entry) => entry);
     this.#freeCount = settings.pipeline;
   }
 
@@ -83,22 +79,25 @@ export class LoadConnection extends ClientConnection implements DrivenConnection
   }
 
   send(kind: Kind, key: number, startMs: number): void {
-    const slot = this.#free[--this.#freeCount]!;
-    this.#kinds[slot] = kind;
-    this.#keys[slot] = key;
-    this.#starts[slot] = startMs;
+    const entry = this.#free[--this.#freeCount]!;
+    this.#kinds[entry] = kind;
+    this.#keys[entry] = key;
+    this.#starts[entry] = startMs;
     const { payload, r } = this.#settings;
-    if (kind === READ || kind === SWAP) writeGet(this.outbox!, slot + 1, payload.key(key), r, 0, false);
+    if (kind === READ || kind === COMPARE_AND_SET)
+      writeGet(this.outbox!, entry + 1, payload.key(key), r, 0, false);
     else if (kind === WRITE)
-      writeSet(this.outbox!, slot + 1, payload.key(key), payload.value(key), this.#setFields);
-    else this.#increment(slot);
+      writeSet(this.outbox!, entry + 1, payload.key(key), payload.value(key), this.#setFields);
+    else this.#increment(entry);
   }
 
-  #increment(slot: number): void {
-    const key = this.#payload.counter(this.#keys[slot]!);
+  #increment(entry: number): void {
+    const key = this.#payload.counter(this.#keys[entry]!);
     const body =
-      this.#kinds[slot] === INCREMENT ? INCREMENT_BODY : { ...INCREMENT_BODY, ...this.#ids.open(slot, key) };
-    writeBody(this.outbox!, CHANGE, slot + 1, body, key);
+      this.#kinds[entry] === INCREMENT
+        ? INCREMENT_BODY
+        : { ...INCREMENT_BODY, ...this.#ids.open(entry, key) };
+    writeBody(this.outbox!, CHANGE, entry + 1, body, key);
   }
 
   onData(bytes: Uint8Array): void {
@@ -111,18 +110,18 @@ export class LoadConnection extends ClientConnection implements DrivenConnection
       this.#onHandshake(frame);
       return;
     }
-    const slot = frame.id - 1;
-    if (slot < 0 || slot >= this.#kinds.length || this.#kinds[slot] === FREE) {
+    const entry = frame.id - 1;
+    if (entry < 0 || entry >= this.#kinds.length || this.#kinds[entry] === FREE) {
       this.#drop(indefinite('PROTOCOL', `${this.address} replied to unknown request ${frame.id}`));
       return;
     }
-    const kind = this.#kinds[slot] as Kind;
-    if (kind === SWAP && this.#swap(frame, slot)) return;
-    if (kind === INCREMENT_ONCE && this.#ids.close(slot, frameBody(frame))) return this.#increment(slot);
-    const problem = this.#problemOf(frame, kind, this.#keys[slot]!);
-    this.#release(slot);
-    if (problem === undefined) this.owner?.onSuccess(this, kind, this.#starts[slot]!, this.#nowMs);
-    else this.owner?.onFailure(this, this.#keys[slot]!, problem, this.#nowMs);
+    const kind = this.#kinds[entry] as Kind;
+    if (kind === COMPARE_AND_SET && this.#swap(frame, entry)) return;
+    if (kind === INCREMENT_WITH_ID && this.#ids.close(entry, frameBody(frame))) return this.#increment(entry);
+    const problem = this.#problemOf(frame, kind, this.#keys[entry]!);
+    this.#release(entry);
+    if (problem === undefined) this.owner?.onSuccess(this, kind, this.#starts[entry]!, this.#nowMs);
+    else this.owner?.onFailure(this, this.#keys[entry]!, problem, this.#nowMs);
   }
 
   onRefused(error: KvError): void {
@@ -140,45 +139,46 @@ export class LoadConnection extends ClientConnection implements DrivenConnection
     this.#drop(parseError(body) ?? indefinite('PROTOCOL', message));
   }
 
-  /** Goes on with a swap that is not at its end: writes what was read, or reads again when somebody was faster. */
-  #swap(frame: Frame, slot: number): boolean {
-    const key = this.#keys[slot]!;
+  /** Continues a compare-and-set: writes after the read, or reads again after a conflict. Returns false once it has ended. */
+  #swap(frame: Frame, entry: number): boolean {
+    const key = this.#keys[entry]!;
     const { payload, r } = this.#settings;
     if (frame.type === VALUE && payload.problemOf(frame, key) === undefined) {
       const version = [readU64(frame.view, frame.bodyStart), frame.view.getUint32(frame.bodyStart + 8)];
       const body = { op: 'set', value: payload.value(key), if: version };
-      writeBody(this.outbox!, CHANGE, slot + 1, body, payload.key(key));
+      writeBody(this.outbox!, CHANGE, entry + 1, body, payload.key(key));
       return true;
     }
     if (frame.type !== RESULT || frameBody(frame)?.done !== false) return false;
-    writeGet(this.outbox!, slot + 1, payload.key(key), r, 0, false);
+    writeGet(this.outbox!, entry + 1, payload.key(key), r, 0, false);
     return true;
   }
 
-  /** What is wrong with the answer, as an error code; undefined when it is the right one. */
+  /** An error code, or undefined for a correct response. */
   #problemOf(frame: Frame, kind: Kind, key: number): string | undefined {
-    if ((kind === READ || kind === SWAP) && frame.type === VALUE) return this.#payload.problemOf(frame, key);
+    if ((kind === READ || kind === COMPARE_AND_SET) && frame.type === VALUE)
+      return this.#payload.problemOf(frame, key);
     if (kind === WRITE && frame.type === DONE) return undefined;
-    if ((kind === INCREMENT || kind === INCREMENT_ONCE) && frame.type === RESULT)
+    if ((kind === INCREMENT || kind === INCREMENT_WITH_ID) && frame.type === RESULT)
       return INTEGER.test(String(frameBody(frame)?.value)) ? undefined : 'WRONG_VALUE';
-    if (kind === SWAP && frame.type === RESULT)
+    if (kind === COMPARE_AND_SET && frame.type === RESULT)
       return frameBody(frame)?.done === true ? undefined : 'PROTOCOL';
-    if ((kind === READ || kind === SWAP) && frame.type === ABSENT) return 'ABSENT';
+    if ((kind === READ || kind === COMPARE_AND_SET) && frame.type === ABSENT) return 'ABSENT';
     if (frame.type !== ERROR) return 'PROTOCOL';
     const body = frameBody(frame);
     return (body && stringField(body, 'code')) ?? 'PROTOCOL';
   }
 
-  #release(slot: number): void {
-    this.#kinds[slot] = FREE;
-    this.#free[this.#freeCount++] = slot;
+  #release(entry: number): void {
+    this.#kinds[entry] = FREE;
+    this.#free[this.#freeCount++] = entry;
   }
 
   protected failPending(): void {
     const nowMs = this.#clock.monotonicMs();
-    for (let slot = 0; slot < this.#kinds.length; slot++) {
-      if (this.#kinds[slot] === FREE) continue;
-      this.owner?.onFailure(this, this.#keys[slot]!, 'CONNECTION_LOST', nowMs);
+    for (let entry = 0; entry < this.#kinds.length; entry++) {
+      if (this.#kinds[entry] === FREE) continue;
+      this.owner?.onFailure(this, this.#keys[entry]!, 'CONNECTION_LOST', nowMs);
     }
   }
 
@@ -192,6 +192,6 @@ export function openConnections(
   addresses: readonly Address[],
   count: number,
   settings: ConnectionSettings,
-): Promise<LoadConnection[]> {
-  return openEach(addresses, count, (address) => new LoadConnection(address, settings));
+): Promise<NativeConnection[]> {
+  return openEach(addresses, count, (address) => new NativeConnection(address, settings));
 }

@@ -1,11 +1,8 @@
 /**
- * A connection of the load generator that speaks the Redis protocol, to a node of ours or to Redis.
+ * Sends load over the Redis protocol, to Quoral or to Redis.
  *
- * Requests go out in pipelines: as many commands as it may hold, in one write, and the next ones when all of them have their
- * replies. Where writes are to be on replicas too, a pipeline with writes ends with `WAIT`, and its operations are done
- * when that is answered. So an operation's latency is that of its pipeline, whichever server answers.
- *
- * States: new → (open) ready ⇄ (a pipeline is full, or its turn ends) waiting → closed.
+ * A pipeline is sent in one write, and the next follows when all its replies have arrived. If writes must reach replicas, the
+ * pipeline ends with `WAIT`. On both stores, an operation therefore has the latency of its whole pipeline.
  */
 import { indefinite, type KvError } from '../../src/base/errors.js';
 import type { Address, Connection } from '../../src/ports/network.js';
@@ -14,24 +11,24 @@ import { INCREMENT, type Kind, LIMIT, READ, transactionSize, WRITE } from '../lo
 import { CommandWriter, waitCommand } from './command-writer.js';
 import type { ConnectionSettings, DrivenConnection } from './connection.js';
 import { ClientConnection } from './connection.js';
-import { ARRAY, BULK, FAILURE, INTEGER, NIL_LENGTH, ReplyCutter, STATUS } from './reply-parser.js';
+import { ARRAY, BULK, FAILURE, INTEGER, NIL_LENGTH, ReplyParser, STATUS } from './reply-parser.js';
 
-/** As long as a node of ours tries by default. */
+/** Quoral's default request timeout. */
 const WAIT_MS = 2000;
 
 export interface PipelineSettings extends Omit<ConnectionSettings, 'r' | 'w'> {
-  /** Replicas that must have a write beside the server that is asked; 0 where its own reply says enough. */
+  /** The argument of the `WAIT` that follows writes; 0 sends none. */
   readonly replicasAwaited: number;
   /** Makes every key that is set expire. */
   readonly ttlMs?: number | undefined;
 }
 
-/** What was sent together. Used again and again. */
+/** The operations of one write. Instances are reused. */
 class Pipeline {
   readonly kinds: Kind[] = [];
   readonly keys: number[] = [];
   readonly starts: number[] = [];
-  /** An error code for each reply that was not the right one. */
+  /** An error code for each wrong reply. */
   readonly problems: (string | undefined)[] = [];
   count = 0;
   /** Operations that have all their replies, and then the `WAIT`. */
@@ -59,11 +56,11 @@ class Pipeline {
 export class PipelineConnection extends ClientConnection implements DrivenConnection {
   readonly #settings: PipelineSettings;
   readonly #wait: Uint8Array;
-  readonly #replies = new ReplyCutter();
+  readonly #replies = new ReplyParser();
   #commands: CommandWriter | undefined;
   #current = new Pipeline();
   #done = new Pipeline();
-  /** The current pipeline has left, or is about to. */
+  /** The current pipeline accepts no more commands. */
   #isSealed = false;
   readonly #endTurn = () => this.#seal();
 
@@ -106,11 +103,10 @@ export class PipelineConnection extends ClientConnection implements DrivenConnec
     this.markOpen();
   }
 
-  /** Nothing is added to the current pipeline any more. */
   #seal(): void {
     if (this.#isSealed || this.#current.count === 0 || !this.isOpen) return;
     this.#isSealed = true;
-    if (this.#isWaiting) this.#commands!.made(this.#wait);
+    if (this.#isWaiting) this.#commands!.raw(this.#wait);
   }
 
   /** Whether the current pipeline ends with a `WAIT`. */
@@ -150,7 +146,7 @@ export class PipelineConnection extends ClientConnection implements DrivenConnec
     return isLast;
   }
 
-  /** What is wrong with the current reply, as an error code; undefined when it is the right one. */
+  /** An error code, or undefined if the current reply is correct. */
   #problemOf(kind: Kind, key: number): string | undefined {
     const { type, bytes, start, length } = this.#replies;
     // Its elements would be taken for the replies to later commands.
@@ -162,7 +158,7 @@ export class PipelineConnection extends ClientConnection implements DrivenConnec
     return length === NIL_LENGTH ? 'ABSENT' : this.#settings.payload.problemWithin(bytes, start, length, key);
   }
 
-  /** The reply to `WAIT` is how many replicas have the writes, be they enough or not. */
+  /** `WAIT` returns the number of replicas that have the writes, even if they are too few. */
   #onWaited(pipeline: Pipeline): void {
     const { type, number } = this.#replies;
     if (type === INTEGER && number >= this.#settings.replicasAwaited) return;
@@ -171,7 +167,7 @@ export class PipelineConnection extends ClientConnection implements DrivenConnec
     }
   }
 
-  /** Tells the owner, who sends the next pipeline meanwhile. */
+  /** Swaps the pipelines first, because the owner fills the next one from its callbacks. */
   #report(nowMs: number): void {
     const pipeline = this.#current;
     this.#current = this.#done;

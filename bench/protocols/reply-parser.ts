@@ -1,8 +1,6 @@
 /**
- * Cuts the replies that the load's commands have out of the bytes of a connection: `+OK`, an error, a number, a bulk string.
- * An array is cut into its header and its elements.
- * Nothing is allocated per reply: its parts are fields, and stay valid until the next {@link ReplyCutter.next} or
- * {@link ReplyCutter.push}.
+ * Parses the replies to the load's commands. An array yields its header and then its elements. Nothing is allocated per reply: the
+ * fields describe the current one until the next {@link ReplyParser.next} or {@link ReplyParser.push}.
  */
 import { indefinite } from '../../src/base/errors.js';
 import { CountLineReader, LINE_INCOMPLETE, LINE_NEGATIVE } from '../../src/wire/resp/count-line.js';
@@ -17,22 +15,21 @@ export const ARRAY = 0x2a; // *
 const LINE_FEED = 0x0a;
 const LINE_END_BYTES = 2;
 const LINE_BYTES_MAX = 64 * 1024;
-/** Far more than a pipeline's replies; the buffer grows with what has come. */
+/** Far more than a pipeline's replies. The buffer grows on demand. */
 const BUFFERED_BYTES_MAX = 2 ** 30;
-/** The length of a bulk string that is not there. */
+/** The length of a null bulk string. */
 export const NIL_LENGTH = -1;
 
-export class ReplyCutter {
-  /** What the current reply is: one of the constants above. */
+export class ReplyParser {
+  /** One of the constants above. */
   type = 0;
   /** The value of an {@link INTEGER}, or the number of elements of an {@link ARRAY}. */
   number = 0;
-  /** Where the text of a status or an error, or the bytes of a string, lie in {@link bytes}. */
+  /** The position in {@link bytes} of a status, an error or a bulk string. */
   start = 0;
-  /** How long they are; {@link NIL_LENGTH} when there is no string. */
   length = 0;
   readonly #buffer = new ReceiveBuffer();
-  /** Where the current reply ends. It is dropped late: an empty buffer may give its bytes away. */
+  /** The end of the current reply. It is dropped late, because an empty buffer may release its memory. */
   #end = 0;
   readonly #lines = new CountLineReader(LINE_BYTES_MAX);
 
@@ -40,16 +37,12 @@ export class ReplyCutter {
     return this.#buffer.bytes;
   }
 
-  /** Adds bytes as they came. */
   push(bytes: Uint8Array): void {
     this.#dropCurrent();
     this.#buffer.append(bytes, 0, bytes.length, BUFFERED_BYTES_MAX);
   }
 
-  /**
-   * Makes the next reply current; false: it is not complete.
-   * @throws KvError `PROTOCOL` for what is none of the replies that are expected here.
-   */
+  /** Advances to the next reply; false if it is incomplete. @throws KvError `PROTOCOL` for an unexpected type. */
   next(): boolean {
     this.#dropCurrent();
     const { bytes, start, end } = this.#buffer;

@@ -13,7 +13,7 @@ const issuers = new WeakMap<Clock, RequestIssuer>();
 export class RequestIds {
   readonly #clock: Clock;
   readonly #issuer: RequestIssuer;
-  /** By slot of the connection. */
+  /** By entry in the connection's request table. */
   readonly #open: (OpenRequest | undefined)[] = [];
   #nodeClock: NodeClock | undefined;
 
@@ -31,17 +31,17 @@ export class RequestIds {
   }
 
   /** The id fields of a CHANGE: a legacy id for nodes that accept no request ids. */
-  open(slot: number, key: Uint8Array): Body {
+  open(entry: number, key: Uint8Array): Body {
     if (this.#nodeClock === undefined) return { id: randomBytes(16) };
     const request = this.#issuer.open(key, this.#nodeClock.stamp(this.#clock.monotonicMs()));
-    this.#open[slot] = request;
+    this.#open[entry] = request;
     return { request: requestIdField(this.#issuer.attempt(request, false)) };
   }
 
   /** @returns whether the request was refused, and has to start over. */
-  close(slot: number, reply: Body = {}): boolean {
-    const request = this.#open[slot];
-    this.#open[slot] = undefined;
+  close(entry: number, reply: Body = {}): boolean {
+    const request = this.#open[entry];
+    this.#open[entry] = undefined;
     if (request !== undefined) this.#issuer.close(request, reply);
     this.readClock(reply);
     return reply.refused === true;

@@ -1,4 +1,4 @@
-/** The baseline of `compare redis --floor`: a ring of `floor-node.ts` processes, each of which queries the next. */
+/** The baseline of `compare redis --floor`: a ring of `baseline-node.ts` processes, each of which queries the next. */
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { definite } from '../../src/base/errors.js';
@@ -7,7 +7,7 @@ import { freeAddresses } from './free-ports.js';
 
 const PROGRAM = new URL('./baseline-node.js', import.meta.url);
 
-export class FloorGroup {
+export class BaselineGroup {
   readonly addresses: Address[] = [];
   readonly #children: ChildProcess[] = [];
 

@@ -1,15 +1,15 @@
 /**
- * The least that a store on Node's sockets has to do for a single get by a majority: it reads the request, asks one other process, once for
- * all requests since the last question, and writes the reply. It parses nothing, holds nothing and knows no time; the value is made from the key.
+ * The minimum work for an unpipelined majority get on Node's sockets: read the request, query one peer for all waiting requests
+ * together, and write the reply. It parses and stores nothing, and derives the value from the key.
  *
- * A program: `floor-node.js OWN_ADDRESS OTHER_ADDRESS VALUE_BYTES`. It tells its parent when it listens, and ends with it.
+ * Usage: `baseline-node.js OWN_ADDRESS PEER_ADDRESS VALUE_BYTES`. It notifies its parent once it listens, and exits with it.
  */
 import { TcpNetwork } from '../../src/os/tcp-network.js';
 import type { Connection, ConnectionHandler } from '../../src/ports/network.js';
 import { indexOfKey, KEY_BYTES, STAMP_BYTES } from '../load/payload.js';
 
-/** Between the processes: the answer is the same byte. No command begins with it. */
-const QUESTION = Uint8Array.of(0);
+/** The peer echoes this byte. No Redis command begins with it. */
+const QUERY = Uint8Array.of(0);
 const LINE_END = '\r\n';
 
 interface Get {
@@ -24,17 +24,17 @@ const network = new TcpNetwork();
 let reply = Buffer.from(head + ' '.repeat(valueBytes) + LINE_END);
 let other: Connection | undefined;
 let waiting: Get[] = [];
-/** Those that the question is about which is under way. One at a time makes the fewest messages. */
+/** The gets that the query in flight covers. One query at a time needs the fewest messages. */
 let asked: Get[] = [];
 
 function handlerOf(onData: (bytes: Uint8Array) => void): ConnectionHandler {
   return { onData, onDrain() {}, onClose() {} };
 }
 
-/** A connection has one short request at a time, so each read is one. */
+/** A connection has one short request in flight, so each chunk is one request. */
 function onRequest(client: Connection, bytes: Uint8Array): void {
-  if (bytes[0] === QUESTION[0]) {
-    client.write(QUESTION);
+  if (bytes[0] === QUERY[0]) {
+    client.write(QUERY);
     return;
   }
   const index = indexOfKey(bytes, bytes.length - LINE_END.length - KEY_BYTES);
@@ -43,7 +43,7 @@ function onRequest(client: Connection, bytes: Uint8Array): void {
 }
 
 function connectAndAsk(): void {
-  network.connect(otherAddress!, handlerOf(onAnswer), (connection) => {
+  network.connect(otherAddress!, handlerOf(onResponse), (connection) => {
     other = connection;
     ask();
   });
@@ -52,10 +52,10 @@ function connectAndAsk(): void {
 function ask(): void {
   asked = waiting;
   waiting = [];
-  other!.write(QUESTION);
+  other!.write(QUERY);
 }
 
-function onAnswer(): void {
+function onResponse(): void {
   for (const get of asked) answer(get);
   asked = [];
   if (waiting.length > 0) setImmediate(ask);

@@ -1,6 +1,4 @@
-/**
- * A cluster of node processes on this machine, for as long as a benchmark runs. Its data is removed at the end.
- */
+/** A temporary cluster of node processes on loopback. */
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { TrialCertificates } from '../../cli/tls/certificates.js';
@@ -24,11 +22,11 @@ export interface ClusterOptions {
   readonly nodes?: number;
   readonly fsync?: Fsync;
   readonly storage?: Storage;
-  /** Where a temporary directory for the data is made. */
+  /** The parent of the temporary data directory. */
   readonly dataParent: string;
-  /** Directories for the data of single nodes, by name, when they are not to be in that one. */
+  /** Overrides the data directory of some nodes, by name. */
   readonly dataOf?: Readonly<Record<string, string>>;
-  /** Where each node speaks HTTP, by its place; absent: none does. */
+  /** The HTTP address of each node, in order. Default: no HTTP. */
   readonly http?: readonly Address[];
   /** Makes the nodes require TLS. The shell's network must trust the authority. */
   readonly tls?: TrialCertificates;
@@ -77,18 +75,18 @@ export class Cluster {
     return this.#nodes;
   }
 
-  /** Process ids of the nodes that run. */
+  /** The pids of the running nodes. */
   get pids(): number[] {
     return this.#nodes.filter(({ hasExited }) => !hasExited).map(({ pid }) => pid);
   }
 
-  /** Starts a node again that has ended. It joins by the others, for it may have lost what it knew. Does not wait for it. */
+  /** Does not wait for the node. It gets the others as seeds, because it may have lost its data. */
   restart(node: NodeProcess): void {
     const others = this.#nodes.filter((other) => other !== node).map(({ address }) => address);
     this.#start(node, others);
   }
 
-  /** Starts one more node, and waits until all see it. @param more further words of its command line. */
+  /** Starts another node, and waits until all members report it alive. @param more its extra arguments. */
   async add(name: string, more: readonly string[]): Promise<NodeProcess> {
     const node = await this.#startNode(name, more);
     this.#nodes.push(node);
@@ -96,7 +94,7 @@ export class Cluster {
     return node;
   }
 
-  /** One that has left the cluster, and has ended by itself. */
+  /** Drops a node that has left or was killed on purpose. */
   forget(node: NodeProcess): void {
     this.#nodes.splice(this.#nodes.indexOf(node), 1);
   }
@@ -105,12 +103,12 @@ export class Cluster {
     return this.#nodes.map((node) => node.address);
   }
 
-  /** The first node that has ended by itself, with its last output; undefined when all run. */
+  /** Describes a node that has exited, with its last output. A failed {@link start} reports that itself. */
   get problem(): string | undefined {
-    return this.#hasStarted ? this.#nodes.find((node) => node.hasExited)?.obituary : undefined;
+    return this.#hasStarted ? this.#nodes.find((node) => node.hasExited)?.exitReport : undefined;
   }
 
-  /** Ends the nodes and removes their data. */
+  /** Stops the nodes and removes their data. */
   stop(): Promise<void> {
     this.#stopping ??= this.#stopAll();
     return this.#stopping;
@@ -142,7 +140,7 @@ export class Cluster {
     for (const node of this.#nodes) {
       let reason = await this.#notReady(node);
       while (reason !== undefined) {
-        if (node.hasExited) throw definite('CONNECT_FAILED', node.obituary);
+        if (node.hasExited) throw definite('CONNECT_FAILED', node.exitReport);
         if (this.#shell.clock.monotonicMs() > deadlineMs) {
           const waited = `${node.name} was not ready after ${START_TIMEOUT_MS / 1000} s: ${reason}`;
           throw definite('CONNECT_FAILED', `${waited}\n${node.output}`);

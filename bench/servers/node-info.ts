@@ -1,4 +1,4 @@
-/** What nodes say about themselves: who is in the cluster (RING), and what it costs them (STATUS). */
+/** Reads a node's view of the members (RING) and its resource use (STATUS). */
 import { indefinite } from '../../src/base/errors.js';
 import type { Address } from '../../src/ports/network.js';
 import { arrayField, type Body, mapField, stringField } from '../../src/wire/body.js';
@@ -12,25 +12,24 @@ export interface RingMember {
 }
 
 /** The cluster as one node sees it. */
-export interface RingFacts {
+export interface RingView {
   readonly members: readonly RingMember[];
   /** Names of the members that it believes alive. */
   readonly live: readonly string[];
 }
 
-/** What a node has used so far. */
-export interface NodeUse {
-  /** `undefined` when the node does not say. */
+/** Cumulative counters; undefined if the node does not report them. */
+export interface NodeUsage {
   readonly cpu: CpuTime | undefined;
   readonly rssBytes: number | undefined;
-  /** How often atomic operations that it coordinates have waited for replicas. */
+  /** The round trips of the atomic operations that it coordinated. */
   readonly atomicRounds: number | undefined;
-  /** When its answer arrived, monotonic: intervals between samples are measured node by node. */
+  /** The monotonic arrival time of the response. */
   readonly atMs: number;
 }
 
-/** @throws KvError what the node answered, or `PROTOCOL` when the answer has no members. */
-export async function fetchRing(control: ControlConnection): Promise<RingFacts> {
+/** @throws KvError the node's error, or `PROTOCOL` if the response lacks the members. */
+export async function fetchRing(control: ControlConnection): Promise<RingView> {
   const body = await control.request(RING);
   const members = arrayField(body, 'members')?.map(parseMember);
   const live = arrayField(body, 'live')?.filter((name) => typeof name === 'string');
@@ -50,8 +49,7 @@ function parseMember(item: unknown): RingMember | undefined {
   return name === undefined || address === undefined ? undefined : { name, address };
 }
 
-/** @throws KvError what the node answered. */
-export async function fetchUse(control: ControlConnection, nowMs: () => number): Promise<NodeUse> {
+export async function fetchUsage(control: ControlConnection, nowMs: () => number): Promise<NodeUsage> {
   const body = await control.request(STATUS);
   const atMs = nowMs();
   return {

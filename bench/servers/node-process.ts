@@ -1,9 +1,4 @@
-/**
- * One node of a cluster of ours: a command line, and one process after another that runs it. It ends with this process,
- * however that ends (`--exit-with-parent`).
- *
- * States: made → (start) running → (end, a signal, its own fault) ended → (start) running …
- */
+/** A `kvd` process that can be restarted. It exits with the benchmark, even after a crash (`--exit-with-parent`). */
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { Address } from '../../src/ports/network.js';
@@ -18,7 +13,7 @@ export interface NodeSpec {
   readonly address: Address;
   /** Its data directory. */
   readonly data: string;
-  /** Further words of the command line. */
+  /** Extra command-line arguments. */
   readonly options: readonly string[];
   /** The `kvd.js` of another build. Default: this build's. */
   readonly kvd?: string | undefined;
@@ -38,12 +33,12 @@ export class NodeProcess extends ServerProcess {
     this.#kvd = spec.kvd ?? KVD;
   }
 
-  /** How it ended, and its last words. */
-  get obituary(): string {
+  /** How it exited, and its last output. */
+  get exitReport(): string {
     return `node ${this.name} ${this.exitReason}\n${this.output}`.trimEnd();
   }
 
-  /** @param join members to join by; none founds a cluster, when there is no data. */
+  /** @param join the seeds. Without seeds or data, the node bootstraps a cluster. */
   start(join: readonly Address[]): void {
     const args = ['--name', this.name, '--listen', this.address, '--data', this.data, ...this.#options];
     if (join.length > 0) args.push('--join', join.join(','));
@@ -54,10 +49,10 @@ export class NodeProcess extends ServerProcess {
     this.attach(child);
   }
 
-  /** Ends it in good order. */
+  /** Shuts the node down gracefully. */
   async stop(shell: Shell): Promise<void> {
     if (this.hasExited) return;
-    this.signal('SIGCONT'); // One that stands still would not hear of its end.
+    this.signal('SIGCONT'); // A paused process would not handle SIGTERM.
     this.signal('SIGTERM');
     const timer = shell.clock.setTimer(STOP_TIMEOUT_MS, () => {
       shell.say(`node ${this.name} did not exit within ${STOP_TIMEOUT_MS / 1000} s of SIGTERM; killing it`);

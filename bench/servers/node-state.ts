@@ -1,7 +1,4 @@
-/**
- * What the commands that watch repairs read of a node's STATUS: where it stands, what it keeps for others, and what its
- * anti-entropy has done. A field that is missing counts as nothing.
- */
+/** The parts of a node's status that show repairs and moves. A missing field counts as zero or empty. */
 import type { Address } from '../../src/ports/network.js';
 import { arrayField, type Body, mapField, stringField } from '../../src/wire/body.js';
 import { STATUS } from '../../src/wire/message-type.js';
@@ -12,34 +9,33 @@ import { ControlConnection } from '../protocols/control-connection.js';
 const POLL_MS = 100;
 
 export interface NodeState {
-  /** `serving` when all is well; empty when the node gives no answer. */
+  /** `serving` on a healthy node. */
   readonly state: string;
   /** Members that it believes alive, itself included. */
   readonly live: number;
-  /** Hints that it keeps, and that it has sent since it was started. */
+  /** Hints stored now, and hints replayed since the start. */
   readonly hints: number;
   readonly hintsReplayed: number;
   readonly rssBytes: number;
   readonly diskBytes: number;
   /** Entries in its storage engine: records, tombstones, hints and metadata. */
   readonly entries: number;
-  /** Deleted keys that it still remembers. */
+  /** Tombstones that wait for collection. */
   readonly tombstones: number;
   readonly antiEntropy: AntiEntropyState;
   readonly moving: MovingState;
 }
 
 export interface MovingState {
-  /** Of its configuration, which is what is wanted when nothing `isUnfinished`. */
   readonly epoch: number;
   readonly isUnfinished: boolean;
-  /** What it has copied since it was started, in order to own it. */
+  /** Copied to this node since its start. */
   readonly slotsCopied: number;
   readonly bytesCopied: number;
 }
 
 export interface AntiEntropyState {
-  /** Since the start of the node, of those that it began itself. */
+  /** Totals of the rounds that this node has initiated since its start. */
   readonly rounds: number;
   readonly keysMoved: number;
   readonly bytes: number;
@@ -48,7 +44,7 @@ export interface AntiEntropyState {
   readonly treeBytes: number;
   /** Records read to build trees. */
   readonly recordsRead: number;
-  /** The last round: when (ms since 1970), with whom, and how many slots differed. */
+  /** In milliseconds since 1970. */
   readonly lastRoundAt: number;
   readonly lastPeer: string;
   readonly lastSlotsDiffering: number;
@@ -95,29 +91,29 @@ function parseAntiEntropy(body: Body): AntiEntropyState {
   };
 }
 
-/** What a node says; undefined when it does not answer. */
+/** Undefined if the node does not respond. */
 export async function fetchState(address: Address, shell: Shell): Promise<NodeState | undefined> {
   let control: ControlConnection | undefined;
   try {
     control = await ControlConnection.open(address, shell);
     return parseState(await control.request(STATUS));
   } catch {
-    return undefined; // It is down, or joining: to whoever watches that is an answer.
+    return undefined; // The node is down or still joining.
   } finally {
     control?.close();
   }
 }
 
-/** Waits until a node answers as a member, at most `limitMs`; false when it does not. */
-export function untilAnswers(address: Address, shell: Shell, limitMs: number): Promise<boolean> {
+/** Waits until a node responds as a member. Returns false if `limitMs` passes first. */
+export function untilResponds(address: Address, shell: Shell, limitMs: number): Promise<boolean> {
   return poll(shell.clock, { intervalMs: POLL_MS, limitMs }, async () => {
     const state = (await fetchState(address, shell))?.state;
     return state === 'serving' || state === 'syncing';
   });
 }
 
-/** Why a cluster of these nodes is not whole again; undefined when it is: all serve, see each other, keep no hints. */
-export function wholeProblem(
+/** Undefined if the cluster is healthy: all nodes serve, report each other alive, and hold no hints. */
+export function healthProblem(
   names: readonly string[],
   states: readonly (NodeState | undefined)[],
 ): string | undefined {

@@ -1,28 +1,25 @@
-/**
- * CPU time of node processes from the system's books (`/proc`), not from their own word: a node that stands still gives no
- * status, and one that was killed takes its count along. What has ended is counted as this process's children.
- */
+/** Reads CPU time from `/proc`, because a paused node returns no status and a killed one loses its counters. */
 import { readdirSync, readFileSync } from 'node:fs';
 
-/** The kernel counts in ticks of 10 ms towards programs, whatever its own clock. */
+/** USER_HZ is 100, whatever the kernel's own tick rate. */
 const US_PER_TICK = 10_000;
 
-/** What one line of `/proc/PID/stat` says, in ticks. */
+/** From `/proc/PID/stat`. */
 export interface CpuTicks {
   readonly own: number;
-  /** Of children that have ended and were waited for, their own included. */
-  readonly endedChildren: number;
+  /** The total of all reaped descendants. */
+  readonly exitedChildren: number;
 }
 
-/** Undefined when the line is none. */
+/** Undefined for a malformed line. */
 export function parseStat(line: string): CpuTicks | undefined {
   // The second field is the program's name in parentheses, and may hold anything.
   const fields = line.slice(line.lastIndexOf(')') + 2).split(' ');
   const [user, system, childUser, childSystem] = fields.slice(11, 15).map(Number);
   if (user === undefined || system === undefined || childUser === undefined || childSystem === undefined)
     return undefined;
-  const ticks = { own: user + system, endedChildren: childUser + childSystem };
-  return Number.isFinite(ticks.own + ticks.endedChildren) ? ticks : undefined;
+  const ticks = { own: user + system, exitedChildren: childUser + childSystem };
+  return Number.isFinite(ticks.own + ticks.exitedChildren) ? ticks : undefined;
 }
 
 /** CPU time of one process so far, in microseconds; undefined where there is no `/proc`, or no such process. */
@@ -31,25 +28,22 @@ export function processCpuUs(pid: number): number | undefined {
   return ticks && ticks.own * US_PER_TICK;
 }
 
-/** CPU time of all nodes so far, in microseconds: of those that run, by their ids, and of all that have ended. */
+/** The CPU time of these running nodes and of all children of this process that have exited, in microseconds. */
 export function serverCpuUs(pids: readonly number[]): number | undefined {
   const self = read('self');
   if (self === undefined) return undefined;
-  let sum = self.endedChildren;
+  let sum = self.exitedChildren;
   for (const pid of pids) sum += read(pid)?.own ?? 0;
   return sum * US_PER_TICK;
 }
 
-/**
- * CPU time of these processes and of their own children that have ended, so far, in microseconds; undefined when one of them
- * cannot be asked. Redis rewrites its log in children.
- */
+/** In microseconds; undefined if a process is gone. Includes exited children, because Redis rewrites its log in them. */
 export function processGroupCpuUs(pids: readonly number[]): number | undefined {
   let sum = 0;
   for (const pid of pids) {
     const ticks = read(pid);
     if (ticks === undefined) return undefined;
-    sum += ticks.own + ticks.endedChildren;
+    sum += ticks.own + ticks.exitedChildren;
   }
   return sum * US_PER_TICK;
 }
@@ -63,7 +57,7 @@ export function preciseGroupCpuUs(pids: readonly number[]): number | undefined {
   for (const pid of pids) {
     const ticks = read(pid);
     if (ticks === undefined) return undefined;
-    sum += (threadsCpuUs(pid) || ticks.own * US_PER_TICK) + ticks.endedChildren * US_PER_TICK;
+    sum += (threadsCpuUs(pid) || ticks.own * US_PER_TICK) + ticks.exitedChildren * US_PER_TICK;
   }
   return sum;
 }
@@ -83,6 +77,6 @@ function read(pid: number | 'self'): CpuTicks | undefined {
   try {
     return parseStat(readFileSync(`/proc/${pid}/stat`, 'latin1'));
   } catch {
-    return undefined; // Another system, or it has ended.
+    return undefined; // Not Linux, or the process has exited.
   }
 }

@@ -1,4 +1,4 @@
-/** The cases of the micro benchmarks. To add one, add an entry: `prepare` makes its inputs and returns the operation. */
+/** The cases of the micro benchmarks. */
 import { crc32 } from '../../src/base/crc32.js';
 import type { Connection } from '../../src/ports/network.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
@@ -31,13 +31,13 @@ export const MICRO_CASES: Readonly<Record<string, MicroCase>> = {
     };
   },
   'frame write, GET': () => {
-    const { outbox, written } = outboxToNowhere();
+    const { outbox, written } = discardingOutbox();
     const payload = new Payload(VALUE_BYTES, 1);
     const key = payload.key(12345);
     return everyFlush(outbox, written, (id) => writeGet(outbox, id, key, 0, 0, false));
   },
   [`frame write, SET of ${VALUE_BYTES} bytes`]: () => {
-    const { outbox, written } = outboxToNowhere();
+    const { outbox, written } = discardingOutbox();
     const payload = new Payload(VALUE_BYTES, 1);
     const [key, value] = [payload.key(12345), payload.value(12345)];
     return everyFlush(outbox, written, (id) => writeSet(outbox, id, key, value, SET_FIELDS));
@@ -128,7 +128,7 @@ class FrameCounter {
 }
 
 /** An outbox whose bytes are counted and dropped. */
-function outboxToNowhere(): { outbox: Outbox; written: () => number } {
+function discardingOutbox(): { outbox: Outbox; written: () => number } {
   let bytes = 0;
   const connection: Connection = {
     remote: 'nowhere:0',
@@ -171,7 +171,7 @@ const SAMPLE_VALUE = new Uint8Array(VALUE_BYTES).fill(42);
 const SAMPLE_TIME = packTime(Date.UTC(2026, 0, 1));
 
 function valueFrames(count: number): Uint8Array {
-  const { outbox } = outboxToNowhere();
+  const { outbox } = discardingOutbox();
   const record = sampleRecord();
   for (let id = 1; id <= count; id++) writeValue(outbox, id, record, 0, record.length, false);
   return outbox.bytes.slice(0, count * (12 + record.length - 4));

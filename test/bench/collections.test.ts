@@ -13,8 +13,8 @@ t.test('a node gives the replies that each workload expects', async (t) => {
   for (const { type, add, element, read, write } of WORKLOADS) {
     await client.run(add, type, ...[0, 1, 2].flatMap(element));
     const writes = Array.from({ length: 10 }, (_, turn) => write(type, turn % size, turn, size));
-    for (const { words, expected } of [read(type, 2), ...writes])
-      t.equal((await client.run(...words)).replace(/^:|"/g, ''), expected, words.join(' '));
+    for (const { args, expected } of [read(type, 2), ...writes])
+      t.equal((await client.run(...args)).replace(/^:|"/g, ''), expected, args.join(' '));
   }
 });
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import type { EtcdComparison } from '../../bench/suites/compare/charts.js';
 import { STORES } from '../../bench/suites/compare/charts.js';
-import { wrongAnswers } from '../../bench/suites/faults/result.js';
+import { wrongReads } from '../../bench/suites/faults/result.js';
 import { testWith } from '../clients/tools.js';
 import { inLong } from '../support/long.js';
 import { Run } from './bench-run.js';
@@ -48,7 +48,7 @@ testWith(t, ['etcd'], 'both stores are measured and killed, and return only corr
       turns.every((turn) => turn.p50Us > 0 && turn.connectionsLost === 0),
       store,
     );
-    t.equal(wrongAnswers(result.kills[store]), 0, store);
+    t.equal(wrongReads(result.kills[store]), 0, store);
     t.ok(result.kills[store].timeline.length > 0, store);
     hasEmptyWindow ||=
       turns.some((turn) => turn.operationsPerSecond === 0) || result.kills[store].operations === 0;

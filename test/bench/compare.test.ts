@@ -41,11 +41,11 @@ t.test('runs with the same name are shown side by side with their ratios', async
   t.equal(printed(formatComparison(RESULT, now)), COMPARISON);
 });
 
-t.test('a saved result is read back as it was', async (t) => {
+t.test('a saved result is read back unchanged', async (t) => {
   t.strictSame(parseResult(JSON.stringify(RESULT), 'x.json'), RESULT);
 });
 
-t.test('what is not a result of this version is refused by name', async (t) => {
+t.test('a file that is not a result of this version is rejected by name', async (t) => {
   const cases = ['{', 'null', '[]', '{}', JSON.stringify({ ...RESULT, format: 2 }), '{"format":1,"runs":[]}'];
   for (const text of cases) {
     t.throws(() => parseResult(text, 'x.json'), { code: 'BAD_REQUEST', message: /^x\.json is not/ }, text);

@@ -21,15 +21,15 @@ class Control {
     return this.after(5, ControlConnection.open(address, this.shell));
   }
 
-  /** What the promise comes to, having let time pass. */
+  /** Advances the clock, and returns the promise. */
   async after<T>(ms: number, promise: Promise<T>): Promise<T> {
-    promise.catch(() => {}); // It is looked at after the time has passed.
+    promise.catch(() => {}); // The caller handles the rejection later.
     await this.clock.advanceAsync(ms);
     return promise;
   }
 }
 
-t.test('a request has its answer, and leaves no timer behind', async (t) => {
+t.test('a request resolves with its response, and leaves no timer', async (t) => {
   const control = new Control();
   control.node.status = () => ({ answer: 42 });
   const connection = await control.open();
@@ -37,13 +37,13 @@ t.test('a request has its answer, and leaves no timer behind', async (t) => {
   t.equal(control.clock.pendingTimers, 0);
 });
 
-t.test('a refusal has the code of the node', async (t) => {
+t.test('a rejected request has the error code from the node', async (t) => {
   const control = new Control();
   const connection = await control.open();
   await t.rejects(control.after(5, connection.request(OWNERS)), { code: 'UNKNOWN_TYPE', definite: true });
 });
 
-t.test('silence is a timeout, and the late answer is dropped', async (t) => {
+t.test('a request without a response times out, and the late response is dropped', async (t) => {
   const control = new Control();
   const connection = await control.open();
   control.node.stallUntilMs = control.clock.monotonicMs() + 15_000;
@@ -52,7 +52,7 @@ t.test('silence is a timeout, and the late answer is dropped', async (t) => {
   t.strictSame(await control.after(5, connection.request(STATUS)), {});
 });
 
-t.test('a lost connection fails what waits and what comes', async (t) => {
+t.test('a lost connection fails pending and later requests', async (t) => {
   const control = new Control();
   const connection = await control.open();
   control.node.script = (_frame, _outbox, link) => {
@@ -63,17 +63,17 @@ t.test('a lost connection fails what waits and what comes', async (t) => {
   await t.rejects(connection.request(STATUS), { code: 'CONNECTION_LOST' });
 });
 
-t.test('a node that is not there or does not welcome us cannot be opened', async (t) => {
+t.test('opening fails for an unreachable node, and ignores unsolicited responses', async (t) => {
   const control = new Control();
   await t.rejects(control.open('node:7'), { code: 'CONNECT_FAILED', message: /node:7: connection refused/ });
   control.node.script = (frame, outbox) => {
     if (frame.type === HELLO) writeBody(outbox, RESULT, 999, {});
     return false;
   };
-  t.ok(await control.open(), 'an answer to nothing is passed over');
+  t.ok(await control.open(), 'an unsolicited response is ignored');
 });
 
-t.test('a ring without members is not one', async (t) => {
+t.test('a RING response without valid members is a protocol error', async (t) => {
   const control = new Control();
   const connection = await control.open();
   t.strictSame(await control.after(5, fetchRing(connection)), {

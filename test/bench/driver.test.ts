@@ -5,7 +5,7 @@ import { Payload } from '../../bench/load/payload.js';
 import { RateSchedule } from '../../bench/load/rate-schedule.js';
 import { Workload, type WorkloadName, WriteEach } from '../../bench/load/workload.js';
 import { connectionSettings } from '../../bench/protocols/connection.js';
-import type { LoadConnection } from '../../bench/protocols/native-connection.js';
+import type { NativeConnection } from '../../bench/protocols/native-connection.js';
 import { openConnections } from '../../bench/protocols/native-connection.js';
 import { frameBody, writeBody } from '../../src/wire/body.js';
 import { writeAbsent, writeDone } from '../../src/wire/client-messages.js';
@@ -32,7 +32,7 @@ class Bench {
   readonly network = new ScriptedNetwork(this.clock, SEED);
   readonly measurement = new Measurement();
   readonly nodes: ScriptedNode[];
-  connections: LoadConnection[] = [];
+  connections: NativeConnection[] = [];
   driver: LoadDriver | undefined;
 
   private constructor(nodes: number) {
@@ -48,7 +48,7 @@ class Bench {
     prepare(bench);
     const settings = connectionSettings({ ...setup, valueBytes: VALUE_BYTES, seed: SEED }, bench);
     const opening = openConnections([...bench.network.nodes.keys()], setup.connections ?? 1, settings);
-    opening.catch(() => {}); // Whoever awaits it sees the error.
+    opening.catch(() => {}); // It is awaited below.
     await bench.clock.advanceAsync(5);
     bench.connections = await opening;
     const { rate } = setup;
@@ -82,7 +82,7 @@ class Bench {
   }
 }
 
-t.test('a closed loop reads what was written, whatever the pieces', async (t) => {
+t.test('a closed loop reads the written values, however the responses are split', async (t) => {
   const bench = await Bench.start({ workload: 'a', connections: 6, pipeline: 8, nodes: 3 });
   await bench.runFor(200);
   t.strictSame(bench.errors, {});
@@ -112,7 +112,7 @@ t.test('a connection takes only requests that belong to it', async (t) => {
     connections: bench.connections,
     source: new Workload({ workload: 'get', keys: KEYS, seed: SEED }),
     tally: bench.measurement,
-    takes: (connection, { key }) => connection === bench.connections[key % 2],
+    accepts: (connection, { key }) => connection === bench.connections[key % 2],
   });
   driver.start();
   await bench.clock.advanceAsync(100);
@@ -129,7 +129,7 @@ t.test('connections are spread evenly, and none has more in flight than its pipe
     bench.nodes.map((node) => node.links.length),
     [3, 2, 2],
   );
-  const most = bench.nodes.flatMap((node) => node.links.map((link) => link.waitingMost));
+  const most = bench.nodes.flatMap((node) => node.links.map((link) => link.waitingMax));
   t.strictSame(new Set(most), new Set([5]));
 });
 
@@ -147,7 +147,7 @@ t.test('a source that ends is sent completely', async (t) => {
   const idle = driver.idle(60_000);
   await bench.clock.advanceAsync(1000);
   t.equal(await idle, true);
-  t.equal(bench.clock.pendingTimers, 0, 'nothing is left that would keep a process from ending');
+  t.equal(bench.clock.pendingTimers, 0, 'no timer is left');
   t.equal(bench.nodes[0]!.requests - before, 100);
 });
 
@@ -176,7 +176,7 @@ t.test('a stall counts in the open loop for all requests that were due in it', a
   t.ok(open.max > 490_000 && open.max < 510_000, `max ${open.max}`);
   t.ok(open.p95 > 400_000, `p95 ${open.p95}`);
   t.ok(open.mean > 160_000 && open.mean < 185_000, `mean ${open.mean}`);
-  // The closed loop had four requests in flight, and says that all was well.
+  // The closed loop had only four requests in flight, so its p99 hides the stall.
   const closed = (await stalled({ connections: 4 })).summary();
   t.ok(closed.max > 490_000, `max ${closed.max}`);
   t.ok(closed.p99 < 2000, `p99 ${closed.p99}`);
@@ -189,7 +189,7 @@ t.test('an open loop sends its whole backlog when a pipeline has been answered',
     owner: undefined,
     canSend: true,
     send: () => void sent++,
-  } as unknown as LoadConnection;
+  } as unknown as NativeConnection;
   const source = new Workload({ workload: 'get', keys: KEYS, seed: SEED });
   const schedule = new RateSchedule(1000, clock.monotonicMs());
   const driver = new LoadDriver({
@@ -206,7 +206,7 @@ t.test('an open loop sends its whole backlog when a pipeline has been answered',
   driver.stop();
 });
 
-t.test('a rate above what the nodes serve leaves operations overdue', async (t) => {
+t.test('a rate above the peak throughput leaves operations overdue', async (t) => {
   const bench = await Bench.start({}); // About 900 a second, one at a time.
   await bench.runFor(0);
   const schedule = new RateSchedule(3000, bench.clock.monotonicMs());
@@ -222,7 +222,7 @@ t.test('a rate above what the nodes serve leaves operations overdue', async (t) 
   t.ok(measurement.reads.summary().max > 500_000, 'the latency is that from the intended start');
 });
 
-t.test('whatever is not the right answer is an error and not an operation', async (t) => {
+t.test('a wrong response counts as an error, not as an operation', async (t) => {
   const wrong = new Uint8Array(VALUE_BYTES).fill(0xff);
   const refusal = { code: 'QUORUM_TIMEOUT', message: '…', definite: false };
   const cases: [string, (frame: Frame, outbox: Outbox) => void][] = [
@@ -250,7 +250,7 @@ t.test('whatever is not the right answer is an error and not an operation', asyn
   }
 });
 
-t.test('increments, and swaps that begin anew when somebody was faster', async (t) => {
+t.test('increments are checked, and a compare-and-set retries after a conflict', async (t) => {
   const sums = new Map<string, number>();
   const incremented = await Bench.start({ workload: 'incr', pipeline: 4 }, ({ nodes }) => {
     nodes[0]!.script = (frame, outbox) => {
@@ -258,7 +258,7 @@ t.test('increments, and swaps that begin anew when somebody was faster', async (
       const key = String(Buffer.from(frame.key()));
       sums.set(key, (sums.get(key) ?? 0) + 1);
       t.strictSame(frameBody(frame), { op: 'increment' });
-      // The hundredth answer is no sum.
+      // The hundredth response is not a number.
       const isWrong = nodes[0]!.requests === 100;
       writeBody(outbox, RESULT, frame.id, { value: isWrong ? 'many' : String(sums.get(key)) });
       return true;
@@ -288,7 +288,7 @@ t.test('increments, and swaps that begin anew when somebody was faster', async (
   t.equal(swapped.measurement.writes.count, Math.floor(swaps / 2), 'each is two attempts');
 });
 
-t.test('a lost connection fails what was in flight, and the others go on', async (t) => {
+t.test('a lost connection fails its requests in flight, and the others continue', async (t) => {
   const bench = await Bench.start({ connections: 2, pipeline: 4, nodes: 2 });
   await bench.clock.advanceAsync(20);
   bench.nodes[0]!.links[0]!.hangUp();
@@ -303,7 +303,7 @@ t.test('a lost connection fails what was in flight, and the others go on', async
   );
 });
 
-t.test('what is never answered keeps the driver from being idle', async (t) => {
+t.test('requests without a response keep the driver from becoming idle', async (t) => {
   const bench = await Bench.start({ pipeline: 3 }, ({ nodes }) => {
     nodes[0]!.script = (frame) => frame.type === GET;
   });
@@ -315,7 +315,7 @@ t.test('what is never answered keeps the driver from being idle', async (t) => {
   t.strictSame(bench.errors, { TIMEOUT: 3 });
 });
 
-t.test('an open loop passes by connections that are full', async (t) => {
+t.test('an open loop skips connections whose pipeline is full', async (t) => {
   const bench = await Bench.start({ connections: 4, pipeline: 4, nodes: 2, rate: 2000 });
   bench.nodes[0]!.stallUntilMs = bench.clock.monotonicMs() + 300;
   await bench.runFor(200);
@@ -324,11 +324,11 @@ t.test('an open loop passes by connections that are full', async (t) => {
   t.ok(sendDelays.summary().max < 100, `${sendDelays.summary().max} µs late`);
 });
 
-t.test('a second answer to a request ends the connection', async (t) => {
+t.test('a second response to a request closes the connection', async (t) => {
   let gets = 0;
   const bench = await Bench.start({ pipeline: 4 }, ({ nodes }) => {
     nodes[0]!.script = (frame, outbox) => {
-      // Stopped, the driver leaves the slot free, so that the second answer finds it so.
+      // A stopped driver does not reuse the entry before the second response arrives.
       if (frame.type === GET && ++gets === 3) {
         bench.driver?.stop();
         writeAbsent(outbox, frame.id);
@@ -340,7 +340,7 @@ t.test('a second answer to a request ends the connection', async (t) => {
   t.equal(bench.connections[0]!.isOpen, false);
 });
 
-t.test('an answer that nobody asked for ends the connection', async (t) => {
+t.test('an unsolicited response closes the connection', async (t) => {
   let gets = 0;
   const bench = await Bench.start({ pipeline: 2 }, ({ nodes }) => {
     nodes[0]!.script = (frame, outbox) => {
@@ -353,7 +353,7 @@ t.test('an answer that nobody asked for ends the connection', async (t) => {
   t.strictSame(bench.errors, { CONNECTION_LOST: 2 });
 });
 
-t.test('a node that cannot be reached or does not welcome us is named', async (t) => {
+t.test('the error names a node that is unreachable or rejects the handshake', async (t) => {
   const refusing = Bench.start({}, ({ nodes }) => {
     nodes[0]!.script = (frame, outbox) => {
       if (frame.type !== HELLO) return false;

@@ -17,15 +17,15 @@ const nodes = (count: number) =>
     });
   });
 
-const struck = (count: number) => {
+const targets = (count: number) => {
   const { killed, stopped, emptied, full } = victimsOf(nodes(count));
   return [killed, stopped, emptied, full].map(({ name }) => name);
 };
 
-t.test('every fault has its node, and the founder none', async (t) => {
-  t.strictSame(struck(5), ['n5', 'n4', 'n3', 'n2']);
-  t.strictSame(struck(4), ['n4', 'n3', 'n2', 'n2']);
-  t.strictSame(struck(3), ['n3', 'n2', 'n2', 'n2'], 'with few nodes some are struck twice');
+t.test('no fault targets the founder', async (t) => {
+  t.strictSame(targets(5), ['n5', 'n4', 'n3', 'n2']);
+  t.strictSame(targets(4), ['n4', 'n3', 'n2', 'n2']);
+  t.strictSame(targets(3), ['n3', 'n2', 'n2', 'n2'], 'in a small cluster, some nodes get several faults');
 });
 
 t.test('the phases begin and end with a quiet one', async (t) => {
@@ -46,18 +46,18 @@ t.test('the phases begin and end with a quiet one', async (t) => {
   t.strictSame(
     script.filter(({ leavesFault }) => leavesFault).map(({ name }) => name),
     ['n5 killed'],
-    'only the killed node stays away into the next phase',
+    'only the killed node stays down into the next phase',
   );
 });
 
 t.test('by default everything takes less than four minutes', async (t) => {
   const script = faultScript(victimsOf(nodes(5)), undefined);
-  // The phase of the disk is not among them. A minute is left for becoming whole between the phases.
+  // Adds the full-disk phase, and leaves a minute for recovery between the phases.
   const seconds = script.reduce((sum, { waitsUpTo = 1 }) => sum + 15 * waitsUpTo, 15 * 1.7);
   t.ok(seconds <= 180, `${seconds} s in phases`);
 });
 
-t.test('a small disk fills, and has space again', async (t) => {
+t.test('a small disk can be filled and freed', async (t) => {
   const disk = await SmallDisk.mount(t.testdir(), 2);
   if (disk === undefined) {
     skip(t, 'needs the right to mount a file system');

@@ -7,7 +7,7 @@ t.test('without options: five nodes, 100,000 keys, half gets', async (t) => {
   t.matchStrict(settings, { nodes: 5, keys: 100_000, getShare: 0.5, durationS: 15, fsync: 'everysec' });
 });
 
-t.test('every option arrives', async (t) => {
+t.test('every option is parsed', async (t) => {
   const args = '--nodes 3 --keys 10 --rate 7.5 --gets 95 --duration 4 --value-size 8 --fsync always --seed 2';
   const options = valuesOf(faultsSuite, `${args} --data /somewhere`);
   t.strictSame(options, {

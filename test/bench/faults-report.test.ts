@@ -60,7 +60,7 @@ t.test('the report has a row per phase, followed by its events', async (t) => {
   ]);
 });
 
-t.test('what happened between the phases has a row when there was time', async (t) => {
+t.test('the time between the phases gets a row if it is not zero', async (t) => {
   const between = { ...RESULT_OF_FAULTS.between, seconds: 4 };
   t.matchStrict(reportOf(faultsSuite, { ...RESULT_OF_FAULTS, between }), /\nbetween the phases {2,}4\.0 /);
 });

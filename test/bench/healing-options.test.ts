@@ -8,15 +8,12 @@ t.test('without options: a million keys, of which 1 % will differ', async (t) =>
   t.matchStrict(settings(''), { keys: 1_000_000, hints: 100_000, differing: 10_000, valueBytes: 100 });
 });
 
-t.test(
-  'what differs is a share of the keys, one at least, and hints are no more than the keys',
-  async (t) => {
-    t.equal(settings('--keys 2000 --differ 2.5').differing, 50);
-    t.equal(settings('--keys 2000 --differ 0').differing, 1);
-    t.equal(settings('--keys 2000').hints, 2000);
-    t.equal(settings('--hints 5').hints, 5);
-  },
-);
+t.test('at least one key differs, and hints never exceed the keys', async (t) => {
+  t.equal(settings('--keys 2000 --differ 2.5').differing, 50);
+  t.equal(settings('--keys 2000 --differ 0').differing, 1);
+  t.equal(settings('--keys 2000').hints, 2000);
+  t.equal(settings('--hints 5').hints, 5);
+});
 
 t.test('invalid options are rejected with their valid range', async (t) => {
   t.throws(() => settings('--differ 101'), {

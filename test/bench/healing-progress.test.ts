@@ -12,7 +12,7 @@ interface Round {
 
 const NO_ROUND: Round = { at: 0, peer: '', slotsDiffering: 0 };
 
-/** A sample in which the nodes have moved so many keys, and the last one's last round was that. */
+/** A sample with these numbers of transferred keys, and this latest round. */
 function sampleOf(atMs: number, moved: readonly (number | undefined)[], lastRound = NO_ROUND): Sample {
   const states = moved.map((keysSent) =>
     keysSent === undefined ? undefined : parseState({ antiEntropy: { totals: { keysSent }, lastRound } }),
@@ -22,16 +22,16 @@ function sampleOf(atMs: number, moved: readonly (number | undefined)[], lastRoun
 
 const moved = (state: { antiEntropy: { keysMoved: number } }) => state.antiEntropy.keysMoved;
 
-t.test('a counter grows over all nodes; one that was started again counts from zero', async (t) => {
+t.test('growth is summed over the nodes, and a restarted node counts from zero', async (t) => {
   const before = sampleOf(0, [5, 10, undefined]);
   t.equal(growth(before, sampleOf(1, [7, 10, 3]), moved), 2 + 0 + 3);
   t.equal(growth(before, sampleOf(1, [7, 4, undefined]), moved), 2 + 4);
 });
 
-t.test('equal is what has moved enough, and has found no difference with any peer after that', async (t) => {
+t.test('convergence needs enough transfers, and then a clean round with every peer', async (t) => {
   const progress = new HealingProgress({
     start: sampleOf(0, [0, 0, 0]),
-    patientIndex: 2,
+    targetIndex: 2,
     others: 2,
     differing: 10,
   });
@@ -48,14 +48,14 @@ t.test('equal is what has moved enough, and has found no difference with any pee
   t.strictSame([progress.first?.atMs, progress.last.atMs], [2, 3]);
 });
 
-t.test('a node that is equal from the start has not healed', async (t) => {
+t.test('a node without any transfer has not converged', async (t) => {
   const start = sampleOf(0, [0, 0]);
-  const progress = new HealingProgress({ start, patientIndex: 1, others: 1, differing: 1 });
+  const progress = new HealingProgress({ start, targetIndex: 1, others: 1, differing: 1 });
   t.notOk(progress.onSample(sampleOf(1, [0, 0], { at: 1, peer: 'n1', slotsDiffering: 0 })));
   t.equal(progress.first, undefined);
 });
 
-t.test('what a quiet cluster would have used is taken off', async (t) => {
+t.test('idle CPU use is subtracted', async (t) => {
   t.strictSame(cpuResult(5_000_000, 4, 0.25), {
     seconds: 4,
     grossUs: 5_000_000,

@@ -1,10 +1,10 @@
 import t from 'tap';
-import type { HealingResult, QuietResult } from '../../bench/suites/healing/result.js';
+import type { HealingResult, IdleResult } from '../../bench/suites/healing/result.js';
 import { healingSuite } from '../../bench/suites/healing/suite.js';
 import { reportOf } from './suites.js';
 
 const MIB = 2 ** 20;
-const QUIET: QuietResult = {
+const QUIET: IdleResult = {
   seconds: 12.04,
   cores: 0.0456,
   loadAverage: 1.25,

@@ -34,7 +34,7 @@ t.test('short latencies keep tenths of a microsecond', async (t) => {
   t.equal(histogram.summary().p50, 42.3);
 });
 
-t.test('what cannot be is counted at the bounds', async (t) => {
+t.test('latencies out of range are clamped', async (t) => {
   const histogram = new LatencyHistogram();
   histogram.record(-1);
   histogram.record(LATENCY_MS_MAX * 10);

@@ -39,7 +39,7 @@ t.test('the help names every option, and wrong ones are refused', async (t) => {
   t.throws(() => valuesOf(httpSuite, ['--nodes', '0']), { code: 'BAD_REQUEST', message: /--nodes/ });
 });
 
-t.test('a connection counts only the right answer, however it is cut', async (t) => {
+t.test('only a correct response counts, however it is split', async (t) => {
   const payload = new Payload(8, 1);
   const outcomes: string[] = [];
   const sent: string[] = [];

@@ -23,7 +23,7 @@ t.test('the window decides what counts as throughput and what as latency', async
   }
 });
 
-t.test('before the window nothing counts but errors, by themselves', async (t) => {
+t.test('before the window only errors count, as warm-up errors', async (t) => {
   const measurement = new Measurement();
   measurement.success(READ, 1, 2);
   measurement.sent(1, 2);

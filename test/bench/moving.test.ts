@@ -31,7 +31,7 @@ const JOIN: MoveResult = {
   extraCpuUs: 500_000,
 };
 
-t.test('options: small unless told, and what cannot be is refused', async (t) => {
+t.test('the defaults are small, and invalid options are rejected', async (t) => {
   const settings = valuesOf(movingSuite);
   t.matchStrict(settings, { nodes: 3, keys: 20_000, rate: 2000, durationS: 5, fsync: 'everysec' });
   t.matchStrict(valuesOf(movingSuite, ['--nodes', '5', '--keys', '7']), { nodes: 5, keys: 7 });
@@ -42,7 +42,7 @@ t.test('options: small unless told, and what cannot be is refused', async (t) =>
     t.matchStrict(await helpOf(movingSuite), `--${name} `);
 });
 
-t.test('each move with what it cost, beside what it had to', async (t) => {
+t.test('the report compares the cost of each move with the ideal', async (t) => {
   const moves = [JOIN, { ...JOIN, name: 'n2 leaves', extraCpuUs: null }];
   const text = reportOf(movingSuite, {
     phases: [BEFORE],

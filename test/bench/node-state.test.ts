@@ -1,5 +1,5 @@
 import t from 'tap';
-import { parseState, wholeProblem } from '../../bench/servers/node-state.js';
+import { healthProblem, parseState } from '../../bench/servers/node-state.js';
 
 const STATUS = {
   state: 'serving',
@@ -19,7 +19,7 @@ const STATUS = {
   copied: { slots: 70, bytes: 8000 },
 };
 
-t.test('what matters of a status', async (t) => {
+t.test('the repair and move counters are read from a status', async (t) => {
   t.strictSame(parseState(STATUS), {
     state: 'serving',
     live: 2,
@@ -45,7 +45,7 @@ t.test('what matters of a status', async (t) => {
   });
 });
 
-t.test('what is missing counts as nothing', async (t) => {
+t.test('missing fields count as zero or empty', async (t) => {
   const state = parseState({});
   t.matchStrict(state, {
     state: '',
@@ -69,5 +69,5 @@ t.test('a cluster is healthy when all nodes serve, see each other and hold no hi
     ['n2 reports 1 of 2 members alive', { ...well, live: 1 }],
     ['n2 holds 9 hints', { ...well, hints: 9 }],
   ];
-  for (const [problem, second] of cases) t.equal(wholeProblem(names, [well, second]), problem);
+  for (const [problem, second] of cases) t.equal(healthProblem(names, [well, second]), problem);
 });

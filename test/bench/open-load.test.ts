@@ -1,7 +1,7 @@
 import t from 'tap';
 import { Payload } from '../../bench/load/payload.js';
 import { Workload } from '../../bench/load/workload.js';
-import { type LoadClient, OpenLoad, settled } from '../../bench/suites/faults/open-load.js';
+import { drained, type LoadClient, OpenLoad } from '../../bench/suites/faults/open-load.js';
 import { PhaseTally } from '../../bench/suites/faults/phase-tally.js';
 import { definite, indefinite } from '../../src/base/errors.js';
 import type { Clock } from '../../src/ports/clock.js';
@@ -10,9 +10,9 @@ import { TurningClock } from './scripted-network.js';
 const KEYS = 50;
 const RATE = 200;
 
-/** Remembers what was set, and answers after a time, or with an error. */
+/** An in-memory store that responds or fails after a delay. */
 class ScriptedClient implements LoadClient {
-  answerMs = 0;
+  responseMs = 0;
   error: Error | undefined;
   asked = 0;
   readonly store = new Map<string, Uint8Array>();
@@ -35,16 +35,16 @@ class ScriptedClient implements LoadClient {
   async #answer(): Promise<void> {
     this.asked++;
     const { error } = this;
-    await new Promise<void>((resolve) => this.#clock.setTimer(this.answerMs, resolve));
+    await new Promise<void>((resolve) => this.#clock.setTimer(this.responseMs, resolve));
     if (error !== undefined) throw error;
   }
 }
 
 /** @param tickMs how late the load generator's own timer fires. */
-function loadOn(readShare: number, answerMs: number, tickMs = 1) {
+function loadOn(readShare: number, responseMs: number, tickMs = 1) {
   const clock = new TurningClock();
   const client = new ScriptedClient(clock);
-  client.answerMs = answerMs;
+  client.responseMs = responseMs;
   const late: Clock = {
     wallMs: () => clock.wallMs(),
     monotonicMs: () => clock.monotonicMs(),
@@ -62,11 +62,11 @@ function loadOn(readShare: number, answerMs: number, tickMs = 1) {
   return { clock, client, tally, load };
 }
 
-t.test('operations leave at their rate, whatever becomes of those before', async (t) => {
+t.test('operations start at their rate, even without responses', async (t) => {
   const { clock, client, tally } = loadOn(0.5, 60_000);
   await clock.advanceAsync(1000);
   t.equal(client.asked, RATE + 1, 'nothing waits for an answer');
-  t.strictSame([tally.operations, tally.underWay], [0, RATE + 1]);
+  t.strictSame([tally.operations, tally.inFlight], [0, RATE + 1]);
 });
 
 t.test(
@@ -83,12 +83,12 @@ t.test(
   },
 );
 
-t.test('each phase counts what was meant to start in it, however late it leaves and ends', async (t) => {
+t.test('each phase counts the operations scheduled in it, however late they end', async (t) => {
   const { clock, client, tally, load } = loadOn(0, 400, 100);
   await clock.advanceAsync(550);
   const second = new PhaseTally();
   load.countWith(second);
-  client.answerMs = 1;
+  client.responseMs = 1;
   await clock.advanceAsync(460);
   load.stop();
   await clock.advanceAsync(500);
@@ -98,7 +98,7 @@ t.test('each phase counts what was meant to start in it, however late it leaves 
   t.ok(tally.latency.p50 > 400_000 && second.latency.max < 110_000);
 });
 
-t.test('errors are failed or in doubt, and wrong answers are failures', async (t) => {
+t.test('errors are definite or indeterminate, and wrong values are failures', async (t) => {
   const { clock, client, tally, load } = loadOn(1, 5);
   const count = (failures: PhaseTally['failed'], code: string) => failures[code]?.count ?? 0;
   client.error = indefinite('CONNECTION_LOST', 'gone');
@@ -118,25 +118,25 @@ t.test('errors are failed or in doubt, and wrong answers are failures', async (t
   t.ok(count(tally.inDoubt, 'CONNECTION_LOST') > 15 && count(tally.inDoubt, 'INTERNAL') > 15);
   t.ok(count(tally.failed, 'QUORUM_UNAVAILABLE') > 15);
   t.ok(count(tally.failed, 'WRONG_VALUE') > 15 && count(tally.failed, 'ABSENT') > 15);
-  t.ok(succeeded === 1 && tally.operations === 1, 'the first, which left before anything was wrong');
+  t.ok(succeeded === 1 && tally.operations === 1, 'only the first, which was sent before any fault');
 });
 
-t.test('the end waits for what is under way, within its limit', async (t) => {
+t.test('draining waits for the operations in flight, up to its limit', async (t) => {
   const { clock, tally, load } = loadOn(1, 300);
   await clock.advanceAsync(50);
   load.stop();
-  let isSettled = false;
-  const waiting = settled([tally], clock, 1000).then(() => {
-    isSettled = true;
+  let isDrained = false;
+  const waiting = drained([tally], clock, 1000).then(() => {
+    isDrained = true;
   });
   await clock.advanceAsync(200);
-  t.notOk(isSettled);
+  t.notOk(isDrained);
   await clock.advanceAsync(200);
   await waiting;
-  t.equal(tally.underWay, 0);
+  t.equal(tally.inFlight, 0);
   tally.begin(0);
-  const limited = settled([tally], clock, 1000);
+  const limited = drained([tally], clock, 1000);
   await clock.advanceAsync(1100);
   await limited;
-  t.equal(tally.underWay, 1, 'what never ends is not waited for');
+  t.equal(tally.inFlight, 1, 'the wait ends at its limit');
 });

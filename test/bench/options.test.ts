@@ -28,7 +28,7 @@ t.test('the distribution follows the workload unless it is given', async (t) => 
   t.strictSame(distributions(['--workload', 'a', '--distribution', 'uniform']), ['uniform']);
 });
 
-t.test('a hot key is one key, of more connections unless told', async (t) => {
+t.test('hot-incr uses one key, and 200 connections by default', async (t) => {
   const runs = (args: string[]) => parseThroughputOptions(['--workload', 'incr,hot-incr', ...args]).runs;
   t.matchStrict(runs([]), [
     { keys: 100_000, connections: 50 },
@@ -40,7 +40,7 @@ t.test('a hot key is one key, of more connections unless told', async (t) => {
   ]);
 });
 
-t.test('every option arrives', async (t) => {
+t.test('every option is parsed', async (t) => {
   const args =
     '--nodes 10.0.0.1:1,[::1]:2 --workload b --keys 5 --value-size 7 --connections 8 --pipeline 9 --rate 2.5';
   const more = '--duration 0.5 --warmup 0 --r 1 --w 3 --seed 4 --json - --compare old.json --no-preload';

@@ -6,7 +6,7 @@ import { helpOf, valuesOf } from './suites.js';
 
 const settings = (args: string) => valuesOf(overloadSuite, args);
 
-t.test('without options: 500 connections ask for three times what can be done', async (t) => {
+t.test('without options: 500 connections send three times the peak rate', async (t) => {
   t.matchStrict(settings(''), { connections: 500, factor: 3, getShare: 0.5 });
   t.equal(settings('--gets 80').getShare, 0.8);
 });
@@ -24,7 +24,7 @@ t.test('the help names every option', async (t) => {
     t.matchStrict(await helpOf(overloadSuite), `--${name} `);
 });
 
-t.test('an answer is useful in time only, and a refusal is no failure', async (t) => {
+t.test('only timely responses are useful, and BUSY is counted apart from failures', async (t) => {
   const tally = new OverloadTally(1000);
   tally.success(READ, 1000, 1010);
   tally.success(READ, 1000, 3500);
@@ -37,11 +37,11 @@ t.test('an answer is useful in time only, and a refusal is no failure', async (t
   });
 });
 
-t.test('it is calm from the first second on in which all was fast', async (t) => {
+t.test('recovery is the first whole second without errors or slow responses', async (t) => {
   const tally = new OverloadTally(0);
   for (let atMs = 0; atMs < 4000; atMs += 50) tally.success(READ, atMs, atMs + (atMs < 1100 ? 900 : 3));
-  t.equal(tally.calmFromMs(5), 1250);
+  t.equal(tally.recoveredFromMs(5), 1250);
   tally.failure('BUSY', 0, 1300);
-  t.equal(tally.calmFromMs(5), 1500);
-  t.equal(tally.calmFromMs(1), undefined);
+  t.equal(tally.recoveredFromMs(5), 1500);
+  t.equal(tally.recoveredFromMs(1), undefined);
 });

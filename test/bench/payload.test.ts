@@ -35,7 +35,7 @@ t.test('values of different keys share nothing that could be compressed', async 
   t.notSame(payload.value(1).slice(4), payload.value(2).slice(4));
 });
 
-t.test('an answer is checked for size and key', async (t) => {
+t.test('a response is checked for size and key', async (t) => {
   const problem = (value: Uint8Array, index: number, size: number) =>
     withFrame(
       written((outbox) => writeRecord(outbox, 1, value)),

@@ -20,7 +20,7 @@ const evidence = (tally: PhaseTally, cpuUs: number | null) => ({
   notes: ['a note'],
 });
 
-t.test('operations that succeed are counted, the others are told apart', async (t) => {
+t.test('successes, definite errors and indeterminate errors are counted separately', async (t) => {
   const tally = tallyOf(10, 4);
   for (const [code, isDefinite, afterMs] of [
     ['TIMEOUT', false, 2000],
@@ -38,7 +38,7 @@ t.test('operations that succeed are counted, the others are told apart', async (
     CONNECTION_LOST: { count: 1, longestMs: 3 },
   });
   t.equal(failureCount(tally.inDoubt), 3);
-  t.strictSame([tally.operations, tally.underWay], [10, 1]);
+  t.strictSame([tally.operations, tally.inFlight], [10, 1]);
 });
 
 t.test('a phase has its rate and its CPU per operation that succeeded', async (t) => {
@@ -56,7 +56,7 @@ t.test('a phase has its rate and its CPU per operation that succeeded', async (t
   t.matchStrict(result.sentLateUs, { count: 101, p99: 1000 });
 });
 
-t.test('what is not known stays unknown', async (t) => {
+t.test('CPU per operation is null without a CPU time or without operations', async (t) => {
   t.equal(phaseResult(evidence(tallyOf(100, 4), null)).serverUsPerOperation, null);
   t.equal(phaseResult(evidence(new PhaseTally(), 5000)).serverUsPerOperation, null);
   t.equal(phaseResult({ ...evidence(new PhaseTally(), 0), seconds: 0 }).operationsPerSecond, 0);

@@ -36,7 +36,7 @@ class WriteEachPair extends WriteEach {
 class Bench {
   readonly clock = new TurningClock();
   readonly measurement = new Measurement();
-  /** What came, one text for each write. */
+  /** The text of each write. */
   readonly received: string[] = [];
   readonly connection: PipelineConnection;
   driver: LoadDriver | undefined;
@@ -54,7 +54,7 @@ class Bench {
       destroy: () => clock.defer(() => this.client!.onClose()),
     };
     const network: Network = {
-      listen: () => Promise.reject(new Error('nobody listens here')),
+      listen: () => Promise.reject(new Error('unused')),
       connect: (_address, client, onConnect) => {
         this.client = client;
         clock.defer(() => onConnect(connection));
@@ -82,13 +82,13 @@ class Bench {
     return bench;
   }
 
-  /** Sends replies, and lets what follows from them leave. */
+  /** Sends replies, and lets the connection send its next pipeline. */
   async reply(...replies: string[]): Promise<void> {
     this.client!.onData(Buffer.from(replies.join(''), 'latin1'));
     await this.clock.advanceAsync(1);
   }
 
-  /** The commands that came, in one text. */
+  /** A summary of the received commands. */
   get commands(): string {
     const words = this.received
       .join('')
@@ -109,7 +109,7 @@ const gets = (count: number) => new ReadEach(count, (position) => position + 1);
 const bulk = (key: number) => `$${VALUE_BYTES}\r\n${Buffer.from(PAYLOAD.value(key)).toString('latin1')}\r\n`;
 const OK = '+OK\r\n';
 
-t.test('commands leave as a Redis client sends them', async (t) => {
+t.test('commands are encoded as a Redis client sends them', async (t) => {
   const bench = await Bench.start(sets(1), 1, 1);
   const set = `*3\r\n$3\r\nSET\r\n$16\r\nkey:000000000001\r\n${bulk(1)}`;
   t.strictSame(bench.received, [`${set}*3\r\n$4\r\nWAIT\r\n$1\r\n1\r\n$4\r\n2000\r\n`]);
@@ -152,7 +152,7 @@ t.test('a transaction counts as one operation, and only if all its writes succee
   t.strictSame(bench.outcome, { operations: 2, errors: { BUSY: 1, NOPERM: 1, OOM: 1 } });
 });
 
-t.test('a pipeline leaves in one write, and the next when the last reply is there', async (t) => {
+t.test('a pipeline is sent in one write, and the next one after its last reply', async (t) => {
   const bench = await Bench.start(sets(5), 3, 1);
   t.equal(bench.commands, 'SET 1, SET 2, SET 3, WAIT 1');
   t.equal(bench.received.length, 1);
@@ -168,7 +168,7 @@ t.test('a pipeline leaves in one write, and the next when the last reply is ther
   t.equal(bench.driver!.inFlight, 0);
 });
 
-t.test('nobody waits for replicas after reads, or where a reply speaks for them', async (t) => {
+t.test('no WAIT is sent after reads, or if no replicas are awaited', async (t) => {
   const reading = await Bench.start(gets(4), 2, 1);
   t.equal(reading.commands, 'GET 1, GET 2');
   await reading.reply(bulk(1), bulk(2));
@@ -179,7 +179,7 @@ t.test('nobody waits for replicas after reads, or where a reply speaks for them'
   t.matchStrict([reading.outcome, writing.outcome], [{ operations: 2 }, { operations: 2 }]);
 });
 
-t.test('whatever is not the right reply is an error and not an operation', async (t) => {
+t.test('a wrong reply counts as an error, not as an operation', async (t) => {
   const cases: [source: OperationSource, replies: string[], errors: object][] = [
     [gets(2), [bulk(1), '$-1\r\n'], { ABSENT: 1 }],
     [gets(2), [bulk(1), bulk(1)], { WRONG_VALUE: 1 }],
@@ -196,16 +196,16 @@ t.test('whatever is not the right reply is an error and not an operation', async
   }
 });
 
-t.test('writes that too few replicas have are errors, all of the pipeline', async (t) => {
+t.test('all writes of a pipeline fail if WAIT confirms too few replicas', async (t) => {
   const bench = await Bench.start(sets(3), 3, 2);
   await bench.reply(OK, '-OOM full\r\n', OK, ':1\r\n');
   t.strictSame(bench.outcome, { operations: 0, errors: { NOT_REPLICATED: 2, OOM: 1 } });
 });
 
-t.test('a lost connection fails what was in flight', async (t) => {
+t.test('a lost connection fails its requests in flight', async (t) => {
   const cases: [name: string, lose: (bench: Bench) => unknown][] = [
     ['the server hangs up', (bench) => bench.client!.onClose()],
-    ['it speaks something else', (bench) => bench.reply('*0\r\n')],
+    ['the server sends an unexpected array', (bench) => bench.reply('*0\r\n')],
   ];
   for (const [name, lose] of cases) {
     const bench = await Bench.start(sets(4), 2, 1);
@@ -216,7 +216,7 @@ t.test('a lost connection fails what was in flight', async (t) => {
   }
 });
 
-t.test('a reply that answers nothing ends the connection', async (t) => {
+t.test('an unsolicited reply closes the connection', async (t) => {
   const bench = await Bench.start(sets(2), 2, 1);
   await bench.reply(OK, OK, ':1\r\n');
   t.equal(bench.connection.isOpen, true);
@@ -225,10 +225,10 @@ t.test('a reply that answers nothing ends the connection', async (t) => {
   t.matchStrict(bench.outcome, { operations: 2 });
 });
 
-t.test('a server that is not there is named', async (t) => {
+t.test('the error names an unreachable server', async (t) => {
   const clock = new TurningClock();
   const network: Network = {
-    listen: () => Promise.reject(new Error('nobody listens here')),
+    listen: () => Promise.reject(new Error('unused')),
     connect: (_address, client) => clock.defer(() => client.onClose(new Error('refused'))),
   };
   const shared = { clock, network, flusher: new Flusher(clock), payload: PAYLOAD };

@@ -39,7 +39,7 @@ t.test('every key is written, once, with a bounded number in flight', async (t) 
   t.equal(nodes[0]!.store.size, KEYS);
   const sets = nodes.reduce((sum, node) => sum + node.requests - node.links.length, 0);
   t.equal(sets, KEYS);
-  t.ok(nodes.every((node) => node.links.every((link) => link.waitingMost <= 64)));
+  t.ok(nodes.every((node) => node.links.every((link) => link.waitingMax <= 64)));
 });
 
 t.test('keys that were refused are written again', async (t) => {
@@ -55,7 +55,7 @@ t.test('keys that were refused are written again', async (t) => {
   t.equal(nodes[0]!.store.size, KEYS);
 });
 
-t.test('a key that is refused to the end fails the preload', async (t) => {
+t.test('a key that is rejected in every round fails the preload', async (t) => {
   const { error } = await preloadOver((frame, outbox) => {
     if (frame.type !== SET || !Buffer.from(frame.key()).toString().endsWith('2a')) return false;
     writeBody(outbox, ERROR, frame.id, { code: 'STORAGE_FAILED', message: '…', definite: true });
@@ -64,7 +64,7 @@ t.test('a key that is refused to the end fails the preload', async (t) => {
   t.matchStrict(error, { message: /4 of 1000 keys were rejected \(STORAGE_FAILED\)/ });
 });
 
-t.test('nodes that hang up or fall silent fail the preload', async (t) => {
+t.test('nodes that disconnect or stop responding fail the preload', async (t) => {
   let sets = 0;
   const hungUp = await preloadOver((frame, _outbox, link) => {
     if (frame.type === SET && ++sets > 100) link.hangUp();

@@ -1,7 +1,7 @@
 import t from 'tap';
 import { RateSchedule } from '../../bench/load/rate-schedule.js';
 
-t.test('operations are meant to start at equal distances', async (t) => {
+t.test('operations are scheduled at equal intervals', async (t) => {
   const schedule = new RateSchedule(4, 100);
   t.strictSame([schedule.take(), schedule.take(), schedule.take()], [100, 350, 600]);
   t.equal(schedule.nextMs, 850);
@@ -13,7 +13,7 @@ t.test('a long schedule does not drift', async (t) => {
   t.equal(schedule.nextMs, 1_000_000);
 });
 
-t.test('what is due and not taken is overdue', async (t) => {
+t.test('due operations that were not taken are overdue', async (t) => {
   const schedule = new RateSchedule(1000, 50);
   t.equal(schedule.overdue(49.9), 0);
   t.equal(schedule.overdue(50), 1);

@@ -8,7 +8,7 @@ import { isComplete, type Round, summarize } from '../../bench/suites/compare/re
 import { TURN } from './results.js';
 import { helpOf, NO_HOST, printed, reportOf, valuesOf } from './suites.js';
 
-/** Redis is twice as fast as `TURN`, ours as fast as it, times `factor`. */
+/** Redis is twice as fast as `TURN`, and Quoral `factor` times as fast. */
 function round(factor: number, ours: Partial<Turn> = {}): Round<'redis'> {
   return {
     quoral: { ...TURN, operationsPerSecond: 20_000 * factor, ...ours },

@@ -51,7 +51,7 @@ t.test('a saturated load generator is reported only in a closed loop', async (t)
   t.notMatch(text({ ...OPEN_RUN, generatorCores: 0.97 }), '! the load generator', 'an open loop polls');
 });
 
-t.test('a little that is overdue is chance', async (t) => {
+t.test('a small backlog causes no warning', async (t) => {
   const overdue = (count: number) =>
     formatRun({ ...OPEN_RUN, openLoop: { ...OPEN_RUN.openLoop!, overdue: count } }).join('\n');
   t.notMatch(overdue(2000), 'due and not sent');

@@ -64,7 +64,7 @@ t.test('a run reports throughput, latencies and the CPU of all nodes', async (t)
         };
       };
       // A busy node answers late: that must not change the figures.
-      if (i === 2) node.answerMs = 7;
+      if (i === 2) node.responseMs = 7;
     });
   });
   t.equal(result.name, 'a 6×1 fsync=always');
@@ -105,27 +105,24 @@ t.test('a node that gives no CPU time makes the total unknown, not wrong', async
   t.equal(result.readLatencyUs, null, 'one kind needs no line of its own');
 });
 
-t.test(
-  'errors of the warm-up and of the window are told apart, and requests without an answer are errors',
-  async (t) => {
-    let fromMs = 0;
-    const { result } = await runOver({ ...SETTINGS, workload: 'get' }, (nodes, clock) => {
-      fromMs = clock.monotonicMs();
-      nodes[0]!.store.delete('key:000000000007');
-      // From the middle of the window on, one node is silent.
-      nodes[1]!.script = (frame) => frame.type === GET && clock.monotonicMs() > fromMs + 1000;
-    });
-    t.ok(result.warmupErrors > 0 && result.errors.ABSENT! > 0);
-    t.equal(result.errors.TIMEOUT, 2, 'two of the six connections go there');
-  },
-);
+t.test('warm-up errors are counted separately, and missing responses are errors', async (t) => {
+  let fromMs = 0;
+  const { result } = await runOver({ ...SETTINGS, workload: 'get' }, (nodes, clock) => {
+    fromMs = clock.monotonicMs();
+    nodes[0]!.store.delete('key:000000000007');
+    // From the middle of the window on, one node is silent.
+    nodes[1]!.script = (frame) => frame.type === GET && clock.monotonicMs() > fromMs + 1000;
+  });
+  t.ok(result.warmupErrors > 0 && result.errors.ABSENT! > 0);
+  t.equal(result.errors.TIMEOUT, 2, 'two of the six connections go there');
+});
 
 t.test('an open loop says how far it fell behind', async (t) => {
   const { result } = await runOver({ ...SETTINGS, rate: 50_000 }, () => {});
   // Six connections, one request each, a little over a millisecond.
   t.ok(result.openLoop!.overdue > 50_000, `${result.openLoop!.overdue}`);
   t.ok(result.openLoop!.sendDelayP50Us > 100_000);
-  t.ok(result.latencyUs.p50 > 500_000, 'and its latencies are those of what it did serve');
+  t.ok(result.latencyUs.p50 > 500_000, 'the latencies include the backlog');
   const kept = await runOver({ ...SETTINGS, rate: 500 }, () => {});
   t.ok(kept.result.openLoop!.overdue <= 1);
   t.ok(Math.abs(kept.result.operations - 500) <= 2, `${kept.result.operations}`);

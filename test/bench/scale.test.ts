@@ -30,7 +30,7 @@ t.test('the sizes are a factor of ten apart', async (t) => {
   t.strictSame(settingsOf('--keys', '20000').sizes, [2000, 20_000]);
 });
 
-t.test('a wrong option is refused with what it may be', async (t) => {
+t.test('an invalid option is rejected with its valid values', async (t) => {
   t.throws(() => settingsOf('--only', 'scan,scam'), /no row "scam"; choose from .*steady/);
   t.throws(() => settingsOf('--kvd', 'missing/kvd.js'), /give the dist\/cli\/kvd.js/);
   t.throws(() => settingsOf('--keys', '10'), /--keys must be an integer from 1000/);

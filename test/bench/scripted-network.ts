@@ -1,7 +1,6 @@
 /**
- * A network of scripted nodes for the load generator: they keep what is set, answer after a fixed time in pieces cut at
- * random, and can be told to stall, to misbehave or to hang up. The arrays that they hand out are wiped after each call,
- * as a reused receive buffer would be.
+ * Scripted nodes for the load generator. They store values, respond after a fixed delay in random chunks, and can stall, misbehave
+ * or disconnect. Each chunk is wiped after delivery, like a reused receive buffer.
  */
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import type { Clock } from '../../src/ports/clock.js';
@@ -15,7 +14,7 @@ import { ERROR, GET, HELLO, RESULT, RING, SET, STATUS, WELCOME } from '../../src
 import { Flusher, Outbox } from '../../src/wire/outbox.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 
-/** A turn of the event loop takes this long, so that whoever polls lets time pass. */
+/** The length of an event-loop turn, so that polling advances the time. */
 const TURN_MS = 0.02;
 
 export class TurningClock extends VirtualClock {
@@ -44,7 +43,7 @@ export class ScriptedNetwork implements Network {
   }
 
   listen(): Promise<Listener> {
-    throw new Error('scripted nodes listen by being there');
+    throw new Error('scripted nodes need no listener');
   }
 
   connect(address: Address, handler: ConnectionHandler, onConnect: (connection: Connection) => void): void {
@@ -61,13 +60,12 @@ export class ScriptedNode {
   readonly address: Address;
   readonly store: Map<string, Uint8Array>;
   readonly links: ScriptedLink[] = [];
-  /** From a request to its answer. */
-  answerMs = 1;
+  responseMs = 1;
   /** Nothing is answered before this moment. */
   stallUntilMs = 0;
-  /** Answers in its own way and returns true, or false for the usual answer. */
+  /** Returns true if it has handled the request, and false for the default response. */
   script: (frame: Frame, outbox: Outbox, link: ScriptedLink) => boolean = () => false;
-  /** What STATUS says. */
+  /** The response to STATUS. */
   status: () => object = () => ({});
   requests = 0;
   readonly network: ScriptedNetwork;
@@ -139,7 +137,7 @@ export class ScriptedLink implements Connection {
   #isOpen = true;
   /** Requests that arrived and were not answered yet. */
   waiting = 0;
-  waitingMost = 0;
+  waitingMax = 0;
 
   constructor(node: ScriptedNode, client: ConnectionHandler) {
     this.#node = node;
@@ -149,7 +147,7 @@ export class ScriptedLink implements Connection {
     this.#decoder = new FrameDecoder({
       onFrame: (frame) => {
         this.waiting++;
-        this.waitingMost = Math.max(this.waitingMost, this.waiting);
+        this.waitingMax = Math.max(this.waitingMax, this.waiting);
         node.onFrame(frame, outbox, this);
       },
       onRefused: (error) => {
@@ -186,8 +184,8 @@ export class ScriptedLink implements Connection {
       remote: 'client:1',
       bufferedBytes: 0,
       write: (bytes) => {
-        const { answerMs, stallUntilMs, clock } = this.#node;
-        const delayMs = Math.max(answerMs, stallUntilMs - clock.monotonicMs());
+        const { responseMs, stallUntilMs, clock } = this.#node;
+        const delayMs = Math.max(responseMs, stallUntilMs - clock.monotonicMs());
         this.waiting = 0;
         this.#deliver(Uint8Array.from(bytes), delayMs, (piece) => this.#client.onData(piece));
         return true;
@@ -199,7 +197,7 @@ export class ScriptedLink implements Connection {
     };
   }
 
-  /** Hands over `bytes` in pieces of random length. */
+  /** Delivers `bytes` in chunks of random length. */
   #deliver(bytes: Uint8Array, delayMs: number, take: (piece: Uint8Array) => void): void {
     this.#node.clock.setTimer(delayMs, () => {
       for (let at = 0; at < bytes.length && this.#isOpen; ) {

@@ -1,9 +1,9 @@
 import t from 'tap';
 import {
+  COMPARE_AND_SET,
   INCREMENT,
   needsKeys,
   READ,
-  SWAP,
   Workload,
   type WorkloadName,
   WriteEach,
@@ -28,12 +28,12 @@ t.test('each workload has its share of reads', async (t) => {
   }
 });
 
-t.test('what is changed by what it holds', async (t) => {
+t.test('atomic workloads have their kind of operation, and counters need no preload', async (t) => {
   const kindOf = (workload: WorkloadName) => {
     const source = new Workload({ workload, keys: 10, seed: 1 });
     return source.advance() && source.kind;
   };
-  t.strictSame([kindOf('incr'), kindOf('hot-incr'), kindOf('cas')], [INCREMENT, INCREMENT, SWAP]);
+  t.strictSame([kindOf('incr'), kindOf('hot-incr'), kindOf('cas')], [INCREMENT, INCREMENT, COMPARE_AND_SET]);
   t.strictSame(
     [needsKeys('incr'), needsKeys('hot-incr'), needsKeys('cas'), needsKeys('set')],
     [false, false, true, true],

@@ -14,7 +14,7 @@ const SCATTERED: readonly [item: number, of1000: number, of100000: number, of429
   [9_999_999_999, 474, 37_474, 3_653_422_229],
 ];
 
-t.test('items lie where YCSB puts them', async (t) => {
+t.test('items map to the same records as in YCSB', async (t) => {
   for (const [item, ...expected] of SCATTERED) {
     const found = [1000, 100_000, 4_294_967_295].map((records) => scatter(item, records));
     t.strictSame(found, expected, `item ${item}`);

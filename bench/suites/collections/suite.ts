@@ -23,7 +23,7 @@ const ELEMENTS_MAX = 150_000;
 interface Cost {
   /** The median time from sending a command, or a whole pipeline, to its last reply. */
   readonly latencyUs: number;
-  /** Of all nodes together, per command; null where the system does not say. */
+  /** The CPU time of all nodes, per command; null if unknown. */
   readonly cpuUs: number | null;
 }
 
@@ -162,7 +162,7 @@ class CollectionsBench {
     this.#shell.say(`APPEND to ${appendBytes} bytes`);
     await this.#connection.call(['SET', 'string', 'x'.repeat(appendBytes)]);
     let length = appendBytes;
-    const next = (): Request => ({ words: ['APPEND', 'string', 'x'], expected: `${++length}` });
+    const next = (): Request => ({ args: ['APPEND', 'string', 'x'], expected: `${++length}` });
     return { ...(await this.#costsOf(next)), transaction: await this.#costOf(next, depth, true) };
   }
 
@@ -193,17 +193,16 @@ class CollectionsBench {
 
   /** Sends the requests in one write. @returns the time until the last reply, in microseconds. */
   async #exchange(requests: readonly Request[], isTransaction: boolean): Promise<number> {
-    const commands = requests.map(({ words }) => words);
+    const commands = requests.map(({ args }) => args);
     const startMs = performance.now();
     const received = await this.#connection.send(
       isTransaction ? [['MULTI'], ...commands, ['EXEC']] : commands,
     );
     const elapsedUs = (performance.now() - startMs) * 1000;
     const replies = isTransaction ? itemsOf(received.at(-1)) : received;
-    for (const [i, { words, expected }] of requests.entries()) {
+    for (const [i, { args, expected }] of requests.entries()) {
       const text = textOf(replies[i] ?? received.at(-1)!);
-      if (text !== expected)
-        throw new Error(`${words.join(' ')} returned "${text}" instead of "${expected}"`);
+      if (text !== expected) throw new Error(`${args.join(' ')} returned "${text}" instead of "${expected}"`);
     }
     return elapsedUs;
   }

@@ -1,9 +1,9 @@
 /** The commands that the benchmark sends for each type, with the replies that it expects. */
 import type { CollectionType } from '../../../src/collections/collection.js';
-import type { Words } from '../../protocols/batch-connection.js';
+import type { CommandArgs } from '../../protocols/batch-connection.js';
 
 export interface Request {
-  readonly words: Words;
+  readonly args: CommandArgs;
   /** The reply, as `textOf` shows it. */
   readonly expected: string;
 }
@@ -12,7 +12,7 @@ export interface Workload {
   readonly type: CollectionType;
   /** The command that fills a collection, and its arguments for element `i`. */
   readonly add: string;
-  element(i: number): Words;
+  element(i: number): CommandArgs;
   /** Reads element `i` of a collection that has only been filled. */
   read(key: string, i: number): Request;
   /** Write number `turn`, counted from 0, on element `i`. Each changes the collection, and every two leave its size as it was. */
@@ -26,36 +26,36 @@ export const WORKLOADS: readonly Workload[] = [
     type: 'hash',
     add: 'HSET',
     element: (i) => [padded('f', i), padded('v', i)],
-    read: (key, i) => ({ words: ['HGET', key, padded('f', i)], expected: padded('v', i) }),
-    write: (key, i, turn) => ({ words: ['HSET', key, padded('f', i), padded('w', turn)], expected: '0' }),
+    read: (key, i) => ({ args: ['HGET', key, padded('f', i)], expected: padded('v', i) }),
+    write: (key, i, turn) => ({ args: ['HSET', key, padded('f', i), padded('w', turn)], expected: '0' }),
   },
   {
     type: 'set',
     add: 'SADD',
     element: (i) => [padded('m', i)],
-    read: (key, i) => ({ words: ['SISMEMBER', key, padded('m', i)], expected: '1' }),
+    read: (key, i) => ({ args: ['SISMEMBER', key, padded('m', i)], expected: '1' }),
     write(key, _i, turn, size) {
       // A large prime spreads consecutive members over the set.
       const member = padded('m', ((turn >> 1) * 1_000_003) % size);
-      return { words: [turn % 2 === 0 ? 'SREM' : 'SADD', key, member], expected: '1' };
+      return { args: [turn % 2 === 0 ? 'SREM' : 'SADD', key, member], expected: '1' };
     },
   },
   {
     type: 'zset',
     add: 'ZADD',
     element: (i) => [`${i}`, padded('m', i)],
-    read: (key, i) => ({ words: ['ZSCORE', key, padded('m', i)], expected: `${i}` }),
-    write: (key, i, turn) => ({ words: ['ZADD', key, 'CH', `${turn}.5`, padded('m', i)], expected: '1' }),
+    read: (key, i) => ({ args: ['ZSCORE', key, padded('m', i)], expected: `${i}` }),
+    write: (key, i, turn) => ({ args: ['ZADD', key, 'CH', `${turn}.5`, padded('m', i)], expected: '1' }),
   },
   {
     type: 'list',
     add: 'RPUSH',
     element: (i) => [padded('e', i)],
-    read: (key, i) => ({ words: ['LINDEX', key, `${i}`], expected: padded('e', i) }),
+    read: (key, i) => ({ args: ['LINDEX', key, `${i}`], expected: padded('e', i) }),
     write: (key, _i, turn, size) =>
       turn % 2 === 0
-        ? { words: ['RPUSH', key, padded('e', size + (turn >> 1))], expected: `${size + 1}` }
-        : { words: ['LPOP', key], expected: padded('e', turn >> 1) },
+        ? { args: ['RPUSH', key, padded('e', size + (turn >> 1))], expected: `${size + 1}` }
+        : { args: ['LPOP', key], expected: padded('e', turn >> 1) },
   },
 ];
 

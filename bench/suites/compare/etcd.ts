@@ -20,7 +20,7 @@ import { ETCD, leaderOf, MEMBERS, startEtcd } from '../../servers/etcd-group.js'
 import type { ServerGroup } from '../../servers/server-group.js';
 import { programVersion } from '../../servers/server-process.js';
 import { IN_FLIGHT_MAX } from '../faults/phased-load.js';
-import { FAILURE_COLUMNS, happenings } from '../faults/report.js';
+import { FAILURE_COLUMNS, phaseNotes } from '../faults/report.js';
 import { isPhaseCorrect } from '../faults/result.js';
 import { victimsOf } from '../faults/script.js';
 import { comparisonChart, killChart, STORES } from './charts.js';
@@ -115,7 +115,7 @@ loopback with temporary data.`,
         ['succeeded', (kill) => grouped(kill.operations)],
         ...FAILURE_COLUMNS,
       ]),
-      ...kills.flatMap(happenings),
+      ...kills.flatMap(phaseNotes),
       '',
       ...legendLines('etcd'),
       '16×16: 16 connections with 16 requests in flight on each.',
@@ -130,7 +130,7 @@ loopback with temporary data.`,
 function fittingLoads(loads: readonly Load[], given: Arguments): Load[] {
   const valueBytes = ETCD_VALUE_SIZE.read(given);
   return loads.filter(({ workload }) => {
-    const size = transactionSize(WORKLOADS[workload].change);
+    const size = transactionSize(WORKLOADS[workload].writeKind);
     if (size === 0 || valueBytes <= transactionValueBytesMax(size)) return true;
     if (given.only === undefined) return false;
     throw usageError(`--value-size must be at most ${transactionValueBytesMax(size)} for ${workload}`);

@@ -2,7 +2,7 @@
 import { loadavg } from 'node:os';
 import type { Clock } from '../../../src/ports/clock.js';
 import { pause } from '../../../src/ports/pause.js';
-import { OpenLoad, type OpenLoadOptions, settled } from '../faults/open-load.js';
+import { drained, OpenLoad, type OpenLoadOptions } from '../faults/open-load.js';
 import { PhaseTally } from '../faults/phase-tally.js';
 import { type PhaseResult, phaseResult } from '../faults/result.js';
 
@@ -53,7 +53,7 @@ export async function measureKill(options: KillOptions): Promise<KillResult> {
     load.stop();
   }
   const endMs = clock.monotonicMs();
-  await settled([tally], clock, 2 * OPERATION_TIMEOUT_MS);
+  await drained([tally], clock, 2 * OPERATION_TIMEOUT_MS);
   const seconds = (endMs - startMs) / 1000;
   return {
     ...phaseResult({ name, seconds, cpuUs: null, tally, loadAverage: loadavg()[0]!, notes: [] }),

@@ -3,7 +3,7 @@ import { toggle, unsaved } from '../../harness/options.js';
 import { DATA } from '../../harness/shared-options.js';
 import { defineSuite } from '../../harness/suite.js';
 import { textTable } from '../../harness/table.js';
-import { FloorGroup } from '../../servers/baseline-group.js';
+import { BaselineGroup } from '../../servers/baseline-group.js';
 import { REDIS, REPLICAS, startRedis } from '../../servers/redis-group.js';
 import { programVersion } from '../../servers/server-process.js';
 import { runContest } from './contest.js';
@@ -42,7 +42,7 @@ Requires redis-server on the PATH. Both stores run on loopback with temporary da
     const redis = { addresses: [await startRedis(group)], pids: group.pids };
     shell.say('starting 3 nodes');
     const cluster = await host.startCluster(settings);
-    const baseline = settings.withBaseline ? host.track(new FloorGroup()) : undefined;
+    const baseline = settings.withBaseline ? host.track(new BaselineGroup()) : undefined;
     await baseline?.start(cluster.nodes.length, settings.valueBytes);
     const contestants = {
       quoral: redisContestant(cluster, 0, settings, shell),

@@ -16,7 +16,7 @@ export interface Load {
 
 export type Metric = 'operationsPerSecond' | 'p50Us' | 'p99Us' | 'serverCpuUs' | 'generatorCores';
 
-/** One turn on each store, back to back. `floor` is the optional baseline of `redis/floor-node.ts`. */
+/** One turn on each store, back to back. `floor` is the optional baseline of `baseline-node.ts`. */
 export type Round<R extends Rival> = Readonly<Record<'quoral' | R, Turn>> & { readonly floor?: Turn };
 
 export interface LoadResult<R extends Rival> {

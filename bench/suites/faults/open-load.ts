@@ -1,11 +1,9 @@
 /**
- * The open load: gets and sets at a constant rate through the client library, whatever becomes of those before. The
- * library is the driver on purpose, though the wire alone would be cheaper: what a user notices of a dead node is decided
- * by its reconnecting, its routing and its retries as much as by the nodes.
+ * An open loop of gets and sets through the client library, whose reconnects, routing and retries decide what users notice of a
+ * fault.
  *
- * Operations leave on the ticks of a timer of a millisecond, those that are due together. Polling for the exact moment,
- * as `driver.ts` does, would take one core of a machine that the nodes share; so up to about 1 ms of every latency is ours,
- * and the quiet phase shows how much.
+ * A 1 ms timer sends the due operations, because polling would take a core from the nodes. The load generator therefore adds up to
+ * about 1 ms to each latency; the quiet phase shows how much.
  */
 import { KvError } from '../../../src/base/errors.js';
 import type { Clock } from '../../../src/ports/clock.js';
@@ -31,7 +29,7 @@ export interface OpenLoadOptions {
   readonly payload: Payload;
   /** Operations per second. */
   readonly rate: number;
-  /** Counts until another one is put in its place. */
+  /** The initial tally. */
   readonly tally: PhaseTally;
 }
 
@@ -42,7 +40,7 @@ export class OpenLoad {
   #tally: PhaseTally;
   #isStopped = false;
 
-  /** Begins at once. */
+  /** Starts the load. */
   constructor(options: OpenLoadOptions) {
     this.#options = options;
     this.#tally = options.tally;
@@ -50,13 +48,12 @@ export class OpenLoad {
     this.#keepPace();
   }
 
-  /** From now on, this one counts what is begun. */
+  /** Counts the operations that start from now on in `tally`. */
   countWith(tally: PhaseTally): void {
-    this.#sendDue(); // What was due before belongs to the phase before.
+    this.#sendDue(); // Overdue operations belong to the previous phase.
     this.#tally = tally;
   }
 
-  /** Begins nothing more. */
   stop(): void {
     this.#isStopped = true;
   }
@@ -95,7 +92,7 @@ export class OpenLoad {
   }
 }
 
-/** Waits until everything that these count has its outcome, at most `limitMs`. */
-export async function settled(tallies: readonly PhaseTally[], clock: Clock, limitMs: number): Promise<void> {
-  await poll(clock, { intervalMs: POLL_MS, limitMs }, () => tallies.every(({ underWay }) => underWay === 0));
+/** Waits until the tallies have no operation in flight, for at most `limitMs`. */
+export async function drained(tallies: readonly PhaseTally[], clock: Clock, limitMs: number): Promise<void> {
+  await poll(clock, { intervalMs: POLL_MS, limitMs }, () => tallies.every(({ inFlight }) => inFlight === 0));
 }

@@ -1,15 +1,12 @@
 /**
- * What is counted in one phase: every operation that was *meant* to start in it, however late it ends. An operation that is
- * under way when a node dies therefore counts where it began.
- *
- * Latencies are those of operations that succeeded; the others are told apart into failed (definitely not done) and in
- * doubt (may have been done), and the longest of them is kept beside their number.
+ * Counts the operations that were scheduled to start in one phase, however late they end. Latencies cover only successes. Errors
+ * are either definite (`failed`) or indeterminate (`inDoubt`, as in the saved result).
  */
 import { LatencyHistogram, type LatencySummary } from '../../load/histogram.js';
 
 export interface FailureCount {
   readonly count: number;
-  /** From its intended start to its error. */
+  /** From the scheduled start to the error. */
   readonly longestMs: number;
 }
 
@@ -21,11 +18,10 @@ export class PhaseTally {
   readonly #lateness = new LatencyHistogram();
   readonly #failed = new Map<string, FailureCount>();
   readonly #inDoubt = new Map<string, FailureCount>();
-  #underWay = 0;
+  #inFlight = 0;
 
-  /** Operations without an outcome yet. */
-  get underWay(): number {
-    return this.#underWay;
+  get inFlight(): number {
+    return this.#inFlight;
   }
 
   get operations(): number {
@@ -44,23 +40,23 @@ export class PhaseTally {
     return Object.fromEntries(this.#inDoubt);
   }
 
-  /** How late operations left, from the moment that was meant: the load generator's own part of their latency. */
+  /** The delay from scheduled start to sending: the load generator's own share of the latency. */
   get lateness(): LatencySummary {
     return this.#lateness.summary();
   }
 
   begin(lateMs: number): void {
-    this.#underWay++;
+    this.#inFlight++;
     this.#lateness.record(lateMs);
   }
 
   success(latencyMs: number): void {
-    this.#underWay--;
+    this.#inFlight--;
     this.#latencies.record(latencyMs);
   }
 
   failure(code: string, isDefinite: boolean, afterMs: number): void {
-    this.#underWay--;
+    this.#inFlight--;
     const counts = isDefinite ? this.#failed : this.#inDoubt;
     const { count, longestMs } = counts.get(code) ?? { count: 0, longestMs: 0 };
     counts.set(code, { count: count + 1, longestMs: Math.max(longestMs, afterMs) });

@@ -1,30 +1,25 @@
-/**
- * One phase: the load goes on as ever, something happens to the cluster, and at the end stands what was counted. A phase
- * lasts as long as was asked for; one that waits for what it does (a rolling restart) lasts until that is done, within
- * its limit.
- */
+/** Runs one phase of `faults`: injects a fault under load, and then waits for the cluster to recover. */
 import { pause } from '../../../src/ports/pause.js';
 import type { Shell } from '../../harness/shell.js';
 import { poll } from '../../harness/shell.js';
 import type { Cluster } from '../../servers/cluster.js';
-import { fetchState, type NodeState, wholeProblem } from '../../servers/node-state.js';
+import { fetchState, healthProblem, type NodeState } from '../../servers/node-state.js';
 import type { PhasedLoad } from './phased-load.js';
 
-/** How long a cluster is given to become whole after a phase; what remains then is said. */
-const SETTLE_MS_MAX = 10_000;
+/** A cluster that is still unhealthy this long after a phase is reported. */
+const RECOVERY_MS_MAX = 10_000;
 const POLL_MS = 500;
 const MS_PER_S = 1000;
 
 export interface PhaseSpec {
   readonly name: string;
   readonly act: (context: PhaseContext) => Promise<void>;
-  /** The most that a phase may last which waits for its act, as a multiple of the usual length. */
+  /** Extends the phase until `act` ends, up to this multiple of its normal length. */
   readonly waitsUpTo?: number;
-  /** What it did is to last: the cluster need not be whole before the next phase. */
+  /** The fault persists into the next phase. */
   readonly leavesFault?: boolean;
 }
 
-/** What an act is given: the time since its phase began, and whether it is over. */
 export class PhaseContext {
   readonly shell: Shell;
   readonly cluster: Cluster;
@@ -53,7 +48,7 @@ export class PhaseContext {
     return pause(this.shell.clock, ms);
   }
 
-  /** Asks time and again; false when the phase was over before the answer was yes. */
+  /** Polls `check`. Returns false if the phase ends first. */
   async until(check: () => Promise<boolean>): Promise<boolean> {
     while (!this.isOver) {
       if (await check()) return true;
@@ -75,24 +70,26 @@ export async function runPhase(load: PhasedLoad, spec: PhaseSpec, durationS: num
   await load.measure(spec.name, act, context.notes);
   context.isOver = true;
   await acting;
-  if (spec.leavesFault !== true) await untilWhole(context);
+  if (spec.leavesFault !== true) await untilHealthy(context);
 }
 
-async function untilWhole(context: PhaseContext): Promise<void> {
+async function untilHealthy(context: PhaseContext): Promise<void> {
   let problem: string | undefined;
-  await poll(context.shell.clock, { intervalMs: POLL_MS, limitMs: SETTLE_MS_MAX }, async () => {
+  await poll(context.shell.clock, { intervalMs: POLL_MS, limitMs: RECOVERY_MS_MAX }, async () => {
     problem = await clusterProblem(context.cluster, context.shell);
     return problem === undefined;
   });
   if (problem === undefined) return;
-  context.note(`! ${SETTLE_MS_MAX / MS_PER_S} s after the phase, the cluster had not recovered: ${problem}`);
+  context.note(
+    `! ${RECOVERY_MS_MAX / MS_PER_S} s after the phase, the cluster had not recovered: ${problem}`,
+  );
 }
 
-/** Why the cluster is not whole; undefined when it is. */
+/** Undefined if the cluster is healthy. */
 export async function clusterProblem(cluster: Cluster, shell: Shell): Promise<string | undefined> {
   const states: (NodeState | undefined)[] = [];
   for (const { address } of cluster.nodes) states.push(await fetchState(address, shell));
-  return wholeProblem(
+  return healthProblem(
     cluster.nodes.map(({ name }) => name),
     states,
   );

@@ -11,9 +11,9 @@ import { loadKeys } from '../../load/preload.js';
 import { Workload } from '../../load/workload.js';
 import type { ClusterOptions } from '../../servers/cluster.js';
 import { serverCpuUs } from '../../servers/process-cpu.js';
-import { OpenLoad, settled } from './open-load.js';
+import { drained, OpenLoad } from './open-load.js';
 import { PhaseTally } from './phase-tally.js';
-import type { PhaseEvidence, PhaseResult } from './result.js';
+import type { PhaseMeasurement, PhaseResult } from './result.js';
 import { phaseResult } from './result.js';
 
 /** High enough that no operation queues in the client, which would add the load generator's own delay to the latency. */
@@ -55,7 +55,7 @@ export async function startPhasedLoad(settings: PhaseSettings & ClusterOptions, 
   const source = new Workload({ workload: 'a', keys, seed, readShare: getShare });
   const payload = new Payload(settings.valueBytes, seed);
   const load = host.track(new OpenLoad({ clock, client, source, payload, rate, tally: new PhaseTally() }));
-  const phases: PhaseEvidence[] = [];
+  const phases: PhaseMeasurement[] = [];
   /** Counts the operations that start between two phases. */
   const between = new PhaseTally();
 
@@ -75,7 +75,7 @@ export async function startPhasedLoad(settings: PhaseSettings & ClusterOptions, 
 
   async function finish(): Promise<PhaseResult[]> {
     load.stop();
-    await settled([between, ...phases.map(({ tally }) => tally)], clock, DRAIN_MS);
+    await drained([between, ...phases.map(({ tally }) => tally)], clock, DRAIN_MS);
     return phases.map(phaseResult);
   }
   return { shell, cluster, client, between, measure, finish };

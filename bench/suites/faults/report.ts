@@ -1,10 +1,10 @@
-/** The report of `faults` as text: a table of the phases, then what happened in them. */
+/** The columns and notes of the phases under a constant load. */
 import type { Column } from '../../harness/table.js';
 import { duration, grouped, latencyColumns } from '../../harness/table.js';
 import type { Failures } from './phase-tally.js';
 import type { PhaseSettings } from './phased-load.js';
 import type { PhaseResult } from './result.js';
-import { wrongAnswers } from './result.js';
+import { wrongReads } from './result.js';
 
 export const FAILURE_COLUMNS: readonly Column<PhaseResult>[] = [
   ['failed', (phase) => grouped(phase.failed + phase.unanswered)],
@@ -22,7 +22,7 @@ export const PHASE_COLUMNS: readonly Column<PhaseResult>[] = [
   ['load', (phase) => phase.loadAverage.toFixed(1)],
 ];
 
-/** From this lateness on, what is measured is the machine and not the cluster. */
+/** Beyond this send delay, the figures describe the machine rather than the cluster. */
 const STARVED_US = 500_000;
 
 export function settingsLine(settings: PhaseSettings): string {
@@ -34,8 +34,8 @@ export function settingsLine(settings: PhaseSettings): string {
   );
 }
 
-/** What else there is to say of it; nothing when all went well. */
-export function happenings(phase: PhaseResult): string[] {
+/** The events, errors and warnings of a phase. */
+export function phaseNotes(phase: PhaseResult): string[] {
   const facts = [
     ...phase.notes,
     ...codes('failed', phase.failedByCode),
@@ -46,7 +46,7 @@ export function happenings(phase: PhaseResult): string[] {
       `! operations were sent up to ${duration(phase.sentLateUs.max)} late: the machine was too busy for this rate`,
     );
   }
-  const wrong = wrongAnswers(phase);
+  const wrong = wrongReads(phase);
   if (wrong > 0) facts.push(`! ${grouped(wrong)} reads returned a missing or wrong value`);
   if (phase.unanswered > 0) facts.push(`! ${grouped(phase.unanswered)} operations never completed`);
   return facts.length === 0 ? [] : [`${phase.name}:`, ...facts.map((fact) => `  ${fact}`)];

@@ -1,18 +1,18 @@
-/** What happens to the cluster, phase by phase. Each phase leaves a cluster that becomes whole again by itself. */
+/** The fault of each phase. */
 import { rm } from 'node:fs/promises';
 import type { NodeProcess } from '../../servers/node-process.js';
-import { fetchState, untilAnswers } from '../../servers/node-state.js';
+import { fetchState, untilResponds } from '../../servers/node-state.js';
 import { clusterProblem, type PhaseContext, type PhaseSpec } from './phase.js';
 import type { SmallDisk } from './small-disk.js';
 
-/** How long a node stands still: longer than anybody waits for it, shorter than it is forgotten. */
+/** Longer than any request timeout, and too short for the node's removal. */
 const STOPPED_MS = 10_000;
-/** The part of a phase that a fault takes which ends within it; the rest shows the recovery. */
+/** The share of its phase that a temporary fault lasts. The rest shows the recovery. */
 const FAULT_SHARE = 2 / 3;
 const START_MS_MAX = 10_000;
 const REFILL_MS = 500;
 
-/** Which node is struck by what. With few nodes some are struck twice. */
+/** The target of each fault. In a small cluster, some nodes get several. */
 export interface Victims {
   readonly killed: NodeProcess;
   readonly stopped: NodeProcess;
@@ -20,21 +20,21 @@ export interface Victims {
   readonly full: NodeProcess;
 }
 
-/** The founder is left out where there are enough others: it orders the joins, and so is a case of its own. */
+/** Spares the founder, which is a special case because it orders the joins. */
 export function victimsOf(nodes: readonly NodeProcess[]): Victims {
   const last = nodes.length - 1;
   const at = (index: number) => nodes[Math.max(1, index)]!;
   return { killed: at(last), stopped: at(last - 1), emptied: at(last - 2), full: at(1) };
 }
 
-/** @param disk the one that the data of `victims.full` is on; undefined: the phase of the full disk is left out. */
+/** @param disk holds the data of `victims.full`. Without it, the full-disk phase is skipped. */
 export function faultScript(victims: Victims, disk: SmallDisk | undefined): PhaseSpec[] {
   const { killed, stopped, emptied, full } = victims;
   return [
     { name: 'quiet', act: async () => {} },
     { name: `${killed.name} killed`, act: (context) => kill(context, killed), leavesFault: true },
-    { name: `${killed.name} back`, act: (context) => bringBack(context, killed) },
-    { name: `${stopped.name} stopped, continued`, act: (context) => standStill(context, stopped) },
+    { name: `${killed.name} back`, act: (context) => restartAndReplay(context, killed) },
+    { name: `${stopped.name} stopped, continued`, act: (context) => pauseNode(context, stopped) },
     { name: `${emptied.name} without its data`, act: (context) => empty(context, emptied), waitsUpTo: 2 },
     { name: 'rolling restart', act: restartAll, waitsUpTo: 3 },
     ...(disk ? [{ name: `disk of ${full.name} full`, act: fullDisk(full, disk), waitsUpTo: 1.7 }] : []),
@@ -47,7 +47,7 @@ async function kill(context: PhaseContext, node: NodeProcess): Promise<void> {
   context.note(`${node.name} was killed at the start of the phase and stays down`);
 }
 
-async function bringBack(context: PhaseContext, node: NodeProcess): Promise<void> {
+async function restartAndReplay(context: PhaseContext, node: NodeProcess): Promise<void> {
   const others = context.cluster.nodes.filter((other) => other !== node);
   const hintsLeft = async () => {
     let hints = 0;
@@ -56,7 +56,7 @@ async function bringBack(context: PhaseContext, node: NodeProcess): Promise<void
   };
   let hints = await hintsLeft();
   context.note(`${hints} hints were stored for ${node.name}`);
-  await startAgain(context, node);
+  await restart(context, node);
   const isDrained = await context.until(async () => {
     hints = await hintsLeft();
     return hints === 0;
@@ -66,7 +66,7 @@ async function bringBack(context: PhaseContext, node: NodeProcess): Promise<void
   );
 }
 
-async function standStill(context: PhaseContext, node: NodeProcess): Promise<void> {
+async function pauseNode(context: PhaseContext, node: NodeProcess): Promise<void> {
   const forMs = Math.min(STOPPED_MS, context.durationMs * FAULT_SHARE);
   node.signal('SIGSTOP');
   await context.sleep(forMs);
@@ -77,7 +77,7 @@ async function standStill(context: PhaseContext, node: NodeProcess): Promise<voi
 async function empty(context: PhaseContext, node: NodeProcess): Promise<void> {
   await node.kill();
   await rm(node.data, { recursive: true, force: true });
-  await startAgain(context, node);
+  await restart(context, node);
   const votes = await context.until(
     async () => (await fetchState(node.address, context.shell))?.state === 'serving',
   );
@@ -88,17 +88,17 @@ async function empty(context: PhaseContext, node: NodeProcess): Promise<void> {
   );
 }
 
-/** As an operator should do it: the next one only when the cluster is whole. */
+/** Restarts each node only once the cluster is healthy, as an operator should. */
 async function restartAll(context: PhaseContext): Promise<void> {
   let restarted = 0;
   for (const node of context.cluster.nodes) {
     if (context.isOver) break;
     await node.stop(context.shell);
-    await startAgain(context, node);
-    const isWhole = await context.until(
+    await restart(context, node);
+    const isHealthy = await context.until(
       async () => (await clusterProblem(context.cluster, context.shell)) === undefined,
     );
-    if (isWhole) restarted++;
+    if (isHealthy) restarted++;
   }
   const count = context.cluster.nodes.length;
   if (restarted === count)
@@ -113,7 +113,7 @@ function fullDisk(node: NodeProcess, disk: SmallDisk): (context: PhaseContext) =
     const startMs = context.shell.clock.monotonicMs();
     let hasFailed = false;
     while (context.shell.clock.monotonicMs() - startMs < context.durationMs * FAULT_SHARE) {
-      await disk.fill(); // Opened again, the storage throws away what it does not need, and there is space once more.
+      await disk.fill(); // The engine frees space whenever it reopens.
       if (!hasFailed && (await isIn(context, 'storage-failed')())) {
         hasFailed = true;
         context.note(`${node.name} reported storage-failed after ${context.elapsed}`);
@@ -129,13 +129,13 @@ function fullDisk(node: NodeProcess, disk: SmallDisk): (context: PhaseContext) =
   };
 }
 
-async function startAgain(context: PhaseContext, node: NodeProcess): Promise<void> {
+async function restart(context: PhaseContext, node: NodeProcess): Promise<void> {
   const { cluster, shell } = context;
   const startMs = shell.clock.monotonicMs();
   cluster.restart(node);
-  const answers = await untilAnswers(node.address, shell, START_MS_MAX);
+  const isUp = await untilResponds(node.address, shell, START_MS_MAX);
   const tookS = (shell.clock.monotonicMs() - startMs) / 1000;
-  if (answers) context.note(`${node.name} was up ${tookS.toFixed(1)} s after its start`);
+  if (isUp) context.note(`${node.name} was up ${tookS.toFixed(1)} s after its start`);
   else
     context.note(
       `! ${node.name} was not up ${tookS.toFixed(1)} s after its start: ${node.output.slice(-300)}`,

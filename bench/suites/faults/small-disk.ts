@@ -1,7 +1,4 @@
-/**
- * A small file system in memory for the data of one node, that can be filled and emptied. Mounting one takes the right to
- * do so; without it there is no phase with a full disk.
- */
+/** A small tmpfs for one node's data, which can be filled and freed. It needs permission to mount. */
 import { spawnSync } from 'node:child_process';
 import { appendFile, mkdtemp, rm, rmdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -24,8 +21,8 @@ export class SmallDisk implements Resource {
   /** Undefined when it cannot be mounted. */
   static async mount(parent: string, mebibytes = DISK_MIB): Promise<SmallDisk | undefined> {
     const directory = await mkdtemp(join(parent, 'quoral-bench-disk-'));
-    const words = ['-t', 'tmpfs', '-o', `size=${mebibytes}m`, 'tmpfs', directory];
-    if (spawnSync('mount', words).status === 0) return new SmallDisk(directory, mebibytes);
+    const args = ['-t', 'tmpfs', '-o', `size=${mebibytes}m`, 'tmpfs', directory];
+    if (spawnSync('mount', args).status === 0) return new SmallDisk(directory, mebibytes);
     await rmdir(directory);
     return undefined;
   }
@@ -35,7 +32,6 @@ export class SmallDisk implements Resource {
     return join(this.#directory, 'data');
   }
 
-  /** Takes all the space that there is. */
   async fill(): Promise<void> {
     // Large blocks first; the last few KiB count as well.
     const bytesMax = this.#mebibytes * 2 ** 20;
@@ -46,7 +42,7 @@ export class SmallDisk implements Resource {
     await rm(this.#ballast, { force: true });
   }
 
-  /** Unmounts it. To be called when its node has ended. */
+  /** Unmounts the disk. Its node must have exited. */
   async stop(): Promise<void> {
     if (!this.#isMounted) return;
     this.#isMounted = false;

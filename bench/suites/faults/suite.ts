@@ -6,7 +6,7 @@ import { defineSuite } from '../../harness/suite.js';
 import { table } from '../../harness/table.js';
 import { runPhase } from './phase.js';
 import { phaseOptions, startPhasedLoad } from './phased-load.js';
-import { happenings, PHASE_COLUMNS, settingsLine } from './report.js';
+import { PHASE_COLUMNS, phaseNotes, settingsLine } from './report.js';
 import { isPhaseCorrect, phaseResult } from './result.js';
 import { faultScript, victimsOf } from './script.js';
 import { SmallDisk } from './small-disk.js';
@@ -58,8 +58,8 @@ permission to mount a file system); no fault.`,
     '',
     ...table(between.seconds > 0 ? [...phases, between] : phases, PHASE_COLUMNS),
     '',
-    ...phases.flatMap(happenings),
-    ...happenings(between),
+    ...phases.flatMap(phaseNotes),
+    ...phaseNotes(between),
     ...skipped.map((reason) => `skipped: ${reason}`),
     '',
     'An operation belongs to the phase of its scheduled start, and its latency counts from that time (open loop).',

@@ -1,8 +1,6 @@
 /**
- * Anti-entropy: one replica differs in some keys, and nobody keeps hints for it. The simplest honest way to get there is
- * what an operator must not do: the node is given back an older copy of its data directory. Between the copy and its
- * return all three replicas have acknowledged every write (W = 3), so no hint was kept, and what it forgets the two others
- * hold. Both times the node was stopped in good order, so its hash trees are those of its data.
+ * Measures anti-entropy on a replica that has diverged without hints. The node gets back an older copy of its data directory,
+ * after writes with W = 3 that left no hints. Both shutdowns are graceful, so its Merkle trees match its data.
  */
 import { cp, rename, rm } from 'node:fs/promises';
 import { messageOf } from '../../../src/base/errors.js';
@@ -15,24 +13,24 @@ import { type AntiEntropyResult, cpuResult } from './result.js';
 const HEAL_MS_MAX = 180_000;
 
 export async function measureAntiEntropy(bench: HealingBench, differing: number): Promise<AntiEntropyResult> {
-  const { watch, settings, cluster, patient, shell } = bench;
-  const copy = `${patient.data}-before`;
-  await watch.settle();
-  await patient.stop(shell);
-  await cp(patient.data, copy, { recursive: true });
-  await bench.startPatient();
-  await watch.settle();
+  const { monitor, settings, cluster, target, shell } = bench;
+  const copy = `${target.data}-before`;
+  await monitor.untilIdle();
+  await target.stop(shell);
+  await cp(target.data, copy, { recursive: true });
+  await bench.startTarget();
+  await monitor.untilIdle();
   await bench.write(differing, cluster.addresses, cluster.nodes.length);
-  await watch.settle();
-  const quiet = await watch.quiet(settings.quietS);
-  await patient.stop(shell);
-  await rm(patient.data, { recursive: true });
-  await rename(copy, patient.data);
-  await bench.startPatient();
-  const start = await watch.sample();
+  await monitor.untilIdle();
+  const quiet = await monitor.quiet(settings.quietS);
+  await target.stop(shell);
+  await rm(target.data, { recursive: true });
+  await rename(copy, target.data);
+  await bench.startTarget();
+  const start = await monitor.sample();
   const { length: others } = bench.others;
-  const healing = new HealingProgress({ start, patientIndex: bench.patientIndex, others, differing });
-  const isEqual = await watch.until((sample) => healing.onSample(sample), HEAL_MS_MAX);
+  const healing = new HealingProgress({ start, targetIndex: bench.targetIndex, others, differing });
+  const isEqual = await monitor.until((sample) => healing.onSample(sample), HEAL_MS_MAX);
   const { first, last } = healing;
   const secondsTo = (sample: Sample) => (sample.atMs - start.atMs) / 1000;
   return {
@@ -47,13 +45,13 @@ export async function measureAntiEntropy(bench: HealingBench, differing: number)
   };
 }
 
-/** Has the patient compare all that it keeps with the others. */
+/** Runs a full repair of the target node. */
 export async function verify(
   bench: HealingBench,
 ): Promise<Pick<AntiEntropyResult, 'slotsDifferingAfter' | 'problems'>> {
   const client = await connect(bench.cluster.addresses);
   try {
-    const repair: RepairView = await client.repair(bench.patient.name);
+    const repair: RepairView = await client.repair(bench.target.name);
     return { slotsDifferingAfter: repair.slotsDiffering, problems: repair.problems };
   } catch (error) {
     return { slotsDifferingAfter: null, problems: [`the repair failed: ${messageOf(error)}`] };

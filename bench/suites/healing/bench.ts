@@ -1,4 +1,4 @@
-/** What the parts of `healing` share: a cluster that is watched, and the writing of keys. */
+/** The monitored cluster that the steps of `healing` share. */
 import type { Address } from '../../../src/ports/network.js';
 import type { Shell } from '../../harness/shell.js';
 import { preload } from '../../load/preload.js';
@@ -6,8 +6,8 @@ import type { ConnectionSettings } from '../../protocols/connection.js';
 import { connectionSettings } from '../../protocols/connection.js';
 import type { Cluster } from '../../servers/cluster.js';
 import type { NodeProcess } from '../../servers/node-process.js';
-import { untilAnswers } from '../../servers/node-state.js';
-import { Watch } from './monitor.js';
+import { untilResponds } from '../../servers/node-state.js';
+import { Monitor } from './monitor.js';
 
 const UP_MS_MAX = 60_000;
 
@@ -18,23 +18,28 @@ export class HealingBench {
   readonly settings: HealingSettings;
   readonly cluster: Cluster;
   readonly shell: Shell;
-  readonly watch: Watch;
+  readonly monitor: Monitor;
   readonly #connection: ConnectionSettings;
 
-  constructor(settings: HealingSettings, cluster: Cluster, shell: Shell, watch = new Watch(cluster, shell)) {
+  constructor(
+    settings: HealingSettings,
+    cluster: Cluster,
+    shell: Shell,
+    monitor = new Monitor(cluster, shell),
+  ) {
     this.settings = settings;
     this.cluster = cluster;
     this.shell = shell;
-    this.watch = watch;
+    this.monitor = monitor;
     this.#connection = connectionSettings(settings, shell);
   }
 
-  /** The node that repairs are made for. */
-  get patient(): NodeProcess {
+  /** The node that gets repaired. */
+  get target(): NodeProcess {
     return this.cluster.nodes.at(-1)!;
   }
 
-  get patientIndex(): number {
+  get targetIndex(): number {
     return this.cluster.nodes.length - 1;
   }
 
@@ -47,15 +52,12 @@ export class HealingBench {
     return preload(to, count, { ...this.#connection, w });
   }
 
-  /**
-   * Starts the patient again. Resolves with the seconds to its first answer as a member.
-   * @throws Error with its last words, when it does not come up.
-   */
-  async startPatient(): Promise<number> {
-    const startMs = this.watch.nowMs();
-    this.cluster.restart(this.patient);
-    const isUp = await untilAnswers(this.patient.address, this.shell, UP_MS_MAX);
-    if (!isUp) throw new Error(`${this.patient.name} failed to start\n${this.patient.output}`);
-    return (this.watch.nowMs() - startMs) / 1000;
+  /** Returns the seconds until the node's first response as a member. @throws Error with its output if it fails to start. */
+  async startTarget(): Promise<number> {
+    const startMs = this.monitor.nowMs();
+    this.cluster.restart(this.target);
+    const isUp = await untilResponds(this.target.address, this.shell, UP_MS_MAX);
+    if (!isUp) throw new Error(`${this.target.name} failed to start\n${this.target.output}`);
+    return (this.monitor.nowMs() - startMs) / 1000;
   }
 }

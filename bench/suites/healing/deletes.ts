@@ -1,7 +1,4 @@
-/**
- * Deletes: every key is deleted with all nodes up. Then all replicas must be equal, the tombstones go once they are old
- * enough, and the cluster must be as quiet as before, and as small.
- */
+/** Deletes every key, checks that the replicas agree, and measures the idle cluster after tombstone GC. */
 import { messageOf } from '../../../src/base/errors.js';
 import { connect, type KvClient } from '../../../src/client/index.js';
 import { Payload } from '../../load/payload.js';
@@ -12,31 +9,31 @@ import type { DeletesResult } from './result.js';
 
 const IN_FLIGHT = 256;
 const ATTEMPTS_MAX = 10;
-/** A minute until they may be collected, and the rounds in which the replicas agree on that. */
+/** Covers the grace period and the GC rounds. */
 const COLLECT_MS_MAX = 600_000;
 
 export async function measureDeletes(bench: HealingBench): Promise<DeletesResult> {
-  const { watch, settings, cluster } = bench;
-  await watch.settle();
-  const before = await watch.quiet(settings.quietS);
+  const { monitor, settings, cluster } = bench;
+  await monitor.untilIdle();
+  const before = await monitor.quiet(settings.quietS);
   const client = await connect(cluster.addresses);
-  const deleting = await watch
+  const deleting = await monitor
     .measure(before, () => deleteAll(client, settings.keys))
     .finally(() => client.close());
-  const startMs = watch.nowMs();
+  const startMs = monitor.nowMs();
   const { slotsDifferingAfter, problems } = await verify(bench);
   const hasNone = (sample: Sample) => tombstonesOf(sample).every((count) => count === 0);
-  const areCollected = await watch.until(hasNone, COLLECT_MS_MAX);
-  const seconds = (watch.nowMs() - startMs) / 1000;
-  await watch.calm();
+  const areCollected = await monitor.until(hasNone, COLLECT_MS_MAX);
+  const seconds = (monitor.nowMs() - startMs) / 1000;
+  await monitor.untilLowCpu();
   return {
     before,
     deleting,
     slotsDifferingAfter,
     problems,
     collectedAfterS: areCollected ? seconds : null,
-    tombstonesLeft: tombstonesOf(watch.latest),
-    after: await watch.quiet(settings.quietS),
+    tombstonesLeft: tombstonesOf(monitor.latest),
+    after: await monitor.quiet(settings.quietS),
   };
 }
 
@@ -49,7 +46,7 @@ async function deleteAll(client: KvClient, keys: number): Promise<void> {
   await Promise.all(Array.from({ length: IN_FLIGHT }, worker));
 }
 
-/** Deleting twice is the same as once. @throws Error when it failed to the end. */
+/** Deletes are idempotent, so any error is retried. */
 async function deleteOne(client: KvClient, key: Uint8Array): Promise<void> {
   for (let attempt = 1; ; attempt++) {
     try {
@@ -61,7 +58,7 @@ async function deleteOne(client: KvClient, key: Uint8Array): Promise<void> {
   }
 }
 
-/** NaN for a node that gives no answer, which is not zero. */
+/** NaN for a node that does not respond. */
 function tombstonesOf({ states }: Sample): readonly number[] {
   return states.map((state) => state?.tombstones ?? Number.NaN);
 }

@@ -1,30 +1,27 @@
-/**
- * Hints: a node is away while keys are overwritten, comes back, and is sent what it missed. It is stopped in good order and
- * not killed, so that it finds its hash trees on its disk: building them would be in the CPU otherwise (`trees.ts` has it).
- */
+/** Measures hint replay to a node that was down. It shuts down gracefully, so that no Merkle tree rebuild adds to the CPU time. */
 import { pause } from '../../../src/ports/pause.js';
 import type { HealingBench } from './bench.js';
 import { between, growth, type Sample } from './monitor.js';
 import { cpuResult, type HintsResult } from './result.js';
 
 const DRAIN_MS_MAX = 180_000;
-/** After this the others have noticed that a node is gone, whichever way they notice. */
-const NOTICED_MS = 2000;
+/** Long enough for the peers to detect that the node is down. */
+const DETECTION_MS = 2000;
 
 export async function measureHints(bench: HealingBench, limitMs = DRAIN_MS_MAX): Promise<HintsResult> {
-  const { watch, settings, others, patient, shell } = bench;
-  await watch.settle();
-  const quiet = await watch.quiet(settings.quietS);
-  await patient.stop(shell);
-  await pause(shell.clock, NOTICED_MS);
+  const { monitor, settings, others, target, shell } = bench;
+  await monitor.untilIdle();
+  const quiet = await monitor.quiet(settings.quietS);
+  await target.stop(shell);
+  await pause(shell.clock, DETECTION_MS);
   const addresses = others.map(({ address }) => address);
-  const writing = await watch.measure(quiet, () => bench.write(settings.hints, addresses, 0));
-  await watch.calm();
-  const hints = hintsIn(await watch.sample());
-  const upAfterS = await bench.startPatient();
-  const start = await watch.sample();
-  const isDrained = await watch.until((sample) => hintsIn(sample) === 0, limitMs);
-  const last = watch.latest;
+  const writing = await monitor.measure(quiet, () => bench.write(settings.hints, addresses, 0));
+  await monitor.untilLowCpu();
+  const hints = hintsIn(await monitor.sample());
+  const upAfterS = await bench.startTarget();
+  const start = await monitor.sample();
+  const isDrained = await monitor.until((sample) => hintsIn(sample) === 0, limitMs);
+  const last = monitor.latest;
   const seconds = (last.atMs - start.atMs) / 1000;
   const hintsLeft = hintsIn(last);
   return {

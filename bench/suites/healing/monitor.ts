@@ -1,42 +1,38 @@
-/**
- * Watching a cluster from outside: its states, all at one moment, beside its CPU. The quiet measurements ask as often as
- * the others, so that what the asking costs is in both.
- */
+/** Samples the status and CPU time of a cluster. Idle measurements poll as often as the others, so that both include that cost. */
 import { loadavg } from 'node:os';
 import { pause } from '../../../src/ports/pause.js';
 import type { Shell } from '../../harness/shell.js';
 import type { Cluster } from '../../servers/cluster.js';
-import { fetchState, type NodeState, wholeProblem } from '../../servers/node-state.js';
+import { fetchState, healthProblem, type NodeState } from '../../servers/node-state.js';
 import { serverCpuUs } from '../../servers/process-cpu.js';
-import { type CpuResult, cpuResult, type QuietResult } from './result.js';
+import { type CpuResult, cpuResult, type IdleResult } from './result.js';
 
-/** How often states are asked for: times are known to this. */
+/** Also the resolution of measured durations. */
 export const SAMPLE_MS = 500;
-/** A cluster that uses less than this, over {@link WatchTimes.settleWindowMs}, has done what it had to do. */
-const SETTLED_CORES = 0.15;
+/** A cluster is idle if it uses less than this during {@link MonitorTimes.idleWindowMs}. */
+const IDLE_CORES = 0.15;
 
-export interface WatchTimes {
+export interface MonitorTimes {
   readonly sampleMs: number;
-  readonly settleWindowMs: number;
-  /** How long to wait for a cluster to become whole, and again for it to become idle. */
-  readonly settleMsMax: number;
+  readonly idleWindowMs: number;
+  /** How long to wait for a cluster to become healthy, and again for it to become idle. */
+  readonly idleMsMax: number;
 }
 
-const DEFAULT_TIMES: WatchTimes = { sampleMs: SAMPLE_MS, settleWindowMs: 2000, settleMsMax: 45_000 };
+const DEFAULT_TIMES: MonitorTimes = { sampleMs: SAMPLE_MS, idleWindowMs: 2000, idleMsMax: 45_000 };
 
-/** Something that can be measured: a moment. */
 export interface Sample {
   readonly atMs: number;
   readonly cpuUs: number | undefined;
   readonly states: readonly (NodeState | undefined)[];
 }
 
-export class Watch {
+export class Monitor {
   readonly shell: Shell;
   readonly cluster: Cluster;
   /** The most recent {@link sample}. */
   latest: Sample = { atMs: 0, cpuUs: undefined, states: [] };
-  readonly #times: WatchTimes;
+  readonly #times: MonitorTimes;
 
   constructor(cluster: Cluster, shell: Shell, times = DEFAULT_TIMES) {
     this.#times = times;
@@ -48,7 +44,7 @@ export class Watch {
     return this.shell.clock.monotonicMs();
   }
 
-  /** CPU of all nodes that ever were. */
+  /** The CPU time of all nodes, including those that have exited. */
   cpuUs(): number | undefined {
     return serverCpuUs(this.cluster.pids);
   }
@@ -62,7 +58,7 @@ export class Watch {
     return this.latest;
   }
 
-  /** Samples until `isDone`, at most `limitMs`; every sample is shown to it. False: it was not done. */
+  /** Samples until `isDone`. Returns false if `limitMs` passes first. */
   async until(isDone: (sample: Sample) => boolean, limitMs: number): Promise<boolean> {
     const deadlineMs = this.nowMs() + limitMs;
     while (this.nowMs() < deadlineMs) {
@@ -72,33 +68,33 @@ export class Watch {
     return false;
   }
 
-  /** Waits until the cluster is whole, equal, and has nothing to do; says what it has when that takes too long. */
-  async settle(): Promise<void> {
+  /** Waits until the cluster is healthy, converged and idle. Prints the reason if that times out. */
+  async untilIdle(): Promise<void> {
     const names = this.cluster.nodes.map(({ name }) => name);
     let problem: string | undefined;
-    const isWhole = await this.until(({ states }) => {
-      problem = wholeProblem(names, states) ?? repairProblem(names, states);
+    const isHealthy = await this.until(({ states }) => {
+      problem = healthProblem(names, states) ?? repairProblem(names, states);
       return problem === undefined;
-    }, this.#times.settleMsMax);
-    if (!isWhole) this.shell.say(`the cluster is not idle: ${problem}`);
-    await this.calm();
+    }, this.#times.idleMsMax);
+    if (!isHealthy) this.shell.say(`the cluster is not idle: ${problem}`);
+    await this.untilLowCpu();
   }
 
-  /** Waits until the nodes have little to do: compactions go on for a while after writes. */
-  async calm(): Promise<void> {
-    const { settleMsMax, settleWindowMs } = this.#times;
-    const deadlineMs = this.nowMs() + settleMsMax;
-    let cores = await this.#coresOver(settleWindowMs);
-    while (cores !== undefined && cores > SETTLED_CORES && this.nowMs() < deadlineMs) {
-      cores = await this.#coresOver(settleWindowMs);
+  /** Waits for low CPU use, because merges continue after the writes. */
+  async untilLowCpu(): Promise<void> {
+    const { idleMsMax, idleWindowMs } = this.#times;
+    const deadlineMs = this.nowMs() + idleMsMax;
+    let cores = await this.#coresOver(idleWindowMs);
+    while (cores !== undefined && cores > IDLE_CORES && this.nowMs() < deadlineMs) {
+      cores = await this.#coresOver(idleWindowMs);
     }
-    if (cores !== undefined && cores > SETTLED_CORES) {
+    if (cores !== undefined && cores > IDLE_CORES) {
       this.shell.say(`the cluster is not idle: it uses ${cores.toFixed(2)} cores`);
     }
   }
 
-  /** Measures a cluster that has settled. */
-  async quiet(seconds: number): Promise<QuietResult> {
+  /** Measures the idle cluster. */
+  async quiet(seconds: number): Promise<IdleResult> {
     const before = await this.sample();
     await this.until(() => false, seconds * 1000);
     const after = this.latest;
@@ -117,8 +113,8 @@ export class Watch {
     };
   }
 
-  /** CPU and time of some work on the whole cluster. */
-  async measure(quiet: QuietResult | undefined, work: () => Promise<void>): Promise<CpuResult | null> {
+  /** The duration and the cluster's CPU time of `work`. */
+  async measure(quiet: IdleResult | undefined, work: () => Promise<void>): Promise<CpuResult | null> {
     const fromMs = this.nowMs();
     const cpuBefore = this.cpuUs();
     await work();
@@ -135,7 +131,7 @@ export class Watch {
   }
 }
 
-/** How much a counter has grown over all nodes. A node that was started again counts from zero. */
+/** The growth of a counter, summed over the nodes. A restarted node counts from zero. */
 export function growth(before: Sample, after: Sample, of: (state: NodeState) => number): number {
   return after.states.reduce((sum, state, i) => {
     if (state === undefined) return sum;

@@ -8,11 +8,11 @@ import type {
   DeletesResult,
   HealingResult,
   HintsResult,
-  QuietResult,
+  IdleResult,
   TreesResult,
 } from './result.js';
 
-/** What a full comparison of the replicas said. */
+/** The result of a full repair. */
 type Compared = Pick<AntiEntropyResult, 'slotsDifferingAfter' | 'problems'>;
 type Fact = readonly [name: string, value: string, note?: string];
 
@@ -42,7 +42,7 @@ export function formatHealing(result: HealingResult, settings: HealingSettings &
 }
 
 function quietTable({ hints, antiEntropy, trees, deletes, emptyRssBytes }: HealingResult): string[] {
-  const rows: (Partial<QuietResult> & { name: string })[] = [
+  const rows: (Partial<IdleResult> & { name: string })[] = [
     { name: 'without keys', rssBytes: emptyRssBytes },
     { name: 'before hints', ...hints.quiet },
     { name: 'before anti-entropy', ...antiEntropy.quiet },

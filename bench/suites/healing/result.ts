@@ -1,16 +1,15 @@
-/** The result of `healing`, as it is printed and saved, and the arithmetic that is common to its parts. */
+/** The saved result of `healing`. Durations count from the restarted node's first response, and are null after a timeout. */
 
-/** The cluster when nobody asks anything of it: what every repair is compared with. */
-export interface QuietResult {
+/** The idle cluster, which is the baseline for each repair. */
+export interface IdleResult {
   readonly seconds: number;
-  /** Cores kept busy by all nodes together; null where it is not known. */
+  /** The cores that all nodes together keep busy; null if unknown. */
   readonly cores: number | null;
-  /** Of the machine, over the last minute. */
   readonly loadAverage: number;
-  /** Rounds of anti-entropy, and what they moved. */
+  /** Anti-entropy rounds. */
   readonly rounds: number;
   readonly bytesPerRound: number;
-  /** Of each node. */
+  /** Per node. */
   readonly rssBytes: readonly number[];
   readonly treeBytes: readonly number[];
 }
@@ -19,77 +18,71 @@ export interface QuietResult {
 export interface CpuResult {
   readonly seconds: number;
   readonly grossUs: number;
-  /** What a quiet cluster would have used in the same time. */
+  /** The idle cluster's use over the same time. */
   readonly quietUs: number;
   readonly netUs: number;
 }
 
 export interface HintsResult {
-  readonly quiet: QuietResult;
+  readonly quiet: IdleResult;
   readonly hints: number;
-  /** Writing them, with one node down: all of the cluster. */
+  /** The cost of the writes while one node is down. */
   readonly writing: CpuResult | null;
-  /** From the start of the node to its first answer. */
+  /** From the node's start to its first response. */
   readonly upAfterS: number;
-  /** From its first answer until no hint was left; null when some were left at the limit. */
   readonly drainedAfterS: number | null;
   readonly hintsLeft: number;
   readonly hintsPerSecond: number;
-  /** From its first answer on. */
   readonly cpu: CpuResult | null;
-  /** What anti-entropy brought meanwhile, instead of hints. */
+  /** Keys that anti-entropy repaired before their hints arrived. */
   readonly keysByAntiEntropy: number;
 }
 
 export interface AntiEntropyResult {
-  readonly quiet: QuietResult;
+  readonly quiet: IdleResult;
   readonly differing: number;
-  /** From the first answer of the node on; null when they were not equal at the limit. */
   readonly equalAfterS: number | null;
-  /** Until the end of the first exchange that moved keys: a node counts what it has moved when an exchange ends. */
+  /** Until the end of the first exchange that transferred keys. */
   readonly firstExchangeAfterS: number | null;
   readonly keysMoved: number;
   readonly bytesMoved: number;
   readonly cpu: CpuResult | null;
-  /** What a full comparison found afterwards: 0 when they were equal, null when it failed. */
+  /** Found by a full repair afterwards; null if it failed. */
   readonly slotsDifferingAfter: number | null;
   readonly problems: readonly string[];
 }
 
 export interface TreesResult {
-  readonly quiet: QuietResult;
-  /** From the start of the killed node to its first answer. */
+  readonly quiet: IdleResult;
+  /** From the node's start to its first response. */
   readonly upAfterS: number;
-  /** CPU of the node for that, its start and the recovery of its log included. */
+  /** The node's CPU time until then, including log recovery. */
   readonly upCpuUs: number | null;
-  /** From its first answer until all trees were built; null when some were not at the limit. */
   readonly builtAfterS: number | null;
   readonly recordsRead: number;
-  /** Of that node alone. */
+  /** Only the restarted node's. */
   readonly cpu: CpuResult | null;
   readonly treeBytes: number;
   readonly rssBytes: number;
 }
 
 export interface DeletesResult {
-  readonly before: QuietResult;
-  /** Deleting all keys, with all nodes up. */
+  readonly before: IdleResult;
   readonly deleting: CpuResult | null;
-  /** What a full comparison found right after: 0 when all replicas were equal, null when it failed. */
+  /** Found by a full repair afterwards; null if it failed. */
   readonly slotsDifferingAfter: number | null;
   readonly problems: readonly string[];
-  /** From the last delete until no node remembered any; null when some did at the limit. */
+  /** From the last delete until all tombstones were collected. */
   readonly collectedAfterS: number | null;
-  /** Of each node, then. */
+  /** Per node. */
   readonly tombstonesLeft: readonly number[];
-  /** With nothing left. */
-  readonly after: QuietResult;
+  readonly after: IdleResult;
 }
 
 export interface HealingResult {
-  /** Of the empty cluster, for each node. */
+  /** Per node, before the keys are written. */
   readonly emptyRssBytes: readonly number[];
-  /** Writing all keys; nothing is taken off. */
+  /** The cost of writing all keys, including idle use. */
   readonly loading: CpuResult | null;
   readonly hints: HintsResult;
   readonly antiEntropy: AntiEntropyResult;
@@ -97,10 +90,7 @@ export interface HealingResult {
   readonly deletes: DeletesResult;
 }
 
-/**
- * @param grossUs CPU between two moments; undefined where it is not known.
- * @param quietCores what it uses when quiet.
- */
+/** Subtracts the idle use from `grossUs`; null if either is unknown. */
 export function cpuResult(
   grossUs: number | undefined,
   seconds: number,

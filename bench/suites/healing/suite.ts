@@ -44,10 +44,10 @@ use of the idle cluster is measured before each step, and subtracted.`,
     shell.say(`starting 3 nodes, fsync ${settings.fsync}`);
     const cluster = await host.startCluster(settings);
     const bench = new HealingBench(settings, cluster, shell);
-    const { watch } = bench;
-    const emptyRssBytes = (await watch.sample()).states.map((state) => state?.rssBytes ?? 0);
+    const { monitor } = bench;
+    const emptyRssBytes = (await monitor.sample()).states.map((state) => state?.rssBytes ?? 0);
     shell.say(`writing ${settings.keys} keys`);
-    const loading = await watch.measure(undefined, () => bench.write(settings.keys, cluster.addresses, 0));
+    const loading = await monitor.measure(undefined, () => bench.write(settings.keys, cluster.addresses, 0));
     shell.say('hints');
     const hints = await measureHints(bench);
     shell.say('anti-entropy');

@@ -1,4 +1,4 @@
-/** Hash trees: a killed node has none, and builds them from its records while it serves. */
+/** Measures how a killed node rebuilds its Merkle trees while it serves. */
 import { processCpuUs } from '../../servers/process-cpu.js';
 import type { HealingBench } from './bench.js';
 import { between } from './monitor.js';
@@ -7,19 +7,19 @@ import { cpuResult, type TreesResult } from './result.js';
 const BUILD_MS_MAX = 240_000;
 
 export async function measureTrees(bench: HealingBench, limitMs = BUILD_MS_MAX): Promise<TreesResult> {
-  const { watch, settings, patient, patientIndex, cluster } = bench;
-  await watch.settle();
-  const quiet = await watch.quiet(settings.quietS);
-  await patient.kill();
-  const upAfterS = await bench.startPatient();
-  const startMs = watch.nowMs();
-  const upCpuUs = processCpuUs(patient.pid);
-  const isBuilt = await watch.until(
-    ({ states }) => states[patientIndex]?.antiEntropy.slotsUnbuilt === 0,
+  const { monitor, settings, target, targetIndex, cluster } = bench;
+  await monitor.untilIdle();
+  const quiet = await monitor.quiet(settings.quietS);
+  await target.kill();
+  const upAfterS = await bench.startTarget();
+  const startMs = monitor.nowMs();
+  const upCpuUs = processCpuUs(target.pid);
+  const isBuilt = await monitor.until(
+    ({ states }) => states[targetIndex]?.antiEntropy.slotsUnbuilt === 0,
     limitMs,
   );
-  const state = watch.latest.states[patientIndex];
-  const seconds = (watch.nowMs() - startMs) / 1000;
+  const state = monitor.latest.states[targetIndex];
+  const seconds = (monitor.nowMs() - startMs) / 1000;
   const quietCores = quiet.cores === null ? null : quiet.cores / cluster.nodes.length;
   return {
     quiet,
@@ -27,7 +27,7 @@ export async function measureTrees(bench: HealingBench, limitMs = BUILD_MS_MAX):
     upCpuUs: upCpuUs ?? null,
     builtAfterS: isBuilt ? seconds : null,
     recordsRead: state?.antiEntropy.recordsRead ?? 0,
-    cpu: cpuResult(between(upCpuUs, processCpuUs(patient.pid)), seconds, quietCores),
+    cpu: cpuResult(between(upCpuUs, processCpuUs(target.pid)), seconds, quietCores),
     treeBytes: state?.antiEntropy.treeBytes ?? 0,
     rssBytes: state?.rssBytes ?? 0,
   };

@@ -1,4 +1,4 @@
-/** Has the cluster change, waits until all data is where it belongs, and adds up what that took. */
+/** Requests a cluster change, waits for the rebalance, and sums up the data that it copied. */
 import { definite } from '../../../src/base/errors.js';
 import type { ClusterChange, KvClient } from '../../../src/client/index.js';
 import { pause } from '../../../src/ports/pause.js';
@@ -9,7 +9,6 @@ import type { NodeProcess } from '../../servers/node-process.js';
 import { fetchState, type MovingState } from '../../servers/node-state.js';
 
 const POLL_MS = 200;
-/** Without an end by then there is none. */
 const MOVE_MS_MAX = 600_000;
 
 export interface Moved {
@@ -34,10 +33,7 @@ export class Moves {
     this.#options = options;
   }
 
-  /**
-   * @param subject who comes or goes.
-   * @throws KvError why the cluster does not change, `TIMEOUT` when it does not come to an end.
-   */
+  /** @param subject the node that joins or leaves. @throws KvError if the change is rejected, or `TIMEOUT`. */
   async make(change: ClusterChange, subject: string, limitMs = MOVE_MS_MAX): Promise<Moved> {
     const { shell, client } = this.#options;
     const plan = await client.planChange(change);
@@ -57,8 +53,8 @@ export class Moves {
     return { seconds, slots: grown('slotsCopied'), bytes: grown('bytesCopied'), slotsIdeal };
   }
 
-  /** One that has left the cluster ends by itself. */
-  async untilEnded(node: NodeProcess): Promise<void> {
+  /** A node that has left the cluster exits by itself. */
+  async untilExited(node: NodeProcess): Promise<void> {
     const { cluster, shell } = this.#options;
     while (!node.hasExited) await pause(shell.clock, POLL_MS);
     cluster.forget(node);
@@ -76,7 +72,7 @@ export class Moves {
     }
   }
 
-  /** Of the members that answer: one that leaves is gone in the end. */
+  /** Omits the nodes that have left or do not respond. */
   async #states(): Promise<Map<string, MovingState>> {
     const { cluster, shell } = this.#options;
     const states = new Map<string, MovingState>();

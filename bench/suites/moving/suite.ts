@@ -10,7 +10,7 @@ import { grouped, table } from '../../harness/table.js';
 import { KEY_BYTES } from '../../load/payload.js';
 import type { PhasedLoad, PhaseSettings } from '../faults/phased-load.js';
 import { phaseOptions, startPhasedLoad } from '../faults/phased-load.js';
-import { happenings, PHASE_COLUMNS, settingsLine } from '../faults/report.js';
+import { PHASE_COLUMNS, phaseNotes, settingsLine } from '../faults/report.js';
 import { isPhaseCorrect } from '../faults/result.js';
 import type { Moved } from './moves.js';
 import { Moves } from './moves.js';
@@ -70,7 +70,7 @@ startup is not measured.`,
     '',
     ...table(moves, MOVE_COLUMNS),
     '',
-    ...phases.flatMap(happenings),
+    ...phases.flatMap(phaseNotes),
     'slots: slot replicas copied; the ideal is the number that the joining node gains or the leaving node held.',
     'MB: all rebalance traffic, in 10^6 bytes; the ideal is the size of the records alone. CPU: all nodes, minus the CPU',
     'time of the load before the first change. sent late: p99 of the load generator’s own delay.',
@@ -104,17 +104,17 @@ async function changeMembers(load: PhasedLoad, settings: PhaseSettings): Promise
   await move(`${joiner} joins`, { change: 'weight', name: joiner, weight: 1 });
   await quiet('after it');
   await move(`${leaver.name} leaves`, { change: 'leave', name: leaver.name });
-  await moves.untilEnded(leaver);
+  await moves.untilExited(leaver);
   await cluster.add(replacement, NO_SHARE);
   await quiet('after it');
   const { name } = replaced;
   await move(`${replacement} replaces ${name}`, { change: 'replace', name, by: replacement });
-  await moves.untilEnded(replaced);
+  await moves.untilExited(replaced);
   await quiet('after it');
   return results;
 }
 
-/** Of the records in so many of the slots, keys included. */
+/** The size of the keys and records in this share of the slots. */
 export function recordBytes(slotShare: number, { keys, valueBytes }: PhaseSettings): number {
   return Math.round(slotShare * keys * (KEY_BYTES + RECORD_HEADER_BYTES + valueBytes));
 }

@@ -26,14 +26,14 @@ import { openConnections } from '../../protocols/native-connection.js';
 import type { OverloadPhase } from './tally.js';
 import { OverloadTally, overloadPhase } from './tally.js';
 
-/** The nodes have just been started: their code is slow until it has run for a while. */
+/** New nodes are slow until the JIT compiler has run. */
 const WARM_UP_MS = 8000;
 /** Longer than any request may take. */
 const DRAIN_MS = 5000;
-/** Requests of one connection under way when each waits for an answer: enough that the nodes never wait for the load, and no overload yet. */
+/** Requests in flight per connection in the closed loop: enough to keep the nodes busy without overloading them. */
 const PEAK_PIPELINE = 2;
-/** The same when nobody waits: more than are ever open. */
-const SLOTS = 4096;
+/** Large enough never to limit the open loop. */
+const OPEN_PIPELINE = 4096;
 
 const OPTIONS = {
   Cluster: { nodes: nodeCount(3), fsync: FSYNC, dataParent: DATA },
@@ -78,7 +78,7 @@ the peak again, which shows how long the cluster takes to recover.`,
     const half = peak.usefulPerSecond / 2;
     const quiet = await (await phase(half)).ended;
     const overload = await phase(peak.usefulPerSecond * settings.factor);
-    // What is left of the overload is answered beside this one.
+    // The backlog of the overload drains during this phase.
     const after = await phase(half);
     const normalMs = Math.max(quiet.latencyUs.max / 1000, 1);
     return {
@@ -86,7 +86,7 @@ the peak again, which shows how long the cluster takes to recover.`,
       quiet,
       overload: await overload.ended,
       after: await after.ended,
-      recoveredAfterMs: after.tally.calmFromMs(normalMs) ?? null,
+      recoveredAfterMs: after.tally.recoveredFromMs(normalMs) ?? null,
     };
   },
 
@@ -125,7 +125,7 @@ function phaseRunner(addresses: readonly Address[], settings: Settings<typeof OP
   const shared = connectionSettings(settings, shell);
   return async (rate: number | null, durationMs = settings.durationS * 1000) => {
     shell.say(rate === null ? 'measuring peak throughput' : `${Math.round(rate)} operations per second`);
-    const pipeline = rate === null ? PEAK_PIPELINE : SLOTS;
+    const pipeline = rate === null ? PEAK_PIPELINE : OPEN_PIPELINE;
     const connections = await openConnections(addresses, settings.connections, { ...shared, pipeline });
     const startMs = clock.monotonicMs();
     const tally = new OverloadTally(startMs);

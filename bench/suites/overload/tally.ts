@@ -1,7 +1,4 @@
-/**
- * What is counted in one phase, by the moment at which each operation was meant to start. An answer is useful when it comes within the time
- * that a client waits unless told otherwise.
- */
+/** Counts one phase of `overload`. A response is useful if it arrives within the default client timeout. */
 import { REQUEST_TIMEOUT_MS_DEFAULT } from '../../../src/base/limits.js';
 import type { Tally } from '../../load/driver.js';
 import type { LatencySummary } from '../../load/histogram.js';
@@ -9,7 +6,7 @@ import { LatencyHistogram } from '../../load/histogram.js';
 import type { Kind } from '../../load/workload.js';
 
 const SLICE_MS = 250;
-const CALM_SLICES = 4;
+const NORMAL_SLICES = 4;
 
 export class OverloadTally implements Tally {
   readonly latencies = new LatencyHistogram();
@@ -19,7 +16,7 @@ export class OverloadTally implements Tally {
   useful = 0;
   late = 0;
   readonly #startMs: number;
-  /** Longest latency, or time until an error, of each quarter of a second. */
+  /** The longest latency in each slice; infinite after an error. */
   readonly #slowestMs: number[] = [];
 
   constructor(startMs: number) {
@@ -43,12 +40,12 @@ export class OverloadTally implements Tally {
     this.sendDelays.record(nowMs - intendedMs);
   }
 
-  /** When, since the phase began, a whole second began in which nothing failed or took longer than so; undefined: never. */
-  calmFromMs(limitMs: number): number | undefined {
-    const isCalm = (from: number): boolean =>
-      this.#slowestMs.slice(from, from + CALM_SLICES).every((ms) => ms <= limitMs);
-    for (let from = 0; from + CALM_SLICES <= this.#slowestMs.length; from++) {
-      if (isCalm(from)) return from * SLICE_MS;
+  /** The offset of the first whole second without an error or a latency above `limitMs`, if any. */
+  recoveredFromMs(limitMs: number): number | undefined {
+    const isNormal = (from: number): boolean =>
+      this.#slowestMs.slice(from, from + NORMAL_SLICES).every((ms) => ms <= limitMs);
+    for (let from = 0; from + NORMAL_SLICES <= this.#slowestMs.length; from++) {
+      if (isNormal(from)) return from * SLICE_MS;
     }
     return undefined;
   }
@@ -61,16 +58,16 @@ export class OverloadTally implements Tally {
 }
 
 export interface OverloadPhase {
-  /** Answered in time, while the phase lasted. */
+  /** Responses within the client timeout, during the phase. */
   readonly usefulPerSecond: number;
-  /** Answered when a client would have given up. */
+  /** Responses after the client timeout. */
   readonly late: number;
-  /** Refused, definitely not done. */
+  /** Rejected with BUSY, without effect. */
   readonly busy: number;
-  /** Every other error, by code, and what was never answered as `NO_ANSWER`: writes among them may have been done. */
+  /** Other errors by code, with `NO_ANSWER` for missing responses. Such writes are indeterminate. */
   readonly failed: Readonly<Record<string, number>>;
   readonly latencyUs: LatencySummary;
-  /** How late the load generator itself was: what it adds to the latencies, and no node can help. */
+  /** The load generator's own share of the latency. */
   readonly sendDelayUs: LatencySummary;
 }
 

@@ -4,7 +4,7 @@ import type { Shell } from '../../harness/shell.js';
 import type { Cluster } from '../../servers/cluster.js';
 import type { NodeState } from '../../servers/node-state.js';
 import { HealingBench } from '../healing/bench.js';
-import { type Sample, Watch, type WatchTimes } from '../healing/monitor.js';
+import { Monitor, type MonitorTimes, type Sample } from '../healing/monitor.js';
 import type { ScaleSettings } from './settings.js';
 import { Store } from './store.js';
 
@@ -14,23 +14,23 @@ export const GRACE_S = 15;
 const HINTS_MAX = 100_000;
 /** Restoring the cluster after a row may take this many times `--wait`, because later rows depend on it. */
 const RESTORE_WAITS = 4;
-const TIMES: WatchTimes = { sampleMs: 250, settleWindowMs: 1000, settleMsMax: 90_000 };
+const TIMES: MonitorTimes = { sampleMs: 250, idleWindowMs: 1000, idleMsMax: 90_000 };
 
 export class ClusterStore extends Store {
   readonly cluster: Cluster;
-  readonly watch: Watch;
+  readonly monitor: Monitor;
   readonly healing: HealingBench;
 
   constructor(cluster: Cluster, keys: number, settings: ScaleSettings, shell: Shell) {
     const addresses = () => cluster.nodes.filter((node) => !node.hasExited).map((node) => node.address);
     super({ addresses, pids: () => cluster.pids, replicasAwaited: 0 }, keys, settings, shell);
     this.cluster = cluster;
-    this.watch = new Watch(cluster, shell, {
+    this.monitor = new Monitor(cluster, shell, {
       ...TIMES,
-      settleMsMax: Math.min(TIMES.settleMsMax, this.restoreMs),
+      idleMsMax: Math.min(TIMES.idleMsMax, this.restoreMs),
     });
     const healing = { ...settings, keys, hints: Math.min(keys, HINTS_MAX), quietS: TIMES.sampleMs / 1000 };
-    this.healing = new HealingBench(healing, cluster, shell, this.watch);
+    this.healing = new HealingBench(healing, cluster, shell, this.monitor);
   }
 
   get waitMs(): number {
@@ -44,15 +44,15 @@ export class ClusterStore extends Store {
   /** Restarts the nodes that an earlier row left down, and waits until the cluster is idle. */
   async recover(): Promise<void> {
     for (const node of this.cluster.nodes.filter(({ hasExited }) => hasExited)) {
-      this.shell.say(`restarting ${node.obituary.split('\n', 1)[0]}`);
+      this.shell.say(`restarting ${node.exitReport.split('\n', 1)[0]}`);
       this.cluster.restart(node);
     }
-    await this.watch.settle();
+    await this.monitor.untilIdle();
   }
 
   /** Waits until the tombstones of earlier rows are gone, so that their collection does not disturb the next. */
   async untilCollected(limitMs = this.waitMs): Promise<void> {
-    const isDone = await this.watch.until(
+    const isDone = await this.monitor.until(
       (sample) => perNode(sample, 'tombstones') === 0,
       GRACE_S * 1000 + limitMs,
     );

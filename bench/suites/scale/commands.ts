@@ -2,7 +2,7 @@
 import { KvError } from '../../../src/base/errors.js';
 import type { Reply } from '../../../src/wire/resp/reply-reader.js';
 import { grouped } from '../../harness/table.js';
-import { itemsOf, textOf, type Words } from '../../protocols/batch-connection.js';
+import { type CommandArgs, itemsOf, textOf } from '../../protocols/batch-connection.js';
 import { type Figure, rounded } from './figure.js';
 import type { Store } from './store.js';
 
@@ -45,7 +45,7 @@ export async function mgetCost(store: Store): Promise<Figure> {
 /** Sends one command at a time. */
 function cpuPerCall(
   store: Store,
-  command: (call: number) => Words,
+  command: (call: number) => CommandArgs,
   isRight: (reply: Reply, call: number) => boolean,
 ): Promise<number> {
   return store.withConnection(async (connection) => {
@@ -53,10 +53,10 @@ function cpuPerCall(
     const callFor = async (seconds: number) => {
       const endS = store.nowS() + seconds;
       do {
-        const words = command(calls);
-        const reply = await connection.call(words);
+        const args = command(calls);
+        const reply = await connection.call(args);
         if (!isRight(reply, calls++))
-          throw new Error(`${words[0]} returned a wrong reply: ${textOf(reply).slice(0, 80)}`);
+          throw new Error(`${args[0]} returned a wrong reply: ${textOf(reply).slice(0, 80)}`);
       } while (store.nowS() < endS);
     };
     await callFor(store.settings.durationS / 2);
@@ -99,7 +99,11 @@ function atomicKeys(store: Store): number {
 }
 
 /** The first half of the keys is the warm-up. */
-async function pipelinedCost(store: Store, command: (i: number) => Words, expected: string): Promise<Figure> {
+async function pipelinedCost(
+  store: Store,
+  command: (i: number) => CommandArgs,
+  expected: string,
+): Promise<Figure> {
   const count = atomicKeys(store);
   const half = Math.floor(count / 2);
   await store.sendEach(0, half, command, expected);

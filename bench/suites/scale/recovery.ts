@@ -45,7 +45,7 @@ export async function treeBuildTime(store: ClusterStore): Promise<Figure> {
   const note = `${grouped(recordsRead)} records read, after a start of ${rounded(upAfterS)} s`;
   if (builtAfterS !== null) return inSeconds(builtAfterS, note);
   // DBSIZE and the count of tombstones come from the trees, so later rows need them.
-  await store.watch.until(
+  await store.monitor.until(
     ({ states }) => states.every((state) => state?.antiEntropy.slotsUnbuilt === 0),
     store.restoreMs,
   );
@@ -92,28 +92,28 @@ export const foregroundLatency: CopyMeasure = async (store, copy) => {
 
 /** Restarts a node without its data. The time counts from its first response. */
 export async function rebuild(store: ClusterStore, measure: CopyMeasure): Promise<Figure> {
-  const { healing, watch } = store;
+  const { healing, monitor } = store;
   const untilRebuilt = (limitMs: number) =>
-    watch.until(({ states }) => {
-      const state = states[healing.patientIndex];
+    monitor.until(({ states }) => {
+      const state = states[healing.targetIndex];
       return state?.state === 'serving' && state.entries >= store.keys;
     }, limitMs);
   const figure = await measure(store, async () => {
-    await healing.patient.kill();
-    await rm(healing.patient.data, { recursive: true });
-    await healing.startPatient();
+    await healing.target.kill();
+    await rm(healing.target.data, { recursive: true });
+    await healing.startTarget();
     const startS = store.nowS();
     return (await untilRebuilt(store.waitMs)) ? store.nowS() - startS : undefined;
   });
   if (!(await untilRebuilt(store.restoreMs)))
     return { ...figure, note: `${figure.note}; the rebuild never finished` };
-  await checkHoldsAll(store, healing.patient);
+  await checkHoldsAll(store, healing.target);
   return figure;
 }
 
 /** Gives a running fourth node its share of the data, then removes it again. */
 export async function join(store: ClusterStore, name: string, measure: CopyMeasure): Promise<Figure> {
-  const { cluster, shell, watch } = store;
+  const { cluster, shell, monitor } = store;
   await store.untilCollected();
   const joiner = await cluster.add(name, ['--weight', '0']);
   return store.withClient(async (client) => {
@@ -128,7 +128,7 @@ export async function join(store: ClusterStore, name: string, measure: CopyMeasu
           throw error;
         }
       });
-      const isMoved = await watch.until(
+      const isMoved = await monitor.until(
         ({ states }) => states.every((state) => state?.moving.isUnfinished === false),
         restoreMs,
       );
@@ -144,7 +144,7 @@ export async function join(store: ClusterStore, name: string, measure: CopyMeasu
 
 /** @throws Error if a repair finds records that the node lacks. */
 async function checkHoldsAll(store: ClusterStore, { name }: NodeProcess): Promise<void> {
-  await store.watch.settle();
+  await store.monitor.untilIdle();
   const { keysFetched, problems } = await store.withClient((client) => client.repair(name));
   if (problems.length > 0) throw new Error(`cannot compare ${name} with its peers: ${problems.join('; ')}`);
   if (keysFetched > 0) throw new Error(`${name} lacked ${grouped(keysFetched)} records after the copy`);

@@ -35,7 +35,7 @@ interface Collection {
 
 /** Deletes keys, and follows `counter` through the grace period and the collection. */
 async function watchCollection(store: ClusterStore, counter: () => number): Promise<Collection> {
-  const { watch } = store;
+  const { monitor } = store;
   const count = Math.min(TOMBSTONES_MAX, store.keys);
   await store.sendEach(0, count, (i) => ['SET', `gone:${i}`, 'v'], 'OK');
   const youngUntilS = store.nowS() + GRACE_S - MARGIN_S;
@@ -46,11 +46,11 @@ async function watchCollection(store: ClusterStore, counter: () => number): Prom
     waiting: perNode(sample, 'tombstones'),
     counter: counter(),
   });
-  const first = read(await watch.sample());
+  const first = read(await monitor.sample());
   // Polls as often as below, so that the cost of polling is in both windows.
-  await watch.until(() => false, Math.max(1, youngUntilS - store.nowS()) * 1000);
+  await monitor.until(() => false, Math.max(1, youngUntilS - store.nowS()) * 1000);
   const progress: Progress[] = [];
-  await watch.until(
+  await monitor.until(
     (sample) => {
       const now = read(sample);
       if (!Number.isNaN(now.waiting)) progress.push(now);
@@ -88,7 +88,7 @@ function collectionNote(progress: readonly Progress[], seconds: number): string 
 
 export async function collectionCost(store: ClusterStore): Promise<Figure> {
   await store.untilCollected();
-  const { undisturbedRate, progress } = await watchCollection(store, () => store.watch.cpuUs()!);
+  const { undisturbedRate, progress } = await watchCollection(store, () => store.monitor.cpuUs()!);
   const collecting = whileCollecting(progress);
   if (collecting === undefined) return moreThan(store.settings.waitS, 'no tombstone was collected');
   const [first, last] = [progress[0]!, progress.at(-1)!];
@@ -117,8 +117,8 @@ export async function expiryLag(store: Store): Promise<Figure> {
   const { durationS, waitS } = store.settings;
   const before = await store.dbsize();
   // An earlier row that reached its limit may have left expired keys.
-  store.settledSize ??= before;
-  const { settledSize } = store;
+  store.baselineSize ??= before;
+  const { baselineSize } = store;
   const firstExpiryS = store.nowS() + TTL_S;
   const written = await store.duringShortLivedWrites(TTL_S, async (load) => {
     await store.sleep(EXPIRY_DURATIONS * durationS);
@@ -128,28 +128,28 @@ export async function expiryLag(store: Store): Promise<Figure> {
   const lastExpiryS = store.nowS() + TTL_S;
   await store.sleep(TTL_S);
   let size = await store.dbsize();
-  while (size > settledSize && store.nowS() < lastExpiryS + waitS) {
+  while (size > baselineSize && store.nowS() < lastExpiryS + waitS) {
     await store.sleep(DBSIZE_POLL_S);
     size = await store.dbsize();
   }
   const removedRate = Math.max(0, before + written.operations - size) / (store.nowS() - firstExpiryS);
   const note = `${grouped(written.rate)}/s written, ${grouped(removedRate)}/s removed, ${written.errors} errors`;
-  return size > settledSize
+  return size > baselineSize
     ? moreThan(waitS, note)
     : inSeconds(Math.max(0, store.nowS() - lastExpiryS), note);
 }
 
 export async function expiryLagWithNodeDown(store: ClusterStore): Promise<Figure> {
-  const { healing, watch, cluster } = store;
-  await healing.patient.stop(store.shell);
+  const { healing, monitor, cluster } = store;
+  await healing.target.stop(store.shell);
   try {
-    await watch.until(
+    await monitor.until(
       ({ states }) => states.every((state) => state?.live !== cluster.nodes.length),
       store.waitMs,
     );
     return await expiryLag(store);
   } finally {
-    await healing.startPatient();
+    await healing.startTarget();
   }
 }
 
@@ -160,8 +160,8 @@ export async function diskAfterDeleting(store: ClusterStore, loadedBytes: number
     return moreThan(waitS, 'FLUSHALL did not finish');
   const startS = store.nowS();
   const isFreed = (sample: Sample) => perNode(sample, 'diskBytes') <= DISK_SHARE_TARGET * loadedBytes;
-  await store.watch.until(isFreed, GRACE_S * 1000 + store.waitMs);
-  const last = store.watch.latest;
+  await store.monitor.until(isFreed, GRACE_S * 1000 + store.waitMs);
+  const last = store.monitor.latest;
   const bytes = perNode(last, 'diskBytes');
   const value = (100 * bytes) / loadedBytes;
   const sizes = `${formatBytes(Math.round(bytes))} of ${formatBytes(Math.round(loadedBytes))} per node`;

@@ -37,10 +37,10 @@ export interface ScaleResult {
 export function cellLine(cell: Cell): string {
   const { target } = [...BASE_ROWS, ...ROWS].find(({ name }) => name === cell.row)!;
   const goal = target === '' || cell.store === 'Redis' ? '' : ` [target ${target}]`;
-  return `${placeOf(cell)}: ${cell.text}${goal}${cell.note === undefined ? '' : ` (${cell.note})`}`;
+  return `${positionOf(cell)}: ${cell.text}${goal}${cell.note === undefined ? '' : ` (${cell.note})`}`;
 }
 
-function placeOf({ row, store, keys }: Cell): string {
+function positionOf({ row, store, keys }: Cell): string {
   return `${row}, ${store} at ${grouped(keys)}`;
 }
 
@@ -65,7 +65,7 @@ export function formatScale({ redis, cells, steady }: ScaleResult, settings: Sca
   lines.push('', ...figureTable(cells, settings));
   const notes = cells
     .filter(({ note }) => note !== undefined)
-    .map((cell) => `${placeOf(cell)}: ${cell.note}`);
+    .map((cell) => `${positionOf(cell)}: ${cell.note}`);
   if (notes.length > 0) lines.push('', ...notes);
   if (steady !== null) lines.push('', ...steadyLines(steady, settings));
   return lines;

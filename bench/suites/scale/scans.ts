@@ -1,7 +1,7 @@
 /** The rows that measure scans, and the check that a scan returns each key exactly once. */
 import { grouped } from '../../harness/table.js';
 import { indexOfKey } from '../../load/payload.js';
-import { type BatchConnection, itemsOf, textOf, type Words } from '../../protocols/batch-connection.js';
+import { type BatchConnection, type CommandArgs, itemsOf, textOf } from '../../protocols/batch-connection.js';
 import type { ClusterStore } from './cluster-store.js';
 import { type Figure, inSeconds, moreThan, rounded } from './figure.js';
 import type { Store } from './store.js';
@@ -53,7 +53,7 @@ class CursorScan {
     this.#onKey = onKey;
   }
 
-  async advance(options: Words, limitS: number): Promise<void> {
+  async advance(options: CommandArgs, limitS: number): Promise<void> {
     const endS = this.#store.nowS() + limitS;
     while (!this.isDone && this.#store.nowS() < endS) {
       const [cursor, keys] = itemsOf(await this.#connection.call(['SCAN', this.#cursor, ...options]));

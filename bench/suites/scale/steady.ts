@@ -51,7 +51,7 @@ async function peaksUntil(store: ClusterStore, endS: number): Promise<Gauges> {
   const samples: Gauges[] = [];
   do {
     await store.sleep(Math.max(0, Math.min(SAMPLE_S, endS - store.nowS())));
-    const sample = await store.watch.sample();
+    const sample = await store.monitor.sample();
     samples.push({
       rssBytes: perNode(sample, 'rssBytes'),
       diskBytes: perNode(sample, 'diskBytes'),

@@ -5,7 +5,7 @@ import type { Shell } from '../../harness/shell.js';
 import type { Payload } from '../../load/payload.js';
 import { preloadOver } from '../../load/preload.js';
 import { type OperationSource, Workload, WriteEach } from '../../load/workload.js';
-import { BatchConnection, textOf, type Words } from '../../protocols/batch-connection.js';
+import { BatchConnection, type CommandArgs, textOf } from '../../protocols/batch-connection.js';
 import type { ConnectionSettings } from '../../protocols/connection.js';
 import { connectionSettings, openEach } from '../../protocols/connection.js';
 import { PipelineConnection } from '../../protocols/pipeline-connection.js';
@@ -59,7 +59,7 @@ export class Store {
   /** CPU per pipelined operation on a hot key, measured by {@link calibrate}. */
   readonly hotUs = { get: Number.NaN, set: Number.NaN };
   /** DBSIZE before the first short-lived key was written. */
-  settledSize: number | undefined;
+  baselineSize: number | undefined;
   readonly #servers: Servers;
   readonly #connection: ConnectionSettings;
   /** Short-lived keys continue the numbering of the permanent ones. */
@@ -192,7 +192,7 @@ export class Store {
   }
 
   /** Sends `command(i)` for each i in `[from, to)`, pipelined. @throws Error if a reply is not `expected`. */
-  sendEach(from: number, to: number, command: (i: number) => Words, expected: string): Promise<void> {
+  sendEach(from: number, to: number, command: (i: number) => CommandArgs, expected: string): Promise<void> {
     let next = from;
     const work = async (connection: BatchConnection) => {
       while (next < to) {
@@ -210,7 +210,11 @@ export class Store {
   }
 
   /** BUSY is a definite error, so a command that gets it is sent again. */
-  async #sendBatch(connection: BatchConnection, batch: readonly Words[], expected: string): Promise<void> {
+  async #sendBatch(
+    connection: BatchConnection,
+    batch: readonly CommandArgs[],
+    expected: string,
+  ): Promise<void> {
     let unsent = batch;
     for (let attempt = 1; unsent.length > 0; attempt++) {
       if (attempt > 1) await this.sleep(BUSY_PAUSE_S);

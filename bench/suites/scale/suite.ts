@@ -61,7 +61,7 @@ function findRedis({ withRedis }: ScaleSettings): { isAvailable: boolean; descri
   }
 }
 
-type Place = Pick<Cell, 'store' | 'keys'>;
+type Position = Pick<Cell, 'store' | 'keys'>;
 
 class ScaleRun {
   readonly cells: Cell[] = [];
@@ -81,16 +81,16 @@ class ScaleRun {
   async measureRedis(keys: number): Promise<void> {
     const rows = rowsAt(keys, this.#settings).filter(({ redis }) => redis !== undefined);
     if (rows.length === 0) return;
-    const place: Place = { store: 'Redis', keys };
-    await this.#unlessSetUpFails(place, async () => {
+    const position: Position = { store: 'Redis', keys };
+    await this.#unlessSetUpFails(position, async () => {
       const group = await this.#host.serverGroup(REDIS, this.#dataParent);
       const primary = await startRedis(group);
       const servers = { addresses: () => [primary], pids: () => group.pids, replicasAwaited: 1 };
       const store = new Store(servers, keys, this.#settings, this.#host.shell);
-      const settle = () => group.untilReady(() => rewriteInProgress(group));
-      const context = { smallerHotUs: await this.#prepare(place, store, settle), group, primary };
+      const untilIdle = () => group.untilReady(() => rewriteInProgress(group));
+      const context = { smallerHotUs: await this.#prepare(position, store, untilIdle), group, primary };
       for (const { name, redis } of rows)
-        await this.#measure(name, place, () => settle().then(() => redis!(store, context)));
+        await this.#measure(name, position, () => untilIdle().then(() => redis!(store, context)));
     });
   }
 
@@ -99,20 +99,20 @@ class ScaleRun {
     const rows = rowsAt(keys, this.#settings);
     const hasSteady = keys === sizes[1] && minutes > 0 && names.includes(STEADY);
     if (rows.length === 0 && !hasSteady) return;
-    const place: Place = { store: 'Quoral', keys };
+    const position: Position = { store: 'Quoral', keys };
     const flags = ['--tombstone-grace', `${GRACE_S}`];
     if (cacheMb !== undefined) flags.push('--cache-mb', `${cacheMb}`);
     const options = { nodes: NODES, dataParent: this.#dataParent, kvd, flags };
-    await this.#unlessSetUpFails(place, async () => {
+    await this.#unlessSetUpFails(position, async () => {
       const cluster = await this.#host.startCluster(options);
       const store = new ClusterStore(cluster, keys, this.#settings, this.#host.shell);
       let loadedBytes = 0;
-      const smallerHotUs = await this.#prepare(place, store, async () => {
+      const smallerHotUs = await this.#prepare(position, store, async () => {
         await store.recover();
-        loadedBytes = perNode(await store.watch.sample(), 'diskBytes');
+        loadedBytes = perNode(await store.monitor.sample(), 'diskBytes');
       });
       const measure = ({ name, quoral }: Row) =>
-        this.#measure(name, place, () =>
+        this.#measure(name, position, () =>
           store.recover().then(() => quoral(store, { smallerHotUs, loadedBytes })),
         );
       for (const row of rows) if (!row.isAfterSteady) await measure(row);
@@ -122,14 +122,14 @@ class ScaleRun {
   }
 
   /** Loads the keys and measures the unit of cost. Returns the hot costs at the smaller size. */
-  async #prepare(place: Place, store: Store, settle: () => Promise<void>): Promise<Store['hotUs']> {
-    this.#host.shell.say(`loading ${grouped(store.keys)} keys into ${place.store}`);
+  async #prepare(position: Position, store: Store, untilIdle: () => Promise<void>): Promise<Store['hotUs']> {
+    this.#host.shell.say(`loading ${grouped(store.keys)} keys into ${position.store}`);
     await store.load();
-    this.#record('load', place, inSeconds(store.loadS, `${grouped(store.keys / store.loadS)} keys/s`));
-    await settle();
-    for (const row of ['set', 'get'] as const) await this.#measure(row, place, () => store.calibrate(row));
-    this.#smallerHotUs[place.store] ??= store.hotUs;
-    return this.#smallerHotUs[place.store]!;
+    this.#record('load', position, inSeconds(store.loadS, `${grouped(store.keys / store.loadS)} keys/s`));
+    await untilIdle();
+    for (const row of ['set', 'get'] as const) await this.#measure(row, position, () => store.calibrate(row));
+    this.#smallerHotUs[position.store] ??= store.hotUs;
+    return this.#smallerHotUs[position.store]!;
   }
 
   async #runSteady(store: ClusterStore): Promise<SteadyResult> {
@@ -147,18 +147,18 @@ class ScaleRun {
     }
   }
 
-  async #measure(row: string, place: Place, measure: () => Promise<Figure>): Promise<void> {
-    this.#record(row, place, await measure().catch((error) => failure(messageOf(error))));
+  async #measure(row: string, position: Position, measure: () => Promise<Figure>): Promise<void> {
+    this.#record(row, position, await measure().catch((error) => failure(messageOf(error))));
   }
 
   /** A store that cannot be started or loaded fails its `load` row, and the run continues with the next. */
-  async #unlessSetUpFails(place: Place, run: () => Promise<void>): Promise<void> {
-    await this.#host.scoped(run).catch((error) => this.#record('load', place, failure(messageOf(error))));
+  async #unlessSetUpFails(position: Position, run: () => Promise<void>): Promise<void> {
+    await this.#host.scoped(run).catch((error) => this.#record('load', position, failure(messageOf(error))));
   }
 
-  #record(row: string, place: Place, figure: Figure): void {
+  #record(row: string, position: Position, figure: Figure): void {
     this.#host.checkNotInterrupted();
-    const cell = { row, ...place, ...figure };
+    const cell = { row, ...position, ...figure };
     this.cells.push(cell);
     this.#host.shell.say(cellLine(cell));
   }

@@ -10,8 +10,8 @@ interface Metric {
   readonly name: string;
   readonly of: (run: RunResult) => number | undefined;
   readonly format: (value: number) => string;
-  /** Left out where neither run has it. */
-  readonly isOfSome?: boolean;
+  /** Omitted if neither run has it. */
+  readonly isOptional?: boolean;
 }
 
 const METRICS: readonly Metric[] = [
@@ -26,7 +26,7 @@ const METRICS: readonly Metric[] = [
     name: 'rounds/op',
     of: (run) => run.rounds ?? undefined,
     format: (rounds) => rounds.toFixed(2),
-    isOfSome: true,
+    isOptional: true,
   },
   { name: 'memory MiB', of: rssMebibytes, format: grouped },
   { name: 'errors', of: (run) => errorCount(run.errors), format: grouped },
@@ -57,7 +57,9 @@ export function formatComparison(before: BenchResult, now: BenchResult): string[
 }
 
 function compareRuns(before: RunResult, now: RunResult): string[] {
-  const metrics = METRICS.filter(({ isOfSome, of }) => !isOfSome || (of(before) ?? of(now)) !== undefined);
+  const metrics = METRICS.filter(
+    ({ isOptional, of }) => !isOptional || (of(before) ?? of(now)) !== undefined,
+  );
   const rows = metrics.map(({ name, of, format }) => {
     const [a, b] = [of(before), of(now)];
     const show = (value: number | undefined) => (value === undefined ? 'unknown' : format(value));
@@ -69,7 +71,7 @@ function compareRuns(before: RunResult, now: RunResult): string[] {
   ];
 }
 
-/** now / before; nothing where it says nothing. */
+/** now / before; empty if that is undefined. */
 function ratio(before: number | undefined, now: number | undefined): string {
   if (before === undefined || now === undefined || before === 0) return '';
   return `${(now / before).toFixed(2)}×`;

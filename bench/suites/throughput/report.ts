@@ -1,4 +1,4 @@
-/** The report as text, for people. `--json` has the same and more for programs. */
+/** The text report of the throughput runs. */
 import { environmentLine } from '../../harness/environment.js';
 import { errorCount } from '../../harness/statistics.js';
 import type { Column } from '../../harness/table.js';
@@ -7,12 +7,12 @@ import type { LatencyBucket, LatencySummary } from '../../load/histogram.js';
 import type { BenchResult, CpuPerOperation, RunResult, RunSettings } from './result.js';
 
 const BAR_CHARACTERS = 40;
-/** Less of the schedule than this is overdue at any moment, by chance. */
+/** A backlog below this is normal jitter. */
 const OVERDUE_S = 0.1;
-/** From this share of a core on, the generator's one thread is taken for the bottleneck. */
+/** Above this share of a core, the load generator's single thread may be the bottleneck. */
 const GENERATOR_BUSY_CORES = 0.9;
 
-/** Everything: each run by itself, then one line for each, if there are several. */
+/** Each run in detail, and a summary table if there are several. */
 export function formatResult(result: BenchResult): string[] {
   const lines = [environmentLine(result.environment)];
   for (const run of result.runs) lines.push('', ...formatRun(run));
@@ -122,7 +122,7 @@ function warnings(run: RunResult): string[] {
   }
   if (connectionsLost > 0)
     lines.push(`${connectionsLost} of ${run.settings.connections} connections were lost`);
-  // An open loop polls, so its being busy says nothing.
+  // An open loop polls, so it is always busy.
   if (openLoop === null && generatorCores > GENERATOR_BUSY_CORES) {
     lines.push('the load generator was saturated and may have limited throughput');
   }

@@ -5,7 +5,6 @@ import type { LatencyBucket, LatencySummary } from '../../load/histogram.js';
 import type { Distribution, WorkloadName } from '../../load/workload.js';
 import type { Fsync, Storage } from '../../servers/cluster.js';
 
-/** What one run does. */
 export interface RunSettings {
   readonly workload: WorkloadName;
   readonly distribution: Distribution;
@@ -18,7 +17,7 @@ export interface RunSettings {
   readonly rate: number | null;
   readonly durationS: number;
   readonly warmupS: number;
-  /** Quorums; 0 for the cluster's. */
+  /** Quorums; 0 for the cluster default. */
   readonly r: number;
   readonly w: number;
   readonly seed: number;
@@ -26,8 +25,8 @@ export interface RunSettings {
   readonly routed?: boolean;
 }
 
-/** The cluster that a run went to. `fsync` and `storage` are null when it was not ours to choose. */
-export interface ClusterFacts {
+/** `fsync` and `storage` are null for a cluster given with `--nodes`. */
+export interface ClusterInfo {
   readonly nodes: number;
   readonly fsync: Fsync | null;
   readonly storage: Storage | null;
@@ -42,7 +41,7 @@ export interface CpuPerOperation {
 export interface NodeResult {
   readonly name: string;
   readonly address: string;
-  /** Cores kept busy during the window; null when the node did not say. */
+  /** Cores kept busy during the window; null if the node did not report its CPU time. */
   readonly cores: number | null;
   readonly rssBytes: number | null;
 }
@@ -50,41 +49,37 @@ export interface NodeResult {
 export interface OpenLoopResult {
   /** Operations that were due by the end of the window and had not been sent: the cluster was slower than the rate. */
   readonly overdue: number;
-  /** How late operations left, in microseconds; part of their latency. */
+  /** The send delay, which is part of the latency. */
   readonly sendDelayP50Us: number;
   readonly sendDelayP99Us: number;
 }
 
 export interface RunResult {
-  /** Tells runs of one file apart, as in `get 50×1`. */
+  /** Identifies the run within a result, such as `get 50×1`. */
   readonly name: string;
   readonly settings: RunSettings;
-  readonly cluster: ClusterFacts;
+  readonly cluster: ClusterInfo;
   /** Measured length of the window. */
   readonly seconds: number;
-  /** Operations that finished within the window; errors are none. */
+  /** Operations that succeeded within the window. */
   readonly operations: number;
   readonly operationsPerSecond: number;
   readonly latencyUs: LatencySummary;
-  /** Of mixed workloads only. */
+  /** Only for mixed workloads. */
   readonly readLatencyUs: LatencySummary | null;
   readonly writeLatencyUs: LatencySummary | null;
   readonly latencyBuckets: readonly LatencyBucket[];
   /** By code. */
   readonly errors: Readonly<Record<string, number>>;
   readonly warmupErrors: number;
-  /** Connections that were lost during the run. */
   readonly connectionsLost: number;
-  /** Of all nodes together; null when some node did not say. */
+  /** The sum over all nodes; null if one did not report its CPU time. */
   readonly serverCpu: CpuPerOperation | null;
   readonly generatorCpu: CpuPerOperation;
   /** Cores that the generator kept busy; it has one thread, so near 1 it is the bottleneck. */
   readonly generatorCores: number;
   readonly nodes: readonly NodeResult[];
-  /**
-   * How often the nodes have waited for replicas, per operation: below 1 where many operations take place together. Of atomic operations
-   * only; null without any, and when some node did not say.
-   */
+  /** Round trips to the replicas per atomic operation, below 1 with batching; null if unknown or there were none. */
   readonly rounds?: number | null;
   /** Null for a closed loop. */
   readonly openLoop: OpenLoopResult | null;
@@ -96,8 +91,8 @@ export interface BenchResult {
   readonly runs: readonly RunResult[];
 }
 
-/** The name of a run: its workload and load, and what differs from the usual. */
-export function runName(settings: RunSettings, cluster: ClusterFacts): string {
+/** The workload, the load and any settings that differ from the defaults. */
+export function runName(settings: RunSettings, cluster: ClusterInfo): string {
   const parts = [`${settings.workload} ${settings.connections}×${settings.pipeline}`];
   if (settings.routed === true) parts.push('routed');
   if (settings.rate !== null) parts.push(`at ${settings.rate}/s`);

@@ -1,4 +1,4 @@
-/** Which node the client library would send a request to: the first replica of the key. */
+/** Routes as the client library does: to the first replica of the key. */
 import { definite } from '../../../src/base/errors.js';
 import { parseConfig } from '../../../src/membership/cluster-config.js';
 import { SlotOwners } from '../../../src/membership/slot-owners.js';
@@ -8,10 +8,10 @@ import { slotOf } from '../../../src/ring/slot.js';
 import { RING } from '../../../src/wire/message-type.js';
 import type { ControlConnection } from '../../protocols/control-connection.js';
 
-export type HomeOf = (key: Uint8Array) => Address;
+export type Router = (key: Uint8Array) => Address;
 
-/** @throws KvError what the node answered, or `PROTOCOL` when that is no configuration. */
-export async function fetchHomes(control: ControlConnection): Promise<HomeOf> {
+/** @throws KvError the node's error, or `PROTOCOL` if the response has no configuration. */
+export async function fetchRouter(control: ControlConnection): Promise<Router> {
   const config = parseConfig(await control.request(RING));
   if (config === undefined)
     throw definite('PROTOCOL', `${control.address} replied to RING without a configuration`);

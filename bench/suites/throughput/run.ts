@@ -1,6 +1,6 @@
 /**
- * One run: connect, warm up, measure, drain. The nodes' CPU time comes from their STATUS, asked at both ends of the
- * window. A busy node answers late, so each node's use is divided by the time between its own two answers.
+ * One throughput run. The nodes' CPU time comes from their status at both ends of the window. A busy node responds late, so each
+ * node's use is divided by the time between its own two responses.
  */
 import type { Address } from '../../../src/ports/network.js';
 import { usageError } from '../../harness/options.js';
@@ -9,33 +9,31 @@ import type { DriverOptions } from '../../load/driver.js';
 import { Payload } from '../../load/payload.js';
 import { RateSchedule } from '../../load/rate-schedule.js';
 import { measureWindow } from '../../load/turn.js';
-import { INCREMENT, INCREMENT_ONCE, Workload } from '../../load/workload.js';
+import { INCREMENT, INCREMENT_WITH_ID, Workload } from '../../load/workload.js';
 import { connectionSettings } from '../../protocols/connection.js';
 import { ControlConnection } from '../../protocols/control-connection.js';
-import type { LoadConnection } from '../../protocols/native-connection.js';
+import type { NativeConnection } from '../../protocols/native-connection.js';
 import { openConnections } from '../../protocols/native-connection.js';
-import { fetchRing, fetchUse, type NodeUse, type RingMember } from '../../servers/node-info.js';
+import { fetchRing, fetchUsage, type NodeUsage, type RingMember } from '../../servers/node-info.js';
 import {
-  type ClusterFacts,
+  type ClusterInfo,
   type CpuPerOperation,
   type NodeResult,
   type RunResult,
   type RunSettings,
   runName,
 } from './result.js';
-import { fetchHomes } from './routing.js';
+import { fetchRouter } from './routing.js';
 
 const MS_PER_S = 1000;
 const US_PER_MS = 1000;
 
-/** Where a run goes. */
 export interface Target {
   /** Nodes that the load is spread over. */
   readonly addresses: readonly Address[];
-  readonly cluster: ClusterFacts;
+  readonly cluster: ClusterInfo;
 }
 
-/** A node that is watched during a run. */
 interface WatchedNode {
   readonly member: RingMember;
   readonly control: ControlConnection;
@@ -45,7 +43,7 @@ interface WatchedNode {
 export async function runLoad(target: Target, settings: RunSettings, shell: Shell): Promise<RunResult> {
   const nodes = await watchNodes(target.addresses, shell);
   try {
-    const routing = settings.routed === true && { takes: await takesOwn(nodes, settings) };
+    const routing = settings.routed === true && { accepts: await acceptsOwnKeys(nodes, settings) };
     const shared = connectionSettings(settings, shell);
     const load = {
       connections: await openConnections(target.addresses, settings.connections, shared),
@@ -62,22 +60,23 @@ export async function runLoad(target: Target, settings: RunSettings, shell: Shel
   }
 }
 
-/** Has each connection take requests for keys of which its node is the first replica. */
-async function takesOwn(
+/** Makes each connection accept only the keys whose first replica is its node. */
+async function acceptsOwnKeys(
   nodes: readonly WatchedNode[],
   settings: RunSettings,
-): Promise<NonNullable<DriverOptions['takes']>> {
-  const homeOf = await fetchHomes(nodes[0]!.control);
+): Promise<NonNullable<DriverOptions['accepts']>> {
+  const firstReplicaOf = await fetchRouter(nodes[0]!.control);
   const payload = new Payload(settings.valueBytes, settings.seed);
   return (connection, { kind, key }) => {
-    const isCounter = kind === INCREMENT || kind === INCREMENT_ONCE;
+    const isCounter = kind === INCREMENT || kind === INCREMENT_WITH_ID;
     return (
-      homeOf(isCounter ? payload.counter(key) : payload.key(key)) === (connection as LoadConnection).address
+      firstReplicaOf(isCounter ? payload.counter(key) : payload.key(key)) ===
+      (connection as NativeConnection).address
     );
   };
 }
 
-/** Control connections to every live member: all of them work for our requests, whichever we send them to. */
+/** Connects to every live member, because replicas spend CPU time whichever node coordinates. */
 async function watchNodes(addresses: readonly Address[], shell: Shell): Promise<WatchedNode[]> {
   const first = addresses[0];
   if (first === undefined) throw usageError('no node addresses given');
@@ -98,12 +97,12 @@ async function watchNodes(addresses: readonly Address[], shell: Shell): Promise<
   return watched;
 }
 
-/** The use of every node; undefined for one that does not answer any more. */
-function sampleNodes(nodes: readonly WatchedNode[], shell: Shell): Promise<(NodeUse | undefined)[]> {
+/** Undefined for a node that no longer responds. */
+function sampleNodes(nodes: readonly WatchedNode[], shell: Shell): Promise<(NodeUsage | undefined)[]> {
   const nowMs = () => shell.clock.monotonicMs();
   return Promise.all(
     nodes.map(({ member, control }) =>
-      fetchUse(control, nowMs).catch((error: Error) => {
+      fetchUsage(control, nowMs).catch((error: Error) => {
         shell.say(`cannot read the status of ${member.name}: ${error.message}`);
         return undefined;
       }),
@@ -111,7 +110,7 @@ function sampleNodes(nodes: readonly WatchedNode[], shell: Shell): Promise<(Node
   );
 }
 
-type LoadWindow = Awaited<ReturnType<typeof measureWindow<(NodeUse | undefined)[]>>>;
+type LoadWindow = Awaited<ReturnType<typeof measureWindow<(NodeUsage | undefined)[]>>>;
 
 function figuresOf(window: LoadWindow, nodes: readonly WatchedNode[], { rate }: RunSettings) {
   const { measurement, summary, before, after, overdue } = window;
@@ -143,7 +142,7 @@ interface Cores {
   readonly system: number;
 }
 
-function coresBetween(before: NodeUse | undefined, after: NodeUse | undefined): Cores | undefined {
+function coresBetween(before: NodeUsage | undefined, after: NodeUsage | undefined): Cores | undefined {
   if (before?.cpu === undefined || after?.cpu === undefined) return undefined;
   const elapsedUs = (after.atMs - before.atMs) * US_PER_MS;
   return {
@@ -152,7 +151,6 @@ function coresBetween(before: NodeUse | undefined, after: NodeUse | undefined): 
   };
 }
 
-/** As with CPU time, each node's are divided by the time between its own two answers. */
 function roundsPerOperation({ before, after }: LoadWindow, operationsPerSecond: number): number | null {
   let perSecond = 0;
   for (const [i, last] of after.entries()) {
@@ -177,7 +175,7 @@ function serverCpu(
 }
 
 function perOperation(cpu: CpuTime, operations: number): CpuPerOperation {
-  const count = Math.max(1, operations); // Without operations the figures say nothing, but they stay numbers.
+  const count = Math.max(1, operations); // Keeps the figures finite.
   return {
     us: (cpu.userUs + cpu.systemUs) / count,
     userUs: cpu.userUs / count,
@@ -185,7 +183,7 @@ function perOperation(cpu: CpuTime, operations: number): CpuPerOperation {
   };
 }
 
-function nodeResult(member: RingMember, cores: Cores | undefined, use: NodeUse | undefined): NodeResult {
+function nodeResult(member: RingMember, cores: Cores | undefined, use: NodeUsage | undefined): NodeResult {
   return {
     name: member.name,
     address: member.address,
