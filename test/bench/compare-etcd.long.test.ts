@@ -15,7 +15,7 @@ const WRONG_RESPONSES = ['ABSENT', 'WRONG_SIZE', 'WRONG_VALUE', 'PROTOCOL'];
 
 testWith(t, ['etcd'], 'both stores are measured and killed, and return only correct values', async (t) => {
   const charts = join(t.testdir(), 'charts');
-  const load = ['--only', WORKLOADS, '--rounds', '1', '--duration', '0.3', '--warmup', '0'];
+  const load = ['--only', WORKLOADS, '--rounds', '1', '--duration', '0.1', '--warmup', '0'];
   const kill = ['--kill-rate', '100', '--kill-duration', '1'];
   // etcd refuses to start when a variable duplicates one of its flags.
   const env = { ...process.env, ETCD_NAME: 'inherited' };

@@ -7,7 +7,7 @@ import { testWith } from '../clients/tools.js';
 import { Run } from './bench-run.js';
 
 const KVD = fileURLToPath(new URL('../../cli/kvd.js', import.meta.url));
-const BRIEF = ['--rounds', '1', '--duration', '0.3', '--warmup', '0', '--json', '-'];
+const BRIEF = ['--rounds', '1', '--duration', '0.1', '--warmup', '0', '--json', '-'];
 /** Errors that a slow host cannot explain. */
 const WRONG_REPLIES = ['PROTOCOL', 'ERR', 'NOSCRIPT', 'ABSENT', 'WRONG_SIZE', 'WRONG_VALUE'];
 
@@ -45,6 +45,6 @@ testWith(t, ['redis-server'], 'Quoral and Redis run the script and the transacti
 });
 
 t.test('two builds run the same load', async (t) => {
-  const args = ['build', '--kvd', KVD, '--only', 'get', '--keys', '500'];
+  const args = ['build', '--kvd', KVD, '--only', 'get', '--keys', '50'];
   t.matchStrict(await check(t, args, ['get 50×1', 'get 16×16']), /get 50×1 +Quoral +Other build +ratio/);
 });

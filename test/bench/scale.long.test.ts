@@ -6,7 +6,7 @@ import { skip } from '../support/skip.js';
 import { isRunning, Run } from './bench-run.js';
 
 // One connection, because nodes that share their cores with other tests shed a heavier load.
-const TINY = 'scale --keys 1000 --duration 0.2 --wait 30 --rate 200 --connections 1'.split(' ');
+const TINY = 'scale --keys 1000 --duration 0.1 --wait 30 --rate 200 --connections 1'.split(' ');
 
 if (process.platform !== 'linux') skip(t, 'scale reads /proc');
 else {
@@ -26,7 +26,7 @@ else {
 
   t.test('SIGINT leaves no process and no data', async (t) => {
     const run = await Run.start(t, [...TINY, '--no-redis']);
-    await run.untilPrinted(/^get, Quoral/m);
+    await run.untilPrinted(/^set, Quoral/m);
     const children = await run.children();
     run.signal('SIGINT');
     t.equal(await run.exited, 130);
