@@ -4,12 +4,12 @@
  */
 import { once } from 'node:events';
 import { pathToFileURL } from 'node:url';
-import t from 'tap';
 import { processTreeCpuMs } from './process-cpu.js';
 
 const paths = process.argv.splice(2);
-// tap names its temporary directories after the main script.
+// tap names its temporary directories after the command line, which it reads when it is loaded.
 process.argv[1] = paths[0]!;
+const { default: t } = await import('tap');
 // The root test's `teardown` also makes it end once it is idle, as it is between two files.
 t.teardown = t.after;
 for (const path of paths) {
