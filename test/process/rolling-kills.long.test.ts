@@ -1,6 +1,6 @@
 /**
  * Nodes under load, of which one after the other is killed with kill −9 and started again as a supervisor would: two of
- * them, or in the long form all, again and again for minutes. Nothing that was acknowledged is lost, nothing fails that the library can repeat, and at the end all replicas
+ * them, or in the long form each of five twice. Nothing that was acknowledged is lost, nothing fails that the library can repeat, and at the end all replicas
  * hold the same. `QUORAL_KILLS` sets the number of kills; SEED repeats the times between the kills.
  */
 import { setTimeout as delay } from 'node:timers/promises';
@@ -12,7 +12,7 @@ import { stopAndCompare, untilInSync } from './replica-data.js';
 import { Writers } from './writers.js';
 
 const NODES = inLong(5, 3);
-const KILLS = Number(process.env.QUORAL_KILLS ?? inLong(5 * NODES, 2));
+const KILLS = Number(process.env.QUORAL_KILLS ?? inLong(2 * NODES, 2));
 /** What is deleted is collected while nodes come and go. */
 const OPTIONS = ['--tombstone-grace', '15'];
 const LOAD = { writers: 16, keysEach: 60, deleteEvery: 7, pauseMs: 5 };

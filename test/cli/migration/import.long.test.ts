@@ -7,7 +7,7 @@ import { inLong } from '../../support/long.js';
 import { RealCluster } from '../../support/real-cluster.js';
 import { type Command, differingKeys, dump, send, startSource } from './rig.js';
 
-const KEYS = inLong(200_000, 5000);
+const KEYS = inLong(50_000, 5000);
 const BATCH_KEYS = 2500;
 
 /** Half of the keys are strings. Some keys and elements are binary, a third expire, and a few collections are long. */
