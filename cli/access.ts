@@ -2,8 +2,8 @@
 import { readFile, stat } from 'node:fs/promises';
 import { type BytesLike, toBytes } from '../src/base/bytes.js';
 import { messageOf } from '../src/base/errors.js';
-import type { TlsOptions } from '../src/client/options.js';
-import type { ClusterUrl } from '../src/client/url.js';
+import type { TlsOptions } from '../src/client/options/options.js';
+import type { ClusterUrl } from '../src/client/options/url.js';
 import { readSecretFile } from '../src/os/secret-file.js';
 import { nodeTls } from '../src/os/tls/node-tls.js';
 import { PASSWORD_ADVICE } from './output/access-advice.js';

@@ -10,7 +10,7 @@ import type {
   WatchEvent,
   WatchOptions,
 } from '../src/client/index.js';
-import type { StoreLimits } from '../src/client/store-limits.js';
+import type { StoreLimits } from '../src/client/requests/store-limits.js';
 import type { Collection, ValueType } from '../src/collections/collection.js';
 import type { Version } from '../src/version/version.js';
 import type { Body } from '../src/wire/body.js';

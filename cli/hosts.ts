@@ -1,7 +1,7 @@
 /** Resolves the nodes that kvcli connects to: -h, then $QUORAL_HOSTS, then the local default. */
 import { messageOf } from '../src/base/errors.js';
-import { type ClusterUrl, isUrlLike, PORT_DEFAULT, parseUrl } from '../src/client/url.js';
-import { addressProblem } from '../src/membership/cluster-config.js';
+import { type ClusterUrl, isUrlLike, PORT_DEFAULT, parseUrl } from '../src/client/options/url.js';
+import { addressProblem } from '../src/membership/config/cluster-config.js';
 import { UsageError } from './usage-error.js';
 
 const HOSTS_DEFAULT = `127.0.0.1:${PORT_DEFAULT}`;

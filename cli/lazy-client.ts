@@ -1,7 +1,7 @@
 /** kvcli's connection to the cluster. */
 
 import { definite } from '../src/base/errors.js';
-import { CONNECT_TIMEOUT_MS_DEFAULT } from '../src/client/settings.js';
+import { CONNECT_TIMEOUT_MS_DEFAULT } from '../src/client/transport/settings.js';
 import type { CliClient, Connect } from './client.js';
 import type { Endpoint } from './endpoint.js';
 import type { Settings } from './session.js';

@@ -1,5 +1,5 @@
 /** The load generator's ports, which tests replace. */
-import type { LoginFields } from '../../src/client/login.js';
+import type { LoginFields } from '../../src/client/transport/login.js';
 import { SystemClock } from '../../src/os/system-clock.js';
 import { TcpNetwork } from '../../src/os/tcp-network.js';
 import type { Clock } from '../../src/ports/clock.js';

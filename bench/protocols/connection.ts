@@ -1,6 +1,6 @@
 /** The life cycle that the connections of all protocols share: new → opening → open → closed. */
 import { definite, KvError } from '../../src/base/errors.js';
-import { isLoginRefusal } from '../../src/client/login.js';
+import { isLoginRefusal } from '../../src/client/transport/login.js';
 import type { Address, Connection, ConnectionHandler, Network } from '../../src/ports/network.js';
 import { Flusher, type Outbox } from '../../src/wire/outbox.js';
 import type { Shell } from '../harness/shell.js';

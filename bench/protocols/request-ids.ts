@@ -1,6 +1,6 @@
 /** Gives the increments of one connection request ids, as the client library does. */
 import { randomBytes } from 'node:crypto';
-import { NodeClock } from '../../src/client/node-clock.js';
+import { NodeClock } from '../../src/client/transport/node-clock.js';
 import { systemRandom } from '../../src/os/system-random.js';
 import type { Clock } from '../../src/ports/clock.js';
 import type { Body } from '../../src/wire/body.js';

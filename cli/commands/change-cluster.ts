@@ -4,7 +4,7 @@
  */
 
 import { formatDuration } from '../../src/base/duration.js';
-import { describePendingChanges } from '../../src/membership/move-progress.js';
+import { describePendingChanges } from '../../src/membership/changes/move-progress.js';
 import { movesLine, progressLine, slotsToCopy } from '../../src/monitoring/progress-text.js';
 import { byName, type NodeReport, numberOf, text } from '../../src/monitoring/status-fields.js';
 import type { ChangePlan, ClusterChange, ImaginedJoin } from '../client.js';

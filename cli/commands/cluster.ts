@@ -2,7 +2,7 @@
 
 import { databaseField, showStoredKey, storedKey } from '../../src/base/databases.js';
 import { formatCount, formatShare } from '../../src/base/quantity.js';
-import { describePendingChange } from '../../src/membership/move-progress.js';
+import { describePendingChange } from '../../src/membership/changes/move-progress.js';
 import { byName, UNKNOWN } from '../../src/monitoring/status-fields.js';
 import type { RingInfo } from '../client.js';
 import { writeJson } from '../output/output.js';

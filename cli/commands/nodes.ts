@@ -2,7 +2,7 @@
 import { KvError, messageOf } from '../../src/base/errors.js';
 import { reasonIn } from '../../src/base/network-errors.js';
 import { type ReportedStatus, readStatus } from '../../src/base/node-status.js';
-import { isLoginRefusal } from '../../src/client/login.js';
+import { isLoginRefusal } from '../../src/client/transport/login.js';
 import { byName, type NodeReport, text } from '../../src/monitoring/status-fields.js';
 import type { CliClient } from '../client.js';
 import { viewError } from '../output/error-view.js';

@@ -7,7 +7,7 @@
 import { definite, indefinite } from '../../src/base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
 import { plural } from '../../src/base/quantity.js';
-import { effectiveReplicas } from '../../src/membership/cluster-config.js';
+import { effectiveReplicas } from '../../src/membership/config/cluster-config.js';
 import {
   describeQuorums,
   intersects,
@@ -19,7 +19,7 @@ import {
   type Quorums,
   quorumSizes,
   REPAIR_WARNING,
-} from '../../src/membership/quorum-change.js';
+} from '../../src/membership/config/quorum-change.js';
 import { type NodeReport, numberOf, text } from '../../src/monitoring/status-fields.js';
 import type { RingInfo } from '../client.js';
 import { writeJson, writeLine } from '../output/output.js';

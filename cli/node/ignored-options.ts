@@ -2,8 +2,8 @@
  * Finds the options that the cluster's configuration overrides. They apply only when a node bootstraps or first joins a
  * cluster; afterwards a kvcli command changes the setting.
  */
-import { type ClusterConfig, memberNamed, quorumOf } from '../../src/membership/cluster-config.js';
-import { FEATURE_LEVEL_MAX, featureLevelOf } from '../../src/membership/feature-level.js';
+import { type ClusterConfig, memberNamed, quorumOf } from '../../src/membership/config/cluster-config.js';
+import { FEATURE_LEVEL_MAX, featureLevelOf } from '../../src/membership/config/feature-level.js';
 import { OPTION_SPECS, type OptionKey } from '../../src/options/table.js';
 import { shellWord } from '../text/shell-word.js';
 import type { OptionSources } from './node-options.js';

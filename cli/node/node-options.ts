@@ -3,7 +3,7 @@
  * (`--read-quorum 2`), the environment (`QUORAL_READ_QUORUM=2`) and a JSON file (`"readQuorum": 2`). An error names the
  * source and the allowed values.
  */
-import { founderListProblem } from '../../src/membership/founders.js';
+import { founderListProblem } from '../../src/membership/startup/founders.js';
 import {
   defaultOptions,
   OPTION_KEYS,

@@ -2,7 +2,7 @@
 
 import type { ReportedMember } from '../../src/base/node-status.js';
 import { formatShare } from '../../src/base/quantity.js';
-import { describePendingChange } from '../../src/membership/move-progress.js';
+import { describePendingChange } from '../../src/membership/changes/move-progress.js';
 import { byName, duration, isNumber, text, UNKNOWN } from '../../src/monitoring/status-fields.js';
 import { stateCell } from './state-cell.js';
 import { renderTable, type TableStyle } from './table.js';

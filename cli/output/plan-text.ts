@@ -1,6 +1,6 @@
 /** Describes the plan of a cluster change, for `kvcli` and the web console. */
 import { formatBytes, formatCount, formatShare, plural } from '../../src/base/quantity.js';
-import type { ChangePlan, MemberPlan } from '../../src/membership/change-plan.js';
+import type { ChangePlan, MemberPlan } from '../../src/membership/changes/change-plan.js';
 import { byName, UNKNOWN } from '../../src/monitoring/status-fields.js';
 
 /** For each member: its name, its change, its share before and after, and the slots and bytes that it copies. */

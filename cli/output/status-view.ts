@@ -6,7 +6,7 @@
 import { formatDuration } from '../../src/base/duration.js';
 import type { ReportedMember, ReportedPart, ReportedStatus } from '../../src/base/node-status.js';
 import { formatCount, formatShare, plural } from '../../src/base/quantity.js';
-import { describePendingChange } from '../../src/membership/move-progress.js';
+import { describePendingChange } from '../../src/membership/changes/move-progress.js';
 import { memoryUse } from '../../src/monitoring/memory-status.js';
 import { movesLine, repairLine } from '../../src/monitoring/progress-text.js';
 import {

@@ -1,7 +1,7 @@
 /** Defines `kvcli cluster` and `kvcli dev`. One table of changes serves both `cluster` and `cluster plan`. */
 
 import { formatBytes, parseBytes } from '../../src/base/quantity.js';
-import { REPLICAS_MAX, WEIGHT_MAX } from '../../src/membership/cluster-config.js';
+import { REPLICAS_MAX, WEIGHT_MAX } from '../../src/membership/config/cluster-config.js';
 import type { ClusterChange, ImaginedJoin } from '../client.js';
 import { type Command, Option } from '../command-line.js';
 import {

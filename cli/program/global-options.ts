@@ -3,7 +3,7 @@
 import { isIPv6 } from 'node:net';
 import { DATABASE_COUNT } from '../../src/base/databases.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
-import { REPLICAS_MAX } from '../../src/membership/cluster-config.js';
+import { REPLICAS_MAX } from '../../src/membership/config/cluster-config.js';
 import { ACCESS_OPTIONS, type AccessFlags } from '../access.js';
 import { argument, type Command, integerParser, Option, packageVersion } from '../command-line.js';
 import type { EndpointFlags } from '../endpoint.js';

@@ -2,7 +2,7 @@
 import { storedKey } from '../../src/base/databases.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
 import { isCollection, type Value } from '../../src/collections/collection.js';
-import { COLLECTIONS_LEVEL } from '../../src/membership/feature-level.js';
+import { COLLECTIONS_LEVEL } from '../../src/membership/config/feature-level.js';
 import type { CliClient, ScanEntry, ScanOptions, SetOptions, TypedValue } from '../client.js';
 import { pause, readOptions, type Session, writeOptions } from '../session.js';
 import { UsageError } from '../usage-error.js';

@@ -78,7 +78,7 @@ export interface ClusterMember extends MemberShare {
 }
 
 export interface OverviewMoves {
-  /** Null if no data is moving. `membership/move-progress.ts` describes the fields. */
+  /** Null if no data is moving. `membership/changes/move-progress.ts` describes the fields. */
   readonly moves: {
     readonly parts: number;
     readonly partsMoved: number;

@@ -7,6 +7,23 @@ import { definite, KvError } from '../base/errors.js';
 import type { Clock } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
 import type { Version } from '../version/version.js';
+import type { Dispatcher } from './dispatcher.js';
+import type { ExpiryWarning } from './expiry-warning.js';
+import { checkNames } from './options/option-names.js';
+import {
+  type ExpireOptions,
+  expiryOf,
+  flagOf,
+  type LockOptions,
+  type OperationOptions,
+  type ReadOptions,
+  type ReplaceOptions,
+  signalOf,
+  timeoutOr,
+} from './options/options.js';
+import { acquireLock, type Lock } from './recipes/lock.js';
+import type { NewExpiry, Updated } from './recipes/pending-update.js';
+import { Updates } from './recipes/updates.js';
 import {
   type AtomicTarget,
   appendRequest,
@@ -22,30 +39,13 @@ import {
   removeRequest,
   replaceRequest,
   sumLike,
-} from './atomic-requests.js';
-import type { Dispatcher } from './dispatcher.js';
-import { showKey } from './errors.js';
-import type { ExpiryWarning } from './expiry-warning.js';
-import { acquireLock, type Lock } from './lock.js';
-import { getRequest, keyBytes } from './operations.js';
-import { checkNames } from './option-names.js';
-import {
-  type ExpireOptions,
-  expiryOf,
-  flagOf,
-  type LockOptions,
-  type OperationOptions,
-  type ReadOptions,
-  type ReplaceOptions,
-  signalOf,
-  timeoutOr,
-} from './options.js';
-import { Pauses } from './pauses.js';
-import type { NewExpiry, Updated } from './pending-update.js';
-import { type Entry, readEntry } from './replies.js';
-import type { Request } from './request.js';
-import type { Settings } from './settings.js';
-import { Updates } from './updates.js';
+} from './requests/atomic-requests.js';
+import { getRequest, keyBytes } from './requests/operations.js';
+import { type Entry, readEntry } from './requests/replies.js';
+import { Pauses } from './timing/pauses.js';
+import { showKey } from './transport/errors.js';
+import type { Request } from './transport/request.js';
+import type { Settings } from './transport/settings.js';
 import { WatchClient } from './watch-client.js';
 
 /** A value and its version, for {@link AtomicClient.compareAndSet}. Both are null if the key is absent. */

@@ -5,10 +5,10 @@
 import { VERSION_TIME_MAX } from '../version/version.js';
 import { type Body, bytesField, integerField, stringField } from '../wire/body.js';
 import { BACKUP } from '../wire/message-type.js';
-import type { ClientNode } from './client-node.js';
 import type { Dispatcher } from './dispatcher.js';
-import { readResult } from './replies.js';
-import { Request } from './request.js';
+import { readResult } from './requests/replies.js';
+import type { ClientNode } from './transport/client-node.js';
+import { Request } from './transport/request.js';
 
 const BEGIN_MS_MAX = 30_000;
 /** A node may work on a page for 60 s. */

@@ -5,8 +5,8 @@
 import { userKey } from '../base/databases.js';
 import { definite, KvError } from '../base/errors.js';
 import type { Dispatcher } from './dispatcher.js';
-import { showKey } from './errors.js';
-import type { Request, RequestSink } from './request.js';
+import { showKey } from './transport/errors.js';
+import type { Request, RequestSink } from './transport/request.js';
 
 /** After this many failures the rest of the source is not read. */
 export const FAILURES_MAX = 1000;

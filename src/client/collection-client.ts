@@ -7,15 +7,20 @@ import { type CollectionJson, collectionFromJson } from '../collections/json.js'
 import type { Version } from '../version/version.js';
 import type { Reply } from '../wire/resp/reply-reader.js';
 import { AtomicClient } from './atomic-client.js';
-import { incrementText, setCollectionRequest, sumLike } from './atomic-requests.js';
-import { bufferReply, type CommandBufferReply, type CommandReply, textReply } from './command-reply.js';
-import { type CommandArgument, commandRequest } from './command-request.js';
-import { getRequest, isBytesLike, keyBytes } from './operations.js';
-import type { OperationOptions, ReadOptions, SetCollectionOptions } from './options.js';
-import { readAnyEntry, readType } from './replies.js';
-import type { ReplyReader } from './request.js';
-import { limitsRequest, type StoreLimits } from './store-limits.js';
-import type { AnyEntry } from './typed-value.js';
+import type { OperationOptions, ReadOptions, SetCollectionOptions } from './options/options.js';
+import { incrementText, setCollectionRequest, sumLike } from './requests/atomic-requests.js';
+import {
+  bufferReply,
+  type CommandBufferReply,
+  type CommandReply,
+  textReply,
+} from './requests/command-reply.js';
+import { type CommandArgument, commandRequest } from './requests/command-request.js';
+import { getRequest, isBytesLike, keyBytes } from './requests/operations.js';
+import { readAnyEntry, readType } from './requests/replies.js';
+import { limitsRequest, type StoreLimits } from './requests/store-limits.js';
+import type { AnyEntry } from './requests/typed-value.js';
+import type { ReplyReader } from './transport/request.js';
 
 /** The arguments of a command after its name, and then optionally its options. */
 export type CommandArguments = readonly CommandArgument[] | readonly [...CommandArgument[], ReadOptions];

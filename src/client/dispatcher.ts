@@ -17,10 +17,10 @@ import type { Random } from '../ports/random.js';
 import { type Body, frameBody } from '../wire/body.js';
 import type { Frame } from '../wire/frame.js';
 import { CHANGE, DONE, ERROR, RESULT, typeName } from '../wire/message-type.js';
-import { AbortWatch } from './abort-watch.js';
-import { Alarm } from './alarm.js';
-import type { ClientNode, NodeListener } from './client-node.js';
-import { enterDatabase, noDatabasesError } from './database.js';
+import { enterDatabase, noDatabasesError } from './requests/database.js';
+import { AbortWatch } from './timing/abort-watch.js';
+import { Alarm } from './timing/alarm.js';
+import type { ClientNode, NodeListener } from './transport/client-node.js';
 import {
   abortedError,
   closedError,
@@ -33,16 +33,16 @@ import {
   timeoutError,
   unreachableError,
   withEarlierDoubt,
-} from './errors.js';
-import type { NodeConnection, Welcome } from './node-connection.js';
-import type { NodePool } from './node-pool.js';
-import type { Request } from './request.js';
-import { lastAttemptMs, RequestIds } from './request-ids.js';
-import { RequestTable } from './request-table.js';
-import { writeRequest } from './request-writer.js';
-import { mayRetry, RELOGIN_DELAY_MS_MAX, retryDelayMs, suggestsStaleRing } from './retry.js';
-import type { Settings } from './settings.js';
-import { WaitQueue } from './wait-queue.js';
+} from './transport/errors.js';
+import type { NodeConnection, Welcome } from './transport/node-connection.js';
+import type { NodePool } from './transport/node-pool.js';
+import type { Request } from './transport/request.js';
+import { lastAttemptMs, RequestIds } from './transport/request-ids.js';
+import { RequestTable } from './transport/request-table.js';
+import { writeRequest } from './transport/request-writer.js';
+import { mayRetry, RELOGIN_DELAY_MS_MAX, retryDelayMs, suggestsStaleRing } from './transport/retry.js';
+import type { Settings } from './transport/settings.js';
+import { WaitQueue } from './transport/wait-queue.js';
 
 /**
  * A node that sends nothing for this long while a request is waiting becomes suspect. Repeatable requests then fail

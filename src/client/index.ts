@@ -15,25 +15,21 @@ import { systemRandom } from '../os/system-random.js';
 import { TcpNetwork } from '../os/tcp-network.js';
 import { loadKeyHasher } from '../ring/hash.js';
 import { type KvClient, openClient } from './kv-client.js';
-import type { ConnectOptions } from './options.js';
-import { resolveTarget } from './target.js';
-import { tlsOf } from './tls-option.js';
+import type { ConnectOptions } from './options/options.js';
+import { resolveTarget } from './options/target.js';
+import { tlsOf } from './options/tls-option.js';
 
 export type { BytesLike } from '../base/bytes.js';
 export { type ErrorCode, KvError } from '../base/errors.js';
 export type { Collection, CollectionType, ValueType } from '../collections/collection.js';
 export type { CollectionContents, CollectionJson } from '../collections/json.js';
-export type { ChangePlan, MemberPlan } from '../membership/change-plan.js';
-export type { ClusterConfig, Member } from '../membership/cluster-config.js';
+export type { ChangePlan, MemberPlan } from '../membership/changes/change-plan.js';
+export type { ClusterConfig, Member } from '../membership/config/cluster-config.js';
 export { formatVersion, type Version } from '../version/version.js';
 export type { Versioned } from './atomic-client.js';
 export { type KeyFailure, KvBatchError } from './batch.js';
-export type { ClusterChange, ImaginedJoin } from './cluster-changes.js';
 export type { CommandArguments, HashFields } from './collection-client.js';
-export type { CommandBufferReply, CommandReply } from './command-reply.js';
-export type { CommandArgument } from './command-request.js';
 export type { KvClient } from './kv-client.js';
-export type { Lock } from './lock.js';
 export type {
   ConnectOptions,
   ExpireOptions,
@@ -52,15 +48,19 @@ export type {
   TransactionSetOptions,
   WatchOptions,
   WriteOptions,
-} from './options.js';
-export type { Updated } from './pending-update.js';
-export type { Entry } from './replies.js';
+} from './options/options.js';
+export type { Lock } from './recipes/lock.js';
+export type { Updated } from './recipes/pending-update.js';
+export type { Transaction, TransactionEntry } from './recipes/transaction.js';
+export type { ClusterChange, ImaginedJoin } from './requests/cluster-changes.js';
+export type { CommandBufferReply, CommandReply } from './requests/command-reply.js';
+export type { CommandArgument } from './requests/command-request.js';
+export type { Entry } from './requests/replies.js';
+export type { AnyEntry } from './requests/typed-value.js';
+export type { OwnersView, RepairView, RingView, StatusView } from './requests/views.js';
 export type { ScanEntry } from './scan.js';
-export type { Transaction, TransactionEntry } from './transaction.js';
-export type { AnyEntry } from './typed-value.js';
-export type { OwnersView, RepairView, RingView, StatusView } from './views.js';
-export type { WatchEvent } from './watch-event.js';
-export type { Watch } from './watch-stream.js';
+export type { WatchEvent } from './watch/watch-event.js';
+export type { Watch } from './watch/watch-stream.js';
 
 /**
  * Connects to a cluster. The client fetches the ring from the first reachable address, and then connects to the

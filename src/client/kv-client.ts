@@ -2,8 +2,8 @@
 import './async-dispose.js';
 import type { BytesLike } from '../base/bytes.js';
 import { definite, KvError } from '../base/errors.js';
-import type { ChangePlan } from '../membership/change-plan.js';
-import { effectiveReadQuorum, effectiveReplicas, majority } from '../membership/cluster-config.js';
+import type { ChangePlan } from '../membership/changes/change-plan.js';
+import { effectiveReadQuorum, effectiveReplicas, majority } from '../membership/config/cluster-config.js';
 import type { Clock } from '../ports/clock.js';
 import type { Network } from '../ports/network.js';
 import type { Random } from '../ports/random.js';
@@ -12,29 +12,12 @@ import type { Version } from '../version/version.js';
 import type { Body } from '../wire/body.js';
 import { LOG_LEVEL, OWNERS, SCAN, STATUS } from '../wire/message-type.js';
 import { Flusher } from '../wire/outbox.js';
-import { AbortWatch } from './abort-watch.js';
 import { beginBackup, type RunningBackup } from './backup.js';
 import { Batch } from './batch.js';
-import {
-  type ClusterChange,
-  clusterChangeRequest,
-  type ImaginedJoin,
-  planRequest,
-} from './cluster-changes.js';
 import { CollectionClient } from './collection-client.js';
 import { Dispatcher } from './dispatcher.js';
 import { ExpiryWarning } from './expiry-warning.js';
-import { NodePool } from './node-pool.js';
-import {
-  type BodyRequestFields,
-  bodyRequest,
-  deleteRequest,
-  getRequest,
-  keyBytes,
-  repairRequest,
-  setRequest,
-} from './operations.js';
-import { checkNames } from './option-names.js';
+import { checkNames } from './options/option-names.js';
 import {
   type ConnectOptions,
   checkAddress,
@@ -51,7 +34,24 @@ import {
   signalOf,
   type TransactionOptions,
   type WriteOptions,
-} from './options.js';
+} from './options/options.js';
+import type { Transaction } from './recipes/transaction.js';
+import { Transactions } from './recipes/transaction-loop.js';
+import {
+  type ClusterChange,
+  clusterChangeRequest,
+  type ImaginedJoin,
+  planRequest,
+} from './requests/cluster-changes.js';
+import {
+  type BodyRequestFields,
+  bodyRequest,
+  deleteRequest,
+  getRequest,
+  keyBytes,
+  repairRequest,
+  setRequest,
+} from './requests/operations.js';
 import {
   type Entry,
   readBytes,
@@ -60,14 +60,8 @@ import {
   readPresence,
   readResult,
   readText,
-} from './replies.js';
-import type { ReplyReader, Request } from './request.js';
-import { type RestoreStepOptions, restoreRequest } from './restore-request.js';
-import { RingWatch } from './ring-watch.js';
-import { readPage, type ScanEntry, type ScanPage, scanBody, scanPages } from './scan.js';
-import { resolveSettings, type Settings } from './settings.js';
-import type { Transaction } from './transaction.js';
-import { Transactions } from './transaction-loop.js';
+} from './requests/replies.js';
+import { type RestoreStepOptions, restoreRequest } from './requests/restore-request.js';
 import {
   type OwnersView,
   type RepairView,
@@ -76,7 +70,13 @@ import {
   readOwners,
   ringView,
   type StatusView,
-} from './views.js';
+} from './requests/views.js';
+import { RingWatch } from './ring-watch.js';
+import { readPage, type ScanEntry, type ScanPage, scanBody, scanPages } from './scan.js';
+import { AbortWatch } from './timing/abort-watch.js';
+import { NodePool } from './transport/node-pool.js';
+import type { ReplyReader, Request } from './transport/request.js';
+import { resolveSettings, type Settings } from './transport/settings.js';
 
 /** The client's I/O dependencies. The simulator supplies virtual ones. */
 export interface ClientPorts {

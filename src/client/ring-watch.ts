@@ -7,10 +7,10 @@ import type { Clock } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
 import { RING } from '../wire/message-type.js';
 import type { Dispatcher, RingObserver } from './dispatcher.js';
-import type { NodePool } from './node-pool.js';
-import { bodyRequest } from './operations.js';
-import type { OperationOptions } from './options.js';
-import { type RingReply, readRing } from './views.js';
+import type { OperationOptions } from './options/options.js';
+import { bodyRequest } from './requests/operations.js';
+import { type RingReply, readRing } from './requests/views.js';
+import type { NodePool } from './transport/node-pool.js';
 
 const REFRESH_MS = 10_000;
 /** The minimum time between refreshes, since signs of a stale ring arrive in bursts. */

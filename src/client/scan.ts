@@ -6,10 +6,10 @@ import { EXPIRY_MS_MAX } from '../base/limits.js';
 import { decodeValue, VALUE_TYPES, type Value, type ValueType } from '../collections/collection.js';
 import { arrayField, type Body, bytesField } from '../wire/body.js';
 import type { Frame } from '../wire/frame.js';
-import { showKey } from './errors.js';
-import { flagOf, type ScanOptions } from './options.js';
-import { readResult } from './replies.js';
-import { TypedValue } from './typed-value.js';
+import { flagOf, type ScanOptions } from './options/options.js';
+import { readResult } from './requests/replies.js';
+import { TypedValue } from './requests/typed-value.js';
+import { showKey } from './transport/errors.js';
 
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 

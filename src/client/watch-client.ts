@@ -4,12 +4,12 @@ import { storedKey, storedLengthProblem } from '../base/databases.js';
 import { definite } from '../base/errors.js';
 import type { Clock } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
-import { showKey } from './errors.js';
-import { keyBytes } from './operations.js';
-import { checkNames } from './option-names.js';
-import { flagOf, type PrefixWatchOptions, signalOf, type WatchOptions } from './options.js';
-import { type Watch, type WatchSpec, WatchStream } from './watch-stream.js';
-import { Watches } from './watches.js';
+import { checkNames } from './options/option-names.js';
+import { flagOf, type PrefixWatchOptions, signalOf, type WatchOptions } from './options/options.js';
+import { keyBytes } from './requests/operations.js';
+import { showKey } from './transport/errors.js';
+import { type Watch, type WatchSpec, WatchStream } from './watch/watch-stream.js';
+import { Watches } from './watch/watches.js';
 
 export class WatchClient {
   protected readonly watches: Watches;

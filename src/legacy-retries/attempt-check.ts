@@ -16,7 +16,7 @@
  * here.
  */
 
-import { majority } from '../membership/cluster-config.js';
+import { majority } from '../membership/config/cluster-config.js';
 import type { LegacyId } from '../replication/legacy-hooks.js';
 import type { RemotePeer, ReplicaPeer } from '../replication/peer.js';
 import type { AcceptanceStatus, Acceptor } from '../replication/replica/acceptor.js';

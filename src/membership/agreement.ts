@@ -39,11 +39,11 @@ import { pause } from '../ports/pause.js';
 import type { Random } from '../ports/random.js';
 import { callLocally, handle, type PeerRpc, type RequestOf, type RpcMembers } from '../wire/peer-rpc.js';
 import { type Accepted, type Ballot, compareBallots, NO_BALLOT } from './ballot.js';
-import { type ClusterConfig, type Member, majority, memberNamed } from './cluster-config.js';
 import type { ClusterState } from './cluster-state.js';
-import { acceptorsByAge, acceptorsOf, withAcceptors } from './config-acceptors.js';
-import { featureLevelOf } from './feature-level.js';
-import { isUnformedFork } from './fork.js';
+import { type ClusterConfig, type Member, majority, memberNamed } from './config/cluster-config.js';
+import { acceptorsByAge, acceptorsOf, withAcceptors } from './config/config-acceptors.js';
+import { featureLevelOf } from './config/feature-level.js';
+import { isUnformedFork } from './config/fork.js';
 import { type AcceptorReply, CONFIG_ACCEPT, CONFIG_PREPARE, CONFIG_PULL, CONFIG_PUSH } from './rpcs.js';
 
 /** Peer RPC to the other members, by name. */

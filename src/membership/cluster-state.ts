@@ -13,9 +13,9 @@ import {
   type Member,
   memberNamed,
   parseConfig,
-} from './cluster-config.js';
-import { BASE_LEVEL, FEATURE_LEVEL_MAX, featureLevelOf, supportProblem } from './feature-level.js';
-import { isUnformedFork } from './fork.js';
+} from './config/cluster-config.js';
+import { BASE_LEVEL, FEATURE_LEVEL_MAX, featureLevelOf, supportProblem } from './config/feature-level.js';
+import { isUnformedFork } from './config/fork.js';
 import {
   type Identity,
   readGuard,

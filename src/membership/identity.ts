@@ -8,7 +8,7 @@
  */
 import { definite, type KvError } from '../base/errors.js';
 import { type Body, decodeBody, encodeBody, stringField } from '../wire/body.js';
-import { BASE_LEVEL, FEATURE_LEVEL_MAX, levelField } from './feature-level.js';
+import { BASE_LEVEL, FEATURE_LEVEL_MAX, levelField } from './config/feature-level.js';
 
 /** Stores the identity and the cluster state, as two small values in the node's own storage. */
 export interface StateStorage {

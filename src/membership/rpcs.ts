@@ -2,8 +2,8 @@
 import { peerRpc } from '../wire/peer-rpc.js';
 import * as s from '../wire/schema.js';
 import { acceptedSchema, ballotSchema, configSchema } from './ballot.js';
-import { parseMember } from './cluster-config.js';
-import { levelSchema, supportFields } from './feature-level.js';
+import { parseMember } from './config/cluster-config.js';
+import { levelSchema, supportFields } from './config/feature-level.js';
 
 const u32OrZero = s.fallback(s.integer(0, 0xffffffff), 0);
 /** A node that is still joining has no configuration. */

@@ -1,8 +1,8 @@
 /** How many more members may fail before some slot loses its default read or write quorum. */
 
 import type { ReportedStatus } from '../base/node-status.js';
-import { type ClusterConfig, quorumOf } from '../membership/cluster-config.js';
-import type { SlotOwners } from '../membership/slot-owners.js';
+import { type ClusterConfig, quorumOf } from '../membership/config/cluster-config.js';
+import type { SlotOwners } from '../membership/config/slot-owners.js';
 import { SLOT_COUNT } from '../ring/slot.js';
 import { isNumber, numberOf } from './status-fields.js';
 

@@ -2,9 +2,13 @@
 
 import type { ReportedMember } from '../base/node-status.js';
 import type { MemberState, Overview, OverviewLinks, OverviewMember, Verdict } from '../base/overview.js';
-import type { ClusterConfig } from '../membership/cluster-config.js';
-import { describePendingChange, describePendingChanges, moveProgress } from '../membership/move-progress.js';
-import type { SlotOwners } from '../membership/slot-owners.js';
+import {
+  describePendingChange,
+  describePendingChanges,
+  moveProgress,
+} from '../membership/changes/move-progress.js';
+import type { ClusterConfig } from '../membership/config/cluster-config.js';
+import type { SlotOwners } from '../membership/config/slot-owners.js';
 import { SLOT_COUNT } from '../ring/slot.js';
 import { checkHealth, healthLine } from './cluster-health.js';
 import type { ClusterTraffic } from './cluster-traffic.js';

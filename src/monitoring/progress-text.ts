@@ -2,7 +2,7 @@
 import { formatDuration } from '../base/duration.js';
 import type { ReportedPart } from '../base/node-status.js';
 import { formatBytes, plural } from '../base/quantity.js';
-import type { MoveProgress } from '../membership/move-progress.js';
+import type { MoveProgress } from '../membership/changes/move-progress.js';
 import { count, isNumber, text, UNKNOWN } from './status-fields.js';
 
 export function movesLine(moves: MoveProgress): string {

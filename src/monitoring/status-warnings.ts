@@ -4,7 +4,7 @@ import { reasonIn } from '../base/network-errors.js';
 import type { ReportedMember, ReportedPart, ReportedStatus } from '../base/node-status.js';
 import { formatBytes, plural } from '../base/quantity.js';
 import { securityWarnings } from '../base/security-status.js';
-import { STORED_ACCEPTORS_LEVEL } from '../membership/feature-level.js';
+import { STORED_ACCEPTORS_LEVEL } from '../membership/config/feature-level.js';
 import { targetReplicas } from './cluster-health.js';
 import { memoryWarnings } from './memory-status.js';
 import { recoveryLine } from './progress-text.js';

@@ -1,11 +1,11 @@
-/** Connects the protocol of `--bootstrap-expect` (`membership/forming.ts`) to a node's network and stop signal. */
+/** Connects the protocol of `--bootstrap-expect` (`membership/startup/forming.ts`) to a node's network and stop signal. */
 import { definite } from '../base/errors.js';
-import type { Member } from '../membership/cluster-config.js';
-import { ownSupport } from '../membership/feature-level.js';
-import { Forming } from '../membership/forming.js';
-import { founderListProblem } from '../membership/founders.js';
-import { JOIN_TIMEOUT_MS, joinOnce } from '../membership/joining.js';
+import type { Member } from '../membership/config/cluster-config.js';
+import { ownSupport } from '../membership/config/feature-level.js';
 import { JOIN } from '../membership/rpcs.js';
+import { Forming } from '../membership/startup/forming.js';
+import { founderListProblem } from '../membership/startup/founders.js';
+import { JOIN_TIMEOUT_MS, joinOnce } from '../membership/startup/joining.js';
 import type { StopSignal } from '../scheduling/stop-signal.js';
 import type { Body } from '../wire/body.js';
 import { FORM } from '../wire/message-type.js';

@@ -1,10 +1,10 @@
 /** Builds the parts of a node and connects them: storage, replica, coordinator, membership and peer links. */
 
 import { LegacyRetries } from '../legacy-retries/legacy-retries.js';
-import { Admission } from '../membership/admission.js';
 import { Agreement } from '../membership/agreement.js';
+import { Admission } from '../membership/changes/admission.js';
 import { ClusterState } from '../membership/cluster-state.js';
-import { ownSupport } from '../membership/feature-level.js';
+import { ownSupport } from '../membership/config/feature-level.js';
 import { NO_CREDENTIALS } from '../ports/credentials.js';
 import { LastBackup } from '../replication/backup/last-backup.js';
 import { BackupViews } from '../replication/backup/views.js';

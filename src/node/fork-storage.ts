@@ -1,7 +1,7 @@
 /** `--fork-cluster`: turns a copy of a data directory into a member of a fork, before the node uses the network. */
 import { definite } from '../base/errors.js';
-import { type ClusterConfig, effectiveReplicas, parseConfig } from '../membership/cluster-config.js';
-import { forkName, forkOf } from '../membership/fork.js';
+import { type ClusterConfig, effectiveReplicas, parseConfig } from '../membership/config/cluster-config.js';
+import { forkName, forkOf } from '../membership/config/fork.js';
 import { readState, type StateStorage, writeState } from '../membership/identity.js';
 import type { GroupCommitter } from '../storage/group-committer.js';
 import { UNSYNCED_KEY } from '../storage/keyspace.js';

@@ -1,12 +1,12 @@
 /** This node's membership in its cluster: bootstrapping or joining, applying each new configuration, and removal. */
 import { definite } from '../base/errors.js';
-import { type ClusterConfig, type Member, memberNamed } from '../membership/cluster-config.js';
-import { ownSupport } from '../membership/feature-level.js';
-import type { Forming } from '../membership/forming.js';
-import { firstConfig } from '../membership/founders.js';
-import { JOIN_TIMEOUT_MS, join } from '../membership/joining.js';
+import { type ClusterConfig, type Member, memberNamed } from '../membership/config/cluster-config.js';
+import { ownSupport } from '../membership/config/feature-level.js';
+import { SlotOwners } from '../membership/config/slot-owners.js';
 import { JOIN } from '../membership/rpcs.js';
-import { SlotOwners } from '../membership/slot-owners.js';
+import type { Forming } from '../membership/startup/forming.js';
+import { firstConfig } from '../membership/startup/founders.js';
+import { JOIN_TIMEOUT_MS, join } from '../membership/startup/joining.js';
 import { randomId } from '../ports/random-id.js';
 import type { ReplicaPeer } from '../replication/peer.js';
 import type { StopSignal } from '../scheduling/stop-signal.js';

@@ -1,7 +1,7 @@
 /** Builds the coordinator's view of slot ownership from the configuration and the peer links. */
-import type { ClusterConfig } from '../membership/cluster-config.js';
-import { BASE_LEVEL, featureLevelOf } from '../membership/feature-level.js';
-import type { SlotOwners } from '../membership/slot-owners.js';
+import type { ClusterConfig } from '../membership/config/cluster-config.js';
+import { BASE_LEVEL, featureLevelOf } from '../membership/config/feature-level.js';
+import type { SlotOwners } from '../membership/config/slot-owners.js';
 import type { Placement, ReplicaPeer } from '../replication/peer.js';
 import { SLOT_COUNT } from '../ring/slot.js';
 

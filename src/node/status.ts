@@ -7,8 +7,8 @@ import {
   effectiveWriteQuorum,
   type Member,
   memberNamed,
-} from '../membership/cluster-config.js';
-import { acceptorsOf, criticalZones } from '../membership/config-acceptors.js';
+} from '../membership/config/cluster-config.js';
+import { acceptorsOf, criticalZones } from '../membership/config/config-acceptors.js';
 import { clockStatus } from '../monitoring/clock-status.js';
 import { securityStatus } from '../monitoring/security-status.js';
 import type { Repairs } from '../service/cluster/repairs.js';

@@ -5,8 +5,8 @@
  * The entries' types and comments are published with `quoral/server`. The server bundle imports only types from here.
  */
 import { COLLECTION_BYTES_MAX_DEFAULT, VALUE_BYTES_MAX } from '../base/limits.js';
-import { REPLICAS_MAX, WEIGHT_MAX } from '../membership/cluster-config.js';
-import { FOUNDERS_MAX } from '../membership/founders.js';
+import { REPLICAS_MAX, WEIGHT_MAX } from '../membership/config/cluster-config.js';
+import { FOUNDERS_MAX } from '../membership/startup/founders.js';
 import { LOG_LEVELS } from '../ports/log.js';
 import {
   ADDRESS,

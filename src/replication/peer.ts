@@ -74,7 +74,7 @@ export function isMoving(placement: Placement, slot: number): boolean {
 export interface Placement {
   readonly epoch: number;
   /**
-   * The formats and messages that this node may produce (`membership/feature-level.ts`). Raising the level fences no
+   * The formats and messages that this node may produce (`membership/config/feature-level.ts`). Raising the level fences no
    * request, so a peer that learns of it first may already send messages of a higher level. Accept them regardless of
    * this value.
    */

@@ -4,7 +4,7 @@ import { definite, messageOf } from '../base/errors.js';
 import type { NodeStatus } from '../base/node-status.js';
 import { securityWarnings } from '../base/security-status.js';
 import { SOFTWARE } from '../base/software.js';
-import { addressProblem, type ClusterConfig, nameProblem } from '../membership/cluster-config.js';
+import { addressProblem, type ClusterConfig, nameProblem } from '../membership/config/cluster-config.js';
 import { securityStatus } from '../monitoring/security-status.js';
 import { QuoralNode } from '../node/node.js';
 import type { ServerOptions } from '../options/table.js';

@@ -2,7 +2,7 @@
 
 import { parseCollection } from '../collections/parse.js';
 import { type Availability, requireFeature } from '../membership/availability.js';
-import { COLLECTIONS_LEVEL } from '../membership/feature-level.js';
+import { COLLECTIONS_LEVEL } from '../membership/config/feature-level.js';
 import type { CollectionCommand } from '../ops/collections/command.js';
 import { requireArity } from '../ops/collections/operations.js';
 import { type RunSettings, requireCollectionSize } from '../ops/collections/workspace.js';

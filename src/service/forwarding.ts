@@ -7,7 +7,7 @@
 import { copyBytes, latin1 } from '../base/bytes.js';
 import { definite, type ErrorCode, indefinite } from '../base/errors.js';
 import { REQUEST_TIMEOUT_MS_DEFAULT } from '../base/limits.js';
-import { RECEIPTS_LEVEL } from '../membership/feature-level.js';
+import { RECEIPTS_LEVEL } from '../membership/config/feature-level.js';
 import { isVersionPair } from '../ops/keys.js';
 import { areMaps, encodedBytesMax } from '../ops/sequence.js';
 import { featureLevelFor, type Operation, type ResultOf } from '../ops/table.js';

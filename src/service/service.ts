@@ -1,8 +1,8 @@
 /** The only way from a gateway to the store. It opens sessions, and signals when gateways must apply backpressure. */
 
 import type { Origin } from '../base/origin.js';
-import { majority, quorumOf } from '../membership/cluster-config.js';
-import { RECEIPTS_LEVEL } from '../membership/feature-level.js';
+import { majority, quorumOf } from '../membership/config/cluster-config.js';
+import { RECEIPTS_LEVEL } from '../membership/config/feature-level.js';
 import type { MemoryBudget } from '../scheduling/memory/budget.js';
 import type { WorkBudget } from '../scheduling/work-budget.js';
 import type { Body } from '../wire/body.js';

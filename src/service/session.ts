@@ -11,7 +11,7 @@ import { databaseOf, storedKey, storedLengthProblem } from '../base/databases.js
 import { assert, type KvError } from '../base/errors.js';
 import { FROM_REDIS, type Origin } from '../base/origin.js';
 import { featureProblem, requireMembership } from '../membership/availability.js';
-import { COLLECTIONS_LEVEL } from '../membership/feature-level.js';
+import { COLLECTIONS_LEVEL } from '../membership/config/feature-level.js';
 import type { FoundKey } from '../ops/key-view.js';
 import { encodedBytesMax } from '../ops/sequence.js';
 import { accessOf, type Operation, type ResultOf } from '../ops/table.js';

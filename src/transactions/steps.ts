@@ -1,6 +1,6 @@
 /** The atomic steps of the transaction protocol (`src/docs/transactions.md`). Each reads or updates one key. */
 import { latin1 } from '../base/bytes.js';
-import { LASTING_MARKS_LEVEL } from '../membership/feature-level.js';
+import { LASTING_MARKS_LEVEL } from '../membership/config/feature-level.js';
 import { ABSENT, type FoundKey, provisionalBytes } from '../ops/key-view.js';
 import { isUnchanged, type Watch } from '../ops/sequence.js';
 import { lastingMark } from '../version/record.js';

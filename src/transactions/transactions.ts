@@ -9,7 +9,7 @@ import { definite, KvError } from '../base/errors.js';
 import { allOf } from '../base/key-window.js';
 import { REQUEST_TIMEOUT_MS_MAX, TRANSACTION_KEYS_MAX } from '../base/limits.js';
 import type { Origin } from '../base/origin.js';
-import { LASTING_MARKS_LEVEL, TRANSACTIONS_LEVEL } from '../membership/feature-level.js';
+import { LASTING_MARKS_LEVEL, TRANSACTIONS_LEVEL } from '../membership/config/feature-level.js';
 import type { FoundKey } from '../ops/key-view.js';
 import { isUnchanged } from '../ops/sequence.js';
 import type { Clock } from '../ports/clock.js';

@@ -35,7 +35,7 @@ export function readError(frame: Frame): KvError {
   if (body === undefined || code === undefined) {
     return new KvError('PROTOCOL', 'the peer sent a malformed error', { definite: false });
   }
-  // A node keeps unknown codes from newer peers. The client library maps them to INTERNAL (`client/retry.ts`).
+  // A node keeps unknown codes from newer peers. The client library maps them to INTERNAL (`client/transport/retry.ts`).
   const message = stringField(body, 'message') ?? '';
   return new KvError(code as ErrorCode, message, { definite: body.definite === true });
 }

@@ -21,7 +21,7 @@ import type {
 } from '../../cli/client.js';
 import { definite, type KvError, wrongType } from '../../src/base/errors.js';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/base/limits.js';
-import type { StatusView } from '../../src/client/views.js';
+import type { StatusView } from '../../src/client/requests/views.js';
 import {
   type Collection,
   encodeValue,

@@ -2,7 +2,7 @@
 import { test } from 'tap';
 import type { RepairSummary } from '../../cli/client.js';
 import { definite } from '../../src/base/errors.js';
-import type { StatusView } from '../../src/client/views.js';
+import type { StatusView } from '../../src/client/requests/views.js';
 import { AutoClock } from './auto-clock.js';
 import { FakeClient } from './fake-client.js';
 import { kvcli } from './kvcli-run.js';

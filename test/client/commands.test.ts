@@ -2,8 +2,8 @@
 
 import t from 'tap';
 import { toBytes } from '../../src/base/bytes.js';
-import { READ_COMMANDS, SEVERAL_KEYS } from '../../src/client/command-table.js';
 import type { CommandArgument, CommandArguments } from '../../src/client/index.js';
+import { READ_COMMANDS, SEVERAL_KEYS } from '../../src/client/requests/command-table.js';
 import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.js';
 import type { Connection, Network } from '../../src/ports/network.js';
 import { Cluster } from '../support/cluster.js';

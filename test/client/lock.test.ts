@@ -1,8 +1,8 @@
 /** Locks of the library, on real nodes that run on a virtual clock. */
 import t from 'tap';
 import type { KvClient } from '../../src/client/kv-client.js';
-import type { Lock } from '../../src/client/lock.js';
-import type { LockOptions } from '../../src/client/options.js';
+import type { LockOptions } from '../../src/client/options/options.js';
+import type { Lock } from '../../src/client/recipes/lock.js';
 import { GET } from '../../src/wire/message-type.js';
 import { Cluster } from '../support/cluster.js';
 import { connected } from './on-cluster.js';

@@ -2,7 +2,7 @@
 import { KvError } from '../../src/base/errors.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { type KvClient, openClient } from '../../src/client/kv-client.js';
-import type { ConnectOptions } from '../../src/client/options.js';
+import type { ConnectOptions } from '../../src/client/options/options.js';
 import type { Network } from '../../src/ports/network.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import type { Cluster } from '../support/cluster.js';

@@ -8,8 +8,8 @@ import {
   resolveAddresses,
   type SetOptions,
   timeoutOr,
-} from '../../src/client/options.js';
-import { resolveSettings } from '../../src/client/settings.js';
+} from '../../src/client/options/options.js';
+import { resolveSettings } from '../../src/client/transport/settings.js';
 
 /** What `make` gives, or the error's code and message. */
 function outcome(make: () => unknown): unknown {

@@ -1,6 +1,6 @@
 import t from 'tap';
-import { Request } from '../../src/client/request.js';
-import { RequestTable } from '../../src/client/request-table.js';
+import { Request } from '../../src/client/transport/request.js';
+import { RequestTable } from '../../src/client/transport/request-table.js';
 import { GET } from '../../src/wire/message-type.js';
 
 const request = () => new Request(GET, undefined, () => undefined, 1000);

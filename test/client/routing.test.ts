@@ -1,5 +1,10 @@
 import t from 'tap';
-import { chooseNode, type NodeHealth, ownerToOpen, type RouteNode } from '../../src/client/routing.js';
+import {
+  chooseNode,
+  type NodeHealth,
+  ownerToOpen,
+  type RouteNode,
+} from '../../src/client/transport/routing.js';
 
 interface TestNode extends RouteNode {
   readonly name: string;

@@ -6,8 +6,8 @@
 import { toBytes } from '../../src/base/bytes.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { type KvClient, openClient } from '../../src/client/kv-client.js';
-import type { ConnectOptions } from '../../src/client/options.js';
-import type { ClusterConfig } from '../../src/membership/cluster-config.js';
+import type { ConnectOptions } from '../../src/client/options/options.js';
+import type { ClusterConfig } from '../../src/membership/config/cluster-config.js';
 import type {
   ConnectBounds,
   Connection,

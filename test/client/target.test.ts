@@ -2,7 +2,7 @@
 import { inspect } from 'node:util';
 import t from 'tap';
 import { type ConnectOptions, connect } from '../../src/client/index.js';
-import { resolveTarget } from '../../src/client/target.js';
+import { resolveTarget } from '../../src/client/options/target.js';
 
 function parsed(url: string | string[], given?: ConnectOptions): unknown[] {
   const { addresses, options } = resolveTarget(url, given);

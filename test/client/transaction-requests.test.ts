@@ -1,7 +1,7 @@
 /** What `transaction` sends, and what it sends again, against scripted nodes. */
 import t from 'tap';
 import type { KvError } from '../../src/base/errors.js';
-import type { Transaction } from '../../src/client/transaction.js';
+import type { Transaction } from '../../src/client/recipes/transaction.js';
 import { GET, TRANSACT } from '../../src/wire/message-type.js';
 import { bodyOf, type Received, ScriptedCluster } from './scripted-cluster.js';
 

@@ -1,6 +1,6 @@
 /** `transaction` of the library, on real nodes that run on a virtual clock. */
 import t from 'tap';
-import type { Transaction } from '../../src/client/transaction.js';
+import type { Transaction } from '../../src/client/recipes/transaction.js';
 import { Cluster } from '../support/cluster.js';
 import { connected, outcome } from './on-cluster.js';
 

@@ -1,7 +1,7 @@
 /** Reading, storing and scanning whole collections with the library, on real nodes on a virtual clock. */
 import t from 'tap';
 import type { CollectionJson } from '../../src/client/index.js';
-import type { ScanOptions } from '../../src/client/options.js';
+import type { ScanOptions } from '../../src/client/options/options.js';
 import { Cluster } from '../support/cluster.js';
 import { connected, outcome } from './on-cluster.js';
 

@@ -6,7 +6,7 @@
  * faults, all nodes must serve in that cluster and acknowledge a write.
  */
 import { SeededRandom } from '../../src/base/seeded-random.js';
-import { type ClusterConfig, memberNamed, parseConfig } from '../../src/membership/cluster-config.js';
+import { type ClusterConfig, memberNamed, parseConfig } from '../../src/membership/config/cluster-config.js';
 import { CLUSTER_KEY } from '../../src/storage/keyspace.js';
 import { decodeBody, mapField } from '../../src/wire/body.js';
 import { ExploredClient } from './explored-client.js';

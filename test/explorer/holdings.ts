@@ -5,7 +5,7 @@
  * record: until something else is in its place, what it was counts as held.
  */
 import { equalBytes } from '../../src/base/bytes.js';
-import { majority } from '../../src/membership/cluster-config.js';
+import { majority } from '../../src/membership/config/cluster-config.js';
 import { type Slot, slotOf } from '../../src/ring/slot.js';
 import { engineKey } from '../../src/storage/keyspace.js';
 import { checkRecord, decodeRecord, isProvisional } from '../../src/version/record.js';

@@ -3,11 +3,11 @@
  * a new owner votes from when it has noted that, at the latest from when the configuration says that all do.
  */
 import { equalBytes } from '../../src/base/bytes.js';
-import { type ClusterConfig, parseConfig } from '../../src/membership/cluster-config.js';
-import { isDead } from '../../src/membership/config-changes.js';
-import { partOf } from '../../src/membership/move.js';
-import { isUnfinished } from '../../src/membership/rebalancing.js';
-import { SlotOwners } from '../../src/membership/slot-owners.js';
+import { isUnfinished } from '../../src/membership/changes/rebalancing.js';
+import { type ClusterConfig, parseConfig } from '../../src/membership/config/cluster-config.js';
+import { isDead } from '../../src/membership/config/config-changes.js';
+import { partOf } from '../../src/membership/config/move.js';
+import { SlotOwners } from '../../src/membership/config/slot-owners.js';
 import { CLUSTER_KEY, VOTES_KEY } from '../../src/storage/keyspace.js';
 import { countsField, decodeBody, mapField } from '../../src/wire/body.js';
 import { hasher } from './formation.js';

@@ -3,7 +3,7 @@
  * moment at which enough clients are idle; what comes before and after is explored as always.
  */
 import type { SeededRandom } from '../../src/base/seeded-random.js';
-import { majority } from '../../src/membership/cluster-config.js';
+import { majority } from '../../src/membership/config/cluster-config.js';
 import type { World } from './world.js';
 
 /** @returns the steps, of which those are left out that cannot be done; none when there are too few idle clients. */

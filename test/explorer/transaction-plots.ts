@@ -3,7 +3,7 @@
  * begins, which is the last moment for an abort. The others come some calm steps after the first intent, and so in any phase.
  */
 import type { SeededRandom } from '../../src/base/seeded-random.js';
-import { majority } from '../../src/membership/cluster-config.js';
+import { majority } from '../../src/membership/config/cluster-config.js';
 import { markOf } from '../support/appends.js';
 import { drawRedisForm } from '../support/redis-program.js';
 import {

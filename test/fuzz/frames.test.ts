@@ -8,7 +8,7 @@
 import t from 'tap';
 import { messageOf } from '../../src/base/errors.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
-import { parseConfig, parseMember } from '../../src/membership/cluster-config.js';
+import { parseConfig, parseMember } from '../../src/membership/config/cluster-config.js';
 import { decodeRecord, isExpired, isRecordShape } from '../../src/version/record.js';
 import { VERSION_TIME_MAX } from '../../src/version/version.js';
 import { arrayField, type Body, decodeBody, encodeBody, mapField } from '../../src/wire/body.js';

@@ -1,9 +1,15 @@
 /** Where the steps of a move lead when an operator aborts it part of the way. */
 import t from 'tap';
-import type { ClusterConfig } from '../../src/membership/cluster-config.js';
-import { abort, currentLayout, leave, reshape, setReplicas } from '../../src/membership/config-changes.js';
-import { otherParts, PARTS } from '../../src/membership/move.js';
-import { nextStep, type Progress } from '../../src/membership/next-step.js';
+import { nextStep, type Progress } from '../../src/membership/changes/next-step.js';
+import type { ClusterConfig } from '../../src/membership/config/cluster-config.js';
+import {
+  abort,
+  currentLayout,
+  leave,
+  reshape,
+  setReplicas,
+} from '../../src/membership/config/config-changes.js';
+import { otherParts, PARTS } from '../../src/membership/config/move.js';
 
 const NAMES = ['a', 'b', 'c', 'd'];
 const START = {

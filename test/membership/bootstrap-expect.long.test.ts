@@ -1,6 +1,6 @@
 /** `--bootstrap-expect` on virtual clusters: what a node waits for, and what it does after disks are lost. */
 import t from 'tap';
-import { BASE_LEVEL, featureLevelOf } from '../../src/membership/feature-level.js';
+import { BASE_LEVEL, featureLevelOf } from '../../src/membership/config/feature-level.js';
 import type { NodeOptions } from '../../src/node/options.js';
 import { addressOf, Cluster } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';

@@ -1,7 +1,7 @@
 /** Validation of cluster change requests: an unknown field is a typo, and must not be ignored. */
 import t from 'tap';
 import { KvError } from '../../src/base/errors.js';
-import { parseChangeRequest, plannedJoin } from '../../src/membership/change-request.js';
+import { parseChangeRequest, plannedJoin } from '../../src/membership/changes/change-request.js';
 import type { Body } from '../../src/wire/body.js';
 
 const outcome = (take: (body: Body) => unknown, body: Body): string => {

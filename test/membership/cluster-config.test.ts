@@ -11,7 +11,7 @@ import {
   parseConfig,
   parseMember,
   REPLICAS_MAX,
-} from '../../src/membership/cluster-config.js';
+} from '../../src/membership/config/cluster-config.js';
 import { decodeBody, encodeBody } from '../../src/wire/body.js';
 import { fc } from '../support/fast-check.js';
 

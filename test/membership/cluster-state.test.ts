@@ -1,9 +1,9 @@
 /** What a node keeps of the cluster: only ever newer, on disk never behind what came first, frozen across restarts. */
 import t from 'tap';
-import { type ClusterConfig, nameProblem } from '../../src/membership/cluster-config.js';
 import { ClusterState } from '../../src/membership/cluster-state.js';
-import { withAcceptors } from '../../src/membership/config-acceptors.js';
-import { FEATURE_LEVEL_MAX } from '../../src/membership/feature-level.js';
+import { type ClusterConfig, nameProblem } from '../../src/membership/config/cluster-config.js';
+import { withAcceptors } from '../../src/membership/config/config-acceptors.js';
+import { FEATURE_LEVEL_MAX } from '../../src/membership/config/feature-level.js';
 import { loadIdentity, readGuard, type StateStorage, storeIdentity } from '../../src/membership/identity.js';
 import { decodeBody, encodeBody } from '../../src/wire/body.js';
 import { RecordedLog } from '../storage/fixtures/recorded-log.js';

@@ -1,8 +1,8 @@
 /** The choice of the configuration acceptors, and the validation of a stored choice. */
 import t from 'tap';
-import { type ClusterConfig, type Member, parseConfig } from '../../src/membership/cluster-config.js';
-import { acceptorsOf, criticalZones, withAcceptors } from '../../src/membership/config-acceptors.js';
-import { firstConfig } from '../../src/membership/founders.js';
+import { type ClusterConfig, type Member, parseConfig } from '../../src/membership/config/cluster-config.js';
+import { acceptorsOf, criticalZones, withAcceptors } from '../../src/membership/config/config-acceptors.js';
+import { firstConfig } from '../../src/membership/startup/founders.js';
 import { fc } from '../support/fast-check.js';
 import { level3Acceptors } from './acceptors/level3-agreement.js';
 

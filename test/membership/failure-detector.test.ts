@@ -2,9 +2,9 @@
 import t from 'tap';
 import { definite } from '../../src/base/errors.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
-import { FailureDetector, type MemberChange } from '../../src/membership/failure-detector.js';
-import type { Claim } from '../../src/membership/member-claim.js';
-import { GOSSIP, PROBE, PROBE_REQUEST, PUSH_PULL } from '../../src/membership/swim-rpcs.js';
+import { FailureDetector, type MemberChange } from '../../src/membership/swim/failure-detector.js';
+import type { Claim } from '../../src/membership/swim/member-claim.js';
+import { GOSSIP, PROBE, PROBE_REQUEST, PUSH_PULL } from '../../src/membership/swim/swim-rpcs.js';
 import type { Body } from '../../src/wire/body.js';
 import { typeName } from '../../src/wire/message-type.js';
 import { callOver } from '../support/peer-rpcs.js';

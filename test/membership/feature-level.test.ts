@@ -1,15 +1,15 @@
 /** The pure decisions about the feature level. */
 import t from 'tap';
-import { type ClusterConfig, parseConfig } from '../../src/membership/cluster-config.js';
-import { raiseLevel } from '../../src/membership/config-changes.js';
+import { type ClusterConfig, parseConfig } from '../../src/membership/config/cluster-config.js';
+import { raiseLevel } from '../../src/membership/config/config-changes.js';
 import {
   featureLevelOf,
   type LevelSupport,
   levelBlockers,
   parseSupport,
   reachableLevel,
-} from '../../src/membership/feature-level.js';
-import { PARTS } from '../../src/membership/move.js';
+} from '../../src/membership/config/feature-level.js';
+import { PARTS } from '../../src/membership/config/move.js';
 
 const upTo = (featureLevelMax: number): LevelSupport => ({ featureLevelMax, holdFeatureLevel: false });
 const held = (featureLevelMax: number): LevelSupport => ({ featureLevelMax, holdFeatureLevel: true });

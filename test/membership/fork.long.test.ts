@@ -1,6 +1,6 @@
 /** `--fork-cluster` turns copies of data directories into a cluster that has nothing to do with the original. */
 import t from 'tap';
-import { parseConfig } from '../../src/membership/cluster-config.js';
+import { parseConfig } from '../../src/membership/config/cluster-config.js';
 import { CLUSTER_KEY } from '../../src/storage/keyspace.js';
 import { decodeBody, encodeBody, mapField } from '../../src/wire/body.js';
 import { HELLO } from '../../src/wire/message-type.js';

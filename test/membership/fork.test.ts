@@ -1,7 +1,7 @@
 /** The configuration of a fork, and the option on a directory that has nothing to fork. */
 import t from 'tap';
-import { parseConfig } from '../../src/membership/cluster-config.js';
-import { forkName, forkOf, isUnformedFork } from '../../src/membership/fork.js';
+import { parseConfig } from '../../src/membership/config/cluster-config.js';
+import { forkName, forkOf, isUnformedFork } from '../../src/membership/config/fork.js';
 import { systemCrypto } from '../../src/os/system-crypto.js';
 import { Cluster } from '../support/cluster.js';
 

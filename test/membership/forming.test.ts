@@ -1,6 +1,6 @@
 /** How clusters form: one node, more nodes, many at the same moment, and who is not let in. */
 import t from 'tap';
-import { ownSupport } from '../../src/membership/feature-level.js';
+import { ownSupport } from '../../src/membership/config/feature-level.js';
 import { JOIN } from '../../src/membership/rpcs.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import { versionNode } from '../../src/version/version.js';

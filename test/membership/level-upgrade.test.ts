@@ -1,7 +1,7 @@
 /** The feature level in virtual clusters. A node with `featureLevelMax: 1` stands for a version that predates feature levels. */
 import t from 'tap';
-import { type ClusterConfig, parseConfig } from '../../src/membership/cluster-config.js';
-import { featureLevelOf } from '../../src/membership/feature-level.js';
+import { type ClusterConfig, parseConfig } from '../../src/membership/config/cluster-config.js';
+import { featureLevelOf } from '../../src/membership/config/feature-level.js';
 import { CONFIG_ACCEPT, LEVEL_PREPARE } from '../../src/membership/rpcs.js';
 import type { NodeOptions } from '../../src/node/options.js';
 import { CLUSTER_KEY, IDENTITY_KEY } from '../../src/storage/keyspace.js';

@@ -10,8 +10,8 @@ import {
   merge,
   SUSPECTORS_MAX,
   suspectors,
-} from '../../src/membership/member-claim.js';
-import { MemberTable } from '../../src/membership/member-table.js';
+} from '../../src/membership/swim/member-claim.js';
+import { MemberTable } from '../../src/membership/swim/member-table.js';
 import { fc } from '../support/fast-check.js';
 
 /** `suspect 3 a,b` */

@@ -1,6 +1,6 @@
 import t from 'tap';
 import { readStatus } from '../../src/base/node-status.js';
-import { describePendingChanges, moveProgress } from '../../src/membership/move-progress.js';
+import { describePendingChanges, moveProgress } from '../../src/membership/changes/move-progress.js';
 
 const said = (name: string, move: object) => ({
   name,

@@ -1,14 +1,14 @@
 /** A change of the cluster is made in moves so small that a slot keeps all but one of its owners: the others go on serving it. */
 import t from 'tap';
-import type { ClusterConfig, Member } from '../../src/membership/cluster-config.js';
+import type { ClusterConfig, Member } from '../../src/membership/config/cluster-config.js';
 import {
   currentLayout,
   leave,
   nextLayout,
   reshape,
   setReplicas,
-} from '../../src/membership/config-changes.js';
-import { isSameLayout, type Layout } from '../../src/membership/layout.js';
+} from '../../src/membership/config/config-changes.js';
+import { isSameLayout, type Layout } from '../../src/membership/config/layout.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import { buildRing } from '../../src/ring/ring.js';
 import { SLOT_COUNT } from '../../src/ring/slot.js';

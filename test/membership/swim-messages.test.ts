@@ -1,7 +1,7 @@
 /** What a peer may send to the failure detector, and what is refused. */
 import t from 'tap';
-import type { Claim } from '../../src/membership/member-claim.js';
-import { GOSSIP, PROBE, PROBE_REQUEST } from '../../src/membership/swim-rpcs.js';
+import type { Claim } from '../../src/membership/swim/member-claim.js';
+import { GOSSIP, PROBE, PROBE_REQUEST } from '../../src/membership/swim/swim-rpcs.js';
 import { readRequest } from '../../src/wire/peer-rpc.js';
 
 const SUSPECT: Claim = { name: 'x', identity: 'i', incarnation: 3, state: 'suspect', by: ['a', 'b'] };

@@ -1,9 +1,9 @@
 /** The failure detector as a node runs it: what the status says, what peers may say, and what requests make of it. */
 import t from 'tap';
-import { FailureDetector } from '../../src/membership/failure-detector.js';
-import { ownSupport } from '../../src/membership/feature-level.js';
-import type { MemberRecord } from '../../src/membership/member-table.js';
-import { GOSSIP, PROBE, PROBE_REQUEST, PUSH_PULL } from '../../src/membership/swim-rpcs.js';
+import { ownSupport } from '../../src/membership/config/feature-level.js';
+import { FailureDetector } from '../../src/membership/swim/failure-detector.js';
+import type { MemberRecord } from '../../src/membership/swim/member-table.js';
+import { GOSSIP, PROBE, PROBE_REQUEST, PUSH_PULL } from '../../src/membership/swim/swim-rpcs.js';
 import { decodeBody, encodeBody } from '../../src/wire/body.js';
 import { FrameDecoder } from '../../src/wire/frame-decoder.js';
 import * as type from '../../src/wire/message-type.js';

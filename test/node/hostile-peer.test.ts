@@ -1,8 +1,8 @@
 /** A member that sends nonsense over its link: no node crashes, nothing is left in flight, and the others go on. */
 import t from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
-import { parseConfig } from '../../src/membership/cluster-config.js';
-import { partOf } from '../../src/membership/move.js';
+import { parseConfig } from '../../src/membership/config/cluster-config.js';
+import { partOf } from '../../src/membership/config/move.js';
 import { REPLICA_SCAN } from '../../src/replication/replica/scan-rpc.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import { slotOf } from '../../src/ring/slot.js';

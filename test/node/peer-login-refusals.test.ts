@@ -1,6 +1,6 @@
 /** What each side of a peer login refuses. The other side is played by hand. */
 import t from 'tap';
-import { ownSupport } from '../../src/membership/feature-level.js';
+import { ownSupport } from '../../src/membership/config/feature-level.js';
 import { CONFIG_PULL, JOIN } from '../../src/membership/rpcs.js';
 import type { NodeOptions } from '../../src/node/options.js';
 import type { Connection } from '../../src/ports/network.js';

@@ -2,7 +2,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
-import { ownSupport } from '../../src/membership/feature-level.js';
+import { ownSupport } from '../../src/membership/config/feature-level.js';
 import { CONFIG_PULL, JOIN } from '../../src/membership/rpcs.js';
 import { SystemClock } from '../../src/os/system-clock.js';
 import { TcpNetwork } from '../../src/os/tcp-network.js';

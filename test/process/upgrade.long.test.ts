@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import t, { type Test } from 'tap';
-import { FEATURE_LEVEL_MAX } from '../../src/membership/feature-level.js';
+import { FEATURE_LEVEL_MAX } from '../../src/membership/config/feature-level.js';
 import { projectRoot } from '../support/project-root.js';
 import { type Launch, ProxiedCluster } from '../support/proxied-cluster.js';
 import { PATIENT, RealCluster } from '../support/real-cluster.js';

@@ -1,7 +1,7 @@
 /** A coordinator over scripted replicas. */
 
 import { SeededRandom } from '../../src/base/seeded-random.js';
-import { FEATURE_LEVEL_MAX } from '../../src/membership/feature-level.js';
+import { FEATURE_LEVEL_MAX } from '../../src/membership/config/feature-level.js';
 import { Coordinator } from '../../src/replication/coordinator.js';
 import type { Hints } from '../../src/replication/hints/hints.js';
 import type { Placement, ReplicaPeer } from '../../src/replication/peer.js';

@@ -2,7 +2,7 @@
 
 import t from 'tap';
 import { FROM_FRAME } from '../../src/base/origin.js';
-import { FEATURE_LEVEL_MAX } from '../../src/membership/feature-level.js';
+import { FEATURE_LEVEL_MAX } from '../../src/membership/config/feature-level.js';
 import type { Responder } from '../../src/replication/peer.js';
 import { Reply } from '../../src/replication/reply.js';
 import { decodeRecord, encodeRecord } from '../../src/version/record.js';

@@ -1,7 +1,7 @@
 /** When a node that has taken slots over says so. How it gets there is for the explorer and the simulator. */
 
 import t from 'tap';
-import { FEATURE_LEVEL_MAX } from '../../src/membership/feature-level.js';
+import { FEATURE_LEVEL_MAX } from '../../src/membership/config/feature-level.js';
 import { SlotIntake, type SlotIntakeOptions } from '../../src/replication/moving/slot-intake.js';
 import type { Placement, ReplicaPeer } from '../../src/replication/peer.js';
 import type { Slot } from '../../src/ring/slot.js';

@@ -7,7 +7,7 @@ import { FROM_REDIS } from '../../src/base/origin.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { encodeValue } from '../../src/collections/collection.js';
 import { LegacyRetries } from '../../src/legacy-retries/legacy-retries.js';
-import { BASE_LEVEL, RECEIPTS_LEVEL } from '../../src/membership/feature-level.js';
+import { BASE_LEVEL, RECEIPTS_LEVEL } from '../../src/membership/config/feature-level.js';
 import type { KeyState } from '../../src/ops/key-view.js';
 import type { Operation } from '../../src/ops/table.js';
 import type { AtomicOperation } from '../../src/replication/atomic/operation.js';

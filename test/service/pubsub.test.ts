@@ -1,6 +1,6 @@
 /** The pub/sub service against a peer link that a test controls. */
 import t from 'tap';
-import { FEATURE_LEVEL_MAX } from '../../src/membership/feature-level.js';
+import { FEATURE_LEVEL_MAX } from '../../src/membership/config/feature-level.js';
 import { WorkBudget } from '../../src/scheduling/work-budget.js';
 import { PubSub } from '../../src/service/pubsub/pubsub.js';
 import { LINK_BACKLOG_BYTES_MAX } from '../../src/service/pubsub/remote-node.js';

@@ -1,5 +1,5 @@
 /** What the clients saw, per key, and their answers counted by outcome. */
-import { majority } from '../../src/membership/cluster-config.js';
+import { majority } from '../../src/membership/config/cluster-config.js';
 import { NO_VERSION, type Version } from '../../src/version/version.js';
 import type { Answer } from '../support/frame-client.js';
 import type { Operation } from '../support/linearizability.js';

@@ -1,5 +1,5 @@
 /** A fake member that speaks the peer protocol, frame by frame. */
-import { ownSupport } from '../../src/membership/feature-level.js';
+import { ownSupport } from '../../src/membership/config/feature-level.js';
 import { decodeBody, encodeBody } from '../../src/wire/body.js';
 import { HELLO } from '../../src/wire/message-type.js';
 import type { Cluster } from './cluster.js';

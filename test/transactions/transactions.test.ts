@@ -1,7 +1,7 @@
 /** Transactions on a virtual cluster: their results, their limits, and progress under contention and failures. */
 import t from 'tap';
 import { TRANSACTION_BYTES_MAX, TRANSACTION_KEYS_MAX } from '../../src/base/limits.js';
-import { TRANSACTIONS_LEVEL } from '../../src/membership/feature-level.js';
+import { TRANSACTIONS_LEVEL } from '../../src/membership/config/feature-level.js';
 import { pairOf } from '../../src/ops/keys.js';
 import { Request } from '../../src/replication/coordinator/request.js';
 import { runConditional } from '../../src/service/conditional-transaction.js';

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { NUMBER_MAX } from '../../src/membership/cluster-config.js';
+import { NUMBER_MAX } from '../../src/membership/config/cluster-config.js';
 import {
   CHAIN_LENGTH,
   COUNTER_LIMIT,

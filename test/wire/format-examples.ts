@@ -8,7 +8,7 @@ import {
   LEVEL_PREPARE,
   MOVE_PROGRESS,
 } from '../../src/membership/rpcs.js';
-import { GOSSIP, PROBE, PROBE_REQUEST, PUSH_PULL } from '../../src/membership/swim-rpcs.js';
+import { GOSSIP, PROBE, PROBE_REQUEST, PUSH_PULL } from '../../src/membership/swim/swim-rpcs.js';
 import { REMEMBER } from '../../src/node/log-history.js';
 import { systemCrypto } from '../../src/os/system-crypto.js';
 import {

@@ -1,8 +1,8 @@
 /** The options for a running cluster that requires a login or TLS. They are the same as kvcli's. */
 import { ACCESS_OPTIONS, type AccessFlags, resolveAccess } from '../../../cli/access.js';
 import { UsageError } from '../../../cli/usage-error.js';
-import { loginOf } from '../../../src/client/login.js';
-import { type ClusterUrl, isUrlLike, parseUrl } from '../../../src/client/url.js';
+import { type ClusterUrl, isUrlLike, parseUrl } from '../../../src/client/options/url.js';
+import { loginOf } from '../../../src/client/transport/login.js';
 import { TcpNetwork } from '../../../src/os/tcp-network.js';
 import type { Arguments } from '../../harness/options.js';
 import { optionalText, usageError } from '../../harness/options.js';

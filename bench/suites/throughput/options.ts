@@ -1,6 +1,6 @@
 /** The command line of `npm run bench` without a subcommand. */
-import { isUrlLike, parseUrl } from '../../../src/client/url.js';
-import { addressProblem, REPLICAS_MAX } from '../../../src/membership/cluster-config.js';
+import { isUrlLike, parseUrl } from '../../../src/client/options/url.js';
+import { addressProblem, REPLICAS_MAX } from '../../../src/membership/config/cluster-config.js';
 import type { Address } from '../../../src/ports/network.js';
 import type { Arguments, Values } from '../../harness/options.js';
 import {

@@ -1,7 +1,7 @@
 /** Routes as the client library does: to the first replica of the key. */
 import { definite } from '../../../src/base/errors.js';
-import { parseConfig } from '../../../src/membership/cluster-config.js';
-import { SlotOwners } from '../../../src/membership/slot-owners.js';
+import { parseConfig } from '../../../src/membership/config/cluster-config.js';
+import { SlotOwners } from '../../../src/membership/config/slot-owners.js';
 import type { Address } from '../../../src/ports/network.js';
 import { loadKeyHasher } from '../../../src/ring/hash.js';
 import { slotOf } from '../../../src/ring/slot.js';

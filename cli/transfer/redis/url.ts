@@ -2,7 +2,7 @@
  * Parses the URL of a source: `redis[s]://[USER][:PASSWORD@]HOST[:PORT][/DATABASE]`. No error quotes any part of it,
  * because in a malformed URL the password can be anywhere.
  */
-import { percentDecoded } from '../../../src/client/url.js';
+import { percentDecoded } from '../../../src/client/options/url.js';
 import { UsageError } from '../../usage-error.js';
 
 export interface RedisUrl {

@@ -11,7 +11,7 @@ import {
 } from '../../base/limits.js';
 import { fromBase64 } from '../../base/text-bytes.js';
 import { VALUE_TYPES, type ValueType } from '../../collections/collection.js';
-import { REPLICAS_MAX } from '../../membership/cluster-config.js';
+import { REPLICAS_MAX } from '../../membership/config/cluster-config.js';
 import { parseTimestampMs, parseTtlMs } from './expiry.js';
 import { BASE64, type Schema, VALUE_TYPE } from './schema.js';
 

@@ -1,7 +1,7 @@
 /** Commands on collections in the native protocol: the handler of COMMAND, and the operation `command`. */
 import { definite } from '../../base/errors.js';
 import { FRAME_BYTES_MAX, REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import { REPLICAS_MAX } from '../../membership/cluster-config.js';
+import { REPLICAS_MAX } from '../../membership/config/cluster-config.js';
 import { COLLECTION_COMMANDS } from '../../ops/collections/all.js';
 import type { CollectionCommand } from '../../ops/collections/command.js';
 import { requireArity } from '../../ops/collections/operations.js';

@@ -7,7 +7,7 @@ import { copyBytes } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
 import { KEY_BYTES_MAX, REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import { encodeValue } from '../../collections/collection.js';
-import { REPLICAS_MAX } from '../../membership/cluster-config.js';
+import { REPLICAS_MAX } from '../../membership/config/cluster-config.js';
 import { type OperationName, unknownOperation } from '../../ops/table.js';
 import { type RetryIdentity, replyOf } from '../../service/executor.js';
 import { hasCursorLength } from '../../service/scan/cursor.js';

@@ -3,9 +3,9 @@
  * operator. Off by default, because a machine under maintenance comes back with its data.
  */
 import { messageOf } from '../../base/errors.js';
-import type { Admission } from '../../membership/admission.js';
+import type { Admission } from '../../membership/changes/admission.js';
+import { isUnfinished } from '../../membership/changes/rebalancing.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
-import { isUnfinished } from '../../membership/rebalancing.js';
 import type { Log } from '../../ports/log.js';
 import type { BackgroundTask } from './background-task.js';
 

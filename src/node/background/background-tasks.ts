@@ -3,7 +3,7 @@
  * configurations.
  */
 
-import { LevelUpgrade } from '../../membership/level-upgrade.js';
+import { LevelUpgrade } from '../../membership/changes/level-upgrade.js';
 import { COPY } from '../../replication/anti-entropy/exchange.js';
 import type { AntiEntropyHandlers } from '../../replication/anti-entropy/handlers.js';
 import type { AntiEntropy } from '../../replication/anti-entropy/schedule.js';

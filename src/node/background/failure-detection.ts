@@ -4,9 +4,9 @@
  */
 
 import { DETECTION_COUNTERS, newCounters } from '../../base/counters.js';
-import { FailureDetector, type MemberChange } from '../../membership/failure-detector.js';
-import { StoredIncarnation } from '../../membership/incarnation.js';
-import { type Claim, INCARNATION_MAX, type MemberState } from '../../membership/member-claim.js';
+import { FailureDetector, type MemberChange } from '../../membership/swim/failure-detector.js';
+import { StoredIncarnation } from '../../membership/swim/incarnation.js';
+import { type Claim, INCARNATION_MAX, type MemberState } from '../../membership/swim/member-claim.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import { INCARNATION_KEY } from '../../storage/keyspace.js';

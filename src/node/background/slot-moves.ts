@@ -4,13 +4,13 @@
  */
 
 import type { MoveStatus } from '../../base/node-status.js';
-import type { Member } from '../../membership/cluster-config.js';
-import { currentLayout, nextLayout } from '../../membership/config-changes.js';
-import { isSameLayout } from '../../membership/layout.js';
-import { PARTS, partsOf } from '../../membership/move.js';
-import { isUnfinished, Rebalancing } from '../../membership/rebalancing.js';
+import { isUnfinished, Rebalancing } from '../../membership/changes/rebalancing.js';
+import type { Member } from '../../membership/config/cluster-config.js';
+import { currentLayout, nextLayout } from '../../membership/config/config-changes.js';
+import { isSameLayout } from '../../membership/config/layout.js';
+import { PARTS, partsOf } from '../../membership/config/move.js';
+import { SlotOwners } from '../../membership/config/slot-owners.js';
 import { MOVE_PROGRESS } from '../../membership/rpcs.js';
-import { SlotOwners } from '../../membership/slot-owners.js';
 import { COPY } from '../../replication/anti-entropy/exchange.js';
 import type { ExchangeTask } from '../../replication/anti-entropy/exchange-task.js';
 import type { AntiEntropy } from '../../replication/anti-entropy/schedule.js';

@@ -4,7 +4,7 @@
  */
 import { definite, type ErrorCode } from '../../base/errors.js';
 import type { NativeSession } from '../../gateway/native/session.js';
-import { nameProblem } from '../../membership/cluster-config.js';
+import { nameProblem } from '../../membership/config/cluster-config.js';
 import type { DenialLog } from '../../service/access/denial-log.js';
 import { type Body, frameBody, writeBody } from '../../wire/body.js';
 import type { Frame } from '../../wire/frame.js';

@@ -3,7 +3,7 @@
  * configuration.
  */
 import { messageOf } from '../../base/errors.js';
-import type { Admission } from '../../membership/admission.js';
+import type { Admission } from '../../membership/changes/admission.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
 import { CONFIG_PULL, CONFIG_PUSH } from '../../membership/rpcs.js';
 import type { Log } from '../../ports/log.js';

@@ -3,15 +3,15 @@
  * WELCOME.
  */
 
-import { addressProblem, type Member, memberNamed } from '../../membership/cluster-config.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
+import { addressProblem, type Member, memberNamed } from '../../membership/config/cluster-config.js';
 import {
   featureLevelOf,
   type LevelSupport,
   parseSupport,
   supportProblem,
-} from '../../membership/feature-level.js';
-import { forkName } from '../../membership/fork.js';
+} from '../../membership/config/feature-level.js';
+import { forkName } from '../../membership/config/fork.js';
 import { type Body, integerField, stringField } from '../../wire/body.js';
 import { httpField } from '../../wire/http-field.js';
 import { PROTOCOL_VERSION } from '../../wire/message-type.js';

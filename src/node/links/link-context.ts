@@ -1,5 +1,5 @@
 /** The node state and callbacks that all peer links share. */
-import type { Member } from '../../membership/cluster-config.js';
+import type { Member } from '../../membership/config/cluster-config.js';
 import type { Log } from '../../ports/log.js';
 import type { Network } from '../../ports/network.js';
 import type { Random } from '../../ports/random.js';

@@ -1,5 +1,5 @@
 /** Asks the node at an address who it is, and where the members that it is connected to run. Uses RING. */
-import { addressProblem, type ClusterConfig, parseConfig } from '../../membership/cluster-config.js';
+import { addressProblem, type ClusterConfig, parseConfig } from '../../membership/config/cluster-config.js';
 import type { Address } from '../../ports/network.js';
 import { arrayField, type Body, mapField, stringField } from '../../wire/body.js';
 import { RING } from '../../wire/message-type.js';

@@ -6,9 +6,9 @@
  * frames keep arriving and its storage works.
  */
 import { definite, type KvError } from '../../base/errors.js';
-import { addressProblem, type Member } from '../../membership/cluster-config.js';
-import { type LevelSupport, parseSupport, RECEIPTS_LEVEL } from '../../membership/feature-level.js';
-import { isUnknownAddress, UNKNOWN_ADDRESS } from '../../membership/fork.js';
+import { addressProblem, type Member } from '../../membership/config/cluster-config.js';
+import { type LevelSupport, parseSupport, RECEIPTS_LEVEL } from '../../membership/config/feature-level.js';
+import { isUnknownAddress, UNKNOWN_ADDRESS } from '../../membership/config/fork.js';
 import {
   HEARTBEATS_PER_PONG,
   type Liveness,

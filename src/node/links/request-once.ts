@@ -3,7 +3,7 @@
  * queries.
  */
 import { definite, indefinite, type KvError } from '../../base/errors.js';
-import { isUnknownAddress, UNKNOWN_ADDRESS } from '../../membership/fork.js';
+import { isUnknownAddress, UNKNOWN_ADDRESS } from '../../membership/config/fork.js';
 import type { Clock } from '../../ports/clock.js';
 import { type Address, LOOKUP_MS_MAX, type Network } from '../../ports/network.js';
 import { type Body, decodeBody, writeBody } from '../../wire/body.js';

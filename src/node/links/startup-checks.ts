@@ -3,7 +3,7 @@
  * different cluster, and that its address is reachable. Nodes that do not respond never block the start.
  */
 import { definite } from '../../base/errors.js';
-import { type ClusterConfig, memberNamed, parseConfig } from '../../membership/cluster-config.js';
+import { type ClusterConfig, memberNamed, parseConfig } from '../../membership/config/cluster-config.js';
 import type { Address } from '../../ports/network.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import type { GroupCommitter } from '../../storage/group-committer.js';

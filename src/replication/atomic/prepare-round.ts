@@ -3,7 +3,7 @@
  * the *base*, is not committed, the round runs again and carries it. {@link PromiseQuorum} decides.
  */
 import { type ErrorCode, unreachable } from '../../base/errors.js';
-import { majority } from '../../membership/cluster-config.js';
+import { majority } from '../../membership/config/cluster-config.js';
 import { expiredForm, isExpired, recordVersion } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
 import { EXPIRED_BIT, NO_VERSION, type Version } from '../../version/version.js';

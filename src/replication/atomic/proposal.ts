@@ -3,8 +3,8 @@
  * nothing. Reused with the pooled proposer.
  */
 import { assert } from '../../base/errors.js';
-import { majority } from '../../membership/cluster-config.js';
-import { RECEIPTS_LEVEL, TRANSACTIONS_LEVEL } from '../../membership/feature-level.js';
+import { majority } from '../../membership/config/cluster-config.js';
+import { RECEIPTS_LEVEL, TRANSACTIONS_LEVEL } from '../../membership/config/feature-level.js';
 import { type FoundKey, foundIn, type KeyState } from '../../ops/key-view.js';
 import type { RecordBytes } from '../../version/record-ref.js';
 import { compareVersions, NO_VERSION, type Version } from '../../version/version.js';

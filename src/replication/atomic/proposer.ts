@@ -27,7 +27,7 @@
  * The batch deduplicates requests by the record's receipts, and a {@link LegacyCheck} those of older clients.
  */
 import type { ErrorCode } from '../../base/errors.js';
-import { majority, quorumOf } from '../../membership/cluster-config.js';
+import { majority, quorumOf } from '../../membership/config/cluster-config.js';
 import type { KeyState } from '../../ops/key-view.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import type { Version } from '../../version/version.js';

@@ -1,5 +1,5 @@
 /** Decides whether a coordinator can accept an atomic operation's request id. */
-import { RECEIPTS_LEVEL } from '../../membership/feature-level.js';
+import { RECEIPTS_LEVEL } from '../../membership/config/feature-level.js';
 import type { RequestContext } from '../coordinator/request.js';
 import type { AtomicOperation } from './operation.js';
 

@@ -5,7 +5,7 @@
  * Only members that replied before the first BACKUP_RESUME was sent can count, because only their holds overlap.
  */
 import { definite, messageOf } from '../../base/errors.js';
-import { majority } from '../../membership/cluster-config.js';
+import { majority } from '../../membership/config/cluster-config.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import { SLOT_COUNT } from '../../ring/slot.js';
 import type { RpcMembers } from '../../wire/peer-rpc.js';

@@ -7,7 +7,7 @@
  */
 
 import { assert, unreachable } from '../../base/errors.js';
-import { RECEIPTS_LEVEL } from '../../membership/feature-level.js';
+import { RECEIPTS_LEVEL } from '../../membership/config/feature-level.js';
 import { recordNode } from '../../version/record.js';
 import { isInChain } from '../../version/version.js';
 import { writeReplicaApply } from '../../wire/replica-messages.js';

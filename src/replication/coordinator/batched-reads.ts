@@ -6,7 +6,7 @@
  * an individual request. Keys on which the replicas recently differed skip the batch.
  */
 
-import { quorumOf } from '../../membership/cluster-config.js';
+import { quorumOf } from '../../membership/config/cluster-config.js';
 import type { Clock } from '../../ports/clock.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';

@@ -5,7 +5,7 @@
  */
 
 import { assert, unreachable } from '../../base/errors.js';
-import { majority, quorumOf } from '../../membership/cluster-config.js';
+import { majority, quorumOf } from '../../membership/config/cluster-config.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import {
   expiredForm,

@@ -10,7 +10,7 @@ import { showStoredKey } from '../../base/databases.js';
 import type { ErrorCode, KvError } from '../../base/errors.js';
 import { FROM_NODE } from '../../base/origin.js';
 import { isSystemKey } from '../../base/system-keys.js';
-import { majority } from '../../membership/cluster-config.js';
+import { majority } from '../../membership/config/cluster-config.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Random } from '../../ports/random.js';
 import { KeyRef } from '../../ring/key-ref.js';

@@ -4,7 +4,7 @@
  */
 import { definite, type KvError } from '../../base/errors.js';
 import { isSystemKey } from '../../base/system-keys.js';
-import { majority, quorumOf } from '../../membership/cluster-config.js';
+import { majority, quorumOf } from '../../membership/config/cluster-config.js';
 import type { KeyState } from '../../ops/key-view.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';

@@ -17,7 +17,7 @@ import { compareBytes } from '../../base/bytes.js';
 import { definite, type KvError, messageOf } from '../../base/errors.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import { typeOf, type Value, type ValueType } from '../../collections/collection.js';
-import { quorumOf } from '../../membership/cluster-config.js';
+import { quorumOf } from '../../membership/config/cluster-config.js';
 import type { KeyState } from '../../ops/key-view.js';
 import type { Clock } from '../../ports/clock.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';

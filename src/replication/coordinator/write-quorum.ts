@@ -19,7 +19,7 @@
  * transferred it, so the write keeps its version and is never declared dead.
  */
 import { assert } from '../../base/errors.js';
-import { majority } from '../../membership/cluster-config.js';
+import { majority } from '../../membership/config/cluster-config.js';
 
 /** Responses that can change the decision are outstanding. */
 export const WAIT = 0;

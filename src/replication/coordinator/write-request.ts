@@ -5,7 +5,7 @@
  */
 import { assert, type ErrorCode, type KvError } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import { majority, quorumOf } from '../../membership/cluster-config.js';
+import { majority, quorumOf } from '../../membership/config/cluster-config.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { isTombstone } from '../../version/record.js';
 import { FLAG_FOR_WRITE, FLAG_VERSION_ONLY } from '../../wire/message-type.js';

@@ -8,7 +8,7 @@
  */
 
 import type { NodeStatus } from '../../base/node-status.js';
-import type { Member } from '../../membership/cluster-config.js';
+import type { Member } from '../../membership/config/cluster-config.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import type { Slot } from '../../ring/slot.js';
 import type { HintStore, HintTarget } from '../../storage/hint-store.js';

@@ -1,6 +1,6 @@
 /** Safety checks before dead members are force-removed: the remaining members must hold every acknowledged write. */
 import { definite } from '../../base/errors.js';
-import { majority } from '../../membership/cluster-config.js';
+import { majority } from '../../membership/config/cluster-config.js';
 import { MOVE_PROGRESS } from '../../membership/rpcs.js';
 import { SLOT_COUNT } from '../../ring/slot.js';
 import type { Placement, RemotePeer } from '../peer.js';

@@ -22,12 +22,12 @@
  */
 import { assert, messageOf } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import { majority } from '../../membership/cluster-config.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
-import { isDead } from '../../membership/config-changes.js';
-import { isSameLayout, type Layout } from '../../membership/layout.js';
-import { hasPart, PARTS, partOf } from '../../membership/move.js';
-import { mustCatchUp } from '../../membership/slot-owners.js';
+import { majority } from '../../membership/config/cluster-config.js';
+import { isDead } from '../../membership/config/config-changes.js';
+import { isSameLayout, type Layout } from '../../membership/config/layout.js';
+import { hasPart, PARTS, partOf } from '../../membership/config/move.js';
+import { mustCatchUp } from '../../membership/config/slot-owners.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';

@@ -6,8 +6,8 @@
  * removing a node; a replica that lost the record in a crash would wait forever to copy the slot from that node again.
  */
 import { assert } from '../../base/errors.js';
-import { memberNamed } from '../../membership/cluster-config.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
+import { memberNamed } from '../../membership/config/cluster-config.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import type { GroupCommitter } from '../../storage/group-committer.js';
 import { LOSS_KEY, UNSYNCED_KEY } from '../../storage/keyspace.js';

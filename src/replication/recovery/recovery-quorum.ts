@@ -22,7 +22,7 @@
  * apply if no other replica lost anything.
  */
 import { assert } from '../../base/errors.js';
-import { majority } from '../../membership/cluster-config.js';
+import { majority } from '../../membership/config/cluster-config.js';
 
 export type RecoveryReport = 'sure' | 'weak' | 'lost';
 /** The replica lost all its data, or at most the end of its log. */

@@ -18,8 +18,8 @@
 
 import { definite, messageOf } from '../../base/errors.js';
 import type { NodeStatus } from '../../base/node-status.js';
-import { majority } from '../../membership/cluster-config.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
+import { majority } from '../../membership/config/cluster-config.js';
 import type { Log } from '../../ports/log.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import type { HybridClock } from '../../version/hybrid-clock.js';

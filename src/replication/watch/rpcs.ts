@@ -1,6 +1,6 @@
 /** The peer RPCs with which a node follows keys at a replica. */
 import { latin1, latin1Bytes } from '../../base/bytes.js';
-import { COLLECTIONS_LEVEL } from '../../membership/feature-level.js';
+import { COLLECTIONS_LEVEL } from '../../membership/config/feature-level.js';
 import type { Version } from '../../version/version.js';
 import { peerRpc } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';

@@ -1,7 +1,7 @@
 /** Administrative requests of all protocols: cluster changes, manual repair, the log level and shutdown. */
 import { definite } from '../../base/errors.js';
-import { planOf } from '../../membership/change-plan.js';
-import { type ClusterConfig, memberNamed } from '../../membership/cluster-config.js';
+import { planOf } from '../../membership/changes/change-plan.js';
+import { type ClusterConfig, memberNamed } from '../../membership/config/cluster-config.js';
 import { LOG_LEVELS, type Log } from '../../ports/log.js';
 import { pause } from '../../ports/pause.js';
 import type { KeyHasher } from '../../ring/hash.js';

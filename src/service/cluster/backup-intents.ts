@@ -7,7 +7,7 @@
  */
 import { latin1 } from '../../base/bytes.js';
 import { definite, type KvError, messageOf } from '../../base/errors.js';
-import { majority } from '../../membership/cluster-config.js';
+import { majority } from '../../membership/config/cluster-config.js';
 import type { KeyState } from '../../ops/key-view.js';
 import type { ScanContext } from '../../replication/coordinator/scan-page.js';
 import type { ScanMember } from '../../replication/coordinator/scan-plan.js';

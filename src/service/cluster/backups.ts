@@ -5,7 +5,7 @@
 
 import { compareBytes } from '../../base/bytes.js';
 import { asKvError, definite } from '../../base/errors.js';
-import { COLLECTIONS_LEVEL } from '../../membership/feature-level.js';
+import { COLLECTIONS_LEVEL } from '../../membership/config/feature-level.js';
 import { randomId } from '../../ports/random-id.js';
 import { type BackupMembers, type Cut, CutAttempt } from '../../replication/backup/cut.js';
 import { CLIENT_LEASE_MS, VIEW_RENEWAL_MS } from '../../replication/backup/limits.js';

@@ -2,7 +2,7 @@
 
 import { definite, type KvError } from '../../base/errors.js';
 import { copyValue, withoutContents } from '../../collections/collection.js';
-import { holdersOf } from '../../membership/cluster-config.js';
+import { holdersOf } from '../../membership/config/cluster-config.js';
 import type { KeyState } from '../../ops/key-view.js';
 import { pause } from '../../ports/pause.js';
 import {

@@ -1,7 +1,7 @@
-import type { Admission } from '../../membership/admission.js';
 import type { MemberRpc } from '../../membership/agreement.js';
+import type { Admission } from '../../membership/changes/admission.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
-import type { SlotOwners } from '../../membership/slot-owners.js';
+import type { SlotOwners } from '../../membership/config/slot-owners.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import type { Random } from '../../ports/random.js';

@@ -1,6 +1,6 @@
 /** The per-slot status: the owners and their changes, and the state and key counts of the local replica. */
 import type { MoveStep, SlotMap, SlotMove, SlotState } from '../../base/slot-map.js';
-import type { SlotOwners } from '../../membership/slot-owners.js';
+import type { SlotOwners } from '../../membership/config/slot-owners.js';
 import type { AntiEntropy } from '../../replication/anti-entropy/schedule.js';
 import { ALL_SLOTS, type Slot, slotOf } from '../../ring/slot.js';
 import type { Body } from '../../wire/body.js';

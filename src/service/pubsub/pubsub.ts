@@ -11,7 +11,7 @@ import { definite } from '../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../base/limits.js';
 import { COPIED_BYTES_PER_STEP, spend } from '../../base/work-meter.js';
 import { requireFeature } from '../../membership/availability.js';
-import { COLLECTIONS_LEVEL } from '../../membership/feature-level.js';
+import { COLLECTIONS_LEVEL } from '../../membership/config/feature-level.js';
 import type { WorkBudget } from '../../scheduling/work-budget.js';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
 import { Announcer } from './announcer.js';

@@ -1,6 +1,6 @@
 /** The peer RPCs of pub/sub. */
 import { latin1, latin1Bytes } from '../../base/bytes.js';
-import { COLLECTIONS_LEVEL } from '../../membership/feature-level.js';
+import { COLLECTIONS_LEVEL } from '../../membership/config/feature-level.js';
 import { peerRpc } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
 import { type Message, NAME_BYTES_MAX, TOPIC_KINDS, type TopicKind } from './topics.js';

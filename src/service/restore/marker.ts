@@ -5,7 +5,7 @@
 import { definite } from '../../base/errors.js';
 import { FROM_NODE } from '../../base/origin.js';
 import { RESTORE_KEY } from '../../base/system-keys.js';
-import { majority } from '../../membership/cluster-config.js';
+import { majority } from '../../membership/config/cluster-config.js';
 import { pairOf } from '../../ops/keys.js';
 import { slotOf } from '../../ring/slot.js';
 import type { Version } from '../../version/version.js';

@@ -9,7 +9,7 @@ import { KEY_BYTES_MAX } from '../../base/limits.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import { isCollection } from '../../collections/collection.js';
 import { membershipProblem, requireFeature } from '../../membership/availability.js';
-import { COLLECTIONS_LEVEL, SYSTEM_KEYSPACE_LEVEL } from '../../membership/feature-level.js';
+import { COLLECTIONS_LEVEL, SYSTEM_KEYSPACE_LEVEL } from '../../membership/config/feature-level.js';
 import { isVersionPair, pairOf } from '../../ops/keys.js';
 import { unpackRecords } from '../../wire/backup-records.js';
 import { type Body, bytesField, integerField, stringField } from '../../wire/body.js';

@@ -3,7 +3,7 @@
  * a client that gets NOSCRIPT sends the source again.
  */
 import { definite } from '../../base/errors.js';
-import { TRANSACTIONS_LEVEL } from '../../membership/feature-level.js';
+import { TRANSACTIONS_LEVEL } from '../../membership/config/feature-level.js';
 import { handle, peerRpc, type ReplyOf, type RequestOf, type RpcPeer } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
 import { type CachedScript, SCRIPT_BYTES_MAX, ScriptCache } from './script-cache.js';

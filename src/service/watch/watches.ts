@@ -4,7 +4,7 @@ import { latin1 } from '../../base/bytes.js';
 import { newCounters, WATCH_COUNTERS } from '../../base/counters.js';
 import { definite, type KvError, stoppingError } from '../../base/errors.js';
 import { membershipProblem, requireFeature } from '../../membership/availability.js';
-import { COLLECTIONS_LEVEL } from '../../membership/feature-level.js';
+import { COLLECTIONS_LEVEL } from '../../membership/config/feature-level.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Placement } from '../../replication/peer.js';
 import type { Subscriptions } from '../../replication/watch/subscriptions.js';

@@ -1,7 +1,7 @@
 /** The advisory peer RPC with which contending transactions decide who goes first. */
 
 import { TRANSACTION_KEYS_MAX } from '../../base/limits.js';
-import { TRANSACTIONS_LEVEL } from '../../membership/feature-level.js';
+import { TRANSACTIONS_LEVEL } from '../../membership/config/feature-level.js';
 import { peerRpc } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
 

@@ -2,7 +2,7 @@
 import t from 'tap';
 import { toBytes } from '../../../src/base/bytes.js';
 import { storedKey } from '../../../src/base/databases.js';
-import { COLLECTIONS_LEVEL } from '../../../src/membership/feature-level.js';
+import { COLLECTIONS_LEVEL } from '../../../src/membership/config/feature-level.js';
 import { Cluster } from '../../support/cluster.js';
 import { clientOf, contentOf, record, restore } from './rig.js';
 

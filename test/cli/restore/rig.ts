@@ -4,7 +4,7 @@ import { RestoreRun, type RunOptions } from '../../../cli/restore/restore-run.js
 import { toBytes } from '../../../src/base/bytes.js';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
 import { type KvClient, openClient } from '../../../src/client/kv-client.js';
-import type { ConnectOptions } from '../../../src/client/options.js';
+import type { ConnectOptions } from '../../../src/client/options/options.js';
 import { encodeValue } from '../../../src/collections/collection.js';
 import { loadKeyHasher } from '../../../src/ring/hash.js';
 import type { BackupRecord } from '../../../src/wire/backup-records.js';

@@ -2,7 +2,7 @@
 import { KvError } from '../../../src/base/errors.js';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
 import { KvClient } from '../../../src/client/kv-client.js';
-import { resolveSettings } from '../../../src/client/settings.js';
+import { resolveSettings } from '../../../src/client/transport/settings.js';
 import type { Answer } from '../../support/frame-client.js';
 import { ExploredClock, type SharedTime } from '../explored-clock.js';
 import { hasher } from '../formation.js';

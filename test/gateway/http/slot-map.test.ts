@@ -1,10 +1,10 @@
 /** The compact form of `/v1/slots`: its agreement with the plain list, and the steps of slots that move. */
 import t from 'tap';
 import type { SlotMap, SlotMove } from '../../../src/base/slot-map.js';
-import type { ClusterConfig } from '../../../src/membership/cluster-config.js';
-import { leave, nextLayout } from '../../../src/membership/config-changes.js';
-import { partOf } from '../../../src/membership/move.js';
-import { SlotOwners } from '../../../src/membership/slot-owners.js';
+import type { ClusterConfig } from '../../../src/membership/config/cluster-config.js';
+import { leave, nextLayout } from '../../../src/membership/config/config-changes.js';
+import { partOf } from '../../../src/membership/config/move.js';
+import { SlotOwners } from '../../../src/membership/config/slot-owners.js';
 import { loadKeyHasher } from '../../../src/ring/hash.js';
 import { slotMoves } from '../../../src/service/cluster/slots.js';
 import { HttpRig } from './rig.js';

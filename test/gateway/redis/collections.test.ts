@@ -1,6 +1,6 @@
 /** What Quoral adds to Redis's commands on collections: limits, the feature level and access rules. */
 import t from 'tap';
-import { TRANSACTIONS_LEVEL } from '../../../src/membership/feature-level.js';
+import { TRANSACTIONS_LEVEL } from '../../../src/membership/config/feature-level.js';
 import { Cluster, type ClusterOptions } from '../../support/cluster.js';
 import { COLLECTION_EXAMPLES, creatingLines } from '../../support/collection-examples.js';
 import { encodeCommand, RespClient } from '../../support/resp-client.js';

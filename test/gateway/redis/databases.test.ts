@@ -3,7 +3,7 @@ import t from 'tap';
 import { latin1 } from '../../../src/base/bytes.js';
 import { storedKey } from '../../../src/base/databases.js';
 import { FROM_FRAME } from '../../../src/base/origin.js';
-import { COLLECTIONS_LEVEL } from '../../../src/membership/feature-level.js';
+import { COLLECTIONS_LEVEL } from '../../../src/membership/config/feature-level.js';
 import { connected, outcome } from '../../client/on-cluster.js';
 import { RespClient } from '../../support/resp-client.js';
 import { type Answered, HttpRig } from '../http/rig.js';

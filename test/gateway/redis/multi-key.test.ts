@@ -1,7 +1,7 @@
 /** Redis transactions and commands on several keys, on a virtual cluster. */
 import t, { type Test } from 'tap';
 import { TRANSACTION_KEYS_MAX } from '../../../src/base/limits.js';
-import { TRANSACTIONS_LEVEL } from '../../../src/membership/feature-level.js';
+import { TRANSACTIONS_LEVEL } from '../../../src/membership/config/feature-level.js';
 import { show } from '../../clients/resp-reply.js';
 import { Cluster, type ClusterOptions } from '../../support/cluster.js';
 import { IS_LONG, inLong } from '../../support/long.js';

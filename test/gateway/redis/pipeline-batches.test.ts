@@ -2,7 +2,11 @@
 
 import t from 'tap';
 import { PIPELINE_MODES } from '../../../src/gateway/redis/modes.js';
-import { BASE_LEVEL, FEATURE_LEVEL_MAX, RECEIPTS_LEVEL } from '../../../src/membership/feature-level.js';
+import {
+  BASE_LEVEL,
+  FEATURE_LEVEL_MAX,
+  RECEIPTS_LEVEL,
+} from '../../../src/membership/config/feature-level.js';
 import type { NodeOptions } from '../../../src/node/options.js';
 import { mapField } from '../../../src/wire/body.js';
 import { Cluster } from '../../support/cluster.js';

@@ -13,7 +13,7 @@ import type { RedisHost } from '../../../src/gateway/redis/host.js';
 import { Scripts } from '../../../src/gateway/redis/scripts/scripts.js';
 import { LatencyMonitor } from '../../../src/gateway/redis/statistics/latency-monitor.js';
 import { Statistics } from '../../../src/gateway/redis/statistics/statistics.js';
-import { FEATURE_LEVEL_MAX } from '../../../src/membership/feature-level.js';
+import { FEATURE_LEVEL_MAX } from '../../../src/membership/config/feature-level.js';
 import { installedLuaBinary } from '../../../src/os/lua-binary.js';
 import { systemCrypto } from '../../../src/os/system-crypto.js';
 import { NO_CREDENTIALS } from '../../../src/ports/credentials.js';

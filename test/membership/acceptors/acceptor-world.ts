@@ -5,7 +5,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { SeededRandom } from '../../../src/base/seeded-random.js';
-import type { ClusterConfig } from '../../../src/membership/cluster-config.js';
+import type { ClusterConfig } from '../../../src/membership/config/cluster-config.js';
 import type { Body } from '../../../src/wire/body.js';
 import { Machine } from './machine.js';
 

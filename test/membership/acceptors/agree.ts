@@ -1,10 +1,10 @@
 /** One seeded run of the acceptor world: injects random changes and faults, then checks the invariants. */
 import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { type ClusterConfig, memberNamed } from '../../../src/membership/cluster-config.js';
-import { acceptorsOf } from '../../../src/membership/config-acceptors.js';
-import { raiseLevel } from '../../../src/membership/config-changes.js';
-import { STORED_ACCEPTORS_LEVEL } from '../../../src/membership/feature-level.js';
-import { nextStep } from '../../../src/membership/next-step.js';
+import { nextStep } from '../../../src/membership/changes/next-step.js';
+import { type ClusterConfig, memberNamed } from '../../../src/membership/config/cluster-config.js';
+import { acceptorsOf } from '../../../src/membership/config/config-acceptors.js';
+import { raiseLevel } from '../../../src/membership/config/config-changes.js';
+import { STORED_ACCEPTORS_LEVEL } from '../../../src/membership/config/feature-level.js';
 import { AcceptorWorld, concerns, type Upgrade } from './acceptor-world.js';
 import type { Machine } from './machine.js';
 import { askedOnBothSides, PLOTS, type Plot } from './plots.js';

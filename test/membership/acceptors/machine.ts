@@ -1,10 +1,18 @@
 /** One machine of the acceptor world: a disk, and a process with only the components of the configuration agreement. */
 import { type KvError, messageOf } from '../../../src/base/errors.js';
-import { Admission } from '../../../src/membership/admission.js';
 import { Agreement, type MemberRpc } from '../../../src/membership/agreement.js';
-import { type ClusterConfig, type Member, memberNamed } from '../../../src/membership/cluster-config.js';
+import { Admission } from '../../../src/membership/changes/admission.js';
 import { ClusterState } from '../../../src/membership/cluster-state.js';
-import { FEATURE_LEVEL_MAX, type LevelSupport, ownSupport } from '../../../src/membership/feature-level.js';
+import {
+  type ClusterConfig,
+  type Member,
+  memberNamed,
+} from '../../../src/membership/config/cluster-config.js';
+import {
+  FEATURE_LEVEL_MAX,
+  type LevelSupport,
+  ownSupport,
+} from '../../../src/membership/config/feature-level.js';
 import type { StateStorage } from '../../../src/membership/identity.js';
 import { CONFIG_PULL, CONFIG_PUSH, JOIN } from '../../../src/membership/rpcs.js';
 import { Handshake } from '../../../src/node/links/handshake.js';

@@ -2,7 +2,7 @@
 import t from 'tap';
 import { latin1, latin1Bytes } from '../../../src/base/bytes.js';
 import { storedKey } from '../../../src/base/databases.js';
-import { COLLECTIONS_LEVEL } from '../../../src/membership/feature-level.js';
+import { COLLECTIONS_LEVEL } from '../../../src/membership/config/feature-level.js';
 import type { NodeOptions } from '../../../src/node/options.js';
 import { PrefixIndex } from '../../../src/replication/watch/prefix-index.js';
 import { Lister } from '../../../src/service/watch/lister.js';

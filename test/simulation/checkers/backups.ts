@@ -1,5 +1,5 @@
 /** A backup has every write that was acknowledged before the backup, or any write in it, began. */
-import { majority } from '../../../src/membership/cluster-config.js';
+import { majority } from '../../../src/membership/config/cluster-config.js';
 import { findStaleReads, type QuorumOperation } from './weak-reads.js';
 
 export interface TakenBackup {

@@ -4,7 +4,7 @@
  * follows from linearizability where values tell versions apart; it is quicker, and names the two operations that
  * contradict each other.
  */
-import { majority } from '../../../src/membership/cluster-config.js';
+import { majority } from '../../../src/membership/config/cluster-config.js';
 import type { Version } from '../../../src/version/version.js';
 import { compareVersions, formatVersion } from '../../../src/version/version.js';
 

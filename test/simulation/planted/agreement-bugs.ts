@@ -2,9 +2,13 @@
 
 import { Agreement } from '../../../src/membership/agreement.js';
 import { compareBallots, type Vote } from '../../../src/membership/ballot.js';
-import { type ClusterConfig, type Member, memberNamed } from '../../../src/membership/cluster-config.js';
 import { ClusterState } from '../../../src/membership/cluster-state.js';
-import { acceptorsByZone } from '../../../src/membership/config-acceptors.js';
+import {
+  type ClusterConfig,
+  type Member,
+  memberNamed,
+} from '../../../src/membership/config/cluster-config.js';
+import { acceptorsByZone } from '../../../src/membership/config/config-acceptors.js';
 import { Handshake } from '../../../src/node/links/handshake.js';
 import type { Body } from '../../../src/wire/body.js';
 import { agree, agreeDuringUpgrade } from '../../membership/acceptors/agree.js';

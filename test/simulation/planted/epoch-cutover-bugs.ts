@@ -1,6 +1,6 @@
 /** Rules that matter at the moment in which slots get new owners: found by exploring, with the cutover as a step among the others. */
-import { otherParts, partOf } from '../../../src/membership/move.js';
-import { SlotOwners } from '../../../src/membership/slot-owners.js';
+import { otherParts, partOf } from '../../../src/membership/config/move.js';
+import { SlotOwners } from '../../../src/membership/config/slot-owners.js';
 import { AntiEntropyHandlers } from '../../../src/replication/anti-entropy/handlers.js';
 import { WriteQuorum } from '../../../src/replication/coordinator/write-quorum.js';
 import { Coordinator } from '../../../src/replication/coordinator.js';

@@ -1,6 +1,6 @@
 /** The rules that keep `--bootstrap-expect` from forming two clusters. */
-import { majority } from '../../../src/membership/cluster-config.js';
-import { Forming } from '../../../src/membership/forming.js';
+import { majority } from '../../../src/membership/config/cluster-config.js';
+import { Forming } from '../../../src/membership/startup/forming.js';
 import { exploreForming } from '../../explorer/forming-exploration.js';
 import { finder } from './finders.js';
 import { type PlantedBug, patch } from './planted-bug.js';

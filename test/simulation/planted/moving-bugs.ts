@@ -1,6 +1,6 @@
 /** Rules of data that moves between members. */
 import { ClusterState } from '../../../src/membership/cluster-state.js';
-import { SlotOwners } from '../../../src/membership/slot-owners.js';
+import { SlotOwners } from '../../../src/membership/config/slot-owners.js';
 import { Coordinator } from '../../../src/replication/coordinator.js';
 import { ORDER_ONLY } from '../../explorer/exploration.js';
 import type { GivenOptions } from '../options.js';

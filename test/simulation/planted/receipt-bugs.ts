@@ -1,9 +1,9 @@
 /** The rules that make retries safe (`src/replication/receipts/`), one broken at a time. The explorer finds each with the real client library. */
 import { FROM_NODE } from '../../../src/base/origin.js';
 import { Dispatcher } from '../../../src/client/dispatcher.js';
-import type { Request } from '../../../src/client/request.js';
-import { RequestIds } from '../../../src/client/request-ids.js';
-import { RequestTable } from '../../../src/client/request-table.js';
+import type { Request } from '../../../src/client/transport/request.js';
+import { RequestIds } from '../../../src/client/transport/request-ids.js';
+import { RequestTable } from '../../../src/client/transport/request-table.js';
 import { AtomicBatch } from '../../../src/replication/atomic/batch.js';
 import { FastPath } from '../../../src/replication/atomic/fast-path.js';
 import { COMPUTE, PromiseQuorum, WRITE_BACK } from '../../../src/replication/atomic/promise-quorum.js';

@@ -3,7 +3,7 @@
 import { latin1 } from '../../../src/base/bytes.js';
 import { encodeValue } from '../../../src/collections/collection.js';
 import { ManyValues } from '../../../src/gateway/redis/execution/many-values.js';
-import { LASTING_MARKS_LEVEL } from '../../../src/membership/feature-level.js';
+import { LASTING_MARKS_LEVEL } from '../../../src/membership/config/feature-level.js';
 import { ABSENT, type KeyState, KeyView } from '../../../src/ops/key-view.js';
 import { BlockedRequests } from '../../../src/replication/coordinator/blocked-requests.js';
 import { Coordinator } from '../../../src/replication/coordinator.js';

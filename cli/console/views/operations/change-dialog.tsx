@@ -1,7 +1,7 @@
 /** Shows the plan of a cluster change, or the node's refusal, and asks before it commits the change. */
 import { useEffect, useState } from 'preact/hooks';
 import type { Overview } from '../../../../src/base/overview.js';
-import type { ChangePlan } from '../../../../src/membership/change-plan.js';
+import type { ChangePlan } from '../../../../src/membership/changes/change-plan.js';
 import { sentenceOf } from '../../api/api-error.js';
 import { requestJson } from '../../api/client.js';
 import { useResource } from '../../api/use-resource.js';

@@ -1,5 +1,5 @@
 /** The plan of a cluster change, in the words of `kvcli cluster plan`. */
-import type { ChangePlan } from '../../../../src/membership/change-plan.js';
+import type { ChangePlan } from '../../../../src/membership/changes/change-plan.js';
 import { planRows, planSummary } from '../../../output/plan-text.js';
 import { Notice } from '../../ui/states.js';
 import { type Column, Table } from '../../ui/table.js';

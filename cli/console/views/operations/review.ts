@@ -1,6 +1,6 @@
 /** Plans a cluster change for the user to review, and commits it only if the cluster is still as it was reviewed. */
 import type { OverviewCluster } from '../../../../src/base/overview.js';
-import type { ChangePlan } from '../../../../src/membership/change-plan.js';
+import type { ChangePlan } from '../../../../src/membership/changes/change-plan.js';
 import type { Change } from './operation.js';
 
 export interface ChangeApi {

@@ -2,8 +2,8 @@
 import { definite } from '../../../base/errors.js';
 import { COPY_RATE_MAX, COPY_RATE_MIN } from '../../../base/limits.js';
 import { textOf } from '../../../base/text-bytes.js';
-import { CHANGE_FIELDS } from '../../../membership/change-request.js';
-import { REPLICAS_MAX, WEIGHT_MAX } from '../../../membership/cluster-config.js';
+import { CHANGE_FIELDS } from '../../../membership/changes/change-request.js';
+import { REPLICAS_MAX, WEIGHT_MAX } from '../../../membership/config/cluster-config.js';
 import type { HttpResponse } from '../../../ports/http.js';
 import { type Body, mapField, stringField } from '../../../wire/body.js';
 import type { HttpContext } from '../context.js';

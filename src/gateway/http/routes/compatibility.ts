@@ -5,7 +5,7 @@
 
 import { definite } from '../../../base/errors.js';
 import { textOf } from '../../../base/text-bytes.js';
-import { addressProblem, WEIGHT_MAX } from '../../../membership/cluster-config.js';
+import { addressProblem, WEIGHT_MAX } from '../../../membership/config/cluster-config.js';
 import type { HttpResponse } from '../../../ports/http.js';
 import type { Body } from '../../../wire/body.js';
 import type { HttpContext } from '../context.js';

@@ -1,6 +1,6 @@
 /** QUORAL: extensions for quorums, connection modes, replica lookup and node status. */
 
-import { REPLICAS_MAX } from '../../../membership/cluster-config.js';
+import { REPLICAS_MAX } from '../../../membership/config/cluster-config.js';
 import { WRITE } from '../../../service/access/key-access.js';
 import type { Body } from '../../../wire/body.js';
 import type { ReplyValue } from '../../../wire/resp/reply-writer.js';

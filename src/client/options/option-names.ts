@@ -1,0 +1,152 @@
+/**
+ * Validates option names.
+ *
+ * - An unknown option is rejected: ignoring `{ ttl: 60 }` would store a value that never expires.
+ * - An option of another operation is ignored, because programs pass one object such as `{ r: 2, w: 2 }` to every call.
+ * - The exception is an option that would control what is stored, or whether: ignoring `{ if: 'NX' }` on `set` would
+ *   overwrite an existing value. So is `db`, which only `connect` takes.
+ */
+import { definite, type KvError } from '../../base/errors.js';
+import type {
+  ConnectOptions,
+  ExpireOptions,
+  LockOptions,
+  LogLevelOptions,
+  OperationOptions,
+  ReadOptions,
+  RepairOptions,
+  ReplaceOptions,
+  ScanOptions,
+  SetCollectionOptions,
+  SetOptions,
+  TransactionOptions,
+  WatchOptions,
+  WriteOptions,
+} from './options.js';
+
+/** Makes the compiler check that a table lists exactly the keys of an interface. */
+type Names<T> = Readonly<Record<keyof T, true>>;
+
+const OPERATION: Names<OperationOptions> = { timeoutMs: true, signal: true };
+const READ: Names<ReadOptions> = { ...OPERATION, r: true };
+const WRITE: Names<WriteOptions> = { ...OPERATION, w: true };
+const SET: Names<SetOptions> = { ...WRITE, ttlMs: true, expiresAtMs: true };
+const REPLACE: Names<ReplaceOptions> = { ...OPERATION, ttlMs: true, expiresAtMs: true, keepExpiry: true };
+const SET_COLLECTION: Names<SetCollectionOptions> = { ...REPLACE, if: true };
+const EXPIRE: Names<ExpireOptions> = { ttlMs: true, expiresAtMs: true, if: true, ...OPERATION };
+const LOCK: Names<LockOptions> = { ttlMs: true, waitMs: true, ...OPERATION };
+const TRANSACTION: Names<TransactionOptions> = { attempts: true, ...OPERATION };
+const SCAN: Names<ScanOptions> = {
+  ...READ,
+  prefix: true,
+  values: true,
+  anyType: true,
+  pageSize: true,
+  retryPage: true,
+  allDatabases: true,
+};
+const WATCH: Names<WatchOptions> = { values: true, signal: true, onSynced: true };
+const LOG_LEVEL: Names<LogLevelOptions> = { ...OPERATION, level: true };
+const REPAIR: Names<RepairOptions> = { slot: true, signal: true };
+const CONNECT: Names<ConnectOptions> = {
+  timeoutMs: true,
+  connectTimeoutMs: true,
+  inFlightMax: true,
+  inFlightBytesMax: true,
+  retries: true,
+  connectionsPerNode: true,
+  allowJoining: true,
+  username: true,
+  password: true,
+  tls: true,
+  db: true,
+};
+
+const NAMES = {
+  connect: CONNECT,
+  get: READ,
+  set: SET,
+  delete: WRITE,
+  replace: REPLACE,
+  setCollection: SET_COLLECTION,
+  expire: EXPIRE,
+  lock: LOCK,
+  transaction: TRANSACTION,
+  scan: SCAN,
+  watch: WATCH,
+  watchPrefix: { prefix: true, ...WATCH },
+  logLevel: LOG_LEVEL,
+  repair: REPAIR,
+  add: OPERATION,
+  remove: OPERATION,
+  ask: OPERATION,
+} as const;
+
+/** Options of other operations that each operation rejects. */
+const REJECTED: Partial<Record<keyof typeof NAMES, readonly string[]>> = {
+  set: ['if', 'keepExpiry'],
+  delete: ['if'],
+  replace: ['if'],
+  add: ['if', 'keepExpiry', 'ttlMs', 'expiresAtMs'],
+  remove: ['if'],
+  watch: ['prefix'],
+  transaction: ['if', 'keepExpiry', 'ttlMs', 'expiresAtMs'],
+};
+
+/** The options of all operations. */
+const KNOWN: ReadonlySet<string> = new Set(Object.values(NAMES).flatMap((names) => Object.keys(names)));
+
+/** Option names from other client libraries, mapped to ours for suggestions. */
+const ALIASES: Readonly<Record<string, string>> = {
+  ttl: 'ttlMs',
+  ex: 'ttlMs',
+  px: 'ttlMs',
+  expire: 'ttlMs',
+  expires: 'ttlMs',
+  expiry: 'ttlMs',
+  expiresin: 'ttlMs',
+  maxage: 'ttlMs',
+  exat: 'expiresAtMs',
+  pxat: 'expiresAtMs',
+  expiresat: 'expiresAtMs',
+  keepttl: 'keepExpiry',
+  wait: 'waitMs',
+  timeout: 'timeoutMs',
+  connecttimeout: 'connectTimeoutMs',
+  user: 'username',
+  pass: 'password',
+  ssl: 'tls',
+  database: 'db',
+  match: 'prefix',
+  count: 'pageSize',
+  limit: 'pageSize',
+};
+
+/** @throws KvError `BAD_REQUEST` that names the unknown option and suggests the likely intended one. */
+export function checkNames(options: object, operation: keyof typeof NAMES): void {
+  const names: Readonly<Record<string, true>> = NAMES[operation];
+  if (typeof options !== 'object' || options === null) {
+    const example = Object.keys(names)[0];
+    throw definite(
+      'BAD_REQUEST',
+      `options must be an object such as { ${example}: … }, not ${JSON.stringify(options)}`,
+    );
+  }
+  const rejected = REJECTED[operation];
+  for (const name in options) {
+    if (name === 'db' && operation !== 'connect' && Reflect.get(options, name) !== undefined)
+      throw definite('BAD_REQUEST', 'db is an option of connect; use one client for each database');
+    const isRejected = rejected?.includes(name) === true && Reflect.get(options, name) !== undefined;
+    if (isRejected || !KNOWN.has(name)) throw unknownOption(name, names);
+  }
+}
+
+function unknownOption(name: string, names: Readonly<Record<string, true>>): KvError {
+  const known = Object.keys(names);
+  const lower = name.toLowerCase();
+  const suggestion = ALIASES[lower] ?? known.find((each) => each.toLowerCase() === lower);
+  const isKnown = suggestion !== undefined && Object.hasOwn(names, suggestion);
+  const unit = isKnown && suggestion.endsWith('Ms') ? ', in milliseconds' : '';
+  const hint = isKnown ? `did you mean ${suggestion}${unit}?` : `valid options are ${known.join(', ')}`;
+  return definite('BAD_REQUEST', `unknown option ${JSON.stringify(name)}; ${hint}`);
+}

@@ -1,0 +1,65 @@
+/**
+ * The pauses between the attempts to acquire a held lock. While a watch shows the lock as held, the waiter sends nothing.
+ * At all other times it polls: before the first event, after it has lost a race, and where watches are unavailable.
+ */
+
+import type { Clock } from '../../ports/clock.js';
+import type { WatchOptions } from '../options/options.js';
+import type { Pauses } from '../timing/pauses.js';
+import type { Watch } from '../watch/watch-stream.js';
+
+/** A waiter makes an attempt this often even if it has seen no release, in case its watch is between nodes. */
+const QUIET_MS_MAX = 10_000;
+
+export interface LockWaitPorts {
+  readonly client: { watch(key: Uint8Array, options: WatchOptions): Watch };
+  readonly clock: Clock;
+  readonly pauses: Pauses;
+}
+
+export class LockWait {
+  readonly #watch: Watch;
+  readonly #clock: Clock;
+  readonly #pauses: Pauses;
+  readonly #signal: AbortSignal | undefined;
+  #isWatching = true;
+  #isHeld = false;
+  #interrupt: AbortController | undefined;
+
+  constructor(key: Uint8Array, signal: AbortSignal | undefined, { client, clock, pauses }: LockWaitPorts) {
+    this.#watch = client.watch(key, { values: false, signal });
+    this.#signal = signal;
+    this.#clock = clock;
+    this.#pauses = pauses;
+    void this.#follow();
+  }
+
+  /** Resolves when the lock may be free, at `deadlineMs` (monotonic), or when the signal fires. */
+  async untilFree(pollMs: number, deadlineMs: number): Promise<void> {
+    if (!this.#isWatching) return this.#pauses.wait(pollMs, this.#signal);
+    this.#interrupt = new AbortController();
+    const { signal } = this.#interrupt;
+    await this.#pauses.wait(pollMs, signal);
+    const quietMs = Math.min(QUIET_MS_MAX, deadlineMs - this.#clock.monotonicMs());
+    if (this.#isHeld && quietMs > 0) await this.#pauses.wait(quietMs, signal);
+  }
+
+  close(): void {
+    this.#watch.close();
+  }
+
+  async #follow(): Promise<void> {
+    try {
+      for await (const { type } of this.#watch) this.#onState(type !== null);
+    } catch {
+      // The waiter polls instead. If the cause also affects its attempts, the next one reports it.
+    }
+    this.#isWatching = false;
+    this.#onState(false);
+  }
+
+  #onState(isHeld: boolean): void {
+    this.#isHeld = isHeld;
+    if (!isHeld) this.#interrupt?.abort();
+  }
+}

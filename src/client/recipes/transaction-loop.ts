@@ -1,0 +1,242 @@
+/**
+ * The optimistic loop behind `transaction`: run the callback, and commit its writes on the condition that its reads are still
+ * current. The commit checks all reads at one instant, which makes the transaction strictly serializable.
+ *
+ * Backoff alone is unfair under contention, because a winner starts its next transaction while the losers sleep. So after a
+ * conflict a transaction reserves its keys (`service/reservations.ts`) before it runs again. The client's later transactions
+ * queue up too, until one of them finds no rival.
+ */
+
+import { definite, KvError } from '../../base/errors.js';
+import { REQUEST_TIMEOUT_MS_DEFAULT, REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
+import type { Clock } from '../../ports/clock.js';
+import type { Random } from '../../ports/random.js';
+import type { ExpiryWarning } from '../expiry-warning.js';
+import { checkNames } from '../options/option-names.js';
+import { integerOr, signalOf, type TransactionOptions, timeoutOr } from '../options/options.js';
+import { getRequest } from '../requests/operations.js';
+import { readAnyEntry } from '../requests/replies.js';
+import {
+  type Commit,
+  type Committed,
+  commitRequest,
+  type Grant,
+  type RequestLimits,
+  reserveRequest,
+} from '../requests/transaction-requests.js';
+import type { AnyEntry } from '../requests/typed-value.js';
+import { AbortWatch } from '../timing/abort-watch.js';
+import { Pauses } from '../timing/pauses.js';
+import { showKey } from '../transport/errors.js';
+import type { Request } from '../transport/request.js';
+import { conflictDelayMs } from '../transport/retry.js';
+import { type Transaction, TransactionAttempt } from './transaction.js';
+
+const ATTEMPTS_DEFAULT = 100;
+const ATTEMPTS_MAX = 1_000_000;
+const TIMEOUT_MS_DEFAULT = 30_000;
+const TIMEOUT_MS_MAX = 3_600_000;
+
+export interface TransactionPorts {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly expiryWarning: ExpiryWarning;
+  readonly send: (request: Request) => Promise<unknown>;
+  /** An R of at least a majority; undefined if the cluster's default is one. */
+  readonly readQuorum: () => number | undefined;
+}
+
+type Callback<T> = (tx: Transaction) => T | Promise<T>;
+
+/** What the transactions of one client share. */
+interface Shared extends TransactionPorts {
+  readonly pauses: Pauses;
+  readonly aborts: AbortWatch<() => void>;
+  /** The latest commit conflicted, or the latest reservation had to wait. */
+  isContended: boolean;
+}
+
+/** One run of the callback: what it returned or threw, and what to commit. */
+interface Run<T> extends Commit {
+  readonly outcome: { readonly result: T } | { readonly error: unknown };
+  readonly keys: readonly Uint8Array[];
+}
+
+export class Transactions {
+  readonly #shared: Shared;
+
+  constructor(ports: TransactionPorts) {
+    const aborts = new AbortWatch<() => void>((stop) => stop());
+    this.#shared = { ...ports, pauses: new Pauses(ports.clock), aborts, isContended: false };
+  }
+
+  async run<T>(callback: Callback<T>, options: TransactionOptions): Promise<T> {
+    if (typeof callback !== 'function')
+      throw definite('BAD_REQUEST', 'transaction requires a function such as async (tx) => { … }');
+    return new TransactionLoop(this.#shared, callback, options).run();
+  }
+}
+
+/** One call of `transaction`. */
+class TransactionLoop<T> {
+  readonly #shared: Shared;
+  readonly #callback: Callback<T>;
+  readonly #attemptsMax: number;
+  readonly #timeoutMs: number;
+  readonly #signal: AbortSignal | undefined;
+  /** Monotonic. */
+  readonly #startMs: number;
+  #attempts = 0;
+  #conflicts = 0;
+  /** The key of the latest conflict. */
+  #changed: Uint8Array | undefined;
+  /** The time to allow for a commit, judging by the latest one. */
+  #commitMs = 0;
+
+  constructor(shared: Shared, callback: Callback<T>, options: TransactionOptions) {
+    checkNames(options, 'transaction');
+    this.#shared = shared;
+    this.#callback = callback;
+    this.#attemptsMax = integerOr(options.attempts, ATTEMPTS_DEFAULT, 1, ATTEMPTS_MAX, 'attempts');
+    const { timeoutMs } = options;
+    this.#timeoutMs = timeoutOr(timeoutMs, TIMEOUT_MS_DEFAULT, 'timeoutMs', TIMEOUT_MS_MAX);
+    this.#signal = signalOf(options);
+    this.#startMs = shared.clock.monotonicMs();
+  }
+
+  async run(): Promise<T> {
+    const { pauses, random } = this.#shared;
+    let run = await this.#attempt();
+    let grant = this.#shared.isContended && run.keys.length > 0 ? await this.#reserve(run.keys) : undefined;
+    // The rival that went first has probably changed what this run read.
+    if (grant?.waited && run.conditions.length > 0 && this.#attemptsMax > 1) run = await this.#attempt();
+    while (!(await this.#commit(run, grant?.reservation))) {
+      if (this.#attempts === this.#attemptsMax) throw this.#conflictError();
+      await pauses.wait(Math.min(conflictDelayMs(this.#conflicts, random), this.#leftMs), this.#signal);
+      grant = await this.#reserve(run.keys);
+      run = await this.#attempt();
+    }
+    if ('error' in run.outcome) throw run.outcome.error;
+    return run.outcome.result;
+  }
+
+  /** A callback may throw because its reads are inconsistent, so they are validated like those of any other run. */
+  async #attempt(): Promise<Run<T>> {
+    this.#requireTime();
+    this.#attempts++;
+    const { clock, expiryWarning } = this.#shared;
+    const attempt = new TransactionAttempt({ clock, expiryWarning, read: (key) => this.#read(key) });
+    const outcome = await this.#outcomeOf(attempt);
+    const commit = attempt.end();
+    if (outcome === undefined) throw this.#stoppedError();
+    if ('result' in outcome) return { ...commit, outcome };
+    if (attempt.isReadError(outcome.error)) throw outcome.error;
+    return { ...commit, operations: [], outcome };
+  }
+
+  /** Undefined if the deadline or the signal came first: the callback may never return. */
+  #outcomeOf(tx: Transaction): Promise<Run<T>['outcome'] | undefined> {
+    const { clock, aborts } = this.#shared;
+    const [signal, callback] = [this.#signal, this.#callback];
+    return new Promise((resolve) => {
+      const end = (outcome?: Run<T>['outcome']): void => {
+        clock.clearTimer(timer);
+        if (signal !== undefined) aborts.remove(signal, end);
+        resolve(outcome);
+      };
+      const timer = clock.setTimer(this.#leftMs, () => end());
+      if (signal !== undefined) aborts.add(signal, end);
+      new Promise<T>((run) => run(callback(tx))).then(
+        (result) => end({ result }),
+        (error: unknown) => end({ error }),
+      );
+    });
+  }
+
+  async #read(key: Uint8Array): Promise<AnyEntry | null> {
+    const { timeoutMs, signal } = this.#limits();
+    const request = getRequest(key, { r: this.#shared.readQuorum(), signal }, readAnyEntry, timeoutMs);
+    request.anyType = true;
+    return (await this.#shared.send(request)) as AnyEntry | null;
+  }
+
+  /**
+   * Undefined after a failure, or after half of the remaining time. A reservation only improves the odds, so the
+   * transaction then goes on without one.
+   */
+  async #reserve(keys: readonly Uint8Array[]): Promise<Grant | undefined> {
+    const leftMsMin = this.#leftMs / 2;
+    for (let waited = false; ; waited = true) {
+      this.#requireTime();
+      let grant: Grant;
+      try {
+        const limits = this.#limits(REQUEST_TIMEOUT_MS_DEFAULT);
+        grant = (await this.#shared.send(reserveRequest(keys, this.#ageMs, limits))) as Grant;
+      } catch (error) {
+        if (!(error instanceof KvError)) throw error;
+        this.#shared.isContended = false;
+        return undefined;
+      }
+      this.#shared.isContended = waited || grant.waited || this.#conflicts > 0;
+      if (grant.reservation !== undefined) return { ...grant, waited: waited || grant.waited };
+      if (this.#leftMs < leftMsMin) return undefined;
+    }
+  }
+
+  /** Returns false if the transaction should run again. */
+  async #commit(commit: Commit, reservation: number | undefined): Promise<boolean> {
+    if (commit.conditions.length + commit.operations.length === 0) return true;
+    // A commit that the deadline cuts short has an unknown outcome, which is worse than a timeout.
+    this.#requireTime(this.#commitMs);
+    const sentAtMs = this.#ageMs;
+    try {
+      const request = commitRequest(commit, reservation, this.#limits());
+      const committed = (await this.#shared.send(request)) as Committed;
+      if (committed === true) return true;
+      this.#changed = committed.changed;
+    } catch (error) {
+      // On a slow cluster, a commit can spend all its time in the node's queue behind its rivals.
+      const wasQueued = error instanceof KvError && error.definite && error.code === 'QUORUM_TIMEOUT';
+      const mayRepeat = this.#attempts < this.#attemptsMax && this.#leftMs > REQUEST_TIMEOUT_MS_MAX;
+      if (!wasQueued || !mayRepeat) throw error;
+    }
+    this.#commitMs = Math.min(2 * (this.#ageMs - sentAtMs), REQUEST_TIMEOUT_MS_DEFAULT);
+    this.#conflicts++;
+    this.#shared.isContended = true;
+    return false;
+  }
+
+  get #ageMs(): number {
+    return this.#shared.clock.monotonicMs() - this.#startMs;
+  }
+
+  get #leftMs(): number {
+    return Math.max(0, this.#timeoutMs - this.#ageMs);
+  }
+
+  #limits(timeoutMsMax = REQUEST_TIMEOUT_MS_MAX): RequestLimits {
+    return { timeoutMs: Math.min(Math.max(1, Math.ceil(this.#leftMs)), timeoutMsMax), signal: this.#signal };
+  }
+
+  /** @throws KvError if the signal has fired, or no more than `neededMs` is left. */
+  #requireTime(neededMs = 0): void {
+    if (this.#signal?.aborted || this.#leftMs <= neededMs) throw this.#stoppedError();
+  }
+
+  #stoppedError(): KvError {
+    if (this.#signal?.aborted)
+      return definite('ABORTED', 'the transaction was aborted; nothing was written', this.#signal.reason);
+    const reason =
+      this.#changed === undefined
+        ? 'its callback, or the wait for other transactions on its keys, took too long'
+        : `it conflicted with other writes in ${this.#conflicts} attempts, last on ${showKey(this.#changed)}`;
+    const message = `the transaction did not commit within ${this.#timeoutMs} ms: ${reason}`;
+    return definite('TIMEOUT', `${message}; nothing was written`);
+  }
+
+  #conflictError(): KvError {
+    const attempts = this.#attempts === 1 ? 'its only attempt' : `all ${this.#attempts} attempts`;
+    const cause = `the transaction conflicted with other writes in ${attempts}, last on ${showKey(this.#changed!)}`;
+    return definite('CONFLICT', `${cause}; nothing was written, so retry it or raise attempts`);
+  }
+}

@@ -1,0 +1,159 @@
+/**
+ * The optimistic loop behind `update`: read, run the callback, compare-and-set, and back off and retry on a conflict.
+ *
+ * A client's updates of one key do not compete with each other. Those that queue up during an attempt form one batch:
+ * each callback receives the previous callback's result, and a single write stores the final value.
+ */
+import { copyBytes, latin1, toBytes } from '../../base/bytes.js';
+import type { Clock, Timer } from '../../ports/clock.js';
+import type { Random } from '../../ports/random.js';
+import type { Version } from '../../version/version.js';
+import { valueBytes } from '../requests/operations.js';
+import type { Entry } from '../requests/replies.js';
+import { AbortWatch } from '../timing/abort-watch.js';
+import type { Pauses } from '../timing/pauses.js';
+import { type NewExpiry, PendingUpdate, type UpdateCall, type Updated } from './pending-update.js';
+
+const PAUSE_MS_FIRST = 2;
+const PAUSE_MS_MAX = 128;
+const NO_EXPIRY: NewExpiry = {};
+
+export interface UpdatePorts {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly pauses: Pauses;
+  readonly read: (key: Uint8Array, timeoutMs: number) => Promise<Entry | null>;
+  /**
+   * Stores a value (null deletes) if the key still has `version` (null: is absent). Resolves with false on a conflict.
+   */
+  readonly store: (
+    key: Uint8Array,
+    version: Version | null,
+    next: { readonly value: Uint8Array | null; readonly expiry: NewExpiry },
+    timeoutMs: number,
+  ) => Promise<boolean>;
+}
+
+export class Updates {
+  readonly #ports: UpdatePorts;
+  /** The queued updates of each key whose loop is running. */
+  readonly #waiting = new Map<string, PendingUpdate[]>();
+  readonly #timers = new Map<PendingUpdate, Timer>();
+  readonly #aborts = new AbortWatch<PendingUpdate>((update) => update.onAbort());
+
+  constructor(ports: UpdatePorts) {
+    this.#ports = ports;
+  }
+
+  /** Resolves with the last result of the call's callback. */
+  run(key: Uint8Array, call: UpdateCall): Promise<Updated> {
+    return new Promise((resolve, reject) => {
+      const { clock } = this.#ports;
+      const onEnd = (ended: PendingUpdate): void => this.#onEnd(ended);
+      const update = new PendingUpdate(call, clock.monotonicMs() + call.timeoutMs, {
+        resolve,
+        reject,
+        onEnd,
+      });
+      if (call.signal?.aborted) return update.onAbort();
+      this.#timers.set(
+        update,
+        clock.setTimer(call.timeoutMs, () => update.onDeadline()),
+      );
+      if (call.signal !== undefined) this.#aborts.add(call.signal, update);
+      const id = latin1(key);
+      const waiting = this.#waiting.get(id);
+      if (waiting !== undefined) {
+        waiting.push(update);
+        return;
+      }
+      this.#waiting.set(id, [update]);
+      void this.#processQueue(id, copyBytes(key));
+    });
+  }
+
+  #onEnd(update: PendingUpdate): void {
+    const { signal } = update.call;
+    const timer = this.#timers.get(update);
+    if (timer !== undefined) this.#ports.clock.clearTimer(timer);
+    this.#timers.delete(update);
+    if (signal !== undefined) this.#aborts.remove(signal, update);
+  }
+
+  /** Processes a key's queue until it is empty. */
+  async #processQueue(id: string, key: Uint8Array): Promise<void> {
+    const waiting = this.#waiting.get(id)!;
+    let batch: PendingUpdate[] = [];
+    // Yield once, so that updates issued in the same tick join the batch.
+    await Promise.resolve();
+    for (let attempt = 1; ; attempt++) {
+      batch = [...batch, ...waiting.splice(0)].filter(({ isComplete }) => !isComplete);
+      if (batch.length === 0) break;
+      try {
+        if (await this.#attempt(key, batch)) {
+          for (const update of batch) update.succeed();
+          attempt = 0;
+          continue;
+        }
+      } catch (error) {
+        for (const update of batch) update.fail(error);
+        continue;
+      }
+      const { random, pauses } = this.#ports;
+      await pauses.wait(Math.min(PAUSE_MS_MAX, PAUSE_MS_FIRST * 2 ** Math.min(attempt, 10)) * random.next());
+    }
+    this.#waiting.delete(id);
+  }
+
+  /** Returns true if all updates that are still pending took effect. */
+  async #attempt(key: Uint8Array, batch: readonly PendingUpdate[]): Promise<boolean> {
+    const entry = await this.#ports.read(key, this.#leftMs(batch));
+    let next = { value: entry?.value ?? null, expiry: entry === null ? NO_EXPIRY : ('keep' as NewExpiry) };
+    const applied: PendingUpdate[] = [];
+    for (const update of batch) {
+      if (update.isComplete) continue;
+      // Copy, so that a callback that mutates its argument cannot affect the next one.
+      const value = next.value === null || batch.length === 1 ? next.value : copyBytes(next.value);
+      const result = await update.run(value, (computed) => checkResult(computed, key));
+      if (update.isComplete) continue;
+      applied.push(update);
+      if (result === undefined) continue;
+      const { expiry } = update.call;
+      next = {
+        value: result === null ? null : toBytes(result),
+        expiry: result === null ? NO_EXPIRY : expiry === 'keep' ? next.expiry : expiry,
+      };
+    }
+    // An update that has already failed with a definite error must not contribute to the write.
+    if (applied.some(({ isComplete }) => isComplete)) return false;
+    if (applied.every(({ result }) => result === undefined)) return true;
+    if (next.value === null && entry === null) return true;
+    return this.#store(key, entry?.version ?? null, next, applied);
+  }
+
+  async #store(
+    key: Uint8Array,
+    version: Version | null,
+    next: { readonly value: Uint8Array | null; readonly expiry: NewExpiry },
+    applied: readonly PendingUpdate[],
+  ): Promise<boolean> {
+    for (const update of applied) update.isStoring = true;
+    const isDone = await this.#ports.store(key, version, next, this.#leftMs(applied));
+    if (isDone) return true;
+    for (const update of applied) {
+      update.isStoring = false;
+      update.conflicts++;
+    }
+    return false;
+  }
+
+  /** The time until the latest deadline among the updates. */
+  #leftMs(updates: readonly PendingUpdate[]): number {
+    const nowMs = this.#ports.clock.monotonicMs();
+    return updates.reduce((longest, { deadlineMs }) => Math.max(longest, deadlineMs - nowMs), 1);
+  }
+}
+
+function checkResult(result: Updated, key: Uint8Array): void {
+  if (result !== null && result !== undefined) valueBytes(result, key);
+}

@@ -1,0 +1,213 @@
+/** Validates the arguments of atomic operations, builds their requests, and parses their results. */
+
+import type { BytesLike } from '../../base/bytes.js';
+import { definite, indefinite } from '../../base/errors.js';
+import { VERSION_TIME_MAX, type Version } from '../../version/version.js';
+import { arrayField, type Body, bytesField, integerField, mapField, stringField } from '../../wire/body.js';
+import { CHANGE } from '../../wire/message-type.js';
+import { checkNames } from '../options/option-names.js';
+import {
+  type ExpireOptions,
+  expiryOf,
+  flagOf,
+  type OperationOptions,
+  type ReplaceOptions,
+  type SetCollectionOptions,
+} from '../options/options.js';
+import { showKey } from '../transport/errors.js';
+import type { Request, ResultParser } from '../transport/request.js';
+import { bodyRequest, keyBytes, valueBytes } from './operations.js';
+import { readResult } from './replies.js';
+
+/** The precondition of a write or delete: none, key absent, key present, or key at a given version. */
+export type Condition = 'always' | 'absent' | 'present' | Version;
+
+export const CONFLICTING_EXPIRY = 'specify keepExpiry or an expiry, not both';
+
+const INT64_MAX = 2n ** 63n - 1n;
+const NODE_MAX = 0xffffffff;
+const LENGTH_MAX = Number.MAX_SAFE_INTEGER;
+const EXPIRY_CONDITIONS: readonly unknown[] = ['NX', 'XX', 'GT', 'LT'];
+
+/** The arguments common to all atomic operations. */
+export interface AtomicTarget {
+  readonly key: BytesLike;
+  readonly options: OperationOptions;
+  /** Used if the options specify no timeout. */
+  readonly timeoutMs: number;
+}
+
+/**
+ * @param wantsPrevious include the previous value in the reply, for {@link readPrevious}.
+ * @throws KvError `BAD_REQUEST` or `TOO_LARGE`, like all builders in this file.
+ */
+export function replaceRequest(
+  target: AtomicTarget & { readonly options: ReplaceOptions },
+  value: BytesLike,
+  condition: Condition,
+  parseResult: ResultParser<unknown>,
+  wantsPrevious = false,
+): Request {
+  checkNames(target.options, 'replace');
+  const fields = { op: 'set', ...storeFields(target, value, condition), ...previousFields(wantsPrevious) };
+  return atomicRequest(target, fields, parseResult);
+}
+
+export function setCollectionRequest(
+  target: AtomicTarget & { readonly options: SetCollectionOptions },
+  encoded: Uint8Array,
+): Request {
+  checkNames(target.options, 'setCollection');
+  const given = target.options.if;
+  if (typeof given === 'string' && given !== 'absent' && given !== 'present')
+    throw definite(
+      'BAD_REQUEST',
+      `if must be "absent", "present" or a version, not ${JSON.stringify(given)}`,
+    );
+  const condition = given === undefined ? 'always' : typeof given === 'string' ? given : conditionOf(given);
+  return atomicRequest(
+    target,
+    { op: 'setCollection', ...storeFields(target, encoded, condition) },
+    readStored,
+  );
+}
+
+function storeFields(
+  { key, options }: AtomicTarget & { readonly options: ReplaceOptions },
+  value: BytesLike,
+  condition: Condition,
+): Body {
+  const keepExpiry = flagOf(options.keepExpiry, 'keepExpiry');
+  const expiry = expiryFields(options);
+  if (keepExpiry === true && expiry !== undefined) throw definite('BAD_REQUEST', CONFLICTING_EXPIRY);
+  const kept = keepExpiry === true ? { keepExpiry } : {};
+  return { value: valueBytes(value, keyBytes(key)), ...conditionFields(condition), ...expiry, ...kept };
+}
+
+export function removeRequest(
+  target: AtomicTarget,
+  condition: Condition,
+  parseResult: ResultParser<unknown>,
+  wantsPrevious = false,
+): Request {
+  checkNames(target.options, 'remove');
+  const fields = { op: 'delete', ...conditionFields(condition), ...previousFields(wantsPrevious) };
+  return atomicRequest(target, fields, parseResult);
+}
+
+export function incrementRequest(target: AtomicTarget, by: number | bigint): Request {
+  checkNames(target.options, 'add');
+  return atomicRequest(target, { op: 'increment', by: incrementText(by) }, readSum);
+}
+
+export function incrementText(by: number | bigint): string {
+  if (typeof by !== 'bigint' && !Number.isSafeInteger(by))
+    throw definite('BAD_REQUEST', `the increment must be a safe integer or a bigint, not ${String(by)}`);
+  if (by > INT64_MAX || by < -INT64_MAX - 1n)
+    throw definite('BAD_REQUEST', `the increment ${by} does not fit in 64 bits`);
+  return String(by);
+}
+
+/** The sum in the type of the increment. @throws KvError `TOO_LARGE`, which is indeterminate because the sum is stored. */
+export function sumLike(by: number | bigint, sum: bigint, key: BytesLike): number | bigint {
+  if (typeof by === 'bigint') return sum;
+  if (Number.isSafeInteger(Number(sum))) return Number(sum);
+  const message = `${showKey(keyBytes(key))} is now ${sum}, which is not a safe integer; increment by a bigint such as 1n`;
+  throw indefinite('TOO_LARGE', message);
+}
+
+export function appendRequest(target: AtomicTarget, value: BytesLike): Request {
+  checkNames(target.options, 'add');
+  return atomicRequest(target, { op: 'append', value: valueBytes(value, keyBytes(target.key)) }, readLength);
+}
+
+export function expireRequest(target: AtomicTarget & { readonly options: ExpireOptions }): Request {
+  const { options } = target;
+  checkNames(options, 'expire');
+  const expiry = expiryFields(options);
+  if (expiry === undefined) throw definite('BAD_REQUEST', 'expire requires ttlMs or expiresAtMs');
+  if (options.if !== undefined && !EXPIRY_CONDITIONS.includes(options.if))
+    throw definite('BAD_REQUEST', `if must be one of ${EXPIRY_CONDITIONS.join(', ')}, not ${options.if}`);
+  const condition = options.if === undefined ? {} : { if: options.if };
+  return atomicRequest(target, { op: 'expire', ...expiry, ...condition }, readDone);
+}
+
+export function persistRequest(target: AtomicTarget): Request {
+  checkNames(target.options, 'ask');
+  return atomicRequest(target, { op: 'persist' }, readDone);
+}
+
+/** Validates a version from the caller; null means that the key must be absent. @throws KvError `BAD_REQUEST` */
+export function conditionOf(version: Version | null): Condition {
+  if (version === null) return 'absent';
+  const { time, node } = Object(version) as Partial<Version>;
+  if (isWithin(time, VERSION_TIME_MAX) && isWithin(node, NODE_MAX)) return { time, node };
+  const expected = 'version must be a Version (as returned by getWithVersion), or null for an absent key';
+  throw definite('BAD_REQUEST', `${expected}, not ${JSON.stringify(version)}`);
+}
+
+// Result readers. Each returns undefined for a malformed reply.
+
+/** The version that was written, or null if the condition was not met. */
+export function readStored(body: Body): Version | null | undefined {
+  if (body.done === false) return null;
+  return body.done === true ? versionIn(body) : undefined;
+}
+
+/** Whether the operation changed the key. */
+export function readDone(body: Body): boolean | undefined {
+  const done = body.done;
+  return typeof done === 'boolean' ? done : undefined;
+}
+
+/** A copy of the previous value; null if the key was absent. */
+export function readPrevious(body: Body): Uint8Array | null | undefined {
+  if (body.before === null) return null;
+  return bytesField(mapField(body, 'before') ?? {}, 'value');
+}
+
+/** The sum is a decimal string, because it may need 64 bits. */
+function readSum(body: Body): string | undefined {
+  const value = stringField(body, 'value');
+  return value !== undefined && /^-?\d{1,19}$/.test(value) ? value : undefined;
+}
+
+function readLength(body: Body): number | undefined {
+  return integerField(body, 'length', 0, LENGTH_MAX);
+}
+
+function versionIn(body: Body): Version | undefined {
+  const [time, node] = arrayField(body, 'version') ?? [];
+  return isWithin(time, VERSION_TIME_MAX) && isWithin(node, NODE_MAX) ? { time, node } : undefined;
+}
+
+function isWithin(value: unknown, max: number): value is number {
+  return Number.isSafeInteger(value) && (value as number) >= 0 && (value as number) <= max;
+}
+
+function atomicRequest(target: AtomicTarget, body: Body, parseResult: ResultParser<unknown>): Request {
+  const { key, options, timeoutMs } = target;
+  const request = bodyRequest(
+    { type: CHANGE, key: keyBytes(key), body, readReply: readResult },
+    options,
+    timeoutMs,
+  );
+  request.parseResult = parseResult;
+  request.value = bytesField(body, 'value') ?? request.value;
+  return request;
+}
+
+function conditionFields(condition: Condition): Body {
+  if (condition === 'always') return {};
+  return { if: typeof condition === 'string' ? condition : [condition.time, condition.node] };
+}
+
+function previousFields(wantsPrevious: boolean): Body {
+  return wantsPrevious ? { get: true } : {};
+}
+
+function expiryFields(options: ExpireOptions | ReplaceOptions): Body | undefined {
+  const expiry = expiryOf(options);
+  if (expiry === 0) return undefined;
+  return options.expiresAtMs === undefined ? { ttl: expiry } : { expiry };
+}

@@ -1,0 +1,78 @@
+/** Requests for cluster changes. The node validates them, because it has the current membership. */
+import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
+import type { ChangePlan } from '../../membership/changes/change-plan.js';
+import { arrayField, type Body, integerField, mapField } from '../../wire/body.js';
+import type { Frame } from '../../wire/frame.js';
+import { CHANGE_CLUSTER } from '../../wire/message-type.js';
+import { checkNames } from '../options/option-names.js';
+import type { OperationOptions } from '../options/options.js';
+import type { Request } from '../transport/request.js';
+import { bodyRequest } from './operations.js';
+import { readResult } from './replies.js';
+
+/**
+ * A cluster change. `force` overrides the safety checks: it allows a change that leaves fewer members than replicas, or
+ * that has to wait for a member that is down.
+ */
+export type ClusterChange = { readonly force?: boolean } & (
+  | { readonly change: 'leave'; readonly name: string }
+  /** Force-removes dead members. `acceptLoss` accepts permanent loss of writes stored only on those members. */
+  | { readonly change: 'remove'; readonly names: readonly string[]; readonly acceptLoss?: boolean }
+  /** `by`, a member of weight 0, takes over the slots of `name`. Set `dead` if `name` is permanently down. */
+  | {
+      readonly change: 'replace';
+      readonly name: string;
+      readonly by: string;
+      readonly dead?: boolean;
+      readonly acceptLoss?: boolean;
+    }
+  | { readonly change: 'weight'; readonly name: string; readonly weight: number }
+  | { readonly change: 'zone'; readonly name: string; readonly zone: string }
+  | { readonly change: 'replicas'; readonly replicas: number }
+  /**
+   * Sets the default R, W or both in one step; 0 means a majority. See the `warnings` of its plan first. Without `force`, a
+   * step is refused if the old and the new quorums need not intersect. `kvcli cluster quorum` runs all the steps of a safe change.
+   */
+  | { readonly change: 'quorum'; readonly readQuorum?: number; readonly writeQuorum?: number }
+  /** Cancels all unfinished changes, except the removal of dead members. */
+  | { readonly change: 'abort' }
+  /** Pauses or resumes rebalancing. */
+  | { readonly change: 'pause' | 'resume' }
+  /** Limits the copy rate of each member that receives slots. Omit `bytesPerSecond` to remove the limit. */
+  | { readonly change: 'throttle'; readonly bytesPerSecond?: number }
+);
+
+/** A hypothetical join, for `planChange` only. A real node joins by itself when it is started. */
+export interface ImaginedJoin {
+  readonly change: 'join';
+  readonly name: string;
+  readonly weight?: number;
+  readonly zone?: string;
+}
+
+/** @throws KvError `BAD_REQUEST`. */
+export function clusterChangeRequest(change: ClusterChange, options: OperationOptions): Request {
+  return request({ ...change }, readEpoch, options);
+}
+
+/** @throws KvError `BAD_REQUEST`. */
+export function planRequest(change: ClusterChange | ImaginedJoin, options: OperationOptions): Request {
+  return request({ ...change, plan: true }, readPlan, options);
+}
+
+function request(body: Body, readReply: (frame: Frame) => unknown, options: OperationOptions): Request {
+  checkNames(options, 'ask');
+  // Use the maximum timeout: the change needs consensus, and some members may be slow to respond.
+  return bodyRequest({ type: CHANGE_CLUSTER, body, readReply }, options, REQUEST_TIMEOUT_MS_MAX);
+}
+
+function readEpoch(frame: Frame): number | undefined {
+  return integerField(readResult(frame) ?? {}, 'epoch', 1, 0xffffffff);
+}
+
+function readPlan(frame: Frame): ChangePlan | undefined {
+  const plan = mapField(readResult(frame) ?? {}, 'plan');
+  return plan !== undefined && arrayField(plan, 'members') !== undefined
+    ? (plan as unknown as ChangePlan)
+    : undefined;
+}

@@ -1,0 +1,48 @@
+/** What a key of any type holds, as `getAny` and `scan` return it. */
+import { type Collection, isCollection, type Value, type ValueType } from '../../collections/collection.js';
+import { type CollectionJson, collectionToJson } from '../../collections/json.js';
+import type { Version } from '../../version/version.js';
+
+const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
+
+export class TypedValue {
+  /** The bytes of a string. */
+  declare readonly value?: Uint8Array;
+  /** A hash, set, sorted set or list in its stored form, which `setCollection` accepts. */
+  declare readonly collection?: Collection;
+  readonly type: ValueType;
+
+  /** @param value undefined if only the type was read. */
+  constructor(type: ValueType, value: Value | undefined) {
+    this.type = type;
+    if (isCollection(value)) this.collection = value;
+    else if (value !== undefined) this.value = value;
+  }
+
+  /** A string decoded as UTF-8, on each access. Invalid bytes become U+FFFD. */
+  get valueText(): string | undefined {
+    return this.value === undefined ? undefined : decoder.decode(this.value);
+  }
+
+  /**
+   * The elements of a collection, decoded on each access: `{ type: 'hash', value: { name: 'Ada' } }`. If any element is
+   * not UTF-8, all are in base64, under `valueBase64`.
+   */
+  get contents(): CollectionJson | undefined {
+    return this.collection && collectionToJson(this.collection);
+  }
+}
+
+/** The result of `getAny`. */
+export class AnyEntry extends TypedValue {
+  /** The version of the write that stored the value. */
+  readonly version: Version;
+  /** Expiry time in ms since 1970; null if the value does not expire. */
+  readonly expiresAtMs: number | null;
+
+  constructor(type: ValueType, value: Value, version: Version, expiresAtMs: number | null) {
+    super(type, value);
+    this.version = version;
+    this.expiresAtMs = expiresAtMs;
+  }
+}

@@ -1,0 +1,180 @@
+/** Builds the client library's errors. Each message names the operation, the key and, if there is one, the node. */
+import { showStoredKey } from '../../base/databases.js';
+import { definite, indefinite, KvError, messageOf } from '../../base/errors.js';
+import { type Body, stringField } from '../../wire/body.js';
+import { CHANGE, COMMAND, TRANSACT, typeName } from '../../wire/message-type.js';
+import type { Request } from './request.js';
+import { knownCode } from './retry.js';
+
+const KEY_CHARACTERS_SHOWN = 40;
+const KEY_BYTES_SHOWN = KEY_CHARACTERS_SHOWN * 4;
+const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+
+/** Formats a key for messages: quoted and truncated, or in hex if it is not valid UTF-8. */
+export function showKey(key: Uint8Array): string {
+  return showStoredKey(key, showUserKey);
+}
+
+function showUserKey(key: Uint8Array): string {
+  const head = key.length > KEY_BYTES_SHOWN ? key.subarray(0, KEY_BYTES_SHOWN) : key;
+  // Truncating in the middle of a character would make valid text look binary.
+  for (let cut = 0; cut < (head === key ? 1 : 4); cut++) {
+    try {
+      return showText(decoder.decode(head.subarray(0, head.length - cut)), head !== key);
+    } catch {}
+  }
+  const hex = Array.from(key.subarray(0, KEY_CHARACTERS_SHOWN / 2), (byte) =>
+    byte.toString(16).padStart(2, '0'),
+  );
+  return `0x${hex.join('')}${key.length > KEY_CHARACTERS_SHOWN / 2 ? '…' : ''}`;
+}
+
+function showText(text: string, isTruncated: boolean): string {
+  const characters = Array.from(text);
+  if (characters.length <= KEY_CHARACTERS_SHOWN && !isTruncated) return JSON.stringify(text);
+  return `${JSON.stringify(characters.slice(0, KEY_CHARACTERS_SHOWN).join(''))}…`;
+}
+
+/** Formats an operation for messages, such as `SET "user:7"` or `INCREMENT "visits"`. */
+export function showRequest(request: Request): string {
+  if (request.type === TRANSACT) return 'the transaction';
+  const { command, op } = request.body ?? {};
+  const hasName = request.type === CHANGE || request.type === COMMAND;
+  const name = hasName ? String(command ?? op).toUpperCase() : typeName(request.type);
+  return request.key.length === 0 ? name : `${name} ${showKey(request.key)}`;
+}
+
+/** Parses a node's ERROR reply and adds the request as context; undefined if the body is malformed. */
+export function replyError(body: Body | undefined, request: Request, node: string): KvError | undefined {
+  const parsed = parseError(body);
+  if (parsed === undefined) return undefined;
+  const missing = missingFeature(request, parsed);
+  const cause = missing ? `this node runs a release without ${missing}; upgrade all nodes` : parsed.message;
+  const message = `${cause} [${showRequest(request)} at ${node}]`;
+  return new KvError(parsed.code, message, { definite: parsed.definite });
+}
+
+/** What a node lacks, if its error shows that it is older than this library. */
+function missingFeature({ type, body }: Request, { code, message }: KvError): string | undefined {
+  if (type === TRANSACT && code === 'UNKNOWN_TYPE') return 'transactions';
+  const isUnknown = code === 'UNKNOWN_TYPE' || message.startsWith('unknown atomic operation');
+  const isOnCollection = body?.command !== undefined || body?.op === 'setCollection';
+  return isUnknown && isOnCollection ? 'hashes, sets, sorted sets and lists' : undefined;
+}
+
+/** Parses a node's ERROR frame; undefined if the body is malformed. */
+export function parseError(body: Body | undefined): KvError | undefined {
+  if (body === undefined) return undefined;
+  const code = stringField(body, 'code');
+  const message = stringField(body, 'message');
+  if (code === undefined || message === undefined || typeof body.definite !== 'boolean') return undefined;
+  const known = knownCode(code);
+  return new KvError(known, known === code ? message : `${code}: ${message}`, { definite: body.definite });
+}
+
+/** The connection closed after the request was sent. */
+export function lostError(request: Request, node: string, cause: KvError): KvError {
+  const code = cause.code === 'PROTOCOL' ? 'PROTOCOL' : 'CONNECTION_LOST';
+  const message = `${cause.message} [while ${showRequest(request)} was in flight to ${node}]`;
+  // A node that shuts down gracefully sends BUSY last. It has not started any request that it has not replied to.
+  if (cause.code === 'BUSY') return definite(code, message, cause);
+  return new KvError(code, `${message}${indeterminateSuffix(request)}`, { definite: request.isRead, cause });
+}
+
+/** A retry was refused, so the outcome of the earlier attempts cannot be determined. */
+export function noReceiptError(request: Request, node: string): KvError {
+  const cause = 'its reply was lost, and the key has no receipt with that reply';
+  return indefinite(
+    'QUORUM_CONTESTED',
+    `${showRequest(request)} may have taken effect: ${cause} [at ${node}]`,
+  );
+}
+
+/** No connection could be opened for a request. */
+export function unreachableError(request: Request, cause: KvError | undefined): KvError {
+  const reason = cause === undefined ? '' : `; last error: ${cause.message}`;
+  return definite('CONNECT_FAILED', `no node is reachable for ${showRequest(request)}${reason}`, cause);
+}
+
+/** No node accepted the login. Each request gets its own error, because the stack trace is the caller's. */
+export function loginError(refusal: KvError): KvError {
+  return definite(refusal.code, refusal.message, refusal.cause);
+}
+
+/** @param lookup the address whose name lookup the request was waiting for. */
+export function timeoutError(request: Request, lookup?: string): KvError {
+  const state = lookup === undefined ? describeState(request) : `waiting for the DNS lookup for ${lookup}`;
+  const message = `${showRequest(request)} timed out after ${request.timeoutMs} ms, ${state}`;
+  return new KvError('TIMEOUT', message, { definite: hadNoEffect(request), cause: request.lastError });
+}
+
+export function abortedError(request: Request): KvError {
+  const message = `${showRequest(request)} was aborted, ${describeState(request)}`;
+  return new KvError('ABORTED', message, { definite: hadNoEffect(request), cause: request.signal?.reason });
+}
+
+export function closedError(request: Request): KvError {
+  const message = `${showRequest(request)} was not executed: the client is closed`;
+  return new KvError('CLOSED', message, { definite: hadNoEffect(request) });
+}
+
+/** Makes the last attempt's error indeterminate if an earlier attempt may have taken effect. */
+export function withEarlierDoubt(request: Request, error: KvError): KvError {
+  if (!request.isInDoubt || !error.definite) return error;
+  const message = `${error.message}; an earlier attempt may have taken effect`;
+  return new KvError(error.code, message, { definite: false, cause: error });
+}
+
+/** Whether the current attempt definitely had no effect. For earlier attempts, see {@link withEarlierDoubt}. */
+function hadNoEffect(request: Request): boolean {
+  return request.isRead || request.state !== 'sent';
+}
+
+function indeterminateSuffix(request: Request): string {
+  if (request.isRead) return '';
+  // Reading the key cannot reveal whether an atomic operation, such as one increment among many, was applied.
+  const canBeRead = request.key.length > 0 && ![CHANGE, TRANSACT, COMMAND].includes(request.type);
+  return `; it may have taken effect${canBeRead ? ': read the key to find out' : ''}`;
+}
+
+function describeState(request: Request): string {
+  const last = request.lastError === undefined ? '' : `; previous error: ${request.lastError.message}`;
+  switch (request.state) {
+    case 'sent':
+      return `waiting for ${request.connection?.label}${indeterminateSuffix(request)}${last}`;
+    case 'new':
+      return 'before it was sent';
+    case 'waiting':
+      return 'queued behind other operations; see inFlightMax';
+    case 'parked':
+      return `waiting for a connection${last}`;
+    case 'paused':
+    case 'done':
+      return `waiting to retry${last}`;
+  }
+}
+
+/** Describes a network error. If a host has several addresses, the message is empty and the reason is in `code`. */
+export function networkReason(error: Error | undefined): string {
+  if (error === undefined) return 'closed by the remote end';
+  const message = messageOf(error);
+  return message === '' ? String((error as NodeJS.ErrnoException).code ?? error.name) : message;
+}
+
+/**
+ * Rejects the promise behind `resolve` with a stack trace that includes the awaiting caller. An error created in a
+ * socket callback has only the event loop on its stack. Capturing the stack in a promise reaction adds V8's async
+ * frames, at no cost to successful requests.
+ */
+export function rejectWithCallerStack(resolve: (result: unknown) => void, error: KvError): void {
+  const rejection = Promise.resolve()
+    .then(afterOneTick)
+    .then(() => {
+      Error.captureStackTrace(error);
+      throw error;
+    });
+  resolve(rejection);
+}
+
+/** After one tick the caller's promise is chained to the rejection, so V8 can follow the chain to the caller. */
+function afterOneTick(): void {}

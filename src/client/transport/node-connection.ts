@@ -1,0 +1,257 @@
+/**
+ * One connection to a node:
+ *
+ *     connecting ──▶ handshake ──▶ up ──▶ closed       (any state can close)
+ *
+ * The client sends HELLO with its credentials, and sends requests once WELCOME arrives. A protocol violation closes the connection. A silent
+ * node is pinged and stays suspect until it sends any bytes. If it never does, the connection is closed, because TCP
+ * alone takes about 15 minutes to detect a dead machine.
+ */
+
+import { DATABASES_FEATURE } from '../../base/databases.js';
+import { definite, type KvError } from '../../base/errors.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
+import { SOFTWARE } from '../../base/software.js';
+import type { Clock, Timer } from '../../ports/clock.js';
+import type { Address, Connection, ConnectionHandler, Network } from '../../ports/network.js';
+import { arrayField, type Body, frameBody, integerField, stringField, writeBody } from '../../wire/body.js';
+import type { Frame } from '../../wire/frame.js';
+import { FrameDecoder, type FrameHandler } from '../../wire/frame-decoder.js';
+import { ERROR, HELLO, PING, PONG, PROTOCOL_VERSION, typeName, WELCOME } from '../../wire/message-type.js';
+import { type Flusher, Outbox } from '../../wire/outbox.js';
+import { parseClock } from '../../wire/request-id.js';
+import type { ClientNode } from './client-node.js';
+import { networkReason, parseError } from './errors.js';
+import { isLoginRefusal, type Login } from './login.js';
+import { NodeClock } from './node-clock.js';
+
+/** How long a suspect connection may stay silent before it is closed. No request can wait longer than this. */
+export const SILENCE_MS_MAX = REQUEST_TIMEOUT_MS_MAX;
+
+const HELLO_BODY = { protocol: PROTOCOL_VERSION, role: 'client', software: SOFTWARE, collections: true };
+
+/** The contents of a node's WELCOME. */
+export interface Welcome {
+  /** The node's name. */
+  readonly node: string;
+  /** Empty until the node belongs to a cluster. */
+  readonly clusterId: string;
+  /** The epoch of the node's configuration; 0 if it has none. */
+  readonly epoch: number;
+}
+
+/** Shared by all connections of a client. */
+export interface ConnectionIo {
+  readonly clock: Clock;
+  readonly network: Network;
+  readonly flusher: Flusher;
+  readonly connectTimeoutMs: number;
+  readonly login: Login | undefined;
+}
+
+export class NodeConnection implements ConnectionHandler, FrameHandler {
+  readonly node: ClientNode;
+  readonly address: Address;
+  /** Identifies the node in messages: its address, and its name once known. */
+  label: string;
+  /** Requests awaiting a reply on this connection. */
+  inFlight = 0;
+  /** When bytes last arrived (monotonic). */
+  lastReceivedMs = 0;
+  /** Undefined until the node reports that it accepts request ids. */
+  nodeClock: NodeClock | undefined;
+  /** The node knows databases 1 to 15. */
+  hasDatabases = false;
+  /** Whether the attempt is waiting for the lookup of the host name. */
+  isLookingUp = false;
+  #state: 'connecting' | 'handshake' | 'up' | 'closed' = 'connecting';
+  #isSuspect = false;
+  #isAwaitingPassword = false;
+  readonly #io: ConnectionIo;
+  readonly #decoder = new FrameDecoder(this);
+  #connection: Connection | undefined;
+  #outbox: Outbox | undefined;
+  /** The connect timeout until WELCOME arrives; afterwards, the silence timeout of a suspect connection. */
+  #timer: Timer | undefined;
+  readonly #attempt = new AbortController();
+
+  constructor(node: ClientNode, io: ConnectionIo) {
+    this.node = node;
+    this.address = node.address;
+    this.label = node.address;
+    this.#io = io;
+  }
+
+  get isUp(): boolean {
+    return this.#state === 'up';
+  }
+
+  get isSuspect(): boolean {
+    return this.#isSuspect;
+  }
+
+  /** Available only while the connection is up. */
+  get outbox(): Outbox {
+    if (this.#outbox === undefined)
+      throw new Error('assertion failed: a connection without an outbox is used');
+    return this.#outbox;
+  }
+
+  open(): void {
+    const { clock, network, connectTimeoutMs } = this.#io;
+    this.#timer = clock.setTimer(connectTimeoutMs, () => {
+      this.fail(definite('CONNECT_FAILED', `${this.#overdueStep()} within ${connectTimeoutMs} ms`));
+    });
+    network.connect(this.address, this, (connection) => this.#onConnect(connection), {
+      timeoutMs: connectTimeoutMs,
+      signal: this.#attempt.signal,
+      onLookup: (isPending) => {
+        this.isLookingUp = isPending;
+      },
+    });
+  }
+
+  /** Marks the connection as suspect and pings the node, which has {@link SILENCE_MS_MAX} to respond. */
+  suspect(): void {
+    if (this.#isSuspect || this.#state !== 'up') return;
+    this.#isSuspect = true;
+    this.outbox.begin(PING, 0, 0, 0, 0);
+    this.#timer = this.#io.clock.setTimer(SILENCE_MS_MAX, () => {
+      this.fail(definite('CONNECTION_LOST', `${this.label} stopped responding`));
+    });
+  }
+
+  /** A request on this connection has completed or failed over. */
+  onRequestEnded(): void {
+    this.inFlight--;
+    if (this.inFlight === 0) this.node.onConnectionIdle(this);
+  }
+
+  /** Closes the connection. Its in-flight requests get `error` as their cause. */
+  fail(error: KvError): void {
+    if (this.#state === 'closed') return;
+    const wasUp = this.#state === 'up';
+    this.#state = 'closed';
+    this.#clearTimer();
+    this.#decoder.stop();
+    this.#outbox?.close();
+    // A pending connect attempt would keep the process alive.
+    if (this.#connection === undefined) this.#attempt.abort();
+    else this.#connection.destroy();
+    this.node.onConnectionClosed(this, error, wasUp);
+  }
+
+  onData(bytes: Uint8Array): void {
+    this.lastReceivedMs = this.#io.clock.monotonicMs();
+    if (this.#isSuspect) this.#clearSuspicion();
+    this.#decoder.push(bytes);
+  }
+
+  onDrain(): void {
+    // No backpressure is needed here: the client's in-flight limits bound the socket's buffer.
+  }
+
+  onClose(error?: Error): void {
+    const reason = networkReason(error);
+    if (this.#state === 'up') {
+      this.fail(definite('CONNECTION_LOST', `the connection to ${this.label} was lost: ${reason}`, error));
+    } else {
+      this.fail(definite('CONNECT_FAILED', `cannot connect to ${this.address}: ${reason}`, error));
+    }
+  }
+
+  onFrame(frame: Frame): void {
+    if (frame.type === ERROR && frame.id === 0) {
+      const error = parseError(frameBody(frame)) ?? this.#malformed(ERROR);
+      const isRefusal = this.#state === 'handshake' && isLoginRefusal(error);
+      this.fail(isRefusal ? definite(error.code, `${error.message} [login at ${this.address}]`) : error);
+    } else if (this.#state === 'handshake') {
+      this.#onHandshake(frame);
+    } else if (frame.type !== PONG) {
+      this.node.onReply(this, frame);
+    }
+  }
+
+  onRefused(error: KvError): void {
+    this.fail(
+      definite('PROTOCOL', `${this.label} does not use the Quoral protocol: ${error.message}`, error),
+    );
+  }
+
+  #overdueStep(): string {
+    if (this.isLookingUp) return `the DNS lookup for ${this.address} did not finish`;
+    return this.#isAwaitingPassword
+      ? 'the password function did not return'
+      : `${this.address} did not respond`;
+  }
+
+  #onConnect(connection: Connection): void {
+    if (this.#state === 'closed') {
+      connection.destroy();
+      return;
+    }
+    this.#connection = connection;
+    this.#state = 'handshake';
+    this.#outbox = new Outbox(connection, this.#io.flusher);
+    const { login } = this.#io;
+    if (login === undefined) {
+      writeBody(this.#outbox, HELLO, 0, HELLO_BODY);
+      return;
+    }
+    this.#isAwaitingPassword = true;
+    login().then(
+      (fields) => {
+        this.#isAwaitingPassword = false;
+        if (this.#state === 'handshake') writeBody(this.outbox, HELLO, 0, { ...HELLO_BODY, ...fields });
+      },
+      (error: KvError) => this.fail(error),
+    );
+  }
+
+  #onHandshake(frame: Frame): void {
+    const body = frame.type === WELCOME ? frameBody(frame) : undefined;
+    const welcome = parseWelcome(body);
+    if (welcome === undefined) {
+      this.fail(this.#malformed(frame.type));
+      return;
+    }
+    const problem = this.node.checkWelcome(welcome);
+    if (problem !== undefined) {
+      this.fail(problem);
+      return;
+    }
+    const reading = parseClock(body!);
+    this.nodeClock = reading && new NodeClock(reading, this.lastReceivedMs);
+    this.hasDatabases = arrayField(body!, 'features')?.includes(DATABASES_FEATURE) === true;
+    this.label = `${welcome.node} (${this.address})`;
+    this.#clearTimer();
+    this.#state = 'up';
+    this.node.onWelcome(this, welcome);
+  }
+
+  #malformed(type: number): KvError {
+    return definite(
+      'PROTOCOL',
+      `${this.label} sent a malformed or unexpected ${typeName(type)}; is it a Quoral node?`,
+    );
+  }
+
+  #clearSuspicion(): void {
+    this.#isSuspect = false;
+    this.#clearTimer();
+  }
+
+  #clearTimer(): void {
+    if (this.#timer !== undefined) this.#io.clock.clearTimer(this.#timer);
+    this.#timer = undefined;
+  }
+}
+
+function parseWelcome(body: Body | undefined): Welcome | undefined {
+  if (body === undefined || body.protocol !== PROTOCOL_VERSION) return undefined;
+  const node = stringField(body, 'node');
+  const clusterId = stringField(body, 'clusterId');
+  const epoch = integerField(body, 'epoch', 0, 0xffffffff);
+  if (node === undefined || clusterId === undefined || epoch === undefined) return undefined;
+  return { node, clusterId, epoch };
+}

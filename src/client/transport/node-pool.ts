@@ -1,0 +1,228 @@
+/**
+ * The nodes known to the client: its seed addresses and the members of the ring. Routes requests and opens connections
+ * on demand.
+ *
+ * A member first reached at a different address (`localhost`, a forwarded port) is matched by name and keeps the
+ * address that works. A node that leaves the ring is disconnected. Seeds remain as a fallback for when no member is
+ * reachable.
+ */
+import { definite, type KvError } from '../../base/errors.js';
+import type { ClusterConfig, Member } from '../../membership/config/cluster-config.js';
+import type { Address } from '../../ports/network.js';
+import type { KeyHasher } from '../../ring/hash.js';
+import { buildRing, type Ring } from '../../ring/ring.js';
+import { slotOf } from '../../ring/slot.js';
+import { ClientNode, type NodeListener, type NodeSettings } from './client-node.js';
+import type { NodeConnection, Welcome } from './node-connection.js';
+import { NO_SLOT, type Request } from './request.js';
+import { RELOGIN_DELAY_MS_MAX } from './retry.js';
+import { chooseNode, ownerToOpen } from './routing.js';
+
+/**
+ * Concurrent connection attempts while none is up: enough to get past dead nodes, few enough not to flood a restarting
+ * cluster.
+ */
+const OPENING_MAX = 5;
+
+const NO_NODES: readonly ClientNode[] = [];
+
+export class NodePool {
+  readonly #settings: NodeSettings;
+  readonly #listener: NodeListener;
+  readonly #hasher: KeyHasher;
+  readonly #seeds: readonly Address[];
+  readonly #nodes = new Map<Address, ClientNode>();
+  #config: ClusterConfig | undefined;
+  #ring: Ring | undefined;
+  /** In the order of the configuration's members. */
+  #members: readonly ClientNode[] = NO_NODES;
+  /** All candidates: the members, then the seeds that are not members. */
+  #all: readonly ClientNode[];
+  /** Preference lists by slot, filled lazily. */
+  #owners: (readonly ClientNode[] | undefined)[] = [];
+  /** Round-robin position for requests without a key. */
+  #roundRobin = 0;
+  #isClosed = false;
+
+  constructor(seeds: readonly Address[], hasher: KeyHasher, settings: NodeSettings, listener: NodeListener) {
+    this.#settings = settings;
+    this.#listener = listener;
+    this.#hasher = hasher;
+    this.#seeds = seeds;
+    this.#all = seeds.map((address) => this.#nodeAt(address));
+  }
+
+  /** The newest known configuration. */
+  get config(): ClusterConfig | undefined {
+    return this.#config;
+  }
+
+  /** The members, then the seeds that are not members. */
+  get nodes(): readonly ClientNode[] {
+    return this.#all;
+  }
+
+  /** A node with one connection of its own. The pool neither routes to it nor closes it. */
+  separateNode(address: Address, listener: NodeListener): ClientNode {
+    return new ClientNode(address, { ...this.#settings, connectionsPerNode: 1 }, listener);
+  }
+
+  /** The connection for `request`; undefined if no eligible node is connected. */
+  route(request: Request, nowMs: number): NodeConnection | undefined {
+    if (request.pinned !== undefined) return request.pinned.connection();
+    const owners = this.#ownersOf(request);
+    const node = this.#choose(request, owners);
+    const { avoid } = request;
+    const isFirst = node !== undefined && node === owners[0] && node !== avoid;
+    if (!isFirst || node.health !== 'ready' || node.needsConnections)
+      ownerToOpen(owners, nowMs, avoid)?.open();
+    return node?.connection();
+  }
+
+  /** Whether a ready node other than `current` could take the request. */
+  hasBetter(request: Request, current: ClientNode): boolean {
+    const node = chooseNode(this.#ownersOf(request), this.#all, 0, current);
+    return node !== undefined && node !== current && node.health === 'ready';
+  }
+
+  /**
+   * Opens connections for a request that no connected node can take. Returns `nowMs` if some are being opened. If all
+   * candidates are in backoff, returns the time at which the first may be tried again.
+   *
+   * After a refused login the request tries each node only once. Another node may accept the password, because a new
+   * password file reaches the nodes one by one.
+   */
+  openConnections(request: Request, nowMs: number): number {
+    const all = request.pinned === undefined ? this.#candidates(request) : [request.pinned];
+    const isRefused = this.refusalOf(request) !== undefined;
+    const candidates = isRefused ? all.filter((node) => node.failedAtMs <= request.startMs) : all;
+    let opening = candidates.filter((node) => node.isOpening).length;
+    let openAtMs = Number.POSITIVE_INFINITY;
+    for (const node of candidates) {
+      if (opening >= OPENING_MAX) break;
+      if (node.canOpen(nowMs, node.urgentOpenAtMs) && (!node.isStandby || opening === 0)) {
+        node.open();
+        opening++;
+      }
+      openAtMs = Math.min(openAtMs, node.urgentOpenAtMs);
+    }
+    return opening > 0 ? nowMs : openAtMs;
+  }
+
+  /** A login that a candidate node refused during the request, or so shortly before that it is still in backoff. */
+  refusalOf(request: Request): KvError | undefined {
+    const sinceMs = request.startMs - RELOGIN_DELAY_MS_MAX;
+    const nodes = request.pinned === undefined ? this.#all : [request.pinned];
+    return nodes.find((node) => node.refusal !== undefined && node.failedAtMs > sinceMs)?.refusal;
+  }
+
+  /** The last connection error of the first node that has one. */
+  lastError(): KvError | undefined {
+    return this.#all.find((node) => node.lastError !== undefined)?.lastError;
+  }
+
+  /** An address whose name lookup keeps `request` waiting for a connection, if there is one. */
+  pendingLookup(request: Request): Address | undefined {
+    if (request.state !== 'parked') return undefined;
+    return (request.pinned === undefined ? this.#all : [request.pinned]).find((node) => node.isLookingUp)
+      ?.address;
+  }
+
+  /** Finds a node by member name, or else by address. The address need not belong to a member. */
+  nodeOf(nameOrAddress: string): ClientNode {
+    const index = this.#config?.members.findIndex((member) => member.name === nameOrAddress) ?? -1;
+    return this.#members[index] ?? this.#nodeAt(nameOrAddress);
+  }
+
+  /** Rejects a node that belongs to a different cluster. */
+  checkWelcome(node: ClientNode, welcome: Welcome): KvError | undefined {
+    const ours = this.#config?.clusterId;
+    if (ours === undefined || welcome.clusterId === '' || welcome.clusterId === ours) return undefined;
+    const message = `${welcome.node} (${node.address}) belongs to another cluster; create a new client to use it`;
+    return definite('PROTOCOL', message);
+  }
+
+  /** Applies a ring reported by a node, unless a newer one is known. `live` lists member names. */
+  adopt(config: ClusterConfig, live: readonly string[]): void {
+    const known = this.#config;
+    if (this.#isClosed || (known !== undefined && known.epoch > config.epoch)) return;
+    if (known === undefined || known.epoch < config.epoch) this.#rebuild(config);
+    this.#members.forEach((node, i) => {
+      node.isLive = live.includes(config.members[i]!.name);
+    });
+  }
+
+  close(reason: KvError): void {
+    this.#isClosed = true;
+    for (const node of this.#nodes.values()) node.close(reason);
+  }
+
+  #rebuild(config: ClusterConfig): void {
+    this.#ring = buildRing(config.members, config.replicas, this.#hasher);
+    this.#owners = [];
+    this.#config = config;
+    this.#members = config.members.map((member) => this.#nodeOfMember(member));
+    const members = new Set(this.#members);
+    const standby = this.#seeds.map((address) => this.#nodeAt(address)).filter((node) => !members.has(node));
+    this.#all = [...members, ...standby];
+    for (const [address, node] of this.#nodes) {
+      node.isStandby = !members.has(node);
+      if (!node.isStandby) continue;
+      if (!standby.includes(node)) this.#nodes.delete(address);
+      node.isLive = false;
+      node.retire();
+    }
+  }
+
+  #nodeOfMember(member: Member): ClientNode {
+    const byAddress = this.#nodes.get(member.address);
+    if (byAddress !== undefined) return byAddress;
+    for (const node of this.#nodes.values()) {
+      if (node.name === member.name && node.health !== 'down') return node;
+    }
+    const node = this.#nodeAt(member.address);
+    node.name = member.name;
+    return node;
+  }
+
+  #nodeAt(address: Address): ClientNode {
+    let node = this.#nodes.get(address);
+    if (node === undefined) {
+      node = new ClientNode(address, this.#settings, this.#listener);
+      this.#nodes.set(address, node);
+    }
+    return node;
+  }
+
+  #choose(request: Request, owners: readonly ClientNode[]): ClientNode | undefined {
+    const first = owners[0];
+    // The common case, which skips the more expensive search.
+    if (first !== undefined && first !== request.avoid && first.health === 'ready') return first;
+    const start = request.slot === NO_SLOT ? this.#roundRobin++ : request.slot;
+    return chooseNode(owners, this.#all, start, request.avoid);
+  }
+
+  #ownersOf(request: Request): readonly ClientNode[] {
+    const ring = this.#ring;
+    if (ring === undefined || request.key.length === 0) return NO_NODES;
+    if (request.slot === NO_SLOT) {
+      this.#hasher.hash(request.key);
+      request.slot = slotOf(this.#hasher.hi);
+    }
+    let owners = this.#owners[request.slot];
+    if (owners === undefined) {
+      owners = ring.owners(request.slot).map((index) => this.#members[index]!);
+      this.#owners[request.slot] = owners;
+    }
+    return owners;
+  }
+
+  /** Owners first, then nodes believed to be up, then the other members, and seeds last. */
+  #candidates(request: Request): ClientNode[] {
+    const live = this.#all.filter((node) => node.isLive);
+    const start = live.length === 0 ? 0 : this.#roundRobin++ % live.length;
+    return [
+      ...new Set([...this.#ownersOf(request), ...live.slice(start), ...live.slice(0, start), ...this.#all]),
+    ];
+  }
+}

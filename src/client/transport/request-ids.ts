@@ -1,0 +1,88 @@
+/**
+ * Assigns the ids that make atomic operations safe to retry: a request id if the node supports them, otherwise a legacy
+ * id. See `docs/atomic-operations.md`.
+ *
+ * An id is kept exactly as long as some attempt has an indeterminate outcome. Once every attempt has definitely failed or
+ * been refused, the next attempt starts a new request.
+ */
+import { LEGACY_REQUEST_MS_MAX } from '../../base/limits.js';
+import type { Clock } from '../../ports/clock.js';
+import type { Random } from '../../ports/random.js';
+import type { Body } from '../../wire/body.js';
+import { COMMAND, TRANSACT } from '../../wire/message-type.js';
+import { parseClock, replyTime, requestIdField } from '../../wire/request-id.js';
+import { REFUSALS_MAX, RequestIssuer } from '../../wire/request-issuer.js';
+import { isFallback, legacyIdFields, newLegacyId } from './legacy-id.js';
+import { NodeClock } from './node-clock.js';
+import type { NodeConnection } from './node-connection.js';
+import type { Request } from './request.js';
+
+export class RequestIds {
+  readonly #random: Random;
+  readonly #issuer: RequestIssuer;
+
+  constructor(clock: Clock, random: Random) {
+    this.#random = random;
+    this.#issuer = new RequestIssuer(clock, random);
+  }
+
+  /** The id fields of the attempt that is about to be sent; undefined if it has none. */
+  attempt(request: Request, connection: NodeConnection, nowMs: number): Body | undefined {
+    const isRetry = request.isInDoubt;
+    if (!isRetry) this.#renew(request, connection, nowMs);
+    const { requestId, legacyId } = request;
+    if (requestId !== undefined) return { request: requestIdField(this.#issuer.attempt(requestId, isRetry)) };
+    return legacyId && legacyIdFields(legacyId, isRetry, nowMs);
+  }
+
+  #renew(request: Request, { nodeClock }: NodeConnection, nowMs: number): void {
+    this.close(request);
+    if (request.refusals >= REFUSALS_MAX) return;
+    if (nodeClock === undefined) request.legacyId = newLegacyId(this.#random, nowMs);
+    else request.requestId = this.#issuer.open(request.key, nodeClock.stamp(nowMs));
+  }
+
+  /** Handles the reply to the latest attempt: a result or a refusal. */
+  onReply(request: Request, connection: NodeConnection, reply: Body): void {
+    const reading = parseClock(reply);
+    if (reading !== undefined) connection.nodeClock = new NodeClock(reading, connection.lastReceivedMs);
+    else connection.nodeClock?.observe(replyTime(reply));
+    this.close(request, reply);
+  }
+
+  /** A node has answered the latest attempt with an indeterminate error, so it had admitted the attempt. */
+  onIndeterminateReply(request: Request): void {
+    if (isFallback(request)) request.legacyId!.isNeeded = true;
+  }
+
+  /** A plain write of this client has replaced the key's record, which raises the key's horizons to `time`. */
+  onOverwritten(request: Request, connection: NodeConnection, time: number): void {
+    connection.nodeClock?.observe(time);
+    this.#issuer.onOverwrite(request.key);
+  }
+
+  /** No further attempt will carry the request's id. */
+  close(request: Request, reply?: Body): void {
+    if (request.requestId !== undefined) this.#issuer.close(request.requestId, reply);
+    request.requestId = undefined;
+    request.legacyId = undefined;
+  }
+}
+
+/**
+ * The latest time (monotonic) at which a request may be resent. Nodes remember legacy ids only for a limited time. A
+ * transaction has no id, so an attempt with little time left would risk turning a definite error into an unknown outcome.
+ */
+export function lastAttemptMs({
+  type,
+  isReadOnly,
+  isInDoubt,
+  legacyId,
+  deadlineMs,
+  timeoutMs,
+}: Request): number {
+  if (type === TRANSACT || (type === COMMAND && !isReadOnly)) return deadlineMs - timeoutMs / 2;
+  return isInDoubt && legacyId !== undefined
+    ? Math.min(deadlineMs, legacyId.sinceMs + LEGACY_REQUEST_MS_MAX)
+    : deadlineMs;
+}

@@ -1,0 +1,66 @@
+/** Writes a request's frame into a connection's outbox. */
+import { type Body, writeBody } from '../../wire/body.js';
+import { writeDelete, writeGet, writeSet } from '../../wire/client-messages.js';
+import { CHANGE, COMMAND, DELETE, FLAG_FALLBACK, GET, SET, TRANSACT } from '../../wire/message-type.js';
+import type { Outbox } from '../../wire/outbox.js';
+import { isFallback } from './legacy-id.js';
+import type { Request } from './request.js';
+
+/**
+ * The share of its time that a transaction's node gets. A commit is never resent, so the node's own timeout error, which may
+ * be definite, should arrive before the client gives up.
+ */
+const TRANSACT_BUDGET_SHARE = 0.9;
+
+/** Reused for every SET to avoid an allocation. */
+const setFields = { w: 0, budgetMs: 0, expiry: 0, absolute: false };
+
+/**
+ * Writes `request` under its current id.
+ * @param leftMs the time until its deadline, which the node uses as its own timeout.
+ * @param idFields identify this attempt of an atomic operation.
+ */
+export function writeRequest(outbox: Outbox, request: Request, leftMs: number, idFields?: Body): void {
+  // 0 would mean the node's default.
+  const budgetMs = Math.max(1, Math.floor(leftMs));
+  switch (request.type) {
+    case GET:
+      writeGet(outbox, request.id, request.key, request.quorum, budgetMs, request.noValue, request.anyType);
+      break;
+    case SET:
+      setFields.w = request.quorum;
+      setFields.budgetMs = budgetMs;
+      setFields.expiry = request.expiry;
+      setFields.absolute = request.expiryAbsolute;
+      writeSet(outbox, request.id, request.key, request.value, setFields);
+      break;
+    case DELETE:
+      writeDelete(outbox, request.id, request.key, request.quorum, budgetMs);
+      break;
+    case CHANGE:
+      writeBody(
+        outbox,
+        CHANGE,
+        request.id,
+        { budget: budgetMs, ...request.body, ...idFields },
+        request.key,
+        isFallback(request) ? FLAG_FALLBACK : 0,
+      );
+      break;
+    case COMMAND:
+    case TRANSACT: {
+      // The request's key only routes it.
+      const budget = Math.ceil(budgetMs * TRANSACT_BUDGET_SHARE);
+      writeBody(outbox, request.type, request.id, { budget, ...request.body });
+      break;
+    }
+    default:
+      writeBody(
+        outbox,
+        request.type,
+        request.id,
+        request.body,
+        request.key.length > 0 ? request.key : undefined,
+      );
+  }
+}

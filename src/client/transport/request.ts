@@ -1,0 +1,149 @@
+/**
+ * The state of one operation: its arguments, its reply reader and its progress. One object serves all attempts.
+ *
+ *     new ──▶ waiting ──▶ sent ──▶ done      waiting: queued behind the in-flight limits
+ *      └───────────────▶  │  ▲               parked:  no node is connected; sent on the next connection
+ *                         ▼  │               paused:  backing off until `dueMs`
+ *                    parked, paused          sent:    awaiting a node's reply
+ */
+
+import type { KvError } from '../../base/errors.js';
+import type { Body } from '../../wire/body.js';
+import type { Frame } from '../../wire/frame.js';
+import { CHANGE, CHANGE_CLUSTER, COMMAND, DELETE, RESTORE, SET, TRANSACT } from '../../wire/message-type.js';
+import type { OpenRequest } from '../../wire/request-issuer.js';
+import type { ClientNode } from './client-node.js';
+import type { LegacyId } from './legacy-id.js';
+import type { NodeConnection } from './node-connection.js';
+
+export type RequestState = 'new' | 'waiting' | 'parked' | 'paused' | 'sent' | 'done';
+
+/**
+ * Extracts the result from a reply; undefined if the reply is malformed or unexpected. Must copy any bytes that it
+ * keeps.
+ */
+export type ReplyReader<T> = (frame: Frame) => T | undefined;
+
+/** Extracts the result from the reply to an atomic operation; undefined if the reply is malformed. */
+export type ResultParser<T> = (reply: Body) => T | undefined;
+
+/** Receives the outcome of a request that has no promise of its own. */
+export interface RequestSink {
+  onDone(request: Request, result: unknown): void;
+  onFailed(request: Request, error: KvError): void;
+}
+
+/** The slot has not been computed yet, or the request has no key. */
+export const NO_SLOT = -1;
+
+const NO_BYTES = new Uint8Array(0);
+const WRITES: readonly number[] = [SET, DELETE, CHANGE, CHANGE_CLUSTER, RESTORE, TRANSACT, COMMAND];
+
+export class Request {
+  // Arguments.
+  readonly type: number;
+  /** A stored key once the request has started (`database.ts`). */
+  key: Uint8Array;
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal | undefined;
+  /** SET: the value, not copied. CHANGE: the value in the body, so that it counts towards the in-flight byte limit. */
+  value: Uint8Array = NO_BYTES;
+  /** R or W; 0 for the cluster's default. */
+  quorum = 0;
+  /** SET: the expiry field as sent. */
+  expiry = 0;
+  expiryAbsolute = false;
+  /** GET: omit the value from the reply. */
+  noValue = false;
+  /** GET: accept a collection. */
+  anyType = false;
+  /** The MessagePack body, for message types that have one. */
+  body: Body | undefined = undefined;
+  /** TRANSACT and commands: the size of the body, which counts towards the in-flight byte limit. */
+  bodyBytes = 0;
+  /** TRANSACT, COMMAND: it writes nothing. */
+  isReadOnly = false;
+  /** It names a key of databases 1 to 15, so it must not reach a node that predates them. */
+  needsDatabases = false;
+  /** If set, the request may be sent only to this node. */
+  pinned: ClientNode | undefined = undefined;
+  /**
+   * CHANGE: the id by which nodes deduplicate retries. With neither id, an attempt with an indeterminate outcome is not
+   * retried.
+   */
+  requestId: OpenRequest | undefined = undefined;
+  legacyId: LegacyId | undefined = undefined;
+  /** CHANGE: how many times its request id was refused. */
+  refusals = 0;
+  /** CHANGE: reads the result from the map that `readReply` returns. */
+  parseResult: ResultParser<unknown> | undefined = undefined;
+  /** How many failed attempts may have taken effect, or still may. */
+  attemptsInDoubt = 0;
+  /** Never retried: the work continues on the node if the reply is lost, and a second request would be rejected. */
+  isSingleAttempt = false;
+  /** An internal request. It is exempt from the in-flight limits, and `close` does not wait for it. */
+  background = false;
+
+  // Completion. Exactly one of `resolve` and `sink` is set.
+  readonly readReply: ReplyReader<unknown>;
+  resolve: ((result: unknown) => void) | undefined = undefined;
+  sink: RequestSink | undefined = undefined;
+  /** Identifies the request to its sink. */
+  sinkIndex = 0;
+
+  // Progress. Times are on the monotonic clock.
+  state: RequestState = 'new';
+  slot: number = NO_SLOT;
+  /** The index in the request table, and the wire id of the current attempt. */
+  index = -1;
+  id = 0;
+  deadlineMs = 0;
+  /** When the dispatcher's sweep must next examine the request. */
+  dueMs = 0;
+  sentAtMs = 0;
+  /** The number of failed attempts. */
+  failures = 0;
+  connection: NodeConnection | undefined = undefined;
+  /** The node of the last failed attempt. Routing prefers any other node. */
+  avoid: ClientNode | undefined = undefined;
+  lastError: KvError | undefined = undefined;
+
+  constructor(
+    type: number,
+    key: Uint8Array | undefined,
+    readReply: ReplyReader<unknown>,
+    timeoutMs: number,
+    signal?: AbortSignal,
+  ) {
+    this.type = type;
+    this.key = key ?? NO_BYTES;
+    this.readReply = readReply;
+    this.timeoutMs = timeoutMs;
+    this.signal = signal;
+  }
+
+  /** Reads have no effects, so they can always be retried and their errors are always definite. */
+  get isRead(): boolean {
+    return this.isReadOnly || !WRITES.includes(this.type);
+  }
+
+  /** Safe to resend even if the outcome of an earlier attempt is unknown. */
+  get isRepeatable(): boolean {
+    return this.isRead || this.requestId !== undefined || this.legacyId !== undefined;
+  }
+
+  /** An earlier attempt may have taken effect. */
+  get isInDoubt(): boolean {
+    return this.attemptsInDoubt > 0;
+  }
+
+  /** When the request was started (monotonic). */
+  get startMs(): number {
+    return this.deadlineMs - this.timeoutMs;
+  }
+
+  /** The size that counts towards `inFlightBytesMax`. */
+  get bytes(): number {
+    return this.key.length + this.value.length + this.bodyBytes;
+  }
+}

@@ -1,0 +1,125 @@
+/**
+ * The connection that carries a client's watches to one node. It is separate from those for requests, so a long listing
+ * never delays a reply. A link is used once: after any failure its watches continue on a new one.
+ *
+ * A watch may be silent for days, so the link pings its node to notice a dead machine.
+ */
+import { definite, KvError } from '../../base/errors.js';
+import type { Address } from '../../ports/network.js';
+import { frameBody, writeBody } from '../../wire/body.js';
+import type { Frame } from '../../wire/frame.js';
+import { ERROR, EVENT, PING, typeName, UNWATCH, WATCH } from '../../wire/message-type.js';
+import type { ClientNode, NodeListener } from '../transport/client-node.js';
+import { parseError } from '../transport/errors.js';
+import type { NodeConnection, Welcome } from '../transport/node-connection.js';
+import type { NodePool } from '../transport/node-pool.js';
+import type { WatchStream } from './watch-stream.js';
+
+/** A node that is silent for this many ticks is given up. Unlike elapsed time, ticks stop while the client stalls. */
+const SILENT_TICKS_MAX = 3;
+
+export interface LinkListener {
+  /** The node has refused or ended one watch. */
+  onWatchFailed(link: WatchLink, stream: WatchStream, error: KvError): void;
+  onLinkFailed(link: WatchLink, streams: readonly WatchStream[], error: KvError): void;
+}
+
+export class WatchLink implements NodeListener {
+  readonly address: Address;
+  readonly #node: ClientNode;
+  readonly #pool: NodePool;
+  readonly #listener: LinkListener;
+  readonly #streams = new Map<number, WatchStream>();
+  readonly #ids = new Map<WatchStream, number>();
+  #lastId = 0;
+  #heardMs = 0;
+  #silentTicks = 0;
+
+  constructor(address: Address, pool: NodePool, listener: LinkListener) {
+    this.address = address;
+    this.#pool = pool;
+    this.#listener = listener;
+    this.#node = pool.separateNode(address, this);
+    this.#node.open();
+  }
+
+  get isIdle(): boolean {
+    return this.#streams.size === 0;
+  }
+
+  add(stream: WatchStream): void {
+    do this.#lastId = (this.#lastId % 0xffffffff) + 1;
+    while (this.#streams.has(this.#lastId));
+    this.#streams.set(this.#lastId, stream);
+    this.#ids.set(stream, this.#lastId);
+    this.#sendWatch(stream, stream.open());
+  }
+
+  grant(stream: WatchStream, credit: number): void {
+    this.#sendWatch(stream, { credit });
+  }
+
+  remove(stream: WatchStream): void {
+    const id = this.#ids.get(stream);
+    if (id === undefined) return;
+    this.#ids.delete(stream);
+    this.#streams.delete(id);
+    this.#node.connection()?.outbox.begin(UNWATCH, 0, id, 0, 0);
+  }
+
+  onTick(): void {
+    const connection = this.#node.connection();
+    if (connection === undefined) return;
+    this.#silentTicks = connection.lastReceivedMs === this.#heardMs ? this.#silentTicks + 1 : 0;
+    this.#heardMs = connection.lastReceivedMs;
+    if (this.#silentTicks >= SILENT_TICKS_MAX)
+      connection.fail(definite('CONNECTION_LOST', `${connection.label} stopped responding`));
+    else connection.outbox.begin(PING, 0, 0, 0, 0);
+  }
+
+  close(): void {
+    this.#node.close(definite('CLOSED', 'the connection has no watches'));
+  }
+
+  checkWelcome(node: ClientNode, welcome: Welcome): KvError | undefined {
+    return this.#pool.checkWelcome(node, welcome);
+  }
+
+  onNodeUp(): void {
+    for (const stream of this.#ids.keys()) this.#sendWatch(stream, stream.open());
+  }
+
+  onReply(connection: NodeConnection, frame: Frame): void {
+    const stream = this.#streams.get(frame.id);
+    if (stream === undefined) return;
+    const body = frameBody(frame);
+    if (frame.type === EVENT && body !== undefined && stream.onEvent(body, frame.bodyLength)) return;
+    const error = frame.type === ERROR ? parseError(body) : undefined;
+    if (error === undefined) {
+      const message = `${connection.label} sent a malformed or unexpected ${typeName(frame.type)}`;
+      return connection.fail(definite('PROTOCOL', message));
+    }
+    // The user was deleted or disabled. It may be back, but only for a new login.
+    if (error.code === 'AUTH_REQUIRED') return connection.fail(error);
+    const isTooOld = error.code === 'UNKNOWN_TYPE';
+    const cause = isTooOld ? 'this node runs a release without watches; upgrade all nodes' : error.message;
+    const message = `${cause} [${stream.spec.label} at ${connection.label}]`;
+    this.#ids.delete(stream);
+    this.#streams.delete(frame.id);
+    this.#listener.onWatchFailed(this, stream, new KvError(error.code, message, { definite: true }));
+  }
+
+  onConnectionLost(node: ClientNode, _connection: NodeConnection, error: KvError): void {
+    this.onConnectFailed(node, error);
+  }
+
+  onConnectFailed(_node: ClientNode, error: KvError): void {
+    this.#listener.onLinkFailed(this, [...this.#ids.keys()], error);
+  }
+
+  /** Sends nothing until the connection is up. */
+  #sendWatch(stream: WatchStream, body: object): void {
+    const [id, connection] = [this.#ids.get(stream), this.#node.connection()];
+    if (id !== undefined && connection !== undefined) writeBody(connection.outbox, WATCH, id, body);
+  }
+}

@@ -1,0 +1,161 @@
+/**
+ * Keeps all watches of a client attached to nodes. Any node can serve any watch, so they share one link, and a watch that
+ * fails moves to the node that failed longest ago.
+ *
+ * A watch that has never had a complete listing gives up once it has failed on every node. An established one retries
+ * without limit, unless a retry cannot help. Without watches there is no timer and no link.
+ */
+import { definite, type KvError } from '../../base/errors.js';
+import type { Clock } from '../../ports/clock.js';
+import type { Address } from '../../ports/network.js';
+import type { Random } from '../../ports/random.js';
+import type { RingObserver } from '../dispatcher.js';
+import { AbortWatch } from '../timing/abort-watch.js';
+import { Alarm } from '../timing/alarm.js';
+import type { ClientNode } from '../transport/client-node.js';
+import { isLoginRefusal } from '../transport/login.js';
+import type { NodePool } from '../transport/node-pool.js';
+import { isPermanent, reconnectDelayMs } from '../transport/retry.js';
+import { type LinkListener, WatchLink } from './watch-link.js';
+import type { WatchStream, WatchTransport } from './watch-stream.js';
+
+const TICK_MS = 1000;
+/** Attempts beyond one per node, for errors that pass. */
+const EXTRA_ATTEMPTS = 2;
+
+export class Watches implements WatchTransport, LinkListener {
+  readonly #clock: Clock;
+  readonly #random: Random;
+  #pool!: NodePool;
+  #ring!: RingObserver;
+  readonly #streams = new Set<WatchStream>();
+  /** Watches between two attempts. They retry together, so an outage costs one connection attempt per round. */
+  readonly #waiting = new Set<WatchStream>();
+  readonly #links = new Map<Address, WatchLink>();
+  /** The link that takes new watches. */
+  #current: WatchLink | undefined;
+  readonly #failedAtMs = new Map<Address, number>();
+  readonly #retry: Alarm;
+  readonly #tick: Alarm;
+  readonly #aborts = new AbortWatch<WatchStream>(abort);
+  #isClosed = false;
+
+  constructor(clock: Clock, random: Random) {
+    this.#clock = clock;
+    this.#random = random;
+    this.#retry = new Alarm(clock, () => this.#onRetry());
+    this.#tick = new Alarm(clock, () => this.#onTick());
+  }
+
+  /** Completes construction. */
+  attach(pool: NodePool, ring: RingObserver): void {
+    this.#pool = pool;
+    this.#ring = ring;
+  }
+
+  start(stream: WatchStream): void {
+    const { signal, label } = stream.spec;
+    if (signal?.aborted) return abort(stream);
+    if (this.#isClosed)
+      return stream.end(definite('CLOSED', `${label} was not started: the client is closed`));
+    if (signal !== undefined) this.#aborts.add(signal, stream);
+    this.#streams.add(stream);
+    this.#link().add(stream);
+  }
+
+  grant(stream: WatchStream, credit: number): void {
+    for (const link of this.#links.values()) link.grant(stream, credit);
+  }
+
+  stop(stream: WatchStream): void {
+    const { signal } = stream.spec;
+    if (signal !== undefined) this.#aborts.remove(signal, stream);
+    this.#streams.delete(stream);
+    this.#waiting.delete(stream);
+    for (const link of this.#links.values()) link.remove(stream);
+  }
+
+  /** Ends all watches without an error. */
+  close(): void {
+    this.#isClosed = true;
+    for (const stream of this.#streams) stream.close();
+    for (const link of this.#links.values()) this.#drop(link);
+    this.#retry.cancel();
+    this.#tick.cancel();
+  }
+
+  onWatchFailed(link: WatchLink, stream: WatchStream, error: KvError): void {
+    if (isPermanent(error)) return stream.end(error);
+    this.#avoid(link);
+    this.#retryLater(stream, error);
+  }
+
+  onLinkFailed(link: WatchLink, streams: readonly WatchStream[], error: KvError): void {
+    this.#drop(link);
+    this.#avoid(link);
+    for (const stream of streams) this.#retryLater(stream, error);
+  }
+
+  #retryLater(stream: WatchStream, error: KvError): void {
+    stream.failures++;
+    if (isLoginRefusal(error)) stream.refusals++;
+    const attempts = stream.hasSynced ? stream.refusals : stream.failures;
+    if (attempts >= this.#pool.nodes.length + EXTRA_ATTEMPTS)
+      return stream.end(definite(error.code, error.message, error.cause));
+    const nowMs = this.#clock.monotonicMs();
+    this.#waiting.add(stream);
+    this.#retry.fireBy(nowMs + reconnectDelayMs(stream.failures, this.#random), nowMs);
+  }
+
+  #onRetry(): void {
+    for (const stream of this.#waiting) this.#link().add(stream);
+    this.#waiting.clear();
+  }
+
+  #onTick(): void {
+    const nowMs = this.#clock.monotonicMs();
+    for (const link of this.#links.values()) {
+      if (link.isIdle) this.#drop(link);
+      else link.onTick();
+    }
+    if (this.#streams.size === 0) return this.#retry.cancel();
+    // A client that only watches must learn of new members before the ones that it knows have left.
+    this.#ring.onUse(nowMs);
+    this.#tick.fireBy(nowMs + TICK_MS, nowMs);
+  }
+
+  #link(): WatchLink {
+    if (this.#current !== undefined) return this.#current;
+    const { address } = this.#bestNode();
+    this.#current = this.#links.get(address) ?? new WatchLink(address, this.#pool, this);
+    this.#links.set(address, this.#current);
+    const nowMs = this.#clock.monotonicMs();
+    this.#tick.fireBy(nowMs + TICK_MS, nowMs);
+    return this.#current;
+  }
+
+  /** Among the nodes that have not failed, a connected one is known to be reachable. Chance spreads the clients. */
+  #bestNode(): ClientNode {
+    const ranked = this.#pool.nodes.map((node) => ({
+      node,
+      failedAtMs: this.#failedAtMs.get(node.address) ?? -Number.MAX_VALUE,
+      rank: (node.isLive ? 0 : 2) + (node.health === 'ready' ? 0 : 1) + this.#random.next(),
+    }));
+    return ranked.sort((a, b) => a.failedAtMs - b.failedAtMs || a.rank - b.rank)[0]!.node;
+  }
+
+  #avoid(link: WatchLink): void {
+    this.#failedAtMs.set(link.address, this.#clock.monotonicMs());
+    if (this.#current === link) this.#current = undefined;
+  }
+
+  #drop(link: WatchLink): void {
+    link.close();
+    this.#links.delete(link.address);
+    if (this.#current === link) this.#current = undefined;
+  }
+}
+
+function abort(stream: WatchStream): void {
+  stream.end(definite('ABORTED', `${stream.spec.label} was aborted`, stream.spec.signal?.reason));
+}

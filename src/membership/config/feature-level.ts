@@ -1,0 +1,97 @@
+import type { Body } from '../../wire/body.js';
+import * as s from '../../wire/schema.js';
+
+/** The level that every release supports, and the default for a configuration without one. */
+export const BASE_LEVEL = 1;
+/** Records may carry retry receipts. */
+export const RECEIPTS_LEVEL = 2;
+/** The system keyspace may hold records. */
+export const SYSTEM_KEYSPACE_LEVEL = 3;
+/** The configuration names its acceptors, which are spread over zones. */
+export const STORED_ACCEPTORS_LEVEL = 4;
+/** Records may hold the intents and marks of multi-key transactions, and members exchange scripts. */
+export const TRANSACTIONS_LEVEL = 5;
+/** Records may hold collections, keys may belong to databases 1 to 15, and members exchange watch and pub/sub messages. */
+export const COLLECTIONS_LEVEL = 6;
+/** Marks may outlast expiry, and full replicas store the intents of transactions that need no room. */
+export const LASTING_MARKS_LEVEL = 7;
+/** The highest level that this version supports. */
+export const FEATURE_LEVEL_MAX = LASTING_MARKS_LEVEL;
+/** The highest number that is valid as a level, in any version. */
+const LEVEL_NUMBER_MAX = 0xffff;
+
+export const levelSchema = s.integer(BASE_LEVEL, LEVEL_NUMBER_MAX);
+
+/** The fields of a {@link LevelSupport}. Versions that predate feature levels send none. */
+export const supportFields = {
+  featureLevelMax: s.fallback(levelSchema, BASE_LEVEL),
+  holdFeatureLevel: s.fallback(s.boolean, false),
+};
+
+/** The level support that a node advertises in JOIN, HELLO and WELCOME. */
+export interface LevelSupport {
+  /** The highest level that its software supports. */
+  readonly featureLevelMax: number;
+  /** It was started with `--hold-feature-level`, and blocks any rise of the cluster's level. */
+  readonly holdFeatureLevel: boolean;
+}
+
+/** A member as one node sees it; `support` is undefined while that node cannot reach it. */
+export interface MemberSupport {
+  readonly name: string;
+  readonly support: LevelSupport | undefined;
+}
+
+/** A member that keeps the cluster from the next level. */
+export interface LevelBlocker {
+  readonly name: string;
+  readonly reason: 'older-version' | 'held' | 'unreachable';
+}
+
+/** The level of a configuration; {@link BASE_LEVEL} without one. */
+export function featureLevelOf(config: { readonly featureLevel?: number } | undefined): number {
+  return config?.featureLevel ?? BASE_LEVEL;
+}
+
+/** The level in a field of a message or of stored metadata; undefined when the field is absent or invalid. */
+export function levelField(body: Body, name: string): number | undefined {
+  return s.parse(levelSchema, body[name]);
+}
+
+/** The support that a node with these options advertises. */
+export function ownSupport(options: Partial<LevelSupport>): LevelSupport {
+  const { featureLevelMax = FEATURE_LEVEL_MAX, holdFeatureLevel = false } = options;
+  return { featureLevelMax, holdFeatureLevel };
+}
+
+/** The support advertised in a HELLO or WELCOME. */
+export function parseSupport(body: Body): LevelSupport {
+  return s.parse(s.map(supportFields), body)!;
+}
+
+/** The highest level that a node agrees to enter from the `current` one. */
+export function willingLevel(current: number, support: LevelSupport | undefined): number {
+  if (support === undefined || support.holdFeatureLevel) return current;
+  return Math.max(current, support.featureLevelMax);
+}
+
+/** The highest level that all members agree to enter; `current` when any of them blocks the next one. */
+export function reachableLevel(current: number, members: readonly MemberSupport[]): number {
+  return Math.min(...members.map(({ support }) => willingLevel(current, support)));
+}
+
+/** The members that keep the cluster at the `current` level, and why. */
+export function levelBlockers(current: number, members: readonly MemberSupport[]): LevelBlocker[] {
+  return members.flatMap(({ name, support }): LevelBlocker[] => {
+    if (support === undefined) return [{ name, reason: 'unreachable' }];
+    if (support.featureLevelMax <= current) return [{ name, reason: 'older-version' }];
+    return support.holdFeatureLevel ? [{ name, reason: 'held' }] : [];
+  });
+}
+
+/** Why the node `name` cannot take part in a cluster at `level`, or undefined if it can. */
+export function supportProblem(name: string, featureLevelMax: number, level: number): string | undefined {
+  if (featureLevelMax >= level) return undefined;
+  const cause = `the cluster is at feature level ${level}, but ${name} supports only level ${featureLevelMax}`;
+  return `${cause}: upgrade kvd on ${name}`;
+}

@@ -1,0 +1,56 @@
+/** A layout is the input of placement: N, and each member's weight and zone. The ring computes slot owners from it. */
+import { arrayField, type Body, integerField, mapField, stringField } from '../../wire/body.js';
+
+/** A member's capacity and location. */
+export interface Share {
+  /** Relative capacity, from 0 to 100; normally 1. A member of weight 0 owns no data and only coordinates. */
+  readonly weight: number;
+  /** The failure domain. The replicas of a key are placed in different zones where possible. */
+  readonly zone: string;
+}
+
+export interface NamedShare extends Share {
+  readonly name: string;
+}
+
+export interface Layout {
+  /** N, even if there are fewer members. */
+  readonly replicas: number;
+  /** Only members with a weight above 0. */
+  readonly shares: readonly NamedShare[];
+}
+
+/** The highest allowed N. */
+export const REPLICAS_MAX = 7;
+export const WEIGHT_MAX = 100;
+const ZONE_CHARACTERS_MAX = 64;
+
+export function parseShare(body: Body | undefined): Share | undefined {
+  const zone = body === undefined ? undefined : stringField(body, 'zone');
+  const weight = body?.weight;
+  if (zone === undefined || zone.length > ZONE_CHARACTERS_MAX) return undefined;
+  return typeof weight === 'number' && weight >= 0 && weight <= WEIGHT_MAX ? { weight, zone } : undefined;
+}
+
+export function parseLayout(body: Body | undefined): Layout | undefined {
+  if (body === undefined) return undefined;
+  const replicas = integerField(body, 'replicas', 1, REPLICAS_MAX);
+  const items = arrayField(body, 'shares');
+  if (replicas === undefined || items === undefined) return undefined;
+  const shares = items.flatMap((item) => {
+    const share = mapField({ item }, 'item');
+    const known = parseShare(share);
+    return known !== undefined && typeof share?.name === 'string' ? [{ name: share.name, ...known }] : [];
+  });
+  return shares.length === items.length ? { replicas, shares } : undefined;
+}
+
+/** Whether both layouts have the same N and the same shares, in any order. */
+export function isSameLayout(a: Layout, b: Layout): boolean {
+  if (a.replicas !== b.replicas || a.shares.length !== b.shares.length) return false;
+  return a.shares.every((share) => b.shares.some((other) => isSameShare(other, share)));
+}
+
+export function isSameShare(a: NamedShare, b: NamedShare): boolean {
+  return a.name === b.name && a.weight === b.weight && a.zone === b.zone;
+}

@@ -1,0 +1,69 @@
+/**
+ * The state of a slot move, which takes the cluster from one layout to the next. The slots are divided into {@link
+ * PARTS} equal parts, and each part goes through these steps on its own:
+ *
+ * 1. Copy. The future owners copy their slots, while the current owners keep serving.
+ * 2. Cutover, a new configuration. The part has its new owners, which are non-voting.
+ * 3. Catch-up. The new owners fetch the remaining writes from enough previous owners (`replication/moving/`), and then
+ *    vote.
+ * 4. Finalization, a new configuration. The previous owners may delete the part.
+ *
+ * A request is fenced by the epoch of its own part, so a cutover does not disturb the other parts. See
+ * `src/docs/membership.md`.
+ */
+import { arrayField, type Body, integerField, mapField } from '../../wire/body.js';
+import { type Layout, parseLayout } from './layout.js';
+
+/** The number of parts into which the slots are divided. A set of parts is a bit mask. */
+export const PARTS = 16;
+const ALL_PARTS = 2 ** PARTS - 1;
+const ALL_NUMBERS = Array.from({ length: PARTS }, (_, part) => part);
+const SLOT_BITS_IN_PART = 8;
+
+export interface Move {
+  readonly to: Layout;
+  /** The parts that have been cut over to the owners in `to`. */
+  readonly moved: number;
+  /** The subset of `moved` that is not finalized: its new owners may still be catching up. */
+  readonly settling: number;
+}
+
+export function partOf(slot: number): number {
+  return slot >>> SLOT_BITS_IN_PART;
+}
+
+export function hasPart(parts: number, part: number): boolean {
+  return (parts & (1 << part)) !== 0;
+}
+
+export function isAllParts(parts: number): boolean {
+  return parts === ALL_PARTS;
+}
+
+/** The complement of a set of parts. */
+export function otherParts(parts: number): number {
+  return ALL_PARTS & ~parts;
+}
+
+/** The part numbers in a set, in ascending order. */
+export function partsOf(parts: number): readonly number[] {
+  return ALL_NUMBERS.filter((part) => hasPart(parts, part));
+}
+
+/** Undefined if any field is invalid. */
+export function parseMove(body: Body | undefined): Move | undefined {
+  if (body === undefined) return undefined;
+  const to = parseLayout(mapField(body, 'to'));
+  const moved = integerField(body, 'moved', 0, ALL_PARTS);
+  const settling = integerField(body, 'settling', 0, ALL_PARTS);
+  if (to === undefined || moved === undefined || settling === undefined) return undefined;
+  return (settling & ~moved) === 0 ? { to, moved, settling } : undefined;
+}
+
+/** Parses the `since` field of a configuration: one epoch for each part. */
+export function parseSince(body: Body): readonly number[] | undefined {
+  const epochs = arrayField(body, 'since');
+  const isEpoch = (value: unknown): value is number =>
+    Number.isInteger(value) && (value as number) >= 1 && (value as number) <= 0xffffffff;
+  return epochs?.length === PARTS && epochs.every(isEpoch) ? epochs : undefined;
+}
