@@ -1,5 +1,7 @@
 /** Connects the protocol of `--bootstrap-expect` (`membership/startup/forming.ts`) to a node's network and stop signal. */
 import { definite } from '../base/errors.js';
+import type { LinkContext } from '../links/link-context.js';
+import { requestOnce } from '../links/request-once.js';
 import type { Member } from '../membership/config/cluster-config.js';
 import { ownSupport } from '../membership/config/feature-level.js';
 import { JOIN } from '../membership/rpcs.js';
@@ -9,10 +11,8 @@ import { JOIN_TIMEOUT_MS, joinOnce } from '../membership/startup/joining.js';
 import type { StopSignal } from '../scheduling/stop-signal.js';
 import type { Body } from '../wire/body.js';
 import { FORM } from '../wire/message-type.js';
-import { ownFounder } from './bootstrap.js';
 import type { NodeContext } from './compose.js';
-import type { LinkContext } from './links/link-context.js';
-import { requestOnce } from './links/request-once.js';
+import { ownFounder } from './startup/bootstrap.js';
 
 export interface FormingContext {
   readonly node: NodeContext;

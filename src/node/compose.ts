@@ -1,8 +1,16 @@
 /** Builds the parts of a node and connects them: storage, replica, coordinator, membership and peer links. */
 
 import { LegacyRetries } from '../legacy-retries/legacy-retries.js';
+import { ConfigExchange } from '../links/config-exchange.js';
+import { Handshake } from '../links/handshake.js';
+import type { LinkContext } from '../links/link-context.js';
+import { PeerAuth } from '../links/peer-auth.js';
+import { Peers } from '../links/peers.js';
+import { statusAt } from '../links/request-once.js';
+import { SelfPeer } from '../links/self-peer.js';
 import { Agreement } from '../membership/agreement.js';
 import { Admission } from '../membership/changes/admission.js';
+import type { CheckedClock } from '../membership/checked-clock.js';
 import { ClusterState } from '../membership/cluster-state.js';
 import { ownSupport } from '../membership/config/feature-level.js';
 import { NO_CREDENTIALS } from '../ports/credentials.js';
@@ -30,14 +38,6 @@ import { Transactions } from '../transactions/transactions.js';
 import { versionNode } from '../version/version.js';
 import type { Flusher } from '../wire/outbox.js';
 import type { BackgroundTasks } from './background/background-tasks.js';
-import type { CheckedClock } from './checked-clock.js';
-import { ConfigExchange } from './links/config-exchange.js';
-import { Handshake } from './links/handshake.js';
-import type { LinkContext } from './links/link-context.js';
-import { PeerAuth } from './links/peer-auth.js';
-import { Peers } from './links/peers.js';
-import { statusAt } from './links/request-once.js';
-import { SelfPeer } from './links/self-peer.js';
 import type { NodeParts, NodePorts } from './node-parts.js';
 import { openStorage } from './node-storage.js';
 import type { NodeOptions } from './options.js';

@@ -1,6 +1,11 @@
 /** The interfaces of a node's components and of its environment. `compose.ts` builds the components. */
 import type { LegacyRetries } from '../legacy-retries/legacy-retries.js';
+import type { Handshake } from '../links/handshake.js';
+import type { LinkContext } from '../links/link-context.js';
+import type { Peers } from '../links/peers.js';
+import type { SelfPeer } from '../links/self-peer.js';
 import type { Agreement } from '../membership/agreement.js';
+import type { CheckedClock } from '../membership/checked-clock.js';
 import type { CommitCounters } from '../ports/commit-counters.js';
 import type { Credentials } from '../ports/credentials.js';
 import type { Crypto } from '../ports/crypto.js';
@@ -11,6 +16,7 @@ import type { StorageEngine } from '../ports/storage-engine.js';
 import type { TlsStatus } from '../ports/tls.js';
 import type { ProcessMemory, Usage } from '../ports/usage.js';
 import type { Hints } from '../replication/hints/hints.js';
+import type { LogHistory } from '../replication/recovery/log-history.js';
 import type { AcceptedBound } from '../replication/replica/accepted-bound.js';
 import type { HeldVersions } from '../replication/replica/held-versions.js';
 import type { Replica } from '../replication/replica/replica.js';
@@ -18,12 +24,6 @@ import type { ClusterParts, ClusterPorts } from '../service/cluster/parts.js';
 import type { DiskWatch } from '../storage/disk-watch.js';
 import type { MemoryMonitor } from '../storage/memory-monitor.js';
 import type { Space } from '../storage/space.js';
-import type { CheckedClock } from './checked-clock.js';
-import type { Handshake } from './links/handshake.js';
-import type { LinkContext } from './links/link-context.js';
-import type { Peers } from './links/peers.js';
-import type { SelfPeer } from './links/self-peer.js';
-import type { LogHistory } from './log-history.js';
 
 /** The environment of a node: real in `kvd`, virtual in the simulator. */
 export interface NodePorts extends ClusterPorts {

@@ -1,8 +1,11 @@
 /**
  * Loads a node's persistent state at startup, and builds the storage components on which the rest of the node depends.
  */
+
+import type { CheckedClock } from '../membership/checked-clock.js';
 import { type Identity, loadIdentity, type StateStorage } from '../membership/identity.js';
 import { randomId } from '../ports/random-id.js';
+import type { LogHistory } from '../replication/recovery/log-history.js';
 import { AcceptedBound } from '../replication/replica/accepted-bound.js';
 import { KeyPromises } from '../replication/replica/acceptor/key-promises.js';
 import { horizonStep } from '../replication/tombstones/horizon.js';
@@ -16,13 +19,11 @@ import { SlotWatermarks } from '../storage/slot-watermarks.js';
 import { openTrees } from '../storage/tree-checkpoint.js';
 import { YoungHashes } from '../storage/young-hashes.js';
 import { HybridClock } from '../version/hybrid-clock.js';
-import type { CheckedClock } from './checked-clock.js';
-import { configToFork, hasOldRecords, storeFork } from './fork-storage.js';
-import { beginRun, slotsLost } from './last-run.js';
-import type { LogHistory } from './log-history.js';
 import { encodeBound, metaStorage, readBound } from './metadata.js';
 import type { NodePorts } from './node-parts.js';
 import type { NodeOptions } from './options.js';
+import { configToFork, hasOldRecords, storeFork } from './startup/fork-storage.js';
+import { beginRun, slotsLost } from './startup/last-run.js';
 
 export interface NodeStorage {
   readonly committer: GroupCommitter;

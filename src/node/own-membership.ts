@@ -1,5 +1,7 @@
 /** This node's membership in its cluster: bootstrapping or joining, applying each new configuration, and removal. */
 import { definite } from '../base/errors.js';
+import { ClientHold } from '../gateway/client-hold.js';
+import { requestOnce } from '../links/request-once.js';
 import { type ClusterConfig, type Member, memberNamed } from '../membership/config/cluster-config.js';
 import { ownSupport } from '../membership/config/feature-level.js';
 import { SlotOwners } from '../membership/config/slot-owners.js';
@@ -13,15 +15,13 @@ import type { StopSignal } from '../scheduling/stop-signal.js';
 import { numberedNode } from '../version/version.js';
 import type { Body } from '../wire/body.js';
 import type { BackgroundTasks } from './background/background-tasks.js';
-import { ownFounder, ownMember } from './bootstrap.js';
 import type { NodeContext } from './compose.js';
 import { composeForming } from './compose-forming.js';
-import { duplicateProblem, markDuplicate } from './duplicate-mark.js';
-import { ClientHold } from './inbound/client-hold.js';
-import { requestOnce } from './links/request-once.js';
-import { requireReachable } from './links/startup-checks.js';
 import type { NodeParts } from './node-parts.js';
 import { EMPTY_PLACEMENT, placementOf } from './placement.js';
+import { ownFounder, ownMember } from './startup/bootstrap.js';
+import { duplicateProblem, markDuplicate } from './startup/duplicate-mark.js';
+import { requireReachable } from './startup/startup-checks.js';
 
 /** Twice the interval at which members redial a peer. */
 const BOOTSTRAP_WAIT_MS = 2000;

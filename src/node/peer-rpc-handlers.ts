@@ -1,5 +1,6 @@
 /** The dispatch table of peer RPCs, collected from the components that serve them. */
 
+import type { PeerLink } from '../links/peer-link.js';
 import { clockAdvanceHandler } from '../service/cluster/clock-advance.js';
 import type { KeyCounts } from '../service/cluster/key-counts.js';
 import type { ReplicaScan } from '../service/cluster/replica-scan.js';
@@ -7,7 +8,6 @@ import type { Forwarding } from '../service/forwarding.js';
 import type { SharedScripts } from '../service/scripts/shared-scripts.js';
 import type { RpcHandler } from '../wire/peer-rpc.js';
 import type { BackgroundTasks } from './background/background-tasks.js';
-import type { PeerLink } from './links/peer-link.js';
 import type { NodeParts } from './node-parts.js';
 
 export interface PeerRpcTargets

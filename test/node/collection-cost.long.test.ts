@@ -1,6 +1,6 @@
 /** Tombstone GC and expiry read only the records that they remove, and keep up with writes. */
 import t, { type Test } from 'tap';
-import { PeerLink } from '../../src/node/links/peer-link.js';
+import { PeerLink } from '../../src/links/peer-link.js';
 import { COLLECT_PROMISE, EXPIRE_SLOTS } from '../../src/replication/tombstones/rpcs.js';
 import { RecordStore } from '../../src/storage/record-store.js';
 import type { PeerRpc, RequestOf } from '../../src/wire/peer-rpc.js';

@@ -2,9 +2,9 @@
 import t from 'tap';
 import type { KvError } from '../../src/base/errors.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
+import { PeerAuth } from '../../src/links/peer-auth.js';
+import { requestOnce } from '../../src/links/request-once.js';
 import { JOIN } from '../../src/membership/rpcs.js';
-import { PeerAuth } from '../../src/node/links/peer-auth.js';
-import { requestOnce } from '../../src/node/links/request-once.js';
 import { systemCrypto } from '../../src/os/system-crypto.js';
 import { NO_CREDENTIALS } from '../../src/ports/credentials.js';
 import { FrameDecoder } from '../../src/wire/frame-decoder.js';

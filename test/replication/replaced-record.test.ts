@@ -1,6 +1,6 @@
 /** Whether a delete removed a value, from APPLIED replies as they cross a peer link. */
 import t from 'tap';
-import { LinkClient, readReply } from '../../src/node/links/reply-frames.js';
+import { LinkClient, readReply } from '../../src/links/reply-frames.js';
 import { ReplacedRecord } from '../../src/replication/coordinator/replaced-record.js';
 import { Reply } from '../../src/replication/reply.js';
 import type { HybridClock } from '../../src/version/hybrid-clock.js';

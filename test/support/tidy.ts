@@ -27,6 +27,7 @@ const LAYERS: Readonly<Record<string, number>> = {
   replication: 4,
   monitoring: 4,
   options: 4,
+  links: 5,
   transactions: 5,
   service: 5,
   gateway: 6,

@@ -9,7 +9,6 @@ import {
   MOVE_PROGRESS,
 } from '../../src/membership/rpcs.js';
 import { GOSSIP, PROBE, PROBE_REQUEST, PUSH_PULL } from '../../src/membership/swim/swim-rpcs.js';
-import { REMEMBER } from '../../src/node/log-history.js';
 import { systemCrypto } from '../../src/os/system-crypto.js';
 import {
   packGroups,
@@ -34,6 +33,7 @@ import {
   BACKUP_RESUME,
 } from '../../src/replication/backup/rpcs.js';
 import { HINT, HINTS_OFFER } from '../../src/replication/hints/rpcs.js';
+import { REMEMBER } from '../../src/replication/recovery/log-history.js';
 import { BARRIER } from '../../src/replication/recovery/recovery-reports.js';
 import { REPLICA_SCAN } from '../../src/replication/replica/scan-rpc.js';
 import { COLLECT, COLLECT_PROMISE, EXPIRE_SLOTS } from '../../src/replication/tombstones/rpcs.js';

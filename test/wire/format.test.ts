@@ -5,8 +5,8 @@ import t, { type Test } from 'tap';
 // Loads the declarations of all peer RPCs.
 import '../../src/node/node.js';
 import * as limits from '../../src/base/limits.js';
+import { clientFeatures } from '../../src/links/features.js';
 import { parseConfig, parseMember } from '../../src/membership/config/cluster-config.js';
-import { clientFeatures } from '../../src/node/links/features.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import { checkRecord, isRecordShape } from '../../src/version/record.js';
 import { decodeBody, mapField } from '../../src/wire/body.js';

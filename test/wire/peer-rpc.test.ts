@@ -2,10 +2,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import t from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
+import { PeerLink } from '../../src/links/peer-link.js';
 import { FEATURE_LEVEL_MAX } from '../../src/membership/config/feature-level.js';
 import { CONFIG_PULL } from '../../src/membership/rpcs.js';
 import { PROBE } from '../../src/membership/swim/swim-rpcs.js';
-import { PeerLink } from '../../src/node/links/peer-link.js';
 import { type Body, decodeBody, encodeBody, isMap } from '../../src/wire/body.js';
 import { HEADER_BYTES } from '../../src/wire/frame.js';
 import { GET } from '../../src/wire/message-type.js';

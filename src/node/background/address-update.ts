@@ -3,10 +3,10 @@
  * the node records the new one, unless another process with its identity runs at the configured one. Then it gives way.
  */
 import { messageOf } from '../../base/errors.js';
+import { Locator, type Sighting } from '../../links/locate.js';
 import { memberNamed } from '../../membership/config/cluster-config.js';
 import { relocate } from '../../membership/config/config-changes.js';
 import type { Log } from '../../ports/log.js';
-import { Locator, type Sighting } from '../links/locate.js';
 import type { NodeParts } from '../node-parts.js';
 import type { BackgroundTask } from './background-task.js';
 

@@ -4,14 +4,14 @@
  */
 
 import { DETECTION_COUNTERS, newCounters } from '../../base/counters.js';
+import type { PeerLink } from '../../links/peer-link.js';
+import type { Peers } from '../../links/peers.js';
 import { FailureDetector, type MemberChange } from '../../membership/swim/failure-detector.js';
 import { StoredIncarnation } from '../../membership/swim/incarnation.js';
 import { type Claim, INCARNATION_MAX, type MemberState } from '../../membership/swim/member-claim.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import { INCARNATION_KEY } from '../../storage/keyspace.js';
-import type { PeerLink } from '../links/peer-link.js';
-import type { Peers } from '../links/peers.js';
 import type { NodeParts, NodePorts } from '../node-parts.js';
 import type { BackgroundTask } from './background-task.js';
 

@@ -6,10 +6,10 @@
  * A node that kept its address never searches: the members that moved find it.
  */
 import { messageOf } from '../../base/errors.js';
+import { Locator } from '../../links/locate.js';
 import { memberNamed } from '../../membership/config/cluster-config.js';
 import type { Log } from '../../ports/log.js';
 import type { Address } from '../../ports/network.js';
-import { Locator } from '../links/locate.js';
 import type { NodeParts } from '../node-parts.js';
 import type { BackgroundTask } from './background-task.js';
 

@@ -1,5 +1,5 @@
 /**
- * Detects that this node's data directory was restored from an old copy. See `node/log-history.ts` and
+ * Detects that this node's data directory was restored from an old copy. See `replication/recovery/log-history.ts` and
  * `src/docs/repair.md`.
  *
  * While records are being written, the node logs one step a second (about 50 bytes) and then reports it to every live
@@ -7,16 +7,16 @@
  * the peer counts this node's vote. A rollback of less than one step can go unnoticed.
  */
 import { messageOf } from '../../base/errors.js';
+import type { PeerLink } from '../../links/peer-link.js';
+import type { Peers } from '../../links/peers.js';
 import type { Log } from '../../ports/log.js';
+import { ANY_STEPS, type LogHistory, logPosition, REMEMBER } from '../../replication/recovery/log-history.js';
 import type { ReplicaRecovery } from '../../replication/recovery/replica-recovery.js';
 import type { AcceptedBound } from '../../replication/replica/accepted-bound.js';
 import type { CommitListener, GroupCommitter } from '../../storage/group-committer.js';
 import { HISTORY_KEY } from '../../storage/keyspace.js';
 import type { Body } from '../../wire/body.js';
 import * as s from '../../wire/schema.js';
-import type { PeerLink } from '../links/peer-link.js';
-import type { Peers } from '../links/peers.js';
-import { ANY_STEPS, type LogHistory, logPosition, REMEMBER } from '../log-history.js';
 import type { BackgroundTask } from './background-task.js';
 
 const STEP_MS = 1000;

@@ -1,11 +1,12 @@
 /** Connects both sides of the watch protocol to the peer links (`src/docs/watch.md`). */
+
+import type { PeerLink } from '../../links/peer-link.js';
 import type { WatchMember } from '../../replication/watch/channel.js';
 import { Notifier } from '../../replication/watch/notifier.js';
 import { PrefixIndex } from '../../replication/watch/prefix-index.js';
 import { Subscriptions } from '../../replication/watch/subscriptions.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { callLocally } from '../../wire/peer-rpc.js';
-import type { PeerLink } from '../links/peer-link.js';
 import type { NodeParts } from '../node-parts.js';
 import type { NodeOptions } from '../options.js';
 import type { BackgroundTask } from './background-task.js';

@@ -7,6 +7,7 @@ import { definite } from '../../base/errors.js';
 import { FRAME_BYTES_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../base/limits.js';
 import { bodyOf } from '../../gateway/native/requests.js';
 import type { NativeSession } from '../../gateway/native/session.js';
+import { clientFeatures, linkFeatures } from '../../links/features.js';
 import { JOIN } from '../../membership/rpcs.js';
 import type { Service } from '../../service/service.js';
 import { type Body, decodeBody, integerField, mapField, stringField, writeBody } from '../../wire/body.js';
@@ -22,7 +23,6 @@ import {
   WELCOME,
 } from '../../wire/message-type.js';
 import { readRequest } from '../../wire/peer-rpc.js';
-import { clientFeatures, linkFeatures } from '../links/features.js';
 import type { NodeParts } from '../node-parts.js';
 import type { NodeOptions } from '../options.js';
 import { PeerLogins } from './peer-logins.js';

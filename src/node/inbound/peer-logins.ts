@@ -4,13 +4,13 @@
  */
 import { definite, type ErrorCode } from '../../base/errors.js';
 import type { NativeSession } from '../../gateway/native/session.js';
+import type { PeerAuth } from '../../links/peer-auth.js';
 import { nameProblem } from '../../membership/config/cluster-config.js';
 import type { DenialLog } from '../../service/access/denial-log.js';
 import { type Body, frameBody, writeBody } from '../../wire/body.js';
 import type { Frame } from '../../wire/frame.js';
 import { HELLO, RESULT, typeName } from '../../wire/message-type.js';
 import { parseChallenge, parseProofs, type Transcript } from '../../wire/peer-login-messages.js';
-import type { PeerAuth } from '../links/peer-auth.js';
 
 interface Login {
   readonly transcript: Transcript;

@@ -48,7 +48,7 @@ export interface ReplicaRecoveryOptions extends RecoveringSlotsOptions {
   readonly space: Pick<Space, 'shortage'>;
   readonly peers: () => Iterable<RemotePeer>;
   readonly pull: PullSlots;
-  /** The slots in which the previous run may have lost writes (`node/last-run.ts`). */
+  /** The slots in which the previous run may have lost writes (`node/startup/last-run.ts`). */
   readonly slotsLost: () => readonly number[];
 }
 

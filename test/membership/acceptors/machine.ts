@@ -1,5 +1,6 @@
 /** One machine of the acceptor world: a disk, and a process with only the components of the configuration agreement. */
 import { type KvError, messageOf } from '../../../src/base/errors.js';
+import { Handshake } from '../../../src/links/handshake.js';
 import { Agreement, type MemberRpc } from '../../../src/membership/agreement.js';
 import { Admission } from '../../../src/membership/changes/admission.js';
 import { ClusterState } from '../../../src/membership/cluster-state.js';
@@ -15,7 +16,6 @@ import {
 } from '../../../src/membership/config/feature-level.js';
 import type { StateStorage } from '../../../src/membership/identity.js';
 import { CONFIG_PULL, CONFIG_PUSH, JOIN } from '../../../src/membership/rpcs.js';
-import { Handshake } from '../../../src/node/links/handshake.js';
 import type { Clock } from '../../../src/ports/clock.js';
 import { type Body, decodeBody, encodeBody } from '../../../src/wire/body.js';
 import { PROTOCOL_VERSION } from '../../../src/wire/message-type.js';

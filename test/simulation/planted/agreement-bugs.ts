@@ -1,5 +1,6 @@
 /** Rules by which the members agree on the next configuration, tested on configuration acceptors alone. */
 
+import { Handshake } from '../../../src/links/handshake.js';
 import { Agreement } from '../../../src/membership/agreement.js';
 import { compareBallots, type Vote } from '../../../src/membership/ballot.js';
 import { ClusterState } from '../../../src/membership/cluster-state.js';
@@ -9,7 +10,6 @@ import {
   memberNamed,
 } from '../../../src/membership/config/cluster-config.js';
 import { acceptorsByZone } from '../../../src/membership/config/config-acceptors.js';
-import { Handshake } from '../../../src/node/links/handshake.js';
 import type { Body } from '../../../src/wire/body.js';
 import { agree, agreeDuringUpgrade } from '../../membership/acceptors/agree.js';
 import { finder } from './finders.js';

@@ -1,5 +1,5 @@
 /** Rules that keep a clock in another year from doing harm. */
-import { CheckedClock } from '../../../src/node/checked-clock.js';
+import { CheckedClock } from '../../../src/membership/checked-clock.js';
 import { HybridClock } from '../../../src/version/hybrid-clock.js';
 import { clockOfAnotherYear } from '../scenarios/clock-of-another-year.js';
 import { versionsOfAnotherYear } from '../scenarios/versions-of-another-year.js';

@@ -5,9 +5,9 @@
  * that follows it sees to both.
  */
 
-import { LogHistory } from '../../../src/node/log-history.js';
 import { Coordinator } from '../../../src/replication/coordinator.js';
 import { CorruptRecovery } from '../../../src/replication/recovery/corrupt-recovery.js';
+import { LogHistory } from '../../../src/replication/recovery/log-history.js';
 import { RecoveryQuorum } from '../../../src/replication/recovery/recovery-quorum.js';
 import { ReplicaRecovery } from '../../../src/replication/recovery/replica-recovery.js';
 import { CorruptKeys } from '../../../src/replication/replica/corrupt-keys.js';

@@ -1,6 +1,6 @@
 /** Rules of who a node is: its number is in all versions that it issues, and whose place was taken has no say any more. */
-import { ConfigExchange } from '../../../src/node/links/config-exchange.js';
-import { Handshake } from '../../../src/node/links/handshake.js';
+import { ConfigExchange } from '../../../src/links/config-exchange.js';
+import { Handshake } from '../../../src/links/handshake.js';
 import { Coordinator } from '../../../src/replication/coordinator.js';
 import { lostNodeIssuesNewVersions } from '../scenarios/lost-node-issues-new-versions.js';
 import { removedNodeLearnsIt } from '../scenarios/removed-node-learns-it.js';

@@ -1,9 +1,9 @@
 /** Represents the local node in a list of replicas. */
-import type { ReplicaPeer } from '../../replication/peer.js';
-import type { Replica } from '../../replication/replica/replica.js';
-import { ReplyTimes } from '../../replication/reply-times.js';
-import type { Resource } from '../../storage/space.js';
-import type { Outbox } from '../../wire/outbox.js';
+import type { ReplicaPeer } from '../replication/peer.js';
+import type { Replica } from '../replication/replica/replica.js';
+import { ReplyTimes } from '../replication/reply-times.js';
+import type { Resource } from '../storage/space.js';
+import type { Outbox } from '../wire/outbox.js';
 
 export class SelfPeer implements ReplicaPeer {
   readonly isSelf = true;

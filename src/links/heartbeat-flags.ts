@@ -1,6 +1,6 @@
 /** The state of a node's storage, as the flags of its PING and PONG. Older versions ignore the flags that they do not know. */
-import type { Resource } from '../../storage/space.js';
-import { FLAG_NO_DISK, FLAG_NO_MEMORY, FLAG_NOT_SERVING } from '../../wire/message-type.js';
+import type { Resource } from '../storage/space.js';
+import { FLAG_NO_DISK, FLAG_NO_MEMORY, FLAG_NOT_SERVING } from '../wire/message-type.js';
 import type { LinkContext } from './link-context.js';
 
 export function storageFlags({ replica }: LinkContext): number {

@@ -2,13 +2,13 @@
  * Spreads the cluster configuration: when two nodes find that their epochs differ, the older side receives the newer
  * configuration.
  */
-import { messageOf } from '../../base/errors.js';
-import type { Admission } from '../../membership/changes/admission.js';
-import type { ClusterState } from '../../membership/cluster-state.js';
-import { CONFIG_PULL, CONFIG_PUSH } from '../../membership/rpcs.js';
-import type { Log } from '../../ports/log.js';
-import { RING } from '../../wire/message-type.js';
-import { readRequest } from '../../wire/peer-rpc.js';
+import { messageOf } from '../base/errors.js';
+import type { Admission } from '../membership/changes/admission.js';
+import type { ClusterState } from '../membership/cluster-state.js';
+import { CONFIG_PULL, CONFIG_PUSH } from '../membership/rpcs.js';
+import type { Log } from '../ports/log.js';
+import { RING } from '../wire/message-type.js';
+import { readRequest } from '../wire/peer-rpc.js';
 import type { PeerLink } from './peer-link.js';
 import { type OneShotPorts, requestOnce } from './request-once.js';
 

@@ -1,9 +1,10 @@
 /**
  * Waits at startup until the hybrid clock can issue versions, based on the majority's time if the peers are reachable.
  */
-import type { HybridClock } from '../version/hybrid-clock.js';
-import { CLOCK_LEAP_MS } from '../version/version.js';
-import type { CheckedClock } from './checked-clock.js';
+
+import type { CheckedClock } from '../../membership/checked-clock.js';
+import type { HybridClock } from '../../version/hybrid-clock.js';
+import { CLOCK_LEAP_MS } from '../../version/version.js';
 
 /** The polling interval. The node does not serve until the clock is ready. */
 const CHECK_MS = 5;

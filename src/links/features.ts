@@ -2,8 +2,8 @@
  * Protocol features added after the first release. Nodes advertise them in the handshake, and use one only if the peer
  * has it.
  */
-import { DATABASES_FEATURE } from '../../base/databases.js';
-import { declaredRpcs } from '../../wire/peer-rpc.js';
+import { DATABASES_FEATURE } from '../base/databases.js';
+import { declaredRpcs } from '../wire/peer-rpc.js';
 
 /** The node handles REPLICA_COMPARE. */
 export const COMPARES = 'compare';

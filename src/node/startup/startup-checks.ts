@@ -3,15 +3,15 @@
  * different cluster, and that its address is reachable. Nodes that do not respond never block the start.
  */
 import { definite } from '../../base/errors.js';
+import { type OneShotPorts, requestOnce } from '../../links/request-once.js';
 import { type ClusterConfig, memberNamed, parseConfig } from '../../membership/config/cluster-config.js';
 import type { Address } from '../../ports/network.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import type { GroupCommitter } from '../../storage/group-committer.js';
 import { type Body, stringField } from '../../wire/body.js';
 import { RING } from '../../wire/message-type.js';
-import { clearDuplicateMark, duplicateProblem, markDuplicate, requireUnmarked } from '../duplicate-mark.js';
 import type { NodeOptions } from '../options.js';
-import { type OneShotPorts, requestOnce } from './request-once.js';
+import { clearDuplicateMark, duplicateProblem, markDuplicate, requireUnmarked } from './duplicate-mark.js';
 
 export interface StoredMembership {
   readonly options: NodeOptions;

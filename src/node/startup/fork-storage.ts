@@ -1,13 +1,17 @@
 /** `--fork-cluster`: turns a copy of a data directory into a member of a fork, before the node uses the network. */
-import { definite } from '../base/errors.js';
-import { type ClusterConfig, effectiveReplicas, parseConfig } from '../membership/config/cluster-config.js';
-import { forkName, forkOf } from '../membership/config/fork.js';
-import { readState, type StateStorage, writeState } from '../membership/identity.js';
-import type { GroupCommitter } from '../storage/group-committer.js';
-import { UNSYNCED_KEY } from '../storage/keyspace.js';
-import { mapField } from '../wire/body.js';
+import { definite } from '../../base/errors.js';
+import {
+  type ClusterConfig,
+  effectiveReplicas,
+  parseConfig,
+} from '../../membership/config/cluster-config.js';
+import { forkName, forkOf } from '../../membership/config/fork.js';
+import { readState, type StateStorage, writeState } from '../../membership/identity.js';
+import type { GroupCommitter } from '../../storage/group-committer.js';
+import { UNSYNCED_KEY } from '../../storage/keyspace.js';
+import { mapField } from '../../wire/body.js';
+import type { NodePorts } from '../node-parts.js';
 import { disownLastRun } from './last-run.js';
-import type { NodePorts } from './node-parts.js';
 
 /**
  * The configuration to fork; undefined if it belongs to this fork already.

@@ -1,13 +1,13 @@
 /** Encodes and decodes a replica's replies as frames on a peer link. */
 
-import { unreachable } from '../../base/errors.js';
-import { ReplicaClient } from '../../replication/replica/replica-client.js';
-import type { Reply } from '../../replication/reply.js';
-import type { HybridClock } from '../../version/hybrid-clock.js';
-import { isRecordShape } from '../../version/record.js';
-import { VERSION_BYTES, VERSION_TIME_MAX } from '../../version/version.js';
-import { writeError } from '../../wire/error-message.js';
-import type { Frame } from '../../wire/frame.js';
+import { unreachable } from '../base/errors.js';
+import { ReplicaClient } from '../replication/replica/replica-client.js';
+import type { Reply } from '../replication/reply.js';
+import type { HybridClock } from '../version/hybrid-clock.js';
+import { isRecordShape } from '../version/record.js';
+import { VERSION_BYTES, VERSION_TIME_MAX } from '../version/version.js';
+import { writeError } from '../wire/error-message.js';
+import type { Frame } from '../wire/frame.js';
 import {
   APPLIED,
   FLAG_BARRED,
@@ -19,8 +19,8 @@ import {
   READ_VERSION,
   STALE,
   UNSURE,
-} from '../../wire/message-type.js';
-import type { Outbox } from '../../wire/outbox.js';
+} from '../wire/message-type.js';
+import type { Outbox } from '../wire/outbox.js';
 import {
   REPLY_PREFIX_BYTES,
   readReplyNodeField,
@@ -34,7 +34,7 @@ import {
   writeReadVersion,
   writeStale,
   writeUnsure,
-} from '../../wire/replica-messages.js';
+} from '../wire/replica-messages.js';
 
 /** The optional fields of replies that a peer understands. */
 export interface ReplyFields {

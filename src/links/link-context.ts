@@ -1,18 +1,19 @@
 /** The node state and callbacks that all peer links share. */
-import type { Member } from '../../membership/config/cluster-config.js';
-import type { Log } from '../../ports/log.js';
-import type { Network } from '../../ports/network.js';
-import type { Random } from '../../ports/random.js';
-import type { Coordinator } from '../../replication/coordinator.js';
-import type { Hints } from '../../replication/hints/hints.js';
-import type { HeldVersions } from '../../replication/replica/held-versions.js';
-import type { Replica } from '../../replication/replica/replica.js';
-import type { KeyHasher } from '../../ring/hash.js';
-import type { HybridClock } from '../../version/hybrid-clock.js';
-import type { Body } from '../../wire/body.js';
-import type { Flusher } from '../../wire/outbox.js';
-import type { RpcHandler } from '../../wire/peer-rpc.js';
-import type { CheckedClock } from '../checked-clock.js';
+
+import type { CheckedClock } from '../membership/checked-clock.js';
+import type { Member } from '../membership/config/cluster-config.js';
+import type { Log } from '../ports/log.js';
+import type { Network } from '../ports/network.js';
+import type { Random } from '../ports/random.js';
+import type { Coordinator } from '../replication/coordinator.js';
+import type { Hints } from '../replication/hints/hints.js';
+import type { HeldVersions } from '../replication/replica/held-versions.js';
+import type { Replica } from '../replication/replica/replica.js';
+import type { KeyHasher } from '../ring/hash.js';
+import type { HybridClock } from '../version/hybrid-clock.js';
+import type { Body } from '../wire/body.js';
+import type { Flusher } from '../wire/outbox.js';
+import type { RpcHandler } from '../wire/peer-rpc.js';
 import type { PeerAuth } from './peer-auth.js';
 import type { PeerLink } from './peer-link.js';
 

@@ -3,17 +3,17 @@
  * and peer RPCs to their handlers. Malformed frames are rejected or dropped here.
  */
 
-import { asKvError, definite, type KvError } from '../../base/errors.js';
-import { KEY_BYTES_MAX } from '../../base/limits.js';
-import { Reply } from '../../replication/reply.js';
-import { KeyRef } from '../../ring/key-ref.js';
-import { slotOf } from '../../ring/slot.js';
-import { checkRecord, isRecordShape } from '../../version/record.js';
-import { RecordRef } from '../../version/record-ref.js';
-import { decodeBody, writeBody } from '../../wire/body.js';
-import { beginCompared, markSame, readReplicaCompare, VersionList } from '../../wire/comparison-messages.js';
-import { readError, writeError } from '../../wire/error-message.js';
-import type { Frame } from '../../wire/frame.js';
+import { asKvError, definite, type KvError } from '../base/errors.js';
+import { KEY_BYTES_MAX } from '../base/limits.js';
+import { Reply } from '../replication/reply.js';
+import { KeyRef } from '../ring/key-ref.js';
+import { slotOf } from '../ring/slot.js';
+import { checkRecord, isRecordShape } from '../version/record.js';
+import { RecordRef } from '../version/record-ref.js';
+import { decodeBody, writeBody } from '../wire/body.js';
+import { beginCompared, markSame, readReplicaCompare, VersionList } from '../wire/comparison-messages.js';
+import { readError, writeError } from '../wire/error-message.js';
+import type { Frame } from '../wire/frame.js';
 import {
   APPLIED,
   COMPARED,
@@ -34,8 +34,8 @@ import {
   STALE,
   typeName,
   UNSURE,
-} from '../../wire/message-type.js';
-import { type RpcHandler, readRequest } from '../../wire/peer-rpc.js';
+} from '../wire/message-type.js';
+import { type RpcHandler, readRequest } from '../wire/peer-rpc.js';
 import {
   missedReplicas,
   PING_BYTES,
@@ -52,7 +52,7 @@ import {
   readHaveNodeField,
   readHaveTimeField,
   writePing,
-} from '../../wire/replica-messages.js';
+} from '../wire/replica-messages.js';
 import { storageFlags } from './heartbeat-flags.js';
 import type { LinkContext } from './link-context.js';
 import type { PeerLink } from './peer-link.js';

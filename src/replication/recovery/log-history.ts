@@ -11,9 +11,9 @@
  * they may have lost, so that they are not mistaken for a rollback.
  */
 
-import { arrayField, decodeBody, encodeBody, integerField } from '../wire/body.js';
-import { peerRpc } from '../wire/peer-rpc.js';
-import * as s from '../wire/schema.js';
+import { arrayField, decodeBody, encodeBody, integerField } from '../../wire/body.js';
+import { peerRpc } from '../../wire/peer-rpc.js';
+import * as s from '../../wire/schema.js';
 
 /** One step of one run. */
 export interface LogPosition {

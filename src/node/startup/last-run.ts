@@ -13,15 +13,15 @@
  * twice. So a loss marker is stored before anything else, even if this start then fails. It stays until
  * `replication/recovery/replica-recovery.ts` has stored the non-voting slots in its place.
  */
-import type { CommitCounters } from '../ports/commit-counters.js';
-import type { StorageEngine } from '../ports/storage-engine.js';
-import { NonVotingSlots } from '../replication/replica/non-voting-slots.js';
-import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../ring/slot.js';
-import { lastStamp } from '../storage/commit-stamp.js';
-import type { FsyncPolicy, GroupCommitter } from '../storage/group-committer.js';
-import { HISTORY_KEY, LOSS_KEY, RUN_KEY } from '../storage/keyspace.js';
-import { type Body, decodeBody, encodeBody, stringField } from '../wire/body.js';
-import { ANY_STEPS, LogHistory } from './log-history.js';
+import type { CommitCounters } from '../../ports/commit-counters.js';
+import type { StorageEngine } from '../../ports/storage-engine.js';
+import { ANY_STEPS, LogHistory } from '../../replication/recovery/log-history.js';
+import { NonVotingSlots } from '../../replication/replica/non-voting-slots.js';
+import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../../ring/slot.js';
+import { lastStamp } from '../../storage/commit-stamp.js';
+import type { FsyncPolicy, GroupCommitter } from '../../storage/group-committer.js';
+import { HISTORY_KEY, LOSS_KEY, RUN_KEY } from '../../storage/keyspace.js';
+import { type Body, decodeBody, encodeBody, stringField } from '../../wire/body.js';
 
 /** The loss marker for all slots. Any other marker has one bit per slot. */
 const ANY_SLOT = new Uint8Array(0);

@@ -3,21 +3,20 @@
  * WELCOME.
  */
 
-import type { ClusterState } from '../../membership/cluster-state.js';
-import { addressProblem, type Member, memberNamed } from '../../membership/config/cluster-config.js';
+import type { ClusterState } from '../membership/cluster-state.js';
+import { addressProblem, type Member, memberNamed } from '../membership/config/cluster-config.js';
 import {
   featureLevelOf,
   type LevelSupport,
   parseSupport,
   supportProblem,
-} from '../../membership/config/feature-level.js';
-import { forkName } from '../../membership/config/fork.js';
-import { type Body, integerField, stringField } from '../../wire/body.js';
-import { httpField } from '../../wire/http-field.js';
-import { PROTOCOL_VERSION } from '../../wire/message-type.js';
-import { handle } from '../../wire/peer-rpc.js';
-import { type LogPosition, REMEMBER } from '../log-history.js';
-import type { NodeOptions } from '../options.js';
+} from '../membership/config/feature-level.js';
+import { forkName } from '../membership/config/fork.js';
+import { type LogPosition, REMEMBER } from '../replication/recovery/log-history.js';
+import { type Body, integerField, stringField } from '../wire/body.js';
+import { httpField } from '../wire/http-field.js';
+import { PROTOCOL_VERSION } from '../wire/message-type.js';
+import { handle } from '../wire/peer-rpc.js';
 import { linkFeatures } from './features.js';
 
 export interface HandshakeOptions {
@@ -48,7 +47,7 @@ export class Handshake {
 
   /** The body of this node's HELLO. */
   hello(
-    { software, httpAddress = '' }: Pick<NodeOptions, 'software' | 'httpAddress'>,
+    { software, httpAddress = '' }: { readonly software: string; readonly httpAddress?: string },
     address: string,
     to: Member,
   ): Body {

@@ -5,31 +5,31 @@
  * first dials. The other one waits, and dials too if that takes long. While the link is up, the peer is live as long as
  * frames keep arriving and its storage works.
  */
-import { definite, type KvError } from '../../base/errors.js';
-import { addressProblem, type Member } from '../../membership/config/cluster-config.js';
-import { type LevelSupport, parseSupport, RECEIPTS_LEVEL } from '../../membership/config/feature-level.js';
-import { isUnknownAddress, UNKNOWN_ADDRESS } from '../../membership/config/fork.js';
+import { definite, type KvError } from '../base/errors.js';
+import { addressProblem, type Member } from '../membership/config/cluster-config.js';
+import { type LevelSupport, parseSupport, RECEIPTS_LEVEL } from '../membership/config/feature-level.js';
+import { isUnknownAddress, UNKNOWN_ADDRESS } from '../membership/config/fork.js';
 import {
   HEARTBEATS_PER_PONG,
   type Liveness,
   linkLiveness,
   reconnectDelayMs,
   SILENCE_SUSPECT_MS,
-} from '../../membership/heartbeat.js';
-import type { Timer } from '../../ports/clock.js';
-import { type Connection, LOOKUP_MS_MAX } from '../../ports/network.js';
-import type { ReplicaPeer } from '../../replication/peer.js';
-import { ReplyTimes } from '../../replication/reply-times.js';
-import type { Resource } from '../../storage/space.js';
-import { arrayField, type Body, decodeBody, integerField, stringField, writeBody } from '../../wire/body.js';
-import { readError } from '../../wire/error-message.js';
-import type { Frame } from '../../wire/frame.js';
-import { FrameConnection, type FrameConsumer } from '../../wire/frame-connection.js';
-import { FRAMES_AHEAD } from '../../wire/frame-decoder.js';
-import { ERROR, FLAG_NOT_SERVING, FLAG_UNANSWERED, HELLO, WELCOME } from '../../wire/message-type.js';
-import type { Outbox } from '../../wire/outbox.js';
-import type { PeerRpc } from '../../wire/peer-rpc.js';
-import { readHashesAhead, readPingWallField, writePing } from '../../wire/replica-messages.js';
+} from '../membership/heartbeat.js';
+import type { Timer } from '../ports/clock.js';
+import { type Connection, LOOKUP_MS_MAX } from '../ports/network.js';
+import type { ReplicaPeer } from '../replication/peer.js';
+import { ReplyTimes } from '../replication/reply-times.js';
+import type { Resource } from '../storage/space.js';
+import { arrayField, type Body, decodeBody, integerField, stringField, writeBody } from '../wire/body.js';
+import { readError } from '../wire/error-message.js';
+import type { Frame } from '../wire/frame.js';
+import { FrameConnection, type FrameConsumer } from '../wire/frame-connection.js';
+import { FRAMES_AHEAD } from '../wire/frame-decoder.js';
+import { ERROR, FLAG_NOT_SERVING, FLAG_UNANSWERED, HELLO, WELCOME } from '../wire/message-type.js';
+import type { Outbox } from '../wire/outbox.js';
+import type { PeerRpc } from '../wire/peer-rpc.js';
+import { readHashesAhead, readPingWallField, writePing } from '../wire/replica-messages.js';
 import { DiallerLogin } from './dialler-login.js';
 import { COMPARES, READS_REPLACED } from './features.js';
 import { shortageIn, storageFlags } from './heartbeat-flags.js';

@@ -1,8 +1,8 @@
 /** Asks the node at an address who it is, and where the members that it is connected to run. Uses RING. */
-import { addressProblem, type ClusterConfig, parseConfig } from '../../membership/config/cluster-config.js';
-import type { Address } from '../../ports/network.js';
-import { arrayField, type Body, mapField, stringField } from '../../wire/body.js';
-import { RING } from '../../wire/message-type.js';
+import { addressProblem, type ClusterConfig, parseConfig } from '../membership/config/cluster-config.js';
+import type { Address } from '../ports/network.js';
+import { arrayField, type Body, mapField, stringField } from '../wire/body.js';
+import { RING } from '../wire/message-type.js';
 import { type OneShotPorts, requestOnce } from './request-once.js';
 
 /** One node's reply. */

@@ -2,11 +2,11 @@
  * The durable record that this data directory lost its identity to another process. Without it, a supervisor would
  * restart the loser until it found the winner stopped, and it would then take the winner's place.
  */
-import { definite } from '../base/errors.js';
-import type { StorageEngine } from '../ports/storage-engine.js';
-import type { GroupCommitter } from '../storage/group-committer.js';
-import { DUPLICATE_KEY } from '../storage/keyspace.js';
-import { decodeBody, encodeBody, stringField } from '../wire/body.js';
+import { definite } from '../../base/errors.js';
+import type { StorageEngine } from '../../ports/storage-engine.js';
+import type { GroupCommitter } from '../../storage/group-committer.js';
+import { DUPLICATE_KEY } from '../../storage/keyspace.js';
+import { decodeBody, encodeBody, stringField } from '../../wire/body.js';
 
 const ADVICE =
   'to run copies as a separate cluster, use --fork-cluster NAME; ' +

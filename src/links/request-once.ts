@@ -2,16 +2,16 @@
  * Sends one request over a temporary connection, for when there is no peer link: joining, startup checks and status
  * queries.
  */
-import { definite, indefinite, type KvError } from '../../base/errors.js';
-import { isUnknownAddress, UNKNOWN_ADDRESS } from '../../membership/config/fork.js';
-import type { Clock } from '../../ports/clock.js';
-import { type Address, LOOKUP_MS_MAX, type Network } from '../../ports/network.js';
-import { type Body, decodeBody, writeBody } from '../../wire/body.js';
-import { readError } from '../../wire/error-message.js';
-import type { Frame } from '../../wire/frame.js';
-import { FrameConnection } from '../../wire/frame-connection.js';
-import { ERROR, RESULT, STATUS } from '../../wire/message-type.js';
-import type { Flusher } from '../../wire/outbox.js';
+import { definite, indefinite, type KvError } from '../base/errors.js';
+import { isUnknownAddress, UNKNOWN_ADDRESS } from '../membership/config/fork.js';
+import type { Clock } from '../ports/clock.js';
+import { type Address, LOOKUP_MS_MAX, type Network } from '../ports/network.js';
+import { type Body, decodeBody, writeBody } from '../wire/body.js';
+import { readError } from '../wire/error-message.js';
+import type { Frame } from '../wire/frame.js';
+import { FrameConnection } from '../wire/frame-connection.js';
+import { ERROR, RESULT, STATUS } from '../wire/message-type.js';
+import type { Flusher } from '../wire/outbox.js';
 import { DiallerLogin } from './dialler-login.js';
 import type { PeerAuth } from './peer-auth.js';
 

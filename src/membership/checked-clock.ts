@@ -6,9 +6,10 @@
  * clock returns the majority's time. It advances that time by the monotonic clock until a majority agrees on another.
  * Smaller differences are ignored: wall time affects only expiry and the magnitude of versions.
  */
-import { majorityTime } from '../membership/majority-time.js';
+
 import type { Clock, Timer } from '../ports/clock.js';
 import { CLOCK_LEAP_MS } from '../version/version.js';
+import { majorityTime } from './majority-time.js';
 
 /** The members' wall clocks, as far as they are known. */
 export interface MemberClocks {

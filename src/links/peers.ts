@@ -1,8 +1,8 @@
 /** The set of peer links, maintained to match the cluster configuration. */
-import type { MemberRpc } from '../../membership/agreement.js';
-import type { ClusterConfig } from '../../membership/config/cluster-config.js';
-import type { LevelSupport } from '../../membership/config/feature-level.js';
-import type { PeerRpc } from '../../wire/peer-rpc.js';
+import type { MemberRpc } from '../membership/agreement.js';
+import type { ClusterConfig } from '../membership/config/cluster-config.js';
+import type { LevelSupport } from '../membership/config/feature-level.js';
+import type { PeerRpc } from '../wire/peer-rpc.js';
 import type { LinkContext } from './link-context.js';
 import { PeerLink } from './peer-link.js';
 import { notConnected } from './pending-rpcs.js';
