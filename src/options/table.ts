@@ -4,10 +4,12 @@
  *
  * The entries' types and comments are published with `quoral/server`. The server bundle imports only types from here.
  */
+
 import { COLLECTION_BYTES_MAX_DEFAULT, VALUE_BYTES_MAX } from '../base/limits.js';
 import { REPLICAS_MAX, WEIGHT_MAX } from '../membership/config/cluster-config.js';
 import { FOUNDERS_MAX } from '../membership/startup/founders.js';
 import { LOG_LEVELS } from '../ports/log.js';
+import { MULTI_KEY_MODES, PIPELINE_MODES } from './redis-modes.js';
 import {
   ADDRESS,
   ADDRESSES,
@@ -155,12 +157,12 @@ const TABLE = {
     isForDev: true,
   }),
   /** The mode that Redis connections start in. */
-  redisPipeline: option(oneOf('mode', ['fenced', 'strict']), {
+  redisPipeline: option(oneOf('mode', PIPELINE_MODES), {
     fallback: 'fenced',
     help: 'order of pipelined Redis commands: fenced (per key, and around locks) or strict (as sent)',
   }),
   /** Whether MSET, DEL and UNLINK on several keys are atomic on new Redis connections. */
-  redisMultikey: option(oneOf('mode', ['independent', 'atomic']), {
+  redisMultikey: option(oneOf('mode', MULTI_KEY_MODES), {
     fallback: 'independent',
     help: 'how Redis MSET, DEL and UNLINK write several keys: independent (faster) or atomic',
   }),

@@ -1,9 +1,9 @@
 /** The node services that Redis commands depend on. */
 
+import type { MultiKeyMode, PipelineMode } from '../../options/redis-modes.js';
 import type { Random } from '../../ports/random.js';
 import type { GatewayHost } from '../host.js';
 import type { Clients } from './clients/clients.js';
-import type { MultiKeyMode, PipelineMode } from './modes.js';
 import type { Scripts } from './scripts/scripts.js';
 import type { LatencyMonitor } from './statistics/latency-monitor.js';
 import type { Statistics } from './statistics/statistics.js';

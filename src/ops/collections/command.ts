@@ -66,6 +66,7 @@ export function inGroup(
       keys !== undefined && (keys.last === 1) === (use === undefined),
       'a command on collections has one key, or declares keyUse',
     );
+    assert(keys.step === 1, 'the keys of a command on collections are adjacent');
     const positions = keys.countAt === undefined ? { last: keys.last } : { countAt: keys.countAt };
     return { ...definition, group, arity, ...(use && { keys: { ...positions, use } }) };
   });

@@ -1,6 +1,7 @@
 /** QUORAL: extensions for quorums, connection modes, replica lookup and node status. */
 
 import { REPLICAS_MAX } from '../../../membership/config/cluster-config.js';
+import { MULTI_KEY_MODES, PIPELINE_MODES } from '../../../options/redis-modes.js';
 import { WRITE } from '../../../service/access/key-access.js';
 import type { Body } from '../../../wire/body.js';
 import type { ReplyValue } from '../../../wire/resp/reply-writer.js';
@@ -8,7 +9,6 @@ import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, keywordAt } from '../arguments.js';
 import { SYNTAX_ERROR } from '../errors.js';
 import type { Command, CommandContext } from '../execution/command-context.js';
-import { MULTI_KEY_MODES, PIPELINE_MODES } from '../modes.js';
 import { OK, type Reply } from '../replies.js';
 import { containerCommand, helpCommand } from './container.js';
 import { EXPIRY_SYNTAX, set } from './set.js';
@@ -35,7 +35,7 @@ export const QUORAL_COMMANDS: readonly Command[] = [
       },
       {
         name: 'pipeline',
-        syntax: '[mode: FENCED|STRICT]',
+        syntax: `[mode: ${PIPELINE_MODES.join('|').toUpperCase()}]`,
         categories: ['connection'],
         flags: ['fast'],
         summary: 'Sets or returns the ordering mode for pipelined commands on this connection.',
@@ -47,7 +47,7 @@ export const QUORAL_COMMANDS: readonly Command[] = [
       },
       {
         name: 'multikey',
-        syntax: '[mode: INDEPENDENT|ATOMIC]',
+        syntax: `[mode: ${MULTI_KEY_MODES.join('|').toUpperCase()}]`,
         categories: ['connection'],
         flags: ['fast'],
         summary:

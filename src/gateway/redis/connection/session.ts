@@ -3,6 +3,7 @@
  * EXEC. Requests wait while the pipeline is full, or the client leaves too many replies unread.
  */
 
+import type { MultiKeyMode, PipelineMode } from '../../../options/redis-modes.js';
 import type { Connection, ConnectionHandler } from '../../../ports/network.js';
 import type { Caller } from '../../../service/access/principal.js';
 import type { FaultBoundary } from '../../../service/fault-boundary.js';
@@ -20,7 +21,6 @@ import type { CommandContext, RunnableCommand } from '../execution/command-conte
 import { MessageOrder } from '../execution/run-messages.js';
 import type { RunStatistics } from '../execution/run-statistics.js';
 import type { RedisHost } from '../host.js';
-import type { MultiKeyMode, PipelineMode } from '../modes.js';
 import { Pipeline, type PipelineSession } from '../pipeline/pipeline.js';
 import type { Reply } from '../replies.js';
 import { RequestInput } from './request-input.js';

@@ -6,6 +6,7 @@
  */
 
 import type { Operation, ResultOf } from '../../../ops/table.js';
+import type { MultiKeyMode, PipelineMode } from '../../../options/redis-modes.js';
 import type { LogFields } from '../../../ports/log.js';
 import type { MemoryAccount } from '../../../scheduling/memory/account.js';
 import type { Message } from '../../../service/pubsub/topics.js';
@@ -17,7 +18,6 @@ import type { CommandTable } from '../catalog/command-table.js';
 import type { Client } from '../clients/client.js';
 import type { Transaction } from '../clients/transaction.js';
 import type { RedisHost } from '../host.js';
-import type { MultiKeyMode, PipelineMode } from '../modes.js';
 import type { Reply } from '../replies.js';
 import type { KeyWrite } from './key-writes.js';
 import type { MessageOrder } from './run-messages.js';

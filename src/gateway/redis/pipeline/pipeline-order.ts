@@ -14,7 +14,7 @@
  * requests. It counts as in flight, and `pipeline-batches.ts` begins it in its turn.
  */
 
-import type { PipelineMode } from '../modes.js';
+import type { PipelineMode } from '../../../options/redis-modes.js';
 import {
   followsAll,
   isFence,

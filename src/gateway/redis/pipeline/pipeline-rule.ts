@@ -2,9 +2,10 @@
  * Defines which earlier commands of its connection a command must follow. `cli/docs/redis.md` states the same rule for
  * users. Both waiting (`pipeline-order.ts`) and aborting (`unknown-outcomes.ts`) derive from it.
  */
+
+import type { PipelineMode } from '../../../options/redis-modes.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { hasOneKey, type KnownCommand } from '../catalog/command.js';
-import type { PipelineMode } from '../modes.js';
 
 /**
  * How one request is ordered.

@@ -1,6 +1,6 @@
-/** The modes of a connection. A node's options set the initial ones, and QUORAL changes them. */
+/** The modes of a Redis connection. A node's options set the initial ones, and QUORAL changes them. */
 
-/** How pipelined commands are ordered (`pipeline/pipeline-rule.ts`). */
+/** How pipelined commands are ordered (`gateway/redis/pipeline/pipeline-rule.ts`). */
 export const PIPELINE_MODES = ['fenced', 'strict'] as const;
 export type PipelineMode = (typeof PIPELINE_MODES)[number];
 
