@@ -22,7 +22,7 @@ const answer = s.lenient(s.bytes);
 const replicaCount = s.fallback(s.integer(1, REPLICAS_MAX), 0);
 const coverageMs = s.fallback(s.integer(0, REQUEST_TIMEOUT_MS_MAX), 0);
 const attempt = s.convert(
-  s.tuple(s.number, s.number, answer, s.fallback(s.boolean, false), replicaCount),
+  s.tuple(s.number, s.number, answer, s.boolean, replicaCount),
   ([time, node, reply, isIdReused, replicas]): Attempt => ({ time, node, reply, isIdReused, replicas }),
   ({ time, node, reply, isIdReused, replicas }) => [time, node, reply, isIdReused, replicas] as const,
 );

@@ -33,6 +33,7 @@ export interface LinkContext {
   readonly heldVersions: HeldVersions;
   readonly hints: Hints;
   epoch(): number;
+  featureLevel(): number;
   /** Whether this node's address differs from the one in the configuration. */
   hasAddressChanged(): boolean;
   /** The body of a HELLO from this node to a peer. */

@@ -232,7 +232,7 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
 
   supports({ feature, level }: PeerRpc): boolean {
     if (feature !== undefined && !this.#features.includes(feature)) return false;
-    return level === undefined || level <= this.#context.coordinator.placement.featureLevel;
+    return level === undefined || level <= this.#context.featureLevel();
   }
 
   /** Checks timeouts and sends a heartbeat. Called at every heartbeat interval. */

@@ -60,8 +60,8 @@ export const MOVE_PROGRESS = peerRpc('MOVE_PROGRESS', 0x4b, {
     copied: u32OrZero,
     voted: u32OrZero,
     records: s.lenient(s.integer(0, 2 ** 50)),
-    /** The number of slots that the member is recovering. */
-    voteless: s.fallback(s.number, 0),
+    /** The number of slots that the member is recovering. An invalid number must not permit a forced removal. */
+    voteless: s.fallback(s.optional(s.number), 1),
     isEmpty: s.flag,
     status: s.lenient(s.nullable(s.opaqueMap)),
   }),

@@ -12,7 +12,7 @@ import { Agreement } from '../membership/agreement.js';
 import { Admission } from '../membership/changes/admission.js';
 import type { CheckedClock } from '../membership/checked-clock.js';
 import { ClusterState } from '../membership/cluster-state.js';
-import { ownSupport } from '../membership/config/feature-level.js';
+import { featureLevelOf, ownSupport } from '../membership/config/feature-level.js';
 import { NO_CREDENTIALS } from '../ports/credentials.js';
 import { LastBackup } from '../replication/backup/last-backup.js';
 import { BackupViews } from '../replication/backup/views.js';
@@ -220,6 +220,7 @@ function linkContext(
     heldVersions,
     hints,
     epoch: () => state.epoch,
+    featureLevel: () => featureLevelOf(state.config),
     hasAddressChanged: () => (state.me?.address ?? node.address()) !== node.address(),
     hello: (member) => ({ ...handshake.hello(options, node.address(), member), time: hybridClock.current() }),
     welcomeProblem: (member, body) => handshake.welcomeProblem(member, body),

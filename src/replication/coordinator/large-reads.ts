@@ -1,3 +1,10 @@
+/**
+ * Reserves the memory of a large record before it is read. A read without a reservation waits outside the request table, and starts from
+ * the beginning once it has one.
+ *
+ * The local replica knows a record's size. Otherwise the client's previous record predicts it, and a read that receives a larger one
+ * either reserves the difference or discards the record and waits.
+ */
 import type { KeyRef } from '../../ring/key-ref.js';
 import type { MemoryAccount } from '../../scheduling/memory/account.js';
 import { UNRESERVED_BYTES_MAX } from '../../scheduling/memory/ledger.js';

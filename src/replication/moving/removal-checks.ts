@@ -38,7 +38,7 @@ export async function requireVotes(
   const others = [...peers.links()].filter(({ name, isLive }) => isLive && !without.includes(name));
   const requests = others.map(async (peer) => {
     const { voteless } = await peer.call(MOVE_PROGRESS, {}, RPC_TIMEOUT_MS).catch(() => ({ voteless: 0 }));
-    return voteless > 0 ? [peer.name] : [];
+    return voteless !== undefined && voteless > 0 ? [peer.name] : [];
   });
   const recovering = (await Promise.all(requests)).flat();
   if (recovering.length === 0 && unsynced.count === 0) return;

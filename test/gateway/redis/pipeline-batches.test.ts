@@ -1,13 +1,13 @@
 /** Pipelined commands on one key, on simulated nodes: how many atomic operations they take, and that each behaves as it would alone. */
 
 import t from 'tap';
-import { PIPELINE_MODES } from '../../../src/gateway/redis/modes.js';
 import {
   BASE_LEVEL,
   FEATURE_LEVEL_MAX,
   RECEIPTS_LEVEL,
 } from '../../../src/membership/config/feature-level.js';
 import type { NodeOptions } from '../../../src/node/options.js';
+import { PIPELINE_MODES } from '../../../src/options/redis-modes.js';
 import { mapField } from '../../../src/wire/body.js';
 import { Cluster } from '../../support/cluster.js';
 import { encodeCommand, RespClient } from '../../support/resp-client.js';

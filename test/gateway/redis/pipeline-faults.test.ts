@@ -1,8 +1,8 @@
 /** Batched pipelines through all nodes while nodes stall, checked with the torture test's model of pipeline order. */
 import t from 'tap';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { PIPELINE_MODES } from '../../../src/gateway/redis/modes.js';
 import { PipelineBatches } from '../../../src/gateway/redis/pipeline/pipeline-batches.js';
+import { PIPELINE_MODES } from '../../../src/options/redis-modes.js';
 import type { Reply } from '../../clients/resp-reply.js';
 import { numberOf, textOf } from '../../simulation/redis-port.js';
 import { Cluster } from '../../support/cluster.js';

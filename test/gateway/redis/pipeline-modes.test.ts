@@ -1,7 +1,7 @@
 /** Both pipeline modes on simulated nodes: what concurrent clients observe, what it costs, and what follows an unknown outcome. */
 import t from 'tap';
-import type { PipelineMode } from '../../../src/gateway/redis/modes.js';
-import { PIPELINE_MODES } from '../../../src/gateway/redis/modes.js';
+import type { PipelineMode } from '../../../src/options/redis-modes.js';
+import { PIPELINE_MODES } from '../../../src/options/redis-modes.js';
 import { Cluster } from '../../support/cluster.js';
 import { RespClient } from '../../support/resp-client.js';
 

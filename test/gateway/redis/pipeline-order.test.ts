@@ -2,9 +2,9 @@
 import t from 'tap';
 import { takesArguments } from '../../../src/gateway/redis/catalog/command.js';
 import { COMMANDS } from '../../../src/gateway/redis/commands/all.js';
-import type { PipelineMode } from '../../../src/gateway/redis/modes.js';
 import { type OrderedStep, PipelineOrder } from '../../../src/gateway/redis/pipeline/pipeline-order.js';
 import { roleOf } from '../../../src/gateway/redis/pipeline/pipeline-rule.js';
+import type { PipelineMode } from '../../../src/options/redis-modes.js';
 import { RequestArguments } from '../../../src/wire/resp/request-parser.js';
 
 interface TestStep extends OrderedStep {
