@@ -1,7 +1,7 @@
 /** Paxos ballots and acceptor state for the configuration agreement (`agreement.ts`), and their parsers. */
 
 import * as s from '../wire/schema.js';
-import { type ClusterConfig, parseConfig } from './config/cluster-config.js';
+import { type ClusterConfig, configSchema } from './config/cluster-config.js';
 
 /** Ordered by round, then by the proposer's name. */
 export interface Ballot {
@@ -30,7 +30,6 @@ export function compareBallots(a: Ballot, b: Ballot): number {
   return a.by < b.by ? -1 : a.by > b.by ? 1 : 0;
 }
 
-export const configSchema = s.convert(s.opaqueMap, parseConfig, (config) => ({ ...config }));
 export const ballotSchema: s.Schema<Ballot> = s.map({ round: s.integer(0, ROUND_MAX), by: s.string });
 export const acceptedSchema: s.Schema<Accepted> = s.map({ ballot: ballotSchema, config: configSchema });
 export const voteSchema: s.Schema<Vote> = s.map({

@@ -8,7 +8,8 @@
  */
 import { definite, type KvError } from '../base/errors.js';
 import { type Body, decodeBody, encodeBody, stringField } from '../wire/body.js';
-import { BASE_LEVEL, FEATURE_LEVEL_MAX, levelField } from './config/feature-level.js';
+import * as s from '../wire/schema.js';
+import { BASE_LEVEL, FEATURE_LEVEL_MAX, levelSchema } from './config/feature-level.js';
 
 /** Stores the identity and the cluster state, as two small values in the node's own storage. */
 export interface StateStorage {
@@ -55,7 +56,7 @@ export async function loadIdentity(
 
 /** The level at which the storage is guarded. */
 export function readGuard(storage: StateStorage): number {
-  return levelField(readState(storage, 'identity'), 'featureLevel') ?? BASE_LEVEL;
+  return s.parse(levelSchema, readState(storage, 'identity').featureLevel) ?? BASE_LEVEL;
 }
 
 /** Stores the identity with a guard at `featureLevel`. At the base level it has the format that every release reads. */

@@ -1,8 +1,8 @@
 /** The peer RPCs that change and spread the cluster configuration. */
 import { peerRpc } from '../wire/peer-rpc.js';
 import * as s from '../wire/schema.js';
-import { acceptedSchema, ballotSchema, configSchema } from './ballot.js';
-import { parseMember } from './config/cluster-config.js';
+import { acceptedSchema, ballotSchema } from './ballot.js';
+import { configSchema, memberSchema } from './config/cluster-config.js';
 import { levelSchema, supportFields } from './config/feature-level.js';
 
 const u32OrZero = s.fallback(s.integer(0, 0xffffffff), 0);
@@ -12,10 +12,7 @@ const withConfig = s.map({ config: s.lenient(configSchema) });
 /** Sent on a connection of its own, because the sender has no links yet. */
 export const JOIN = peerRpc('JOIN', 0x40, {
   request: s.map({
-    member: s.described(
-      'malformed JOIN: invalid member',
-      s.convert(s.opaqueMap, parseMember, (member) => ({ ...member })),
-    ),
+    member: s.described('malformed JOIN: invalid member', memberSchema),
     /** The identity of the member to replace. */
     replaces: s.lenient(s.string),
     ...supportFields,

@@ -8,7 +8,7 @@
 import t from 'tap';
 import { messageOf } from '../../src/base/errors.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
-import { parseConfig, parseMember } from '../../src/membership/config/cluster-config.js';
+import { memberSchema, parseConfig } from '../../src/membership/config/cluster-config.js';
 import { decodeRecord, isExpired, isRecordShape } from '../../src/version/record.js';
 import { VERSION_TIME_MAX } from '../../src/version/version.js';
 import { arrayField, type Body, decodeBody, encodeBody, mapField } from '../../src/wire/body.js';
@@ -39,6 +39,7 @@ import {
   readReplyNodeField,
   readReplyTimeField,
 } from '../../src/wire/replica-messages.js';
+import * as s from '../../src/wire/schema.js';
 import { FUZZ_SEED } from '../support/seeds.js';
 import { concat, FrameLog, written } from '../support/wire.js';
 import { EXAMPLES } from '../wire/format-examples.js';
@@ -195,7 +196,7 @@ function useBody(bytes: Uint8Array): void {
   must(isBoundedBody(encodeBody(body)), 'a body that was accepted is refused when it is sent on');
   useConfig(body);
   useConfig(mapField(body, 'config'));
-  parseMember(mapField(body, 'member'));
+  s.parse(memberSchema, mapField(body, 'member'));
 }
 
 function useConfig(body: Body | undefined): void {

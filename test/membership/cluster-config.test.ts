@@ -7,12 +7,13 @@ import {
   effectiveWriteQuorum,
   type Member,
   majority,
+  memberSchema,
   nameProblem,
   parseConfig,
-  parseMember,
   REPLICAS_MAX,
 } from '../../src/membership/config/cluster-config.js';
 import { decodeBody, encodeBody } from '../../src/wire/body.js';
+import * as s from '../../src/wire/schema.js';
 import { fc } from '../support/fast-check.js';
 
 const MEMBER: Member = { name: 'n1', identity: 'i1', address: '127.0.0.1:7400', weight: 1, zone: 'a' };
@@ -98,7 +99,7 @@ t.test('fields that are not known are dropped, so that a later version may add s
 });
 
 t.test('an invalid member is refused', async (t) => {
-  t.strictSame(parseMember(decodeBody(encodeBody(MEMBER))), MEMBER);
+  t.strictSame(s.parse(memberSchema, decodeBody(encodeBody(MEMBER))), MEMBER);
   const wrong: [string, unknown[]][] = [
     ['name', ['', 'a b', 5, null, undefined]],
     ['address', ['nowhere', '', 7400, undefined]],
@@ -108,11 +109,11 @@ t.test('an invalid member is refused', async (t) => {
   ];
   for (const [field, values] of wrong) {
     for (const value of values)
-      t.equal(parseMember({ ...MEMBER, [field]: value }), undefined, `${field} ${value}`);
+      t.equal(s.parse(memberSchema, { ...MEMBER, [field]: value }), undefined, `${field} ${value}`);
   }
-  t.equal(parseMember(undefined), undefined);
+  t.equal(s.parse(memberSchema, undefined), undefined);
   for (const weight of [0, 0.25, 100])
-    t.strictSame(parseMember({ ...MEMBER, weight }), { ...MEMBER, weight });
+    t.strictSame(s.parse(memberSchema, { ...MEMBER, weight }), { ...MEMBER, weight });
 });
 
 t.test('an invalid configuration is refused', async (t) => {

@@ -6,7 +6,7 @@ import t, { type Test } from 'tap';
 import '../../src/node/node.js';
 import * as limits from '../../src/base/limits.js';
 import { clientFeatures } from '../../src/links/features.js';
-import { parseConfig, parseMember } from '../../src/membership/config/cluster-config.js';
+import { memberSchema, parseConfig } from '../../src/membership/config/cluster-config.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import { checkRecord, isRecordShape } from '../../src/version/record.js';
 import { decodeBody, mapField } from '../../src/wire/body.js';
@@ -14,6 +14,7 @@ import * as bodyShape from '../../src/wire/body-shape.js';
 import { FrameDecoder } from '../../src/wire/frame-decoder.js';
 import * as messageType from '../../src/wire/message-type.js';
 import { declaredRpcs } from '../../src/wire/peer-rpc.js';
+import * as s from '../../src/wire/schema.js';
 import { projectRoot } from '../support/project-root.js';
 import { concat, FrameLog, type SeenFrame, written } from '../support/wire.js';
 import {
@@ -306,7 +307,7 @@ t.test('the members and configurations in the examples are valid', async (t) => 
     const fields = bodyFields(SHOWN.find((example) => example.title === title)!);
     return decodeBody(concat(fields.map((field) => field.bytes)))!;
   };
-  t.ok(parseMember(mapField(bodyOf('JOIN'), 'member')));
+  t.ok(s.parse(memberSchema, mapField(bodyOf('JOIN'), 'member')));
   t.ok(parseConfig(mapField(bodyOf('CONFIG_PUSH'), 'config')));
   t.ok(parseConfig(mapField(bodyOf('RESULT (to JOIN)'), 'config')));
   t.ok(parseConfig(bodyOf('RESULT (to RING)')));

@@ -5,10 +5,11 @@
  * the next epoch, and nodes and clients adopt any configuration with a higher epoch than their own.
  */
 import { COPY_RATE_MAX, COPY_RATE_MIN, KEY_BYTES_MAX } from '../../base/limits.js';
-import { arrayField, type Body, integerField, mapField, stringField } from '../../wire/body.js';
-import { featureLevelOf, levelField, STORED_ACCEPTORS_LEVEL } from './feature-level.js';
-import { parseShare, REPLICAS_MAX, type Share } from './layout.js';
-import { type Move, parseMove, parseSince } from './move.js';
+import type { Body } from '../../wire/body.js';
+import * as s from '../../wire/schema.js';
+import { featureLevelOf, levelSchema, STORED_ACCEPTORS_LEVEL } from './feature-level.js';
+import { REPLICAS_MAX, replicasSchema, type Share, shareFields } from './layout.js';
+import { type Move, moveSchema, PARTS } from './move.js';
 
 export { REPLICAS_MAX, WEIGHT_MAX } from './layout.js';
 
@@ -77,6 +78,7 @@ export interface ClusterConfig {
 
 /** Member numbers stay far below the name hashes that members created by 0.1.0 use instead. */
 export const NUMBER_MAX = 0xffffff;
+export const IDENTITY_LENGTH_MAX = 64;
 const NAME_PATTERN = /^[A-Za-z0-9._-]{1,64}$/;
 const ADDRESS_PATTERN = /^(\[[0-9A-Fa-f:.]+\]|[^\s:[\]]+):(\d{1,5})$/;
 
@@ -135,37 +137,51 @@ export function addressProblem(address: string): string | undefined {
   return `an address must be HOST:PORT, as in 127.0.0.1:7400, not ${JSON.stringify(address)}`;
 }
 
+export const nameSchema = s.where(s.string, (name) => nameProblem(name) === undefined);
+export const quorumFields = {
+  replicas: replicasSchema,
+  readQuorum: s.integer(0, REPLICAS_MAX),
+  writeQuorum: s.integer(0, REPLICAS_MAX),
+};
+const epoch = s.integer(1, 0xffffffff);
+const trueOrAbsent = s.lenient(s.where(s.boolean, (isSet) => isSet));
+
+export const memberSchema = s.map({
+  name: nameSchema,
+  identity: s.where(s.fallback(s.string, ''), ({ length }) => length <= IDENTITY_LENGTH_MAX),
+  address: s.where(s.string, (address) => addressProblem(address) === undefined),
+  ...shareFields,
+  mustSync: trueOrAbsent,
+  number: s.lenient(s.integer(1, NUMBER_MAX)),
+  goal: s.optional(s.map(shareFields)),
+  leaving: s.lenient(s.oneOf('alive', 'dead')),
+  lossAccepted: trueOrAbsent,
+}) as s.Schema<Member>;
+
+export const configSchema = s.where(
+  s.map({
+    clusterId: s.where(s.string, ({ length }) => length <= KEY_BYTES_MAX),
+    epoch,
+    ...quorumFields,
+    members: s.where(
+      s.array(memberSchema),
+      (members) => members.length > 0 && new Set(members.map(({ name }) => name)).size === members.length,
+    ),
+    featureLevel: s.optional(levelSchema),
+    acceptors: s.optional(s.array(s.string)),
+    replicasGoal: s.lenient(replicasSchema),
+    numbers: s.lenient(s.integer(0, NUMBER_MAX)),
+    isPaused: trueOrAbsent,
+    copyRate: s.lenient(s.integer(COPY_RATE_MIN, COPY_RATE_MAX)),
+    since: s.optional(s.where(s.array(epoch), ({ length }) => length === PARTS)),
+    move: s.optional(moveSchema),
+  }) as s.Schema<ClusterConfig>,
+  (config) => areValidAcceptors(config.acceptors, config),
+);
+
 /** Parses a configuration from a peer or from disk. Undefined if it is invalid. */
 export function parseConfig(body: Body | undefined): ClusterConfig | undefined {
-  if (body === undefined) return undefined;
-  const clusterId = stringField(body, 'clusterId');
-  const epoch = integerField(body, 'epoch', 1, 0xffffffff);
-  const replicas = integerField(body, 'replicas', 1, REPLICAS_MAX);
-  const readQuorum = integerField(body, 'readQuorum', 0, REPLICAS_MAX);
-  const writeQuorum = integerField(body, 'writeQuorum', 0, REPLICAS_MAX);
-  const members = parseMembers(arrayField(body, 'members'));
-  if (clusterId === undefined || clusterId.length > KEY_BYTES_MAX || epoch === undefined) return undefined;
-  if (replicas === undefined || readQuorum === undefined || writeQuorum === undefined) return undefined;
-  if (members === undefined || members.length === 0) return undefined;
-  const config = { clusterId, epoch, replicas, readQuorum, writeQuorum, members };
-  const move = parseMove(mapField(body, 'move'));
-  const since = parseSince(body);
-  if ((body.move !== undefined && move === undefined) || (body.since !== undefined && since === undefined))
-    return undefined;
-  const featureLevel = levelField(body, 'featureLevel');
-  if (body.featureLevel !== undefined && featureLevel === undefined) return undefined;
-  const leveled = { ...config, ...optional('featureLevel', featureLevel) };
-  if (!areValidAcceptors(body.acceptors, leveled)) return undefined;
-  return {
-    ...leveled,
-    ...optional('acceptors', body.acceptors),
-    ...optional('replicasGoal', integerField(body, 'replicasGoal', 1, REPLICAS_MAX)),
-    ...optional('numbers', integerField(body, 'numbers', 0, NUMBER_MAX)),
-    ...optional('isPaused', body.isPaused === true ? true : undefined),
-    ...optional('copyRate', integerField(body, 'copyRate', COPY_RATE_MIN, COPY_RATE_MAX)),
-    ...optional('since', since),
-    ...optional('move', move),
-  };
+  return s.parse(configSchema, body);
 }
 
 /**
@@ -180,48 +196,4 @@ export function areValidAcceptors(
   if (!Array.isArray(acceptors) || acceptors.length === 0) return false;
   const unused = new Set(config.members.map(({ name }) => name));
   return acceptors.every((name) => unused.delete(name));
-}
-
-/** An object to spread: it has the field only if the value is defined. */
-function optional<K extends string, V>(name: K, value: V | undefined): { [key in K]?: V } {
-  return value === undefined ? {} : ({ [name]: value } as { [key in K]: V });
-}
-
-/** Undefined if a required field is missing or invalid. */
-export function parseMember(body: Body | undefined): Member | undefined {
-  if (body === undefined) return undefined;
-  const name = stringField(body, 'name');
-  const address = stringField(body, 'address');
-  const share = parseShare(body);
-  if (name === undefined || address === undefined || share === undefined) return undefined;
-  if (nameProblem(name) !== undefined || addressProblem(address) !== undefined) return undefined;
-  const identity = stringField(body, 'identity') ?? '';
-  const goal = parseShare(mapField(body, 'goal'));
-  if (identity.length > 64 || (body.goal !== undefined && goal === undefined)) return undefined;
-  const leaving = LEAVING.find((how) => how === body.leaving);
-  return {
-    name,
-    identity,
-    address,
-    ...share,
-    ...optional('mustSync', body.mustSync === true ? true : undefined),
-    ...optional('number', integerField(body, 'number', 1, NUMBER_MAX)),
-    ...optional('goal', goal),
-    ...optional('leaving', leaving),
-    ...optional('lossAccepted', body.lossAccepted === true ? true : undefined),
-  };
-}
-
-const LEAVING = ['alive', 'dead'] as const;
-
-function parseMembers(items: readonly unknown[] | undefined): Member[] | undefined {
-  const members: Member[] = [];
-  const names = new Set<string>();
-  for (const item of items ?? []) {
-    const member = parseMember(mapField({ item }, 'item'));
-    if (member === undefined || names.has(member.name)) return undefined;
-    names.add(member.name);
-    members.push(member);
-  }
-  return members;
 }

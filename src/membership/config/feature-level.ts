@@ -53,11 +53,6 @@ export function featureLevelOf(config: { readonly featureLevel?: number } | unde
   return config?.featureLevel ?? BASE_LEVEL;
 }
 
-/** The level in a field of a message or of stored metadata; undefined when the field is absent or invalid. */
-export function levelField(body: Body, name: string): number | undefined {
-  return s.parse(levelSchema, body[name]);
-}
-
 /** The support that a node with these options advertises. */
 export function ownSupport(options: Partial<LevelSupport>): LevelSupport {
   const { featureLevelMax = FEATURE_LEVEL_MAX, holdFeatureLevel = false } = options;

@@ -1,5 +1,6 @@
 /** A layout is the input of placement: N, and each member's weight and zone. The ring computes slot owners from it. */
-import { arrayField, type Body, integerField, mapField, stringField } from '../../wire/body.js';
+
+import * as s from '../../wire/schema.js';
 
 /** A member's capacity and location. */
 export interface Share {
@@ -25,25 +26,15 @@ export const REPLICAS_MAX = 7;
 export const WEIGHT_MAX = 100;
 const ZONE_CHARACTERS_MAX = 64;
 
-export function parseShare(body: Body | undefined): Share | undefined {
-  const zone = body === undefined ? undefined : stringField(body, 'zone');
-  const weight = body?.weight;
-  if (zone === undefined || zone.length > ZONE_CHARACTERS_MAX) return undefined;
-  return typeof weight === 'number' && weight >= 0 && weight <= WEIGHT_MAX ? { weight, zone } : undefined;
-}
-
-export function parseLayout(body: Body | undefined): Layout | undefined {
-  if (body === undefined) return undefined;
-  const replicas = integerField(body, 'replicas', 1, REPLICAS_MAX);
-  const items = arrayField(body, 'shares');
-  if (replicas === undefined || items === undefined) return undefined;
-  const shares = items.flatMap((item) => {
-    const share = mapField({ item }, 'item');
-    const known = parseShare(share);
-    return known !== undefined && typeof share?.name === 'string' ? [{ name: share.name, ...known }] : [];
-  });
-  return shares.length === items.length ? { replicas, shares } : undefined;
-}
+export const replicasSchema = s.integer(1, REPLICAS_MAX);
+export const shareFields = {
+  weight: s.where(s.number, (weight) => weight >= 0 && weight <= WEIGHT_MAX),
+  zone: s.where(s.string, ({ length }) => length <= ZONE_CHARACTERS_MAX),
+};
+export const layoutSchema: s.Schema<Layout> = s.map({
+  replicas: replicasSchema,
+  shares: s.array(s.map({ name: s.string, ...shareFields })),
+});
 
 /** Whether both layouts have the same N and the same shares, in any order. */
 export function isSameLayout(a: Layout, b: Layout): boolean {

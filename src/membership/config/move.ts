@@ -11,8 +11,9 @@
  * A request is fenced by the epoch of its own part, so a cutover does not disturb the other parts. See
  * `src/docs/membership.md`.
  */
-import { arrayField, type Body, integerField, mapField } from '../../wire/body.js';
-import { type Layout, parseLayout } from './layout.js';
+
+import * as s from '../../wire/schema.js';
+import { type Layout, layoutSchema } from './layout.js';
 
 /** The number of parts into which the slots are divided. A set of parts is a bit mask. */
 export const PARTS = 16;
@@ -50,20 +51,7 @@ export function partsOf(parts: number): readonly number[] {
   return ALL_NUMBERS.filter((part) => hasPart(parts, part));
 }
 
-/** Undefined if any field is invalid. */
-export function parseMove(body: Body | undefined): Move | undefined {
-  if (body === undefined) return undefined;
-  const to = parseLayout(mapField(body, 'to'));
-  const moved = integerField(body, 'moved', 0, ALL_PARTS);
-  const settling = integerField(body, 'settling', 0, ALL_PARTS);
-  if (to === undefined || moved === undefined || settling === undefined) return undefined;
-  return (settling & ~moved) === 0 ? { to, moved, settling } : undefined;
-}
-
-/** Parses the `since` field of a configuration: one epoch for each part. */
-export function parseSince(body: Body): readonly number[] | undefined {
-  const epochs = arrayField(body, 'since');
-  const isEpoch = (value: unknown): value is number =>
-    Number.isInteger(value) && (value as number) >= 1 && (value as number) <= 0xffffffff;
-  return epochs?.length === PARTS && epochs.every(isEpoch) ? epochs : undefined;
-}
+export const moveSchema: s.Schema<Move> = s.where(
+  s.map({ to: layoutSchema, moved: s.integer(0, ALL_PARTS), settling: s.integer(0, ALL_PARTS) }),
+  ({ moved, settling }) => (settling & ~moved) === 0,
+);

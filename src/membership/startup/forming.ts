@@ -15,14 +15,15 @@
  */
 import { definite, KvError, messageOf } from '../../base/errors.js';
 import type { Log } from '../../ports/log.js';
-import { type Body, mapField, stringField } from '../../wire/body.js';
+import { type Body, stringField } from '../../wire/body.js';
+import * as s from '../../wire/schema.js';
 import type { ClusterConfig } from '../config/cluster-config.js';
 import {
   type Founder,
   firstConfig,
+  founderSchema,
   foundersText,
   pairProblem,
-  parseFounder,
   settingsProblem,
 } from './founders.js';
 
@@ -121,7 +122,7 @@ export class Forming {
     const { own, ask } = this.#options;
     if (member.address === address || member.identity === own.member.identity) return;
     const problem = await ask(member.address).then((reply) => {
-      const found = parseFounder(mapField(reply, 'founder'))?.member.identity;
+      const found = s.parse(founderSchema, reply.founder)?.member.identity;
       // A node that has become a member meanwhile no longer reports its identity.
       return found === member.identity || reply.clusterId !== undefined
         ? undefined
@@ -219,7 +220,7 @@ export class Forming {
 function findingOf(address: string, reply: Body): Finding {
   const clusterId = stringField(reply, 'clusterId');
   if (clusterId !== undefined) return { address, kind: 'member', clusterId };
-  const founder = parseFounder(mapField(reply, 'founder'));
+  const founder = s.parse(founderSchema, reply.founder);
   if (founder !== undefined)
     return { address, kind: 'founder', founder, proposal: stringField(reply, 'proposal') };
   const reason =

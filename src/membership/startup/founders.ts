@@ -2,10 +2,11 @@
  * The founders of a cluster, which are the members of its first configuration: what each one contributes to that
  * configuration, and the pure checks of whether they can form a cluster together. `forming.ts` is the protocol.
  */
-import { type Body, integerField, mapField } from '../../wire/body.js';
-import { type ClusterConfig, type Member, parseMember, REPLICAS_MAX } from '../config/cluster-config.js';
+
+import * as s from '../../wire/schema.js';
+import { type ClusterConfig, type Member, memberSchema, quorumFields } from '../config/cluster-config.js';
 import { withAcceptors } from '../config/config-acceptors.js';
-import { BASE_LEVEL, levelField } from '../config/feature-level.js';
+import { BASE_LEVEL, levelSchema } from '../config/feature-level.js';
 
 /** The options that all founders must share. */
 export interface FounderSettings extends Pick<ClusterConfig, 'replicas' | 'readQuorum' | 'writeQuorum'> {
@@ -93,24 +94,13 @@ export function pairProblem({ member: a }: Founder, { member: b }: Founder): str
   return `${a.name} and ${b.name} both advertise ${a.address}: give each its own --advertise`;
 }
 
-/** Undefined if a field is missing or invalid. */
-export function parseFounder(body: Body | undefined): Founder | undefined {
-  if (body === undefined) return undefined;
-  const member = parseMember(mapField(body, 'member'));
-  const count = integerField(body, 'count', 1, FOUNDERS_MAX);
-  const replicas = integerField(body, 'replicas', 1, REPLICAS_MAX);
-  const readQuorum = integerField(body, 'readQuorum', 0, REPLICAS_MAX);
-  const writeQuorum = integerField(body, 'writeQuorum', 0, REPLICAS_MAX);
-  const featureLevel = levelField(body, 'featureLevel');
-  if (member === undefined || count === undefined || featureLevel === undefined) return undefined;
-  if (replicas === undefined || readQuorum === undefined || writeQuorum === undefined) return undefined;
-  const { name, identity, address, weight, zone } = member;
-  return {
-    member: { name, identity, address, weight, zone },
-    count,
-    replicas,
-    readQuorum,
-    writeQuorum,
-    featureLevel,
-  };
-}
+export const founderSchema: s.Schema<Founder> = s.map({
+  member: s.convert(
+    memberSchema,
+    ({ name, identity, address, weight, zone }) => ({ name, identity, address, weight, zone }),
+    (member) => member,
+  ),
+  count: s.integer(1, FOUNDERS_MAX),
+  ...quorumFields,
+  featureLevel: levelSchema,
+});

@@ -1,22 +1,20 @@
 /** The peer RPCs of the failure detector. */
 import { peerRpc } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
-import { nameProblem } from '../config/cluster-config.js';
+import { IDENTITY_LENGTH_MAX, nameSchema } from '../config/cluster-config.js';
 import type { Claim } from './member-claim.js';
 import { HEALTH_MAX, PROBE_INTERVAL_MS } from './swim-timing.js';
 
-const IDENTITY_LENGTH_MAX = 64;
 const SUSPECTORS_MAX = 64;
 const MALFORMED = 'malformed failure detector message';
 
-const memberName = s.where(s.string, (name) => nameProblem(name) === undefined);
 const claim = s.convert(
   s.map({
-    name: memberName,
+    name: nameSchema,
     identity: s.where(s.string, ({ length }) => length <= IDENTITY_LENGTH_MAX),
     incarnation: s.count,
     state: s.oneOf('alive', 'suspect', 'faulty'),
-    by: s.optional(s.array(memberName, SUSPECTORS_MAX)),
+    by: s.optional(s.array(nameSchema, SUSPECTORS_MAX)),
   }),
   ({ by = [], ...rest }): Claim => ({ ...rest, by: rest.state === 'suspect' ? by : [] }),
   ({ name, identity, incarnation, state, by }) => ({
