@@ -1,6 +1,6 @@
 /**
  * The dialler's side of a peer login, which precedes a link's HELLO or a one-shot request. `inbound/peer-logins.ts` is
- * the other side, and `wire/FORMAT.md` describes the exchange.
+ * the other side, and `wire/PEERS.md` describes the exchange.
  */
 import { definite, type KvError } from '../base/errors.js';
 import { type Body, frameBody, writeBody } from '../wire/body.js';

@@ -8,7 +8,7 @@
  *
  * A tree is *not built*, *building* (`tree-builder.ts` is reading the slot, and concurrent writes are buffered) or
  * *built*. This file does no I/O. The hash is part of the wire and disk formats and must never change
- * (`../wire/FORMAT.md` has a worked example).
+ * (`../wire/PEERS.md` has a worked example).
  */
 
 import { assert } from '../base/errors.js';

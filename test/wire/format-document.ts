@@ -1,5 +1,5 @@
 /**
- * Reads src/wire/FORMAT.md. Two things in it are for programs too, and every line of them must have its exact form:
+ * Reads the pages in src/wire/ and the examples in fixtures/. Every line of these parts must have its exact form:
  *
  * - Tables, found by the first column of their head.
  * - Examples: a block fenced as `frame TITLE`. A line is up to 16 bytes in hex, and behind two or more spaces what they
@@ -47,7 +47,7 @@ export function parseExamples(document: string): Example[] {
     const title = FENCE.exec(lines[i]!)?.[1];
     if (title === undefined) continue;
     const end = lines.indexOf('```', i);
-    if (end < 0) throw new Error(`FORMAT.md:${i + 1}: the block does not end`);
+    if (end < 0) throw new Error(`line ${i + 1}: the block does not end`);
     examples.push({ title, line: i + 1, fields: parseFields(lines.slice(i + 1, end), i + 2) });
     i = end;
   }
@@ -61,7 +61,7 @@ function parseFields(lines: readonly string[], first: number): ExampleField[] {
     const bytes = Buffer.from((hex ?? '').replaceAll(' ', ''), 'hex');
     const last = fields.at(-1);
     if (bytes.length === 0 || bytes.length > LINE_BYTES_MAX || (name === undefined && last === undefined)) {
-      throw new Error(`FORMAT.md:${first + i}: not a line of an example: ${line}`);
+      throw new Error(`line ${first + i}: not a line of an example: ${line}`);
     }
     if (name === undefined) last!.bytes = new Uint8Array(Buffer.concat([last!.bytes, bytes]));
     else fields.push({ name, value: value!, bytes: new Uint8Array(bytes) });
@@ -73,12 +73,12 @@ function parseFields(lines: readonly string[], first: number): ExampleField[] {
 export function parseTable(document: string, column: string): Record<string, string>[] {
   const lines = document.split('\n');
   const head = lines.findIndex((line) => line.startsWith('|') && cells(line)[0] === column);
-  if (head < 0) throw new Error(`FORMAT.md has no table of ${column}`);
+  if (head < 0) throw new Error(`the page has no table of ${column}`);
   const names = cells(lines[head]!);
   const rows: Record<string, string>[] = [];
   for (let i = head + 2; lines[i]?.startsWith('|'); i++) {
     const row = cells(lines[i]!);
-    if (row.length !== names.length) throw new Error(`FORMAT.md:${i + 1}: ${row.length} cells`);
+    if (row.length !== names.length) throw new Error(`line ${i + 1}: ${row.length} cells`);
     rows.push(Object.fromEntries(names.map((name, at) => [name, row[at]!])));
   }
   return rows;

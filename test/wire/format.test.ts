@@ -1,4 +1,4 @@
-/** Keeps FORMAT.md true: every number, field and byte in it is compared with the code. */
+/** Compares every number, field and byte in the pages of src/wire/ and in fixtures/ with the code. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -29,9 +29,12 @@ import {
 } from './format-document.js';
 import { EXAMPLES, HASH_HI, HASH_LO, KEY } from './format-examples.js';
 
-const DOCUMENT = readFileSync(join(projectRoot(), 'src', 'wire', 'FORMAT.md'), 'utf8');
-const TYPES = parseTable(DOCUMENT, 'Number');
-const SHOWN = parseExamples(DOCUMENT);
+const read = (path: string) => readFileSync(join(projectRoot(), path), 'utf8');
+const PAGES = ['FORMAT', 'CLIENTS', 'PEERS'].map((name) => read(`src/wire/${name}.md`));
+const FIXTURES = ['connection', 'clients', 'peers'].map((name) => read(`test/wire/fixtures/${name}.txt`));
+const DOCUMENT = PAGES[0]!;
+const TYPES = PAGES.flatMap((page) => parseTable(page, 'Number'));
+const SHOWN = [...PAGES, ...FIXTURES].flatMap(parseExamples);
 
 /** The types that have ever been given out. Rows are only ever added at the end of their group. */
 const GIVEN_OUT: Readonly<Record<string, number>> = {
@@ -329,7 +332,7 @@ t.test('the reader of the document refuses what is not in its form', async (t) =
   ]);
   const long = new Array(LINE_BYTES_MAX + 1).fill('00').join(' ');
   for (const line of ['', '0', '00 1', '00  name', '00 name 1', 'zz  a 1', 'AA  a 1', '00', `${long}  a 1`]) {
-    t.throws(() => parseExamples(block(line)), /FORMAT.md:2/, line);
+    t.throws(() => parseExamples(block(line)), /line 2:/, line);
   }
   t.throws(() => parseExamples('```frame X\n00  a 1'), /does not end/);
   t.throws(() => parseTable('| a | b |\n|---|---|\n| 1 |', 'a'), /1 cells/);

@@ -1,4 +1,4 @@
-/** The request for one step of a restore. `kvcli restore` chooses the steps (`wire/FORMAT.md`). */
+/** The request for one step of a restore. `kvcli restore` chooses the steps (`wire/CLIENTS.md`). */
 import type { Body } from '../../wire/body.js';
 import { RESTORE } from '../../wire/message-type.js';
 import { RESTORE_SETTLE_MS } from '../../wire/restore-timing.js';

@@ -1,7 +1,7 @@
 /**
  * Packed binary fields of anti-entropy messages. Millions of small MessagePack values would cost more than their
  * content, so the fields are byte strings. Decoders never throw: they return `undefined` for malformed input. The
- * layouts are in `wire/FORMAT.md`.
+ * layouts are in `wire/PEERS.md`.
  */
 import { compareBytes, readU64, viewOf, writeU64 } from '../../base/bytes.js';
 import { KEY_BYTES_MAX } from '../../base/limits.js';

@@ -1,5 +1,5 @@
 /**
- * The steps of a RESTORE request (`wire/FORMAT.md`). The client decides what to restore and in which order; a node keeps
+ * The steps of a RESTORE request (`wire/CLIENTS.md`). The client decides what to restore and in which order; a node keeps
  * no state between requests, so each may go to any node, and each is safe to repeat.
  */
 
