@@ -118,14 +118,17 @@ export function requireKvError(error: unknown): KvError {
   throw error;
 }
 
+/** An internal invariant does not hold. */
+export class AssertionFailure extends Error {}
+
 /** Checks an internal invariant. Never use it on input from peers, clients or disks. */
 export function assert(condition: boolean, message: string): asserts condition {
-  if (!condition) throw new Error(`assertion failed: ${message}`);
+  if (!condition) throw new AssertionFailure(`assertion failed: ${message}`);
 }
 
 /** Ends an exhaustive `switch`: compilation fails if a case is missing. */
 export function unreachable(value: never): never {
-  throw new Error(`no case for ${String(value)}`);
+  throw new AssertionFailure(`no case for ${String(value)}`);
 }
 
 /** The message of any thrown value. */

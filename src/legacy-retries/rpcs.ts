@@ -2,7 +2,7 @@
 
 import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
 import { REPLICAS_MAX } from '../membership/config/layout.js';
-import { slotSchema } from '../replication/slot-schemas.js';
+import { keySchema, slotSchema } from '../replication/slot-schemas.js';
 import type { Version } from '../version/version.js';
 import { peerRpc } from '../wire/peer-rpc.js';
 import * as s from '../wire/schema.js';
@@ -44,7 +44,7 @@ export const CALL_NOTE = peerRpc('CALL_NOTE', 0x6c, {
 
 /** Asks whether the replica ever accepted the version of an earlier attempt. */
 export const CALL_FATE = peerRpc('CALL_FATE', 0x6d, {
-  request: s.described(MALFORMED, s.map({ ...query, version, key: s.bytes, hash: pair })),
+  request: s.described(MALFORMED, s.map({ ...query, version, key: keySchema, hash: pair })),
   reply: s.map({ ...report, fate: s.fallback(s.oneOf('taken', 'never', 'unsure'), 'unsure') }),
 });
 

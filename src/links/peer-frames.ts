@@ -5,6 +5,7 @@
 
 import { asKvError, definite, type KvError } from '../base/errors.js';
 import { KEY_BYTES_MAX } from '../base/limits.js';
+import { crashOnAssertion } from '../ports/fatal-assertion.js';
 import { Reply } from '../replication/reply.js';
 import { KeyRef } from '../ring/key-ref.js';
 import { slotOf } from '../ring/slot.js';
@@ -95,7 +96,7 @@ export function dispatchPeerFrame(link: PeerLink, context: LinkContext, frame: F
       return onError(link, context, frame);
     default: {
       const handler = context.handlerOf(frame.type);
-      if (handler !== undefined) return void onRpc(link, frame, handler);
+      if (handler !== undefined) return void onRpc(link, context, frame, handler);
       refuse(link, frame, definite('UNKNOWN_TYPE', `this node does not support ${typeName(frame.type)}`));
     }
   }
@@ -234,7 +235,12 @@ function onError(link: PeerLink, context: LinkContext, frame: Frame): void {
   }
 }
 
-async function onRpc(link: PeerLink, frame: Frame, { rpc, run }: RpcHandler<PeerLink>): Promise<void> {
+async function onRpc(
+  link: PeerLink,
+  { clock }: LinkContext,
+  frame: Frame,
+  { rpc, run }: RpcHandler<PeerLink>,
+): Promise<void> {
   const { id } = frame;
   const { generation } = link;
   const body = decodeBody(frame.body());
@@ -244,6 +250,7 @@ async function onRpc(link: PeerLink, frame: Frame, { rpc, run }: RpcHandler<Peer
     const result = rpc.reply.write(await run(readRequest(rpc, body), link));
     respond = () => writeBody(link.outbox, RESULT, id, result);
   } catch (error) {
+    crashOnAssertion(clock, error);
     const known = asKvError(error);
     respond = () => writeError(link.outbox, id, known.code, known.message, known.definite);
   }

@@ -34,6 +34,7 @@
  */
 import { assert, definite, indefinite, type KvError, messageOf } from '../base/errors.js';
 import type { Clock } from '../ports/clock.js';
+import { crashOnAssertion } from '../ports/fatal-assertion.js';
 import type { Log } from '../ports/log.js';
 import { pause } from '../ports/pause.js';
 import type { Random } from '../ports/random.js';
@@ -161,6 +162,7 @@ export class Agreement {
         return;
       }
     } catch (error) {
+      crashOnAssertion(clock, error);
       problem = messageOf(error);
     }
     for (const pending of batch) pending.attempts++;
@@ -202,6 +204,7 @@ export class Agreement {
         for (const { resolve } of this.#dequeue([pending])) resolve(config);
       return changed;
     } catch (error) {
+      crashOnAssertion(this.#options.clock, error);
       if (isOnChosenBase) for (const { reject } of this.#dequeue([pending])) reject(error);
       return config;
     }
@@ -287,7 +290,10 @@ export class Agreement {
             if (reply.agreed && agreed.push(reply) === needed) resolve(agreed);
             if (!reply.agreed) this.#onRejected(name, reply).then(countFailure, countFailure);
           },
-          (error) => countFailure(`${name}: ${messageOf(error)}`),
+          (error) => {
+            crashOnAssertion(this.#options.clock, error);
+            countFailure(`${name}: ${messageOf(error)}`);
+          },
         );
       }
       const countFailure = (problem?: unknown): void => {

@@ -1,10 +1,14 @@
-/** Slots and positions in peer RPCs. */
+/** Slots, keys and positions in peer RPCs. */
 
+import { KEY_BYTES_MAX } from '../base/limits.js';
 import { isSlot, type Slot } from '../ring/slot.js';
 import { SLOT_BYTES } from '../storage/keyspace.js';
 import * as s from '../wire/schema.js';
 
 export const slotSchema = s.matching((wire): wire is Slot => typeof wire === 'number' && isSlot(wire));
+
+/** Storage asserts this limit. */
+export const keySchema = s.where(s.bytes, ({ length }) => length <= KEY_BYTES_MAX);
 
 /** A position in the order of engine keys: a slot, and the start of a key. */
 export const positionSchema = s.where(s.bytes, ({ length }) => length >= SLOT_BYTES);

@@ -6,6 +6,7 @@
  */
 import { assert, messageOf } from '../../base/errors.js';
 import type { Clock, Timer } from '../../ports/clock.js';
+import { crashOnAssertion } from '../../ports/fatal-assertion.js';
 import type { Log } from '../../ports/log.js';
 import type { ReplyOf } from '../../wire/peer-rpc.js';
 import type { Agreement, MemberRpc } from '../agreement.js';
@@ -58,6 +59,7 @@ export class Rebalancing {
     this.#isBusy = true;
     this.#running = this.#step()
       .catch((error) => {
+        crashOnAssertion(this.#options.clock, error);
         this.waitsFor = messageOf(error);
         return false;
       })

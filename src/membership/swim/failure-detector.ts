@@ -14,6 +14,7 @@
  */
 import { definite, KvError } from '../../base/errors.js';
 import type { Clock, Timer } from '../../ports/clock.js';
+import { crashOnAssertion } from '../../ports/fatal-assertion.js';
 import type { Random } from '../../ports/random.js';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
 import type { MemberRpc } from '../agreement.js';
@@ -430,7 +431,7 @@ export class FailureDetector {
         this.#view.applyAll(reply.claims, name, true);
         this.#arm();
       })
-      .catch(ignore);
+      .catch((error) => crashOnAssertion(this.#options.clock, error));
   }
 
   #probeBody(target: string): RequestOf<typeof PROBE> {

@@ -3,6 +3,7 @@
  * until no hints are left. It also loads the hints of the previous run, and drops those for former members.
  */
 import { messageOf } from '../../base/errors.js';
+import { crashOnAssertion } from '../../ports/fatal-assertion.js';
 import type { Log } from '../../ports/log.js';
 import type { Work } from '../../scheduling/scheduler.js';
 import type { HintTarget } from '../../storage/hint-store.js';
@@ -139,9 +140,10 @@ export class HintDrainer {
 
   #track(work: Promise<void>): void {
     const watched: Promise<void> = work
-      .catch((error) =>
-        this.#options.log.debug('hinted handoff task ended early', { error: messageOf(error) }),
-      )
+      .catch((error) => {
+        crashOnAssertion(this.#options.clock, error);
+        this.#options.log.debug('hinted handoff task ended early', { error: messageOf(error) });
+      })
       .finally(() => this.#inFlight.delete(watched));
     this.#inFlight.add(watched);
   }

@@ -29,6 +29,7 @@ import { isSameLayout, type Layout } from '../../membership/config/layout.js';
 import { hasPart, PARTS, partOf } from '../../membership/config/move.js';
 import { mustCatchUp } from '../../membership/config/slot-owners.js';
 import type { Clock } from '../../ports/clock.js';
+import { crashOnAssertion } from '../../ports/fatal-assertion.js';
 import type { Log } from '../../ports/log.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import type { KeyHasher } from '../../ring/hash.js';
@@ -248,6 +249,7 @@ export class SlotIntake {
         continue;
       }
       const hasProgressed = await this.#step().catch((error) => {
+        crashOnAssertion(this.#options.clock, error);
         this.problem = messageOf(error);
         return false;
       });
@@ -274,6 +276,7 @@ export class SlotIntake {
       try {
         if (await this.#catchUpFrom(peer, slots)) hasProgressed = true;
       } catch (error) {
+        crashOnAssertion(this.#options.clock, error);
         problem = error;
       }
       if (await this.#finishCatchUp()) hasProgressed = true;

@@ -15,6 +15,7 @@ import { messageOf } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import type { NodeStatus } from '../../base/node-status.js';
 import type { Clock } from '../../ports/clock.js';
+import { crashOnAssertion } from '../../ports/fatal-assertion.js';
 import type { Log } from '../../ports/log.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import type { Slot } from '../../ring/slot.js';
@@ -123,7 +124,7 @@ export class ReplicaRecovery {
     if (this.#backoff.mustWait) return;
     this.#isBusy = true;
     this.#round = this.#recoveryRound()
-      .catch((error) => this.#onProblem(messageOf(error)))
+      .catch((error) => this.#onError(error))
       .finally(() => {
         this.#isBusy = false;
       });
@@ -186,7 +187,7 @@ export class ReplicaRecovery {
     try {
       return (await this.#pullFrom(link, slots)) > 0;
     } catch (error) {
-      this.#onProblem(messageOf(error));
+      this.#onError(error);
       return false;
     }
   }
@@ -224,6 +225,11 @@ export class ReplicaRecovery {
     this.#lastProblem = '';
     if (unsynced.count === 0)
       this.#options.log.info('recovery complete: this node votes again', { slots: this.#total });
+  }
+
+  #onError(error: unknown): void {
+    crashOnAssertion(this.#options.clock, error);
+    this.#onProblem(messageOf(error));
   }
 
   #onProblem(problem: string): void {

@@ -20,6 +20,7 @@ import { definite, messageOf } from '../../base/errors.js';
 import type { NodeStatus } from '../../base/node-status.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
 import { majority } from '../../membership/config/cluster-config.js';
+import { crashOnAssertion } from '../../ports/fatal-assertion.js';
 import type { Log } from '../../ports/log.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import type { HybridClock } from '../../version/hybrid-clock.js';
@@ -97,7 +98,10 @@ export class TombstoneCollector {
       return;
     this.#nextPassMs = nowMs + PASS_INTERVAL_MS;
     this.#pass = this.#runPass(nowMs)
-      .catch((error) => log.debug('tombstone GC round failed', { error: messageOf(error) }))
+      .catch((error) => {
+        crashOnAssertion(this.#options.clock, error);
+        log.debug('tombstone GC round failed', { error: messageOf(error) });
+      })
       .finally(() => {
         this.#pass = undefined;
       });

@@ -1,5 +1,6 @@
 /** Serves ranges of this replica's records to the coordinator of a scan or backup, which is a peer or the local node. */
 
+import { KEY_BYTES_MAX } from '../../base/limits.js';
 import type { RecordScrub } from '../../replication/recovery/record-scrub.js';
 import {
   type ScanRangeRequest,
@@ -10,8 +11,9 @@ import {
 import { REPLICA_SCAN } from '../../replication/replica/scan-rpc.js';
 import { scanIndexed } from '../../replication/watch/indexed-scan.js';
 import type { PrefixIndex } from '../../replication/watch/prefix-index.js';
+import { SLOT_BYTES } from '../../storage/keyspace.js';
 import { epochMismatch, requireEpoch } from '../../wire/epoch.js';
-import { handle, type RequestOf } from '../../wire/peer-rpc.js';
+import { handle, malformedRequest, type RequestOf } from '../../wire/peer-rpc.js';
 import type { ClusterParts } from './parts.js';
 
 export class ReplicaScan {
@@ -44,6 +46,8 @@ export class ReplicaScan {
   }
 
   async onScan(request: RequestOf<typeof REPLICA_SCAN>): Promise<ScanRangeResult> {
+    if (request.isLookup === true && request.from.length > SLOT_BYTES + KEY_BYTES_MAX)
+      throw malformedRequest(REPLICA_SCAN);
     if (request.isAudit === true) await this.#parts.scheduler.turn('scrub', { read: request.limit });
     // A view stays valid under later configurations.
     if (request.backup === undefined) requireEpoch(request, this.#parts.state.epoch);

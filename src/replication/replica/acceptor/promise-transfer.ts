@@ -4,7 +4,7 @@
  */
 import type { Slot } from '../../../ring/slot.js';
 import * as s from '../../../wire/schema.js';
-import { slotSchema } from '../../slot-schemas.js';
+import { keySchema, slotSchema } from '../../slot-schemas.js';
 import type { KeyPromises, TransferredPromise } from './key-promises.js';
 
 /** A longer list would stall the node, so none is sent. The new owner then waits for all previous owners. */
@@ -12,7 +12,7 @@ const PROMISES_MAX = 10_000;
 const BYTES_MAX = 1024 * 1024;
 
 export const promiseSchema = s.convert(
-  s.tuple(slotSchema, s.bytes, s.integer(), s.integer()),
+  s.tuple(slotSchema, keySchema, s.integer(), s.integer()),
   ([slot, key, time, node]): TransferredPromise => ({ slot, key, ballot: { time, node } }),
   ({ slot, key, ballot }) => [slot, key, ballot.time, ballot.node] as const,
 );

@@ -1,0 +1,11 @@
+/** Keeps a `catch` that retries, logs or replies from hiding a broken invariant. */
+import { AssertionFailure, FatalError } from '../base/errors.js';
+import type { Clock } from './clock.js';
+
+/** Ends the node if `error` is a failed assertion. It is thrown from the event loop, where no outer `catch` can swallow it. */
+export function crashOnAssertion(clock: Pick<Clock, 'defer'>, error: unknown): void {
+  if (!(error instanceof AssertionFailure)) return;
+  clock.defer(() => {
+    throw new FatalError(error);
+  });
+}

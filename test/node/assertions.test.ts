@@ -1,0 +1,99 @@
+/** A failed assertion ends the node, even where other errors are retried or sent to a peer. A virtual node fails the test's clock instead. */
+import t from 'tap';
+import { assert } from '../../src/base/errors.js';
+import { KEY_BYTES_MAX } from '../../src/base/limits.js';
+import { CALL_FATE } from '../../src/legacy-retries/rpcs.js';
+import { Agreement } from '../../src/membership/agreement.js';
+import { SlotOwners } from '../../src/membership/config/slot-owners.js';
+import { HintCredit } from '../../src/replication/hints/hint-credit.js';
+import { HintSession } from '../../src/replication/hints/hint-session.js';
+import { RecoveryQuorum } from '../../src/replication/recovery/recovery-quorum.js';
+import { BARRIER } from '../../src/replication/recovery/recovery-reports.js';
+import { KeyPromises } from '../../src/replication/replica/acceptor/key-promises.js';
+import { REPLICA_SCAN } from '../../src/replication/replica/scan-rpc.js';
+import { SlotCollection } from '../../src/replication/tombstones/slot-collection.js';
+import { SLOT_BYTES } from '../../src/storage/keyspace.js';
+import { readResult } from '../../src/wire/peer-rpc.js';
+import { Cluster } from '../support/cluster.js';
+import { brief } from '../support/frame-client.js';
+import { impostor } from '../support/impostor.js';
+
+const FATAL = { name: 'FatalError', message: 'assertion failed: planted' };
+
+const change = (cluster: Cluster) => cluster.change('a', 'throttle', { bytesPerSecond: 5000 });
+const move = (cluster: Cluster) => cluster.change('a', 'replicas', { replicas: 2, force: true });
+
+async function missWrite(cluster: Cluster): Promise<void> {
+  cluster.crash('c');
+  await cluster.run(100);
+  await cluster.until(cluster.client('a').set('k', 'v'));
+  await cluster.until(cluster.start('c'));
+}
+
+async function loseDisk(cluster: Cluster): Promise<void> {
+  cluster.loseDisk('c');
+  await cluster.until(cluster.start('c'));
+}
+
+async function join(cluster: Cluster): Promise<void> {
+  cluster.add('d');
+  await cluster.until(cluster.start('d'));
+}
+
+const CASES: [
+  task: string,
+  prototype: object,
+  method: string,
+  provoke: (cluster: Cluster) => Promise<unknown>,
+  nodes?: string[],
+][] = [
+  ['a ballot', Agreement.prototype, 'electorate', change],
+  ["the proposer's own acceptor", Agreement.prototype, 'mayAccept', change, ['a']],
+  ['a peer RPC handler', HintCredit.prototype, 'grant', missWrite],
+  ['a rebalancing step', SlotOwners.prototype, 'changes', move],
+  ['catch-up', KeyPromises.prototype, 'onVotingStarted', join],
+  ['hinted handoff', HintSession.prototype, 'run', missWrite],
+  ['replica recovery', RecoveryQuorum.prototype, 'decide', loseDisk],
+  [
+    'tombstone GC',
+    SlotCollection.prototype,
+    'collect',
+    (cluster) => cluster.until(cluster.client('a').delete('k')),
+    ['a'],
+  ],
+];
+
+for (const [task, prototype, method, provoke, nodes = ['a', 'b', 'c']] of CASES) {
+  t.test(`a failed assertion in ${task} ends the node`, async (t) => {
+    const cluster = await Cluster.formed({ nodes, options: { tombstoneGraceMs: 1000 } });
+    const methods = prototype as Record<string, () => unknown>;
+    const fail = () => assert(false, 'planted');
+    const isAsync = methods[method]!.constructor !== Function;
+    t.intercept(methods, method, { value: isAsync ? async () => fail() : fail });
+    await t.rejects(
+      provoke(cluster).then(() => cluster.run(30_000)),
+      FATAL,
+    );
+  });
+}
+
+t.test('an oversized key from a peer is refused before it reaches an assertion', async (t) => {
+  const cluster = await Cluster.formed();
+  cluster.crash('c');
+  await cluster.run(20);
+  const peer = await impostor(cluster);
+  const key = new Uint8Array(KEY_BYTES_MAX + 1);
+  const fate = { ballot: [9, 1], calls: [], slot: 0, version: [8, 1], key, hash: [0, 0] };
+  t.equal(brief(await cluster.until(peer.call(CALL_FATE.type, fate))), 'BAD_REQUEST!');
+  const lookup = {
+    backup: 'b',
+    isLookup: true,
+    from: new Uint8Array(SLOT_BYTES + key.length),
+    limit: 1,
+    bytesMax: 1,
+  };
+  t.matchStrict(await cluster.until(peer.call(REPLICA_SCAN.type, lookup)), {
+    message: 'malformed REPLICA_SCAN',
+  });
+  t.equal(readResult(BARRIER, { promises: [[0, key, 8, 1]] }, 'c').promises, undefined);
+});
