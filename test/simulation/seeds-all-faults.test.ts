@@ -6,11 +6,21 @@ import { ALL_FAULTS, runAll, SEEDS } from './seed-runs.js';
 
 /** Faults that lose data have preconditions, which other faults often spoil. One that strikes less often gets its own run. */
 const STRIKES_MIN = 3;
-const ALONE = { nodes: 4, replicas: 3, changeEveryMs: 0, faultEveryMs: 1000, virtualSeconds: 20 };
+const OWN_RUN = {
+  nodes: 4,
+  replicas: 3,
+  changeEveryMs: 0,
+  faultEveryMs: 300,
+  faultForMs: 300,
+  virtualSeconds: 20,
+};
 
 t.test('fixed seeds, all faults', async (t) => {
   const strikes = await runAll(t, SEEDS, ALL_FAULTS);
   if (!IS_LONG) return;
-  for (const fault of FAULT_NAMES.filter((name) => (strikes.get(name) ?? 0) < STRIKES_MIN))
-    t.ok((await runAll(t, [2], { ...ALONE, faults: [fault] })).has(fault), `${fault} strikes in its own run`);
+  for (const fault of FAULT_NAMES.filter((name) => (strikes.get(name) ?? 0) < STRIKES_MIN)) {
+    // Some faults strike only a node that has restarted.
+    const own = await runAll(t, [2], { ...OWN_RUN, faults: [fault, 'crash'] });
+    t.ok(own.has(fault), `${fault} strikes in its own run`);
+  }
 });
