@@ -2,8 +2,6 @@
 import type { LegacyRetries } from '../legacy-retries/legacy-retries.js';
 import type { Handshake } from '../links/handshake.js';
 import type { LinkContext } from '../links/link-context.js';
-import type { Peers } from '../links/peers.js';
-import type { SelfPeer } from '../links/self-peer.js';
 import type { Agreement } from '../membership/agreement.js';
 import type { CheckedClock } from '../membership/checked-clock.js';
 import type { CommitCounters } from '../ports/commit-counters.js';
@@ -57,8 +55,6 @@ export interface NodeParts extends ClusterParts {
   readonly legacy: LegacyRetries;
   readonly heldVersions: HeldVersions;
   readonly hints: Hints;
-  readonly self: SelfPeer;
-  readonly peers: Peers;
   readonly agreement: Agreement;
   readonly handshake: Handshake;
   readonly links: LinkContext;

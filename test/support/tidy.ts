@@ -36,8 +36,8 @@ const LAYERS: Readonly<Record<string, number>> = {
   server: 8,
 };
 
-/** The folders on one layer that may meet: messages carry versions and records, and sessions run transactions. */
-const SIBLINGS = new Set(['wire → version', 'service → transactions']);
+/** The folders on one layer that may meet: messages carry versions and records, and the service runs transactions and calls peers. */
+const SIBLINGS = new Set(['wire → version', 'service → transactions', 'service → links']);
 
 /** Lower layers that a folder may not import, with the reason. */
 const FORBIDDEN: ReadonlyMap<string, string> = new Map([

@@ -3,10 +3,11 @@
  * the fencing token of a lock is a version time, and a lock that is free has no record that could raise the next one.
  */
 import { definite, KvError } from '../../base/errors.js';
+import type { PeerLink } from '../../links/peer-link.js';
 import { CLOCK_LEAP_MS, timeToWallMs } from '../../version/version.js';
 import { handle, peerRpc, type RpcHandler } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
-import type { ClusterParts, MemberLink } from './parts.js';
+import type { ClusterParts } from './parts.js';
 
 type Clocks = Pick<ClusterParts, 'clock' | 'hybridClock'>;
 
@@ -58,7 +59,7 @@ function advanceOwn({ hybridClock }: Clocks, time: number): void {
     throw definite('CLOCK_NOT_READY', 'this node is still storing its new version time');
 }
 
-async function advancePeer(link: MemberLink, time: number): Promise<void> {
+async function advancePeer(link: PeerLink, time: number): Promise<void> {
   try {
     await link.call(ADVANCE_CLOCK, { time }, TIMEOUT_MS);
   } catch (error) {

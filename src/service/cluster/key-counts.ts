@@ -10,6 +10,7 @@
 import { viewOf } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
 import { SYSTEM_KEYS } from '../../base/system-keys.js';
+import type { PeerLink } from '../../links/peer-link.js';
 import type { Placement, ReplicaPeer } from '../../replication/peer.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { KeyRef } from '../../ring/key-ref.js';
@@ -20,7 +21,7 @@ import { isTombstone } from '../../version/record.js';
 import { requireEpoch, senderEpoch } from '../../wire/epoch.js';
 import { handle, peerRpc, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
-import type { ClusterParts, MemberLink } from './parts.js';
+import type { ClusterParts } from './parts.js';
 
 /** A stalled member must not delay INFO, which clients send when they connect. */
 const TIMEOUT_MS = 500;
@@ -115,7 +116,7 @@ export class KeyCounts {
   }
 
   /** A member that does not respond is skipped, because its slots have other replicas. */
-  async #fetchCounts(link: MemberLink, epoch: number, reports: Reports): Promise<void> {
+  async #fetchCounts(link: PeerLink, epoch: number, reports: Reports): Promise<void> {
     const response = await link.call(COUNT_KEYS, { epoch }, TIMEOUT_MS).catch(() => undefined);
     const report = response && reportOf(response);
     if (report !== undefined) reports.set(link, report);

@@ -1,4 +1,5 @@
-import type { MemberRpc } from '../../membership/agreement.js';
+import type { Peers } from '../../links/peers.js';
+import type { SelfPeer } from '../../links/self-peer.js';
 import type { Admission } from '../../membership/changes/admission.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
 import type { SlotOwners } from '../../membership/config/slot-owners.js';
@@ -7,7 +8,6 @@ import type { Log } from '../../ports/log.js';
 import type { Random } from '../../ports/random.js';
 import type { BackupViews } from '../../replication/backup/views.js';
 import type { Coordinator } from '../../replication/coordinator.js';
-import type { RemotePeer, ReplicaPeer } from '../../replication/peer.js';
 import type { KeyPromises } from '../../replication/replica/acceptor/key-promises.js';
 import type { NonVotingSlots } from '../../replication/replica/non-voting-slots.js';
 import type { RecordCheck } from '../../replication/replica/scan-range.js';
@@ -29,22 +29,10 @@ export interface ClusterPorts {
   readonly hasher: KeyHasher;
 }
 
-export interface MemberLink extends RemotePeer {
-  /** Empty if the member has none, or has not connected yet. */
-  readonly httpAddress: string;
-  readonly isHeard: boolean;
-}
-
-export interface MemberLinks extends MemberRpc {
-  readonly isClosed: boolean;
-  links(): Iterable<MemberLink>;
-  get(name: string): MemberLink | undefined;
-}
-
 export interface ClusterParts {
   readonly clock: Clock;
-  readonly self: ReplicaPeer;
-  readonly peers: MemberLinks;
+  readonly self: SelfPeer;
+  readonly peers: Peers;
   /** Requests a member's status on a connection of its own. */
   readonly statusAt: (address: string, name: string, request?: Body) => Promise<Body>;
   readonly committer: GroupCommitter;
