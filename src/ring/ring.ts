@@ -38,9 +38,8 @@ export class Ring {
   /** Owners per slot: N, or the number of members with a positive weight if that is smaller. */
   readonly replicas: number;
   readonly #owners: readonly (readonly number[])[];
-  /** The number of slots that each member owns, and is primary for. Computed lazily. */
+  /** The number of slots that each member owns. Computed lazily. */
   #slotCounts: ReadonlyMap<number, number> | undefined;
-  #primaryCounts: ReadonlyMap<number, number> | undefined;
 
   /** @param owners for each slot, `replicas` distinct member indexes. */
   constructor(owners: readonly (readonly number[])[], replicas: number) {
@@ -60,12 +59,6 @@ export class Ring {
   share(memberIndex: number): number {
     this.#slotCounts ??= countEach(this.#owners.flat());
     return (this.#slotCounts.get(memberIndex) ?? 0) / (SLOT_COUNT * Math.max(1, this.replicas));
-  }
-
-  /** The fraction of slots for which the member is primary. */
-  primaryShare(memberIndex: number): number {
-    this.#primaryCounts ??= countEach(this.#owners.flatMap((ofSlot) => ofSlot.slice(0, 1)));
-    return (this.#primaryCounts.get(memberIndex) ?? 0) / SLOT_COUNT;
   }
 }
 

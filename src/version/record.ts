@@ -69,15 +69,6 @@ export interface TransactionFields {
   readonly keptVersion?: Version | undefined;
 }
 
-/** A record as an object, for code outside the request path. `value` is a view into the record. */
-export interface DecodedRecord {
-  readonly version: Version;
-  readonly tombstone: boolean;
-  /** Milliseconds since 1970, or 0 for none. */
-  readonly expiryMs: number;
-  readonly value: Uint8Array;
-}
-
 /** The fields of a new record. `expiryMs` 0 means none. */
 export interface RecordFields extends TransactionFields {
   readonly time: number;
@@ -195,16 +186,6 @@ export function recordValue(bytes: Uint8Array, start: number, length: number): U
 /** {@link recordValue} as a string or a collection. */
 export function typedValue(bytes: Uint8Array, start: number, length: number): Value {
   return decodeValue(recordValue(bytes, start, length), holdsCollection(bytes, start));
-}
-
-/** The bytes must have the shape of a record. */
-export function decodeRecord(record: Uint8Array): DecodedRecord {
-  return {
-    version: recordVersion(record),
-    tombstone: isTombstone(record),
-    expiryMs: recordExpiryMs(record),
-    value: record.subarray(valueStart(record)),
-  };
 }
 
 /**

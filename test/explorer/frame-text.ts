@@ -1,6 +1,6 @@
 /** What frames say, in words. Versions are named by the values that they brought. */
 import { isSystemKey } from '../../src/base/system-keys.js';
-import { decodeRecord, isProvisional } from '../../src/version/record.js';
+import { isProvisional } from '../../src/version/record.js';
 import { EXPIRED_BIT } from '../../src/version/version.js';
 import { isSame, readReplicaCompare, VersionList } from '../../src/wire/comparison-messages.js';
 import { readError } from '../../src/wire/error-message.js';
@@ -34,6 +34,7 @@ import {
   readReplyNodeField,
   readReplyTimeField,
 } from '../../src/wire/replica-messages.js';
+import { decodeRecord } from '../support/decoded-record.js';
 import type { Answer } from '../support/frame-client.js';
 import { withFrame } from '../support/wire.js';
 

@@ -9,7 +9,7 @@ import t from 'tap';
 import { messageOf } from '../../src/base/errors.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { memberSchema, parseConfig } from '../../src/membership/config/cluster-config.js';
-import { decodeRecord, isExpired, isRecordShape } from '../../src/version/record.js';
+import { isExpired, isRecordShape } from '../../src/version/record.js';
 import { VERSION_TIME_MAX } from '../../src/version/version.js';
 import { arrayField, type Body, decodeBody, encodeBody, mapField } from '../../src/wire/body.js';
 import { isBoundedBody } from '../../src/wire/body-shape.js';
@@ -40,6 +40,7 @@ import {
   readReplyTimeField,
 } from '../../src/wire/replica-messages.js';
 import * as s from '../../src/wire/schema.js';
+import { decodeRecord } from '../support/decoded-record.js';
 import { FUZZ_SEED } from '../support/seeds.js';
 import { concat, FrameLog, written } from '../support/wire.js';
 import { EXAMPLES } from '../wire/format-examples.js';

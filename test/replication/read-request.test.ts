@@ -5,8 +5,9 @@ import { FROM_FRAME } from '../../src/base/origin.js';
 import { FEATURE_LEVEL_MAX } from '../../src/membership/config/feature-level.js';
 import type { Responder } from '../../src/replication/peer.js';
 import { Reply } from '../../src/replication/reply.js';
-import { decodeRecord, encodeRecord } from '../../src/version/record.js';
+import { encodeRecord } from '../../src/version/record.js';
 import { RecordRef } from '../../src/version/record-ref.js';
+import { decodeRecord } from '../support/decoded-record.js';
 import { coordinating, type Peer } from './coordinator-rig.js';
 import { HASH_LO, keyRef } from './replica-rig.js';
 

@@ -21,8 +21,8 @@ import { SlotTrees } from '../../src/storage/slot-trees.js';
 import { SlotWatermarks } from '../../src/storage/slot-watermarks.js';
 import { Space } from '../../src/storage/space.js';
 import { YoungHashes } from '../../src/storage/young-hashes.js';
-import { decodeRecord } from '../../src/version/record.js';
 import { RecordedLog } from '../storage/fixtures/recorded-log.js';
+import { decodeRecord } from '../support/decoded-record.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 import { VirtualDisk } from '../support/virtual-disk.js';
 

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { test } from 'tap';
 import { fairShares } from '../../src/ring/fair-share.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
-import { buildRing, MEMBERS_MAX, type RingMember, WEIGHT_MAX } from '../../src/ring/ring.js';
+import { buildRing, MEMBERS_MAX, type Ring, type RingMember, WEIGHT_MAX } from '../../src/ring/ring.js';
 import { SLOT_COUNT } from '../../src/ring/slot.js';
 import { fc } from '../support/fast-check.js';
 import {
@@ -137,7 +137,7 @@ test('first replicas are balanced too', async (t) => {
   ]) {
     const ring = buildRing(members, 3, hasher);
     const shares = fairShares(members, ring.replicas);
-    const primaries = members.map((_, i) => ring.primaryShare(i));
+    const primaries = members.map((_, i) => primaryShare(ring, i));
     t.ok(Math.abs(primaries.reduce((a, b) => a + b) - 1) < 1e-9);
     for (const [i, part] of primaries.entries()) {
       const fair = shares[i]! / (SLOT_COUNT * ring.replicas);
@@ -151,7 +151,7 @@ test('a member of weight 0 owns nothing and changes nothing', async (t) => {
   const withProxy = [{ name: 'proxy', weight: 0, zone: 'elsewhere' }, ...members];
   const ring = buildRing(withProxy, 3, hasher);
   t.equal(ring.share(0), 0);
-  t.equal(ring.primaryShare(0), 0);
+  t.equal(primaryShare(ring, 0), 0);
   t.strictSame(ownerNames(ring, withProxy), ownerNames(buildRing(members, 3, hasher), members));
 });
 
@@ -266,3 +266,9 @@ test('invalid members are refused', async (t) => {
     t.throws(() => buildRing(members, replicas, hasher), { name: 'RangeError', message }, name);
   }
 });
+
+/** The fraction of slots for which the member is primary. */
+function primaryShare(ring: Ring, member: number): number {
+  const primaries = Array.from({ length: SLOT_COUNT }, (_, slot) => ring.owners(slot)[0]);
+  return primaries.filter((primary) => primary === member).length / SLOT_COUNT;
+}

@@ -5,10 +5,10 @@
  */
 
 import { SeededRandom } from '../../src/base/seeded-random.js';
-import type { DecodedRecord } from '../../src/version/record.js';
 import { NO_VERSION } from '../../src/version/version.js';
 import { OWNERS } from '../../src/wire/message-type.js';
 import { Cluster } from '../support/cluster.js';
+import type { DecodedRecord } from '../support/decoded-record.js';
 import type { FrameClient } from '../support/frame-client.js';
 import type { Operation } from '../support/linearizability.js';
 import { Admin } from './admin.js';

@@ -8,9 +8,10 @@ import {
   QUEUED,
   type RecordStore,
 } from '../../src/storage/record-store.js';
-import { decodeRecord, encodeRecord, recordTime } from '../../src/version/record.js';
+import { encodeRecord, recordTime } from '../../src/version/record.js';
 import { RecordRef } from '../../src/version/record-ref.js';
 import { HASH_HI, HASH_LO, keyRef, type ReplicaRig, replicaRig } from '../replication/replica-rig.js';
+import { decodeRecord } from '../support/decoded-record.js';
 
 function put(store: RecordStore, key: string, value: string, time = 10): number {
   const bytes = new TextEncoder().encode(value);

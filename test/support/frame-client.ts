@@ -1,7 +1,6 @@
 /** A client that speaks frames and nothing more: no pool, no retry, no routing. Answers are values, errors included. */
 import type { Clock } from '../../src/ports/clock.js';
 import type { Address, Connection, Network } from '../../src/ports/network.js';
-import { decodeRecord } from '../../src/version/record.js';
 import type { Version } from '../../src/version/version.js';
 import { type Body, decodeBody, writeBody } from '../../src/wire/body.js';
 import { writeDelete, writeGet, writeSet } from '../../src/wire/client-messages.js';
@@ -9,6 +8,7 @@ import type { Frame } from '../../src/wire/frame.js';
 import { FrameConnection } from '../../src/wire/frame-connection.js';
 import { ABSENT, CHANGE, DONE, ERROR, FLAG_EXISTED, RESULT, VALUE } from '../../src/wire/message-type.js';
 import { Flusher, type Outbox } from '../../src/wire/outbox.js';
+import { decodeRecord } from './decoded-record.js';
 
 /** What a node answered. */
 export type Answer =

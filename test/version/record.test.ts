@@ -5,7 +5,6 @@ import { EXPIRY_MS_MAX } from '../../src/base/limits.js';
 import { OwnRecord } from '../../src/replication/coordinator/own-record.js';
 import {
   checkRecord,
-  decodeRecord,
   encodeRecord,
   expiredForm,
   headerOf,
@@ -22,6 +21,7 @@ import {
 } from '../../src/version/record.js';
 import { compareVersions, VERSION_TIME_MAX, versionNode } from '../../src/version/version.js';
 import { writeValue } from '../../src/wire/client-messages.js';
+import { decodeRecord } from '../support/decoded-record.js';
 import { fc } from '../support/fast-check.js';
 import { written } from '../support/wire.js';
 

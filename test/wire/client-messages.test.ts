@@ -1,7 +1,7 @@
 import t from 'tap';
 import { readU64, viewOf } from '../../src/base/bytes.js';
 import { EXPIRY_MS_MAX } from '../../src/base/limits.js';
-import { decodeRecord, encodeRecord } from '../../src/version/record.js';
+import { encodeRecord } from '../../src/version/record.js';
 import { VERSION_TIME_MAX } from '../../src/version/version.js';
 import {
   REQUEST_BODY_BYTES,
@@ -29,6 +29,7 @@ import {
   SET,
   VALUE,
 } from '../../src/wire/message-type.js';
+import { decodeRecord } from '../support/decoded-record.js';
 import { fc } from '../support/fast-check.js';
 import { withFrame, written } from '../support/wire.js';
 

@@ -56,9 +56,4 @@ export class WaitQueue {
     );
     return waiting.filter((request) => request.deadlineMs <= nowMs);
   }
-
-  /** Removes and returns all requests. */
-  clear(): Request[] {
-    return this.expire(Number.POSITIVE_INFINITY);
-  }
 }

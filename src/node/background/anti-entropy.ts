@@ -25,7 +25,6 @@ export function antiEntropyOf(parts: NodeParts, { clock, random, log, hasher }: 
     log,
     ports,
     builder,
-    replica,
     coordinator,
     peers: () => peers.links(),
     // The exchange has delivered the writes whose hints were dropped.

@@ -34,7 +34,6 @@ export class SlotMoves implements BackgroundTask {
     this.intake = new SlotIntake({
       ...parts,
       clock,
-      log,
       engine,
       hasher,
       peers: () => peers.links(),

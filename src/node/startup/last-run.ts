@@ -116,11 +116,6 @@ function encodeLoss(lost: ReadonlySet<number>): Uint8Array {
   return slots.encode();
 }
 
-/** Deletes the loss marker. Queue the state that replaces it first. */
-export function clearLoss(committer: GroupCommitter): void {
-  committer.delete(LOSS_KEY);
-}
-
 /** How many steps of the previous run may be missing because of a loss that is already recorded. */
 function stepsLost(ports: RunPorts): number {
   const { engine, bootId } = ports;

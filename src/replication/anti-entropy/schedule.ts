@@ -20,7 +20,6 @@ import { StopSignal } from '../../scheduling/stop-signal.js';
 import type { TreeBuilder } from '../../storage/tree-builder.js';
 import type { Coordinator } from '../coordinator.js';
 import { hasSelf, type Placement } from '../peer.js';
-import type { Replica } from '../replica/replica.js';
 import {
   type ExchangeOptions,
   type ExchangePeer,
@@ -56,7 +55,6 @@ export interface AntiEntropyOptions {
   readonly log: Log;
   readonly ports: Omit<ExchangePorts, 'stopSignal'>;
   readonly builder: TreeBuilder;
-  readonly replica: Replica;
   readonly coordinator: Coordinator;
   readonly peers: () => Iterable<AntiEntropyPeer>;
   /** Called when the peer has every record of these slots that is in the local log. */

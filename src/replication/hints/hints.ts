@@ -51,11 +51,6 @@ export class Hints {
     }
   }
 
-  /** The number of hints in a slot, over all targets. Infinity until the previous run's hints are loaded. */
-  outstandingFor(slot: Slot): number {
-    return this.store.outstandingFor(slot);
-  }
-
   /** The slots in which hints for this member were dropped, and which anti-entropy must repair. */
   needsSync(name: string): readonly Slot[] {
     return [...(this.#targetOf(name)?.unsynced ?? [])].sort((a, b) => a - b);

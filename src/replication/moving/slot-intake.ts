@@ -30,7 +30,6 @@ import { hasPart, PARTS, partOf } from '../../membership/config/move.js';
 import { mustCatchUp } from '../../membership/config/slot-owners.js';
 import type { Clock } from '../../ports/clock.js';
 import { crashOnAssertion } from '../../ports/fatal-assertion.js';
-import type { Log } from '../../ports/log.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
@@ -55,7 +54,6 @@ import { CopyRate } from './copy-rate.js';
 
 export interface SlotIntakeOptions {
   readonly clock: Clock;
-  readonly log: Log;
   readonly engine: StorageEngine;
   readonly hasher: KeyHasher;
   readonly committer: GroupCommitter;

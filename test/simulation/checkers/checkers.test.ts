@@ -1,7 +1,7 @@
 /** Each checker says nothing of what is right, and finds one planted thing that is wrong. */
 import t from 'tap';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
-import type { DecodedRecord } from '../../../src/version/record.js';
+import type { DecodedRecord } from '../../support/decoded-record.js';
 import { isLinearizable, type Operation } from '../../support/linearizability.js';
 import { broken, registerHistory } from '../../support/linearizability-histories.js';
 import { findGrowth, type Gauges } from './growth.js';

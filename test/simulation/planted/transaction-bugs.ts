@@ -22,9 +22,10 @@ import {
   recordKeyOf,
   type Writes,
 } from '../../../src/transactions/transaction-record.js';
-import { decodeRecord, encodeRecord, recordValue } from '../../../src/version/record.js';
+import { encodeRecord, recordValue } from '../../../src/version/record.js';
 import { NO_VERSION } from '../../../src/version/version.js';
 import { markOf } from '../../support/appends.js';
+import { decodeRecord } from '../../support/decoded-record.js';
 import type { GivenOptions } from '../options.js';
 import type { Step } from '../transactions/port.js';
 import { simulated } from './finders.js';
