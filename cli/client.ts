@@ -6,11 +6,19 @@ import type { RunningBackup } from '../src/client/backup.js';
 import type {
   ChangePlan,
   ClusterChange,
+  Entry,
   ImaginedJoin,
+  Member,
+  ReadOptions,
+  RepairOptions,
+  ScanOptions,
+  SetOptions,
   WatchEvent,
   WatchOptions,
+  WriteOptions,
 } from '../src/client/index.js';
 import type { StoreLimits } from '../src/client/requests/store-limits.js';
+import type { OwnersView, RepairView, RingView } from '../src/client/requests/views.js';
 import type { Collection, ValueType } from '../src/collections/collection.js';
 import type { Version } from '../src/version/version.js';
 import type { Body } from '../src/wire/body.js';
@@ -19,36 +27,7 @@ import type { Access } from './access.js';
 export type { BackupCut, BackupPage, RunningBackup } from '../src/client/backup.js';
 export type { ChangePlan, ClusterChange, ImaginedJoin, WatchEvent } from '../src/client/index.js';
 
-export interface RequestOptions {
-  readonly r?: number;
-  readonly w?: number;
-  readonly timeoutMs?: number;
-  readonly signal?: AbortSignal;
-}
-
-export interface SetOptions extends RequestOptions {
-  readonly ttlMs?: number;
-  /** Unix time in milliseconds. */
-  readonly expiresAtMs?: number;
-}
-
-export interface ScanOptions extends RequestOptions {
-  readonly prefix?: Uint8Array;
-  /** Covers every database instead of the client's. */
-  readonly allDatabases?: boolean;
-  readonly values?: boolean;
-  /** Without it, a scan with values fails at a collection. */
-  readonly anyType?: boolean;
-  readonly pageSize?: number;
-  /** Decides whether a page that failed is requested again. */
-  readonly retryPage?: (error: unknown, attempts: number) => Promise<boolean>;
-}
-
-export interface Entry {
-  readonly value: Uint8Array;
-  readonly version: Version;
-  readonly expiresAtMs: number | null;
-}
+export type RequestOptions = ReadOptions & WriteOptions;
 
 /** A string has a `value`, and any other type a `collection`. */
 export interface TypedValue {
@@ -66,54 +45,17 @@ export interface ScanEntry extends TypedValue {
   readonly expiresAtMs: number | null;
 }
 
-export interface RingMember {
-  readonly name: string;
-  readonly address: string;
-  readonly weight: number;
-  readonly zone: string;
-  /** The member's weight and zone in the target configuration, while they differ from the current ones. */
-  readonly goal?: { readonly weight: number; readonly zone: string };
-  /** Set while the member is leaving (`alive`) or being force-removed (`dead`). */
-  readonly leaving?: 'alive' | 'dead';
-}
+export type RingMember = Pick<Member, 'name' | 'address' | 'weight' | 'zone' | 'goal' | 'leaving'>;
 
-export interface RingInfo {
-  readonly clusterId: string;
-  readonly epoch: number;
-  readonly replicas: number;
-  /** The target N, while a change of it is pending. */
-  readonly replicasGoal?: number;
-  readonly readQuorum: number;
-  readonly writeQuorum: number;
+export interface RingInfo
+  extends Pick<
+    RingView,
+    'clusterId' | 'epoch' | 'replicas' | 'replicasGoal' | 'readQuorum' | 'writeQuorum' | 'live' | 'self'
+  > {
   readonly members: readonly RingMember[];
-  /** Names of the members that the responding node can reach, itself included. */
-  readonly live: readonly string[];
-  /** Name of the responding node. */
-  readonly self: string;
-}
-
-export interface KeyOwners {
-  readonly slot: number;
-  readonly hash: unknown;
-  readonly owners: readonly { readonly name: string; readonly address: string; readonly live: boolean }[];
-}
-
-/** The result of a repair; see `RepairView` in the client library. */
-export interface RepairSummary {
-  readonly slots: number;
-  readonly peers: readonly string[];
-  readonly missing: readonly string[];
-  readonly slotsDiffering: number;
-  readonly slotsFailed: number;
-  readonly keysFetched: number;
-  readonly keysSent: number;
-  readonly bytesMoved: number;
-  readonly tookMs: number;
-  readonly problems: readonly string[];
 }
 
 export interface CliClient {
-  getEntry(key: Uint8Array, options?: RequestOptions): Promise<Entry | null>;
   getAny(key: Uint8Array, options?: RequestOptions): Promise<AnyEntry | null>;
   type(key: Uint8Array, options?: RequestOptions): Promise<ValueType | null>;
   /** Replaces the value atomically. Returns the new version, or null if the condition is not met. */
@@ -153,7 +95,7 @@ export interface CliClient {
   /** The status of the node with this name or address; by default, of any node. Pass it to `readStatus`. */
   status(node?: string, options?: RequestOptions): Promise<unknown>;
   /** Runs anti-entropy between a node and its peers now. Has no timeout. */
-  repair(node: string, options?: { slot?: number; signal?: AbortSignal }): Promise<RepairSummary>;
+  repair(node: string, options?: RepairOptions): Promise<RepairView>;
   /** Sets the node's log level if `level` is given, and returns the current level. */
   logLevel(node: string, options?: RequestOptions & { level?: string }): Promise<string>;
   /** Requests a cluster change. Resolves with the epoch in which it was committed. */
@@ -165,7 +107,7 @@ export interface CliClient {
   storeLimits(): Promise<StoreLimits>;
   /** Makes one attempt to begin a backup. */
   beginBackup(): Promise<RunningBackup>;
-  owners(key: Uint8Array): KeyOwners | Promise<KeyOwners>;
+  owners(key: Uint8Array): OwnersView | Promise<OwnersView>;
   close(): unknown;
 }
 

@@ -2,11 +2,12 @@
  * `--if-version` for read-modify-write commands. kvcli reads the key, computes the result locally, and stores it with
  * compare-and-set. A version identifies exactly one value, so a successful write is based on the value that was read.
  */
+import type { SetOptions } from '../../src/client/index.js';
 import { isCollection, type Value } from '../../src/collections/collection.js';
 import { evaluate } from '../../src/ops/evaluate.js';
 import type { Operation, ResultOf } from '../../src/ops/table.js';
 import { NO_VERSION, type Version } from '../../src/version/version.js';
-import type { CliClient, RequestOptions, SetOptions } from '../client.js';
+import type { CliClient, RequestOptions } from '../client.js';
 import type { Session } from '../session.js';
 import { versionOf } from './arguments.js';
 

@@ -3,7 +3,8 @@
  * and do not affect the other keys.
  */
 
-import type { AnyEntry, CliClient, SetOptions } from '../client.js';
+import type { SetOptions } from '../../src/client/index.js';
+import type { AnyEntry, CliClient } from '../client.js';
 import { type Effect, viewError, writeError } from '../output/error-view.js';
 import { writeJson, writeLine } from '../output/output.js';
 import { renderTable } from '../output/table.js';

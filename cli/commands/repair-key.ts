@@ -4,7 +4,8 @@
  */
 import { definite, KvError } from '../../src/base/errors.js';
 import { readStatus } from '../../src/base/node-status.js';
-import type { AnyEntry, CliClient, KeyOwners } from '../client.js';
+import type { OwnersView } from '../../src/client/requests/views.js';
+import type { AnyEntry, CliClient } from '../client.js';
 import { writeJson, writeLine } from '../output/output.js';
 import { DONE, type ExitCode, readOptions, type Session, writeOptions } from '../session.js';
 import { jsonBytes, shortKey } from '../text/byte-encoding.js';
@@ -54,7 +55,7 @@ async function repaired(
 }
 
 /** Refuses to continue while a replica is down or recovering, because it may hold the newest value. */
-async function requireAll(client: CliClient, owners: KeyOwners['owners']): Promise<void> {
+async function requireAll(client: CliClient, owners: OwnersView['owners']): Promise<void> {
   for (const { name, live } of owners) {
     if (!live) throw definite('QUORUM_UNAVAILABLE', `${name} is down and may hold the key: start it first`);
     if (readStatus(await client.status(name)).state !== 'serving')

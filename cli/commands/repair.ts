@@ -2,9 +2,10 @@
 
 import { definite, KvError } from '../../src/base/errors.js';
 import { readStatus } from '../../src/base/node-status.js';
+import type { RepairView } from '../../src/client/requests/views.js';
 import { repairLine } from '../../src/monitoring/progress-text.js';
 import { numberOf, text } from '../../src/monitoring/status-fields.js';
-import type { CliClient, RepairSummary } from '../client.js';
+import type { CliClient } from '../client.js';
 import { writeJson, writeLine } from '../output/output.js';
 import { type Steps, startSteps } from '../output/progress.js';
 import { repairReport } from '../output/repair-text.js';
@@ -60,7 +61,7 @@ async function repairOne(session: Session, flags: RepairFlags, node: NamedNode):
   const slot = flags.slot === undefined ? {} : { slot: flags.slot };
   const running = client.repair(node.address, { ...slot, signal });
   const polling = isQuiet ? undefined : watchProgress(session, client, { node, steps, ended: ended.signal });
-  let summary: RepairSummary;
+  let summary: RepairView;
   try {
     summary = await running;
   } catch (error) {
@@ -93,7 +94,7 @@ async function watchProgress(
   }
 }
 
-async function writeSummary({ output }: Session, node: NamedNode, summary: RepairSummary): Promise<void> {
+async function writeSummary({ output }: Session, node: NamedNode, summary: RepairView): Promise<void> {
   const { isComplete, outcome, compared, transferred, problems } = repairReport(summary);
   const { yellow, green } = output.colour;
   await writeLine(output, `${node.name}: ${isComplete ? green(outcome) : yellow(outcome)}: ${compared}`);

@@ -1,8 +1,8 @@
 /** Describes the result of a manual repair, for `kvcli` and the web console. */
 import { formatDuration } from '../../src/base/duration.js';
 import { formatBytes, formatCount, plural } from '../../src/base/quantity.js';
+import type { RepairView } from '../../src/client/requests/views.js';
 import { compareNames } from '../../src/monitoring/status-fields.js';
-import type { RepairSummary } from '../client.js';
 
 export interface RepairReport {
   /** Every slot was compared with every peer. */
@@ -13,7 +13,7 @@ export interface RepairReport {
   readonly problems: readonly string[];
 }
 
-export function repairReport(summary: RepairSummary): RepairReport {
+export function repairReport(summary: RepairView): RepairReport {
   const { slots, peers, missing, slotsDiffering, slotsFailed, keysFetched, keysSent, bytesMoved } = summary;
   const partners = peers.length === 0 ? 'with no peers' : `with ${[...peers].sort(compareNames).join(', ')}`;
   const keys = keysFetched + keysSent;

@@ -1,9 +1,10 @@
 /** What the imports and the export share: access to keys of any type in any database, and its retries. */
 import { storedKey } from '../../src/base/databases.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
+import type { ScanOptions, SetOptions } from '../../src/client/index.js';
 import { isCollection, type Value } from '../../src/collections/collection.js';
 import { COLLECTIONS_LEVEL } from '../../src/membership/config/feature-level.js';
-import type { CliClient, ScanEntry, ScanOptions, SetOptions, TypedValue } from '../client.js';
+import type { CliClient, ScanEntry, TypedValue } from '../client.js';
 import { pause, readOptions, type Session, writeOptions } from '../session.js';
 import { UsageError } from '../usage-error.js';
 import { backoffMs, isTransient } from './retry.js';

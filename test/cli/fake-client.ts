@@ -8,20 +8,16 @@ import type {
   ChangePlan,
   CliClient,
   ClusterChange,
-  Entry,
-  KeyOwners,
-  RepairSummary,
   RequestOptions,
   RingInfo,
   RunningBackup,
   ScanEntry,
-  ScanOptions,
-  SetOptions,
   TypedValue,
 } from '../../cli/client.js';
 import { definite, type KvError, wrongType } from '../../src/base/errors.js';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/base/limits.js';
-import type { StatusView } from '../../src/client/requests/views.js';
+import type { Entry, ScanOptions, SetOptions } from '../../src/client/index.js';
+import type { OwnersView, RepairView, StatusView } from '../../src/client/requests/views.js';
 import {
   type Collection,
   encodeValue,
@@ -54,7 +50,7 @@ export class FakeClient implements CliClient {
   ringInfo: RingInfo | undefined;
   readonly statusOf = new Map<string, StatusView>();
   /** What `repair` of a node ends with. */
-  readonly repairOf = new Map<string, RepairSummary | KvError>();
+  readonly repairOf = new Map<string, RepairView | KvError>();
   /** Log levels by node; those that are not here do not answer. */
   readonly levelOf = new Map<string, string>();
   /** Slots that repairs were asked for, with the node. */
@@ -97,11 +93,6 @@ export class FakeClient implements CliClient {
   peek(key: string | Uint8Array): Stored | null {
     const record = this.#records.get(nameOf(Buffer.from(key as string)));
     return record !== undefined && this.#isVisible(record) ? record : null;
-  }
-
-  async getEntry(key: Uint8Array, options: RequestOptions = {}): Promise<Entry | null> {
-    await this.#read('getEntry', key, options);
-    return stringEntry(this.#entryOf(key));
   }
 
   async getAny(key: Uint8Array, options: RequestOptions = {}): Promise<AnyEntry | null> {
@@ -248,7 +239,7 @@ export class FakeClient implements CliClient {
     return status;
   }
 
-  async repair(node: string, options: { slot?: number; signal?: AbortSignal } = {}): Promise<RepairSummary> {
+  async repair(node: string, options: { slot?: number; signal?: AbortSignal } = {}): Promise<RepairView> {
     this.repairs.push({ node, slot: options.slot });
     const end = this.repairOf.get(node) ?? definite('CONNECT_FAILED', `cannot connect to ${node}`);
     for (let i = 0; i < 20; i++) await turn();
@@ -277,7 +268,7 @@ export class FakeClient implements CliClient {
     return { replicas: 3, replicasAfter: 3, slots: 0, bytes: null, members: [] };
   }
 
-  async owners(): Promise<KeyOwners> {
+  async owners(): Promise<OwnersView> {
     const owners = [
       { name: 'n2', address: '127.0.0.1:7401', live: true },
       { name: 'n1', address: '127.0.0.1:7400', live: false },

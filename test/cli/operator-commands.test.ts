@@ -1,8 +1,7 @@
 /** What an operator does: watching the members, repairs, log levels. */
 import { test } from 'tap';
-import type { RepairSummary } from '../../cli/client.js';
 import { definite } from '../../src/base/errors.js';
-import type { StatusView } from '../../src/client/requests/views.js';
+import type { RepairView, StatusView } from '../../src/client/requests/views.js';
 import { AutoClock } from './auto-clock.js';
 import { FakeClient } from './fake-client.js';
 import { kvcli } from './kvcli-run.js';
@@ -10,7 +9,7 @@ import { kvcli } from './kvcli-run.js';
 const NAMES = ['n1', 'n2', 'n3'];
 const addressOf = (name: string) => `127.0.0.1:740${Number(name.slice(1)) - 1}`;
 
-const summary = (more: Partial<RepairSummary> = {}): RepairSummary => ({
+const summary = (more: Partial<RepairView> = {}): RepairView => ({
   slots: 4096,
   peers: ['n2', 'n3'],
   missing: [],

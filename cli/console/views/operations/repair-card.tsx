@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../../../src/base/limits.js';
 import type { Overview } from '../../../../src/base/overview.js';
-import type { RepairSummary } from '../../../client.js';
+import type { RepairView } from '../../../../src/client/requests/views.js';
 import { repairReport } from '../../../output/repair-text.js';
 import { requestJson } from '../../api/client.js';
 import { plural } from '../../format.js';
@@ -15,7 +15,7 @@ import { OtherConsoles } from './other-consoles.js';
 
 type Run =
   | { readonly state: 'waiting' | 'outlasted' }
-  | { readonly state: 'ended'; readonly summary: RepairSummary }
+  | { readonly state: 'ended'; readonly summary: RepairView }
   | { readonly state: 'failed'; readonly error: unknown };
 
 export function RepairCard({ overview, denial }: { overview: Overview; denial: string | undefined }) {
@@ -77,7 +77,7 @@ export function RepairCard({ overview, denial }: { overview: Overview; denial: s
 async function repair(): Promise<Run> {
   try {
     const query = { timeout: `${REQUEST_TIMEOUT_MS_MAX}ms` };
-    const body = await requestJson<RepairSummary | { repair: unknown }>('v1/repair', {
+    const body = await requestJson<RepairView | { repair: unknown }>('v1/repair', {
       method: 'POST',
       query,
     });
