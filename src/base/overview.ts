@@ -77,21 +77,30 @@ export interface ClusterMember extends MemberShare {
   readonly share: number;
 }
 
+export interface MoveProgress {
+  /** Parts of the current move. A change that affects several members takes several moves in sequence. */
+  readonly parts: number;
+  readonly partsMoved: number;
+  /** The slot replicas that the current move reassigns, and how many of them their new owners still lack. */
+  readonly slots: number;
+  readonly slotsLeft: number;
+  /** The slot replicas that later moves will reassign. */
+  readonly slotsLater: number;
+  /** In the current move. */
+  readonly bytesCopied: number;
+  /** An estimate for all pending changes; null if not yet known. */
+  readonly bytesLeft: number | null;
+  readonly bytesPerSecond: number;
+  readonly etaMs: number | null;
+  /** The condition that blocks the next step; empty if none was reported. */
+  readonly waitsFor: string;
+  /** Errors that block individual members, one sentence each. */
+  readonly problems: readonly string[];
+}
+
 export interface OverviewMoves {
-  /** Null if no data is moving. `membership/changes/move-progress.ts` describes the fields. */
-  readonly moves: {
-    readonly parts: number;
-    readonly partsMoved: number;
-    readonly slots: number;
-    readonly slotsLeft: number;
-    readonly slotsLater: number;
-    readonly bytesCopied: number;
-    readonly bytesLeft: number | null;
-    readonly bytesPerSecond: number;
-    readonly etaMs: number | null;
-    readonly waitsFor: string;
-    readonly problems: readonly string[];
-  } | null;
+  /** Null if no data is moving. */
+  readonly moves: MoveProgress | null;
   /** One line per pending change, such as `n2 is leaving`. */
   readonly wishes: readonly string[];
 }

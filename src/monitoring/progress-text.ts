@@ -1,8 +1,8 @@
 /** Describes the progress of a rebalance, a recovery or a repair in one line, for `kvcli` and the web console. */
 import { formatDuration } from '../base/duration.js';
 import type { ReportedPart } from '../base/node-status.js';
+import type { MoveProgress } from '../base/overview.js';
 import { formatBytes, plural } from '../base/quantity.js';
-import type { MoveProgress } from '../membership/changes/move-progress.js';
 import { count, isNumber, text, UNKNOWN } from './status-fields.js';
 
 export function movesLine(moves: MoveProgress): string {

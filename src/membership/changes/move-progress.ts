@@ -1,25 +1,5 @@
 import type { MoveStatus, ReportedMember, ReportedPart, ReportedStatus } from '../../base/node-status.js';
-
-export interface MoveProgress {
-  /** Parts of the current move. A change that affects several members takes several moves in sequence. */
-  readonly parts: number;
-  readonly partsMoved: number;
-  /** The slot replicas that the current move reassigns, and how many of them their new owners still lack. */
-  readonly slots: number;
-  readonly slotsLeft: number;
-  /** The slot replicas that later moves will reassign. */
-  readonly slotsLater: number;
-  /** In the current move. */
-  readonly bytesCopied: number;
-  /** An estimate for all pending changes; null if not yet known. */
-  readonly bytesLeft: number | null;
-  readonly bytesPerSecond: number;
-  readonly etaMs: number | null;
-  /** The condition that blocks the next step; empty if none was reported. */
-  readonly waitsFor: string;
-  /** Errors that block individual members, one sentence each. */
-  readonly problems: readonly string[];
-}
+import type { MoveProgress } from '../../base/overview.js';
 
 export interface MoveReport {
   readonly name: string;
