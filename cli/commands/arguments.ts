@@ -52,7 +52,7 @@ export function versionOf(text: string): Version | null {
 }
 
 /** A record in export format, so that it can be imported. The value is null if the key is missing. */
-export function entryJson(key: Uint8Array, entry: AnyEntry | null): Record<string, unknown> {
+export function entryJson(key: Uint8Array, entry: Omit<AnyEntry, 'version'> | null): Record<string, unknown> {
   if (entry === null) return { ...jsonBytes('key', key), value: null };
   const expiry = entry.expiresAtMs === null ? {} : { expiresAt: entry.expiresAtMs };
   return { ...jsonBytes('key', key), ...typedJson(entry), ...expiry };

@@ -4,9 +4,10 @@ import { plural } from '../../src/base/quantity.js';
 import type { ScanEntry } from '../client.js';
 import { writeJson, writeLine } from '../output/output.js';
 import { DONE, type ExitCode, FAILED, readOptions, type Session } from '../session.js';
-import { decodeArgument, jsonBytes, showBytes } from '../text/byte-encoding.js';
+import { decodeArgument, showBytes } from '../text/byte-encoding.js';
 import { shellWord } from '../text/shell-word.js';
-import { showCollection, showValue, typedJson } from '../text/typed-value.js';
+import { showCollection, showValue } from '../text/typed-value.js';
+import { entryJson } from './arguments.js';
 
 export interface ScanCommandOptions {
   readonly values: boolean;
@@ -34,7 +35,7 @@ export async function scan(
   let shown = 0;
   for await (const entry of entries) {
     if (signal.aborted) return FAILED;
-    if (settings.json) await writeJson(output, entryJson(entry));
+    if (settings.json) await writeJson(output, entryJson(entry.key, entry));
     else await writeLine(output, entryLine(session, entry));
     shown += 1;
     if (shown >= limit) break;
@@ -44,15 +45,6 @@ export async function scan(
   }
   if (output.isTerminal && !settings.json) output.note(output.errorColour.dim(`(${plural(shown, 'key')})`));
   return DONE;
-}
-
-function entryJson(entry: ScanEntry): Record<string, unknown> {
-  const { key, expiresAtMs } = entry;
-  return {
-    ...jsonBytes('key', key),
-    ...typedJson(entry),
-    ...(expiresAtMs === null ? {} : { expiresAt: expiresAtMs }),
-  };
 }
 
 /** The key, or the key and value separated by a tab. On a terminal the value is truncated to fit the line. */

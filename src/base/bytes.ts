@@ -171,3 +171,9 @@ export function hasPrefix(
   for (let i = 0; i < prefix.length; i++) if (bytes[start + i] !== prefix[i]) return false;
   return true;
 }
+
+export function encodeU64(value: number): Uint8Array {
+  const bytes = new Uint8Array(8);
+  writeU64(viewOf(bytes), 0, value);
+  return bytes;
+}

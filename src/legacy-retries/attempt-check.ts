@@ -22,10 +22,10 @@ import type { RemotePeer, ReplicaPeer } from '../replication/peer.js';
 import type { AcceptanceStatus, Acceptor } from '../replication/replica/acceptor.js';
 import type { KeyRef } from '../ring/key-ref.js';
 import { slotOf } from '../ring/slot.js';
-import { type Version, versionId } from '../version/version.js';
+import { isAbove, type Version } from '../version/version.js';
 import { writeBody } from '../wire/body.js';
 import type { PeerRpc } from '../wire/peer-rpc.js';
-import type { Attempt, AttemptTable } from './attempt-table.js';
+import { type Attempt, type AttemptTable, textOf } from './attempt-table.js';
 import { CALL_FATE, CALL_NOTE } from './rpcs.js';
 
 /** The local replica. */
@@ -302,12 +302,4 @@ function attemptsOf(
   ballot: Version,
 ): Report['attempts'] {
   return requests.map((request) => known.attemptsOf(request, ballot));
-}
-
-function isAbove(a: Version, b: Version): boolean {
-  return a.time > b.time || (a.time === b.time && a.node > b.node);
-}
-
-function textOf({ time, node }: Version): string {
-  return versionId(time, node);
 }

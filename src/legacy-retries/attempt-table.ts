@@ -12,7 +12,7 @@ import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
 import { RecencyMap } from '../base/recency-map.js';
 import type { Clock } from '../ports/clock.js';
 import type { Slot } from '../ring/slot.js';
-import { type Version, versionId } from '../version/version.js';
+import { isSameVersion, type Version, versionId } from '../version/version.js';
 
 /** A request is identified by its legacy id, followed by a 4-byte checksum of its content. */
 export const LEGACY_ID_BYTES = 16;
@@ -117,7 +117,7 @@ export class AttemptTable {
     const known = this.#requests.get(id) ?? { attempts: [], untilMs: 0 };
     known.untilMs = this.#clock.monotonicMs() + REQUEST_TIMEOUT_MS_MAX;
     this.#requests.set(id, known);
-    let same = known.attempts.find((each) => isSame(each, ballot));
+    let same = known.attempts.find((each) => isSameVersion(each, ballot));
     if (same === undefined) {
       same = { time: ballot.time, node: ballot.node, checksum: checksumOf(request), reply: undefined };
       // Most requests have one attempt, and `push` would allocate room for 17.
@@ -135,7 +135,7 @@ export class AttemptTable {
       if (!slots.has(slot)) continue;
       const [requests, replies]: [Uint8Array[], (Uint8Array | undefined)[]] = [[], []];
       for (const id of ids) {
-        const known = this.#requests.get(id)?.attempts.find((each) => isSame(each, ballot));
+        const known = this.#requests.get(id)?.attempts.find((each) => isSameVersion(each, ballot));
         if (known === undefined) continue;
         requests.push(latin1Bytes(id + known.checksum));
         replies.push(replyOf(known.reply));
@@ -149,7 +149,7 @@ export class AttemptTable {
     const known = this.#requests.get(idText(request));
     if (known === undefined) return [];
     return known.attempts
-      .filter((each) => !isSame(each, ballot))
+      .filter((each) => !isSameVersion(each, ballot))
       .map(({ time, node, reply, checksum }) => ({
         time,
         node,
@@ -171,7 +171,7 @@ export class AttemptTable {
     const text = textOf(ballot);
     for (const id of this.#ballots.get(text)?.ids ?? []) {
       const attempts = this.#requests.get(id)?.attempts ?? [];
-      const at = attempts.findIndex((each) => isSame(each, ballot));
+      const at = attempts.findIndex((each) => isSameVersion(each, ballot));
       if (at >= 0) this.#replyBytes -= bytesOf(attempts.splice(at, 1)[0]!.reply);
       if (attempts.length === 0) this.#requests.delete(id);
     }
@@ -196,11 +196,7 @@ export class AttemptTable {
   }
 }
 
-function isSame(a: Version, b: Version): boolean {
-  return a.time === b.time && a.node === b.node;
-}
-
-function textOf({ time, node }: Version): string {
+export function textOf({ time, node }: Version): string {
   return versionId(time, node);
 }
 

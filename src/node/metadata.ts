@@ -1,5 +1,5 @@
 /** Reads and writes node metadata in the storage engine: the identity, the cluster configuration and clock bounds. */
-import { readU64, viewOf, writeU64 } from '../base/bytes.js';
+import { readU64, viewOf } from '../base/bytes.js';
 import type { StateStorage } from '../membership/identity.js';
 import type { StorageEngine } from '../ports/storage-engine.js';
 import type { GroupCommitter } from '../storage/group-committer.js';
@@ -16,10 +16,4 @@ export function metaStorage(engine: StorageEngine, committer: GroupCommitter): S
 /** Decodes a stored clock bound; 0 if there is none. */
 export function readBound(stored: Uint8Array | undefined): number {
   return stored === undefined || stored.length < 8 ? 0 : readU64(viewOf(stored), 0);
-}
-
-export function encodeBound(bound: number): Uint8Array {
-  const bytes = new Uint8Array(8);
-  writeU64(viewOf(bytes), 0, bound);
-  return bytes;
 }

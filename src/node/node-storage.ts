@@ -2,6 +2,7 @@
  * Loads a node's persistent state at startup, and builds the storage components on which the rest of the node depends.
  */
 
+import { encodeU64 } from '../base/bytes.js';
 import type { CheckedClock } from '../membership/checked-clock.js';
 import { type Identity, loadIdentity, type StateStorage } from '../membership/identity.js';
 import { randomId } from '../ports/random-id.js';
@@ -19,7 +20,7 @@ import { SlotWatermarks } from '../storage/slot-watermarks.js';
 import { openTrees } from '../storage/tree-checkpoint.js';
 import { YoungHashes } from '../storage/young-hashes.js';
 import { HybridClock } from '../version/hybrid-clock.js';
-import { encodeBound, metaStorage, readBound } from './metadata.js';
+import { metaStorage, readBound } from './metadata.js';
 import type { NodePorts } from './node-parts.js';
 import type { NodeOptions } from './options.js';
 import { configToFork, hasOldRecords, storeFork } from './startup/fork-storage.js';
@@ -71,13 +72,13 @@ export async function openStorage(
     clock,
     agreedMs: () => checkedClock.agreedMs(),
     storedBound: readBound(engine.getSync(CLOCK_KEY)),
-    persist: (bound, done) => committer.putDurable(CLOCK_KEY, encodeBound(bound), done),
+    persist: (bound, done) => committer.putDurable(CLOCK_KEY, encodeU64(bound), done),
   });
   const cache = new RecordCache({ bytes: options.cacheBytes });
   const store = new RecordStore({ clock, engine, committer, cache, log });
   const accepted = new AcceptedBound(
     readBound(engine.getSync(ACCEPTED_KEY) ?? engine.getSync(CLOCK_KEY)),
-    (bound) => committer.put(ACCEPTED_KEY, encodeBound(bound)),
+    (bound) => committer.put(ACCEPTED_KEY, encodeU64(bound)),
   );
   const young = new YoungHashes(horizonStep(options.tombstoneGraceMs), accepted.time);
   const trees = await openTrees(engine, committer, store, slotsLost(engine).length > 0, young);

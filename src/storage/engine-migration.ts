@@ -8,7 +8,7 @@
 import { definite } from '../base/errors.js';
 import type { EngineEntry, EngineIterator, EngineRange, StorageEngine } from '../ports/storage-engine.js';
 import { isSlot, SLOT_COUNT, type Slot } from '../ring/slot.js';
-import { hintRange, slotRange, TAKEOVER_KEY, TAKEOVER_SOURCE_KEY } from './keyspace.js';
+import { after, firstBytes, hintRange, slotRange, TAKEOVER_KEY, TAKEOVER_SOURCE_KEY } from './keyspace.js';
 
 /** Entries per read. A corrupt partition is read one entry at a time. */
 const CHUNK = 1024;
@@ -133,13 +133,6 @@ function partOf(key: Uint8Array): number {
   return first < firstBytes(hintRange().to) ? HINTS : METADATA;
 }
 
-/** The smallest key greater than `key`. */
-function after(key: Uint8Array): Uint8Array {
-  const next = new Uint8Array(key.length + 1);
-  next.set(key);
-  return next;
-}
-
 /** Splits entries into batches of about {@link BATCH_BYTES}. */
 function* toBatches(entries: readonly EngineEntry[]): Generator<EngineEntry[]> {
   let chunk: EngineEntry[] = [];
@@ -153,10 +146,6 @@ function* toBatches(entries: readonly EngineEntry[]): Generator<EngineEntry[]> {
     bytes = 0;
   }
   if (chunk.length > 0) yield chunk;
-}
-
-function firstBytes(key: Uint8Array): number {
-  return ((key[0] ?? 0) << 8) | (key[1] ?? 0);
 }
 
 function write(to: StorageEngine, entries: readonly EngineEntry[], sync: boolean): Promise<void> {

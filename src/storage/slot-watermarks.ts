@@ -14,7 +14,7 @@
  * If an intact or fully recovered replica lacks a key, any version of that key up to its collected time was deleted.
  * That is how a replica that has lost a tombstone learns to discard the old value underneath.
  */
-import { readU64, viewOf, writeU64 } from '../base/bytes.js';
+import { encodeU64, readU64, viewOf } from '../base/bytes.js';
 import type { EngineRange, StorageEngine } from '../ports/storage-engine.js';
 import { isSlot, SLOT_COUNT, type Slot } from '../ring/slot.js';
 import type { GroupCommitter } from './group-committer.js';
@@ -61,7 +61,7 @@ export class SlotWatermarks {
   /** Raises the collected time and stores it. @returns false if storage is not accepting writes. */
   collect(slot: Slot, time: number): boolean {
     if (time <= this.#collected[slot]!) return true;
-    if (this.#committer.put(floorKey(slot), encodeTime(time)) === 0) return false;
+    if (this.#committer.put(floorKey(slot), encodeU64(time)) === 0) return false;
     this.#raise(slot, time);
     if (this.#retained[slot] !== 0 && this.#retained[slot]! <= time) {
       this.#retained[slot] = 0;
@@ -106,7 +106,7 @@ export class SlotWatermarks {
   #retain(slot: Slot, watermark: number): void {
     this.propose(slot, watermark);
     this.#retained[slot] = watermark;
-    this.#committer.put(watermarkKey(slot), encodeTime(watermark));
+    this.#committer.put(watermarkKey(slot), encodeU64(watermark));
   }
 
   #raise(slot: number, time: number): void {
@@ -136,10 +136,4 @@ async function loadTimes(
     await iterator.close();
   }
   return corrupt;
-}
-
-function encodeTime(time: number): Uint8Array {
-  const bytes = new Uint8Array(TIME_BYTES);
-  writeU64(viewOf(bytes), 0, time);
-  return bytes;
 }

@@ -9,7 +9,7 @@ import { pairOf } from '../ops/keys.js';
 import { isUnchanged, SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED, type Watch } from '../ops/sequence.js';
 import type { Clock } from '../ports/clock.js';
 import type { ResultMemory } from '../scheduling/memory/result-memory.js';
-import type { Version } from '../version/version.js';
+import { isSameVersion, type Version } from '../version/version.js';
 import type { Contention } from './contention/contention.js';
 import { Precedence } from './contention/precedence.js';
 import type { Deadline } from './deadline.js';
@@ -205,8 +205,4 @@ export function copyOf(found: FoundKey): FoundKey {
 
 function isHolder(reading: Reading): reading is Holder {
   return reading !== 'same' && 'coordinator' in reading;
-}
-
-function isSameVersion(a: Version, b: Version | undefined): boolean {
-  return a.time === b?.time && a.node === b.node;
 }

@@ -52,6 +52,14 @@ export function compareVersions(aTime: number, aNode: number, bTime: number, bNo
   return aTime === bTime ? aNode - bNode : aTime - bTime;
 }
 
+export function isAbove(a: Version, b: Version): boolean {
+  return compareVersions(a.time, a.node, b.time, b.node) > 0;
+}
+
+export function isSameVersion(a: Version, b: Version | undefined): boolean {
+  return a.time === b?.time && a.node === b.node;
+}
+
 /** Encodes a version as a map key, 16 bits per character. Decimal digits are four times as slow. */
 export function versionId(time: number, node: number): string {
   const high = time / 2 ** 32;

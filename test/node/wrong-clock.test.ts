@@ -1,6 +1,6 @@
 /** A clock in another year harms only its own node, and there is a way back from it. */
 import t from 'tap';
-import { encodeBound } from '../../src/node/metadata.js';
+import { encodeU64 } from '../../src/base/bytes.js';
 import { CLOCK_KEY } from '../../src/storage/keyspace.js';
 import { COUNTER_LIMIT, timeToWallMs, VERSION_TIME_MAX } from '../../src/version/version.js';
 import { Cluster } from '../support/cluster.js';
@@ -34,7 +34,7 @@ const LAST_TIME = VERSION_TIME_MAX - 20_000 * COUNTER_LIMIT - 1;
 /** From now on the clock of a node cannot go on: it has been at the end of time. */
 function endClock(cluster: Cluster, name: string): void {
   cluster.crash(name);
-  cluster.disk(name).content.set(Buffer.from(CLOCK_KEY).toString('latin1'), encodeBound(LAST_TIME));
+  cluster.disk(name).content.set(Buffer.from(CLOCK_KEY).toString('latin1'), encodeU64(LAST_TIME));
 }
 
 t.test('a node with an exhausted clock reports it, and blocks no peer', async (t) => {

@@ -1,5 +1,6 @@
 /** The context passed to a route handler: the request, its parsed parameters and key, and the node that serves it. */
 
+import { latin1 } from '../../base/bytes.js';
 import { parseDatabase, storedKey } from '../../base/databases.js';
 import { definite, type KvError, stoppingError } from '../../base/errors.js';
 import { requireKey } from '../../base/limits.js';
@@ -15,7 +16,7 @@ import type { GatewayHost } from '../host.js';
 import type { RedisHost } from '../redis/host.js';
 import type { ConsoleAssets } from './console-assets.js';
 import { unescapeBytes } from './escapes.js';
-import { asciiOf, DB, KEY_BASE64, type Parameter, TIMEOUT } from './parameter.js';
+import { DB, KEY_BASE64, type Parameter, TIMEOUT } from './parameter.js';
 import { RequestMemory } from './request-memory.js';
 import type { Match } from './router.js';
 
@@ -119,7 +120,7 @@ export class HttpContext {
     if (bytes === undefined) return parameter.fallback;
     const value = parameter.parse(bytes);
     if (value !== undefined) return value;
-    const given = JSON.stringify(asciiOf(bytes.subarray(0, SHOWN_MAX)));
+    const given = JSON.stringify(latin1(bytes.subarray(0, SHOWN_MAX)));
     throw definite('BAD_REQUEST', `${parameter.name} is ${given}, but must be ${parameter.allowed}`);
   }
 

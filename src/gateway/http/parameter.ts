@@ -46,7 +46,7 @@ export const DB: Parameter<number> = {
   allowed: `a whole number from 0 to ${DATABASE_COUNT - 1}`,
   schema: { type: 'integer', minimum: 0, maximum: DATABASE_COUNT - 1 },
   fallback: 0,
-  parse: (bytes) => parseDatabase(asciiOf(bytes)),
+  parse: (bytes) => parseDatabase(latin1(bytes)),
 };
 
 export const TIMEOUT: Parameter<number> = {
@@ -57,7 +57,7 @@ export const TIMEOUT: Parameter<number> = {
   schema: DURATION,
   fallback: 0,
   parse: (bytes) => {
-    const timeoutMs = durationMs(asciiOf(bytes), 's');
+    const timeoutMs = durationMs(latin1(bytes), 's');
     return timeoutMs !== undefined && timeoutMs <= REQUEST_TIMEOUT_MS_MAX ? timeoutMs : undefined;
   },
 };
@@ -67,7 +67,7 @@ const TTL = {
   allowed: 'a number of seconds, or a duration such as 500ms, 10m, 2h or 1d',
   schema: DURATION,
   fallback: 0,
-  parse: (bytes: Uint8Array) => parseTtlMs(asciiOf(bytes)),
+  parse: (bytes: Uint8Array) => parseTtlMs(latin1(bytes)),
 };
 export const TTL_QUERY: Parameter<number> = { ...TTL, name: 'ttl', in: 'query' };
 export const TTL_HEADER: Parameter<number> = { ...TTL, name: 'Quoral-TTL', in: 'header' };
@@ -78,7 +78,7 @@ const TYPE = {
   allowed: `one of ${VALUE_TYPES.join(', ')}`,
   schema: VALUE_TYPE,
   fallback: undefined,
-  parse: (bytes: Uint8Array) => VALUE_TYPES.find((name) => name === asciiOf(bytes)),
+  parse: (bytes: Uint8Array) => VALUE_TYPES.find((name) => name === latin1(bytes)),
 };
 export const TYPE_QUERY: Parameter<ValueType | undefined> = { ...TYPE, name: 'type', in: 'query' };
 export const TYPE_HEADER: Parameter<ValueType | undefined> = { ...TYPE, name: 'Quoral-Type', in: 'header' };
@@ -90,7 +90,7 @@ export const EXPIRES_AT: Parameter<number> = {
   allowed: 'a time in milliseconds since 1970',
   schema: { type: 'integer', minimum: TIMESTAMP_MS_MIN, maximum: EXPIRY_MS_MAX },
   fallback: 0,
-  parse: (bytes) => parseTimestampMs(asciiOf(bytes)),
+  parse: (bytes) => parseTimestampMs(latin1(bytes)),
 };
 
 export const BY: Parameter<string> = {
@@ -101,7 +101,7 @@ export const BY: Parameter<string> = {
   schema: { type: 'number' },
   fallback: '1',
   parse: (bytes) => {
-    const text = asciiOf(bytes);
+    const text = latin1(bytes);
     if (isInteger(text)) return BigInt.asIntN(64, BigInt(text)) === BigInt(text) ? text : undefined;
     return /^-?\d{1,20}(?:\.\d{1,20})?(?:e[+-]?\d{1,3})?$/i.test(text) ? text : undefined;
   },
@@ -144,7 +144,7 @@ export const LIMIT: Parameter<number> = {
   schema: { type: 'integer', minimum: 1 },
   fallback: Number.POSITIVE_INFINITY,
   parse: (bytes) => {
-    const text = asciiOf(bytes);
+    const text = latin1(bytes);
     return /^[1-9]\d{0,14}$/.test(text) ? Number(text) : undefined;
   },
 };
@@ -159,7 +159,7 @@ export function flag(name: string, description: string): Parameter<boolean> {
     schema: { enum: [true, false, ''] },
     fallback: false,
     parse: (bytes) => {
-      const text = asciiOf(bytes);
+      const text = latin1(bytes);
       return text === '' || text === 'true' ? true : text === 'false' ? false : undefined;
     },
   };
@@ -174,21 +174,16 @@ function quorum(name: string, description: string): Parameter<number> {
     schema: { type: 'integer', minimum: 0, maximum: REPLICAS_MAX },
     fallback: 0,
     parse: (bytes) => {
-      const text = asciiOf(bytes);
+      const text = latin1(bytes);
       const replicas = /^\d$/.test(text) ? Number(text) : REPLICAS_MAX + 1;
       return replicas <= REPLICAS_MAX ? replicas : undefined;
     },
   };
 }
 
-/** Decodes a parameter that must be ASCII. Any other byte becomes a Latin-1 character, which no parser accepts. */
-export function asciiOf(bytes: Uint8Array): string {
-  return latin1(bytes);
-}
-
 /** Decodes base64 or base64url, with or without padding; undefined if invalid. */
 export function bytesFromBase64(bytes: Uint8Array): Uint8Array | undefined {
   // An unescaped `+` in a query has been decoded as a space.
-  const text = asciiOf(bytes).replaceAll(' ', '+').replaceAll('-', '+').replaceAll('_', '/');
+  const text = latin1(bytes).replaceAll(' ', '+').replaceAll('-', '+').replaceAll('_', '/');
   return fromBase64(text.padEnd(Math.ceil(text.length / 4) * 4, '='));
 }

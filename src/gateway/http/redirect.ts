@@ -1,8 +1,9 @@
 /** The optional `redirect` parameter, which sends a client to a replica of its key to save a network hop. */
+import { latin1 } from '../../base/bytes.js';
 import type { HttpResponse } from '../../ports/http.js';
 import { arrayField } from '../../wire/body.js';
 import type { HttpContext } from './context.js';
-import { asciiOf, type Parameter } from './parameter.js';
+import type { Parameter } from './parameter.js';
 import { NO_BODY } from './responses.js';
 import type { Route } from './route.js';
 
@@ -13,7 +14,7 @@ export const REDIRECT: Parameter<number> = {
   allowed: '307 or 308',
   schema: { type: 'integer', enum: [307, 308] },
   fallback: 0,
-  parse: (bytes) => [307, 308].find((status) => asciiOf(bytes) === String(status)),
+  parse: (bytes) => [307, 308].find((status) => latin1(bytes) === String(status)),
 };
 
 export const REDIRECTS = { 307: 'Resend the request to the replica at `Location`.', 308: 'Same as 307.' };

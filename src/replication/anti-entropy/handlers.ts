@@ -85,12 +85,12 @@ export class AntiEntropyHandlers {
     const { task, slots, groups: masks } = request;
     if (slots !== undefined) {
       await scheduler.turn(task, { read: slots.length });
-      const groups = concat(slots.map((slot) => trees.groups(slot)));
+      const groups = Buffer.concat(slots.map((slot) => trees.groups(slot)));
       return this.#onceLogged({ groups, unbuilt: this.#unbuilt(task, slots) });
     }
     if (masks === undefined) throw malformedRequest(TREE_LEAVES);
     await scheduler.turn(task, { read: masks.length });
-    const leaves = concat(
+    const leaves = Buffer.concat(
       masks.flatMap(({ slot, groups }) => bitsOf(groups).map((group) => trees.leaves(slot, group))),
     );
     const unbuilt = this.#unbuilt(
@@ -208,10 +208,6 @@ function rootsOf(trees: SlotTrees, slots: readonly Slot[]): Uint8Array {
     view.setUint32(i * TREE_HASH_BYTES + 4, trees.rootLo(slot));
   }
   return bytes;
-}
-
-function concat(parts: readonly Uint8Array[]): Uint8Array {
-  return Buffer.concat(parts);
 }
 
 function storageFailed(): KvError {

@@ -8,11 +8,11 @@ import type { EngineEntry, EngineIterator, EngineRange } from '../../ports/stora
 import type { KeyHasher } from '../../ring/hash.js';
 import type { Slot } from '../../ring/slot.js';
 import type { Scheduler } from '../../scheduling/scheduler.js';
-import { keyOfEngineKey, slotOfEngineKey, slotRange } from '../../storage/keyspace.js';
+import { after, keyOfEngineKey, slotOfEngineKey, slotRange } from '../../storage/keyspace.js';
 import type { RecordStore } from '../../storage/record-store.js';
 import { leafOf } from '../../storage/slot-trees.js';
 import { checkRecord, recordNode, recordTime } from '../../version/record.js';
-import { after, type RecordCheck } from '../replica/scan-range.js';
+import type { RecordCheck } from '../replica/scan-range.js';
 import type { ExchangeTask } from './exchange-task.js';
 import { KEYS_BYTES_MAX, KEYS_MAX, RECORDS_BYTES_MAX, STEP_BYTES } from './limits.js';
 import type { KeyedRecord, KeyVersion, SlotLeaves } from './packed.js';

@@ -3,7 +3,7 @@
  * differ, the base is written back first: a majority must have recorded it, so that its writer never concludes that it
  * did not take effect.
  */
-import { compareVersions, NO_VERSION, type Version } from '../../version/version.js';
+import { isAbove, isSameVersion, NO_VERSION, type Version } from '../../version/version.js';
 
 /** More replies are needed. */
 export const WAIT = 0;
@@ -65,21 +65,14 @@ export class PromiseQuorum {
     let promised = 0;
     for (const version of this.#held) if (version !== undefined) promised++;
     if (promised < this.#needed) return promised + outstanding < this.#needed ? REJECTED : WAIT;
-    return this.isBaseCommitted || isSame(this.sentBase, this.base) ? COMPUTE : WRITE_BACK;
+    return this.isBaseCommitted || isSameVersion(this.sentBase, this.base) ? COMPUTE : WRITE_BACK;
   }
 
   /** Whether a majority holds the base: only then can a batch be answered without a write. */
   get isBaseCommitted(): boolean {
     let holders = 0;
-    for (const version of this.#held) if (version !== undefined && isSame(version, this.base)) holders++;
+    for (const version of this.#held)
+      if (version !== undefined && isSameVersion(version, this.base)) holders++;
     return holders >= this.#needed;
   }
-}
-
-function isAbove(a: Version, b: Version): boolean {
-  return compareVersions(a.time, a.node, b.time, b.node) > 0;
-}
-
-function isSame(a: Version, b: Version): boolean {
-  return a.time === b.time && a.node === b.node;
 }

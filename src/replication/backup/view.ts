@@ -8,12 +8,11 @@ import { definite } from '../../base/errors.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import type { EngineEntry, EngineIterator } from '../../ports/storage-engine.js';
 import type { KeyHasher } from '../../ring/hash.js';
-import { keyOfEngineKey, SLOT_BYTES, slotOfEngineKey } from '../../storage/keyspace.js';
+import { after, keyOfEngineKey, SLOT_BYTES, slotOfEngineKey } from '../../storage/keyspace.js';
 import { CORRUPT, MISSING } from '../../storage/record-store.js';
 import type { SystemSnapshot } from '../../storage/system-snapshot.js';
 import { headerOf } from '../../version/record.js';
 import {
-  after,
   type RecordCheck,
   type ScanRangeRequest,
   type ScanRangeResult,

@@ -11,16 +11,11 @@ import { KvError } from '../../base/errors.js';
 import type { Log } from '../../ports/log.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { KeyRef } from '../../ring/key-ref.js';
-import { idOfEngineKey, keyOfEngineKey, slotOfEngineKey } from '../../storage/keyspace.js';
+import { after, idOfEngineKey, keyOfEngineKey, slotOfEngineKey } from '../../storage/keyspace.js';
 import { recordChecksum, recordNode, recordTime } from '../../version/record.js';
 import type { Coordinator } from '../coordinator.js';
 import type { RemotePeer } from '../peer.js';
-import {
-  after,
-  type ScanRangeEntry,
-  type ScanRangeRequest,
-  type ScanRangeResult,
-} from '../replica/scan-range.js';
+import type { ScanRangeEntry, ScanRangeRequest, ScanRangeResult } from '../replica/scan-range.js';
 
 export interface VersionAuditOptions {
   readonly log: Log;

@@ -6,7 +6,7 @@ import { definite } from '../../base/errors.js';
 import type { EngineIterator } from '../../ports/storage-engine.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { ChunkSize } from '../../storage/chunk-size.js';
-import { SLOT_BYTES, slotOfEngineKey, slotRange } from '../../storage/keyspace.js';
+import { after, SLOT_BYTES, slotOfEngineKey, slotRange } from '../../storage/keyspace.js';
 import type { RecordStore } from '../../storage/record-store.js';
 import { typedHeaderOf } from '../../version/record.js';
 import type { ReplyOf, RequestOf } from '../../wire/peer-rpc.js';
@@ -148,11 +148,4 @@ class Run {
 function requireProgress(request: ScanRangeRequest, key: Uint8Array): Uint8Array {
   if (compareBytes(key, request.from) > 0) return key;
   throw definite('STORAGE_FAILED', 'a record stored on this replica fails its checksum');
-}
-
-/** The smallest engine key after this one. */
-export function after(engineKey: Uint8Array): Uint8Array {
-  const next = new Uint8Array(engineKey.length + 1);
-  next.set(engineKey);
-  return next;
 }

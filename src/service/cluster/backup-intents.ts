@@ -11,10 +11,9 @@ import { majority } from '../../membership/config/cluster-config.js';
 import type { KeyState } from '../../ops/key-view.js';
 import type { ScanContext } from '../../replication/coordinator/scan-page.js';
 import type { ScanMember } from '../../replication/coordinator/scan-plan.js';
-import { after } from '../../replication/replica/scan-range.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { slotOf } from '../../ring/slot.js';
-import { engineKey, slotOfEngineKey } from '../../storage/keyspace.js';
+import { after, engineKey, slotOfEngineKey } from '../../storage/keyspace.js';
 import { decodeIntent } from '../../transactions/intent.js';
 import {
   decodeTransactionRecord,

@@ -7,7 +7,7 @@
 
 import { asKvError, type KvError } from '../../base/errors.js';
 import { RecencyMap } from '../../base/recency-map.js';
-import { compareVersions, type Version } from '../../version/version.js';
+import { isAbove, type Version } from '../../version/version.js';
 import { ENTRY_BYTES, FAILING_MS_MAX } from './limits.js';
 import type { Entry } from './state-log.js';
 
@@ -162,10 +162,6 @@ export class KeyReads {
       this.#turns.offer(this);
     }
   }
-}
-
-export function isAbove(a: Version, b: Version): boolean {
-  return compareVersions(a.time, a.node, b.time, b.node) > 0;
 }
 
 function merged(a: Request, b: Request | undefined): Request {

@@ -1,4 +1,4 @@
-import { encodeBound } from '../../../src/node/metadata.js';
+import { encodeU64 } from '../../../src/base/bytes.js';
 import { CLOCK_KEY } from '../../../src/storage/keyspace.js';
 import { packTime, timeToWallMs } from '../../../src/version/version.js';
 import type { Scenario } from '../scenario.js';
@@ -12,7 +12,7 @@ export const versionsOfAnotherYear: Scenario = {
   async run(world) {
     const cluster = await world.formed();
     world.crash('c');
-    const bound = encodeBound(packTime(cluster.clock.wallMs() + 30 * YEAR_MS));
+    const bound = encodeU64(packTime(cluster.clock.wallMs() + 30 * YEAR_MS));
     cluster.disk('c').content.set(Buffer.from(CLOCK_KEY).toString('latin1'), bound);
     await world.restart('c');
     await world.quiet(2000);

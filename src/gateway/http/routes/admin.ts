@@ -1,4 +1,5 @@
 /** Administrative routes. They return the same JSON as `kvcli --json`. */
+import { latin1 } from '../../../base/bytes.js';
 import { REQUEST_TIMEOUT_MS_DEFAULT } from '../../../base/limits.js';
 import { MOVE_STEPS, SLOT_STATES } from '../../../base/slot-map.js';
 import { jsonBytes } from '../../../base/text-bytes.js';
@@ -8,7 +9,7 @@ import { within } from '../../../ports/pause.js';
 import { SLOT_COUNT } from '../../../ring/slot.js';
 import { clusterView } from '../cluster-view.js';
 import type { HttpContext } from '../context.js';
-import { asciiOf, DB, flag, KEY_BASE64, type Parameter, TIMEOUT } from '../parameter.js';
+import { DB, flag, KEY_BASE64, type Parameter, TIMEOUT } from '../parameter.js';
 import { jsonResponse } from '../responses.js';
 import type { Route } from '../route.js';
 import { fields, listOf, OBJECT, TEXT } from '../schema.js';
@@ -21,7 +22,7 @@ const SLOT: Parameter<number | undefined> = {
   schema: { type: 'integer', minimum: 0, maximum: SLOT_COUNT - 1 },
   fallback: undefined,
   parse: (bytes) => {
-    const text = asciiOf(bytes);
+    const text = latin1(bytes);
     return /^\d{1,4}$/.test(text) && Number(text) < SLOT_COUNT ? Number(text) : undefined;
   },
 };
@@ -33,7 +34,7 @@ const LEVEL: Parameter<string | undefined> = {
   allowed: LOG_LEVELS.join(', '),
   schema: { type: 'string', enum: LOG_LEVELS },
   fallback: undefined,
-  parse: (bytes) => LOG_LEVELS.find((level) => level === asciiOf(bytes)),
+  parse: (bytes) => LOG_LEVELS.find((level) => level === latin1(bytes)),
 };
 
 const ALL = flag('all', 'query every member');
