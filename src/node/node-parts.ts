@@ -15,13 +15,10 @@ import type { TlsStatus } from '../ports/tls.js';
 import type { ProcessMemory, Usage } from '../ports/usage.js';
 import type { Hints } from '../replication/hints/hints.js';
 import type { LogHistory } from '../replication/recovery/log-history.js';
-import type { AcceptedBound } from '../replication/replica/accepted-bound.js';
 import type { HeldVersions } from '../replication/replica/held-versions.js';
-import type { Replica } from '../replication/replica/replica.js';
 import type { ClusterParts, ClusterPorts } from '../service/cluster/parts.js';
 import type { DiskWatch } from '../storage/disk-watch.js';
 import type { MemoryMonitor } from '../storage/memory-monitor.js';
-import type { Space } from '../storage/space.js';
 
 /** The environment of a node: real in `kvd`, virtual in the simulator. */
 export interface NodePorts extends ClusterPorts {
@@ -47,11 +44,8 @@ export interface NodePorts extends ClusterPorts {
 export interface NodeParts extends ClusterParts {
   readonly clock: CheckedClock;
   readonly memory: MemoryMonitor;
-  readonly space: Space;
   readonly diskWatch: DiskWatch;
-  readonly accepted: AcceptedBound;
   readonly history: LogHistory;
-  readonly replica: Replica;
   readonly legacy: LegacyRetries;
   readonly heldVersions: HeldVersions;
   readonly hints: Hints;

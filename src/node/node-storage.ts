@@ -9,13 +9,13 @@ import { randomId } from '../ports/random-id.js';
 import type { LogHistory } from '../replication/recovery/log-history.js';
 import { AcceptedBound } from '../replication/replica/accepted-bound.js';
 import { KeyPromises } from '../replication/replica/acceptor/key-promises.js';
+import type { Parts } from '../replication/replica/local-parts.js';
 import { horizonStep } from '../replication/tombstones/horizon.js';
 import { DueIndex } from '../storage/due-index.js';
 import { GroupCommitter } from '../storage/group-committer.js';
 import { ACCEPTED_KEY, CLOCK_KEY } from '../storage/keyspace.js';
 import { RecordCache } from '../storage/record-cache.js';
 import { RecordStore } from '../storage/record-store.js';
-import type { SlotTrees } from '../storage/slot-trees.js';
 import { SlotWatermarks } from '../storage/slot-watermarks.js';
 import { openTrees } from '../storage/tree-checkpoint.js';
 import { YoungHashes } from '../storage/young-hashes.js';
@@ -26,21 +26,16 @@ import type { NodeOptions } from './options.js';
 import { configToFork, hasOldRecords, storeFork } from './startup/fork-storage.js';
 import { beginRun, slotsLost } from './startup/last-run.js';
 
-export interface NodeStorage {
-  readonly committer: GroupCommitter;
+export interface NodeStorage
+  extends Parts<
+    'committer' | 'hybridClock' | 'store' | 'gcWatermarks' | 'accepted' | 'promises' | 'trees' | 'dueIndex'
+  > {
   readonly notes: StateStorage;
   readonly identity: Identity;
   /** The data directory was empty. */
   readonly isNew: boolean;
-  readonly hybridClock: HybridClock;
   readonly cache: RecordCache;
-  readonly store: RecordStore;
-  readonly gcWatermarks: SlotWatermarks;
-  readonly accepted: AcceptedBound;
   readonly history: LogHistory;
-  readonly promises: KeyPromises;
-  readonly trees: SlotTrees;
-  readonly dueIndex: DueIndex;
 }
 
 /** @param ports its engine must be open. */

@@ -8,25 +8,21 @@
  */
 import { messageOf } from '../../base/errors.js';
 import type { PeerLink } from '../../links/peer-link.js';
-import type { Peers } from '../../links/peers.js';
 import type { Log } from '../../ports/log.js';
-import { ANY_STEPS, type LogHistory, logPosition, REMEMBER } from '../../replication/recovery/log-history.js';
+import { ANY_STEPS, logPosition, REMEMBER } from '../../replication/recovery/log-history.js';
 import type { ReplicaRecovery } from '../../replication/recovery/replica-recovery.js';
-import type { AcceptedBound } from '../../replication/replica/accepted-bound.js';
-import type { CommitListener, GroupCommitter } from '../../storage/group-committer.js';
+import type { CommitListener } from '../../storage/group-committer.js';
 import { HISTORY_KEY } from '../../storage/keyspace.js';
 import type { Body } from '../../wire/body.js';
 import * as s from '../../wire/schema.js';
+import type { NodeParts } from '../node-parts.js';
 import type { BackgroundTask } from './background-task.js';
 
 const STEP_MS = 1000;
 const TIMEOUT_MS = 5000;
 
-export interface RollbackDetectionOptions {
-  readonly history: LogHistory;
-  readonly accepted: AcceptedBound;
-  readonly committer: GroupCommitter;
-  readonly peers: Peers;
+export interface RollbackDetectionOptions
+  extends Pick<NodeParts, 'history' | 'accepted' | 'committer' | 'peers'> {
   readonly recovery: ReplicaRecovery;
   readonly log: Log;
 }

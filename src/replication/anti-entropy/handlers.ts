@@ -9,15 +9,13 @@
 
 import { equalBytes } from '../../base/bytes.js';
 import { definite, type KvError } from '../../base/errors.js';
-import type { Clock } from '../../ports/clock.js';
 import type { Slot } from '../../ring/slot.js';
-import type { GroupCommitter } from '../../storage/group-committer.js';
 import { keyOfEngineKey } from '../../storage/keyspace.js';
-import type { RecordStore } from '../../storage/record-store.js';
 import { type SlotTrees, TREE_HASH_BYTES } from '../../storage/slot-trees.js';
 import { checkRecord } from '../../version/record.js';
 import { requireEpochReached } from '../../wire/epoch.js';
 import { handle, malformedRequest, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
+import type { Parts } from '../replica/local-parts.js';
 import { type ExchangeTask, readWork } from './exchange-task.js';
 import { type LeafKeys, type LeafKeysPorts, LeafListing } from './leaf-keys.js';
 import { RECORDS_BYTES_MAX } from './limits.js';
@@ -26,12 +24,8 @@ import { bitsOf, packLeaves } from './packed.js';
 import type { RecordApplier } from './record-applier.js';
 import { RECORDS, RECORDS_PUSH, TREE_DIGEST, TREE_KEYS, TREE_LEAVES } from './rpcs.js';
 
-export interface AntiEntropyHandlersOptions extends LeafKeysPorts {
-  readonly trees: SlotTrees;
-  readonly store: RecordStore;
-  readonly committer: GroupCommitter;
+export interface AntiEntropyHandlersOptions extends LeafKeysPorts, Parts<'trees' | 'committer' | 'clock'> {
   readonly applier: RecordApplier;
-  readonly clock: Clock;
   readonly epoch: () => number;
   /** Whether this node is busy rebuilding the slot. Peers would send the same records again if they repaired it. */
   readonly isRebuilding: (slot: Slot) => boolean;

@@ -5,25 +5,16 @@
 
 import { compareBytes, copyBytes } from '../../base/bytes.js';
 import type { EngineEntry, EngineIterator, EngineRange } from '../../ports/storage-engine.js';
-import type { KeyHasher } from '../../ring/hash.js';
 import type { Slot } from '../../ring/slot.js';
-import type { Scheduler } from '../../scheduling/scheduler.js';
 import { after, keyOfEngineKey, slotOfEngineKey, slotRange } from '../../storage/keyspace.js';
-import type { RecordStore } from '../../storage/record-store.js';
 import { leafOf } from '../../storage/slot-trees.js';
 import { checkRecord, recordNode, recordTime } from '../../version/record.js';
-import type { RecordCheck } from '../replica/scan-range.js';
+import type { Parts } from '../replica/local-parts.js';
 import type { ExchangeTask } from './exchange-task.js';
 import { KEYS_BYTES_MAX, KEYS_MAX, RECORDS_BYTES_MAX, STEP_BYTES } from './limits.js';
 import type { KeyedRecord, KeyVersion, SlotLeaves } from './packed.js';
 
-export interface LeafKeysPorts {
-  readonly store: RecordStore;
-  readonly hasher: KeyHasher;
-  readonly scheduler: Scheduler;
-  /** Called for each corrupt record, which triggers its repair. */
-  readonly isSound: RecordCheck;
-}
+export type LeafKeysPorts = Parts<'store' | 'hasher' | 'scheduler' | 'isSound'>;
 
 export interface LeafKeysRequest {
   readonly task: ExchangeTask;

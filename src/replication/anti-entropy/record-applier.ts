@@ -3,26 +3,18 @@
  * turn of the scheduler, so that client requests are not delayed.
  */
 
-import type { KeyHasher } from '../../ring/hash.js';
 import { KeyRef } from '../../ring/key-ref.js';
-import type { Scheduler } from '../../scheduling/scheduler.js';
 import { keyOfEngineKey } from '../../storage/keyspace.js';
-import type { HybridClock } from '../../version/hybrid-clock.js';
 import { isRecordShape, recordTime } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
+import type { Parts } from '../replica/local-parts.js';
 import { Outcomes } from '../replica/outcomes.js';
 import { hasArrivedIntact } from '../replica/record-check.js';
-import type { Replica } from '../replica/replica.js';
 import type { ExchangeTask } from './exchange-task.js';
 import { STEP_BYTES } from './limits.js';
 import type { KeyedRecord, KeyVersion } from './packed.js';
 
-export interface RecordApplierOptions {
-  readonly scheduler: Scheduler;
-  readonly hasher: KeyHasher;
-  readonly hybridClock: HybridClock;
-  readonly replica: Replica;
-}
+export type RecordApplierOptions = Parts<'scheduler' | 'hasher' | 'hybridClock' | 'replica'>;
 
 const STEP_RECORDS = 128;
 

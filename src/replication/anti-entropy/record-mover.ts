@@ -1,12 +1,9 @@
 /** Transfers the records that an exchange found to differ: fetches some from the peer and pushes others to it. */
 
-import type { KeyHasher } from '../../ring/hash.js';
 import type { Slot } from '../../ring/slot.js';
-import type { Scheduler } from '../../scheduling/scheduler.js';
 import { keyOfEngineKey, slotOfEngineKey } from '../../storage/keyspace.js';
-import type { RecordStore } from '../../storage/record-store.js';
 import { checkRecord } from '../../version/record.js';
-import type { RecordCheck } from '../replica/scan-range.js';
+import type { Parts } from '../replica/local-parts.js';
 import type { ExchangeRpc } from './exchange-rpc.js';
 import { readWork } from './exchange-task.js';
 import { RECORDS_BYTES_MAX } from './limits.js';
@@ -14,12 +11,8 @@ import { type KeyedRecord, keyedRecordBytes } from './packed.js';
 import type { RecordApplier } from './record-applier.js';
 import { RECORDS, RECORDS_PUSH } from './rpcs.js';
 
-export interface RecordMoverPorts {
-  readonly store: RecordStore;
-  readonly hasher: KeyHasher;
-  readonly isSound: RecordCheck;
+export interface RecordMoverPorts extends Parts<'store' | 'hasher' | 'isSound' | 'scheduler'> {
   readonly applier: RecordApplier;
-  readonly scheduler: Scheduler;
 }
 
 /** Keys fetched or pushed per message. */

@@ -8,38 +8,22 @@
 import { definite, messageOf, stoppingError } from '../../base/errors.js';
 import type { NodeStatus } from '../../base/node-status.js';
 import type { Timer } from '../../ports/clock.js';
-import type { Log } from '../../ports/log.js';
-import type { KeyHasher } from '../../ring/hash.js';
-import type { Scheduler } from '../../scheduling/scheduler.js';
 import { SLOT_BYTES } from '../../storage/keyspace.js';
 import type { Resource } from '../../storage/space.js';
 import { SystemSnapshot } from '../../storage/system-snapshot.js';
-import type { HybridClock } from '../../version/hybrid-clock.js';
 import { epochMismatch, requireEpoch } from '../../wire/epoch.js';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
-import type { ReplicaOptions } from '../replica/replica-options.js';
-import {
-  type RecordCheck,
-  type ScanRangeRequest,
-  type ScanRangeResult,
-  votelessSlots,
-} from '../replica/scan-range.js';
+import type { LocalParts, Parts } from '../replica/local-parts.js';
+import { type ScanRangeRequest, type ScanRangeResult, votelessSlots } from '../replica/scan-range.js';
 import type { LastBackup } from './last-backup.js';
 import { BACKUPS_MAX, HOLD_MS_MAX, VIEW_LEASE_MS } from './limits.js';
 import { BACKUP_HOLD, BACKUP_KEEP, BACKUP_RELEASE, BACKUP_RESUME } from './rpcs.js';
 import { noView, View } from './view.js';
 
 export interface BackupViewsOptions
-  extends Pick<
-    ReplicaOptions,
-    'clock' | 'space' | 'store' | 'committer' | 'unsynced' | 'incoming' | 'promises' | 'accepted'
-  > {
-  readonly hybridClock: HybridClock;
-  readonly hasher: KeyHasher;
-  readonly scheduler: Scheduler;
-  readonly isSound: RecordCheck;
+  extends Omit<LocalParts, 'replica' | 'gcWatermarks' | 'trees' | 'dueIndex'>,
+    Parts<'hasher' | 'log'> {
   readonly lastBackup: LastBackup;
-  readonly log: Log;
   readonly epoch: () => number;
 }
 

@@ -6,18 +6,15 @@
 
 import { definite } from '../../base/errors.js';
 import { KEY_BYTES_MAX } from '../../base/limits.js';
-import type { KeyHasher } from '../../ring/hash.js';
 import { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
-import type { Scheduler } from '../../scheduling/scheduler.js';
 import { keyOfEngineKey, SLOT_BYTES, slotOfEngineKey } from '../../storage/keyspace.js';
-import type { HybridClock } from '../../version/hybrid-clock.js';
 import { checkRecord, isRecordShape } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
 import { requireEpochReached } from '../../wire/epoch.js';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
+import type { Parts } from '../replica/local-parts.js';
 import { Outcomes } from '../replica/outcomes.js';
-import type { Replica } from '../replica/replica.js';
 import type { HintCredit } from './hint-credit.js';
 import { HINT, HINTS_OFFER, type HintEntry } from './rpcs.js';
 
@@ -25,12 +22,8 @@ import { HINT, HINTS_OFFER, type HintEntry } from './rpcs.js';
 export const HINT_KEPT = 0;
 export const HINT_DONE = 1;
 
-export interface HintReceiverOptions {
+export interface HintReceiverOptions extends Parts<'replica' | 'scheduler' | 'hybridClock' | 'hasher'> {
   readonly credit: HintCredit;
-  readonly replica: Replica;
-  readonly scheduler: Scheduler;
-  readonly hybridClock: HybridClock;
-  readonly hasher: KeyHasher;
   readonly epoch: () => number;
 }
 

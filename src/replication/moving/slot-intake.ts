@@ -28,17 +28,11 @@ import { isDead } from '../../membership/config/config-changes.js';
 import { isSameLayout, type Layout } from '../../membership/config/layout.js';
 import { hasPart, PARTS, partOf } from '../../membership/config/move.js';
 import { mustCatchUp } from '../../membership/config/slot-owners.js';
-import type { Clock } from '../../ports/clock.js';
 import { crashOnAssertion } from '../../ports/fatal-assertion.js';
-import type { StorageEngine } from '../../ports/storage-engine.js';
-import type { KeyHasher } from '../../ring/hash.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { ShortageBackoff } from '../../scheduling/shortage-backoff.js';
 import { StopSignal } from '../../scheduling/stop-signal.js';
-import type { GroupCommitter } from '../../storage/group-committer.js';
 import { VOTES_KEY } from '../../storage/keyspace.js';
-import type { SlotTrees } from '../../storage/slot-trees.js';
-import type { SlotWatermarks } from '../../storage/slot-watermarks.js';
 import type { Space } from '../../storage/space.js';
 import { countsField, decodeBody, encodeBody } from '../../wire/body.js';
 import type { Coordinator } from '../coordinator.js';
@@ -46,23 +40,18 @@ import { hasSelf, type Placement, type RemotePeer, type ReplicaPeer } from '../p
 import { RecoveryQuorum } from '../recovery/recovery-quorum.js';
 import { requestReports } from '../recovery/recovery-reports.js';
 import type { AcceptedBound } from '../replica/accepted-bound.js';
-import type { KeyPromises, TransferredPromise } from '../replica/acceptor/key-promises.js';
+import type { TransferredPromise } from '../replica/acceptor/key-promises.js';
+import type { Parts } from '../replica/local-parts.js';
 import type { NonVotingSlots } from '../replica/non-voting-slots.js';
 import type { Replica } from '../replica/replica.js';
 import { CopyPace } from './copy-pace.js';
 import { CopyRate } from './copy-rate.js';
 
-export interface SlotIntakeOptions {
-  readonly clock: Clock;
-  readonly engine: StorageEngine;
-  readonly hasher: KeyHasher;
-  readonly committer: GroupCommitter;
-  readonly gcWatermarks: SlotWatermarks;
-  readonly promises: KeyPromises;
+export interface SlotIntakeOptions
+  extends Parts<'clock' | 'engine' | 'hasher' | 'committer' | 'gcWatermarks' | 'promises' | 'trees'> {
   readonly accepted: Pick<AcceptedBound, 'time'>;
   readonly replica: Pick<Replica, 'legacyTable'>;
   readonly coordinator: Pick<Coordinator, 'rewrite'>;
-  readonly trees: SlotTrees;
   readonly space: Pick<Space, 'shortage'>;
   readonly state: ClusterState;
   /** The incoming slots, on which this node does not vote yet. Maintained by this class. */

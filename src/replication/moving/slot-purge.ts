@@ -4,28 +4,16 @@
  */
 
 import { messageOf } from '../../base/errors.js';
-import type { Log } from '../../ports/log.js';
-import type { KeyHasher } from '../../ring/hash.js';
 import { KeyRef } from '../../ring/key-ref.js';
 import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import type { Scheduler } from '../../scheduling/scheduler.js';
-import type { GroupCommitter } from '../../storage/group-committer.js';
 import { keyOfEngineKey, slotRange } from '../../storage/keyspace.js';
-import type { RecordStore } from '../../storage/record-store.js';
-import type { SlotTrees } from '../../storage/slot-trees.js';
 import { recordNode, recordTime } from '../../version/record.js';
 import type { Coordinator } from '../coordinator.js';
 import { hasSelf, type Placement } from '../peer.js';
-import type { Replica } from '../replica/replica.js';
+import type { Parts } from '../replica/local-parts.js';
 
-export interface SlotPurgeOptions {
-  readonly scheduler: Scheduler;
-  readonly log: Log;
-  readonly hasher: KeyHasher;
-  readonly store: RecordStore;
-  readonly committer: GroupCommitter;
-  readonly trees: SlotTrees;
-  readonly replica: Replica;
+export interface SlotPurgeOptions
+  extends Parts<'scheduler' | 'log' | 'hasher' | 'store' | 'committer' | 'trees' | 'replica'> {
   readonly coordinator: Coordinator;
 }
 

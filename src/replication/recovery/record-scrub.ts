@@ -8,30 +8,15 @@
  */
 import { messageOf } from '../../base/errors.js';
 import type { NodeStatus } from '../../base/node-status.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Log } from '../../ports/log.js';
 import { KeyRef } from '../../ring/key-ref.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import type { Scheduler } from '../../scheduling/scheduler.js';
 import { ChunkSize } from '../../storage/chunk-size.js';
-import type { GroupCommitter } from '../../storage/group-committer.js';
 import { slotRange } from '../../storage/keyspace.js';
-import type { RecordStore } from '../../storage/record-store.js';
-import type { SlotTrees } from '../../storage/slot-trees.js';
-import type { Replica } from '../replica/replica.js';
-import type { RecordCheck } from '../replica/scan-range.js';
+import type { Parts } from '../replica/local-parts.js';
 import type { VersionAudit } from './version-audit.js';
 
-export interface RecordScrubOptions {
-  readonly clock: Clock;
-  readonly log: Log;
-  readonly scheduler: Scheduler;
-  readonly store: RecordStore;
-  readonly committer: GroupCommitter;
-  readonly trees: SlotTrees;
-  readonly replica: Replica;
-  /** Checks a record, and triggers its repair if it is corrupt. */
-  readonly isSound: RecordCheck;
+export interface RecordScrubOptions
+  extends Parts<'clock' | 'log' | 'scheduler' | 'store' | 'committer' | 'trees' | 'replica' | 'isSound'> {
   /** Receives the valid records. */
   readonly audit: VersionAudit;
 }

@@ -9,14 +9,12 @@ import { assert } from '../../base/errors.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
 import { memberNamed } from '../../membership/config/cluster-config.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import type { GroupCommitter } from '../../storage/group-committer.js';
 import { LOSS_KEY, UNSYNCED_KEY } from '../../storage/keyspace.js';
-import type { SlotWatermarks } from '../../storage/slot-watermarks.js';
 import { epochMismatch } from '../../wire/epoch.js';
 import type { ReplyOf } from '../../wire/peer-rpc.js';
 import type { Coordinator } from '../coordinator.js';
 import { isReplicaOf, type ReplicaPeer } from '../peer.js';
-import type { KeyPromises } from '../replica/acceptor/key-promises.js';
+import type { Parts } from '../replica/local-parts.js';
 import { NonVotingSlots } from '../replica/non-voting-slots.js';
 import { type Loss, type RecoveryDecision, RecoveryQuorum, type RecoveryReport } from './recovery-quorum.js';
 import type { BARRIER } from './recovery-reports.js';
@@ -32,13 +30,10 @@ type Recovered = ReadonlyMap<Slot, Exclude<RecoveryDecision, 'wait'>>;
 
 type OwnReport = Omit<ReplyOf<typeof BARRIER>, 'promising'> & { readonly promising: readonly Slot[] };
 
-export interface RecoveringSlotsOptions {
+export interface RecoveringSlotsOptions
+  extends Parts<'committer' | 'gcWatermarks' | 'promises' | 'unsynced'> {
   readonly state: ClusterState;
   readonly coordinator: Coordinator;
-  readonly committer: GroupCommitter;
-  readonly gcWatermarks: SlotWatermarks;
-  readonly promises: KeyPromises;
-  readonly unsynced: NonVotingSlots;
   /** Slots that are moving to this node. It cannot report on them yet. */
   readonly incoming: NonVotingSlots;
 }

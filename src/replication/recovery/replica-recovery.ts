@@ -14,10 +14,7 @@
 import { messageOf } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import type { NodeStatus } from '../../base/node-status.js';
-import type { Clock } from '../../ports/clock.js';
 import { crashOnAssertion } from '../../ports/fatal-assertion.js';
-import type { Log } from '../../ports/log.js';
-import type { StorageEngine } from '../../ports/storage-engine.js';
 import type { Slot } from '../../ring/slot.js';
 import { ShortageBackoff } from '../../scheduling/shortage-backoff.js';
 import { UNSYNCED_KEY } from '../../storage/keyspace.js';
@@ -26,6 +23,7 @@ import { requireEpochReached } from '../../wire/epoch.js';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
 import type { RemotePeer } from '../peer.js';
 import { promisesToTransfer } from '../replica/acceptor/promise-transfer.js';
+import type { Parts } from '../replica/local-parts.js';
 import type { Replica } from '../replica/replica.js';
 import { RecoveringSlots, type RecoveringSlotsOptions } from './recovering-slots.js';
 import type { Loss } from './recovery-quorum.js';
@@ -39,13 +37,10 @@ const LOSSES: Readonly<Record<Loss, string>> = {
   end: 'the end of its log (after a power loss, a detached volume or disk damage)',
 };
 
-export interface ReplicaRecoveryOptions extends RecoveringSlotsOptions {
+export interface ReplicaRecoveryOptions extends RecoveringSlotsOptions, Parts<'clock' | 'engine' | 'log'> {
   /** This node's name. */
   readonly name: string;
   readonly replica: Pick<Replica, 'legacyTable'>;
-  readonly clock: Clock;
-  readonly engine: StorageEngine;
-  readonly log: Log;
   readonly space: Pick<Space, 'shortage'>;
   readonly peers: () => Iterable<RemotePeer>;
   readonly pull: PullSlots;

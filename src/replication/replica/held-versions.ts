@@ -5,19 +5,11 @@
  */
 
 import type { KeyRef } from '../../ring/key-ref.js';
-import type { GroupCommitter } from '../../storage/group-committer.js';
-import type { RecordStore } from '../../storage/record-store.js';
 import type { RecordBytes } from '../../version/record-ref.js';
-import type { KeyPromises } from './acceptor/key-promises.js';
-import { lacksVote, type NonVotingSlots } from './non-voting-slots.js';
+import type { Parts } from './local-parts.js';
+import { lacksVote } from './non-voting-slots.js';
 
-export interface HeldVersionsOptions {
-  readonly committer: GroupCommitter;
-  readonly store: RecordStore;
-  readonly promises: KeyPromises;
-  readonly unsynced: NonVotingSlots;
-  readonly incoming: NonVotingSlots;
-}
+export type HeldVersionsOptions = Parts<'committer' | 'store' | 'promises' | 'unsynced' | 'incoming'>;
 
 export class HeldVersions {
   readonly #options: HeldVersionsOptions;

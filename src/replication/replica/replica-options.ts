@@ -14,18 +14,12 @@ import type { KeyPromises } from './acceptor/key-promises.js';
 import type { NonVotingSlots } from './non-voting-slots.js';
 import type { RecentRepairs } from './recent-repairs.js';
 
-export interface ReplicaOptions {
+export interface ReplicaParts {
   readonly clock: Clock;
   readonly store: RecordStore;
   readonly committer: GroupCommitter;
   readonly space: Space;
-  /** Whether the replicas of a slot that are not short of space form a quorum. */
-  readonly hasQuorumWithRoom: (slot: number) => boolean;
-  /** Whether coordinators let an atomic operation add this key, or bytes to it. */
-  readonly hasMajorityWithRoom: (key: KeyRef, growth: 'key' | 'bytes') => boolean;
-  readonly recentRepairs: RecentRepairs;
   readonly promises: KeyPromises;
-  readonly legacyTable: LegacyTable;
   /** Slots that the replica is recovering after data loss. */
   readonly unsynced: NonVotingSlots;
   /** Slots that the replica is taking over from their previous owners. */
@@ -36,6 +30,15 @@ export interface ReplicaOptions {
   readonly trees: SlotTrees;
   /** Updated together with the trees. */
   readonly dueIndex: DueIndex;
+}
+
+export interface ReplicaOptions extends ReplicaParts {
+  /** Whether the replicas of a slot that are not short of space form a quorum. */
+  readonly hasQuorumWithRoom: (slot: number) => boolean;
+  /** Whether coordinators let an atomic operation add this key, or bytes to it. */
+  readonly hasMajorityWithRoom: (key: KeyRef, growth: 'key' | 'bytes') => boolean;
+  readonly recentRepairs: RecentRepairs;
+  readonly legacyTable: LegacyTable;
   /**
    * Starts recovery of a corrupt record from the peers. Copy the key to keep it.
    * @param bound the highest version time that the record can have.

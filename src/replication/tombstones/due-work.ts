@@ -5,21 +5,12 @@
  * current writes cause is done on top of that share, which slows such a client down instead.
  */
 
-import type { Scheduler } from '../../scheduling/scheduler.js';
 import { ChunkSize } from '../../storage/chunk-size.js';
-import type { DueIndex } from '../../storage/due-index.js';
 import type { DueKey } from '../../storage/due-table.js';
-import type { GroupCommitter } from '../../storage/group-committer.js';
-import { CORRUPT, MISSING, type RecordStore } from '../../storage/record-store.js';
-import type { Replica } from '../replica/replica.js';
+import { CORRUPT, MISSING } from '../../storage/record-store.js';
+import type { Parts } from '../replica/local-parts.js';
 
-export interface DueWorkParts {
-  readonly store: RecordStore;
-  readonly committer: GroupCommitter;
-  readonly replica: Replica;
-  readonly dueIndex: DueIndex;
-  readonly scheduler: Scheduler;
-}
+export type DueWorkParts = Parts<'store' | 'committer' | 'replica' | 'dueIndex' | 'scheduler'>;
 
 /** Keys per step that are charged to the scheduler. */
 const STEP = 96;

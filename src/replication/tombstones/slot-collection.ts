@@ -13,21 +13,18 @@
 
 import { equalBytes } from '../../base/bytes.js';
 import { assert, definite } from '../../base/errors.js';
-import type { Clock } from '../../ports/clock.js';
 import type { Slot } from '../../ring/slot.js';
 import type { DueKey } from '../../storage/due-table.js';
 import { SlotTrees } from '../../storage/slot-trees.js';
-import type { SlotWatermarks } from '../../storage/slot-watermarks.js';
 import { isTombstone, recordTime } from '../../version/record.js';
-import type { NonVotingSlots } from '../replica/non-voting-slots.js';
+import type { Parts } from '../replica/local-parts.js';
 import type { DueWork, DueWorkParts } from './due-work.js';
 import { READS_PER_REQUEST, type SurveyParts, surveySlot } from './slot-survey.js';
 
-export interface SlotCollectionOptions extends SurveyParts, DueWorkParts {
-  readonly clock: Clock;
-  readonly trees: SlotTrees;
-  readonly gcWatermarks: SlotWatermarks;
-  readonly unsynced: NonVotingSlots;
+export interface SlotCollectionOptions
+  extends SurveyParts,
+    DueWorkParts,
+    Parts<'clock' | 'trees' | 'gcWatermarks' | 'unsynced'> {
   readonly work: DueWork;
 }
 

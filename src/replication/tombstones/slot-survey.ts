@@ -6,24 +6,14 @@
 import { copyBytes } from '../../base/bytes.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import type { Slot } from '../../ring/slot.js';
-import type { Scheduler } from '../../scheduling/scheduler.js';
 import { ChunkSize } from '../../storage/chunk-size.js';
-import { type DueIndex, dueOf } from '../../storage/due-index.js';
+import { dueOf } from '../../storage/due-index.js';
 import { DueKey } from '../../storage/due-table.js';
-import type { GroupCommitter } from '../../storage/group-committer.js';
 import { keyOfEngineKey, slotRange } from '../../storage/keyspace.js';
-import type { RecordStore } from '../../storage/record-store.js';
 import { recordNode } from '../../version/record.js';
-import type { RecordCheck } from '../replica/scan-range.js';
+import type { Parts } from '../replica/local-parts.js';
 
-export interface SurveyParts {
-  readonly store: RecordStore;
-  readonly committer: GroupCommitter;
-  readonly dueIndex: DueIndex;
-  readonly scheduler: Scheduler;
-  readonly isSound: RecordCheck;
-  readonly hasher: KeyHasher;
-}
+export type SurveyParts = Parts<'store' | 'committer' | 'dueIndex' | 'scheduler' | 'isSound' | 'hasher'>;
 
 /** After reading this many records, a request skips further slots that need reading, so that it ends in time. */
 export const READS_PER_REQUEST = 50_000;
