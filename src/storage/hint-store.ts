@@ -14,7 +14,7 @@
  */
 import type { EngineEntry, EngineIterator, StorageEngine } from '../ports/storage-engine.js';
 import type { KeyHasher } from '../ring/hash.js';
-import { SLOT_COUNT, type Slot, slotOf } from '../ring/slot.js';
+import { type Slot, slotOf } from '../ring/slot.js';
 import type { Work } from '../scheduling/scheduler.js';
 import type { GroupCommitter } from './group-committer.js';
 import { HintHashes } from './hint-hashes.js';
@@ -44,7 +44,6 @@ export class HintTarget {
   /** The engine key prefix of these hints. */
   readonly prefix: Uint8Array;
   readonly hashes = new HintHashes();
-  readonly bySlot = new Uint32Array(SLOT_COUNT);
   readonly unsynced = new Set<Slot>();
   /** Hints being replayed. The value is true if the key has been written again since the replay began. */
   readonly sending = new Map<string, boolean>();
@@ -108,14 +107,6 @@ export class HintStore {
     return this.#targets.get(identity);
   }
 
-  /** The number of hints in a slot across all targets, or infinity until the store is loaded. */
-  outstandingFor(slot: Slot): number {
-    if (!this.#isLoaded) return Number.POSITIVE_INFINITY;
-    let sum = 0;
-    for (const target of this.#targets.values()) sum += target.bySlot[slot]!;
-    return sum;
-  }
-
   /**
    * Records that a target has missed the newest record of a key. Call it before queueing the record, so that the hint
    * reaches the log no later than the record.
@@ -160,7 +151,6 @@ export class HintStore {
     const slot = slotOf(hashHi);
     if (this.#committer.delete(hintKey(target.prefix, slot, bytes, start, length)) === 0) return;
     if (!target.hashes.delete(hashHi, hashLo)) return;
-    target.bySlot[slot]!--;
     this.#count--;
   }
 
@@ -259,7 +249,6 @@ export class HintStore {
 
   #remember(target: HintTarget, hashHi: number, hashLo: number): void {
     if (!target.hashes.add(hashHi, hashLo)) return;
-    target.bySlot[slotOf(hashHi)]!++;
     this.#count++;
   }
 

@@ -91,9 +91,6 @@ t.test('one hint for a key and a target, however often it is written', async (t)
   rig.add('c', 'k1');
   t.equal(rig.store.count, 3);
   t.equal(rig.store.find('b')!.hints, 2);
-  const slot = slotOf(keyOf('k1').hashHi);
-  t.equal(rig.store.outstandingFor(slot), 2);
-  t.equal(rig.store.outstandingFor(((slot + 1) % 4096) as Slot), 0);
   await rig.settle();
   t.strictSame([rig.stored('b'), rig.stored('c')], [['k1', 'k2'], ['k1']]);
 });
@@ -179,7 +176,7 @@ t.test('after a storage failure, only the hints on disk count', async (t) => {
   const before = rig.store.find('b')!;
   await rig.settle();
   t.ok(rig.committer.isFailed);
-  t.equal(rig.store.outstandingFor(0 as Slot), Number.POSITIVE_INFINITY, 'unknown');
+  t.equal(rig.store.isLoaded, false);
   t.strictSame(rig.add('b', 'k3'), [false]);
   rig.store.end(before, keyOf('k1'), true);
   rig.disk.failure = undefined;
