@@ -80,7 +80,7 @@ async function obtainCommit(commit: string): Promise<boolean> {
 
 async function build(commit: string, directory: string): Promise<void> {
   const archive = join(directory, 'source.tar');
-  await exec('git', ['archive', '--output', archive, commit, '.', ':!test', ':!bench'], {
+  await exec('git', ['archive', '--output', archive, commit], {
     cwd: projectRoot(),
   });
   await exec('tar', ['-xf', archive], { cwd: directory });
