@@ -1,3 +1,4 @@
+/** Describes the `memory` field of a node's status. Older nodes report only `rssBytes`. */
 import type { ReportedPart } from '../base/node-status.js';
 import { bytes, numberOf } from './status-fields.js';
 

@@ -1,3 +1,4 @@
+/** The components of a node that the cluster-wide services use. */
 import type { Peers } from '../../links/peers.js';
 import type { SelfPeer } from '../../links/self-peer.js';
 import type { Admission } from '../../membership/changes/admission.js';

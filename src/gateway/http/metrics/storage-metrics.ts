@@ -1,3 +1,4 @@
+/** Metrics of the storage engine and the record cache. Not every engine reports all of them. */
 import { type Metric, seconds } from './metric.js';
 
 export const STORAGE_METRICS: readonly Metric[] = [

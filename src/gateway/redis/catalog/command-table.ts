@@ -1,3 +1,7 @@
+/**
+ * An open-addressing hash table that looks up commands by the bytes of their name, ignoring case, without allocating a
+ * string.
+ */
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 
 /** Upper and lower case letters differ in this bit. */

@@ -1,3 +1,4 @@
+/** The table of all Redis commands. */
 import { compileCommands } from '../catalog/compile.js';
 import { ACL_COMMANDS } from './acl.js';
 import { BIT_FIELD_COMMANDS } from './bit-fields.js';
