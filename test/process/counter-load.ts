@@ -30,6 +30,8 @@ const STAGE_INCREMENTS = 600;
 const DROP_MS = 40;
 /** Drops are paced by progress, not by time: on a slow machine they would otherwise hit every attempt of one increment. */
 const INCREMENTS_BETWEEN_DROPS = 80;
+/** The drops visit the nodes in turn, and so can follow an increment through all three of its default attempts. */
+const LIBRARY_OPTIONS = { ...PATIENT, retries: 5 };
 
 export class CounterLoad {
   readonly #cluster: ProxiedCluster;
@@ -82,7 +84,13 @@ export class CounterLoad {
     const seed = this.#groups.length;
     const history = new History();
     const library = await loadLibrary(build);
-    const load = new Load({ cluster: this.#cluster, library, libraryOptions: PATIENT, history, seed });
+    const load = new Load({
+      cluster: this.#cluster,
+      library,
+      libraryOptions: LIBRARY_OPTIONS,
+      history,
+      seed,
+    });
     this.#groups.push({ ...group, history, load });
     const workers = Array.from({ length: WORKERS_PER_KEY }, () => protocol);
     const workloads = Array.from({ length: KEYS_PER_GROUP }, (_, i) =>
