@@ -62,7 +62,10 @@ if (IS_LONG) {
     t.test(`npm installs it from ${name}`, { timeout: INSTALL_MS_MAX }, async (t) => {
       const folder = makeFolder(t);
       writeFileSync(join(folder, 'package.json'), '{}');
-      execFileSync('npm', ['install', '--prefer-offline', '--no-audit', ...install(folder)], { cwd: folder, stdio: 'pipe' });
+      execFileSync('npm', ['install', '--prefer-offline', '--no-audit', ...install(folder)], {
+        cwd: folder,
+        stdio: 'pipe',
+      });
       const isGlobal = readdirSync(folder).includes('bin');
       const bin = join(folder, isGlobal ? 'bin' : 'node_modules/.bin') as Path;
       await serves(t, { folder: isGlobal ? undefined : folder, bin, extension: '' });

@@ -1,3 +1,5 @@
+/** Redis transactions on three real nodes: under contention, beside plain writes, at a large size, and when a coordinator is killed. */
+// @runsAlone because 50 queued transactions must each meet their deadline.
 import t, { type Test } from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { encodeCommand, RespClient, type Word } from '../clients/resp-client.js';

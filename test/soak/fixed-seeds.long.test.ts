@@ -1,4 +1,5 @@
 /** Repeats the fixed seeds of the instruments that take one seed per process. The other instruments' tests read their own files. */
+// @runsAlone because the torture test judges availability.
 import t from 'tap';
 import { fixedSeeds } from '../support/seeds.js';
 import { runBatch } from './batch.js';

@@ -1,3 +1,4 @@
+// @ownProcess because it measures resident memory.
 import { existsSync, readFileSync } from 'node:fs';
 import { getHeapStatistics } from 'node:v8';
 import t from 'tap';
@@ -14,7 +15,6 @@ function processBytes(field: 'VmSize' | 'VmRSS'): number {
 }
 
 /** Leaves out V8's heap, which grows by tens of megabytes whenever V8 decides to. */
-// @ownProcess because it measures the heap.
 function residentOutsideHeap(): number {
   collectGarbage();
   return processBytes('VmRSS') - getHeapStatistics().total_physical_size;
