@@ -10,6 +10,7 @@
 import { viewOf } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
 import { SYSTEM_KEYS } from '../../base/system-keys.js';
+import { spend } from '../../base/work-meter.js';
 import type { PeerLink } from '../../links/peer-link.js';
 import type { Placement, ReplicaPeer } from '../../replication/peer.js';
 import type { KeyHasher } from '../../ring/hash.js';
@@ -79,9 +80,10 @@ export class KeyCounts {
   async countDatabases(): Promise<DatabaseKeyCounts> {
     const reports = await this.#collect();
     const used = new Set([0, ...[...reports.values()].flatMap(({ others }) => [...others.keys()])]);
-    return new Map(
-      [...used].sort((a, b) => a - b).map((database) => [database, this.#sum(reports, database)]),
-    );
+    const counts = new Map<number, KeyCount>();
+    for (const database of [...used].sort((a, b) => a - b))
+      counts.set(database, await this.#sum(reports, database));
+    return counts;
   }
 
   async #collect(): Promise<Reports> {
@@ -94,9 +96,13 @@ export class KeyCounts {
     return reports;
   }
 
-  #sum(reports: Reports, database: number): KeyCount {
-    const tables = new Map([...reports].map(([member, report]) => [member, tableOf(report, database)]));
-    return sumOfMedians(this.#parts.coordinator.placement, tables);
+  #sum(reports: Reports, database: number): Promise<KeyCount> {
+    const { placement, work } = this.#parts.coordinator;
+    return work.run(() => {
+      spend(SLOT_COUNT * reports.size);
+      const tables = new Map([...reports].map(([member, report]) => [member, tableOf(report, database)]));
+      return sumOfMedians(placement, tables);
+    });
   }
 
   /**
