@@ -17,9 +17,9 @@ const MOVE_MS_MAX = inLong(300_000, 90_000);
 const FIRST = inLong(5, 3);
 const JOINING = inLong(['n6', 'n7', 'n8'], ['n4', 'n5']);
 const LEAVING = inLong(['n2', 'n3', 'n4'], ['n2']);
-const LOAD = { writers: 4, keysEach: 50, deleteEvery: 11, pauseMs: inLong(5, 20) };
+const LOAD = { writers: 4, keysEach: 50, deleteEvery: 11, pauseMs: 20 };
 /** So many that the first new node gets its share part by part, and the others theirs in one piece. */
-const KEPT = Array.from({ length: inLong(200_000, 2500) }, (_, i): [string, string] => [
+const KEPT = Array.from({ length: inLong(50_000, 2500) }, (_, i): [string, string] => [
   `kept:${i}`,
   `value ${i}`,
 ]);

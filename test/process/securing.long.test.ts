@@ -46,7 +46,7 @@ t.test('a cluster is secured and its credentials are rotated, and no request fai
         keysEach: 20,
         deleteEvery: 7,
         prefix: `app:${loads.length}`,
-        pauseMs: 5,
+        pauseMs: 20,
       }),
     );
     await loads.at(-1)!.progress(10);

@@ -2,7 +2,7 @@
 
 import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync } from 'node:fs';
-import { mkdir, readFile, rename, rm } from 'node:fs/promises';
+import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Test } from 'tap';
@@ -87,6 +87,9 @@ async function build(commit: string, directory: string): Promise<void> {
   await rm(archive);
   // Node and npm search parent directories, so the release finds this checkout's packages unless it installs its own.
   if (!(await hasSamePackages(directory))) await exec('npm', ['ci', '--ignore-scripts'], { cwd: directory });
+  // A release has been type-checked already.
+  const config = join(directory, 'tsconfig.json');
+  await writeFile(config, (await readFile(config, 'utf8')).replace('"declaration": true', '"noCheck": true'));
   await exec('npm', ['run', 'build'], { cwd: directory });
 }
 
