@@ -10,10 +10,10 @@ import { isRunning, Run } from './bench-run.js';
 const LOADS = ['get 50×1', 'set 50×1', 'get 16×16', 'set 16×16', 'incr 50×1', 'hot-incr 200×1'];
 
 testWith(t, ['redis-server'], 'both stores are measured under each load without errors', async (t) => {
-  const options = ['--rounds', '1', '--duration', '0.1', '--warmup', '0', '--json', '-'];
+  const options = ['--rounds', '1', '--duration', '1', '--warmup', '0', '--json', '-'];
   const only = ['--only', 'get,set,incr,hot-incr'];
   const run = await Run.start(t, ['compare', 'redis', '--keys', '500', ...only, ...options, '--floor']);
-  const code = await run.exited;
+  t.equal(await run.exited, 0, run.stderr);
   const result: { loads: LoadResult<'redis'>[] } = JSON.parse(run.stdout);
   t.strictSame(
     result.loads.map(({ load }) => load.name),
@@ -24,16 +24,9 @@ testWith(t, ['redis-server'], 'both stores are measured under each load without 
     for (const turn of Object.values(rounds[0]!)) {
       t.matchStrict(turn, { connectionsLost: 0 }, load.name);
       t.strictSame(Object.keys(turn.errors), [], load.name);
-      // Latencies include responses that arrive after the window.
-      t.ok(turn.p50Us > 0 && turn.p99Us >= turn.p50Us, load.name);
+      t.ok(turn.operationsPerSecond > 0 && turn.p50Us > 0 && turn.p99Us >= turn.p50Us, load.name);
     }
   }
-  // A busy host can stall for a whole window this short. The command must then report an incomplete run.
-  const rates = result.loads
-    .flatMap(({ rounds }) => Object.values(rounds[0]!))
-    .map((turn) => turn.operationsPerSecond);
-  t.ok(rates.some((rate) => rate > 0));
-  t.equal(code, rates.includes(0) ? 1 : 0, run.stderr);
   t.strictSame(
     run.stderr.match(/^\S+ \S+(?= +Baseline +Redis)/gm),
     ['get 50×1'],
@@ -45,8 +38,6 @@ testWith(t, ['redis-server'], 'both stores are measured under each load without 
 
 /** Aborted runs. Each starts six servers. */
 if (IS_LONG) {
-  const ABORTED = ['--keys', '10', '--warmup', '0', '--duration'];
-
   testWith(t, ['redis-server'], 'all servers exit when the benchmark is interrupted or killed', async (t) => {
     // Only Linux lists the children of a process.
     if (process.platform !== 'linux') return;
@@ -55,7 +46,7 @@ if (IS_LONG) {
       ['SIGKILL', null],
     ] as const;
     for (const [signal, code] of ways) {
-      const run = await Run.start(t, ['compare', 'redis', ...ABORTED, '60']);
+      const run = await Run.start(t, ['compare', 'redis', '--keys', '500', '--duration', '60']);
       await run.untilPrinted(/warm-up round/);
       const pids = await run.children();
       // Three nodes, three Redis servers and their three watchdogs.
@@ -69,7 +60,7 @@ if (IS_LONG) {
 
   testWith(t, ['redis-server'], 'a server that dies fails the run and is named', async (t) => {
     if (process.platform !== 'linux') return;
-    const run = await Run.start(t, ['compare', 'redis', ...ABORTED, '0.1']);
+    const run = await Run.start(t, ['compare', 'redis', '--keys', '500', '--duration', '0.5']);
     await run.untilPrinted(/warm-up round/);
     const pids = await run.children();
     process.kill(pids[0]!, 'SIGKILL');
