@@ -41,7 +41,7 @@ const USERS = `
   ACL LOG RESET; ACL LOG; ACL LOG x; ACL LOG -1; ACL LOG 1 2; ACL GETUSER u; ACL DELUSER u; ACL SETUSER u; ACL GETUSER u
   ACL USERS; AUTH u x; ACL SETUSER u on nopass %R~a* %W~b* ~c &news +get; ACL GETUSER u; ACL SETUSER u %W~a* allchannels
   ACL GETUSER u; ACL SETUSER u +nothing; ACL SETUSER u +@nothing; ACL SETUSER u %X~a; ACL SETUSER u allkeys ~a
-  ACL SETUSER u &a; ACL GETUSER u; ACL DRYRUN nobody GET a; ACL DRYRUN u NOTHING; ACL DRYRUN u GET
+  ACL SETUSER u -nothing; ACL SETUSER u &a; ACL GETUSER u; ACL DRYRUN nobody GET a; ACL DRYRUN u NOTHING; ACL DRYRUN u GET
   ACL DRYRUN u CONFIG NOTHING; ACL DRYRUN u CONFIG; ACL DRYRUN u COMMAND; ACL DRYRUN u AUTH x; ACL DRYRUN u GET b
   CLIENT KILL USER u; CLIENT KILL USER nobody
   ACL SETUSER u >one >two <one; AUTH u one; AUTH u two; ACL WHOAMI; GET b; MULTI; EXEC; AUTH ${PASSWORD}
@@ -111,6 +111,15 @@ await testWith(t, ['redis-server'], 'AUTH and ACL', async (t) => {
       const [theirs, ours] = await shown(pair, ...line.split(' '));
       t.equal(ours, theirs, line);
     }
+  });
+
+  await t.test('every command of Redis can be denied', async (t) => {
+    const names = show(await admin[0].command('COMMAND', 'LIST')).match(/(?<=")[\w|-]+(?=")/g)!;
+    t.ok(names.includes('client|pause'));
+    t.strictSame(await shown(admin, 'ACL', 'SETUSER', 'denied', ...names.map((name) => `-${name}`)), [
+      '+OK',
+      '+OK',
+    ]);
   });
 
   await t.test(`seed ${SEED}: random rules permit the same commands`, async (t) => {

@@ -1,6 +1,7 @@
 /** Redis's ACL rules: applies them to a user, and writes a user as rules. A rule has one character per byte. */
 import { equalBytes, latin1Bytes } from '../../base/bytes.js';
 import { KvError } from '../../base/errors.js';
+import { ABSENT_COMMANDS, isModuleCommand } from './absent-commands.js';
 import { type KeyAccess, READ, READ_WRITE, WRITE } from './key-access.js';
 import { CATEGORIES } from './permission.js';
 import type { KeyRule, User } from './user.js';
@@ -59,7 +60,8 @@ const KEYWORDS: ReadonlyMap<string, Partial<User>> = new Map(
     nocommands: { commands: [] },
     '-@all': { commands: [] },
     reset: NO_ACCESS,
-    // These concern features that Quoral lacks, but appear in the output of Redis's ACL LIST.
+    // These concern features that Quoral lacks, but appear in the output of ACL LIST in Redis or Valkey.
+    alldbs: {},
     'sanitize-payload': {},
     'skip-sanitize-payload': {},
     clearselectors: {},
@@ -80,6 +82,8 @@ export async function applyRules(user: User, rules: readonly string[], context: 
 async function changeOf(user: User, rule: string, context: RuleContext): Promise<Partial<User>> {
   const keyword = KEYWORDS.get(rule.toLowerCase());
   if (keyword !== undefined) return keyword;
+  if (/^(resetdbs$|db=)/i.test(rule))
+    throw new RuleError(rule, "Database rules are not supported; '-select' confines a user to database 0");
   switch (rule[0]) {
     case '>':
     case '#':
@@ -176,7 +180,12 @@ function afterWildcard(kind: 'keys' | 'channels'): string {
 function addCommands(commands: readonly string[], rule: string, context: RuleContext): readonly string[] {
   const name = rule.slice(1).toLowerCase();
   const isKnown = CATEGORIES.some((category) => name === `@${category}`) || context.isPermission(name);
-  if (!isKnown) throw new RuleError(rule, 'Unknown command or category name in ACL');
+  const isDenial = rule[0] === '-';
+  // Storing these would leave the list unbounded.
+  if (!isKnown && isDenial && isModuleCommand(name)) return commands;
+  // The denial of an absent command is stored, so that it holds if a later version has the command.
+  if (!isKnown && !(isDenial && ABSENT_COMMANDS.has(name)))
+    throw new RuleError(rule, 'Unknown command or category name in ACL');
   return [...commands.filter((known) => known.slice(1) !== name), `${rule[0]}${name}`];
 }
 

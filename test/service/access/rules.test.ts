@@ -48,6 +48,13 @@ t.test('the last matching command rule decides', async (t) => {
   }
 });
 
+t.test('a line from Redis or Valkey may deny commands that Quoral lacks', async (t) => {
+  const user = await userWith('on alldbs +@all -MONITOR -save -client|pause -@json -json.set -monitor -del');
+  t.equal(describeCommands(user).join(' '), '+@all -save -client|pause -@json -monitor -del');
+  const grants = new Grants(user);
+  t.strictSame([grants.allows(permissions.SET), grants.allows(permissions.DEL)], [true, false]);
+});
+
 t.test('one key pattern must grant all that a request needs', async (t) => {
   const cases = [
     ['on', 'k', ''],
@@ -119,6 +126,11 @@ t.test('an invalid rule is refused, and a possible password is not quoted', asyn
   const cases: [string, RegExp][] = [
     ['+nosuch', /'\+nosuch': Unknown command/],
     ['+@nosuch', /Unknown command or category/],
+    ...['-flushal', '-config|sett', '-config.set', '-@admn', '-get|k', '+monitor', '+json.get'].map(
+      (rule): [string, RegExp] => [rule, /Unknown command/],
+    ),
+    ['db=0,1', /Database rules are not supported/],
+    ['resetdbs', /Database rules are not supported/],
     ['%X~a', /Syntax error/],
     ['~* ~a', /Adding a pattern after/],
     ['(+get)', /Selectors are not supported/],
