@@ -95,25 +95,36 @@ async function migrate(
   const { output, clock, settings } = session;
   const { mode, quiet } = options;
   const startedMs = clock.monotonicMs();
-  const warnings = [...source.survey.warnings];
+  const warnings: string[] = [];
+  const warn = (warning: string) => {
+    warnings.push(warning);
+    if (!settings.json) writeWarning(session, warning);
+  };
+  source.survey.warnings.forEach(warn);
   const limits = await session
     .client()
     .then((client) => client.storeLimits())
     .catch((error: unknown) => {
       if (mode !== 'dry-run' || !(error instanceof KvError) || error.code !== 'CONNECT_FAILED') throw error;
-      warnings.push(
-        `cannot connect to the cluster at ${session.hosts.join(', ')}, so the default limits apply`,
-      );
+      warn(`cannot connect to the cluster at ${session.hosts.join(', ')}, so the default limits apply`);
       return DEFAULT_LIMITS;
     });
-  if (!settings.json) for (const warning of warnings) writeWarning(session, warning);
   const total = source.survey.databases.reduce((sum, { keys }) => sum + (keys ?? Number.NaN), 0);
   const progress = startProgress({ output, clock, label: mode, totalBytes: total || undefined, quiet });
   const target = new Target(session, limits);
   const migration = new Migration({ session, source, target, findings, progress }, options);
   await migration.run().finally(() => progress.stop());
+  source.condition.warnings().forEach(warn);
+  const { evicted } = source.condition;
   const exitCode = exitCodeOf(migration, findings, options);
-  const outcome = { mode, migration, findings, warnings, elapsedMs: clock.monotonicMs() - startedMs };
+  const outcome = {
+    mode,
+    migration,
+    findings,
+    warnings,
+    evicted,
+    elapsedMs: clock.monotonicMs() - startedMs,
+  };
   // A reader that stops early, such as `head`, must not turn a failure into a success.
   await report(session, outcome).catch((error: unknown) => {
     if (!(error instanceof OutputClosed)) throw error;

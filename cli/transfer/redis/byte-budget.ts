@@ -1,7 +1,7 @@
 /** Bounds the memory of concurrent tasks that learn their size only after they have started. */
 
 export class ByteBudget {
-  readonly #bytesMax: number;
+  #bytesMax: number;
   readonly #waiting: { readonly bytes: number; readonly start: () => void }[] = [];
   #bytes = 0;
 
@@ -19,6 +19,12 @@ export class ByteBudget {
       this.#bytes -= bytes;
       this.#admit();
     }
+  }
+
+  /** Running tasks keep their bytes. */
+  resize(bytesMax: number): void {
+    this.#bytesMax = bytesMax;
+    this.#admit();
   }
 
   #admit(): void {

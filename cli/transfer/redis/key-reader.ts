@@ -13,10 +13,13 @@ import {
 import type { Clock } from '../../../src/ports/clock.js';
 import type { Reply } from '../../../src/wire/resp/reply-reader.js';
 import { ByteBudget } from './byte-budget.js';
+import { ConsistentReads, type KeyState } from './consistent-reads.js';
 import { KeyProblem } from './findings.js';
-import { bytesIn, type Command, errorOf, integerIn, itemsIn, stringIn } from './pipeline.js';
+import { accepted, KeyChanged } from './key-replies.js';
+import { collectionPieces, fieldPieces, PIECE_BYTES, type Shape, stringPieces } from './pieces.js';
+import { bytesIn, type Command, integerIn, itemsIn, stringIn } from './pipeline.js';
 import type { RedisSource, SourceKey } from './source.js';
-import { COMMANDS, collectionOf, SCAN_COMMANDS, storedBytesMin } from './types.js';
+import { COMMANDS, collectionOf, storedBytesMin } from './types.js';
 
 /** A state that the key had at one instant. */
 export interface SourceValue {
@@ -32,26 +35,30 @@ const ELEMENT_BYTES = 256;
 const ALLOCATION_FACTOR = 4;
 /** MEMORY USAGE is exact up to this many elements, and takes no longer for more. */
 const SAMPLES = 1000;
-/** A larger collection is measured in pieces of about this size. */
-const PIECE_BYTES = 256 * 1024;
-const PIECE_ELEMENTS_MAX = 1000;
+/** What a reply adds to the stored bytes of an element: its framing, and the digits of a number. */
+const FRAMING_BYTES = 32;
 const ATTEMPTS_MAX = 10;
 const TTL_ABSENT = -2;
 const TTL_NONE = -1;
 
-/** The key changed between two commands in a way that invalidates the read. */
-class KeyChanged extends Error {}
+interface Size {
+  readonly type: ValueType;
+  readonly count: number;
+  readonly bytes: number;
+}
 
 export class KeyReader {
   readonly #source: RedisSource;
   readonly #clock: Clock;
   readonly #collectionBytesMax: number;
   readonly #budget = new ByteBudget(BYTES_IN_FLIGHT_MAX);
+  readonly #reads: ConsistentReads;
   #hasMemoryUsage = true;
 
   constructor(source: RedisSource, clock: Clock, collectionBytesMax: number) {
     this.#source = source;
     this.#clock = clock;
+    this.#reads = new ConsistentReads(source, clock);
     this.#collectionBytesMax = collectionBytesMax;
   }
 
@@ -65,9 +72,9 @@ export class KeyReader {
       try {
         const type = await this.#typeOf(key);
         if (type === undefined) return false;
-        const bytes = type === 'string' ? await this.#measureString(key) : await this.#measure(key, type);
-        return await this.#budget.spend(bytes, async () => {
-          const found = await this.#fetch(key, type);
+        const size = type === 'string' ? await this.#measureString(key) : await this.#measure(key, type);
+        return await this.#budget.spend(size.bytes + size.count * ELEMENT_BYTES, async () => {
+          const found = await this.#valueOf(key, type, await this.#fetch(key, size, attempt));
           if (found !== undefined) await use(found);
           return found !== undefined;
         });
@@ -86,69 +93,76 @@ export class KeyReader {
     throw new KeyProblem('type', `Quoral cannot store ${kind}`);
   }
 
-  async #measureString(key: SourceKey): Promise<number> {
+  async #measureString(key: SourceKey): Promise<Size> {
     const bytes = integerIn(await this.#ask(key, [COMMANDS.string.size, key.name]));
     requireStringSize(bytes);
-    return bytes;
+    return { type: 'string', count: 1, bytes };
   }
 
-  /** Estimates the memory that reading the collection takes. @throws KeyProblem if it is certainly too large. */
-  async #measure(key: SourceKey, type: CollectionType): Promise<number> {
+  /** Estimates the size of a collection. @throws KeyProblem if it is certainly too large. */
+  async #measure(key: SourceKey, type: CollectionType): Promise<Size> {
     const usage = this.#hasMemoryUsage ? [['MEMORY', 'USAGE', key.name, 'SAMPLES', String(SAMPLES)]] : [];
     const [size, memory] = await this.#source.send(key.database, [[COMMANDS[type].size, key.name], ...usage]);
     const count = integerIn(accepted(size));
     if (memory?.type === 'error') this.#hasMemoryUsage = false;
     const overhead = count * ELEMENT_BYTES;
     if (count > this.#collectionBytesMax) throw this.#tooLarge(type, count);
-    if (memory?.type === 'integer' && count <= SAMPLES) {
-      const bytes = integerIn(memory);
-      if (bytes <= PIECE_BYTES) return bytes + overhead;
+    const bytes = memory?.type === 'integer' ? integerIn(memory) : undefined;
+    if (bytes !== undefined && count <= SAMPLES) {
+      if (bytes <= PIECE_BYTES) return { type, count, bytes };
       if (bytes > ALLOCATION_FACTOR * this.#collectionBytesMax + overhead) throw this.#tooLarge(type, count);
     }
-    // Small elements at the start say nothing about later ones, so the average size bounds a piece too.
-    const fitting = memory?.type === 'integer' ? Math.ceil((count * PIECE_BYTES) / integerIn(memory)) : count;
-    const measure = () => this.#measureInPieces(key, type, count, Math.min(fitting, PIECE_ELEMENTS_MAX));
-    return overhead + (await this.#budget.spend(2 * PIECE_BYTES, measure));
+    const measure = () => this.#walk(key, { type, count, bytes });
+    return { type, count, bytes: await this.#budget.spend(2 * PIECE_BYTES, measure) };
   }
 
-  /** Stops at the limit. The pieces start with one element, and grow as long as the elements are small. */
-  async #measureInPieces(
-    key: SourceKey,
-    type: CollectionType,
-    count: number,
-    elementsMax: number,
-  ): Promise<number> {
-    let [total, elements, cursor] = [0, 1, '0'];
-    do {
-      const piece = await this.#piece(key, type, cursor, elements);
-      const bytes = storedBytesMin(type, piece.items);
-      total += bytes;
-      if (total > this.#collectionBytesMax) throw this.#tooLarge(type, count);
-      const fitting = Math.ceil((elements * PIECE_BYTES) / (bytes + 1));
-      elements = Math.max(1, Math.min(8 * elements, fitting, elementsMax));
-      cursor = piece.cursor;
-    } while (cursor !== '0');
+  /** Reads a collection in pieces, and resolves with its size. @throws KeyProblem as soon as that exceeds the limit. */
+  async #walk(key: SourceKey, shape: Shape, onPiece?: (items: readonly Reply[]) => void): Promise<number> {
+    let total = 0;
+    for await (const items of collectionPieces(this.#source, key, shape)) {
+      total += storedBytesMin(shape.type, items);
+      if (total > this.#collectionBytesMax) throw this.#tooLarge(shape.type, shape.count);
+      onPiece?.(items);
+    }
     return total;
   }
 
-  async #piece(
-    key: SourceKey,
-    type: CollectionType,
-    cursor: string,
-    elements: number,
-  ): Promise<{ items: readonly Reply[]; cursor: string }> {
-    if (type === 'list') {
-      const end = Number(cursor) + elements;
-      const items = itemsIn(await this.#ask(key, ['LRANGE', key.name, cursor, String(end - 1)]));
-      return { items, cursor: items.length < elements ? '0' : String(end) };
+  /**
+   * Reads in pieces if the source has no room for the whole reply. A key that changes often can only be read whole, so
+   * a retry does that, unless it could cost the source its first keys.
+   */
+  async #fetch(key: SourceKey, size: Size, attempt: number): Promise<KeyState> {
+    const { windowBytes, risksFirstEviction } = this.#source.condition;
+    const replyBytes = size.bytes + size.count * FRAMING_BYTES;
+    if (replyBytes > windowBytes && (attempt === 1 || risksFirstEviction)) {
+      const state = await this.#reads.watched(key, () => this.#assemble(key, size));
+      if (state !== undefined) return state;
     }
-    const command = [SCAN_COMMANDS[type], key.name, cursor, 'COUNT', String(elements)];
-    const [next, items] = itemsIn(await this.#ask(key, command));
-    return { items: itemsIn(items), cursor: stringIn(next) };
+    return this.#reads.whole(key, COMMANDS[size.type].read(key.name), replyBytes);
   }
 
-  async #fetch(key: SourceKey, type: ValueType): Promise<SourceValue | undefined> {
-    const [contents, ttlMs] = await this.#withTtl(key, COMMANDS[type].read(key.name));
+  /** Builds the reply to the type's `read` from pieces. */
+  async #assemble(key: SourceKey, { type, count, bytes }: Size): Promise<Reply> {
+    if (type !== 'string') {
+      const pieces: (readonly Reply[])[] = [];
+      await this.#walk(key, { type, count, bytes }, (items) => pieces.push(items));
+      return { type: 'array', items: pieces.flat() };
+    }
+    const pieces: Uint8Array[] = [];
+    let total = 0;
+    for await (const piece of stringPieces(this.#source, key)) {
+      total += piece.length;
+      if (total > bytes) throw new KeyChanged();
+      pieces.push(piece);
+    }
+    return { type: 'string', bytes: Buffer.concat(pieces) };
+  }
+
+  async #valueOf(
+    key: SourceKey,
+    type: ValueType,
+    [contents, ttlMs]: KeyState,
+  ): Promise<SourceValue | undefined> {
     // Counted from the reply, so that the copy never expires before the original.
     const endsAtMs = ttlMs === TTL_NONE ? Number.POSITIVE_INFINITY : this.#clock.monotonicMs() + ttlMs;
     if (ttlMs === TTL_ABSENT || contents.type === 'nil') return undefined;
@@ -165,34 +179,8 @@ export class KeyReader {
     return { value, endsAtMs };
   }
 
-  /** Runs the command and PTTL atomically, if the source allows it. */
-  async #withTtl(key: SourceKey, command: Command): Promise<[contents: Reply, ttlMs: number]> {
-    if (!this.#source.survey.hasTransactions) return this.#betweenTtls(key, command);
-    const replies = await this.#source.send(key.database, [['MULTI'], command, ['PTTL', key.name], ['EXEC']]);
-    // A source that is out of memory queues nothing, not even reads.
-    if (replies.some((reply) => errorOf(reply)?.startsWith('OOM'))) return this.#betweenTtls(key, command);
-    const [contents, ttl] = itemsIn(replies.map(accepted).at(-1)).map(accepted);
-    return [contents!, integerIn(ttl)];
-  }
-
-  /** Runs the command between two PTTLs, which must show the same expiry. */
-  async #betweenTtls(key: SourceKey, command: Command): Promise<[contents: Reply, ttlMs: number]> {
-    const ttl = ['PTTL', key.name];
-    const sentAtMs = this.#clock.monotonicMs();
-    const [first, contents, last] = (await this.#source.send(key.database, [ttl, command, ttl])).map(
-      accepted,
-    );
-    const [before, after] = [integerIn(first), integerIn(last)];
-    const elapsedMs = this.#clock.monotonicMs() - sentAtMs;
-    const hasRunDown = after >= 0 && after <= before && before - after <= elapsedMs + 1;
-    if (before !== after && !hasRunDown) throw new KeyChanged();
-    return [contents!, after];
-  }
-
   async #requireNoFieldTtl(key: SourceKey, pairs: readonly Reply[]): Promise<void> {
-    for (let at = 0; at < pairs.length; at += 2 * PIECE_ELEMENTS_MAX) {
-      const piece = pairs.slice(at, at + 2 * PIECE_ELEMENTS_MAX);
-      const fields = piece.filter((_, i) => i % 2 === 0).map(stringIn);
+    for (const fields of fieldPieces(this.#source, pairs)) {
       const reply = await this.#ask(key, ['HPTTL', key.name, 'FIELDS', String(fields.length), ...fields]);
       const ttls = itemsIn(reply).map(integerIn);
       if (ttls.some((ttlMs) => ttlMs >= 0))
@@ -218,13 +206,4 @@ function requireStringSize(bytes: number): void {
     'size',
     `the string has ${formatCount(bytes)} bytes, more than ${formatCount(VALUE_BYTES_MAX)}`,
   );
-}
-
-/** @throws KeyChanged or KeyProblem if the reply is an error. */
-function accepted(reply: Reply | undefined): Reply {
-  const error = errorOf(reply);
-  if (error === undefined) return reply!;
-  throw error.startsWith('WRONGTYPE')
-    ? new KeyChanged()
-    : new KeyProblem('source', `the source replied with ${error}`);
 }

@@ -77,6 +77,7 @@ export class Migration {
     await this.#finish(this.#startSourceKeys());
     if (mode === 'verify' && !isShard && this.stopped === undefined)
       await this.#finish(this.#startClusterKeys());
+    await this.#finish(this.#parts.source.check());
   }
 
   async #requirePlainSource(): Promise<void> {
@@ -125,6 +126,7 @@ export class Migration {
     this.#inFlight.start(latin1Bytes(key.name), 0, () =>
       task()
         .catch((error: unknown) => this.#onProblem(key, error))
+        .then(() => this.#parts.source.checkIfDue())
         .catch((error: unknown) => this.#stop(error)),
     );
     return true;

@@ -14,6 +14,8 @@ export interface Outcome {
   readonly migration: Migration;
   readonly findings: Findings;
   readonly warnings: readonly string[];
+  /** The keys that the source evicted during the run, if it tells. */
+  readonly evicted: number | undefined;
   readonly elapsedMs: number;
 }
 
@@ -36,12 +38,20 @@ export function report(session: Session, outcome: Outcome): Promise<void> {
   return session.settings.json ? writeJson(session.output, jsonOf(outcome)) : writeText(session, outcome);
 }
 
-function jsonOf({ mode, migration, findings, warnings, elapsedMs }: Outcome): Record<string, unknown> {
+function jsonOf({
+  mode,
+  migration,
+  findings,
+  warnings,
+  evicted,
+  elapsedMs,
+}: Outcome): Record<string, unknown> {
   return {
     keys: migration.keys,
     [WORDS[mode].field]: passedCount(migration),
     types: Object.fromEntries(VALUE_TYPES.map((type) => [type, migration.passed.get(type) ?? 0])),
     expired: migration.gone,
+    evicted: evicted ?? null,
     failed: findings.total,
     reasons: Object.fromEntries(findings.counts),
     resent: migration.resent,
@@ -54,7 +64,7 @@ function jsonOf({ mode, migration, findings, warnings, elapsedMs }: Outcome): Re
 
 async function writeText(
   { output, settings }: Session,
-  { mode, migration, findings, elapsedMs }: Outcome,
+  { mode, migration, findings, evicted, elapsedMs }: Outcome,
 ): Promise<void> {
   for (const { database, key, message } of findings.listed)
     await writeLine(output, `db ${database} "${showBytes(key, settings.keys)}": ${message}`);
@@ -72,6 +82,7 @@ async function writeText(
   if (migration.gone > 0) parts.push(`${formatCount(migration.gone)} expired or deleted meanwhile`);
   if (migration.resent > 0) parts.push(`${formatCount(migration.resent)} retried`);
   const { red } = output.colour;
+  if (evicted) parts.push(red(`${formatCount(evicted)} evicted by the source`));
   if (findings.total > 0)
     parts.push(
       red(`${formatCount(findings.total)} ${words.failed}${breakdown([...findings.counts].sort())}`),

@@ -1,11 +1,12 @@
 /**
  * Logs in to the source and finds out what it holds and what it permits. Hosted services and ACLs disable INFO and other
- * commands, so each fact has a second way to learn it, and CONFIG is never needed.
+ * commands, so a fact has a second way to learn it where Redis offers one, and CONFIG is never needed.
  */
 import { latin1 } from '../../../src/base/bytes.js';
 import { plural } from '../../../src/base/quantity.js';
 import type { Reply } from '../../../src/wire/resp/reply-reader.js';
 import { UsageError } from '../../usage-error.js';
+import { numberIn, staleError } from './condition.js';
 import { errorOf, integerIn, itemsIn, type Pipeline, stringIn } from './pipeline.js';
 
 export interface Login {
@@ -30,6 +31,7 @@ export interface SourceDatabase {
 export interface Survey {
   /** The databases to read. Those known to be empty are left out. */
   readonly databases: readonly SourceDatabase[];
+  readonly hasInfo: boolean;
   /** Whether this user may run MULTI and EXEC. */
   readonly hasTransactions: boolean;
   /** Whether the fields of a hash can have TTLs, as in Redis 7.4 and Valkey 9. */
@@ -38,6 +40,7 @@ export interface Survey {
 }
 
 const PASSWORD_ADVICE = 'pass --source-password-file FILE, or set $QUORAL_SOURCE_PASSWORD';
+const LINK_WARNING = 'cannot check whether the source is a stale replica; allow INFO, or use the primary';
 /** A server that accepts more database numbers than this probably ignores SELECT. */
 const DATABASES_PROBED_MAX = 1024;
 
@@ -56,26 +59,26 @@ export async function logIn(pipeline: Pipeline, login: Login | undefined): Promi
 }
 
 /** Leaves any database selected. @throws UsageError if the source cannot be copied completely. */
-export async function survey(pipeline: Pipeline, options: SurveyOptions): Promise<Survey> {
+export async function survey(pipeline: Pipeline, info: string, options: SurveyOptions): Promise<Survey> {
   const [scan] = await pipeline.send([['SCAN', '0', 'COUNT', '1']]);
   requireScan(errorOf(scan));
-  const [infoReply, hello, fieldTtl, functions] = await pipeline.send([
-    ['INFO'],
-    ['HELLO', '2'],
-    ['HPTTL'],
-    ['FUNCTION', 'LIST'],
-  ]);
-  const info = infoReply?.type === 'string' ? stringIn(infoReply) : '';
+  const [hello, fieldTtl, functions] = await pipeline.send([['HELLO', '2'], ['HPTTL'], ['FUNCTION', 'LIST']]);
   const isCluster = /^cluster_enabled:1/m.test(info) || fieldIn(hello, 'mode') === 'cluster';
   if (isCluster && !options.isShard) throw clusterError();
-  // A replica in a Redis Cluster otherwise redirects every read to its primary.
-  if (options.isShard) await pipeline.send([['READONLY']]);
+  const role = /^role:(\w+)/m.exec(info)?.[1] ?? fieldIn(hello, 'role');
+  if (options.isShard) await allowReplicaReads(pipeline, isCluster && /slave|replica/.test(role ?? ''));
+  const isLinkKnown = role === 'master' || /^master_link_status:/m.test(info) || (await checkRole(pipeline));
   return {
+    hasInfo: info !== '',
     databases: await databasesOf(pipeline, info, options),
     hasTransactions: await hasTransactions(pipeline),
     // Without arguments, a server that has the command reports a wrong number of them, or a missing permission.
     hasFieldTtls: /wrong number|^NOPERM/i.test(errorOf(fieldTtl) ?? ''),
-    warnings: [...functionWarnings(functions, info), ...replicaWarnings(info)],
+    warnings: [
+      ...functionWarnings(functions, info),
+      ...memoryWarnings(info),
+      ...(isLinkKnown ? [] : [LINK_WARNING]),
+    ],
   };
 }
 
@@ -83,8 +86,9 @@ function requireScan(error: string | undefined): void {
   if (error === undefined) return;
   if (error.startsWith('NOAUTH'))
     throw new UsageError('the source requires a password', { advice: PASSWORD_ADVICE });
+  if (error.startsWith('MASTERDOWN')) throw staleError();
   const advice = error.startsWith('NOPERM')
-    ? 'give its user the rules ~* +@read +select +multi +exec'
+    ? 'give its user the rules ~* +@read +select +multi +exec +watch +info +readonly'
     : 'name a server that holds the data and has loaded it, not a proxy or a Sentinel';
   throw new UsageError(`the source refused SCAN: ${error}`, { advice });
 }
@@ -148,10 +152,7 @@ async function hasTransactions(pipeline: Pipeline): Promise<boolean> {
 }
 
 function functionWarnings(list: Reply | undefined, info: string): string[] {
-  const count =
-    list?.type === 'array'
-      ? itemsIn(list).length
-      : Number(/^number_of_libraries:(\d+)/m.exec(info)?.[1] ?? 0);
+  const count = list?.type === 'array' ? itemsIn(list).length : (numberIn(info, 'number_of_libraries') ?? 0);
   if (count === 0) return [];
   const libraries = plural(count, 'function library', 'function libraries');
   return [
@@ -159,10 +160,28 @@ function functionWarnings(list: Reply | undefined, info: string): string[] {
   ];
 }
 
-function replicaWarnings(info: string): string[] {
-  return /^master_link_status:down/m.test(info)
-    ? ['the source is a replica without a link to its primary, so its data may be old or incomplete']
-    : [];
+function memoryWarnings(info: string): string[] {
+  if (numberIn(info, 'maxmemory') !== undefined) return [];
+  const cause = info === '' ? 'the source refused INFO' : "the source's INFO has no maxmemory";
+  return [`${cause}, so its free memory is unknown; if it is nearly full, reading it can make it evict keys`];
+}
+
+/** A replica in a Redis Cluster otherwise redirects every read to its primary. */
+async function allowReplicaReads(pipeline: Pipeline, isRequired: boolean): Promise<void> {
+  const error = errorOf((await pipeline.send([['READONLY']]))[0]);
+  if (error !== undefined && isRequired)
+    throw new UsageError(`the source is a replica in a Redis Cluster, and refused READONLY: ${error}`, {
+      advice: 'give its user the rule +readonly, or use the primary',
+    });
+}
+
+/** Resolves with false if the source refuses ROLE. @throws UsageError if it is a stale replica. */
+async function checkRole(pipeline: Pipeline): Promise<boolean> {
+  const [reply] = await pipeline.send([['ROLE']]);
+  if (reply?.type !== 'array') return false;
+  const [role, , , link] = reply.items;
+  if (stringIn(role) === 'slave' && stringIn(link) !== 'connected') throw staleError();
+  return true;
 }
 
 /** A field of a map, which RESP2 sends as an array of names and values. */

@@ -1,6 +1,10 @@
 /** A running Redis or Valkey whose keys are read. Nothing in this folder sends it a command that writes. */
+import { KEY_BYTES_MAX } from '../../../src/base/limits.js';
+import type { Clock } from '../../../src/ports/clock.js';
 import type { Reply } from '../../../src/wire/resp/reply-reader.js';
 import { UsageError } from '../../usage-error.js';
+import { ByteBudget } from './byte-budget.js';
+import { infoIn, SourceCondition } from './condition.js';
 import { type Command, errorOf, itemsIn, Pipeline, type PipelineOptions, stringIn } from './pipeline.js';
 import { type Login, logIn, type Survey, type SurveyOptions, survey } from './server.js';
 
@@ -14,17 +18,29 @@ export interface SourceKey {
   readonly name: string;
 }
 
-const SCAN_COUNT = '500';
+/** The memory that the source needs for one word of a request or reply, beside its bytes. */
+export const WORD_BYTES = 32;
+const SCAN_COUNT_MAX = 500;
+const INFO_BYTES = 8 * 1024;
+const CHECK_INTERVAL_MS = 250;
 
 export class RedisSource {
   readonly survey: Survey;
+  readonly condition: SourceCondition;
   readonly #pipeline: Pipeline;
+  readonly #clock: Clock;
+  readonly #window: ByteBudget;
+  #checkedAtMs: number;
   /** The database that the commands sent so far leave selected. */
   #selected = 0;
 
-  private constructor(pipeline: Pipeline, found: Survey) {
+  private constructor(pipeline: Pipeline, clock: Clock, found: Pick<RedisSource, 'survey' | 'condition'>) {
     this.#pipeline = pipeline;
-    this.survey = found;
+    this.#clock = clock;
+    this.survey = found.survey;
+    this.condition = found.condition;
+    this.#window = new ByteBudget(found.condition.windowBytes);
+    this.#checkedAtMs = clock.monotonicMs();
   }
 
   /** The caller must close the result. @throws UsageError */
@@ -32,7 +48,10 @@ export class RedisSource {
     const pipeline = new Pipeline(options);
     try {
       await logIn(pipeline, options.login);
-      const found = await survey(pipeline, options);
+      const [info] = await pipeline.send([['INFO']]);
+      const condition = new SourceCondition();
+      condition.update(info);
+      const found = await survey(pipeline, infoIn(info), options);
       // Refused only if the survey could not leave database 0 either.
       const error = errorOf((await pipeline.send([['SELECT', '0']]))[0]);
       if (error !== undefined && !/^(NOPERM|ERR) /.test(error))
@@ -45,18 +64,39 @@ export class RedisSource {
             advice: 'allow SELECT, or copy database 0 only with redis://HOST/0',
           },
         );
-      return new RedisSource(pipeline, found);
+      return new RedisSource(pipeline, options.clock, { survey: found, condition });
     } catch (error) {
       pipeline.close();
       throw error;
     }
   }
 
-  /** Runs the commands back to back in one database. @throws UsageError if the connection has failed. */
-  send(database: number, commands: readonly Command[]): Promise<Reply[]> {
-    if (database !== this.#selected) this.#pipeline.require(['SELECT', String(database)]);
-    this.#selected = database;
-    return this.#pipeline.send(commands);
+  /**
+   * Runs the commands back to back in one database, once they and `replyBytes` fit the source's window. Redis evicts
+   * before each command, so commands that exceed the window run alone, and only the last may have a large reply.
+   * @throws UsageError if the connection has failed.
+   */
+  send(database: number, commands: readonly Command[], replyBytes = 0): Promise<Reply[]> {
+    let bytes = replyBytes;
+    for (const command of commands) for (const word of command) bytes += word.length + WORD_BYTES;
+    return this.#window.spend(bytes, () => {
+      if (database !== this.#selected) this.#pipeline.require(['SELECT', String(database)]);
+      this.#selected = database;
+      return this.#pipeline.send(commands);
+    });
+  }
+
+  /** Updates the condition. @throws UsageError if the source has become stale, or the connection has failed. */
+  async check(): Promise<void> {
+    // Each denied command would count in the source's ACL log.
+    if (!this.survey.hasInfo) return;
+    this.#checkedAtMs = this.#clock.monotonicMs();
+    this.condition.update((await this.send(this.#selected, [['INFO']], INFO_BYTES))[0]);
+    this.#window.resize(this.condition.windowBytes);
+  }
+
+  async checkIfDue(): Promise<void> {
+    if (this.#clock.monotonicMs() - this.#checkedAtMs >= CHECK_INTERVAL_MS) await this.check();
   }
 
   /**
@@ -65,12 +105,14 @@ export class RedisSource {
    */
   async *pages(): AsyncGenerator<SourceKey[]> {
     for (const { number: database } of this.survey.databases) {
-      let next: Promise<Reply[]> | undefined = this.#scan(database, '0');
+      let next: Promise<Reply[]> | undefined = this.#scan(database, '0', KEY_BYTES_MAX);
       while (next !== undefined) {
         const [position, names] = itemsIn((await next)[0]);
         const cursor: string = stringIn(position);
-        next = cursor === '0' ? undefined : this.#scan(database, cursor);
-        yield itemsIn(names).map((name) => ({ database, name: stringIn(name) }));
+        const keys = itemsIn(names).map((name) => ({ database, name: stringIn(name) }));
+        const longest = keys.reduce((bytes, { name }) => Math.max(bytes, name.length), 0);
+        next = cursor === '0' ? undefined : this.#scan(database, cursor, longest || KEY_BYTES_MAX);
+        yield keys;
       }
     }
   }
@@ -79,8 +121,10 @@ export class RedisSource {
     this.#pipeline.close();
   }
 
-  #scan(database: number, cursor: string): Promise<Reply[]> {
-    const page = this.send(database, [['SCAN', cursor, 'COUNT', SCAN_COUNT]]);
+  /** Asks for as many keys of `keyBytes` as fit the window, and reserves room for longer ones. */
+  #scan(database: number, cursor: string, keyBytes: number): Promise<Reply[]> {
+    const count = Math.min(SCAN_COUNT_MAX, Math.ceil(this.condition.windowBytes / (keyBytes + WORD_BYTES)));
+    const page = this.send(database, [['SCAN', cursor, 'COUNT', String(count)]], count * KEY_BYTES_MAX);
     // The failure is thrown when the caller asks for that page, if it ever does.
     page.catch(() => {});
     return page;

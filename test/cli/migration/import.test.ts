@@ -11,7 +11,6 @@ import { testWith } from '../../clients/tools.js';
 import { freePorts, HOST } from '../../process/ports.js';
 import { until } from '../../process/program.js';
 import {
-  type Command,
   differingKeys,
   dump,
   kvcli,
@@ -19,6 +18,7 @@ import {
   SAMPLE_KEYS,
   scratchDirectory,
   send,
+  sourceWith,
   startSource,
   withLimits,
   wordsOf,
@@ -34,12 +34,6 @@ function test(name: string, body: (t: Test) => Promise<void>): Promise<void> {
     await send(target, [['FLUSHALL']]);
     await body(t);
   });
-}
-
-async function sourceWith(t: Test, commands: readonly Command[], ...args: string[]): Promise<string> {
-  const address = await startSource(t, ...args);
-  await send(address, commands);
-  return address;
 }
 
 const keysIn = async (address: string) => [...(await dump(address)).contents.keys()].sort();

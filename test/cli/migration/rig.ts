@@ -28,6 +28,12 @@ export async function startSource(t: Test, ...args: string[]): Promise<string> {
   return `${HOST}:${port}`;
 }
 
+export async function sourceWith(t: Test, commands: readonly Command[], ...args: string[]): Promise<string> {
+  const address = await startSource(t, ...args);
+  await send(address, commands);
+  return address;
+}
+
 export async function kvcli(address: string, args: readonly string[], world: Partial<World> = {}) {
   const output = new MemoryOutput();
   const exitCode = await runKvcli(['-h', address, '--timeout', '10s', ...args], {

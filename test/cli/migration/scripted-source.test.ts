@@ -79,6 +79,33 @@ t.test('a database that cannot be selected is never read in the place of another
   t.matchStrict(`${json().keys} ${json().stopped}`, /^0 .*refused SELECT 3/);
 });
 
+t.test(
+  'a value that changes between its pieces is read whole only from a source that already evicts',
+  async (t) => {
+    for (const [evictedKeys, expected] of [
+      [0, [2, 0]],
+      [7, [0, 1]],
+    ] as const) {
+      const { exitCode, source } = await dryRun({
+        INFO: bulk(`maxmemory:9\nmaxmemory_policy:allkeys-lru\nevicted_keys:${evictedKeys}`),
+        SCAN: scanOf('0', 'k'),
+        TYPE: '+string\r\n',
+        STRLEN: ':100000\r\n',
+        GETRANGE: bulk('torn'),
+        ...Object.fromEntries(['WATCH', 'MULTI', 'GET', 'PTTL'].map((name) => [name, '+OK\r\n'])),
+        EXEC: [array(), ...Array(evictedKeys === 0 ? 10 : 1).fill('*-1\r\n'), array(bulk('v'), ':-1\r\n')],
+      });
+      t.strictSame([exitCode, source.commands.filter(([name]) => name === 'GET').length], expected);
+    }
+  },
+);
+
+t.test('a replica whose primary is silent gets a warning before its link times out', async (t) => {
+  const INFO = bulk('master_link_status:up\r\nmaster_last_io_seconds_ago:40\r\n');
+  const { json } = await dryRun({ INFO, SCAN: scanOf('0') });
+  t.matchStrict(String(json().warnings), /not heard from its primary for 40 s/);
+});
+
 t.test('a reply that quotes the password is not shown', async (t) => {
   const { notes } = await dryRun({ AUTH: '-ERR no user has hunter2\r\n' }, 'redis://:hunter2@source');
   t.strictSame([/refused the login/.test(notes), notes.includes('hunter2')], [true, false]);

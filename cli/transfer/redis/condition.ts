@@ -1,0 +1,85 @@
+/** The state of the source that can change during a run: its free memory, its evictions and its link to a primary. */
+import { plural } from '../../../src/base/quantity.js';
+import type { Reply } from '../../../src/wire/resp/reply-reader.js';
+import { UsageError } from '../../usage-error.js';
+import { stringIn } from './pipeline.js';
+
+/** For the connection, and the latency histogram of 24 KiB that Redis allocates at the first use of each command. */
+const RESERVED_BYTES = 512 * 1024;
+/** The rest covers the allocator's rounding, errors in our estimates, and other clients. */
+const HEADROOM_SHARE = 1 / 4;
+/** Every connection has a reply buffer of this size, so a smaller window would save nothing. */
+const WINDOW_BYTES_MIN = 16 * 1024;
+const WINDOW_BYTES_WITHOUT_INFO = 256 * 1024;
+/** By default, a primary pings every 10 seconds, and a replica drops the link only after 60 without data. */
+const PRIMARY_SILENCE_SECONDS_MAX = 15;
+
+export class SourceCondition {
+  /** How many bytes of requests and replies the source may hold for us. They count against its `maxmemory`. */
+  windowBytes = WINDOW_BYTES_WITHOUT_INFO;
+  /** The source evicts keys at its limit, but has never had to. */
+  risksFirstEviction = false;
+  /** The keys evicted since the first update, whichever client caused it. Undefined if the source does not tell. */
+  evicted: number | undefined;
+  #evictedTotal: number | undefined;
+  #primarySilenceSeconds = 0;
+
+  /** Takes a reply to INFO, which may be an error. @throws UsageError if the source is a stale replica. */
+  update(reply: Reply | undefined): void {
+    const info = infoIn(reply);
+    const limit = numberIn(info, 'maxmemory');
+    if (limit !== undefined) this.windowBytes = windowBytesOf(info, limit);
+    const total = numberIn(info, 'evicted_keys');
+    if (total !== undefined) this.#countEvictions(total);
+    this.risksFirstEviction = total === 0 && /^maxmemory_policy:(volatile|allkeys)/m.test(info);
+    this.#primarySilenceSeconds = numberIn(info, 'master_last_io_seconds_ago') ?? 0;
+    if (/^master_link_status:down/m.test(info)) throw staleError();
+  }
+
+  /** For the end of a run. */
+  warnings(): string[] {
+    const warnings: string[] = [];
+    if (this.evicted)
+      warnings.push(
+        `the source evicted ${plural(this.evicted, 'key')} during the run; unless it is a cache, raise its maxmemory`,
+      );
+    if (this.#primarySilenceSeconds > PRIMARY_SILENCE_SECONDS_MAX)
+      warnings.push(
+        `the source is a replica that has not heard from its primary for ${this.#primarySilenceSeconds} s, so its data may be stale`,
+      );
+    return warnings;
+  }
+
+  #countEvictions(total: number): void {
+    const previous = this.#evictedTotal ?? total;
+    // CONFIG RESETSTAT restarts the counter.
+    this.evicted = (this.evicted ?? 0) + (total < previous ? total : total - previous);
+    this.#evictedTotal = total;
+  }
+}
+
+export function staleError(): UsageError {
+  return new UsageError(
+    'the source is a replica without a link to its primary, so its data is stale or incomplete',
+    {
+      advice: 'use the primary, or wait for the replica to sync; if the primary is lost, promote the replica',
+    },
+  );
+}
+
+/** The text of a reply to INFO; empty if the source refused it. */
+export function infoIn(reply: Reply | undefined): string {
+  return reply?.type === 'string' ? stringIn(reply) : '';
+}
+
+export function numberIn(info: string, field: string): number | undefined {
+  const digits = new RegExp(`^${field}:(\\d+)`, 'm').exec(info)?.[1];
+  return digits === undefined ? undefined : Number(digits);
+}
+
+/** The policy does not matter: a source that may not evict refuses its applications' writes instead. */
+function windowBytesOf(info: string, limit: number): number {
+  if (limit === 0) return Number.POSITIVE_INFINITY;
+  const used = (numberIn(info, 'used_memory') ?? limit) - (numberIn(info, 'mem_not_counted_for_evict') ?? 0);
+  return Math.max(WINDOW_BYTES_MIN, Math.floor((limit - used - RESERVED_BYTES) * HEADROOM_SHARE));
+}

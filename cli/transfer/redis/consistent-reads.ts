@@ -1,0 +1,76 @@
+/** Reads the contents and the TTL that a key had at one instant, with whichever commands the source permits. */
+import type { Clock } from '../../../src/ports/clock.js';
+import type { Reply } from '../../../src/wire/resp/reply-reader.js';
+import { ByteBudget } from './byte-budget.js';
+import { accepted, KeyChanged } from './key-replies.js';
+import { type Command, errorOf, integerIn, itemsIn } from './pipeline.js';
+import type { RedisSource, SourceKey } from './source.js';
+
+export type KeyState = readonly [contents: Reply, ttlMs: number];
+
+const EXCLUSIVE = Number.MAX_SAFE_INTEGER;
+
+export class ConsistentReads {
+  readonly #source: RedisSource;
+  readonly #clock: Clock;
+  /** Any EXEC ends the connection's WATCH, so a watched read excludes all other transactions. */
+  readonly #transactions = new ByteBudget(EXCLUSIVE);
+
+  constructor(source: RedisSource, clock: Clock) {
+    this.#source = source;
+    this.#clock = clock;
+  }
+
+  /** Reads the contents with one command, whose reply has about `bytes`. @throws KeyChanged or KeyProblem */
+  async whole(key: SourceKey, command: Command, bytes: number): Promise<KeyState> {
+    if (!this.#source.survey.hasTransactions) return this.#betweenTtls(key, command, bytes);
+    const results = await this.#transactions.spend(1, () => this.#transact(key, [command], bytes));
+    return results === undefined
+      ? this.#betweenTtls(key, command, bytes)
+      : [results[0]!, integerIn(results[1])];
+  }
+
+  /**
+   * Runs `read`, which may send many commands, under WATCH.
+   * @returns undefined if the source does not permit that.
+   * @throws KeyChanged or KeyProblem
+   */
+  async watched(key: SourceKey, read: () => Promise<Reply>): Promise<KeyState | undefined> {
+    if (!this.#source.survey.hasTransactions) return undefined;
+    return this.#transactions.spend(EXCLUSIVE, async () => {
+      const [watch] = await this.#source.send(key.database, [['WATCH', key.name]]);
+      if (watch?.type === 'error') return undefined;
+      // EXEC must end the WATCH after a failed read too.
+      const [contents] = await Promise.allSettled([read()]);
+      const results = await this.#transact(key, [], 0);
+      if (contents.status === 'rejected') throw contents.reason;
+      return results && [contents.value, integerIn(results[0])];
+    });
+  }
+
+  /** Runs the commands and PTTL atomically. Undefined if the source is out of memory, and so queues not even reads. */
+  async #transact(key: SourceKey, commands: readonly Command[], bytes: number): Promise<Reply[] | undefined> {
+    const transaction = [['MULTI'], ...commands, ['PTTL', key.name], ['EXEC']];
+    const replies = await this.#source.send(key.database, transaction, bytes);
+    if (replies.some((reply) => /^(EXECABORT .*)?OOM/.test(errorOf(reply) ?? ''))) return undefined;
+    const results = replies.map(accepted).at(-1);
+    if (results?.type === 'nil') throw new KeyChanged();
+    return itemsIn(results).map(accepted);
+  }
+
+  /** Runs the command between two PTTLs, which must show the same expiry. */
+  async #betweenTtls({ database, name }: SourceKey, command: Command, bytes: number): Promise<KeyState> {
+    const ttl = ['PTTL', name];
+    const sentAtMs = this.#clock.monotonicMs();
+    const replies = await Promise.all([
+      this.#source.send(database, [ttl, command], bytes),
+      this.#source.send(database, [ttl]),
+    ]);
+    const [first, contents, last] = replies.flat().map(accepted);
+    const [before, after] = [integerIn(first), integerIn(last)];
+    const elapsedMs = this.#clock.monotonicMs() - sentAtMs;
+    const hasRunDown = after >= 0 && after <= before && before - after <= elapsedMs + 1;
+    if (before !== after && !hasRunDown) throw new KeyChanged();
+    return [contents!, after];
+  }
+}

@@ -1,0 +1,16 @@
+/** Converts the source's error replies about one key into exceptions that do not stop the run. */
+import type { Reply } from '../../../src/wire/resp/reply-reader.js';
+import { KeyProblem } from './findings.js';
+import { errorOf } from './pipeline.js';
+
+/** The key changed between two commands in a way that invalidates the read. */
+export class KeyChanged extends Error {}
+
+/** @throws KeyChanged or KeyProblem if the reply is an error. */
+export function accepted(reply: Reply | undefined): Reply {
+  const error = errorOf(reply);
+  if (error === undefined) return reply!;
+  throw error.startsWith('WRONGTYPE')
+    ? new KeyChanged()
+    : new KeyProblem('source', `the source replied with ${error}`);
+}
