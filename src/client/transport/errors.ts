@@ -2,7 +2,7 @@
 import { showStoredKey } from '../../base/databases.js';
 import { definite, indefinite, KvError, messageOf } from '../../base/errors.js';
 import { type Body, stringField } from '../../wire/body.js';
-import { CHANGE, COMMAND, TRANSACT, typeName } from '../../wire/message-type.js';
+import { CHANGE, COMMAND, RING, TRANSACT, typeName } from '../../wire/message-type.js';
 import type { Request } from './request.js';
 import { knownCode } from './retry.js';
 
@@ -38,6 +38,7 @@ function showText(text: string, isTruncated: boolean): string {
 /** Formats an operation for messages, such as `SET "user:7"` or `INCREMENT "visits"`. */
 export function showRequest(request: Request): string {
   if (request.type === TRANSACT) return 'the transaction';
+  if (request.type === RING) return 'cluster discovery';
   const { command, op } = request.body ?? {};
   const hasName = request.type === CHANGE || request.type === COMMAND;
   const name = hasName ? String(command ?? op).toUpperCase() : typeName(request.type);
@@ -93,7 +94,8 @@ export function noReceiptError(request: Request, node: string): KvError {
 /** No connection could be opened for a request. */
 export function unreachableError(request: Request, cause: KvError | undefined): KvError {
   const reason = cause === undefined ? '' : `; last error: ${cause.message}`;
-  return definite('CONNECT_FAILED', `no node is reachable for ${showRequest(request)}${reason}`, cause);
+  const purpose = request.type === RING ? '' : ` for ${showRequest(request)}`;
+  return definite('CONNECT_FAILED', `no node is reachable${purpose}${reason}`, cause);
 }
 
 /** No node accepted the login. Each request gets its own error, because the stack trace is the caller's. */
