@@ -10,6 +10,8 @@ import { PASSWORD_ADVICE } from './output/access-advice.js';
 import { fileError } from './system-error.js';
 import { UsageError } from './usage-error.js';
 
+type Environment = Readonly<Record<string, string | undefined>>;
+
 export interface AccessFlags extends TlsFlags {
   readonly user?: string | undefined;
   readonly passwordFile?: string | undefined;
@@ -25,9 +27,17 @@ export interface TlsFlags {
 /** The flags of {@link AccessFlags}. All but `--tls` take a value. */
 export const ACCESS_OPTIONS: readonly { name: string; value?: string; help: string }[] = [
   { name: 'user', value: 'name', help: 'user to log in as (default: $QUORAL_USER or "default")' },
-  { name: 'password-file', value: 'file', help: 'file with the password (default: use $QUORAL_PASSWORD)' },
+  {
+    name: 'password-file',
+    value: 'file',
+    help: 'file with the password (default: $QUORAL_PASSWORD or $QUORAL_PASSWORD_FILE)',
+  },
   { name: 'tls', help: 'connect with TLS' },
-  { name: 'tls-ca', value: 'file', help: 'certificate authorities to trust; implies --tls' },
+  {
+    name: 'tls-ca',
+    value: 'file',
+    help: 'certificate authorities to trust; implies --tls (default: $QUORAL_TLS_CA)',
+  },
   { name: 'tls-cert', value: 'file', help: 'client certificate; implies --tls' },
   { name: 'tls-key', value: 'file', help: 'private key of the client certificate' },
 ];
@@ -43,19 +53,46 @@ export interface Access {
 export async function resolveAccess(
   flags: AccessFlags,
   url: ClusterUrl | undefined,
-  env: Readonly<Record<string, string | undefined>>,
+  env: Environment,
 ): Promise<Access> {
   const username = flags.user ?? url?.username ?? (env.QUORAL_USER || undefined);
   if (username === '' || username?.includes(':'))
     throw new UsageError('the user name must not be empty or contain a colon', { advice: PASSWORD_ADVICE });
   const password =
     flags.passwordFile === undefined
-      ? fixedPassword(url?.password ?? (env.QUORAL_PASSWORD || undefined))
+      ? (fixedPassword(url?.password ?? (env.QUORAL_PASSWORD || undefined)) ??
+        (await readNamedFile(env, 'QUORAL_PASSWORD_FILE', filePassword)))
       : await filePassword(flags.passwordFile);
   if (username !== undefined && password === undefined)
     throw new UsageError('a user was given without a password', { advice: PASSWORD_ADVICE });
-  const tls = await resolveTls(flags, url?.isTls === true);
+  const tls = await clusterTls(flags, url, env);
   return { ...(username !== undefined && { username }), ...(password && { password }), ...(tls && { tls }) };
+}
+
+/** `$QUORAL_TLS_CERT` and `$QUORAL_TLS_KEY` are not read: they are a node's identity, which only it may be able to read. */
+async function clusterTls(
+  flags: TlsFlags,
+  url: ClusterUrl | undefined,
+  env: Environment,
+): Promise<TlsOptions | undefined> {
+  const tls = await resolveTls(flags, url?.isTls === true);
+  const isPlainUrl = url !== undefined && tls === undefined;
+  if (isPlainUrl || flags.tlsCa !== undefined) return tls;
+  const ca = await readNamedFile(env, 'QUORAL_TLS_CA', (path) => readPem('--tls-ca', path, 'CERTIFICATE'));
+  return ca === undefined ? tls : { ...tls, ca };
+}
+
+/** Reads the file in a variable. An error names the variable, because the user may not know that it is set. */
+async function readNamedFile<T>(
+  env: Environment,
+  variable: string,
+  read: (path: string) => Promise<T>,
+): Promise<T | undefined> {
+  const path = env[variable];
+  if (!path) return undefined;
+  return read(path).catch((error: unknown) => {
+    throw new UsageError(`$${variable}: ${messageOf(error)}`, { cause: error });
+  });
 }
 
 /** The first line of a password file. @throws UsageError */

@@ -10,13 +10,15 @@ const KVCLI_VARIABLES = [
   'QUORAL_HISTORY',
   'QUORAL_USER',
   'QUORAL_PASSWORD',
+  'QUORAL_PASSWORD_FILE',
+  'QUORAL_TLS_CA',
   'QUORAL_SOURCE_PASSWORD',
 ];
 const KNOWN = [...KVD_VARIABLES, ...KVCLI_VARIABLES];
 
 /** Families of variables that are set on purpose. */
 const FAMILIES: readonly RegExp[] = [
-  /^QUORAL_TLS(_|$)/,
+  /^QUORAL_TLS$/,
   // The test suite.
   /^QUORAL_(TESTS|PLANTED|SCREENSHOTS|CLIENT_TOOLS|CLIENTS_AGAINST|(DIFFERENTIAL|FUZZ)_\w+|(\w+_)?(SEEDS?|KILLS))$/,
   // Kubernetes, for each service whose name starts with "quoral". It also sets NAME_PORT to a URL.

@@ -5,13 +5,13 @@ export const PASSWORD_ADVICE = 'pass --password-file FILE, or set $QUORAL_PASSWO
 
 const BY_CODE: Partial<Record<ErrorCode, string>> = {
   AUTH_REQUIRED: `${PASSWORD_ADVICE}; add --user NAME unless you are the default user`,
-  AUTH_FAILED: 'check --user or $QUORAL_USER, and --password-file or $QUORAL_PASSWORD',
+  AUTH_FAILED: 'check --user or $QUORAL_USER, and --password-file, $QUORAL_PASSWORD or $QUORAL_PASSWORD_FILE',
   PERMISSION_DENIED: 'log in as another user with --user; "kvcli user list" shows what each one may do',
 };
 
 /** These failures have no codes of their own. The first match applies. */
 const BY_MESSAGE: readonly (readonly [RegExp, string])[] = [
-  [/does not use TLS/, 'omit the --tls options, and use quoral:// in a URL'],
+  [/does not use TLS/, 'omit the --tls options and $QUORAL_TLS_CA, and use quoral:// in a URL'],
   [/requires a TLS certificate/, 'pass --tls-cert FILE and --tls-key FILE'],
   [/not signed by a trusted authority/, "pass the cluster's CA certificate with --tls-ca FILE"],
   [/requires TLS/, 'pass --tls-ca FILE, or --tls if Node.js trusts its certificate'],
