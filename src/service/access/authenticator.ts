@@ -32,8 +32,7 @@ const STALE_MS = 2000;
 /** Matches Redis's text, which does not reveal whether the user exists. */
 const WRONG_PASSWORD = 'invalid username-password pair or user is disabled.';
 const INVALID_NAME = '(invalid name)';
-/** An unknown name above this length is more likely a generated password than a typo. */
-const UNKNOWN_NAME_LOGGED_MAX = 24;
+const UNKNOWN_USER = '(unknown user)';
 
 export class Authenticator {
   readonly directory: UserDirectory;
@@ -92,9 +91,9 @@ export class Authenticator {
         'too many different passwords were tried from this address; try again in a few seconds',
       );
     const principal = isDefault ? this.#checkDefault(digest) : await this.#checkUser(name, digest, host);
-    if (principal === undefined)
-      throw this.#failure(this.#mayBePassword(name) ? INVALID_NAME : name, address);
-    return principal;
+    if (principal !== undefined) return principal;
+    // An unknown name may be a password: a client may swap the two, and an HTTP token is split at its first colon.
+    throw this.#failure(isDefault || this.directory.users.has(name) ? name : UNKNOWN_USER, address);
   }
 
   #checkDefault(digest: Uint8Array): Principal | undefined {
@@ -149,13 +148,6 @@ export class Authenticator {
       this.onRevoked(principal);
     }
     this.onRulesChanged();
-  }
-
-  /** A client may swap the name and the password, and an HTTP token is split at its first colon. */
-  #mayBePassword(name: string): boolean {
-    if (name === DEFAULT_PRINCIPAL.name || this.directory.users.has(name)) return false;
-    const isStartOf = (password: Uint8Array) => Buffer.from(password).toString().split(':')[0] === name;
-    return name.length > UNKNOWN_NAME_LOGGED_MAX || this.credentials.passwords.some(isStartOf);
   }
 
   #failure(user: string, address: string): KvError {

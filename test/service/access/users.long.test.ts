@@ -268,8 +268,7 @@ t.test('a password that is sent as the user name is not logged', async (t) => {
     rig.service().authenticator.denials.entries.map(({ user, count }) => [user, count]),
     [
       [longName, 1],
-      ['misspelt', 1],
-      ['(invalid name)', 3],
+      ['(unknown user)', 4],
     ],
   );
 });
