@@ -51,6 +51,10 @@ class PinoLog implements Log {
     this.#logger.warn(leftOut === 0 ? fields : { ...fields, leftOut }, message);
   }
 
+  audit(message: string, fields: LogFields = {}): void {
+    this.#logger.warn(fields, message);
+  }
+
   error(message: string, fields: LogFields = {}): void {
     this.#logger.error(fields, message);
   }

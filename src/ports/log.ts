@@ -10,7 +10,10 @@ export interface Log {
   level: LogLevel;
   debug(message: string, fields?: LogFields): void;
   info(message: string, fields?: LogFields): void;
+  /** Frequent lines with one message may be dropped, so that a client cannot flood the log. */
   warn(message: string, fields?: LogFields): void;
+  /** A warning that is never dropped as a repeat. Only for events that an unprivileged client cannot cause. */
+  audit(message: string, fields?: LogFields): void;
   error(message: string, fields?: LogFields): void;
 }
 

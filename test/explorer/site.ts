@@ -35,7 +35,7 @@ export interface SiteOptions {
   readonly onInfo?: (message: string) => void;
 }
 
-const SILENT = { level: 'error', debug() {}, info() {}, warn() {}, error() {} } as const;
+const SILENT = { level: 'error', debug() {}, info() {}, warn() {}, audit() {}, error() {} } as const;
 
 export class Site {
   readonly name: string;

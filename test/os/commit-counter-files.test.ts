@@ -7,7 +7,7 @@ import { CommitCounterFiles } from '../../src/os/commit-counter-files.js';
 function countersIn(directory: string): { counters: CommitCounterFiles; warnings: string[] } {
   const warnings: string[] = [];
   const warn = (message: string): void => void warnings.push(message);
-  const log = { level: 'warn', debug() {}, info() {}, warn, error() {} } as const;
+  const log = { level: 'warn', debug() {}, info() {}, warn, audit() {}, error() {} } as const;
   return { counters: new CommitCounterFiles(directory, log), warnings };
 }
 

@@ -28,7 +28,7 @@ async function setUp(t: Test) {
   const lines: string[] = [];
   const write = (message: string, fields?: LogFields) =>
     void lines.push(`${message} ${JSON.stringify(fields)}`);
-  const log = { level: 'info' as const, debug: write, info: write, warn: write, error: write };
+  const log = { level: 'info' as const, debug: write, info: write, warn: write, audit: write, error: write };
   return {
     directory,
     path: join(directory, 'secret'),

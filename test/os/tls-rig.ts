@@ -53,7 +53,7 @@ export async function openFiles(t: Test, pem: NodePem, options: Partial<TlsFiles
     clientAuth: false,
     handshakesMax: 100,
     clock: new SystemClock(),
-    log: { level: 'info', debug: ignore, info: ignore, warn, error: warn },
+    log: { level: 'info', debug: ignore, info: ignore, warn, audit: warn, error: warn },
     ...options,
   });
   t.teardown(() => files.close());

@@ -13,7 +13,7 @@ import { until } from './program.js';
 
 const CHUNK = 1000;
 const DIFFERENCES_SHOWN = 10;
-const SILENT: Log = { level: 'error', debug() {}, info() {}, warn() {}, error() {} };
+const SILENT: Log = { level: 'error', debug() {}, info() {}, warn() {}, audit() {}, error() {} };
 /** Each pair of nodes is compared every 20 s or so with five of them; what differs is compared once more. */
 const IN_SYNC_MS_MAX = 120_000;
 

@@ -15,7 +15,7 @@ import { LogEngine } from '../../src/storage/log/log-engine.js';
 import { damageTables } from '../support/level-damage.js';
 
 const clock = new SystemClock();
-const SILENT: Log = { level: 'error', debug() {}, info() {}, warn() {}, error() {} };
+const SILENT: Log = { level: 'error', debug() {}, info() {}, warn() {}, audit() {}, error() {} };
 const KEY = Uint8Array.of(0, 1, 2);
 const SLOTS = 300;
 

@@ -26,7 +26,14 @@ t.test('peers learn the advertised HTTP address of a node', async (t) => {
 t.test('the keep-alive timeout follows its option', async (t) => {
   const http = `${HOST}:${(await freePorts(1))[0]}`;
   const nothing = (): void => {};
-  const log = { level: 'info', debug: nothing, info: nothing, warn: nothing, error: nothing } as const;
+  const log = {
+    level: 'info',
+    debug: nothing,
+    info: nothing,
+    warn: nothing,
+    audit: nothing,
+    error: nothing,
+  } as const;
   const port = await serveHttp({ ...settings, http, httpKeepAlive: 620 }, log, () => undefined);
   t.teardown(() => port?.close());
   const response = await fetch(`http://${http}/livez`);

@@ -39,6 +39,7 @@ function rig() {
       info: ignore,
       error: ignore,
       warn: (line) => void warnings.push(line),
+      audit: (line) => void warnings.push(line),
     },
     flusher: new Flusher(clock),
     links: () => [link],

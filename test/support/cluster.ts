@@ -401,6 +401,7 @@ export class Cluster {
       debug: write('debug'),
       info: write('info'),
       warn: write('warn'),
+      audit: write('warn'),
       error: write('error'),
     };
   }

@@ -113,9 +113,9 @@ export class CallerAccess {
     return grants !== undefined && keyDenial(grants, access, 0, key) === undefined;
   }
 
-  /** Logs an administrative action, as a warning so that a quiet log keeps it. `fields` must hold no secret. */
+  /** Logs an administrative action. `fields` must hold no secret. */
   audit(action: string, fields: LogFields = {}): void {
-    this.#log.warn('administrative action', {
+    this.#log.audit('administrative action', {
       action,
       ...fields,
       user: this.principal.name,

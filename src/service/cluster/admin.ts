@@ -95,9 +95,9 @@ export class Admin {
     const before = log.level;
     // Log the change under the more verbose of the two levels, so that the line is not filtered out.
     const isQuieter = LOG_LEVELS.indexOf(level) > LOG_LEVELS.indexOf(before);
-    if (isQuieter) log.warn('log level changed', { from: before, to: level });
+    if (isQuieter) log.audit('log level changed', { from: before, to: level });
     log.level = level;
-    if (level !== before && !isQuieter) log.warn('log level changed', { from: before, to: level });
+    if (level !== before && !isQuieter) log.audit('log level changed', { from: before, to: level });
     return { level };
   }
 }

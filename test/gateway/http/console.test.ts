@@ -17,7 +17,14 @@ await access.setUser('app', 'on >a +get +set ~app:*');
 /** Of a node that is still starting. */
 function gatewayWith(readGzipped: ConsoleFiles['readGzipped']): HttpGateway {
   const nothing = (): void => {};
-  const log = { level: 'info', debug: nothing, info: nothing, warn: nothing, error: nothing } as const;
+  const log = {
+    level: 'info',
+    debug: nothing,
+    info: nothing,
+    warn: nothing,
+    audit: nothing,
+    error: nothing,
+  } as const;
   return new HttpGateway({ host: () => undefined, addresses: [], log, consoleFiles: { readGzipped } });
 }
 

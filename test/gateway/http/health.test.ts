@@ -27,7 +27,14 @@ t.test('a stopping node fails readiness first, and refuses new requests', async 
 
 t.test('before the node has opened its storage, it is alive and not ready', async (t) => {
   const nothing = (): void => {};
-  const log = { level: 'info', debug: nothing, info: nothing, warn: nothing, error: nothing } as const;
+  const log = {
+    level: 'info',
+    debug: nothing,
+    info: nothing,
+    warn: nothing,
+    audit: nothing,
+    error: nothing,
+  } as const;
   const gateway = new HttpGateway({ host: () => undefined, addresses: [], log });
   t.equal((await answerOf(gateway, 'GET /livez')).status, 200);
   const ready = await answerOf(gateway, 'GET /readyz');

@@ -51,7 +51,7 @@ export class HttpRig {
       addresses: ['Known.example:8400'],
       // The virtual clock would not wait for an asynchronous read.
       consoleFiles: { readGzipped: async (file) => readFileSync(join(CONSOLE_FOLDER, `${file}.gz`)) },
-      log: { level: 'info', debug: nothing, info: nothing, warn: nothing, error },
+      log: { level: 'info', debug: nothing, info: nothing, warn: nothing, audit: nothing, error },
     });
     this.#gateways.set(name, gateway);
     return gateway;

@@ -133,6 +133,7 @@ export class Rig {
     debug: nothing,
     info: nothing,
     warn: nothing,
+    audit: nothing,
     error: nothing,
   };
   readonly service = this.#service();
