@@ -1,5 +1,6 @@
 /** Terminal colours; the only file that imports picocolors. */
 import pico from 'picocolors';
+import { ownSequence } from './terminal-filter.js';
 
 export interface Colour {
   bold(text: string): string;
@@ -16,7 +17,22 @@ type Environment = Readonly<Record<string, string | undefined>>;
 
 /** If not `enabled`, the functions return their text unchanged. */
 export function colour(enabled: boolean): Colour {
-  return pico.createColors(enabled);
+  const colours = pico.createColors(enabled);
+  if (!enabled) return colours;
+  const paint = (name: keyof Colour) => {
+    const [open, close] = colours[name](' ').split(' ').map(ownSequence);
+    return (text: string) => `${open}${text}${close}`;
+  };
+  return {
+    bold: paint('bold'),
+    dim: paint('dim'),
+    red: paint('red'),
+    green: paint('green'),
+    yellow: paint('yellow'),
+    cyan: paint('cyan'),
+    magenta: paint('magenta'),
+    blue: paint('blue'),
+  };
 }
 
 /**

@@ -5,6 +5,7 @@
 import { ErrorOutput } from '../../src/os/error-output.js';
 import { fileError, systemCode } from '../system-error.js';
 import { type Colour, colour, wantsColour } from './colour.js';
+import { filterOutput } from './terminal-filter.js';
 
 export interface Output {
   /** Whether standard output is a terminal. */
@@ -103,7 +104,7 @@ export class StreamOutput implements Output {
   }
 
   async write(data: string | Uint8Array): Promise<void> {
-    if (this.#failure === undefined && this.#stream.write(data)) return;
+    if (this.#failure === undefined && this.#stream.write(filterOutput(data, this.isTerminal))) return;
     if (this.#failure !== undefined) throw this.#failure;
     await this.#drained();
   }
@@ -114,7 +115,7 @@ export class StreamOutput implements Output {
   }
 
   note(line: string): void {
-    this.#notes.write(`${line}\n`);
+    this.#notes.write(filterOutput(`${line}\n`, this.isErrorTerminal));
   }
 
   /** Resolves when all output has been written, or has failed. */

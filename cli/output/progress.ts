@@ -5,6 +5,7 @@
 import cliProgress from 'cli-progress';
 import { formatDuration } from '../../src/base/duration.js';
 import { formatCount } from '../../src/base/quantity.js';
+import { escapeControls } from '../../src/base/terminal-text.js';
 import type { Clock } from '../../src/ports/clock.js';
 import type { Output } from './output.js';
 
@@ -66,12 +67,12 @@ export function startSteps({ output, clock, label, quiet }: StepsOptions): Steps
       stop() {},
     };
   }
-  const bar = newBar(`${label} [{bar}] {text}`, output.errorStream);
+  const bar = newBar(`${escapeControls(label)} [{bar}] {text}`, output.errorStream);
   bar.start(1, 0, { text: 'starting' });
   return {
     update(done, total, text) {
       bar.setTotal(Math.max(1, total));
-      bar.update(done, { text });
+      bar.update(done, { text: escapeControls(text) });
     },
     stop: () => bar.stop(),
   };

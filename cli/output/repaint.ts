@@ -1,6 +1,7 @@
 /** Redraws a block of text in place on a terminal. */
 import { stripVTControlCharacters } from 'node:util';
 import type { Output } from './output.js';
+import { ownSequence } from './terminal-filter.js';
 
 const ESCAPE = '\u001b[';
 
@@ -15,7 +16,7 @@ export class Repaint {
 
   /** @param block newline-terminated lines. */
   async show(block: string): Promise<void> {
-    const up = this.#height === 0 ? '' : `${ESCAPE}${this.#height}A\r${ESCAPE}J`;
+    const up = this.#height === 0 ? '' : ownSequence(`${ESCAPE}${this.#height}A\r${ESCAPE}J`);
     this.#height = heightOf(block, this.#output.columns);
     await this.#output.write(`${up}${block}`);
   }

@@ -1,5 +1,6 @@
 /** Completion of file names. */
 import { readdirSync } from 'node:fs';
+import { escapeControls } from '../../src/base/terminal-text.js';
 
 /** The paths that start with `fragment`. Both are backslash-escaped, as typed. Directories end with a slash. */
 export function completePath(fragment: string): string[] {
@@ -7,11 +8,15 @@ export function completePath(fragment: string): string[] {
   const folder = typed.slice(0, typed.lastIndexOf('/') + 1);
   const prefix = typed.slice(folder.length);
   try {
-    return readdirSync(folder || '.', { withFileTypes: true })
-      .filter(({ name }) => name.startsWith(prefix) && (prefix !== '' || !name.startsWith('.')))
-      .map((entry) => `${folder}${entry.name}${entry.isDirectory() ? '/' : ''}`)
-      .map((path) => path.replace(/[\s'"\\#]/g, '\\$&'))
-      .sort();
+    return (
+      readdirSync(folder || '.', { withFileTypes: true })
+        .filter(({ name }) => name.startsWith(prefix) && (prefix !== '' || !name.startsWith('.')))
+        // The line editor prints completions unescaped.
+        .filter(({ name }) => escapeControls(name) === name)
+        .map((entry) => `${folder}${entry.name}${entry.isDirectory() ? '/' : ''}`)
+        .map((path) => path.replace(/[\s'"\\#]/g, '\\$&'))
+        .sort()
+    );
   } catch {
     return [];
   }

@@ -3,6 +3,7 @@
  * command or clears the line.
  */
 import { createInterface, type Interface } from 'node:readline';
+import { escapeControls } from '../../src/base/terminal-text.js';
 import { complete, type Grammar } from './completer.js';
 import { type History, isSecretLine } from './history.js';
 import { LineRunner, type LineRunnerOptions } from './line-runner.js';
@@ -20,7 +21,8 @@ export interface PromptOptions extends Omit<LineRunnerOptions, 'clear'> {
 const CLEAR_SCREEN = '\x1b[H\x1b[2J\x1b[3J';
 
 export async function runPrompt(options: PromptOptions): Promise<void> {
-  const { input, output, history, label, grammar } = options;
+  const { input, output, history, grammar } = options;
+  const label = () => options.label().then(escapeControls);
   const typedBefore = (await history?.load()) ?? [];
   const lines = createInterface({
     input,

@@ -2,6 +2,8 @@
  * All conversion between bytes (keys and values) and text: decoding arguments, escaping bytes for a terminal, and
  * encoding them losslessly in JSON.
  */
+
+import { escapeControls } from '../../src/base/terminal-text.js';
 import { fromBase64, textOf, utf8Of } from '../../src/base/text-bytes.js';
 import { UsageError } from '../usage-error.js';
 
@@ -11,7 +13,6 @@ export type ByteEncoding = 'text' | 'hex' | 'base64';
 
 // Control characters can manipulate the terminal, and bidirectional overrides can disguise text.
 const UNSAFE = /[\p{Cc}\u2028\u2029\u202a-\u202e\u2066-\u2069\\]/gu;
-const UNSAFE_ON_TERMINAL = /[^\P{Cc}\n\t]|[\u202a-\u202e\u2066-\u2069]/u;
 const NAMED_ESCAPES = new Map([
   ['\n', '\\n'],
   ['\r', '\\r'],
@@ -72,7 +73,7 @@ export function showJson(value: unknown): string {
 /** Whether the bytes can be written to a terminal unescaped. */
 export function isSafeOnTerminal(bytes: Uint8Array): boolean {
   const text = textOf(bytes);
-  return text !== undefined && !UNSAFE_ON_TERMINAL.test(text);
+  return text !== undefined && !text.includes('\r') && escapeControls(text) === text;
 }
 
 /** A key for use in messages: quoted, escaped and truncated. */

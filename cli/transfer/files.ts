@@ -6,7 +6,9 @@ import { randomBytes } from 'node:crypto';
 import { createReadStream, type ReadStream, type Stats } from 'node:fs';
 import { type FileHandle, open, realpath, rename, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { isatty } from 'node:tty';
 import { syncDirectory } from '../../src/os/durable-directory.js';
+import { filterOutput } from '../output/terminal-filter.js';
 import { fileError, systemCode } from '../system-error.js';
 
 export interface Source {
@@ -85,7 +87,7 @@ export class AtomicFile {
 
   async write(data: string | Uint8Array): Promise<void> {
     try {
-      await this.#file.writeFile(data);
+      await this.#file.writeFile(filterOutput(data, isatty(this.#file.fd)));
     } catch (error) {
       throw fileError('write', this.#path, error);
     }

@@ -1,5 +1,6 @@
 /** Writes structured logs as JSON lines, to standard error or elsewhere. This is the only file that imports pino. */
 import { type Logger, pino } from 'pino';
+import { escapeControls } from '../base/terminal-text.js';
 import type { Log, LogFields, LogLevel } from '../ports/log.js';
 import { ErrorOutput } from './error-output.js';
 import { RepeatedLines } from './repeated-lines.js';
@@ -11,7 +12,8 @@ export function consoleLog(name: string, level: LogLevel): Log {
     const time = new Date().toISOString();
     return `${JSON.stringify({ level: 'warn', time, node: name, count, msg })}\n`;
   });
-  return jsonLog(name, level, output);
+  const terminal = { write: (line: string) => output.write(escapeControls(line)) };
+  return jsonLog(name, level, process.stderr.isTTY ? terminal : output);
 }
 
 /** A log whose lines carry the node's name. Levels below `level` cost nothing. */

@@ -1,6 +1,7 @@
 import { test } from 'tap';
 import { colour } from '../../cli/output/colour.js';
 import { renderTable } from '../../cli/output/table.js';
+import { filterOutput } from '../../cli/output/terminal-filter.js';
 import { AutoClock } from './auto-clock.js';
 import { FakeClient } from './fake-client.js';
 import { kvcli } from './kvcli-run.js';
@@ -209,7 +210,7 @@ test('colour does not shift columns', async (t) => {
     [green('x'), '1'],
     ['漢字', '22'],
   ];
-  const shown = renderTable(columns, rows, { colour: colour(true) });
+  const shown = filterOutput(renderTable(columns, rows, { colour: colour(true) }), true);
   t.ok(shown.includes('\x1b[32mx\x1b[39m'), 'coloured');
   const plain = renderTable(columns, [['x', '1'], rows[1]!], { colour: colour(false) });
   // biome-ignore lint/suspicious/noControlCharactersInRegex: these are what colour is made of.

@@ -1,6 +1,7 @@
 /** An output that keeps what is written, for a terminal or not. */
 import { colour } from '../../cli/output/colour.js';
 import { type Output, OutputClosed } from '../../cli/output/output.js';
+import { filterOutput } from '../../cli/output/terminal-filter.js';
 
 export class MemoryOutput implements Output {
   readonly isTerminal: boolean;
@@ -20,7 +21,7 @@ export class MemoryOutput implements Output {
 
   async write(data: string | Uint8Array): Promise<void> {
     if (this.#chunks.length >= this.writesMax) throw new OutputClosed(new Error('EPIPE'));
-    this.#chunks.push(Buffer.from(data as string));
+    this.#chunks.push(Buffer.from(filterOutput(data, false) as string));
   }
 
   note(line: string): void {

@@ -5,6 +5,7 @@ import { buildProgram } from '../../cli/kvcli-program.js';
 import { complete, type Grammar } from '../../cli/prompt/completer.js';
 import { grammarOf } from '../../cli/prompt/grammar.js';
 import { HISTORY_LINES_MAX, History } from '../../cli/prompt/history.js';
+import { completePath } from '../../cli/prompt/path-completion.js';
 import { runPrompt } from '../../cli/prompt/prompt.js';
 import { tokenize } from '../../cli/prompt/tokenizer.js';
 import { namesTree, redisCommands } from '../../cli/redis/command-docs.js';
@@ -128,6 +129,14 @@ test('completion knows the commands of Redis, in any case', async (t) => {
     else t.matchStrict([...found].sort().join(), hits, JSON.stringify(line));
     t.equal(replaced, fragment);
   }
+});
+
+test('a file name with control characters is not offered as a completion', async (t) => {
+  const folder = t.testdir({ 'a\x1b[2J': '', ab: '' });
+  t.strictSame(
+    completePath(`${folder}/a`).map((path) => path.split('/').at(-1)),
+    ['ab'],
+  );
 });
 
 test('history: kept privately, cut to size, without secrets and repetitions', async (t) => {

@@ -1,0 +1,12 @@
+/** Escapes the characters with which text could control a terminal, or disguise other text. */
+
+/** Control characters other than tabs and line endings, and bidirectional overrides. */
+const CONTROLS = /(?!\r\n)[^\P{Cc}\n\t]|[\u202a-\u202e\u2066-\u2069]/gu;
+
+/** A character that JSON allows in a string gets a JSON escape, so JSON keeps its meaning. */
+export function escapeControls(text: string): string {
+  return text.replace(CONTROLS, (character) => {
+    const hex = character.charCodeAt(0).toString(16);
+    return character < ' ' ? `\\x${hex.padStart(2, '0')}` : `\\u${hex.padStart(4, '0')}`;
+  });
+}
