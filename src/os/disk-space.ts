@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { appendFile, rm, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Disk, DiskSpace } from '../ports/disk.js';
+import { blockBytesOf } from './block-size.js';
 
 const BALLAST = 'ballast';
 const PIECE_BYTES = 256 * 1024;
@@ -12,6 +13,7 @@ const START_BYTES = 4 * 1024 * 1024;
 export class SystemDisk implements Disk {
   readonly #directory: string;
   readonly #ballast: string;
+  #blockBytes: number | undefined;
 
   constructor(directory: string) {
     this.#directory = directory;
@@ -20,12 +22,14 @@ export class SystemDisk implements Disk {
 
   async measure(): Promise<DiskSpace | undefined> {
     try {
-      const [{ bavail, blocks, bsize }, aside] = await Promise.all([
-        statfs(this.#directory),
-        this.#asideBytes(),
-      ]);
+      const [stats, aside] = await Promise.all([statfs(this.#directory), this.#asideBytes()]);
       // Some network and FUSE file systems report no size.
-      return blocks > 0 ? { freeBytes: bavail * bsize + aside, totalBytes: blocks * bsize } : undefined;
+      if (stats.blocks === 0) return undefined;
+      this.#blockBytes ??= await blockBytesOf(this.#directory, stats);
+      return {
+        freeBytes: stats.bavail * this.#blockBytes + aside,
+        totalBytes: stats.blocks * this.#blockBytes,
+      };
     } catch {
       return undefined;
     }
