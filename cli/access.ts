@@ -2,6 +2,7 @@
 import { readFile, stat } from 'node:fs/promises';
 import { type BytesLike, toBytes } from '../src/base/bytes.js';
 import { messageOf } from '../src/base/errors.js';
+import { normalizePem } from '../src/base/pem.js';
 import type { TlsOptions } from '../src/client/options/options.js';
 import type { ClusterUrl } from '../src/client/options/url.js';
 import { readSecretFile } from '../src/os/secret-file.js';
@@ -143,7 +144,7 @@ export async function resolveTls(
 }
 
 async function readPem(flag: string, path: string, label: 'CERTIFICATE' | 'PRIVATE KEY'): Promise<string> {
-  const text = await readFile(path, 'utf8').catch((error: unknown) => {
+  const text = await readFile(path).then(normalizePem, (error: unknown) => {
     throw fileError('read', path, error);
   });
   if (text.includes(`${label}-----`)) return text;

@@ -1,5 +1,6 @@
 /** Validates the `tls` option. No error quotes a value, because it may be a private key. */
 import { definite } from '../../base/errors.js';
+import { normalizePem } from '../../base/pem.js';
 import type { ConnectOptions, TlsOptions } from './options.js';
 
 const PEM_FIELDS = ['ca', 'cert', 'key'] as const;
@@ -27,6 +28,7 @@ export function tlsOf({ tls }: ConnectOptions): TlsOptions | undefined {
 }
 
 function isPem(value: unknown): boolean {
-  const text = value instanceof Uint8Array ? Buffer.from(value).toString() : value;
-  return typeof text === 'string' && text.includes('-----BEGIN ');
+  return (
+    (typeof value === 'string' || value instanceof Uint8Array) && normalizePem(value).includes('-----BEGIN ')
+  );
 }

@@ -1,6 +1,7 @@
 /** The client side of a TLS handshake: verifies the node's chain and host name, and explains failures. */
 import { isIP, type Socket } from 'node:net';
 import type { SecureContext, TLSSocket } from 'node:tls';
+import { normalizePem } from '../../base/pem.js';
 import type { Address } from '../../ports/network.js';
 import { handshakeError } from './failures.js';
 import { nodeTls, TLS_VERSION_MIN } from './node-tls.js';
@@ -72,6 +73,7 @@ export class TlsDialler {
   }
 }
 
-function pemOf(pem: string | Uint8Array | undefined): string | Buffer | undefined {
-  return pem instanceof Uint8Array ? Buffer.from(pem) : pem;
+function pemOf(pem: string | Uint8Array | undefined): Buffer | undefined {
+  // For an empty string, unlike empty bytes, Node would trust its default authorities.
+  return pem === undefined ? undefined : Buffer.from(normalizePem(pem));
 }
