@@ -15,7 +15,7 @@ export interface PolledFiles<T> {
   readonly paths: readonly string[];
   read(): Promise<T>;
   /** Throws to reject the content. */
-  onChanged(content: T): void;
+  onChanged(content: T): void | Promise<void>;
   /** Called once for each change that could not be read or was rejected. */
   onProblem(problem: string): void;
 }
@@ -26,6 +26,7 @@ export class FilePoller<T> {
   /** The last reading that was applied or reported, and the last reading: the content or the problem. */
   #handled = '';
   #previous = '';
+  #repeatAtMs: number | undefined;
   #timer: Timer | undefined;
   #isClosed = false;
 
@@ -42,6 +43,11 @@ export class FilePoller<T> {
     if (stats.every((each) => each?.isFile() !== false)) this.#schedule(POLL_MS);
   }
 
+  /** Treats the content as changed at this wall-clock time. Replaces an earlier request. */
+  repeatAt(wallMs: number | undefined): void {
+    this.#repeatAtMs = wallMs;
+  }
+
   close(): void {
     this.#isClosed = true;
     if (this.#timer !== undefined) this.#clock.clearTimer(this.#timer);
@@ -52,6 +58,10 @@ export class FilePoller<T> {
   }
 
   async #poll(): Promise<void> {
+    if (this.#repeatAtMs !== undefined && this.#clock.wallMs() >= this.#repeatAtMs) {
+      this.#repeatAtMs = undefined;
+      this.#handled = '';
+    }
     const reading = this.#files.read();
     const text = await reading.then((content) => JSON.stringify(content), messageOf);
     if (text !== this.#handled && text === this.#previous) {

@@ -1,4 +1,5 @@
 /** A node's TLS, from its files: loads and reloads the certificates, and supplies both ends of its connections. */
+import { normalizePem } from '../base/pem.js';
 import type { Clock } from '../ports/clock.js';
 import type { Log } from '../ports/log.js';
 import type { TlsStatus } from '../ports/tls.js';
@@ -43,7 +44,9 @@ export class TlsFiles {
    */
   static async open(options: TlsFilesOptions): Promise<TlsFiles> {
     const pem = await readPem(options.paths);
-    const files = new TlsFiles(options, new CertificateSet(pem, options.paths));
+    const set = await CertificateSet.check(pem, options.paths, options.clock.wallMs());
+    const files = new TlsFiles(options, set);
+    files.#poller.repeatAt(set.recheckAtMs);
     await files.#poller.start(pem);
     return files;
   }
@@ -82,7 +85,7 @@ export class TlsFiles {
     const nowMs = clock.wallMs();
     const flaws = this.#flawsOf(this.#set);
     // Expiry has its own fields.
-    flaws.delete('expired');
+    const flaw = [...flaws.values()].find((problem) => problem !== flaws.get('expired'));
     return {
       mode: isOptional ? 'optional' : 'required',
       clientAuth,
@@ -91,7 +94,7 @@ export class TlsFiles {
       expiresInMs: Math.round(expiresAtMs - nowMs),
       expiresSoon: nowMs >= renewAtMs,
       plaintextConnections: this.mainAcceptor.plaintextConnections + this.httpAcceptor.plaintextConnections,
-      problem: this.#reloadProblem ?? [...flaws.values()][0] ?? '',
+      problem: this.#reloadProblem ?? flaw ?? '',
     };
   }
 
@@ -99,9 +102,13 @@ export class TlsFiles {
     this.#poller.close();
   }
 
-  /** A new flaw rejects the set, because it usually means that only some of the files have been replaced so far. */
-  #reload(pem: NodePem): void {
-    const set = new CertificateSet(pem, this.#options.paths);
+  /**
+   * A new flaw rejects the set. One that the current set shares does not, so that a node without peers can renew a
+   * certificate that only its clients trust.
+   */
+  async #reload(pem: NodePem): Promise<void> {
+    const set = await CertificateSet.check(pem, this.#options.paths, this.#options.clock.wallMs());
+    this.#poller.repeatAt(set.recheckAtMs);
     const known = this.#flawsOf(this.#set);
     for (const [flaw, problem] of this.#flawsOf(set)) if (!known.has(flaw)) throw new Error(problem);
     this.#set = set;
@@ -117,7 +124,7 @@ export class TlsFiles {
   }
 
   #warnOfFlaws(): void {
-    for (const problem of this.#flawsOf(this.#set).values())
+    for (const problem of new Set(this.#flawsOf(this.#set).values()))
       this.#options.log.warn('peers or clients may reject the TLS certificate', { problem });
   }
 }
@@ -127,8 +134,7 @@ async function readPem(paths: NodePem): Promise<NodePem> {
     const bytes = await readSmallFile(paths[part], FILE_BYTES_MAX);
     if (typeof bytes === 'string') throw fileError(part, paths, bytes);
     if (bytes.length > FILE_BYTES_MAX) throw fileError(part, paths, 'it is larger than 1 MiB');
-    // The decoder drops a byte order mark.
-    const text = new TextDecoder().decode(bytes);
+    const text = normalizePem(bytes);
     if (text.trim() === '') throw fileError(part, paths, 'it is empty');
     return text;
   };

@@ -5,7 +5,7 @@ export interface TlsStatus {
   readonly clientAuth: boolean;
   /** The SHA-256 fingerprint of the certificate in use. */
   readonly fingerprint: string;
-  /** When the first certificate of the chain expires, including its authority. Milliseconds since 1970. */
+  /** When the first certificate on the path to the root expires. Milliseconds since 1970. */
   readonly expiresAtMs: number;
   /** Negative once expired. */
   readonly expiresInMs: number;

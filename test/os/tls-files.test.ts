@@ -1,27 +1,17 @@
 /** Loading and reloading a node's certificate, key and authorities. */
-import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { createPrivateKey } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
-import { SystemClock } from '../../src/os/system-clock.js';
 import { TcpNetwork } from '../../src/os/tcp-network.js';
 import type { NodePem } from '../../src/os/tls/settings.js';
 import { until } from '../process/program.js';
 import { EXPIRED, newAuthority, writePem } from '../support/tls.js';
-import { dial, listenOn, openFiles } from './tls-rig.js';
+import { dial, FastClock, fingerprintOf, listenOn, openFiles } from './tls-rig.js';
 
 const DAY_MS = 86_400_000;
 const [issue, issueOther] = [await newAuthority(), await newAuthority()];
 const [pem, other] = [await issue(), await issueOther()];
-
-const fingerprintOf = ({ cert }: NodePem): string => new X509Certificate(cert).fingerprint256;
-
-/** Polls twenty times as often. */
-class FastClock extends SystemClock {
-  override setTimer(delayMs: number, callback: () => void) {
-    return super.setTimer(delayMs / 20, callback);
-  }
-}
 
 t.test('a file that cannot be used is named with the cause', async (t) => {
   const encrypt = (type: 'pkcs8' | 'sec1') =>

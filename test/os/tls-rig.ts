@@ -1,5 +1,6 @@
 /** A node's TLS on real files and sockets, without the node. */
 
+import { X509Certificate } from 'node:crypto';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,6 +13,15 @@ import type { Log } from '../../src/ports/log.js';
 import type { Connection, ConnectionHandler, Network } from '../../src/ports/network.js';
 import { until } from '../process/program.js';
 import { writePem } from '../support/tls.js';
+
+export const fingerprintOf = ({ cert }: NodePem): string => new X509Certificate(cert).fingerprint256;
+
+/** Polls twenty times as often. */
+export class FastClock extends SystemClock {
+  override setTimer(delayMs: number, callback: () => void) {
+    return super.setTimer(delayMs / 20, callback);
+  }
+}
 
 /** One end of a connection, and its events. */
 export class End implements ConnectionHandler {

@@ -22,7 +22,10 @@ export async function newAuthority(): Promise<(spec?: CertificateSpec) => Promis
 }
 
 /** Writes or replaces the given files in `directory`. Resolves with the paths of all three. */
-export async function writePem(directory: string, pem: Partial<NodePem>): Promise<NodePem> {
+export async function writePem(
+  directory: string,
+  pem: Partial<Record<keyof NodePem, string | Buffer>>,
+): Promise<NodePem> {
   const pathOf = (part: string): string => join(directory, `${part}.pem`);
   await mkdir(directory, { recursive: true });
   await Promise.all(Object.entries(pem).map(([part, text]) => writeFile(pathOf(part), text)));

@@ -142,14 +142,7 @@ export class TlsAcceptor {
     const { requiresCertificate, acceptsPeers, log } = this.#options;
     const pem = this.#options.pem();
     if (this.#server?.pem === pem) return this.#server.tls;
-    const tls = nodeTls().createServer({
-      ...pem,
-      minVersion: TLS_VERSION_MIN,
-      secureOptions: SECURE_OPTIONS,
-      requestCert: requiresCertificate || acceptsPeers,
-      // Node would close the connection without a word. `refusalsOf` decides instead.
-      rejectUnauthorized: false,
-    });
+    const tls = createTlsServer(pem, requiresCertificate || acceptsPeers);
     tls.on('secureConnection', (socket) => this.#onSecure(socket));
     tls.on('tlsClientError', (error, socket) => {
       log.debug('a TLS handshake failed', { problem: reasonOf(error) });
@@ -158,6 +151,17 @@ export class TlsAcceptor {
     this.#server = { pem, tls };
     return tls;
   }
+}
+
+export function createTlsServer(pem: NodePem, requestCert: boolean): Server {
+  return nodeTls().createServer({
+    ...pem,
+    minVersion: TLS_VERSION_MIN,
+    secureOptions: SECURE_OPTIONS,
+    requestCert,
+    // Node would close the connection without a word. `refusalsOf` decides instead.
+    rejectUnauthorized: false,
+  });
 }
 
 function endpointsOf({ remoteAddress, remotePort, localAddress }: Socket): string {

@@ -6,7 +6,8 @@ export class NotTlsError extends Error {}
 
 /** How OpenSSL versions report a first record that is not TLS. */
 const NOT_TLS = /wrong version number|packet length too long/;
-const UNTRUSTED =
+/** The verification errors of a chain that does not lead to a trusted root. */
+export const UNTRUSTED =
   /^(UNABLE_TO_(VERIFY_LEAF_SIGNATURE|GET_ISSUER_CERT(_LOCALLY)?)|(DEPTH_ZERO_)?SELF_SIGNED_CERT(_IN_CHAIN)?|CERT_SIGNATURE_FAILURE)$/;
 const CERTIFICATE_PROBLEMS: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: 'has expired; renew it',
