@@ -1,4 +1,4 @@
-/** `health [--wait]`: checks that every member is serving and every slot has its replicas. Meant for scripts. */
+/** `health [--wait]`: checks that every member serves and reaches the others, and that every slot has its replicas. */
 import { checkHealth, healthLine } from '../../src/monitoring/cluster-health.js';
 import { type NodeReport, text } from '../../src/monitoring/status-fields.js';
 import { viewError, writeError } from '../output/error-view.js';
@@ -14,6 +14,8 @@ export interface HealthOptions {
 }
 
 const POLL_MS = 250;
+/** A partition of a large cluster breaks thousands of links. */
+const LINK_NOTES_MAX = 10;
 
 /** Exits 0 if the cluster is healthy, and 2 if it is not or no node responds. */
 export async function health(session: Session, options: HealthOptions): Promise<ExitCode> {
@@ -52,7 +54,8 @@ async function printHealth(
     return FAILED;
   }
   const health = checkHealth(reports, options.members);
-  const { isHealthy, serving, states, replication } = health;
+  const { isHealthy, serving, states, replication, links } = health;
+  const waitingFor = reports.flatMap(({ status }) => status?.waitingFor ?? []);
   if (settings.json)
     await writeJson(output, {
       healthy: isHealthy,
@@ -60,10 +63,14 @@ async function printHealth(
       serving,
       others: states,
       ...(replication.length > 0 && { replication }),
+      ...(links.length > 0 && { links }),
+      ...(waitingFor.length > 0 && { waitingFor }),
     });
   else {
     await writeLine(output, healthLine(health));
     for (const { name, problem } of reports) if (problem !== undefined) output.note(`${name}: ${problem}`);
+    for (const { from, to, problem } of links.slice(0, LINK_NOTES_MAX))
+      output.note(`${from} to ${to}: ${problem}`);
   }
   return isHealthy ? DONE : FAILED;
 }

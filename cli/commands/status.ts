@@ -1,5 +1,6 @@
 /** `status [--all]`: prints the state of a node and of the members that respond. */
 
+import { brokenLinkLines, brokenLinks } from '../../src/monitoring/broken-links.js';
 import { text } from '../../src/monitoring/status-fields.js';
 import { isAboutOneOf, warningsOf } from '../../src/monitoring/status-warnings.js';
 import { writeJson } from '../output/output.js';
@@ -37,6 +38,7 @@ async function statusOfAll(session: Session, { verbose }: { verbose: boolean }):
   } else {
     await output.write(renderStatusTable(reports, verbose ? { colour: output.colour } : styleOf(output)));
     for (const { name, problem } of reports) if (problem !== undefined) output.note(`${name}: ${problem}`);
+    for (const line of brokenLinkLines(brokenLinks(reports))) output.note(line);
     // Group identical warnings, so that a cluster-wide problem is not printed once per node.
     const silent = reports.filter((report) => report.status === undefined).map(({ name }) => name);
     const nodesOf = new Map<string, { text: string; names: string[] }>();

@@ -4,6 +4,7 @@
  */
 
 import type { ReportedStatus } from '../../src/base/node-status.js';
+import { brokenLinkLines, brokenLinks } from '../../src/monitoring/broken-links.js';
 import { isServing, replicationProblems } from '../../src/monitoring/cluster-health.js';
 import { text } from '../../src/monitoring/status-fields.js';
 import type { Clock } from '../../src/ports/clock.js';
@@ -16,7 +17,6 @@ export type FetchStatuses = (addresses: readonly string[]) => Promise<readonly R
 const WAIT_MS_MAX = 10_000;
 const LINK_WAIT_MS_MAX = 60_000;
 const POLL_MS = 100;
-const UNLINKED = ['unreachable', 'suspect', 'faulty'];
 
 interface WaitWorld {
   readonly fetchStatuses: FetchStatuses;
@@ -39,13 +39,7 @@ export async function awaitLinks(
 }
 
 function missingLinks(statuses: readonly ReportedStatus[]): string[] {
-  const members = statuses.filter(({ state }) => state !== 'removed' && state !== 'disowned');
-  return members.flatMap((status) => {
-    const missing = (status.members ?? [])
-      .filter(({ name, state }) => UNLINKED.includes(text(state)) && statusOf(members, name))
-      .map(({ name }) => text(name));
-    return missing.length === 0 ? [] : [`${text(status.name)} cannot reach ${missing.join(', ')}`];
-  });
+  return brokenLinkLines(brokenLinks(statuses.map((status) => ({ name: text(status.name), status }))));
 }
 
 /** Clients route by the configured addresses, which follow a change of ports only after a moment. */

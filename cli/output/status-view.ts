@@ -7,6 +7,7 @@ import { formatDuration } from '../../src/base/duration.js';
 import type { ReportedMember, ReportedPart, ReportedStatus } from '../../src/base/node-status.js';
 import { formatCount, formatShare, plural } from '../../src/base/quantity.js';
 import { describePendingChange } from '../../src/membership/changes/move-progress.js';
+import { brokenLinkLines, brokenLinks } from '../../src/monitoring/broken-links.js';
 import { memoryUse } from '../../src/monitoring/memory-status.js';
 import { movesLine, repairLine } from '../../src/monitoring/progress-text.js';
 import {
@@ -40,11 +41,13 @@ export interface StatusView {
 export function renderStatus(view: StatusView, { colour, width }: TableStyle): string {
   const { status, others, verbose } = view;
   const queried = { name: text(status.name), address: text(status.address), status };
-  const warnings = warningLines([queried, ...others]).map((line) => `${colour.yellow('!')} ${line}\n`);
+  const reports = [queried, ...others];
+  const problems = [...brokenLinkLines(brokenLinks(reports)), ...warningLines(reports)];
+  const warnings = problems.map((line) => `${colour.yellow('!')} ${line}\n`);
   const title = `${colour.bold(queried.name)} at ${queried.address} is ${stateCell(status.state, colour)}\n`;
   const members = status.members ?? [];
   const style = verbose || width === undefined ? { colour } : { colour, width };
-  const table = members.length === 0 ? '' : `\n${memberTable(members, [queried, ...others], style)}`;
+  const table = members.length === 0 ? '' : `\n${memberTable(members, reports, style)}`;
   return `${title}${warnings.join('')}${renderFacts(factsOf(view), colour)}${table}`;
 }
 

@@ -50,7 +50,9 @@ export function addClusterCommands(program: Command, action: ActionMaker): void 
     );
   program
     .command('health')
-    .description('check that all members are serving and all keys are fully replicated; exit 2 if not')
+    .description(
+      'check that all members serve and reach each other, and all keys are replicated; exit 2 if not',
+    )
     .addOption(
       timeOption('--wait [time]', 'wait up to this long for the cluster to be healthy (default: 1m)'),
     )

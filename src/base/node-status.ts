@@ -25,7 +25,7 @@ const MEMBER = {
   sinceMs: NUMBER_OR_NULL,
   rttMs: NUMBER_OR_NULL,
   clockOffsetMs: NUMBER_OR_NULL,
-  ...optional({ goal: { weight: 0, zone: '' }, leaving: '', problem: '' }),
+  ...optional({ goal: { weight: 0, zone: '' }, leaving: '', reachable: false, problem: '' }),
 };
 
 const MOVE = {
@@ -135,6 +135,8 @@ const STATUS = {
   clientMemory: { usedBytes: 0, limitBytes: 0, ...newCounters(CLIENT_MEMORY_COUNTERS) },
   ...optional({
     disk: { freeBytes: 0, totalBytes: 0, reserveBytes: 0, state: '' },
+    /** Present while the node forms or joins a cluster. */
+    waitingFor: [{ address: '', problem: '' }],
     /** Present while the node recovers lost data. */
     sync: { slotsLeft: 0, slots: 0, etaMs: NUMBER_OR_NULL, problem: '' },
     /** One bit per slot; only in the reply to a request for the overview. */

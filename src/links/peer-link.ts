@@ -109,8 +109,8 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   rttMs = -1;
   /** The peer's wall time minus the local monotonic time, as of the last heartbeat. */
   #wallBaseMs: number | undefined;
-  /** Why the last attempt failed, for the status. */
-  lastProblem = '';
+  /** Why the last attempt failed. */
+  #lastProblem = '';
 
   constructor(member: Member, context: LinkContext) {
     this.member = member;
@@ -140,6 +140,13 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
 
   get isLive(): boolean {
     return this.#isEstablished && this.#isServing && this.#liveness === 'alive';
+  }
+
+  /** Why the link is not live; empty while it is. `monitoring/broken-links.ts` classifies these messages. */
+  get problem(): string {
+    if (!this.#isEstablished) return this.#lastProblem || 'not connected yet';
+    if (this.#liveness !== 'alive') return 'no heartbeat';
+    return this.#isServing ? '' : 'its storage has failed';
   }
 
   /** Stricter than {@link isLive}, which a starved node keeps up although the peer is silent. */
@@ -317,7 +324,7 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
     const address = this.#foundAt ?? this.member.address;
     this.#foundAt = undefined;
     if (isUnknownAddress(address)) {
-      this.lastProblem = UNKNOWN_ADDRESS;
+      this.#lastProblem = UNKNOWN_ADDRESS;
       return;
     }
     const handler = new DialHandler(this, address, context.clock.monotonicMs());
@@ -396,7 +403,7 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
     this.#isServing = true;
     this.shortage = undefined;
     this.#liveness = 'alive';
-    this.lastProblem = '';
+    this.#lastProblem = '';
     const supportsReceipts = this.levelSupport!.featureLevelMax >= RECEIPTS_LEVEL;
     this.client = new LinkClient(channel.outbox, this.#context.hybridClock, {
       watermarks: supportsReceipts,
@@ -449,10 +456,10 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
     this.rttMs = -1;
     this.#wallBaseMs = undefined;
     this.generation++;
-    if (wasUp || this.lastProblem !== problem) {
+    if (wasUp || this.#lastProblem !== problem) {
       this.#context.log.info('peer is not connected', { peer: this.name, problem });
     }
-    this.lastProblem = problem;
+    this.#lastProblem = problem;
     if (wasUp) {
       this.#context.coordinator.onPeerDown(this);
       this.rpcs.failAll();

@@ -1,11 +1,13 @@
 /**
- * The definition of a healthy cluster: every member is serving, and every slot has min(N, members) voting replicas.
- * Members that store no data or are leaving do not count. Health is derived from the members' statuses, so the check
- * also works with older nodes.
+ * The definition of a healthy cluster: every member is serving and reaches every other, and every slot has
+ * min(N, members) voting replicas. Members that store no data or are leaving do not count towards that minimum. Health
+ * is derived from the members' statuses, so the check also works with older nodes.
  */
 
+import { waitingLine } from '../base/join-waits.js';
 import type { ReportedMember, ReportedStatus } from '../base/node-status.js';
 import { plural } from '../base/quantity.js';
+import { type BrokenLink, brokenLinkLines, brokenLinks } from './broken-links.js';
 import { isNumber, type NodeReport, numberOf, text } from './status-fields.js';
 
 export interface Health {
@@ -16,6 +18,9 @@ export interface Health {
   /** The members that are not serving. */
   readonly states: readonly { readonly name: string; readonly state: string }[];
   readonly replication: readonly string[];
+  readonly links: readonly BrokenLink[];
+  /** A line for each node that waits for others to form or join a cluster. */
+  readonly waiting: readonly string[];
 }
 
 /**
@@ -30,16 +35,23 @@ export function checkHealth(reports: readonly NodeReport[], expected = 0): Healt
   const replication = replicationProblems(
     reports.flatMap(({ status }) => (status === undefined ? [] : [status])),
   );
-  const isHealthy = missing === 0 && states.length === 0 && replication.length === 0;
-  return { isHealthy, serving: reports.length - states.length, missing, states, replication };
+  const links = brokenLinks(reports);
+  const waiting = reports.flatMap(({ name, status }) => {
+    const line = waitingLine(status?.waitingFor);
+    return line === undefined ? [] : `${name} is ${line}`;
+  });
+  const isHealthy = missing === 0 && links.length === 0 && states.length === 0 && replication.length === 0;
+  return { isHealthy, serving: reports.length - states.length, missing, states, replication, links, waiting };
 }
 
 /** Such as `4 of 5 members serving; n3: no answer`. */
-export function healthLine({ serving, missing, states, replication }: Health): string {
+export function healthLine({ serving, missing, states, replication, links, waiting }: Health): string {
   return [
     `${serving} of ${plural(serving + states.length, 'member')} serving`,
     ...states.map(({ name, state }) => `${name}: ${state}`),
     ...(missing > 0 ? [`${plural(missing, 'member')} not yet joined`] : []),
+    ...waiting,
+    ...brokenLinkLines(links),
     ...replication,
   ].join('; ');
 }

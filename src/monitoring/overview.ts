@@ -10,6 +10,7 @@ import {
 import type { ClusterConfig } from '../membership/config/cluster-config.js';
 import type { SlotOwners } from '../membership/config/slot-owners.js';
 import { SLOT_COUNT } from '../ring/slot.js';
+import { brokenLinks } from './broken-links.js';
 import { checkHealth, healthLine } from './cluster-health.js';
 import type { ClusterTraffic } from './cluster-traffic.js';
 import { type Tolerance, toleranceOf } from './failure-tolerance.js';
@@ -80,7 +81,7 @@ export function overviewOf({
     atMs,
     verdict: verdictOf(reports, config.epoch, tolerance, warnings),
     warnings: warnings.map((text) => ({ text })),
-    tolerates: tolerance.tolerates,
+    tolerates: toleratedByAll(config, slots, reports, tolerance),
     slotsUnavailable: tolerance.slotsUnavailable,
     moves: {
       moves: moveProgress(moving.map(({ name, status }) => ({ name, move: status?.move }))) ?? null,
@@ -89,6 +90,28 @@ export function overviewOf({
     members: byName(members),
     traffic: traffic.view(reports.filter(({ status }) => status !== undefined).map(({ name }) => name)),
   };
+}
+
+/** Any member may coordinate a request, and can use only the replicas that it reaches. The worst view decides. */
+function toleratedByAll(
+  config: ClusterConfig,
+  slots: SlotOwners,
+  reports: readonly MemberReport[],
+  own: Tolerance,
+): number {
+  const unreached = new Map<string, Set<string>>();
+  for (const { from, to } of brokenLinks(reports))
+    unreached.set(from, (unreached.get(from) ?? new Set<string>()).add(to));
+  let { tolerates } = own;
+  for (const names of unreached.values()) {
+    if (tolerates === 0) break;
+    const voters = reports.map(({ name, isLive, status }) => ({
+      isLive: isLive && !names.has(name),
+      status,
+    }));
+    tolerates = Math.min(tolerates, toleranceOf(config, slots, voters).tolerates);
+  }
+  return tolerates;
 }
 
 /** A member that claims to serve is still down for this node if their link does not work. */

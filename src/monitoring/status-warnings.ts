@@ -1,10 +1,12 @@
 /** Derives operator warnings from the status of one or more nodes. */
 
+import { waitingLine } from '../base/join-waits.js';
 import { reasonIn } from '../base/network-errors.js';
 import type { ReportedMember, ReportedPart, ReportedStatus } from '../base/node-status.js';
 import { formatBytes, plural } from '../base/quantity.js';
 import { securityWarnings } from '../base/security-status.js';
 import { STORED_ACCEPTORS_LEVEL } from '../membership/config/feature-level.js';
+import { DOWN_STATES } from './broken-links.js';
 import { targetReplicas } from './cluster-health.js';
 import { memoryWarnings } from './memory-status.js';
 import { recoveryLine } from './progress-text.js';
@@ -19,9 +21,6 @@ export interface Warning {
 
 /** The local health score at which to warn. A brief burst of work is enough to reach 2. */
 const HEALTH_WARNING = 3;
-
-/** The member states that cause a warning. */
-const DOWN = ['faulty', 'suspect', 'unreachable'];
 
 /** The clock offset at which keys expire noticeably early or late. */
 const CLOCK_OFFSET_WARNING_MS = 1000;
@@ -58,7 +57,7 @@ export function warningLines(reports: readonly NodeReport[]): string[] {
 
 /** Whether the warning reports one of these members as down. */
 export function isAboutOneOf({ subject }: Warning, names: readonly string[]): boolean {
-  return names.some((name) => DOWN.some((state) => subject === `${state} ${name}`));
+  return names.some((name) => DOWN_STATES.some((state) => subject === `${state} ${name}`));
 }
 
 function diskWarnings({ state, freeBytes, reserveBytes }: ReportedPart<'disk'> = {}): string[] {
@@ -76,7 +75,9 @@ function ownWarnings(status: ReportedStatus): string[] {
   if (status.state === 'storage-failed')
     lines.push('storage failed; excluded from quorums until repaired: check the log and the disk');
   if (status.state === 'joining')
-    lines.push('not in a cluster yet; contacting the --join addresses: see the log for their replies');
+    lines.push(
+      `not in a cluster yet; ${waitingLine(status.waitingFor) ?? 'contacting the --join addresses: see the log for their replies'}`,
+    );
   if (status.state === 'disowned')
     lines.push('a node with another data directory has taken over this name: stop this node');
   if (status.state === 'syncing')
@@ -109,7 +110,7 @@ function clusterWarnings(status: ReportedStatus): Warning[] {
   }
   warnings.push(...zoneWarnings(status));
   const members = status.members ?? [];
-  for (const state of DOWN) {
+  for (const state of DOWN_STATES) {
     for (const member of members.filter((one) => one.state === state)) {
       warnings.push({ text: memberProblem(state, member), subject: `${state} ${text(member.name)}` });
     }

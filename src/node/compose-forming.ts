@@ -5,7 +5,7 @@ import { requestOnce } from '../links/request-once.js';
 import type { Member } from '../membership/config/cluster-config.js';
 import { ownSupport } from '../membership/config/feature-level.js';
 import { JOIN } from '../membership/rpcs.js';
-import { Forming } from '../membership/startup/forming.js';
+import { Forming, type FormingOptions } from '../membership/startup/forming.js';
 import { founderListProblem } from '../membership/startup/founders.js';
 import { JOIN_TIMEOUT_MS, joinOnce } from '../membership/startup/joining.js';
 import type { StopSignal } from '../scheduling/stop-signal.js';
@@ -14,18 +14,24 @@ import { FORM } from '../wire/message-type.js';
 import type { NodeContext } from './compose.js';
 import { ownFounder } from './startup/bootstrap.js';
 
-export interface FormingContext {
+export interface FormingContext extends Pick<FormingOptions, 'formerPeers' | 'onWaiting'> {
   readonly node: NodeContext;
   readonly member: Member;
   readonly links: LinkContext;
   readonly stopSignal: StopSignal;
-  readonly formerPeers: readonly string[];
 }
 
 const FORM_TIMEOUT_MS = 5000;
 
 /** @throws KvError `BAD_REQUEST` if `--join` does not match `--bootstrap-expect`. */
-export function composeForming({ node, member, links, stopSignal, formerPeers }: FormingContext): Forming {
+export function composeForming({
+  node,
+  member,
+  links,
+  stopSignal,
+  formerPeers,
+  onWaiting,
+}: FormingContext): Forming {
   const { options, ports } = node;
   const problem = founderListProblem(options.bootstrapExpect, options.join);
   if (problem !== undefined) throw definite('BAD_REQUEST', problem);
@@ -53,6 +59,7 @@ export function composeForming({ node, member, links, stopSignal, formerPeers }:
     own: ownFounder(options, member),
     addresses: options.join,
     formerPeers,
+    onWaiting,
     sha256: (data) => ports.crypto.sha256(data),
     log: ports.log,
     ask: (address) => request(address, FORM, sender, FORM_TIMEOUT_MS),

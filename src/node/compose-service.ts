@@ -93,7 +93,7 @@ export function composeService(context: ServiceContext) {
     keyCounts: counts,
     hotKeys: coordinator.hotKeys,
     pubsub: background.pubsub,
-    readiness: () => readinessOf(parts),
+    readiness: () => readinessOf(parts, credentials.passwords.length > 0),
     advanceClocks: (time) => advanceClocks(parts, time),
     recentVersionTime: () => background.collector.horizon.recentVersionTime(),
   });

@@ -173,6 +173,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     peers,
     agreement,
     admission,
+    joinWaits: [],
   };
   coordinator.blocked.handler = (key, deadlineMs) => parts.transactions.waitFor(key, deadlineMs);
   const handshake = new Handshake({ state, support: ownSupport(options) });

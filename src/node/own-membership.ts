@@ -1,5 +1,7 @@
 /** This node's membership in its cluster: bootstrapping or joining, applying each new configuration, and removal. */
+
 import { definite } from '../base/errors.js';
+import { type JoinWait, joinWaitsOf } from '../base/join-waits.js';
 import { ClientHold } from '../gateway/client-hold.js';
 import { requestOnce } from '../links/request-once.js';
 import { type ClusterConfig, type Member, memberNamed } from '../membership/config/cluster-config.js';
@@ -86,7 +88,10 @@ export class OwnMembership {
   async #form(member: Member): Promise<void> {
     const { state, links } = this.#parts;
     const [node, stopSignal, formerPeers] = [this.#node, this.#stopSignal, this.#formerPeers];
-    this.#forming = composeForming({ node, member, links, stopSignal, formerPeers });
+    const onWaiting = (waits: JoinWait[]): void => {
+      this.#parts.joinWaits = waits;
+    };
+    this.#forming = composeForming({ node, member, links, stopSignal, formerPeers, onWaiting });
     await state.adopt(await this.#forming.run());
     this.#forming = undefined;
   }
@@ -135,6 +140,7 @@ export class OwnMembership {
     const { options, ports } = this.#node;
     const { config } = parts.state;
     if (config === undefined || parts.slots?.epoch === config.epoch || this.isDuplicate) return;
+    parts.joinWaits = [];
     const me = memberNamed(config, options.name);
     if (me?.identity !== parts.state.identity.id) return this.#stepDown(me !== undefined);
     // A replacement starts on an empty disk, but its predecessor had a history.
@@ -181,7 +187,7 @@ export class OwnMembership {
   #join(member: Member, seeds: readonly string[]): Promise<ClusterConfig> {
     const { options, ports } = this.#node;
     const stopSignal = this.#stopSignal;
-    let lastReason = '';
+    const reasons = new Map<string, string>();
     return join({
       seeds,
       member,
@@ -192,8 +198,8 @@ export class OwnMembership {
         }),
       pause: (milliseconds) => stopSignal.sleep(milliseconds),
       onRetry: (seed, reason) => {
-        if (reason !== lastReason) ports.log.info('waiting to join', { seed, reason });
-        lastReason = reason;
+        if (reason !== reasons.get(seed)) ports.log.info('waiting to join', { seed, reason });
+        this.#parts.joinWaits = joinWaitsOf(reasons.set(seed, reason));
       },
       isStopped: () => stopSignal.isStopped,
     });

@@ -43,7 +43,7 @@ export function statusOf(input: StatusInput): NodeStatus {
   const disk = parts.diskWatch.status();
   const cluster =
     config === undefined
-      ? {}
+      ? { waitingFor: parts.joinWaits }
       : {
           clusterId: config.clusterId,
           epoch: config.epoch,
@@ -143,6 +143,7 @@ function memberStatus({ parts, background }: StatusInput, member: Member, index:
     sinceMs: view.sinceMs,
     rttMs: isKnown ? link.rttMs : null,
     clockOffsetMs: isKnown ? link.clockOffsetMs : null,
-    problem: link.lastProblem,
+    problem: link.problem,
+    reachable: link.isLive,
   };
 }

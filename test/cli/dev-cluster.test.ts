@@ -396,7 +396,9 @@ test('nodes that never connect are not reported as serving', async (t) => {
   ]);
   t.equal(await exitCode, 1);
   t.equal(output.text, '');
-  t.matchStrict(output.notes, [/^kvd dev: the cluster did not form: n1 cannot reach n2; run it with/]);
+  t.matchStrict(output.notes, [
+    /^kvd dev: the cluster did not form: n1 cannot reach n2 \(network\); run it with/,
+  ]);
 });
 
 test('a taken port is named, with ports that are free', async (t) => {

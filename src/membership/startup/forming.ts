@@ -13,7 +13,9 @@
  * A node that lost its disk cannot form a second cluster, because a member never replies as a founder, and a member
  * that does not reply blocks the round.
  */
+
 import { definite, KvError, messageOf } from '../../base/errors.js';
+import { type JoinWait, joinWaitsOf } from '../../base/join-waits.js';
 import type { Log } from '../../ports/log.js';
 import { type Body, stringField } from '../../wire/body.js';
 import * as s from '../../wire/schema.js';
@@ -41,6 +43,8 @@ export interface FormingOptions {
   readonly join: (address: string) => Promise<ClusterConfig | string>;
   readonly pause: (milliseconds: number) => Promise<void>;
   readonly isStopped: () => boolean;
+  /** Called after each round that has led to no cluster. */
+  readonly onWaiting: (waits: JoinWait[]) => void;
 }
 
 /** What a round has found at one address. */
@@ -65,6 +69,8 @@ export class Forming {
   #proposal: string | undefined;
   /** The last logged reason, by address. */
   readonly #reasons = new Map<string, string>();
+  /** The reasons of the current round. */
+  readonly #waits = new Map<string, string>();
 
   constructor(options: FormingOptions) {
     this.#options = options;
@@ -83,13 +89,15 @@ export class Forming {
    * @throws KvError if the cluster refuses the node; `CLOSED` if the node is stopped first.
    */
   async run(): Promise<ClusterConfig> {
-    const { addresses, formerPeers, isStopped, pause } = this.#options;
+    const { addresses, formerPeers, isStopped, pause, onWaiting } = this.#options;
     while (!isStopped()) {
       const polled = [...new Set([...addresses, ...formerPeers])];
       const findings = await Promise.all(polled.map((address) => this.#poll(address)));
       if (isStopped()) break;
+      this.#waits.clear();
       const config = (await this.#joinExisting(findings)) ?? this.#form(findings);
       if (config !== undefined) return config;
+      onWaiting(joinWaitsOf(this.#waits));
       if (!isStopped()) await pause(ROUND_PAUSE_MS);
     }
     throw definite('CLOSED', 'the node was stopped before it had formed or joined a cluster');
@@ -211,6 +219,7 @@ export class Forming {
   }
 
   #waitFor(address: string, reason: string): void {
+    this.#waits.set(address, reason);
     if (this.#reasons.get(address) === reason) return;
     this.#reasons.set(address, reason);
     this.#options.log.info('waiting to form or join a cluster', { waitingFor: address, reason });

@@ -1,6 +1,7 @@
 /** Cluster-wide queries for all client protocols: pages of a scan, and the replicas of a key. */
 
 import { definite, type KvError } from '../../base/errors.js';
+import { type JoinWait, waitingLine } from '../../base/join-waits.js';
 import { copyValue, withoutContents } from '../../collections/collection.js';
 import { holdersOf } from '../../membership/config/cluster-config.js';
 import type { KeyState } from '../../ops/key-view.js';
@@ -167,6 +168,7 @@ function hex32(value: number): string {
   return value.toString(16).padStart(8, '0');
 }
 
-export function notAMember(): KvError {
-  return definite('NOT_A_MEMBER', 'this node is still joining its cluster');
+export function notAMember(waits?: readonly JoinWait[]): KvError {
+  const waiting = waitingLine(waits);
+  return definite('NOT_A_MEMBER', `this node is still joining its cluster${waiting ? `: ${waiting}` : ''}`);
 }

@@ -81,6 +81,7 @@ export class Monitor {
   /** Whether every slot has enough live replicas for its read and write quorums. */
   isAvailable(): boolean {
     const { placement } = this.#options.parts.coordinator;
+    if (placement.epoch === 0) return false;
     // Slots with the same owners share one list, so there are far fewer lists than slots.
     return [...new Set(ALL_SLOTS.map((slot) => placement.owners(slot)))].every((owners) => {
       const live = owners.filter(({ isLive }) => isLive).length;
@@ -104,7 +105,7 @@ export class Monitor {
   async ring() {
     const { parts, reads, name, address } = this.#options;
     const { config } = parts.state;
-    if (config === undefined) throw notAMember();
+    if (config === undefined) throw notAMember(parts.joinWaits);
     // A process that has given up its identity must not look like a rival to the one that has kept it.
     if (parts.peers.isClosed) throw definite('NOT_A_MEMBER', 'this node is shutting down');
     const live = config.members.map((member) => member.name).filter((member) => reads.peer(member).isLive);
@@ -124,7 +125,7 @@ export class Monitor {
   async statuses(): Promise<readonly Body[]> {
     const { parts, name: own, status } = this.#options;
     const { config } = parts.state;
-    if (config === undefined) throw notAMember();
+    if (config === undefined) throw notAMember(parts.joinWaits);
     return Promise.all(
       config.members.map(async ({ name, address: configured }) => {
         if (name === own) return status();
@@ -140,7 +141,7 @@ export class Monitor {
   async moves(): Promise<Body> {
     const { parts, name: own, ownMove } = this.#options;
     const { config } = parts.state;
-    if (config === undefined) throw notAMember();
+    if (config === undefined) throw notAMember(parts.joinWaits);
     const requests = config.members.map(async ({ name }) => {
       if (name === own) return { name, move: ownMove() };
       const request = parts.peers.call(name, MOVE_PROGRESS, { status: true }, MOVES_TIMEOUT_MS);

@@ -92,14 +92,14 @@ export class Overviews {
   async #gather(): Promise<Gathered> {
     const { name: node, clock, parts, reads } = this.#options;
     const asked = parts.state.config;
-    if (asked === undefined) throw notAMember();
+    if (asked === undefined) throw notAMember(parts.joinWaits);
     const names = asked.members.map(({ name }) => name);
     this.#traffic.advance(clock.wallMs(), names);
     const peers = names.filter((name) => name !== node).map((name) => reads.peer(name));
     await this.#poller.refresh(peers, asked.epoch);
 
     const [{ config }, { slots }] = [parts.state, parts];
-    if (config === undefined || slots === undefined) throw notAMember();
+    if (config === undefined || slots === undefined) throw notAMember(parts.joinWaits);
     const status = this.#takeTraffic(node, this.extendedStatus(this.#requestFor(node)));
     const reports = config.members.map(({ name, address }): MemberReport => {
       const { isLive, isSuspect } = reads.peer(name);

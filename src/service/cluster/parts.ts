@@ -1,4 +1,5 @@
 /** The components of a node that the cluster-wide services use. */
+import type { JoinWait } from '../../base/join-waits.js';
 import type { Peers } from '../../links/peers.js';
 import type { SelfPeer } from '../../links/self-peer.js';
 import type { Admission } from '../../membership/changes/admission.js';
@@ -33,4 +34,6 @@ export interface ClusterParts extends LocalParts {
   readonly admission: Admission;
   /** Slot ownership under the current configuration; undefined while this node is not in a cluster. */
   slots: SlotOwners | undefined;
+  /** Empty unless this node is forming or joining a cluster. */
+  joinWaits: JoinWait[];
 }

@@ -1,4 +1,5 @@
 /** The readiness checks that tell load balancers whether this node accepts client requests. */
+import { waitingLine } from '../../base/join-waits.js';
 import type { ClusterParts } from './parts.js';
 
 export interface ReadyCheck {
@@ -7,12 +8,17 @@ export interface ReadyCheck {
   readonly problem: string | undefined;
 }
 
-export function readinessOf({ coordinator, committer, hybridClock }: ClusterParts): readonly ReadyCheck[] {
+/** @param hasPassword the probe needs no login, so a node with a password does not name other nodes in it. */
+export function readinessOf(
+  { coordinator, committer, hybridClock, joinWaits }: ClusterParts,
+  hasPassword: boolean,
+): readonly ReadyCheck[] {
   const isMember = coordinator.placement.epoch !== 0;
+  const waiting = hasPassword ? undefined : waitingLine(joinWaits);
   return [
     {
       name: 'member',
-      problem: isMember ? undefined : 'the node is still joining, or was removed or replaced',
+      problem: isMember ? undefined : `the node is still joining, ${waiting ?? 'or was removed or replaced'}`,
     },
     { name: 'storage', problem: committer.isFailed ? 'storage has failed; see the log' : undefined },
     { name: 'clock', problem: hybridClock.ready ? undefined : 'the clock cannot issue versions yet' },

@@ -32,7 +32,7 @@ export class HttpRig {
   readonly defects: string[] = [];
   readonly #gateways = new Map<string, HttpGateway>();
 
-  private constructor(cluster: Cluster) {
+  constructor(cluster: Cluster) {
     this.cluster = cluster;
   }
 

@@ -2,6 +2,7 @@
 
 import { DETECTION_COUNTERS } from '../../../base/counters.js';
 import type { MemberStatus, NodeStatus } from '../../../base/node-status.js';
+import { brokenLinkReason } from '../../../monitoring/broken-links.js';
 import {
   counterMetrics,
   type Metric,
@@ -116,6 +117,24 @@ export const NODE_METRICS: readonly Metric[] = [
     labels: ['peer'],
     help: '1 while the peer is alive and reachable from this node.',
     read: (source) => peerSamples(source, ({ state }) => Number(state === 'alive')),
+  },
+  {
+    name: 'peer_link_broken',
+    type: 'gauge',
+    labels: ['peer', 'reason'],
+    help: '1 for each peer that this node cannot reach. The reason is tls, secret, network or other.',
+    read: ({ status }) =>
+      peersIn(status).flatMap((peer) => {
+        const reason = brokenLinkReason(peer);
+        return reason === undefined ? [] : { labels: { peer: peer.name, reason }, value: 1 };
+      }),
+  },
+  {
+    name: 'join_waiting',
+    type: 'gauge',
+    labels: ['address'],
+    help: '1 for each address that this node waits for to form or join a cluster.',
+    read: ({ status }) => status.waitingFor?.map(({ address }) => ({ labels: { address }, value: 1 })),
   },
   {
     name: 'peer_rtt_seconds',
