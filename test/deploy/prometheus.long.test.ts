@@ -33,6 +33,8 @@ const FAULTS: readonly [samples: Record<string, string>, ...alerts: string[]][] 
   [{}],
   [{ quoral_peer_up: '1x58 0 0', up: '1x59 0' }],
   [{ up: '0x60' }, 'QuoralAllNodesDown', 'QuoralScrapeFailed'],
+  [{ up: '1x30 stale' }, 'QuoralAllNodesDown'],
+  [{ quoral_join_waiting: '1x60' }, 'QuoralNodeWaiting'],
   [{ quoral_cluster_available: '0x60' }, 'QuoralUnavailable'],
   [{ quoral_peer_up: '0x60' }, 'QuoralPeerDown'],
   [{ quoral_cluster_under_replicated: '1x60' }, 'QuoralUnderReplicated'],
@@ -56,6 +58,41 @@ const BACKUPS: readonly [takenAt: number[], ...alerts: string[]][] = [
   [[0, 0], 'QuoralBackupOld'],
   [[0, 7200]],
 ];
+
+/** The links that are down among three running nodes, the reason, and the peer of each alert that fires. */
+const LINKS: readonly [down: string[], reason: string, alerts: Record<string, string[]>][] = [
+  [['bc', 'cb'], 'network', { QuoralLinkBroken: ['b', 'c'] }],
+  [['ac', 'bc', 'ca', 'cb'], 'network', { QuoralPeerDown: ['c'], QuoralLinkBroken: ['a', 'b'] }],
+  [['bc'], 'tls', { QuoralLinkBroken: ['c'], QuoralLinkRefused: ['c'] }],
+  [['bc'], 'secret', { QuoralLinkBroken: ['c'], QuoralLinkRefused: ['c'] }],
+];
+
+function linkTest([down, reason, alerts]: (typeof LINKS)[number]): object {
+  const labels = ([from, to]: string) => `job="shop",instance="${from}",peer="${to}"`;
+  return {
+    interval: '1m',
+    input_series: [
+      { series: 'up{job="shop",instance="a"}', values: '1x5' },
+      ...['ab', 'ac', 'ba', 'bc', 'ca', 'cb'].map((link) => ({
+        series: `quoral_peer_up{${labels(link)}}`,
+        values: down.includes(link) ? '0x5' : '1x5',
+      })),
+      ...down.map((link) => ({
+        series: `quoral_peer_link_broken{${labels(link)},reason="${reason}"}`,
+        values: '1x5',
+      })),
+    ],
+    promql_expr_test: [
+      {
+        expr: 'count by (alertname, peer) (ALERTS{alertstate="firing"})',
+        eval_time: '5m',
+        exp_samples: Object.entries(alerts).flatMap(([name, peers]) =>
+          peers.map((peer) => ({ labels: `{alertname="${name}",peer="${peer}"}`, value: 1 })),
+        ),
+      },
+    ],
+  };
+}
 
 /** A case for `promtool test rules`. */
 function ruleTest(job: string, samples: Record<string, string>, alerts: readonly string[]): object {
@@ -112,13 +149,17 @@ await testWith(
   'each alert fires for its fault alone, and only for its own job',
   async (t) => {
     t.strictSame(
-      new Set([...FAULTS, ...BACKUPS].flatMap(([, ...alerts]) => alerts)),
+      new Set([
+        ...[...FAULTS, ...BACKUPS].flatMap(([, ...alerts]) => alerts),
+        ...LINKS.flatMap(([, , alerts]) => Object.keys(alerts)),
+      ]),
       new Set(rules.map(({ alert }) => alert)),
       'every alert has a case',
     );
     const tests = [
       ...FAULTS.map(([samples, ...alerts]) => ruleTest('shop', samples, alerts)),
-      ruleTest('other', Object.assign({}, ...FAULTS.map(([samples]) => samples)), []),
+      ruleTest('other', Object.assign({}, ...FAULTS.map(([samples]) => samples)), ['QuoralAllNodesDown']),
+      ...LINKS.map(linkTest),
     ];
     const folder = t.testdir({
       'rules.yml': rulesFile,
