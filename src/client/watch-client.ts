@@ -30,7 +30,8 @@ export class WatchClient {
    * Leaving the loop ends the watch, and so do its `close` and the client's.
    *
    * @throws KvError at once for invalid arguments. The loop throws `ABORTED` when the signal fires, `PERMISSION_DENIED`, an
-   *   error of the login, an error that asks for an upgrade of the cluster, or the last error if no node starts the watch.
+   *   error of the login or of TLS, `PROTOCOL` if another cluster has replaced the client's, `REMOVED`, an error that asks
+   *   for an upgrade of the cluster, or the last error if no node starts the watch.
    */
   watch(target: BytesLike | PrefixWatchOptions, options: WatchOptions = {}): Watch {
     return new WatchStream(watchSpec(target, options, this.#db), this.watches);

@@ -4,6 +4,9 @@ import type { KvError } from '../base/errors.js';
 /** `host:port`, as in `127.0.0.1:7400` or `[::1]:7400`. */
 export type Address = string;
 
+/** A connection failed because the TLS settings or certificates of its two ends do not match. A retry would fail too. */
+export class TlsMismatchError extends Error {}
+
 /** The events of a connection. They are never re-entrant: no method of the connection calls a handler synchronously. */
 export interface ConnectionHandler {
   /** The array is reused after the call, so the handler must copy any bytes that it keeps. */

@@ -119,6 +119,8 @@ export class ScriptedNode {
   name: string;
   /** `refusing`: connections fail at once. `silent`: the attempt gets no response. */
   listens: 'yes' | 'refusing' | 'silent' = 'yes';
+  /** The error of a refused connection, instead of ECONNREFUSED. */
+  connectError: Error | undefined;
   /** Like a stopped process: what arrives waits until it goes on. */
   isPaused = false;
   epoch: number | undefined;
@@ -470,7 +472,9 @@ class ScriptedNetwork implements Network {
       return;
     }
     if (node === undefined || node.listens === 'refusing') {
-      this.#cluster.later(() => handler.onClose(new Error(`connect ECONNREFUSED ${address}`)));
+      this.#cluster.later(() =>
+        handler.onClose(node?.connectError ?? new Error(`connect ECONNREFUSED ${address}`)),
+      );
       return;
     }
     const link = new ScriptedLink(node, handler);

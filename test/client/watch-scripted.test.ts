@@ -2,10 +2,12 @@
 import t from 'tap';
 import { toBytes } from '../../src/base/bytes.js';
 import type { WatchOptions } from '../../src/client/index.js';
+import { handshakeError } from '../../src/os/tls/failures.js';
 import { encodeBody } from '../../src/wire/body.js';
-import { CHANGE, EVENT, UNWATCH, WATCH } from '../../src/wire/message-type.js';
+import { CHANGE, ERROR, EVENT, UNWATCH, WATCH, WELCOME } from '../../src/wire/message-type.js';
 import { stateBody } from '../../src/wire/watch-event.js';
-import { bodyOf, type Received, ScriptedCluster } from './scripted-cluster.js';
+import { rawFrame } from '../support/wire.js';
+import { bodyOf, type Received, ScriptedCluster, type ScriptedNode } from './scripted-cluster.js';
 import { Follower } from './watch-rig.js';
 
 async function scripted() {
@@ -159,11 +161,7 @@ t.test('a watch that cannot start fails, and an established one outlasts an outa
 });
 
 t.test('an established watch outlasts one refused login after an outage, but not many', async (t) => {
-  const { cluster, kv, opened } = await scripted();
-  const follower = new Follower(kv.watch('a'));
-  await cluster.pass(10);
-  emit(opened()[0]!, 'reset a=1@5 synced');
-  await cluster.pass(10);
+  const { cluster, follower, opened } = await synced();
   for (const node of cluster.nodes) node.crash();
   await cluster.pass(20_000);
   for (const node of cluster.nodes) node.listens = 'yes';
@@ -177,6 +175,81 @@ t.test('an established watch outlasts one refused login after an outage, but not
   for (let i = 0; i <= cluster.nodes.length; i++) await refuse();
   t.matchStrict(follower.outcome, { code: 'AUTH_REQUIRED' });
 });
+
+async function synced() {
+  const rig = await scripted();
+  const follower = new Follower(rig.kv.watch('a'));
+  await rig.cluster.pass(10);
+  emit(rig.opened()[0]!, 'reset a=1@5 synced');
+  await rig.cluster.pass(10);
+  return { ...rig, follower };
+}
+
+type Change = (node: ScriptedNode) => void;
+
+const greets =
+  (type: number, body: object): Change =>
+  (node) => {
+    node.greeting = rawFrame({ type, flags: 0, id: 0, key: new Uint8Array(0), body: encodeBody(body) });
+    node.drop();
+  };
+const joins = (clusterId: string) =>
+  greets(WELCOME, { protocol: 1, software: 'x', node: 'm', clusterId, epoch: 1, features: [], limits: {} });
+const failsWatches =
+  (code: 'REMOVED' | 'QUORUM_UNAVAILABLE'): Change =>
+  (node) => {
+    node.script = (request) => request.error(code, true) ?? true;
+    node.drop();
+  };
+const failsTls =
+  (code: string, message = code): Change =>
+  (node) => {
+    node.connectError = handshakeError(node.address, Object.assign(new Error(message), { code }));
+    node.crash();
+  };
+
+const REFUSALS: [name: string, change: Change, expected: object][] = [
+  ['belong to another cluster', joins('other'), { code: 'PROTOCOL', message: /another cluster/ }],
+  ['use another protocol', greets(EVENT, {}), { code: 'PROTOCOL' }],
+  [
+    'reject its HELLO',
+    greets(ERROR, { code: 'BAD_REQUEST', message: 'no', definite: true }),
+    { code: 'BAD_REQUEST' },
+  ],
+  ['were removed', failsWatches('REMOVED'), { code: 'REMOVED' }],
+  ['have another CA', failsTls('SELF_SIGNED_CERT_IN_CHAIN'), { message: /not signed by a trusted/ }],
+  ['no longer use TLS', failsTls('EPROTO', 'wrong version number'), { message: /does not use TLS/ }],
+];
+for (const [name, change, expected] of REFUSALS)
+  t.test(`an established watch throws if its nodes ${name}`, async (t) => {
+    const { cluster, follower } = await synced();
+    cluster.nodes.forEach(change);
+    await cluster.pass(5000);
+    t.matchStrict(follower.outcome, expected);
+  });
+
+t.test('a watch outlasts a node of another cluster only while a member of its own responds', async (t) => {
+  const { cluster, follower } = await synced();
+  const [foreign, ...members] = cluster.nodes;
+  joins('other')(foreign!);
+  members.forEach(failsWatches('QUORUM_UNAVAILABLE'));
+  await cluster.pass(60_000);
+  t.equal(follower.outcome, undefined);
+  for (const node of members) node.crash();
+  await cluster.pass(60_000);
+  t.matchStrict(follower.outcome, { message: /another cluster/ });
+});
+
+for (const [name, change] of [
+  ['have no cluster yet', joins('')],
+  ['reset their TLS handshakes', failsTls('ECONNRESET')],
+] as const)
+  t.test(`an established watch waits while its nodes ${name}`, async (t) => {
+    const { cluster, follower, opened } = await synced();
+    cluster.nodes.forEach(change);
+    await cluster.pass(20_000);
+    t.strictSame([follower.outcome, opened().length], [undefined, 1]);
+  });
 
 t.test('an older node, a denial and invalid arguments give clear errors', async (t) => {
   const cluster = new ScriptedCluster();

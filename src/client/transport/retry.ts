@@ -5,6 +5,7 @@
  * retried only after a definite error. After an indeterminate one, a retry could overwrite another client's later write.
  */
 import type { ErrorCode, KvError } from '../../base/errors.js';
+import { TlsMismatchError } from '../../ports/network.js';
 import type { Random } from '../../ports/random.js';
 
 /**
@@ -90,6 +91,12 @@ export function mayRetry(attempt: Attempt): boolean {
 /** Whether a retry would fail again, on any node. */
 export function isPermanent(error: KvError): boolean {
   return RETRY_CLASS[error.code] === 'never';
+}
+
+/** Whether a retry on the same node would fail again, until an operator changes that node or the client. */
+export function isRefusal(error: KvError): boolean {
+  const { code, cause } = error;
+  return isPermanent(error) || code === 'PROTOCOL' || code === 'REMOVED' || cause instanceof TlsMismatchError;
 }
 
 /** Maps codes that this library does not know, such as those of a newer node, to `INTERNAL`. */

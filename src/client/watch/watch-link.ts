@@ -82,6 +82,9 @@ export class WatchLink implements NodeListener {
   }
 
   checkWelcome(node: ClientNode, welcome: Welcome): KvError | undefined {
+    // The node may yet join another cluster, and this connection would then deliver that cluster's keys.
+    if (welcome.clusterId === '')
+      return definite('NOT_A_MEMBER', `${welcome.node} (${node.address}) is not a member of a cluster yet`);
     return this.#pool.checkWelcome(node, welcome);
   }
 

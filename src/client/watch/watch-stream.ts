@@ -46,7 +46,7 @@ export class WatchStream implements Watch {
   readonly spec: WatchSpec;
   /** Failed attempts since the last complete listing. */
   failures = 0;
-  /** Those of the failures that were refused logins. */
+  /** Those of the failures that a retry on the same node cannot fix. */
   refusals = 0;
   /** A listing has been complete at least once. */
   hasSynced = false;

@@ -3,7 +3,8 @@
  * fails moves to the node that failed longest ago.
  *
  * A watch that has never had a complete listing gives up once it has failed on every node. An established one retries
- * without limit, unless a retry cannot help. Without watches there is no timer and no link.
+ * through any outage, and gives up only after repeated refusals, such as by another cluster at its nodes' addresses.
+ * Without watches there is no timer and no link.
  */
 import { definite, type KvError } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
@@ -13,9 +14,8 @@ import type { RingObserver } from '../dispatcher.js';
 import { AbortWatch } from '../timing/abort-watch.js';
 import { Alarm } from '../timing/alarm.js';
 import type { ClientNode } from '../transport/client-node.js';
-import { isLoginRefusal } from '../transport/login.js';
 import type { NodePool } from '../transport/node-pool.js';
-import { isPermanent, reconnectDelayMs } from '../transport/retry.js';
+import { isPermanent, isRefusal, reconnectDelayMs } from '../transport/retry.js';
 import { type LinkListener, WatchLink } from './watch-link.js';
 import type { WatchStream, WatchTransport } from './watch-stream.js';
 
@@ -98,7 +98,9 @@ export class Watches implements WatchTransport, LinkListener {
 
   #retryLater(stream: WatchStream, error: KvError): void {
     stream.failures++;
-    if (isLoginRefusal(error)) stream.refusals++;
+    if (isRefusal(error)) stream.refusals++;
+    // A member has accepted the watch, and will serve it once it has a quorum again.
+    else if (error.code === 'QUORUM_UNAVAILABLE') stream.refusals = 0;
     const attempts = stream.hasSynced ? stream.refusals : stream.failures;
     if (attempts >= this.#pool.nodes.length + EXTRA_ATTEMPTS)
       return stream.end(definite(error.code, error.message, error.cause));

@@ -1,8 +1,8 @@
 /** Turns the errors of OpenSSL and Node into messages that name the cause and the next step. */
-import type { Address } from '../../ports/network.js';
+import { type Address, TlsMismatchError } from '../../ports/network.js';
 
 /** The remote side answered the handshake with something other than TLS. */
-export class NotTlsError extends Error {}
+export class NotTlsError extends TlsMismatchError {}
 
 /** How OpenSSL versions report a first record that is not TLS. */
 const NOT_TLS = /wrong version number|packet length too long/;
@@ -42,6 +42,7 @@ export function handshakeError(address: Address, cause: TlsFailure): Error {
     code === 'ERR_TLS_CERT_ALTNAME_INVALID'
       ? `is for ${cert?.subjectaltname ?? 'another host'}, not for ${host}; use one of its names, or reissue it`
       : certificateProblem(code);
-  if (problem !== undefined) return new Error(`the TLS certificate of ${address} ${problem}`, { cause });
+  if (problem !== undefined)
+    return new TlsMismatchError(`the TLS certificate of ${address} ${problem}`, { cause });
   return new Error(`the TLS handshake with ${address} failed: ${reasonOf(cause)}`, { cause });
 }
