@@ -142,7 +142,7 @@ interface Outcome {
 }
 
 function report({ output, settings }: Session, run: RestoreRun, outcome: Outcome): Promise<void> {
-  const { stored, expired, alreadyRestored, resent, users } = run;
+  const { stored, expired, alreadyRestored, resent, users, addedUsers } = run;
   const { unreached, elapsedMs, stopped } = outcome;
   if (settings.json)
     return writeJson(output, {
@@ -152,10 +152,16 @@ function report({ output, settings }: Session, run: RestoreRun, outcome: Outcome
       alreadyRestored,
       resent,
       users,
+      addedUsers: addedUsers ?? null,
       stopped: stopped ?? null,
     });
   if (unreached.length > 0)
     output.note(`kvcli: down during the restore, and will catch up on return: ${unreached.join(', ')}`);
+  const added = addedUsers ?? users.restored;
+  if (added.length > 0) {
+    const how = `with the backup's passwords and permissions${addedUsers ? '' : ', unless they existed'}`;
+    output.note(`kvcli: these users were added, ${how}: ${added.join(', ')}`);
+  }
   if (users.kept.length > 0)
     output.note(`kvcli: these users already exist and were left unchanged: ${users.kept.join(', ')}`);
   if (users.skipped.length > 0) {

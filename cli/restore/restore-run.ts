@@ -44,6 +44,8 @@ export class RestoreRun {
   /** The records that an earlier run has restored. */
   alreadyRestored = 0;
   users: UserOutcomes = { restored: [], kept: [], skipped: [] };
+  /** Those of the restored users that did not exist. Undefined if that is unknown. */
+  addedUsers: readonly string[] | undefined = [];
   readonly #options: RunOptions;
   readonly #sender: StepSender;
   readonly #inFlight: InFlight;
@@ -95,9 +97,18 @@ export class RestoreRun {
     if (this.#failure !== undefined) throw this.#failure.error;
     await this.#sender.send({ step: 'progress', run, blocks: this.#startedBlocks });
     await this.#waitUntil(this.#sender.hasDoubt ? clock.monotonicMs() + RESTORE_SETTLE_MS : this.#quietAtMs);
-    if (this.#usersRecord !== undefined)
-      this.users = outcomesOf(await this.#sender.send({ step: 'users', run, record: this.#usersRecord }));
+    if (this.#usersRecord !== undefined) await this.#restoreUsers(this.#usersRecord);
     await this.#sender.send({ step: 'finish', run });
+  }
+
+  async #restoreUsers(record: Uint8Array): Promise<void> {
+    const { resent } = this;
+    this.addedUsers = undefined;
+    const reply = await this.#sender.send({ step: 'users', run: this.#options.run, record });
+    this.users = outcomesOf(reply);
+    // An earlier attempt or run may have added users and lost its reply. Older nodes do not send `added`.
+    if (this.resent === resent && this.#earlier === 'none' && Array.isArray(reply.added))
+      this.addedUsers = reply.added.map(String);
   }
 
   async #waitUntil(atMs: number): Promise<void> {

@@ -13,6 +13,8 @@ const RULES_MAX = 1024;
 /** The names of a backup's users, by what became of them. */
 export type RestoredUsers = {
   readonly restored: readonly string[];
+  /** Those of `restored` that did not exist before this request. */
+  readonly added: readonly string[];
   /** Another user of this name exists. */
   readonly kept: readonly string[];
   /** The cluster has no authentication. */
@@ -97,18 +99,24 @@ export class UserAdmin {
     const { directory, credentials } = this.#authenticator;
     const saved = [...savedUsers(record).values()];
     const namesOf = (users: readonly User[]) => users.map(({ name }) => name);
-    if (credentials.clusterSecrets.length === 0) return { restored: [], kept: [], skipped: namesOf(saved) };
+    if (credentials.clusterSecrets.length === 0)
+      return { restored: [], added: [], kept: [], skipped: namesOf(saved) };
     let kept: User[] = [];
+    // The update may run again after an attempt that took effect.
+    const absent = new Set<User>();
     await directory.update(async (users) => {
       // The salt identifies a user, so a repeated request reports the same.
       kept = saved.filter(({ name, salt }) => !equalBytes(users.get(name)?.salt ?? salt, salt));
       const added = saved.filter(({ name }) => !users.has(name));
+      for (const user of added) absent.add(user);
       return added.length === 0
         ? users
         : new Map([...users, ...added.map((user) => [user.name, user] as const)]);
     });
+    const restored = saved.filter((user) => !kept.includes(user));
     return {
-      restored: namesOf(saved.filter((user) => !kept.includes(user))),
+      restored: namesOf(restored),
+      added: namesOf(restored.filter((user) => absent.has(user))),
       kept: namesOf(kept),
       skipped: [],
     };

@@ -2,7 +2,7 @@
 import t from 'tap';
 import { BackupWriter } from '../../../cli/backup/writer.js';
 import { toBytes } from '../../../src/base/bytes.js';
-import { definite } from '../../../src/base/errors.js';
+import { definite, KvError } from '../../../src/base/errors.js';
 import { USERS_KEY } from '../../../src/base/system-keys.js';
 import { packRecords, unpackRecords } from '../../../src/wire/backup-records.js';
 import type { Body } from '../../../src/wire/body.js';
@@ -46,6 +46,23 @@ t.test('the clocks advance before the first write, and users come last', async (
     ['inspect', 'probe', 'clock', 'begin', 'write', 'write', 'users', 'finish'],
   );
   t.equal((await restore(['--no-users'])).named('users'), undefined);
+});
+
+t.test('the added users are named, or all that may have been added', async (t) => {
+  const restored = ['app', 'former'];
+  const notesOf = async (...replies: (Body | Error)[]) => {
+    const { notes } = await restore(['--overwrite'], ({ step }) => {
+      const reply = step === 'users' ? replies.shift() : undefined;
+      if (reply instanceof Error) throw reply;
+      return reply;
+    });
+    return notes;
+  };
+  t.matchStrict(await notesOf({ restored, added: ['former'] }), /were added, .* permissions: former$/);
+  t.equal(await notesOf({ restored, added: [] }), '');
+  t.matchStrict(await notesOf({ restored }), /unless they existed: app, former$/, 'an older node');
+  const lost = new KvError('CONNECTION_LOST', 'lost', { definite: false });
+  t.matchStrict(await notesOf(lost, { restored, added: [] }), /unless they existed: app, former$/);
 });
 
 t.test('a file that is damaged at its end is refused before any request', async (t) => {

@@ -9,6 +9,7 @@ import { RESTORE_KEY, USERS_KEY } from '../../../src/base/system-keys.js';
 import type { KvClient } from '../../../src/client/kv-client.js';
 import { DEFAULT_PRINCIPAL } from '../../../src/service/access/principal.js';
 import { encodeUsers } from '../../../src/service/access/user.js';
+import { UserAdmin } from '../../../src/service/access/user-admin.js';
 import { packRecords } from '../../../src/wire/backup-records.js';
 import type { Body } from '../../../src/wire/body.js';
 import { AccessRig, PASSWORD } from '../../service/access/rig.js';
@@ -234,6 +235,11 @@ t.test('users', async (t) => {
   t.strictSame(run.users, { restored: ['app'], kept: ['operator'], skipped: [] });
   t.equal(await rig.tryLogIn('app', 'app-password'), 'ok');
   t.equal(await rig.tryLogIn('operator', 'o'), 'ok');
+
+  const admin = await clientOf(old.cluster, { password: PASSWORD });
+  await old.cluster.until(new UserAdmin(old.service().authenticator, 'test:1').remove(['app']));
+  const { run: inPlace } = await restore(old.cluster, admin, blocks, { overwrite: true });
+  t.strictSame(inPlace.addedUsers, ['app'], 'only the deleted user counts as added');
 
   const open = await oneNode();
   const { run: skipping } = await restore(open.cluster, open.client, blocks);
