@@ -16,7 +16,12 @@ import {
 
 export type SnapshotRecord = Uint8Array | typeof MISSING | typeof CORRUPT;
 
+/** About what an entry takes without its record. */
+const ENTRY_BYTES = 150;
+
 export class SystemSnapshot implements SystemKeyObserver {
+  /** An estimate of the memory that the copies take. */
+  bytes = 0;
   readonly #store: RecordStore;
   readonly #seq: number;
   readonly #replaced = new Map<string, SnapshotRecord>();
@@ -29,7 +34,11 @@ export class SystemSnapshot implements SystemKeyObserver {
   }
 
   beforeChange(key: StoredKey, seq: number): void {
-    if (seq > this.#seq) this.#replaced.set(idOf(key), this.read(key));
+    const id = idOf(key);
+    if (seq <= this.#seq || this.#replaced.has(id)) return;
+    const record = this.read(key);
+    this.#replaced.set(id, record);
+    this.bytes += ENTRY_BYTES + (record instanceof Uint8Array ? record.length : 0);
   }
 
   /** Call it only once the snapshot's batch has committed. */

@@ -36,6 +36,9 @@ t.test('each iterator keeps its snapshot across changes of a slot', async (t) =>
     clock.runDeferred();
     iterators.push(engine.iterate({ from: Uint8Array.of(0, 7), to: Uint8Array.of(0, 8) }));
   }
+  const retained = iterators.map(({ retainedMemoryBytes }) => retainedMemoryBytes!);
+  t.ok(retained[0]! > retained[3]! && retained[3]! > 1, 'each change retains a copy of the slot');
+  t.equal(retained[4], 0);
   const seen = [];
   for (const iterator of iterators) seen.push((await iterator.next(10)).map(([key]) => key[2]));
   t.strictSame(seen, [[0], [0, 1], [1, 2], [2, 3], [3, 4]]);

@@ -13,5 +13,8 @@ export const VIEW_LEASE_MS = 30_000;
 /** How long a backup outlasts its client's last request. */
 export const CLIENT_LEASE_MS = 60_000;
 
+/** The space that the views of a full node may retain together. It comes out of the node's reserves. */
+export const RETAINED_BYTES_MAX = { disk: 1024 * 1024, memory: 4 * 1024 * 1024 } as const;
+
 /** The most views on one replica. */
 export const BACKUPS_MAX = 4;

@@ -43,6 +43,12 @@ export class View {
     return this.#isValid;
   }
 
+  /** The space that the view takes because of later changes, in bytes. Undefined if the engine cannot know. */
+  get retained(): { readonly memory: number; readonly disk: number | undefined } {
+    const { retainedMemoryBytes = 0, retainedDiskBytes } = this.#snapshot;
+    return { memory: retainedMemoryBytes + this.#system.bytes, disk: retainedDiskBytes };
+  }
+
   /** Also discards the entries before the run. */
   read(request: ScanRangeRequest, isIntact: RecordCheck): Promise<ScanRangeResult> {
     return this.#inOrder(async () => {

@@ -16,7 +16,7 @@ import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
 import type { LocalParts, Parts } from '../replica/local-parts.js';
 import { type ScanRangeRequest, type ScanRangeResult, votelessSlots } from '../replica/scan-range.js';
 import type { LastBackup } from './last-backup.js';
-import { BACKUPS_MAX, HOLD_MS_MAX, VIEW_LEASE_MS } from './limits.js';
+import { BACKUPS_MAX, HOLD_MS_MAX, RETAINED_BYTES_MAX, VIEW_LEASE_MS } from './limits.js';
 import { BACKUP_HOLD, BACKUP_KEEP, BACKUP_RELEASE, BACKUP_RESUME } from './rpcs.js';
 import { noView, View } from './view.js';
 
@@ -26,6 +26,8 @@ export interface BackupViewsOptions
   readonly lastBackup: LastBackup;
   readonly epoch: () => number;
 }
+
+const RESOURCES: readonly Resource[] = ['disk', 'memory'];
 
 interface Hold {
   readonly id: string;
@@ -38,7 +40,9 @@ interface Lease {
   /** The committer's failure count at the hold. Reopening the engine invalidates its snapshots. */
   readonly failures: number;
   /** What the node was already short of at the hold. */
-  readonly shortage: Resource | undefined;
+  readonly shortages: readonly Resource[];
+  /** The committer's total at the hold. */
+  readonly writtenBytes: number;
   endsAtMs: number;
 }
 
@@ -67,7 +71,6 @@ export class BackupViews {
     const [id, epoch, { failures }] = [request.backup, this.#options.epoch(), committer];
     requireEpoch(request, epoch);
     if (this.#options.scheduler.isStopped) throw stoppingError();
-    if (space.isExhausted) throw definite('NO_SPACE', space.message);
     if (this.#hold !== undefined) throw definite('BUSY', 'another backup is starting');
     if (this.#leases.size >= BACKUPS_MAX || this.#leases.has(id))
       throw definite('BUSY', `${this.#leases.size} backups are already running`);
@@ -84,7 +87,8 @@ export class BackupViews {
       this.#leases.set(id, {
         view,
         failures,
-        shortage: space.shortage,
+        shortages: RESOURCES.filter((resource) => space.levelOf(resource) !== 'enough'),
+        writtenBytes: committer.writtenBytes,
         endsAtMs: clock.monotonicMs() + VIEW_LEASE_MS,
       });
       return { voteless };
@@ -134,19 +138,30 @@ export class BackupViews {
   }
 
   onTick(nowMs: number): void {
-    const { space, log } = this.#options;
-    for (const [id, { endsAtMs, shortage }] of this.#leases) {
-      // A view keeps old data from being freed, and the clients' writes matter more than one backup.
-      const needsRoom = space.isExhausted || (space.shortage !== undefined && space.shortage !== shortage);
-      if (needsRoom)
-        log.warn('releasing the view of a backup to free space', { backup: id, resource: space.shortage! });
-      if (needsRoom || endsAtMs <= nowMs || this.#leaseOf(id) === undefined) this.#release(id);
+    for (const [id, lease] of this.#leases) {
+      const resource = RESOURCES.find((each) => this.#mustFree(lease, each));
+      if (resource !== undefined)
+        this.#options.log.warn('releasing the view of a backup to free space', { backup: id, resource });
+      if (resource !== undefined || lease.endsAtMs <= nowMs || this.#leaseOf(id) === undefined)
+        this.#release(id);
     }
   }
 
   stop(): void {
     if (this.#hold !== undefined) this.#release(this.#hold.id);
     for (const id of this.#leases.keys()) this.#release(id);
+  }
+
+  /**
+   * A view keeps old data from being freed, and the clients' writes matter more than one backup. A view that retains
+   * little stays however full the node is, because releasing it would make no room.
+   */
+  #mustFree({ view, shortages, writtenBytes }: Lease, resource: Resource): boolean {
+    const { space, committer } = this.#options;
+    const level = space.levelOf(resource);
+    if (level === 'enough' || (level === 'short' && shortages.includes(resource))) return false;
+    const retainedBytes = view.retained[resource] ?? committer.writtenBytes - writtenBytes;
+    return retainedBytes > RETAINED_BYTES_MAX[resource] / this.#leases.size;
   }
 
   #leaseOf(id: string): Lease | undefined {

@@ -24,6 +24,13 @@ export class IndexSnapshot {
     this.#index = index;
   }
 
+  get bytes(): number {
+    let bytes = 0;
+    for (const { words } of this.#undo.values()) bytes += words.byteLength;
+    for (const copy of this.#copies.values()) bytes += copy.byteLength;
+    return bytes;
+  }
+
   /** The entry with the hash (a, b) is about to be added, changed or removed. */
   beforeChange(group: number, a: number, b: number): void {
     if (this.#copies.has(group)) return;
