@@ -74,7 +74,7 @@ export class MemoryMonitor {
   #warnAtMs = 0;
   /** The last check collected garbage, so this one reads what is really in use. */
   #hasCollected = false;
-  #isCollecting = false;
+  #collecting: Promise<void> | undefined;
   #collectAtMs = 0;
   /** The lowest use since the last collection. */
   #lowestBytes = 0;
@@ -92,7 +92,7 @@ export class MemoryMonitor {
     const use = memory.read();
     const otherBytes = Math.max(0, use.usedBytes - cache.residentBytes);
     // Until the collection has run, a discarded arena would count as other use.
-    if (this.#isCollecting) return;
+    if (this.#collecting !== undefined) return;
     const hasFreedCache = this.#sizeCache(otherBytes);
     const isShort = space.levelOf('memory') !== 'enough';
     this.#chooseShares(isShort, otherBytes);
@@ -107,7 +107,19 @@ export class MemoryMonitor {
     dueIndex.tombstones.budgetBytes = level === 'enough' ? this.#budgetBytes * TOMBSTONES_SHARE : 0;
     const isDue = this.#hasGrown(otherBytes) || clock.monotonicMs() >= this.#collectAtMs;
     this.#hasCollected = hasFreedCache || (isOver && isDue);
-    if (this.#hasCollected) void this.#collect();
+    if (this.#hasCollected) this.#collecting = this.#collect();
+  }
+
+  /**
+   * Delays a page of a scan or backup until any garbage collection that is due has run. These reads make enough garbage
+   * between two ticks to take a full node past its limit.
+   */
+  pace<T>(page: Promise<T>): Promise<T> {
+    if (!this.#isLow) return page;
+    return page.finally(() => {
+      if (this.#options.memory.read().usedBytes >= this.#budgetBytes * MEMORY.short) this.onTick();
+      return this.#collecting;
+    });
   }
 
   /** `state` is `ok`, `low` (the early warning) or `full` (new keys are refused). */
@@ -203,9 +215,8 @@ export class MemoryMonitor {
   async #collect(): Promise<void> {
     const { memory, clock } = this.#options;
     const startMs = clock.monotonicMs();
-    this.#isCollecting = true;
     await memory.shrinkHeap();
-    this.#isCollecting = false;
+    this.#collecting = undefined;
     const now = clock.monotonicMs();
     this.#collectAtMs = now + Math.max(COLLECT_PAUSE_MS, (now - startMs) * COLLECT_PAUSE_FACTOR);
   }

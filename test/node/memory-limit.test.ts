@@ -2,6 +2,7 @@
 import t from 'tap';
 import type { ReportedStatus } from '../../src/base/node-status.js';
 import { warningLines } from '../../src/monitoring/status-warnings.js';
+import { BackupClient } from '../support/backup-client.js';
 import { Cluster } from '../support/cluster.js';
 import { RespClient } from '../support/resp-client.js';
 
@@ -70,6 +71,20 @@ t.test('memory that stays resident after deletes does not refuse keys forever', 
   await store();
   await redis.lines(...keys.map((key) => `SET more${key} v`));
   t.equal(await use(89), 'full, cache 2', 'the data is back');
+});
+
+t.test('a full node collects garbage before it serves a page of a scan or backup', async (t) => {
+  const { cluster, redis, memory, use } = await limitedNode();
+  await redis.run('SET', 'k', 'v');
+  const backup = await new BackupClient(cluster, 'a').begin();
+  for (const read of [() => redis.run('SCAN', '0'), () => backup.read(1)]) {
+    await use(97, 1000);
+    // The first check after a collection only sets the baseline.
+    await redis.run('SCAN', '0');
+    memory.garbageBytes = 10 * MIB;
+    await read();
+    t.equal(memory.garbageBytes, 0);
+  }
 });
 
 t.test('garbage is collected instead of refusing keys, and collections are paced', async (t) => {

@@ -159,8 +159,10 @@ export class ClusterReads {
   }
 
   async fetchRange(member: ScanMember, range: ScanRangeRequest): Promise<ScanRangeResult> {
-    if (member.isSelf) return this.#own.range(range);
-    return fetchRange(this.#parts, this.#ports.hasher, member as RemotePeer, range);
+    const run = member.isSelf
+      ? this.#own.range(range)
+      : fetchRange(this.#parts, this.#ports.hasher, member as RemotePeer, range);
+    return this.#parts.memory.pace(run);
   }
 }
 

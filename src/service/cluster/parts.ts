@@ -12,6 +12,7 @@ import type { BackupViews } from '../../replication/backup/views.js';
 import type { Coordinator } from '../../replication/coordinator.js';
 import type { LocalParts } from '../../replication/replica/local-parts.js';
 import type { KeyHasher } from '../../ring/hash.js';
+import type { MemoryMonitor } from '../../storage/memory-monitor.js';
 import type { Transactions } from '../../transactions/transactions.js';
 import type { Body } from '../../wire/body.js';
 
@@ -28,6 +29,7 @@ export interface ClusterParts extends LocalParts {
   /** Requests a member's status on a connection of its own. */
   readonly statusAt: (address: string, name: string, request?: Body) => Promise<Body>;
   readonly backupViews: BackupViews;
+  readonly memory: MemoryMonitor;
   readonly coordinator: Coordinator;
   readonly transactions: Transactions;
   readonly state: ClusterState;

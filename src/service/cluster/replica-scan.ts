@@ -51,6 +51,6 @@ export class ReplicaScan {
     if (request.isAudit === true) await this.#parts.scheduler.turn('scrub', { read: request.limit });
     // A view stays valid under later configurations.
     if (request.backup === undefined) requireEpoch(request, this.#parts.state.epoch);
-    return await this.range(request);
+    return await this.#parts.memory.pace(this.range(request));
   }
 }
