@@ -1,53 +1,13 @@
 /** The server side of backups, on a virtual cluster. The simulator checks the cut itself under faults. */
-import t, { type Test } from 'tap';
-import {
-  CLIENT_LEASE_MS,
-  HOLD_MS_MAX,
-  RETAINED_BYTES_MAX,
-  VIEW_LEASE_MS,
-} from '../../src/replication/backup/limits.js';
+import t from 'tap';
+import { CLIENT_LEASE_MS, HOLD_MS_MAX, VIEW_LEASE_MS } from '../../src/replication/backup/limits.js';
 import { BACKUP_HOLD } from '../../src/replication/backup/rpcs.js';
 import { BackupViews } from '../../src/replication/backup/views.js';
 import { Backups } from '../../src/service/cluster/backups.js';
-import { type Resource, Space, type SpaceLevel } from '../../src/storage/space.js';
 import { patch } from '../simulation/planted/planted-bug.js';
 import { BackupClient } from '../support/backup-client.js';
-import { Cluster, type ClusterOptions } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
-
-/** About three pages. */
-const LARGE = new Map(Array.from({ length: 120 }, (_, i) => [`key-${i}`, `${i}`.padEnd(20_000, '.')]));
-const SMALL = new Map([['k', 'v']]);
-
-async function writeAll(cluster: Cluster, content: ReadonlyMap<string, string | undefined>): Promise<void> {
-  const client = cluster.client('a');
-  const writes = [...content].map(([key, value]) =>
-    value === undefined ? client.delete(key) : client.set(key, value),
-  );
-  const failed = (await cluster.until(Promise.all(writes))).find(({ kind }) => kind !== 'done');
-  if (failed !== undefined) throw new Error(brief(failed));
-  await cluster.run(50);
-}
-
-async function clusterWith(
-  content: ReadonlyMap<string, string>,
-  options: ClusterOptions = {},
-): Promise<Cluster> {
-  const cluster = await Cluster.formed(options);
-  await writeAll(cluster, content);
-  return cluster;
-}
-
-const isSame = (x: ReadonlyMap<string, string>, y: ReadonlyMap<string, string>) =>
-  x.size === y.size && [...x].every(([key, value]) => y.get(key) === value);
-
-async function backupsOf(cluster: Cluster, names = cluster.names) {
-  const all: { running: number; lastTakenAtMs: number | null }[] = [];
-  for (const name of names) all.push((await cluster.status(name)).backups as (typeof all)[number]);
-  return all;
-}
-const viewsOf = async (cluster: Cluster, names = cluster.names) =>
-  (await backupsOf(cluster, names)).map(({ running }) => running);
+import { Cluster } from '../support/cluster.js';
+import { backupsOf, clusterWith, isSame, LARGE, SMALL, viewsOf, writeAll } from './backup-rig.js';
 
 for (const storage of ['level', 'log'] as const)
   t.test(`${storage}: later writes, tombstone GC, a join and a crash do not change a backup`, async (t) => {
@@ -145,62 +105,6 @@ t.test('views last while the client keeps them, and end when it or the initiator
   cluster.crash('a');
   await cluster.run(VIEW_LEASE_MS + 1000);
   t.strictSame(await viewsOf(cluster, ['b', 'c']), [0, 0]);
-});
-
-/** Stands in for the monitors of disk and memory. */
-function spaceSetter(t: Test, cluster: Cluster) {
-  const { report } = Space.prototype;
-  t.teardown(patch(Space.prototype, { report() {} }));
-  return (resource: Resource, level: SpaceLevel, names = cluster.names) => {
-    for (const name of names) report.call(cluster.machine(name).node!.space!, resource, level);
-    return cluster.run(1000);
-  };
-}
-
-for (const storage of ['level', 'log'] as const) {
-  for (const resource of ['disk', 'memory'] as const)
-    t.test(
-      `${storage}: a cluster that is out of ${resource} is backed up, and deletes meanwhile`,
-      async (t) => {
-        const cluster = await clusterWith(SMALL, { storage });
-        const earlier = await new BackupClient(cluster, 'a').begin();
-        await spaceSetter(t, cluster)(resource, 'exhausted');
-        const later = await new BackupClient(cluster, 'a').begin();
-        await writeAll(cluster, new Map([['k', undefined]]));
-        await cluster.run(1000);
-        t.strictSame([await earlier.read(), await later.read()], [SMALL, SMALL]);
-        await later.call({ op: 'end', isComplete: true });
-        t.equal((await backupsOf(cluster))[0]!.lastTakenAtMs, later.begun.takenAtMs);
-      },
-    );
-
-  t.test(`${storage}: a node releases a view that retains the disk space that it needs`, async (t) => {
-    const cluster = await clusterWith(LARGE, { storage });
-    const setSpace = spaceSetter(t, cluster);
-    await setSpace('disk', 'short', ['c']);
-    await new BackupClient(cluster, 'a').begin();
-    await writeAll(cluster, LARGE);
-    // An idle store merges its files.
-    await cluster.run(15_000);
-    await setSpace('memory', 'exhausted', ['a']);
-    await setSpace('disk', 'short', ['b']);
-    t.strictSame(await viewsOf(cluster), [1, 0, 1], 'only b has run short of disk since the cut');
-    await setSpace('disk', 'exhausted', ['c']);
-    t.strictSame(await viewsOf(cluster), [1, 0, 0]);
-  });
-}
-
-t.test('a node releases a view that retains the memory that it needs', async (t) => {
-  const cluster = await clusterWith(SMALL, { storage: 'log' });
-  t.intercept(RETAINED_BYTES_MAX as Record<Resource, number>, 'memory', { value: 1000 });
-  await spaceSetter(t, cluster)('memory', 'exhausted', ['c']);
-  const backup = await new BackupClient(cluster, 'c').begin();
-  await cluster.run(1000);
-  t.strictSame(await viewsOf(cluster), [1, 1, 1]);
-  await writeAll(cluster, new Map([...LARGE.keys()].map((key) => [key, undefined])));
-  await cluster.run(1000);
-  t.strictSame(await viewsOf(cluster), [1, 1, 0]);
-  t.strictSame(await backup.read(), SMALL);
 });
 
 t.test('a fifth concurrent backup is refused', async (t) => {
