@@ -12,14 +12,17 @@ const DF_TIMEOUT_MS = 5000;
 /** The total, used and available KiB, and the capacity. The names around them may contain spaces. */
 const DF_SIZES = /\s(\d+)\s+\d+\s+-?\d+\s+\d+%\s/;
 
-/** May run `df`, so keep the result. Falls back to `bsize`. */
-export async function blockBytesOf(directory: string, stats: StatsFs & { frsize?: number }): Promise<number> {
+/** May run `df`, so keep the result. Undefined if `df` fails. */
+export async function blockBytesOf(
+  directory: string,
+  stats: StatsFs & { frsize?: number },
+): Promise<number | undefined> {
   const { frsize, bsize, blocks } = stats;
   if (frsize) return frsize;
   if (bsize <= USUAL_BLOCK_BYTES || process.platform === 'win32') return bsize;
   const totalBytes = await totalBytesOf(directory).catch(() => 0);
   // Rounded, because the size of a pooled file system can change between the two readings.
-  return totalBytes > 0 ? bsize / Math.max(1, Math.round((blocks * bsize) / totalBytes)) : bsize;
+  return totalBytes > 0 ? bsize / Math.max(1, Math.round((blocks * bsize) / totalBytes)) : undefined;
 }
 
 async function totalBytesOf(directory: string): Promise<number> {

@@ -9,11 +9,13 @@ const BALLAST = 'ballast';
 const PIECE_BYTES = 256 * 1024;
 /** Enough to lock and open a store, and to begin a log. */
 const START_BYTES = 4 * 1024 * 1024;
+const BLOCK_SIZE_ATTEMPTS = 5;
 
 export class SystemDisk implements Disk {
   readonly #directory: string;
   readonly #ballast: string;
   #blockBytes: number | undefined;
+  #attempts = 0;
 
   constructor(directory: string) {
     this.#directory = directory;
@@ -25,10 +27,12 @@ export class SystemDisk implements Disk {
       const [stats, aside] = await Promise.all([statfs(this.#directory), this.#asideBytes()]);
       // Some network and FUSE file systems report no size.
       if (stats.blocks === 0) return undefined;
-      this.#blockBytes ??= await blockBytesOf(this.#directory, stats);
+      if (this.#attempts++ < BLOCK_SIZE_ATTEMPTS)
+        this.#blockBytes ??= await blockBytesOf(this.#directory, stats);
+      const blockBytes = this.#blockBytes ?? stats.bsize;
       return {
-        freeBytes: stats.bavail * this.#blockBytes + aside,
-        totalBytes: stats.blocks * this.#blockBytes,
+        freeBytes: stats.bavail * blockBytes + aside,
+        totalBytes: stats.blocks * blockBytes,
       };
     } catch {
       return undefined;

@@ -25,3 +25,19 @@ for (const [name, directory, fields, unit] of CASES) {
     });
   });
 }
+
+for (const [failures, unit] of [
+  [4, bsize],
+  [5, 256 * bsize],
+] as const) {
+  t.test(`df gets five attempts: ${failures} fail`, async (t) => {
+    t.capture(fs, 'statfs', async () => ({ blocks, bavail: 10, bsize: 256 * bsize }));
+    syncBuiltinESMExports();
+    const directory = await fs.mkdtemp(join(tmpdir(), 'quoral-df-'));
+    t.teardown(() => fs.rm(directory, { recursive: true }));
+    const disk = new SystemDisk(join(directory, 'data'));
+    for (let i = 0; i < failures; i++) await disk.measure();
+    await fs.mkdir(join(directory, 'data'));
+    t.equal((await disk.measure())?.freeBytes, 10 * unit);
+  });
+}
