@@ -33,11 +33,12 @@ export const DOWN_STATES = ['faulty', 'suspect', 'unreachable'];
 const LINES_MAX = 5;
 
 /**
- * Undefined if the link works or is not reported. Older releases lack `reachable`, so their state decides, although a
- * suspicion may come from a third member.
+ * Undefined if the link works or is not reported. Older releases lack `reachable`, so their state decides. A suspicion
+ * may come from a third member, so it counts only if the link has a problem.
  */
 export function brokenLinkReason({ reachable, state, problem = '' }: ReportedMember): LinkReason | undefined {
-  if (reachable ?? !DOWN_STATES.includes(text(state))) return undefined;
+  const isDown = state === 'suspect' ? problem !== '' : DOWN_STATES.includes(text(state));
+  if (reachable ?? !isDown) return undefined;
   return REASONS.find(([, pattern]) => pattern.test(problem))?.[0] ?? 'other';
 }
 

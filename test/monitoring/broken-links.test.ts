@@ -92,7 +92,7 @@ t.test('a forming cluster names the nodes that are still missing', async (t) => 
   for (const path of ['/readyz', '/v1/overview', '/v1/overview/events', '/v1/cluster'])
     t.matchStrict(await rig.ask(`GET ${path}`), { status: 503, text: missing }, path);
   t.strictSame(await samplesOf(rig, 'quoral_join_waiting'), ['{address="c:7400"} 1']);
-  t.strictSame(await samplesOf(rig, 'quoral_cluster_available'), [' 0']);
+  t.strictSame(await samplesOf(rig, 'quoral_cluster_available'), [], 'its cluster may be healthy');
   await cluster.until(Promise.all([...starts, cluster.start('c')]));
   t.strictSame(await samplesOf(rig, 'quoral_join_waiting'), []);
 });
@@ -125,7 +125,10 @@ t.test('a link is judged by the fields that the release reports', async (t) => {
     [{}],
     [{ state: 'alive' }],
     [{ state: 'suspect', reachable: true }],
-    [{ state: 'suspect', problem: '' }, 'network'],
+    [{ state: 'suspect', problem: '' }],
+    [{ state: 'suspect', reachable: false }, 'network'],
+    [{ state: 'suspect', problem: 'connection closed' }, 'network'],
+    [{ state: 'faulty', problem: '' }, 'network'],
     [{ state: 'faulty', problem: 'connect EHOSTUNREACH 10.0.0.2:7400' }, 'network'],
     [{ state: 'faulty', problem: 'the TLS certificate of b:7400 has expired; renew it' }, 'TLS'],
     [{ state: 'faulty', problem: 'the TLS handshake with b:7400 failed: read ECONNRESET' }, 'network'],

@@ -108,8 +108,8 @@ export const NODE_METRICS: readonly Metric[] = [
   {
     name: 'cluster_available',
     type: 'gauge',
-    help: '1 while this node sees enough live replicas for the read and write quorums of every key.',
-    read: ({ monitor }) => Number(monitor.isAvailable()),
+    help: '1 while this node sees enough live replicas for the read and write quorums of every key. Absent while joining.',
+    read: ({ monitor, status }) => (status.state === 'joining' ? undefined : Number(monitor.isAvailable())),
   },
   {
     name: 'peer_up',
