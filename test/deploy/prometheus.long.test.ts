@@ -95,7 +95,7 @@ function linkTest([down, reason, alerts]: (typeof LINKS)[number]): object {
 }
 
 /** A case for `promtool test rules`. */
-function ruleTest(job: string, samples: Record<string, string>, alerts: readonly string[]): object {
+function ruleTest(job: string, samples: Record<string, string>, alerts: readonly string[]) {
   return {
     interval: '1m',
     input_series: Object.entries({ ...HEALTHY, ...samples }).map(([name, values]) => ({
@@ -104,6 +104,17 @@ function ruleTest(job: string, samples: Record<string, string>, alerts: readonly
     })),
     promql_expr_test: [firing('60m', alerts)],
   };
+}
+
+/** Another job has every fault, while this one is healthy. */
+function otherJobTest(): object {
+  const test = ruleTest(
+    'other',
+    Object.assign({}, ...FAULTS.map(([samples]) => samples), { up: '0x60' }),
+    [],
+  );
+  test.input_series.push({ series: 'up{job="shop",instance="n1"}', values: '1x60' });
+  return test;
 }
 
 function backupTest(takenAt: readonly number[], alerts: readonly string[]): object {
@@ -158,7 +169,8 @@ await testWith(
     );
     const tests = [
       ...FAULTS.map(([samples, ...alerts]) => ruleTest('shop', samples, alerts)),
-      ruleTest('other', Object.assign({}, ...FAULTS.map(([samples]) => samples)), ['QuoralAllNodesDown']),
+      otherJobTest(),
+      ruleTest('other', {}, ['QuoralAllNodesDown']),
       ...LINKS.map(linkTest),
     ];
     const folder = t.testdir({
