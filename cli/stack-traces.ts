@@ -6,6 +6,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
+import { escapeControls } from '../src/base/terminal-text.js';
 import { SOURCE_LINES_FILE, type SourceLines, sourceOf } from './source-lines.js';
 
 /** Node's exit code for an uncaught error. */
@@ -26,7 +27,8 @@ export function installSourceTraces(folder: string): void {
   // Node's own report would begin with the position in the bundle.
   process.on('uncaughtException', (error) => {
     try {
-      process.stderr.write(`${inspect(error)}\n\nNode.js ${process.version}\n`);
+      const report = `${inspect(error)}\n\nNode.js ${process.version}\n`;
+      process.stderr.write(process.stderr.isTTY ? escapeControls(report) : report);
     } finally {
       process.exit(EXIT_UNCAUGHT);
     }

@@ -63,3 +63,12 @@ t.test('a log line on a terminal is escaped, and is still the same JSON', async 
   t.strictSame(controlsIn(shown), []);
   t.equal(JSON.parse(shown).msg, DATA);
 });
+
+t.test('an uncaught error on a terminal is escaped', async (t) => {
+  if (process.platform !== 'linux') return skip(t, 'needs the "script" of Linux');
+  const module = JSON.stringify(new URL('../../cli/stack-traces.js', import.meta.url));
+  const program = `import(${module}).then((m) => { m.installSourceTraces('.'); throw new Error(${JSON.stringify(DATA)}); })`;
+  const shown = await onTerminal(`${NODE} -e ${shellWord(program)}`, projectRoot());
+  t.strictSame(controlsIn(shown), []);
+  t.matchStrict(shown, /^Error: \\x1b\]0;/);
+});
