@@ -8,6 +8,8 @@ import { stringIn } from './pipeline.js';
 const RESERVED_BYTES = 512 * 1024;
 /** The rest covers the allocator's rounding, errors in our estimates, and other clients. */
 const HEADROOM_SHARE = 1 / 4;
+/** The allocator rounds a size up by at most a quarter. */
+const SINGLE_REPLY_SHARE = 4 / 5;
 /** Every connection has a reply buffer of this size, so a smaller window would save nothing. */
 const WINDOW_BYTES_MIN = 16 * 1024;
 const WINDOW_BYTES_WITHOUT_INFO = 256 * 1024;
@@ -17,28 +19,45 @@ const PRIMARY_SILENCE_SECONDS_MAX = 15;
 export class SourceCondition {
   /** How many bytes of requests and replies the source may hold for us. They count against its `maxmemory`. */
   windowBytes = WINDOW_BYTES_WITHOUT_INFO;
-  /** The source evicts keys at its limit, but has never had to. */
-  risksFirstEviction = false;
+  /** A value exceeded the window, and the source did not permit reading it in pieces. */
+  hasDeniedPieces = false;
   /** The keys evicted since the first update, whichever client caused it. Undefined if the source does not tell. */
   evicted: number | undefined;
   #evictedTotal: number | undefined;
+  #headroomBytes = 0;
+  /** The source evicts keys at its limit, but has never had to. */
+  #isBeforeFirstEviction = false;
   #primarySilenceSeconds = 0;
 
   /** Takes a reply to INFO, which may be an error. @throws UsageError if the source is a stale replica. */
   update(reply: Reply | undefined): void {
     const info = infoIn(reply);
     const limit = numberIn(info, 'maxmemory');
-    if (limit !== undefined) this.windowBytes = windowBytesOf(info, limit);
+    if (limit !== undefined) {
+      this.#headroomBytes = headroomBytesOf(info, limit);
+      this.windowBytes = Math.max(WINDOW_BYTES_MIN, Math.floor(this.#headroomBytes * HEADROOM_SHARE));
+    }
     const total = numberIn(info, 'evicted_keys');
     if (total !== undefined) this.#countEvictions(total);
-    this.risksFirstEviction = total === 0 && /^maxmemory_policy:(volatile|allkeys)/m.test(info);
+    // A replica ignores its limit by default. INFO does not show that setting, so the window still applies.
+    const canEvict = /^maxmemory_policy:(volatile|allkeys)/m.test(info) && !/^role:slave/m.test(info);
+    this.#isBeforeFirstEviction = canEvict && total === 0;
     this.#primarySilenceSeconds = numberIn(info, 'master_last_io_seconds_ago') ?? 0;
     if (/^master_link_status:down/m.test(info)) throw staleError();
+  }
+
+  /** Whether a reply could cost the source its first keys, even with no other in flight. */
+  risksFirstEviction(replyBytes: number): boolean {
+    return this.#isBeforeFirstEviction && replyBytes > this.#headroomBytes * SINGLE_REPLY_SHARE;
   }
 
   /** For the end of a run. */
   warnings(): string[] {
     const warnings: string[] = [];
+    if (this.hasDeniedPieces)
+      warnings.push(
+        'the source refused WATCH or MULTI, so large values could not be read in pieces; give its user the rules +watch +multi +exec',
+      );
     if (this.evicted)
       warnings.push(
         `the source evicted ${plural(this.evicted, 'key')} during the run; unless it is a cache, raise its maxmemory`,
@@ -56,6 +75,14 @@ export class SourceCondition {
     this.evicted = (this.evicted ?? 0) + (total < previous ? total : total - previous);
     this.#evictedTotal = total;
   }
+}
+
+/** Takes a reply to ROLE, and returns false if the source refused it. @throws UsageError if it is a stale replica. */
+export function checkRole(reply: Reply | undefined): boolean {
+  if (reply?.type !== 'array') return false;
+  const [role, , , link] = reply.items;
+  if (stringIn(role) === 'slave' && stringIn(link) !== 'connected') throw staleError();
+  return true;
 }
 
 export function staleError(): UsageError {
@@ -78,8 +105,8 @@ export function numberIn(info: string, field: string): number | undefined {
 }
 
 /** The policy does not matter: a source that may not evict refuses its applications' writes instead. */
-function windowBytesOf(info: string, limit: number): number {
+function headroomBytesOf(info: string, limit: number): number {
   if (limit === 0) return Number.POSITIVE_INFINITY;
   const used = (numberIn(info, 'used_memory') ?? limit) - (numberIn(info, 'mem_not_counted_for_evict') ?? 0);
-  return Math.max(WINDOW_BYTES_MIN, Math.floor((limit - used - RESERVED_BYTES) * HEADROOM_SHARE));
+  return limit - used - RESERVED_BYTES;
 }

@@ -32,14 +32,14 @@ export class ConsistentReads {
 
   /**
    * Runs `read`, which may send many commands, under WATCH.
-   * @returns undefined if the source does not permit that.
+   * @returns 'denied' if the source does not permit that; undefined if it is out of memory, with nothing to evict.
    * @throws KeyChanged or KeyProblem
    */
-  async watched(key: SourceKey, read: () => Promise<Reply>): Promise<KeyState | undefined> {
-    if (!this.#source.survey.hasTransactions) return undefined;
+  async watched(key: SourceKey, read: () => Promise<Reply>): Promise<KeyState | 'denied' | undefined> {
+    if (!this.#source.survey.hasTransactions) return 'denied';
     return this.#transactions.spend(EXCLUSIVE, async () => {
       const [watch] = await this.#source.send(key.database, [['WATCH', key.name]]);
-      if (watch?.type === 'error') return undefined;
+      if (watch?.type === 'error') return 'denied';
       // EXEC must end the WATCH after a failed read too.
       const [contents] = await Promise.allSettled([read()]);
       const results = await this.#transact(key, [], 0);

@@ -129,14 +129,21 @@ export class KeyReader {
 
   /**
    * Reads in pieces if the source has no room for the whole reply. A key that changes often can only be read whole, so
-   * a retry does that, unless it could cost the source its first keys.
+   * a retry does that, unless it could cost the source its first keys. A reply that exceeds the window is read alone.
    */
   async #fetch(key: SourceKey, size: Size, attempt: number): Promise<KeyState> {
-    const { windowBytes, risksFirstEviction } = this.#source.condition;
+    const { condition } = this.#source;
     const replyBytes = size.bytes + size.count * FRAMING_BYTES;
-    if (replyBytes > windowBytes && (attempt === 1 || risksFirstEviction)) {
+    if (replyBytes > condition.windowBytes && (attempt === 1 || condition.risksFirstEviction(replyBytes))) {
       const state = await this.#reads.watched(key, () => this.#assemble(key, size));
-      if (state !== undefined) return state;
+      if (state === 'denied') {
+        condition.hasDeniedPieces = true;
+        if (condition.risksFirstEviction(replyBytes))
+          throw new KeyProblem(
+            'source',
+            'without WATCH and MULTI, reading it could make the source evict keys',
+          );
+      } else if (state !== undefined) return state;
     }
     return this.#reads.whole(key, COMMANDS[size.type].read(key.name), replyBytes);
   }

@@ -6,7 +6,7 @@ import { latin1 } from '../../../src/base/bytes.js';
 import { plural } from '../../../src/base/quantity.js';
 import type { Reply } from '../../../src/wire/resp/reply-reader.js';
 import { UsageError } from '../../usage-error.js';
-import { numberIn, staleError } from './condition.js';
+import { checkRole, numberIn, staleError } from './condition.js';
 import { errorOf, integerIn, itemsIn, type Pipeline, stringIn } from './pipeline.js';
 
 export interface Login {
@@ -32,6 +32,8 @@ export interface Survey {
   /** The databases to read. Those known to be empty are left out. */
   readonly databases: readonly SourceDatabase[];
   readonly hasInfo: boolean;
+  /** Whether only ROLE shows the state of replication. */
+  readonly usesRole: boolean;
   /** Whether this user may run MULTI and EXEC. */
   readonly hasTransactions: boolean;
   /** Whether the fields of a hash can have TTLs, as in Redis 7.4 and Valkey 9. */
@@ -67,9 +69,12 @@ export async function survey(pipeline: Pipeline, info: string, options: SurveyOp
   if (isCluster && !options.isShard) throw clusterError();
   const role = /^role:(\w+)/m.exec(info)?.[1] ?? fieldIn(hello, 'role');
   if (options.isShard) await allowReplicaReads(pipeline, isCluster && /slave|replica/.test(role ?? ''));
-  const isLinkKnown = role === 'master' || /^master_link_status:/m.test(info) || (await checkRole(pipeline));
+  const isLinkInInfo = /^(role:master|master_link_status:)/m.test(info);
+  const usesRole = !isLinkInInfo && checkRole((await pipeline.send([['ROLE']]))[0]);
+  const isLinkKnown = isLinkInInfo || usesRole || role === 'master';
   return {
     hasInfo: info !== '',
+    usesRole,
     databases: await databasesOf(pipeline, info, options),
     hasTransactions: await hasTransactions(pipeline),
     // Without arguments, a server that has the command reports a wrong number of them, or a missing permission.
@@ -173,15 +178,6 @@ async function allowReplicaReads(pipeline: Pipeline, isRequired: boolean): Promi
     throw new UsageError(`the source is a replica in a Redis Cluster, and refused READONLY: ${error}`, {
       advice: 'give its user the rule +readonly, or use the primary',
     });
-}
-
-/** Resolves with false if the source refuses ROLE. @throws UsageError if it is a stale replica. */
-async function checkRole(pipeline: Pipeline): Promise<boolean> {
-  const [reply] = await pipeline.send([['ROLE']]);
-  if (reply?.type !== 'array') return false;
-  const [role, , , link] = reply.items;
-  if (stringIn(role) === 'slave' && stringIn(link) !== 'connected') throw staleError();
-  return true;
 }
 
 /** A field of a map, which RESP2 sends as an array of names and values. */

@@ -4,7 +4,7 @@ import type { Clock } from '../../../src/ports/clock.js';
 import type { Reply } from '../../../src/wire/resp/reply-reader.js';
 import { UsageError } from '../../usage-error.js';
 import { ByteBudget } from './byte-budget.js';
-import { infoIn, SourceCondition } from './condition.js';
+import { checkRole, infoIn, SourceCondition } from './condition.js';
 import { type Command, errorOf, itemsIn, Pipeline, type PipelineOptions, stringIn } from './pipeline.js';
 import { type Login, logIn, type Survey, type SurveyOptions, survey } from './server.js';
 
@@ -88,9 +88,10 @@ export class RedisSource {
 
   /** Updates the condition. @throws UsageError if the source has become stale, or the connection has failed. */
   async check(): Promise<void> {
+    this.#checkedAtMs = this.#clock.monotonicMs();
+    if (this.survey.usesRole) checkRole((await this.send(this.#selected, [['ROLE']]))[0]);
     // Each denied command would count in the source's ACL log.
     if (!this.survey.hasInfo) return;
-    this.#checkedAtMs = this.#clock.monotonicMs();
     this.condition.update((await this.send(this.#selected, [['INFO']], INFO_BYTES))[0]);
     this.#window.resize(this.condition.windowBytes);
   }

@@ -80,22 +80,29 @@ t.test('a database that cannot be selected is never read in the place of another
 });
 
 t.test(
-  'a value that changes between its pieces is read whole only from a source that already evicts',
+  'a value that changes between its pieces is read whole unless that risks the first eviction',
   async (t) => {
-    for (const [evictedKeys, expected] of [
-      [0, [2, 0]],
-      [7, [0, 1]],
+    for (const [info, expected] of [
+      ['evicted_keys:0', [2, 0]],
+      ['evicted_keys:7', [0, 1]],
+      ['evicted_keys:0\nrole:slave', [0, 1]],
+      ['evicted_keys:0\nused_memory:2000000', [2, 0]],
+      ['evicted_keys:0\nused_memory:1000000', [0, 1]],
     ] as const) {
       const { exitCode, source } = await dryRun({
-        INFO: bulk(`maxmemory:9\nmaxmemory_policy:allkeys-lru\nevicted_keys:${evictedKeys}`),
+        INFO: bulk(`maxmemory:3000000\nmaxmemory_policy:allkeys-lru\n${info}`),
         SCAN: scanOf('0', 'k'),
         TYPE: '+string\r\n',
-        STRLEN: ':100000\r\n',
+        STRLEN: ':500000\r\n',
         GETRANGE: bulk('torn'),
         ...Object.fromEntries(['WATCH', 'MULTI', 'GET', 'PTTL'].map((name) => [name, '+OK\r\n'])),
-        EXEC: [array(), ...Array(evictedKeys === 0 ? 10 : 1).fill('*-1\r\n'), array(bulk('v'), ':-1\r\n')],
+        EXEC: [array(), ...Array(expected[0] === 2 ? 10 : 1).fill('*-1\r\n'), array(bulk('v'), ':-1\r\n')],
       });
-      t.strictSame([exitCode, source.commands.filter(([name]) => name === 'GET').length], expected);
+      t.strictSame(
+        [exitCode, source.commands.filter(([name]) => name === 'GET').length],
+        expected,
+        JSON.stringify(info),
+      );
     }
   },
 );

@@ -108,7 +108,8 @@ await test('values and key names that exceed the free memory evict nothing, whil
   t.equal(differingKeys(original, await dump(node.address)).length, 0);
   for (const denied of ['-watch', '-multi']) {
     const { json } = await run(source, ['--dry-run', '--json', denied]);
-    t.strictSame([json().storable, json().evicted], [155, 0], `an idle source with ${denied}`);
+    t.strictSame([json().storable, json().failures.length, json().evicted], [150, 5, 0], denied);
+    t.matchStrict(String(json().warnings), /refused WATCH or MULTI/);
   }
 });
 
@@ -158,7 +159,7 @@ await test('a replica is accepted only while it has a link to its primary', asyn
   const replica = await startSource(t, '--replicaof', ...primary.split(':'));
   const fails = async (words: readonly string[], world?: Partial<World>) => {
     const { exitCode, notes } = await run(replica, words, world);
-    t.matchStrict(`${exitCode} ${notes}`, /^2 .*replica without a link/, `${words}`);
+    t.matchStrict(`${exitCode} ${notes}`, /^2 .*replica without a link/s, `${words}`);
   };
   for (const words of [[], ['--verify'], ['--dry-run'], ['-info', '+role']]) await fails(words);
   const blind = await run(replica, ['-info']);
@@ -175,7 +176,11 @@ await test('a replica is accepted only while it has a link to its primary', asyn
     await send(primary, link('-'));
     await send(replica, [['CLIENT', 'KILL', 'TYPE', 'master']]);
   };
-  await fails([], afterSurvey(cut));
+  for (const words of [[], ['-info', '+role']]) {
+    await send(primary, link('+'));
+    await synced(replica);
+    await fails(words, afterSurvey(cut));
+  }
   await fails(['--verify']);
   await send(replica, [['CONFIG', 'SET', 'replica-serve-stale-data', 'no']]);
   await fails(['-info']);
