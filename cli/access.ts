@@ -1,5 +1,5 @@
 /** Resolves how kvcli and the benchmark log in and whether they use TLS: from flags, then a URL, then the environment. */
-import { access, constants, readFile, stat } from 'node:fs/promises';
+import { readFile, stat } from 'node:fs/promises';
 import { type BytesLike, toBytes } from '../src/base/bytes.js';
 import { messageOf } from '../src/base/errors.js';
 import { normalizePem } from '../src/base/pem.js';
@@ -8,11 +8,10 @@ import type { ClusterUrl } from '../src/client/options/url.js';
 import { readSecretFile } from '../src/os/secret-file.js';
 import { nodeTls } from '../src/os/tls/node-tls.js';
 import { PASSWORD_ADVICE } from './output/access-advice.js';
-import { fileError, systemCode } from './system-error.js';
+import { fileError } from './system-error.js';
 import { UsageError } from './usage-error.js';
 
 type Environment = Readonly<Record<string, string | undefined>>;
-export type Warn = (warning: string) => void;
 
 export interface AccessFlags extends TlsFlags {
   readonly user?: string | undefined;
@@ -56,7 +55,6 @@ export async function resolveAccess(
   flags: AccessFlags,
   url: ClusterUrl | undefined,
   env: Environment,
-  warn?: Warn,
 ): Promise<Access> {
   const username = flags.user ?? url?.username ?? (env.QUORAL_USER || undefined);
   if (username === '' || username?.includes(':'))
@@ -66,11 +64,11 @@ export async function resolveAccess(
   const password =
     flags.passwordFile === undefined
       ? (fixedPassword(url?.password ?? (env.QUORAL_PASSWORD || undefined)) ??
-        (isUsersFile ? await readNamedFile(env, 'QUORAL_PASSWORD_FILE', filePassword, warn) : undefined))
+        (isUsersFile ? await readNamedFile(env, 'QUORAL_PASSWORD_FILE', filePassword) : undefined))
       : await filePassword(flags.passwordFile);
   if (username !== undefined && password === undefined)
     throw new UsageError('a user was given without a password', { advice: PASSWORD_ADVICE });
-  const tls = await clusterTls(flags, url, env, warn);
+  const tls = await clusterTls(flags, url, env);
   return { ...(username !== undefined && { username }), ...(password && { password }), ...(tls && { tls }) };
 }
 
@@ -79,17 +77,11 @@ async function clusterTls(
   flags: TlsFlags,
   url: ClusterUrl | undefined,
   env: Environment,
-  warn?: Warn,
 ): Promise<TlsOptions | undefined> {
   const tls = await resolveTls(flags, url?.isTls === true);
   const isPlainUrl = url !== undefined && tls === undefined;
   if (isPlainUrl || flags.tlsCa !== undefined) return tls;
-  const ca = await readNamedFile(
-    env,
-    'QUORAL_TLS_CA',
-    (path) => readPem('--tls-ca', path, 'CERTIFICATE'),
-    warn,
-  );
+  const ca = await readNamedFile(env, 'QUORAL_TLS_CA', (path) => readPem('--tls-ca', path, 'CERTIFICATE'));
   return ca === undefined ? tls : { ...tls, ca };
 }
 
@@ -98,15 +90,9 @@ async function readNamedFile<T>(
   env: Environment,
   variable: string,
   read: (path: string) => Promise<T>,
-  warn?: Warn,
 ): Promise<T | undefined> {
   const path = env[variable];
   if (!path) return undefined;
-  // The variable may be meant for a node that runs as another user.
-  if ((await access(path, constants.R_OK).catch(systemCode)) === 'EACCES') {
-    warn?.(`$${variable} is ignored: this user has no permission to read its file`);
-    return undefined;
-  }
   return read(path).catch((error: unknown) => {
     throw new UsageError(`$${variable}: ${messageOf(error)}`, { cause: error });
   });

@@ -1,6 +1,6 @@
 /** Where kvcli connects to, and how. */
 import { DATABASE_COUNT, parseDatabase } from '../src/base/databases.js';
-import { type Access, type AccessFlags, resolveAccess, type Warn } from './access.js';
+import { type Access, type AccessFlags, resolveAccess } from './access.js';
 import { hostsFrom, urlFrom } from './hosts.js';
 import { UsageError } from './usage-error.js';
 
@@ -21,7 +21,6 @@ export interface Endpoint {
 export function endpointOf(
   flags: EndpointFlags,
   env: Readonly<Record<string, string | undefined>>,
-  warn: Warn,
 ): Endpoint {
   const url = urlFrom(flags.host, env.QUORAL_HOSTS);
   let access: Access | undefined;
@@ -29,7 +28,7 @@ export function endpointOf(
     hosts: url?.addresses ?? hostsFrom(flags.host, env.QUORAL_HOSTS),
     db: flags.db ?? url?.db ?? databaseFrom(env.QUORAL_DB),
     access: async () => {
-      access ??= await resolveAccess(flags, url, env, warn);
+      access ??= await resolveAccess(flags, url, env);
       return access;
     },
   };

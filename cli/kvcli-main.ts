@@ -3,7 +3,6 @@ import { setMaxListeners } from 'node:events';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import type { Clock } from '../src/ports/clock.js';
-import type { Warn } from './access.js';
 import type { Connect } from './client.js';
 import { asUsageError } from './command-line.js';
 import { type EndpointFlags, endpointOf } from './endpoint.js';
@@ -47,11 +46,10 @@ export async function runKvcli(args: readonly string[], world: World): Promise<E
   try {
     checkBytes(args);
     const settings = { json: args.includes('--json') };
-    const warn: Warn = (warning) => writeWarning({ output, settings }, warning);
-    for (const warning of variableWarnings('kvcli', env)) warn(warning);
+    for (const warning of variableWarnings('kvcli', env)) writeWarning({ output, settings }, warning);
     const global = globalOptions(args, output);
-    if (global === undefined) return await runOnce(args, world, warn);
-    return await runLines(world, new LazyClient(world.connect, endpointOf(global, env, warn)), args);
+    if (global === undefined) return await runOnce(args, world);
+    return await runLines(world, new LazyClient(world.connect, endpointOf(global, env)), args);
   } catch (error) {
     return reportUsageError(error, output, { args, help: 'kvcli --help' });
   }
@@ -89,10 +87,10 @@ function writeHelp(output: Output, text: string): void {
 }
 
 /** Runs the single command given on the command line. */
-async function runOnce(args: readonly string[], world: World, warn: Warn): Promise<ExitCode> {
+async function runOnce(args: readonly string[], world: World): Promise<ExitCode> {
   let exitCode: ExitCode = DONE;
   const run = async (chosen: Chosen) => {
-    const connection = new LazyClient(world.connect, endpointOf(chosen.endpoint, world.env, warn));
+    const connection = new LazyClient(world.connect, endpointOf(chosen.endpoint, world.env));
     try {
       const { signal, input } = world;
       exitCode = await runCommand(chosen, { world, connection, signal, input, isPiped: false });

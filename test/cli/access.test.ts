@@ -1,6 +1,4 @@
 /** kvcli's login and TLS settings from the environment, and its errors while it connects. */
-import fs from 'node:fs/promises';
-import { syncBuiltinESMExports } from 'node:module';
 import t from 'tap';
 import { type AccessFlags, resolveAccess } from '../../cli/access.js';
 import { prepareSecureFiles } from '../../cli/dev/secure-files.js';
@@ -57,13 +55,4 @@ t.test('$QUORAL_PASSWORD_FILE is only for $QUORAL_USER, or else the default user
   await t.rejects(resolveAccess({ user: 'alice' }, undefined, env), { message: /without a password/ });
   t.ok((await resolveAccess({ user: 'default' }, undefined, env)).password);
   t.ok((await resolveAccess({}, undefined, { ...env, QUORAL_USER: 'alice' })).password);
-});
-
-t.test('a variable whose file this user may not read is ignored with a warning', async (t) => {
-  // File modes do not restrict root.
-  t.capture(fs, 'access', () => Promise.reject(Object.assign(new Error('denied'), { code: 'EACCES' })));
-  syncBuiltinESMExports();
-  const warnings: string[] = [];
-  t.strictSame(await resolveAccess({}, undefined, MISSING, (warning) => warnings.push(warning)), {});
-  t.matchStrict(warnings, [/^\$QUORAL_PASSWORD_FILE is ignored/, /^\$QUORAL_TLS_CA is ignored/]);
 });

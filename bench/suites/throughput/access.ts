@@ -41,7 +41,7 @@ export function accessOf(given: Arguments): BenchAccess {
 
 /** A shell whose connections log in and use TLS as the options say. @throws KvError `BAD_REQUEST` */
 export async function withAccess(shell: Shell, { flags, url }: BenchAccess): Promise<Shell> {
-  const access = await resolveAccess(flags, url, process.env, shell.say).catch((error: unknown) => {
+  const access = await resolveAccess(flags, url, process.env).catch((error: unknown) => {
     if (!(error instanceof UsageError)) throw error;
     throw usageError([error.message, error.advice].filter(Boolean).join('; '), error);
   });
