@@ -39,6 +39,8 @@ function header(options: KubernetesOptions): string {
   const { name, namespace, nodes, tls = false } = options;
   const kubectl = `kubectl -n ${shellWord(namespace)}`;
   const tlsHosts = [podHost(options, '*'), ...clientHosts(options), '127.0.0.1'];
+  const health = (pod: string) =>
+    `${kubectl} exec ${name}-${pod} -- ${healthCommand(CREDENTIALS, tls, nodes)}`;
   return instructions(
     ['A Quoral cluster. Save this file as quoral.yaml. "kvcli deploy docker" builds the image.'],
     [
@@ -49,8 +51,15 @@ function header(options: KubernetesOptions): string {
     [
       'Start the cluster:',
       'kubectl apply -f quoral.yaml',
-      `${kubectl} rollout status statefulset/${name}`,
-      `${kubectl} exec ${name}-0 -- ${healthCommand(CREDENTIALS, tls, nodes)}`,
+      `${kubectl} wait statefulset/${name} --for=jsonpath='{.status.availableReplicas}'=${nodes} --timeout=10m`,
+      health('0'),
+    ],
+    [
+      'Applying a change restarts no pod. This restarts them in turn, and stops if the cluster is not healthy:',
+      `(for i in $(seq 0 ${nodes - 1}); do`,
+      `  ${health('$i')} &&`,
+      `  ${kubectl} delete pod ${name}-$i || exit`,
+      `done && ${health('0')})`,
     ],
   );
 }
@@ -120,8 +129,9 @@ spec:
   replicas: ${nodes}
   # No pod of a new cluster is ready before the others have started.
   podManagementPolicy: Parallel
-  # In a rolling update, a restarted node gets this long to catch up before the next one stops.
-  minReadySeconds: 30
+  # A rolling update can stop a pod while another is down or recovering, and ignores the disruption budget.
+  # The null clears the settings of an existing StatefulSet that had rolling updates.
+  updateStrategy: { type: OnDelete, rollingUpdate: null }
   selector:
     matchLabels: ${labels(options)}
   template:

@@ -1,4 +1,5 @@
 /** The options of `kvcli deploy`, and what its files say. Their own tools check them in `tools.long.test.ts`. */
+import { spawnSync } from 'node:child_process';
 import t from 'tap';
 import { parse } from 'yaml';
 import { credentials } from '../../cli/deploy/node-setup.js';
@@ -144,6 +145,28 @@ t.test('pods start together, find each other before they are ready, and leave on
   const rule = (text: string) => Object.keys(statefulSetOf(text).spec.template.spec.affinity.podAntiAffinity);
   t.matchStrict(rule(file), [/^required/]);
   t.matchStrict(rule(await printed('kubernetes', '--share-hosts')), [/^preferred/]);
+});
+
+t.test('a pod restarts only after a health check has passed', async (t) => {
+  const file = await printed('kubernetes');
+  t.hasStrict(statefulSetOf(file).spec, { updateStrategy: { type: 'OnDelete', rollingUpdate: null } });
+  const restart = /^\(for .*/ms.exec(setupScript(file))?.[0];
+  const steps = [
+    ...[0, 1, 2].flatMap((i) => [`health quoral-${i}`, `delete quoral-${i}`]),
+    'health quoral-0',
+  ];
+  // Each step fails in turn, and then none.
+  for (let failing = 1; failing <= steps.length + 1; failing++) {
+    const kubectl = `kubectl() {
+      case "$*" in *' health --wait '*) echo health $4 ;; *) echo $3 $5 ;; esac
+      [ $((step += 1)) != ${failing} ]
+    }`;
+    const { status, stdout } = spawnSync('sh', ['-c', `step=0\n${kubectl}\n${restart}`], {
+      encoding: 'utf8',
+    });
+    t.strictSame(stdout.trim().split('\n'), steps.slice(0, failing));
+    t.equal(status, failing > steps.length ? 0 : 1);
+  }
 });
 
 t.test('an invalid option prints nothing, and the error says what is expected', async (t) => {

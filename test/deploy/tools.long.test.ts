@@ -64,7 +64,7 @@ await testWith(t, ['kubernetes-validate'], 'the manifests match the schemas of K
   );
   const folder = t.testdir({
     'right.yaml': `${plain}---\n${full}`,
-    'wrong.yaml': plain.replace('minReadySeconds', 'minReady'),
+    'wrong.yaml': plain.replace('podManagementPolicy', 'podPolicy'),
   });
   const validate = (version: string, name: string) =>
     runTool(t, 'kubernetes-validate', ['--strict', '-k', version, join(folder, `${name}.yaml`)], BOUND);
@@ -74,7 +74,7 @@ await testWith(t, ['kubernetes-validate'], 'the manifests match the schemas of K
   }
   t.matchStrict(
     await validate('1.37', 'wrong'),
-    { code: 1, stdout: /minReady/ },
+    { code: 1, stdout: /podPolicy/ },
     'it would notice a mistake',
   );
 });
