@@ -78,8 +78,9 @@ volumes:
   )}
   # Docker empties a container's own /dev/shm at each restart. This one lasts while any node runs, so a node that crashed
   # finds its commit counter, and need not recover from its peers.
-  counters:
-    driver_opts: { type: tmpfs, device: tmpfs, o: "size=16m,uid=${IMAGE_USER_ID},gid=${IMAGE_USER_ID}" }
+  shm:
+    # Podman would take "size" for a disk quota, and refuse the volume.
+    driver_opts: { type: tmpfs, device: tmpfs, o: "nr_blocks=4096,uid=${IMAGE_USER_ID},gid=${IMAGE_USER_ID}" }
 
 secrets:
   ${indented(
@@ -97,5 +98,5 @@ function service(name: string, index: number): string {
       QUORAL_NAME: ${name}
       QUORAL_ADVERTISE: "${name}:${PORT}"
     ports: ["127.0.0.1:${PORT + index}:${PORT}", "127.0.0.1:${HTTP_PORT + index}:${HTTP_PORT}"]
-    volumes: ["${name}:${IMAGE_DATA}", "counters:/dev/shm:nocopy"]`;
+    volumes: ["${name}:${IMAGE_DATA}", "shm:/dev/shm:nocopy"]`;
 }
