@@ -2,6 +2,7 @@
 
 import type { CheckedClock } from '../membership/checked-clock.js';
 import type { Member } from '../membership/config/cluster-config.js';
+import type { Reach } from '../membership/reach.js';
 import type { Log } from '../ports/log.js';
 import type { Network } from '../ports/network.js';
 import type { Random } from '../ports/random.js';
@@ -34,6 +35,7 @@ export interface LinkContext {
   readonly hints: Hints;
   epoch(): number;
   featureLevel(): number;
+  readonly offeredReach: () => Reach;
   /** Whether this node's address differs from the one in the configuration. */
   hasAddressChanged(): boolean;
   /** The body of a HELLO from this node to a peer. */

@@ -54,7 +54,7 @@ import {
   readHaveTimeField,
   writePing,
 } from '../wire/replica-messages.js';
-import { storageFlags } from './heartbeat-flags.js';
+import { heartbeatFlags } from './heartbeat-flags.js';
 import type { LinkContext } from './link-context.js';
 import type { PeerLink } from './peer-link.js';
 import { readReply } from './reply-frames.js';
@@ -222,7 +222,7 @@ function onPing(link: PeerLink, context: LinkContext, frame: Frame): void {
   if (frame.type === PONG) return link.onPong(frame);
   link.onPing(frame);
   if ((frame.flags & FLAG_UNANSWERED) !== 0) return;
-  const flags = storageFlags(context);
+  const flags = heartbeatFlags(context);
   writePing(link.outbox, frame.id, hybridClock.current(), context.epoch(), clock.ownWallMs(), true, flags);
 }
 

@@ -5,6 +5,7 @@
  * first dials. The other one waits, and dials too if that takes long. While the link is up, the peer is live as long as
  * frames keep arriving and its storage works.
  */
+
 import { definite, type KvError } from '../base/errors.js';
 import { addressProblem, type Member } from '../membership/config/cluster-config.js';
 import { type LevelSupport, parseSupport, RECEIPTS_LEVEL } from '../membership/config/feature-level.js';
@@ -16,6 +17,7 @@ import {
   reconnectDelayMs,
   SILENCE_SUSPECT_MS,
 } from '../membership/heartbeat.js';
+import { NO_REACH, type Reach } from '../membership/reach.js';
 import type { Timer } from '../ports/clock.js';
 import { type Connection, LOOKUP_MS_MAX } from '../ports/network.js';
 import type { ReplicaPeer } from '../replication/peer.js';
@@ -32,7 +34,7 @@ import type { PeerRpc } from '../wire/peer-rpc.js';
 import { readHashesAhead, readPingWallField, writePing } from '../wire/replica-messages.js';
 import { DiallerLogin } from './dialler-login.js';
 import { COMPARES, READS_REPLACED } from './features.js';
-import { shortageIn, storageFlags } from './heartbeat-flags.js';
+import { heartbeatFlags, reachIn, shortageIn } from './heartbeat-flags.js';
 import type { LinkContext } from './link-context.js';
 import { dispatchPeerFrame } from './peer-frames.js';
 import { notConnected, PendingRpcs } from './pending-rpcs.js';
@@ -102,6 +104,8 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   latencyMs = 1;
   canCompare = false;
   shortage: Resource | undefined;
+  /** From the peer's last heartbeat on this connection. */
+  offeredReach: Reach = NO_REACH;
   /** The feature levels that the peer advertised in its last handshake. */
   levelSupport: LevelSupport | undefined;
   unsureUntilMs = 0;
@@ -304,6 +308,7 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
     if (this.rttMs >= 0)
       this.#wallBaseMs = readPingWallField(frame) + this.rttMs / 2 - this.#context.clock.monotonicMs();
     this.shortage = shortageIn(frame.flags);
+    this.offeredReach = reachIn(frame.flags);
     this.onServing((frame.flags & FLAG_NOT_SERVING) === 0);
   }
 
@@ -402,6 +407,7 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
     this.#attempts = 0;
     this.#isServing = true;
     this.shortage = undefined;
+    this.offeredReach = NO_REACH;
     this.#liveness = 'alive';
     this.#lastProblem = '';
     const supportsReceipts = this.levelSupport!.featureLevelMax >= RECEIPTS_LEVEL;
@@ -415,7 +421,7 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
     this.#context.onLinkUp(this);
   }
 
-  /** Tells the peer the state of this node's storage now, instead of at the next heartbeat. */
+  /** Sends the flags of this node's heartbeat now, instead of at the next heartbeat. */
   announce(): void {
     if (this.#isEstablished) this.#sendPing(this.#context.clock.monotonicMs());
   }
@@ -424,7 +430,7 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
     const expectsPong = this.#pings++ % HEARTBEATS_PER_PONG === 0;
     if (expectsPong) this.#pingSentAtMs = nowMs;
     const { hybridClock, clock } = this.#context;
-    const flags = storageFlags(this.#context) | (expectsPong ? 0 : FLAG_UNANSWERED);
+    const flags = heartbeatFlags(this.#context) | (expectsPong ? 0 : FLAG_UNANSWERED);
     writePing(this.outbox, 0, hybridClock.current(), this.#context.epoch(), clock.ownWallMs(), false, flags);
   }
 

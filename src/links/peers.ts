@@ -80,6 +80,11 @@ export class Peers implements MemberRpc {
     return link?.isLive === true ? link.levelSupport : undefined;
   }
 
+  /** Sends a heartbeat on every link now, because its flags have changed. */
+  announce(): void {
+    for (const link of this.#links.values()) link.announce();
+  }
+
   /** For shutdown: fails all pending peer RPCs and rejects new ones. */
   closeRpcs(): void {
     this.#isClosed = true;

@@ -1,14 +1,18 @@
 /** Builds the service that the gateways call, and the components behind it, from the node's parts. */
+
 import { Histogram } from '../base/histogram.js';
 import { COLLECTION_BYTES_MAX_DEFAULT } from '../base/limits.js';
+import { NO_REACH } from '../membership/reach.js';
 import { NO_CREDENTIALS } from '../ports/credentials.js';
 import { Authenticator } from '../service/access/authenticator.js';
 import { Admin } from '../service/cluster/admin.js';
 import { Backups } from '../service/cluster/backups.js';
+import { ClientRouting } from '../service/cluster/client-routing.js';
 import { advanceClocks } from '../service/cluster/clock-advance.js';
 import { ClusterReads } from '../service/cluster/cluster-reads.js';
 import { KeyCounts } from '../service/cluster/key-counts.js';
 import { type Meters, Monitor } from '../service/cluster/monitor.js';
+import { ownReach } from '../service/cluster/own-reach.js';
 import { readinessOf } from '../service/cluster/readiness.js';
 import { Repairs } from '../service/cluster/repairs.js';
 import { ReplicaScan } from '../service/cluster/replica-scan.js';
@@ -93,6 +97,7 @@ export function composeService(context: ServiceContext) {
     keyCounts: counts,
     hotKeys: coordinator.hotKeys,
     pubsub: background.pubsub,
+    routing: routingOf(context),
     readiness: () => readinessOf(parts, credentials.passwords.length > 0),
     advanceClocks: (time) => advanceClocks(parts, time),
     recentVersionTime: () => background.collector.horizon.recentVersionTime(),
@@ -105,6 +110,27 @@ export function composeService(context: ServiceContext) {
     service.authenticator.onTick();
   };
   return { service, monitor, watches, counts, scan, forwarding, startedMs, onTick };
+}
+
+function routingOf({ options, ports, parts, address }: ServiceContext): ClientRouting {
+  const { state, peers } = parts;
+  return new ClientRouting({
+    clock: ports.clock,
+    self: () => ({
+      name: options.name,
+      address: address(),
+      zone: state.me?.zone ?? options.zone,
+      reach: ownReach(parts),
+      isLeaving: state.me === undefined || state.me.leaving !== undefined,
+    }),
+    peers: () =>
+      (state.config?.members ?? []).flatMap(({ name, zone, leaving }) => {
+        const link = peers.get(name);
+        if (link === undefined) return [];
+        const reach = link.isLive ? link.offeredReach : NO_REACH;
+        return { name, address: link.address, zone, reach, isLeaving: leaving !== undefined };
+      }),
+  });
 }
 
 function metersOf({ parts, background }: ServiceContext, counts: KeyCounts, watches: Watches): Meters {

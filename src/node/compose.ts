@@ -52,6 +52,7 @@ export interface NodeContext {
   /** The background tasks, which are built from the parts; undefined until then. */
   readonly background: () => BackgroundTasks | undefined;
   readonly handlerOf: LinkContext['handlerOf'];
+  readonly offeredReach: LinkContext['offeredReach'];
   readonly onStorageState: (state: 'open' | 'failed') => void;
   readonly onConfigChange: () => void;
 }
@@ -120,9 +121,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
   recovery.attach(coordinator, replica);
   const state: ClusterState = new ClusterState(storage.identity, storage.notes, log, node.onConfigChange);
   const peers = new Peers();
-  space.onChange = () => {
-    for (const link of peers.links()) link.announce();
-  };
+  space.onChange = () => peers.announce();
   const { name } = options;
   const auth = new PeerAuth({
     crypto: ports.crypto,
@@ -237,5 +236,6 @@ function linkContext(
     onNotAMember: (link) => configs.onNotAMember(link),
     onNewerConfig: (address, name) => configs.onNewerConfig(address, name),
     handlerOf: node.handlerOf,
+    offeredReach: node.offeredReach,
   };
 }

@@ -166,6 +166,18 @@ const TABLE = {
     fallback: 'independent',
     help: 'how Redis MSET, DEL and UNLINK write several keys: independent (faster) or atomic',
   }),
+  /** The service name that Redis clients in Sentinel mode ask for. */
+  sentinelName: option(NAME, {
+    fallback: 'mymaster',
+    help: 'master name for Redis clients in Sentinel mode',
+    isForDev: true,
+  }),
+  /** Closes Redis connections while the node is cut off from its cluster, so that their clients move to another node. */
+  disconnectWhenCutOff: option(SWITCH, {
+    fallback: false,
+    help: 'close Redis connections while the node cannot reach a quorum, so that clients fail over',
+    isForDev: true,
+  }),
   /** A file with the cluster secret, or two of them during a rotation. */
   clusterSecretFile: option(FILE, {
     fallback: '',

@@ -11,8 +11,9 @@ import { Server as NetServer, type Socket } from 'node:net';
 import { definite, messageOf } from '../base/errors.js';
 import type { HttpHandler, HttpResponse } from '../ports/http.js';
 import type { Address, Listener } from '../ports/network.js';
+import { splitAddress } from '../ports/network.js';
 import { HttpExchange } from './http-exchange.js';
-import { listenError, splitAddress, TcpListener } from './tcp-network.js';
+import { listenError, TcpListener } from './tcp-network.js';
 import type { TlsAcceptor } from './tls/acceptor.js';
 
 /** A fully percent-encoded 8 KiB key takes 24 KiB. */

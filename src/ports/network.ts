@@ -96,3 +96,10 @@ export interface Network {
     bounds?: ConnectBounds,
   ): void;
 }
+
+/** Splits `host:port`, and strips the brackets from an IPv6 host. */
+export function splitAddress(address: Address): { host: string; port: number } {
+  const colon = address.lastIndexOf(':');
+  const host = address.slice(0, colon).replace(/^\[(.*)\]$/, '$1');
+  return { host, port: Number(address.slice(colon + 1)) };
+}

@@ -2,10 +2,10 @@
 import { definite } from '../base/errors.js';
 import type { OptionKey, ServerOptions } from '../options/table.js';
 import { openFilesMax } from '../os/open-files.js';
-import { splitAddress } from '../os/tcp-network.js';
 import { TlsFiles } from '../os/tls-files.js';
 import type { Clock } from '../ports/clock.js';
 import type { Log } from '../ports/log.js';
+import { splitAddress } from '../ports/network.js';
 
 type TlsOptions = Pick<ServerOptions, Extract<OptionKey, `tls${string}`>>;
 

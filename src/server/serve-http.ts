@@ -7,9 +7,9 @@ import { HttpGateway } from '../gateway/http/gateway.js';
 import type { OptionKey, ServerOptions } from '../options/table.js';
 import { consoleFilesIn } from '../os/console-folder.js';
 import { listenHttp } from '../os/node-http.js';
-import { splitAddress } from '../os/tcp-network.js';
 import type { TlsAcceptor } from '../os/tls/acceptor.js';
 import type { Log } from '../ports/log.js';
+import { splitAddress } from '../ports/network.js';
 
 export interface HttpSettings
   extends Pick<ServerOptions, 'listen' | 'advertise' | Extract<OptionKey, `http${string}`>> {

@@ -8,6 +8,7 @@ import type { WorkBudget } from '../scheduling/work-budget.js';
 import type { Body } from '../wire/body.js';
 import type { Authenticator } from './access/authenticator.js';
 import type { Caller } from './access/principal.js';
+import type { ClientRouting } from './cluster/client-routing.js';
 import type { ReadyCheck } from './cluster/readiness.js';
 import type { Collections } from './collections.js';
 import type { FaultBoundary } from './fault-boundary.js';
@@ -23,6 +24,7 @@ import { SlowLog } from './slow-log.js';
 export interface ServiceOptions extends Omit<Backend, 'slowLog' | 'guards' | 'pages'> {
   readonly readiness: () => readonly ReadyCheck[];
   readonly pubsub: PubSub;
+  readonly routing: ClientRouting;
 }
 
 export class Service {
@@ -35,6 +37,7 @@ export class Service {
   readonly collections: Collections;
   readonly memory: MemoryBudget;
   readonly pubsub: PubSub;
+  readonly routing: ClientRouting;
   readonly reservations: Reservations;
   readonly work: WorkBudget;
   readonly reads: PacedReads;
@@ -50,6 +53,7 @@ export class Service {
     this.authenticator = options.authenticator;
     this.collections = options.collections;
     this.pubsub = options.pubsub;
+    this.routing = options.routing;
     this.readiness = options.readiness;
     const { executor } = options;
     this.work = executor.coordinator.work;

@@ -104,6 +104,9 @@ export const FLAG_UNANSWERED = 2;
 /** PING, PONG: the sender is short of disk space, or of memory, and refuses growth. */
 export const FLAG_NO_DISK = 4;
 export const FLAG_NO_MEMORY = 8;
+/** PING, PONG: the sender takes Sentinel clients, and reaches a majority of the members, or a quorum of every slot. */
+export const FLAG_MAJORITY_REACH = 16;
+export const FLAG_FULL_REACH = 32;
 
 const NAMES: Record<number, string> = {
   [HELLO]: 'HELLO',

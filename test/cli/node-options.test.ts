@@ -34,6 +34,8 @@ test('defaults', async (t) => {
     holdFeatureLevel: false,
     forkCluster: '',
     reclaimIdentity: false,
+    sentinelName: 'mymaster',
+    disconnectWhenCutOff: false,
     redisPipeline: 'fenced',
     redisMultikey: 'independent',
     clusterSecretFile: '',
@@ -85,6 +87,8 @@ const samples: Record<OptionKey, { typed: [string, string, unknown]; parsed: [un
     holdFeatureLevel: { typed: ['true', 'false', true], parsed: [true, false, true] },
     forkCluster: { typed: ['a', 'b', 'c'], parsed: ['a', 'b', 'c'] },
     reclaimIdentity: { typed: ['true', 'false', true], parsed: [true, false, true] },
+    sentinelName: { typed: ['a', 'b', 'c'], parsed: ['a', 'b', 'c'] },
+    disconnectWhenCutOff: { typed: ['true', 'false', true], parsed: [true, false, true] },
     redisPipeline: { typed: ['strict', 'fenced', 'strict'], parsed: ['strict', 'fenced', 'strict'] },
     redisMultikey: {
       typed: ['atomic', 'independent', 'atomic'],

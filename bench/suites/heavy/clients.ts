@@ -2,8 +2,8 @@
 import { once } from 'node:events';
 import { request } from 'node:http';
 import { connect, type Socket } from 'node:net';
-import { splitAddress } from '../../../src/os/tcp-network.js';
 import type { Address } from '../../../src/ports/network.js';
+import { splitAddress } from '../../../src/ports/network.js';
 import { encodeCommands } from '../../protocols/command-writer.js';
 
 export type Commands = readonly (readonly string[])[];

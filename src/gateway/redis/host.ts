@@ -12,6 +12,8 @@ export interface RedisHost extends GatewayHost {
   /** The modes that a connection starts in. */
   readonly pipelineMode: PipelineMode;
   readonly multiKeyMode: MultiKeyMode;
+  /** The name under which Sentinel clients ask for a master. */
+  readonly sentinelName: string;
   readonly random: Random;
   readonly scripts: Scripts;
   readonly clients: Clients;

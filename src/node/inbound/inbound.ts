@@ -6,6 +6,7 @@ import type { HttpHost } from '../../gateway/http/context.js';
 import { InboundConnection } from '../../gateway/inbound-connection.js';
 import type { NativeHost } from '../../gateway/native/requests.js';
 import { Clients } from '../../gateway/redis/clients/clients.js';
+import { Failover } from '../../gateway/redis/clients/failover.js';
 import type { RedisHost } from '../../gateway/redis/host.js';
 import type { Scripts } from '../../gateway/redis/scripts/scripts.js';
 import { LatencyMonitor } from '../../gateway/redis/statistics/latency-monitor.js';
@@ -23,6 +24,8 @@ import { MembershipFrames, type MembershipFramesOptions } from './membership-fra
 const RUN_ID_DIGITS = 40;
 /** The polling interval while client requests drain. */
 const DRAIN_POLL_MS = 5;
+/** How long a stopping node keeps serving while Sentinel clients move. */
+const MOVE_MS = 500;
 
 export interface InboundOptions extends MembershipFramesOptions {
   readonly ports: NodePorts;
@@ -38,6 +41,7 @@ export class Inbound {
   readonly #stallGuard: StallGuard;
   readonly #turns: ClientScheduler;
   readonly #membershipFrames: MembershipFrames;
+  readonly #failover: Failover;
   /** The node's interface to the gateways of all protocols. */
   readonly host: NativeHost & RedisHost & HttpHost;
 
@@ -48,6 +52,12 @@ export class Inbound {
     this.#turns = new ClientScheduler(ports.clock);
     this.#membershipFrames = new MembershipFrames(options);
     this.host = this.#gatewayHost(options.service);
+    this.#failover = new Failover(this.host.clients, this.host.sentinelName);
+    options.service.routing.onSwitch = (from, to) => {
+      if (!this.#failover.hasListeners) return;
+      ports.log.info('moving Sentinel clients', { from: from.name, to: to.name });
+      this.#failover.announce(from, to);
+    };
   }
 
   get isConnected(): boolean {
@@ -84,19 +94,40 @@ export class Inbound {
 
   onTick(nowMs: number): void {
     this.#stallGuard.onTick(nowMs);
+    this.routeClients();
+  }
+
+  /** Moves the Redis clients that should no longer use this node, or the node that it has named. */
+  routeClients(): void {
+    const { service, options, ports } = this.#options;
+    service.routing.update();
+    if (options.disconnectWhenCutOff && service.routing.isCutOff)
+      this.#failover.disconnect(ports.clock.monotonicMs());
   }
 
   lookForStuck(): void {
     for (const connection of this.#connections) connection.checkStuck();
   }
 
+  /** Tells peers and Sentinel clients to use another node. Resolves when the clients that listen have left, or have had time to. */
+  async moveClients(): Promise<void> {
+    const { service, parts } = this.#options;
+    service.routing.stop();
+    parts.peers.announce();
+    if (service.routing.target !== undefined)
+      await this.#waitWhile(() => this.#failover.hasListeners, MOVE_MS);
+  }
+
   /** Stops accepting client requests. Resolves when those in flight have completed, or after `timeoutMs`. */
   async finishClients(timeoutMs: number): Promise<void> {
+    for (const connection of this.#connections) connection.finish();
+    await this.#waitWhile(() => [...this.#connections].some(({ isBusy }) => isBusy), timeoutMs);
+  }
+
+  async #waitWhile(condition: () => boolean, timeoutMs: number): Promise<void> {
     const { clock } = this.#options.ports;
     const deadlineMs = clock.monotonicMs() + timeoutMs;
-    for (const connection of this.#connections) connection.finish();
-    while ([...this.#connections].some(({ isBusy }) => isBusy) && clock.monotonicMs() < deadlineMs)
-      await pause(clock, DRAIN_POLL_MS);
+    while (condition() && clock.monotonicMs() < deadlineMs) await pause(clock, DRAIN_POLL_MS);
   }
 
   /** Closes all connections after flushing their queued output. */
@@ -135,6 +166,7 @@ export class Inbound {
       parseLegacyId: parts.legacy.parseId,
       hasPublicMetrics: options.publicMetrics,
       scripts: this.#options.scripts,
+      sentinelName: options.sentinelName,
       pipelineMode: options.redisPipeline,
       multiKeyMode: options.redisMultikey,
       clients,

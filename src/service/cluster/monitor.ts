@@ -6,16 +6,15 @@ import type { Histogram } from '../../base/histogram.js';
 import { type MoveStatus, readStatus } from '../../base/node-status.js';
 import type { SlotMap } from '../../base/slot-map.js';
 import { describePendingChanges, moveProgress } from '../../membership/changes/move-progress.js';
-import { quorumOf } from '../../membership/config/cluster-config.js';
 import { MOVE_PROGRESS } from '../../membership/rpcs.js';
 import type { AntiEntropy } from '../../replication/anti-entropy/schedule.js';
 import type { RequestMeter } from '../../replication/coordinator/request-meter.js';
 import type { RemotePeer } from '../../replication/peer.js';
-import { ALL_SLOTS } from '../../ring/slot.js';
 import type { Body } from '../../wire/body.js';
 import { httpField } from '../../wire/http-field.js';
 import { notAMember } from './cluster-reads.js';
 import { Overviews, type OverviewsOptions } from './overviews.js';
+import { hasAllQuorums } from './own-reach.js';
 import type { ClusterParts } from './parts.js';
 import { slotMap, slotViews } from './slots.js';
 
@@ -80,15 +79,7 @@ export class Monitor {
 
   /** Whether every slot has enough live replicas for its read and write quorums. */
   isAvailable(): boolean {
-    const { placement } = this.#options.parts.coordinator;
-    if (placement.epoch === 0) return false;
-    // Slots with the same owners share one list, so there are far fewer lists than slots.
-    return [...new Set(ALL_SLOTS.map((slot) => placement.owners(slot)))].every((owners) => {
-      const live = owners.filter(({ isLive }) => isLive).length;
-      return [placement.readQuorum, placement.writeQuorum].every(
-        (each) => live >= quorumOf(each, owners.length),
-      );
-    });
+    return hasAllQuorums(this.#options.parts.coordinator.placement);
   }
 
   /** The owners of each slot; for this node's slots also their state, keys and tombstones. */

@@ -91,7 +91,7 @@ export class PubSub {
    * @throws KvError, and then subscribes to none.
    */
   subscribe(subscriber: Subscriber, kind: TopicKind, names: readonly string[]): Promise<unknown> {
-    this.requireAvailable();
+    if (names.length > 0) this.requireAvailable();
     this.#requireRoom(kind, names);
     let announced: Promise<unknown> = Promise.resolve();
     for (const name of names) {

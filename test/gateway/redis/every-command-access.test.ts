@@ -49,7 +49,8 @@ t.test('every command and subcommand is classified once', async (t) => {
   const inCategory = (category: permissions.Category) =>
     [...BY_NAME.keys()].filter((name) => BY_NAME.get(name)!.permission.categories.includes(category)).sort();
   t.strictSame(inCategory('write'), WRITES.map(nameOf).sort());
-  t.strictSame(inCategory('admin'), ADMINISTRATIVE.map(nameOf).sort());
+  // ROLE has Redis's categories, although every user may run it.
+  t.strictSame(inCategory('admin'), [...ADMINISTRATIVE.map(nameOf), 'role'].sort());
 });
 
 t.test('the permissions of the other protocols agree with the table', async (t) => {

@@ -26,6 +26,8 @@ export const HARMLESS = examples(`
   script load return, script exists x, script flush, script kill, script help
   publish c m, spublish c m, unsubscribe c, punsubscribe c, sunsubscribe c
   pubsub channels, pubsub numsub c, pubsub numpat, pubsub shardchannels, pubsub shardnumsub c, pubsub help
+  role, sentinel get-master-addr-by-name mymaster, sentinel master mymaster, sentinel masters, sentinel help
+  sentinel sentinels mymaster, sentinel replicas mymaster, sentinel slaves mymaster
   quoral level 1 1, quoral pipeline strict, quoral multikey atomic
   quoral get k R 1, quoral owners k, quoral status, quoral help`).concat(onCollections(true));
 

@@ -19,6 +19,7 @@ const GROUPS: readonly [CommandGroup, string][] = [
   ['connection', 'Connection'],
   ['server', 'Server'],
   ['cluster', 'Cluster'],
+  ['sentinel', 'Sentinel'],
   ['quoral', 'Quoral'],
 ];
 

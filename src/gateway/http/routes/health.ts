@@ -7,6 +7,7 @@ import { textResponse } from '../responses.js';
 import type { Route } from '../route.js';
 
 const VERBOSE = flag('verbose', 'list every check, including those that pass');
+const QUORUM = flag('quorum', 'also fail while the node is cut off from its cluster, or is being removed');
 
 const TEXT = ['text/plain'];
 
@@ -29,8 +30,8 @@ export const HEALTH_ROUTES: readonly Route[] = [
     method: 'GET',
     path: '/readyz',
     summary:
-      'Readiness probe. Succeeds while this node accepts client requests, regardless of the state of its peers.',
-    parameters: [VERBOSE],
+      'Readiness probe. Succeeds while this node accepts client requests. Its peers count only with `quorum`.',
+    parameters: [VERBOSE, QUORUM],
     responses: {
       200: 'The node is ready.',
       503: 'The node is starting, joining or stopping, or its storage or clock is unusable.',
@@ -44,7 +45,7 @@ export const HEALTH_ROUTES: readonly Route[] = [
 ];
 
 function ready(context: HttpContext): HttpResponse {
-  const checks = checksOf(context.node);
+  const checks = [...checksOf(context.node), ...(context.param(QUORUM) ? [quorumCheck(context.node)] : [])];
   const isReady = checks.every(({ problem }) => problem === undefined);
   const lines = context.param(VERBOSE) ? checks : checks.filter(({ problem }) => problem !== undefined);
   const text = lines.map(({ name, problem }) => `${name}: ${problem ?? 'ok'}\n`).join('');
@@ -58,4 +59,13 @@ function checksOf({ host, isStopping }: HttpNode): readonly ReadyCheck[] {
       ? 'the node is starting'
       : undefined;
   return [{ name: 'process', problem: process }, ...(host?.service.readiness() ?? [])];
+}
+
+function quorumCheck({ host }: HttpNode): ReadyCheck {
+  host?.service.routing.update();
+  const isFit = host?.service.routing.isFit === true;
+  return {
+    name: 'quorum',
+    problem: isFit ? undefined : 'the node is cut off from its cluster, or is leaving it',
+  };
 }

@@ -2,6 +2,7 @@
  * Decides whether a user may run a request: first its command, then all of its keys or channels, so that a command on several keys
  * is refused as a whole. A permitted request allocates nothing here.
  */
+
 import { latin1 } from '../../../base/bytes.js';
 import { storedKey } from '../../../base/databases.js';
 import { keyLengthProblem } from '../../../base/limits.js';
@@ -12,7 +13,8 @@ import { type KeyDenial, keyDenial } from '../../../service/access/key-denial.js
 import { NAME_BYTES_MAX } from '../../../service/pubsub/topics.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { errorText } from '../errors.js';
-import { type KnownCommand, lastKeyIndex } from './command.js';
+import { isSentinelTopic, SENTINEL_TOPIC_BYTES_MAX } from '../sentinel-topics.js';
+import { changesSubscriptions, type KnownCommand, lastKeyIndex } from './command.js';
 
 /** What a user may not do. `index` is that of the first denied channel or key in the arguments. */
 export type Denied =
@@ -41,8 +43,9 @@ export function findDenied(
   offset = 0,
 ): Denied | undefined {
   if (!command.needsLogin) return undefined;
-  if (!grants.allows(command.permission)) return { what: 'command' };
   const { keys, topics } = command;
+  if (topics !== undefined && listensToSentinel(command, args, offset)) return undefined;
+  if (!grants.allows(command.permission) && !command.isForAllUsers) return { what: 'command' };
   if (topics !== undefined) return findDeniedTopic(grants, topics, args, offset);
   if (keys === undefined)
     return command.needsAllKeys && !grants.allowsAllKeys(READ_WRITE) ? { what: 'all-keys' } : undefined;
@@ -56,6 +59,15 @@ export function findDenied(
     if (why !== undefined) return { what: 'key', index: i, access, why };
   }
   return undefined;
+}
+
+/** Whether the request subscribes to nothing but Sentinel's events, which every user may. */
+function listensToSentinel(command: KnownCommand, args: RequestArguments, offset: number): boolean {
+  if (!changesSubscriptions(command)) return false;
+  for (let i = offset + 1; i < args.count; i++)
+    if (args.length(i) > SENTINEL_TOPIC_BYTES_MAX || !isSentinelTopic(command.topics!.kind, args.text(i)))
+      return false;
+  return true;
 }
 
 function findDeniedTopic(

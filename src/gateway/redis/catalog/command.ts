@@ -37,6 +37,7 @@ export type CommandGroup =
   | 'scripting'
   | 'server'
   | 'cluster'
+  | 'sentinel'
   | 'quoral';
 
 /**
@@ -74,6 +75,8 @@ export interface Definition<Context = never> {
   readonly keyFlags?: readonly (readonly string[])[] | undefined;
   /** It calls `context.transact`, so a MULTI that contains it cannot run as a one-key sequence. */
   readonly needsView?: boolean;
+  /** Every user may run it, whatever the rules, because clients need it to find a node. */
+  readonly isForAllUsers?: boolean;
   /** A user needs to read and write every key. */
   readonly needsAllKeys?: boolean;
   /** The channels or patterns that a user needs access to: from argument 1 to `last`, where −1 is the last argument. */

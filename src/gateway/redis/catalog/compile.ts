@@ -33,6 +33,7 @@ function compile<Context>(command: Definition<Context>, container?: Definition):
     keyAccess: command.keyAccess ?? (isWrite ? READ_WRITE : READ),
     firstKeyAccess,
     needsView,
+    isForAllUsers: command.isForAllUsers === true,
     needsAllKeys: command.needsAllKeys === true,
     isForbiddenInMulti: command.isForbiddenInMulti ?? (group === 'quoral' || changesSubscriptions(command)),
     runsInScripts: command.runsInScripts === true,

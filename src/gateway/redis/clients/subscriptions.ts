@@ -17,6 +17,7 @@ import type { Outbox } from '../../../wire/outbox.js';
 import { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import { COPIED_EVENT_BYTES_MAX, type ConnectionMemory } from '../../connection-memory.js';
 import type { GatewayHost } from '../../host.js';
+import { isSentinelTopic, patternsOfEvent } from '../sentinel-topics.js';
 import { messageHeader } from './message-encoding.js';
 
 /** Redis's hard limit for a subscriber. The node's memory budget bounds the total. */
@@ -66,6 +67,11 @@ export class Subscriptions implements Subscriber {
     return this.#session.protocol === 2 && this.isActive;
   }
 
+  /** Whether {@link onSentinelEvent} would deliver an event on this channel. */
+  listensTo(channel: string): boolean {
+    return this.#names.channel.has(channel) || this.#patternsOf(channel).length > 0;
+  }
+
   countOf(kind: TopicKind): number {
     return this.#names[kind].size;
   }
@@ -84,7 +90,7 @@ export class Subscriptions implements Subscriber {
     confirm: (confirmations: readonly Confirmation[]) => void,
   ): void {
     const own = this.#names[kind];
-    const added = [...new Set(names)].filter((name) => !own.has(name));
+    const added = [...new Set(names)].filter((name) => !own.has(name) && !isSentinelTopic(kind, name));
     const announced = this.#session.host.service.pubsub.subscribe(this, kind, added);
     const confirmations = names.map((name): Confirmation => {
       own.add(name);
@@ -136,7 +142,9 @@ export class Subscriptions implements Subscriber {
     const { grants } = principal;
     if (grants !== undefined && grants === this.#checkedGrants) return true;
     const isAllowed = TOPIC_KINDS.every((kind) =>
-      [...this.#names[kind]].every((name) => grants?.allowsTopic(kind, name) === true),
+      [...this.#names[kind]].every(
+        (name) => grants !== undefined && (grants.allowsTopic(kind, name) || isSentinelTopic(kind, name)),
+      ),
     );
     if (isAllowed) this.#checkedGrants = grants;
     else {
@@ -148,6 +156,15 @@ export class Subscriptions implements Subscriber {
 
   onMessage(message: Message, pattern: string | undefined): boolean {
     return this.#session.faults.run(() => this.#deliver(message, pattern)) ?? false;
+  }
+
+  onSentinelEvent(message: Message): void {
+    if (this.#names.channel.has(message.channel)) this.onMessage(message, undefined);
+    for (const pattern of this.#patternsOf(message.channel)) this.onMessage(message, pattern);
+  }
+
+  #patternsOf(eventChannel: string): string[] {
+    return patternsOfEvent(eventChannel).filter((pattern) => this.#names.pattern.has(pattern));
   }
 
   #deliver(message: Message, pattern: string | undefined): boolean {

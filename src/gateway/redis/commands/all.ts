@@ -1,4 +1,5 @@
 /** The table of all Redis commands. */
+
 import { compileCommands } from '../catalog/compile.js';
 import { ACL_COMMANDS } from './acl.js';
 import { BIT_FIELD_COMMANDS } from './bit-fields.js';
@@ -18,6 +19,7 @@ import { QUORAL_COMMANDS } from './quoral.js';
 import { READ_MODIFY_WRITE_COMMANDS } from './read-modify-write.js';
 import { SCAN_COMMANDS } from './scan.js';
 import { SCRIPT_COMMANDS } from './scripts.js';
+import { SENTINEL_COMMANDS } from './sentinel.js';
 import { SERVER_COMMANDS } from './server.js';
 import { SET_COMMANDS } from './set.js';
 import { STRING_COMMANDS } from './strings.js';
@@ -44,6 +46,7 @@ export const COMMANDS = compileCommands([
   ...CONFIG_COMMANDS,
   ...ACL_COMMANDS,
   ...CLUSTER_COMMANDS,
+  ...SENTINEL_COMMANDS,
   ...QUORAL_COMMANDS,
   INTROSPECTION_COMMAND,
 ]);

@@ -1,0 +1,144 @@
+/**
+ * The commands with which Sentinel clients find a node. Every node is a sentinel. Its master is the target of
+ * `service/cluster/client-routing.ts`, and all other members are listed as replicas.
+ */
+import { NO_REACH } from '../../../membership/reach.js';
+import { splitAddress } from '../../../ports/network.js';
+import type { RoutedNode } from '../../../service/cluster/client-routing.js';
+import { type ReplyValue, typedReply } from '../../../wire/resp/reply-value.js';
+import type { Command, CommandContext } from '../execution/command-context.js';
+import { containerCommand, helpCommand, type Subcommand } from './container.js';
+
+interface Topology {
+  readonly serviceName: string;
+  readonly master: RoutedNode;
+  /** This node first. */
+  readonly nodes: readonly RoutedNode[];
+}
+
+const SINCE = '2.8.4';
+const UNKNOWN_NAME = 'ERR No such master with that name';
+const NO_MASTER =
+  'MASTERDOWN this node is starting, leaving or cut off from its cluster; ask another sentinel';
+const NIL = typedReply({ type: 'nilArray' });
+
+/**
+ * @param fallback the reply if the name is unknown or there is no master, instead of an error. After either, a client asks its next sentinel.
+ */
+function query(
+  name: string,
+  syntax: string,
+  summary: string,
+  describe: (topology: Topology) => ReplyValue,
+  fallback?: ReplyValue,
+): Subcommand {
+  const refuse = (context: CommandContext, error: string): void =>
+    fallback === undefined ? context.fail(error) : context.reply((reply) => reply.value(fallback));
+  return {
+    name,
+    syntax,
+    summary,
+    begin(context, args) {
+      const { sentinelName: serviceName, service } = context.host;
+      if (args.count > 2 && (args.length(2) !== serviceName.length || args.text(2) !== serviceName))
+        return refuse(context, `${UNKNOWN_NAME}; this node's --sentinel-name is ${serviceName}`);
+      service.routing.update();
+      const { target: master, nodes } = service.routing;
+      if (master === undefined) return refuse(context, NO_MASTER);
+      context.reply((reply) => reply.value(describe({ serviceName, master, nodes })));
+    },
+  };
+}
+
+const QUERIES: readonly Subcommand[] = [
+  query(
+    'get-master-addr-by-name',
+    'master-name',
+    'Returns the host and port of a node that can reach a quorum.',
+    ({ master }) => Object.values(addressFields(master)),
+    NIL,
+  ),
+  query('master', 'master-name', 'Describes a node that can reach a quorum.', describeMaster),
+  query(
+    'masters',
+    '',
+    'Returns the reply of MASTER in a list.',
+    (topology) => [describeMaster(topology)],
+    [],
+  ),
+  query('sentinels', 'master-name', 'Describes the members other than this node.', ({ nodes }) =>
+    nodes.slice(1).map((node) => describeMember(node, 'sentinel')),
+  ),
+  query('replicas', 'master-name', 'Describes the members other than the master.', describeReplicas),
+  query('slaves', 'master-name', 'The older name of REPLICAS.', describeReplicas),
+];
+
+export const SENTINEL_COMMANDS: readonly Command[] = [
+  containerCommand({
+    name: 'sentinel',
+    group: 'sentinel',
+    summary: 'Tells Sentinel clients which node to use.',
+    since: SINCE,
+    shared: { flags: ['noscript', 'loading', 'stale'], isForAllUsers: true },
+    subcommands: [
+      ...QUERIES,
+      helpCommand(
+        'sentinel',
+        '6.2.0',
+        QUERIES.map(({ name, syntax, summary }) => [
+          name.toUpperCase() + (syntax && ` <${syntax}>`),
+          summary,
+        ]),
+      ),
+    ],
+  }),
+  {
+    name: 'role',
+    flags: ['noscript', 'loading', 'stale', 'fast'],
+    categories: ['admin', 'dangerous'],
+    isForAllUsers: true,
+    group: 'sentinel',
+    summary: 'Returns master, because every node accepts writes.',
+    since: '2.8.12',
+    begin: (context) => context.reply((reply) => reply.value(['master', 0, []])),
+  },
+];
+
+function addressFields({ address }: RoutedNode) {
+  const { host, port } = splitAddress(address);
+  return { ip: host, port: String(port) };
+}
+
+/** All values are strings, as in Redis. */
+function describeMember(node: RoutedNode, role: string) {
+  const flags = node.reach === NO_REACH ? `s_down,${role},disconnected` : role;
+  return { name: node.address, ...addressFields(node), runid: node.name, flags };
+}
+
+function describeMaster({ serviceName, master, nodes }: Topology): ReplyValue {
+  const others = String(nodes.length - 1);
+  return {
+    name: serviceName,
+    ...addressFields(master),
+    runid: master.name,
+    flags: 'master',
+    'role-reported': 'master',
+    'config-epoch': '0',
+    'num-slaves': others,
+    'num-other-sentinels': others,
+    quorum: '1',
+  };
+}
+
+function describeReplicas({ master, nodes }: Topology): ReplyValue {
+  const { ip, port } = addressFields(master);
+  return nodes
+    .filter(({ name }) => name !== master.name)
+    .map((node) => ({
+      ...describeMember(node, 'slave'),
+      'role-reported': 'slave',
+      'master-link-status': node.reach === NO_REACH ? 'err' : 'ok',
+      'master-host': ip,
+      'master-port': port,
+    }));
+}
