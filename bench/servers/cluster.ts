@@ -9,7 +9,8 @@ import type { Shell } from '../harness/shell.js';
 import { ControlConnection } from '../protocols/control-connection.js';
 import { freeAddress } from './free-ports.js';
 import { fetchRing } from './node-info.js';
-import { NodeProcess } from './node-process.js';
+import { canBootstrapTogether, NodeProcess } from './node-process.js';
+import { fetchState, settlingProblem } from './node-state.js';
 
 const START_TIMEOUT_MS = 60_000;
 const POLL_MS = 100;
@@ -51,23 +52,23 @@ export class Cluster {
   }
 
   /**
-   * Starts the nodes, and waits until each reports all of them alive.
+   * Starts the nodes, and waits until the cluster has settled, so that no suite measures its formation.
    * @throws KvError `CONNECT_FAILED` with the last output of a node that does not start.
    */
   async start(): Promise<void> {
-    const { nodes = 3, dataParent } = this.options;
+    const { nodes: count = 3, dataParent, http, kvd } = this.options;
     this.#directory = await mkdtemp(join(dataParent, 'quoral-bench-'));
     for (const [part, pem] of Object.entries(this.options.tls ?? {})) {
       const path = join(this.#directory, `${part}.pem`);
       await writeFile(path, pem);
       this.#tlsFlags.push(`--tls-${part}`, path);
     }
-    for (let count = 1; count <= nodes; count++) {
-      const http = this.options.http?.[count - 1];
-      this.#nodes.push(await this.#startNode(`n${count}`, http === undefined ? [] : ['--http', http]));
-      // The first member admits the others one at a time; starting them together would only make them wait.
-      await this.#untilAllLive();
-    }
+    const nodes: NodeProcess[] = [];
+    for (let i = 0; i < count; i++)
+      nodes.push(await this.#newNode(`n${i + 1}`, http?.[i] === undefined ? [] : ['--http', http[i]!]));
+    if (count > 1 && (await canBootstrapTogether(kvd))) this.#bootstrap(nodes);
+    else for (const node of nodes) await this.#join(node);
+    await this.#untilReady(() => this.#notSettled());
     this.#hasStarted = true;
   }
 
@@ -88,9 +89,8 @@ export class Cluster {
 
   /** Starts another node, and waits until all members report it alive. @param more its extra arguments. */
   async add(name: string, more: readonly string[]): Promise<NodeProcess> {
-    const node = await this.#startNode(name, more);
-    this.#nodes.push(node);
-    await this.#untilAllLive();
+    const node = await this.#newNode(name, more);
+    await this.#join(node);
     return node;
   }
 
@@ -114,54 +114,67 @@ export class Cluster {
     return this.#stopping;
   }
 
-  async #startNode(name: string, more: readonly string[] = []): Promise<NodeProcess> {
+  async #newNode(name: string, more: readonly string[]): Promise<NodeProcess> {
     const { fsync = 'everysec', storage = 'log', dataOf, kvd, flags = [] } = this.options;
-    const first = this.#nodes[0];
-    const node = new NodeProcess({
+    return new NodeProcess({
       name,
       address: await freeAddress(),
       data: dataOf?.[name] ?? join(this.#directory!, name),
       options: ['--fsync', fsync, '--storage', storage, ...this.#tlsFlags, ...flags, ...more],
       kvd,
     });
-    this.#start(node, first === undefined ? [] : [first.address]);
-    return node;
+  }
+
+  /** Nodes that bootstrap together own their slots from the first configuration, so nothing has to move. */
+  #bootstrap(nodes: readonly NodeProcess[]): void {
+    this.#nodes.push(...nodes);
+    for (const node of nodes) this.#start(node, this.addresses, ['--bootstrap-expect', `${nodes.length}`]);
+  }
+
+  /** Waits until every node sees all of them as live members. */
+  async #join(node: NodeProcess): Promise<void> {
+    this.#start(node, this.addresses.slice(0, 1));
+    this.#nodes.push(node);
+    for (const member of this.#nodes) await this.#untilReady(() => this.#notAllLive(member));
   }
 
   /** A node that started after {@link stop} would create its data directory again, and nothing would remove it. */
-  #start(node: NodeProcess, seeds: readonly Address[]): void {
+  #start(node: NodeProcess, seeds: readonly Address[], more: readonly string[] = []): void {
     if (this.#stopping !== undefined) throw definite('CLOSED', `stopped while starting ${node.name}`);
-    node.start(seeds);
+    node.start(seeds, more);
   }
 
-  /** Waits until every node that was started sees all of them as live members. */
-  async #untilAllLive(): Promise<void> {
+  /** Polls until `check` returns undefined instead of a reason why the cluster is not ready. */
+  async #untilReady(check: () => Promise<string | undefined>): Promise<void> {
     const deadlineMs = this.#shell.clock.monotonicMs() + START_TIMEOUT_MS;
-    for (const node of this.#nodes) {
-      let reason = await this.#notReady(node);
-      while (reason !== undefined) {
-        if (node.hasExited) throw definite('CONNECT_FAILED', node.exitReport);
-        if (this.#shell.clock.monotonicMs() > deadlineMs) {
-          const waited = `${node.name} was not ready after ${START_TIMEOUT_MS / 1000} s: ${reason}`;
-          throw definite('CONNECT_FAILED', `${waited}\n${node.output}`);
-        }
-        await pause(this.#shell.clock, POLL_MS);
-        reason = await this.#notReady(node);
+    for (let reason = await check(); reason !== undefined; reason = await check()) {
+      const exited = this.#nodes.find((node) => node.hasExited);
+      if (exited !== undefined) throw definite('CONNECT_FAILED', exited.exitReport);
+      if (this.#shell.clock.monotonicMs() > deadlineMs) {
+        const waited = `the cluster was not ready after ${START_TIMEOUT_MS / 1000} s: ${reason}`;
+        throw definite('CONNECT_FAILED', `${waited}\n${this.#nodes.at(-1)!.output}`);
       }
+      await pause(this.#shell.clock, POLL_MS);
     }
   }
 
+  async #notSettled(): Promise<string | undefined> {
+    const names = this.#nodes.map(({ name }) => name);
+    const states = await Promise.all(this.addresses.map((address) => fetchState(address, this.#shell)));
+    return settlingProblem(names, states);
+  }
+
   /** Why the node does not see the whole cluster; undefined when it does. */
-  async #notReady(node: NodeProcess): Promise<string | undefined> {
+  async #notAllLive(node: NodeProcess): Promise<string | undefined> {
     let control: ControlConnection | undefined;
     try {
       control = await ControlConnection.open(node.address, this.#shell);
       const { members, live } = await fetchRing(control);
       const expected = this.#nodes.length;
       if (members.length === expected && live.length === expected) return undefined;
-      return `it reports ${members.length} members (${live.length} live), expected ${expected}`;
+      return `${node.name} reports ${members.length} members (${live.length} live), expected ${expected}`;
     } catch (error) {
-      return messageOf(error);
+      return `${node.name}: ${messageOf(error)}`;
     } finally {
       control?.close();
     }

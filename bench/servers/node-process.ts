@@ -1,6 +1,7 @@
 /** A `kvd` process that can be restarted. It exits with the benchmark, even after a crash (`--exit-with-parent`). */
-import { spawn } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 import type { Address } from '../../src/ports/network.js';
 import type { Shell } from '../harness/shell.js';
 import { ServerProcess } from './server-process.js';
@@ -17,6 +18,13 @@ export interface NodeSpec {
   readonly options: readonly string[];
   /** The `kvd.js` of another build. Default: this build's. */
   readonly kvd?: string | undefined;
+}
+
+/** Whether a build has `--bootstrap-expect`. @param kvd undefined for this build. */
+export async function canBootstrapTogether(kvd: string | undefined): Promise<boolean> {
+  if (kvd === undefined) return true;
+  const { stdout } = await promisify(execFile)(process.execPath, [kvd, '--help']);
+  return stdout.includes('--bootstrap-expect');
 }
 
 export class NodeProcess extends ServerProcess {
@@ -38,11 +46,14 @@ export class NodeProcess extends ServerProcess {
     return `node ${this.name} ${this.exitReason}\n${this.output}`.trimEnd();
   }
 
-  /** @param join the seeds. Without seeds or data, the node bootstraps a cluster. */
-  start(join: readonly Address[]): void {
+  /**
+   * @param join the seeds. Without seeds or data, the node bootstraps a cluster.
+   * @param more arguments for this start only.
+   */
+  start(join: readonly Address[], more: readonly string[]): void {
     const args = ['--name', this.name, '--listen', this.address, '--data', this.data, ...this.#options];
     if (join.length > 0) args.push('--join', join.join(','));
-    const child = spawn(process.execPath, [this.#kvd, ...args, '--exit-with-parent'], {
+    const child = spawn(process.execPath, [this.#kvd, ...args, ...more, '--exit-with-parent'], {
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
       env: { ...process.env, QUORAL_FOUNDER_WAIT: '0' },
     });

@@ -22,6 +22,8 @@ export interface NodeState {
   readonly entries: number;
   /** Tombstones that wait for collection. */
   readonly tombstones: number;
+  /** The cluster's feature level is below the highest that this node supports. */
+  readonly isUpgrading: boolean;
   readonly antiEntropy: AntiEntropyState;
   readonly moving: MovingState;
 }
@@ -52,6 +54,7 @@ export interface AntiEntropyState {
 
 export function parseState(body: Body): NodeState {
   const hints = mapField(body, 'hints');
+  const level = mapField(body, 'featureLevel');
   const members = arrayField(body, 'members') ?? [];
   return {
     state: stringField(body, 'state') ?? '',
@@ -62,6 +65,7 @@ export function parseState(body: Body): NodeState {
     diskBytes: countOf(mapField(body, 'storage'), 'diskBytes'),
     entries: countOf(mapField(body, 'storage'), 'entries'),
     tombstones: countOf(mapField(body, 'tombstones'), 'waiting'),
+    isUpgrading: countOf(level, 'current') < countOf(level, 'supported'),
     antiEntropy: parseAntiEntropy(mapField(body, 'antiEntropy') ?? {}),
     moving: {
       epoch: countOf(body, 'epoch'),
@@ -123,6 +127,22 @@ export function healthProblem(
     if (state.state !== 'serving') return `${name} is ${state.state}`;
     if (state.live < names.length) return `${name} reports ${state.live} of ${names.length} members alive`;
     if (state.hints > 0) return `${name} holds ${state.hints} hints`;
+  }
+  return undefined;
+}
+
+/** Undefined if the cluster is healthy, and all nodes have the same configuration with no change pending. */
+export function settlingProblem(
+  names: readonly string[],
+  states: readonly (NodeState | undefined)[],
+): string | undefined {
+  const problem = healthProblem(names, states);
+  if (problem !== undefined) return problem;
+  for (const [i, name] of names.entries()) {
+    const { moving, isUpgrading } = states[i]!;
+    if (moving.isUnfinished) return `${name} is rebalancing`;
+    if (isUpgrading) return `${name} is below its highest feature level`;
+    if (moving.epoch !== states[0]!.moving.epoch) return `${name} and ${names[0]} are at different epochs`;
   }
   return undefined;
 }

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { healthProblem, parseState } from '../../bench/servers/node-state.js';
+import { healthProblem, parseState, settlingProblem } from '../../bench/servers/node-state.js';
 
 const STATUS = {
   state: 'serving',
@@ -29,6 +29,7 @@ t.test('the repair and move counters are read from a status', async (t) => {
     diskBytes: 2000,
     entries: 11,
     tombstones: 6,
+    isUpgrading: false,
     antiEntropy: {
       rounds: 3,
       keysMoved: 30,
@@ -70,4 +71,18 @@ t.test('a cluster is healthy when all nodes serve, see each other and hold no hi
     ['n2 holds 9 hints', { ...well, hints: 9 }],
   ];
   for (const [problem, second] of cases) t.equal(healthProblem(names, [well, second]), problem);
+});
+
+t.test('a cluster has settled when it is healthy and its configuration is final', async (t) => {
+  const settled = { ...STATUS, hints: {}, move: null, featureLevel: { current: 6, supported: 6 } };
+  const cases: [problem: string | undefined, second: object][] = [
+    [undefined, {}],
+    [undefined, { move: undefined, featureLevel: undefined }],
+    ['n2 is syncing', { state: 'syncing' }],
+    ['n2 is rebalancing', { move: { parts: 16 } }],
+    ['n2 is below its highest feature level', { featureLevel: { current: 5, supported: 6 } }],
+    ['n2 and n1 are at different epochs', { epoch: 8 }],
+  ];
+  for (const [problem, second] of cases)
+    t.equal(settlingProblem(['n1', 'n2'], [settled, { ...settled, ...second }].map(parseState)), problem);
 });
