@@ -183,9 +183,9 @@ function devOptions(flags: DevFlags, nodes: number): DevOptions {
   });
   // Validate here, so that an error is printed once instead of by every child.
   const commandLine = { name: 'n1', ...Object.fromEntries(given.map(({ key, value }) => [key, value])) };
-  resolveNodeOptions({ commandLine, environment: {} });
+  const { sentinelName } = resolveNodeOptions({ commandLine, environment: {} });
   const nodeOptions = given.flatMap(({ flag, value }) => (value === true ? [flag] : [flag, value]));
-  return { nodes, basePort, data, verbose, load, nodeOptions };
+  return { nodes, basePort, data, verbose, load, nodeOptions, sentinelName };
 }
 
 /** Its modules are loaded lazily, because a single node does not need them. */

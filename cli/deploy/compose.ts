@@ -2,10 +2,11 @@
 import { DOCKER_SECRETS } from './dockerfile.js';
 import { indented, instructions, quoted, wholeSize } from './file-text.js';
 import {
+  clientComment,
+  clusterEnvironment,
   createCredentials,
   credentialEnvironment,
   credentials,
-  formingEnvironment,
   HTTP_PORT,
   healthCommand,
   IMAGE_DATA,
@@ -25,6 +26,7 @@ export interface ComposeOptions {
 
 export function composeFile({ nodes, image, memory, tls = false }: ComposeOptions): string {
   const names = Array.from({ length: nodes }, (_, i) => `n${i + 1}`);
+  const addresses = names.map((name) => `${name}:${PORT}`);
   const files = credentials(tls).map(({ file }) => file);
   const header = instructions(
     [
@@ -52,7 +54,7 @@ export function composeFile({ nodes, image, memory, tls = false }: ComposeOption
     `secrets: [${files.join(', ')}]`,
   ];
   const environment = Object.entries({
-    ...formingEnvironment(names.map((name) => `${name}:${PORT}`)),
+    ...clusterEnvironment(addresses),
     ...credentialEnvironment(DOCKER_SECRETS, tls),
   }).map(([name, value]) => `${name}: ${quoted(value)}`);
   return `${header}
@@ -87,6 +89,8 @@ secrets:
     2,
     files.map((file) => `${file}: { file: ./secrets/${file} }`),
   )}
+
+${clientComment(addresses, 'inside the Compose network, where these names resolve,', tls)}
 `;
 }
 

@@ -2,9 +2,10 @@
 import { shellWord } from '../text/shell-word.js';
 import { indented, instructions, quoted, wholeSize } from './file-text.js';
 import {
+  clientComment,
+  clusterEnvironment,
   createCredentials,
   credentialEnvironment,
-  formingEnvironment,
   HTTP_PORT,
   healthCommand,
   IMAGE_DATA,
@@ -32,7 +33,9 @@ const CREDENTIALS = '/etc/quoral';
 
 export function kubernetesManifests(options: KubernetesOptions): string {
   const documents = [services(options), statefulSet(options), disruptionBudget(options)];
-  return `${header(options)}\n\n${documents.join('\n---\n')}\n`;
+  const place = 'inside the Kubernetes cluster, where these names resolve,';
+  const clients = clientComment(podAddresses(options), place, options.tls === true);
+  return `${header(options)}\n\n${documents.join('\n---\n')}\n\n${clients}\n`;
 }
 
 function header(options: KubernetesOptions): string {
@@ -69,8 +72,11 @@ function podHost({ name, namespace }: KubernetesOptions, pod: string): string {
   return `${pod}.${name}.${namespace}.svc`;
 }
 
-function podHosts(options: KubernetesOptions): string[] {
-  return Array.from({ length: options.nodes }, (_, i) => podHost(options, `${options.name}-${i}`));
+function podAddresses(options: KubernetesOptions): string[] {
+  return Array.from(
+    { length: options.nodes },
+    (_, i) => `${podHost(options, `${options.name}-${i}`)}:${PORT}`,
+  );
 }
 
 function clientHosts({ name, namespace }: KubernetesOptions): string[] {
@@ -209,7 +215,7 @@ function environment(options: KubernetesOptions): string[] {
     QUORAL_ADVERTISE: `${own}:${PORT}`,
     // The first is the address that other nodes redirect to. The rest only allow those Host headers.
     QUORAL_HTTP_ADVERTISE: [own, ...clientHosts(options)].map((host) => `${host}:${HTTP_PORT}`).join(','),
-    ...formingEnvironment(podHosts(options).map((host) => `${host}:${PORT}`)),
+    ...clusterEnvironment(podAddresses(options)),
     ...credentialEnvironment(CREDENTIALS, options.tls === true),
   }).map(([name, value]) => `- { name: ${name}, value: ${quoted(value)} }`);
 }

@@ -1,5 +1,7 @@
-/** What the deployment files have in common: a node's ports and credentials, and the settings that form a cluster. */
+/** What the deployment files have in common: a node's ports and credentials, and the settings of the cluster and its clients. */
+import { sentinelLoginNote, sentinelSettings } from '../text/sentinel-settings.js';
 import { shellWord } from '../text/shell-word.js';
+import { instructions } from './file-text.js';
 
 /** The nodes that form a cluster. Fewer could not survive the loss of one. */
 export const FOUNDERS = 3;
@@ -70,6 +72,21 @@ export function healthCommand(directory: string, tls: boolean, members: number, 
  * The same on every node. The first {@link FOUNDERS} nodes form one cluster in any start order. Any other node, and one with
  * an empty disk, joins through them, so adding nodes changes nothing for those that run.
  */
-export function formingEnvironment(addresses: readonly string[]): Environment {
-  return { QUORAL_JOIN: addresses.slice(0, FOUNDERS).join(','), QUORAL_BOOTSTRAP_EXPECT: String(FOUNDERS) };
+export function clusterEnvironment(addresses: readonly string[]): Environment {
+  return {
+    QUORAL_JOIN: addresses.slice(0, FOUNDERS).join(','),
+    QUORAL_BOOTSTRAP_EXPECT: String(FOUNDERS),
+    QUORAL_DISCONNECT_WHEN_CUT_OFF: 'true',
+  };
+}
+
+/**
+ * The comment at the end of a file. It is apart from the instructions at the top, whose indented lines are a shell script.
+ * @param place where the advertised addresses can be reached.
+ */
+export function clientComment(addresses: readonly string[], place: string, tls: boolean): string {
+  return instructions(
+    [`Redis clients ${place} fail over with these settings:`, ...sentinelSettings(addresses)],
+    [sentinelLoginNote(tls)],
+  );
 }

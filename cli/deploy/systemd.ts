@@ -5,10 +5,11 @@ import { shellWord } from '../text/shell-word.js';
 import { UsageError } from '../usage-error.js';
 import { instructions, type Step, wholeSize } from './file-text.js';
 import {
+  clientComment,
+  clusterEnvironment,
   createCredentials,
   credentials,
   FOUNDERS,
-  formingEnvironment,
   HTTP_PORT,
   healthCommand,
   NODES_MAX,
@@ -89,7 +90,7 @@ export function systemdUnit({
     ...credentials(tls).map(({ file, flag }) => `${flag} \${CREDENTIALS_DIRECTORY}/${file}`),
   ];
   const settings = [
-    ...Object.entries(formingEnvironment(addresses)).map(([name, value]) => `Environment=${name}=${value}`),
+    ...Object.entries(clusterEnvironment(addresses)).map(([name, value]) => `Environment=${name}=${value}`),
     `EnvironmentFile=${DIRECTORY}/%i.env`,
     ...credentials(tls).map(({ file }) => `LoadCredential=${file}:${DIRECTORY}/${file}`),
     ...(memory === undefined ? [] : [`MemoryMax=${wholeSize(memory, 'M', 'G')}`]),
@@ -147,6 +148,8 @@ SystemCallFilter=@system-service
 
 [Install]
 WantedBy=multi-user.target
+
+${clientComment(addresses, 'that can reach all hosts', tls)}
 `;
 }
 

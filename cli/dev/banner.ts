@@ -5,6 +5,7 @@
 
 import { plural } from '../../src/base/quantity.js';
 import type { RingMember } from '../client.js';
+import { sentinelLoginNote, sentinelSettings } from '../text/sentinel-settings.js';
 import type { DevNode } from './dev-node.js';
 import { LOAD_RATE } from './load.js';
 import { LOAD_PREFIX } from './load-mix.js';
@@ -46,6 +47,18 @@ export async function chooseVictim(
     owners.filter((name) => up.has(name)).length - 1 > owners.length / 2;
   if (!placements?.every(survivesLoss)) return undefined;
   return candidates.find(({ name }) => placements.every((owners) => owners.includes(name)));
+}
+
+/** Printed before the nodes and the commands, so that those stay on a small screen. */
+export function renderClientSettings(
+  running: readonly DevNode[],
+  sentinelName: string | undefined,
+  isSecure: boolean,
+): string {
+  const addresses = running.map(({ address }) => address);
+  const settings = sentinelSettings(addresses, sentinelName).map(indented);
+  const login = isSecure ? ` ${sentinelLoginNote(true)}` : '';
+  return `Redis clients fail over with these settings.${login}\n\n${settings.join('\n')}\n`;
 }
 
 export interface Banner {

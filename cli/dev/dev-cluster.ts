@@ -15,7 +15,7 @@ import { renderTable } from '../output/table.js';
 import { pause } from '../session.js';
 import { shellWord } from '../text/shell-word.js';
 import { absentNote, type FetchMembers, highestNode } from './absent-members.js';
-import { chooseVictim, type FetchOwners, renderBanner } from './banner.js';
+import { chooseVictim, type FetchOwners, renderBanner, renderClientSettings } from './banner.js';
 import type { SpawnNode } from './child-node.js';
 import type { AddResult, ListenForAdd } from './control.js';
 import { DevNode, describeExit } from './dev-node.js';
@@ -33,6 +33,8 @@ export interface DevOptions {
   readonly data: string;
   /** Command-line arguments passed to every node. */
   readonly nodeOptions: readonly string[];
+  /** The master name that `nodeOptions` give the nodes. */
+  readonly sentinelName?: string;
   /** Show all log lines. By default only warnings are shown until shortly after the cluster is up. */
   readonly verbose: boolean;
   /** Send a gentle stream of requests while the cluster is up. */
@@ -361,7 +363,8 @@ class DevCluster {
       hasLoad: this.#options.load === true,
       victim: await chooseVictim(present, nextName, this.#world.fetchOwners),
     });
-    return `${renderTable(columns, rows, { colour })}\n${banner}`;
+    const settings = renderClientSettings(present, this.#options.sentinelName, secure !== undefined);
+    return `${settings}\n${renderTable(columns, rows, { colour })}\n${banner}`;
   }
 
   async #stopAll(): Promise<void> {

@@ -188,7 +188,7 @@ test('all nodes join the first, and the banner lists commands to try', async (t)
     ],
   );
   t.equal(
-    output.text,
+    output.text.slice(output.text.indexOf('NODE')),
     `NODE  ADDRESS          PID  DATA
 n1    127.0.0.1:7400  1000  data/n1
 n2    127.0.0.1:7401  1001  data/n2
@@ -257,6 +257,14 @@ test('the replicas of a key are computed from the target configuration', async (
   const joining = members.map((member) => ({ ...member, weight: 0, goal: { weight: 1, zone: '' } }));
   const leaving = { name: 'n6', address: '', weight: 100, zone: '', leaving: 'alive' } as const;
   t.strictSame(await targetOwners([leaving, ...joining], 3, 'greeting'), owners);
+});
+
+test('the settings for Redis clients have the addresses and the master name of the nodes', async (t) => {
+  const { exitCode, output, process } = await devUp({ basePort: 7500, nodes: 2, sentinelName: 'shop' });
+  t.matchStrict(output.text, /^Redis clients fail over.*MasterName: +"shop"/s);
+  t.matchStrict(output.text, /\{"127\.0\.0\.1:7500", "127\.0\.0\.1:7501"\}/);
+  process.send('SIGTERM');
+  t.equal(await exitCode, 0);
 });
 
 test('other ports are named in the commands', async (t) => {

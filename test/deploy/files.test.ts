@@ -65,6 +65,31 @@ t.test('every node needs a login, and the same three nodes form a cluster of any
   );
 });
 
+t.test(
+  'Redis clients get the advertised addresses, and a node that is cut off disconnects them',
+  async (t) => {
+    const { variable } = OPTION_SPECS.find(({ flag }) => flag === '--disconnect-when-cut-off')!;
+    const sentinelsOf = (file: string) =>
+      JSON.parse(`[${/^#.*SentinelAddrs: +\[\]string\{(.*?)\}/m.exec(file)?.[1]}]`);
+    for (const [target, launchesOf] of [
+      ['compose', composeLaunches],
+      ['kubernetes', kubernetesLaunches],
+    ] as const) {
+      const file = await printed(target);
+      const launches = launchesOf(file, dockerfile);
+      t.strictSame(
+        sentinelsOf(file),
+        launches.map(({ env }) => env.QUORAL_ADVERTISE),
+      );
+      for (const { env } of launches) t.equal(env[variable], 'true');
+      t.notMatch(setupScript(file), /Sentinel/);
+    }
+    const unit = await printed('systemd', ...HOSTS, '--nodes-per-host', '2');
+    t.strictSame(sentinelsOf(unit), ['db1:7400', 'db2:7400', 'db3:7400']);
+    t.ok(unitValues(unit, 'Environment').includes(`${variable}=true`));
+  },
+);
+
 t.test('the nodes of one host share its zone, and the founders are on different hosts', async (t) => {
   const unit = await printed('systemd', '--hosts', 'DB1, 10.0.0.6,[fd00::7]', '--nodes-per-host', '2');
   t.equal(unitValues(unit, 'Environment')[0], 'QUORAL_JOIN=db1:7400,10.0.0.6:7400,[fd00::7]:7400');
