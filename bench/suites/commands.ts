@@ -3,6 +3,7 @@ import type { Host } from '../harness/host.js';
 import type { Command, CommandOutput } from '../harness/suite.js';
 import { collectionsSuite } from './collections/suite.js';
 import { COMPARISONS, compare } from './compare/command.js';
+import { failoverSuite } from './failover/suite.js';
 import { faultsSuite } from './faults/suite.js';
 import { healingSuite } from './healing/suite.js';
 import { heavySuite } from './heavy/suite.js';
@@ -15,6 +16,7 @@ import { watchSuite } from './watch/suite.js';
 
 const SUITES = [
   faultsSuite,
+  failoverSuite,
   healingSuite,
   movingSuite,
   overloadSuite,

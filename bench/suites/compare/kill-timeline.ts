@@ -54,10 +54,11 @@ export async function measureKill(options: KillOptions): Promise<KillResult> {
   }
   const endMs = clock.monotonicMs();
   await drained([tally], clock, 2 * OPERATION_TIMEOUT_MS);
+  const successesMs = tally.outcomes.filter(({ isSuccess }) => isSuccess).map(({ endMs }) => endMs);
   const seconds = (endMs - startMs) / 1000;
   return {
     ...phaseResult({ name, seconds, cpuUs: null, tally, loadAverage: loadavg()[0]!, notes: [] }),
-    longestGapMs: longestGapMs(tally.outcomes, killMs, endMs),
+    longestGapMs: longestGapMs(successesMs, killMs, endMs),
     timeline: timeline(tally.outcomes, killMs),
   };
 }
@@ -89,11 +90,11 @@ class TimelineTally extends PhaseTally {
   }
 }
 
-function longestGapMs(outcomes: readonly Outcome[], killMs: number, loadEndMs: number): number {
+/** @param successesMs the times of the successful responses, in order. */
+export function longestGapMs(successesMs: readonly number[], killMs: number, loadEndMs: number): number {
   let longestMs = 0;
   let lastMs = killMs;
-  for (const { endMs, isSuccess } of outcomes) {
-    if (!isSuccess) continue;
+  for (const endMs of successesMs) {
     if (endMs > killMs && lastMs < loadEndMs) longestMs = Math.max(longestMs, endMs - lastMs);
     lastMs = endMs;
   }
