@@ -19,7 +19,7 @@ const NAMES = `
   hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop hpersist hpexpire hpexpireat hpexpiretime hpttl hsetex httl
   increx lastsave lcs lolwut memory|doctor memory|malloc-stats memory|purge memory|stats migrate module module|help
   module|list module|load module|loadex module|unload monitor msetex object|freq object|idletime object|refcount pfadd
-  pfcount pfdebug pfmerge pfselftest psync replconf replicaof restore restore-asking role save script|debug
+  pfcount pfdebug pfmerge pfselftest psync replconf replicaof restore restore-asking save script|debug
   script|show slaveof sort sort_ro stralgo sync trimslots vadd vcard vdim vemb vgetattr vinfo vismember vlinks
   vrandmember vrange vrem vsetattr vsim wait waitaof xack xackdel xadd xautoclaim xcfgset xclaim xdel xdelex xgroup
   xgroup|create xgroup|createconsumer xgroup|delconsumer xgroup|destroy xgroup|help xgroup|setid xidmprecord xinfo
