@@ -20,10 +20,10 @@ import { testWith } from './tools.js';
 const SEED = Number(process.env.QUORAL_DIFFERENTIAL_SEED ?? 1);
 const ROUNDS = Number(process.env.QUORAL_DIFFERENTIAL_ROUNDS ?? inLong(300, 25));
 const COMMANDS_PER_ROUND = 40;
-/** The commands that Redis 7.0 has too. */
+/** The commands that Redis 7.0 also has outside Sentinel mode. */
 const SHARED = COMMANDS.all()
   .map(({ permission }) => permission.name)
-  .filter((name) => !/^(quoral|client\|(setinfo|no-touch))/.test(name));
+  .filter((name) => !/^(quoral|sentinel|client\|(setinfo|no-touch))/.test(name));
 const PATTERNS = ['key:*', 'key:1*', 'key:?', 'key:[12]?', '*1', 'float:*', 'key:3', '?', '\\[*', 'k*'];
 /** Redis lets a user with only write access to a key run these. A node requires read access. */
 const DESCRIBES_KEY = /^(exists|touch|type|strlen|watch|object|memory)$/i;
