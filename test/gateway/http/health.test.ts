@@ -14,6 +14,20 @@ t.test('readiness does not depend on peers', async (t) => {
   t.strictSame([alone.status, alone.text], [200, 'process: ok\nmember: ok\nstorage: ok\nclock: ok\nok\n']);
 });
 
+t.test('readiness with `quorum` fails only while the node is cut off', async (t) => {
+  const rig = await HttpRig.formed();
+  const probe = async () => {
+    await rig.cluster.run(10_000);
+    return rig.ask('GET /readyz?quorum');
+  };
+  rig.cluster.crash('b');
+  t.equal((await probe()).status, 200);
+  rig.cluster.crash('c');
+  t.matchStrict(await probe(), { status: 503, text: /^quorum: / });
+  await rig.cluster.until(rig.cluster.start('c'));
+  t.equal((await probe()).status, 200);
+});
+
 t.test('a stopping node fails readiness first, and refuses new requests', async (t) => {
   const rig = await HttpRig.formed();
   rig.gateway('a').isStopping = true;
