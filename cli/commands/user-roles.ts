@@ -5,7 +5,7 @@ export const ROLES = ['read-only', 'read-write', 'admin'] as const;
 export type Role = (typeof ROLES)[number];
 
 /** As ACL LIST shows them. Redis clients send INFO when they connect, so every role may run it. */
-const COMMAND_RULES: Readonly<Record<Role, string>> = {
+export const COMMAND_RULES: Readonly<Record<Role, string>> = {
   'read-only': '-@all +@read +@connection +@transaction +info -@admin',
   'read-write': '+@all -@admin -@dangerous +info +keys',
   admin: '+@all',

@@ -12,6 +12,7 @@ import { RealCluster } from '../support/real-cluster.js';
 export const PASSWORD = 'password-of-default';
 
 export interface SecuredNodes {
+  readonly cluster: RealCluster;
   readonly addresses: readonly string[];
   readonly httpPorts: readonly number[];
   readonly ca: string;
@@ -20,9 +21,14 @@ export interface SecuredNodes {
   readonly admin: Redis;
 }
 
-export async function startSecuredNodes(t: Test, count: number, hasTls: boolean): Promise<SecuredNodes> {
+export async function startSecuredNodes(
+  t: Test,
+  count: number,
+  hasTls: boolean,
+  advertisedHost = HOST,
+): Promise<SecuredNodes> {
   const cluster = await RealCluster.empty(t);
-  const { ca, cert, key } = await makeTrialCertificates([HOST]);
+  const { ca, cert, key } = await makeTrialCertificates([...new Set([HOST, advertisedHost])]);
   const files = {
     'cluster-secret-file': randomBytes(32).toString('hex'),
     'password-file': PASSWORD,
@@ -35,8 +41,16 @@ export async function startSecuredNodes(t: Test, count: number, hasTls: boolean)
   }
   const httpPorts = await freePorts(count);
   for (const [i, port] of httpPorts.entries()) {
-    const options = [...shared, '--http', `${HOST}:${port}`];
-    await (await cluster.add({ name: `n${i + 1}`, join: cluster.addresses.slice(0, 1), options })).up();
+    const [ownPort] = await freePorts(1);
+    const options = [...shared, '--advertise', `${advertisedHost}:${ownPort}`, '--http', `${HOST}:${port}`];
+    await (
+      await cluster.add({
+        name: `n${i + 1}`,
+        address: `${HOST}:${ownPort}`,
+        join: cluster.addresses.slice(0, 1),
+        options,
+      })
+    ).up();
   }
   const { addresses, directory } = cluster;
   const clients = addresses.map((address) => {
@@ -55,7 +69,7 @@ export async function startSecuredNodes(t: Test, count: number, hasTls: boolean)
   const admin = clients[0]!;
   await until('the feature level allows users', () => admin.call('ACL', 'SETUSER', 'probe'));
   await admin.call('ACL', 'DELUSER', 'probe');
-  return { addresses, httpPorts, ca, caFile: join(directory, 'tls-ca'), admin };
+  return { cluster, addresses, httpPorts, ca, caFile: join(directory, 'tls-ca'), admin };
 }
 
 export function hostAndPort(address: string): { host: string; port: number } {
