@@ -12,7 +12,7 @@ export function sentinelSnippets(addresses: readonly string[], name = 'mymaster'
   const tuples = nodes.map(({ host, port }) => `("${host}", ${port})`).join(', ');
   const strings = listed.map((address) => `"${address}"`).join(', ');
   return {
-    ioredis: `new Redis({ name: '${name}', failoverDetector: true,
+    ioredis: `new Redis({ name: '${name}',
   sentinels: [${objects}],
   connectTimeout: 1000, sentinelCommandTimeout: 1000, socketTimeout: 3000 })`,
     'node-redis': `const options = { pingInterval: 1000, socket: { connectTimeout: 1000, socketTimeout: 3000 } };

@@ -1,5 +1,5 @@
 /** Real Redis clients in Sentinel mode, with the settings of `cli/docs/failover.md`. */
-import type { Address } from '../../../src/ports/network.js';
+import { type Address, splitAddress } from '../../../src/ports/network.js';
 import { SERVICE_NAME } from '../../servers/redis-sentinels.js';
 
 export interface SentinelClient {
@@ -17,20 +17,17 @@ async function openIoredis(sentinels: readonly Address[]): Promise<SentinelClien
   const { Redis } = await import('ioredis');
   const client = new Redis({
     name: SERVICE_NAME,
-    sentinels: sentinels.map(endpointOf),
-    failoverDetector: true,
+    sentinels: sentinels.map(splitAddress),
     connectTimeout: 1000,
     sentinelCommandTimeout: 1000,
     socketTimeout: 3000,
   });
   client.on('error', ignoreConnectionError);
-  // ioredis 6.0 stops reconnecting if `+switch-master` arrives while it is asking a sentinel for the address.
-  client.on('end', () => client.connect().catch(ignoreConnectionError));
   return {
     set: (key, value) => client.set(key, value),
     mget: (keys) => client.mget(keys),
     info: () => client.info('server'),
-    close: () => client.removeAllListeners('end').disconnect(),
+    close: () => client.disconnect(),
   };
 }
 
@@ -41,7 +38,7 @@ async function openNodeRedis(sentinels: readonly Address[]): Promise<SentinelCli
     name: SERVICE_NAME,
     nodeClientOptions: options,
     sentinelClientOptions: options,
-    sentinelRootNodes: sentinels.map(endpointOf),
+    sentinelRootNodes: sentinels.map(splitAddress),
   });
   client.on('error', ignoreConnectionError);
   await client.connect();
@@ -51,11 +48,6 @@ async function openNodeRedis(sentinels: readonly Address[]): Promise<SentinelCli
     info: () => client.info('server'),
     close: () => client.destroy(),
   };
-}
-
-function endpointOf(address: Address): { host: string; port: number } {
-  const [host, port] = address.split(':');
-  return { host: host!, port: Number(port) };
 }
 
 /** The kill causes these. Only the commands that fail count as errors. */

@@ -1,4 +1,8 @@
-/** ioredis, node-redis and redis-py in Sentinel mode, under load, while the node that they use fails. */
+/**
+ * ioredis, node-redis and redis-py in Sentinel mode, under load, while the node that they use fails.
+ *
+ * @runsAlone a busy machine would exceed the clients' timeouts, and move those on healthy nodes.
+ */
 import { Redis } from 'ioredis';
 import t, { type Test } from 'tap';
 import { COMMAND_RULES } from '../../../cli/commands/user-roles.js';
