@@ -4,8 +4,13 @@
  * A read from the page cache takes microseconds, and waking a pool thread costs at least ten times as much. A slow read
  * indicates a page cache miss, so the next reads go to the thread pool: one at first, and twice as many each time the
  * following probe is slow too. A store that is not cached therefore blocks the main thread for one read in a thousand.
+ *
+ * One slow read after many fast ones offloads nothing: the process was probably preempted, and the next read is
+ * unlikely to miss in any case.
  */
 const SLOW_MS = 0.05;
+/** This many fast reads in a row excuse one slow read. */
+const FAST_STREAK = 64;
 const OFFLOAD_MAX = 1024;
 /** Readers yield to the event loop after this long. */
 const TURN_MS = 0.5;
@@ -15,6 +20,7 @@ export class ReadPace {
   /** Reads to offload before the next probe, and the number to offload if that probe is slow. */
   #offloadCount = 0;
   #nextOffloadCount = 1;
+  #fastStreak = 0;
   #turnStartMs: number | undefined;
 
   /** @param nowMs a clock that advances during synchronous code, which the clock port does not. */
@@ -41,11 +47,13 @@ export class ReadPace {
    */
   end(startMs: number): boolean {
     const nowMs = this.#nowMs();
-    if (nowMs - startMs < SLOW_MS) this.#nextOffloadCount = 1;
-    else {
+    const isFast = nowMs - startMs < SLOW_MS;
+    if (isFast) this.#nextOffloadCount = 1;
+    else if (this.#fastStreak < FAST_STREAK) {
       this.#offloadCount = this.#nextOffloadCount;
       this.#nextOffloadCount = Math.min(this.#nextOffloadCount * 2, OFFLOAD_MAX);
     }
+    this.#fastStreak = isFast ? Math.min(this.#fastStreak + 1, FAST_STREAK) : 0;
     this.#turnStartMs ??= startMs;
     return nowMs - this.#turnStartMs >= TURN_MS;
   }

@@ -33,6 +33,16 @@ t.test('one slow read sends only the next to the thread pool', async (t) => {
   t.strictSame([read(0.005), read(4), read(0.005), read(0.005) !== false], [true, 'turn', false, true]);
 });
 
+t.test('after many fast reads, only a second slow read uses the thread pool', async (t) => {
+  const { pace, read } = paced();
+  for (let i = 0; i < 64; i++) read(0.005);
+  read(4);
+  t.notOk(pace.isOffloading);
+  read(0.005);
+  read(4);
+  t.ok(pace.isOffloading);
+});
+
 t.test('many synchronous reads yield to the event loop', async (t) => {
   const { pace, read } = paced();
   let reads = 1;
