@@ -96,6 +96,8 @@ export class RecordCache {
   #lastHashLo = 0;
   #lastHashHi = 0;
   #lastHandle = -1;
+  /** The entry that the last successful {@link put} wrote. Valid as long as a handle from {@link find}. */
+  written = -1;
 
   constructor(options: RecordCacheOptions) {
     this.bytesMax = Math.min(options.bytes, ARENA_BYTES_MAX) & LENGTH_MASK;
@@ -260,7 +262,9 @@ export class RecordCache {
     const existing = isKnown ? this.#lastHandle : this.#lookUp(hashHi, hashLo, key, keyStart, keyLength);
     this.#lastKey = undefined;
     if (existing >= 0 && (this.#words[existing >>> 2]! & LENGTH_MASK) === length) {
-      this.#words[existing >>> 2] = length | LIVE | REFERENCED | (isWhole ? 0 : HEADER_ONLY);
+      // Only a lookup counts as a hit. Otherwise every overwrite of an uncached key would get a second chance.
+      this.#words[existing >>> 2] =
+        (this.#words[existing >>> 2]! & ~HEADER_ONLY) | (isWhole ? 0 : HEADER_ONLY);
       this.#writeRecord(existing, record, kept, seq);
       return isWhole;
     }
@@ -426,6 +430,7 @@ export class RecordCache {
   }
 
   #writeRecord(handle: number, { view, start }: ByteSlice, length: number, seq: number): void {
+    this.written = handle;
     this.#doubles[(handle >>> 3) + SEQ] = seq;
     this.#words[(handle >>> 2) + RECORD_LENGTH] = length;
     copyBetween(this.view, this.recordStart(handle), view, start, length);

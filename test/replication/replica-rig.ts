@@ -86,13 +86,13 @@ export interface ReplicaRig {
 }
 
 export async function replicaRig(
-  options: { hasPast?: boolean; cacheBytes?: number } = {},
+  options: { hasPast?: boolean; cacheBytes?: number; disk?: VirtualDisk } = {},
 ): Promise<ReplicaRig> {
   const clock = new VirtualClock();
-  const disk = new VirtualDisk(new SeededRandom(1));
+  const disk = options.disk ?? new VirtualDisk(new SeededRandom(1));
   const log = new RecordedLog();
   const engine = disk.engine(clock);
-  await engine.open();
+  await Promise.all([engine.open(), clock.settle()]);
   const writtenBack = new RecentRepairs(clock, options.hasPast ?? false);
   const committer = new GroupCommitter({
     engine,

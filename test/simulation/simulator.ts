@@ -121,6 +121,7 @@ class Simulation {
       seed,
       nodes: [],
       storage: options.engine,
+      pageCacheShare: 0.5,
       options: {
         replicas,
         fsync,

@@ -1,5 +1,6 @@
 /** What the store answers from: the cache, the queue beside it, the engine, and nothing when the record is corrupt. */
 import t from 'tap';
+import { SeededRandom } from '../../src/base/seeded-random.js';
 import {
   COLD,
   COMMITTED,
@@ -12,6 +13,7 @@ import { encodeRecord, recordTime } from '../../src/version/record.js';
 import { RecordRef } from '../../src/version/record-ref.js';
 import { HASH_HI, HASH_LO, keyRef, type ReplicaRig, replicaRig } from '../replication/replica-rig.js';
 import { decodeRecord } from '../support/decoded-record.js';
+import { LogDisk } from '../support/log-disk.js';
 
 function put(store: RecordStore, key: string, value: string, time = 10): number {
   const bytes = new TextEncoder().encode(value);
@@ -282,4 +284,56 @@ t.test('removals that queue up in one turn cost a constant amount each', async (
     store.remove(HASH_HI, HASH_LO, bytes, 0, length);
   }
   t.ok(checks > 0 && checks < 3 * 5000, `${checks} checks`);
+});
+
+/** A store on the log engine, whose records are in the page cache only. */
+async function uncachedRig(values: Record<string, string>, cacheBytes = 65536) {
+  const disk = new LogDisk(new SeededRandom(1));
+  const rig = await replicaRig({ disk, cacheBytes });
+  for (const [key, value] of Object.entries(values)) put(rig.store, key, value);
+  await rig.settle();
+  rig.store.forgetMemory();
+  disk.setPageCacheShare(1);
+  return { ...rig, disk };
+}
+
+t.test('a read from the page cache completes at once, and its record outlives the next read', async (t) => {
+  for (const cacheBytes of [65536, 0]) {
+    const { store, disk } = await uncachedRig({ a: 'first', b: '2nd', c: 'third' }, cacheBytes);
+    const read = (...keys: string[]) => keys.map((key) => find(store, key, true));
+    t.strictSame(read('a', 'b'), ['committed first', 'committed 2nd']);
+    disk.setPageCacheShare(0);
+    t.strictSame(read('a', 'c', 'd'), ['committed first', 'cold', 'missing']);
+    t.equal(find(store, 'c'), 'committed third', 'a write waits for the disk');
+  }
+});
+
+t.test('large, corrupt and removed records are not served from the page cache', async (t) => {
+  const large = 'x'.repeat(33_000);
+  const { store, corrupt } = await uncachedRig({ large, bad: 'a', gone: 'b' });
+  corrupt('bad');
+  store.remove(HASH_HI, HASH_LO, keyRef('gone').bytes, 0, 4);
+  t.strictSame(
+    ['large', 'bad', 'gone'].map((key) => find(store, key, true)),
+    ['cold', 'corrupt', 'missing'],
+  );
+  t.equal(find(store, 'large'), `committed ${large}`);
+});
+
+t.test('reads from the page cache are limited per turn, by count and by size', async (t) => {
+  for (const [bytes, perTurn] of [
+    [1, 256],
+    [30_000, 35],
+  ] as const) {
+    const keys = Array.from({ length: perTurn + 1 }, (_, i) => `k${i}`);
+    const { store, clock } = await uncachedRig(
+      Object.fromEntries(keys.map((key) => [key, 'x'.repeat(bytes)])),
+    );
+    t.equal(
+      keys.findIndex((key) => find(store, key, true) === 'cold'),
+      perTurn,
+    );
+    clock.runDeferred();
+    t.matchStrict(find(store, keys[perTurn]!, true), /^committed/);
+  }
 });

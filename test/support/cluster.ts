@@ -39,6 +39,8 @@ export interface ClusterOptions {
   readonly delayMs?: readonly [number, number];
   /** What is on the disks: an emulated LevelDB by default, or the log engine on emulated files. */
   readonly storage?: 'level' | 'log';
+  /** See {@link LogDisk.setPageCacheShare}. */
+  readonly pageCacheShare?: number;
   /** Sees every line of the log as it is written. */
   readonly onLog?: (node: string, level: string, message: string, fields: LogFields) => void;
 }
@@ -62,6 +64,7 @@ export class Cluster {
   readonly losses = new Losses(this.log);
   readonly #machines = new Map<string, VirtualMachine>();
   readonly #overrides: (name: string) => Partial<NodeOptions>;
+  readonly #pageCacheShare: number;
   readonly #storage: 'level' | 'log';
   readonly #onLog: ClusterOptions['onLog'];
   readonly #credentials: Credentials;
@@ -79,6 +82,7 @@ export class Cluster {
     });
     this.#overrides = (name) => ({ ...options.options, ...options.optionsOf?.(name) });
     this.#storage = options.storage ?? 'level';
+    this.#pageCacheShare = options.pageCacheShare ?? 0;
     this.#allowsGatewayFaults = options.allowsGatewayFaults === true;
     this.#onLog = options.onLog;
     this.#credentials = options.credentials ?? NO_CREDENTIALS;
@@ -114,6 +118,7 @@ export class Cluster {
     };
     const Disk = this.#storage === 'log' ? LogDisk : VirtualDisk;
     const disk = new Disk(new SeededRandom(this.random.u32()));
+    if (disk instanceof LogDisk) disk.setPageCacheShare(this.#pageCacheShare);
     disk.onOpened = (hasDroppedWrites) => this.losses.onOpened(name, hasDroppedWrites);
     const { clock, network, random } = this;
     const environment = { clock, network, random, hasher: keyHasher, log: this.#logOf(name) };

@@ -43,6 +43,11 @@ export class LogDisk extends VirtualDisk {
     });
   }
 
+  /** Sets the share of reads that can complete at once. Default: none. */
+  setPageCacheShare(share: number): void {
+    this.#disk.isInPageCache = () => share > 0 && this.random.next() < share;
+  }
+
   /** From the next start on, the disk has this size, and the engine has its default file sizes. */
   limitTo(bytes: number): void {
     this.#totalBytes = bytes;

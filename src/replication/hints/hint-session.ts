@@ -161,7 +161,7 @@ export class HintSession {
     const replays: Replay[] = [];
     const cold: HintedKey[] = [];
     for (const key of begun) {
-      const state = records.findForRead(key.hashHi, key.hashLo, key.bytes, key.start, key.length);
+      const state = records.findInMemory(key.hashHi, key.hashLo, key.bytes, key.start, key.length);
       if (state === COLD) cold.push(key);
       else this.#onFound(state, key, replays);
     }

@@ -1,5 +1,5 @@
 /**
- * Batches cache misses. When one event-loop turn has many, they wait until its end, are loaded from the engine together
+ * Batches the cache misses that cannot be read at once. They wait until the turn ends, are loaded from the engine together
  * off the main thread, and then proceed like any other read.
  *
  * Reads of large records have their own queue, which is served in bounded steps. A burst of them thus cannot fill the memory, and
