@@ -1,4 +1,4 @@
-/** Runs the script and transaction loads of `compare redis`, and `compare build`. Asserts nothing about speed. */
+/** Runs the script and transaction loads of `compare redis`, `compare build` and `compare tls`. Asserts nothing about speed. */
 import { fileURLToPath } from 'node:url';
 import t, { type Test } from 'tap';
 import type { Turn } from '../../bench/load/turn.js';
@@ -47,4 +47,9 @@ testWith(t, ['redis-server'], 'Quoral and Redis run the script and the transacti
 t.test('two builds run the same load', async (t) => {
   const args = ['build', '--kvd', KVD, '--only', 'get', '--keys', '50'];
   t.matchStrict(await check(t, args, ['get 50×1', 'get 16×16']), /get 50×1 +Quoral +Other build +ratio/);
+});
+
+t.test('clusters with and without TLS run the same load', async (t) => {
+  const args = ['tls', '--only', 'get', '--keys', '50'];
+  t.matchStrict(await check(t, args, ['get 50×1', 'get 16×16']), /get 50×1 +Quoral +Plaintext +ratio/);
 });

@@ -1,20 +1,22 @@
-/** `npm run bench -- compare NAME`: selects the comparison with Redis, etcd or another build. */
+/** `npm run bench -- compare NAME`: selects the comparison with Redis, etcd, another build or plaintext. */
 import type { Host } from '../../harness/host.js';
 import { usageError } from '../../harness/options.js';
 import type { Command, CommandOutput } from '../../harness/suite.js';
 import { buildSuite } from './build.js';
 import { etcdSuite } from './etcd.js';
 import { redisSuite } from './redis.js';
+import { tlsSuite } from './tls.js';
 
 const HELP = `Usage: npm run bench -- compare etcd [options]    durable, linearizable operations, then a kill
        npm run bench -- compare redis [options]   a Redis primary with two replicas
        npm run bench -- compare build [options]   another build of Quoral
+       npm run bench -- compare tls [options]     this build with and without TLS
 
 Runs the same load on Quoral and on another store or build, in alternating turns.
 Each comparison has its own --help.
 To compare with a saved result instead, use: npm run bench -- --compare FILE`;
 
-export const COMPARISONS: readonly Command[] = [etcdSuite, redisSuite, buildSuite];
+export const COMPARISONS: readonly Command[] = [etcdSuite, redisSuite, buildSuite, tlsSuite];
 
 export async function compare(args: readonly string[], host: Host): Promise<CommandOutput> {
   const [name, ...options] = args;
@@ -23,6 +25,6 @@ export async function compare(args: readonly string[], host: Host): Promise<Comm
   if (args.includes('--help')) return { lines: [HELP], isComplete: true };
   const cause = name === undefined || name.startsWith('-') ? 'missing store' : `unknown store "${name}"`;
   throw usageError(
-    `${cause}: use "compare etcd", "compare redis" or "compare build", or --compare FILE for a saved result`,
+    `${cause}: use "compare etcd", "compare redis", "compare build" or "compare tls", or --compare FILE for a saved result`,
   );
 }

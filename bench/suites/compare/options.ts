@@ -1,10 +1,12 @@
 /** The options that all comparisons share. */
 import type { Settings } from '../../harness/options.js';
-import { integer, mapped, unsaved } from '../../harness/options.js';
+import { integer, mapped, oneOf, unsaved } from '../../harness/options.js';
 import { keyCount, SEED, selection, TURN_TIMES, VALUE_SIZE } from '../../harness/shared-options.js';
 import type { Load } from './result.js';
 
 export type ComparisonSettings = Settings<{ Load: ReturnType<typeof loadOptions> }>;
+
+export const PROTOCOL = oneOf('protocol NAME', 'native', ['native', 'redis'], 'native or redis');
 
 /** @param loads the loads that `--only` chooses from. */
 export function loadOptions(loads: readonly Load[]) {

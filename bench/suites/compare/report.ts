@@ -8,7 +8,13 @@ import { type LoadResult, type Metric, type Rival, type Summary, summarize } fro
 /** Above this share of a core, the load generator's single thread may be the bottleneck. */
 const GENERATOR_BUSY_CORES = 0.9;
 
-export const TITLES = { quoral: 'Quoral', redis: 'Redis', etcd: 'etcd', other: 'Other build' } as const;
+export const TITLES = {
+  quoral: 'Quoral',
+  redis: 'Redis',
+  etcd: 'etcd',
+  other: 'Other build',
+  plaintext: 'Plaintext',
+} as const;
 
 export const SERVER_METRICS: readonly [name: string, metric: Metric, format: (value: number) => string][] = [
   ['ops/s', 'operationsPerSecond', grouped],

@@ -4,7 +4,7 @@ import type { Turn } from '../../load/turn.js';
 import { isTurnComplete } from '../../load/turn.js';
 import type { WorkloadName } from '../../load/workload.js';
 
-export type Rival = 'redis' | 'etcd' | 'other';
+export type Rival = 'redis' | 'etcd' | 'other' | 'plaintext';
 
 export interface Load {
   /** For example `get 50×1`: the workload, then connections × requests in flight on each. */

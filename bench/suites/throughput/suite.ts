@@ -1,7 +1,5 @@
 /** `npm run bench` without a subcommand. Its help lists the subcommands, and its result has settings per run. */
 import { readFile } from 'node:fs/promises';
-import { makeTrialCertificates } from '../../../cli/tls/certificates.js';
-import { TcpNetwork } from '../../../src/os/tcp-network.js';
 import type { Address } from '../../../src/ports/network.js';
 import type { Host } from '../../harness/host.js';
 import type { Shell } from '../../harness/shell.js';
@@ -10,6 +8,7 @@ import { RESULT_FORMAT } from '../../harness/suite.js';
 import { loadKeys } from '../../load/preload.js';
 import { needsKeys } from '../../load/workload.js';
 import type { Fsync } from '../../servers/cluster.js';
+import { trialTls } from '../../servers/trial-tls.js';
 import { withAccess } from './access.js';
 import { formatComparison, parseResult } from './compare.js';
 import type { ThroughputOptions } from './options.js';
@@ -48,8 +47,7 @@ async function onRunningCluster(addresses: readonly Address[], options: Throughp
 
 async function onNewClusters(options: ThroughputOptions, host: Host): Promise<RunResult[]> {
   const { nodes, storage, dataParent } = options;
-  const tls = options.tls && (await makeTrialCertificates(['127.0.0.1']));
-  const shell = tls ? { ...host.shell, network: new TcpNetwork({ tls: { ca: tls.ca } }) } : host.shell;
+  const { shell, tls } = await trialTls(options.tls, host.shell);
   const onCluster = (fsync: Fsync, runs: RunSettings[]) =>
     host.scoped(async () => {
       shell.say(`starting ${nodes} nodes, fsync ${fsync}, storage ${storage}${tls ? ', TLS' : ''}`);
