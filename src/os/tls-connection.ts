@@ -1,13 +1,9 @@
-/**
- * The connection port on a TLS socket whose handshake is complete.
- *
- * Input comes from 'data' events. Node ignores `onread` on accepted TLS sockets, and on outgoing ones it delivers reads
- * after `pause()`.
- */
-import type { Socket } from 'node:net';
+/** The connection port on a TLS socket whose handshake is complete. */
+import type { OnReadOpts, Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import type { ConnectionHandler } from '../ports/network.js';
 import { forwardData, TcpConnection } from './tcp-connection.js';
+import { useStaticReads } from './tls/static-reads.js';
 
 /** The `tls-exporter` channel binding of RFC 9266. */
 const BINDING_LABEL = 'EXPORTER-Channel-Binding';
@@ -22,12 +18,19 @@ export class TlsConnection extends TcpConnection {
   /** The rest of the shared bytes, and the writes behind them. While it is not empty, a 'drain' is due. */
   readonly #queue: Uint8Array[] = [];
   #queuedBytes = 0;
+  /** Node's own TLS socket, when idle, has consumed an array by the time `write` returns. Other runtimes may keep it. */
+  #isNative = false;
 
   override open(socket: Socket, handler: ConnectionHandler): void {
     const binding = (socket as TLSSocket).exportKeyingMaterial(BINDING_BYTES, BINDING_LABEL, Buffer.alloc(0));
     this.channelBinding = new Uint8Array(binding);
     forwardData(socket, handler);
     super.open(socket, handler);
+  }
+
+  /** Makes the open connection read into a static buffer, if the runtime allows it. */
+  readInto(reads: OnReadOpts): void {
+    this.#isNative = useStaticReads(this.socket!, reads);
   }
 
   /** Callers wait for `onDrain` while this is above 0, so the small writes that end without one do not count. */
@@ -37,14 +40,18 @@ export class TlsConnection extends TcpConnection {
 
   /**
    * A TLS write never completes synchronously, even if the kernel takes it all. Reporting each as not taken would make
-   * the caller allocate a new buffer and count as congested after every flush, so small writes are copied instead.
+   * the caller allocate a new buffer and count as congested after every flush, so small writes are taken, and copied
+   * if they must wait.
    */
   override write(bytes: Uint8Array): boolean {
     const { socket } = this;
-    if (socket === undefined || socket.destroyed) return true;
+    // An empty write makes Node decrypt pending input at once, over the bytes that a handler is still reading.
+    if (socket === undefined || socket.destroyed || bytes.length === 0) return true;
     if (this.#queue.length > 0) return this.#enqueue(bytes);
-    const isTaken = socket.writableLength + bytes.length < TAKEN_BYTES_MAX;
-    socket.write(isTaken ? Buffer.from(bytes) : bytes);
+    const { writableLength } = socket;
+    const isTaken = writableLength + bytes.length < TAKEN_BYTES_MAX;
+    const isKept = writableLength > 0 || !this.#isNative;
+    socket.write(isTaken && isKept ? Buffer.from(bytes) : bytes);
     return isTaken;
   }
 
