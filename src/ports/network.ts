@@ -40,6 +40,8 @@ export interface Connection extends Refusals {
    * `onDrain`.
    */
   write(bytes: Uint8Array): boolean;
+  /** A cheaper {@link write} of the first `length` bytes, which buffers nothing. Returns how many of them it has sent. */
+  tryWrite?(bytes: Uint8Array, length: number): number;
   /** {@link write} for bytes that many connections send, if that would make a copy of them for each. */
   writeShared?(bytes: Uint8Array): boolean;
   /** Bytes written but not yet accepted by the network. */

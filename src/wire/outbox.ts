@@ -169,8 +169,10 @@ export class Outbox {
     const wasBackedUp = this.#isBackedUp;
     // A connection with a backlog keeps the array, and a few bytes must not pin a whole buffer.
     const isCopied = wasBackedUp && length < bytes.length / 2;
+    const sent = this.#connection?.tryWrite?.(bytes, length) ?? 0;
     const isTaken =
-      this.#connection?.write(isCopied ? bytes.slice(0, length) : bytes.subarray(0, length)) ?? true;
+      sent === length ||
+      (this.#connection?.write(isCopied ? bytes.slice(sent, length) : bytes.subarray(sent, length)) ?? true);
     this.#isBackedUp = !isTaken;
     const isLarge = bytes.length > (onBacklog === undefined ? BUFFER_BYTES_KEPT : CLIENT_BUFFER_BYTES_KEPT);
     if (isLarge || wasBackedUp || !isTaken) onBacklog?.();
