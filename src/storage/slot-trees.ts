@@ -19,7 +19,8 @@ import {
   isTombstone,
   recordExpiryMs,
   recordNode,
-  recordTime,
+  recordTimeHigh,
+  recordTimeLow,
 } from '../version/record.js';
 import { DatabaseCounts } from './database-counts.js';
 import { finish, mixLaneA, mixLaneB } from './tree-hash.js';
@@ -36,7 +37,7 @@ export const TREE_HASH_BYTES = 8;
 export const PAGE_SLOTS = 64;
 export const PAGE_COUNT = SLOT_COUNT / PAGE_SLOTS;
 
-// A slot's row, in words: root, three counts, groups, leaves. The counts, which every write updates, are adjacent.
+// A slot's row, in words: root, three counts, groups, leaves.
 const RECORDS_AT = 2;
 const TOMBSTONES_AT = 3;
 const EXPIRING_AT = 4;
@@ -51,7 +52,7 @@ const LEAF_SHIFT = 14;
 
 /** A pending leaf update: the upper half of the key's hash, and the two words to XOR into the leaf. */
 const CHANGE_WORDS = 3;
-const CHANGES_MAX = 64;
+const CHANGES_MAX = 4096;
 
 const NOT_BUILT = 0;
 const BUILDING = 1;
@@ -89,7 +90,7 @@ export class SlotTrees {
   /** Slots whose groups and root must be recomputed from their leaves. */
   readonly #isStale = new Uint8Array(SLOT_COUNT);
   readonly #lowestExpiryMs = new Float64Array(SLOT_COUNT).fill(Infinity);
-  /** Leaf updates are applied in batches, so that the CPU overlaps their cache misses. */
+  /** Leaf updates are applied in batches, which share the misses in the CPU's caches and TLB. */
   readonly #changes = new Uint32Array(CHANGES_MAX * CHANGE_WORDS);
   #changesEnd = 0;
   #builtCount = 0;
@@ -112,13 +113,14 @@ export class SlotTrees {
     return this.#builtCount;
   }
 
-  /** Memory used: at most 3.3 MB and the counts of {@link databases}, regardless of the number of keys. */
+  /** Memory used: at most 3.5 MB and the counts of {@link databases}, regardless of the number of keys. */
   get bytes(): number {
     const pages = this.#pages.reduce((sum, page) => sum + (page?.byteLength ?? 0), 0);
     return (
       pages +
       this.databases.bytes +
       this.#states.byteLength +
+      this.#changes.byteLength +
       this.#lowestExpiryMs.byteLength +
       (this.#young?.bytes ?? 0)
     );
@@ -336,8 +338,12 @@ export class SlotTrees {
   ): void {
     let a = 0;
     let b = 0;
-    const words = this.#page(slot) ?? this.#newPage(slot);
-    const row = rowOf(slot);
+    // Most overwrites change no count, and so need not load the slot's row.
+    const hasSameCounts =
+      oldStart >= 0 &&
+      newStart >= 0 &&
+      isTombstone(oldBytes, oldStart) === isTombstone(newBytes, newStart) &&
+      hasExpiry(oldBytes, oldStart) === hasExpiry(newBytes, newStart);
     // Both records share the key's part of the hash.
     const keyA = mixLaneA(mixLaneA(SEED_A, hashHi | 0), hashLo | 0);
     const keyB = mixLaneB(mixLaneB(SEED_B, hashHi | 0), hashLo | 0);
@@ -345,18 +351,26 @@ export class SlotTrees {
       this.#toggleRecord(slot, keyA, keyB, oldBytes, oldStart);
       a = this.#hashA;
       b = this.#hashB;
-      count(words, row, oldBytes, oldStart, -1);
-      if (database !== 0) this.databases.count(database, slot, oldBytes, oldStart, -1);
+      if (!hasSameCounts) this.#count(slot, oldBytes, oldStart, database, -1);
     }
     if (newStart >= 0) {
       this.#toggleRecord(slot, keyA, keyB, newBytes, newStart);
       a ^= this.#hashA;
       b ^= this.#hashB;
-      count(words, row, newBytes, newStart, 1);
-      if (database !== 0) this.databases.count(database, slot, newBytes, newStart, 1);
+      if (!hasSameCounts) this.#count(slot, newBytes, newStart, database, 1);
       if (hasExpiry(newBytes, newStart)) this.#trackExpiry(slot, newBytes, newStart);
     }
     this.#changeLeaf(hashHi, a, b);
+  }
+
+  /** Adds a record to the counts (1) or subtracts it (−1). */
+  #count(slot: number, bytes: Uint8Array, start: number, database: number, change: 1 | -1): void {
+    const words = this.#page(slot) ?? this.#newPage(slot);
+    const row = rowOf(slot);
+    words[row + RECORDS_AT]! += change;
+    if (isTombstone(bytes, start)) words[row + TOMBSTONES_AT]! += change;
+    if (hasExpiry(bytes, start)) words[row + EXPIRING_AT]! += change;
+    if (database !== 0) this.databases.count(database, slot, bytes, start, change);
   }
 
   #changeLeaf(hashHi: number, a: number, b: number): void {
@@ -375,7 +389,7 @@ export class SlotTrees {
     for (let at = 0; at < this.#changesEnd; at += CHANGE_WORDS) {
       const hashHi = changes[at]!;
       const slot = slotOf(hashHi);
-      const words = this.#page(slot)!;
+      const words = this.#page(slot) ?? this.#newPage(slot);
       const leafAt = rowOf(slot) + LEAVES_AT + leafOf(hashHi) * 2;
       this.#isStale[slot] = 1;
       words[leafAt]! ^= changes[at + 1]!;
@@ -418,15 +432,14 @@ export class SlotTrees {
 
   /** Hashes a record that enters or leaves the slot, and updates the young hashes. */
   #toggleRecord(slot: number, keyA: number, keyB: number, bytes: Uint8Array, start: number): void {
-    const time = recordTime(bytes, start);
-    const w2 = (time / 2 ** 32) | 0;
-    const w3 = time | 0;
+    const w2 = recordTimeHigh(bytes, start);
+    const w3 = recordTimeLow(bytes, start);
     const w4 = recordNode(bytes, start) | 0;
     this.#finish(
       mixLaneA(mixLaneA(mixLaneA(keyA, w2), w3), w4),
       mixLaneB(mixLaneB(mixLaneB(keyB, w2), w3), w4),
     );
-    this.#young?.toggle(slot, time, this.#hashA, this.#hashB);
+    this.#young?.toggle(slot, w2 * 2 ** 32 + (w3 >>> 0), this.#hashA, this.#hashB);
   }
 
   #bufferWrite(
@@ -508,11 +521,4 @@ function rowOf(slot: number): number {
 /** Identifies a key within its slot: the hash without the slot's bits, which fits in a safe integer. */
 function idOf(hashHi: number, hashLo: number): number {
   return (hashHi & 0xfffff) * 4294967296 + (hashLo >>> 0);
-}
-
-/** Adds a record to the counts (1) or subtracts it (−1). */
-function count(words: Uint32Array, row: number, bytes: Uint8Array, start: number, change: 1 | -1): void {
-  words[row + RECORDS_AT]! += change;
-  if (isTombstone(bytes, start)) words[row + TOMBSTONES_AT]! += change;
-  if (hasExpiry(bytes, start)) words[row + EXPIRING_AT]! += change;
 }

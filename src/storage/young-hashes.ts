@@ -5,18 +5,49 @@
  */
 import { SLOT_COUNT } from '../ring/slot.js';
 
-/** Intervals kept, at 32 KiB each. */
+/** Intervals kept, at 38 KiB each. */
 const INTERVALS_MAX = 24;
+/** A pending update: the slot, and the two words to XOR into it. */
+const CHANGE_WORDS = 3;
+const CHANGES_MAX = 512;
+
+/** Two words per slot. Updates are applied in batches, which share their cache misses. */
+class Interval {
+  readonly #words = new Int32Array(SLOT_COUNT * 2);
+  readonly #changes = new Int32Array(CHANGES_MAX * CHANGE_WORDS);
+  #changesEnd = 0;
+
+  toggle(slot: number, a: number, b: number): void {
+    if (this.#changesEnd === CHANGES_MAX * CHANGE_WORDS) this.words();
+    const at = this.#changesEnd;
+    this.#changes[at] = slot;
+    this.#changes[at + 1] = a;
+    this.#changes[at + 2] = b;
+    this.#changesEnd = at + CHANGE_WORDS;
+  }
+
+  /** Applies the pending updates first. */
+  words(): Int32Array {
+    const words = this.#words;
+    const changes = this.#changes;
+    for (let at = 0; at < this.#changesEnd; at += CHANGE_WORDS) {
+      words[changes[at]! * 2]! ^= changes[at + 1]!;
+      words[changes[at]! * 2 + 1]! ^= changes[at + 2]!;
+    }
+    this.#changesEnd = 0;
+    return words;
+  }
+}
 
 export class YoungHashes {
   /** The length of an interval, in version time. Interval n ends with the time n × length. */
   readonly #length: number;
   /** Every record above this time is in its interval. */
   #completeAbove: number;
-  /** Per interval that has had a record: two words per slot. */
-  readonly #intervals = new Map<number, Int32Array>();
+  /** The intervals that have had a record, by number. */
+  readonly #intervals = new Map<number, Interval>();
   #lastNumber = -1;
-  #lastWords: Int32Array = new Int32Array(0);
+  #last: Interval | undefined;
 
   /** @param storedUpTo an upper bound on the version times of the records that are already stored. */
   constructor(length: number, storedUpTo: number) {
@@ -25,7 +56,7 @@ export class YoungHashes {
   }
 
   get bytes(): number {
-    return this.#intervals.size * SLOT_COUNT * 8;
+    return this.#intervals.size * (SLOT_COUNT * 8 + CHANGES_MAX * CHANGE_WORDS * 4);
   }
 
   /** Adds a record's hash, or takes it out again. */
@@ -33,39 +64,38 @@ export class YoungHashes {
     if (time <= this.#completeAbove) return;
     const number = Math.ceil(time / this.#length);
     if (number !== this.#lastNumber) {
-      this.#lastWords = this.#intervals.get(number) ?? this.#open(number);
+      this.#last = this.#intervals.get(number) ?? this.#open(number);
       this.#lastNumber = number;
     }
-    const words = this.#lastWords;
-    words[slot * 2]! ^= a;
-    words[slot * 2 + 1]! ^= b;
+    this.#last!.toggle(slot, a, b);
   }
 
   clear(slot: number): void {
-    for (const words of this.#intervals.values()) words.fill(0, slot * 2, slot * 2 + 2);
+    for (const interval of this.#intervals.values()) interval.words().fill(0, slot * 2, slot * 2 + 2);
   }
 
   /** The XOR of the slot's records above `time`; undefined unless an interval ends there, and all later ones are kept. */
   above(slot: number, time: number): readonly [number, number] | undefined {
     if (time < this.#completeAbove || time % this.#length !== 0) return undefined;
     let [a, b] = [0, 0];
-    for (const [number, words] of this.#intervals) {
+    for (const [number, interval] of this.#intervals) {
       if (number * this.#length <= time) continue;
+      const words = interval.words();
       a ^= words[slot * 2]!;
       b ^= words[slot * 2 + 1]!;
     }
     return [a, b];
   }
 
-  #open(number: number): Int32Array {
+  #open(number: number): Interval {
     const intervals = this.#intervals;
-    const words = new Int32Array(SLOT_COUNT * 2);
-    intervals.set(number, words);
+    const interval = new Interval();
+    intervals.set(number, interval);
     if (intervals.size > INTERVALS_MAX) {
       const oldest = Math.min(...intervals.keys());
       intervals.delete(oldest);
       this.#completeAbove = oldest * this.#length;
     }
-    return words;
+    return interval;
   }
 }

@@ -84,6 +84,15 @@ export function recordTime(bytes: Uint8Array, start = 0): number {
   return u64At(bytes, start + TIME_OFFSET);
 }
 
+/** The halves of {@link recordTime} as signed integers, which V8 returns without allocating. */
+export function recordTimeHigh(bytes: Uint8Array, start: number): number {
+  return u32At(bytes, start + TIME_OFFSET) | 0;
+}
+
+export function recordTimeLow(bytes: Uint8Array, start: number): number {
+  return u32At(bytes, start + TIME_OFFSET + 4) | 0;
+}
+
 export function recordNode(bytes: Uint8Array, start = 0): number {
   return u32At(bytes, start + NODE_OFFSET);
 }

@@ -255,8 +255,9 @@ t.test('during a build, a write counts once, and an invalidation wins', async (t
 
 t.test('the memory does not grow with the keys', async (t) => {
   const trees = emptyTrees();
-  t.ok(trees.bytes < 50_000, 'nothing is taken before it is needed');
+  const fixedBytes = 4096 * (9 + 12);
+  t.equal(trees.bytes, fixedBytes, 'no page is taken before it is needed');
   for (let slot = 0; slot < SLOT_COUNT; slot++)
     put(trees, { hashHi: (slot << 20) >>> 0, hashLo: 1, time: 1, node: 2 });
-  t.equal(trees.bytes, 64 * 38_144 + 4096 * 9);
+  t.equal(trees.bytes, 64 * 38_144 + fixedBytes);
 });
