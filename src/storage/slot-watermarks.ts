@@ -28,6 +28,7 @@ export class SlotWatermarks {
   keepsCollected = false;
   readonly #committer: GroupCommitter;
   readonly #proposed = new Float64Array(SLOT_COUNT);
+  #proposedMax = 0;
   readonly #collected = new Float64Array(SLOT_COUNT);
   /** Watermarks that exceed the collected time and are therefore stored separately. Otherwise 0. */
   readonly #retained = new Float64Array(SLOT_COUNT);
@@ -39,6 +40,11 @@ export class SlotWatermarks {
   /** Writes with a version time up to this one are refused. 0 means none. */
   proposed(slot: number): number {
     return this.#proposed[slot]!;
+  }
+
+  /** Whether a write with this version time is refused. A current write is above all slots' times, and so reads none of them. */
+  refuses(slot: number, time: number): boolean {
+    return time <= this.#proposedMax && time <= this.proposed(slot);
   }
 
   collected(slot: number): number {
@@ -55,6 +61,7 @@ export class SlotWatermarks {
   }
 
   propose(slot: number, time: number): void {
+    this.#proposedMax = Math.max(this.#proposedMax, time);
     this.#proposed[slot] = Math.max(this.#proposed[slot]!, time);
   }
 

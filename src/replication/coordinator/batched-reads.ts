@@ -57,6 +57,8 @@ export class BatchedReads implements ComparisonListener {
   readonly #pool: Comparison[] = [];
   /** By key hash: until when to read individually. */
   readonly #differedUntilMs = new Float64Array(DIFFERED_CELLS);
+  /** The latest of those times. Usually it has passed, and a read need not load its cell. */
+  #anyDifferedUntilMs = 0;
   readonly #send = () => this.#sendAll();
   /** In one turn of 16, latency is ignored when choosing the peer, which keeps the other estimates current. */
   #isExploring = false;
@@ -78,7 +80,8 @@ export class BatchedReads implements ComparisonListener {
     const { length } = owners;
     if (length > REPLICAS_MAX || quorumOf(placement.readQuorum, length) !== NEEDED) return false;
     const nowMs = this.#clock.monotonicMs();
-    if (nowMs < this.#differedUntilMs[key.hashLo & (DIFFERED_CELLS - 1)]!) return false;
+    if (nowMs < this.#anyDifferedUntilMs && nowMs < this.#differedUntilMs[key.hashLo & (DIFFERED_CELLS - 1)]!)
+      return false;
     const peer = pickPeer(owners, this.#isExploring);
     if (peer === undefined) return false;
     this.waiting++;
@@ -145,8 +148,10 @@ export class BatchedReads implements ComparisonListener {
     hasDiffered: boolean,
   ): void {
     this.waiting--;
-    if (hasDiffered)
-      this.#differedUntilMs[key.hashLo & (DIFFERED_CELLS - 1)] = this.#clock.monotonicMs() + DIFFERED_MS;
+    if (hasDiffered) {
+      this.#anyDifferedUntilMs = this.#clock.monotonicMs() + DIFFERED_MS;
+      this.#differedUntilMs[key.hashLo & (DIFFERED_CELLS - 1)] = this.#anyDifferedUntilMs;
+    }
     this.#options.readIndividually(key, startMs, timeoutMs, responder, token);
   }
 

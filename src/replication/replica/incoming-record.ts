@@ -58,7 +58,7 @@ export class IncomingRecord implements AcceptFacts {
   }
 
   get isBelowWatermark(): boolean {
-    return this.time <= this.#parts.gcWatermarks.proposed(this.#slot);
+    return this.#parts.gcWatermarks.refuses(this.#slot, this.time);
   }
 
   get mayResurrect(): boolean {
