@@ -3,17 +3,17 @@
  * an fsync. Every batch stores its own number, and the node writes the same number to a counter outside the volume
  * before it acknowledges the batch. A store whose number is below the counter has lost the tail of its log.
  */
-import { readU64, viewOf, writeU64 } from '../base/bytes.js';
+import { readU64, viewOf, wholeOf, writeU64 } from '../base/bytes.js';
 import type { EngineBatch, StorageEngine } from '../ports/storage-engine.js';
 import { COMMIT_KEY } from './keyspace.js';
 
 const BYTES = 8;
-const value = new Uint8Array(BYTES);
-const view = viewOf(value);
+const value = wholeOf(new Uint8Array(BYTES));
 
 export function stampBatch(batch: EngineBatch, seq: number): void {
-  writeU64(view, 0, seq);
-  batch.put(COMMIT_KEY, value);
+  writeU64(value.view, 0, seq);
+  if (batch.putWithin === undefined) batch.put(COMMIT_KEY, value.bytes);
+  else batch.putWithin(COMMIT_KEY, value);
 }
 
 /** The number of the last stamped batch in the store; 0 when there is none, or it cannot be read. */
