@@ -18,10 +18,15 @@ export class HashIndex {
     return this.#count;
   }
 
-  /** The position in this hash's home slot, which is the most likely match, or 0 if that slot is empty. */
+  /** Reads the hash's home slot, without a branch that depends on it. */
+  prefetch(hash: number): number {
+    return this.#pairs[2 * (hash & this.#mask)]!;
+  }
+
+  /** The first position with this hash, or 0 if there is none. */
   guess(hash: number): number {
-    const entry = this.#pairs[2 * (hash & this.#mask) + 1]!;
-    return entry === 0 ? 0 : entry - 1;
+    const slot = this.first(hash);
+    return slot < 0 ? 0 : this.positionAt(slot);
   }
 
   /** The first slot that holds this hash, or −1. */

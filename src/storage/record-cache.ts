@@ -203,7 +203,9 @@ export class RecordCache {
   prefetch(hashes: Int32Array, from: number, to: number): void {
     const words = this.#words;
     let sum = 0;
-    for (let i = from; i < to; i++) this.#prefetched[i - from] = this.#index.guess(hashes[i]!);
+    const index = this.#index;
+    for (let i = from; i < to; i++) sum ^= index.prefetch(hashes[i]!);
+    for (let i = from; i < to; i++) this.#prefetched[i - from] = index.guess(hashes[i]!);
     for (let i = 0; i < to - from; i++) {
       const word = this.#prefetched[i]! * 2;
       // Key, version and a short value span three cache lines.

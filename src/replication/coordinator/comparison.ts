@@ -154,6 +154,7 @@ export class Comparison implements InFlight {
     if (!isComparedShape(frame, named.count)) return this.fallBackAll();
     const held = this.#held;
     const { record } = held;
+    held.touch(named.hashLo, 0, named.count);
     for (let i = 0; i < named.count; i++) {
       const isAgreed = isSame(frame, i);
       const canRespond =
