@@ -1,7 +1,6 @@
 /** Runs a subcommand of `npm run bench` as a child process. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -60,14 +59,5 @@ export class Run {
     const { pid } = this.#child;
     const text = await readFile(`/proc/${pid}/task/${pid}/children`, 'latin1');
     return text.trim().split(' ').map(Number);
-  }
-}
-
-/** A zombie, which has exited but is not reaped yet, counts as not running. */
-export function isRunning(pid: number): boolean {
-  try {
-    return !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, 'latin1'));
-  } catch {
-    return false;
   }
 }

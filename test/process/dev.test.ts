@@ -4,9 +4,10 @@ import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { isRunning } from '../../bench/servers/is-running.js';
 import { IS_LONG, inLong } from '../support/long.js';
 import { close, freeBasePort, freePorts, HOST, isFree, listen } from './ports.js';
-import { isRunning, type Program, run, startProgram, until } from './program.js';
+import { type Program, run, startProgram, until } from './program.js';
 
 const NODES = inLong(5, 3);
 const STOP_MS_MAX = 5000;

@@ -4,7 +4,6 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { Test } from 'tap';
@@ -183,23 +182,6 @@ export async function until<T>(
     const waitedMs = performance.now() - startMs;
     if (waitedMs > boundMs) throw new Error(`not within ${boundMs} ms: ${what}${last}`);
     await delay(Math.max(POLL_MS, waitedMs * POLL_SHARE));
-  }
-}
-
-/** Whether there is a process of this id that still runs: a zombie does not count. */
-export function isRunning(pid: number): boolean {
-  try {
-    process.kill(pid, 0);
-  } catch {
-    return false;
-  }
-  const path = `/proc/${pid}/stat`;
-  if (!existsSync('/proc/self/stat')) return true;
-  try {
-    // The state follows the name, which is in brackets.
-    return !/\) [ZX] /.test(readFileSync(path, 'latin1'));
-  } catch {
-    return false;
   }
 }
 

@@ -1,0 +1,90 @@
+/** Earlier releases, built from git history. The builds are cached in `node_modules/.cache`. */
+
+import { execFile } from 'node:child_process';
+import { existsSync, mkdirSync, readdirSync } from 'node:fs';
+import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { SystemClock } from '../../src/os/system-clock.js';
+import { poll } from '../harness/shell.js';
+import { isRunning } from './is-running.js';
+
+/** In full, because `git fetch` accepts no abbreviation. */
+export const RELEASES = {
+  '0.2.0': 'a7669d5cae0fd068ff7b2a33c6540edda47c8ee2',
+  '0.3.0': 'c3e9bae3f82ae06c4bdff00baec3acdc71f4881f',
+};
+const CHECKOUT = fileURLToPath(new URL('../../..', import.meta.url));
+const BUILD_WAIT = { intervalMs: 100, limitMs: 600_000 };
+const FETCH_MS_MAX = 60_000;
+
+const exec = promisify(execFile);
+
+/** @returns the root of the build; undefined if the commit is unavailable. @throws Error if the build fails. */
+export async function releasedBuild(commit: string): Promise<string | undefined> {
+  const cache = join(CHECKOUT, 'node_modules/.cache');
+  const release = join(cache, `quoral-${commit}`);
+  if (existsSync(release)) return release;
+  if (!(await obtainCommit(commit))) return undefined;
+  await mkdir(cache, { recursive: true });
+  const isBuilding = () =>
+    readdirSync(cache).some(
+      (name) => name.startsWith(`${commit}-`) && isRunning(Number(name.slice(commit.length + 1))),
+    );
+  await poll(new SystemClock(), BUILD_WAIT, () => !isBuilding());
+  if (existsSync(release)) return release;
+  const draft = join(cache, `${commit}-${process.pid}`);
+  mkdirSync(draft);
+  try {
+    await build(commit, draft);
+    // The rename publishes a complete build, unless another process began at the same moment and was faster.
+    await rename(draft, release).catch((error) => {
+      if (!existsSync(release)) throw error;
+    });
+  } finally {
+    await rm(draft, { recursive: true, force: true });
+  }
+  return release;
+}
+
+async function obtainCommit(commit: string): Promise<boolean> {
+  const options = {
+    cwd: CHECKOUT,
+    timeout: FETCH_MS_MAX,
+    env: { ...process.env, GIT_TERMINAL_PROMPT: '0' },
+  };
+  const succeeds = (...args: string[]) =>
+    exec('git', args, options).then(
+      () => true,
+      () => false,
+    );
+  return (await succeeds('cat-file', '-e', commit)) || succeeds('fetch', 'origin', commit);
+}
+
+async function build(commit: string, directory: string): Promise<void> {
+  const archive = join(directory, 'source.tar');
+  await exec('git', ['archive', '--output', archive, commit], {
+    cwd: CHECKOUT,
+  });
+  await exec('tar', ['-xf', archive], { cwd: directory });
+  await rm(archive);
+  // Node and npm search parent directories, so the release finds this checkout's packages unless it installs its own.
+  if (!(await hasSamePackages(directory))) await exec('npm', ['ci', '--ignore-scripts'], { cwd: directory });
+  // A release has been type-checked already.
+  const config = join(directory, 'tsconfig.json');
+  await writeFile(config, (await readFile(config, 'utf8')).replace('"declaration": true', '"noCheck": true'));
+  await exec('npm', ['run', 'build'], { cwd: directory });
+}
+
+/** Whether this checkout locks every package of the release at the same version. */
+async function hasSamePackages(release: string): Promise<boolean> {
+  const [theirs, ours] = await Promise.all([lockedPackages(release), lockedPackages(CHECKOUT)]);
+  return Object.entries(theirs).every(
+    ([path, { version }]) => path === '' || ours[path]?.version === version,
+  );
+}
+
+async function lockedPackages(root: string): Promise<Record<string, { readonly version?: string }>> {
+  return JSON.parse(await readFile(join(root, 'package-lock.json'), 'utf8')).packages;
+}
