@@ -52,10 +52,11 @@ export const SEED = integer('seed', 1, [0, Number.MAX_SAFE_INTEGER - 1], 'seed o
 export const JSON_FILE = unsaved(optionalText('json FILE', 'save the result as JSON; - for standard output'));
 export const HELP = unsaved(toggle('help', 'show this help'));
 
-export const TURN_TIMES = {
-  durationS: decimal('duration SECONDS', 2, [0.1], 'measured time per turn'),
-  warmupS: decimal('warmup SECONDS', 0.5, [0], 'unmeasured time before each turn'),
-};
+export const turnTimes = (durationS: number, warmupS: number) => ({
+  durationS: decimal('duration SECONDS', durationS, [0.1], 'measured time per turn'),
+  warmupS: decimal('warmup SECONDS', warmupS, [0], 'unmeasured time before each turn'),
+});
+export const TURN_TIMES = turnTimes(2, 0.5);
 
 export const nodeCount = (fallback: number) => integer('nodes', fallback, [1, 20], 'nodes to start');
 export const keyCount = (fallback: number, max = 10_000_000) =>

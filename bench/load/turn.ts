@@ -2,7 +2,7 @@
 import { pause } from '../../src/ports/pause.js';
 import type { Shell } from '../harness/shell.js';
 import { growthPer } from '../harness/statistics.js';
-import { processGroupCpuUs } from '../servers/process-cpu.js';
+import { preciseGroupCpuUs } from '../servers/process-cpu.js';
 import type { DriverOptions } from './driver.js';
 import { LoadDriver } from './driver.js';
 import { Measurement } from './measurement.js';
@@ -69,7 +69,7 @@ export async function measureTurn(
   pids: readonly number[],
   shell: Shell,
 ): Promise<Turn> {
-  const sample = () => processGroupCpuUs(pids);
+  const sample = () => preciseGroupCpuUs(pids);
   const { measurement, summary, before, after } = await measureWindow({ ...load, sample }, shell);
   const { p50, p99 } = measurement.allLatencies().summary();
   return {

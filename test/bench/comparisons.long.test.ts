@@ -45,7 +45,7 @@ testWith(t, ['redis-server'], 'Quoral and Redis run the script and the transacti
 });
 
 t.test('two builds run the same load', async (t) => {
-  const args = ['build', '--kvd', KVD, '--only', 'get', '--keys', '50'];
+  const args = ['build', '--kvd', KVD, '--only', 'get', '--keys', '50', '--jit-warmup', '0.1'];
   t.matchStrict(await check(t, args, ['get 50×1', 'get 16×16']), /get 50×1 +Quoral +Other build +ratio/);
 });
 

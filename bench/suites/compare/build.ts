@@ -1,56 +1,133 @@
 /** `npm run bench -- compare build` */
-import { oneOf, unsaved } from '../../harness/options.js';
-import { DATA, KVD } from '../../harness/shared-options.js';
+import { join } from 'node:path';
+import type { Host } from '../../harness/host.js';
+import type { Values } from '../../harness/options.js';
+import { decimal, integer, mapped, oneOf, toggle, unsaved, usageError } from '../../harness/options.js';
+import { DATA, KVD, turnTimes } from '../../harness/shared-options.js';
 import { defineSuite } from '../../harness/suite.js';
-import { runContest } from './contest.js';
+import { grouped, table } from '../../harness/table.js';
+import { RELEASES, releasedBuild } from '../../servers/releases.js';
+import { Contest, type Contestant, orderOf } from './contest.js';
 import { nativeContestant, redisContestant } from './contestants.js';
+import { type Block, type BlockPlan, type BuildResult, measureInBlocks } from './cpu-ratio.js';
 import { GET_SET_LOADS } from './loads.js';
 import { loadOptions } from './options.js';
-import { formatLoad, legendLines, methodLine } from './report.js';
+import { formatLoad, legendLines } from './report.js';
 import { isComplete } from './result.js';
+
+/** Fixed, because changes that each stay within the noise of the one before can add up to a large loss. */
+const RELEASE = '0.2.0';
+const PRECISION_PERCENT = 3;
+
+const OPTIONS = {
+  Load: {
+    ...loadOptions(GET_SET_LOADS),
+    rounds: integer('rounds', 60, [1, 1000], 'measured turns per load and build'),
+    ...turnTimes(0.2, 0.03),
+    jitWarmupS: decimal('jit-warmup SECONDS', 1, [0], 'unmeasured time per load on each new cluster'),
+    precisionPercent: mapped(
+      decimal(
+        'precision PERCENT',
+        undefined,
+        [0, 100],
+        `end a load once its interval is this narrow (${PRECISION_PERCENT}; 0 with --rounds)`,
+      ),
+      (percent, given) => percent ?? (given.rounds === undefined ? PRECISION_PERCENT : 0),
+    ),
+    protocol: oneOf('protocol NAME', 'native', ['native', 'redis'], 'native or redis'),
+  },
+  Servers: {
+    dataParent: DATA,
+    kvd: unsaved({ ...KVD, help: `the other build's dist/cli/kvd.js (release ${RELEASE}, built from git)` }),
+    isSelf: unsaved(toggle('self', 'compare this build with itself, which shows the noise')),
+  },
+};
+
+type BuildValues = Values<typeof OPTIONS>;
 
 export const buildSuite = defineSuite({
   name: 'compare build',
-  summary: 'the same load on another build',
-  usage: '--kvd FILE [options]',
+  summary: `the same load on release ${RELEASE} or another build`,
   about: `
 Runs the same gets and sets on three nodes of this build and on three of another, in alternating turns.
-Reports throughput, latency and server CPU time per operation. Both clusters run on loopback with
-temporary data.`,
-  options: {
-    Load: {
-      ...loadOptions(GET_SET_LOADS),
-      protocol: oneOf('protocol NAME', 'native', ['native', 'redis'], 'native or redis'),
-    },
-    Servers: {
-      dataParent: DATA,
-      kvd: unsaved({
-        ...KVD,
-        help: "the other build's dist/cli/kvd.js (this build's, which shows the noise)",
-      }),
-    },
-  },
+Reports throughput, latency, and the ratio of server CPU time per operation with its 95 % interval.
+The rounds run in up to ten blocks, each on new clusters, on loopback with temporary data.`,
+  options: OPTIONS,
 
   async run(settings, host) {
-    const { shell } = host;
-    const start = async (kvd?: string) => {
-      const cluster = await host.startCluster({ ...settings, kvd });
-      return settings.protocol === 'redis'
-        ? redisContestant(cluster, 0, settings, shell)
-        : nativeContestant(cluster, settings, shell);
-    };
-    shell.say('starting 3 nodes of each build');
-    const contestants = { other: await start(settings.kvd), quoral: await start() };
-    return { kvd: settings.kvd ?? null, loads: await runContest('other', contestants, settings, shell) };
+    const kvd = await otherBuild(settings, host);
+    const loads = await measureInBlocks(settings, (plan) =>
+      host.scoped(() => runBlock(plan, { ...settings, kvd }, host)),
+    );
+    return { kvd: kvd ?? null, loads };
   },
 
   isComplete: ({ loads }) => isComplete(loads),
 
-  report: ({ kvd, loads }, settings) => [
-    `Quoral: this build. Other build: ${kvd ?? 'the same'}. Three nodes each, ${settings.protocol} protocol.`,
-    methodLine(settings),
+  report: ({ kvd, loads }, { protocol, keys, valueBytes, durationS }) => [
+    `Quoral: this build. Other build: ${kvd ?? 'the same'}. Three nodes each, ${protocol} protocol.`,
+    `${grouped(keys)} keys, ${valueBytes} B values; alternating turns of ${durationS} s`,
     ...loads.flatMap((load) => ['', ...formatLoad(load, 'other')]),
     '',
     ...legendLines('other'),
+    '',
+    ...formatRatios(loads),
   ],
 });
+
+/** The other build's `kvd.js`; undefined for this build's. */
+async function otherBuild({ kvd, isSelf }: BuildValues, host: Host): Promise<string | undefined> {
+  if (isSelf && kvd !== undefined) throw usageError('give either --self or --kvd, not both');
+  if (isSelf || kvd !== undefined) return kvd;
+  host.shell.say(`building release ${RELEASE}, unless it is cached`);
+  const root = await releasedBuild(RELEASES[RELEASE]);
+  if (root !== undefined) return join(root, 'dist/cli/kvd.js');
+  throw new Error(`release ${RELEASE} is not in the git history and cannot be fetched; use --kvd or --self`);
+}
+
+async function runBlock(
+  { index, loads, rounds }: BlockPlan,
+  settings: BuildValues,
+  host: Host,
+): Promise<Block[]> {
+  const { shell } = host;
+  shell.say(`block ${index + 1}: starting 3 nodes of each build`);
+  const contestants = {} as Record<'quoral' | 'other', Contestant>;
+  for (const side of orderOf(index, 'other')) {
+    const cluster = await host.startCluster({
+      ...settings,
+      kvd: side === 'other' ? settings.kvd : undefined,
+    });
+    contestants[side] =
+      settings.protocol === 'redis'
+        ? redisContestant(cluster, 0, settings, shell)
+        : nativeContestant(cluster, settings, shell);
+  }
+  const contest = new Contest('other', contestants, settings, shell);
+  await contest.preload(index);
+  shell.say('warming up');
+  // Finished loads run too, so that the compiler sees the same requests in every block.
+  for (const load of settings.loads.toReversed()) await contest.runRound(load, index, settings.jitWarmupS);
+  const blocks: Block[] = [];
+  for (const load of loads) {
+    shell.say(`measuring ${load.name}`);
+    const block = [];
+    for (let round = 0; round < rounds; round++) block.push(await contest.runRound(load, index + 1 + round));
+    blocks.push(block);
+  }
+  if (!host.areServersRunning) throw new Error('a node exited during the measurement');
+  return blocks;
+}
+
+function formatRatios(loads: readonly BuildResult[]): string[] {
+  const intervalOf = ({ cpuRatio }: BuildResult) =>
+    cpuRatio?.interval
+      ? `${cpuRatio.interval.low.toFixed(3)}–${cpuRatio.interval.high.toFixed(3)}`
+      : 'unknown';
+  return table(loads, [
+    ['server CPU, Quoral / Other build', ({ load }) => `  ${load.name}`],
+    ['mean', ({ cpuRatio }) => cpuRatio?.mean.toFixed(3) ?? 'unknown'],
+    ['95 % interval', intervalOf],
+    ['rounds', ({ rounds }) => `${rounds.length}`],
+  ]);
+}

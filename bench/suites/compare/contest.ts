@@ -28,43 +28,62 @@ export function orderOf<R extends Rival>(round: number, rival: R): readonly ('qu
   return round % 2 === 0 ? ['quoral', rival] : [rival, 'quoral'];
 }
 
-/** Writes the keys if a load needs them, and runs the rounds. Round 0 warms up the JIT compiler and caches, and is discarded. */
-export async function runContest<R extends Rival>(
-  rival: R,
-  contestants: Contestants<R>,
-  settings: ComparisonSettings & { readonly loads: readonly Load[] },
-  shell: Shell,
-): Promise<LoadResult<R>[]> {
-  const { loads, keys, seed } = settings;
-  if (loads.some(({ workload }) => needsKeys(workload))) {
-    shell.say(`writing ${keys} keys to both stores`);
-    for (const store of orderOf(0, rival)) {
-      const open = () => contestants[store].connect(PRELOAD_CONNECTIONS, PRELOAD_PIPELINE, 'set');
-      await preloadOver(open, keys, shell.clock);
+type ContestSettings = ComparisonSettings & { readonly loads: readonly Load[] };
+
+export class Contest<R extends Rival> {
+  readonly #rival: R;
+  readonly #contestants: Contestants<R>;
+  readonly #settings: ContestSettings;
+  readonly #shell: Shell;
+
+  constructor(rival: R, contestants: Contestants<R>, settings: ContestSettings, shell: Shell) {
+    this.#rival = rival;
+    this.#contestants = contestants;
+    this.#settings = settings;
+    this.#shell = shell;
+  }
+
+  /** Writes the keys if a load needs them, to the stores in the order of this round. */
+  async preload(round: number): Promise<void> {
+    const { loads, keys } = this.#settings;
+    if (!loads.some(({ workload }) => needsKeys(workload))) return;
+    this.#shell.say(`writing ${keys} keys to both stores`);
+    for (const store of orderOf(round, this.#rival)) {
+      const open = () => this.#contestants[store].connect(PRELOAD_CONNECTIONS, PRELOAD_PIPELINE, 'set');
+      await preloadOver(open, keys, this.#shell.clock);
     }
   }
 
-  async function runRound(
-    { workload, connections: count, pipeline }: Load,
-    round: number,
-  ): Promise<Round<R>> {
+  async runRound(load: Load, round: number, durationS = this.#settings.durationS): Promise<Round<R>> {
+    const { workload, pipeline } = load;
+    const { keys, seed, warmupS } = this.#settings;
     const turnOn = async (store: Contestant) => {
-      const connections = await store.connect(count, pipeline, workload);
+      const connections = await store.connect(load.connections, pipeline, workload);
       const source = new Workload({ workload, keys: WORKLOADS[workload].keys ?? keys, seed: seed + round });
-      return measureTurn({ connections, source, times: settings }, store.pids, shell);
+      return measureTurn({ connections, source, times: { warmupS, durationS } }, store.pids, this.#shell);
     };
     const turns: Record<string, Turn> = {};
-    for (const store of orderOf(round, rival)) turns[store] = await turnOn(contestants[store]);
-    const { baseline } = contestants;
+    for (const store of orderOf(round, this.#rival)) turns[store] = await turnOn(this.#contestants[store]);
+    const { baseline } = this.#contestants;
     if (baseline && workload === 'get' && pipeline === 1) turns.floor = await turnOn(baseline);
     return turns as Round<R>;
   }
+}
 
-  const results = loads.map((load) => ({ load, rounds: [] as Round<R>[] }));
+/** Runs a fixed number of rounds. Round 0 warms up the JIT compiler and caches, and is discarded. */
+export async function runContest<R extends Rival>(
+  rival: R,
+  contestants: Contestants<R>,
+  settings: ContestSettings,
+  shell: Shell,
+): Promise<LoadResult<R>[]> {
+  const contest = new Contest(rival, contestants, settings, shell);
+  await contest.preload(0);
+  const results = settings.loads.map((load) => ({ load, rounds: [] as Round<R>[] }));
   for (let round = 0; round <= settings.rounds; round++) {
     for (const { load, rounds } of results) {
       shell.say(`${round === 0 ? 'warm-up round' : `round ${round} of ${settings.rounds}`}: ${load.name}`);
-      const turns = await runRound(load, round);
+      const turns = await contest.runRound(load, round);
       if (round > 0) rounds.push(turns);
     }
   }
