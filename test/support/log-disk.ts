@@ -60,6 +60,12 @@ export class LogDisk extends VirtualDisk {
     this.#updateCapacity();
   }
 
+  /** Reports every write, and takes chance out of their timing, so that the same requests give the same writes. */
+  meterWrites(onWrite: (length: number) => void): void {
+    this.#disk.isAlwaysAtOnce = true;
+    this.#disk.onWrite = onWrite;
+  }
+
   get dataFiles(): number {
     return [...this.#disk.files.keys()].filter((name) => name.endsWith('.data')).length;
   }

@@ -60,6 +60,15 @@ export class RespClient {
     });
   }
 
+  /** As {@link ask}, for several commands in one write. */
+  pipeline(commands: readonly (readonly string[])[]): Promise<(Reply | undefined)[]> {
+    if (this.isClosed) return Promise.resolve(commands.map(() => undefined));
+    this.send(Buffer.concat(commands.map((words) => encodeCommand(words))));
+    return Promise.all(
+      commands.map(() => new Promise<Reply | undefined>((resolve) => this.#waiting.push(resolve))),
+    );
+  }
+
   /** Runs one command, given as its words, and returns its reply. */
   async run(...words: readonly (string | Uint8Array)[]): Promise<string> {
     const before = this.replies.length;

@@ -1,0 +1,66 @@
+/** Counts what the three nodes of a virtual cluster send and write for some requests. */
+import { FrameDecoder } from '../../src/wire/frame-decoder.js';
+import { Cluster } from '../support/cluster.js';
+import type { LogDisk } from '../support/log-disk.js';
+import { FrameLog } from '../support/wire.js';
+
+const NO_COSTS = {
+  peerMessages: 0,
+  peerBytes: 0,
+  socketWrites: 0,
+  replyBytes: 0,
+  logWrites: 0,
+  logBytes: 0,
+};
+
+export type Costs = typeof NO_COSTS;
+export const COUNTS = Object.keys(NO_COSTS) as (keyof Costs)[];
+
+/** Covers the work that follows the reply, such as the third replica's write. */
+const AFTERMATH_MS = 5;
+/** A power of two, so that equal arrival times do not depend on rounding. */
+const DELAY_MS = 0.125;
+
+/** A settled cluster on the log engine, whose network and disks have no random timing. */
+export async function steadyCluster(): Promise<Cluster> {
+  const cluster = new Cluster({ storage: 'log', delayMs: [DELAY_MS, DELAY_MS] });
+  cluster.network.pieceBytesMax = 0;
+  // With the default file sizes, no merge runs.
+  for (const disk of disksOf(cluster)) disk.limitTo(2 ** 34);
+  for (const name of cluster.names) await cluster.until(cluster.start(name));
+  await cluster.linked();
+  await cluster.settled();
+  await cluster.run(10_000);
+  return cluster;
+}
+
+/** Includes any background work that falls into the same few milliseconds. */
+export async function costsOf(cluster: Cluster, send: () => Promise<unknown>): Promise<Costs> {
+  const costs = { ...NO_COSTS };
+  const peerWrites: Buffer[] = [];
+  cluster.network.onWrite = ({ host, peerHost }, bytes) => {
+    if (!cluster.names.includes(host)) return;
+    costs.socketWrites++;
+    if (cluster.names.includes(peerHost)) peerWrites.push(Buffer.from(bytes));
+    else costs.replyBytes += bytes.length;
+  };
+  for (const disk of disksOf(cluster))
+    disk.meterWrites((length) => {
+      costs.logWrites++;
+      costs.logBytes += length;
+    });
+  await complete(cluster, send());
+  const sent = Buffer.concat(peerWrites);
+  const log = new FrameLog();
+  new FrameDecoder(log).push(sent);
+  return { ...costs, peerBytes: sent.length, peerMessages: log.frames.length };
+}
+
+export async function complete(cluster: Cluster, replies: Promise<unknown>): Promise<void> {
+  await cluster.until(replies);
+  await cluster.run(AFTERMATH_MS);
+}
+
+function disksOf(cluster: Cluster): LogDisk[] {
+  return cluster.names.map((name) => cluster.disk(name) as LogDisk);
+}

@@ -1,0 +1,125 @@
+/**
+ * Compares the costs of the most frequent requests with `requests.tsv`, so that none grows unnoticed. A row is the total of all
+ * nodes for one request, or for a pipeline on 16 keys. `QUORAL_COSTS=record` rewrites the table.
+ *
+ * @ownProcess
+ */
+import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { CHANGE } from '../../src/wire/message-type.js';
+import { show } from '../clients/resp-reply.js';
+import { type Answer, brief } from '../support/frame-client.js';
+import { projectRoot } from '../support/project-root.js';
+import { RespClient } from '../support/resp-client.js';
+import { bytesAllocatedBy } from './allocations.js';
+import { COUNTS, type Costs, complete, costsOf, steadyCluster } from './meter.js';
+
+const TABLE = join(projectRoot(), 'test/costs/requests.tsv');
+const ADVICE = 'if the change is intended, run QUORAL_COSTS=record npm test -- costs/';
+/** Object sizes differ between versions of V8. */
+const IS_HEAP_COMPARABLE = process.versions.node.startsWith('20.');
+const HEAP_TOLERANCE = 0.05;
+const COUNT_SAMPLES = 21;
+const HEAP_SAMPLES = 5;
+const COLUMNS = [...COUNTS, 'heapBytes'] as const;
+const VALUE = 'v'.repeat(100);
+
+/** `heapBytes` is null where it is not measured. */
+type Row = Costs & { readonly heapBytes: number | null };
+
+/** Sends a request for each key in one write, and checks the replies. */
+type Send = (keys: readonly string[]) => Promise<void>;
+
+const cluster = await steadyCluster();
+const redisClient = await RespClient.connect(cluster, 'a');
+const nativeClient = cluster.client('a');
+
+function redis(expected: RegExp, command: string, ...args: string[]): Send {
+  return async (keys) => {
+    for (const reply of await redisClient.pipeline(keys.map((key) => [command, key, ...args])))
+      assert.match(show(reply!), expected);
+  };
+}
+
+function native(expected: Answer['kind'], ask: (key: string) => Promise<Answer>): Send {
+  return async (keys) => {
+    for (const answer of await Promise.all(keys.map(ask))) assert.equal(answer.kind, expected, brief(answer));
+  };
+}
+
+const set = redis(/OK/, 'SET', VALUE);
+const reset = redis(/OK/, 'SET', '0');
+const increment = redis(/^\W?[12]$/, 'INCR');
+
+/** The last step is measured, and the others prepare the keys. */
+const REQUESTS: Record<string, readonly Send[]> = {
+  'redis get': [set, redis(/v{100}/, 'GET')],
+  'redis set': [set],
+  'redis incr': [reset, increment],
+  'redis incr again': [reset, increment, increment],
+  'native get': [set, native('value', (key) => nativeClient.get(key))],
+  'native set': [native('done', (key) => nativeClient.set(key, VALUE))],
+  'native incr': [reset, native('result', (key) => nativeClient.call(CHANGE, { op: 'increment' }, key))],
+};
+
+/** Their allocations vary by up to a fifth with the seed. */
+const UNSTABLE_HEAP = ['redis incr', 'native incr'];
+
+/** Repeats the request, so that heartbeats and other periodic work can be left out. */
+async function measure(steps: readonly Send[], keys: readonly string[], withHeap: boolean): Promise<Row> {
+  const send = () => steps.at(-1)!(keys);
+  async function repeat<T>(times: number, sample: () => Promise<T>): Promise<T[]> {
+    const samples: T[] = [];
+    while (samples.length < times) {
+      for (const step of steps.slice(0, -1)) await complete(cluster, step(keys));
+      samples.push(await sample());
+    }
+    return samples;
+  }
+  const counts = await repeat(COUNT_SAMPLES, () => costsOf(cluster, send));
+  const allocated = () => bytesAllocatedBy(() => complete(cluster, send()));
+  const medianOf = (name: keyof Costs) =>
+    counts.map((costs) => costs[name]).sort((a, b) => a - b)[COUNT_SAMPLES >> 1];
+  return {
+    ...(Object.fromEntries(COUNTS.map((name) => [name, medianOf(name)])) as Costs),
+    heapBytes: withHeap ? Math.min(...(await repeat(HEAP_SAMPLES, allocated))) : null,
+  };
+}
+
+function readTable(): Map<string, Row> {
+  const [, ...rows] = readFileSync(TABLE, 'utf8')
+    .trim()
+    .split('\n')
+    .map((line) => line.split('\t'));
+  const costsIn = (cells: string[]) =>
+    Object.fromEntries(COLUMNS.map((column, i) => [column, JSON.parse(cells[i]!)])) as Row;
+  return new Map(rows.map(([name, ...cells]) => [name!, costsIn(cells)]));
+}
+
+function writeTable(table: ReadonlyMap<string, Row>): void {
+  assert.ok(IS_HEAP_COMPARABLE, 'record the table with Node 20');
+  const rows = [...table].map(([name, costs]) => [name, ...COLUMNS.map((column) => `${costs[column]}`)]);
+  writeFileSync(TABLE, [['request', ...COLUMNS], ...rows].map((row) => `${row.join('\t')}\n`).join(''));
+}
+
+t.test('gets, sets and increments cost what the table says', async (t) => {
+  const measured = new Map<string, Row>();
+  for (const [name, steps] of Object.entries(REQUESTS)) {
+    const withHeap = IS_HEAP_COMPARABLE && !UNSTABLE_HEAP.includes(name);
+    for (const length of [16, 1]) {
+      const keys = Array.from({ length }, (_, i) => `${i}:${name}`.padEnd(16).slice(0, 16));
+      measured.set(`${name} ×${length}`, await measure(steps, keys, withHeap));
+    }
+  }
+  if (process.env.QUORAL_COSTS === 'record') writeTable(measured);
+  const table = readTable();
+  for (const [name, costs] of measured) {
+    const expected = table.get(name);
+    const heapBytes = expected?.heapBytes ?? null;
+    const isHeapAccepted =
+      costs.heapBytes === null || Math.abs(costs.heapBytes / (heapBytes ?? 0) - 1) <= HEAP_TOLERANCE;
+    t.strictSame(isHeapAccepted ? { ...costs, heapBytes } : costs, expected, name, { advice: ADVICE });
+  }
+});
