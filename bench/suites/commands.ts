@@ -1,6 +1,7 @@
 /** The subcommands, in the order of the help. */
 import type { Host } from '../harness/host.js';
 import type { Command, CommandOutput } from '../harness/suite.js';
+import { allSuite } from './all.js';
 import { collectionsSuite } from './collections/suite.js';
 import { COMPARISONS, compare } from './compare/command.js';
 import { failoverSuite } from './failover/suite.js';
@@ -15,6 +16,7 @@ import { measureThroughput } from './throughput/suite.js';
 import { watchSuite } from './watch/suite.js';
 
 const SUITES = [
+  allSuite,
   faultsSuite,
   failoverSuite,
   healingSuite,
