@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import type { Host } from '../../harness/host.js';
 import type { Values } from '../../harness/options.js';
-import { decimal, integer, mapped, oneOf, toggle, unsaved, usageError } from '../../harness/options.js';
+import { decimal, integer, mapped, toggle, unsaved, usageError } from '../../harness/options.js';
 import { DATA, KVD, turnTimes } from '../../harness/shared-options.js';
 import { defineSuite } from '../../harness/suite.js';
 import { grouped, table } from '../../harness/table.js';
@@ -11,7 +11,7 @@ import { Contest, type Contestant, orderOf } from './contest.js';
 import { nativeContestant, redisContestant } from './contestants.js';
 import { type Block, type BlockPlan, type BuildResult, measureInBlocks } from './cpu-ratio.js';
 import { GET_SET_LOADS } from './loads.js';
-import { loadOptions } from './options.js';
+import { loadOptions, PROTOCOL } from './options.js';
 import { formatLoad, legendLines } from './report.js';
 import { isComplete } from './result.js';
 
@@ -34,7 +34,7 @@ const OPTIONS = {
       ),
       (percent, given) => percent ?? (given.rounds === undefined ? PRECISION_PERCENT : 0),
     ),
-    protocol: oneOf('protocol NAME', 'native', ['native', 'redis'], 'native or redis'),
+    protocol: PROTOCOL,
   },
   Servers: {
     dataParent: DATA,
