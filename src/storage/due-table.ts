@@ -12,7 +12,7 @@ import type { MovableTable, TableMemory } from './table-memory.js';
 const HASH_HI = 2;
 const HASH_LO = 3;
 const NODE = 4;
-/** The offset of the key's two length bytes; 0 in an empty entry. */
+/** The offset of the key's two length bytes in the block; 0 in an empty entry. */
 const KEY_AT = 5;
 const ENTRY_WORDS = 6;
 const ENTRY_BYTES = ENTRY_WORDS * 4;
@@ -30,11 +30,27 @@ export class DueKey extends KeyRef {
   node = 0;
 }
 
-const NO_BUFFER = new ArrayBuffer(0);
-const NO_SLAB = new Int32Array(NO_BUFFER);
-const NO_WORDS = new Uint32Array(NO_BUFFER);
-const NO_FLOATS = new Float64Array(NO_BUFFER);
-const NO_BYTES = new Uint8Array(NO_BUFFER);
+/** Shared by the tables of a slab. A table's own views would be slow to create, and each would cost a cache miss. */
+class SlabViews {
+  static readonly #known = new WeakMap<Int32Array, SlabViews>();
+  readonly entries: Uint32Array;
+  readonly floats: Float64Array;
+  readonly bytes: Uint8Array;
+
+  private constructor({ buffer, length }: Int32Array) {
+    this.entries = new Uint32Array(buffer, 0, length);
+    this.floats = new Float64Array(buffer, 0, length >>> 1);
+    this.bytes = new Uint8Array(buffer, 0, length * 4);
+  }
+
+  static of(slab: Int32Array): SlabViews {
+    if (!SlabViews.#known.has(slab)) SlabViews.#known.set(slab, new SlabViews(slab));
+    return SlabViews.#known.get(slab)!;
+  }
+}
+
+const NO_SLAB = new Int32Array(0);
+const NO_VIEWS = SlabViews.of(NO_SLAB);
 
 export class DueTable implements MovableTable {
   words: Int32Array = NO_SLAB;
@@ -43,11 +59,11 @@ export class DueTable implements MovableTable {
   cutoff = Infinity;
   readonly #memory: TableMemory;
   readonly #onFree: () => void;
+  #views = NO_VIEWS;
+  /** Entries are numbered from the start of the slab. This is the first of the block. */
+  #first = 0;
   #capacity = 0;
-  // Three views of the block.
-  #entries: Uint32Array = NO_WORDS;
-  #floats: Float64Array = NO_FLOATS;
-  #bytes: Uint8Array = NO_BYTES;
+  #blockBytes = 0;
   #keysEnd = 0;
   /** The bytes of the present keys, with their lengths. */
   #keyBytes = 0;
@@ -55,7 +71,7 @@ export class DueTable implements MovableTable {
   #earliest = Infinity;
 
   /**
-   * @param memory must hold only due tables, whose sizes keep the floats aligned.
+   * @param memory must hold only due tables, whose sizes are whole numbers of entries.
    * @param onFree called when a change has freed a block. It may move this table.
    */
   constructor(memory: TableMemory, onFree: () => void) {
@@ -65,7 +81,7 @@ export class DueTable implements MovableTable {
 
   /** Allocated memory. */
   get bytes(): number {
-    return this.#bytes.length;
+    return this.#blockBytes;
   }
 
   /**
@@ -90,13 +106,13 @@ export class DueTable implements MovableTable {
   delete(key: KeyRef): void {
     let hole = this.#find(key);
     if (hole < 0) return;
-    const words = this.#entries;
+    const words = this.#views.entries;
     const capacity = this.#capacity;
     this.size--;
     this.#keyBytes -= LENGTH_BYTES + key.length;
     // Close the hole with each later entry of the run whose home position allows it.
     for (let at = this.#next(hole); words[at * ENTRY_WORDS + KEY_AT] !== 0; at = this.#next(at)) {
-      const home = words[at * ENTRY_WORDS + HASH_LO]! % capacity;
+      const home = this.#home(words[at * ENTRY_WORDS + HASH_LO]!);
       if ((at - home + capacity) % capacity < (at - hole + capacity) % capacity) continue;
       words.copyWithin(hole * ENTRY_WORDS, at * ENTRY_WORDS, (at + 1) * ENTRY_WORDS);
       hole = at;
@@ -104,7 +120,7 @@ export class DueTable implements MovableTable {
     words[hole * ENTRY_WORDS + KEY_AT] = 0;
     const hasFewEntries = capacity > 4 * CAPACITY_MIN && this.size < capacity / 8;
     // A few long keys make a large table too.
-    const keyRoom = this.#bytes.length - capacity * ENTRY_BYTES;
+    const keyRoom = this.#blockBytes - capacity * ENTRY_BYTES;
     if (this.size === 0 || hasFewEntries || (keyRoom > 8 * KEY_BYTES_MIN && this.#keyBytes < keyRoom / 4))
       this.#rebuild(0);
   }
@@ -114,9 +130,9 @@ export class DueTable implements MovableTable {
     if (this.#earliest > limit) return 0;
     let count = 0;
     let earliest = Infinity;
-    for (let index = 0; index < this.#capacity; index++) {
-      if (this.#entries[index * ENTRY_WORDS + KEY_AT] === 0) continue;
-      const due = this.#floats[index * ENTRY_FLOATS]!;
+    for (let index = this.#first; index < this.#first + this.#capacity; index++) {
+      if (this.#views.entries[index * ENTRY_WORDS + KEY_AT] === 0) continue;
+      const due = this.#views.floats[index * ENTRY_FLOATS]!;
       if (due <= limit) count++;
       if (due < earliest) earliest = due;
     }
@@ -127,18 +143,18 @@ export class DueTable implements MovableTable {
   /** The keys due at or before `limit`. They are copies, so they outlive changes to the table. */
   listDue(limit: number): DueKey[] {
     if (this.#earliest > limit) return [];
-    const words = this.#entries;
+    const words = this.#views.entries;
     const indexes = this.#indexesWhere((due) => due <= limit);
     const copies = new Uint8Array(this.#keyBytesOf(indexes));
     let end = 0;
     return indexes.map((index) => {
       const at = index * ENTRY_WORDS;
-      const keyAt = words[at + KEY_AT]!;
-      const length = lengthAt(this.#bytes, keyAt);
-      copyKey(copies, end, this.#bytes, keyAt + LENGTH_BYTES, length);
+      const keyAt = this.#keyAt(index);
+      const length = lengthAt(this.#views.bytes, keyAt);
+      copyKey(copies, end, this.#views.bytes, keyAt + LENGTH_BYTES, length);
       const key = new DueKey();
       key.set(copies, end, length, words[at + HASH_HI]!, words[at + HASH_LO]!);
-      key.due = this.#floats[index * ENTRY_FLOATS]!;
+      key.due = this.#views.floats[index * ENTRY_FLOATS]!;
       key.node = words[at + NODE]!;
       end += length;
       return key;
@@ -146,19 +162,20 @@ export class DueTable implements MovableTable {
   }
 
   move(): number {
-    const [slab, bytes] = [this.words, this.#bytes];
-    const count = bytes.length / 4;
-    this.#allocate(bytes.length);
-    this.#bytes.set(bytes.subarray(0, this.#keysEnd));
+    const slab = this.words;
+    const block = slab.subarray(this.#first * ENTRY_WORDS, this.#first * ENTRY_WORDS + this.#blockBytes / 4);
+    const count = block.length;
+    this.#allocate(this.#blockBytes);
+    this.words.set(block, this.#first * ENTRY_WORDS);
     this.#memory.free(slab, count);
     return count;
   }
 
   #indexesWhere(isWanted: (due: number) => boolean): number[] {
     const indexes: number[] = [];
-    for (let index = 0; index < this.#capacity; index++) {
-      if (this.#entries[index * ENTRY_WORDS + KEY_AT] === 0) continue;
-      if (isWanted(this.#floats[index * ENTRY_FLOATS]!)) indexes.push(index);
+    for (let index = this.#first; index < this.#first + this.#capacity; index++) {
+      if (this.#views.entries[index * ENTRY_WORDS + KEY_AT] === 0) continue;
+      if (isWanted(this.#views.floats[index * ENTRY_FLOATS]!)) indexes.push(index);
     }
     return indexes;
   }
@@ -166,17 +183,17 @@ export class DueTable implements MovableTable {
   /** The total length of these entries' keys. */
   #keyBytesOf(indexes: readonly number[]): number {
     let sum = 0;
-    for (const index of indexes) sum += lengthAt(this.#bytes, this.#entries[index * ENTRY_WORDS + KEY_AT]!);
+    for (const index of indexes) sum += lengthAt(this.#views.bytes, this.#keyAt(index));
     return sum;
   }
 
   #find({ hashLo, bytes, start, length }: KeyRef): number {
     if (this.size === 0) return -1;
-    const words = this.#entries;
-    const held = this.#bytes;
-    for (let index = (hashLo >>> 0) % this.#capacity; ; index = this.#next(index)) {
-      const keyAt = words[index * ENTRY_WORDS + KEY_AT]!;
-      if (keyAt === 0) return -1;
+    const words = this.#views.entries;
+    const held = this.#views.bytes;
+    for (let index = this.#home(hashLo); ; index = this.#next(index)) {
+      if (words[index * ENTRY_WORDS + KEY_AT] === 0) return -1;
+      const keyAt = this.#keyAt(index);
       if (words[index * ENTRY_WORDS + HASH_LO] !== hashLo >>> 0 || lengthAt(held, keyAt) !== length) continue;
       let same = 0;
       while (same < length && held[keyAt + LENGTH_BYTES + same] === bytes[start + same]) same++;
@@ -184,8 +201,17 @@ export class DueTable implements MovableTable {
     }
   }
 
+  /** The offset of an entry's key in the slab. */
+  #keyAt(index: number): number {
+    return this.#first * ENTRY_BYTES + this.#views.entries[index * ENTRY_WORDS + KEY_AT]!;
+  }
+
+  #home(hashLo: number): number {
+    return this.#first + ((hashLo >>> 0) % this.#capacity);
+  }
+
   #next(index: number): number {
-    return index + 1 === this.#capacity ? 0 : index + 1;
+    return index + 1 === this.#first + this.#capacity ? this.#first : index + 1;
   }
 
   /** May lower the cutoff so far that the key is left out. */
@@ -196,10 +222,10 @@ export class DueTable implements MovableTable {
       if (this.size > 0) this.#rebuild(0);
     } else if ((this.size + 1) * ENTRY_BYTES + this.#keyBytes + needed > bytesMax) {
       const indexes = this.#indexesWhere(() => true);
-      const times = Float64Array.from(indexes, (index) => this.#floats[index * ENTRY_FLOATS]!).sort();
+      const times = Float64Array.from(indexes, (index) => this.#views.floats[index * ENTRY_FLOATS]!).sort();
       this.cutoff = times[times.length >> 1]!;
       this.#rebuild(due < this.cutoff ? needed : 0);
-    } else if (this.size + 1 > this.#capacity * 0.75 || this.#keysEnd + needed > this.#bytes.length) {
+    } else if (this.size + 1 > this.#capacity * 0.75 || this.#keysEnd + needed > this.#blockBytes) {
       this.#rebuild(needed);
     }
   }
@@ -209,7 +235,10 @@ export class DueTable implements MovableTable {
    * block.
    */
   #rebuild(spareBytes: number): void {
-    const [slab, words, floats, bytes] = [this.words, this.#entries, this.#floats, this.#bytes];
+    const slab = this.words;
+    const { entries: words, floats, bytes } = this.#views;
+    const blockStart = this.#first * ENTRY_BYTES;
+    const blockBytes = this.#blockBytes;
     const kept = this.#indexesWhere((due) => due < this.cutoff);
     const keyBytes = spareBytes + kept.length * LENGTH_BYTES + this.#keyBytesOf(kept);
     this.#capacity = keyBytes === 0 ? 0 : CAPACITY_MIN + 2 * kept.length;
@@ -220,52 +249,51 @@ export class DueTable implements MovableTable {
     this.#allocate(keyBytes === 0 ? 0 : this.#keysEnd + KEY_BYTES_MIN + 1.5 * keyBytes);
     for (const index of kept) {
       const at = index * ENTRY_WORDS;
-      const keyAt = words[at + KEY_AT]!;
-      const [hashHi, hashLo] = [words[at + HASH_HI]!, words[at + HASH_LO]!];
-      const moved = this.#insert(hashHi, hashLo, bytes, keyAt + LENGTH_BYTES, lengthAt(bytes, keyAt));
+      const keyAt = blockStart + words[at + KEY_AT]!;
+      const moved = this.#insert(
+        words[at + HASH_HI]!,
+        words[at + HASH_LO]!,
+        bytes,
+        keyAt + LENGTH_BYTES,
+        lengthAt(bytes, keyAt),
+      );
       this.#fill(moved, floats[index * ENTRY_FLOATS]!, words[at + NODE]!);
     }
-    if (bytes.length === 0) return;
-    this.#memory.free(slab, bytes.length / 4);
+    if (blockBytes === 0) return;
+    this.#memory.free(slab, blockBytes / 4);
     this.#onFree();
   }
 
-  /** Points the views at a new, zeroed block. The caller frees the old one. */
+  /** Takes a new, zeroed block. The caller frees the old one. */
   #allocate(bytes: number): void {
-    if (bytes === 0) {
-      [this.words, this.#entries, this.#floats, this.#bytes] = [NO_SLAB, NO_WORDS, NO_FLOATS, NO_BYTES];
-      return;
-    }
-    const count = 2 * Math.ceil(bytes / 8);
-    this.words = this.#memory.allocate(count);
-    const { buffer } = this.words;
-    const offset = this.#memory.start * 4;
-    this.#entries = new Uint32Array(buffer, offset, this.#capacity * ENTRY_WORDS);
-    this.#floats = new Float64Array(buffer, offset, this.#capacity * ENTRY_FLOATS);
-    this.#bytes = new Uint8Array(buffer, offset, count * 4);
+    const count = ENTRY_WORDS * Math.ceil(bytes / ENTRY_BYTES);
+    this.words = count === 0 ? NO_SLAB : this.#memory.allocate(count);
+    this.#views = SlabViews.of(this.words);
+    this.#first = count === 0 ? 0 : this.#memory.start / ENTRY_WORDS;
+    this.#blockBytes = count * 4;
   }
 
   /** @returns the index of the new entry. */
   #insert(hashHi: number, hashLo: number, key: Uint8Array, start: number, length: number): number {
-    const words = this.#entries;
-    let index = (hashLo >>> 0) % this.#capacity;
+    const words = this.#views.entries;
+    let index = this.#home(hashLo);
     while (words[index * ENTRY_WORDS + KEY_AT] !== 0) index = this.#next(index);
-    const keyAt = this.#keysEnd;
-    this.#bytes[keyAt] = length >>> 8;
-    this.#bytes[keyAt + 1] = length;
-    copyKey(this.#bytes, keyAt + LENGTH_BYTES, key, start, length);
+    words[index * ENTRY_WORDS + KEY_AT] = this.#keysEnd;
+    const keyAt = this.#keyAt(index);
+    this.#views.bytes[keyAt] = length >>> 8;
+    this.#views.bytes[keyAt + 1] = length;
+    copyKey(this.#views.bytes, keyAt + LENGTH_BYTES, key, start, length);
     this.#keysEnd += LENGTH_BYTES + length;
     this.#keyBytes += LENGTH_BYTES + length;
     this.size++;
     words[index * ENTRY_WORDS + HASH_HI] = hashHi;
     words[index * ENTRY_WORDS + HASH_LO] = hashLo;
-    words[index * ENTRY_WORDS + KEY_AT] = keyAt;
     return index;
   }
 
   #fill(index: number, due: number, node: number): void {
-    this.#floats[index * ENTRY_FLOATS] = due;
-    this.#entries[index * ENTRY_WORDS + NODE] = node;
+    this.#views.floats[index * ENTRY_FLOATS] = due;
+    this.#views.entries[index * ENTRY_WORDS + NODE] = node;
     if (due < this.#earliest) this.#earliest = due;
   }
 }
