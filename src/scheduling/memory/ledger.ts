@@ -56,7 +56,7 @@ export class Ledger {
   }
 
   get usedBytes(): number {
-    return this.receiving + this.running + this.records + this.kept + this.reordered + this.#drainingBytes;
+    return this.receiving + this.running + this.records + this.kept + this.reordered + this.#drainingBytes();
   }
 
   get isFull(): boolean {
@@ -64,13 +64,13 @@ export class Ledger {
   }
 
   /** Memory that is freed without any further reservation. */
-  get #drainingBytes(): number {
+  #drainingBytes(): number {
     return this.loading + this.results + this.unsent + this.events;
   }
 
   /** Whether waiting for a reservation could deadlock, because little memory besides `ownBytes` would be freed meanwhile. */
   hasDrained(ownBytes: number): boolean {
-    return this.#drainingBytes - ownBytes <= this.limitBytes / 8;
+    return this.#drainingBytes() - ownBytes <= this.limitBytes / 8;
   }
 
   /** Whether one more request may be received beyond the limit. Its reply may be as large, as for ECHO. */
