@@ -19,12 +19,15 @@ export function toBytes(value: BytesLike): Uint8Array {
 
 /** Up to this length a loop is cheaper than a Buffer. Accessing `buffer` would also move a small array off the heap. */
 const LATIN1_LOOP_BYTES_MAX = 48;
+/** A reusable argument list for each length. A new one would be several times as large as its string. */
+const codesByLength: number[][] = [];
 
 /** Decodes one character per byte. Such strings work as map keys and need far less memory than a small array. */
 export function latin1(bytes: Uint8Array, start = 0, length = bytes.length - start): string {
   if (length > LATIN1_LOOP_BYTES_MAX)
     return Buffer.from(bytes.buffer, bytes.byteOffset + start, length).toString('latin1');
-  const codes = new Array<number>(length);
+  codesByLength[length] ??= new Array<number>(length);
+  const codes = codesByLength[length];
   for (let i = 0; i < length; i++) codes[i] = bytes[start + i]!;
   return String.fromCharCode.apply(undefined, codes);
 }

@@ -5,9 +5,9 @@
  * is its own list node, and the object of a deleted entry is reused for the next key. A lookup of an absent key, which
  * every plain write makes, reads one cache line.
  *
- * Keys are identified by the 53 hash bits of `keyNumber`, so different keys may share an entry.
+ * Keys are identified by the 53 hash bits of `keyNumber`, so different keys may share an entry unless lookups compare them.
  */
-import { keyNumber } from '../ring/key-ref.js';
+import { KEY_NUMBER_HI_MASK } from '../ring/key-ref.js';
 import { HashIndex } from '../storage/hash-index.js';
 
 /** Most deleted entries that are kept for reuse. */
@@ -15,11 +15,20 @@ const SPARE_MAX = 1024;
 
 /** The table manages these fields. Numeric fields need initial values, or V8 allocates for each assignment. */
 export class KeyEntry {
-  hashHi = 0;
-  hashLo = 0;
+  /** The halves of the hash as signed integers, which V8 stores without an object of their own. */
+  signedHi = 0;
+  signedLo = 0;
   position = 0;
   older: this | undefined;
   newer: this | undefined;
+
+  get hashHi(): number {
+    return this.signedHi >>> 0;
+  }
+
+  get hashLo(): number {
+    return this.signedLo >>> 0;
+  }
 }
 
 export class RecentKeys<E extends KeyEntry> {
@@ -44,12 +53,15 @@ export class RecentKeys<E extends KeyEntry> {
     return this.#oldest;
   }
 
-  /** The entry is valid until it is deleted. */
-  get(hashHi: number, hashLo: number): E | undefined {
+  /**
+   * The entry is valid until it is deleted.
+   * @param isMatch tells keys with the same hash bits apart, so that each can have its own entry.
+   */
+  get(hashHi: number, hashLo: number, isMatch?: (entry: E) => boolean): E | undefined {
     const index = this.#index;
     for (let slot = index.first(hashLo); slot >= 0; slot = index.next(slot, hashLo)) {
       const entry = this.#entries[index.positionAt(slot)]!;
-      if (keyNumber(entry.hashHi, hashLo) === keyNumber(hashHi, hashLo)) return entry;
+      if (((entry.signedHi ^ hashHi) & KEY_NUMBER_HI_MASK) === 0 && isMatch?.(entry) !== false) return entry;
     }
     return undefined;
   }
@@ -57,11 +69,11 @@ export class RecentKeys<E extends KeyEntry> {
   /** Adds the newest entry, for a key that has none. The caller must set all its own fields, which may be another key's. */
   add(hashHi: number, hashLo: number): E {
     const entry = this.#spare.pop() ?? this.#create();
-    entry.hashHi = hashHi;
-    entry.hashLo = hashLo;
+    entry.signedHi = hashHi | 0;
+    entry.signedLo = hashLo | 0;
     entry.position = this.#freePositions.pop() ?? this.#entries.length;
     this.#entries[entry.position] = entry;
-    this.#index.insert(hashLo, entry.position);
+    this.#index.insert(entry.signedLo, entry.position);
     this.#append(entry);
     return entry;
   }
@@ -74,7 +86,7 @@ export class RecentKeys<E extends KeyEntry> {
 
   delete(entry: E): void {
     this.#unlink(entry);
-    this.#index.delete(entry.hashLo, entry.position);
+    this.#index.delete(entry.signedLo, entry.position);
     this.#entries[entry.position] = undefined;
     this.#freePositions.push(entry.position);
     entry.older = entry.newer = undefined;

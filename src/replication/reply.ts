@@ -2,7 +2,7 @@
  * A replica's reply to one request, local or decoded from a frame. The sender reuses the object, so read the fields
  * before calling anything else.
  */
-import { copyRange } from '../base/bytes.js';
+import { copyBetween } from '../base/bytes.js';
 import type { ErrorCode } from '../base/errors.js';
 import { RecordRef } from '../version/record-ref.js';
 
@@ -122,10 +122,10 @@ export class Reply {
     this.code = other.code;
     this.message = other.message;
     if (other.kind !== 'record') return this;
-    const { bytes, start, length } = other.record;
+    const { view, start, length } = other.record;
     const { record } = this;
     if (record.bytes.length < length) record.setWhole(new Uint8Array(Math.max(length, COPY_BYTES_MIN)));
-    copyRange(record.bytes, 0, bytes, start, length);
+    copyBetween(record.view, 0, view, start, length);
     record.length = length;
     return this;
   }

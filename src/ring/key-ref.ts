@@ -3,9 +3,12 @@
 import { copyBytes, latin1 } from '../base/bytes.js';
 import { databaseOf } from '../base/databases.js';
 
+/** The bits of a hash's upper half that {@link keyNumber} keeps. */
+export const KEY_NUMBER_HI_MASK = 0x1fffff;
+
 /** 53 bits of a key's hash as a safe integer, which is a cheaper map key than a string. Different keys may collide. */
 export function keyNumber(hashHi: number, hashLo: number): number {
-  return (hashHi & 0x1fffff) * 4294967296 + (hashLo >>> 0);
+  return (hashHi & KEY_NUMBER_HI_MASK) * 4294967296 + (hashLo >>> 0);
 }
 
 const NO_BYTES = new Uint8Array(0);
@@ -38,6 +41,12 @@ export class KeyRef {
     const own = this.bytes.length >= length ? this.bytes : new Uint8Array(Math.max(64, length));
     for (let i = 0; i < length; i++) own[i] = bytes[start + i]!;
     this.set(own, 0, length, hashHi, hashLo);
+  }
+
+  equals({ bytes, start, length }: KeyRef): boolean {
+    if (length !== this.length) return false;
+    for (let i = 0; i < length; i++) if (this.bytes[this.start + i] !== bytes[start + i]) return false;
+    return true;
   }
 
   /** The key as a Latin-1 string, for use in maps. */

@@ -189,7 +189,7 @@ export function readHashLoField(frame: Frame): number {
 
 /**
  * For prefetching: scans up to `hashes.length` undelivered frames, and stores the low half of the key hash of each
- * REPLICA_READ and REPLICA_APPLY. It validates nothing; the decoder reports malformed frames.
+ * REPLICA_READ, REPLICA_APPLY and REPLICA_PROMISE. It validates nothing; the decoder reports malformed frames.
  * @returns the number of hashes stored.
  */
 export function readHashesAhead(view: DataView, from: number, end: number, hashes: Int32Array): number {
@@ -198,7 +198,7 @@ export function readHashesAhead(view: DataView, from: number, end: number, hashe
   for (let frames = 0; frames < hashes.length && at + HEADER_BYTES <= end; frames++) {
     const type = view.getUint8(at + TYPE_OFFSET);
     const hashAt = at + HEADER_BYTES + view.getUint16(at + KEY_LENGTH_OFFSET) + HASH_OFFSET + 4;
-    if ((type === REPLICA_READ || type === REPLICA_APPLY) && hashAt + 4 <= end)
+    if ((type === REPLICA_READ || type === REPLICA_APPLY || type === REPLICA_PROMISE) && hashAt + 4 <= end)
       hashes[count++] = view.getInt32(hashAt);
     at += LENGTH_BYTES + view.getUint32(at);
   }

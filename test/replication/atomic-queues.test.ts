@@ -125,3 +125,21 @@ t.test('closing fails the operations that wait', async (t) => {
   succeed();
   t.equal(running.length, 1);
 });
+
+t.test('keys with the same hash have separate queues', async (t) => {
+  const clock = new VirtualClock();
+  const batches = new Map<string, AtomicBatch>();
+  const queues = new AtomicQueues(
+    { clock, work: new WorkBudget(clock) },
+    (key, batch) => batches.set(key.id(), batch),
+    () => {},
+  );
+  const names = ['ab', 'a', 'ac'];
+  for (const name of names) queues.add(keyOf(name), { apply: () => undefined, onDone() {}, onError() {} }, 0);
+  t.strictSame([...batches.keys()], names);
+  batches.get('a')?.end();
+  t.strictSame(
+    names.map((name) => queues.isBusy(keyOf(name))),
+    [true, false, true],
+  );
+});

@@ -2,6 +2,7 @@
  * The prepare round of an atomic operation: asks the replicas to promise a ballot and to return their record. If the newest record,
  * the *base*, is not committed, the round runs again and carries it. {@link PromiseQuorum} decides.
  */
+import { copyBetween } from '../../base/bytes.js';
 import { type ErrorCode, unreachable } from '../../base/errors.js';
 import { majority } from '../../membership/config/cluster-config.js';
 import { expiredForm, isExpired, recordVersion } from '../../version/record.js';
@@ -136,7 +137,9 @@ export class PrepareRound {
 
   decide(): PromiseDecision {
     const outstanding = this.outstanding - (this.#hasConflict ? this.#countStalled() : 0);
-    if (this.quorum.decide(outstanding) === COMPUTE) this.#expireBase();
+    const decision = this.quorum.decide(outstanding);
+    if (decision !== COMPUTE) return decision;
+    this.#expireBase();
     return this.quorum.decide(outstanding);
   }
 
@@ -200,8 +203,9 @@ export class PrepareRound {
     this.#objections.refuse(code, message);
   }
 
-  #keepBase({ bytes, start, length }: RecordRef): void {
-    this.base.copy(bytes, start, length);
+  #keepBase({ view, start, length }: RecordRef): void {
+    this.base.reserve(length);
+    copyBetween(this.base.view, this.base.start, view, start, length);
     this.#onSize(length);
   }
 

@@ -122,7 +122,7 @@ export class Proposer extends Request {
   #begin(): void {
     const { context } = this;
     const live = this.countLive();
-    if (live < this.#majority) return this.awaitsLinks ? undefined : this.#failUnavailable(live);
+    if (live < this.#majority()) return this.awaitsLinks ? undefined : this.#failUnavailable(live);
     if (this.#attempts.count++ === 0 && this.#tryFastPath()) return;
     const time = context.hybridClock.issue(
       Math.max(this.#objections.highestTime, this.#batch.highestStamp()),
@@ -155,7 +155,7 @@ export class Proposer extends Request {
       prepare.release();
       return this.#retry();
     }
-    if (!prepare.checkEarlierAttempts(this.#isDefinite)) return;
+    if (!prepare.checkEarlierAttempts(this.#isDefinite())) return;
     if (this.#batch.isEmpty) return this.#abandon();
     this.#attempts.onBase(base);
     const step = this.#proposal.stepOn(prepare.base, base, prepare.ballot, watermark);
@@ -201,13 +201,13 @@ export class Proposer extends Request {
     context.renew(this);
     this.#phase = 'accept';
     context.counters.atomicRounds++;
-    this.#accept.start(this.#acceptancesWanted, firstRound);
+    this.#accept.start(this.#acceptancesWanted(), firstRound);
   }
 
   #afterAccept(): void {
     const { isCrossing } = this.#accept;
     const decision = this.#accept.decide();
-    if (decision === DONE || (this.#isCommitted && (isCrossing || decision !== WAIT))) this.#onCommitted();
+    if (decision === DONE || (this.#isCommitted() && (isCrossing || decision !== WAIT))) this.#onCommitted();
     else if (isCrossing) this.#afterCrossing();
     // The proposal is dead, so the batch can run again under a new ballot.
     else if (decision === RESEND) this.#retry();
@@ -233,10 +233,10 @@ export class Proposer extends Request {
     this.#prepare.release();
     this.#attempts.onConflict();
     const { refusal } = this.#objections;
-    if (refusal !== undefined && this.#prepare.eligible < this.#majority)
+    if (refusal !== undefined && this.#prepare.eligible < this.#majority())
       return this.fail(refusal.code, refusal.message, true);
     const live = this.countLive();
-    if (live < this.#majority) return this.#failUnavailable(live);
+    if (live < this.#majority()) return this.#failUnavailable(live);
     this.#retry();
   }
 
@@ -301,18 +301,18 @@ export class Proposer extends Request {
     accept.close();
     this.context.renew(this);
     this.lookUpReplicas();
-    accept.resume(this.#acceptancesWanted, acceptedBy);
+    accept.resume(this.#acceptancesWanted(), acceptedBy);
     this.proceed();
   }
 
   // Timeouts and failures.
 
   override onSweep(nowMs: number): void {
-    if (this.#isCommitted) {
+    if (this.#isCommitted()) {
       this.#committedAtMs ??= nowMs;
       if (nowMs - this.#committedAtMs >= EXTRA_WAIT_MS_MAX) return this.#onCommitted();
     }
-    this.#batch.expire(nowMs, this.#isDefinite);
+    this.#batch.expire(nowMs, this.#isDefinite());
     if (this.#batch.isEmpty) return this.#abandon();
     if (nowMs < this.#attempts.backoffUntilMs) return;
     if (this.#phase === 'prepare') this.#prepare.resend();
@@ -324,9 +324,9 @@ export class Proposer extends Request {
   }
 
   override onDeadline(): void {
-    if (this.#isCommitted) return this.#onCommitted();
+    if (this.#isCommitted()) return this.#onCommitted();
     if (this.#phase === 'prepare') this.#prepare.release();
-    this.fail('QUORUM_TIMEOUT', `timed out waiting for a quorum for ${this.keyText()}`, this.#isDefinite);
+    this.fail('QUORUM_TIMEOUT', `timed out waiting for a quorum for ${this.keyText()}`, this.#isDefinite());
   }
 
   /**
@@ -340,7 +340,7 @@ export class Proposer extends Request {
   }
 
   #failUnavailable(live: number): void {
-    const message = `${this.keyText()} needs ${this.#majority} of its ${this.owners.length} replicas, ${live} can answer`;
+    const message = `${this.keyText()} needs ${this.#majority()} of its ${this.owners.length} replicas, ${live} can answer`;
     this.fail('QUORUM_UNAVAILABLE', message, true);
   }
 
@@ -348,7 +348,7 @@ export class Proposer extends Request {
   #failUncommitted(isDefinite: boolean): void {
     const { code = 'QUORUM_CONTESTED', message = 'another operation may have superseded this one' } =
       this.#objections.refusal ?? {};
-    const text = `${this.#accept.quorum.accepted} of ${this.#majority} acks for ${this.keyText()}; ${message}`;
+    const text = `${this.#accept.quorum.accepted} of ${this.#majority()} acks for ${this.keyText()}; ${message}`;
     this.fail(isDefinite ? code : 'QUORUM_CONTESTED', text, isDefinite);
   }
 
@@ -366,23 +366,23 @@ export class Proposer extends Request {
     super.finish();
   }
 
-  // Quorums and accounting.
+  // Quorums and accounting. These are methods, because Node.js 20 reads a private getter through the runtime.
 
-  get #majority(): number {
+  #majority(): number {
     return majority(this.owners.length);
   }
 
   /** A majority decides. A larger W is awaited while its replicas respond, so that reads with a small R see the result. */
-  get #acceptancesWanted(): number {
-    return Math.max(this.#majority, quorumOf(this.context.placement.writeQuorum, this.owners.length));
+  #acceptancesWanted(): number {
+    return Math.max(this.#majority(), quorumOf(this.context.placement.writeQuorum, this.owners.length));
   }
 
-  get #isCommitted(): boolean {
-    return this.#phase === 'accept' && this.#accept.quorum.accepted >= this.#majority;
+  #isCommitted(): boolean {
+    return this.#phase === 'accept' && this.#accept.quorum.accepted >= this.#majority();
   }
 
   /** No proposal so far has taken effect, or ever will. */
-  get #isDefinite(): boolean {
+  #isDefinite(): boolean {
     return !this.#attempts.mayHaveBeenSeen && (this.#phase !== 'accept' || this.#accept.quorum.isNowhere);
   }
 

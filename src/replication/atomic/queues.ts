@@ -10,6 +10,7 @@ import { REQUEST_TIMEOUT_MS_DEFAULT } from '../../base/limits.js';
 import type { Clock } from '../../ports/clock.js';
 import { KeyRef } from '../../ring/key-ref.js';
 import { Ticket, type WorkBudget } from '../../scheduling/work-budget.js';
+import { KeyEntry, RecentKeys } from '../recent-keys.js';
 import { AtomicBatch, type BatchOwner, OVERDUE, type WaitingOperation } from './batch.js';
 import { BatchWindow } from './batch-window.js';
 import type { AtomicOperation } from './operation.js';
@@ -18,7 +19,6 @@ import type { AtomicOperation } from './operation.js';
 const BATCH_MAX = 1000;
 /** Most batches that start in one turn of the event loop, so that replies and heartbeats are handled in between. */
 const STARTS_PER_TURN = 128;
-const POOL_MAX = 4096;
 
 interface Entry extends WaitingOperation {
   deadlineMs: number;
@@ -26,8 +26,7 @@ interface Entry extends WaitingOperation {
 }
 
 /** The operations of one key. It is in use while one of them waits or is in flight. */
-class Queue implements BatchOwner {
-  id = '';
+class Queue extends KeyEntry implements BatchOwner {
   readonly key = new KeyRef();
   waiting: Entry[] = [];
   /** The operations that the batch in flight has handed back. */
@@ -50,13 +49,13 @@ class Queue implements BatchOwner {
   readonly #queues: AtomicQueues;
 
   constructor(queues: AtomicQueues) {
+    super();
     this.#queues = queues;
     this.work = queues.work;
   }
 
   /** Assigns an idle queue to a key. */
-  open(id: string, key: KeyRef): void {
-    this.id = id;
+  open(key: KeyRef): void {
     this.key.copyFrom(key);
     this.isFailing = false;
     this.progressMs = Number.NEGATIVE_INFINITY;
@@ -94,8 +93,7 @@ export class AtomicQueues {
   readonly #start: (key: KeyRef, batch: AtomicBatch, timeoutMs: number) => void;
   /** Takes over an operation that met an intent. */
   readonly onIntent: (key: KeyRef, waiting: WaitingOperation, intent: Uint8Array) => void;
-  readonly #queues = new Map<string, Queue>();
-  readonly #pool: Queue[] = [];
+  readonly #queues = new RecentKeys<Queue>(() => new Queue(this));
   readonly #window = new BatchWindow();
   /** The keys in line to start a batch. */
   #first: Queue | undefined;
@@ -132,7 +130,11 @@ export class AtomicQueues {
   }
 
   isBusy(key: KeyRef): boolean {
-    return this.#queues.has(key.id());
+    return this.#queueOf(key) !== undefined;
+  }
+
+  #queueOf(key: KeyRef): Queue | undefined {
+    return this.#queues.get(key.hashHi, key.hashLo, (queue) => queue.key.equals(key));
   }
 
   /**
@@ -140,16 +142,17 @@ export class AtomicQueues {
    * @param timeoutMs 0 for the default.
    */
   add(key: KeyRef, operation: AtomicOperation, timeoutMs: number): void {
-    const id = key.id();
-    let queue = this.#queues.get(id);
+    let queue = this.#queueOf(key);
     if (queue === undefined) {
-      queue = this.#pool.pop() ?? new Queue(this);
-      queue.open(id, key);
-      this.#queues.set(id, queue);
+      queue = this.#queues.add(key.hashHi, key.hashLo);
+      queue.open(key);
       this.#lineUp(queue);
     }
     const deadlineMs = this.#clock.monotonicMs() + (timeoutMs || REQUEST_TIMEOUT_MS_DEFAULT);
-    queue.waiting.push({ operation, deadlineMs, hasOwnTimeout: timeoutMs !== 0 });
+    const entry = { operation, deadlineMs, hasOwnTimeout: timeoutMs !== 0 };
+    // Most keys have one operation, and the first push would reserve room for 17.
+    if (queue.waiting.length === 0) queue.waiting = [entry];
+    else queue.waiting.push(entry);
     this.#waiting++;
     this.#dueMs = Math.min(this.#dueMs, deadlineMs);
     this.#startBatches();
@@ -160,7 +163,7 @@ export class AtomicQueues {
     if (nowMs < this.#dueMs) return;
     this.#dueMs = Number.POSITIVE_INFINITY;
     const overdue: AtomicOperation[] = [];
-    for (const queue of this.#queues.values()) {
+    for (const queue of this.#queues) {
       const { waiting } = queue;
       if (queue.isPaused) queue.progressMs = nowMs;
       else if (!queue.isRunning) this.#noteProgress(queue);
@@ -182,7 +185,7 @@ export class AtomicQueues {
   /** Fails the operations that have not begun. */
   close(): void {
     const { code, message } = stoppingError();
-    const entries = [...this.#queues.values()].flatMap(({ waiting }) => waiting.splice(0));
+    const entries = [...this.#queues].flatMap(({ waiting }) => waiting.splice(0));
     this.#waiting = 0;
     for (const { operation } of entries) operation.onError(code, message, true);
   }
@@ -209,10 +212,7 @@ export class AtomicQueues {
     this.work.cancel(queue.ticket);
     queue.ticket = new Ticket('write');
     if (queue.waiting.length > 0) this.#lineUp(queue);
-    else {
-      this.#queues.delete(queue.id);
-      if (this.#pool.length < POOL_MAX) this.#pool.push(queue);
-    }
+    else this.#queues.delete(queue);
   }
 
   /** The postponed operations keep their place, so the key's later operations wait with them. */

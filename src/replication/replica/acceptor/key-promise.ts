@@ -1,4 +1,5 @@
 /** One entry of the promise table in `key-promises.ts`. */
+import { REQUEST_TIMEOUT_MS_MAX } from '../../../base/limits.js';
 import { KeyEntry } from '../../recent-keys.js';
 import type { PromiseSpan } from './promise-span.js';
 
@@ -29,6 +30,11 @@ export class KeyPromise extends KeyEntry {
     this.node = node;
     this.promisedAtMs = promisedAtMs;
     this.hasEnded = false;
+  }
+
+  /** Rounds up, because V8 allocates an object for a field that holds fractions. */
+  retainFrom(nowMs: number): void {
+    this.retainUntilMs = Math.ceil(nowMs) + REQUEST_TIMEOUT_MS_MAX;
   }
 
   hasBallot(time: number, node: number): boolean {

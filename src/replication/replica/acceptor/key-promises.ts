@@ -151,7 +151,7 @@ export class KeyPromises {
     const promise = known ?? this.#entries.add(hashHi, hashLo);
     if (known !== undefined) this.#entries.touch(known);
     // The entry may have belonged to a key whose hash bits collide.
-    promise.hashHi = hashHi;
+    promise.signedHi = hashHi | 0;
     promise.id = id;
     return promise;
   }
@@ -214,7 +214,7 @@ export class KeyPromises {
     promise.setPrevious(time, node, promisedAtMs);
     promise.spans = new PromiseSpan(undefined, { time, node }, now, undefined);
     promise.hasEnded = holds(engine, engineKey(slotOf(hi), key), lo, time, node);
-    promise.retainUntilMs = now + REQUEST_TIMEOUT_MS_MAX;
+    promise.retainFrom(now);
   }
 
   /** The promise that blocks this version, if any. Valid until the next promise is made. */
@@ -331,7 +331,7 @@ export class KeyPromises {
     } else if (!promise.hasBallot(time, node))
       promise.setPrevious(promise.time, promise.node, promise.promisedAtMs);
     promise.setBallot(time, node, now);
-    promise.retainUntilMs = now + REQUEST_TIMEOUT_MS_MAX;
+    promise.retainFrom(now);
     let { spans } = promise;
     if (spans !== undefined && !isSameKey) spans.reset(held, { time, node }, now, undefined);
     else if (spans?.isOwnPromiseTo(time, node) !== true)
@@ -357,7 +357,7 @@ export class KeyPromises {
     if (promise === undefined || promise.hashHi !== hashHi) return;
     if (compareVersions(time, node, promise.time, promise.node) < 0) return;
     promise.hasEnded = true;
-    promise.retainUntilMs = this.#clock.monotonicMs() + REQUEST_TIMEOUT_MS_MAX;
+    promise.retainFrom(this.#clock.monotonicMs());
     this.#startVoting(promise);
   }
 

@@ -20,6 +20,7 @@ export class PromiseSpan {
   #ballotNode = 0;
   /** False if the range also stands for earlier promises, or for those of another process. It then includes its ballot. */
   #isOwn = false;
+  /** Rounded, so that V8 stores it in place. */
   #promisedAtMs = 0;
   #earlier: PromiseSpan | undefined;
 
@@ -45,7 +46,7 @@ export class PromiseSpan {
     this.ballotTime = ballot.time;
     this.#ballotNode = ballot.node;
     this.#isOwn = from !== undefined;
-    this.#promisedAtMs = promisedAtMs;
+    this.#promisedAtMs = Math.ceil(promisedAtMs);
     this.#earlier = earlier;
     this.#mergeOld();
   }
