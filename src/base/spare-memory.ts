@@ -1,6 +1,7 @@
 /**
  * A process-wide pool of large arrays, reused for frames and records. V8 runs a full garbage collection for every few
  * tens of megabytes of arrays allocated, which costs more than all the copying of large values.
+ * Small, short-lived copies share blocks instead.
  */
 
 /** Smaller arrays are cheap to allocate, and are not pooled. */
@@ -9,6 +10,12 @@ const SPARE_BYTES_MAX = 16 * 1024 * 1024;
 /** A pooled array may be at most this many times longer than requested. */
 const WASTE_MAX = 2;
 
+/** V8 keeps an array of up to this size on its heap, where it is cheap. */
+const HEAP_BYTES_MAX = 64;
+const BLOCK_BYTES = 2048;
+
+let block = new ArrayBuffer(BLOCK_BYTES);
+let blockEnd = 0;
 const spare: Uint8Array[] = [];
 let spareBytes = 0;
 
@@ -28,6 +35,20 @@ export function recycleMemory(memory: Uint8Array): void {
   if (memory.length < BYTES_MIN || spareBytes + memory.length > SPARE_BYTES_MAX) return;
   spare.push(memory);
   spareBytes += memory.length;
+}
+
+/** A copy that may share a small buffer with others, and keeps all of it alive. Use it only for the duration of a request. */
+export function transientCopy(bytes: Uint8Array): Uint8Array {
+  const { length } = bytes;
+  if (length <= HEAP_BYTES_MAX || length > BLOCK_BYTES / 2) return new Uint8Array(bytes);
+  if (blockEnd + length > BLOCK_BYTES) {
+    block = new ArrayBuffer(BLOCK_BYTES);
+    blockEnd = 0;
+  }
+  const copy = new Uint8Array(block, blockEnd, length);
+  blockEnd += length;
+  copy.set(bytes);
+  return copy;
 }
 
 /** An array of `count` 32-bit words, with unspecified contents. */

@@ -26,13 +26,19 @@ export type Range = { readonly first: number; readonly last: number };
 
 export const EMPTY = new Uint8Array(0);
 
+/** The sum of two such integers is exact without BigInt, whose conversions are slow. */
+const SMALL_INTEGER = /^(?:0|-?[1-9]\d{0,14})$/;
+
 /** Adds to a 64-bit integer. */
 export const INCREMENT: StringOperation<Addend, Sum> = {
   access: 'write',
   featureLevel: 1,
   parse: (body) => ({ by: requireInt64(stringField(body, 'by') ?? '1') }),
   apply({ by }, found) {
-    const current = parseInt64(numberIn(found));
+    const text = numberIn(found);
+    if (SMALL_INTEGER.test(text) && SMALL_INTEGER.test(by))
+      return storeSum(String(Number(text) + Number(by)), found);
+    const current = parseInt64(text);
     if (current === undefined) throw definite('BAD_REQUEST', NOT_AN_INTEGER);
     const sum = current + BigInt(by);
     if (!isInt64(sum)) throw definite('BAD_REQUEST', 'increment or decrement would overflow');

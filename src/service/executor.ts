@@ -167,8 +167,8 @@ export function replyOf({ result, version, isFast }: Executed, identity: RetryId
 }
 
 /** Only saves the most frequent writes the cost of a reservation. */
-function hasSmallResult(operation: Operation): boolean {
-  return operation.op === 'increment' || (operation.op === 'set' && operation.get !== true);
+function hasSmallResult({ op, get }: Operation): boolean {
+  return op === 'increment' || (get !== true && (op === 'set' || op === 'delete' || op === 'expire'));
 }
 
 interface StepCallbacks {

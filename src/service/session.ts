@@ -269,7 +269,8 @@ export class ServiceSession {
     if (accessOf(operation) === 'read') return executor.read(key, operation, r, execution);
     const claims = this.#claims;
     if (claims.isEmpty) return forwarding.write(key, operation, execution);
-    const [{ hashLo }, bytes] = [executor.keyRef(key), encodedBytesMax(operation)];
+    const { hashLo } = executor.keyRef(key);
+    const bytes = encodedBytesMax(operation);
     if (!claims.holdsWrite(hashLo, bytes)) return forwarding.write(key, operation, execution);
     const copy = copyBytes(key);
     return claims.released(hashLo, bytes, timeoutMs).then(() => forwarding.write(copy, operation, execution));

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { recycleMemory, takeMemory } from '../../src/base/spare-memory.js';
+import { recycleMemory, takeMemory, transientCopy } from '../../src/base/spare-memory.js';
 
 const KIB = 1024;
 
@@ -27,4 +27,11 @@ t.test('small arrays are not pooled, and the pool is bounded', async (t) => {
   for (const memory of many) recycleMemory(memory);
   const again = Array.from({ length: 40 }, () => takeMemory(1024 * KIB));
   t.equal(again.filter((memory) => many.includes(memory)).length, 16);
+});
+
+t.test('transient copies are independent of their sources and of each other', async (t) => {
+  const sources = Array.from({ length: 3 * KIB }, (_, length) => new Uint8Array(length).fill(length));
+  const copies = sources.map(transientCopy);
+  for (const source of sources) source.fill(0);
+  t.ok(copies.every((copy, length) => Buffer.alloc(length, length).equals(copy)));
 });

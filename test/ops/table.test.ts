@@ -132,3 +132,14 @@ for (const name of OPERATION_NAMES)
     );
     t.ok(applied > 10, `applied ${applied} times`);
   });
+
+t.test('an increment is exact around 2^53', async (t) => {
+  const numbers = [1n, 10n ** 15n - 1n, 2n ** 53n - 2n, 2n ** 53n + 1n].flatMap((n) => [n, -n]);
+  for (const current of numbers) {
+    const found = { value: Buffer.from(String(current)), expiryMs: 0, version: { time: 1, node: 2 } };
+    t.strictSame(
+      numbers.map((by) => applyOperation({ op: 'increment', by: String(by) }, found, 0).result.value),
+      numbers.map((by) => String(current + by)),
+    );
+  }
+});

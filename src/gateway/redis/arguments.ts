@@ -4,6 +4,7 @@ import type { RequestArguments } from '../../wire/resp/request-parser.js';
 const MINUS = 0x2d;
 const ZERO = 0x30;
 const NINE = 0x39;
+const LOWER_A = 0x61;
 const DIGITS_SAFE = 15;
 const INT64_DIGITS = 19;
 const INT64_MAX = 2n ** 63n - 1n;
@@ -18,7 +19,9 @@ export function integerAt(args: RequestArguments, i: number): number | undefined
 
 /** Like {@link integerAt}, without rounding. */
 export function wideIntegerAt(args: RequestArguments, i: number): bigint | undefined {
-  return integerAt(args, i) === undefined ? undefined : BigInt(args.text(i));
+  const rounded = integerAt(args, i);
+  if (rounded === undefined) return undefined;
+  return Number.isSafeInteger(rounded) ? BigInt(rounded) : BigInt(args.text(i));
 }
 
 export function parseInteger(bytes: Uint8Array, start: number, length: number): number | undefined {
@@ -45,7 +48,10 @@ function isInt64(bytes: Uint8Array, from: number, digits: number, isNegative: bo
 
 /** Argument `i` in upper case. */
 export function keywordAt(args: RequestArguments, i: number): string {
-  return args.text(i).toUpperCase();
+  const text = args.text(i);
+  // `toUpperCase` calls into the runtime, and most clients send upper case.
+  for (let at = 0; at < text.length; at++) if (text.charCodeAt(at) >= LOWER_A) return text.toUpperCase();
+  return text;
 }
 
 /** Argument `i` as UTF-8. Invalid bytes become U+FFFD, which no user's name contains. */

@@ -85,8 +85,8 @@ export class ReplyWriter {
     this.#header(INTEGER, n);
   }
 
-  /** A 64-bit integer. */
-  wideInteger(n: bigint): void {
+  /** A 64-bit integer, or its decimal form. */
+  wideInteger(n: bigint | string): void {
     this.#line(INTEGER, String(n));
   }
 

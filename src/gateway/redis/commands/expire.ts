@@ -2,6 +2,7 @@
 
 import { EXPIRY_MS_MAX } from '../../../base/limits.js';
 import type { ExpiryCondition } from '../../../ops/expiry.js';
+import { isInt64 } from '../../../ops/fields.js';
 import { WRITE } from '../../../service/access/key-access.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { errorArgumentAt, keywordAt, wideIntegerAt } from '../arguments.js';
@@ -10,7 +11,6 @@ import type { Command, CommandContext } from '../execution/command-context.js';
 import { replyDone } from '../replies.js';
 import { invalidExpiry } from './set.js';
 
-const INT64_MAX = 2n ** 63n - 1n;
 const GENERIC_WRITE = { flags: ['write', 'fast'], group: 'generic', keyAccess: WRITE } as const;
 
 export const EXPIRE_COMMANDS: readonly Command[] = [
@@ -40,6 +40,7 @@ export const EXPIRE_COMMANDS: readonly Command[] = [
 
 function expireCommand(name: string, since: string, summary: string, unit: string): Command {
   const isAbsolute = unit.startsWith('unix-time');
+  const unitMs = unit.endsWith('milliseconds') ? 1n : 1000n;
   return {
     ...GENERIC_WRITE,
     name,
@@ -51,7 +52,7 @@ function expireCommand(name: string, since: string, summary: string, unit: strin
       if (typeof conditions === 'string') return context.fail(conditions);
       const number = wideIntegerAt(args, 2);
       if (number === undefined) return context.fail(NOT_AN_INTEGER);
-      const expiryMs = expiryMsOf(context, number, unit.endsWith('milliseconds') ? 1n : 1000n, isAbsolute);
+      const expiryMs = expiryMsOf(context, number, unitMs, isAbsolute);
       if (expiryMs === undefined) return context.fail(invalidExpiry(context));
       context.execute({ op: 'expire', expiry: expiryMs, if: conditions }, replyDone);
     },
@@ -66,14 +67,14 @@ function expiryMsOf(
   isAbsolute: boolean,
 ): number | undefined {
   const given = number * unitMs;
-  if (given > INT64_MAX || given < -INT64_MAX - 1n) return undefined;
-  const expiryMs = given + (isAbsolute ? 0n : BigInt(context.nowMs));
-  if (expiryMs > EXPIRY_MS_MAX) return undefined;
-  return expiryMs < 1n ? 1 : Number(expiryMs);
+  if (!isInt64(given)) return undefined;
+  const expiryMs = Number(given) + (isAbsolute ? 0 : context.nowMs);
+  return expiryMs > EXPIRY_MS_MAX ? undefined : Math.max(1, expiryMs);
 }
 
 /** Returns the parsed conditions, or an error text. */
 function conditionsOf(args: RequestArguments): readonly ExpiryCondition[] | string {
+  if (args.count === 3) return [];
   const given = new Set<ExpiryCondition>();
   for (let i = 3; i < args.count; i++) {
     const keyword = keywordAt(args, i);

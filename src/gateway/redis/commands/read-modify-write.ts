@@ -22,7 +22,7 @@ export const READ_MODIFY_WRITE_COMMANDS: readonly Command[] = [
     syntax: 'key',
     summary: 'Increments an integer by one. A missing key counts as 0.',
     since: '1.0.0',
-    begin: (context) => incrementBy(context, 1n),
+    begin: (context) => incrementBy(context, 1),
   },
   {
     ...FAST_WRITE,
@@ -30,7 +30,7 @@ export const READ_MODIFY_WRITE_COMMANDS: readonly Command[] = [
     syntax: 'key',
     summary: 'Decrements an integer by one. A missing key counts as 0.',
     since: '1.0.0',
-    begin: (context) => incrementBy(context, -1n),
+    begin: (context) => incrementBy(context, -1),
   },
   {
     ...FAST_WRITE,
@@ -119,10 +119,8 @@ export const READ_MODIFY_WRITE_COMMANDS: readonly Command[] = [
   },
 ];
 
-function incrementBy(context: CommandContext, by: bigint): void {
-  context.execute({ op: 'increment', by: String(by) }, (reply, { value }) =>
-    reply.wideInteger(BigInt(value)),
-  );
+function incrementBy(context: CommandContext, by: bigint | number): void {
+  context.execute({ op: 'increment', by: String(by) }, (reply, { value }) => reply.wideInteger(value));
 }
 
 /** GETEX. As in Redis, an invalid time is an error only if the key exists. */
@@ -132,6 +130,6 @@ function getAndExpire(context: CommandContext, args: RequestArguments): void {
   if (options === undefined) return context.fail(SYNTAX_ERROR);
   const expiryMs = expiryFrom(context, args, options);
   if (typeof expiryMs === 'string') return context.failIfExists(expiryMs, (reply) => reply.nil());
-  if (options.keywords.has('PERSIST')) context.execute({ op: 'persist', get: true }, replyBefore);
+  if (options.keywords.includes('PERSIST')) context.execute({ op: 'persist', get: true }, replyBefore);
   else context.execute({ op: 'expire', expiry: expiryMs, get: true }, replyBefore);
 }

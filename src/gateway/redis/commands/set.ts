@@ -4,6 +4,7 @@
  */
 
 import { EXPIRY_MS_MAX } from '../../../base/limits.js';
+import { transientCopy } from '../../../base/spare-memory.js';
 import { type KeyAccess, READ_WRITE, WRITE } from '../../../service/access/key-access.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, keywordAt } from '../arguments.js';
@@ -38,7 +39,8 @@ export const SET_COMMANDS: readonly Command[] = [
     since: '1.0.0',
     fence: 'acquire',
     keyAccess: WRITE,
-    begin: (context, args) => context.execute({ op: 'set', value: args.copy(2), if: 'absent' }, replyDone),
+    begin: (context, args) =>
+      context.execute({ op: 'set', value: transientCopy(args.view(2)), if: 'absent' }, replyDone),
   },
   setForCommand('setex', '2.0.0', 'seconds', 1000),
   setForCommand('psetex', '2.6.0', 'milliseconds', 1),
@@ -50,7 +52,8 @@ export const SET_COMMANDS: readonly Command[] = [
     summary: 'Sets the value of a key and returns the previous value.',
     since: '1.0.0',
     fence: 'both',
-    begin: (context, args) => context.execute({ op: 'set', value: args.copy(2), get: true }, replyBefore),
+    begin: (context, args) =>
+      context.execute({ op: 'set', value: transientCopy(args.view(2)), get: true }, replyBefore),
   },
 ];
 
@@ -109,18 +112,18 @@ export function set(
   const expiryMs = expiryFrom(context, args, options);
   if (typeof expiryMs === 'string') return context.fail(expiryMs);
   const { keywords } = options;
-  const isGet = keywords.has('GET');
-  const condition = keywords.has('NX') ? 'absent' : keywords.has('XX') ? 'present' : undefined;
-  if (condition === undefined && !isGet && !keywords.has('KEEPTTL')) {
+  const isGet = keywords.includes('GET');
+  const condition = keywords.includes('NX') ? 'absent' : keywords.includes('XX') ? 'present' : undefined;
+  if (condition === undefined && !isGet && !keywords.includes('KEEPTTL')) {
     if (expiryMs > 0 && expiryMs <= context.nowMs) return context.put(undefined, 0, 0, 0, w);
     return context.put(args.bytes, args.start(value), args.length(value), expiryMs, w);
   }
   if (w !== undefined) return context.fail(NEEDS_MAJORITY);
   const operation = {
     op: 'set',
-    value: args.copy(value),
+    value: transientCopy(args.view(value)),
     expiry: expiryMs || undefined,
-    keepExpiry: keywords.has('KEEPTTL'),
+    keepExpiry: keywords.includes('KEEPTTL'),
     if: condition,
   } as const;
   if (isGet) context.execute({ ...operation, get: true }, replyBefore);
@@ -131,7 +134,7 @@ const NEEDS_MAJORITY = 'ERR NX, XX, GET and KEEPTTL always use a majority quorum
 
 /** The parsed options, with the argument index of the expiry value. */
 export interface Options {
-  readonly keywords: ReadonlySet<string>;
+  readonly keywords: readonly string[];
   readonly expiry: ExpiryUnit | undefined;
   readonly numberIndex: number;
 }
@@ -167,19 +170,27 @@ export function optionsOf(
   end: number,
   known: ReadonlyMap<string, string>,
 ): Options | undefined {
-  const chosen = new Map<string, string>();
-  let [expiry, numberIndex]: [ExpiryUnit | undefined, number] = [undefined, 0];
+  const keywords: string[] = [];
+  let expiry: ExpiryUnit | undefined;
+  let numberIndex = 0;
   for (let i = from; i < end; i++) {
     const keyword = keywordAt(args, i);
     const unit = EXPIRY_UNITS.get(keyword);
-    const group = unit === undefined ? known.get(keyword) : 'expiry';
-    if (group === undefined || (chosen.get(group) ?? keyword) !== keyword) return undefined;
-    chosen.set(group, keyword);
+    if (!keywords.includes(keyword)) {
+      const group = groupOf(keyword, known);
+      if (group === undefined || keywords.some((other) => groupOf(other, known) === group)) return undefined;
+      keywords.push(keyword);
+    }
     if (unit === undefined) continue;
     if (i + 1 === end) return undefined;
-    [expiry, numberIndex] = [unit, ++i];
+    expiry = unit;
+    numberIndex = ++i;
   }
-  return { keywords: new Set(chosen.values()), expiry, numberIndex };
+  return { keywords, expiry, numberIndex };
+}
+
+function groupOf(keyword: string, known: ReadonlyMap<string, string>): string | undefined {
+  return EXPIRY_UNITS.has(keyword) ? 'expiry' : known.get(keyword);
 }
 
 /** Returns the expiry as Unix time in ms (0 for none), or an error text. */

@@ -153,12 +153,11 @@ export class Invocation implements CommandContext {
   }
 
   replyWith(pending: Promise<Reply>): void {
-    pending
-      .then(
-        (write) => this.reply(write),
-        (error: unknown) => this.fail(errorTextOf(error)),
-      )
-      .catch(this.session.faults.onFault);
+    const { faults } = this.session;
+    void pending.then(
+      (write) => faults.run(() => this.reply(write)),
+      (error: unknown) => faults.run(() => this.fail(errorTextOf(error))),
+    );
   }
 
   reply(write: Reply): void {

@@ -44,18 +44,17 @@ export async function writeAll<T>(
 /**
  * A value is a plain write. A deletion is an atomic operation, so that DEL returns an exact count and writes no
  * tombstone for a missing key.
- * @returns whether the key was changed.
+ * @returns the number of keys changed.
  */
-export async function writeKey(keys: Keys, { key, value }: KeyWrite): Promise<boolean> {
-  if (value === undefined) {
-    try {
-      return (await keys.execute(key, { op: 'delete' })).result.done;
-    } catch (error) {
+export function writeKey(keys: Keys, { key, value }: KeyWrite): Promise<number> {
+  if (value !== undefined) return keys.write(key, value).then(() => 1);
+  return keys.execute(key, { op: 'delete' }).then(
+    ({ result }) => (result.done ? 1 : 0),
+    (error: unknown) => {
       if (!isUnreadable(error)) throw error;
-    }
-  }
-  await keys.write(key, value);
-  return true;
+      return keys.write(key, undefined).then(() => 1);
+    },
+  );
 }
 
 /** @returns whether the key was changed. */

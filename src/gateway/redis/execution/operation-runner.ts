@@ -53,15 +53,16 @@ export class OperationRunner implements Runner {
     operation: O,
     onResult: (result: ResultOf<O>) => void,
   ): void {
-    this.execute(key, operation)
-      .then(
-        ({ result }) => {
+    const { faults } = this.#session;
+    // A `catch` would cost another promise and microtask.
+    void this.execute(key, operation).then(
+      ({ result }) =>
+        faults.run(() => {
           countLookUp(this.counters, result);
           onResult(result);
-        },
-        (error: unknown) => context.fail(errorTextOf(error)),
-      )
-      .catch(this.#session.faults.onFault);
+        }),
+      (error: unknown) => faults.run(() => context.fail(errorTextOf(error))),
+    );
   }
 
   readKeys(context: CommandContext, values: ManyValues, reply: Reply): void {
@@ -75,7 +76,8 @@ export class OperationRunner implements Runner {
 
   writeIndependently(writes: readonly KeyWrite[]): Promise<number> | undefined {
     if (writes.length > 1 && this.#session.multiKeyMode === 'atomic') return undefined;
-    return writeAll(writes, (write) => writeKey(this.#keys, write));
+    if (writes.length === 1) return writeKey(this.#keys, writes[0]!);
+    return writeAll(writes, (write) => writeKey(this.#keys, write).then(Boolean));
   }
 
   transact(context: CommandContext, request: ViewRequest<Reply>): void {
