@@ -92,8 +92,8 @@ export class ClientRouting {
   #chooseTarget(): void {
     const from = this.#target;
     const own = this.isFit ? [this.#self] : [];
-    // A starting node that named a peer would keep that target, and never get its share of the clients.
-    const successors = from === undefined ? [] : this.#successors();
+    // A starting or recovering node that named a peer would keep that target, and never get its share of the clients.
+    const successors = from === undefined && !this.#self.isLeaving ? [] : this.#successors();
     const fit = [...own, ...successors.filter(({ reach }) => reach !== NO_REACH)];
     this.#target = fit.find(({ name }) => name === from?.name) ?? fit[0];
     const to = this.#target ?? successors.find(({ name }) => name !== from?.name);

@@ -88,6 +88,16 @@ for (const disconnectWhenCutOff of [false, true])
     t.strictSame([listener, application, elsewhere].map(takePayloads), [['mymaster a 7400 b 7400'], [], []]);
   });
 
+t.test('a leaving node names a peer again after an outage', async (t) => {
+  const cluster = await started({ nodes: FIVE.slice(0, 4) });
+  await cluster.change('a', 'pause');
+  await cluster.change('a', 'leave', { name: 'd' });
+  await cluster.run(1000);
+  await cluster.restart('d');
+  await cluster.run(NOTICE_MS);
+  t.matchStrict(await masters(cluster, 'd'), /^[abc]$/);
+});
+
 t.test('links that reconnect at once move nobody', async (t) => {
   const cluster = await started({ options: { disconnectWhenCutOff: true } });
   const listener = await subscriber(cluster, 'a', LISTEN);
