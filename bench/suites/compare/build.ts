@@ -8,7 +8,7 @@ import { defineSuite } from '../../harness/suite.js';
 import { grouped, table } from '../../harness/table.js';
 import { RELEASES, releasedBuild } from '../../servers/releases.js';
 import { Contest, type Contestant, orderOf } from './contest.js';
-import { nativeContestant, redisContestant } from './contestants.js';
+import { clusterContestant } from './contestants.js';
 import { type Block, type BlockPlan, type BuildResult, measureInBlocks } from './cpu-ratio.js';
 import { GET_SET_LOADS } from './loads.js';
 import { loadOptions, PROTOCOL } from './options.js';
@@ -98,10 +98,7 @@ async function runBlock(
       ...settings,
       kvd: side === 'other' ? settings.kvd : undefined,
     });
-    contestants[side] =
-      settings.protocol === 'redis'
-        ? redisContestant(cluster, 0, settings, shell)
-        : nativeContestant(cluster, settings, shell);
+    contestants[side] = clusterContestant(cluster, settings, shell);
   }
   const contest = new Contest('other', contestants, settings, shell);
   await contest.preload(index);

@@ -41,3 +41,14 @@ export function nativeContestant(nodes: Servers, settings: ComparisonSettings, s
         : openConnections(nodes.addresses, count, { ...shared, pipeline }),
   };
 }
+
+/** Uses the protocol that `--protocol` selects. */
+export function clusterContestant(
+  nodes: Servers,
+  settings: ComparisonSettings & { readonly protocol: string },
+  shell: Shell,
+): Contestant {
+  return settings.protocol === 'redis'
+    ? redisContestant(nodes, 0, settings, shell)
+    : nativeContestant(nodes, settings, shell);
+}

@@ -3,7 +3,7 @@ import { DATA } from '../../harness/shared-options.js';
 import { defineSuite } from '../../harness/suite.js';
 import { trialTls } from '../../servers/trial-tls.js';
 import { runContest } from './contest.js';
-import { nativeContestant, redisContestant } from './contestants.js';
+import { clusterContestant } from './contestants.js';
 import { GET_SET_LOADS } from './loads.js';
 import { loadOptions, PROTOCOL } from './options.js';
 import { formatLoad, legendLines, methodLine } from './report.js';
@@ -25,9 +25,7 @@ without the handshakes. Both clusters run on loopback with temporary data.`,
     const start = async (isTls: boolean) => {
       const { shell, ...certificates } = await trialTls(isTls, host.shell);
       const cluster = await host.startCluster({ ...settings, ...certificates }, shell);
-      return settings.protocol === 'redis'
-        ? redisContestant(cluster, 0, settings, shell)
-        : nativeContestant(cluster, settings, shell);
+      return clusterContestant(cluster, settings, shell);
     };
     host.shell.say('starting 3 nodes with TLS and 3 without');
     const contestants = { plaintext: await start(false), quoral: await start(true) };
