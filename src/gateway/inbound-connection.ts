@@ -82,7 +82,7 @@ export class InboundConnection implements ConnectionHandler {
     this.#gate = new LoginGate({
       connection,
       clock: this.#faults.guardClock(clock),
-      access: () => this.#access,
+      access: () => this.#access(),
       deliver: (bytes) => this.#deliver(bytes),
       refuse: (reason) => this.#refuseLogin(reason),
     });
@@ -95,16 +95,16 @@ export class InboundConnection implements ConnectionHandler {
 
   /** Whether this is a client that has not logged in. */
   get isAnonymousClient(): boolean {
-    return this.#isClient && this.#access?.hasProvedIdentity === false;
+    return this.#isClient() && this.#access()?.hasProvedIdentity === false;
   }
 
-  get #access(): CallerAccess | undefined {
+  #access(): CallerAccess | undefined {
     return this.#redis?.store.access ?? this.#client?.access;
   }
 
   onData(bytes: Uint8Array): void {
     try {
-      if (!this.#isClient || !this.#holdIfNeeded(bytes)) this.#dispatch(bytes);
+      if (!this.#isClient() || !this.#holdIfNeeded(bytes)) this.#dispatch(bytes);
     } catch (error) {
       this.#onFault(error);
     }
@@ -167,7 +167,7 @@ export class InboundConnection implements ConnectionHandler {
   }
 
   /** False before the first frame, which may be a peer's handshake. Peers are never queued. */
-  get #isClient(): boolean {
+  #isClient(): boolean {
     return this.#frames === undefined ? this.#redis !== undefined : this.#frames.consumer === this.#client;
   }
 
@@ -208,7 +208,7 @@ export class InboundConnection implements ConnectionHandler {
   onEnd(): void {
     this.#guard(() => {
       if (this.#redis !== undefined) this.#redis.onEnd();
-      else if (this.#isClient) this.#client!.onEnd();
+      else if (this.#isClient()) this.#client!.onEnd();
       else this.end();
     });
   }
@@ -218,7 +218,7 @@ export class InboundConnection implements ConnectionHandler {
     this.#gate?.onClose();
     this.#guard(() => this.#frames?.onClose(error));
     // A link may have taken the connection over from a session that had watches.
-    if (!this.#isClient) this.#guard(() => this.#client?.onClosed());
+    if (!this.#isClient()) this.#guard(() => this.#client?.onClosed());
     this.#guard(() => this.#redis?.onClose());
     this.#options.host.connectionLimit.leave();
     this.#options.onEnded(this);
@@ -237,7 +237,7 @@ export class InboundConnection implements ConnectionHandler {
     this.#guard(() => {
       if (this.#redis !== undefined) this.#redis.closeAfterReplies();
       else if (this.#frames === undefined) this.#isRefused = true;
-      else if (this.#isClient) this.#client!.finish();
+      else if (this.#isClient()) this.#client!.finish();
     });
   }
 
@@ -272,7 +272,7 @@ export class InboundConnection implements ConnectionHandler {
   /** Applies to native clients only. Peer links have their own heartbeat. */
   #checkUnread(): void {
     const frames = this.#frames;
-    if (frames === undefined || !this.#isClient) return;
+    if (frames === undefined || !this.#isClient()) return;
     const isUnread = this.#readProgress.isStalled(frames.outbox, this.#connection);
     this.#unreadChecks = isUnread ? this.#unreadChecks + 1 : 0;
     if (this.#unreadChecks < STUCK_CHECKS_MAX) return;

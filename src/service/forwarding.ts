@@ -84,7 +84,7 @@ export class Forwarding {
     return (body.id === undefined ? this.#forwarder : this.#legacyForwarder).onChanges(body);
   }
 
-  get #featureLevel(): number {
+  #featureLevel(): number {
     return this.#executor.coordinator.placement.featureLevel;
   }
 
@@ -98,11 +98,11 @@ export class Forwarding {
     if (forwardingTarget(this.#executor, key) === undefined || this.#unanswered.size >= WAITING_MAX)
       return undefined;
     if (deadlineMs - this.#executor.clock.monotonicMs() < TIME_LEFT_MS_MIN) return undefined;
-    const operation = partToForward(whole, this.#featureLevel);
-    if (featureLevelFor(operation) > this.#featureLevel || encodedBytesMax(operation) > OPERATION_BYTES_MAX)
+    const operation = partToForward(whole, this.#featureLevel());
+    if (featureLevelFor(operation) > this.#featureLevel() || encodedBytesMax(operation) > OPERATION_BYTES_MAX)
       return undefined;
     // A released node returns every result, however large.
-    if (operation.get === true && this.#featureLevel < RECEIPTS_LEVEL) return undefined;
+    if (operation.get === true && this.#featureLevel() < RECEIPTS_LEVEL) return undefined;
     return new Promise((resolve, reject) => {
       const waiting = { operation, execution, deadlineMs, resolve, reject, isSent: false };
       this.#unanswered.add(waiting);
@@ -134,7 +134,7 @@ export class Forwarding {
   async #send(key: Uint8Array, batch: readonly Waiting[], nowMs: number): Promise<readonly Waiting[]> {
     for (const waiting of batch) waiting.isSent = true;
     const deadlinesMs = batch.map(({ deadlineMs }) => deadlineMs);
-    const forwarder = this.#featureLevel >= RECEIPTS_LEVEL ? this.#forwarder : this.#legacyForwarder;
+    const forwarder = this.#featureLevel() >= RECEIPTS_LEVEL ? this.#forwarder : this.#legacyForwarder;
     const reply = await forwarder.forward(
       { key, changes: batch.map(({ operation }) => operation), wantsVersion: wantsVersion(batch.at(-1)!) },
       Math.min(FORWARD_TIMEOUT_MS, Math.ceil((Math.min(...deadlinesMs) - nowMs) / 2)),

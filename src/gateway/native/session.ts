@@ -390,13 +390,13 @@ export class NativeSession implements FrameConsumer, Responder {
   }
 
   #pauseIfFull(): void {
-    if (this.#isPaused || !this.#isFull) return;
+    if (this.#isPaused || !this.#isFull()) return;
     this.#isPaused = true;
     this.channel.pause();
     this.#scheduleRecheck();
   }
 
-  get #isFull(): boolean {
+  #isFull(): boolean {
     if (this.#inFlight >= IN_FLIGHT_MAX || this.memory.account.isBackedUp(this.channel.outbox.pendingBytes))
       return true;
     // With no request in flight, nothing would resume the session. Let the request through to be rejected with BUSY.
@@ -408,7 +408,7 @@ export class NativeSession implements FrameConsumer, Responder {
       return;
     if (this.memory.account.isBackedUp(2 * this.channel.outbox.pendingBytes)) return this.#scheduleRecheck();
     // The next response resumes the session.
-    if (this.#isFull) return;
+    if (this.#isFull()) return;
     this.#isPaused = false;
     this.channel.resume();
     this.#endIfDone();

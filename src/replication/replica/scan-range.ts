@@ -80,9 +80,9 @@ class Run {
     const size = new ChunkSize();
     for (;;) {
       // Without `finishesSlot`, one record beyond the limit shows whether there is a next page.
-      const missing = prefix.length > 0 || this.#isFull ? limit : limit - this.#found;
+      const missing = prefix.length > 0 || this.#isFull() ? limit : limit - this.#found();
       let count = Math.min(size.records, finishesSlot === true ? missing : missing + 1);
-      if (finishesSlot === true && this.#isFull) count = Math.min(count, iterator.buffered ?? count);
+      if (finishesSlot === true && this.#isFull()) count = Math.min(count, iterator.buffered ?? count);
       if (count === 0) return this.#slot + 1 < SLOT_COUNT ? slotRange(this.#slot as Slot).to : null;
       const chunk = await iterator.next(count);
       if (chunk.length === 0) return to ?? null;
@@ -91,20 +91,20 @@ class Run {
         chunk.reduce((bytes, [, record]) => bytes + record.length, 0),
       );
       for (const [key, record] of chunk) {
-        const end = this.#isFull ? this.#endBefore(key, record) : undefined;
+        const end = this.#isFull() ? this.#endBefore(key, record) : undefined;
         const upTo = end ?? this.#add(key, record);
         if (upTo !== undefined) return upTo;
       }
     }
   }
 
-  get #found(): number {
+  #found(): number {
     return this.entries.length + this.damaged.length;
   }
 
-  get #isFull(): boolean {
+  #isFull(): boolean {
     return (
-      this.#found >= this.#request.limit ||
+      this.#found() >= this.#request.limit ||
       this.#examined >= EXAMINED_MAX ||
       this.#examinedBytes >= EXAMINED_BYTES_MAX
     );
@@ -115,7 +115,7 @@ class Run {
     if (this.#request.finishesSlot !== true) return key;
     if (slotOfEngineKey(key) !== this.#slot) return key.subarray(0, SLOT_BYTES);
     this.#finishingBytes += key.length + record.length;
-    return this.#found >= RUN_RECORDS_MAX || this.#finishingBytes > FINISHING_BYTES_MAX ? key : undefined;
+    return this.#found() >= RUN_RECORDS_MAX || this.#finishingBytes > FINISHING_BYTES_MAX ? key : undefined;
   }
 
   /** Returns the end of the run if it cannot continue past this record. */
