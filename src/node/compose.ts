@@ -144,6 +144,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
   const memory = new MemoryMonitor({ ...ports, ...storage, limitBytes, space });
   // The index of a large store may already exceed the limit.
   memory.onTick();
+  const latencies = Object.values(coordinator.meter.operations).map(({ durations }) => durations);
   const parts = {
     ...held,
     memory,
@@ -155,7 +156,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     history,
     replica,
     heldVersions,
-    scheduler: new Scheduler(clock, () => replica.requests + heldVersions.requests),
+    scheduler: new Scheduler(clock, () => replica.requests + heldVersions.requests, latencies),
     hints,
     self,
     coordinator,

@@ -1,7 +1,7 @@
 /**
  * Paces all background work of a node (`src/README.md`). A task works in steps of a millisecond or two, and waits for
  * its turn between them. While the node serves no requests, a turn comes in every event-loop turn. Under load, the
- * tasks together get {@link BUSY_SHARE} of the time, divided among them by weight (start-time fair queueing: Goyal,
+ * tasks together get a {@link BusyShare} of the time, divided among them by weight (start-time fair queueing: Goyal,
  * Vin and Cheng 1996).
  *
  * The duration of a step is estimated from its size. It cannot be measured, because a step also waits for disks and
@@ -9,6 +9,7 @@
  */
 import { definite, type KvError } from '../base/errors.js';
 import type { Clock, Timer } from '../ports/clock.js';
+import { BusyShare, type Latencies } from './busy-share.js';
 
 /** Work that restores lost redundancy weighs most. No task starves. */
 const WEIGHTS = {
@@ -39,8 +40,7 @@ const READ_MS = 0.004;
 const WRITE_MS = 0.012;
 const BYTE_MS = 0.000_002;
 
-export const BUSY_SHARE = 1 / 4;
-/** The scrub has a whole day, so it does not use up what the other tasks leave of that share. */
+/** The scrub has a whole day, so it does not use up what the other tasks leave of their share. */
 export const SCRUB_SHARE = 1 / 32;
 /** From this many requests per second, the node counts as busy. Below it, the pauses shrink in proportion. */
 export const BUSY_RATE = 2000;
@@ -69,6 +69,7 @@ interface Waiter {
 export class Scheduler {
   readonly #clock: Clock;
   readonly #requests: () => number;
+  readonly #share: BusyShare;
   readonly #waiters: Waiter[] = [];
   readonly #workMs = perTask();
   /** Per task, the tag of its next step. */
@@ -85,8 +86,12 @@ export class Scheduler {
   #windowRequests: number;
   #lastRate = 0;
 
-  /** @param requests the number of client requests that the node has served so far. */
-  constructor(clock: Clock, requests: () => number) {
+  /**
+   * @param requests the number of client requests that the node has served so far.
+   * @param latencies those of the requests that it coordinates.
+   */
+  constructor(clock: Clock, requests: () => number, latencies: readonly Latencies[] = []) {
+    this.#share = new BusyShare(latencies);
     this.#clock = clock;
     this.#requests = requests;
     this.#windowStartMs = clock.monotonicMs();
@@ -112,6 +117,11 @@ export class Scheduler {
       this.#waiters.push({ tag, task, costMs, resume, reject });
       this.#schedule();
     });
+  }
+
+  /** Measures the latency while no task runs, too. */
+  onTick(nowMs: number): void {
+    this.#share.update(nowMs, 0);
   }
 
   /** Ends every task at its current or next turn. */
@@ -154,8 +164,9 @@ export class Scheduler {
     const next = ready.reduce((first, waiter) => (waiter.tag < first.tag ? waiter : first));
     waiters.splice(waiters.indexOf(next), 1);
     this.#tag = Math.max(this.#tag, next.tag);
+    this.#share.update(nowMs, next.costMs);
     const pauseMs = (share: number): number => Math.min((next.costMs * this.#load()) / share, PAUSE_MS_MAX);
-    this.#pausedUntilMs = Math.max(this.#pausedUntilMs, nowMs) + pauseMs(BUSY_SHARE);
+    this.#pausedUntilMs = Math.max(this.#pausedUntilMs, nowMs) + pauseMs(this.#share.value);
     if (next.task === 'scrub')
       this.#scrubPausedUntilMs = Math.max(this.#scrubPausedUntilMs, nowMs) + pauseMs(SCRUB_SHARE);
     next.resume();
