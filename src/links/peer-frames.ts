@@ -13,7 +13,7 @@ import { checkRecord, isRecordShape } from '../version/record.js';
 import { RecordRef } from '../version/record-ref.js';
 import { decodeBody, writeBody } from '../wire/body.js';
 import { beginCompared, markSame, readReplicaCompare, VersionList } from '../wire/comparison-messages.js';
-import { readError, writeError } from '../wire/error-message.js';
+import { readError, readRefusal, writeError } from '../wire/error-message.js';
 import type { Frame } from '../wire/frame.js';
 import {
   APPLIED,
@@ -200,7 +200,7 @@ function admitRequest(link: PeerLink, context: LinkContext, frame: Frame): boole
   if (!context.coordinator.admits(slotOf(hashHi), since)) {
     context.onOwnersMismatch(link);
     const message = `the configurations differ: the key's owners on this node are not those of epoch ${since}`;
-    refuse(link, frame, definite('EPOCH_MISMATCH', message));
+    writeError(link.outbox, frame.id, 'EPOCH_MISMATCH', message, true);
     return false;
   }
   keyRef.set(frame.bytes, frame.keyStart, frame.keyLength, hashHi, readHashLoField(frame));
@@ -227,9 +227,9 @@ function onPing(link: PeerLink, context: LinkContext, frame: Frame): void {
 }
 
 function onError(link: PeerLink, context: LinkContext, frame: Frame): void {
-  const error = readError(frame);
-  if (link.rpcs.owns(frame.id)) link.rpcs.onError(frame.id, error);
+  if (link.rpcs.owns(frame.id)) link.rpcs.onError(frame.id, readError(frame));
   else {
+    const error = readRefusal(frame);
     const failure = error.definite ? reply.refused(error.code, error.message) : reply.plain('lost');
     context.coordinator.onReply(link, frame.id, failure);
   }

@@ -1,4 +1,5 @@
 /** The ERROR reply: a MessagePack map `{ code, message, definite }`. */
+import { copyBytes, equalBytes } from '../base/bytes.js';
 import { type ErrorCode, KvError } from '../base/errors.js';
 import { decodeBody, encodeBody, stringField } from './body.js';
 import type { Frame } from './frame.js';
@@ -26,6 +27,21 @@ export function writeError(
   }
   const at = outbox.begin(ERROR, 0, id, 0, lastBody.length);
   outbox.bytes.set(lastBody, at);
+}
+
+type Refusal = Readonly<Pick<KvError, 'code' | 'message' | 'definite'>>;
+
+const CACHED_BYTES_MAX = 1024;
+let lastRead: { readonly body: Uint8Array; readonly refusal: Refusal } | undefined;
+
+/** Like {@link readError}, but decodes a repeated error once. A non-voting replica sends the same one for every request. */
+export function readRefusal(frame: Frame): Refusal {
+  const body = frame.body();
+  if (lastRead !== undefined && equalBytes(body, lastRead.body)) return lastRead.refusal;
+  const { code, message, definite } = readError(frame);
+  const refusal = { code, message, definite };
+  if (body.length <= CACHED_BYTES_MAX) lastRead = { body: copyBytes(body), refusal };
+  return refusal;
 }
 
 /** Decodes an ERROR frame from a peer. A malformed one becomes an indeterminate PROTOCOL error. */

@@ -1,6 +1,6 @@
 import t from 'tap';
 import { writeBody } from '../../src/wire/body.js';
-import { readError, writeError } from '../../src/wire/error-message.js';
+import { readError, readRefusal, writeError } from '../../src/wire/error-message.js';
 import { ERROR } from '../../src/wire/message-type.js';
 import { fc } from '../support/fast-check.js';
 import { withFrame, written } from '../support/wire.js';
@@ -42,4 +42,18 @@ t.test('only true is definite, and a message may be missing', async (t) => {
 t.test('codes of later versions pass', async (t) => {
   const sent = written((outbox) => writeBody(outbox, ERROR, 1, { code: 'BALLOT_LOST', definite: true }));
   t.matchStrict(withFrame(sent, readError), { code: 'BALLOT_LOST', definite: true });
+});
+
+t.test('a repeated refusal is decoded once, and the cache does not alias the socket buffer', async (t) => {
+  const read = (message: string) =>
+    withFrame(
+      written((outbox) => writeError(outbox, 1, 'SYNCING', message, true)),
+      (frame) => {
+        const refusal = readRefusal(frame);
+        frame.body().fill(0);
+        return refusal;
+      },
+    );
+  t.equal(read('a'), read('a'));
+  t.strictSame(read('b'), { code: 'SYNCING', message: 'b', definite: true });
 });
