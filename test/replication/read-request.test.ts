@@ -63,3 +63,10 @@ t.test('a recovery read skips members whose data loss was accepted', async (t) =
   coordinator.onReply(other, asked[0]!.id, reply.named('version', 0, 0));
   t.equal(answer(), 'nothing');
 });
+
+t.test('a non-voting replica ranks behind the others, however fast it refuses', async (t) => {
+  const { coordinator, other, before, sent } = recovering();
+  other.latencyMs = before.latencyMs / 10;
+  coordinator.onReply(other, sent()[0]!.id, reply.refused('SYNCING', 'recovering'));
+  t.ok(other.latencyMs > before.latencyMs);
+});

@@ -14,6 +14,11 @@ export function observeLatency(peer: ReplicaPeer, milliseconds: number): void {
   peer.latencyMs += (milliseconds - peer.latencyMs) * SMOOTHING;
 }
 
+/** A non-voting replica refuses quickly. Counting that as a slow reply makes reads prefer the replicas that can answer. */
+export function observeNonVoting(peer: ReplicaPeer): void {
+  observeLatency(peer, Math.max(peer.latencyMs, HEDGE_MS_MIN));
+}
+
 /** How long to wait for this peer before asking another replica. */
 export function hedgeDelayMs(peer: ReplicaPeer): number {
   return Math.min(HEDGE_MS_MAX, Math.max(HEDGE_MS_MIN, peer.latencyMs * HEDGE_FACTOR));

@@ -23,7 +23,7 @@ import { hasSelf, holders, type ReplicaPeer, type Responder } from '../peer.js';
 import type { Reply } from '../reply.js';
 import { AT_LEAST_MAJORITY } from './blocked-requests.js';
 import { ReadMemory } from './large-reads.js';
-import { hedgeDelayMs, observeLatency } from './latency.js';
+import { hedgeDelayMs, observeLatency, observeNonVoting } from './latency.js';
 import { OwnRecord } from './own-record.js';
 import { FETCH, RESPOND, ReadQuorum, WAIT, WRITE_BACK } from './read-quorum.js';
 import { isIntact, Request, resetArray } from './request.js';
@@ -150,6 +150,8 @@ export class ReadRequest extends Request {
         return this.#onFailed(replica, 'cannot confirm its version');
       case 'refused':
         if (reply.code === 'BUSY') this.memory.onReplicaBusy();
+        if (reply.code === 'SYNCING' && this.owners[replica]?.isSelf === false)
+          observeNonVoting(this.owners[replica]);
         return this.#onFailed(
           replica,
           `${reply.code}: ${reply.message}`,
