@@ -112,7 +112,7 @@ export function holders(placement: Placement, slot: number): readonly ReplicaPee
 
 /** Whether this node is in one of the slot's {@link replicaSets}. */
 export function isReplicaOf(placement: Placement, slot: number): boolean {
-  return replicaSets(placement, slot).some(hasSelf);
+  return hasSelf(placement.owners(slot)) || hasSelf(placement.previousOwners(slot) ?? []);
 }
 
 export function hasSelf(replicas: readonly ReplicaPeer[]): boolean {

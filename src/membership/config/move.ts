@@ -33,6 +33,11 @@ export function partOf(slot: number): number {
   return slot >>> SLOT_BITS_IN_PART;
 }
 
+/** With {@link PARTS}, the end of the last part. */
+export function firstSlotOf(part: number): number {
+  return part << SLOT_BITS_IN_PART;
+}
+
 export function hasPart(parts: number, part: number): boolean {
   return (parts & (1 << part)) !== 0;
 }

@@ -4,13 +4,24 @@
  */
 import type { KeyHasher } from '../../ring/hash.js';
 import { buildRing, type Ring } from '../../ring/ring.js';
-import { SLOT_COUNT } from '../../ring/slot.js';
+import { ALL_SLOTS, SLOT_COUNT } from '../../ring/slot.js';
 import type { ClusterConfig } from './cluster-config.js';
 import { targetLayout } from './config-changes.js';
 import type { Layout } from './layout.js';
-import { hasPart, PARTS, partOf } from './move.js';
+import { firstSlotOf, hasPart, PARTS, partOf } from './move.js';
 
 const NO_MEMBERS: readonly number[] = [];
+
+/** What follows from the two rings of a move alone. Each field is computed on first use. */
+interface RingDifference {
+  /** By slot, the members that gain it. */
+  gained?: readonly (readonly number[])[];
+  changes?: readonly PartChange[];
+  gains?: { readonly target: Ring; readonly byMember: readonly SlotGains[] };
+}
+
+/** By current and next ring. A move goes through dozens of configurations, which all have the same rings. */
+const differences = new WeakMap<Ring, WeakMap<Ring, RingDifference>>();
 
 export class SlotOwners {
   readonly epoch: number;
@@ -18,14 +29,14 @@ export class SlotOwners {
   readonly #hasher: KeyHasher;
   readonly #current: Ring;
   readonly #next: Ring | undefined;
-  /** The ring after all pending changes. This and the fields below are computed on first use. */
+  /** The move's part masks. Configurations vary in shape, which would deoptimize the loops over all slots. */
+  readonly #moved: number;
+  readonly #settling: number;
+  readonly #difference: RingDifference;
+  /** The ring after all pending changes. This and the field below are computed on first use. */
   #target: Ring | undefined;
   /** The number of slots that each member owns now, by member index. */
   #held: readonly number[] | undefined;
-  /** Cached because the rebalance driver reads it on every poll. */
-  #changes: readonly PartChange[] | undefined;
-  /** By member index. */
-  #gains: readonly SlotGains[] | undefined;
 
   constructor(config: ClusterConfig, hasher: KeyHasher) {
     this.epoch = config.epoch;
@@ -33,26 +44,25 @@ export class SlotOwners {
     this.#hasher = hasher;
     this.#current = buildRing(config.members, config.replicas, hasher);
     this.#next = config.move === undefined ? undefined : ringOf(config, config.move.to, hasher);
+    this.#moved = config.move?.moved ?? 0;
+    this.#settling = config.move?.settling ?? 0;
+    this.#difference = differenceOf(this.#current, this.#next ?? this.#current);
   }
 
   /** The preference list: the order in which clients should try the owners. */
   owners(slot: number): readonly number[] {
-    const { move } = this.#config;
-    const isMoved = move !== undefined && hasPart(move.moved, partOf(slot));
-    return (isMoved ? this.#next! : this.#current).owners(slot);
+    return (hasPart(this.#moved, partOf(slot)) ? this.#next! : this.#current).owners(slot);
   }
 
   /** The previous owners, between cutover and finalization; undefined at any other time. */
   previous(slot: number): readonly number[] | undefined {
-    const { move } = this.#config;
-    if (move === undefined || !hasPart(move.settling, partOf(slot))) return undefined;
+    if (!hasPart(this.#settling, partOf(slot))) return undefined;
     return this.#current.owners(slot);
   }
 
   /** The members that gain the slot at its cutover. */
   incoming(slot: number): readonly number[] {
-    const { move } = this.#config;
-    if (move === undefined || hasPart(move.moved, partOf(slot))) return NO_MEMBERS;
+    if (this.#next === undefined || hasPart(this.#moved, partOf(slot))) return NO_MEMBERS;
     return this.#gained(slot);
   }
 
@@ -63,8 +73,12 @@ export class SlotOwners {
 
   /** The owners after all pending changes. */
   target(slot: number): readonly number[] {
+    return this.#targetRing().owners(slot);
+  }
+
+  #targetRing(): Ring {
     this.#target ??= ringOf(this.#config, targetLayout(this.#config), this.#hasher);
-    return this.#target.owners(slot);
+    return this.#target;
   }
 
   /** The epoch in which the owners of the slot's part last changed. */
@@ -75,14 +89,14 @@ export class SlotOwners {
   /** The fewest owners that any slot has now. */
   fewestOwners(): number {
     let fewest = Infinity;
-    for (let slot = 0; slot < SLOT_COUNT; slot++) fewest = Math.min(fewest, this.owners(slot).length);
+    for (let part = 0; part < PARTS; part++) fewest = Math.min(fewest, this.owners(firstSlotOf(part)).length);
     return fewest;
   }
 
   /** The ownership changes of the current move, by part. */
   changes(): readonly PartChange[] {
-    this.#changes ??= this.#findChanges();
-    return this.#changes;
+    this.#difference.changes ??= this.#findChanges();
+    return this.#difference.changes;
   }
 
   #findChanges(): readonly PartChange[] {
@@ -116,8 +130,9 @@ export class SlotOwners {
 
   /** The slots that a member gains in the current move, and in later moves. */
   gains(index: number): SlotGains {
-    this.#gains ??= this.#countGains();
-    return this.#gains[index] ?? { now: 0, later: 0 };
+    const [difference, target] = [this.#difference, this.#targetRing()];
+    if (difference.gains?.target !== target) difference.gains = { target, byMember: this.#countGains() };
+    return difference.gains.byMember[index] ?? { now: 0, later: 0 };
   }
 
   #countGains(): readonly SlotGains[] {
@@ -137,9 +152,8 @@ export class SlotOwners {
   }
 
   #gained(slot: number): readonly number[] {
-    const current = this.#current.owners(slot);
-    const next = this.#next!.owners(slot);
-    return next === current ? NO_MEMBERS : next.filter((member) => !current.includes(member));
+    this.#difference.gained ??= gainedBySlot(this.#current, this.#next!);
+    return this.#difference.gained[slot]!;
   }
 }
 
@@ -168,6 +182,24 @@ export function mustCatchUp(
   wasOwner: boolean,
 ): boolean {
   return !wasOwner || owners.length < previous.length;
+}
+
+/** Equal lists share one array, as in a ring. */
+function gainedBySlot(current: Ring, next: Ring): readonly (readonly number[])[] {
+  const lists = new Map<string, readonly number[]>();
+  return ALL_SLOTS.map((slot) => {
+    const gained = next.owners(slot).filter((member) => !current.owners(slot).includes(member));
+    const key = gained.join();
+    if (!lists.has(key)) lists.set(key, gained);
+    return lists.get(key)!;
+  });
+}
+
+function differenceOf(current: Ring, next: Ring): RingDifference {
+  const byNext = differences.get(current) ?? new WeakMap<Ring, RingDifference>();
+  const difference = byNext.get(next) ?? {};
+  differences.set(current, byNext.set(next, difference));
+  return difference;
 }
 
 /** The ring of another layout, with the same member indexes. */

@@ -26,7 +26,7 @@ import type { ClusterState } from '../../membership/cluster-state.js';
 import { majority } from '../../membership/config/cluster-config.js';
 import { isDead } from '../../membership/config/config-changes.js';
 import { isSameLayout, type Layout } from '../../membership/config/layout.js';
-import { hasPart, PARTS, partOf } from '../../membership/config/move.js';
+import { firstSlotOf, hasPart, PARTS, partOf, partsOf } from '../../membership/config/move.js';
 import { mustCatchUp } from '../../membership/config/slot-owners.js';
 import { crashOnAssertion } from '../../ports/fatal-assertion.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
@@ -100,6 +100,8 @@ export class SlotIntake {
   /** Slots before their cutover (`#coming`), and slots after it that still need catch-up (`#gained`). */
   #coming: Slot[] = [];
   #gained = new Set<Slot>();
+  /** A bit mask of the parts in which this placement requires a catch-up, finished or not. */
+  #catchUpParts = 0;
   /** The reports of the previous owners, by slot. */
   readonly #quorums = new Map<Slot, RecoveryQuorum>();
   /** Their outstanding promises. */
@@ -140,16 +142,19 @@ export class SlotIntake {
     this.#resetCopies(state.config?.move?.to);
     incoming.clear();
     this.#coming = [];
+    this.#catchUpParts = 0;
     const gained = new Set<Slot>();
     const isForceRemoved = state.config !== undefined && isDead(state.config, state.identity.name);
     for (let at = 0; at < SLOT_COUNT; at++) {
       const slot = at as Slot;
+      const isCatchUp = needsCatchUp(placement, slot);
+      if (isCatchUp) this.#catchUpParts |= 1 << partOf(slot);
       if (isForceRemoved) incoming.add(slot);
-      else if (needsCatchUp(placement, slot)) {
+      else if (isCatchUp) {
         if (before?.since(slot) !== placement.since(slot)) this.#clearReports(slot);
         const isDone = before?.since(slot) === placement.since(slot) && !this.#gained.has(slot);
         if (!isDone && this.#votes[partOf(slot)] !== placement.since(slot)) gained.add(slot);
-      } else if (placement.incomingOwners(slot).some(({ isSelf }) => isSelf)) this.#coming.push(slot);
+      } else if (hasSelf(placement.incomingOwners(slot))) this.#coming.push(slot);
     }
     if (gained.size > this.#gained.size) {
       this.#cutoverMs = clock.monotonicMs();
@@ -190,14 +195,9 @@ export class SlotIntake {
 
   /** A bit mask of the parts in which this node votes on all its slots. */
   get votedParts(): number {
-    const placement = this.#placement;
     let parts = partsWithout([...this.#gained, ...this.#options.promises.slotsWithNonVotingKeys]);
-    for (let slot = 0; slot < SLOT_COUNT; slot++) {
-      const part = partOf(slot);
-      if (placement === undefined || !hasPart(parts, part) || this.#votes[part] === placement.since(slot))
-        continue;
-      if (needsCatchUp(placement, slot)) parts &= ~(1 << part);
-    }
+    for (const part of partsOf(this.#catchUpParts))
+      if (this.#votes[part] !== this.#placement!.since(firstSlotOf(part))) parts &= ~(1 << part);
     return parts;
   }
 
@@ -417,7 +417,7 @@ export class SlotIntake {
     const placement = this.#placement!;
     const open = new Set([...this.#gained, ...this.#options.promises.slotsWithNonVotingKeys].map(partOf));
     const votes = this.#votes.map((known, part) =>
-      open.has(part) ? known : placement.since(part * (SLOT_COUNT / PARTS)),
+      open.has(part) ? known : placement.since(firstSlotOf(part)),
     );
     if (votes.every((since, part) => since === this.#votes[part])) return false;
     await new Promise<void>((resolve, reject) => {
