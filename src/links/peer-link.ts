@@ -7,6 +7,7 @@
  */
 
 import { definite, type KvError } from '../base/errors.js';
+import { FLOAT_ZERO } from '../base/float-zero.js';
 import { addressProblem, type Member } from '../membership/config/cluster-config.js';
 import { type LevelSupport, parseSupport, RECEIPTS_LEVEL } from '../membership/config/feature-level.js';
 import { isUnknownAddress, UNKNOWN_ADDRESS } from '../membership/config/fork.js';
@@ -108,7 +109,7 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   offeredReach: Reach = NO_REACH;
   /** The feature levels that the peer advertised in its last handshake. */
   levelSupport: LevelSupport | undefined;
-  unsureUntilMs = 0;
+  unsureUntilMs = FLOAT_ZERO;
   /** The round-trip time of the last acknowledged heartbeat; −1 until known. */
   rttMs = -1;
   /** The peer's wall time minus the local monotonic time, as of the last heartbeat. */

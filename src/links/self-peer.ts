@@ -1,4 +1,6 @@
 /** Represents the local node in a list of replicas. */
+
+import { FLOAT_ZERO } from '../base/float-zero.js';
 import type { ReplicaPeer } from '../replication/peer.js';
 import type { Replica } from '../replication/replica/replica.js';
 import { ReplyTimes } from '../replication/reply-times.js';
@@ -12,8 +14,8 @@ export class SelfPeer implements ReplicaPeer {
   readonly canCompare = false;
   readonly name: string;
   readonly address: string;
-  latencyMs = 0;
-  unsureUntilMs = 0;
+  latencyMs = FLOAT_ZERO;
+  unsureUntilMs = FLOAT_ZERO;
   /** Never updated: local requests do not use the network. */
   readonly replyTimes = new ReplyTimes({ monotonicMs: () => 0 });
   readonly #replica: Replica;

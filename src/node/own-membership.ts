@@ -20,7 +20,7 @@ import type { BackgroundTasks } from './background/background-tasks.js';
 import type { NodeContext } from './compose.js';
 import { composeForming } from './compose-forming.js';
 import type { NodeParts } from './node-parts.js';
-import { EMPTY_PLACEMENT, placementOf } from './placement.js';
+import { EMPTY_PLACEMENT, MemberPlacement } from './placement.js';
 import { ownFounder, ownMember } from './startup/bootstrap.js';
 import { duplicateProblem, markDuplicate } from './startup/duplicate-mark.js';
 import { requireReachable } from './startup/startup-checks.js';
@@ -149,7 +149,7 @@ export class OwnMembership {
     parts.slots = slots;
     parts.peers.update(config, options.name, parts.links);
     const members = config.members.map((member): ReplicaPeer => parts.peers.get(member.name) ?? parts.self);
-    const placement = placementOf(config, slots, members);
+    const placement = new MemberPlacement(config, slots, members);
     this.#background.intake.enter(placement);
     if (placement.epoch > 0) parts.promises.onPlacement(placement);
     const node = me.number === undefined ? undefined : numberedNode(me.number);

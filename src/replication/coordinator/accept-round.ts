@@ -7,6 +7,7 @@
  */
 
 import { assert, unreachable } from '../../base/errors.js';
+import { FLOAT_ZERO } from '../../base/float-zero.js';
 import { RECEIPTS_LEVEL } from '../../membership/config/feature-level.js';
 import { recordNode } from '../../version/record.js';
 import { isInChain } from '../../version/version.js';
@@ -51,10 +52,10 @@ export class AcceptRound {
   #isOpen = false;
   #firstRound: FirstRound = 'none';
   /** How long a conflict has left the round undecided, as of the last sweep. */
-  #undecidedMs = 0;
-  #sweptAtMs = 0;
+  #undecidedMs = FLOAT_ZERO;
+  #sweptAtMs = FLOAT_ZERO;
   /** When the previous replicas' time to reply ends (monotonic); 0 unless the round is crossing a move. */
-  #crossingEndsAtMs = 0;
+  #crossingEndsAtMs = FLOAT_ZERO;
   /** A bit for each replica that was sent the record and failed. Slow replicas are not included. */
   #failed = 0;
 

@@ -9,6 +9,8 @@
  *
  * The minimum latency distinguishes a standing queue from a burst (CoDel: Nichols and Jacobson 2012).
  */
+
+import { FLOAT_ZERO } from '../../base/float-zero.js';
 import { REQUEST_TIMEOUT_MS_DEFAULT } from '../../base/limits.js';
 
 /** A minimum latency above this indicates a standing queue. */
@@ -29,9 +31,9 @@ const CALM_MS = 1000;
 const ADMITTED_MIN = 16;
 
 export class LoadLimit {
-  #limitedUntilMs = 0;
+  #limitedUntilMs = FLOAT_ZERO;
   #active = 0;
-  #completedPerMs = 0;
+  #completedPerMs = FLOAT_ZERO;
   /** Whether the previous window had a standing queue. */
   #hadStandingQueue = false;
 

@@ -1,11 +1,13 @@
 /** Collects the rejections that decide how a write or a proposal retries, or which error it reports. */
+
 import type { ErrorCode } from '../../base/errors.js';
+import { FLOAT_ZERO } from '../../base/float-zero.js';
 import type { Reply } from '../reply.js';
 
 /** The conflicts and errors that replicas have reported to a request, over all its rounds. */
 export class Objections {
   /** The highest time that a replica holds or has promised. The next attempt must go above it. */
-  highestTime = 0;
+  highestTime = FLOAT_ZERO;
   /** The last error that a replica answered with. */
   refusal: { readonly code: ErrorCode; readonly message: string } | undefined;
 

@@ -8,6 +8,7 @@
 import type { RequestCounters } from '../../base/counters.js';
 import { showStoredKey } from '../../base/databases.js';
 import type { ErrorCode, KvError } from '../../base/errors.js';
+import { FLOAT_ZERO } from '../../base/float-zero.js';
 import { FROM_NODE } from '../../base/origin.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import { majority } from '../../membership/config/cluster-config.js';
@@ -87,9 +88,9 @@ export abstract class Request implements InFlight {
   protected responder: Responder | undefined;
   protected token = 0;
   startMs = 0;
-  #waitedMs = 0;
+  #waitedMs = FLOAT_ZERO;
   deadlineMs = 0;
-  #resendAtMs = 0;
+  #resendAtMs = FLOAT_ZERO;
   hasFailed = false;
   #isStepping = false;
   #stepAgain = false;

@@ -132,7 +132,13 @@ const oldVoteCounts: PlantedBug = {
         votedSince.set(this, voted);
         const before = new Map(voted);
         const since = (slot: number): number => before.get(partOf(slot)) ?? placement.since(slot);
-        enter.call(this, { ...placement, since });
+        enter.call(this, {
+          ...placement,
+          since,
+          owners: (slot) => placement.owners(slot),
+          previousOwners: (slot) => placement.previousOwners(slot),
+          incomingOwners: (slot) => placement.incomingOwners(slot),
+        });
         for (let slot = 0; slot < SLOT_COUNT; slot++)
           if (isNew(placement, slot) && !voted.has(partOf(slot)))
             voted.set(partOf(slot), placement.since(slot));
