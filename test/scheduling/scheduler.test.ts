@@ -114,14 +114,17 @@ function isAbout(share: number, expected: number): boolean {
 }
 
 for (const usualMs of [0.2, 50]) {
-  t.test(`tasks yield down to a floor while requests are slower than their usual ${usualMs} ms`, async (t) => {
-    const serve = await withLatency(usualMs);
-    t.ok(isAbout(await serve(1, () => 1.2 * usualMs), SHARE_MAX), 'slightly slower');
-    await serve(0.3, () => 100 * usualMs);
-    t.ok(isAbout(await serve(2, () => 100 * usualMs), SHARE_MIN), 'much slower');
-    await serve(1.5, () => usualMs);
-    t.ok(isAbout(await serve(1, () => usualMs), SHARE_MAX), 'as usual again');
-  });
+  t.test(
+    `tasks yield down to a floor while requests are slower than their usual ${usualMs} ms`,
+    async (t) => {
+      const serve = await withLatency(usualMs);
+      t.ok(isAbout(await serve(1, () => 1.2 * usualMs), SHARE_MAX), 'slightly slower');
+      await serve(0.3, () => 100 * usualMs);
+      t.ok(isAbout(await serve(2, () => 100 * usualMs), SHARE_MIN), 'much slower');
+      await serve(1.5, () => usualMs);
+      t.ok(isAbout(await serve(1, () => usualMs), SHARE_MAX), 'as usual again');
+    },
+  );
 }
 
 t.test('a lasting latency that the tasks do not cause becomes the usual one', async (t) => {
