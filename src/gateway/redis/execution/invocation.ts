@@ -153,11 +153,12 @@ export class Invocation implements CommandContext {
   }
 
   replyWith(pending: Promise<Reply>): void {
-    const { faults } = this.session;
-    void pending.then(
-      (write) => faults.run(() => this.reply(write)),
-      (error: unknown) => faults.run(() => this.fail(errorTextOf(error))),
-    );
+    pending
+      .then(
+        (write) => this.reply(write),
+        (error: unknown) => this.fail(errorTextOf(error)),
+      )
+      .catch(this.session.faults.onFault);
   }
 
   reply(write: Reply): void {

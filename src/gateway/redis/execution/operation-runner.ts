@@ -53,16 +53,15 @@ export class OperationRunner implements Runner {
     operation: O,
     onResult: (result: ResultOf<O>) => void,
   ): void {
-    const { faults } = this.#session;
-    // A `catch` would cost another promise and microtask.
-    void this.execute(key, operation).then(
-      ({ result }) =>
-        faults.run(() => {
+    this.execute(key, operation)
+      .then(
+        ({ result }) => {
           countLookUp(this.counters, result);
           onResult(result);
-        }),
-      (error: unknown) => faults.run(() => context.fail(errorTextOf(error))),
-    );
+        },
+        (error: unknown) => context.fail(errorTextOf(error)),
+      )
+      .catch(this.#session.faults.onFault);
   }
 
   readKeys(context: CommandContext, values: ManyValues, reply: Reply): void {
