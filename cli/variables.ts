@@ -20,7 +20,7 @@ const KNOWN = [...KVD_VARIABLES, ...KVCLI_VARIABLES];
 const FAMILIES: readonly RegExp[] = [
   /^QUORAL_TLS$/,
   // The test suite.
-  /^QUORAL_(TESTS|PLANTED|SCREENSHOTS|CLIENT_TOOLS|CLIENTS_AGAINST|(DIFFERENTIAL|FUZZ)_\w+|(\w+_)?(SEEDS?|KILLS))$/,
+  /^QUORAL_(TESTS|COSTS|PLANTED|SCREENSHOTS|CLIENT_TOOLS|CLIENTS_AGAINST|(DIFFERENTIAL|FUZZ)_\w+|(\w+_)?(SEEDS?|KILLS))$/,
   // Kubernetes, for each service whose name starts with "quoral". It also sets NAME_PORT to a URL.
   /_SERVICE_(HOST|PORT)(_|$)|_PORT_\d+_(TCP|UDP|SCTP)(_|$)/,
 ];
