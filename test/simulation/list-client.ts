@@ -9,7 +9,7 @@ import type { Values } from './values.js';
 import type { WorkloadContext } from './workload.js';
 
 export const LIST_CLIENTS = 2;
-const KEY = 'list0';
+export const LIST_KEY = 'list0';
 const THINK_MS = 400;
 /** All elements have one length, so the reply to RPUSH gives the length of the concatenation. */
 const NAME_LENGTH = 7;
@@ -41,9 +41,9 @@ export class ListClient {
     while (cluster.clock.monotonicMs() < endMs) {
       const choice = this.#random.below(20);
       const value = markOf(this.#values.next().padStart(NAME_LENGTH, '0'));
-      if (choice === 0) await this.#send(['DEL', KEY], { kind: 'write', value: '' });
-      else if (choice < 8) await this.#send(['LRANGE', KEY, '0', '-1'], { kind: 'read', value: '' });
-      else await this.#send(['RPUSH', KEY, value], { kind: 'append', value });
+      if (choice === 0) await this.#send(['DEL', LIST_KEY], { kind: 'write', value: '' });
+      else if (choice < 8) await this.#send(['LRANGE', LIST_KEY, '0', '-1'], { kind: 'read', value: '' });
+      else await this.#send(['RPUSH', LIST_KEY, value], { kind: 'append', value });
       await new Promise<void>((resolve) => cluster.clock.setTimer(this.#random.next() * THINK_MS, resolve));
     }
     await this.#port.close();
@@ -59,11 +59,11 @@ export class ListClient {
     transcript.tell(by, `${words.join(' ')} → ${failure === undefined ? 'done' : brief(failure)}`);
     if ('code' in reply) {
       if (!reply.definite && effect.kind !== 'read')
-        history.add(KEY, { ...effect, calledAt, returnedAt: Infinity, by });
+        history.add(LIST_KEY, { ...effect, calledAt, returnedAt: Infinity, by });
       return;
     }
     const found = effect.kind === 'read' ? { value: itemsOf(reply).map(textOf).join('') } : {};
     const made = effect.kind === 'append' ? { length: numberOf(reply) * effect.value.length } : {};
-    history.add(KEY, { ...effect, ...found, ...made, calledAt, returnedAt, by });
+    history.add(LIST_KEY, { ...effect, ...found, ...made, calledAt, returnedAt, by });
   }
 }

@@ -22,7 +22,7 @@ import type { FinishedRun, Leftovers, Settled } from './finished-run.js';
 import { GaugeWatch, limitsOf } from './gauge-watch.js';
 import { History } from './history.js';
 import { type Keys, keysOf } from './keys.js';
-import { LIST_CLIENTS, ListClient } from './list-client.js';
+import { LIST_CLIENTS, LIST_KEY, ListClient } from './list-client.js';
 import { Operator } from './operator.js';
 import { drawOptions, type GivenOptions, replicasMax, type SimulationOptions } from './options.js';
 import { findProvisional, provisionalKeys } from './transactions/at-rest.js';
@@ -225,6 +225,7 @@ class Simulation {
     await cluster.run(QUIET_MS);
     settled.push(await this.#settle('in the end'));
     await cluster.run(CALM_MS);
+    if (lists.length > 0) await this.#awaitEqualList();
     const growth = watch.finish(limitsOf(this.#options, this.#keys, this.#history));
     const isSound = this.#keys.stored.every((key) =>
       cluster.names.every((name) => cluster.isSound(name, key)),
@@ -405,6 +406,20 @@ class Simulation {
         return locked.map((text) => `${text} ${CONVERGENCE_MS} ms after the last fault`);
       await this.#cluster.run(CALM_MS);
     }
+  }
+
+  /**
+   * The last writes leave out the list, so a replica may still be resolving an abandoned promise on it. The final repair reports a
+   * difference that outlasts this wait.
+   */
+  async #awaitEqualList(): Promise<void> {
+    const cluster = this.#cluster;
+    const versions = () =>
+      cluster.names
+        .filter((name) => cluster.isSound(name, LIST_KEY))
+        .flatMap((name) => cluster.stored(name, LIST_KEY)?.version.time ?? []);
+    for (let waitedMs = 0; waitedMs < QUIET_MS && new Set(versions()).size > 1; waitedMs += CALM_MS)
+      await cluster.run(CALM_MS);
   }
 
   /** Reads every key from all of its replicas, and looks at what is on the disks then. */
