@@ -417,7 +417,8 @@ class Simulation {
     const versions = () =>
       cluster.names
         .filter((name) => cluster.isSound(name, LIST_KEY))
-        .flatMap((name) => cluster.stored(name, LIST_KEY)?.version.time ?? []);
+        .flatMap((name) => cluster.stored(name, LIST_KEY)?.version ?? [])
+        .map(({ time, node }) => `${time}.${node}`);
     for (let waitedMs = 0; waitedMs < QUIET_MS && new Set(versions()).size > 1; waitedMs += CALM_MS)
       await cluster.run(CALM_MS);
   }
