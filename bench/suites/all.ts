@@ -22,7 +22,7 @@ export const PAGE_COMMANDS: Readonly<Record<string, string>> = {
   collections: 'collections --duration 0.5',
   watch: 'watch',
   heavy: 'heavy',
-  scale: 'scale',
+  scale: 'scale --minutes 5',
 };
 
 export const allSuite = defineSuite({

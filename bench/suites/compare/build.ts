@@ -24,7 +24,7 @@ const OPTIONS = {
     ...loadOptions(GET_SET_LOADS),
     rounds: integer('rounds', 60, [1, 1000], 'measured turns per load and build'),
     ...turnTimes(0.2, 0.03),
-    jitWarmupS: decimal('jit-warmup SECONDS', 1, [0], 'unmeasured time per load on each new cluster'),
+    jitWarmupS: decimal('jit-warmup SECONDS', 3, [0], 'unmeasured time per load on each new cluster'),
     precisionPercent: mapped(
       decimal(
         'precision PERCENT',

@@ -7,7 +7,7 @@ import { type Figure, rounded } from './figure.js';
 import type { Store } from './store.js';
 
 const MGET_KEYS = 100;
-const ATOMIC_KEYS_MAX = 20_000;
+const ATOMIC_KEYS_MAX = 100_000;
 /** SET NX leaves its keys behind, so they must be few beside the permanent ones. */
 const ATOMIC_KEYS_SHARE = 1 / 15;
 
