@@ -30,7 +30,7 @@ export const allSuite = defineSuite({
   summary: 'every figure of bench/README.md',
   about: `
 Runs the commands below one after another, and prints each report as soon as it is ready. A command that
-fails does not stop the others. They take about nine minutes without scale, which takes much longer.
+fails does not stop the others. On two cores, scale takes about 25 minutes, and the rest nine.
 Requires redis-server and etcd on the PATH.`,
   epilogue: ['', 'Commands:', ...Object.entries(PAGE_COMMANDS).map(([name, line]) => helpLine(name, line))],
   options: {
