@@ -1,5 +1,6 @@
 /** What a caller asks of a transaction, and what it gets back. */
 import type { Watch } from '../ops/sequence.js';
+import type { Program } from './program.js';
 import type { TransactionView } from './view.js';
 
 export interface TransactionRequest<R> {
@@ -13,6 +14,8 @@ export interface TransactionRequest<R> {
   readonly returnsVersions?: boolean | undefined;
   /** 0 or absent for the default. */
   readonly timeoutMs?: number | undefined;
+  /** Lets the transaction be forwarded while nodes contend for its keys. */
+  readonly program?: Program<R> | undefined;
   /**
    * Pure: it may run several times, and only the last run counts. If that run throws, nothing is written. The result
    * must not refer to values of the view.

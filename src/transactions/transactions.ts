@@ -29,6 +29,7 @@ import { Deadline, endsWithin } from './deadline.js';
 import { decodeIntent } from './intent.js';
 import { Job, type JobCaller, type Run, WATCH_CHANGED } from './job.js';
 import { Lanes } from './lanes.js';
+import type { ProgramHost } from './program.js';
 import { Registers } from './registers.js';
 import type { TransactionOutcome, TransactionRequest } from './request.js';
 import { Resolver } from './resolver.js';
@@ -60,6 +61,8 @@ const TURN_AT_INTENT = 2;
 export class Transactions {
   readonly counters = newCounters(TRANSACTION_COUNTERS);
   readonly claims: Claims;
+  /** Set when the node is composed. */
+  programHost: ProgramHost | undefined;
   readonly #clock: Clock;
   readonly #coordinator: Coordinator;
   readonly #parts: SnapshotParts;
