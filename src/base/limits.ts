@@ -19,6 +19,17 @@ export const REQUEST_TIMEOUT_MS_DEFAULT = 2000;
 /** Longest timeout that a request may specify. Replicas remember written-back versions for at least this long. */
 export const REQUEST_TIMEOUT_MS_MAX = 10_000;
 
+/** A contended operation takes about half as many. */
+const REQUEST_ROUND_TRIPS = 20;
+
+/** Waits stop growing at this round trip, so the default timeout never exceeds the longest. */
+export const ROUND_TRIP_MS_MAX = REQUEST_TIMEOUT_MS_MAX / REQUEST_ROUND_TRIPS;
+
+/** The default request timeout in a cluster with this round trip, which is at most {@link ROUND_TRIP_MS_MAX}. */
+export function defaultTimeoutMs(roundTripMs: number): number {
+  return Math.max(REQUEST_TIMEOUT_MS_DEFAULT, REQUEST_ROUND_TRIPS * roundTripMs);
+}
+
 /**
  * How long a request with a legacy id may take, including all attempts. Replicas remember the id for twice as long,
  * which allows for an attempt that the network delays by the same amount.

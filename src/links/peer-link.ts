@@ -16,6 +16,7 @@ import {
   type Liveness,
   linkLiveness,
   reconnectDelayMs,
+  SILENCE_LOST_MS,
   SILENCE_SUSPECT_MS,
 } from '../membership/heartbeat.js';
 import { NO_REACH, type Reach } from '../membership/reach.js';
@@ -40,6 +41,7 @@ import type { LinkContext } from './link-context.js';
 import { dispatchPeerFrame } from './peer-frames.js';
 import { notConnected, PendingRpcs } from './pending-rpcs.js';
 import { LinkClient } from './reply-frames.js';
+import { RoundTripEstimate } from './round-trip-estimate.js';
 
 const HANDSHAKE_TIMEOUT_MS = 5000;
 
@@ -112,6 +114,7 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   unsureUntilMs = FLOAT_ZERO;
   /** The round-trip time of the last acknowledged heartbeat; −1 until known. */
   rttMs = -1;
+  readonly #roundTrip = new RoundTripEstimate();
   /** The peer's wall time minus the local monotonic time, as of the last heartbeat. */
   #wallBaseMs: number | undefined;
   /** Why the last attempt failed. */
@@ -164,6 +167,10 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
     return !hasConnected && this.#context.clock.monotonicMs() - this.#createdAtMs < CONNECTING_MS_MAX;
   }
 
+  get roundTripMs(): number {
+    return this.#roundTrip.ms;
+  }
+
   get outbox(): Outbox {
     return this.#channel!.outbox;
   }
@@ -200,6 +207,7 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   close(): void {
     this.#isClosed = true;
     this.rpcs.close();
+    this.#context.coordinator.roundTrips.delete(this);
     if (this.#redial !== undefined) this.#context.clock.clearTimer(this.#redial);
     this.#channel?.outbox.flush();
     this.#channel?.connection.end();
@@ -250,6 +258,7 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   /** Checks timeouts and sends a heartbeat. Called at every heartbeat interval. */
   onTick(nowMs: number, ownLagMs: number): void {
     this.rpcs.sweep();
+    if (nowMs - this.heardAtMs > SILENCE_LOST_MS) this.#context.coordinator.roundTrips.delete(this);
     if (this.#channel === undefined)
       return this.#dialling === undefined
         ? this.#dialIfOverdue(nowMs)
@@ -300,8 +309,13 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   }
 
   onPong(frame: Frame): void {
-    this.rttMs = this.#context.clock.monotonicMs() - this.#pingSentAtMs;
+    const { clock, coordinator } = this.#context;
+    this.rttMs = clock.monotonicMs() - this.#pingSentAtMs;
     this.onPing(frame);
+    if (this.#isClosed) return;
+    this.#roundTrip.onPong(this.rttMs, coordinator.isQueueing);
+    coordinator.roundTrips.set(this, this.roundTripMs);
+    if (this.#roundTrip.needsConfirmation) this.#measureRoundTrip();
   }
 
   /** Records the peer's clock and storage state from a PING or PONG. */
@@ -417,8 +431,8 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
       replacedVersions: this.#features.includes(READS_REPLACED),
     });
     this.#context.log.info('peer connected', { peer: this.name, address: this.address });
-    this.#pings = 0;
-    this.#sendPing(this.#context.clock.monotonicMs());
+    this.#roundTrip.onConnected();
+    this.#measureRoundTrip();
     this.#context.onLinkUp(this);
   }
 
@@ -427,9 +441,17 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
     if (this.#isEstablished) this.#sendPing(this.#context.clock.monotonicMs());
   }
 
+  #measureRoundTrip(): void {
+    this.#pings = 0;
+    this.announce();
+  }
+
   #sendPing(nowMs: number): void {
     const expectsPong = this.#pings++ % HEARTBEATS_PER_PONG === 0;
-    if (expectsPong) this.#pingSentAtMs = nowMs;
+    if (expectsPong) {
+      this.#pingSentAtMs = nowMs;
+      this.#roundTrip.onPing();
+    }
     const { hybridClock, clock } = this.#context;
     const flags = heartbeatFlags(this.#context) | (expectsPong ? 0 : FLAG_UNANSWERED);
     writePing(this.outbox, 0, hybridClock.current(), this.#context.epoch(), clock.ownWallMs(), false, flags);

@@ -14,6 +14,7 @@ export class SelfPeer implements ReplicaPeer {
   readonly canCompare = false;
   readonly name: string;
   readonly address: string;
+  readonly roundTripMs = 0;
   latencyMs = FLOAT_ZERO;
   unsureUntilMs = FLOAT_ZERO;
   /** Never updated: local requests do not use the network. */

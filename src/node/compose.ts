@@ -26,6 +26,7 @@ import { NonVotingSlots } from '../replication/replica/non-voting-slots.js';
 import { RecentRepairs } from '../replication/replica/recent-repairs.js';
 import { recordCheck } from '../replication/replica/record-check.js';
 import { Replica } from '../replication/replica/replica.js';
+import { RoundTrips } from '../replication/round-trips.js';
 import { MemoryBudget } from '../scheduling/memory/budget.js';
 import { clientMemoryLimit } from '../scheduling/memory/ledger.js';
 import { Scheduler } from '../scheduling/scheduler.js';
@@ -61,6 +62,7 @@ export interface NodeContext {
 export async function composeParts(node: NodeContext): Promise<NodeParts> {
   const { options, ports } = node;
   const { clock, random, engine, log, hasher, flusher } = ports;
+  const roundTrips = new RoundTrips();
   const storage = await openStorage(options, ports, clock, node.onStorageState);
   const { committer, hybridClock, store, gcWatermarks, accepted, history, promises, trees, dueIndex } =
     storage;
@@ -114,6 +116,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     versionNode: versionNode(hasher.hash32(options.name)),
     placement: EMPTY_PLACEMENT,
     work: new WorkBudget(clock, options.workLimits),
+    roundTrips,
     legacyCheck: legacy.check,
     requestsMax: options.requestsMax,
     twoPhaseAfterConflictsMs: options.twoPhaseAfterConflictsMs,

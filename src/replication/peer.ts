@@ -28,6 +28,8 @@ export interface ReplicaPeer {
   readonly canCompare: boolean;
   /** Buffers requests to the replica. Valid only while `isLive`, and unused for the local node. */
   readonly outbox: Outbox;
+  /** The network's round trip, without queues, pauses and jitter; 0 until known, and for the local node. */
+  readonly roundTripMs: number;
   /** Smoothed read latency. */
   latencyMs: number;
   readonly replyTimes: ReplyTimes;

@@ -8,6 +8,7 @@ import type { Placement, ReplicaPeer } from '../../src/replication/peer.js';
 import type { HeldVersions } from '../../src/replication/replica/held-versions.js';
 import type { Replica } from '../../src/replication/replica/replica.js';
 import { ReplyTimes } from '../../src/replication/reply-times.js';
+import { RoundTrips } from '../../src/replication/round-trips.js';
 import { MemoryBudget } from '../../src/scheduling/memory/budget.js';
 import { WorkBudget } from '../../src/scheduling/work-budget.js';
 import { HybridClock } from '../../src/version/hybrid-clock.js';
@@ -40,6 +41,7 @@ export function coordinating(replicas: number, isCatchingUp = false): Coordinato
   const peer = (name: string): Peer => ({
     ...{ name, address: name, isSelf: false, isLive: true, isSuspect: false, canCompare: false, outbox },
     ...{ isConnecting: false, latencyMs: 1, unsureUntilMs: 0, replyTimes: new ReplyTimes(clock) },
+    roundTripMs: 0,
   });
   const peers = Array.from({ length: replicas }, (_, i) => peer(`n${i + 1}`));
   const placement: Placement = {
@@ -50,6 +52,7 @@ export function coordinating(replicas: number, isCatchingUp = false): Coordinato
   };
   const replica: Partial<Replica> = {};
   const coordinator = new Coordinator({
+    roundTrips: new RoundTrips(),
     work: new WorkBudget(clock),
     clock,
     random: new SeededRandom(1),

@@ -63,6 +63,11 @@ export class LoadLimit {
     return nowMs < this.#limitedUntilMs && !this.admits(nowMs, REQUEST_TIMEOUT_MS_DEFAULT, 0);
   }
 
+  /** Whether requests are slow, and numerous enough to be the cause. */
+  isQueueing(nowMs: number): boolean {
+    return nowMs < this.#limitedUntilMs && this.#active >= ADMITTED_MIN;
+  }
+
   #hasRoom(leftMs: number): boolean {
     return leftMs > 0 && this.#active < Math.max(ADMITTED_MIN, this.#completedPerMs * leftMs);
   }
