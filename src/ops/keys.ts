@@ -118,12 +118,10 @@ export function holds(condition: Condition | undefined, found: FoundKey): boolea
 }
 
 export function conditionField({ if: condition }: Body): Condition | undefined {
-  if (
-    condition === undefined ||
-    condition === 'absent' ||
-    condition === 'present' ||
-    isVersionPair(condition)
-  )
-    return condition;
+  if (condition === undefined || isCondition(condition)) return condition;
   throw definite('BAD_REQUEST', 'the "if" condition must be "absent", "present" or a version');
+}
+
+export function isCondition(value: unknown): value is Condition {
+  return value === 'absent' || value === 'present' || isVersionPair(value);
 }

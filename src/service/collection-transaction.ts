@@ -2,16 +2,37 @@
 import { latin1, latin1Bytes } from '../base/bytes.js';
 import { definite } from '../base/errors.js';
 import { keyIndexesIn } from '../collections/key-positions.js';
+import { COLLECTION_COMMANDS } from '../ops/collections/all.js';
 import type { CollectionCommand } from '../ops/collections/command.js';
-import { runCommand } from '../ops/collections/operations.js';
+import { requireArity, runCommand } from '../ops/collections/operations.js';
 import { type RunSettings, Workspace } from '../ops/collections/workspace.js';
 import type { TransactionRequest } from '../transactions/request.js';
+import * as s from '../wire/schema.js';
 import { type KeyAccess, READ, SEVERAL_KEYS_ACCESS } from './access/key-access.js';
+import { RESP_VERSION } from './programs/encoding.js';
+import { loaderOf, malformedProgram } from './programs/host.js';
 
 export interface CollectionTransaction extends TransactionRequest<Uint8Array> {
   /** What the caller needs for each of `keys`, whatever they hold. */
   readonly access: readonly KeyAccess[];
 }
+
+export const COLLECTION_PROGRAM = {
+  name: 'collection',
+  input: s.map({
+    command: s.string,
+    args: s.array(s.bytes),
+    settings: s.map({ bytesMax: s.count, seed: s.count, protocol: RESP_VERSION, replyBytesMax: s.count }),
+  }),
+  result: s.bytes,
+};
+
+export const COLLECTION_LOADER = loaderOf(COLLECTION_PROGRAM, ({ command: name, args, settings }) => {
+  const command = COLLECTION_COMMANDS.get(name);
+  if (command?.keys === undefined) throw malformedProgram();
+  requireArity(command, args.length);
+  return collectionTransaction(command, args, settings).run;
+});
 
 /**
  * The result of the transaction is the reply, in RESP.

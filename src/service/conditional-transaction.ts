@@ -8,13 +8,16 @@ import { storedKey } from '../base/databases.js';
 import { definite, KvError } from '../base/errors.js';
 import { FRAME_BYTES_MAX, requireKey, TRANSACTION_STEPS_MAX } from '../base/limits.js';
 import type { FoundKey } from '../ops/key-view.js';
-import { type Condition, holds, pairOf } from '../ops/keys.js';
+import { type Condition, holds, isCondition, pairOf } from '../ops/keys.js';
 import { encodedBytesMax } from '../ops/sequence.js';
-import { accessOf, type Operation } from '../ops/table.js';
+import { accessOf, type Operation, parseOperation } from '../ops/table.js';
 import type { TransactionView } from '../transactions/view.js';
 import type { Body } from '../wire/body.js';
+import * as s from '../wire/schema.js';
 import { type KeyAccess, keyAccessOf, READ } from './access/key-access.js';
 import { GET, type Permission, permissionOf } from './access/permission.js';
+import { type ProgramKind, programOf } from './programs/encoding.js';
+import { loaderOf } from './programs/host.js';
 import type { ServiceSession } from './session.js';
 
 export interface KeyCondition {
@@ -41,6 +44,31 @@ export type ConditionalOutcome = { readonly results: readonly Body[] } | { reado
 
 /** The results must fit in one frame, and there is room for the largest value. */
 const RESULTS_BYTES_MAX = FRAME_BYTES_MAX - 1024;
+
+const expectation = s.matching(
+  (wire): wire is KeyCondition['expected'] => wire instanceof Uint8Array || isCondition(wire),
+);
+const PROGRAM_INPUT = s.map({
+  conditions: s.array(s.map({ key: s.bytes, expected: expectation })),
+  operations: s.array(s.map({ key: s.bytes, operation: s.opaqueMap })),
+});
+
+const CONDITIONAL_PROGRAM: ProgramKind<s.Infer<typeof PROGRAM_INPUT>, ConditionalOutcome> = {
+  name: 'conditional',
+  input: PROGRAM_INPUT,
+  result: s.convert(
+    s.map({ results: s.optional(s.array(s.opaqueMap)), failed: s.optional(s.count) }),
+    ({ results, failed }): ConditionalOutcome | undefined =>
+      failed === undefined ? results && { results } : { failed },
+    (outcome) => outcome,
+  ),
+};
+
+export const CONDITIONAL_LOADER = loaderOf(CONDITIONAL_PROGRAM, ({ conditions, operations: steps }) => {
+  // The sender has turned every TTL into an expiry, so parsing needs no time.
+  const operations = steps.map(({ key, operation }) => ({ key, operation: parseOperation(operation, 0) }));
+  return (view) => evaluate(view, { conditions, operations });
+});
 
 /** Gateways call this before they parse the steps. @throws KvError `TOO_LARGE` */
 export function requireStepCount(count: number): void {
@@ -72,6 +100,10 @@ export async function runConditional(
     isReadOnly: operations.every(({ operation }) => accessOf(operation) === 'read'),
     returnsVersions: operations.some(({ operation }) => operation.op === 'get'),
     timeoutMs,
+    program: programOf(session, CONDITIONAL_PROGRAM, () => ({
+      conditions: conditions.map(({ key, expected }) => ({ key, expected })),
+      operations: operations.map(({ key, operation }) => ({ key, operation })),
+    })),
     run: (view) => evaluate(view, transaction),
   });
   if (!outcome.isCommitted) throw new Error('a transaction without watched keys was not committed');

@@ -9,7 +9,7 @@
 import { copyBytes, latin1Bytes } from '../base/bytes.js';
 import { databaseOf, storedKey, storedLengthProblem } from '../base/databases.js';
 import { assert, type KvError } from '../base/errors.js';
-import { FROM_REDIS, type Origin } from '../base/origin.js';
+import { FROM_NODE, FROM_REDIS, type Origin } from '../base/origin.js';
 import { featureProblem, requireMembership } from '../membership/availability.js';
 import { COLLECTIONS_LEVEL } from '../membership/config/feature-level.js';
 import type { FoundKey } from '../ops/key-view.js';
@@ -121,7 +121,7 @@ export class ServiceSession {
 
   constructor(backend: Backend, caller: Caller, faults = new FaultBoundary(backend.log, caller.address)) {
     this.faults = faults;
-    this.origin = caller.origin;
+    this.origin = caller.forwarded === undefined ? caller.origin : FROM_NODE;
     this.access = new CallerAccess(caller, backend.authenticator, backend.log);
     this.#backend = backend;
     this.#coordinator = backend.executor.coordinator;

@@ -6,8 +6,9 @@ import { COLLECTION_COMMANDS } from '../../ops/collections/all.js';
 import type { CollectionCommand } from '../../ops/collections/command.js';
 import { requireArity } from '../../ops/collections/operations.js';
 import { permissionOfCommand } from '../../service/access/permission.js';
-import { collectionTransaction } from '../../service/collection-transaction.js';
+import { COLLECTION_PROGRAM, collectionTransaction } from '../../service/collection-transaction.js';
 import type { CommandOperation } from '../../service/collections.js';
+import { programOf } from '../../service/programs/encoding.js';
 import type { ServiceSession } from '../../service/session.js';
 import { arrayField, type Body, integerField, stringField } from '../../wire/body.js';
 import type { GatewayHost } from '../host.js';
@@ -39,7 +40,8 @@ export async function command(host: GatewayHost, store: ServiceSession, body: Bo
     const problem = store.access.keyProblem(access[i]!, key);
     if (problem !== undefined) throw problem;
   }
-  const outcome = await store.transact({ ...transaction, timeoutMs });
+  const program = programOf(store, COLLECTION_PROGRAM, () => ({ command: definition.name, args, settings }));
+  const outcome = await store.transact({ ...transaction, program, timeoutMs });
   if (!outcome.isCommitted) throw new Error('a transaction without watched keys was not committed');
   return { reply: outcome.result };
 }

@@ -8,6 +8,8 @@ export interface Reply {
   (reply: ReplyWriter): void;
   /** See {@link errorReply}. */
   readonly errorText?: string;
+  /** It writes an error that has been counted already. */
+  readonly hasFailed?: boolean;
 }
 
 /** The reply of a command that fails but keeps its writes, as a script may. */

@@ -22,12 +22,14 @@ export class CallerAccess {
   pendingLogin: Promise<unknown> | undefined;
   readonly #authenticator: Authenticator;
   readonly #log: Log;
+  readonly #forwarded: Caller['forwarded'];
 
-  constructor({ principal, address }: Caller, authenticator: Authenticator, log: Log) {
+  constructor({ principal, address, forwarded }: Caller, authenticator: Authenticator, log: Log) {
     this.principal = principal;
     this.address = address;
     this.#authenticator = authenticator;
     this.#log = log;
+    this.#forwarded = forwarded;
   }
 
   /** Also true for every client of a node that needs no login. */
@@ -125,7 +127,9 @@ export class CallerAccess {
 
   /** Adds an entry to the denial log. */
   recordDenial(reason: 'command' | 'key' | 'channel', object: string): void {
-    this.#authenticator.denials.add({ reason, object, user: this.principal.name, address: this.address });
+    if (this.#forwarded !== undefined) this.#forwarded.wasDenied = true;
+    else
+      this.#authenticator.denials.add({ reason, object, user: this.principal.name, address: this.address });
   }
 
   #denyCommand({ name }: Permission): KvError {

@@ -17,7 +17,7 @@ interface KeyPattern {
 export class Grants {
   /** Every command is allowed. */
   readonly hasAllCommands: boolean;
-  readonly #commands: readonly string[];
+  readonly rules: Pick<User, 'commands' | 'keys' | 'channels'>;
   readonly #decisions = new Map<Permission, boolean>();
   /** For each kind of access, whether one rule grants it on every key. */
   readonly #onAllKeys = [false, false, false, false];
@@ -30,7 +30,7 @@ export class Grants {
     channels = [],
   }: Pick<User, 'commands' | 'keys'> & Partial<Pick<User, 'channels'>>) {
     this.#channels = new Map(channels.map((pattern) => [pattern, new Glob(latin1Bytes(pattern))]));
-    this.#commands = commands;
+    this.rules = { commands, keys, channels };
     this.hasAllCommands = commands[0] === '+@all' && commands.every((rule) => rule[0] === '+');
     this.#patterns = keys.map(({ pattern, access }) => ({
       access,
@@ -46,7 +46,7 @@ export class Grants {
     if (this.hasAllCommands) return true;
     let decision = this.#decisions.get(permission);
     if (decision === undefined) {
-      decision = this.#commands.findLast((rule) => isAbout(rule.slice(1), permission))?.[0] === '+';
+      decision = this.rules.commands.findLast((rule) => isAbout(rule.slice(1), permission))?.[0] === '+';
       this.#decisions.set(permission, decision);
     }
     return decision;

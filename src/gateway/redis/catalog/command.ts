@@ -99,7 +99,10 @@ export interface Definition<Context = never> {
   readonly variantAt?: number | undefined;
   /** Set together with `begin`, by `preparing`. */
   readonly prepare?:
-    | ((context: Context, args: RequestArguments) => Rest<Context> | Promise<Rest<Context>>)
+    | ((
+        context: Pick<Context, keyof Context & 'session'>,
+        args: RequestArguments,
+      ) => Rest<Context> | Promise<Rest<Context>>)
     | undefined;
   /** Its arguments name its quorum, so it cannot share another command's result or batch. */
   readonly hasOwnQuorum?: boolean;
@@ -120,7 +123,12 @@ export interface Definition<Context = never> {
   readonly abort?: ((context: Context, args: RequestArguments, error: string) => void) | undefined;
 }
 
-type Rest<Context> = (context: Context) => void;
+/** What is left of a command after its `prepare` step. It takes the place of `begin`. */
+export interface Rest<Context> {
+  (context: Context): void;
+  /** Set if the step has failed. The rest only replies with this error. */
+  readonly errorText?: string;
+}
 
 /** A definition with its defaults, and with everything that follows from it. */
 export interface KnownCommand<Context = never>

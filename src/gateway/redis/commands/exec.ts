@@ -30,11 +30,12 @@ import { databaseAt, inDatabase, storedName } from '../databases.js';
 import { errorText, ReplyError } from '../errors.js';
 import { BufferedExchange, type BufferedReply } from '../execution/buffered-exchange.js';
 import type { CommandContext, Session } from '../execution/command-context.js';
+import { runList } from '../execution/command-list.js';
 import { KeySequence } from '../execution/key-sequence.js';
 import type { Keys } from '../execution/key-writes.js';
 import { KeylessWork } from '../execution/keyless-work.js';
+import { listProgram } from '../execution/list-program.js';
 import { OperationRunner, transactCounted } from '../execution/operation-runner.js';
-import { runOnView } from '../execution/view-runner.js';
 import type { Reply } from '../replies.js';
 
 /** Redis's reply when a watched key has changed. */
@@ -45,6 +46,8 @@ type Watches = ReadonlyMap<string, Watch>;
 /** A queued command in its database. Its `keys` are stored keys. */
 interface PlacedCommand extends QueuedCommand<CommandContext> {
   readonly database: number;
+  /** The error with which its preparatory step has failed, or was refused. It is final. */
+  readonly refusal?: string | undefined;
 }
 
 /**
@@ -192,11 +195,9 @@ async function runAfterCommit(
 async function prepared(exec: CommandContext, queued: PlacedCommand): Promise<PlacedCommand> {
   const { command, args } = queued;
   const refusal = refusalNow(exec.session, queued);
-  if (refusal === undefined)
-    return { ...queued, command: { ...command, begin: await command.prepare!(exec, args) } };
-  // The refusal is final, and has been recorded.
-  const begin = (context: CommandContext) => context.fail(refusal);
-  return { ...queued, keys: [], command: { ...command, needsLogin: false, begin } };
+  if (refusal !== undefined) return { ...queued, refusal };
+  const begin = await command.prepare!(exec, args);
+  return { ...queued, command: { ...command, begin }, refusal: begin.errorText };
 }
 
 function isRead({ command }: PlacedCommand): boolean {
@@ -226,8 +227,11 @@ function onlyKey(commands: readonly PlacedCommand[], watched: Watches): string |
 }
 
 /** The user's rules may have changed since the command was queued. As in Redis, only that command then fails. */
-function refusalNow(session: Session, { command, args, database }: PlacedCommand): string | undefined {
-  return refusalOf(session.store.access, command, args, database, true);
+function refusalNow(
+  session: Session,
+  { command, args, database, refusal }: PlacedCommand,
+): string | undefined {
+  return refusal ?? refusalOf(session.store.access, command, args, database, true);
 }
 
 function run(
@@ -297,30 +301,25 @@ async function runTransaction(
   earlier: Replies,
 ): Promise<readonly BufferedReply[] | undefined> {
   if (commands.length === 0 && watched.size === 0) return [];
-  const refusals = commands.map((queued) => refusalNow(session, queued));
-  const permitted = commands.filter((_, i) => refusals[i] === undefined);
+  const checked = commands.map((queued) => ({ ...queued, refusal: refusalNow(session, queued) }));
+  const list = { commands: checked, isPipelined: false };
+  const permitted = checked.filter(({ refusal }) => refusal === undefined);
   const keys = [...new Set(permitted.flatMap((queued) => queued.keys))].map(latin1Bytes);
   const isReadOnly = permitted.every(isRead);
   let hasRun = false;
-  const runAll = (view: TransactionView): BufferedReply[] => {
+  const runAll = (view: TransactionView): readonly BufferedReply[] => {
     hasRun = true;
-    const replies: BufferedReply[] = [];
-    let bytes = earlier.bytes;
-    for (const [i, { command, args, database }] of commands.entries()) {
-      if (view.hasExceededLimit) break;
-      view.database = database;
-      const reply = runOnView(session, view, command, args, session.protocol, { refusal: refusals[i] });
-      bytes += reply.bytes.length;
-      if (bytes > SEQUENCE_BYTES_MAX) throw definite('TOO_LARGE', TOO_MUCH_COPIED);
-      view.keepResult(0);
-      view.keep(reply.bytes.length);
-      replies.push(reply);
-    }
-    return replies;
+    return runList(session, view, list, earlier.bytes);
   };
   try {
     return await inDatabase(session.store, 0, () =>
-      transactCounted(session, { keys, watched, isReadOnly, run: runAll }),
+      transactCounted(session, {
+        keys,
+        watched,
+        isReadOnly,
+        run: runAll,
+        program: listProgram(session, list),
+      }),
     );
   } catch (error) {
     if (!(error instanceof KvError && error.definite)) throw error;

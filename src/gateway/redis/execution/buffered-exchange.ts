@@ -5,6 +5,7 @@ import { HeldBytes } from '../../../wire/resp/held-bytes.js';
 import { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { hasOneKey } from '../catalog/command.js';
+import type { Reply } from '../replies.js';
 import type { RunnableCommand, Session } from './command-context.js';
 import { type Exchange, Invocation } from './invocation.js';
 import type { Runner } from './runner.js';
@@ -13,6 +14,10 @@ export interface BufferedReply {
   /** Encoded in the requested protocol version. */
   readonly bytes: Uint8Array;
   readonly hasFailed: boolean;
+}
+
+export function replyOfBuffered({ bytes, hasFailed }: BufferedReply): Reply {
+  return Object.assign((reply: ReplyWriter) => reply.ownedRaw(bytes), { hasFailed });
 }
 
 /** A reply is encoded in one synchronous step and then copied, so all exchanges can share one buffer. */

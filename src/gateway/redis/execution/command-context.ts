@@ -89,7 +89,7 @@ export interface KeyActions {
 export interface CommandContext extends KeyActions {
   readonly session: Session;
   readonly host: RedisHost;
-  readonly command: KnownCommand;
+  readonly command: RunnableCommand;
   /** The wall time from which the command computes expiries. */
   readonly nowMs: number;
   /** The RESP version of the reply. */

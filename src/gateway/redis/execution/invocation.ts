@@ -45,6 +45,8 @@ export class Invocation implements CommandContext {
   readonly #exchange: Exchange;
   readonly #usualRunner: Runner;
   #runner: Runner;
+  /** Set during {@link begin}. */
+  #args: RequestArguments | undefined;
 
   constructor(session: Session, exchange: Exchange, runner: Runner) {
     this.session = session;
@@ -78,6 +80,7 @@ export class Invocation implements CommandContext {
   /** Starts the command. @param runner replaces the usual one for this call. */
   begin(args: RequestArguments, runner = this.#usualRunner): void {
     this.#runner = runner;
+    this.#args = args;
     this.session.store.replyIndex = this.replyIndex;
     try {
       this.command.begin(this, args);
@@ -86,6 +89,7 @@ export class Invocation implements CommandContext {
       this.fail(errorTextOf(error));
     }
     this.#runner = this.#usualRunner;
+    this.#args = undefined;
   }
 
   get(r = this.session.store.r): void {
@@ -133,7 +137,7 @@ export class Invocation implements CommandContext {
   }
 
   transact(request: ViewRequest<Reply>): void {
-    this.#runner.transact(this, request);
+    this.#runner.transact(this, request, this.#args);
   }
 
   publish(message: Message): void {
@@ -164,7 +168,7 @@ export class Invocation implements CommandContext {
   reply(write: Reply): void {
     if (write.errorText !== undefined) return this.#replyError(write.errorText);
     write(this.#exchange.beginReply());
-    this.#exchange.endReply(false);
+    this.#exchange.endReply(write.hasFailed === true);
   }
 
   fail(text: string): void {

@@ -1,17 +1,19 @@
 /** Runs commands as operations: in a sequence (`key-sequence.ts`), or each as its own request to the service. */
 
 import { assert } from '../../../base/errors.js';
-import type { Watch } from '../../../ops/sequence.js';
 import type { Operation, ResultOf } from '../../../ops/table.js';
 import type { Executed } from '../../../service/executor.js';
 import type { Message } from '../../../service/pubsub/topics.js';
+import type { TransactionRequest } from '../../../transactions/request.js';
+import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { errorTextOf } from '../errors.js';
 import { OK, type Reply } from '../replies.js';
 import type { Counters } from '../statistics/statistics.js';
 import type { CommandContext, Session, ViewRequest } from './command-context.js';
 import { type Keys, type KeyWrite, writeAll, writeKey, writeOperation } from './key-writes.js';
+import { commandProgram } from './list-program.js';
 import type { ManyValues } from './many-values.js';
-import { RunStatistics } from './run-statistics.js';
+import { type Counted, runCounted } from './run-statistics.js';
 import { countLookUp, getByOperation, type Runner } from './runner.js';
 
 export class OperationRunner implements Runner {
@@ -79,11 +81,12 @@ export class OperationRunner implements Runner {
     return writeAll(writes, (write) => writeKey(this.#keys, write).then(Boolean));
   }
 
-  transact(context: CommandContext, request: ViewRequest<Reply>): void {
+  transact(context: CommandContext, request: ViewRequest<Reply>, args: RequestArguments | undefined): void {
     const { store } = this.#session;
     assert(this.#keys === store, 'a command that calls transact declares needsView');
     store.replyIndex = context.replyIndex;
-    context.replyWith(transactCounted(this.#session, request) as Promise<Reply>);
+    const program = args === undefined || request.isReadOnly ? undefined : commandProgram(context, args);
+    context.replyWith(transactCounted(this.#session, { ...request, program }) as Promise<Reply>);
   }
 
   publish(context: CommandContext, message: Message): void {
@@ -105,19 +108,11 @@ export class OperationRunner implements Runner {
  */
 export async function transactCounted<R>(
   session: Session,
-  request: ViewRequest<R> & { readonly watched?: ReadonlyMap<string, Watch> },
+  request: ViewRequest<R> & Pick<TransactionRequest<Counted<R>>, 'watched' | 'program'>,
 ): Promise<R | undefined> {
   const running = session.store.transact({
     ...request,
-    run(view) {
-      const statistics = new RunStatistics();
-      session.runStatistics = statistics;
-      try {
-        return { value: request.run(view), statistics };
-      } finally {
-        session.runStatistics = undefined;
-      }
-    },
+    run: (view) => runCounted(session, () => request.run(view)),
   });
   const messages = running.then((outcome) =>
     outcome.isCommitted ? outcome.result.statistics.messages.list : [],

@@ -3,18 +3,18 @@
  * steps in order before its transaction, which is synchronous and may run several times.
  */
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
+import type { Rest } from '../catalog/command.js';
 import { errorTextOf } from '../errors.js';
 import type { Command, CommandContext, Session } from './command-context.js';
 
-/** The rest of the command. It takes the place of `begin`. */
-export type Prepared = (context: CommandContext) => void;
+export type Prepared = Rest<CommandContext>;
 
 /** `args` is valid only until it returns. What it throws becomes the command's reply. */
 export type Prepare = (session: Session, args: RequestArguments) => Prepared | Promise<Prepared>;
 
 /** The `prepare` and `begin` of such a command. */
 export function preparing(step: Prepare): Required<Pick<Command, 'prepare' | 'begin'>> {
-  const prepare = ({ session }: CommandContext, args: RequestArguments) => {
+  const prepare = ({ session }: Pick<CommandContext, 'session'>, args: RequestArguments) => {
     try {
       const prepared = step(session, args);
       return typeof prepared === 'function' ? prepared : prepared.catch(failing);
@@ -33,6 +33,6 @@ export function preparing(step: Prepare): Required<Pick<Command, 'prepare' | 'be
 }
 
 function failing(error: unknown): Prepared {
-  const text = errorTextOf(error);
-  return (context) => context.fail(text);
+  const errorText = errorTextOf(error);
+  return Object.assign((context: CommandContext) => context.fail(errorText), { errorText });
 }

@@ -3,11 +3,63 @@
  * statistics, and only those of the run that commits reach the node's.
  */
 
+import * as s from '../../../wire/schema.js';
 import { errorCodeOf } from '../errors.js';
 import type { Statistics } from '../statistics/statistics.js';
 import { RunMessages } from './run-messages.js';
 
+export interface Counted<R> {
+  readonly value: R;
+  readonly statistics: RunStatistics;
+}
+
+/** More commands than the work limit lets a run call. It bounds the time that a peer's counts take to add. */
+const CALLS_MAX = 1_000_000;
+const calls = s.integer(0, CALLS_MAX);
+const ENCODED = s.map({
+  hits: s.count,
+  misses: s.count,
+  commands: s.array(s.tuple(s.string, s.map({ done: calls, failed: calls }))),
+  errors: s.array(s.tuple(s.string, calls)),
+  messages: s.array(s.map({ kind: s.oneOf('channel', 'shard'), channel: s.string, payload: s.bytes })),
+});
+
+/** Collects the statistics of one run of the session's transaction. */
+export function runCounted<R>(
+  session: { runStatistics: RunStatistics | undefined },
+  run: () => R,
+): Counted<R> {
+  const statistics = new RunStatistics();
+  session.runStatistics = statistics;
+  try {
+    return { value: run(), statistics };
+  } finally {
+    session.runStatistics = undefined;
+  }
+}
+
 export class RunStatistics {
+  /** For the result of a program. */
+  static readonly schema: s.Schema<RunStatistics> = s.convert(
+    ENCODED,
+    ({ hits, misses, commands, errors, messages }) => {
+      const run = new RunStatistics();
+      run.#hits = hits;
+      run.#misses = misses;
+      run.#errors = new Map(errors);
+      for (const [name, counts] of commands) run.#commands.set(name, counts);
+      for (const message of messages) run.messages.list.push(message);
+      return run;
+    },
+    (run) => ({
+      hits: run.#hits,
+      misses: run.#misses,
+      commands: [...run.#commands],
+      errors: [...(run.#errors ?? [])],
+      messages: run.messages.list,
+    }),
+  );
+
   readonly messages = new RunMessages();
   #hits = 0;
   #misses = 0;

@@ -9,6 +9,7 @@
 import type { Operation, ResultOf } from '../../../ops/table.js';
 import type { Message } from '../../../service/pubsub/topics.js';
 import type { Body } from '../../../wire/body.js';
+import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { type Reply, replyEntry } from '../replies.js';
 import type { Counters } from '../statistics/statistics.js';
 import type { CommandContext, ViewRequest } from './command-context.js';
@@ -40,7 +41,8 @@ export interface Runner {
   readKeys(context: CommandContext, values: ManyValues, reply: Reply): void;
   /** Undefined if the writes must be a transaction. Resolves with the number of changed keys. */
   writeIndependently(writes: readonly KeyWrite[]): Promise<number> | undefined;
-  transact(context: CommandContext, request: ViewRequest<Reply>): void;
+  /** @param args the command's, valid during the call. Undefined if it has had to wait for its `prepare` step. */
+  transact(context: CommandContext, request: ViewRequest<Reply>, args: RequestArguments | undefined): void;
   publish(context: CommandContext, message: Message): void;
 }
 

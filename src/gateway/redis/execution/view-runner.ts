@@ -22,6 +22,8 @@ const ARGUMENT_STEPS = 10;
 export interface ViewRunOptions {
   /** An error to reply with instead of running the command. */
   readonly refusal?: string | undefined;
+  /** The command is a request of a pipeline, which counts it. */
+  readonly isPipelined?: boolean;
   /** Receives the size of the values of a reply such as MGET's before they are encoded, and may throw to prevent that. */
   readonly beforeValues?: (bytes: number) => void;
 }
@@ -38,7 +40,7 @@ export function runOnView(
   command: RunnableCommand,
   args: RequestArguments,
   protocol: 2 | 3,
-  { refusal, beforeValues }: ViewRunOptions,
+  { refusal, isPipelined, beforeValues }: ViewRunOptions,
 ): BufferedReply {
   spend(CONTEXT_STEPS + args.count * ARGUMENT_STEPS);
   const statistics = session.runStatistics ?? new RunStatistics();
@@ -47,7 +49,7 @@ export function runOnView(
   exchange.run(session, new ViewRunner(view, statistics, beforeValues), args, refusal);
   const reply = replies[0];
   assert(reply !== undefined, 'a command on a view replies before it returns');
-  statistics.onCommand(command.fullName, reply.hasFailed);
+  if (!isPipelined) statistics.onCommand(command.fullName, reply.hasFailed);
   spendAfterwards(reply.bytes.length / COPIED_BYTES_PER_STEP);
   return reply;
 }

@@ -1,0 +1,84 @@
+/** Stands in for a connection of another node, while this node runs its commands as a program. */
+
+import { definite } from '../../../base/errors.js';
+import type { Connection } from '../../../ports/network.js';
+import type { Caller } from '../../../service/access/principal.js';
+import { type Loader, loaderOf, malformedProgram } from '../../../service/programs/host.js';
+import { Flusher } from '../../../wire/outbox.js';
+import { RequestArguments } from '../../../wire/resp/request-parser.js';
+import { takesArguments } from '../catalog/command.js';
+import { Client } from '../clients/client.js';
+import { Transaction } from '../clients/transaction.js';
+import { COMMANDS } from '../commands/all.js';
+import type { CommandContext, RunnableCommand, Session } from '../execution/command-context.js';
+import { type ListedCommand, runList } from '../execution/command-list.js';
+import { isForwardable, LIST_PROGRAM } from '../execution/list-program.js';
+import { MessageOrder } from '../execution/run-messages.js';
+import { type RunStatistics, runCounted } from '../execution/run-statistics.js';
+import type { RedisHost } from '../host.js';
+
+const NO_CONNECTION: Connection = {
+  remote: '',
+  bufferedBytes: 0,
+  write: () => true,
+  pause() {},
+  resume() {},
+  end() {},
+  destroy() {},
+};
+
+/** The sender has authorized the listed commands. The user's rules decide on their keys, and on the calls of scripts. */
+export function listLoader(host: RedisHost): Loader {
+  const flusher = new Flusher(host.clock);
+  return loaderOf(LIST_PROGRAM, async (input, caller) => {
+    if (input.collectionBytesMax !== host.service.collections.bytesMax)
+      throw definite('BAD_REQUEST', 'the nodes differ in --max-collection-size');
+    const session = new HostedSession(host, flusher, caller);
+    session.protocol = input.protocol;
+    const commands: ListedCommand[] = [];
+    for (const { words, database, refusal } of input.commands) {
+      const args = RequestArguments.of(words);
+      let command = COMMANDS.resolve(args, 0);
+      if (command === undefined || !isForwardable(command) || !takesArguments(command, args.count))
+        throw malformedProgram();
+      if (command.prepare !== undefined && refusal === undefined)
+        command = await prepared(session, command, args);
+      commands.push({ command, args, database, refusal });
+    }
+    const list = { commands, isPipelined: input.isPipelined };
+    return (view) => runCounted(session, () => runList(session, view, list));
+  });
+}
+
+/** The step has succeeded on the sender, so a failure here, such as NOSCRIPT, is not the command's reply. */
+async function prepared(
+  session: Session,
+  command: RunnableCommand,
+  args: RequestArguments,
+): Promise<RunnableCommand> {
+  const begin = await command.prepare!({ session }, args);
+  if (begin.errorText !== undefined) throw definite('BAD_REQUEST', begin.errorText);
+  return { ...command, begin };
+}
+
+class HostedSession extends Client implements Session {
+  readonly host: RedisHost;
+  readonly id = 0;
+  readonly pendingBytes = 0;
+  readonly unreadBytes = 0;
+  readonly commands = COMMANDS;
+  readonly transaction = new Transaction<CommandContext>();
+  readonly messageOrder = new MessageOrder();
+  readonly pipelineMode = 'strict';
+  readonly multiKeyMode = 'atomic';
+  runStatistics: RunStatistics | undefined;
+
+  constructor(host: RedisHost, flusher: Flusher, caller: Caller) {
+    super(NO_CONNECTION, flusher, host, caller);
+    this.host = host;
+  }
+
+  closeAfterReplies(): void {}
+
+  kill(): void {}
+}

@@ -1,0 +1,46 @@
+/** Runs commands one after another on a view: those of an EXEC, or of a pipeline. */
+
+import { definite } from '../../../base/errors.js';
+import { SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED } from '../../../ops/sequence.js';
+import type { TransactionView } from '../../../transactions/view.js';
+import type { RequestArguments } from '../../../wire/resp/request-parser.js';
+import type { BufferedReply } from './buffered-exchange.js';
+import type { RunnableCommand, Session } from './command-context.js';
+import { runOnView } from './view-runner.js';
+
+export interface ListedCommand {
+  /** If it has a `prepare` step, its `begin` is the result of that. */
+  readonly command: RunnableCommand;
+  readonly args: RequestArguments;
+  readonly database: number;
+  /** An error to reply with instead of running the command. */
+  readonly refusal?: string | undefined;
+}
+
+export interface CommandList {
+  readonly commands: readonly ListedCommand[];
+  /** The commands are separate requests, which their pipeline counts. */
+  readonly isPipelined: boolean;
+}
+
+/** @param heldBytes the size of the replies that the request already holds. @throws KvError */
+export function runList(
+  session: Session,
+  view: TransactionView,
+  { commands, isPipelined }: CommandList,
+  heldBytes = 0,
+): readonly BufferedReply[] {
+  const replies: BufferedReply[] = [];
+  let bytes = heldBytes;
+  for (const { command, args, database, refusal } of commands) {
+    if (view.hasExceededLimit) break;
+    view.database = database;
+    const reply = runOnView(session, view, command, args, session.protocol, { refusal, isPipelined });
+    bytes += reply.bytes.length;
+    if (bytes > SEQUENCE_BYTES_MAX) throw definite('TOO_LARGE', TOO_MUCH_COPIED);
+    view.keepResult(0);
+    view.keep(reply.bytes.length);
+    replies.push(reply);
+  }
+  return replies;
+}

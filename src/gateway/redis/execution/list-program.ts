@@ -1,0 +1,90 @@
+/** A list of commands as a program, for its sender. `connection/hosted-session.ts` runs it on another node. */
+
+import { DATABASE, malformedResult, programOf, RESP_VERSION } from '../../../service/programs/encoding.js';
+import { PROGRAM_BYTES_MAX, type Program } from '../../../transactions/program.js';
+import type { RequestArguments } from '../../../wire/resp/request-parser.js';
+import * as s from '../../../wire/schema.js';
+import type { Reply } from '../replies.js';
+import { type BufferedReply, replyOfBuffered } from './buffered-exchange.js';
+import type { CommandContext, RunnableCommand, Session } from './command-context.js';
+import type { CommandList } from './command-list.js';
+import { type Counted, RunStatistics } from './run-statistics.js';
+
+export const LIST_PROGRAM = {
+  name: 'redis',
+  input: s.map({
+    commands: s.array(
+      s.map({
+        words: s.where(s.array(s.bytes), ({ length }) => length > 0),
+        database: DATABASE,
+        refusal: s.optional(s.string),
+      }),
+    ),
+    isPipelined: s.boolean,
+    protocol: RESP_VERSION,
+    collectionBytesMax: s.count,
+  }),
+  result: s.map({
+    value: s.array(s.map({ bytes: s.bytes, hasFailed: s.boolean })),
+    statistics: RunStatistics.schema,
+  }),
+};
+
+/** Whether the command needs nothing of its connection but the user, the database and the protocol version. */
+export function isForwardable({ keys, order, group }: RunnableCommand): boolean {
+  return (keys !== undefined || order === 'publish') && group !== 'quoral' && group !== 'transactions';
+}
+
+export function listProgram(session: Session, list: CommandList): Program<Counted<readonly BufferedReply[]>> {
+  const { encode, decodeResult } = programOf(session.store, LIST_PROGRAM, () => inputOf(session, list));
+  return {
+    encode,
+    decodeResult(bytes) {
+      const result = decodeResult(bytes);
+      if (result.value.length !== list.commands.length) throw malformedResult();
+      return result;
+    },
+  };
+}
+
+/** For a command that is a transaction of its own. @param args not used after the call. */
+export function commandProgram(
+  { session, command, database }: CommandContext,
+  args: RequestArguments,
+): Program<Counted<Reply>> | undefined {
+  if (bytesOf(args) > PROGRAM_BYTES_MAX) return undefined;
+  const commands = [{ command, args: args.clone(), database }];
+  const { encode, decodeResult } = listProgram(session, { commands, isPipelined: true });
+  return {
+    encode,
+    decodeResult(bytes) {
+      const { value, statistics } = decodeResult(bytes);
+      return { value: replyOfBuffered(value[0]!), statistics };
+    },
+  };
+}
+
+function inputOf(
+  { host, protocol }: Session,
+  { commands, isPipelined }: CommandList,
+): s.Infer<typeof LIST_PROGRAM.input> | undefined {
+  if (commands.reduce((sum, { args }) => sum + bytesOf(args), 0) > PROGRAM_BYTES_MAX) return undefined;
+  if (!commands.every(({ command }) => isForwardable(command))) return undefined;
+  return {
+    commands: commands.map(({ args, database, refusal }) => ({ words: wordsOf(args), database, refusal })),
+    isPipelined,
+    protocol,
+    collectionBytesMax: host.service.collections.bytesMax,
+  };
+}
+
+function wordsOf(args: RequestArguments): Uint8Array[] {
+  return Array.from({ length: args.count }, (_, i) => args.view(i));
+}
+
+/** A lower bound of the encoded size. */
+function bytesOf(args: RequestArguments): number {
+  let bytes = args.count;
+  for (let i = 0; i < args.count; i++) bytes += args.length(i);
+  return bytes;
+}

@@ -1,0 +1,94 @@
+/** Runs the programs of other nodes. Apart from its writes, all effects of a program are left to its sender. */
+
+import { definite, FatalError, KvError, messageOf } from '../../base/errors.js';
+import type { Consumer } from '../../scheduling/memory/account.js';
+import { PROGRAM_BYTES_MAX, type ProgramHost } from '../../transactions/program.js';
+import type { TransactionView } from '../../transactions/view.js';
+import { decodeBody } from '../../wire/body.js';
+import * as s from '../../wire/schema.js';
+import { Grants } from '../access/grants.js';
+import type { Caller } from '../access/principal.js';
+import type { Service } from '../service.js';
+import { encodeWithinLimit, PROGRAM, PROGRAM_RESULT, type ProgramKind } from './encoding.js';
+
+type Run<Result> = (view: TransactionView) => Result;
+
+/** Turns the input of one kind of program into its function. */
+export interface Loader {
+  readonly name: string;
+  load(input: unknown, caller: Caller): Promise<Run<unknown>>;
+}
+
+/** Only an account with a consumer waits while the node's memory budget is full. */
+const SENDER: Consumer = { remote: '(peer)', isCaughtUp: true, measureSent: () => 0, disconnect() {} };
+const NO_RESULT = new Uint8Array(0);
+
+/** @param load throws to refuse the program. */
+export function loaderOf<Input, Result>(
+  kind: ProgramKind<Input, Result>,
+  load: (input: Input, caller: Caller) => Run<Result> | Promise<Run<Result>>,
+): Loader {
+  return {
+    name: kind.name,
+    async load(wire, caller) {
+      const input = s.parse(kind.input, wire);
+      if (input === undefined) throw malformedProgram();
+      const run = await load(input, caller);
+      return (view) => kind.result.write(run(view));
+    },
+  };
+}
+
+export function programHost(service: Service, loaders: readonly Loader[]): ProgramHost {
+  return async (bytes, envelope) => {
+    const program = bytes.length <= PROGRAM_BYTES_MAX ? s.parse(PROGRAM, decodeBody(bytes)) : undefined;
+    const loader = loaders.find(({ name }) => name === program?.kind);
+    if (program === undefined || loader === undefined) throw malformedProgram();
+    const forwarded = { wasDenied: false };
+    const principal = { name: program.user, grants: new Grants(program.rules) };
+    const caller = { principal, origin: program.origin, address: SENDER.remote, forwarded };
+    const store = service.open(caller);
+    store.account = service.memory.open({ consumer: SENDER });
+    store.account.addRunning(bytes.length);
+    try {
+      const loaded = await loader.load(program.input, caller).catch(refuse);
+      const run = (view: TransactionView): Uint8Array => {
+        const result = view.inDatabase(program.database, () => resultOf(loaded, view));
+        // The sender's own run puts the denial in its ACL log.
+        if (forwarded.wasDenied) throw definite('PERMISSION_DENIED', 'the program was denied an access');
+        return view.isVoid ? NO_RESULT : encodeResult(result, view);
+      };
+      return await store.transact({ ...envelope, run });
+    } finally {
+      store.account.close();
+    }
+  };
+}
+
+export function malformedProgram(): KvError {
+  return definite('BAD_REQUEST', 'malformed program');
+}
+
+function resultOf(run: Run<unknown>, view: TransactionView): s.Infer<typeof PROGRAM_RESULT> {
+  const savepoint = view.savepoint();
+  try {
+    return { value: run(view) };
+  } catch (error) {
+    if (!(error instanceof KvError) || view.hasExceededLimit) refuse(error);
+    view.rollBack(savepoint);
+    return { error: [error.code, error.message] };
+  }
+}
+
+function encodeResult(result: s.Infer<typeof PROGRAM_RESULT>, view: TransactionView): Uint8Array {
+  const bytes = encodeWithinLimit(PROGRAM_RESULT.write(result));
+  if (bytes === undefined) throw definite('TOO_LARGE', 'the result is too large to forward');
+  view.keep(bytes.length);
+  return bytes;
+}
+
+/** A bug recurs in the sender's own run, inside the fault boundary of the client's connection. */
+function refuse(error: unknown): never {
+  if (error instanceof KvError || error instanceof FatalError) throw error;
+  throw definite('INTERNAL', messageOf(error), error);
+}
