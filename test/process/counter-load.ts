@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Test } from 'tap';
-import { LIBRARY } from '../support/fault-proxy.js';
+import { LIBRARY } from '../../cli/dev/proxy/dialler.js';
 import type { ProxiedCluster } from '../support/proxied-cluster.js';
 import { PATIENT } from '../support/real-cluster.js';
 import { loadLibrary } from '../torture/clients/library.js';

@@ -1,11 +1,13 @@
 /** Real `kvd` processes that advertise the addresses of a {@link FaultProxy}, so that all peer and client traffic passes through it. */
 
 import { rm } from 'node:fs/promises';
+import { isClient } from '../../cli/dev/proxy/dialler.js';
 import { EXIT_REMOVED } from '../../cli/node/run-node.js';
 import { freeBasePort, HOST } from '../process/ports.js';
 import { type ProgramName, until } from '../process/program.js';
 import { FaultProxy } from './fault-proxy.js';
 import { RealCluster, type RealNode } from './real-cluster.js';
+import type { Regions } from './regions.js';
 
 /** The binary of a node and its extra options. */
 export interface Launch {
@@ -25,21 +27,28 @@ interface Site extends Endpoint {
 }
 
 export class ProxiedCluster {
-  readonly proxy = new FaultProxy();
+  readonly proxy: FaultProxy;
   /** Its status requests bypass the proxy. */
   readonly real: RealCluster;
   readonly #launch: Launch;
+  readonly #regions: Regions | undefined;
   readonly #sites = new Map<string, Site>();
   readonly #serving = new Set<string>();
 
-  private constructor(real: RealCluster, launch: Launch) {
+  private constructor(real: RealCluster, launch: Launch, regions: Regions | undefined) {
+    this.proxy = new FaultProxy((from, to) =>
+      regions === undefined || isClient(from) || isClient(to)
+        ? 0
+        : regions.delayMs(numberOf(from), numberOf(to)),
+    );
+    this.#regions = regions;
     this.real = real;
     this.#launch = launch;
   }
 
   /** An empty cluster. The caller must call {@link close}. */
-  static async create(launch: Launch): Promise<ProxiedCluster> {
-    return new ProxiedCluster(await RealCluster.create(), launch);
+  static async create(launch: Launch, regions?: Regions): Promise<ProxiedCluster> {
+    return new ProxiedCluster(await RealCluster.create(), launch, regions);
   }
 
   get names(): string[] {
@@ -69,6 +78,7 @@ export class ProxiedCluster {
   async prepare(name: string, { program, options }: Launch): Promise<RealNode> {
     const { port, address } = this.#sites.get(name) ?? (await this.#openSite(name));
     const own = ['--advertise', address, '--http', `${HOST}:${port + 1}`];
+    if (this.#regions !== undefined) own.push('--zone', this.#regions.zoneOf(numberOf(name)));
     return this.real.add({ name, address: `${HOST}:${port}`, program, options: [...own, ...options] });
   }
 
@@ -122,4 +132,9 @@ export class ProxiedCluster {
     this.#sites.set(name, site);
     return site;
   }
+}
+
+/** 2 for `n2`. */
+function numberOf(name: string): number {
+  return Number(name.slice(1));
 }

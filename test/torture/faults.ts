@@ -3,8 +3,9 @@
  * cluster recovers before the next fault. Many durations are just above the half second after which a request is retried.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { isClient } from '../../cli/dev/proxy/dialler.js';
 import type { Random } from '../../src/ports/random.js';
-import { type Heal, isClient, type Route } from '../support/fault-proxy.js';
+import type { Heal, Route } from '../support/fault-proxy.js';
 import type { ProxiedCluster } from '../support/proxied-cluster.js';
 
 export interface Fault {

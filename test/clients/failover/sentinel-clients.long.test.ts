@@ -6,8 +6,9 @@
 import { Redis } from 'ioredis';
 import t, { type Test } from 'tap';
 import { COMMAND_RULES } from '../../../cli/commands/user-roles.js';
+import { isClient } from '../../../cli/dev/proxy/dialler.js';
 import { until } from '../../process/program.js';
-import { isClient, type Route } from '../../support/fault-proxy.js';
+import type { Route } from '../../support/fault-proxy.js';
 import { ProxiedCluster } from '../../support/proxied-cluster.js';
 import { installPythonLibrary } from '../python.js';
 import { hostAndPort, PASSWORD, startSecuredNodes } from '../secured-nodes.js';
