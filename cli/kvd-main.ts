@@ -15,6 +15,7 @@ import { highestNode } from './dev/absent-members.js';
 import { EXIT_WITH_PARENT_FLAG, type SpawnNode } from './dev/child-node.js';
 import type { ListenForAdd } from './dev/control.js';
 import type { DevOptions, DevWorld } from './dev/dev-cluster.js';
+import { LATENCY_MS_MAX, parseLatencyMs } from './dev/latency.js';
 import { type IsPortFree, PORT_MAX } from './dev/ports.js';
 import type { Programs } from './dev/programs.js';
 import { readConfigFile } from './node/config-file.js';
@@ -59,6 +60,7 @@ interface DevFlags extends OptionFlags {
   readonly verbose?: true;
   readonly secure?: true;
   readonly load?: true;
+  readonly latency?: string;
 }
 
 const EXIT_FAILED = 1;
@@ -147,6 +149,10 @@ function addDevCommand(
       7400,
     )
     .option('--data <dir>', "parent directory of the nodes' data", './data')
+    .option(
+      '--latency <time>',
+      `round trip between nodes, such as 80ms, up to ${LATENCY_MS_MAX}ms; each node gets its own zone`,
+    )
     .option('--load', 'send a gentle load to keys that start with "demo:"')
     .option('--secure', 'require TLS and a password; creates the files in the data directory')
     .option('--verbose', 'show all log output');
@@ -177,6 +183,11 @@ function devOptions(flags: DevFlags, nodes: number): DevOptions {
   const { basePort, data, verbose = false, load = false } = flags;
   if (basePort + nodes - 1 > PORT_MAX)
     throw new UsageError(`base port ${basePort} is too high for ${nodes} nodes`);
+  const latencyMs = flags.latency === undefined ? undefined : parseLatencyMs(flags.latency);
+  if (latencyMs !== undefined && flags.secure)
+    throw new UsageError(
+      '--latency cannot be used with --secure, because TLS hides which connections to delay',
+    );
   const given = FORWARDED_OPTIONS.flatMap(({ key, flag }) => {
     const value = flags[key];
     return value === undefined ? [] : [{ key, value, flag }];
@@ -185,7 +196,7 @@ function devOptions(flags: DevFlags, nodes: number): DevOptions {
   const commandLine = { name: 'n1', ...Object.fromEntries(given.map(({ key, value }) => [key, value])) };
   const { sentinelName } = resolveNodeOptions({ commandLine, environment: {} });
   const nodeOptions = given.flatMap(({ flag, value }) => (value === true ? [flag] : [flag, value]));
-  return { nodes, basePort, data, verbose, load, nodeOptions, sentinelName };
+  return { nodes, basePort, data, verbose, load, latencyMs, nodeOptions, sentinelName };
 }
 
 /** Its modules are loaded lazily, because a single node does not need them. */

@@ -29,20 +29,20 @@ const DEFAULT_ADDRESS = '127.0.0.1:7400';
  * A node that the user can kill to see replication at work, or undefined if there is none. It holds a replica of the key
  * both before and after `dev add`, a majority of the replicas survives it, and it is not the node that the commands use.
  * @param running the nodes that are up; the commands connect to the first.
- * @param nextName the name of the node that `dev add` would start.
+ * @param next the node that `dev add` would start.
  */
 export async function chooseVictim(
   running: readonly DevNode[],
-  nextName: string,
+  next: Pick<RingMember, 'name' | 'zone'>,
   fetchOwners: FetchOwners,
 ): Promise<DevNode | undefined> {
   const [first, ...candidates] = running;
   if (first === undefined) return undefined;
   const placements = await Promise.all([
     fetchOwners(first.address, KEY, []),
-    fetchOwners(first.address, KEY, [{ name: nextName, address: '', weight: 1, zone: '' }]),
+    fetchOwners(first.address, KEY, [{ ...next, address: '', weight: 1 }]),
   ]).catch(() => undefined);
-  const up = new Set([...running.map(({ name }) => name), nextName]);
+  const up = new Set([...running.map(({ name }) => name), next.name]);
   const survivesLoss = (owners: readonly string[]) =>
     owners.filter((name) => up.has(name)).length - 1 > owners.length / 2;
   if (!placements?.every(survivesLoss)) return undefined;
@@ -72,6 +72,7 @@ export interface Banner {
   /** Whether `dev add` would work. It would wait for a member that is not running. */
   readonly canGrow: boolean;
   readonly hasLoad: boolean;
+  readonly latencyMs?: number | undefined;
   readonly victim: DevNode | undefined;
   /** Set with `--secure`. */
   readonly secure?: SecureFiles | undefined;
@@ -84,6 +85,7 @@ export function renderBanner({
   alias,
   canGrow,
   hasLoad,
+  latencyMs,
   victim,
   secure,
 }: Banner): string {
@@ -109,6 +111,8 @@ export function renderBanner({
     const intro = `Then kill ${victim.name}, which holds a replica of "${KEY}", and read the key again:`;
     lines.push(intro, '', `  kill -9 ${victim.pid}`, `${kvcli} get ${KEY}`, '');
   }
+  if (latencyMs !== undefined)
+    lines.push(`A round trip between two nodes takes ${latencyMs} ms. Clients are not delayed.`);
   if (hasLoad)
     lines.push(
       `A demo load sends about ${LOAD_RATE} requests a second to keys that start with "${LOAD_PREFIX}".`,

@@ -19,6 +19,7 @@ import { chooseVictim, type FetchOwners, renderBanner, renderClientSettings } fr
 import type { SpawnNode } from './child-node.js';
 import type { AddResult, ListenForAdd } from './control.js';
 import { DevNode, describeExit } from './dev-node.js';
+import { DevRegions } from './dev-regions.js';
 import { type ConnectLoad, runLoad } from './load.js';
 import { readLogLine } from './log-line.js';
 import { freeBasePort, HTTP_PORT_STEP, type IsPortFree, PORT_MAX, takenPort } from './ports.js';
@@ -39,6 +40,8 @@ export interface DevOptions {
   readonly verbose: boolean;
   /** Send a gentle stream of requests while the cluster is up. */
   readonly load?: boolean;
+  /** The round trip between two nodes, each of which then has its own zone. */
+  readonly latencyMs?: number | undefined;
   /** With these files, the nodes require TLS, the cluster secret and a password. */
   readonly secure?: SecureFiles;
 }
@@ -104,7 +107,8 @@ class DevCluster {
   readonly #options: DevOptions;
   readonly #world: DevWorld;
   readonly #httpPort: number | undefined;
-  readonly #nodes: DevNode[];
+  readonly #regions: DevRegions | undefined;
+  readonly #nodes: DevNode[] = [];
   readonly #stopRequested: Promise<'stop'>;
   #requestStop: (reason: 'stop') => void = () => {};
   /** Aborted when startup has finished or been cancelled. */
@@ -117,21 +121,29 @@ class DevCluster {
     this.#options = options;
     this.#world = world;
     this.#httpPort = httpPort;
-    this.#nodes = Array.from({ length: options.nodes }, (_, i) => this.#nodeAt(i, httpPort));
+    this.#regions = options.latencyMs === undefined ? undefined : new DevRegions(options.latencyMs);
     this.#stopRequested = new Promise((resolve) => {
       this.#requestStop = resolve;
     });
   }
 
-  #nodeAt(i: number, httpPort: number | undefined): DevNode {
+  async #nodeAt(i: number, httpPort: number | undefined): Promise<DevNode> {
     const { basePort, data, nodeOptions, secure } = this.#options;
     const name = `n${i + 1}`;
     const http = httpPort === undefined ? [] : ['--http', `${HOST}:${httpPort + i}`];
-    const options = [...http, ...nodeOptions, ...(secure === undefined ? [] : secureNodeOptions(secure))];
-    return new DevNode({ name, address: `${HOST}:${basePort + i}`, data: join(data, name), options });
+    const address = `${HOST}:${basePort + i}`;
+    const { listen = address, options: regional = [] } = (await this.#regions?.place(name, address)) ?? {};
+    const options = [
+      ...regional,
+      ...http,
+      ...nodeOptions,
+      ...(secure === undefined ? [] : secureNodeOptions(secure)),
+    ];
+    return new DevNode({ name, address, listen, data: join(data, name), options });
   }
 
   async run(): Promise<number> {
+    for (let i = 0; i < this.#options.nodes; i++) this.#nodes.push(await this.#nodeAt(i, this.#httpPort));
     const stopListening = onStopSignals({
       source: this.#world.signals,
       signals: ['SIGINT', 'SIGTERM', 'SIGHUP'],
@@ -141,6 +153,7 @@ class DevCluster {
     });
     const ended = await Promise.race([this.#stopRequested, this.#startAndWatch()]);
     await this.#stopAll();
+    this.#regions?.close();
     stopListening();
     return ended === 'stop' ? 0 : 1;
   }
@@ -272,7 +285,8 @@ class DevCluster {
   /** The control socket is optional: if it cannot be opened, the cluster runs without it. */
   #listenForAdd(): Promise<{ close(): void } | undefined> {
     const { listenForAdd, output } = this.#world;
-    return listenForAdd(this.#options.basePort, () => this.#add()).catch((error) => {
+    const add = () => this.#add().catch((error) => ({ problem: messageOf(error) }));
+    return listenForAdd(this.#options.basePort, add).catch((error) => {
       output.note(`kvd dev: "kvcli dev add" cannot reach this cluster: ${messageOf(error)}`);
       return undefined;
     });
@@ -289,7 +303,7 @@ class DevCluster {
     if (port > PORT_MAX || !(await isPortFree(HOST, port)))
       return { problem: `port ${port} on ${HOST}, needed for the next node, is unavailable` };
     const isHttpFree = this.#httpPort !== undefined && (await isPortFree(HOST, this.#httpPort + number));
-    const node = this.#nodeAt(number, isHttpFree ? this.#httpPort : undefined);
+    const node = await this.#nodeAt(number, isHttpFree ? this.#httpPort : undefined);
     this.#nodes.push(node);
     this.#start(node, [member.address]);
     await Promise.race([node.settled, pause(clock, START_MS_MAX, this.#stopping.signal)]);
@@ -349,7 +363,8 @@ class DevCluster {
     ]);
     const first = present[0] ?? this.#nodes[0]!;
     const nextName = `n${(await this.#highestNumber()) + 1}`;
-    const { secure } = this.#options;
+    const next = { name: nextName, zone: this.#regions?.zoneOf(nextName) ?? '' };
+    const { secure, latencyMs } = this.#options;
     const { alias, kvcli } = this.#world.programs;
     const banner = renderBanner({
       nodes: present.length,
@@ -361,7 +376,8 @@ class DevCluster {
       // `dev add` finds `kvd dev` by the port of n1.
       canGrow: canGrow && first === this.#nodes[0],
       hasLoad: this.#options.load === true,
-      victim: await chooseVictim(present, nextName, this.#world.fetchOwners),
+      latencyMs,
+      victim: await chooseVictim(present, next, this.#world.fetchOwners),
     });
     const settings = renderClientSettings(present, this.#options.sentinelName, secure !== undefined);
     return `${settings}\n${renderTable(columns, rows, { colour })}\n${banner}`;

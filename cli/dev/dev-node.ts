@@ -8,17 +8,25 @@ export class DevNode {
   readonly name: string;
   readonly address: string;
   readonly data: string;
+  readonly #listen: string;
   readonly #options: readonly string[];
   #child: ChildNode | undefined;
   #exit: ChildExit | undefined;
   #isServing = false;
   #settled: Promise<void> = Promise.resolve();
 
-  /** `options` are the command-line arguments that all nodes share. */
-  constructor(fields: { name: string; address: string; data: string; options: readonly string[] }) {
+  /** `listen` differs from `address` behind a proxy. `options` are further command-line arguments. */
+  constructor(fields: {
+    name: string;
+    address: string;
+    listen: string;
+    data: string;
+    options: readonly string[];
+  }) {
     this.name = fields.name;
     this.address = fields.address;
     this.data = fields.data;
+    this.#listen = fields.listen;
     this.#options = fields.options;
   }
 
@@ -84,7 +92,7 @@ export class DevNode {
   }
 
   args(join: readonly string[], data = this.data): string[] {
-    const own = ['--name', this.name, '--listen', this.address, '--data', data];
+    const own = ['--name', this.name, '--listen', this.#listen, '--data', data];
     return [...own, ...(join.length > 0 ? ['--join', join.join(',')] : []), ...this.#options];
   }
 

@@ -1,5 +1,6 @@
 /** Finds free TCP ports. The only reliable test is to listen on a port briefly. */
-import { createServer } from 'node:net';
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
 
 export type IsPortFree = (host: string, port: number) => Promise<boolean>;
 
@@ -15,6 +16,15 @@ export function isPortFree(host: string, port: number): Promise<boolean> {
     server.once('error', () => resolve(false));
     server.listen({ host, port, exclusive: true }, () => server.close(() => resolve(true)));
   });
+}
+
+/** A port that the operating system chooses. */
+export async function anyFreePort(host: string): Promise<number> {
+  const server = createServer();
+  await once(server.listen(0, host), 'listening');
+  const { port } = server.address() as AddressInfo;
+  await once(server.close(), 'close');
+  return port;
 }
 
 /** The first port in the range that is in use, or undefined if all are free. */

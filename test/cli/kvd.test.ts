@@ -258,6 +258,8 @@ test('usage errors: one line, exit code 1, nothing started', async (t) => {
       /^kvd: option '--nodes <n>' argument '0' is invalid\. Expected an integer from 1 to 50/,
     ],
     [['dev', '--fsync', 'often'], /^kvd: --fsync is "often", but must be always, everysec or never/],
+    [['dev', '--latency', '2s'], /^kvd: --latency is "2s", but must be/],
+    [['dev', '--latency', '80', '--secure'], /^kvd: --latency cannot be used with --secure/],
     [['dev', '--base-port', '65535'], /^kvd: base port 65535 is too high for 5 nodes/],
     [['--name', 'n1', '--frobnicate', '3'], /--frobnicate/],
     [['--name', 'n1', '--weight', 'heavy'], /--weight is "heavy"/],

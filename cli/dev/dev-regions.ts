@@ -1,0 +1,33 @@
+/** `kvd dev --latency`: puts each node in a zone of its own, behind a proxy that takes its usual port. */
+import { splitAddress } from '../../src/ports/network.js';
+import { anyFreePort } from './ports.js';
+import { betweenServers, LinkProxy } from './proxy/link-proxy.js';
+
+export class DevRegions {
+  readonly #proxy: LinkProxy;
+  /** Reserved for nodes, which may not be listening yet. */
+  readonly #ports = new Set<number>();
+
+  constructor(roundTripMs: number) {
+    this.#proxy = new LinkProxy(betweenServers(() => roundTripMs));
+  }
+
+  zoneOf(name: string): string {
+    return `region-${name.slice(1)}`;
+  }
+
+  /** Opens the proxy at `address`. @returns the address that the node must listen on, and its further options. */
+  async place(name: string, address: string): Promise<{ listen: string; options: string[] }> {
+    const { host, port: proxyPort } = splitAddress(address);
+    let port: number;
+    do port = await anyFreePort(host);
+    while (this.#ports.has(port));
+    this.#ports.add(port);
+    await this.#proxy.expose(name, port, proxyPort);
+    return { listen: `${host}:${port}`, options: ['--advertise', address, '--zone', this.zoneOf(name)] };
+  }
+
+  close(): void {
+    this.#proxy.close();
+  }
+}
