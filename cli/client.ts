@@ -56,6 +56,8 @@ export interface RingInfo
 }
 
 export interface CliClient {
+  /** The default timeout of an operation. */
+  readonly timeoutMs: number;
   getAny(key: Uint8Array, options?: RequestOptions): Promise<AnyEntry | null>;
   type(key: Uint8Array, options?: RequestOptions): Promise<ValueType | null>;
   /** Replaces the value atomically. Returns the new version, or null if the condition is not met. */

@@ -7,10 +7,14 @@ import { type Output, writeJson, writeLine } from '../output/output.js';
 import { Repaint } from '../output/repaint.js';
 import { styleOf } from '../output/table.js';
 import { DONE, type ExitCode, pause, type Session } from '../session.js';
-import { isRefused, isUnreachable, membersOf, shortProblem, statusOfFirstHost } from './nodes.js';
-
-/** How long to wait for a node before trying the next one. */
-const RESPONSE_TIMEOUT_MS = 1000;
+import {
+  isRefused,
+  isUnreachable,
+  MEMBER_TIMEOUT_SHARE,
+  membersOf,
+  shortProblem,
+  statusOfFirstHost,
+} from './nodes.js';
 
 export async function members(session: Session, watchMs: number | undefined): Promise<ExitCode> {
   const { output, settings } = session;
@@ -63,7 +67,7 @@ class MembersWatch {
   async #fetchStatus(): Promise<ReportedStatus | undefined> {
     const { signal, settings } = this.#session;
     const client = await this.#session.client();
-    const options = { timeoutMs: settings.timeoutMs ?? RESPONSE_TIMEOUT_MS, signal };
+    const options = { timeoutMs: settings.timeoutMs ?? client.timeoutMs * MEMBER_TIMEOUT_SHARE, signal };
     let refusal: unknown;
     for (const address of this.#addresses) {
       try {

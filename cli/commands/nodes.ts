@@ -8,8 +8,8 @@ import type { CliClient } from '../client.js';
 import { viewError } from '../output/error-view.js';
 import { readOptions, type Session } from '../session.js';
 
-/** How long to wait for a member's status before showing the others without it. */
-const MEMBER_TIMEOUT_MS = 1000;
+/** The share of the default timeout after which a command goes on without a member's status. */
+export const MEMBER_TIMEOUT_SHARE = 1 / 2;
 
 /** Errors after which the next -h address is tried. */
 const UNREACHABLE_CODES: ReadonlySet<string> = new Set([
@@ -65,7 +65,7 @@ export function membersOf(status: ReportedStatus): NamedNode[] {
 /** Fetches the status of these nodes concurrently. A node's failure becomes the `problem` of its report. */
 export async function reportsOf(session: Session, nodes: readonly NamedNode[]): Promise<NodeReport[]> {
   const client = await session.client();
-  const { timeoutMs = MEMBER_TIMEOUT_MS } = session.settings;
+  const { timeoutMs = client.timeoutMs * MEMBER_TIMEOUT_SHARE } = session.settings;
   const options = { timeoutMs, signal: session.signal };
   return Promise.all(
     nodes.map(async ({ name, address }) => {

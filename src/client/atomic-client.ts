@@ -67,7 +67,6 @@ export class AtomicClient extends WatchClient {
   readonly #dispatcher: Dispatcher;
   readonly #clock: Clock;
   readonly #random: Random;
-  readonly #timeoutMs: number;
   readonly #pauses: Pauses;
   readonly #updates: Updates;
   readonly #expiryWarning: ExpiryWarning;
@@ -84,7 +83,6 @@ export class AtomicClient extends WatchClient {
     this.#dispatcher = dispatcher;
     this.#clock = clock;
     this.#random = random;
-    this.#timeoutMs = settings.timeoutMs;
     this.#pauses = new Pauses(clock);
     this.#updates = new Updates({
       clock,
@@ -93,6 +91,11 @@ export class AtomicClient extends WatchClient {
       read: (key, timeoutMs) => this.#entry(key, { timeoutMs }),
       store: (key, version, next, timeoutMs) => this.#store(key, version, next, timeoutMs),
     });
+  }
+
+  /** The timeout of an operation that has none of its own: the option of `connect`, or the default for this cluster. */
+  get timeoutMs(): number {
+    return this.#dispatcher.timeouts.requestMs;
   }
 
   /**
@@ -234,7 +237,7 @@ export class AtomicClient extends WatchClient {
       label: showKey(ownKey),
       change,
       expiry: newExpiryOf(options),
-      timeoutMs: timeoutOr(options.timeoutMs, this.#timeoutMs),
+      timeoutMs: timeoutOr(options.timeoutMs, this.timeoutMs),
       signal: signalOf(options),
     };
     return (await this.#updates.run(ownKey, call)) as T;
@@ -268,7 +271,7 @@ export class AtomicClient extends WatchClient {
   }
 
   #entry(key: BytesLike, options: ReadOptions): Promise<Entry | null> {
-    return this.runRequest(() => getRequest(key, options, readEntry, this.#timeoutMs));
+    return this.runRequest(() => getRequest(key, options, readEntry, this.timeoutMs));
   }
 
   #replace(
@@ -285,7 +288,7 @@ export class AtomicClient extends WatchClient {
     options: O,
   ): AtomicTarget & { readonly options: O } {
     this.#expiryWarning.check(options);
-    return { key, options, timeoutMs: this.#timeoutMs };
+    return { key, options, timeoutMs: this.timeoutMs };
   }
 
   /** Builds and runs a request, turning validation errors into rejections. `T` is the result type of its reader. */

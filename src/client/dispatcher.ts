@@ -42,13 +42,9 @@ import { RequestTable } from './transport/request-table.js';
 import { writeRequest } from './transport/request-writer.js';
 import { mayRetry, RELOGIN_DELAY_MS_MAX, retryDelayMs, suggestsStaleRing } from './transport/retry.js';
 import type { Settings } from './transport/settings.js';
+import { SILENCE_MS, Timeouts } from './transport/timeouts.js';
 import { WaitQueue } from './transport/wait-queue.js';
 
-/**
- * A node that sends nothing for this long while a request is waiting becomes suspect. Repeatable requests then fail
- * over, and new writes avoid the node.
- */
-export const SILENCE_MS = 500;
 /** Estimated time per atomic operation on a freshly started node on a busy machine. */
 const ATOMIC_OPERATION_MS = 2;
 
@@ -67,6 +63,7 @@ export interface DispatcherOptions {
 }
 
 export class Dispatcher implements NodeListener {
+  readonly timeouts: Timeouts;
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #settings: Settings;
@@ -90,6 +87,7 @@ export class Dispatcher implements NodeListener {
     this.#clock = options.clock;
     this.#random = options.random;
     this.#settings = options.settings;
+    this.timeouts = new Timeouts(options.settings);
     this.#ids = new RequestIds(options.clock, options.random);
     this.#alarm = new Alarm(options.clock, () => this.#sweep());
   }
@@ -269,7 +267,7 @@ export class Dispatcher implements NodeListener {
     const idFields = hasId ? this.#ids.attempt(request, connection, nowMs) : undefined;
     connection.inFlight++;
     writeRequest(connection.outbox, request, request.deadlineMs - nowMs, idFields);
-    this.#wakeAt(request, nowMs + SILENCE_MS, nowMs);
+    this.#wakeAt(request, nowMs + this.timeouts.silenceMs, nowMs);
   }
 
   /** No node is connected. Waits for a connection that is being opened, or for a reconnect backoff to end. */
@@ -353,20 +351,21 @@ export class Dispatcher implements NodeListener {
   /** A reply is late. If the node has sent nothing at all, it may be stalled or partitioned. */
   #onSilence(request: Request, nowMs: number): void {
     const connection = request.connection!;
+    const { silenceMs, pingMs } = this.timeouts;
     const silentSinceMs = Math.max(request.sentAtMs, connection.lastReceivedMs);
-    if (nowMs < silentSinceMs + SILENCE_MS) {
-      this.#wakeAt(request, silentSinceMs + SILENCE_MS, nowMs);
+    if (nowMs < silentSinceMs + silenceMs) {
+      this.#wakeAt(request, silentSinceMs + silenceMs, nowMs);
       return;
     }
     connection.suspect();
-    this.#wakeAt(request, nowMs + SILENCE_MS, nowMs);
+    this.#wakeAt(request, nowMs + silenceMs, nowMs);
     const canFailOver =
       request.isRepeatable &&
       !request.isSingleAttempt &&
       request.pinned === undefined &&
       request.failures < this.#settings.retries;
     if (!canFailOver) return;
-    const failoverAtMs = failoverAt(request, silentSinceMs + SILENCE_MS, connection.inFlight - 1);
+    const failoverAtMs = failoverAt(request, silentSinceMs + silenceMs + pingMs, connection.inFlight - 1);
     if (nowMs < failoverAtMs) this.#wakeAt(request, failoverAtMs, nowMs);
     else if (this.#pool.hasBetter(request, connection.node)) this.#failOver(request, connection, nowMs);
     else this.#pool.openConnections(request, nowMs);
@@ -376,7 +375,10 @@ export class Dispatcher implements NodeListener {
   #failOver(request: Request, from: NodeConnection, nowMs: number): void {
     request.failures++;
     if (!request.isRead) request.attemptsInDoubt++;
-    request.lastError = definite('TIMEOUT', `${from.label} did not respond for ${SILENCE_MS} ms`);
+    request.lastError = definite(
+      'TIMEOUT',
+      `${from.label} did not respond for ${this.timeouts.silenceMs} ms`,
+    );
     this.#detach(request);
     this.#dispatch(request, nowMs);
   }

@@ -217,7 +217,7 @@ export class KvClient extends CollectionClient {
    */
   set(key: BytesLike, value: BytesLike, options: SetOptions = NONE): Promise<Version> {
     this.#expiryWarning.check(options);
-    return this.#run(() => setRequest(key, value, options, this.#settings.timeoutMs));
+    return this.#run(() => setRequest(key, value, options, this.timeoutMs));
   }
 
   /**
@@ -225,7 +225,7 @@ export class KvClient extends CollectionClient {
    * value. To decide which of several concurrent callers removed a value, use {@link getAndDelete}.
    */
   delete(key: BytesLike, options: WriteOptions = NONE): Promise<boolean> {
-    return this.#run(() => deleteRequest(key, options, this.#settings.timeoutMs));
+    return this.#run(() => deleteRequest(key, options, this.timeoutMs));
   }
 
   /**
@@ -265,7 +265,7 @@ export class KvClient extends CollectionClient {
     this.#expiryWarning.check(options);
     const batch = new Batch(this.#dispatcher, this.#settings.inFlightMax);
     const toRequest = ([key, value]: readonly [BytesLike, BytesLike]) =>
-      setRequest(key, value, options, this.#settings.timeoutMs);
+      setRequest(key, value, options, this.timeoutMs);
     const signal = signalOf(options);
     if (signal !== undefined) this.#aborts.add(signal, batch);
     this.#batches.add(batch);
@@ -413,7 +413,7 @@ export class KvClient extends CollectionClient {
 
   #get<T>(key: BytesLike, options: ReadOptions, readReply: ReplyReader<T>, noValue: boolean): Promise<T> {
     try {
-      const request = getRequest(key, options, readReply, this.#settings.timeoutMs);
+      const request = getRequest(key, options, readReply, this.timeoutMs);
       request.noValue = noValue;
       return this.#dispatcher.run(request) as Promise<T>;
     } catch (error) {
@@ -430,7 +430,7 @@ export class KvClient extends CollectionClient {
     const batch = new Batch(this.#dispatcher, this.#settings.inFlightMax, (index, result) => {
       results[index] = result as T;
     });
-    const toRequest = (key: BytesLike) => getRequest(key, options, readReply, this.#settings.timeoutMs);
+    const toRequest = (key: BytesLike) => getRequest(key, options, readReply, this.timeoutMs);
     await batch.run(keys, toRequest, keyOrNone);
     return results;
   }
@@ -452,7 +452,7 @@ export class KvClient extends CollectionClient {
   }
 
   #bodyRequest(fields: BodyRequestFields, options: OperationOptions): Request {
-    return bodyRequest(fields, options, this.#settings.timeoutMs);
+    return bodyRequest(fields, options, this.timeoutMs);
   }
 
   /** A majority of a key's replicas, if the cluster's default R is smaller. */

@@ -40,6 +40,7 @@ interface Stored {
 }
 
 export class FakeClient implements CliClient {
+  readonly timeoutMs = 2000;
   readonly clock: Clock;
   /** Options of every call, in order. */
   readonly calls: { name: string; key?: string; options: RequestOptions & SetOptions & ScanOptions }[] = [];

@@ -1,6 +1,6 @@
 import t from 'tap';
 import type { KvError } from '../../src/base/errors.js';
-import { SILENCE_MS } from '../../src/client/dispatcher.js';
+import { SILENCE_MS } from '../../src/client/transport/timeouts.js';
 import { CHANGE, GET, SET } from '../../src/wire/message-type.js';
 import { type Received, ScriptedCluster } from './scripted-cluster.js';
 

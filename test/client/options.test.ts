@@ -25,6 +25,7 @@ t.test('settings have defaults', async (t) => {
   t.strictSame(resolveSettings({}), {
     db: 0,
     timeoutMs: 2000,
+    isTimeoutGiven: false,
     connectTimeoutMs: 3000,
     inFlightMax: 1024,
     inFlightBytesMax: 64 * 1024 * 1024,

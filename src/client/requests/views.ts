@@ -1,4 +1,6 @@
 /** Result types and parsers for administrative requests: the ring, node status, key owners and repair. */
+
+import { ROUND_TRIP_MS_MAX } from '../../base/limits.js';
 import { type ClusterConfig, parseConfig } from '../../membership/config/cluster-config.js';
 import { MEMBERS_MAX } from '../../ring/ring.js';
 import { SLOT_COUNT } from '../../ring/slot.js';
@@ -64,6 +66,8 @@ export interface RingReply {
   /** The members that the node considers up. */
   readonly live: readonly string[];
   readonly self: string;
+  /** From the node to the farthest member; 0 on a LAN. */
+  readonly roundTripMs: number;
 }
 
 export function readRing(frame: Frame): RingReply | undefined {
@@ -73,7 +77,8 @@ export function readRing(frame: Frame): RingReply | undefined {
   const live = arrayField(body, 'live');
   const self = stringField(body, 'self');
   if (live === undefined || self === undefined) return undefined;
-  return { config, live: live.filter((name) => typeof name === 'string'), self };
+  const roundTripMs = integerField(body, 'roundTripMs', 0, ROUND_TRIP_MS_MAX) ?? 0;
+  return { config, live: live.filter((name) => typeof name === 'string'), self, roundTripMs };
 }
 
 export function ringView({ config, live, self }: RingReply): RingView {

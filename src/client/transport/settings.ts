@@ -10,6 +10,8 @@ import { REQUESTS_MAX } from './request-table.js';
 export interface Settings {
   readonly db: number;
   readonly timeoutMs: number;
+  /** Otherwise the timeout grows with the distance between the nodes. */
+  readonly isTimeoutGiven: boolean;
   readonly connectTimeoutMs: number;
   readonly inFlightMax: number;
   readonly inFlightBytesMax: number;
@@ -29,6 +31,7 @@ export function resolveSettings(options: ConnectOptions): Settings {
   return {
     db: integerOr(options.db, 0, 0, DATABASE_COUNT - 1, 'db'),
     timeoutMs: timeoutOr(options.timeoutMs, REQUEST_TIMEOUT_MS_DEFAULT, 'timeoutMs'),
+    isTimeoutGiven: options.timeoutMs !== undefined,
     connectTimeoutMs: timeoutOr(options.connectTimeoutMs, CONNECT_TIMEOUT_MS_DEFAULT, 'connectTimeoutMs'),
     inFlightMax: integerOr(options.inFlightMax, IN_FLIGHT_MAX_DEFAULT, 1, REQUESTS_MAX, 'inFlightMax'),
     inFlightBytesMax: integerOr(

@@ -106,7 +106,16 @@ export class Monitor {
     }));
     const peers = [...parts.peers.links()].filter((link) => link.isHeard);
     const running = [{ name, address: address() }, ...peers.map(({ name, address }) => ({ name, address }))];
-    return { ...config, members, live, self: name, run: this.#options.run, running };
+    const roundTripMs = parts.coordinator.roundTrips.farthestMs;
+    return {
+      ...config,
+      members,
+      live,
+      self: name,
+      run: this.#options.run,
+      running,
+      ...(roundTripMs > 0 && { roundTripMs }),
+    };
   }
 
   /**
