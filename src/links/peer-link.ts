@@ -59,6 +59,10 @@ const DIAL_MS_MAX = 3000;
 
 /** How long requests wait for the first connection to a member. */
 const CONNECTING_MS_MAX = 1000;
+const CONNECTING_ROUND_TRIPS = 10;
+
+/** No peer RPC times out sooner. */
+const RPC_ROUND_TRIPS = 3;
 
 export class PeerLink implements ReplicaPeer, FrameConsumer {
   member: Member;
@@ -123,7 +127,7 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   constructor(member: Member, context: LinkContext) {
     this.member = member;
     this.#context = context;
-    this.replyTimes = new ReplyTimes(context.clock);
+    this.replyTimes = new ReplyTimes(context.clock, context.coordinator.roundTrips);
     this.rpcs = new PendingRpcs(context.clock, member.name);
     this.#createdAtMs = context.clock.monotonicMs();
     this.#waitingSinceMs = this.#createdAtMs;
@@ -164,7 +168,9 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
 
   get isConnecting(): boolean {
     const hasConnected = this.levelSupport !== undefined;
-    return !hasConnected && this.#context.clock.monotonicMs() - this.#createdAtMs < CONNECTING_MS_MAX;
+    const { clock, coordinator } = this.#context;
+    const waitMs = coordinator.roundTrips.waitMs(CONNECTING_MS_MAX, CONNECTING_ROUND_TRIPS);
+    return !hasConnected && clock.monotonicMs() - this.#createdAtMs < waitMs;
   }
 
   get roundTripMs(): number {
@@ -247,7 +253,7 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
         definite('UNKNOWN_TYPE', `${rpc.name} cannot be sent to ${this.name} until it is upgraded`),
       );
     if (rpc.mayWait !== true) this.replyTimes.onAsked();
-    return this.rpcs.send(this.outbox, rpc, request, timeoutMs);
+    return this.rpcs.send(this.outbox, rpc, request, Math.max(timeoutMs, RPC_ROUND_TRIPS * this.roundTripMs));
   }
 
   supports({ feature, level }: PeerRpc): boolean {

@@ -39,7 +39,7 @@ export interface OneShotRequest {
 
 /**
  * Sends a MessagePack request. Resolves with the RESULT; rejects with the ERROR or a connection failure.
- * @param timeoutMs starts again at each reply of the peer login, which takes two more round trips.
+ * @param timeoutMs starts again once connected, and at each reply of the peer login, because each step takes its own round trips.
  * @param onBegin receives a function that cancels the request.
  */
 export function requestOnce(
@@ -68,11 +68,13 @@ export function requestOnce(
       settle(indefinite('TIMEOUT', problem));
     };
     let timer = ports.clock.setTimer(timeoutMs, onTimeout);
+    const restartTimer = (ms: number): void => {
+      ports.clock.clearTimer(timer);
+      timer = ports.clock.setTimer(ms, onTimeout);
+    };
     const onLookup = (isPending: boolean): void => {
       isLookingUp = isPending;
-      if (!waitsForLookup || isSettled) return;
-      ports.clock.clearTimer(timer);
-      timer = ports.clock.setTimer(isPending ? LOOKUP_MS_MAX : timeoutMs, onTimeout);
+      if (waitsForLookup && !isSettled) restartTimer(isPending ? LOOKUP_MS_MAX : timeoutMs);
     };
     const attempt = new AbortController();
     onBegin(() => {
@@ -82,8 +84,7 @@ export function requestOnce(
     const onFrame = (frame: Frame): void => {
       if (isSettled) return;
       if (login!.isPending) {
-        ports.clock.clearTimer(timer);
-        timer = ports.clock.setTimer(timeoutMs, onTimeout);
+        restartTimer(timeoutMs);
         return login!.onFrame(frame);
       }
       if (frame.type === ERROR) return settle(readError(frame));
@@ -104,6 +105,7 @@ export function requestOnce(
       },
       (connection) => {
         if (isSettled) return connection.destroy(); // Already timed out or cancelled.
+        restartTimer(timeoutMs);
         channel = new FrameConnection(connection, ports.flusher, { onFrame, onClosed });
         const onReady = (): void => writeBody(channel!.outbox, type, REQUEST_ID, body);
         login = new DiallerLogin({

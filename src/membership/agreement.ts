@@ -59,6 +59,8 @@ export interface AgreementOptions {
   readonly members: MemberRpc;
   readonly clock: Clock;
   readonly random: Random;
+  /** Absent for a LAN. */
+  readonly roundTrips?: { readonly farthestMs: number };
   readonly log: Log;
 }
 
@@ -92,7 +94,7 @@ interface PendingChange {
 }
 
 const RPC_TIMEOUT_MS = 2000;
-/** The longest random pause after the first failed attempt. It grows with each attempt, up to four times this. */
+/** The longest random pause after the first failed attempt, or a round trip if that is more. It grows with each attempt, up to four times this. */
 const BACKOFF_MS = 60;
 const ATTEMPTS_MAX = 12;
 
@@ -170,7 +172,8 @@ export class Agreement {
     for (const pending of this.#dequeue(exhausted))
       pending.reject(pending.wasProposed ? indeterminate(problem) : changeRejected(problem));
     // The attempt failed or another proposal won. A random backoff keeps proposers from preempting each other forever.
-    const pauseMs = BACKOFF_MS * random.next() * Math.min(first.attempts, 4);
+    const backoffMs = Math.max(BACKOFF_MS, this.#options.roundTrips?.farthestMs ?? 0);
+    const pauseMs = backoffMs * random.next() * Math.min(first.attempts, 4);
     await pause(clock, pauseMs);
   }
 

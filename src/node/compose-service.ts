@@ -115,6 +115,7 @@ export function composeService(context: ServiceContext) {
 function routingOf({ options, ports, parts, address }: ServiceContext): ClientRouting {
   const { state, peers } = parts;
   return new ClientRouting({
+    roundTrips: parts.coordinator.roundTrips,
     clock: ports.clock,
     self: () => ({
       name: options.name,

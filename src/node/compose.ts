@@ -63,7 +63,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
   const { options, ports } = node;
   const { clock, random, engine, log, hasher, flusher } = ports;
   const roundTrips = new RoundTrips();
-  const storage = await openStorage(options, ports, clock, node.onStorageState);
+  const storage = await openStorage(options, ports, clock, roundTrips, node.onStorageState);
   const { committer, hybridClock, store, gcWatermarks, accepted, history, promises, trees, dueIndex } =
     storage;
   const recovery = new CorruptRecovery(clock, log);
@@ -132,7 +132,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     isOptional: options.authOptional,
     identity: () => state.identity,
   });
-  const agreement = new Agreement({ name, state, members: peers, clock, random, log });
+  const agreement = new Agreement({ name, state, members: peers, clock, random, log, roundTrips });
   const admission = new Admission({
     name,
     state,
@@ -186,6 +186,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
       ...parts,
       log,
       hasher,
+      roundTrips,
       lastBackup: new LastBackup(engine, committer),
       epoch: () => state.epoch,
     }),

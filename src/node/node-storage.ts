@@ -10,6 +10,7 @@ import type { LogHistory } from '../replication/recovery/log-history.js';
 import { AcceptedBound } from '../replication/replica/accepted-bound.js';
 import { KeyPromises } from '../replication/replica/acceptor/key-promises.js';
 import type { Parts } from '../replication/replica/local-parts.js';
+import type { RoundTrips } from '../replication/round-trips.js';
 import { horizonStep } from '../replication/tombstones/horizon.js';
 import { DueIndex } from '../storage/due-index.js';
 import { GroupCommitter } from '../storage/group-committer.js';
@@ -43,6 +44,7 @@ export async function openStorage(
   options: NodeOptions,
   ports: NodePorts,
   checkedClock: CheckedClock,
+  roundTrips: RoundTrips,
   onStateChange: (state: 'open' | 'failed') => void,
 ): Promise<NodeStorage> {
   const { clock, random, engine, log, hasher } = ports;
@@ -77,7 +79,7 @@ export async function openStorage(
   );
   const young = new YoungHashes(horizonStep(options.tombstoneGraceMs), accepted.time);
   const trees = await openTrees(engine, committer, store, slotsLost(engine).length > 0, young);
-  const promises = new KeyPromises(clock, committer);
+  const promises = new KeyPromises(clock, committer, roundTrips);
   await promises.load(engine, hasher);
   const parts = { committer, notes, identity, isNew, hybridClock, cache, store };
   return { ...parts, gcWatermarks, accepted, history, promises, trees, dueIndex: new DueIndex(trees) };

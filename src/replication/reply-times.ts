@@ -7,15 +7,18 @@
  */
 import { Histogram } from '../base/histogram.js';
 import type { Clock } from '../ports/clock.js';
+import { RoundTrips } from './round-trips.js';
 
 /** The timed request is considered lost after this many further requests. */
 const REQUESTS_MAX = 100_000;
 
 const STALLED_MS = 200;
+const STALLED_ROUND_TRIPS = 4;
 
 export class ReplyTimes {
   readonly times = new Histogram();
   readonly #clock: Pick<Clock, 'monotonicMs'>;
+  readonly #roundTrips: RoundTrips;
   /** The id of the timed request; 0 for none. */
   #id = 0;
   #sentMs = 0;
@@ -23,13 +26,14 @@ export class ReplyTimes {
   /** When the first request after the replica's last frame was sent (monotonic). */
   #askedMs = Number.POSITIVE_INFINITY;
 
-  constructor(clock: Pick<Clock, 'monotonicMs'>) {
+  constructor(clock: Pick<Clock, 'monotonicMs'>, roundTrips = new RoundTrips()) {
+    this.#roundTrips = roundTrips;
     this.#clock = clock;
   }
 
   /** Requests avoid depending on a stalled replica. Safety never rests on this. */
   get isStalled(): boolean {
-    return this.silentMs > STALLED_MS;
+    return this.silentMs > this.#roundTrips.waitMs(STALLED_MS, STALLED_ROUND_TRIPS);
   }
 
   /** How long it has owed a reply without sending anything. */

@@ -10,8 +10,9 @@ import { requestIdSchema } from '../wire/request-id.js';
 import * as s from '../wire/schema.js';
 import { type Executor, type RetryIdentity, replyOf } from './executor.js';
 
-/** How long the sender waits for a reply at most, and how long the receiver tries. */
-export const FORWARD_TIMEOUT_MS = 500;
+const FORWARD_TIMEOUT_MS = 500;
+/** The hop, the batch in flight on the target, and this batch take five. */
+const FORWARD_ROUND_TRIPS = 10;
 
 /** A batch with a request id ends before its answers exceed this, so that they fit in a receipt. */
 export const ANSWER_BYTES_MAX = 16 * 1024;
@@ -59,6 +60,11 @@ export function forwardingTarget(executor: Executor, key: Uint8Array): RemotePee
   return coordinator.hasContendedKeys ? coordinator.forwardingTargetOf(executor.keyRef(key)) : undefined;
 }
 
+/** How long the sender waits for a reply at most, and how long the receiver tries. */
+export function forwardTimeoutMs({ coordinator }: Executor): number {
+  return coordinator.roundTrips.waitMs(FORWARD_TIMEOUT_MS, FORWARD_ROUND_TRIPS);
+}
+
 /** @throws KvError if the key is empty or too long. */
 export function batchOf({ key, changes, wantsVersion = false }: RequestOf<typeof CHANGES>): Batch {
   return { key: requireKey(key), changes, wantsVersion };
@@ -69,7 +75,7 @@ export async function executeBatch(
   executor: Executor,
   batch: Batch,
   identity: RetryIdentity | undefined,
-  timeoutMs = FORWARD_TIMEOUT_MS,
+  timeoutMs = forwardTimeoutMs(executor),
 ): Promise<Body> {
   const { key, changes, wantsVersion, answerBytesMax } = batch;
   const sequence = { op: 'sequence', operations: changes, answerBytesMax } as const;

@@ -6,7 +6,6 @@
  */
 import { copyBytes, latin1 } from '../base/bytes.js';
 import { definite, type ErrorCode, indefinite } from '../base/errors.js';
-import { REQUEST_TIMEOUT_MS_DEFAULT } from '../base/limits.js';
 import { RECEIPTS_LEVEL } from '../membership/config/feature-level.js';
 import { isVersionPair } from '../ops/keys.js';
 import { areMaps, encodedBytesMax } from '../ops/sequence.js';
@@ -17,9 +16,9 @@ import type { Executed, Execution, Executor } from './executor.js';
 import {
   ANSWER_BYTES_MAX,
   CHANGES,
-  FORWARD_TIMEOUT_MS,
   type Forwarder,
   forwardingTarget,
+  forwardTimeoutMs,
 } from './forwarded-batch.js';
 
 interface Waiting {
@@ -71,7 +70,8 @@ export class Forwarding {
   ): Promise<Executed<ResultOf<O>>> {
     const executor = this.#executor;
     if (execution.identity !== undefined) return executor.write(key, operation, execution);
-    const deadlineMs = executor.clock.monotonicMs() + (execution.timeoutMs || REQUEST_TIMEOUT_MS_DEFAULT);
+    const timeoutMs = execution.timeoutMs || executor.coordinator.roundTrips.requestTimeoutMs;
+    const deadlineMs = executor.clock.monotonicMs() + timeoutMs;
     const forward = (bytes: Uint8Array) => this.#forward(bytes, operation, execution, deadlineMs);
     return (
       (forward(key) as Promise<Executed<ResultOf<O>>> | undefined) ??
@@ -137,7 +137,7 @@ export class Forwarding {
     const forwarder = this.#featureLevel() >= RECEIPTS_LEVEL ? this.#forwarder : this.#legacyForwarder;
     const reply = await forwarder.forward(
       { key, changes: batch.map(({ operation }) => operation), wantsVersion: wantsVersion(batch.at(-1)!) },
-      Math.min(FORWARD_TIMEOUT_MS, Math.ceil((Math.min(...deadlinesMs) - nowMs) / 2)),
+      Math.min(forwardTimeoutMs(this.#executor), Math.ceil((Math.min(...deadlinesMs) - nowMs) / 2)),
       Math.max(...deadlinesMs),
     );
     const answers = reply === undefined ? [] : arrayField(reply, 'answers');

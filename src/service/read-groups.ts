@@ -1,5 +1,4 @@
 import { latin1, latin1Bytes } from '../base/bytes.js';
-import { REQUEST_TIMEOUT_MS_DEFAULT } from '../base/limits.js';
 import type { Origin } from '../base/origin.js';
 import { type FoundKey, foundByRead } from '../ops/key-view.js';
 import type { Responder } from '../replication/peer.js';
@@ -52,7 +51,7 @@ export class ReadGroups {
   }
 
   #start(key: Uint8Array, group: readonly GroupedRead[]): void {
-    const { origin, r } = group[0]!;
+    const { origin, r, timeoutMs } = group[0]!;
     const responder = new PromiseResponder(
       origin,
       (error) => {
@@ -64,7 +63,7 @@ export class ReadGroups {
       const found = foundByRead(bytes, start, length);
       for (const read of group) read.onFound(found);
     };
-    this.#read(key, r, timeoutOf(group[0]!), responder);
+    this.#read(key, r, timeoutMs, responder);
   }
 }
 
@@ -74,10 +73,7 @@ function mayJoin(group: readonly GroupedRead[], read: GroupedRead): boolean {
   return (
     isAlike &&
     group.length < GROUP_READS_MAX &&
-    Math.abs(timeoutOf(first) - timeoutOf(read)) <= TIMEOUT_STEP_MS
+    (first.timeoutMs === 0) === (read.timeoutMs === 0) &&
+    Math.abs(first.timeoutMs - read.timeoutMs) <= TIMEOUT_STEP_MS
   );
-}
-
-function timeoutOf({ timeoutMs }: GroupedRead): number {
-  return timeoutMs || REQUEST_TIMEOUT_MS_DEFAULT;
 }

@@ -7,6 +7,7 @@
  */
 import { definite } from '../base/errors.js';
 import type { Clock, Timer } from '../ports/clock.js';
+import { RoundTrips } from '../replication/round-trips.js';
 import { type Turn, TurnTable } from '../transactions/contention/turn-table.js';
 import { endsWithin } from '../transactions/deadline.js';
 
@@ -14,6 +15,7 @@ import { endsWithin } from '../transactions/deadline.js';
 const WAIT_MS_MAX = 250;
 /** How long a client may take from the grant to its commit. */
 const LEASE_MS = 1000;
+const LEASE_ROUND_TRIPS = 8;
 /** Over all reservations. It bounds their memory, and the length of a key's line. */
 const KEYS_MAX = 32_768;
 
@@ -27,13 +29,15 @@ export type Grant = {
 export class Reservations {
   readonly #clock: Clock;
   readonly #hashOf: (key: Uint8Array) => number;
+  readonly #roundTrips: RoundTrips;
   readonly #table = new TurnTable();
   /** The granted reservations whose commit has not arrived, by id. */
   readonly #leases = new Map<number, { readonly turn: Turn; readonly timer: Timer }>();
   #keys = 0;
   #lastId: number;
 
-  constructor(clock: Clock, hashOf: (key: Uint8Array) => number) {
+  constructor(clock: Clock, hashOf: (key: Uint8Array) => number, roundTrips = new RoundTrips()) {
+    this.#roundTrips = roundTrips;
     this.#clock = clock;
     this.#hashOf = hashOf;
     // A commit may reach another node than its reservation did, where its id should match nothing.
@@ -57,7 +61,8 @@ export class Reservations {
       return { waited: true };
     }
     const id = ++this.#lastId;
-    this.#leases.set(id, { turn, timer: clock.setTimer(LEASE_MS, () => this.#release(this.#endLease(id))) });
+    const leaseMs = this.#roundTrips.waitMs(LEASE_MS, LEASE_ROUND_TRIPS);
+    this.#leases.set(id, { turn, timer: clock.setTimer(leaseMs, () => this.#release(this.#endLease(id))) });
     return { reservation: id, waited: turn.hasWaited };
   }
 

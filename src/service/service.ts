@@ -59,7 +59,11 @@ export class Service {
     this.work = executor.coordinator.work;
     this.reads = executor.reads;
     this.memory = executor.coordinator.memory;
-    this.reservations = new Reservations(executor.clock, (key) => executor.keyRef(key).hashLo);
+    this.reservations = new Reservations(
+      executor.clock,
+      (key) => executor.keyRef(key).hashLo,
+      executor.coordinator.roundTrips,
+    );
   }
 
   /** A client that has not logged in. */

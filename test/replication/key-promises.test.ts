@@ -440,7 +440,7 @@ t.test('promises survive a restart, ended ones for the request lifetime', async 
 
 t.test('over the limit, ended promises are evicted early and reported as possible', async (t) => {
   const rig = await replicaRig();
-  const promises = new KeyPromises(rig.clock, rig.committer, 2);
+  const promises = new KeyPromises(rig.clock, rig.committer, undefined, 2);
   const keyOf = (lo: number) => {
     const key = rig.key(`k${lo}`);
     key.set(key.bytes, 0, 2, HASH_HI, lo);
@@ -484,7 +484,7 @@ for (const [when, entriesMax] of [
   t.test(`outstanding promises are not scanned for each new one, when ${when}`, async (t) => {
     const [left, made] = [100, 1000];
     const rig = await replicaRig();
-    const promises = new KeyPromises(rig.clock, rig.committer, entriesMax);
+    const promises = new KeyPromises(rig.clock, rig.committer, undefined, entriesMax);
     const key = keyRef('k');
     let looks = 0;
     const get = (): boolean => {

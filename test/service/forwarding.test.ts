@@ -14,6 +14,7 @@ import type { AtomicOperation } from '../../src/replication/atomic/operation.js'
 import { RequestMeter } from '../../src/replication/coordinator/request-meter.js';
 import type { Coordinator } from '../../src/replication/coordinator.js';
 import type { RemotePeer } from '../../src/replication/peer.js';
+import { RoundTrips } from '../../src/replication/round-trips.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import type { KeyRef } from '../../src/ring/key-ref.js';
 import { type Execution, Executor } from '../../src/service/executor.js';
@@ -53,6 +54,7 @@ async function node(
   const coordinator = {
     hasContendedKeys: better !== undefined,
     forwardingTargetOf: () => place,
+    roundTrips: new RoundTrips(),
     placement: { featureLevel },
     stampClock: () => ({ physical: 0, logical: 99_999 }),
     meter: new RequestMeter(clock),

@@ -42,6 +42,8 @@ export interface FailureDetectorOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly links: MemberRpc;
+  /** Absent for a LAN. */
+  readonly roundTrips?: { readonly farthestMs: number };
   /** The initial incarnation, which is above that of every earlier run of this node. */
   readonly incarnation: number;
   /** Called when this node raises its incarnation, normally to refute a suspicion. */
@@ -257,17 +259,21 @@ export class FailureDetector {
   /** @param isConfirming other members already suspect the target, so the direct and indirect probes start together. */
   #probeNow(target: string, isConfirming = false): void {
     if (!this.#isRunning || this.#probes.has(target) || this.#view.record(target) === undefined) return;
-    const probe = new Probe(target, this.#nowMs(), this.health.multiplier, isConfirming);
+    const probe = new Probe(target, this.#nowMs(), this.#probeMultiplier(), isConfirming);
     this.#probes.set(target, probe);
     const isUp = this.#isUp(target);
     if (isUp) this.#probeDirectly(probe);
     if (!isUp || isConfirming) this.#probeIndirectly(probe);
   }
 
+  #probeMultiplier(): number {
+    return timing.probeMultiplier(this.health.multiplier, this.#options.roundTrips?.farthestMs ?? 0);
+  }
+
   #probeDirectly(probe: Probe): void {
     const { target } = probe;
     probe.onSent(this.#nowMs());
-    const timeoutMs = timing.probeIntervalMs(this.health.multiplier);
+    const timeoutMs = timing.probeIntervalMs(this.#probeMultiplier());
     this.#options.links.call(target, PROBE, this.#probeBody(target), timeoutMs).then(
       (reply) => this.#onAck(probe, reply),
       (error: unknown) => {
@@ -282,10 +288,10 @@ export class FailureDetector {
     if (this.#probes.get(probe.target) !== probe) return;
     const { target } = probe;
     const helpers = this.#helpers(target);
-    const { multiplier } = this.health;
+    const multiplier = this.#probeMultiplier();
     const body = {
       target,
-      timeoutMs: timing.nackTimeoutMs(multiplier),
+      timeoutMs: timing.nackTimeoutMs(multiplier, this.#options.roundTrips?.farthestMs),
       claims: this.#view.accusationOf(target),
     };
     probe.onAsked(helpers.length);

@@ -54,6 +54,14 @@ export const LATE_MS_MAX = 250;
 /** A helper must send its nack within this fraction of the time that remains after the direct probe. */
 const NACK_SHARE = 0.8;
 
+/** An indirect probe takes two round trips, and each phase of a probe allows for twice that. */
+const PROBE_ROUND_TRIPS = 4;
+
+/** The multiplier of a probe's timeouts: the local health, or more between distant members. */
+export function probeMultiplier(health: number, roundTripMs: number): number {
+  return Math.max(health, (PROBE_ROUND_TRIPS * roundTripMs) / PROBE_TIMEOUT_MS);
+}
+
 /** @param health the multiplier, 1 to {@link HEALTH_MAX}. */
 export function probeIntervalMs(health: number): number {
   return PROBE_INTERVAL_MS * health;
@@ -63,9 +71,10 @@ export function probeTimeoutMs(health: number): number {
   return PROBE_TIMEOUT_MS * health;
 }
 
-/** How long a helper waits for the target. */
-export function nackTimeoutMs(health: number): number {
-  return (probeIntervalMs(health) - probeTimeoutMs(health)) * NACK_SHARE;
+/** How long a helper waits for the target. The rest of the phase is for the round trip to the helper. */
+export function nackTimeoutMs(health: number, roundTripMs = 0): number {
+  const phaseMs = probeIntervalMs(health) - probeTimeoutMs(health);
+  return Math.round(Math.min(phaseMs * NACK_SHARE, phaseMs - (PROBE_ROUND_TRIPS / 2) * roundTripMs));
 }
 
 export function lateMsMax(health: number): number {

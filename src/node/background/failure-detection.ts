@@ -53,6 +53,7 @@ export class FailureDetection implements BackgroundTask {
       clock,
       random,
       links: peers,
+      roundTrips: parts.coordinator.roundTrips,
       incarnation: stored.next(),
       onIncarnation: (incarnation) => this.#onIncarnation(stored, incarnation),
       onChange: (change) => this.#onChange(change),

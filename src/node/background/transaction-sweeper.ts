@@ -1,6 +1,6 @@
 /**
  * Finishes what failed transactions left in this replica's storage: intents that no request has met, and transaction
- * records whose coordinator is gone. It passes each provisional record that has stayed for a second to
+ * records whose coordinator is gone. It passes each provisional record that is overdue to
  * `Transactions.sweep`, and repeats that with growing pauses until the record is replaced.
  *
  * It runs on the node's tick and looks only at the provisional index, so it does nothing while that is empty.
@@ -16,8 +16,10 @@ import type { BackgroundTask } from './background-task.js';
 
 /** A healthy transaction replaces its records well within this time. */
 export const OVERDUE_MS = 1000;
+const OVERDUE_ROUND_TRIPS = 16;
 /** Each live replica waits this much longer than the one before it, so that they do not compete for the key. */
 const STAGGER_MS = 500;
+const STAGGER_ROUND_TRIPS = 8;
 const RETRY_MS_MAX = 5000;
 export const SWEEPS_MAX = 16;
 
@@ -55,11 +57,13 @@ export class TransactionSweeper implements BackgroundTask {
   onTick(nowMs: number): void {
     const { provisional } = this.#parts.dueIndex;
     if (provisional.size === 0) return;
+    const overdueMs = this.#overdueMs();
+    const staggerMs = this.#parts.coordinator.roundTrips.waitMs(STAGGER_MS, STAGGER_ROUND_TRIPS);
     const due: [entry: ProvisionalEntry, sinceMs: number][] = [];
     for (const entry of provisional.entries()) {
       const sighting = this.#sightings.get(entry);
-      if (sighting === undefined) this.#sightings.set(entry, { firstMs: nowMs, nextMs: nowMs + OVERDUE_MS });
-      else if (nowMs >= sighting.nextMs + this.#rankFor(entry) * STAGGER_MS)
+      if (sighting === undefined) this.#sightings.set(entry, { firstMs: nowMs, nextMs: nowMs + overdueMs });
+      else if (nowMs >= sighting.nextMs + this.#rankFor(entry) * staggerMs)
         due.push([entry, sighting.nextMs]);
     }
     // Records that fail again and again must not keep the others waiting.
@@ -75,13 +79,18 @@ export class TransactionSweeper implements BackgroundTask {
   /** Leaves out slots that this node does not own: their intents are purged, or swept once the move has ended. */
   counts(): IntentCounts {
     const nowMs = this.#parts.clock.monotonicMs();
+    const overdueMs = this.#overdueMs();
     let [intents, unresolvedIntents] = [0, 0];
     for (const entry of this.#parts.dueIndex.provisional.entries()) {
       if (!entry.isIntent || this.#rankFor(entry) === Infinity) continue;
       intents++;
-      if (nowMs >= (this.#sightings.get(entry)?.firstMs ?? nowMs) + OVERDUE_MS) unresolvedIntents++;
+      if (nowMs >= (this.#sightings.get(entry)?.firstMs ?? nowMs) + overdueMs) unresolvedIntents++;
     }
     return { intents, unresolvedIntents };
+  }
+
+  #overdueMs(): number {
+    return this.#parts.coordinator.roundTrips.waitMs(OVERDUE_MS, OVERDUE_ROUND_TRIPS);
   }
 
   /** The number of live owners of the key before this node; Infinity if it is no owner. */

@@ -10,6 +10,7 @@ import type { FastPath } from './fast-path.js';
 /** Attempts that are retried without backoff. */
 const IMMEDIATE_RETRIES = 3;
 const BACKOFF_MS_MAX = 64;
+const BACKOFF_ROUND_TRIPS = 1;
 /** A base that another proposer wrote this recently counts as contention. Slow rounds widen the window. */
 const CONTENTION_MS = 50;
 
@@ -63,8 +64,8 @@ export class Attempts {
   /** Starts a jittered exponential backoff. @returns false if the next attempt may start at once instead. */
   backOff(): boolean {
     if (this.count <= IMMEDIATE_RETRIES) return false;
-    const { clock, random } = this.#context;
-    const longestMs = Math.min(BACKOFF_MS_MAX, 2 ** this.count);
+    const { clock, random, roundTrips } = this.#context;
+    const longestMs = roundTrips.waitMs(Math.min(BACKOFF_MS_MAX, 2 ** this.count), BACKOFF_ROUND_TRIPS);
     this.backoffUntilMs = clock.monotonicMs() + (random.u32() / 2 ** 32) * longestMs;
     return true;
   }

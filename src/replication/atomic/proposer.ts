@@ -48,6 +48,7 @@ import { Proposal } from './proposal.js';
 
 /** How long a committed proposal waits for the acceptances that a W above a majority adds. */
 const EXTRA_WAIT_MS_MAX = 250;
+const EXTRA_WAIT_ROUND_TRIPS = 2;
 
 /**
  * Creates the check of a batch's legacy ids, or returns undefined if it has none.
@@ -310,7 +311,8 @@ export class Proposer extends Request {
   override onSweep(nowMs: number): void {
     if (this.#isCommitted()) {
       this.#committedAtMs ??= nowMs;
-      if (nowMs - this.#committedAtMs >= EXTRA_WAIT_MS_MAX) return this.#onCommitted();
+      const waitMs = this.context.roundTrips.waitMs(EXTRA_WAIT_MS_MAX, EXTRA_WAIT_ROUND_TRIPS);
+      if (nowMs - this.#committedAtMs >= waitMs) return this.#onCommitted();
     }
     this.#batch.expire(nowMs, this.#isDefinite());
     if (this.#batch.isEmpty) return this.#abandon();

@@ -6,11 +6,11 @@
  * keeps waiting for its turn as long as other batches succeed, or its key waits for the work budget.
  */
 import { stoppingError } from '../../base/errors.js';
-import { REQUEST_TIMEOUT_MS_DEFAULT } from '../../base/limits.js';
 import type { Clock } from '../../ports/clock.js';
 import { KeyRef } from '../../ring/key-ref.js';
 import { Ticket, type WorkBudget } from '../../scheduling/work-budget.js';
 import { KeyEntry, RecentKeys } from '../recent-keys.js';
+import { RoundTrips } from '../round-trips.js';
 import { AtomicBatch, type BatchOwner, OVERDUE, type WaitingOperation } from './batch.js';
 import { BatchWindow } from './batch-window.js';
 import type { AtomicOperation } from './operation.js';
@@ -87,6 +87,12 @@ class Queue extends KeyEntry implements BatchOwner {
   }
 }
 
+interface AtomicQueuesOptions {
+  readonly clock: Clock;
+  readonly work: WorkBudget;
+  readonly roundTrips?: RoundTrips;
+}
+
 export class AtomicQueues {
   readonly work: WorkBudget;
   readonly #clock: Clock;
@@ -94,7 +100,8 @@ export class AtomicQueues {
   /** Takes over an operation that met an intent. */
   readonly onIntent: (key: KeyRef, waiting: WaitingOperation, intent: Uint8Array) => void;
   readonly #queues = new RecentKeys<Queue>(() => new Queue(this));
-  readonly #window = new BatchWindow();
+  readonly #roundTrips: RoundTrips;
+  readonly #window: BatchWindow;
   /** The keys in line to start a batch. */
   #first: Queue | undefined;
   #last: Queue | undefined;
@@ -114,12 +121,14 @@ export class AtomicQueues {
 
   /** @param start begins a batch, which then answers its own operations. */
   constructor(
-    { clock, work }: { readonly clock: Clock; readonly work: WorkBudget },
+    { clock, work, roundTrips = new RoundTrips() }: AtomicQueuesOptions,
     start: (key: KeyRef, batch: AtomicBatch, timeoutMs: number) => void,
     onIntent: AtomicQueues['onIntent'],
   ) {
     this.#clock = clock;
     this.work = work;
+    this.#roundTrips = roundTrips;
+    this.#window = new BatchWindow(roundTrips);
     this.onIntent = onIntent;
     this.#start = start;
   }
@@ -148,7 +157,7 @@ export class AtomicQueues {
       queue.open(key);
       this.#lineUp(queue);
     }
-    const deadlineMs = this.#clock.monotonicMs() + (timeoutMs || REQUEST_TIMEOUT_MS_DEFAULT);
+    const deadlineMs = this.#clock.monotonicMs() + (timeoutMs || this.#roundTrips.requestTimeoutMs);
     const entry = { operation, deadlineMs, hasOwnTimeout: timeoutMs !== 0 };
     // Most keys have one operation, and the first push would reserve room for 17.
     if (queue.waiting.length === 0) queue.waiting = [entry];
@@ -169,7 +178,7 @@ export class AtomicQueues {
       else if (!queue.isRunning) this.#noteProgress(queue);
       let kept = 0;
       for (const entry of waiting) {
-        extendDeadline(entry, queue);
+        extendDeadline(entry, queue, this.#roundTrips);
         if (entry.deadlineMs <= nowMs) overdue.push(entry.operation);
         else {
           waiting[kept++] = entry;
@@ -269,7 +278,7 @@ export class AtomicQueues {
     this.#noteProgress(queue);
     let longestMs = 0;
     for (const entry of entries) {
-      extendDeadline(entry, queue);
+      extendDeadline(entry, queue, this.#roundTrips);
       longestMs = Math.max(longestMs, entry.deadlineMs - nowMs);
     }
     const batch = new AtomicBatch(entries, queue);
@@ -279,9 +288,8 @@ export class AtomicQueues {
   }
 }
 
-function extendDeadline(entry: Entry, { progressMs }: Queue): void {
-  if (!entry.hasOwnTimeout)
-    entry.deadlineMs = Math.max(entry.deadlineMs, progressMs + REQUEST_TIMEOUT_MS_DEFAULT);
+function extendDeadline(entry: Entry, { progressMs }: Queue, { requestTimeoutMs }: RoundTrips): void {
+  if (!entry.hasOwnTimeout) entry.deadlineMs = Math.max(entry.deadlineMs, progressMs + requestTimeoutMs);
 }
 
 /** How many operations from the head of the queue form the next batch. Two attempts with one legacy id cannot share one. */

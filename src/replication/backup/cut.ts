@@ -10,7 +10,14 @@ import type { Clock, Timer } from '../../ports/clock.js';
 import { SLOT_COUNT } from '../../ring/slot.js';
 import type { RpcMembers } from '../../wire/peer-rpc.js';
 import type { Placement } from '../peer.js';
-import { ATTEMPT_MS_MAX, HOLD_MS_MAX, SPARE_WAIT_MS } from './limits.js';
+import type { RoundTrips } from '../round-trips.js';
+import {
+  ATTEMPT_MS_MAX,
+  ATTEMPT_ROUND_TRIPS,
+  HOLD_MS_MAX,
+  SPARE_WAIT_MS,
+  SPARE_WAIT_ROUND_TRIPS,
+} from './limits.js';
 import { BACKUP_HOLD, BACKUP_RELEASE, BACKUP_RESUME } from './rpcs.js';
 
 /** The cluster's members by name, including this node. */
@@ -34,13 +41,21 @@ export class CutAttempt {
   readonly #id: string;
   readonly #placement: Placement;
   readonly #members: BackupMembers;
+  readonly #roundTrips: RoundTrips;
   readonly #clock: Clock;
   /** The members that still count, each with the slots on which it does not vote. */
   readonly #counted = new Map<string, ReadonlySet<number>>();
   /** Why the others do not count. */
   readonly #problems = new Map<string, string>();
 
-  constructor(id: string, placement: Placement, members: BackupMembers, clock: Clock) {
+  constructor(
+    id: string,
+    placement: Placement,
+    members: BackupMembers,
+    clock: Clock,
+    roundTrips: RoundTrips,
+  ) {
+    this.#roundTrips = roundTrips;
     this.#id = id;
     this.#placement = placement;
     this.#members = members;
@@ -94,13 +109,13 @@ export class CutAttempt {
         waiting.clear();
         resolve();
       };
-      const deadline = clock.setTimer(ATTEMPT_MS_MAX, end);
+      const deadline = clock.setTimer(this.#roundTrips.waitMs(ATTEMPT_MS_MAX, ATTEMPT_ROUND_TRIPS), end);
       const onReply = (name: string, record: () => void): void => {
         if (!waiting.delete(name)) return;
         record();
         if (waiting.size === 0) end();
         else if (spareTimer === undefined && this.#uncoveredSlot() === undefined)
-          spareTimer = clock.setTimer(SPARE_WAIT_MS, end);
+          spareTimer = clock.setTimer(this.#roundTrips.waitMs(SPARE_WAIT_MS, SPARE_WAIT_ROUND_TRIPS), end);
       };
       for (const name of names) {
         this.#members.call(name, BACKUP_HOLD, body, HOLD_MS_MAX).then(

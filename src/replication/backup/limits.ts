@@ -2,10 +2,13 @@
 
 /** Once every slot is covered, the initiator waits this long for the other members, whose views are spares. */
 export const SPARE_WAIT_MS = 20;
+export const SPARE_WAIT_ROUND_TRIPS = 1;
 /** The initiator abandons an attempt that has not covered every slot by then. */
 export const ATTEMPT_MS_MAX = 500;
+export const ATTEMPT_ROUND_TRIPS = 3;
 /** A replica ends its hold by itself after this long. It is below the default request timeout. */
 export const HOLD_MS_MAX = 1000;
+export const HOLD_ROUND_TRIPS = 6;
 
 /** How often the initiator renews the views, and how long a view outlasts the last renewal. */
 export const VIEW_RENEWAL_MS = 5000;

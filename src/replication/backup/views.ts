@@ -15,8 +15,9 @@ import { epochMismatch, requireEpoch } from '../../wire/epoch.js';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
 import type { LocalParts, Parts } from '../replica/local-parts.js';
 import { type ScanRangeRequest, type ScanRangeResult, votelessSlots } from '../replica/scan-range.js';
+import type { RoundTrips } from '../round-trips.js';
 import type { LastBackup } from './last-backup.js';
-import { BACKUPS_MAX, HOLD_MS_MAX, RETAINED_BYTES_MAX, VIEW_LEASE_MS } from './limits.js';
+import { BACKUPS_MAX, HOLD_MS_MAX, HOLD_ROUND_TRIPS, RETAINED_BYTES_MAX, VIEW_LEASE_MS } from './limits.js';
 import { BACKUP_HOLD, BACKUP_KEEP, BACKUP_RELEASE, BACKUP_RESUME } from './rpcs.js';
 import { noView, View } from './view.js';
 
@@ -24,6 +25,7 @@ export interface BackupViewsOptions
   extends Omit<LocalParts, 'replica' | 'gcWatermarks' | 'trees' | 'dueIndex'>,
     Parts<'hasher' | 'log'> {
   readonly lastBackup: LastBackup;
+  readonly roundTrips: RoundTrips;
   readonly epoch: () => number;
 }
 
@@ -76,7 +78,7 @@ export class BackupViews {
       throw definite('BUSY', `${this.#leases.size} backups are already running`);
     // A slot that starts voting while the queue drains may need records that are queued behind the hold.
     const votelessBefore = votelessSlots(this.#options);
-    const hold = { id, epoch, timer: clock.setTimer(HOLD_MS_MAX, () => this.#release(id)) };
+    const hold = { id, epoch, timer: clock.setTimer(this.#holdMs(), () => this.#release(id)) };
     this.#hold = hold;
     const system = new SystemSnapshot(store, committer.newestSeq);
     try {
@@ -104,7 +106,7 @@ export class BackupViews {
     const { hybridClock, accepted } = this.#options;
     const [id, hold, epoch] = [request.backup, this.#hold, this.#options.epoch()];
     if (hold?.id !== id)
-      throw definite('BUSY', `its hold ended after ${HOLD_MS_MAX} ms, before all replicas were ready`);
+      throw definite('BUSY', `its hold ended after ${this.#holdMs()} ms, before all replicas were ready`);
     this.#endHold(id);
     if (hold.epoch === epoch && this.#leaseOf(id) !== undefined)
       return { versionTime: Math.max(hybridClock.current(), accepted.time) };
@@ -176,6 +178,10 @@ export class BackupViews {
     if (lease === undefined) throw noView();
     lease.endsAtMs = this.#options.clock.monotonicMs() + VIEW_LEASE_MS;
     return lease;
+  }
+
+  #holdMs(): number {
+    return this.#options.roundTrips.waitMs(HOLD_MS_MAX, HOLD_ROUND_TRIPS);
   }
 
   #endHold(id: string): void {

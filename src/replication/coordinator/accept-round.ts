@@ -23,14 +23,17 @@ import { UNKNOWN, WAIT, type WriteDecision, WriteQuorum } from './write-quorum.j
 
 /** How long the previous replicas have to reply after the key's replica set changes. */
 const CROSSING_MS_MAX = 50;
+const CROSSING_ROUND_TRIPS = 2;
 
 /**
  * How long a conflict may leave the round undecided before it reports an indeterminate outcome. Other operations on the
  * key wait meanwhile.
  */
 const UNDECIDED_MS_MAX = 700;
+const UNDECIDED_ROUND_TRIPS = 8;
 /** Longer than a heartbeat interval, so that the round keeps waiting for a replica that is slow but running. */
 const SILENT_MS_MIN = 600;
+const SILENT_ROUND_TRIPS = 4;
 /** A longer time between two sweeps is this node's own stall, and is not held against a replica. */
 const SWEEP_GAP_MS_MAX = 50;
 
@@ -157,16 +160,21 @@ export class AcceptRound {
     this.#sweptAtMs = nowMs;
     if (quorum.stale + quorum.passed === 0 && !this.isCrossing) return false;
     this.#undecidedMs += elapsedMs;
-    const isOverdue = this.#undecidedMs >= UNDECIDED_MS_MAX;
+    const isOverdue = this.#isOverdue();
+    const silentMsMin = this.#context.roundTrips.waitMs(SILENT_MS_MIN, SILENT_ROUND_TRIPS);
     for (let i = 0; i < this.#states.length; i++) {
       if (this.#states[i] !== PENDING) continue;
       const { replyTimes } = this.#request.owners[i]!;
       replyTimes.onAsked();
-      if (!isOverdue || replyTimes.silentMs < SILENT_MS_MIN) continue;
+      if (!isOverdue || replyTimes.silentMs < silentMsMin) continue;
       this.#stopWaiting(i);
       quorum.lost++;
     }
     return isOverdue && this.decide() !== WAIT;
+  }
+
+  #isOverdue(): boolean {
+    return this.#undecidedMs >= this.#context.roundTrips.waitMs(UNDECIDED_MS_MAX, UNDECIDED_ROUND_TRIPS);
   }
 
   /** Whether {@link resend} has anything to do. */
@@ -176,7 +184,7 @@ export class AcceptRound {
 
   /** A replica replies differently once the proposer that it promised has released its ballot. */
   get #mayRetryPassed(): boolean {
-    return this.quorum.passed > 0 && this.#undecidedMs < UNDECIDED_MS_MAX && !this.isCrossing;
+    return this.quorum.passed > 0 && !this.#isOverdue() && !this.isCrossing;
   }
 
   /**
@@ -211,7 +219,8 @@ export class AcceptRound {
 
   /** The replica set has changed. Replies in flight usually reveal the outcome, so they get a moment to arrive. */
   startCrossing(): void {
-    this.#crossingEndsAtMs = this.#context.clock.monotonicMs() + CROSSING_MS_MAX;
+    const { clock, roundTrips } = this.#context;
+    this.#crossingEndsAtMs = clock.monotonicMs() + roundTrips.waitMs(CROSSING_MS_MAX, CROSSING_ROUND_TRIPS);
     for (let i = 0; i < this.#states.length; i++) if (this.#states[i] === DEFERRED) this.#stopWaiting(i);
   }
 

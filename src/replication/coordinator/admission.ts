@@ -3,7 +3,7 @@
  * limits, or that could not finish in time ({@link LoadLimit}), and all of them on a node that is leaving or stopping.
  */
 import { definite, type KvError, stoppingError } from '../../base/errors.js';
-import { REQUEST_TIMEOUT_MS_DEFAULT, REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import { membershipProblem } from '../../membership/availability.js';
 import type { KeyRef } from '../../ring/key-ref.js';
@@ -30,6 +30,13 @@ export class Admission {
   constructor(context: RequestContext, node: Occupancy) {
     this.#context = context;
     this.#node = node;
+  }
+
+  /** @param givenMs 0 for the default. */
+  timeoutOf(givenMs: number): number {
+    return givenMs === 0
+      ? this.#context.roundTrips.requestTimeoutMs
+      : Math.min(givenMs, REQUEST_TIMEOUT_MS_MAX);
   }
 
   /** @returns false after answering a request that cannot start. */
@@ -79,10 +86,6 @@ export class Admission {
     responder.onError(token, 'BUSY', OVERLOADED, true);
     return false;
   }
-}
-
-export function boundedTimeout(timeoutMs: number): number {
-  return timeoutMs === 0 ? REQUEST_TIMEOUT_MS_DEFAULT : Math.min(timeoutMs, REQUEST_TIMEOUT_MS_MAX);
 }
 
 /** Otherwise a user that overloads a node would keep it from learning that the user is revoked. Such requests are few. */

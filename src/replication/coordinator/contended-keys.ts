@@ -2,11 +2,13 @@
 import { RecencyMap } from '../../base/recency-map.js';
 import type { Clock } from '../../ports/clock.js';
 import { type KeyRef, keyNumber } from '../../ring/key-ref.js';
+import { RoundTrips } from '../round-trips.js';
 
 const CONTENDED_MS = 10_000;
 /** A key is contended after this many conflicts in a row, each within `CONFLICT_GAP_MS_MAX` of the last. */
 const CONFLICTS_MIN = 3;
 const CONFLICT_GAP_MS_MAX = 1000;
+const CONFLICT_GAP_ROUND_TRIPS = 12;
 /** Further keys are not tracked. */
 const KEYS_MAX = 10_000;
 
@@ -20,6 +22,7 @@ interface Conflicts {
 
 export class ContendedKeys {
   readonly #clock: Clock;
+  readonly #roundTrips: RoundTrips;
   readonly #contendedMs: number;
   /** By 53 bits of the key's hash, ordered by last conflict. */
   readonly #conflicts = new RecencyMap<number, Conflicts>();
@@ -27,9 +30,10 @@ export class ContendedKeys {
   #untilMs = 0;
 
   /** @param contendedMs how long a key stays contended; 0 for never. */
-  constructor(clock: Clock, contendedMs = CONTENDED_MS) {
+  constructor(clock: Clock, roundTrips = new RoundTrips(), contendedMs = CONTENDED_MS) {
     this.#contendedMs = contendedMs;
     this.#clock = clock;
+    this.#roundTrips = roundTrips;
   }
 
   get size(): number {
@@ -45,7 +49,8 @@ export class ContendedKeys {
     }
     const id = keyNumber(key.hashHi, key.hashLo);
     const last = this.#conflicts.get(id);
-    const count = last !== undefined && now - last.atMs < CONFLICT_GAP_MS_MAX ? last.count + 1 : 1;
+    const gapMs = this.#roundTrips.waitMs(CONFLICT_GAP_MS_MAX, CONFLICT_GAP_ROUND_TRIPS);
+    const count = last !== undefined && now - last.atMs < gapMs ? last.count + 1 : 1;
     if (last === undefined && this.#conflicts.size >= KEYS_MAX) return;
     const untilMs = count >= CONFLICTS_MIN ? now + this.#contendedMs : (last?.untilMs ?? 0);
     this.#untilMs = Math.max(this.#untilMs, untilMs);

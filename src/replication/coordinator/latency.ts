@@ -9,6 +9,8 @@ const HEDGE_FACTOR = 8;
 /** The minimum tolerates a busy event loop; the maximum bounds the delay that a user sees. */
 const HEDGE_MS_MIN = 20;
 const HEDGE_MS_MAX = 250;
+/** A distant replica gets this many of its round trips, even beyond the maximum. */
+const HEDGE_ROUND_TRIPS = 2;
 
 export function observeLatency(peer: ReplicaPeer, milliseconds: number): void {
   peer.latencyMs += (milliseconds - peer.latencyMs) * SMOOTHING;
@@ -21,5 +23,6 @@ export function observeNonVoting(peer: ReplicaPeer): void {
 
 /** How long to wait for this peer before asking another replica. */
 export function hedgeDelayMs(peer: ReplicaPeer): number {
-  return Math.min(HEDGE_MS_MAX, Math.max(HEDGE_MS_MIN, peer.latencyMs * HEDGE_FACTOR));
+  const usualMs = Math.min(HEDGE_MS_MAX, peer.latencyMs * HEDGE_FACTOR);
+  return Math.max(HEDGE_MS_MIN, usualMs, peer.roundTripMs * HEDGE_ROUND_TRIPS);
 }

@@ -12,14 +12,15 @@
 
 import { FLOAT_ZERO } from '../../base/float-zero.js';
 import { REQUEST_TIMEOUT_MS_DEFAULT } from '../../base/limits.js';
+import { RoundTrips } from '../round-trips.js';
 
 /** A minimum latency above this indicates a standing queue. */
 const STANDING_MS = REQUEST_TIMEOUT_MS_DEFAULT / 8;
-/**
- * The rest of the timeout is left for queues that this node cannot see. If the base latency exceeds this share, as it
- * can between continents, it is mistaken for queueing and the limit keeps shrinking.
- */
+const STANDING_ROUND_TRIPS = 4;
+/** The rest of the timeout is left for queues that this node cannot see. */
 const SHARE_OF_TIMEOUT = 1 / 4;
+/** With a share below the latency of an idle cluster, the limit would keep shrinking. */
+const SHARE_ROUND_TRIPS = 5;
 const WINDOW_MS = 100;
 /**
  * The completion rate is averaged over about this long, because replies come in bursts, especially on a shared core.
@@ -31,6 +32,7 @@ const CALM_MS = 1000;
 const ADMITTED_MIN = 16;
 
 export class LoadLimit {
+  readonly #roundTrips: RoundTrips;
   #limitedUntilMs = FLOAT_ZERO;
   #active = 0;
   #completedPerMs = FLOAT_ZERO;
@@ -45,6 +47,10 @@ export class LoadLimit {
   #isStalled = false;
   #fastestMs = Number.POSITIVE_INFINITY;
 
+  constructor(roundTrips = new RoundTrips()) {
+    this.#roundTrips = roundTrips;
+  }
+
   /**
    * Whether one more request can finish in time.
    * @param timeoutMs the request's whole timeout.
@@ -53,14 +59,14 @@ export class LoadLimit {
   admits(nowMs: number, timeoutMs: number, waitedMs: number): boolean {
     // With nothing in flight, there is no queue to wait in.
     const isFree = nowMs >= this.#limitedUntilMs || this.#active === 0;
-    const isAdmitted = isFree ? waitedMs < timeoutMs : this.#hasRoom(timeoutMs * SHARE_OF_TIMEOUT - waitedMs);
+    const isAdmitted = isFree ? waitedMs < timeoutMs : this.#hasRoom(timeoutMs, waitedMs);
     if (!isAdmitted) this.#hasRefused = true;
     return isAdmitted;
   }
 
   /** Whether a request with the default timeout would be refused now, for callers that prefer to apply backpressure. */
   refuses(nowMs: number): boolean {
-    return nowMs < this.#limitedUntilMs && !this.admits(nowMs, REQUEST_TIMEOUT_MS_DEFAULT, 0);
+    return nowMs < this.#limitedUntilMs && !this.admits(nowMs, this.#roundTrips.requestTimeoutMs, 0);
   }
 
   /** Whether requests are slow, and numerous enough to be the cause. */
@@ -68,7 +74,13 @@ export class LoadLimit {
     return nowMs < this.#limitedUntilMs && this.#active >= ADMITTED_MIN;
   }
 
-  #hasRoom(leftMs: number): boolean {
+  #isSlow(elapsedMs: number): boolean {
+    return elapsedMs > this.#roundTrips.waitMs(STANDING_MS, STANDING_ROUND_TRIPS);
+  }
+
+  #hasRoom(timeoutMs: number, waitedMs: number): boolean {
+    const shareMs = this.#roundTrips.waitMs(timeoutMs * SHARE_OF_TIMEOUT, SHARE_ROUND_TRIPS);
+    const leftMs = Math.min(shareMs, timeoutMs) - waitedMs;
     return leftMs > 0 && this.#active < Math.max(ADMITTED_MIN, this.#completedPerMs * leftMs);
   }
 
@@ -81,7 +93,7 @@ export class LoadLimit {
     if (hasSucceeded) {
       this.#completed++;
       if (elapsedMs < this.#fastestMs) this.#fastestMs = elapsedMs;
-    } else if (elapsedMs > STANDING_MS) this.#isStalled = true;
+    } else if (this.#isSlow(elapsedMs)) this.#isStalled = true;
   }
 
   /** Called every few milliseconds while requests are in flight. */
@@ -91,7 +103,7 @@ export class LoadLimit {
     if (this.#completed > 0 || this.#isStalled) {
       const weight = Math.min(1, elapsedMs / RATE_OVER_MS);
       this.#completedPerMs += (this.#completed / elapsedMs - this.#completedPerMs) * weight;
-      const isStanding = this.#fastestMs > STANDING_MS;
+      const isStanding = this.#isSlow(this.#fastestMs);
       const isLimited = nowMs < this.#limitedUntilMs;
       if (isLimited ? isStanding || this.#hasRefused : isStanding && this.#hadStandingQueue)
         this.#limitedUntilMs = nowMs + CALM_MS;

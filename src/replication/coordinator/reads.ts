@@ -6,7 +6,7 @@ import type { KvError } from '../../base/errors.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { type MemoryBudget, overdueError } from '../../scheduling/memory/budget.js';
 import type { Responder } from '../peer.js';
-import { type Admission, boundedTimeout, isNeverShed } from './admission.js';
+import { type Admission, isNeverShed } from './admission.js';
 import { BatchedReads, type BatchedReadsOptions } from './batched-reads.js';
 import type { WaitingRead } from './large-reads.js';
 import { LoadLimit } from './load-limit.js';
@@ -19,7 +19,7 @@ interface ReadsOptions extends Omit<BatchedReadsOptions, 'onSuccess' | 'readIndi
 }
 
 export class Reads {
-  readonly load = new LoadLimit();
+  readonly load: LoadLimit;
   readonly batched: BatchedReads;
   readonly #pool: ReadRequest[] = [];
   readonly #context: RequestContext;
@@ -32,6 +32,7 @@ export class Reads {
     this.#admission = options.admission;
     this.#memory = options.memory;
     this.#enter = options.enter;
+    this.load = new LoadLimit(options.context.roundTrips);
     this.batched = new BatchedReads({
       ...options,
       onSuccess: (elapsedMs) => this.load.onEnd(elapsedMs, true),
@@ -51,7 +52,7 @@ export class Reads {
     purpose: ReadPurpose,
   ): void {
     const operation = purpose === 'read' ? this.#context.meter.operations.get : undefined;
-    const boundedMs = boundedTimeout(timeoutMs);
+    const boundedMs = this.#admission.timeoutOf(timeoutMs);
     if (!this.#admission.canBegin(key, r, operation, responder, token)) return;
     if (
       !isNeverShed(key) &&

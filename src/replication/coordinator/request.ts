@@ -25,6 +25,7 @@ import type { Placement, ReplicaPeer, Responder } from '../peer.js';
 import type { Replica } from '../replica/replica.js';
 import type { ReplicaClient } from '../replica/replica-client.js';
 import type { Reply } from '../reply.js';
+import type { RoundTrips } from '../round-trips.js';
 import type { BlockedRequests } from './blocked-requests.js';
 import type { ContendedKeys } from './contended-keys.js';
 import type { WaitingRead } from './large-reads.js';
@@ -38,6 +39,7 @@ export interface RequestContext {
   readonly hybridClock: HybridClock;
   readonly replica: Replica;
   readonly hints: Hints;
+  readonly roundTrips: RoundTrips;
   /** Keys on which this node repeatedly conflicts with other nodes' atomic operations. They are forwarded to one node. */
   readonly contended: ContendedKeys;
   /** Keys with repeated conflicts that involve a plain write. Their writes never skip the first round. */

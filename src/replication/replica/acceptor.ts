@@ -40,7 +40,9 @@ export class Acceptor {
     this.#parts = parts;
     this.#records = records;
     this.#replier = replier;
-    this.#waiting = new WaitingPrepares(parts.clock, (prepare) => this.#replyBlocked(prepare));
+    this.#waiting = new WaitingPrepares(parts.clock, parts.promises.roundTrips, (prepare) =>
+      this.#replyBlocked(prepare),
+    );
   }
 
   /**

@@ -66,7 +66,7 @@ export class Backups implements BackupMembers {
     if (state.config === undefined || placement.epoch === 0) throw notAMember();
     const { clusterId } = state.config;
     const id = randomId(this.#ports.random);
-    const cut = await new CutAttempt(id, placement, this, clock).run();
+    const cut = await new CutAttempt(id, placement, this, clock, coordinator.roundTrips).run();
     const anyType = takesAnyType && coordinator.placement.featureLevel >= COLLECTIONS_LEVEL;
     const members: Map<string, ScanMember> = new Map(
       cut.names.map((name) => [name, this.#scanMember(name, () => members.has(name))] as const),

@@ -7,6 +7,7 @@
 import { HEARTBEAT_INTERVAL_MS } from '../../membership/heartbeat.js';
 import { NO_REACH, type Reach } from '../../membership/reach.js';
 import type { Clock } from '../../ports/clock.js';
+import type { RoundTrips } from '../../replication/round-trips.js';
 
 export interface RoutedNode {
   readonly name: string;
@@ -19,6 +20,7 @@ export interface RoutedNode {
 
 export interface ClientRoutingOptions {
   readonly clock: Clock;
+  readonly roundTrips: RoundTrips;
   readonly self: () => RoutedNode;
   readonly peers: () => readonly RoutedNode[];
 }
@@ -27,6 +29,8 @@ export interface ClientRoutingOptions {
 const NO_REACH_GRACE_MS = HEARTBEAT_INTERVAL_MS / 2;
 /** Long enough for the peers to notice the same failure, and to say so. */
 const LESS_REACH_GRACE_MS = 4 * HEARTBEAT_INTERVAL_MS;
+/** A reconnect takes five with TLS and a peer login. */
+const GRACE_ROUND_TRIPS = 7;
 
 export class ClientRouting {
   /** The clients of `from` should move. If no node is known to be fit, `to` is a guess. */
@@ -78,7 +82,8 @@ export class ClientRouting {
     const { reach, isLeaving } = this.#self;
     const isBehind = reach === NO_REACH || this.#peers.some((peer) => peer.reach > reach);
     this.#behindSinceMs = isBehind ? (this.#behindSinceMs ?? nowMs) : undefined;
-    const graceMs = reach === NO_REACH ? NO_REACH_GRACE_MS : LESS_REACH_GRACE_MS;
+    const floorMs = reach === NO_REACH ? NO_REACH_GRACE_MS : LESS_REACH_GRACE_MS;
+    const graceMs = this.#options.roundTrips.waitMs(floorMs, GRACE_ROUND_TRIPS);
     this.#isCutOff = isBehind && (this.#isCutOff || isLeaving || nowMs - this.#behindSinceMs! >= graceMs);
     this.#chooseTarget();
   }

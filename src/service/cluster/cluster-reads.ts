@@ -29,6 +29,7 @@ import type { ReplicaScan } from './replica-scan.js';
 /** The retry interval and total timeout of a scan page while slots are moving. */
 const RETRY_MS = 30;
 const MOVING_MS_MAX = 3000;
+const MOVING_ROUND_TRIPS = 20;
 /** The minimum time between warnings about skipped keys. */
 const WARNING_PAUSE_MS = 60_000;
 /** The size of a slot is estimated from this many records, if they are within this many slots. */
@@ -76,7 +77,8 @@ export class ClusterReads {
 
   async #retryWhileMoving<T>(scan: () => Promise<T>): Promise<T> {
     const { clock } = this.#ports;
-    const deadlineMs = clock.monotonicMs() + MOVING_MS_MAX;
+    const { roundTrips } = this.#parts.coordinator;
+    const deadlineMs = clock.monotonicMs() + roundTrips.waitMs(MOVING_MS_MAX, MOVING_ROUND_TRIPS);
     for (;;) {
       const { placement } = this.#parts.coordinator;
       try {

@@ -22,6 +22,7 @@ import type { Connection } from '../../../src/ports/network.js';
 import { RequestMeter } from '../../../src/replication/coordinator/request-meter.js';
 import type { Coordinator } from '../../../src/replication/coordinator.js';
 import type { Responder } from '../../../src/replication/peer.js';
+import { RoundTrips } from '../../../src/replication/round-trips.js';
 import { KeyHasher } from '../../../src/ring/hash.js';
 import type { KeyRef } from '../../../src/ring/key-ref.js';
 import { MemoryBudget } from '../../../src/scheduling/memory/budget.js';
@@ -264,6 +265,7 @@ export class Rig {
       memory: new MemoryBudget(this.clock, this.log, 128 * 1024 * 1024),
       isFull: false,
       isOverloaded: false,
+      roundTrips: new RoundTrips(),
       prefersAtomicWrite: () => false,
       meter: new RequestMeter(this.clock),
       get: (key: KeyRef, _r: number, _budgetMs: number, responder: Responder, token: number) => {

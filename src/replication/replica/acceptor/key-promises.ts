@@ -33,6 +33,7 @@ import { checkRecord, recordNode, recordTime } from '../../../version/record.js'
 import { compareVersions, NO_VERSION, VERSION_BYTES, type Version } from '../../../version/version.js';
 import { isReplicaOf, type Placement } from '../../peer.js';
 import { RecentKeys } from '../../recent-keys.js';
+import { RoundTrips } from '../../round-trips.js';
 import { KeyPromise } from './key-promise.js';
 import { PromiseSpan, type SpanStatus } from './promise-span.js';
 
@@ -45,6 +46,7 @@ const EVICTED_BYTES_ON_FULL_DISK = 32 * 1024;
 const LOAD_BATCH = 1000;
 /** A promise that stays outstanding for this long is considered abandoned: its proposer has probably failed. */
 const ABANDONED_MS = 300;
+const ABANDONED_ROUND_TRIPS = 4;
 /** Most keys that one search for overdue or abandoned promises returns. */
 const REPORTED_KEYS_MAX = 64;
 
@@ -64,6 +66,7 @@ interface Takeover {
 }
 
 export class KeyPromises {
+  readonly roundTrips: RoundTrips;
   readonly #clock: Clock;
   readonly #committer: GroupCommitter;
   readonly #entriesMax: number;
@@ -84,7 +87,13 @@ export class KeyPromises {
   #skipped = 0;
   isDiskFull: () => boolean = () => false;
 
-  constructor(clock: Clock, committer: GroupCommitter, entriesMax = ENTRIES_MAX) {
+  constructor(
+    clock: Clock,
+    committer: GroupCommitter,
+    roundTrips = new RoundTrips(),
+    entriesMax = ENTRIES_MAX,
+  ) {
+    this.roundTrips = roundTrips;
     this.#clock = clock;
     this.#committer = committer;
     this.#entriesMax = entriesMax;
@@ -300,7 +309,9 @@ export class KeyPromises {
   }
 
   isAbandoned({ promisedAtMs }: KeyPromise): boolean {
-    return this.#clock.monotonicMs() > promisedAtMs + ABANDONED_MS;
+    return (
+      this.#clock.monotonicMs() > promisedAtMs + this.roundTrips.waitMs(ABANDONED_MS, ABANDONED_ROUND_TRIPS)
+    );
   }
 
   /**

@@ -8,10 +8,12 @@
 import type { Clock, Timer } from '../../../ports/clock.js';
 import { type KeyRef, keyNumber } from '../../../ring/key-ref.js';
 import { compareVersions, type Version } from '../../../version/version.js';
+import type { RoundTrips } from '../../round-trips.js';
 import type { ReplicaClient } from '../replica-client.js';
 
 /** Shorter than the silence after which a proposer considers this replica stalled. */
 const WAIT_MS_MAX = 100;
+const WAIT_ROUND_TRIPS = 2;
 const PER_KEY_MAX = 8;
 const KEYS_MAX = 10_000;
 
@@ -34,12 +36,14 @@ interface Waiting {
 
 export class WaitingPrepares {
   readonly #clock: Clock;
+  readonly #roundTrips: RoundTrips;
   readonly #onTimeout: (prepare: Prepare) => void;
   /** By 53 bits of the key's hash. No list is empty. */
   readonly #byKey = new Map<number, Waiting[]>();
 
-  constructor(clock: Clock, onTimeout: (prepare: Prepare) => void) {
+  constructor(clock: Clock, roundTrips: RoundTrips, onTimeout: (prepare: Prepare) => void) {
     this.#clock = clock;
+    this.#roundTrips = roundTrips;
     this.#onTimeout = onTimeout;
   }
 
@@ -48,7 +52,7 @@ export class WaitingPrepares {
     const { key, ballot } = prepare;
     const list = this.#byKey.get(idOf(key)) ?? [];
     if (list.length === PER_KEY_MAX || this.#byKey.size === KEYS_MAX) return false;
-    const timer = this.#clock.setTimer(WAIT_MS_MAX, () => {
+    const timer = this.#clock.setTimer(this.#roundTrips.waitMs(WAIT_MS_MAX, WAIT_ROUND_TRIPS), () => {
       this.#take(key, (each) => each === prepare);
       this.#onTimeout(prepare);
     });
