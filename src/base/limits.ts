@@ -19,15 +19,18 @@ export const REQUEST_TIMEOUT_MS_DEFAULT = 2000;
 /** Longest timeout that a request may specify. Replicas remember written-back versions for at least this long. */
 export const REQUEST_TIMEOUT_MS_MAX = 10_000;
 
-/** A contended operation takes about half as many. */
-const REQUEST_ROUND_TRIPS = 20;
+/** An operation on a key that is becoming contended takes about half as many. */
+const REQUEST_ROUND_TRIPS = 30;
 
-/** Waits stop growing at this round trip, so the default timeout never exceeds the longest. */
-export const ROUND_TRIP_MS_MAX = REQUEST_TIMEOUT_MS_MAX / REQUEST_ROUND_TRIPS;
+/** Waits stop growing at this round trip. */
+export const ROUND_TRIP_MS_MAX = 500;
 
-/** The default request timeout in a cluster with this round trip, which is at most {@link ROUND_TRIP_MS_MAX}. */
+/** The default request timeout in a cluster with this round trip. */
 export function defaultTimeoutMs(roundTripMs: number): number {
-  return Math.max(REQUEST_TIMEOUT_MS_DEFAULT, REQUEST_ROUND_TRIPS * roundTripMs);
+  return Math.min(
+    Math.max(REQUEST_TIMEOUT_MS_DEFAULT, REQUEST_ROUND_TRIPS * roundTripMs),
+    REQUEST_TIMEOUT_MS_MAX,
+  );
 }
 
 /**

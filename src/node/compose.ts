@@ -97,6 +97,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     hasQuorumWithRoom: (slot) => hasQuorumWithRoom(coordinator.placement, slot),
     onCorrupt: (key, bound) => recovery.onFound(key, bound),
     onStored: (key) => recovery.onStored(key),
+    onContention: (key) => coordinator.noteContention(key),
     onAbandoned: (key) => coordinator.rewrite(key),
   });
   const heldVersions = new HeldVersions(held);

@@ -11,8 +11,8 @@ import * as s from '../wire/schema.js';
 import { type Executor, type RetryIdentity, replyOf } from './executor.js';
 
 const FORWARD_TIMEOUT_MS = 500;
-/** The hop, the batch in flight on the target, and this batch take five. */
-const FORWARD_ROUND_TRIPS = 10;
+/** The hop, the batch in flight on the target, and this batch take five, and more after a conflict. */
+const FORWARD_ROUND_TRIPS = 15;
 
 /** A batch with a request id ends before its answers exceed this, so that they fit in a receipt. */
 export const ANSWER_BYTES_MAX = 16 * 1024;

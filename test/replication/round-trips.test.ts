@@ -40,7 +40,7 @@ t.test('waits follow the farthest link, from their floor up to a bound', async (
   t.strictSame(waits(), [20, 2000]);
   roundTrips.set(far, 300);
   roundTrips.set(near, 40);
-  t.strictSame(waits(), [1200, 6000]);
+  t.strictSame(waits(), [1200, 9000]);
   roundTrips.set(far, 60_000);
   t.strictSame(waits(), [2000, REQUEST_TIMEOUT_MS_MAX]);
   roundTrips.delete(far);

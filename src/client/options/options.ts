@@ -15,7 +15,7 @@ export interface ConnectOptions {
   /** The database of all keys: 0 to 15. Default: the path of the URL, or 0. */
   readonly db?: number | undefined;
   /**
-   * Timeout of each operation in ms, including queueing and retries: 1 to 10,000. Default: 2000, or 20 round trips between
+   * Timeout of each operation in ms, including queueing and retries: 1 to 10,000. Default: 2000, or 30 round trips between
    * the nodes if that is more.
    */
   readonly timeoutMs?: number | undefined;

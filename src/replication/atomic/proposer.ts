@@ -125,8 +125,9 @@ export class Proposer extends Request {
     const live = this.countLive();
     if (live < this.#majority()) return this.awaitsLinks ? undefined : this.#failUnavailable(live);
     if (this.#attempts.count++ === 0 && this.#tryFastPath()) return;
+    const timeMin = this.#attempts.count === 1 ? 0 : this.retryTimeMin();
     const time = context.hybridClock.issue(
-      Math.max(this.#objections.highestTime, this.#batch.highestStamp()),
+      Math.max(this.#objections.highestTime, this.#batch.highestStamp(), timeMin),
     );
     if (time === 0) return this.fail('CLOCK_NOT_READY', CLOCK_AHEAD, true);
     this.#phase = 'prepare';

@@ -5,6 +5,8 @@ import { type KeyRef, keyNumber } from '../../ring/key-ref.js';
 import { RoundTrips } from '../round-trips.js';
 
 const CONTENDED_MS = 10_000;
+/** Detecting the contention again takes about ten. */
+const CONTENDED_ROUND_TRIPS = 200;
 /** A key is contended after this many conflicts in a row, each within `CONFLICT_GAP_MS_MAX` of the last. */
 const CONFLICTS_MIN = 3;
 const CONFLICT_GAP_MS_MAX = 1000;
@@ -29,7 +31,7 @@ export class ContendedKeys {
   /** The latest `untilMs` of any key. */
   #untilMs = 0;
 
-  /** @param contendedMs how long a key stays contended; 0 for never. */
+  /** @param contendedMs how long a key stays contended on a LAN; 0 for never. */
   constructor(clock: Clock, roundTrips = new RoundTrips(), contendedMs = CONTENDED_MS) {
     this.#contendedMs = contendedMs;
     this.#clock = clock;
@@ -43,8 +45,9 @@ export class ContendedKeys {
   /** Records a conflict on the key. */
   note(key: KeyRef): void {
     const now = this.#clock.monotonicMs();
+    const scale = this.#roundTrips.waitMs(CONTENDED_MS, CONTENDED_ROUND_TRIPS) / CONTENDED_MS;
     for (const [id, { atMs }] of this.#conflicts) {
-      if (atMs + CONTENDED_MS > now) break;
+      if (atMs + CONTENDED_MS * scale > now) break;
       this.#conflicts.delete(id);
     }
     const id = keyNumber(key.hashHi, key.hashLo);
@@ -52,7 +55,7 @@ export class ContendedKeys {
     const gapMs = this.#roundTrips.waitMs(CONFLICT_GAP_MS_MAX, CONFLICT_GAP_ROUND_TRIPS);
     const count = last !== undefined && now - last.atMs < gapMs ? last.count + 1 : 1;
     if (last === undefined && this.#conflicts.size >= KEYS_MAX) return;
-    const untilMs = count >= CONFLICTS_MIN ? now + this.#contendedMs : (last?.untilMs ?? 0);
+    const untilMs = count >= CONFLICTS_MIN ? now + this.#contendedMs * scale : (last?.untilMs ?? 0);
     this.#untilMs = Math.max(this.#untilMs, untilMs);
     this.#conflicts.set(id, { atMs: now, count, untilMs });
   }

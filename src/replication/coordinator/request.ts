@@ -19,6 +19,7 @@ import { type Slot, slotOf } from '../../ring/slot.js';
 import type { HybridClock } from '../../version/hybrid-clock.js';
 import { checkRecord } from '../../version/record.js';
 import type { RecordRef } from '../../version/record-ref.js';
+import { COUNTER_LIMIT } from '../../version/version.js';
 import type { ReplicaPrefix } from '../../wire/replica-messages.js';
 import type { Hints } from '../hints/hints.js';
 import type { Placement, ReplicaPeer, Responder } from '../peer.js';
@@ -210,6 +211,17 @@ export abstract class Request implements InFlight {
     if (nowMs < this.#resendAtMs) return false;
     this.#resendAtMs = nowMs + Math.min((nowMs - this.startMs) / 4, RESEND_MS_MAX);
     return true;
+  }
+
+  /**
+   * The lowest version time for a retry: a round trip ahead of the wall clock. Otherwise writers that are closer to the replicas would
+   * overtake every attempt on its way. To the protocol this is clock skew.
+   */
+  protected retryTimeMin(): number {
+    const { hybridClock, roundTrips } = this.context;
+    return roundTrips.farthestMs === 0
+      ? 0
+      : hybridClock.read().physical + roundTrips.farthestMs * COUNTER_LIMIT;
   }
 
   /** Replicas of the key that can take requests now. */

@@ -217,8 +217,9 @@ export class WriteRequest extends Request {
     if (live < this.#needed) return this.#failUnavailable(live);
     const noRoom = hasShortage(this.owners) ? this.#noRoomError() : undefined;
     if (noRoom !== undefined) return this.fail(noRoom.code, noRoom.message, true);
+    const timeMin = this.#attempts === 0 ? 0 : this.retryTimeMin();
     // The clock is above every version that this node has seen since it started. A replica with a higher one replies STALE.
-    this.#time = context.hybridClock.issue(this.#objections.highestTime);
+    this.#time = context.hybridClock.issue(Math.max(this.#objections.highestTime, timeMin));
     if (this.#time === 0) return this.fail('CLOCK_NOT_READY', CLOCK_AHEAD, true);
     this.#node = context.versionNode;
     this.#accept.record.sealAs(this.#time, this.#node, this.key.hashLo);

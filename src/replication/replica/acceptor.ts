@@ -9,7 +9,7 @@ import { slotOf } from '../../ring/slot.js';
 import { CORRUPT } from '../../storage/record-store.js';
 import { isTombstone, recordNode, recordTime, recordVersion } from '../../version/record.js';
 import type { RecordBytes, RecordRef } from '../../version/record-ref.js';
-import type { Version } from '../../version/version.js';
+import { COUNTER_LIMIT, chainNode, isInChain, isSameChain, type Version } from '../../version/version.js';
 import { type Prepare, WaitingPrepares } from './acceptor/waiting-prepares.js';
 import type { GrowthGate } from './growth-gate.js';
 import type { LocalRecords } from './local-records.js';
@@ -20,6 +20,9 @@ import type { Replier } from './replier.js';
 
 /** Whether a replica has ever accepted a version. The values are sent in CALL_FATE replies. */
 export type AcceptanceStatus = 'taken' | 'never' | 'unsure';
+
+/** A record competes with a ballot that is less than this many round trips later. */
+const COMPETING_ROUND_TRIPS = 3;
 
 export class Acceptor {
   /**
@@ -73,6 +76,7 @@ export class Acceptor {
     if (isShort && !this.#gate.admits(key, base, 'write-back')) return replier.refuseGrowth(client, id);
     const state = records.find(key);
     if (state === CORRUPT) return replier.refuseCorrupt(key, client, id);
+    if (this.#competesWithHeld(ballotTime, ballotNode)) this.#parts.onContention?.(key);
     const higher = promises.blockerOf(hashHi, hashLo, ballotTime, ballotNode);
     if (higher !== undefined)
       return client.onReply(id, replier.reply.named('stale', higher.time, higher.node));
@@ -114,6 +118,17 @@ export class Acceptor {
       id,
       replier.held(haveTime, haveNode, false).withWatermark(watermark),
     );
+  }
+
+  /**
+   * A node whose writes always win sees no conflict of its own. On a LAN its rivals succeed between those writes, but a distant proposer's
+   * rounds are too long for that. So the node must learn of the contention from its replica.
+   */
+  #competesWithHeld(ballotTime: number, ballotNode: number): boolean {
+    const windowMs = this.#parts.promises.roundTrips.waitMs(0, COMPETING_ROUND_TRIPS);
+    const { heldTime, heldNode } = this.#records;
+    if (windowMs === 0 || ballotTime - heldTime >= windowMs * COUNTER_LIMIT) return false;
+    return !isSameChain(ballotNode, isInChain(heldNode) ? heldNode : (chainNode(heldNode) ?? 0));
   }
 
   #replyBlocked({ rival, client, id }: Prepare): void {

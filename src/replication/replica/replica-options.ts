@@ -46,6 +46,8 @@ export interface ReplicaOptions extends ReplicaParts {
   readonly onCorrupt: (key: KeyRef, bound: number) => void;
   /** Called with every record that is queued, because it may replace a corrupt one. */
   readonly onStored?: (key: KeyRef) => void;
+  /** Called when a prepare request competes with another node's write, unless the members share a LAN. */
+  readonly onContention?: (key: KeyRef) => void;
   /** Called when an abandoned promise blocks a write to the key. Copy the key to keep it. */
   readonly onAbandoned: (key: KeyRef) => void;
 }
