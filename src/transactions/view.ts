@@ -42,6 +42,10 @@ export class TransactionView {
   readonly nowMs: number;
   /** The first keys that the run touched and the view lacks, in Latin-1. */
   readonly missing = new Set<string>();
+  /** How often the run has touched a key that the view lacks. */
+  misses = 0;
+  /** Set if a void run may guess what such keys hold. The run calls it when it does. */
+  onGuess: (() => void) | undefined;
   /** The database of the keys that the methods take. A run may change it. */
   database = 0;
   /** Fails the whole transaction, even if the run catches it. */
@@ -144,6 +148,7 @@ export class TransactionView {
     if (room <= 0) this.#exceed(TOO_MANY_KEYS);
     // Only the first missing key is certainly needed: the run may touch the others because that one read as absent.
     if (this.missing.size < Math.min(room, Math.max(MISSING_MIN, states.size))) this.missing.add(name);
+    this.misses++;
     return UNREAD;
   }
 

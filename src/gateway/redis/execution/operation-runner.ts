@@ -15,6 +15,7 @@ import { commandProgram } from './list-program.js';
 import type { ManyValues } from './many-values.js';
 import { type Counted, runCounted } from './run-statistics.js';
 import { countLookUp, getByOperation, type Runner } from './runner.js';
+import { transactGuessing } from './script-guesses.js';
 
 export class OperationRunner implements Runner {
   readonly counters: Counters;
@@ -110,7 +111,7 @@ export async function transactCounted<R>(
   session: Session,
   request: ViewRequest<R> & Pick<TransactionRequest<Counted<R>>, 'watched' | 'program'>,
 ): Promise<R | undefined> {
-  const running = session.store.transact({
+  const running = transactGuessing(session, {
     ...request,
     run: (view) => runCounted(session, () => request.run(view)),
   });

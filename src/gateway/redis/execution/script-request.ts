@@ -10,6 +10,7 @@ import { errorReply, type Reply } from '../replies.js';
 import { LuaSteps } from '../scripts/lua-steps.js';
 import type { Session, ViewRequest } from './command-context.js';
 import { ScriptCalls } from './script-calls.js';
+import { ScriptGuesses } from './script-guesses.js';
 import { writeValue } from './script-values.js';
 
 /** A void run is useful only for the keys that it discovers, so it ends after this many calls without a new one. */
@@ -40,25 +41,29 @@ export function scriptRequest(
   const { engine } = scripts;
   const seed = random.u32();
   const calls = new ScriptCalls(session, isReadOnly);
+  const guesses = new ScriptGuesses();
 
   function execute(view: TransactionView, stepsMax: number): RunResult {
-    let fruitlessCalls = 0;
+    const discovery = guesses.begin(view);
     const call: RunRequest['call'] = (words, protocol, meter) => {
-      const missing = view.missing.size;
       let value: ScriptValue;
       try {
-        value = calls.run(view, words, protocol, meter);
+        value = discovery.onReply(words, calls.run(view, words, protocol, meter));
       } catch (error) {
         // Only a run that ends with a limit reports its steps.
         throw view.hasExceededLimit ? new LimitError('steps', error) : error;
       }
-      fruitlessCalls = missing > 0 && view.missing.size === missing ? fruitlessCalls + 1 : 0;
       // Neither run counts, so nobody sees this error.
-      if (view.hasExceededLimit || fruitlessCalls > FRUITLESS_CALLS_MAX) throw new LimitError('steps');
+      if (view.hasExceededLimit || discovery.fruitlessCalls > FRUITLESS_CALLS_MAX)
+        throw new LimitError('steps');
       return value;
     };
     // As in Redis, a SELECT lasts only until the end of the script.
-    return view.inDatabase(view.database, () => engine.run(script, { keys, argv, seed, stepsMax, call }));
+    const result = view.inDatabase(view.database, () =>
+      engine.run(script, { keys, argv, seed, stepsMax, call }),
+    );
+    guesses.end(discovery, result.outcome);
+    return result;
   }
 
   function run(view: TransactionView): Reply {

@@ -1,0 +1,144 @@
+/**
+ * Helps a script that loops over undeclared keys to discover many of them in one run.
+ *
+ * A key that the view lacks reads as absent, which ends a script such as `n = n + redis.call('GET', k)` at each new key. Once that has
+ * happened a few times, such a call instead gets a *guess*: the true reply to a similar, earlier call, which has the form that the script
+ * expects. The call has made the run void by then, so a guess decides only which keys the next run has.
+ */
+import { latin1 } from '../../../base/bytes.js';
+import { KvError } from '../../../base/errors.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../../base/limits.js';
+import { encodedBytesMax } from '../../../ops/sequence.js';
+import type { RunResult, ScriptValue } from '../../../scripting/script.js';
+import type { TransactionOutcome, TransactionRequest } from '../../../transactions/request.js';
+import type { TransactionView } from '../../../transactions/view.js';
+import type { Session } from './command-context.js';
+
+/** The runs that must end early before the first guess. Guesses that do not help double the number. */
+const EARLY_ENDS_MIN = 3;
+/** A run may guess this often, or as often as it has had true replies. */
+const GUESSES_MIN = 16;
+const SAMPLES_MAX = 256;
+const SAMPLE_BYTES_MAX = 64 * 1024;
+/** Calls are compared by their command, key and field. */
+const COMPARED_WORDS = 3;
+const COMPARED_BYTES = 128;
+/** Numbers, digests and UUIDs. */
+const IDS = /[\da-f-]{8,}|\d+/g;
+
+/**
+ * Runs a transaction whose scripts may guess. It keeps the keys of wrong guesses, so if it then exceeds a limit, it starts again
+ * without guesses.
+ */
+export function transactGuessing<R>(
+  { store, host }: Session,
+  request: TransactionRequest<R>,
+): Promise<TransactionOutcome<R>> {
+  const startMs = host.clock.monotonicMs();
+  let hasGuessed = false;
+  const run = (view: TransactionView): R => {
+    view.onGuess = () => {
+      hasGuessed = true;
+    };
+    return request.run(view);
+  };
+  return store.transact({ ...request, run }).catch((error: unknown) => {
+    if (!(hasGuessed && error instanceof KvError && error.definite && error.code === 'TOO_LARGE'))
+      throw error;
+    const endMs = startMs + ((request.timeoutMs ?? store.timeoutMs) || REQUEST_TIMEOUT_MS_MAX);
+    return store.transact({
+      ...request,
+      timeoutMs: Math.max(1, Math.ceil(endMs - host.clock.monotonicMs())),
+    });
+  });
+}
+
+/** Decides which runs of one script request guess. */
+export class ScriptGuesses {
+  #earlyEnds = 0;
+  #earlyEndsMin = EARLY_ENDS_MIN;
+  /** Of the last run that ended early. */
+  #fruitfulCalls = 0;
+
+  begin(view: TransactionView): Discovery {
+    return new Discovery(view, view.onGuess !== undefined && this.#earlyEnds >= this.#earlyEndsMin);
+  }
+
+  end({ fruitfulCalls, isGuessing, didLastCallMiss }: Discovery, outcome: RunResult['outcome']): void {
+    if (fruitfulCalls === 0) return;
+    if (isGuessing) {
+      if (fruitfulCalls <= this.#fruitfulCalls) this.#earlyEndsMin *= 2;
+    } else if (outcome === 'raised' || (didLastCallMiss && fruitfulCalls < GUESSES_MIN)) {
+      this.#earlyEnds++;
+      this.#fruitfulCalls = fruitfulCalls;
+    }
+  }
+}
+
+/** Follows the calls of one run. A call *misses* if it touches a key that the view lacks. */
+class Discovery {
+  /** The calls that have added a key for the next run. */
+  fruitfulCalls = 0;
+  /** The calls of a void run since the last of those. */
+  fruitlessCalls = 0;
+  didLastCallMiss = false;
+  readonly #view: TransactionView;
+  /** The latest true replies, by {@link patternsOf} their calls. */
+  readonly #samples: Map<string, ScriptValue> | undefined;
+  #misses: number;
+  #missingKeys: number;
+  #trueReplies = 0;
+  #guesses = 0;
+
+  constructor(view: TransactionView, isGuessing: boolean) {
+    this.#view = view;
+    this.#samples = isGuessing ? new Map() : undefined;
+    this.#misses = view.misses;
+    this.#missingKeys = view.missing.size;
+  }
+
+  get isGuessing(): boolean {
+    return this.#samples !== undefined;
+  }
+
+  /** Call it after each command. @returns the reply for the script. */
+  onReply(words: readonly Uint8Array[], reply: ScriptValue): ScriptValue {
+    this.#count();
+    const samples = this.#samples;
+    if (samples === undefined) return reply;
+    if (this.didLastCallMiss) return this.#guess(samples, words) ?? reply;
+    if (this.#guesses > 0) return reply;
+    this.#trueReplies++;
+    if (samples.size >= SAMPLES_MAX) samples.clear();
+    if (encodedBytesMax(reply) <= SAMPLE_BYTES_MAX)
+      for (const pattern of patternsOf(words)) samples.set(pattern, reply);
+    return reply;
+  }
+
+  #count(): void {
+    const { misses, missing } = this.#view;
+    if (missing.size > this.#missingKeys) {
+      this.fruitfulCalls++;
+      this.fruitlessCalls = 0;
+    } else if (missing.size > 0) this.fruitlessCalls++;
+    this.didLastCallMiss = misses > this.#misses;
+    this.#misses = misses;
+    this.#missingKeys = missing.size;
+  }
+
+  #guess(samples: ReadonlyMap<string, ScriptValue>, words: readonly Uint8Array[]): ScriptValue | undefined {
+    if (++this.#guesses > Math.max(GUESSES_MIN, this.#trueReplies)) return undefined;
+    const pattern = patternsOf(words).find((each) => samples.has(each));
+    if (pattern === undefined) return undefined;
+    this.#view.onGuess!();
+    return samples.get(pattern);
+  }
+}
+
+/** What similar calls have in common, most specific first. */
+function patternsOf(words: readonly Uint8Array[]): string[] {
+  const [command, key, field] = words
+    .slice(0, COMPARED_WORDS)
+    .map((word) => latin1(word, 0, Math.min(word.length, COMPARED_BYTES)).replace(IDS, '#'));
+  return [`${command} ${key} ${field}`, `${command} * ${field}`, command!];
+}
