@@ -7,6 +7,7 @@
 import t from 'tap';
 import { inLong } from '../support/long.js';
 import { fixedSeeds } from '../support/seeds.js';
+import { withoutUnknownNames } from './differential/intended-differences.js';
 import { runRounds } from './differential/run.js';
 import { SCRIPT_CASES } from './differential/script-cases.js';
 import { encodeCommand, RespClient } from './resp-client.js';
@@ -50,7 +51,9 @@ testWith(t, ['redis-server'], 'a table of scripts is answered as Redis answers i
         await client.command('MSET', 's:text', 'text', 's:number', '9007199254740993');
         client.send(Buffer.concat(SCRIPT_CASES.map(encodeCommand)));
         const replies = await client.replies(SCRIPT_CASES.length);
-        return replies.map((reply, i) => `${SCRIPT_CASES[i]!.join(' ')} => ${show(reply)}`);
+        return replies.map(
+          (reply, i) => `${SCRIPT_CASES[i]!.join(' ')} => ${show(withoutUnknownNames(reply))}`,
+        );
       }),
     );
     t.strictSame(quoral, redis, `RESP${protocol}`);

@@ -3,6 +3,7 @@
  * both, since the answers have nothing in common; and pairs of replies that count as the same although their bytes differ.
  * Anything that is on neither list is a defect.
  */
+import { isDeepStrictEqual } from 'node:util';
 import { DATABASE_PREFIX_BYTES } from '../../../src/base/databases.js';
 import { EXPIRY_MS_MAX, KEY_BYTES_MAX } from '../../../src/base/limits.js';
 import { type Reply, show } from '../resp-reply.js';
@@ -121,6 +122,12 @@ export const TOLERANCES: readonly Tolerance[] = [
     },
   },
   {
+    name: 'unknown commands in scripts',
+    reason: 'A node adds the name of the command to the error.',
+    commands: ['eval', 'eval_ro', 'evalsha', 'evalsha_ro', 'exec'],
+    isSame: (redis, quoral) => isDeepStrictEqual(redis, withoutUnknownNames(quoral)),
+  },
+  {
     name: 'order of keys',
     reason: 'Neither promises one.',
     commands: ['keys '],
@@ -213,6 +220,13 @@ export function toleranceFor(raw: readonly Buffer[], redis: Reply, quoral: Reply
     ({ commands, isSame }) =>
       commands.some((command) => line.startsWith(`${command.trim()} `)) && isSame(redis, quoral, words),
   );
+}
+
+/** A node's reply without the names that it adds to the errors for unknown commands in scripts. */
+export function withoutUnknownNames(reply: Reply): Reply {
+  if ('items' in reply) return { ...reply, items: reply.items.map(withoutUnknownNames) };
+  if (reply.kind !== 'error') return reply;
+  return { ...reply, text: reply.text.replace(/(?<=command called from script): '[^']*'/, '') };
 }
 
 function lowerCase(raw: readonly Buffer[]): string[] {

@@ -111,6 +111,20 @@ t.test('commands that cannot run on a view are refused', async (t) => {
   t.equal(await a.run('EVAL', `${time} ${left}`, '1', 'timed'), ':5000');
 });
 
+t.test('the error for an unknown command names it, on one short line', async (t) => {
+  for (const [words, shown] of [
+    [['nothing', 'secret'], "'nothing'"],
+    [['CONFIG', 'nothing'], "'config|nothing'"],
+    [['XADD', 'k'], "'XADD' (streams are not supported)"],
+    [["a\r\n\0\x1b'b"], "'a?????b'"],
+    [['x'.repeat(1000)], `'${'x'.repeat(128)}'`],
+  ] as const)
+    t.equal(
+      await a.run('EVAL', 'return redis.pcall(unpack(ARGV))', '0', ...words),
+      `-ERR Unknown Redis command called from script: ${shown}`,
+    );
+});
+
 t.test('a script from one node runs on the others, until it is flushed on any', async (t) => {
   const [loaded, evaluated] = ['return 11', 'return 12'];
   t.equal(await a.run('SCRIPT', 'FLUSH'), '+OK');

@@ -1,4 +1,5 @@
 /** The errors for a command or subcommand that does not exist. */
+import { latin1 } from '../../../base/bytes.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { errorArgumentAt } from '../arguments.js';
 import type { KnownCommand } from './command.js';
@@ -26,7 +27,7 @@ const LEFT_OUT: readonly [names: RegExp, explanation: string][] = [
 export function unknownCommand(args: RequestArguments, isLoggedIn: boolean): string {
   if (!isLoggedIn) return 'ERR unknown command; log in with AUTH first';
   const name = errorArgumentAt(args, 0).slice(0, ARGUMENTS_SHOWN_BYTES);
-  const explanation = LEFT_OUT.find(([names]) => names.test(name))?.[1];
+  const explanation = explanationOf(name);
   // Some clients recognize a missing feature by the first words.
   if (explanation !== undefined) return `ERR unknown command '${name}': ${explanation}`;
   let shown = '';
@@ -43,4 +44,18 @@ export function unknownSubcommand(
 ): string {
   const name = isLoggedIn ? errorArgumentAt(args, 1).slice(0, ARGUMENTS_SHOWN_BYTES) : '...';
   return `ERR unknown subcommand '${name}'. Try ${container.name.toUpperCase()} HELP.`;
+}
+
+/** Redis's error, followed by the name. @param container the command, if only its subcommand is unknown. */
+export function unknownInScript(container: KnownCommand | undefined, args: RequestArguments): string {
+  const word = args.view(container === undefined ? 0 : 1).subarray(0, ARGUMENTS_SHOWN_BYTES);
+  const shown = latin1(word).replace(/[^ -~]|'/g, '?');
+  const name = container === undefined ? shown : `${container.name}|${shown}`;
+  const explanation = explanationOf(name);
+  const text = `ERR Unknown Redis command called from script: '${name}'`;
+  return explanation === undefined ? text : `${text} (${explanation})`;
+}
+
+function explanationOf(name: string): string | undefined {
+  return LEFT_OUT.find(([names]) => names.test(name))?.[1];
 }

@@ -7,11 +7,11 @@ import type { TransactionView } from '../../../transactions/view.js';
 import { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { findDenied, refusalOf } from '../catalog/authorization.js';
 import { takesArguments } from '../catalog/command.js';
+import { unknownInScript } from '../catalog/unknown-commands.js';
 import type { RunnableCommand, Session } from './command-context.js';
 import { valueOfReply } from './script-values.js';
 import { runOnView } from './view-runner.js';
 
-const UNKNOWN = 'ERR Unknown Redis command called from script';
 const WRONG_ARGUMENTS = 'ERR Wrong number of args calling Redis command from script';
 const NOT_ALLOWED = 'ERR This Redis command is not allowed from script';
 const NEEDS_KEYS = `${NOT_ALLOWED}, because it is not a command on named keys; send it outside the script`;
@@ -42,8 +42,12 @@ export class ScriptCalls {
 
   run(view: TransactionView, words: readonly Uint8Array[], protocol: 2 | 3, meter: StepMeter): ScriptValue {
     const args = RequestArguments.of(words);
-    const command = this.#session.commands.resolve(args, 0);
-    if (command === undefined) return { type: 'error', text: UNKNOWN };
+    const { commands } = this.#session;
+    const command = commands.resolve(args, 0);
+    if (command === undefined) {
+      const container = commands.find(args.bytes, args.start(0), args.length(0));
+      return { type: 'error', text: unknownInScript(container, args) };
+    }
     const text = this.#refusalOf(view, command, args);
     if (text !== undefined) return { type: 'error', text };
     const work = currentMeter()!;
