@@ -34,6 +34,8 @@ export interface KeyOperation {
 export interface ConditionalTransaction {
   readonly conditions: readonly KeyCondition[];
   readonly operations: readonly KeyOperation[];
+  /** Its client has claimed the keys (`client-claims.ts`). */
+  readonly hasClaim?: boolean | undefined;
 }
 
 /**
@@ -78,7 +80,7 @@ export function requireStepCount(count: number): void {
 }
 
 /** Runs `work`, and names the step, such as `operations[2]`, in its error. */
-export function inStep<T>(list: keyof ConditionalTransaction, index: number, work: () => T): T {
+export function inStep<T>(list: 'conditions' | 'operations', index: number, work: () => T): T {
   try {
     return work();
   } catch (error) {
@@ -99,6 +101,7 @@ export async function runConditional(
     keys: [...conditions, ...operations].map(({ key }) => key),
     isReadOnly: operations.every(({ operation }) => accessOf(operation) === 'read'),
     returnsVersions: operations.some(({ operation }) => operation.op === 'get'),
+    hasClaim: transaction.hasClaim,
     timeoutMs,
     program: programOf(session, CONDITIONAL_PROGRAM, () => ({
       conditions: conditions.map(({ key, expected }) => ({ key, expected })),

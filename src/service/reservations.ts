@@ -3,13 +3,15 @@
  * an unlucky client loses again and again. A client reserves its keys here before it reads them again, and its commit ends
  * the reservation.
  *
- * Reservations are advisory and local to this node. They delay only other reservations, and no guarantee depends on them.
+ * Reservations are advisory and local to this node. They delay only other reservations, unless they have a claim
+ * (`client-claims.ts`), and no guarantee depends on them.
  */
 import { definite } from '../base/errors.js';
 import type { Clock, Timer } from '../ports/clock.js';
 import { RoundTrips } from '../replication/round-trips.js';
 import { type Turn, TurnTable } from '../transactions/contention/turn-table.js';
 import { endsWithin } from '../transactions/deadline.js';
+import type { ClientClaim, ClientClaims } from './client-claims.js';
 
 /** A waiter is then told to ask again. The client library suspects a node that is silent for twice as long. */
 const WAIT_MS_MAX = 250;
@@ -24,7 +26,15 @@ export type Grant = {
   readonly reservation?: number;
   /** Another transaction had some of the keys first. */
   readonly waited: boolean;
+  /** Plain writes to some of the keys are held back. */
+  readonly claimed?: true;
 };
+
+interface Lease {
+  readonly turn: Turn;
+  readonly claim: ClientClaim | undefined;
+  readonly timer: Timer;
+}
 
 export class Reservations {
   readonly #clock: Clock;
@@ -32,7 +42,7 @@ export class Reservations {
   readonly #roundTrips: RoundTrips;
   readonly #table = new TurnTable();
   /** The granted reservations whose commit has not arrived, by id. */
-  readonly #leases = new Map<number, { readonly turn: Turn; readonly timer: Timer }>();
+  readonly #leases = new Map<number, Lease>();
   #keys = 0;
   #lastId: number;
 
@@ -47,44 +57,55 @@ export class Reservations {
   /**
    * @param keys at least one.
    * @param ageMs the time since the transaction began. The oldest waiter goes first, so one that asks again keeps its place.
+   * @param claims the connection's, if the client asks for a claim.
    * @throws KvError `BUSY`
    */
-  async reserve(keys: readonly Uint8Array[], ageMs: number): Promise<Grant> {
+  async reserve(keys: readonly Uint8Array[], ageMs: number, claims?: ClientClaims): Promise<Grant> {
     const clock = this.#clock;
     if (this.#keys + keys.length > KEYS_MAX)
       throw definite('BUSY', 'too many transactions are waiting for their keys; retry later');
-    const turn = this.#table.request(keys.map(this.#hashOf), false, clock.monotonicMs() - ageMs);
+    const startMs = clock.monotonicMs();
+    const turn = this.#table.request(keys.map(this.#hashOf), false, startMs - ageMs);
     this.#keys += turn.hashes.size;
     if (turn.hasWaited) await endsWithin(clock, WAIT_MS_MAX, turn.granted);
     if (turn.state !== 'granted') {
       this.#release(turn);
       return { waited: true };
     }
+    const claim = claims?.claim(keys);
+    if (claim !== undefined)
+      await endsWithin(clock, startMs + WAIT_MS_MAX - clock.monotonicMs(), claim.inForce);
     const id = ++this.#lastId;
     const leaseMs = this.#roundTrips.waitMs(LEASE_MS, LEASE_ROUND_TRIPS);
-    this.#leases.set(id, { turn, timer: clock.setTimer(leaseMs, () => this.#release(this.#endLease(id))) });
-    return { reservation: id, waited: turn.hasWaited };
+    const timer = clock.setTimer(leaseMs, () => this.#end(this.#takeLease(id)));
+    this.#leases.set(id, { turn, claim, timer });
+    return { reservation: id, waited: turn.hasWaited, ...(claim && { claimed: true }) };
   }
 
   /** Keeps a reservation while `commit` runs, and then ends it. An unknown or expired id is ignored. */
   async use<T>(id: number | undefined, commit: () => Promise<T>): Promise<T> {
-    const turn = id === undefined ? undefined : this.#endLease(id);
+    const lease = id === undefined ? undefined : this.#takeLease(id);
     try {
       return await commit();
     } finally {
-      this.#release(turn);
+      this.#end(lease);
     }
   }
 
-  #endLease(id: number): Turn | undefined {
+  #takeLease(id: number): Lease | undefined {
     const lease = this.#leases.get(id);
     if (lease !== undefined) this.#clock.clearTimer(lease.timer);
     this.#leases.delete(id);
-    return lease?.turn;
+    return lease;
   }
 
-  #release(turn: Turn | undefined): void {
-    if (turn === undefined) return;
+  #end(lease: Lease | undefined): void {
+    if (lease === undefined) return;
+    lease.claim?.end();
+    this.#release(lease.turn);
+  }
+
+  #release(turn: Turn): void {
     this.#keys -= turn.hashes.size;
     this.#table.release(turn);
   }

@@ -8,6 +8,7 @@ import type { WorkBudget } from '../scheduling/work-budget.js';
 import type { Body } from '../wire/body.js';
 import type { Authenticator } from './access/authenticator.js';
 import type { Caller } from './access/principal.js';
+import { ClientClaims } from './client-claims.js';
 import type { ClientRouting } from './cluster/client-routing.js';
 import type { ReadyCheck } from './cluster/readiness.js';
 import type { Collections } from './collections.js';
@@ -73,6 +74,17 @@ export class Service {
 
   open(caller: Caller, faults?: FaultBoundary): ServiceSession {
     return new ServiceSession(this.#backend, caller, faults);
+  }
+
+  /** Close the result when the session's connection closes. */
+  openClaims({ access }: ServiceSession): ClientClaims {
+    const { executor, transactions } = this.#backend;
+    return new ClientClaims({
+      clock: executor.clock,
+      roundTrips: executor.coordinator.roundTrips,
+      access,
+      newPrecedence: () => transactions.newPrecedence(),
+    });
   }
 
   /** Requests in flight hold as much memory as they may. */

@@ -60,7 +60,7 @@ export { PromiseResponder };
 
 export interface Backend extends RestoreBackend {
   readonly forwarding: Forwarding;
-  readonly transactions: Pick<Transactions, 'run' | 'readTogether' | 'claims'>;
+  readonly transactions: Pick<Transactions, 'run' | 'readTogether' | 'claims' | 'newPrecedence'>;
   readonly watches: Pick<Watches, 'open'>;
   readonly clusterReads: Pick<ClusterReads, 'scan' | 'owners'>;
   readonly keyCounts: Pick<KeyCounts, 'count' | 'countDatabases'>;
@@ -187,10 +187,14 @@ export class ServiceSession {
   ): void {
     const copy = value && copyBytes(value);
     const length = copy?.length ?? 0;
-    void this.#claims.released(key.hashLo, length, timeoutMs).then(
+    void this.#released(key.hashLo, length, timeoutMs).then(
       () => this.#put(key, copy, 0, length, expiryMs, w, timeoutMs, responder, token),
       (error: KvError) => responder.onError(token, error.code, error.message, true),
     );
+  }
+
+  #released(hashLo: number, bytes: number, timeoutMs: number): Promise<void> {
+    return this.#claims.released(hashLo, bytes, timeoutMs || this.#coordinator.roundTrips.requestTimeoutMs);
   }
 
   #put(
@@ -273,7 +277,7 @@ export class ServiceSession {
     const bytes = encodedBytesMax(operation);
     if (!claims.holdsWrite(hashLo, bytes)) return forwarding.write(key, operation, execution);
     const copy = copyBytes(key);
-    return claims.released(hashLo, bytes, timeoutMs).then(() => forwarding.write(copy, operation, execution));
+    return this.#released(hashLo, bytes, timeoutMs).then(() => forwarding.write(copy, operation, execution));
   }
 
   /**

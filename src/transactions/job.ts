@@ -36,6 +36,7 @@ export class Job<R> {
   readonly watched: ReadonlyMap<string, Watch>;
   readonly isReadOnly: boolean;
   readonly returnsVersions: boolean;
+  readonly hasClaim: boolean;
   readonly deadline: Deadline;
   /** The caller's timeout for a transaction that is a single step; 0 for the default. */
   readonly timeoutMs: number;
@@ -70,6 +71,7 @@ export class Job<R> {
     this.watched = request.watched ?? NOTHING_WATCHED;
     this.isReadOnly = request.isReadOnly === true;
     this.returnsVersions = request.returnsVersions === true;
+    this.hasClaim = request.hasClaim === true;
     for (const key of request.keys) this.keys.set(latin1(key), key);
     // A snapshot checks its watches afterwards, and needs no values of those keys.
     if (!this.isReadOnly) this.#add(this.watched.keys());

@@ -12,6 +12,8 @@ export interface TransactionRequest<R> {
   readonly isReadOnly?: boolean | undefined;
   /** Its result contains versions that it has read. On one key, it then shares its step with no earlier write. */
   readonly returnsVersions?: boolean | undefined;
+  /** Its client has claimed the keys, so it must not wait for claims. */
+  readonly hasClaim?: boolean | undefined;
   /** 0 or absent for the default. */
   readonly timeoutMs?: number | undefined;
   /** Lets the transaction be forwarded while nodes contend for its keys. */

@@ -151,6 +151,11 @@ export class Transactions {
     };
   }
 
+  /** For a transaction whose function runs in a client. */
+  newPrecedence(): Precedence {
+    return new Precedence(this.#parts.contention, this.#deadlineIn(undefined));
+  }
+
   get handlers(): readonly RpcHandler[] {
     return this.#parts.contention.handlers;
   }
@@ -235,7 +240,7 @@ export class Transactions {
   async #updateOneKey<R>(job: Job<R>): Promise<Run<R> | undefined> {
     const { registers } = this.#parts;
     const [name, key] = job.keys.entries().next().value!;
-    if (!this.claims.isEmpty) {
+    if (!this.claims.isEmpty && !job.hasClaim) {
       const { hashLo } = registers.keyRef(key);
       if (this.claims.holdsWrite(hashLo, key.length))
         await this.claims.released(hashLo, key.length, job.timeoutMs);

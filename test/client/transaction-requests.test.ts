@@ -2,6 +2,7 @@
 import t from 'tap';
 import type { KvError } from '../../src/base/errors.js';
 import type { Transaction } from '../../src/client/recipes/transaction.js';
+import { pause } from '../../src/ports/pause.js';
 import { GET, TRANSACT } from '../../src/wire/message-type.js';
 import { bodyOf, type Received, ScriptedCluster } from './scripted-cluster.js';
 
@@ -119,4 +120,20 @@ t.test('a transaction that never gets its reservation commits without one', asyn
     };
   await cluster.run(kv.transaction(copy, { timeoutMs: 4000 }));
   t.equal(commits, 2);
+});
+
+t.test('the third conflict asks for a claim, unless the callback would outlast it', async (t) => {
+  const conflict = (request: Received) => request.result({ failed: 0 });
+  // Like an older node, it ignores the field.
+  const grant = (request: Received) => request.result({ waited: false, reservation: 7 });
+  for (const runMs of [10, 1000]) {
+    const { cluster, kv, sent } = await scripted(conflict, grant, conflict, grant, conflict, grant, commit);
+    await cluster.run(kv.transaction((tx) => copy(tx).then(() => pause(cluster.clock, runMs))));
+    const bodies = sent.map(bodyOf);
+    t.equal(
+      bodies.findIndex(({ claim }) => claim),
+      runMs === 10 ? 5 : -1,
+    );
+    t.equal(bodies[6]!.claimed, undefined);
+  }
 });

@@ -4,7 +4,8 @@
  *
  * Backoff alone is unfair under contention, because a winner starts its next transaction while the losers sleep. So after a
  * conflict a transaction reserves its keys (`service/reservations.ts`) before it runs again. The client's later transactions
- * queue up too, until one of them finds no rival.
+ * queue up too, until one of them finds no rival. Plain writes ignore reservations, so after further conflicts it also asks
+ * for a claim (`service/client-claims.ts`).
  */
 
 import { definite, KvError } from '../../base/errors.js';
@@ -36,6 +37,10 @@ const ATTEMPTS_DEFAULT = 100;
 const ATTEMPTS_MAX = 1_000_000;
 const TIMEOUT_MS_DEFAULT = 30_000;
 const TIMEOUT_MS_MAX = 3_600_000;
+const CLAIM_AFTER_CONFLICTS = 3;
+/** A slower callback outlasts its claim, which would delay other writers in vain. */
+const CLAIMED_RUN_MS_MAX = 1000;
+const DRAIN_MS_MAX = 500;
 
 export interface TransactionPorts {
   readonly clock: Clock;
@@ -92,6 +97,8 @@ class TransactionLoop<T> {
   #changed: Uint8Array | undefined;
   /** The time to allow for a commit, judging by the latest one. */
   #commitMs = 0;
+  /** The duration of the latest run of the callback. */
+  #runMs = 0;
 
   constructor(shared: Shared, callback: Callback<T>, options: TransactionOptions) {
     checkNames(options, 'transaction');
@@ -110,10 +117,14 @@ class TransactionLoop<T> {
     let grant = this.#shared.isContended && run.keys.length > 0 ? await this.#reserve(run.keys) : undefined;
     // The rival that went first has probably changed what this run read.
     if (grant?.waited && run.conditions.length > 0 && this.#attemptsMax > 1) run = await this.#attempt();
-    while (!(await this.#commit(run, grant?.reservation))) {
+    while (!(await this.#commit(run, grant))) {
       if (this.#attempts === this.#attemptsMax) throw this.#conflictError();
       await pauses.wait(Math.min(conflictDelayMs(this.#conflicts, random), this.#leftMs), this.#signal);
+      const hasClaimFailed = grant?.claimed === true;
       grant = await this.#reserve(run.keys);
+      // A claim does not stop the writes in flight, which take about as long as a commit.
+      if (hasClaimFailed && grant?.claimed)
+        await pauses.wait(random.next() * Math.min(this.#commitMs, DRAIN_MS_MAX, this.#leftMs), this.#signal);
       run = await this.#attempt();
     }
     if ('error' in run.outcome) throw run.outcome.error;
@@ -126,7 +137,9 @@ class TransactionLoop<T> {
     this.#attempts++;
     const { clock, expiryWarning } = this.#shared;
     const attempt = new TransactionAttempt({ clock, expiryWarning, read: (key) => this.#read(key) });
+    const startMs = clock.monotonicMs();
     const outcome = await this.#outcomeOf(attempt);
+    this.#runMs = clock.monotonicMs() - startMs;
     const commit = attempt.end();
     if (outcome === undefined) throw this.#stoppedError();
     if ('result' in outcome) return { ...commit, outcome };
@@ -166,12 +179,14 @@ class TransactionLoop<T> {
    */
   async #reserve(keys: readonly Uint8Array[]): Promise<Grant | undefined> {
     const leftMsMin = this.#leftMs / 2;
+    const wantsClaim = this.#conflicts >= CLAIM_AFTER_CONFLICTS && this.#runMs < CLAIMED_RUN_MS_MAX;
     for (let waited = false; ; waited = true) {
       this.#requireTime();
       let grant: Grant;
       try {
         const limits = this.#limits(REQUEST_TIMEOUT_MS_DEFAULT);
-        grant = (await this.#shared.send(reserveRequest(keys, this.#ageMs, limits))) as Grant;
+        const request = reserveRequest({ keys, ageMs: this.#ageMs, wantsClaim }, limits);
+        grant = (await this.#shared.send(request)) as Grant;
       } catch (error) {
         if (!(error instanceof KvError)) throw error;
         this.#shared.isContended = false;
@@ -184,13 +199,13 @@ class TransactionLoop<T> {
   }
 
   /** Returns false if the transaction should run again. */
-  async #commit(commit: Commit, reservation: number | undefined): Promise<boolean> {
+  async #commit(commit: Commit, grant: Grant | undefined): Promise<boolean> {
     if (commit.conditions.length + commit.operations.length === 0) return true;
     // A commit that the deadline cuts short has an unknown outcome, which is worse than a timeout.
     this.#requireTime(this.#commitMs);
     const sentAtMs = this.#ageMs;
     try {
-      const request = commitRequest(commit, reservation, this.#limits());
+      const request = commitRequest(commit, grant, this.#limits());
       const committed = (await this.#shared.send(request)) as Committed;
       if (committed === true) return true;
       this.#changed = committed.changed;

@@ -26,6 +26,15 @@ export interface Grant {
   readonly reservation: number | undefined;
   /** Another transaction had some of the keys first. */
   readonly waited: boolean;
+  /** Plain writes to the keys are held back. Nodes before 0.4.0 never do that. */
+  readonly claimed: boolean;
+}
+
+export interface Reserve {
+  readonly keys: readonly Uint8Array[];
+  /** The time since the transaction began. */
+  readonly ageMs: number;
+  readonly wantsClaim: boolean;
 }
 
 export interface RequestLimits {
@@ -43,12 +52,9 @@ const STEP_OVERHEAD_BYTES = 64 + DATABASE_PREFIX_BYTES;
 const FRAME_OVERHEAD_BYTES = 128;
 
 /** Resolves with {@link Committed}. A commit that writes has no request id, so only definite failures are retried. */
-export function commitRequest(
-  commit: Commit,
-  reservation: number | undefined,
-  limits: RequestLimits,
-): Request {
+export function commitRequest(commit: Commit, grant: Grant | undefined, limits: RequestLimits): Request {
   const { conditions, operations } = commit;
+  const reservation = grant?.reservation;
   const readReply = (frame: Frame): Committed | undefined => {
     const { results, failed } = readResult(frame) ?? {};
     if (Array.isArray(results)) return true;
@@ -56,15 +62,15 @@ export function commitRequest(
     return changed && { changed };
   };
   const route = reservation === undefined ? (operations[0] ?? conditions[0])?.key : RESERVATIONS_KEY;
-  const body = { conditions, operations, reservation };
+  const body = { conditions, operations, reservation, claimed: grant?.claimed || undefined };
   const request = transactRequest(body, [...conditions, ...operations], route, readReply, limits);
   request.isReadOnly = operations.length === 0;
   return request;
 }
 
-/** Resolves with a {@link Grant}. @param ageMs the time since the transaction began. */
-export function reserveRequest(keys: readonly Uint8Array[], ageMs: number, limits: RequestLimits): Request {
-  const body = { reserve: keys, age: Math.floor(ageMs) };
+/** Resolves with a {@link Grant}. */
+export function reserveRequest({ keys, ageMs, wantsClaim }: Reserve, limits: RequestLimits): Request {
+  const body = { reserve: keys, age: Math.floor(ageMs), claim: wantsClaim || undefined };
   const steps = keys.map((key) => ({ key }));
   const request = transactRequest(body, steps, RESERVATIONS_KEY, readGrant, limits);
   request.isReadOnly = true;
@@ -76,7 +82,11 @@ export function reserveRequest(keys: readonly Uint8Array[], ageMs: number, limit
 function readGrant(frame: Frame): Grant | undefined {
   const body = readResult(frame);
   if (typeof body?.waited !== 'boolean') return undefined;
-  return { reservation: integerField(body, 'reservation', 0, Number.MAX_SAFE_INTEGER), waited: body.waited };
+  return {
+    reservation: integerField(body, 'reservation', 0, Number.MAX_SAFE_INTEGER),
+    waited: body.waited,
+    claimed: body.claimed === true,
+  };
 }
 
 /** @throws KvError `TOO_LARGE`, because a node closes the connection at an oversized frame. */

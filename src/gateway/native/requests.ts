@@ -9,6 +9,7 @@ import { KEY_BYTES_MAX, REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import { encodeValue } from '../../collections/collection.js';
 import { REPLICAS_MAX } from '../../membership/config/cluster-config.js';
 import { type OperationName, unknownOperation } from '../../ops/table.js';
+import type { ClientClaims } from '../../service/client-claims.js';
 import { type RetryIdentity, replyOf } from '../../service/executor.js';
 import { hasCursorLength } from '../../service/scan/cursor.js';
 import type { ScanPageEntry } from '../../service/scan/pages.js';
@@ -53,6 +54,7 @@ export interface NativeHost extends GatewayHost {
 export interface NativeRequest {
   readonly host: NativeHost;
   readonly store: ServiceSession;
+  readonly claims: ClientClaims;
   /** Valid only until the handler first awaits. */
   readonly frame: Frame;
   /** Monotonic arrival time. If the connection was paused, the earliest time at which the frame may have arrived. */
@@ -80,7 +82,7 @@ const SCAN_LIMIT_MAX = 10_000;
 /** By message type. Handlers throw or reject with a KvError. */
 export const NATIVE_REQUESTS: ReadonlyMap<number, (request: NativeRequest) => Promise<Body>> = new Map([
   [CHANGE, change],
-  [TRANSACT, async ({ host, store, frame }) => transact(host, store, bodyOf(frame))],
+  [TRANSACT, async ({ host, store, claims, frame }) => transact(host, store, claims, bodyOf(frame))],
   [COMMAND, async ({ host, store, frame }) => command(host, store, bodyOf(frame))],
   [SCAN, scan],
   [BACKUP, backup],

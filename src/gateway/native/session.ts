@@ -15,6 +15,7 @@ import { KeyRef } from '../../ring/key-ref.js';
 import { UNRESERVED_BYTES_MAX } from '../../scheduling/memory/ledger.js';
 import type { CallerAccess } from '../../service/access/caller-access.js';
 import { DEFAULT_PRINCIPAL } from '../../service/access/principal.js';
+import type { ClientClaims } from '../../service/client-claims.js';
 import type { FaultBoundary } from '../../service/fault-boundary.js';
 import type { Responder, ServiceSession } from '../../service/session.js';
 import { holdsCollection, isAbsent, valueStart } from '../../version/record.js';
@@ -71,6 +72,7 @@ export class NativeSession implements FrameConsumer, Responder {
   readonly #host: NativeHost;
   readonly #clock: Clock;
   readonly #store: ServiceSession;
+  readonly #claims: ClientClaims;
   readonly #onOtherFrame: OtherFrames;
   readonly #key = new KeyRef();
   /** Created by the first WATCH. */
@@ -89,6 +91,7 @@ export class NativeSession implements FrameConsumer, Responder {
     this.channel = channel;
     this.#host = host;
     this.#store = host.service.open(host.service.newCaller(FROM_FRAME, channel.connection.remote), faults);
+    this.#claims = host.service.openClaims(this.#store);
     const { connection, outbox } = channel;
     const disconnect = (): void => {
       outbox.close();
@@ -172,7 +175,9 @@ export class NativeSession implements FrameConsumer, Responder {
     if (handle === undefined) return this.#onOtherFrame(this, frame);
     if (this.#refuseWithoutLogin(frame)) return;
     const arrivedMs = Math.min(this.#heldSinceMs, this.#host.clock.monotonicMs());
-    this.respond(frame, () => handle({ host: this.#host, store: this.#store, frame, arrivedMs }));
+    this.respond(frame, () =>
+      handle({ host: this.#host, store: this.#store, claims: this.#claims, frame, arrivedMs }),
+    );
   }
 
   /**
@@ -256,6 +261,7 @@ export class NativeSession implements FrameConsumer, Responder {
   onClosed(): void {
     // Requests in flight continue, and the outbox drops their responses. Reads that wait for memory are dropped.
     this.memory.close();
+    this.#claims.close();
     this.#watches?.closeAll();
   }
 

@@ -4,6 +4,7 @@ import { REQUEST_TIMEOUT_MS_MAX, requireKey } from '../../base/limits.js';
 import { conditionField } from '../../ops/keys.js';
 import { areMaps } from '../../ops/sequence.js';
 import { WRITE } from '../../service/access/key-access.js';
+import type { ClientClaims } from '../../service/client-claims.js';
 import {
   inStep,
   type KeyCondition,
@@ -16,8 +17,13 @@ import { arrayField, type Body, integerField } from '../../wire/body.js';
 import type { GatewayHost } from '../host.js';
 import { operationFrom } from './operations.js';
 
-export async function transact(host: GatewayHost, store: ServiceSession, body: Body): Promise<Body> {
-  if (body.reserve !== undefined) return reserve(host, store, body);
+export async function transact(
+  host: GatewayHost,
+  store: ServiceSession,
+  claims: ClientClaims,
+  body: Body,
+): Promise<Body> {
+  if (body.reserve !== undefined) return reserve(host, store, claims, body);
   const reservation = integerField(body, 'reservation', 0, Number.MAX_SAFE_INTEGER);
   return host.service.reservations.use(reservation, () => {
     const [conditions, operations] = [stepsIn(body, 'conditions'), stepsIn(body, 'operations')];
@@ -26,13 +32,19 @@ export async function transact(host: GatewayHost, store: ServiceSession, body: B
     const transaction = {
       conditions: conditions.map((step, i) => inStep('conditions', i, () => conditionOf(step))),
       operations: operations.map((step, i) => inStep('operations', i, () => operationOf(host, step, nowMs))),
+      hasClaim: body.claimed === true,
     };
     return runConditional(store, transaction, integerField(body, 'budget', 0, REQUEST_TIMEOUT_MS_MAX) ?? 0);
   });
 }
 
 /** A caller may reserve the keys that it may read or write. */
-function reserve(host: GatewayHost, { access }: ServiceSession, body: Body): Promise<Body> {
+function reserve(
+  host: GatewayHost,
+  { access }: ServiceSession,
+  claims: ClientClaims,
+  body: Body,
+): Promise<Body> {
   const items = arrayField(body, 'reserve');
   if (items === undefined || items.length === 0)
     throw definite('BAD_REQUEST', 'reserve must be an array of at least one key');
@@ -42,7 +54,8 @@ function reserve(host: GatewayHost, { access }: ServiceSession, body: Body): Pro
     const problem = access.maySee(key) ? undefined : access.keyProblem(WRITE, key);
     if (problem !== undefined) throw problem;
   }
-  return host.service.reservations.reserve(keys, integerField(body, 'age', 0, Number.MAX_SAFE_INTEGER) ?? 0);
+  const ageMs = integerField(body, 'age', 0, Number.MAX_SAFE_INTEGER) ?? 0;
+  return host.service.reservations.reserve(keys, ageMs, body.claim === true ? claims : undefined);
 }
 
 function stepsIn(body: Body, name: string): readonly Body[] {

@@ -1,0 +1,67 @@
+/**
+ * The claims of one connection's optimistic transactions. A reservation keeps other transactions away from a client's keys, but not
+ * plain writes. A client that still conflicts therefore adds a claim, which holds those back on all members from its reads until its
+ * commit. Claims are advisory, so one that is not allowed is simply left out.
+ */
+import { TRANSACTION_KEYS_MAX } from '../base/limits.js';
+import type { Clock } from '../ports/clock.js';
+import type { RoundTrips } from '../replication/round-trips.js';
+import type { Precedence } from '../transactions/contention/precedence.js';
+import type { CallerAccess } from './access/caller-access.js';
+import { WRITE } from './access/key-access.js';
+import { SET } from './access/permission.js';
+
+/** Even if the commit is still running, a claim ends before the writes that it holds back time out. */
+const TIMEOUT_SHARE = 0.75;
+
+export interface ClientClaim {
+  /** Resolves when the responsive members hold back writes. */
+  readonly inForce: Promise<void>;
+  /** May be called again. */
+  end(): void;
+}
+
+export interface ClientClaimsParts {
+  readonly clock: Clock;
+  readonly roundTrips: RoundTrips;
+  readonly access: CallerAccess;
+  readonly newPrecedence: () => Precedence;
+}
+
+export class ClientClaims {
+  readonly #parts: ClientClaimsParts;
+  readonly #claims = new Set<ClientClaim>();
+  /** Over all claims. */
+  #keys = 0;
+  #isClosed = false;
+
+  constructor(parts: ClientClaimsParts) {
+    this.#parts = parts;
+  }
+
+  /** Claims those of the stored keys that the caller may overwrite, so that a reader cannot delay writers. */
+  claim(wanted: readonly Uint8Array[]): ClientClaim | undefined {
+    const { clock, roundTrips, access, newPrecedence } = this.#parts;
+    if (this.#isClosed || access.principal.grants?.allows(SET) !== true) return undefined;
+    const keys = wanted.filter((key) => access.mayAccess(WRITE, key));
+    const count = keys.length;
+    if (count === 0 || this.#keys + count > TRANSACTION_KEYS_MAX) return undefined;
+    const precedence = newPrecedence();
+    const end = (): void => {
+      if (!this.#claims.delete(claim)) return;
+      this.#keys -= count;
+      clock.clearTimer(timer);
+      precedence.end();
+    };
+    const timer = clock.setTimer(roundTrips.requestTimeoutMs * TIMEOUT_SHARE, end);
+    const claim = { inForce: precedence.claim(keys, true), end };
+    this.#claims.add(claim);
+    this.#keys += count;
+    return claim;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const claim of this.#claims) claim.end();
+  }
+}
