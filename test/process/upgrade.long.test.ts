@@ -11,6 +11,7 @@ import { testWithRelease } from '../support/released-build.js';
 import { CounterLoad } from './counter-load.js';
 import { type ProgramName, until } from './program.js';
 import { stopAndCompare, untilInSync } from './replica-data.js';
+import { TransferLoad } from './transfer-load.js';
 import { Writers } from './writers.js';
 
 const NAMES = ['n1', 'n2', 'n3'];
@@ -44,6 +45,27 @@ await testWithRelease(
     t.equal(await send(cluster, ['EXISTS', ...NAMES.flatMap((name) => [`${name}:1`, `${name}:2`])]), 6);
     await load.verify(t);
     await refusesDowngrade(t, cluster, release);
+  },
+);
+
+await testWithRelease(
+  t,
+  '0.3.0',
+  'an upgrade under contended transfers keeps the total',
+  async (t, release) => {
+    const cluster = await startCluster(t, release);
+    await untilLevel(cluster, 6);
+    const transfers = new TransferLoad(
+      t,
+      NAMES.map((name) => cluster.real.node(name).address),
+    );
+    await transfers.progress();
+    // The arbiter is n1, so a new node meets an old arbiter, and then an old node a new one.
+    await restartEach(cluster, transfers, CURRENT, ['n2', 'n1', 'n3']);
+    await untilLevel(cluster, FEATURE_LEVEL_MAX);
+    await transfers.progress();
+    await transfers.progress();
+    await transfers.verify(t);
   },
 );
 
@@ -139,16 +161,21 @@ function launchOf(release: string): Launch {
   return { program: join(release, 'dist/cli/kvd.js') as ProgramName, options: [] };
 }
 
-async function startUnderLoad(
-  t: Test,
-  release: string,
-): Promise<{ cluster: ProxiedCluster; load: CounterLoad }> {
+async function startCluster(t: Test, release: string): Promise<ProxiedCluster> {
   const cluster = await ProxiedCluster.create(launchOf(release));
   t.teardown(async () => {
     if (!t.passing()) process.stderr.write(`${cluster.real.logs()}\n`);
     await cluster.close();
   });
   await cluster.form(NAMES.length);
+  return cluster;
+}
+
+async function startUnderLoad(
+  t: Test,
+  release: string,
+): Promise<{ cluster: ProxiedCluster; load: CounterLoad }> {
+  const cluster = await startCluster(t, release);
   const load = await CounterLoad.start(t, cluster, [
     { name: 'this library', protocol: 'library', build: projectRoot(), errorRateMax: 0.001 },
     { name: 'the released library', protocol: 'library', build: release, errorRateMax: 0.001 },
@@ -161,7 +188,7 @@ async function startUnderLoad(
 
 async function restartEach(
   cluster: ProxiedCluster,
-  load: CounterLoad,
+  load: CounterLoad | TransferLoad,
   launch: Launch,
   names: readonly string[],
 ): Promise<void> {
