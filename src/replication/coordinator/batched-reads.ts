@@ -17,7 +17,7 @@ import type { Flusher } from '../../wire/outbox.js';
 import type { ReplicaPeer, Responder } from '../peer.js';
 import type { HeldVersions } from '../replica/held-versions.js';
 import { Comparison, type ComparisonListener, SHORT_KEY_BYTES } from './comparison.js';
-import { hedgeDelayMs, observeLatency } from './latency.js';
+import { hedgeDelayMs, isBetterToAsk, observeLatency } from './latency.js';
 import type { RequestContext } from './request.js';
 import type { InFlight } from './request-table.js';
 
@@ -186,7 +186,7 @@ function pickPeer(owners: readonly ReplicaPeer[], isAny: boolean): ReplicaPeer |
     const peer = owners[i]!;
     if (peer.isSelf) isOwner = peer.isLive;
     else if (peer.canCompare && peer.isLive && !peer.isSuspect)
-      if (best === undefined || isAny || peer.latencyMs < best.latencyMs) best = peer;
+      if (best === undefined || isBetterToAsk(peer, best, isAny)) best = peer;
   }
   return isOwner ? best : undefined;
 }

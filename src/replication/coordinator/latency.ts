@@ -1,4 +1,5 @@
 /** Tracks the read latency of replicas, which decides the order in which they are asked and when a read is hedged. */
+import { isFarther } from '../../base/distance.js';
 import type { ReplicaPeer } from '../peer.js';
 
 /** Weight of a new observation in the smoothed latency. */
@@ -19,6 +20,15 @@ export function observeLatency(peer: ReplicaPeer, milliseconds: number): void {
 /** A non-voting replica refuses quickly. Counting that as a slow reply makes reads prefer the replicas that can answer. */
 export function observeNonVoting(peer: ReplicaPeer): void {
   observeLatency(peer, Math.max(peer.latencyMs, HEDGE_MS_MIN));
+}
+
+/**
+ * Whether a read should ask `peer` rather than `other`. The round trip stands in for the latency of a peer that was seldom asked.
+ * @param isExploring ignore latency, but not distance: a read that explored another region would be slow for certain.
+ */
+export function isBetterToAsk(peer: ReplicaPeer, other: ReplicaPeer, isExploring: boolean): boolean {
+  if (isExploring) return !isFarther(peer, other);
+  return Math.max(peer.latencyMs, peer.roundTripMs) < Math.max(other.latencyMs, other.roundTripMs);
 }
 
 /** How long to wait for this peer before asking another replica. */

@@ -23,7 +23,7 @@ import { hasSelf, holders, type ReplicaPeer, type Responder } from '../peer.js';
 import type { Reply } from '../reply.js';
 import { AT_LEAST_MAJORITY } from './blocked-requests.js';
 import { ReadMemory } from './large-reads.js';
-import { hedgeDelayMs, observeLatency, observeNonVoting } from './latency.js';
+import { hedgeDelayMs, isBetterToAsk, observeLatency, observeNonVoting } from './latency.js';
 import { OwnRecord } from './own-record.js';
 import { FETCH, RESPOND, ReadQuorum, WAIT, WRITE_BACK } from './read-quorum.js';
 import { isIntact, Request, resetArray } from './request.js';
@@ -346,7 +346,7 @@ export class ReadRequest extends Request {
 
   #isPreferred(peer: ReplicaPeer, other: ReplicaPeer, explore: boolean): boolean {
     if (peer.isSuspect !== other.isSuspect) return other.isSuspect;
-    return explore || peer.latencyMs < other.latencyMs;
+    return isBetterToAsk(peer, other, explore);
   }
 
   /** @param compare sends the newest known version, so that the replica sends its record only if that is newer. */

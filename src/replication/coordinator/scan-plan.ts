@@ -2,11 +2,12 @@
  * Chooses the members to ask for one page of a scan: few, but enough for a quorum of every slot that the page is
  * expected to cover. The choice is the same from page to page, so a replica continues in a slot that it has just sorted.
  */
+import { nearestFirst } from '../../base/distance.js';
 import { quorumOf } from '../../membership/config/cluster-config.js';
 import { SLOT_COUNT } from '../../ring/slot.js';
 import type { Placement, ReplicaPeer } from '../peer.js';
 
-export type ScanMember = Pick<ReplicaPeer, 'name' | 'isSelf' | 'isLive' | 'isSuspect'>;
+export type ScanMember = Pick<ReplicaPeer, 'name' | 'isSelf' | 'isLive' | 'isSuspect' | 'roundTripMs'>;
 
 export interface ScanPlacement extends Pick<Placement, 'readQuorum' | 'writeQuorum'> {
   owners(slot: number): readonly ScanMember[];
@@ -37,7 +38,7 @@ export function planScan(placement: ScanPlacement, first: number, slots: number,
     const owners = placement.owners(slot);
     const missing = missingOf(owners);
     if (missing <= 0) continue;
-    const candidates = owners.filter((owner) => owner.isLive && !members.includes(owner));
+    const candidates = nearestFirst(owners.filter((owner) => owner.isLive && !members.includes(owner)));
     members.push(...candidates.sort((x, y) => rankOf(x) - rankOf(y)).slice(0, missing));
   }
   const spareEnd = Math.min(SLOT_COUNT, slot + SPARE_SLOTS);

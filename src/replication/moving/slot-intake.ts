@@ -20,6 +20,7 @@
  * A force-removed member that returns before its removal completes votes on nothing: it may own slots that it never
  * copied.
  */
+import { isFarther, nearestFirst } from '../../base/distance.js';
 import { assert, messageOf } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
@@ -256,7 +257,7 @@ export class SlotIntake {
     this.#resolvePromises();
     let hasProgressed = await this.#finishCatchUp();
     let problem: unknown;
-    for (const peer of this.#options.peers()) {
+    for (const peer of nearestFirst(this.#options.peers())) {
       // Evaluated per peer, to skip slots that earlier peers have completed.
       const slots = peer.isLive ? this.#slotsToRequest(peer) : [];
       if (slots.length === 0) continue;
@@ -429,7 +430,7 @@ export class SlotIntake {
     return true;
   }
 
-  /** Copies the next batch of slots, in cutover order. */
+  /** Copies the next batch of slots, in cutover order, from their nearest live owner. */
   async #copyBatch(): Promise<boolean> {
     const { gcWatermarks, pull, peers, compare, state } = this.#options;
     if (state.config?.isPaused === true) return false;
@@ -442,12 +443,13 @@ export class SlotIntake {
     for (const slot of this.#coming) if (placement.owners(slot).length === 0) this.#copied.add(slot);
     const next = this.#coming.find((slot) => !this.#copied.has(slot));
     if (next === undefined) return true;
-    const live = [...peers()].filter(({ isLive }) => isLive);
+    const live = nearestFirst([...peers()].filter(({ isLive }) => isLive));
     const source = live.find((peer) => placement.owners(next).includes(peer));
     if (source === undefined) throw new Error(`no owner of slot ${next} is reachable`);
-    const all = this.#coming.filter(
-      (slot) => !this.#copied.has(slot) && placement.owners(slot).includes(source),
-    );
+    const nearer = live.slice(0, live.indexOf(source)).filter((peer) => isFarther(source, peer));
+    const isNearestOf = (owners: readonly ReplicaPeer[]): boolean =>
+      owners.includes(source) && !nearer.some((peer) => owners.includes(peer));
+    const all = this.#coming.filter((slot) => !this.#copied.has(slot) && isNearestOf(placement.owners(slot)));
     // In a cluster with little data most slots are empty everywhere, and one root comparison completes them all.
     const isFirst = !this.#compared.has(source.name);
     this.#compared.add(source.name);

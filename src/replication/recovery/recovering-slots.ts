@@ -117,13 +117,15 @@ export class RecoveringSlots {
   /**
    * The recovering slots that need a report from this peer. Excludes slots that have moved away.
    * @param after the search starts after this slot and wraps around.
+   * @param nearer slots that these peers have yet to report on are left out.
    */
-  slotsToRequest(peer: ReplicaPeer, max: number, after = -1): Slot[] {
+  slotsToRequest(peer: ReplicaPeer, max: number, after = -1, nearer: readonly ReplicaPeer[] = []): Slot[] {
     const { unsynced } = this.#options;
     const found: Slot[] = [];
     for (let i = 1; i <= SLOT_COUNT && found.length < max; i++) {
       const slot = ((after + i) % SLOT_COUNT) as Slot;
-      if ((unsynced.has(slot) || this.#weak.has(slot)) && this.#needsReportFrom(peer, slot)) found.push(slot);
+      const isNeeded = (unsynced.has(slot) || this.#weak.has(slot)) && this.#needsReportFrom(peer, slot);
+      if (isNeeded && !nearer.some((other) => this.#needsReportFrom(other, slot))) found.push(slot);
     }
     return found;
   }

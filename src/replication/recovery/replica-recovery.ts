@@ -11,6 +11,7 @@
  *    response does.
  * 4. Store the slots that have enough reports as recovered, and vote on them again.
  */
+import { isFarther, nearestFirst } from '../../base/distance.js';
 import { messageOf } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import type { NodeStatus } from '../../base/node-status.js';
@@ -159,20 +160,31 @@ export class ReplicaRecovery {
   async #recoveryRound(): Promise<void> {
     const losses = this.#losses;
     for (let hasProgressed = true; hasProgressed && !this.#isStopped && losses === this.#losses; ) {
-      hasProgressed = false;
-      for (const link of [...this.#options.peers()]) {
-        const slots = link.isLive ? this.#slotsToGetFrom(link) : [];
-        if (slots.length > 0 && (await this.#recoverFrom(link, slots))) hasProgressed = true;
-      }
+      hasProgressed = await this.#recoverFromEachPeer();
       this.#backoff.onAttempt(hasProgressed);
     }
     // A peer whose report was needed may have been removed meanwhile.
     await this.#commitRecovered();
   }
 
-  #slotsToGetFrom(link: RemotePeer): Slot[] {
+  /**
+   * The first peer to be asked for a slot sends its records, and the others only the differences. So a far peer waits for the nearer ones,
+   * but only while those make progress. @returns whether any peer did.
+   */
+  async #recoverFromEachPeer(): Promise<boolean> {
+    const progressing: RemotePeer[] = [];
+    for (const link of nearestFirst(this.#options.peers())) {
+      const nearer = progressing.filter((peer) => isFarther(link, peer));
+      const slots = link.isLive ? this.#slotsToGetFrom(link, nearer) : [];
+      if (slots.length > 0 && (await this.#recoverFrom(link, slots))) progressing.push(link);
+    }
+    return progressing.length > 0;
+  }
+
+  #slotsToGetFrom(link: RemotePeer, nearer: readonly RemotePeer[]): Slot[] {
     // Continue after the last requested slot, so that failing slots do not starve the rest.
-    const requested = this.#slots.slotsToRequest(link, SLOTS_PER_ROUND, this.#lastRequested.get(link.name));
+    const after = this.#lastRequested.get(link.name);
+    const requested = this.#slots.slotsToRequest(link, SLOTS_PER_ROUND, after, nearer);
     if (requested.length > 0) this.#lastRequested.set(link.name, requested.at(-1)!);
     return requested;
   }

@@ -216,6 +216,7 @@ export class Backups implements BackupMembers {
     return {
       name,
       isSelf: name === this.#parts.self.name,
+      roundTripMs: this.#reads.peer(name).roundTripMs,
       get isLive() {
         return isLive();
       },
@@ -229,7 +230,7 @@ export class Backups implements BackupMembers {
 /** The owners at the cut. R is a majority, whatever the cluster's default is. */
 function placementOfViews(placement: Placement, views: ReadonlyMap<string, ScanMember>): ScanPlacement {
   const memberOf = (name: string): ScanMember =>
-    views.get(name) ?? { name, isSelf: false, isLive: false, isSuspect: false };
+    views.get(name) ?? { name, isSelf: false, isLive: false, isSuspect: false, roundTripMs: 0 };
   const owners = Array.from({ length: SLOT_COUNT }, (_, slot) =>
     placement.owners(slot).map(({ name }) => memberOf(name)),
   );

@@ -33,7 +33,13 @@ const RECORDS: Readonly<Record<string, Uint8Array>> = {
 
 /** @param views per replica: a name in {@link RECORDS}, `none`, `down`, `corrupt` or `voteless`. */
 function intentsOver(views: string[]): BackupIntents {
-  const owners = views.map((_, i) => ({ name: `${i}`, isSelf: false, isLive: true, isSuspect: false }));
+  const owners = views.map((_, i) => ({
+    name: `${i}`,
+    isSelf: false,
+    isLive: true,
+    isSuspect: false,
+    roundTripMs: 0,
+  }));
   return new BackupIntents(
     {
       placement: { readQuorum: 0, writeQuorum: 0, owners: () => owners },
