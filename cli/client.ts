@@ -116,5 +116,11 @@ export interface CliClient {
 /** Connects to the first of `addresses` that responds. */
 export type Connect = (
   addresses: string[],
-  options: Access & { timeoutMs?: number; connectTimeoutMs?: number; allowJoining?: boolean; db?: number },
+  options: Access & {
+    timeoutMs?: number;
+    connectTimeoutMs?: number;
+    allowJoining?: boolean;
+    db?: number;
+    zone?: string;
+  },
 ) => Promise<CliClient>;

@@ -13,6 +13,8 @@ export interface Endpoint {
   readonly hosts: readonly string[];
   /** The database that the user named, if any. */
   readonly db?: number | undefined;
+  /** From `$QUORAL_ZONE`, which is also the zone of a node on the same machine. */
+  readonly zone?: string | undefined;
   /** Reads the files at the first call, so commands that contact no node do not need them. @throws UsageError */
   readonly access: () => Promise<Access>;
 }
@@ -27,6 +29,7 @@ export function endpointOf(
   return {
     hosts: url?.addresses ?? hostsFrom(flags.host, env.QUORAL_HOSTS),
     db: flags.db ?? url?.db ?? databaseFrom(env.QUORAL_DB),
+    zone: env.QUORAL_ZONE,
     access: async () => {
       access ??= await resolveAccess(flags, url, env);
       return access;

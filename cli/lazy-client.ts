@@ -11,14 +11,16 @@ export class LazyClient {
   readonly hosts: readonly string[];
   readonly db: Endpoint['db'];
   readonly access: Endpoint['access'];
+  readonly #zone: Endpoint['zone'];
   readonly #connect: Connect;
   #client: Promise<CliClient> | undefined;
   #label: string | undefined;
 
-  constructor(connect: Connect, { hosts, db, access }: Endpoint) {
+  constructor(connect: Connect, { hosts, db, zone, access }: Endpoint) {
     this.#connect = connect;
     this.hosts = hosts;
     this.db = db;
+    this.#zone = zone;
     this.access = access;
   }
 
@@ -30,6 +32,7 @@ export class LazyClient {
     const options = {
       allowJoining: true,
       ...(this.db === undefined ? {} : { db: this.db }),
+      ...(this.#zone === undefined ? {} : { zone: this.#zone }),
       ...(timeoutMs === undefined ? {} : { timeoutMs, connectTimeoutMs }),
     };
     this.#client ??= this.access().then((access) =>

@@ -7,6 +7,7 @@ const KVD_VARIABLES = [...OPTION_SPECS.map(({ variable }) => variable), 'QUORAL_
 const KVCLI_VARIABLES = [
   'QUORAL_HOSTS',
   'QUORAL_DB',
+  'QUORAL_ZONE',
   'QUORAL_HISTORY',
   'QUORAL_USER',
   'QUORAL_PASSWORD',

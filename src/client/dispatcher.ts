@@ -150,7 +150,12 @@ export class Dispatcher implements NodeListener {
     return this.#pool.checkWelcome(node, welcome);
   }
 
-  onNodeUp(_node: ClientNode, welcome: Welcome): void {
+  onRoundTrip(node: ClientNode): void {
+    this.#pool.onRoundTrip(node);
+  }
+
+  onNodeUp(node: ClientNode, welcome: Welcome): void {
+    this.#pool.proximity.measure(node);
     const nowMs = this.#clock.monotonicMs();
     if (welcome.epoch > (this.#pool.config?.epoch ?? welcome.epoch))
       this.#ring.onRingStale(nowMs, this.#unfinished > 0);
@@ -178,6 +183,7 @@ export class Dispatcher implements NodeListener {
 
   #onAtomicReply(request: Request, connection: NodeConnection, reply: Body): void {
     if (reply.refused === true && request.isRepeatable) return this.#onRefused(request, connection, reply);
+    if (reply.redirected === true) return this.#onRedirected(request);
     const result = request.parseResult!(reply);
     if (result === undefined) return this.#onMalformed(request, connection, RESULT);
     this.#ids.onReply(request, connection, reply);
@@ -195,6 +201,15 @@ export class Dispatcher implements NodeListener {
     this.#table.renew(request);
     connection.inFlight--;
     this.#send(request, connection, this.#clock.monotonicMs());
+  }
+
+  /** The attempt did not run. The key is contended, and coordinators in several regions would starve each other. */
+  #onRedirected(request: Request): void {
+    this.#detach(request);
+    request.avoid = undefined;
+    const nowMs = this.#clock.monotonicMs();
+    this.#pool.onRedirected(request, nowMs);
+    this.#dispatch(request, nowMs);
   }
 
   onConnectionLost(_node: ClientNode, connection: NodeConnection, error: KvError): void {
@@ -264,7 +279,8 @@ export class Dispatcher implements NodeListener {
     request.connection = connection;
     request.sentAtMs = nowMs;
     const hasId = request.type === CHANGE && this.#settings.retries > 0;
-    const idFields = hasId ? this.#ids.attempt(request, connection, nowMs) : undefined;
+    let idFields = hasId ? this.#ids.attempt(request, connection, nowMs) : undefined;
+    if (hasId && this.#pool.routesByDistance(request)) idFields = { ...idFields, redirect: true };
     connection.inFlight++;
     writeRequest(connection.outbox, request, request.deadlineMs - nowMs, idFields);
     this.#wakeAt(request, nowMs + this.timeouts.silenceMs, nowMs);

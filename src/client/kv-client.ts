@@ -150,7 +150,7 @@ export class KvClient extends CollectionClient {
    */
   constructor(ports: ClientPorts, seeds: readonly string[], settings: Settings) {
     const { clock, network, random, hasher } = ports;
-    const { connectTimeoutMs, connectionsPerNode, login } = settings;
+    const { connectTimeoutMs, connectionsPerNode, login, zone } = settings;
     const dispatcher = new Dispatcher({ clock, random, settings });
     const expiryWarning = new ExpiryWarning(ports.warn);
     super(dispatcher, clock, random, settings, expiryWarning);
@@ -160,7 +160,7 @@ export class KvClient extends CollectionClient {
     this.#dispatcher = dispatcher;
     this.#ringWatch = new RingWatch(clock, random, connectTimeoutMs);
     const io = { clock, network, flusher: new Flusher(clock), connectTimeoutMs, login };
-    this.#pool = new NodePool(seeds, hasher, { io, random, connectionsPerNode }, this.#dispatcher);
+    this.#pool = new NodePool(seeds, hasher, { io, random, connectionsPerNode, zone }, this.#dispatcher);
     this.#dispatcher.attach(this.#pool, this.#ringWatch);
     this.#ringWatch.attach(this.#dispatcher, this.#pool);
     this.watches.attach(this.#pool, this.#ringWatch);

@@ -42,10 +42,12 @@ export class RingWatch implements RingObserver {
   async fetch(options: OperationOptions = {}, isBackground = false): Promise<RingReply> {
     const request = bodyRequest({ type: RING, body: {}, readReply: readRing }, options, this.#timeoutMs);
     request.background = isBackground;
+    // The nearest node may be cut off, and unaware of changes.
+    request.ignoresDistance = isBackground;
     this.#fetchedMs = this.#clock.monotonicMs();
     const reply = (await this.#dispatcher.run(request)) as RingReply;
     this.#dispatcher.timeouts.adopt(reply.roundTripMs);
-    this.#pool.adopt(reply.config, reply.live);
+    this.#pool.adopt(reply);
     this.#dueMs = this.#clock.monotonicMs() + REFRESH_MS * (0.75 + this.#random.next() / 2);
     return reply;
   }

@@ -39,6 +39,8 @@ export interface RetryIdentity {
   readonly legacyId?: LegacyId;
   /** A larger result is not kept, so a retry cannot learn it. */
   readonly answerBytesMax: number;
+  /** The client chose this node for being near, and can go to the first replica instead. Never set on a retry. */
+  readonly mayRedirect?: boolean;
 }
 
 /** Without an account, the node itself pays for the memory. */
@@ -58,6 +60,13 @@ export type Reroute = (key: Uint8Array) => Promise<Executed> | undefined;
 class RequestRefused extends KvError {
   constructor() {
     super('QUORUM_CONTESTED', 'the key has no receipt for this request', { definite: true });
+  }
+}
+
+/** The attempt did not run, because the key is contended and its writes should meet at the first replica. */
+export class RequestRedirected extends KvError {
+  constructor() {
+    super('QUORUM_CONTESTED', 'the key is contended; use its first replica', { definite: true });
   }
 }
 
@@ -151,8 +160,9 @@ export class Executor {
     return reading === undefined ? {} : { clock: clockField(reading) };
   }
 
-  /** The reply to a CHANGE or CHANGES whose request id was refused. Rethrows any other error. */
+  /** The reply to a CHANGE or CHANGES that was refused or redirected. Rethrows any other error. */
   refusalOf(error: unknown): Body {
+    if (error instanceof RequestRedirected) return { redirected: true };
     if (!(error instanceof RequestRefused)) throw error;
     return { refused: true, ...this.clockField() };
   }

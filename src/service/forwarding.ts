@@ -2,7 +2,7 @@
  * Decides where a write runs. While several coordinators contend for a key, each forwards its writes to the key's first live replica, where
  * they share one queue. The writes that wait for a key travel as one batch, and one batch per key is in flight at a time.
  *
- * Writes with an id are never forwarded: the client library sends them to the first replica itself.
+ * Writes with an id are never forwarded: the client library sends them to the first replica itself, at once or after a redirect.
  */
 import { copyBytes, latin1 } from '../base/bytes.js';
 import { definite, type ErrorCode, indefinite } from '../base/errors.js';
@@ -12,7 +12,7 @@ import { areMaps, encodedBytesMax } from '../ops/sequence.js';
 import { featureLevelFor, type Operation, type ResultOf } from '../ops/table.js';
 import { arrayField, type Body } from '../wire/body.js';
 import { handle, type RequestOf } from '../wire/peer-rpc.js';
-import type { Executed, Execution, Executor } from './executor.js';
+import { type Executed, type Execution, type Executor, RequestRedirected } from './executor.js';
 import {
   ANSWER_BYTES_MAX,
   CHANGES,
@@ -69,6 +69,11 @@ export class Forwarding {
     execution: Execution,
   ): Promise<Executed<ResultOf<O>>> {
     const executor = this.#executor;
+    if (execution.identity?.mayRedirect === true) {
+      const redirect = (bytes: Uint8Array) =>
+        forwardingTarget(executor, bytes) && Promise.reject(new RequestRedirected());
+      return redirect(key) ?? executor.write(key, operation, execution, redirect);
+    }
     if (execution.identity !== undefined) return executor.write(key, operation, execution);
     const timeoutMs = execution.timeoutMs || executor.coordinator.roundTrips.requestTimeoutMs;
     const deadlineMs = executor.clock.monotonicMs() + timeoutMs;

@@ -130,7 +130,7 @@ export class Service {
     return this.#backend.executor.clockField();
   }
 
-  /** The reply to a CHANGE whose request id was refused. Rethrows any other error. */
+  /** The reply to a CHANGE that was refused or redirected. Rethrows any other error. */
   refusalOf(error: unknown): Body {
     return this.#backend.executor.refusalOf(error);
   }

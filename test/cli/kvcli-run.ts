@@ -24,6 +24,7 @@ export interface RunOptions {
 export interface RunResult {
   /** The database that kvcli connected to, if it named one. */
   readonly db: number | undefined;
+  readonly zone: string | undefined;
   readonly exitCode: number;
   readonly output: MemoryOutput;
   readonly client: FakeClient;
@@ -38,10 +39,11 @@ export async function kvcli(args: readonly string[], options: RunOptions = {}): 
   const network = options.network ?? new FakeRedis(() => null);
   let hosts: readonly string[] = [];
   let db: number | undefined;
+  let zone: string | undefined;
   const exitCode = await runKvcli(args, {
     connect: async (addresses, connectOptions) => {
       hosts = addresses;
-      db = connectOptions.db;
+      ({ db, zone } = connectOptions);
       if (options.connectError !== undefined) throw options.connectError;
       client.isClosed = false;
       return client;
@@ -55,5 +57,5 @@ export async function kvcli(args: readonly string[], options: RunOptions = {}): 
     terminal: new PassThrough(),
     signal: options.signal ?? new AbortController().signal,
   });
-  return { exitCode, output, client, hosts, db };
+  return { exitCode, output, client, hosts, db, zone };
 }

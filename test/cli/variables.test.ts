@@ -55,6 +55,10 @@ t.test('empty variables, and those of a Kubernetes service named quoral, get non
   t.equal(variableWarnings('kvd', { QUORAL_PORT: '7400' }).length, 1);
 });
 
+t.test('kvcli connects with the zone in $QUORAL_ZONE', async (t) => {
+  t.equal((await kvcli(['get', 'k'], { env: { QUORAL_ZONE: 'eu' } })).zone, 'eu');
+});
+
 t.test('kvcli warns only of misspellings of its own variables', async (t) => {
   const env = { QUORAL_HOST: 'n1:7400', QUORAL_DATA_DIR: '/data', QUORAL_PEERS: 'n2' };
   const warning = 'unknown variable QUORAL_HOST is ignored; did you mean QUORAL_HOSTS?';

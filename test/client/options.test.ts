@@ -31,6 +31,7 @@ t.test('settings have defaults', async (t) => {
     inFlightBytesMax: 64 * 1024 * 1024,
     retries: 2,
     connectionsPerNode: 1,
+    zone: undefined,
     login: undefined,
   });
   t.equal(resolveSettings({ timeoutMs: undefined }).timeoutMs, 2000);
@@ -38,6 +39,7 @@ t.test('settings have defaults', async (t) => {
 
 t.test('an option out of range is refused by name', async (t) => {
   const table: [ConnectOptions, string][] = [
+    [{ zone: 1 as never }, 'zone must be a string, not 1'],
     [{ timeoutMs: 0 }, 'timeoutMs must be 1 to 10000, not 0'],
     [{ timeoutMs: 10_001 }, 'timeoutMs must be 1 to 10000, not 10001'],
     [{ timeoutMs: Number.NaN }, 'timeoutMs must be 1 to 10000, not NaN'],

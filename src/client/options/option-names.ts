@@ -60,6 +60,7 @@ const CONNECT: Names<ConnectOptions> = {
   password: true,
   tls: true,
   db: true,
+  zone: true,
 };
 
 const NAMES = {

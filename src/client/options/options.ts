@@ -34,6 +34,8 @@ export interface ConnectOptions {
    * regardless of this count. 0 disables all retries.
    */
   readonly retries?: number | undefined;
+  /** Prefer the replicas that have this `--zone`. Default: the nearest replicas, if the cluster spans regions. */
+  readonly zone?: string | undefined;
   /** Connections per node: 1 to 16. Default: 1, which is enough unless a single TCP stream is the bottleneck. */
   readonly connectionsPerNode?: number | undefined;
   /**
@@ -242,6 +244,12 @@ export function signalOf({ signal }: Pick<OperationOptions, 'signal'>): AbortSig
 export function flagOf(value: boolean | undefined, name: string): boolean | undefined {
   if (value === undefined || typeof value === 'boolean') return value;
   throw outOfRange(name, 'true or false', value);
+}
+
+/** Validates a zone. As on a node, an empty one means none. */
+export function zoneOf(value: string | undefined): string | undefined {
+  if (value === undefined || typeof value === 'string') return value || undefined;
+  throw outOfRange('zone', 'a string', value);
 }
 
 /** The quorum field of a request; 0 selects the cluster's default. */

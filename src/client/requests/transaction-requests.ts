@@ -108,5 +108,6 @@ function transactRequest(
   const request = new Request(TRANSACT, route, readReply, timeoutMs, signal);
   request.body = body;
   request.bodyBytes = bytes;
+  request.ignoresDistance = route === RESERVATIONS_KEY;
   return request;
 }

@@ -13,6 +13,10 @@ import type { NodeHealth, RouteNode } from './routing.js';
 
 /** A connection that lasts this long resets the reconnect backoff. */
 const STABLE_MS = 5000;
+/** One sample is taken per refresh of the ring, so these cover about five minutes. */
+const SAMPLES_MAX = 30;
+/** The first samples are taken in a row, because a program that has just started is slow. */
+const SAMPLES_MIN = 3;
 
 /** Receives the connection events of all nodes. */
 export interface NodeListener {
@@ -21,6 +25,7 @@ export interface NodeListener {
   /** A connection to the node has completed its handshake. */
   onNodeUp(node: ClientNode, welcome: Welcome): void;
   onReply(connection: NodeConnection, frame: Frame): void;
+  onRoundTrip?(node: ClientNode): void;
   /** An established connection has closed, possibly with requests in flight. */
   onConnectionLost(node: ClientNode, connection: NodeConnection, error: KvError): void;
   onConnectFailed(node: ClientNode, error: KvError): void;
@@ -36,6 +41,9 @@ export class ClientNode implements RouteNode {
   readonly address: Address;
   /** From the last WELCOME or the cluster configuration; empty until either is known. */
   name = '';
+  zone = '';
+  /** The shortest recent round trip, since queues and pauses only lengthen a sample. Infinite until measured. */
+  roundTripMs = Number.POSITIVE_INFINITY;
   isLive = true;
   /** Not a ring member. Used only when no member is reachable. */
   isStandby = false;
@@ -51,6 +59,7 @@ export class ClientNode implements RouteNode {
   readonly #opening: NodeConnection[] = [];
   /** Connections whose login was revoked, until their last reply arrives. */
   readonly #revoked: NodeConnection[] = [];
+  readonly #samplesMs: number[] = [];
   #next = 0;
   #failures = 0;
   #upSinceMs = 0;
@@ -80,6 +89,10 @@ export class ClientNode implements RouteNode {
   /** The node has fewer connections than configured, and none is being opened. */
   get needsConnections(): boolean {
     return this.#opening.length === 0 && this.#up.length < this.#settings.connectionsPerNode;
+  }
+
+  get needsSamples(): boolean {
+    return this.#samplesMs.length < SAMPLES_MIN;
   }
 
   /** When the reconnect backoff ends for a request that has no other node (monotonic). */
@@ -159,6 +172,12 @@ export class ClientNode implements RouteNode {
   /** `frame` is valid only during this call. */
   onReply(connection: NodeConnection, frame: Frame): void {
     this.#listener.onReply(connection, frame);
+  }
+
+  onPong(elapsedMs: number): void {
+    if (this.#samplesMs.push(elapsedMs) > SAMPLES_MAX) this.#samplesMs.shift();
+    this.roundTripMs = Math.min(...this.#samplesMs);
+    this.#listener.onRoundTrip?.(this);
   }
 
   /** The final callback of a connection. `wasUp` is true if it had completed its handshake. */

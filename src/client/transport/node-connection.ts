@@ -67,6 +67,8 @@ export class NodeConnection implements ConnectionHandler, FrameHandler {
   #state: 'connecting' | 'handshake' | 'up' | 'closed' = 'connecting';
   #isSuspect = false;
   #isAwaitingPassword = false;
+  /** When the unanswered PING was sent (monotonic). */
+  #pingedAtMs: number | undefined;
   readonly #io: ConnectionIo;
   readonly #decoder = new FrameDecoder(this);
   #connection: Connection | undefined;
@@ -115,10 +117,17 @@ export class NodeConnection implements ConnectionHandler, FrameHandler {
   suspect(): void {
     if (this.#isSuspect || this.#state !== 'up') return;
     this.#isSuspect = true;
-    this.outbox.begin(PING, 0, 0, 0, 0);
+    this.ping();
     this.#timer = this.#io.clock.setTimer(SILENCE_MS_MAX, () => {
       this.fail(definite('CONNECTION_LOST', `${this.label} stopped responding`));
     });
+  }
+
+  /** Measures the round trip, unless a PING is unanswered. */
+  ping(): void {
+    if (this.#pingedAtMs !== undefined) return;
+    this.#pingedAtMs = this.#io.clock.monotonicMs();
+    this.outbox.begin(PING, 0, 0, 0, 0);
   }
 
   /** A request on this connection has completed or failed over. */
@@ -169,6 +178,10 @@ export class NodeConnection implements ConnectionHandler, FrameHandler {
       this.#onHandshake(frame);
     } else if (frame.type !== PONG) {
       this.node.onReply(this, frame);
+    } else if (this.#pingedAtMs !== undefined) {
+      const elapsedMs = this.lastReceivedMs - this.#pingedAtMs;
+      this.#pingedAtMs = undefined;
+      this.node.onPong(elapsedMs);
     }
   }
 

@@ -12,8 +12,11 @@ import type { Address } from '../../ports/network.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { buildRing, type Ring } from '../../ring/ring.js';
 import { slotOf } from '../../ring/slot.js';
+import { CHANGE } from '../../wire/message-type.js';
+import type { RingReply } from '../requests/views.js';
 import { ClientNode, type NodeListener, type NodeSettings } from './client-node.js';
 import type { NodeConnection, Welcome } from './node-connection.js';
+import { Proximity } from './proximity.js';
 import { NO_SLOT, type Request } from './request.js';
 import { RELOGIN_DELAY_MS_MAX } from './retry.js';
 import { chooseNode, ownerToOpen } from './routing.js';
@@ -24,9 +27,17 @@ import { chooseNode, ownerToOpen } from './routing.js';
  */
 const OPENING_MAX = 5;
 
+/** How long a redirect holds. Each return to the near node makes the coordinators conflict for a few seconds. */
+const REDIRECT_MS = 60_000;
+
 const NO_NODES: readonly ClientNode[] = [];
 
+export interface PoolSettings extends NodeSettings {
+  readonly zone: string | undefined;
+}
+
 export class NodePool {
+  readonly proximity: Proximity;
   readonly #settings: NodeSettings;
   readonly #listener: NodeListener;
   readonly #hasher: KeyHasher;
@@ -38,13 +49,18 @@ export class NodePool {
   #members: readonly ClientNode[] = NO_NODES;
   /** All candidates: the members, then the seeds that are not members. */
   #all: readonly ClientNode[];
-  /** Preference lists by slot, filled lazily. */
+  /** The owners of each slot, nearest first. Filled lazily. */
   #owners: (readonly ClientNode[] | undefined)[] = [];
+  /** By slot, until when its atomic operations ignore distance (monotonic). */
+  readonly #redirectedUntilMs = new Map<number, number>();
   /** Round-robin position for requests without a key. */
   #roundRobin = 0;
+  /** The same among equally near nodes. */
+  #turn = 0;
   #isClosed = false;
 
-  constructor(seeds: readonly Address[], hasher: KeyHasher, settings: NodeSettings, listener: NodeListener) {
+  constructor(seeds: readonly Address[], hasher: KeyHasher, settings: PoolSettings, listener: NodeListener) {
+    this.proximity = new Proximity(settings.zone);
     this.#settings = settings;
     this.#listener = listener;
     this.#hasher = hasher;
@@ -77,6 +93,15 @@ export class NodePool {
     if (!isFirst || node.health !== 'ready' || node.needsConnections)
       ownerToOpen(owners, nowMs, avoid)?.open();
     return node?.connection();
+  }
+
+  onRedirected(request: Request, nowMs: number): void {
+    request.ignoresDistance = true;
+    this.#redirectedUntilMs.set(request.slot, nowMs + REDIRECT_MS);
+  }
+
+  routesByDistance(request: Request): boolean {
+    return this.proximity.hasPreference && !request.ignoresDistance;
   }
 
   /** Whether a ready node other than `current` could take the request. */
@@ -142,19 +167,31 @@ export class NodePool {
     return definite('PROTOCOL', message);
   }
 
-  /** Applies a ring reported by a node, unless a newer one is known. `live` lists member names. */
-  adopt(config: ClusterConfig, live: readonly string[]): void {
+  /** Applies a ring reported by a node, unless a newer one is known. */
+  adopt({ config, live, roundTripMs }: RingReply): void {
     const known = this.#config;
     if (this.#isClosed || (known !== undefined && known.epoch > config.epoch)) return;
     if (known === undefined || known.epoch < config.epoch) this.#rebuild(config);
     this.#members.forEach((node, i) => {
       node.isLive = live.includes(config.members[i]!.name);
+      node.zone = config.members[i]!.zone;
     });
+    this.proximity.onRing(this.#members, roundTripMs > 0, this.#settings.io.clock.monotonicMs());
+    this.#rank();
+  }
+
+  onRoundTrip(node: ClientNode): void {
+    if (node.needsSamples) this.proximity.measure(node);
+    this.#rank();
   }
 
   close(reason: KvError): void {
     this.#isClosed = true;
     for (const node of this.#nodes.values()) node.close(reason);
+  }
+
+  #rank(): void {
+    if (this.proximity.update()) this.#owners = [];
   }
 
   #rebuild(config: ClusterConfig): void {
@@ -202,19 +239,28 @@ export class NodePool {
     return chooseNode(owners, this.#all, start, request.avoid);
   }
 
+  /** The nodes that the request prefers, in order. */
   #ownersOf(request: Request): readonly ClientNode[] {
-    const ring = this.#ring;
-    if (ring === undefined || request.key.length === 0) return NO_NODES;
+    if (this.#ring === undefined) return NO_NODES;
+    if (request.key.length === 0)
+      return this.routesByDistance(request) ? this.proximity.members(this.#turn++) : NO_NODES;
     if (request.slot === NO_SLOT) {
       this.#hasher.hash(request.key);
       request.slot = slotOf(this.#hasher.hi);
     }
+    if (request.type === CHANGE && request.startMs < (this.#redirectedUntilMs.get(request.slot) ?? -Infinity))
+      request.ignoresDistance = true;
+    if (request.ignoresDistance) return this.#preferenceList(request.slot);
     let owners = this.#owners[request.slot];
     if (owners === undefined) {
-      owners = ring.owners(request.slot).map((index) => this.#members[index]!);
+      owners = this.proximity.nearestFirst(this.#preferenceList(request.slot));
       this.#owners[request.slot] = owners;
     }
     return owners;
+  }
+
+  #preferenceList(slot: number): ClientNode[] {
+    return this.#ring!.owners(slot).map((index) => this.#members[index]!);
   }
 
   /** Owners first, then nodes believed to be up, then the other members, and seeds last. */

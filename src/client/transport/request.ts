@@ -65,6 +65,8 @@ export class Request {
   isReadOnly = false;
   /** It names a key of databases 1 to 15, so it must not reach a node that predates them. */
   needsDatabases = false;
+  /** It is routed in ring order, so that the requests of clients in all regions meet at one node. */
+  ignoresDistance = false;
   /** If set, the request may be sent only to this node. */
   pinned: ClientNode | undefined = undefined;
   /**

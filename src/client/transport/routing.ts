@@ -3,7 +3,8 @@
  *
  * Reads and writes both prefer the first replica in the preference list. It has the key cached, and when one
  * coordinator handles all writes of a key, their versions increase and replicas rarely reply STALE. Load stays balanced
- * because each node is first for an equal share of the ring.
+ * because each node is first for an equal share of the ring. Across zones and regions, the list is first sorted by distance
+ * (`proximity.ts`).
  *
  * Any node can coordinate any key, so a request never waits for a connection while another node is connected.
  */

@@ -2,7 +2,7 @@
 import { DATABASE_COUNT } from '../../base/databases.js';
 import { REQUEST_TIMEOUT_MS_DEFAULT, VALUE_BYTES_MAX } from '../../base/limits.js';
 import { checkNames } from '../options/option-names.js';
-import { type ConnectOptions, integerOr, timeoutOr } from '../options/options.js';
+import { type ConnectOptions, integerOr, timeoutOr, zoneOf } from '../options/options.js';
 import { type Login, loginOf } from './login.js';
 import { REQUESTS_MAX } from './request-table.js';
 
@@ -17,6 +17,7 @@ export interface Settings {
   readonly inFlightBytesMax: number;
   readonly retries: number;
   readonly connectionsPerNode: number;
+  readonly zone: string | undefined;
   readonly login: Login | undefined;
 }
 
@@ -43,6 +44,7 @@ export function resolveSettings(options: ConnectOptions): Settings {
     ),
     retries: integerOr(options.retries, RETRIES_DEFAULT, 0, 10, 'retries'),
     connectionsPerNode: integerOr(options.connectionsPerNode, 1, 1, 16, 'connectionsPerNode'),
+    zone: zoneOf(options.zone),
     login: loginOf(options),
   };
 }

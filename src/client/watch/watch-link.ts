@@ -47,6 +47,10 @@ export class WatchLink implements NodeListener {
     return this.#streams.size === 0;
   }
 
+  get streams(): WatchStream[] {
+    return [...this.#ids.keys()];
+  }
+
   add(stream: WatchStream): void {
     do this.#lastId = (this.#lastId % 0xffffffff) + 1;
     while (this.#streams.has(this.#lastId));
@@ -117,7 +121,7 @@ export class WatchLink implements NodeListener {
   }
 
   onConnectFailed(_node: ClientNode, error: KvError): void {
-    this.#listener.onLinkFailed(this, [...this.#ids.keys()], error);
+    this.#listener.onLinkFailed(this, this.streams, error);
   }
 
   /** Sends nothing until the connection is up. */

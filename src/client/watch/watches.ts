@@ -1,6 +1,6 @@
 /**
  * Keeps all watches of a client attached to nodes. Any node can serve any watch, so they share one link, and a watch that
- * fails moves to the node that failed longest ago.
+ * fails moves to the node that failed longest ago. Watches prefer near nodes, and return to one that has recovered.
  *
  * A watch that has never had a complete listing gives up once it has failed on every node. An established one retries
  * through any outage, and gives up only after repeated refusals, such as by another cluster at its nodes' addresses.
@@ -22,6 +22,9 @@ import type { WatchStream, WatchTransport } from './watch-stream.js';
 const TICK_MS = 1000;
 /** Attempts beyond one per node, for errors that pass. */
 const EXTRA_ATTEMPTS = 2;
+/** How long watches stay away from a near node that failed them. It doubles with each return, because a move repeats the listings. */
+const AWAY_MS_FIRST = 10_000;
+const AWAY_MS_MAX = 300_000;
 
 export class Watches implements WatchTransport, LinkListener {
   readonly #clock: Clock;
@@ -38,6 +41,7 @@ export class Watches implements WatchTransport, LinkListener {
   readonly #retry: Alarm;
   readonly #tick: Alarm;
   readonly #aborts = new AbortWatch<WatchStream>(abort);
+  #awayMs = AWAY_MS_FIRST;
   #isClosed = false;
 
   constructor(clock: Clock, random: Random) {
@@ -121,14 +125,35 @@ export class Watches implements WatchTransport, LinkListener {
       else link.onTick();
     }
     if (this.#streams.size === 0) return this.#retry.cancel();
+    if (this.#pool.proximity.hasPreference) this.#moveNearer(nowMs);
     // A client that only watches must learn of new members before the ones that it knows have left.
     this.#ring.onUse(nowMs);
     this.#tick.fireBy(nowMs + TICK_MS, nowMs);
   }
 
+  #moveNearer(nowMs: number): void {
+    const { nodes, proximity } = this.#pool;
+    const target = proximity.members(this.#random.u32()).find((node) => this.#isUsable(node, nowMs));
+    if (target === undefined) return;
+    for (const link of [...this.#links.values()]) {
+      const node = nodes.find(({ address }) => address === link.address);
+      if (proximity.rankOf(node) <= proximity.rankOf(target)) continue;
+      if (this.#failedAtMs.delete(target.address)) this.#awayMs = Math.min(2 * this.#awayMs, AWAY_MS_MAX);
+      this.#drop(link);
+      for (const stream of link.streams) this.#linkTo(target).add(stream);
+    }
+  }
+
+  #isUsable({ address, isLive, health }: ClientNode, nowMs: number): boolean {
+    const failedAtMs = this.#failedAtMs.get(address) ?? Number.NEGATIVE_INFINITY;
+    return isLive && health === 'ready' && nowMs >= failedAtMs + this.#awayMs;
+  }
+
   #link(): WatchLink {
-    if (this.#current !== undefined) return this.#current;
-    const { address } = this.#bestNode();
+    return this.#current ?? this.#linkTo(this.#bestNode());
+  }
+
+  #linkTo({ address }: ClientNode): WatchLink {
     this.#current = this.#links.get(address) ?? new WatchLink(address, this.#pool, this);
     this.#links.set(address, this.#current);
     const nowMs = this.#clock.monotonicMs();
@@ -141,9 +166,11 @@ export class Watches implements WatchTransport, LinkListener {
     const ranked = this.#pool.nodes.map((node) => ({
       node,
       failedAtMs: this.#failedAtMs.get(node.address) ?? -Number.MAX_VALUE,
-      rank: (node.isLive ? 0 : 2) + (node.health === 'ready' ? 0 : 1) + this.#random.next(),
+      rank: (node.isLive ? 0 : 2) + (node.health === 'ready' ? 0 : 1),
+      distance: this.#pool.proximity.rankOf(node) + this.#random.next(),
     }));
-    return ranked.sort((a, b) => a.failedAtMs - b.failedAtMs || a.rank - b.rank)[0]!.node;
+    ranked.sort((a, b) => a.failedAtMs - b.failedAtMs || a.rank - b.rank || a.distance - b.distance);
+    return ranked[0]!.node;
   }
 
   #avoid(link: WatchLink): void {

@@ -125,9 +125,10 @@ async function change({ host, store, frame, arrivedMs }: NativeRequest): Promise
     body.id === undefined ? undefined : host.parseLegacyId(body, key, arrivedMs, requestedTimeoutMs);
   const request = legacy === undefined ? parseRequestId(body) : undefined;
   const isFallback = (frame.flags & FLAG_FALLBACK) !== 0;
+  const mayRedirect = body.redirect === true && request?.isRetry === false;
   const identity = legacy
     ? { legacyId: { ...legacy.legacyId, isFallback }, answerBytesMax: RESULT_BYTES_MAX }
-    : request && { request, answerBytesMax: RESULT_BYTES_MAX };
+    : request && { request, mayRedirect, answerBytesMax: RESULT_BYTES_MAX };
   const options = {
     timeoutMs: legacy?.timeoutMs ?? requestedTimeoutMs,
     wantsVersion: operation.op === 'set' || operation.op === 'setCollection',
