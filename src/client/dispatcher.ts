@@ -150,6 +150,10 @@ export class Dispatcher implements NodeListener {
     return this.#pool.checkWelcome(node, welcome);
   }
 
+  isOutsider(welcome: Welcome): boolean {
+    return welcome.clusterId === '' && this.#pool.config !== undefined;
+  }
+
   onRoundTrip(node: ClientNode): void {
     this.#pool.onRoundTrip(node);
   }

@@ -47,7 +47,7 @@ export class RingWatch implements RingObserver {
     this.#fetchedMs = this.#clock.monotonicMs();
     const reply = (await this.#dispatcher.run(request)) as RingReply;
     this.#dispatcher.timeouts.adopt(reply.roundTripMs);
-    this.#pool.adopt(reply);
+    this.#pool.adopt(reply.config, reply.live, reply.roundTripMs > 0);
     this.#dueMs = this.#clock.monotonicMs() + REFRESH_MS * (0.75 + this.#random.next() / 2);
     return reply;
   }

@@ -6,6 +6,7 @@ import { definite, type KvError } from '../../base/errors.js';
 import type { Address } from '../../ports/network.js';
 import type { Random } from '../../ports/random.js';
 import type { Frame } from '../../wire/frame.js';
+import { noClusterError } from './errors.js';
 import { isLoginRefusal } from './login.js';
 import { type ConnectionIo, NodeConnection, type Welcome } from './node-connection.js';
 import { RELOGIN_DELAY_MS_MAX, reconnectDelayMs } from './retry.js';
@@ -22,6 +23,8 @@ const SAMPLES_MIN = 3;
 export interface NodeListener {
   /** Validates a node's WELCOME. Returning an error rejects the connection. */
   checkWelcome(node: ClientNode, welcome: Welcome): KvError | undefined;
+  /** Whether the client knows its cluster, and this node has none. The node may yet join another one. */
+  isOutsider?(welcome: Welcome): boolean;
   /** A connection to the node has completed its handshake. */
   onNodeUp(node: ClientNode, welcome: Welcome): void;
   onReply(connection: NodeConnection, frame: Frame): void;
@@ -57,8 +60,10 @@ export class ClientNode implements RouteNode {
   readonly #listener: NodeListener;
   readonly #up: NodeConnection[] = [];
   readonly #opening: NodeConnection[] = [];
-  /** Connections whose login was revoked, until their last reply arrives. */
+  /** Connections that take no more requests, until their last reply arrives. */
   readonly #revoked: NodeConnection[] = [];
+  /** A connection from when the node had no cluster. It is never routed to, and the next connection replaces it. */
+  #outsider: NodeConnection | undefined;
   readonly #samplesMs: number[] = [];
   #next = 0;
   #failures = 0;
@@ -127,9 +132,15 @@ export class ClientNode implements RouteNode {
     return this.#up[0];
   }
 
+  /** For a request that names this node, such as for its status while it joins. */
+  pinnedConnection(): NodeConnection | undefined {
+    return this.connection() ?? this.#outsider;
+  }
+
   /** Closes each connection as soon as it is idle. Called when the node is no longer a member. */
   retire(): void {
     this.#isRetired = true;
+    this.#revokeOutsider();
     for (const connection of [...this.#up, ...this.#opening]) {
       if (connection.inFlight === 0) connection.fail(retired(this.address));
     }
@@ -140,7 +151,16 @@ export class ClientNode implements RouteNode {
    * definite errors. The user may come back, but only for a new login.
    */
   onLoginRevoked(connection: NodeConnection): void {
-    if (removeItem(this.#up, connection)) this.#revoked.push(connection);
+    if (connection === this.#outsider) this.#revokeOutsider();
+    else if (removeItem(this.#up, connection)) this.#revoked.push(connection);
+  }
+
+  #revokeOutsider(): void {
+    const connection = this.#outsider;
+    if (connection === undefined) return;
+    this.#outsider = undefined;
+    this.#revoked.push(connection);
+    if (connection.inFlight === 0) this.onConnectionIdle(connection);
   }
 
   onConnectionIdle(connection: NodeConnection): void {
@@ -152,6 +172,7 @@ export class ClientNode implements RouteNode {
   /** Closes all connections permanently. */
   close(reason: KvError): void {
     this.#isClosed = true;
+    this.#outsider?.fail(reason);
     for (const connection of [...this.#up, ...this.#opening, ...this.#revoked]) connection.fail(reason);
   }
 
@@ -162,7 +183,12 @@ export class ClientNode implements RouteNode {
   /** The connection has completed its handshake. */
   onWelcome(connection: NodeConnection, welcome: Welcome): void {
     removeItem(this.#opening, connection);
-    this.#up.push(connection);
+    this.#revokeOutsider();
+    if (this.#listener.isOutsider?.(welcome) === true) {
+      this.#outsider = connection;
+      this.lastError = noClusterError(connection.label);
+      this.#backOff(false);
+    } else this.#up.push(connection);
     this.name = welcome.node;
     this.refusal = undefined;
     this.#upSinceMs = this.#settings.io.clock.monotonicMs();
@@ -183,6 +209,7 @@ export class ClientNode implements RouteNode {
   /** The final callback of a connection. `wasUp` is true if it had completed its handshake. */
   onConnectionClosed(connection: NodeConnection, error: KvError, wasUp: boolean): void {
     removeItem(wasUp ? this.#up : this.#opening, connection);
+    if (connection === this.#outsider) this.#outsider = undefined;
     const isUnwanted = removeItem(this.#revoked, connection) || this.#isRetired;
     // Connections that the client closed on purpose are not failures.
     if (this.#isClosed || (isUnwanted && wasUp && connection.inFlight === 0)) return;

@@ -98,6 +98,10 @@ export function unreachableError(request: Request, cause: KvError | undefined): 
   return definite('CONNECT_FAILED', `no node is reachable${purpose}${reason}`, cause);
 }
 
+export function noClusterError(node: string): KvError {
+  return definite('NOT_A_MEMBER', `${node} is not a member of a cluster yet`);
+}
+
 /** No node accepted the login. Each request gets its own error, because the stack trace is the caller's. */
 export function loginError(refusal: KvError): KvError {
   return definite(refusal.code, refusal.message, refusal.cause);

@@ -13,7 +13,6 @@ import type { KeyHasher } from '../../ring/hash.js';
 import { buildRing, type Ring } from '../../ring/ring.js';
 import { slotOf } from '../../ring/slot.js';
 import { CHANGE } from '../../wire/message-type.js';
-import type { RingReply } from '../requests/views.js';
 import { ClientNode, type NodeListener, type NodeSettings } from './client-node.js';
 import type { NodeConnection, Welcome } from './node-connection.js';
 import { Proximity } from './proximity.js';
@@ -85,7 +84,7 @@ export class NodePool {
 
   /** The connection for `request`; undefined if no eligible node is connected. */
   route(request: Request, nowMs: number): NodeConnection | undefined {
-    if (request.pinned !== undefined) return request.pinned.connection();
+    if (request.pinned !== undefined) return request.pinned.pinnedConnection();
     const owners = this.#ownersOf(request);
     const node = this.#choose(request, owners);
     const { avoid } = request;
@@ -167,16 +166,18 @@ export class NodePool {
     return definite('PROTOCOL', message);
   }
 
-  /** Applies a ring reported by a node, unless a newer one is known. */
-  adopt({ config, live, roundTripMs }: RingReply): void {
+  /** Applies a ring reported by a node, unless a newer one is known or it is of another cluster. `live` lists member names. */
+  adopt(config: ClusterConfig, live: readonly string[], isDispersed: boolean): void {
     const known = this.#config;
     if (this.#isClosed || (known !== undefined && known.epoch > config.epoch)) return;
+    // A founder that lost its disk starts a cluster of one, and may then rejoin its original cluster.
+    if (known !== undefined && known.clusterId !== config.clusterId && known.members.length > 1) return;
     if (known === undefined || known.epoch < config.epoch) this.#rebuild(config);
     this.#members.forEach((node, i) => {
       node.isLive = live.includes(config.members[i]!.name);
       node.zone = config.members[i]!.zone;
     });
-    this.proximity.onRing(this.#members, roundTripMs > 0, this.#settings.io.clock.monotonicMs());
+    this.proximity.onRing(this.#members, isDispersed, this.#settings.io.clock.monotonicMs());
     this.#rank();
   }
 

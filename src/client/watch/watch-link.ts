@@ -10,7 +10,7 @@ import { frameBody, writeBody } from '../../wire/body.js';
 import type { Frame } from '../../wire/frame.js';
 import { ERROR, EVENT, PING, typeName, UNWATCH, WATCH } from '../../wire/message-type.js';
 import type { ClientNode, NodeListener } from '../transport/client-node.js';
-import { parseError } from '../transport/errors.js';
+import { noClusterError, parseError } from '../transport/errors.js';
 import type { NodeConnection, Welcome } from '../transport/node-connection.js';
 import type { NodePool } from '../transport/node-pool.js';
 import type { WatchStream } from './watch-stream.js';
@@ -87,8 +87,7 @@ export class WatchLink implements NodeListener {
 
   checkWelcome(node: ClientNode, welcome: Welcome): KvError | undefined {
     // The node may yet join another cluster, and this connection would then deliver that cluster's keys.
-    if (welcome.clusterId === '')
-      return definite('NOT_A_MEMBER', `${welcome.node} (${node.address}) is not a member of a cluster yet`);
+    if (welcome.clusterId === '') return noClusterError(`${welcome.node} (${node.address})`);
     return this.#pool.checkWelcome(node, welcome);
   }
 
