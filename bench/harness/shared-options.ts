@@ -48,6 +48,12 @@ export const FSYNC = oneOf(
   'always, everysec or never',
 );
 export const VALUE_SIZE = integer('value-size BYTES', 100, [0, VALUE_BYTES_MAX], 'value size');
+export const LATENCY = integer(
+  'latency MS',
+  150,
+  [1, 300],
+  'round trip of a delayed link between two servers',
+);
 export const SEED = integer('seed', 1, [0, Number.MAX_SAFE_INTEGER - 1], 'seed of the random operations');
 export const JSON_FILE = unsaved(optionalText('json FILE', 'save the result as JSON; - for standard output'));
 export const HELP = unsaved(toggle('help', 'show this help'));

@@ -1,5 +1,5 @@
 /**
- * The etcd client for the kill test. It balances requests over the members that are connected, so it stops using a killed member
+ * The etcd client for tests with faults. It balances requests over the members that are connected, so it stops using a killed member
  * as soon as the socket closes. Like Quoral's client library, it retries reads, and never resends a write that may have been applied.
  */
 import { definite, indefinite, type KvError } from '../../src/base/errors.js';
@@ -10,7 +10,9 @@ import type { Shell } from '../harness/shell.js';
 import type { LoadClient } from '../suites/faults/open-load.js';
 import { openEach } from './connection.js';
 import {
+  conditionalPutRequest,
   hasRevision,
+  hasSucceeded,
   PUT,
   putRequest,
   RANGE,
@@ -18,6 +20,8 @@ import {
   rangeValue,
   roleOf,
   STATUS,
+  TXN,
+  txnRequest,
 } from './etcd-messages.js';
 import { GrpcConnection } from './grpc-connection.js';
 
@@ -53,6 +57,22 @@ export class EtcdClient implements LoadClient {
   async set(key: Uint8Array, value: Uint8Array): Promise<void> {
     const response = await this.#call(PUT, putRequest(key, value), 1);
     if (!hasRevision(response)) throw indefinite('PROTOCOL', 'etcd acknowledged a put without a revision');
+  }
+
+  /** Writes the keys in one transaction. */
+  async setAll(keys: readonly Uint8Array[], value: Uint8Array): Promise<void> {
+    const response = await this.#call(TXN, txnRequest(keys.map((key) => putRequest(key, value))), 1);
+    if (!hasSucceeded(response)) throw indefinite('PROTOCOL', 'etcd failed a transaction without conditions');
+  }
+
+  /** etcd has no increment, so this reads and then writes conditionally, until no other write intervenes. */
+  async increment(key: Uint8Array): Promise<number> {
+    for (;;) {
+      const read = await this.#call(RANGE, rangeRequest(key), READ_ATTEMPTS_MAX);
+      const count = Number(Buffer.from(rangeValue(read) ?? []).toString()) + 1;
+      const write = conditionalPutRequest(key, Buffer.from(`${count}`), read);
+      if (hasSucceeded(await this.#call(TXN, write, 1))) return count;
+    }
   }
 
   /** The leader's address; undefined unless every member has a leader and exactly one claims the role. */

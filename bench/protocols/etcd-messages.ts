@@ -22,11 +22,13 @@ const LENGTH_DELIMITED = 2;
 
 const REQUEST = { key: 1, value: 2 } as const;
 const RESPONSE = { header: 1, kvs: 2, leader: 4 } as const;
-const TXN_REQUEST = { success: 2 } as const;
+const TXN_REQUEST = { compare: 1, success: 2 } as const;
+const COMPARE = { target: 2, key: 3, modRevision: 6 } as const;
+const TARGET_MOD_REVISION = 2;
 const REQUEST_OP = { put: 2 } as const;
 const TXN_RESPONSE = { succeeded: 2 } as const;
 const HEADER = { memberId: 2, revision: 3 } as const;
-const KEY_VALUE = { value: 5 } as const;
+const KEY_VALUE = { modRevision: 3, value: 5 } as const;
 
 /** A linearizable read of one key: `serializable` keeps its default, false. */
 export function rangeRequest(key: Uint8Array): Uint8Array {
@@ -50,6 +52,24 @@ export function txnRequest(puts: readonly Uint8Array[]): Uint8Array {
       return [fieldPrefix(TXN_REQUEST.success, prefix.length + put.length), prefix, put];
     }),
   );
+}
+
+/** A transaction that writes the key only if it is unchanged since the RangeResponse `read`. */
+export function conditionalPutRequest(key: Uint8Array, value: Uint8Array, read: Uint8Array): Uint8Array {
+  const pair = field(read, RESPONSE.kvs);
+  // An absent key has revision 0.
+  const revision = (pair && field(pair, KEY_VALUE.modRevision)) ?? [0];
+  const compare = Buffer.concat([
+    Uint8Array.of((COMPARE.target << 3) | VARINT, TARGET_MOD_REVISION),
+    fieldPrefix(COMPARE.key, key.length),
+    key,
+    Uint8Array.of((COMPARE.modRevision << 3) | VARINT, ...revision),
+  ]);
+  return Buffer.concat([
+    fieldPrefix(TXN_REQUEST.compare, compare.length),
+    compare,
+    txnRequest([putRequest(key, value)]),
+  ]);
 }
 
 /** Whether a TxnResponse says that the `success` branch ran. */

@@ -7,6 +7,7 @@ import type { Address } from '../../src/ports/network.js';
 import { pause } from '../../src/ports/pause.js';
 import type { Shell } from '../harness/shell.js';
 import { ControlConnection } from '../protocols/control-connection.js';
+import type { DelayedLinks } from './delayed-links.js';
 import { freeAddress } from './free-ports.js';
 import { fetchRing } from './node-info.js';
 import { canBootstrapTogether, NodeProcess } from './node-process.js';
@@ -31,6 +32,8 @@ export interface ClusterOptions {
   readonly http?: readonly Address[];
   /** Makes the nodes require TLS. The shell's network must trust the authority. */
   readonly tls?: TrialCertificates;
+  /** Puts each node in a zone of its own, behind these links. */
+  readonly links?: DelayedLinks;
   /** The `kvd.js` of another build. Default: this build's. */
   readonly kvd?: string | undefined;
   /** Further options for every node. */
@@ -83,7 +86,7 @@ export class Cluster {
 
   /** Does not wait for the node. It gets the others as seeds, because it may have lost its data. */
   restart(node: NodeProcess): void {
-    const others = this.#nodes.filter((other) => other !== node).map(({ address }) => address);
+    const others = this.#nodes.filter((other) => other !== node);
     this.#start(node, others);
   }
 
@@ -115,12 +118,16 @@ export class Cluster {
   }
 
   async #newNode(name: string, more: readonly string[]): Promise<NodeProcess> {
-    const { fsync = 'everysec', storage = 'log', dataOf, kvd, flags = [] } = this.options;
+    const { fsync = 'everysec', storage = 'log', dataOf, kvd, links, flags = [] } = this.options;
+    const address = await freeAddress();
+    const advertised = await links?.expose(address);
+    const region = advertised === undefined ? [] : ['--advertise', advertised, '--zone', name];
     return new NodeProcess({
       name,
-      address: await freeAddress(),
+      address,
+      advertised,
       data: dataOf?.[name] ?? join(this.#directory!, name),
-      options: ['--fsync', fsync, '--storage', storage, ...this.#tlsFlags, ...flags, ...more],
+      options: ['--fsync', fsync, '--storage', storage, ...this.#tlsFlags, ...region, ...flags, ...more],
       kvd,
     });
   }
@@ -128,20 +135,23 @@ export class Cluster {
   /** Nodes that bootstrap together own their slots from the first configuration, so nothing has to move. */
   #bootstrap(nodes: readonly NodeProcess[]): void {
     this.#nodes.push(...nodes);
-    for (const node of nodes) this.#start(node, this.addresses, ['--bootstrap-expect', `${nodes.length}`]);
+    for (const node of nodes) this.#start(node, nodes, ['--bootstrap-expect', `${nodes.length}`]);
   }
 
   /** Waits until every node sees all of them as live members. */
   async #join(node: NodeProcess): Promise<void> {
-    this.#start(node, this.addresses.slice(0, 1));
+    this.#start(node, this.#nodes.slice(0, 1));
     this.#nodes.push(node);
     for (const member of this.#nodes) await this.#untilReady(() => this.#notAllLive(member));
   }
 
   /** A node that started after {@link stop} would create its data directory again, and nothing would remove it. */
-  #start(node: NodeProcess, seeds: readonly Address[], more: readonly string[] = []): void {
+  #start(node: NodeProcess, seeds: readonly NodeProcess[], more: readonly string[] = []): void {
     if (this.#stopping !== undefined) throw definite('CLOSED', `stopped while starting ${node.name}`);
-    node.start(seeds, more);
+    node.start(
+      seeds.map(({ advertised }) => advertised),
+      more,
+    );
   }
 
   /** Polls until `check` returns undefined instead of a reason why the cluster is not ready. */

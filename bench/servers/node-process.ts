@@ -12,6 +12,8 @@ const STOP_TIMEOUT_MS = 15_000;
 export interface NodeSpec {
   readonly name: string;
   readonly address: Address;
+  /** The address that its peers connect to. Default: `address`. */
+  readonly advertised?: Address | undefined;
   /** Its data directory. */
   readonly data: string;
   /** Extra command-line arguments. */
@@ -30,6 +32,7 @@ export async function canBootstrapTogether(kvd: string | undefined): Promise<boo
 export class NodeProcess extends ServerProcess {
   readonly name: string;
   readonly data: string;
+  readonly advertised: Address;
   readonly #options: readonly string[];
   readonly #kvd: string;
 
@@ -37,6 +40,7 @@ export class NodeProcess extends ServerProcess {
     super(spec.address);
     this.name = spec.name;
     this.data = spec.data;
+    this.advertised = spec.advertised ?? spec.address;
     this.#options = spec.options;
     this.#kvd = spec.kvd ?? KVD;
   }

@@ -19,8 +19,8 @@ export const REDIS: Program = {
   installAdvice: 'install the package redis-server (called redis on some systems)',
 };
 
-/** Returns the primary's address once both replicas follow it. */
-export async function startRedis(group: ServerGroup): Promise<Address> {
+/** Returns the primary's address once all replicas follow it. */
+export async function startRedis(group: ServerGroup, replicas = REPLICAS): Promise<Address> {
   const primary = await addServer(group, []);
   const untilReply = (command: readonly string[], expected: string) =>
     group.untilReady(async () => {
@@ -28,9 +28,9 @@ export async function startRedis(group: ServerGroup): Promise<Address> {
       return reply === expected ? undefined : `${command.join(' ')} returned ${reply}`;
     });
   await untilReply(['PING'], 'PONG');
-  for (let i = 0; i < REPLICAS; i++) await addReplica(group, primary);
+  for (let i = 0; i < replicas; i++) await addReplica(group, primary);
   // WAIT counts a replica only once it has caught up (https://redis.io/commands/wait).
-  await untilReply(['WAIT', `${REPLICAS}`, '100'], `${REPLICAS}`);
+  await untilReply(['WAIT', `${replicas}`, '100'], `${replicas}`);
   return primary;
 }
 

@@ -70,6 +70,11 @@ export class ServerGroup {
     await victim.kill();
   }
 
+  /** The server stops responding, and its connections stay open. */
+  pause(address: Address): void {
+    this.#servers.find((server) => server.address === address)!.signal('SIGSTOP');
+  }
+
   /** Kills the servers and removes their data. */
   stop(): Promise<void> {
     this.#stopping ??= this.#stopAll();

@@ -17,7 +17,8 @@ export const PAGE_COMMANDS: Readonly<Record<string, string>> = {
   etcd: `compare etcd --only get,set ${TURNS}`,
   failover: 'failover --rounds 3',
   'redis-txn': `compare redis --only incr,limiter,txn-2,txn-10 ${TURNS}`,
-  'etcd-txn': `compare etcd --only txn-2,txn-10 --keys 30000 --kill-duration 1 ${TURNS}`,
+  transactions: 'transactions',
+  regions: 'regions',
   tls: `compare tls ${TURNS}`,
   collections: 'collections --duration 0.5',
   watch: 'watch',
@@ -30,7 +31,7 @@ export const allSuite = defineSuite({
   summary: 'every figure of bench/README.md',
   about: `
 Runs the commands below one after another, and prints each report as soon as it is ready. A command that
-fails does not stop the others. On two cores, scale takes about 25 minutes, and the rest nine.
+fails does not stop the others. On two cores, scale takes about 25 minutes, and the rest 11.
 Requires redis-server and etcd on the PATH.`,
   epilogue: ['', 'Commands:', ...Object.entries(PAGE_COMMANDS).map(([name, line]) => helpLine(name, line))],
   options: {

@@ -11,8 +11,10 @@ import { heavySuite } from './heavy/suite.js';
 import { httpSuite } from './http.js';
 import { movingSuite } from './moving/suite.js';
 import { overloadSuite } from './overload/suite.js';
+import { regionsSuite } from './regions/suite.js';
 import { scaleSuite } from './scale/suite.js';
 import { measureThroughput } from './throughput/suite.js';
+import { transactionsSuite } from './transactions/suite.js';
 import { watchSuite } from './watch/suite.js';
 
 const SUITES = [
@@ -24,6 +26,8 @@ const SUITES = [
   overloadSuite,
   httpSuite,
   scaleSuite,
+  transactionsSuite,
+  regionsSuite,
   collectionsSuite,
   heavySuite,
   watchSuite,

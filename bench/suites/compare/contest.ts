@@ -28,7 +28,11 @@ export function orderOf<R extends Rival>(round: number, rival: R): readonly ('qu
   return round % 2 === 0 ? ['quoral', rival] : [rival, 'quoral'];
 }
 
-type ContestSettings = ComparisonSettings & { readonly loads: readonly Load[] };
+type ContestSettings = ComparisonSettings & {
+  readonly loads: readonly Load[];
+  /** The length of a turn in the warm-up round. Default: that of the other rounds. */
+  readonly warmupRoundS?: number;
+};
 
 export class Contest<R extends Rival> {
   readonly #rival: R;
@@ -83,7 +87,7 @@ export async function runContest<R extends Rival>(
   for (let round = 0; round <= settings.rounds; round++) {
     for (const { load, rounds } of results) {
       shell.say(`${round === 0 ? 'warm-up round' : `round ${round} of ${settings.rounds}`}: ${load.name}`);
-      const turns = await contest.runRound(load, round);
+      const turns = await contest.runRound(load, round, round === 0 ? settings.warmupRoundS : undefined);
       if (round > 0) rounds.push(turns);
     }
   }

@@ -30,7 +30,7 @@ import { nativeContestant } from './contestants.js';
 import type { KillResult } from './kill-timeline.js';
 import { measureKill, OPERATION_TIMEOUT_MS } from './kill-timeline.js';
 import { GET_SET_LOADS, TRANSACTION_LOADS } from './loads.js';
-import { loadOptions } from './options.js';
+import { type ComparisonSettings, loadOptions } from './options.js';
 import { formatLoad, legendLines, methodLine } from './report.js';
 import type { Load } from './result.js';
 import { isComplete } from './result.js';
@@ -59,6 +59,11 @@ const OPTIONS = {
 
 type EtcdSettings = Settings<typeof OPTIONS>;
 
+interface ContestantSettings extends ComparisonSettings, Pick<EtcdSettings, 'endpoints'> {
+  readonly dataParent: string;
+  readonly kvd?: string | undefined;
+}
+
 export const etcdSuite = defineSuite({
   name: 'compare etcd',
   summary: 'the same load on etcd, then a kill of each',
@@ -72,19 +77,11 @@ loopback with temporary data.`,
 
   async run(settings, host) {
     const { shell, environment } = host;
-    const { charts, dataParent } = settings;
+    const { charts } = settings;
     const etcdVersion = programVersion(ETCD);
     // Fail on an unusable path now, not after minutes of measuring.
     if (charts !== undefined) await mkdir(charts, { recursive: true });
-    shell.say(`starting etcd ${etcdVersion} with ${MEMBERS} members`);
-    const etcd = await host.serverGroup(ETCD, dataParent);
-    await startEtcd(etcd);
-    shell.say(`starting ${MEMBERS} nodes`);
-    const cluster = await host.startCluster({ nodes: MEMBERS, fsync: 'always', dataParent });
-    const contestants = {
-      quoral: nativeContestant(cluster, settings, shell),
-      etcd: etcdContestant(etcd, settings),
-    };
+    const { etcd, cluster, contestants } = await startContestants(settings, host);
     const loads = await runContest('etcd', contestants, settings, shell);
     const kills = {
       quoral: await host.scoped(() => killQuoralNode(cluster, settings, host)),
@@ -137,7 +134,23 @@ function fittingLoads(loads: readonly Load[], given: Arguments): Load[] {
   });
 }
 
-function etcdContestant(etcd: ServerGroup, settings: EtcdSettings): Contestant {
+/** Starts both stores, which fsync before they reply. */
+export async function startContestants(settings: ContestantSettings, host: Host) {
+  const { shell } = host;
+  const { dataParent, kvd } = settings;
+  shell.say(`starting etcd with ${MEMBERS} members`);
+  const etcd = await host.serverGroup(ETCD, dataParent);
+  await startEtcd(etcd);
+  shell.say(`starting ${MEMBERS} nodes`);
+  const cluster = await host.startCluster({ nodes: MEMBERS, fsync: 'always', dataParent, kvd });
+  const contestants = {
+    quoral: nativeContestant(cluster, settings, shell),
+    etcd: etcdContestant(etcd, settings),
+  };
+  return { etcd, cluster, contestants };
+}
+
+function etcdContestant(etcd: ServerGroup, settings: ContestantSettings): Contestant {
   const shared = connectionSettings(settings, etcd.shell);
   return {
     pids: etcd.pids,

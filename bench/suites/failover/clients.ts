@@ -1,5 +1,6 @@
 /** Real Redis clients in Sentinel mode, with the settings of `cli/docs/failover.md`. */
 import { type Address, splitAddress } from '../../../src/ports/network.js';
+import { loadIoredis } from '../../protocols/ioredis.js';
 import { SERVICE_NAME } from '../../servers/redis-sentinels.js';
 
 export interface SentinelClient {
@@ -14,7 +15,7 @@ export interface SentinelClient {
 export const CLIENTS = { ioredis: openIoredis, 'node-redis': openNodeRedis };
 
 async function openIoredis(sentinels: readonly Address[]): Promise<SentinelClient> {
-  const { Redis } = await import('ioredis');
+  const Redis = await loadIoredis();
   const client = new Redis({
     name: SERVICE_NAME,
     sentinels: sentinels.map(splitAddress),
