@@ -1,6 +1,7 @@
 /** The options of `npm run sim`, and the shortest command that repeats a run. */
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
+import { parseLatencyMs } from '../../cli/dev/latency.js';
 import { FAULT_NAMES } from './faults.js';
 import { ENGINES, type GivenOptions, type SimulatedEngine, VIRTUAL_SECONDS_DEFAULT } from './options.js';
 
@@ -15,6 +16,7 @@ export const USAGE = `npm run sim -- [options]
   --virtual-seconds 60    how long clients work and faults strike
   --transactions          with clients that run multi-key transactions, for 30 virtual seconds by default
   --watch                 with watchers of keys and prefixes, and clients of a list
+  --latency 300ms         in three regions, with unequal round trips up to this, and jitter
   --scenario NAME         a scenario of scenarios/, with --seed; 'all' for all of them
   --explore [--runs 10000] explorations of the order of messages; with --seed 42 that one, with --minutes 10 for so long
   --planted [--name PART] runs the planted bugs, or those with PART in their names, and replaces stale seeds
@@ -60,6 +62,7 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
       'virtual-seconds': { type: 'string' },
       transactions: { type: 'boolean', default: false },
       watch: { type: 'boolean', default: false },
+      latency: { type: 'string' },
       scenario: { type: 'string' },
       explore: { type: 'boolean', default: false },
       runs: { type: 'string' },
@@ -82,6 +85,7 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
     ...(values.faults === undefined ? {} : { faults: faultsOf(values.faults) }),
     ...(values.transactions ? { transactions: true } : {}),
     ...(values.watch ? { watch: true } : {}),
+    ...(values.latency === undefined ? {} : { latencyMs: parseLatencyMs(values.latency) }),
   };
   const { scenario, explore, name, list, messages } = values;
   if (values.runs !== undefined && !explore) throw new Error('--runs is for --explore');
@@ -94,11 +98,12 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
 
 /** The shortest command that repeats a run. */
 export function commandOf(seed: number, given: GivenOptions): string {
-  const { nodes, clients, engine, faults, virtualSeconds, transactions, watch } = given;
+  const { nodes, clients, engine, faults, virtualSeconds, transactions, watch, latencyMs } = given;
   const parts = [
     `npm run sim -- --seed ${seed}`,
     ...(transactions ? ['--transactions'] : []),
     ...(watch ? ['--watch'] : []),
+    ...(latencyMs === undefined ? [] : [`--latency ${latencyMs}ms`]),
     ...(nodes === undefined ? [] : [`--nodes ${nodes}`]),
     ...(clients === undefined ? [] : [`--clients ${clients}`]),
     ...(engine === undefined ? [] : [`--engine ${engine}`]),

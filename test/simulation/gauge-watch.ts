@@ -8,6 +8,7 @@ import type { History } from './history.js';
 import type { Keys } from './keys.js';
 import { LIST_CLIENTS } from './list-client.js';
 import type { SimulationOptions } from './options.js';
+import { GROUPS } from './transactions/groups.js';
 import { TRANSACTION_CLIENTS } from './transactions/workload.js';
 import { WATCHERS } from './watches.js';
 import { BATCH_MAX } from './workload.js';
@@ -89,6 +90,10 @@ export function limitsOf(options: SimulationOptions, keys: Keys, history: Histor
   // A client works on one large value at a time; the last reads ask for all of them at once.
   const large =
     (clients * ROUNDS_MAX + keys.large.length) * options.largeBytes * Math.sign(keys.large.length);
+  // A read of several locked keys waits for each with a timer.
+  const blocked = options.transactions
+    ? TRANSACTION_CLIENTS * Math.max(...GROUPS.map((group) => group.keys.length))
+    : 0;
   const recent = history.mostWithin(2 * REQUEST_TIMEOUT_MS_MAX);
   return {
     requestsInFlight: asked + perKey,
@@ -99,7 +104,8 @@ export function limitsOf(options: SimulationOptions, keys: Keys, history: Histor
     outboxBytes: nodes * OUTBOX_BYTES_MAX + large * options.replicas,
     pendingCalls: nodes * (clients + CALLS_OF_LINK_MAX),
     // A scan that not enough members answered waits a moment before it asks again.
-    timers: TIMERS_OF_NODE_MAX + nodes + clients + (options.changeEveryMs > 0 ? TIMERS_OF_CHANGE_MAX : 0),
+    timers:
+      TIMERS_OF_NODE_MAX + nodes + clients + blocked + (options.changeEveryMs > 0 ? TIMERS_OF_CHANGE_MAX : 0),
     slotsWithoutVote: SLOT_COUNT,
     sockets: ROUNDS_MAX * (nodes + clients),
   };

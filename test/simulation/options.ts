@@ -67,6 +67,8 @@ export interface SimulationOptions {
   readonly transactions?: true;
   /** Adds the watchers of `watches.ts` and the clients of `list-client.ts`. It is never drawn. */
   readonly watch?: true;
+  /** Spreads the machines over three regions, with round trips of up to this long between them. It is never drawn. */
+  readonly latencyMs?: number;
 }
 
 export const ENGINES = ['level', 'log'] as const;
@@ -173,10 +175,22 @@ export function drawOptions(seed: number, given: GivenOptions = {}): SimulationO
     ...drawn,
     ...(isContended ? CONTENDED : {}),
     ...(given.transactions ? TRANSACTIONAL : {}),
+    ...(given.latencyMs === undefined ? {} : acrossRegions(drawn)),
     ...(known as GivenOptions),
   };
   const storing = options.weights.slice(0, options.nodes).filter((weight) => weight > 0).length;
   return { ...options, replicas: Math.min(options.replicas, storing) };
+}
+
+/** The regions provide the long delays. Requests last longer, so most would fail with the usual timeouts, tables and rate of faults. */
+function acrossRegions(drawn: Pick<SimulationOptions, 'requestsMax' | 'faultEveryMs'>): GivenOptions {
+  return {
+    delayMs: [0.1, 2],
+    budgetMs: [500, 10_000],
+    requestsMax: Math.max(24, drawn.requestsMax),
+    faultEveryMs: 2 * drawn.faultEveryMs,
+    virtualSeconds: VIRTUAL_SECONDS_DEFAULT,
+  };
 }
 
 /** Half of the clusters have equal machines only. In the others at least two of any three store something. */

@@ -11,11 +11,13 @@ import { Cluster } from '../support/cluster.js';
 import type { DecodedRecord } from '../support/decoded-record.js';
 import type { FrameClient } from '../support/frame-client.js';
 import type { Operation } from '../support/linearizability.js';
+import { Regions } from '../support/regions.js';
 import { Admin } from './admin.js';
 import { BackupTaker } from './backup-taker.js';
 import { findReplicaDifferences } from './checkers/replicas.js';
 import { ALL_CHECKERS } from './checkers.js';
 import { ConfigWatch } from './config-watch.js';
+import { distancesOf } from './distances.js';
 import type { Stage } from './fault.js';
 import { Nemesis } from './faults.js';
 import type { FinishedRun, Leftovers, Settled } from './finished-run.js';
@@ -109,6 +111,8 @@ class Simulation {
   readonly #endMs: number;
   #nemesis: Nemesis | undefined;
   #healedAt = 0;
+  /** Across regions, it grows by the time that the final transactions need in a healthy cluster. */
+  #recoveryMs = RECOVERY_MS;
   #convergedMs: number | undefined;
 
   constructor(options: SimulationOptions, hooks: SimulationHooks) {
@@ -138,10 +142,12 @@ class Simulation {
         if (message === 'cluster configuration') this.#configs.onAdopted(this.#cluster, node);
       },
     });
+    const regions = options.latencyMs === undefined ? undefined : new Regions(seed, options.latencyMs);
     for (const [i, weight] of options.weights.slice(0, options.nodes).entries())
-      this.#cluster.add(String.fromCharCode(97 + i), { weight });
+      this.#cluster.add(String.fromCharCode(97 + i), { weight, ...(regions && { zone: regions.zoneOf(i) }) });
     this.#transcript = new Transcript(this.#cluster.clock, hooks.onLine);
     const { network } = this.#cluster;
+    network.distanceMs = regions && distancesOf(regions, this.#cluster.names, seed);
     network.onPiece = (from, to, bytes) => this.#transcript.onPiece(from, to, bytes);
     if (hooks.messages === true) {
       const watch = new MessageWatch(this.#transcript);
@@ -214,11 +220,13 @@ class Simulation {
     await this.#converge();
     const unresolved = await this.#awaitSweep();
     const settled = [await this.#settle('after the faults')];
-    if (transactions !== undefined)
+    if (transactions !== undefined) {
+      this.#recoveryMs += transactions.finalRoundTrips * (this.#options.latencyMs ?? 0);
       await cluster.until(
         transactions.useEverywhere((problem) => this.#isTooLate(problem)),
-        RECOVERY_MS * 4,
+        this.#recoveryMs * 4,
       );
+    }
     await this.#everywhere(all, (name, client, key) => this.#writeAgain(name, client, key));
     await watches?.awaitLatest('after the last writes', this.#now + QUIET_MS);
     watches?.close();
@@ -374,8 +382,8 @@ class Simulation {
   }
 
   #isTooLate(problem: string): boolean {
-    if (this.#now < this.#healedAt + RECOVERY_MS) return false;
-    this.#unrecovered.push(`${problem}, ${RECOVERY_MS} ms after the last fault`);
+    if (this.#now < this.#healedAt + this.#recoveryMs) return false;
+    this.#unrecovered.push(`${problem}, ${this.#recoveryMs} ms after the last fault`);
     return true;
   }
 

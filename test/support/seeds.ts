@@ -7,11 +7,13 @@ export type SeedFile =
   | 'simulator'
   | 'transactions'
   | 'watch'
+  | 'regions'
   | 'explorer'
   | 'explorer-transactions'
   | 'differential'
   | 'fuzz'
-  | 'torture';
+  | 'torture'
+  | 'torture-regions';
 
 /** The seed of the fuzz and property tests. `npm test -- --fuzz` runs the files that import it, or `fast-check.ts`. */
 export const FUZZ_SEED = Number(process.env.QUORAL_FUZZ_SEED ?? fixedSeeds('fuzz')[0]);

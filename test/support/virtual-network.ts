@@ -62,6 +62,8 @@ export class VirtualNetwork {
   onPiece: ((from: string, to: string, bytes: Uint8Array) => void) | undefined;
   /** Sees everything that is written to a connection. */
   onWrite: ((socket: VirtualSocket, bytes: Uint8Array) => void) | undefined;
+  /** Added to every delay, also to one that {@link setDelay} has set. */
+  distanceMs: ((from: string, to: string) => number) | undefined;
   #nextPort = FIRST_PORT;
 
   constructor(options: VirtualNetworkOptions) {
@@ -165,7 +167,7 @@ export class VirtualNetwork {
   delay(from: string, to: string): number {
     const own = this.#linkDelays.size === 0 ? undefined : this.#linkDelays.get(linkName(from, to));
     const [min, max] = own ?? this.#delayMs;
-    return min + this.random.next() * (max - min);
+    return min + this.random.next() * (max - min) + (this.distanceMs?.(from, to) ?? 0);
   }
 
   /** Breaks every connection between two hosts; both sides notice. */

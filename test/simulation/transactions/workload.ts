@@ -18,6 +18,8 @@ export const TRANSACTION_CLIENTS = 6;
 const THINK_MS = [100, 300, 1000] as const;
 const RETRY_MS = 200;
 const TIMEOUT_MS = 6000;
+/** A snapshot and an update of one group, with the client's own reads. */
+const ROUND_TRIPS_PER_GROUP = 20;
 
 export class TransactionWorkload {
   readonly #context: WorkloadContext;
@@ -57,6 +59,11 @@ export class TransactionWorkload {
       await client.close();
     });
     await Promise.all([...clients, this.#repeat(4 * thinkMs, () => this.#glimpse())]);
+  }
+
+  /** The round trips that {@link useEverywhere} may take, one after the other. */
+  get finalRoundTrips(): number {
+    return this.#context.cluster.names.length * GROUPS.length * ROUND_TRIPS_PER_GROUP;
   }
 
   /**
