@@ -1,4 +1,5 @@
 /** The randomized tests that `npm run soak` runs, and the command line of each for a seed. */
+import { LATENCY_MS_MAX } from '../../cli/dev/latency.js';
 import type { SeedFile } from '../support/seeds.js';
 
 export interface Command {
@@ -25,6 +26,7 @@ export interface Instrument {
 
 const SIM = 'dist/test/simulation/main.js';
 const TORTURE_SECONDS = 60;
+const REGIONS = ['--latency', `${LATENCY_MS_MAX}ms`];
 
 function simulator(name: string, ...options: string[]): Instrument {
   return {
@@ -90,17 +92,31 @@ export const TORTURE: Instrument = {
   }),
 };
 
+export const TORTURE_REGIONS: Instrument = {
+  ...TORTURE,
+  name: 'torture-regions',
+  seedFile: 'torture-regions',
+  weight: 3,
+  command: (seed) => ({ args: [...TORTURE.command(seed, seed).args, ...REGIONS] }),
+};
+
 export const INSTRUMENTS: readonly Instrument[] = [
   simulator('simulator'),
   simulator('simulator-all-faults', '--faults', 'all'),
   simulator('simulator-transactions', '--transactions'),
   simulator('simulator-transactions-all-faults', '--transactions', '--faults', 'all'),
   { ...simulator('simulator-watch', '--watch'), seedFile: 'watch' },
+  { ...simulator('simulator-regions', ...REGIONS), seedFile: 'regions' },
+  {
+    ...simulator('simulator-regions-transactions', '--transactions', '--watch', ...REGIONS),
+    seedFile: 'regions',
+  },
   EXPLORER,
   EXPLORER_TRANSACTIONS,
   DIFFERENTIAL,
   FUZZ,
   TORTURE,
+  TORTURE_REGIONS,
 ];
 
 /** The command as it is typed into a shell. */

@@ -1,5 +1,6 @@
 /** Runs the workers of some workloads against a cluster, and records what they see. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { defaultTimeoutMs } from '../../src/base/limits.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import type { ConnectOptions } from '../../src/client/index.js';
 import type { ProxiedCluster } from '../support/proxied-cluster.js';
@@ -19,9 +20,13 @@ export interface LoadOptions {
   readonly libraryOptions?: ConnectOptions;
   readonly history: History;
   readonly seed: number;
+  /** The longest round trip between two nodes. */
+  readonly latencyMs?: number;
 }
 
 const FINAL_READ_ATTEMPTS = 3;
+/** Redis and HTTP clients wait this much longer for a reply than a node's own timeout. */
+const REPLY_GRACE_MS = 1000;
 
 export class Load {
   readonly #options: LoadOptions;
@@ -108,10 +113,11 @@ export class Load {
   }
 
   async #connect(protocol: Protocol, random: SeededRandom): Promise<Client> {
-    const { cluster, library, libraryOptions } = this.#options;
+    const { cluster, library, libraryOptions, latencyMs = 0 } = this.#options;
+    const timeoutMs = defaultTimeoutMs(latencyMs) + REPLY_GRACE_MS;
     const anyNode = () => cluster.endpoints[random.below(cluster.endpoints.length)]!;
-    if (protocol === 'redis') return new RedisClient(() => anyNode().address);
-    if (protocol === 'http') return new HttpClient(() => anyNode().httpAddress);
+    if (protocol === 'redis') return new RedisClient(() => anyNode().address, timeoutMs);
+    if (protocol === 'http') return new HttpClient(() => anyNode().httpAddress, timeoutMs);
     return LibraryClient.connect(
       library,
       cluster.endpoints.map(({ address }) => address),

@@ -16,7 +16,8 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const)
 console.log(options.repeatCommand);
 await run.execute();
 const { isOk, lines } = reportOf(run, options);
-const problems = isOk ? await checkErrorRates() : [];
+// The error rates are measured without a proxy, so a run with latency would only repeat them.
+const problems = isOk && options.latencyMs === 0 ? await checkErrorRates() : [];
 console.log([...lines, ...problems].join('\n'));
 if (problems.length > 0) console.log(`FAIL torture seed ${options.seed}: ${problems[0]!.split('\n')[0]}`);
 process.exitCode = isOk && problems.length === 0 ? 0 : 1;

@@ -3,12 +3,14 @@ import { randomInt } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { parseLatencyMs } from '../../cli/dev/latency.js';
 import { projectRoot } from '../support/project-root.js';
 
 export const USAGE = `Usage: npm run torture -- [options]
 
   --seed N               fixes the fault schedule and the workload (default: random)
   --seconds N            how long new faults are started (default: 60)
+  --latency TIME         three regions, with unequal round trips up to this, and jitter
   --build DIR            runs the nodes of another built checkout
   --client-build DIR     uses the client library of another built checkout
   --read-quorum N        passed to the nodes
@@ -18,6 +20,8 @@ export const USAGE = `Usage: npm run torture -- [options]
 export interface Options {
   readonly seed: number;
   readonly seconds: number;
+  /** The longest round trip between regions; 0 without regions. */
+  readonly latencyMs: number;
   /** Roots of built checkouts. */
   readonly build: string;
   readonly clientBuild: string;
@@ -36,6 +40,7 @@ export function parseOptions(args: string[]): Options | undefined {
     options: {
       seed: text,
       seconds: text,
+      latency: text,
       build: text,
       'client-build': text,
       'read-quorum': text,
@@ -56,6 +61,7 @@ export function parseOptions(args: string[]): Options | undefined {
   return {
     seed,
     seconds: wholeNumber('seconds', values.seconds ?? '60'),
+    latencyMs: parseLatencyMs(values.latency ?? '0'),
     build,
     clientBuild,
     nodeOptions,

@@ -5,6 +5,7 @@ import { messageOf } from '../../src/base/errors.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { type ProgramName, until } from '../process/program.js';
 import { ProxiedCluster } from '../support/proxied-cluster.js';
+import { Regions } from '../support/regions.js';
 import { CALM_OPERATIONS_MIN, type Episode } from './availability.js';
 import { loadLibrary } from './clients/library.js';
 import { faultSchedule, NODES_AT_START } from './faults.js';
@@ -55,17 +56,18 @@ export class Run {
   }
 
   async #execute(): Promise<void> {
-    const { seed, build, clientBuild, nodeOptions, hasTransactions } = this.#options;
+    const { seed, build, clientBuild, nodeOptions, hasTransactions, latencyMs } = this.#options;
     const program = join(build, 'dist/cli/kvd.js') as ProgramName;
-    const cluster = await ProxiedCluster.create({
-      program,
-      options: ['--cache-mb', `${CACHE_MB}`, ...nodeOptions],
-    });
+    const launch = { program, options: ['--cache-mb', `${CACHE_MB}`, ...nodeOptions] };
+    const cluster = await ProxiedCluster.create(
+      launch,
+      latencyMs > 0 ? new Regions(seed, latencyMs) : undefined,
+    );
     this.#cluster = cluster;
     await cluster.form(NODES_AT_START);
     const random = new SeededRandom(seed);
     const library = await loadLibrary(clientBuild);
-    this.#load = new Load({ cluster, library, history: this.history, seed: random.u32() });
+    this.#load = new Load({ cluster, library, history: this.history, seed: random.u32(), latencyMs });
     await this.#load.start([...createWorkloads(), ...(hasTransactions ? createTransactionWorkloads() : [])]);
     await this.#runWithoutFaults(WARM_UP_OPERATIONS);
     this.period.startMs = this.history.nowMs();

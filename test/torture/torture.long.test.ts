@@ -13,12 +13,13 @@ async function torture(t: Test, args: string) {
   return { code, output, stderr, lastLine: output.trimEnd().split('\n').at(-1)! };
 }
 
-t.test('a fixed seed passes', async (t) => {
-  const { code, output, stderr, lastLine } = await torture(t, '--seed 1 --seconds 60');
-  if (code !== 0) process.stderr.write(`${output}${stderr}`);
-  t.equal(code, 0);
-  t.matchStrict(lastLine, /^ok {3}torture seed 1: /, lastLine);
-});
+for (const args of ['--seed 1 --seconds 60', '--seed 1 --seconds 10 --latency 300ms'])
+  t.test(`${args} passes`, async (t) => {
+    const { code, output, stderr, lastLine } = await torture(t, args);
+    if (code !== 0) process.stderr.write(`${output}${stderr}`);
+    t.equal(code, 0);
+    t.matchStrict(lastLine, /^ok {3}torture seed 1: /, lastLine);
+  });
 
 t.test('R=W=1 is caught', async (t) => {
   const args = '--seed 1 --seconds 10 --read-quorum 1 --write-quorum 1';

@@ -11,7 +11,7 @@ import type { Command } from './model.js';
 /** Relative frequencies of commands. */
 export type Mix = Partial<Record<Exclude<Command['kind'], 'lock' | 'release'>, number>>;
 
-const BATCH_KEYS = 50;
+const BATCH_KEYS = 250;
 
 export class Worker {
   readonly name: string;

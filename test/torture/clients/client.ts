@@ -21,9 +21,6 @@ export interface Client {
   close(): Promise<void>;
 }
 
-/** How long Redis and HTTP clients wait for a reply: longer than a node's own budget of 2 s. */
-export const REPLY_TIMEOUT_MS = 3000;
-
 export function ok(reply: Reply): Outcome {
   return { status: 'ok', reply };
 }

@@ -6,7 +6,7 @@ import type { RecordedTransaction } from '../../support/recorded-transaction.js'
 import { accessesOf, type Instruction, type Program } from '../../support/transaction-program.js';
 import type { Outcome } from '../history.js';
 import type { Command } from '../model.js';
-import { type Client, errorOutcome, ok, REPLY_TIMEOUT_MS } from './client.js';
+import { type Client, errorOutcome, ok } from './client.js';
 
 interface Route {
   readonly method: string;
@@ -33,10 +33,12 @@ const TRANSACTION: Route = { method: 'POST', headers: { 'content-type': 'applica
 
 export class HttpClient implements Client {
   readonly #pickAddress: () => string;
+  readonly #timeoutMs: number;
   readonly #agent = new Agent({ keepAlive: true });
 
-  constructor(pickAddress: () => string) {
+  constructor(pickAddress: () => string, timeoutMs: number) {
     this.#pickAddress = pickAddress;
+    this.#timeoutMs = timeoutMs;
   }
 
   supports(kind: Command['kind']): boolean {
@@ -85,7 +87,7 @@ export class HttpClient implements Client {
     body: string | undefined,
   ): Promise<IncomingMessage> {
     const url = `http://${this.#pickAddress()}/v1/${path}`;
-    const options = { method, headers, agent: this.#agent, signal: AbortSignal.timeout(REPLY_TIMEOUT_MS) };
+    const options = { method, headers, agent: this.#agent, signal: AbortSignal.timeout(this.#timeoutMs) };
     return new Promise((resolve, reject) => {
       request(url, options, resolve).on('error', reject).end(body);
     });

@@ -8,7 +8,7 @@ import { drawRedisForm, type Exchange, runOverRedis } from '../../support/redis-
 import type { Program } from '../../support/transaction-program.js';
 import type { Outcome, PipelineMode } from '../history.js';
 import type { Command } from '../model.js';
-import { type Client, errorOutcome, ok, REPLY_TIMEOUT_MS, type Request } from './client.js';
+import { type Client, errorOutcome, ok, type Request } from './client.js';
 
 /** The command name, and the words that follow key and value. */
 const WORDS: Partial<Record<Command['kind'], readonly [string, ...string[]]>> = {
@@ -25,10 +25,12 @@ const WORDS: Partial<Record<Command['kind'], readonly [string, ...string[]]>> = 
 
 export class RedisClient implements Client {
   readonly #pickAddress: () => string;
+  readonly #timeoutMs: number;
   readonly #connections = new Map<string, RespClient>();
 
-  constructor(pickAddress: () => string) {
+  constructor(pickAddress: () => string, timeoutMs: number) {
     this.#pickAddress = pickAddress;
+    this.#timeoutMs = timeoutMs;
   }
 
   supports(kind: Command['kind']): boolean {
@@ -53,7 +55,7 @@ export class RedisClient implements Client {
       const connection = await connecting;
       connection.send(Buffer.concat(commands.map((words) => encodeCommand(words))));
       const replies: Reply[] = [];
-      for (const _ of commands) replies.push(await connection.reply(REPLY_TIMEOUT_MS));
+      for (const _ of commands) replies.push(await connection.reply(this.#timeoutMs));
       isBroken = false;
       return replies;
     };
@@ -75,13 +77,13 @@ export class RedisClient implements Client {
       isSent = true;
       const commands = [...prelude, ...requests.map(({ key, command }) => wordsOf(key, command))];
       connection.send(Buffer.concat(commands.map((words) => encodeCommand(words))));
-      for (const _ of prelude) await connection.reply(REPLY_TIMEOUT_MS);
+      for (const _ of prelude) await connection.reply(this.#timeoutMs);
       return connection;
     };
     const sent = send();
     let previous: Promise<unknown> = sent;
     return requests.map(({ command }) => {
-      const reply = previous.then(async () => (await sent).reply(REPLY_TIMEOUT_MS));
+      const reply = previous.then(async () => (await sent).reply(this.#timeoutMs));
       previous = reply;
       return reply.then(
         (received) => outcomeOf(command, received),
