@@ -54,6 +54,7 @@ export class TransactionView {
   readonly #written = new Map<string, FoundKey>();
   readonly #undoLog: [key: string, before: FoundKey | undefined][] = [];
   readonly #results = { cover: (bytes: number) => this.charge(bytes) };
+  #missingMin = MISSING_MIN;
   #copiedBytes = 0;
   #keptBytes = 0;
   #resultBytes = 0;
@@ -127,6 +128,11 @@ export class TransactionView {
     }
   }
 
+  /** Another request begins within this run, and may add as many keys as the first. */
+  allowMoreMissing(): void {
+    this.#missingMin = this.missing.size + MISSING_MIN;
+  }
+
   savepoint(): number {
     return this.#undoLog.length;
   }
@@ -147,7 +153,7 @@ export class TransactionView {
     const room = isReadOnly ? Number.POSITIVE_INFINITY : TRANSACTION_KEYS_MAX - states.size;
     if (room <= 0) this.#exceed(TOO_MANY_KEYS);
     // Only the first missing key is certainly needed: the run may touch the others because that one read as absent.
-    if (this.missing.size < Math.min(room, Math.max(MISSING_MIN, states.size))) this.missing.add(name);
+    if (this.missing.size < Math.min(room, Math.max(this.#missingMin, states.size))) this.missing.add(name);
     this.misses++;
     return UNREAD;
   }

@@ -10,6 +10,7 @@ export const WRONG_TYPE = `WRONGTYPE ${WRONG_TYPE_MESSAGE}`;
 /** Definite: the command did not run. */
 export const ABORTED =
   'ABORTED not executed, because it was pipelined behind a command whose outcome is unknown';
+export const CLOSED = 'ABORTED not executed, because the connection is closed';
 const MAY_HAVE_HAPPENED = '; it may have happened';
 
 const REDIS_CODES: Partial<Record<ErrorCode, string>> = {

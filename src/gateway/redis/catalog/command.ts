@@ -128,6 +128,8 @@ export interface Rest<Context> {
   (context: Context): void;
   /** Set if the step has failed. The rest only replies with this error. */
   readonly errorText?: string;
+  /** The declared keys, if it runs a script that may write. */
+  readonly writableKeys?: readonly Uint8Array[] | undefined;
 }
 
 /** A definition with its defaults, and with everything that follows from it. */
@@ -146,9 +148,9 @@ export interface KnownCommand<Context = never>
   readonly isPlainRead: boolean;
   /**
    * Its part in the batches of a pipeline. An atomic operation `leads`. A read or a plain write is cheaper than one, and so only `joins`
-   * a batch that is waiting anyway.
+   * a batch that is waiting anyway. A `script` that may write shares a batch only with others.
    */
-  readonly batching: 'leads' | 'joins' | 'never';
+  readonly batching: 'leads' | 'joins' | 'script' | 'never';
   /** Reads or writes keys, directly or through a transaction, or publishes a message that may announce a write. */
   readonly usesData: boolean;
   /** Looks up its subcommands. */

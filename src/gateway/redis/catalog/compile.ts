@@ -62,7 +62,14 @@ function withOwnFirstKey(docs: readonly ArgumentDoc[]): ArgumentDoc[] {
   return docs.map((doc, i) => (i > first && doc.type === 'key' ? { ...doc, keySpec: 1 } : doc));
 }
 
-function batchingOf({ flags, needsView, hasOwnQuorum, isPlainWrite }: Definition): KnownCommand['batching'] {
+function batchingOf({
+  flags,
+  group,
+  needsView,
+  hasOwnQuorum,
+  isPlainWrite,
+}: Definition): KnownCommand['batching'] {
+  if (group === 'scripting' && needsView === true && !flags.includes('readonly')) return 'script';
   if (needsView === true || hasOwnQuorum === true) return 'never';
   return flags.includes('write') && isPlainWrite !== true ? 'leads' : 'joins';
 }

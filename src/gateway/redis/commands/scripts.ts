@@ -9,7 +9,7 @@ import { READ, READ_WRITE } from '../../../service/access/key-access.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, keywordAt } from '../arguments.js';
 import { NOT_AN_INTEGER, ReplyError } from '../errors.js';
-import type { Command, Session } from '../execution/command-context.js';
+import type { Command, CommandContext, Session } from '../execution/command-context.js';
 import { type Prepared, preparing } from '../execution/preparation.js';
 import { type ScriptArguments, scriptRequest } from '../execution/script-request.js';
 import { OK, type Reply } from '../replies.js';
@@ -131,7 +131,8 @@ function runner(session: Session, script: Script, parsed: ScriptArguments): Prep
   const hasNoWrites = script.flags?.has('no-writes');
   if (parsed.isReadOnly && hasNoWrites === false) throw new ReplyError(MAY_WRITE);
   const request = scriptRequest(session, script, hasNoWrites ? { ...parsed, isReadOnly: true } : parsed);
-  return (context) => context.transact(request);
+  const writableKeys = request.isReadOnly ? undefined : request.keys;
+  return Object.assign((context: CommandContext) => context.transact(request), { writableKeys });
 }
 
 function replying(reply: Reply): Prepared {

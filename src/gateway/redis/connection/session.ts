@@ -115,7 +115,7 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
       this.connection.destroy();
       return true;
     }
-    if (this.#pipeline.order.isExclusive || this.#pipeline.isPaused || this.#isFull()) return this.#wait();
+    if (this.#pipeline.isExclusive || this.#pipeline.isPaused || this.#isFull()) return this.#wait();
     if (args.problem !== '') return this.#refuse(`ERR ${args.problem}`);
     const container = this.commands.find(args.bytes, args.start(0), args.length(0));
     if (container === undefined) return this.#refuse(unknownCommand(args, this.store.access.isLoggedIn));

@@ -1,12 +1,18 @@
 /** Runs commands one after another on a view: those of an EXEC, or of a pipeline. */
 
 import { definite } from '../../../base/errors.js';
+import { currentMeter } from '../../../base/work-meter.js';
 import { SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED } from '../../../ops/sequence.js';
+import { PROGRAM_BYTES_MAX } from '../../../transactions/program.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
+import { renewScriptLimit } from '../scripts/lua-steps.js';
 import type { BufferedReply } from './buffered-exchange.js';
 import type { RunnableCommand, Session } from './command-context.js';
 import { runOnView } from './view-runner.js';
+
+/** For the requests of a pipelined list, and for its output. It leaves room in a program and its result. */
+export const PIPELINED_BYTES_MAX = PROGRAM_BYTES_MAX / 2;
 
 export interface ListedCommand {
   /** If it has a `prepare` step, its `begin` is the result of that. */
@@ -19,7 +25,7 @@ export interface ListedCommand {
 
 export interface CommandList {
   readonly commands: readonly ListedCommand[];
-  /** The commands are separate requests, which their pipeline counts. */
+  /** The commands are separate requests, which their pipeline counts. Each has its own limits, and a run may end after any of them. */
   readonly isPipelined: boolean;
 }
 
@@ -31,6 +37,8 @@ export function runList(
   heldBytes = 0,
 ): readonly BufferedReply[] {
   const replies: BufferedReply[] = [];
+  const meter = currentMeter()!;
+  const stepsMax = meter.steps + session.host.service.work.limits.turnSteps;
   let bytes = heldBytes;
   for (const { command, args, database, refusal } of commands) {
     if (view.hasExceededLimit) break;
@@ -41,6 +49,11 @@ export function runList(
     view.keepResult(0);
     view.keep(reply.bytes.length);
     replies.push(reply);
+    if (!isPipelined) continue;
+    bytes += session.runStatistics!.messages.renewLimit();
+    if (bytes > PIPELINED_BYTES_MAX || meter.steps > stepsMax) break;
+    renewScriptLimit();
+    view.allowMoreMissing();
   }
   return replies;
 }

@@ -41,7 +41,8 @@ export function listProgram(session: Session, list: CommandList): Program<Counte
     encode,
     decodeResult(bytes) {
       const result = decodeResult(bytes);
-      if (result.value.length !== list.commands.length) throw malformedResult();
+      const [count, countMax] = [result.value.length, list.commands.length];
+      if (count > countMax || count < (list.isPipelined ? 1 : countMax)) throw malformedResult();
       return result;
     },
   };

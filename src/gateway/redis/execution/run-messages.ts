@@ -21,6 +21,13 @@ export class RunMessages {
     this.list.push(message);
   }
 
+  /** Gives the next request of the run the whole limit. @returns the size of the previous request's messages. */
+  renewLimit(): number {
+    const bytes = this.#bytes;
+    this.#bytes = 0;
+    return bytes;
+  }
+
   /** Keeps only the first `count` messages. */
   rollBack(count: number): void {
     for (const message of this.list.splice(count)) this.#bytes -= sizeOf(message);

@@ -79,12 +79,14 @@ export class ScriptGuesses {
 class Discovery {
   /** The calls that have added a key for the next run. */
   fruitfulCalls = 0;
-  /** The calls of a void run since the last of those. */
+  /** The calls since the last of those, once a call has missed. */
   fruitlessCalls = 0;
   didLastCallMiss = false;
   readonly #view: TransactionView;
   /** The latest true replies, by {@link patternsOf} their calls. */
   readonly #samples: Map<string, ScriptValue> | undefined;
+  /** Those of the scripts before this one on the view. */
+  readonly #earlierMisses: number;
   #misses: number;
   #missingKeys: number;
   #trueReplies = 0;
@@ -93,6 +95,7 @@ class Discovery {
   constructor(view: TransactionView, isGuessing: boolean) {
     this.#view = view;
     this.#samples = isGuessing ? new Map() : undefined;
+    this.#earlierMisses = view.misses;
     this.#misses = view.misses;
     this.#missingKeys = view.missing.size;
   }
@@ -120,7 +123,7 @@ class Discovery {
     if (missing.size > this.#missingKeys) {
       this.fruitfulCalls++;
       this.fruitlessCalls = 0;
-    } else if (missing.size > 0) this.fruitlessCalls++;
+    } else if (misses > this.#earlierMisses) this.fruitlessCalls++;
     this.didLastCallMiss = misses > this.#misses;
     this.#misses = misses;
     this.#missingKeys = missing.size;

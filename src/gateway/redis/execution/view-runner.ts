@@ -117,7 +117,8 @@ class ViewRunner implements Runner {
       reply = run(this.#view);
     } catch (error) {
       if (!(error instanceof KvError || error instanceof ReplyError)) throw error;
-      this.#view.rollBack(savepoint);
+      // A void run stops its scripts early. With their writes, the next ones find the keys that they will need.
+      if (!this.#view.isVoid) this.#view.rollBack(savepoint);
       messages.rollBack(messageCount);
       return context.fail(errorTextOf(error));
     }

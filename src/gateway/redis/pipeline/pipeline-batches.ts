@@ -9,7 +9,7 @@
 import { KvError } from '../../../base/errors.js';
 import type { RequestArguments, RequestParser } from '../../../wire/resp/request-parser.js';
 import { refusalOf } from '../catalog/authorization.js';
-import { ABORTED } from '../errors.js';
+import { ABORTED, CLOSED } from '../errors.js';
 import type { Session } from '../execution/command-context.js';
 import { KeySequence } from '../execution/key-sequence.js';
 import { OperationRunner } from '../execution/operation-runner.js';
@@ -19,7 +19,7 @@ import { mayBeBatched, PIPELINE_DEPTH_MAX } from './pipeline-rule.js';
 import type { ReplyOrder } from './reply-order.js';
 
 /** The most request bytes that one connection keeps for batches, and so the most in one batch. Further commands stay in the parser. */
-const REQUEST_BYTES_MAX = 1024 * 1024;
+export const REQUEST_BYTES_MAX = 1024 * 1024;
 /** A batch ends before its results exceed this. The largest value fits. */
 const ANSWER_BYTES_MAX = 32 * 1024 * 1024;
 
@@ -162,8 +162,6 @@ export class PipelineBatches {
   }
 }
 
-const CLOSED = 'ABORTED not executed, because the connection is closed';
-
 /**
  * How many commands of a failed batch get its error. A definite error may be due to any one of them, so the first runs again alone,
  * unless it has used up its time.
@@ -181,7 +179,7 @@ function batchFrom(first: BatchMember): BatchMember[] {
   return members;
 }
 
-function requestBytesOf({ startOffset, endOffset }: PipelineEntry): number {
+export function requestBytesOf({ startOffset, endOffset }: PipelineEntry): number {
   return endOffset - startOffset;
 }
 

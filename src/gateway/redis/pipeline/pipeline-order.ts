@@ -11,7 +11,7 @@
  * - A message joins the messages in flight, because every receiver gets them in the order in which they started.
  *
  * A command that need only follow commands on its key may also be admitted to the end of that key's *chain*, where it does not block later
- * requests. It counts as in flight, and `pipeline-batches.ts` begins it in its turn.
+ * requests. It counts as in flight, and `pipeline-batches.ts` begins it in its turn. `script-batches.ts` does the same for a script behind other scripts.
  */
 
 import type { PipelineMode } from '../../../options/redis-modes.js';
@@ -87,9 +87,14 @@ export class PipelineOrder<S extends OrderedStep> {
     this.#ahead = ahead;
   }
 
-  /** A command runs alone, so the next request need not be examined. */
+  /** A command runs alone. */
   get isExclusive(): boolean {
     return this.#alone > 0;
+  }
+
+  /** The number of steps in flight. */
+  get running(): number {
+    return this.#running;
   }
 
   /** Unless it must wait, the step is in flight from now until {@link onEnd}. At most {@link PIPELINE_DEPTH_MAX} may be. */
@@ -107,6 +112,18 @@ export class PipelineOrder<S extends OrderedStep> {
     this.#unknown.add(step, cause!);
     this.#enter(step, 0);
     return step.usesData ? 'abort' : 'start';
+  }
+
+  /** {@link admit} for a step that the caller keeps behind all steps in flight. Until it ends, the caller admits no step in another way. */
+  admitBehindAll(step: S): 'follow' | 'wait' {
+    if (this.#unknown.before(step, true) !== undefined) return 'wait';
+    this.#enter(step, this.mode === 'strict' ? 0 : this.#positionInRun(step));
+    return 'follow';
+  }
+
+  /** The next fence begins a new run, and so follows all earlier steps. */
+  endRun(): void {
+    this.#runLength = 0;
   }
 
   onEnd(step: S): void {

@@ -12,9 +12,10 @@ import { KeylessWork } from '../execution/keyless-work.js';
 import { recordCommand } from './command-timing.js';
 import { PipelineBatches } from './pipeline-batches.js';
 import { type EntryOwner, PipelineEntry } from './pipeline-entry.js';
-import { type LookAhead, PipelineOrder } from './pipeline-order.js';
+import { type Decision, type LookAhead, PipelineOrder } from './pipeline-order.js';
 import { roleOf } from './pipeline-rule.js';
 import { ReplyOrder } from './reply-order.js';
+import { ScriptBatches } from './script-batches.js';
 import { StrictReads } from './strict-reads.js';
 
 /** The estimated memory that a running command takes for each argument, besides its bytes. */
@@ -44,6 +45,7 @@ export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
   readonly #session: PipelineSession;
   readonly #input: PipelineInput;
   readonly #batches: PipelineBatches;
+  readonly #scripts: ScriptBatches;
   readonly #keyless: KeylessWork;
   readonly #reply = new ReplyWriter();
   readonly #pool: PipelineEntry[] = [];
@@ -65,13 +67,19 @@ export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
     this.replies = new ReplyOrder(session.outbox, session.memory.account);
     this.order = new PipelineOrder(host.pipelineMode, this);
     this.#batches = new PipelineBatches(session, input.parser, this.replies);
+    this.#scripts = new ScriptBatches(session, input.parser, this.order);
     this.#keyless = new KeylessWork(host.service.work, () => faults.run(() => session.resumeRequests()));
     this.strictReads = new StrictReads(session.store, host.clock);
   }
 
   /** Bytes of the requests that were admitted for a batch. */
   get batchedBytes(): number {
-    return this.#batches.bytes;
+    return this.#batches.bytes + this.#scripts.bytes;
+  }
+
+  /** No request can start, so the next need not be examined. */
+  get isExclusive(): boolean {
+    return this.order.isExclusive && this.#scripts.entries.length === 0;
   }
 
   /** The connection has used up its share of the work budget. */
@@ -83,7 +91,7 @@ export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
   start(command: RunnableCommand, args: RequestArguments): boolean | KvError {
     const entry = this.#pool.pop() ?? new PipelineEntry(this.#session, this);
     const problem = this.#describe(entry, command, args);
-    const decision = problem === undefined ? this.order.admit(entry) : undefined;
+    const decision = problem === undefined ? this.#admit(entry) : undefined;
     if (decision === undefined || decision === 'wait') {
       this.#pool.push(entry);
       return problem ?? false;
@@ -95,13 +103,18 @@ export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
     const requestBytes =
       entry.endOffset - entry.startOffset + args.count * ARGUMENT_BYTES + this.#session.transaction.bytes;
     if (requestBytes > UNRESERVED_BYTES_MAX) this.#beginLargeRequest(entry, requestBytes);
-    if (decision === 'follow' || (decision === 'start' && this.#batches.shouldLead(entry, args)))
+    if (command.batching === 'script' && decision !== 'abort') this.#scripts.add(entry, args, decision);
+    else if (decision === 'follow' || (decision === 'start' && this.#batches.shouldLead(entry, args)))
       this.#batches.hold(entry, args);
     else if (decision !== 'abort' && !command.usesData) this.#beginKeyless(entry, args);
     else if (decision !== 'abort') entry.invocation.begin(args);
     else if (command.abort === undefined) entry.invocation.fail(ABORTED);
     else command.abort(entry.invocation, args, ABORTED);
     return true;
+  }
+
+  #admit(entry: PipelineEntry): Decision {
+    return this.#scripts.entries.length === 0 ? this.order.admit(entry) : this.#scripts.admit(entry);
   }
 
   #beginKeyless(entry: PipelineEntry, args: RequestArguments): void {
@@ -189,6 +202,7 @@ export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
       const next = entry.laterOnKey;
       this.order.onEnd(entry);
       this.#batches.onEnd(entry, next);
+      if (entry.command.batching === 'script') this.#scripts.onEnd(entry);
     }
     if (entry.requestBytes > 0) this.#endLargeRequest(entry);
     this.replies.end(entry, this.#onDequeued);
@@ -211,6 +225,7 @@ export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
     entry.unknownOutcome = this.order.onUnknownOutcome(entry);
     this.#input.beginBacklog();
     this.#batches.abortBehind(entry);
+    this.#scripts.abortWaiting();
     this.#input.receiveBacklog(sendError);
   }
 }

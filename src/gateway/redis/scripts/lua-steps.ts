@@ -5,6 +5,11 @@ import { SCRIPT_STEPS_MAX } from '../../../scripting/limits.js';
 /** All scripts of a MULTI share the limit, because they run in one turn. */
 const stepsOfScripts = new WeakMap<WorkMeter, number>();
 
+/** Gives the next script of the current run the whole limit. */
+export function renewScriptLimit(): void {
+  stepsOfScripts.delete(currentMeter()!);
+}
+
 export class LuaSteps {
   readonly meter = currentMeter()!;
   /** What the interpreter may take. */
