@@ -46,7 +46,11 @@ export function listLoader(host: RedisHost): Loader {
       commands.push({ command, args, database, refusal });
     }
     const list = { commands, isPipelined: input.isPipelined };
-    return (view) => runCounted(session, () => runList(session, view, list));
+    return (view) => {
+      // Scripts may guess. If wrong guesses exceed a limit, the sender runs the transaction again.
+      view.onGuess = () => {};
+      return runCounted(session, () => runList(session, view, list));
+    };
   });
 }
 
