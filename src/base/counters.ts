@@ -53,9 +53,17 @@ export const TRANSACTION_COUNTERS = {
     'transaction_commits_total',
     'Transactions with several keys that this node has coordinated and committed.',
   ),
+  attempts: counter(
+    'transaction_attempts_total',
+    'Runs of the commit protocol on this node. Transactions that wait together share one.',
+  ),
+  forwarded: counter(
+    'transaction_forwarded_total',
+    'Contended transactions that this node has sent to another.',
+  ),
   aborts: counter(
     'transaction_aborts_total',
-    'Attempts of such transactions that ended without a commit: after a conflict, a changed WATCH or a failure.',
+    'Times that a transaction left an attempt without a commit: after a conflict, a changed WATCH or a failure.',
   ),
   conflicts: counter(
     'transaction_conflicts_total',

@@ -19,10 +19,15 @@ export interface KeyWindowOptions {
   readonly start: (index: number) => void;
 }
 
+export interface KeyFailure {
+  readonly index: number;
+  readonly error: unknown;
+}
+
 export class KeyWindow {
+  readonly failures: KeyFailure[] = [];
   readonly #options: KeyWindowOptions;
   readonly #refused: number[] = [];
-  readonly #failures: { index: number; error: unknown }[] = [];
   #width: number;
   #next = 0;
   #running = 0;
@@ -55,7 +60,7 @@ export class KeyWindow {
     if (this.#width > 1 && error instanceof KvError && error.code === 'BUSY' && error.definite) {
       this.#width--;
       this.#refused.push(index);
-    } else this.#failures.push({ index, error });
+    } else this.failures.push({ index, error });
     this.onDone();
   }
 
@@ -72,12 +77,12 @@ export class KeyWindow {
     }
     this.#isStarting = false;
     if (this.#running === 0)
-      this.#resolve(this.#failures.sort((a, b) => a.index - b.index).map(({ error }) => error));
+      this.#resolve(this.failures.sort((a, b) => a.index - b.index).map(({ error }) => error));
   }
 
   #hasMore(): boolean {
     const { count, stopsOnError } = this.#options;
-    if (stopsOnError && this.#failures.length > 0) return false;
+    if (stopsOnError && this.failures.length > 0) return false;
     return this.#refused.length > 0 || this.#next < count;
   }
 }
@@ -88,7 +93,7 @@ export async function forEachKey<T, R>(
   run: (item: T) => Promise<R>,
   width: number,
   stopsOnError: boolean,
-): Promise<{ results: R[]; errors: unknown[] }> {
+): Promise<{ results: R[]; errors: unknown[]; failures: readonly KeyFailure[] }> {
   const results: R[] = new Array(items.length);
   const start = (i: number): void =>
     void run(items[i]!).then(
@@ -99,7 +104,7 @@ export async function forEachKey<T, R>(
       (error: unknown) => window.onFailed(i, error),
     );
   const window = new KeyWindow({ count: items.length, width, stopsOnError, start });
-  return { results, errors: await window.run() };
+  return { results, errors: await window.run(), failures: window.failures };
 }
 
 /** Returns all results, or throws the first error. No further items start after an error. */

@@ -1,23 +1,25 @@
 /** The time that a transaction, or a request that waits for one, has left. */
 import { definite, type KvError } from '../base/errors.js';
-import { REQUEST_TIMEOUT_MS_DEFAULT } from '../base/limits.js';
 import type { Clock } from '../ports/clock.js';
 import { pause } from '../ports/pause.js';
+import type { RoundTrips } from '../replication/round-trips.js';
 
 export class Deadline {
+  /** Monotonic. */
+  readonly atMs: number;
   readonly #clock: Clock;
-  readonly #atMs: number;
   readonly #message: string;
+  readonly #roundTrips: RoundTrips;
 
-  /** @param atMs monotonic. */
-  constructor(clock: Clock, atMs: number, message: string) {
+  constructor(clock: Clock, atMs: number, message: string, roundTrips: RoundTrips) {
+    this.#roundTrips = roundTrips;
     this.#clock = clock;
-    this.#atMs = atMs;
+    this.atMs = atMs;
     this.#message = message;
   }
 
   get remainingMs(): number {
-    return this.#atMs - this.#clock.monotonicMs();
+    return this.atMs - this.#clock.monotonicMs();
   }
 
   /** Definite, so check the deadline only before a step that decides. */
@@ -34,7 +36,7 @@ export class Deadline {
   step(): { readonly timeoutMs: number } {
     this.check();
     const { remainingMs } = this;
-    return { timeoutMs: remainingMs < REQUEST_TIMEOUT_MS_DEFAULT ? Math.ceil(remainingMs) : 0 };
+    return { timeoutMs: remainingMs < this.#roundTrips.requestTimeoutMs ? Math.ceil(remainingMs) : 0 };
   }
 
   /** Waits for a promise. @throws {@link error} if the deadline comes first. */

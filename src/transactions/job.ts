@@ -3,26 +3,34 @@
 import { latin1, latin1Bytes } from '../base/bytes.js';
 import { definite } from '../base/errors.js';
 import type { FoundKey } from '../ops/key-view.js';
-import type { Watch } from '../ops/sequence.js';
+import { isUnchanged, type Watch } from '../ops/sequence.js';
+import type { RoundTrips } from '../replication/round-trips.js';
 import type { ResultMemory } from '../scheduling/memory/result-memory.js';
 import { POSTPONED, Ticket, type WorkBudget } from '../scheduling/work-budget.js';
 import type { Deadline } from './deadline.js';
-import type { TransactionOutcome, TransactionRequest } from './request.js';
-import { NO_WRITES, type Writes } from './transaction-record.js';
-import { TransactionView, type ViewAccess } from './view.js';
+import type { Program } from './program.js';
+import type { Sender, TransactionOutcome, TransactionRequest } from './request.js';
+import { RunClock } from './run-clock.js';
+import { TransactionView, type ViewAccess, type ViewStates, type ViewWrites } from './view.js';
 
-/** A run that counts, provided that the states it saw held at one instant. */
+/** A run counts if it is not void, and the states that it saw held at one instant. */
 export interface Run<R> {
-  readonly writes: Writes;
+  readonly writes: ViewWrites;
+  /** It missed keys, which the job now includes. */
+  readonly isVoid?: boolean;
   /** @throws what the function threw. */
   outcome(): TransactionOutcome<R>;
 }
 
-export const WATCH_CHANGED: Run<never> = { writes: NO_WRITES, outcome: () => ({ isCommitted: false }) };
+export const NOTHING_WRITTEN: ViewWrites = new Map();
+export const WATCH_CHANGED: Run<never> = { writes: NOTHING_WRITTEN, outcome: () => ({ isCommitted: false }) };
 
 const NOTHING_WATCHED: ReadonlyMap<string, Watch> = new Map();
-/** A rerun with more keys keeps the time of the void run, which may be part of their names, unless that is this old. */
-const SAME_TIME_MS_MAX = 250;
+
+export interface JobParts {
+  readonly work: WorkBudget;
+  readonly roundTrips: RoundTrips;
+}
 
 export interface JobCaller {
   readonly access: ViewAccess;
@@ -31,6 +39,8 @@ export interface JobCaller {
 }
 
 export class Job<R> {
+  /** Its place in the order of arrival on this node. */
+  readonly number: number;
   /** By key in Latin-1. */
   readonly keys = new Map<string, Uint8Array>();
   readonly watched: ReadonlyMap<string, Watch>;
@@ -41,6 +51,9 @@ export class Job<R> {
   /** The caller's timeout for a transaction that is a single step; 0 for the default. */
   readonly timeoutMs: number;
   readonly memory: ResultMemory | undefined;
+  readonly sender: Sender | undefined;
+  /** Undefined if the transaction must run on this node. */
+  program: Program<R> | undefined;
   readonly #request: TransactionRequest<R>;
   readonly #access: ViewAccess;
   /**
@@ -49,19 +62,27 @@ export class Job<R> {
    * - `unneeded`: it needed none. Locks now pass on full replicas, and each run's result is checked instead.
    */
   room: 'assumed' | 'refused' | 'unneeded' = 'assumed';
-  /** Whether the last run was postponed. */
-  isPostponed = false;
-  /** The time of the last run, if it missed keys. */
-  #voidAtMs = Number.NEGATIVE_INFINITY;
+  conflicts = 0;
+  /** It shares no attempt. */
+  isAlone = false;
+  /** Its last run took the work of a whole event-loop turn. */
+  isHeavy = false;
+  #isPostponed = false;
+  readonly #clock: RunClock;
   readonly #work: WorkBudget;
   #ticket = new Ticket('transaction');
 
   constructor(
+    number: number,
     request: TransactionRequest<R>,
     { access, memory }: JobCaller,
     deadline: Deadline,
-    work: WorkBudget,
+    { work, roundTrips }: JobParts,
   ) {
+    this.number = number;
+    this.sender = request.sender;
+    this.program = request.sender === undefined ? request.program : undefined;
+    this.#clock = new RunClock(roundTrips);
     this.memory = memory;
     this.#work = work;
     this.#request = request;
@@ -77,13 +98,32 @@ export class Job<R> {
     if (!this.isReadOnly) this.#add(this.watched.keys());
   }
 
+  /** Whether one of these states differs from its watch. */
+  hasWatchChanged(states: ViewStates): boolean {
+    for (const [name, watch] of this.watched) {
+      const state = states.get(name);
+      if (state !== undefined && !isUnchanged(state, watch)) return true;
+    }
+    return false;
+  }
+
   /** Never throws. @returns undefined if the run is void. Then call {@link beforeRerun}, and include any new {@link keys}. */
   run(states: ReadonlyMap<string, FoundKey>, wallMs: number): Run<R> | undefined {
-    const nowMs = Math.abs(wallMs - this.#voidAtMs) < SAME_TIME_MS_MAX ? this.#voidAtMs : wallMs;
     let stateBytes = 0;
     // A write to one key runs on the proposer's record, which its whole batch shares.
     if (states.size > 1 || this.isReadOnly)
       for (const { value } of states.values()) stateBytes += value?.length ?? 0;
+    const keyCount = this.keys.size;
+    const run = this.runAt(states, this.#clock.next(wallMs), stateBytes);
+    if (this.keys.size > keyCount) this.#clock.keep();
+    return typeof run === 'string' || run.isVoid === true ? undefined : run;
+  }
+
+  /**
+   * Never throws. Without a run, call {@link beforeRerun}; a brief pause lasts until an event-loop turn has room.
+   * @param stateBytes the part of the states for which this transaction pays.
+   */
+  runAt(states: ViewStates, nowMs: number, stateBytes: number): Run<R> | 'brief pause' | 'postponed' {
     const onKept = (bytes: number) => this.memory?.cover(stateBytes + bytes);
     const view = new TransactionView({
       states,
@@ -99,18 +139,20 @@ export class Job<R> {
     } catch (error) {
       run = failedRun(error);
     }
+    this.isHeavy = this.#ticket.steps > this.#work.limits.turnSteps;
     if (view.limitError !== undefined) return failedRun(view.limitError);
-    this.isPostponed = run === undefined;
-    // A run that finds new keys has made progress, so the next one waits for its turn like a new request.
-    if (view.isVoid && !this.isPostponed) this.#ticket = new Ticket('transaction');
-    this.#voidAtMs = view.missing.size > 0 ? nowMs : Number.NEGATIVE_INFINITY;
+    this.#isPostponed = run === undefined;
     this.#add(view.missing);
-    return view.isVoid ? undefined : run;
+    if (run === undefined) return this.#ticket.state === 'short' ? 'brief pause' : 'postponed';
+    if (!view.isVoid) return run;
+    // A run that finds new keys has made progress, so the next one waits for its turn like a new request.
+    this.#ticket = new Ticket('transaction');
+    return { ...run, writes: view.writes, isVoid: true };
   }
 
   /** @throws KvError if the time is up. */
   async beforeRerun(): Promise<void> {
-    if (!this.isPostponed) return this.deadline.check();
+    if (!this.#isPostponed) return this.deadline.check();
     const turn = new Promise<void>((resolve) => this.#work.wait(this.#ticket, resolve));
     await this.deadline.wait(turn).catch(() => {
       this.#work.cancel(this.#ticket);
@@ -123,9 +165,9 @@ export class Job<R> {
   }
 }
 
-function failedRun(error: unknown): Run<never> {
+export function failedRun(error: unknown): Run<never> {
   return {
-    writes: NO_WRITES,
+    writes: NOTHING_WRITTEN,
     outcome() {
       throw error;
     },

@@ -1,15 +1,21 @@
 /**
- * Hands out transaction ids. A *lane* is the key of a transaction record that this node reuses: the next transaction's
- * Begin replaces the last one's record. That saves a step and a tombstone, and keeps the key on the fast path.
+ * Hands out the ids of pending transaction records. A *lane* is the key of a record that this node reuses: when an attempt
+ * has ended, the Begin for a future one replaces its record. That saves a step and a tombstone, keeps the key on the fast
+ * path, and takes the Begin out of the client's wait.
  */
-import { copyBytes, setU32At, u32At, viewOf, writeU64 } from '../base/bytes.js';
+import { copyBytes, latin1, setU32At, u32At, viewOf, writeU64 } from '../base/bytes.js';
 import type { Clock, Timer } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
+import type { RoundTrips } from '../replication/round-trips.js';
 import { ID_BYTES, LANE_BYTES, type TransactionId } from './intent.js';
+import type { StepOptions } from './registers.js';
+import type { Steps } from './steps.js';
 import { recordKeyOf } from './transaction-record.js';
 
 /** The record of a lane that is unused for this long is deleted. */
 const IDLE_MS = 500;
+/** Opening a lane takes two round trips, so a lane lasts longer where they are slow. */
+const IDLE_ROUND_TRIPS = 40;
 const SEQUENCE_MAX = 0xffffffff;
 /** The most keys that are tried to find one that this node stores. */
 const CANDIDATES_MAX = 256;
@@ -19,43 +25,71 @@ export interface LanesOptions {
   readonly random: Random;
   /** Whether this node is a replica of the key, which the fast path requires. */
   readonly isLocal: (key: Uint8Array) => boolean;
-  readonly deleteRecord: (id: TransactionId) => Promise<void>;
+  readonly steps: Steps;
+  readonly roundTrips: RoundTrips;
 }
 
 export class Lanes {
   readonly #options: LanesOptions;
-  /** The last id of each free lane, least recently used first. */
-  readonly #free: { readonly id: TransactionId; readonly sinceMs: number }[] = [];
+  /** The pending id of each spare lane, least recently used first. */
+  readonly #spare: { readonly id: TransactionId; readonly sinceMs: number }[] = [];
+  /** The ids that are spare or being begun, in Latin-1. */
+  readonly #reserved = new Set<string>();
   #timer: Timer | undefined;
+  #isClosed = false;
 
   constructor(options: LanesOptions) {
     this.#options = options;
   }
 
-  /** An id that has never been used. */
-  take(): TransactionId {
-    const last = this.#free.pop()?.id;
-    if (last === undefined) return this.#newLane();
-    const id = copyBytes(last);
-    setU32At(id, LANE_BYTES, u32At(last, LANE_BYTES) + 1);
+  /** Whether this node keeps the id for a future attempt. */
+  isReserved(id: TransactionId): boolean {
+    return this.#reserved.has(latin1(id));
+  }
+
+  /** An id that no attempt has used, and whose Begin was acknowledged. @throws KvError */
+  async take(options: StepOptions): Promise<TransactionId> {
+    const id = this.#spare.pop()?.id ?? (await this.begin(this.#newLane(), options));
+    this.#reserved.delete(latin1(id));
     return id;
   }
 
-  /**
-   * Frees a transaction's lane. Call it only if its record may be deleted and its Begin cannot arrive any more. The
-   * sweeper deletes the record of a lane that is never freed.
-   */
-  free(id: TransactionId): void {
-    if (u32At(id, LANE_BYTES) === SEQUENCE_MAX) return;
-    this.#free.push({ id, sinceMs: this.#options.clock.monotonicMs() });
-    this.#checkLater();
+  /** Call it only if the record may be deleted. The sweeper deletes the record of a lane that is never freed. */
+  free(last: TransactionId): void {
+    if (this.#isClosed || u32At(last, LANE_BYTES) === SEQUENCE_MAX) return this.#delete(last);
+    const id = copyBytes(last);
+    setU32At(id, LANE_BYTES, u32At(last, LANE_BYTES) + 1);
+    // A lane whose Begin may still arrive is abandoned.
+    this.begin(id, {}).then(
+      () => this.#keep(id),
+      () => {},
+    );
   }
 
-  /** Deletes the records of all free lanes. */
+  /** @throws KvError */
+  async begin(id: TransactionId, options: StepOptions): Promise<TransactionId> {
+    this.#reserved.add(latin1(id));
+    try {
+      await this.#options.steps.begin(id, options);
+      return id;
+    } catch (error) {
+      this.#reserved.delete(latin1(id));
+      throw error;
+    }
+  }
+
+  /** Deletes the records of all spare lanes, and keeps none from now on. */
   close(): void {
     if (this.#timer !== undefined) this.#options.clock.clearTimer(this.#timer);
     this.#timer = undefined;
-    this.#retire(this.#free.length);
+    this.#isClosed = true;
+    this.#retire(this.#spare.length);
+  }
+
+  #keep(id: TransactionId): void {
+    if (this.#isClosed) return this.#delete(id);
+    this.#spare.push({ id, sinceMs: this.#options.clock.monotonicMs() });
+    this.#checkLater();
   }
 
   #newLane(): TransactionId {
@@ -70,19 +104,24 @@ export class Lanes {
   }
 
   #checkLater(): void {
-    const { clock } = this.#options;
-    if (this.#timer !== undefined || this.#free.length === 0) return;
+    const { clock, roundTrips } = this.#options;
+    if (this.#timer !== undefined || this.#spare.length === 0) return;
     this.#timer = clock.setTimer(IDLE_MS, () => {
       this.#timer = undefined;
-      const idleSinceMs = clock.monotonicMs() - IDLE_MS;
-      const firstBusy = this.#free.findIndex(({ sinceMs }) => sinceMs > idleSinceMs);
-      this.#retire(firstBusy < 0 ? this.#free.length : firstBusy);
+      const idleSinceMs = clock.monotonicMs() - roundTrips.waitMs(IDLE_MS, IDLE_ROUND_TRIPS);
+      const firstBusy = this.#spare.findIndex(({ sinceMs }) => sinceMs > idleSinceMs);
+      this.#retire(firstBusy < 0 ? this.#spare.length : firstBusy);
       this.#checkLater();
     });
   }
 
   #retire(count: number): void {
+    for (const { id } of this.#spare.splice(0, count)) this.#delete(id);
+  }
+
+  #delete(id: TransactionId): void {
+    this.#reserved.delete(latin1(id));
     // The sweeper deletes a record that this fails to.
-    for (const { id } of this.#free.splice(0, count)) this.#options.deleteRecord(id).catch(() => {});
+    this.#options.steps.deleteRecord(id).catch(() => {});
   }
 }

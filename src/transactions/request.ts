@@ -1,5 +1,7 @@
 /** What a caller asks of a transaction, and what it gets back. */
+
 import type { Watch } from '../ops/sequence.js';
+import type { TransactionId } from './intent.js';
 import type { Program } from './program.js';
 import type { TransactionView } from './view.js';
 
@@ -18,6 +20,8 @@ export interface TransactionRequest<R> {
   readonly timeoutMs?: number | undefined;
   /** Lets the transaction be forwarded while nodes contend for its keys. */
   readonly program?: Program<R> | undefined;
+  /** Set if another member has forwarded it. */
+  readonly sender?: Sender | undefined;
   /**
    * Pure: it may run several times, and only the last run counts. If that run throws, nothing is written. The result
    * must not refer to values of the view.
@@ -29,3 +33,12 @@ export interface TransactionRequest<R> {
 export type TransactionOutcome<R> =
   | { readonly isCommitted: true; readonly result: R }
   | { readonly isCommitted: false };
+
+/** The member that has forwarded a transaction. */
+export interface Sender {
+  readonly name: string;
+  /** The transaction shares a key with transactions from these members. */
+  onMet(sources: ReadonlySet<string | undefined>): void;
+  /** Whether the sender agrees that this round of this attempt commits the outcome. Never rejects. */
+  offer(id: TransactionId, round: number, outcome: TransactionOutcome<unknown>): Promise<boolean>;
+}

@@ -2,7 +2,6 @@
 import { latin1 } from '../base/bytes.js';
 import { LASTING_MARKS_LEVEL } from '../membership/config/feature-level.js';
 import { ABSENT, type FoundKey, provisionalBytes } from '../ops/key-view.js';
-import { isUnchanged, type Watch } from '../ops/sequence.js';
 import { lastingMark } from '../version/record.js';
 import { belongsTo, decodeIntent, encodeIntent, type TransactionId } from './intent.js';
 import type { Registers, StepOptions } from './registers.js';
@@ -23,8 +22,7 @@ export interface Holder {
 
 export type LockResult =
   | { readonly kind: 'locked'; readonly previous: FoundKey }
-  | { readonly kind: 'held'; readonly holder: Holder }
-  | { readonly kind: 'changed' };
+  | { readonly kind: 'held'; readonly holder: Holder };
 
 export class Steps {
   readonly registers: Registers;
@@ -39,14 +37,13 @@ export class Steps {
     return this.registers.update(recordKeyOf(id), () => ({ next, result: undefined }), options);
   }
 
-  /** Replaces the key with an intent, unless it holds one or has changed since the watch. Never repeat it. */
-  lock(key: Uint8Array, owner: Holder, watch: Watch | undefined, options: StepOptions): Promise<LockResult> {
+  /** Replaces the key with an intent, unless it holds one. Never repeat it. */
+  lock(key: Uint8Array, owner: Holder, options: StepOptions): Promise<LockResult> {
     return this.registers.update<LockResult>(
       key,
       (found) => {
         const holder = holderOf(found);
         if (holder !== undefined) return { result: { kind: 'held', holder } };
-        if (watch !== undefined && !isUnchanged(found, watch)) return { result: { kind: 'changed' } };
         const next = encodeIntent({ ...owner, previous: found });
         return { next, result: { kind: 'locked', previous: decodeIntent(provisionalBytes(next)).previous } };
       },
@@ -60,8 +57,8 @@ export class Steps {
   }
 
   /** @returns false if the record is no longer pending. */
-  commit(id: TransactionId, writes: Writes): Promise<boolean> {
-    const next = encodeTransactionRecord({ id, state: 'committed', writes });
+  commit(id: TransactionId, writes: Writes, round?: number): Promise<boolean> {
+    const next = encodeTransactionRecord({ id, state: 'committed', writes, round });
     return this.registers.update(recordKeyOf(id), (found) =>
       recordIn(found, id)?.state === 'pending' ? { next, result: true } : { result: false },
     );

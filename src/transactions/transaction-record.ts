@@ -2,7 +2,7 @@
  * A transaction record: the one key whose state decides a transaction. It is a provisional record in the system
  * keyspace, under the transaction's lane.
  *
- *     id · u8 state · [MessagePack { writes: [[key, value or nil, expiry, [true for a collection]], …] }, if committed]
+ *     id · u8 state · [MessagePack { writes: [[key, value or nil, expiry, [true for a collection]], …], [round] }, if committed]
  */
 
 import { copyBytes, equalBytes, hasPrefix, latin1, latin1Bytes } from '../base/bytes.js';
@@ -10,7 +10,7 @@ import { definite } from '../base/errors.js';
 import { TRANSACTION_KEY_PREFIX } from '../base/system-keys.js';
 import { decodeValue, isCollection } from '../collections/collection.js';
 import type { KeyState } from '../ops/key-view.js';
-import { arrayField, decodeBody, encodeBody } from '../wire/body.js';
+import { arrayField, type Body, decodeBody, encodeBody } from '../wire/body.js';
 import { ID_BYTES, type Intent, LANE_BYTES, type TransactionId } from './intent.js';
 
 const STATES = ['pending', 'committed', 'aborted'] as const;
@@ -25,6 +25,8 @@ export interface TransactionRecord {
   readonly state: TransactionState;
   /** Empty unless it is committed. */
   readonly writes: Writes;
+  /** The round of the attempt that was committed, if it made offers. */
+  readonly round?: number | undefined;
 }
 
 const NO_BYTES = new Uint8Array(0);
@@ -41,13 +43,13 @@ export function isRecordKey(key: Uint8Array): boolean {
   return hasPrefix(key, TRANSACTION_KEY_PREFIX);
 }
 
-export function encodeTransactionRecord({ id, state, writes }: TransactionRecord): KeyState {
+export function encodeTransactionRecord({ id, state, writes, round }: TransactionRecord): KeyState {
   const list = [...writes].map(([key, { value, expiryMs }]) =>
     isCollection(value)
       ? [latin1Bytes(key), value.encode(), expiryMs, true]
       : [latin1Bytes(key), value ?? null, expiryMs],
   );
-  const body = state === 'committed' ? encodeBody({ writes: list }) : NO_BYTES;
+  const body = state === 'committed' ? encodeBody({ writes: list, ...roundField(round) }) : NO_BYTES;
   const value = new Uint8Array(ID_BYTES + 1 + body.length);
   value.set(id);
   value[ID_BYTES] = STATES.indexOf(state);
@@ -58,15 +60,25 @@ export function encodeTransactionRecord({ id, state, writes }: TransactionRecord
 /** The result does not refer to `bytes`. @throws KvError `STORAGE_FAILED` if they are no transaction record. */
 export function decodeTransactionRecord(bytes: Uint8Array): TransactionRecord {
   const state = STATES[bytes[ID_BYTES]!];
-  const list =
-    state === 'committed' ? arrayField(decodeBody(bytes.subarray(ID_BYTES + 1)) ?? {}, 'writes') : [];
+  const body: Body =
+    state === 'committed' ? (decodeBody(bytes.subarray(ID_BYTES + 1)) ?? {}) : { writes: [] };
+  const list = arrayField(body, 'writes');
   if (state === undefined || list === undefined || !list.every(isWrite))
     throw definite('STORAGE_FAILED', 'the record of a transaction is malformed');
   const writes = list.map(([key, value, expiryMs, holdsCollection]): [string, KeyState] => [
     latin1(key),
     { value: value === null ? undefined : decodeValue(value, holdsCollection === true), expiryMs },
   ]);
-  return { id: copyBytes(bytes.subarray(0, ID_BYTES)), state, writes: new Map(writes) };
+  return {
+    id: copyBytes(bytes.subarray(0, ID_BYTES)),
+    state,
+    writes: new Map(writes),
+    ...roundField(body.round),
+  };
+}
+
+function roundField(round: unknown): { round?: number } {
+  return typeof round === 'number' ? { round } : {};
 }
 
 /**

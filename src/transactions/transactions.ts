@@ -26,6 +26,8 @@ import type { Claims } from './contention/claims.js';
 import { Contention } from './contention/contention.js';
 import { Precedence } from './contention/precedence.js';
 import { Deadline, endsWithin } from './deadline.js';
+import { Forwarder } from './forwarding/forwarder.js';
+import { Receiver } from './forwarding/receiver.js';
 import { decodeIntent } from './intent.js';
 import { Job, type JobCaller, type Run, WATCH_CHANGED } from './job.js';
 import { Lanes } from './lanes.js';
@@ -55,7 +57,7 @@ export interface TransactionCaller extends JobCaller {
 const OVERDUE = 'the transaction timed out, and had no effect';
 const STILL_LOCKED = 'timed out waiting for a transaction that has locked the key';
 const NEEDS_LEVEL = `a transaction that writes several keys needs cluster feature level ${TRANSACTIONS_LEVEL}; kvcli status shows which nodes hold it back`;
-/** A blocked request takes a turn at its second intent, and claims the key from its third on. */
+/** A blocked request takes a turn at its second intent, or its first on a contended key, and claims the key from its third on. */
 const TURN_AT_INTENT = 2;
 
 export class Transactions {
@@ -68,14 +70,20 @@ export class Transactions {
   readonly #parts: SnapshotParts;
   readonly #lanes: Lanes;
   readonly #writer: Writer;
+  readonly #forwarder: Forwarder;
+  readonly #receiver: Receiver;
+  #jobs = 0;
 
   constructor(options: TransactionsOptions) {
     const { clock, random, coordinator, recentVersionTime } = options;
     const { counters } = this;
+    const { roundTrips } = coordinator;
     const registers = new Registers(coordinator, options.hasher);
     const steps = new Steps(registers);
     const contention = new Contention({
       ...options,
+      roundTrips,
+      isReserved: (id) => lanes.isReserved(id),
       hashOf: (key) => registers.keyRef(key).hashLo >>> 0,
     });
     const resolver = new Resolver(steps, contention.running, () => counters.resolved++);
@@ -83,14 +91,18 @@ export class Transactions {
       clock,
       random,
       isLocal: (key) => hasSelf(coordinator.placement.owners(slotOf(registers.keyRef(key).hashHi))),
-      deleteRecord: (id) => steps.deleteRecord(id),
+      steps,
+      roundTrips,
     });
     this.claims = contention.claims;
     this.#clock = clock;
     this.#coordinator = coordinator;
     this.#parts = { clock, registers, resolver, contention, recentVersionTime };
     this.#lanes = lanes;
-    this.#writer = new Writer({ clock, random, steps, lanes, resolver, contention, counters });
+    const parts = { clock, random, roundTrips, steps, lanes, resolver, contention, counters };
+    this.#forwarder = new Forwarder(parts);
+    this.#receiver = new Receiver(contention.members, () => this.programHost);
+    this.#writer = new Writer({ ...parts, forwarder: this.#forwarder });
   }
 
   /** @throws KvError, or what the request's function throws. */
@@ -98,7 +110,13 @@ export class Transactions {
     const { meter } = this.#coordinator;
     const { origin } = caller;
     const startMs = meter.nowMs();
-    const job = new Job(request, caller, this.#deadlineIn(request.timeoutMs), this.#coordinator.work);
+    const job = new Job(
+      ++this.#jobs,
+      request,
+      caller,
+      this.#deadlineIn(request.timeoutMs),
+      this.#coordinator,
+    );
     let run: Run<R> | undefined;
     try {
       for (run = await this.#runOnce(job); run === undefined; run = await this.#runOnce(job))
@@ -136,14 +154,18 @@ export class Transactions {
   /** Serves a read or an atomic operation that has met an intent. */
   waitFor(key: Uint8Array, deadlineMs: number): IntentWait {
     const { resolver, contention } = this.#parts;
-    const deadline = new Deadline(this.#clock, deadlineMs, STILL_LOCKED);
+    const deadline = new Deadline(this.#clock, deadlineMs, STILL_LOCKED, this.#coordinator.roundTrips);
     const precedence = new Precedence(contention, deadline, true);
     let intents = 0;
     return {
       async pass(intent) {
         const { id, coordinator } = decodeIntent(intent);
         deadline.check();
+        const hadWaited = precedence.hasWaited;
         if (++intents >= TURN_AT_INTENT) await precedence.takeTurn([key], 'cluster');
+        else if (contention.isContended([contention.hashOf(key)])) await precedence.takeTurn([key], 'node');
+        // The turn before this one probably belonged to the intent's attempt.
+        if (precedence.hasWaited && !hadWaited) return;
         if (intents > TURN_AT_INTENT) await precedence.claim([key], false);
         await deadline.wait(resolver.clear(key, { id, coordinator }));
       },
@@ -156,15 +178,21 @@ export class Transactions {
     return new Precedence(this.#parts.contention, this.#deadlineIn(undefined));
   }
 
+  /** See {@link Writer.released}. */
+  released(): Promise<unknown> {
+    return this.#writer.released();
+  }
+
   get handlers(): readonly RpcHandler[] {
-    return this.#parts.contention.handlers;
+    return [this.#parts.contention, this.#forwarder, this.#receiver].flatMap(({ handlers }) => handlers);
   }
 
   /** For shutdown: lets the running attempts release their keys, and deletes this node's transaction records. */
   async drain(timeoutMs: number): Promise<void> {
+    this.#receiver.isClosed = true;
+    this.#lanes.close();
     const { allEnded } = this.#parts.contention.running;
     if (allEnded !== undefined) await endsWithin(this.#clock, timeoutMs, allEnded);
-    this.#lanes.close();
   }
 
   get #isEnabled(): boolean {
@@ -173,11 +201,13 @@ export class Transactions {
 
   #deadlineIn(timeoutMs: number | undefined): Deadline {
     const ms = Math.min(timeoutMs || REQUEST_TIMEOUT_MS_MAX, REQUEST_TIMEOUT_MS_MAX);
-    return new Deadline(this.#clock, this.#clock.monotonicMs() + ms, OVERDUE);
+    return new Deadline(this.#clock, this.#clock.monotonicMs() + ms, OVERDUE, this.#coordinator.roundTrips);
   }
 
   /** @returns undefined if the run was void. */
   #runOnce<R>(job: Job<R>): Promise<Run<R> | undefined> {
+    // Only an attempt makes the offer that the sender relies on.
+    if (job.sender !== undefined) return this.#writer.run(job);
     if (job.isReadOnly || job.keys.size === 0) return definitely(this.#read(job));
     if (job.keys.size === 1) return this.#updateOneKey(job);
     // A node that is no member has no feature level, and its first step reports the real cause.
@@ -199,6 +229,7 @@ export class Transactions {
       if (!isFull || job.room !== 'assumed' || this.#parts.registers.featureLevel < LASTING_MARKS_LEVEL)
         throw error;
       job.room = 'refused';
+      job.isAlone = true;
       return undefined;
     }
   }
@@ -243,8 +274,13 @@ export class Transactions {
     if (!this.claims.isEmpty && !job.hasClaim) {
       const { hashLo } = registers.keyRef(key);
       if (this.claims.holdsWrite(hashLo, key.length))
-        await this.claims.released(hashLo, key.length, job.timeoutMs);
+        await this.claims.released(
+          hashLo,
+          key.length,
+          job.timeoutMs || this.#coordinator.roundTrips.requestTimeoutMs,
+        );
     }
+    if (this.#writer.attracts(job)) return this.#write(job);
     const watch = job.watched.get(name);
     return registers.update<Run<R> | undefined>(
       key,

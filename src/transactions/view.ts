@@ -11,7 +11,6 @@ import { ABSENT, copiedBytesOf, type FoundKey, type KeyState, UNKNOWN_VERSION } 
 import { SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED } from '../ops/sequence.js';
 import { accessOf, type Operation, type ResultOf } from '../ops/table.js';
 import { NO_VERSION } from '../version/version.js';
-import type { Writes } from './transaction-record.js';
 
 /** The caller's access. Each method takes a stored key, and throws a KvError if the key is invalid or the access is denied. */
 export interface ViewAccess {
@@ -20,9 +19,12 @@ export interface ViewAccess {
   requireOperation(key: Uint8Array, operation: Operation): void;
 }
 
+/** By key in Latin-1. The size counts only the transaction's own keys. */
+export type ViewStates = Pick<ReadonlyMap<string, FoundKey>, 'get' | 'size'>;
+export type ViewWrites = ReadonlyMap<string, FoundKey>;
+
 export interface ViewOptions {
-  /** By key in Latin-1. */
-  readonly states: ReadonlyMap<string, FoundKey>;
+  readonly states: ViewStates;
   readonly nowMs: number;
   readonly access: ViewAccess;
   readonly isReadOnly: boolean;
@@ -73,7 +75,7 @@ export class TransactionView {
     return this.limitError !== undefined || currentMeter()?.isExhausted === true;
   }
 
-  get writes(): Writes {
+  get writes(): ViewWrites {
     return this.#written;
   }
 

@@ -1,133 +1,140 @@
-/** Runs a transaction that writes several keys: repeats attempts under new ids, with rising precedence, until one counts. */
+/** Runs a transaction that needs locks: forwards it, or enters it in one attempt after another until a run counts. */
 
-import type { TransactionCounters } from '../base/counters.js';
 import { definite, type KvError } from '../base/errors.js';
 import { allOf } from '../base/key-window.js';
 import { TRANSACTION_KEYS_MAX } from '../base/limits.js';
-import { isUnchanged } from '../ops/sequence.js';
-import type { Clock } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
-import { Attempt, type AttemptResult } from './attempt.js';
-import type { Contention } from './contention/contention.js';
 import { Precedence } from './contention/precedence.js';
-import { endsWithin } from './deadline.js';
+import type { Forwarder } from './forwarding/forwarder.js';
 import { type Job, type Run, WATCH_CHANGED } from './job.js';
-import type { Lanes } from './lanes.js';
 import type { Resolver } from './resolver.js';
-import type { Steps } from './steps.js';
+import { BatchRunner, type BatchRunnerParts } from './sharing/batch-runner.js';
+import { Batches } from './sharing/batches.js';
+import { type AttemptResult, type Blocker, Participant } from './sharing/participant.js';
 import { TOO_MANY_KEYS } from './view.js';
 
-export interface WriterParts {
-  readonly clock: Clock;
+export interface WriterParts extends BatchRunnerParts {
   readonly random: Random;
-  readonly steps: Steps;
-  readonly lanes: Lanes;
   readonly resolver: Resolver;
-  readonly contention: Contention;
-  readonly counters: TransactionCounters;
+  readonly forwarder: Forwarder;
 }
 
-/** The reply waits this long for the cleanup, so that the client's next request meets no intent. */
-const CLEANUP_WAIT_MS = 50;
-/** After this much of its cleanup, an attempt counts as ended, so that other nodes help to release its keys. */
-const CLEANUP_MS_MAX = 1000;
-/** Conflicts before the transaction claims its keys, and before it pauses between attempts. */
+/** Conflicts before the transaction claims its keys, before it pauses between attempts, and before the pause is longest. */
 const CLAIM_AFTER = 2;
 const BACKOFF_AFTER = 4;
+const FULL_BACKOFF_AFTER = 6;
 const BACKOFF_MS_MAX = 64;
+const BACKOFF_ROUND_TRIPS = 4;
 /** Failed attempts that are repeated. */
 const FAILURES_MAX = 2;
 
 export class Writer {
   readonly #parts: WriterParts;
+  readonly #runner: BatchRunner;
+  readonly #batches: Batches;
 
   constructor(parts: WriterParts) {
+    const { clock, contention, forwarder } = parts;
     this.#parts = parts;
+    this.#runner = new BatchRunner(parts);
+    this.#batches = new Batches({
+      clock,
+      run: (batch) => this.#runner.run(batch),
+      mayWait: (hashes) => contention.isContended(hashes) || contention.turns.isAnyTaken(hashes),
+      isMisplaced: ({ job, hashes }) => forwarder.targetOf(job, hashes) !== undefined,
+    });
+  }
+
+  /** Resolves when the attempts that are decided by now have released their keys, or have given up. */
+  released(): Promise<unknown> {
+    return Promise.all(this.#runner.cleanUps);
+  }
+
+  /** Whether a transaction on one key should join the attempts on that key, instead of waiting for a gap between them. */
+  attracts(job: Job<unknown>): boolean {
+    if (job.isAlone) return false;
+    const [name, key] = job.keys.entries().next().value!;
+    if (this.#batches.latestOn(name)?.needsLocks) return true;
+    const { contention, forwarder } = this.#parts;
+    return contention.hasContendedKeys && forwarder.targetOf(job, [contention.hashOf(key)]) !== undefined;
   }
 
   /**
-   * @returns undefined if the run was postponed.
+   * @returns undefined if the transaction was postponed, or must now run alone.
    * @throws KvError, which is definite unless the commit may have happened.
    */
   async run<R>(job: Job<R>): Promise<Run<R> | undefined> {
-    const { clock, contention, counters } = this.#parts;
     if (job.keys.size > TRANSACTION_KEYS_MAX) throw definite('TOO_LARGE', TOO_MANY_KEYS);
-    const precedence = new Precedence(contention, job.deadline);
-    let cleanUp: Promise<unknown> = Promise.resolve();
+    const claimant = new Precedence(this.#parts.contention, job.deadline);
     try {
-      for (let [conflicts, failures] = [0, 0]; ; ) {
-        const keys = [...job.keys.values()];
-        await precedence.takeTurn(keys, conflicts === 0 ? 'node' : 'cluster');
-        if (conflicts >= CLAIM_AFTER) await precedence.claim(keys, true);
-        if (precedence.hasWaited && (await this.#hasWatchChanged(job))) return WATCH_CHANGED;
-        const attempt = this.#attempt(job);
-        cleanUp = attempt.cleanUp;
-        const result = await attempt.result;
-        this.#count(result);
-        if (result.kind === 'done') {
-          await endsWithin(clock, CLEANUP_WAIT_MS, cleanUp);
-          return result.run;
-        }
-        if (result.kind === 'unknown') throw result.error;
-        if (result.kind === 'failed' && (!isTransient(result.error) || failures++ === FAILURES_MAX))
-          throw definite(result.error.code, result.error.message, result.error);
-        await job.deadline.wait(cleanUp);
-        if (result.kind === 'postponed') return undefined;
-        if (result.kind !== 'conflict') continue;
-        counters.conflicts++;
-        await this.#afterConflict(job, result, ++conflicts);
-      }
+      return await this.#repeat(job, claimant);
     } finally {
-      void cleanUp.then(() => precedence.end());
+      claimant.end();
     }
   }
 
-  #attempt<R>(job: Job<R>): { result: Promise<AttemptResult<R>>; cleanUp: Promise<unknown> } {
-    const { clock, steps, lanes, contention } = this.#parts;
-    const id = lanes.take();
-    const attempt = new Attempt(job, { id, coordinator: contention.members.ownName }, steps, clock);
-    const result = attempt.decide();
-    const releaseAll = async (): Promise<void> => {
-      if (await attempt.cleanUp()) lanes.free(id);
-    };
-    const cleanUp = result.then(() => endsWithin(clock, CLEANUP_MS_MAX, releaseAll()));
-    contention.running.add(id, cleanUp);
-    return { result, cleanUp };
+  async #repeat<R>(job: Job<R>, claimant: Precedence): Promise<Run<R> | undefined> {
+    const { clock, contention, forwarder } = this.#parts;
+    // The sender may reach replicas that this node does not.
+    let failuresLeft = job.sender === undefined ? FAILURES_MAX : 0;
+    let blockers: readonly Blocker[] | undefined;
+    for (;;) {
+      const hashes = Array.from(job.keys.values(), contention.hashOf);
+      const target = forwarder.targetOf(job, hashes);
+      // A claim outlasts only the plain writes that were already in flight. It must not hold back others during a wait.
+      if (target !== undefined || blockers?.length !== 0) claimant.end();
+      const forwarded = target && (await forwarder.run(job, hashes, target));
+      if (forwarded !== undefined) return forwarded;
+      if (blockers !== undefined) await this.#waitFor(blockers, job);
+      job.deadline.check();
+      const participant = new Participant(
+        job,
+        hashes,
+        job.conflicts >= CLAIM_AFTER ? claimant : undefined,
+        clock,
+      );
+      this.#batches.add(participant);
+      const result = (await participant.result) as AttemptResult<R>;
+      this.#count(result);
+      if (result.kind === 'done') return result.run;
+      if (result.kind === 'alone') job.isAlone = true;
+      if (result.kind === 'alone' || result.kind === 'postponed') return undefined;
+      if (result.kind === 'unknown') throw result.error;
+      if (result.kind === 'failed' && (!isTransient(result.error) || failuresLeft-- === 0))
+        throw definite(result.error.code, result.error.message, result.error);
+      blockers = result.kind === 'conflict' ? result.blockers : undefined;
+      if (blockers !== undefined) this.#onConflict(participant, blockers);
+    }
   }
 
   #count(result: AttemptResult<unknown>): void {
     const { counters } = this.#parts;
     if (result.kind !== 'done' || result.run === WATCH_CHANGED)
-      counters.aborts += Number(result.kind !== 'unknown');
+      counters.aborts += Number(result.kind !== 'unknown' && result.kind !== 'deferred');
     else if (result.run.writes.size > 0) counters.commits++;
   }
 
-  /** Waits for the transactions that were in the way. It holds no intent meanwhile, so waits cannot deadlock. */
-  async #afterConflict(
-    { deadline }: Job<unknown>,
-    { blockers }: AttemptResult<unknown> & { kind: 'conflict' },
-    conflicts: number,
-  ): Promise<void> {
-    const { resolver, random } = this.#parts;
+  #onConflict({ job, hashes }: Participant, blockers: readonly Blocker[]): void {
+    const { contention, counters } = this.#parts;
+    counters.conflicts++;
+    job.conflicts++;
+    const foreign = blockers.filter(({ holder }) => holder.coordinator !== contention.members.ownName);
+    const contended = foreign.map(({ key }) => contention.hashOf(key));
+    if (contended.length === 0) return;
+    // The next transaction of this kind is routed before it discovers its undeclared keys.
+    contention.noteContended(contended.some((hash) => hashes.includes(hash)) ? contended : hashes);
+  }
+
+  /** Waits for the attempts that were in the way. No attempt waits with it, so waits cannot deadlock. */
+  async #waitFor(blockers: readonly Blocker[], { deadline, conflicts }: Job<unknown>): Promise<void> {
+    const { resolver, random, roundTrips } = this.#parts;
     const cleared = allOf(blockers, ({ key, holder }) => resolver.clear(key, holder));
     await deadline.wait(cleared).catch((error: KvError) => {
       throw definite(error.code, error.message, error);
     });
-    if (conflicts >= BACKOFF_AFTER)
-      await deadline.sleep(random.next() * Math.min(BACKOFF_MS_MAX, 2 ** conflicts));
-  }
-
-  /** After a wait, a watched key has probably changed. A read finds that out at a fraction of the cost of an attempt. */
-  async #hasWatchChanged({ watched, keys, deadline }: Job<unknown>): Promise<boolean> {
-    const present = [...watched].filter(([, { absentSince }]) => absentSince === undefined);
-    const changes = await allOf(present, ([name, watch]) =>
-      this.#parts.steps.registers.read(
-        keys.get(name)!,
-        (found) => found.isProvisional !== true && !isUnchanged(found, watch),
-        deadline.step(),
-      ),
-    );
-    return changes.includes(true);
+    if (conflicts < BACKOFF_AFTER) return;
+    const share = Math.min(1, 2 ** (conflicts - FULL_BACKOFF_AFTER));
+    await deadline.sleep(random.next() * share * roundTrips.waitMs(BACKOFF_MS_MAX, BACKOFF_ROUND_TRIPS));
   }
 }
 

@@ -13,6 +13,10 @@ export function sessionOn(cluster: Cluster, name: string) {
   return service.open(service.newCaller(FROM_HTTP, 'test'));
 }
 
+export function countersOn(cluster: Cluster, name: string) {
+  return sessionOn(cluster, name).monitor().meters.transactions();
+}
+
 export type Session = ReturnType<typeof sessionOn>;
 
 export const add = (view: TransactionView, key: string, by: number) =>

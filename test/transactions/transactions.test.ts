@@ -1,12 +1,14 @@
 /** Transactions on a virtual cluster: their results, their limits, and progress under contention and failures. */
+
 import t from 'tap';
 import { TRANSACTION_BYTES_MAX, TRANSACTION_KEYS_MAX } from '../../src/base/limits.js';
 import { TRANSACTIONS_LEVEL } from '../../src/membership/config/feature-level.js';
 import { pairOf } from '../../src/ops/keys.js';
 import { Request } from '../../src/replication/coordinator/request.js';
 import { runConditional } from '../../src/service/conditional-transaction.js';
-import { Attempt } from '../../src/transactions/attempt.js';
 import { Registers } from '../../src/transactions/registers.js';
+import { Attempt } from '../../src/transactions/sharing/attempt.js';
+import { Locks } from '../../src/transactions/sharing/locks.js';
 import { Steps } from '../../src/transactions/steps.js';
 import { patch } from '../simulation/planted/planted-bug.js';
 import { Cluster } from '../support/cluster.js';
@@ -239,9 +241,9 @@ t.test('the check of an absent key never sees a state from the middle of a batch
 
 t.test('a slow transaction keeps its claim against a stream of plain writes', async (t) => {
   const cluster = await Cluster.formed();
-  const { validate } = Attempt.prototype;
+  const { validate } = Locks.prototype;
   t.teardown(
-    patch(Attempt.prototype, {
+    patch(Locks.prototype, {
       async validate() {
         await new Promise<void>((resolve) => void cluster.clock.setTimer(1500, resolve));
         return validate.call(this);

@@ -95,6 +95,8 @@ const GIVEN_OUT: Readonly<Record<string, number>> = {
   COUNT_KEYS: 0x6a,
   ADVANCE_CLOCK: 0x74,
   CONTEND: 0x75,
+  FORWARD: 0x7e,
+  OFFER: 0x7f,
   SCRIPTS: 0x76,
   WATCH_TARGETS: 0x77,
   WATCH_POLL: 0x78,

@@ -15,6 +15,8 @@ export const TRANSACTIONS_LEVEL = 5;
 export const COLLECTIONS_LEVEL = 6;
 /** Marks may outlast expiry, and full replicas store the intents of transactions that need no room. */
 export const LASTING_MARKS_LEVEL = 7;
+/** Members forward contended transactions, and a transaction record may name its round. */
+export const FORWARDED_TRANSACTIONS_LEVEL = 7;
 /** The highest level that this version supports. */
 export const FEATURE_LEVEL_MAX = LASTING_MARKS_LEVEL;
 /** The highest number that is valid as a level, in any version. */

@@ -87,7 +87,9 @@ export class KeyCounts {
   }
 
   async #collect(): Promise<Reports> {
-    const { peers, state, self } = this.#parts;
+    const { peers, state, self, transactions } = this.#parts;
+    // An intent counts as a key, and a transaction replies before it has released its keys.
+    await transactions.released();
     const reports: Reports = new Map([[self, reportOf(this.#ownReport())!]]);
     const requests = [...peers.links()]
       .filter((link) => link.isLive)

@@ -3,7 +3,6 @@
  * which then hold back their clients' single-key writes to those keys for a moment.
  */
 import { definite } from '../../base/errors.js';
-import { REQUEST_TIMEOUT_MS_DEFAULT } from '../../base/limits.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import { endsWithin } from '../deadline.js';
 
@@ -41,13 +40,13 @@ export class Claims {
 
   /**
    * Resolves when the key's present claims have ended. Later ones do not count, so that a write cannot starve.
-   * @param timeoutMs the write's; 0 for the default.
+   * @param timeoutMs the write's.
    * @throws KvError, which is definite, if that time passes first.
    */
   async released(hashLo: number, bytes: number, timeoutMs: number): Promise<void> {
     const ended = Promise.all([...(this.#byHash.get(hashLo >>> 0) ?? [])].map((claim) => claim.ended));
     this.#heldBytes += bytes + WRITE_OVERHEAD_BYTES;
-    const hasEnded = await endsWithin(this.#clock, timeoutMs || REQUEST_TIMEOUT_MS_DEFAULT, ended);
+    const hasEnded = await endsWithin(this.#clock, timeoutMs, ended);
     this.#heldBytes -= bytes + WRITE_OVERHEAD_BYTES;
     if (!hasEnded)
       throw definite('QUORUM_TIMEOUT', 'timed out waiting for a transaction that has claimed the key');

@@ -5,20 +5,24 @@
 
 import { RecencyMap } from '../../base/recency-map.js';
 import type { Clock } from '../../ports/clock.js';
+import type { RoundTrips } from '../../replication/round-trips.js';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
+import type { TransactionId } from '../intent.js';
 import { Claims } from './claims.js';
 import { Members, type MembersOptions } from './members.js';
 import { CONTEND } from './rpcs.js';
 import { Running } from './running.js';
 import { Turns } from './turns.js';
 
-/** After a conflict on a key, its transactions take turns from the arbiter for this long. */
+/** After a conflict on a key, its transactions go to the arbiter, or take turns from it, for this long. */
 const CONTENDED_MS = 2000;
+const CONTENDED_ROUND_TRIPS = 30;
 const CONTENDED_KEYS_MAX = 100_000;
 
 export interface ContentionOptions extends MembersOptions {
   /** The low half of a key's hash, unsigned. */
   readonly hashOf: (key: Uint8Array) => number;
+  readonly isReserved: (id: TransactionId) => boolean;
 }
 
 export class Contention {
@@ -31,14 +35,16 @@ export class Contention {
   readonly clock: Clock;
   /** By key hash, until when the key is contended. */
   readonly #contended = new RecencyMap<number, number>();
+  readonly #roundTrips: RoundTrips;
   #lastId = 0;
 
   constructor(options: ContentionOptions) {
     const { clock } = options;
     this.clock = clock;
+    this.#roundTrips = options.roundTrips;
     this.hashOf = options.hashOf;
     this.members = new Members(options);
-    this.running = new Running(clock, this.members);
+    this.running = new Running(clock, this.members, options.isReserved);
     this.turns = new Turns(clock, this.members);
     this.claims = new Claims(clock);
   }
@@ -46,6 +52,11 @@ export class Contention {
   /** A name for a turn or a claim. One from before a restart can repeat, which costs at most a conflict. */
   nextId(): string {
     return String(++this.#lastId);
+  }
+
+  /** May stay true for a while after the last contention. */
+  get hasContendedKeys(): boolean {
+    return this.#contended.size > 0;
   }
 
   isContended(hashes: readonly number[]): boolean {
@@ -57,9 +68,15 @@ export class Contention {
   noteContended(hashes: readonly number[]): void {
     const contended = this.#contended;
     const nowMs = this.clock.monotonicMs();
-    for (const hash of hashes) contended.set(hash, nowMs + CONTENDED_MS);
+    const untilMs = nowMs + this.#roundTrips.waitMs(CONTENDED_MS, CONTENDED_ROUND_TRIPS);
+    for (const hash of hashes) contended.set(hash, untilMs);
     while (contended.size > CONTENDED_KEYS_MAX || (contended.oldest?.value ?? nowMs) < nowMs)
       contended.delete(contended.oldest!.key);
+  }
+
+  /** Those of the keys that were contended still are. */
+  prolong(hashes: readonly number[]): void {
+    this.noteContended(hashes.filter((hash) => this.#contended.get(hash) !== undefined));
   }
 
   onClaim(member: string, id: string, hashes: readonly number[], holdsWrites: boolean): void {

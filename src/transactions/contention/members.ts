@@ -1,24 +1,31 @@
 /** The other members, as the advisory messages of `contention/` see them. No failure here affects safety. */
+
 import type { Clock } from '../../ports/clock.js';
 import type { RemotePeer } from '../../replication/peer.js';
-import type { ReplyOf, RequestOf } from '../../wire/peer-rpc.js';
+import type { RoundTrips } from '../../replication/round-trips.js';
+import type { PeerRpc, ReplyOf, RequestOf } from '../../wire/peer-rpc.js';
 import { endsWithin } from '../deadline.js';
 import { CONTEND } from './rpcs.js';
 
 /** A request that waits for an event is answered after this long anyway, and is then repeated. */
 export const POLL_MS = 150;
 /** A member that has not answered within this time counts as dead. */
-export const PATIENCE_MS = 700;
+const PATIENCE_MS = 700;
+const PATIENCE_ROUND_TRIPS = 4;
+/** No turn has this name, so the request only shows that the member answers. */
+const PROBE = { step: 'release', id: '' } as const;
 
 export interface MembersOptions {
   readonly name: string;
   readonly clock: Clock;
+  readonly roundTrips: RoundTrips;
   readonly peers: () => readonly RemotePeer[];
 }
 
 export class Members {
   readonly ownName: string;
   readonly #options: MembersOptions;
+  readonly #probes = new Map<RemotePeer, Promise<boolean>>();
 
   constructor(options: MembersOptions) {
     this.#options = options;
@@ -29,7 +36,15 @@ export class Members {
     return this.#options.peers().filter((peer) => peer.isLive && peer.supports(CONTEND));
   }
 
-  /** The member that gives out turns: the responsive one with the lowest name. Undefined for this node. */
+  get patienceMs(): number {
+    return this.#options.roundTrips.waitMs(PATIENCE_MS, PATIENCE_ROUND_TRIPS);
+  }
+
+  named(name: string): RemotePeer | undefined {
+    return this.live.find((peer) => peer.name === name);
+  }
+
+  /** The member that gives out turns and runs contended transactions: the responsive one with the lowest name. Undefined for this node. */
   get arbiter(): RemotePeer | undefined {
     let best: RemotePeer | undefined;
     for (const peer of this.live)
@@ -39,15 +54,29 @@ export class Members {
   }
 
   /** @returns undefined if the member did not answer in time. */
-  async ask(
-    peer: RemotePeer,
-    request: RequestOf<typeof CONTEND>,
-  ): Promise<ReplyOf<typeof CONTEND> | undefined> {
-    const reply = peer.call(CONTEND, request, PATIENCE_MS).catch(() => undefined);
-    return (await endsWithin(this.#options.clock, PATIENCE_MS, reply)) ? reply : undefined;
+  async call<Q, R>(peer: RemotePeer, rpc: PeerRpc<Q, R>, request: NoInfer<Q>): Promise<R | undefined> {
+    const { patienceMs } = this;
+    const reply = peer.call(rpc, request, patienceMs).catch(() => undefined);
+    return (await endsWithin(this.#options.clock, patienceMs, reply)) ? reply : undefined;
+  }
+
+  ask(peer: RemotePeer, request: RequestOf<typeof CONTEND>): Promise<ReplyOf<typeof CONTEND> | undefined> {
+    return this.call(peer, CONTEND, request);
   }
 
   tell(peer: RemotePeer, request: RequestOf<typeof CONTEND>): void {
-    peer.call(CONTEND, request, PATIENCE_MS).catch(() => {});
+    peer.call(CONTEND, request, this.patienceMs).catch(() => {});
+  }
+
+  /** Concurrent callers share one request. */
+  isAnswering(peer: RemotePeer): Promise<boolean> {
+    let probe = this.#probes.get(peer);
+    if (probe === undefined) {
+      probe = this.ask(peer, PROBE)
+        .then((reply) => reply !== undefined)
+        .finally(() => this.#probes.delete(peer));
+      this.#probes.set(peer, probe);
+    }
+    return probe;
   }
 }

@@ -11,11 +11,14 @@ import type { CONTEND } from './rpcs.js';
 export class Running {
   readonly #clock: Clock;
   readonly #members: Members;
+  readonly #isReserved: (id: TransactionId) => boolean;
   /** By id. Each resolves when the attempt has cleaned up. */
   readonly #own = new Map<string, Promise<unknown>>();
   readonly #awaited = new Map<string, Promise<boolean>>();
 
-  constructor(clock: Clock, members: Members) {
+  /** @param isReserved whether the id waits for a future attempt. Its record is not abandoned. */
+  constructor(clock: Clock, members: Members, isReserved: (id: TransactionId) => boolean) {
+    this.#isReserved = isReserved;
     this.#clock = clock;
     this.#members = members;
   }
@@ -49,7 +52,7 @@ export class Running {
 
   /** Whether some member says that it runs the attempt. A transaction record does not name its coordinator. */
   async isRunningAnywhere(id: TransactionId): Promise<boolean> {
-    if (this.#own.has(latin1(id))) return true;
+    if (this.#own.has(latin1(id)) || this.#isReserved(id)) return true;
     const members = this.#members;
     const replies = await Promise.all(members.live.map((peer) => members.ask(peer, { step: 'await', id })));
     return replies.some((reply) => reply?.state === 'running');
@@ -57,13 +60,13 @@ export class Running {
 
   async onAwait(id: TransactionId): Promise<ReplyOf<typeof CONTEND>> {
     const ended = this.#own.get(latin1(id));
-    if (ended === undefined) return { state: 'unknown' };
+    if (ended === undefined) return { state: this.#isReserved(id) ? 'running' : 'unknown' };
     return { state: (await endsWithin(this.#clock, POLL_MS, ended)) ? 'ended' : 'running' };
   }
 
   async #poll(id: TransactionId, coordinator: string): Promise<boolean> {
     for (;;) {
-      const peer = this.#members.live.find(({ name }) => name === coordinator);
+      const peer = this.#members.named(coordinator);
       const reply = peer && (await this.#members.ask(peer, { step: 'await', id }));
       if (reply?.state !== 'running') return reply?.state === 'ended';
     }

@@ -46,6 +46,10 @@ export class TurnTable {
     return this.#lines.size;
   }
 
+  has(hash: number): boolean {
+    return this.#lines.has(hash);
+  }
+
   request(hashes: readonly number[], isBrief: boolean, rank = 0): Turn {
     const turn = new Turn(hashes, isBrief, rank);
     const staysAhead = (other: Turn): boolean => other.rank <= rank || other.state === 'granted';

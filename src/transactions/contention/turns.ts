@@ -3,12 +3,9 @@ import type { Clock, Timer } from '../../ports/clock.js';
 import type { RemotePeer } from '../../replication/peer.js';
 import type { ReplyOf } from '../../wire/peer-rpc.js';
 import { type Deadline, endsWithin } from '../deadline.js';
-import { type Members, PATIENCE_MS, POLL_MS } from './members.js';
+import { type Members, POLL_MS } from './members.js';
 import type { CONTEND } from './rpcs.js';
 import { type Turn, TurnTable } from './turn-table.js';
-
-/** Another member's turn ends this long after its last request, so that a dead member blocks no one for longer. */
-const LEASE_MS = POLL_MS + PATIENCE_MS;
 
 export interface TakenTurn {
   readonly hasWaited: boolean;
@@ -36,6 +33,10 @@ export class Turns {
     this.#members = members;
   }
 
+  isAnyTaken(hashes: readonly number[]): boolean {
+    return hashes.some((hash) => this.#table.has(hash));
+  }
+
   /** Orders the caller among the transactions of this node. @throws KvError at the deadline. */
   async takeHere({ hashes, isBrief }: TurnRequest, deadline: Deadline): Promise<TakenTurn> {
     const turn = this.#table.request(hashes, isBrief);
@@ -61,7 +62,9 @@ export class Turns {
     const lease = this.#leases.get(name);
     if (lease !== undefined) this.#clock.clearTimer(lease.timer);
     const turn = lease?.turn ?? this.#table.request(hashes, isBrief);
-    this.#leases.set(name, { turn, timer: this.#clock.setTimer(LEASE_MS, () => this.onRelease(member, id)) });
+    // A dead member blocks no one for longer than this.
+    const leaseMs = POLL_MS + this.#members.patienceMs;
+    this.#leases.set(name, { turn, timer: this.#clock.setTimer(leaseMs, () => this.onRelease(member, id)) });
     if (turn.state === 'waiting') await endsWithin(this.#clock, POLL_MS, turn.granted);
     return { granted: turn.state === 'granted', waited: turn.hasWaited };
   }

@@ -9,8 +9,10 @@
 import { latin1 } from '../../../src/base/bytes.js';
 import { indefinite } from '../../../src/base/errors.js';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
+import { PeerLink } from '../../../src/links/peer-link.js';
 import { Coordinator } from '../../../src/replication/coordinator.js';
 import type { KeyRef } from '../../../src/ring/key-ref.js';
+import { Contention } from '../../../src/transactions/contention/contention.js';
 import { Running } from '../../../src/transactions/contention/running.js';
 import { Registers } from '../../../src/transactions/registers.js';
 import { Steps } from '../../../src/transactions/steps.js';
@@ -32,9 +34,9 @@ import { RedisTransactionPort } from '../transactions/redis-port.js';
 import { type Finder, finder } from './finders.js';
 import { patch, undoAll } from './planted-bug.js';
 
-const STEP_NAMES = ['begin', 'lock', 'commit', 'readRecord', 'release', 'deleteRecord'] as const;
-/** `get` is any read of a key, by a client or by the protocol. */
-type StepName = (typeof STEP_NAMES)[number] | 'get';
+const STEP_NAMES = ['begin', 'lock', 'isLocked', 'commit', 'readRecord', 'release', 'deleteRecord'] as const;
+/** `get` is any read of a key, by a client or by the protocol. Names in capitals are peer RPCs. */
+type StepName = (typeof STEP_NAMES)[number] | 'get' | 'FORWARD' | 'OFFER';
 
 const GROUP: Group = { kind: 'list', keys: ['x', 'y'] };
 /** After this long, everything that is not held back has ended. It is shorter than the sweeper's first wait. */
@@ -98,6 +100,8 @@ export class HeldStep {
 
 export class Interleaving {
   readonly cluster: Cluster;
+  /** Every key counts as contended, so that the other nodes forward their transactions to `a`. */
+  isContended = false;
   readonly #held: { readonly name: StepName; readonly key: string | undefined; readonly step: HeldStep }[] =
     [];
   readonly #history: RecordedTransaction[] = [];
@@ -120,6 +124,13 @@ export class Interleaving {
   start(node: string, ...steps: readonly Step[]): Promise<void> {
     return this.#start(node, steps, true, (port) =>
       steps.length === 1 ? port.runAlone(steps[0]!) : port.multi(steps),
+    );
+  }
+
+  /** Starts a transaction whose reads rely on WATCH, or a script. */
+  startAs(method: 'watch' | 'script', node: string, ...steps: readonly Step[]): Promise<void> {
+    return this.#start(node, steps, true, ({ methods }) =>
+      methods.find(({ name }) => name === method)!.run(steps),
     );
   }
 
@@ -152,8 +163,9 @@ export class Interleaving {
   intercept(): () => void {
     const { read, update } = Registers.prototype;
     const { get } = Coordinator.prototype;
+    const { call } = PeerLink.prototype;
     const lastReads = this.#lastReads;
-    const send = <T>(name: StepName | undefined, key: Uint8Array, step: () => Promise<T>): Promise<T> => {
+    const send = <T>(name: string | undefined, key: Uint8Array, step: () => Promise<T>): Promise<T> => {
       const held = this.#held.find(
         (each) =>
           each.step.isWaiting && each.name === name && (each.key === undefined || each.key === latin1(key)),
@@ -190,6 +202,12 @@ export class Interleaving {
           void send('get', copy.key(), async () => get.call(this, copy, ...rest));
         },
       }),
+      patch(PeerLink.prototype, {
+        call(rpc, ...rest) {
+          return send(rpc.name, new Uint8Array(0), () => call.call(this, rpc, ...rest) as Promise<never>);
+        },
+      }),
+      patch(Contention.prototype, { isContended: () => this.isContended }),
       patch(Running.prototype, { awaitEnd: async () => false, isRunningAnywhere: async () => false }),
     );
   }

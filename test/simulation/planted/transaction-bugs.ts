@@ -1,6 +1,6 @@
 /** Rules of the transaction protocol (`src/docs/transactions.md`), each with the interleaving that needs it. */
 
-import { latin1 } from '../../../src/base/bytes.js';
+import { copyBytes, latin1 } from '../../../src/base/bytes.js';
 import { encodeValue } from '../../../src/collections/collection.js';
 import { ManyValues } from '../../../src/gateway/redis/execution/many-values.js';
 import { LASTING_MARKS_LEVEL } from '../../../src/membership/config/feature-level.js';
@@ -8,10 +8,13 @@ import { ABSENT, type KeyState, KeyView } from '../../../src/ops/key-view.js';
 import { BlockedRequests } from '../../../src/replication/coordinator/blocked-requests.js';
 import { Coordinator } from '../../../src/replication/coordinator.js';
 import { BackupIntents } from '../../../src/service/cluster/backup-intents.js';
-import { Attempt } from '../../../src/transactions/attempt.js';
-import { decodeIntent } from '../../../src/transactions/intent.js';
+import { decodeIntent, ID_BYTES } from '../../../src/transactions/intent.js';
+import { Job } from '../../../src/transactions/job.js';
+import { Lanes } from '../../../src/transactions/lanes.js';
 import { Registers } from '../../../src/transactions/registers.js';
 import { Resolver } from '../../../src/transactions/resolver.js';
+import { Attempt } from '../../../src/transactions/sharing/attempt.js';
+import { Locks } from '../../../src/transactions/sharing/locks.js';
 import { copyOf, Snapshot } from '../../../src/transactions/snapshot.js';
 import { Steps } from '../../../src/transactions/steps.js';
 import {
@@ -20,7 +23,6 @@ import {
   isRecordKey,
   NO_WRITES,
   recordKeyOf,
-  type Writes,
 } from '../../../src/transactions/transaction-record.js';
 import { encodeRecord, recordValue } from '../../../src/version/record.js';
 import { NO_VERSION } from '../../../src/version/version.js';
@@ -34,18 +36,25 @@ import { type PlantedBug, patch, undoAll } from './planted-bug.js';
 import { FRACTURED_READ, NOT_SERIALIZABLE } from './violations.js';
 
 const { begin, lock, commit, release } = Steps.prototype;
-const { lockAll, expire, validate, settle, cleanUp } = Attempt.prototype;
+const { settle, cleanUp } = Attempt.prototype;
+const { acquire, expire, validate } = Locks.prototype;
+const { begin: beginLane } = Lanes.prototype;
 const { pass } = Snapshot.prototype;
 const { sweep } = Resolver.prototype;
 const { write } = KeyView.prototype;
 const { onRead } = ManyValues.prototype;
 
-const get = (key: string): Step => ({ kind: 'get', key });
-const set = (key: string, name: string, ttlMs = 0): Step => ({ kind: 'set', key, value: `${name};`, ttlMs });
-const append = (key: string, name: string): Step => ({ kind: 'append', key, value: markOf(name) });
-const appendBoth = (name: string): Step[] => [append('x', name), append('y', name)];
+export const get = (key: string): Step => ({ kind: 'get', key });
+export const set = (key: string, name: string, ttlMs = 0): Step => ({
+  kind: 'set',
+  key,
+  value: `${name};`,
+  ttlMs,
+});
+export const append = (key: string, name: string): Step => ({ kind: 'append', key, value: markOf(name) });
+export const appendBoth = (name: string): Step[] => [append('x', name), append('y', name)];
 
-function bug(
+export function bug(
   name: string,
   violation: RegExp,
   script: (run: Interleaving) => Promise<void>,
@@ -54,20 +63,23 @@ function bug(
   return { name, run: interleaved(script), violation, plant };
 }
 
-/** The keys that a transaction will write, from a run on absent keys. */
-function writesAhead({ job }: Attempt<unknown>): Writes {
-  const states = [...job.keys.keys()].map((name) => [name, { ...ABSENT, version: NO_VERSION }] as const);
-  return job.run(new Map(states), 0)!.writes;
+/** The keys that the participants will write, from runs on absent keys. */
+function writesAhead({ batch }: Locks): Set<string> {
+  const states = { size: 0, get: () => ({ ...ABSENT, version: NO_VERSION }) };
+  const runs = batch.participants().map(({ job }) => job.runAt(states, 0, 0));
+  return new Set(runs.flatMap((run) => (typeof run === 'string' ? [] : [...run.writes.keys()])));
 }
 
 /** Validates only the keys that `isValidated` chooses. */
 function validating(isValidated: (isWritten: boolean) => boolean): () => void {
-  return patch(Attempt.prototype, {
-    validate() {
+  return patch(Locks.prototype, {
+    async validate() {
       const writes = writesAhead(this);
-      for (const name of [...this.states.keys()])
-        if (!isValidated(writes.has(name))) this.states.delete(name);
-      return validate.call(this);
+      const skipped = [...this.states].filter(([name]) => !isValidated(writes.has(name)));
+      for (const [name] of skipped) this.states.delete(name);
+      const isValid = await validate.call(this);
+      for (const [name, state] of skipped) this.states.set(name, state);
+      return isValid;
     },
   });
 }
@@ -95,11 +107,6 @@ async function commitWithoutRelease(run: Interleaving, name: string): Promise<He
   const releaseY = run.hold('release', 'y');
   await run.start('a', ...appendBoth(name));
   return releaseY;
-}
-
-/** Node `a` runs a transaction on other keys, whose record replaces that of its last one if the lane is free. */
-function reuseLane(run: Interleaving): Promise<void> {
-  return run.start('a', set('p', 'v8'), set('q', 'v8'));
 }
 
 /** Gives a planted bug the steps of a running node, which the patched class cannot reach by itself. */
@@ -150,13 +157,13 @@ const readsNotLocked = bug(
   () =>
     undoAll(
       validating((isWritten) => isWritten),
-      patch(Attempt.prototype, {
-        async lockAll() {
+      patch(Locks.prototype, {
+        async acquire() {
           const writes = writesAhead(this);
-          for (const [name, key] of this.job.keys)
-            if (!writes.has(name))
+          for (const [name, key] of this.batch.keys)
+            if (!writes.has(name) && !this.states.has(name))
               this.states.set(name, await this.steps.registers.read(key, copyOf, { waitsForIntents: true }));
-          return lockAll.call(this);
+          return acquire.call(this);
         },
       }),
     ),
@@ -180,8 +187,8 @@ const unconditionalCommit = bug(
   readBeforeCommit,
   () =>
     patch(Steps.prototype, {
-      commit(id, writes) {
-        const next = encodeTransactionRecord({ id, state: 'committed', writes });
+      commit(id, writes, round) {
+        const next = encodeTransactionRecord({ id, state: 'committed', writes, round });
         return this.registers.update(recordKeyOf(id), () => ({ next, result: true }));
       },
     }),
@@ -194,9 +201,9 @@ const recordLast = bug(
   () =>
     patch(Steps.prototype, {
       async begin() {},
-      async commit(id, writes) {
+      async commit(id, writes, round) {
         await begin.call(this, id, {});
-        return commit.call(this, id, writes);
+        return commit.call(this, id, writes, round);
       },
     }),
 );
@@ -264,7 +271,6 @@ const coordinatorDropsRecord = bug(
   NOT_SERIALIZABLE,
   async (run) => {
     await (await commitWithoutRelease(run, 'v1')).timeOut();
-    await reuseLane(run);
   },
   () =>
     patch(Attempt.prototype, {
@@ -328,7 +334,6 @@ const noReread = bug(
     const lookUp = run.hold('readRecord');
     await run.start('b', get('y'));
     await releaseY.proceed();
-    await reuseLane(run);
     await lookUp.proceed();
   },
   () =>
@@ -407,7 +412,7 @@ const expiryPerLock = bug(
   'a transaction evaluates expiry only as it locks each key',
   NOT_SERIALIZABLE,
   expiryBetweenLocks,
-  () => patch(Attempt.prototype, { expire() {} }),
+  () => patch(Locks.prototype, { expire() {} }),
 );
 
 const expiryNotCommitted = bug(
@@ -418,7 +423,7 @@ const expiryNotCommitted = bug(
     return expiryBetweenLocks(run);
   },
   () =>
-    patch(Attempt.prototype, {
+    patch(Locks.prototype, {
       expire(nowMs) {
         expire.call(this, nowMs);
         this.expired.clear();
@@ -447,7 +452,6 @@ const backupAsksCluster = bug(
     const releaseY = await commitWithoutRelease(run, 'v1');
     const readBackup = await run.cutBackup('b');
     await releaseY.proceed();
-    await reuseLane(run);
     await readBackup();
   },
   () =>
@@ -504,7 +508,54 @@ const laneReusedEarly = bug(
     await run.start('b', get('y'));
     await releaseY.proceed();
   },
-  coordinatorDropsRecord.plant,
+  () =>
+    patch(Lanes.prototype, {
+      begin(id, options) {
+        const next = copyBytes(id);
+        next[ID_BYTES - 1]!++;
+        return beginLane.call(this, id, options).catch(() => beginLane.call(this, next, options));
+      },
+    }),
+);
+
+const laneReusedBesideReleases = bug(
+  'a transaction reuses its lane before its releases are acknowledged',
+  NOT_SERIALIZABLE,
+  async (run) => {
+    const releaseY = await commitWithoutRelease(run, 'v1');
+    await run.start('b', get('y'));
+    await releaseY.proceed();
+  },
+  () =>
+    patch(Attempt.prototype, {
+      async cleanUp() {
+        void cleanUp.call(this);
+        return true;
+      },
+    }),
+);
+
+const beginBesideLocks = bug(
+  'a transaction sends its Begin beside its locks, and awaits it only before the commit',
+  NOT_SERIALIZABLE,
+  async (run) => {
+    const beginning = run.hold('begin');
+    await run.start('a', ...appendBoth('v1'));
+    await run.start('b', get('x'));
+    await beginning.proceed();
+  },
+  () => {
+    const begun = new Map<string, Promise<void>>();
+    return patch(Steps.prototype, {
+      async begin(id, options) {
+        begun.set(latin1(id), begin.call(this, id, options));
+      },
+      async commit(id, ...rest) {
+        await begun.get(latin1(id));
+        return commit.call(this, id, ...rest);
+      },
+    });
+  },
 );
 
 const unconditionalDelete = bug(
@@ -528,8 +579,8 @@ const unconditionalDelete = bug(
     }),
 );
 
-/** A calm, small run, for the two bugs that show that the checkers of a whole run see transactions. */
-const SMALL_RUN: GivenOptions = {
+/** A calm, small run, for the bugs that show that the checkers of a whole run see transactions. */
+export const SMALL_RUN: GivenOptions = {
   transactions: true,
   nodes: 3,
   engine: 'level',
@@ -543,12 +594,7 @@ const watchIgnored: PlantedBug = {
   name: 'a transaction locks a key without checking its WATCH',
   run: simulated({ ...SMALL_RUN, delayMs: [1, 10] }),
   violation: NOT_SERIALIZABLE,
-  plant: () =>
-    patch(Steps.prototype, {
-      lock(key, owner, _watch, options) {
-        return lock.call(this, key, owner, undefined, options);
-      },
-    }),
+  plant: () => patch(Job.prototype, { hasWatchChanged: () => false }),
 };
 
 const recordsStay: PlantedBug = {
@@ -582,6 +628,8 @@ export const TRANSACTION_BUGS: readonly PlantedBug[] = [
   sweepsOnlyRecords,
   rewriteDropsFlag,
   laneReusedEarly,
+  laneReusedBesideReleases,
+  beginBesideLocks,
   unconditionalDelete,
   watchIgnored,
   recordsStay,

@@ -1,0 +1,166 @@
+/**
+ * Sends contended transactions to the arbiter. The arbiter commits one only after this node has accepted an *offer* of its
+ * result, so this node can always take a transaction back, or knows which record decides it.
+ */
+import { latin1Bytes } from '../../base/bytes.js';
+import type { TransactionCounters } from '../../base/counters.js';
+import { indefinite } from '../../base/errors.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
+import type { Clock } from '../../ports/clock.js';
+import type { Random } from '../../ports/random.js';
+import type { RemotePeer } from '../../replication/peer.js';
+import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
+import type { Contention } from '../contention/contention.js';
+import { POLL_MS } from '../contention/members.js';
+import { endsWithin } from '../deadline.js';
+import { type Job, NOTHING_WRITTEN, type Run, WATCH_CHANGED } from '../job.js';
+import { PROGRAM_BYTES_MAX, type Program } from '../program.js';
+import type { Steps } from '../steps.js';
+import { FORWARD, OFFER } from './rpcs.js';
+
+export interface ForwarderParts {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly steps: Steps;
+  readonly contention: Contention;
+  readonly counters: TransactionCounters;
+}
+
+export type Offer = RequestOf<typeof OFFER>;
+type Reply = ReplyOf<typeof FORWARD>;
+
+interface Call {
+  readonly job: Job<unknown>;
+  /** The last one that this node has accepted. The earlier ones can no longer commit. */
+  offer: Offer | undefined;
+}
+
+const NO_REPLY: Reply = { step: 'unknown' };
+/** Further transactions run on this node, so that a slow link queues no more than this. */
+const BYTES_IN_FLIGHT_MAX = 4 * 1024 * 1024;
+
+export class Forwarder {
+  readonly handlers = [handle(OFFER, (offer) => ({ accepted: this.onOffer(offer) }))];
+  readonly steps: Steps;
+  readonly #parts: ForwarderParts;
+  readonly #calls = new Map<string, Call>();
+  /** Unique to this process: the arbiter may still run a call from before a restart. */
+  #prefix: string | undefined;
+  #bytesInFlight = 0;
+
+  constructor(parts: ForwarderParts) {
+    this.#parts = parts;
+    this.steps = parts.steps;
+  }
+
+  /** The member that should run the transaction; undefined for this node. */
+  targetOf(job: Job<unknown>, hashes: readonly number[]): RemotePeer | undefined {
+    const { contention } = this.#parts;
+    if (job.program === undefined || job.isAlone || !contention.isContended(hashes)) return undefined;
+    const { arbiter } = contention.members;
+    return arbiter?.supports(FORWARD) ? arbiter : undefined;
+  }
+
+  /**
+   * Forwards a transaction, which happens at most once.
+   * @returns undefined if it has had no effect, and never will.
+   * @throws KvError, which is definite unless the commit may have happened.
+   */
+  async run<R>(job: Job<R>, hashes: readonly number[], target: RemotePeer): Promise<Run<R> | undefined> {
+    const program = job.program!;
+    job.program = undefined;
+    job.deadline.check();
+    const call: Call = { job, offer: undefined };
+    const reply = await this.#send(call, program.encode(), target);
+    if (reply.step === 'returned') return undefined;
+    if (reply.step === 'unknown') {
+      const { offer } = call;
+      return offer !== undefined && (await this.settle(offer)) ? runOf(program, offer.result) : undefined;
+    }
+    if (reply.contended === true) this.#parts.contention.prolong(hashes);
+    if (reply.step === 'changed') return WATCH_CHANGED;
+    // The offer has covered the result of a run that wrote.
+    job.memory?.cover(reply.result.length);
+    return runOf(program, reply.result);
+  }
+
+  /** @returns false if the transaction was taken back, or its result does not fit in memory. */
+  onOffer(offer: Offer): boolean {
+    const call = this.#calls.get(offer.call);
+    if (call === undefined) return false;
+    try {
+      call.job.memory?.cover(offer.result.length);
+    } catch {
+      return false;
+    }
+    call.offer = offer;
+    return true;
+  }
+
+  /** Whether the offered run has committed. If not, it never will. @throws KvError, indeterminate. */
+  async settle({ id, round }: Offer): Promise<boolean> {
+    const record = await this.steps.abort(id).catch(() => undefined);
+    if (record === undefined)
+      throw indefinite('QUORUM_TIMEOUT', 'the node that ran the transaction did not report its commit');
+    // If the acceptance was lost, a later round has committed without this transaction.
+    return record.state === 'committed' && record.round === round;
+  }
+
+  /** This node accepts offers only until it returns. */
+  async #send(call: Call, program: Uint8Array | undefined, target: RemotePeer): Promise<Reply> {
+    const { clock, random, counters } = this.#parts;
+    const { job } = call;
+    const keys = [...job.keys.values()];
+    const bytes = keys.reduce((sum, key) => sum + key.length, program?.length ?? 0);
+    if (
+      program === undefined ||
+      bytes > Math.min(PROGRAM_BYTES_MAX, BYTES_IN_FLIGHT_MAX - this.#bytesInFlight)
+    )
+      return { step: 'returned' };
+    this.#prefix ??= [Math.floor(clock.wallMs()), random.u32(), random.u32()]
+      .map((n) => n.toString(36))
+      .join('.');
+    const request = {
+      call: `${this.#prefix}.${job.number}`,
+      program,
+      keys,
+      watched: Array.from(job.watched, ([name, watch]) => [latin1Bytes(name), watch] as const),
+      returnsVersions: job.returnsVersions,
+      timeoutMs: Math.max(1, Math.ceil(job.deadline.remainingMs)),
+    };
+    counters.forwarded++;
+    this.#calls.set(request.call, call);
+    this.#bytesInFlight += bytes;
+    try {
+      const reply = target.call(FORWARD, request, request.timeoutMs + REQUEST_TIMEOUT_MS_MAX);
+      return await this.#await(
+        reply.catch(() => NO_REPLY),
+        call,
+        target,
+      );
+    } finally {
+      this.#calls.delete(request.call);
+      this.#bytesInFlight -= bytes;
+    }
+  }
+
+  /** Waits while the target answers. After an offer that goes beyond the deadline, because an abort would hit its whole batch. */
+  async #await(reply: Promise<Reply>, call: Call, target: RemotePeer): Promise<Reply> {
+    const { clock, contention } = this.#parts;
+    const remainingMs = () => (call.offer === undefined ? call.job.deadline.remainingMs : Infinity);
+    let ending = reply;
+    while (!(await endsWithin(clock, Math.min(POLL_MS, remainingMs()), ending))) {
+      if (remainingMs() <= 0) return NO_REPLY;
+      const probe = contention.members.isAnswering(target);
+      ending = Promise.race([ending, probe.then((isAnswering) => (isAnswering ? reply : NO_REPLY))]);
+    }
+    return ending;
+  }
+}
+
+function runOf<R>(program: Program<R>, result: Uint8Array): Run<R> {
+  return {
+    writes: NOTHING_WRITTEN,
+    outcome: () => ({ isCommitted: true, result: program.decodeResult(result) }),
+  };
+}

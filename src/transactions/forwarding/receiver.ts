@@ -1,0 +1,75 @@
+/** Runs the transactions that other members forward to this node. */
+import { latin1 } from '../../base/bytes.js';
+import { KvError } from '../../base/errors.js';
+import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
+import type { Members } from '../contention/members.js';
+import type { TransactionId } from '../intent.js';
+import { PROGRAM_BYTES_MAX, type ProgramHost } from '../program.js';
+import type { Sender, TransactionOutcome } from '../request.js';
+import { FORWARD, OFFER } from './rpcs.js';
+
+export class Receiver {
+  readonly handlers = [handle(FORWARD, (request, { name }) => this.onForward(name, request))];
+  readonly members: Members;
+  /** The node is shutting down, so forwarded transactions return to their senders. */
+  isClosed = false;
+  readonly #host: () => ProgramHost | undefined;
+
+  constructor(members: Members, host: () => ProgramHost | undefined) {
+    this.members = members;
+    this.#host = host;
+  }
+
+  async onForward(member: string, request: RequestOf<typeof FORWARD>): Promise<ReplyOf<typeof FORWARD>> {
+    const host = this.#host();
+    if (host === undefined || this.isClosed) return { step: 'returned' };
+    const { call, program, keys, returnsVersions, timeoutMs } = request;
+    const watched = new Map(request.watched.map(([key, watch]) => [latin1(key), watch]));
+    const sender = new RemoteSender(this, member, call);
+    try {
+      const outcome = await host(program, { keys, watched, returnsVersions, timeoutMs, sender });
+      const contended = sender.hasMetOthers;
+      if (!outcome.isCommitted) return { step: 'changed', contended };
+      // A result that is too large was not offered, so its run wrote nothing.
+      return fits(outcome.result)
+        ? { step: 'done', result: outcome.result, contended }
+        : { step: 'returned' };
+    } catch (error) {
+      // The sender's own run reports the error.
+      return error instanceof KvError && error.definite ? { step: 'returned' } : { step: 'unknown' };
+    }
+  }
+}
+
+class RemoteSender implements Sender {
+  readonly name: string;
+  hasMetOthers = false;
+  readonly #receiver: Receiver;
+  readonly #call: string;
+  /** An unanswered offer may still arrive, and must not replace a later one. */
+  #mayOffer = true;
+
+  constructor(receiver: Receiver, name: string, call: string) {
+    this.#receiver = receiver;
+    this.name = name;
+    this.#call = call;
+  }
+
+  onMet(sources: ReadonlySet<string | undefined>): void {
+    this.hasMetOthers ||= sources.size > Number(sources.has(this.name));
+  }
+
+  async offer(id: TransactionId, round: number, outcome: TransactionOutcome<unknown>): Promise<boolean> {
+    const { members, isClosed } = this.#receiver;
+    const peer = members.named(this.name);
+    const result = outcome.isCommitted && outcome.result;
+    if (!this.#mayOffer || isClosed || peer === undefined || !fits(result)) return false;
+    const reply = await members.call(peer, OFFER, { call: this.#call, id, round, result });
+    this.#mayOffer = reply?.accepted === true;
+    return this.#mayOffer;
+  }
+}
+
+function fits(result: unknown): result is Uint8Array {
+  return result instanceof Uint8Array && result.length <= PROGRAM_BYTES_MAX;
+}

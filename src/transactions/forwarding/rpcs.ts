@@ -1,0 +1,40 @@
+/** The peer RPCs that take a contended transaction to the arbiter, and its result back. */
+import { TRANSACTION_KEYS_MAX } from '../../base/limits.js';
+import { FORWARDED_TRANSACTIONS_LEVEL } from '../../membership/config/feature-level.js';
+import { peerRpc } from '../../wire/peer-rpc.js';
+import * as s from '../../wire/schema.js';
+import { ID_BYTES } from '../intent.js';
+import { PROGRAM_BYTES_MAX } from '../program.js';
+
+const bounded = s.where(s.bytes, ({ length }) => length <= PROGRAM_BYTES_MAX);
+const watch = s.map({ if: s.tuple(s.count, s.count), absentSince: s.optional(s.number) });
+
+export const FORWARD = peerRpc('FORWARD', 0x7e, {
+  level: FORWARDED_TRANSACTIONS_LEVEL,
+  mayWait: true,
+  request: s.map({
+    call: s.string,
+    program: bounded,
+    keys: s.array(s.bytes, TRANSACTION_KEYS_MAX),
+    watched: s.array(s.tuple(s.bytes, watch), TRANSACTION_KEYS_MAX),
+    returnsVersions: s.flag,
+    timeoutMs: s.integer(1),
+  }),
+  reply: s.steps({
+    done: { result: bounded, contended: s.flag },
+    changed: { contended: s.flag },
+    returned: {},
+    unknown: {},
+  }),
+});
+
+export const OFFER = peerRpc('OFFER', 0x7f, {
+  level: FORWARDED_TRANSACTIONS_LEVEL,
+  request: s.map({
+    call: s.string,
+    id: s.where(s.bytes, ({ length }) => length === ID_BYTES),
+    round: s.count,
+    result: bounded,
+  }),
+  reply: s.map({ accepted: s.boolean }),
+});

@@ -1,0 +1,168 @@
+/**
+ * One attempt to commit a batch of transactions under one id, whose record is pending: lock, run, validate, commit, clean
+ * up. `src/docs/transactions.md` explains each rule.
+ */
+import { asKvError, definite, indefinite, type KvError } from '../../base/errors.js';
+import { WATCH_CHANGED } from '../job.js';
+import { RunClock } from '../run-clock.js';
+import type { Holder, Steps } from '../steps.js';
+import { NO_WRITES, type Writes } from '../transaction-record.js';
+import type { Batch } from './batch.js';
+import { type LockParts, Locks } from './locks.js';
+import { ALONE, CONFLICT, type Setback, type Unknown } from './participant.js';
+import { Series } from './series.js';
+
+/** What holds for all remaining participants. */
+export type Decision = { readonly kind: 'committed'; readonly series: Series } | Setback | Unknown;
+
+/** After this many rounds, a shared attempt locks no further keys. */
+const DISCOVERY_ROUNDS_MAX = 6;
+const NOT_ACCEPTED = 'the sender of the transaction did not accept its result';
+
+export class Attempt {
+  readonly batch: Batch;
+  readonly owner: Holder;
+  readonly steps: Steps;
+  readonly locks: Locks;
+  /** The number of the present series. */
+  round = 0;
+  readonly #parts: LockParts;
+  readonly #runClock: RunClock;
+  #hasOffered = false;
+  /** The committed writes. Undefined if the commit is undecided. */
+  #committed: Writes | undefined = NO_WRITES;
+
+  constructor(batch: Batch, owner: Holder, parts: LockParts) {
+    this.batch = batch;
+    this.owner = owner;
+    this.steps = parts.steps;
+    this.locks = new Locks(batch, owner, parts);
+    this.#parts = parts;
+    this.#runClock = new RunClock(parts.roundTrips);
+  }
+
+  /** Runs all steps up to the commit. Never throws. Call {@link cleanUp} and {@link announce} afterwards. */
+  async decide(): Promise<Decision> {
+    let series: Series | undefined;
+    try {
+      series = await this.prepare();
+    } catch (error) {
+      return { kind: 'failed', error: asKvError(error) };
+    }
+    if (series === undefined) return CONFLICT;
+    if (series.writes.size === 0) return { kind: 'committed', series };
+    const decision = await this.commit(series);
+    if (decision.kind === 'committed') this.#committed = series.writes;
+    else if (decision.kind === 'unknown') this.#committed = undefined;
+    return decision;
+  }
+
+  /** Repeats rounds until a series is validated. @returns undefined if all participants have left. */
+  async prepare(): Promise<Series | undefined> {
+    const { batch, locks } = this;
+    for (;;) {
+      await locks.acquire();
+      if (this.round++ === 0) {
+        this.#endFiredWatches();
+        batch.admit((job) => locks.covers(job));
+      }
+      locks.evict();
+      const series = await this.runSeries();
+      if (batch.participants().length === 0) return undefined;
+      if (series.isIntact && (await this.confirm(series))) return series;
+      this.#runClock.keep();
+      for (const participant of batch.participants()) {
+        participant.unbind();
+        if (batch.isShared && participant.job.isHeavy) participant.leave(ALONE);
+      }
+    }
+  }
+
+  async runSeries(): Promise<Series> {
+    const { batch, locks } = this;
+    // The serialization point, if validation shows that every key held its intent now.
+    const wallMs = this.#parts.clock.wallMs();
+    locks.expire(wallMs);
+    const mayDiscover = !batch.isShared || this.round <= DISCOVERY_ROUNDS_MAX;
+    const series = new Series(locks, this.#runClock.next(wallMs), mayDiscover);
+    await series.runAll(batch.participants());
+    return series;
+  }
+
+  /** Validates the keys, while the senders of forwarded transactions accept their results. @throws KvError */
+  async confirm(series: Series): Promise<boolean> {
+    const { locks } = this;
+    for (const [participant, { writes }] of series.runs) {
+      participant.bind();
+      // Such a transaction is alone.
+      if (participant.job.room === 'unneeded') this.steps.registers.requireRoom(locks.states, writes);
+    }
+    const [isValid] = await Promise.all([locks.validate(), this.offer(series)]);
+    return isValid && series.isIntact;
+  }
+
+  /** A participant leaves unless its sender accepts. One that writes nothing needs no offer, because it may run twice. */
+  async offer({ runs }: Series): Promise<void> {
+    const offers: Promise<void>[] = [];
+    for (const [participant, run] of runs) {
+      const { sender } = participant.job;
+      if (sender === undefined || run.writes.size === 0) continue;
+      this.#hasOffered = true;
+      offers.push(
+        sender.offer(this.owner.id, this.round, run.outcome()).then((isAccepted) => {
+          if (!isAccepted) participant.leave({ kind: 'failed', error: definite('BUSY', NOT_ACCEPTED) });
+        }),
+      );
+    }
+    await Promise.all(offers);
+  }
+
+  async commit(series: Series): Promise<Decision> {
+    try {
+      const round = this.#hasOffered ? this.round : undefined;
+      return (await this.steps.commit(this.owner.id, series.writes, round))
+        ? { kind: 'committed', series }
+        : CONFLICT;
+    } catch (error) {
+      const cause = asKvError(error);
+      if (!cause.definite) return this.settle(series, cause);
+      // The size of the shared record may be the cause.
+      return this.batch.isShared ? ALONE : { kind: 'failed', error: cause };
+    }
+  }
+
+  /** Learns the outcome of a commit that may have happened, by trying to abort. */
+  async settle(series: Series, cause: KvError): Promise<Decision> {
+    const record = await this.steps.abort(this.owner.id).catch(() => undefined);
+    // A missing record proves nothing: another node may have finished the transaction either way.
+    if (record === undefined)
+      return {
+        kind: 'unknown',
+        error: indefinite(cause.code, `the commit did not complete: ${cause.message}`, cause),
+      };
+    return record.state === 'committed' ? { kind: 'committed', series } : { kind: 'failed', error: cause };
+  }
+
+  /** Gives each remaining participant its result. */
+  announce(decision: Decision): void {
+    if (decision.kind === 'committed')
+      for (const [participant, run] of decision.series.runs) participant.leave({ kind: 'done', run });
+    else for (const participant of this.batch.participants()) participant.leave(decision);
+  }
+
+  /**
+   * Releases the keys. Never throws: a request that meets a remaining intent resolves it, and so does the sweeper.
+   * @returns whether the lane may be reused.
+   */
+  async cleanUp(): Promise<boolean> {
+    const writes = this.#committed;
+    return writes !== undefined && ((await this.locks.release(writes)) || writes.size === 0);
+  }
+
+  /** A watch that differs from a state that was locked after it has fired, whatever becomes of this attempt. */
+  #endFiredWatches(): void {
+    for (const participant of this.batch.participants())
+      if (participant.job.hasWatchChanged(this.locks.states))
+        participant.leave({ kind: 'done', run: WATCH_CHANGED });
+  }
+}

@@ -1,0 +1,67 @@
+/** Runs one batch: takes its turn and a lane, makes the attempt, and gives both back after the cleanup. */
+import type { TransactionCounters } from '../../base/counters.js';
+import { asKvError } from '../../base/errors.js';
+import type { Contention } from '../contention/contention.js';
+import { Precedence } from '../contention/precedence.js';
+import { endsWithin } from '../deadline.js';
+import type { TransactionId } from '../intent.js';
+import type { Lanes } from '../lanes.js';
+import { Attempt } from './attempt.js';
+import type { Batch } from './batch.js';
+import type { LockParts } from './locks.js';
+
+export interface BatchRunnerParts extends LockParts {
+  readonly lanes: Lanes;
+  readonly contention: Contention;
+  readonly counters: TransactionCounters;
+}
+
+/** After this much of its cleanup, an attempt counts as ended, so that other nodes help to release its keys. */
+const CLEANUP_MS_MAX = 1000;
+const CLEANUP_ROUND_TRIPS = 8;
+
+export class BatchRunner {
+  /** The cleanups in progress. None rejects. */
+  readonly cleanUps = new Set<Promise<unknown>>();
+  readonly #parts: BatchRunnerParts;
+
+  constructor(parts: BatchRunnerParts) {
+    this.#parts = parts;
+  }
+
+  /** Never rejects. Every participant has its result by the end. */
+  async run(batch: Batch): Promise<void> {
+    const { contention, lanes } = this.#parts;
+    const precedence = new Precedence(contention, batch.deadline);
+    try {
+      await precedence.takeTurn([...batch.keys.values()], 'node');
+      await Promise.all(
+        batch
+          .participants()
+          .flatMap(({ job, claimant }) => claimant?.claim([...job.keys.values()], true) ?? []),
+      );
+      const id = await lanes.take(batch.deadline.step());
+      const ended = this.#attempt(batch, id);
+      contention.running.add(id, ended);
+      await ended;
+    } catch (error) {
+      for (const each of batch.participants()) each.leave({ kind: 'failed', error: asKvError(error) });
+    } finally {
+      precedence.end();
+    }
+  }
+
+  async #attempt(batch: Batch, id: TransactionId): Promise<void> {
+    const { clock, contention, counters, lanes, roundTrips } = this.#parts;
+    const attempt = new Attempt(batch, { id, coordinator: contention.members.ownName }, this.#parts);
+    counters.attempts++;
+    const decision = await attempt.decide();
+    // The releases start before the replies, so that they are ahead of each client's next request.
+    const released = attempt.cleanUp().then((isLaneFree) => isLaneFree && lanes.free(id));
+    const cleanUp = endsWithin(clock, roundTrips.waitMs(CLEANUP_MS_MAX, CLEANUP_ROUND_TRIPS), released);
+    this.cleanUps.add(cleanUp);
+    attempt.announce(decision);
+    await cleanUp;
+    this.cleanUps.delete(cleanUp);
+  }
+}

@@ -1,0 +1,62 @@
+/** The transactions that share one attempt, and those that wait for its end. */
+import type { Deadline } from '../deadline.js';
+import type { Job } from '../job.js';
+import { isPresent, type Participant } from './participant.js';
+
+export const PARTICIPANTS_MAX = 256;
+/** The keys with which a shared attempt may start. */
+const KEYS_MAX = 1024;
+
+export class Batch {
+  /** The keys of its turn, by key in Latin-1. */
+  readonly keys = new Map<string, Uint8Array>();
+  /** The members that have forwarded a participant; undefined stands for this node. */
+  readonly sources = new Set<string | undefined>();
+  followers: Participant[] = [];
+  hasStarted = false;
+  /** The latest of its participants' deadlines. */
+  deadline: Deadline;
+  readonly #participants: Participant[] = [];
+
+  constructor(first: Participant) {
+    this.deadline = first.job.deadline;
+    this.add(first);
+  }
+
+  /** Those that have not left, in the order in which they run. */
+  participants(): Participant[] {
+    return this.#participants.filter(isPresent);
+  }
+
+  get isShared(): boolean {
+    return this.#participants.length > 1;
+  }
+
+  /** Whether some participant could not have run as an atomic operation. */
+  get needsLocks(): boolean {
+    return this.#participants.some(({ job }) => job.keys.size > 1 || job.sender !== undefined);
+  }
+
+  hasRoomFor(job: Job<unknown>): boolean {
+    if (job.isAlone || this.#participants[0]!.job.isAlone) return false;
+    return this.#participants.length < PARTICIPANTS_MAX && this.keys.size + job.keys.size <= KEYS_MAX;
+  }
+
+  add(participant: Participant): void {
+    const { keys, deadline, sender } = participant.job;
+    this.#participants.push(participant);
+    this.sources.add(sender?.name);
+    if (deadline.atMs > this.deadline.atMs) this.deadline = deadline;
+    for (const [name, key] of keys) this.keys.set(name, key);
+  }
+
+  /** Adds the followers that need no further lock. */
+  admit(isLocked: (job: Job<unknown>) => boolean): void {
+    const { followers } = this;
+    this.followers = [];
+    for (const follower of followers.filter(isPresent)) {
+      if (this.hasRoomFor(follower.job) && isLocked(follower.job)) this.add(follower);
+      else this.followers.push(follower);
+    }
+  }
+}

@@ -1,0 +1,189 @@
+/** The keys of one attempt. A key that cannot be locked, or loses its intent, stops only the participants that use it. */
+import { asKvError, definite } from '../../base/errors.js';
+import { forEachKey, PARALLEL } from '../../base/key-window.js';
+import { TRANSACTION_KEYS_MAX } from '../../base/limits.js';
+import type { FoundKey } from '../../ops/key-view.js';
+import { SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED } from '../../ops/sequence.js';
+import type { Clock } from '../../ports/clock.js';
+import type { RoundTrips } from '../../replication/round-trips.js';
+import { endsWithin } from '../deadline.js';
+import { EXPIRED, hasExpired } from '../expiry.js';
+import type { Job } from '../job.js';
+import type { Holder, Steps } from '../steps.js';
+import type { Writes } from '../transaction-record.js';
+import type { Batch } from './batch.js';
+import { ALONE, type Blocker, CONFLICT, DEFERRED, type Participant, type Setback } from './participant.js';
+
+export interface LockParts {
+  readonly clock: Clock;
+  readonly steps: Steps;
+  readonly roundTrips: RoundTrips;
+}
+
+/** Participants that have all their keys wait about this long for those of the others. */
+const STRAGGLER_MS = 400;
+const STRAGGLER_ROUND_TRIPS = 6;
+/** The concurrent steps of a shared attempt. */
+const SHARED_PARALLEL = 4 * PARALLEL;
+
+export class Locks {
+  readonly owner: Holder;
+  readonly steps: Steps;
+  readonly batch: Batch;
+  /** The states of the locked keys before the lock. All maps are by key in Latin-1. */
+  readonly states = new Map<string, FoundKey>();
+  /** The deletes of the keys that expired while they were locked. */
+  readonly expired = new Map<string, FoundKey>();
+  readonly #parts: LockParts;
+  /** The keys that this attempt has given up. It never locks them again. */
+  readonly #lost = new Map<string, Setback>();
+  /** The keys that may hold an intent of this attempt. */
+  readonly #touched = new Map<string, Uint8Array>();
+  /** The participants that need a lost key, and so get no further locks. */
+  readonly #stopped = new Set<Participant>();
+  #bytes = 0;
+
+  constructor(batch: Batch, owner: Holder, parts: LockParts) {
+    this.batch = batch;
+    this.owner = owner;
+    this.steps = parts.steps;
+    this.#parts = parts;
+  }
+
+  covers({ keys }: Job<unknown>): boolean {
+    for (const name of keys.keys()) if (!this.states.has(name)) return false;
+    return true;
+  }
+
+  /** Locks the participants' new keys. Call {@link evict} afterwards. */
+  async acquire(): Promise<void> {
+    const wanted = this.#wanted();
+    if (wanted.size === 0) return;
+    const locking = this.#forEach([...wanted.keys()], (name) => this.#lock(name, wanted.get(name)!));
+    if (!this.batch.isShared) return locking;
+    const { clock, roundTrips } = this.#parts;
+    while (!(await endsWithin(clock, roundTrips.waitMs(STRAGGLER_MS, STRAGGLER_ROUND_TRIPS), locking))) {
+      if (!this.batch.participants().some(({ job }) => this.covers(job))) continue;
+      for (const name of wanted.keys()) if (!this.states.has(name)) this.#lose(name, ALONE);
+      return;
+    }
+  }
+
+  /** Removes the participants that lack a lock. */
+  evict(): void {
+    for (const participant of this.batch.participants())
+      if (!this.covers(participant.job)) participant.leave(this.#setbackOf(participant.job) ?? DEFERRED);
+  }
+
+  /** Expires the locked states. No other request can, because an intent has no expiry. */
+  expire(nowMs: number): void {
+    for (const [name, state] of this.states) {
+      if (!hasExpired(state, nowMs)) continue;
+      this.states.set(name, EXPIRED);
+      this.expired.set(name, EXPIRED);
+    }
+  }
+
+  /** Whether every key still holds its intent. Any other key is lost. */
+  async validate(): Promise<boolean> {
+    const names = [...this.states.keys()];
+    await this.#forEach(names, async (name) => {
+      if (!(await this.steps.isLocked(this.#touched.get(name)!, this.owner.id, this.batch.deadline.step())))
+        this.#lose(name, CONFLICT);
+    });
+    return this.states.size === names.length;
+  }
+
+  /** @returns whether every release was acknowledged. */
+  async release(writes: Writes): Promise<boolean> {
+    const release = (key: Uint8Array) => this.steps.release(key, this.owner.id, writes);
+    const { errors } = await forEachKey([...this.#touched.values()], release, this.#width(), false);
+    return errors.length === 0;
+  }
+
+  /** The keys to lock, with their users. */
+  #wanted(): Map<string, Participant[]> {
+    const wanted = new Map<string, Participant[]>();
+    for (const participant of this.batch.participants()) {
+      const names = [...participant.job.keys.keys()].filter((name) => !this.states.has(name));
+      if (names.some((name) => this.#lost.has(name))) continue;
+      if (this.batch.isShared && this.states.size + wanted.size + names.length > TRANSACTION_KEYS_MAX)
+        participant.leave(ALONE);
+      else for (const name of names) wanted.get(name)?.push(participant) ?? wanted.set(name, [participant]);
+    }
+    return wanted;
+  }
+
+  async #lock(name: string, users: readonly Participant[]): Promise<void> {
+    const payer = users.find((user) => !user.hasLeft && !this.#stopped.has(user));
+    if (payer === undefined || this.#lost.has(name)) return;
+    const key = payer.job.keys.get(name)!;
+    const { timeoutMs } = this.batch.deadline.step();
+    this.#touched.set(name, key);
+    try {
+      const skipsRoomCheck = payer.job.room === 'unneeded';
+      const result = await this.steps.lock(key, this.owner, { timeoutMs, skipsRoomCheck });
+      if (result.kind === 'locked') this.#onLocked(name, result.previous, payer);
+      else {
+        this.#touched.delete(name);
+        this.#lose(name, { kind: 'conflict', blockers: [{ key, holder: result.holder }] });
+      }
+    } catch (error) {
+      const cause = asKvError(error);
+      if (cause.definite) this.#touched.delete(name);
+      // The window repeats this step when it has narrowed.
+      if (cause.definite && cause.code === 'BUSY') throw cause;
+      this.#lose(name, { kind: 'failed', error: cause });
+    }
+    if (this.#lost.has(name)) for (const user of users) this.#stopped.add(user);
+  }
+
+  #onLocked(name: string, previous: FoundKey, payer: Participant): void {
+    // A straggler's lock comes after the serialization point.
+    if (this.#lost.has(name)) return;
+    const bytes = previous.value?.length ?? 0;
+    if (this.#bytes + bytes > SEQUENCE_BYTES_MAX) {
+      const error = definite('TOO_LARGE', TOO_MUCH_COPIED);
+      return this.#lose(name, this.batch.isShared ? ALONE : { kind: 'failed', error });
+    }
+    try {
+      if (!payer.hasLeft) payer.job.memory?.cover(payer.lockedBytes + bytes);
+    } catch (error) {
+      payer.leave({ kind: 'failed', error: asKvError(error) });
+      return this.#lose(name, DEFERRED);
+    }
+    payer.lockedBytes += bytes;
+    this.#bytes += bytes;
+    this.states.set(name, previous);
+  }
+
+  /** Takes one step for each key, and gives up the keys whose step fails. */
+  async #forEach(names: readonly string[], step: (name: string) => Promise<void>): Promise<void> {
+    const { failures } = await forEachKey(names, step, this.#width(), false);
+    for (const { index, error } of failures)
+      this.#lose(names[index]!, { kind: 'failed', error: asKvError(error) });
+  }
+
+  #width(): number {
+    return this.batch.isShared ? SHARED_PARALLEL : PARALLEL;
+  }
+
+  #lose(name: string, setback: Setback): void {
+    if (!this.#lost.has(name)) this.#lost.set(name, setback);
+    this.states.delete(name);
+    this.expired.delete(name);
+  }
+
+  /** The gravest reason for which one of the job's keys was lost. A conflict lists all blockers. */
+  #setbackOf({ keys }: Job<unknown>): Setback | undefined {
+    let blockers: Blocker[] | undefined;
+    let other: Setback | undefined;
+    for (const name of keys.keys()) {
+      const setback = this.#lost.get(name);
+      if (setback?.kind === 'failed') return setback;
+      if (setback?.kind === 'conflict') blockers = [...(blockers ?? []), ...setback.blockers];
+      else other ??= setback;
+    }
+    return blockers === undefined ? other : { kind: 'conflict', blockers };
+  }
+}

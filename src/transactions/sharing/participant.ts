@@ -1,0 +1,96 @@
+/** One transaction's part in one attempt, from its wait for a batch to its result. */
+
+import type { KvError } from '../../base/errors.js';
+import type { Clock, Timer } from '../../ports/clock.js';
+import type { Precedence } from '../contention/precedence.js';
+import type { Job, Run } from '../job.js';
+import type { Holder } from '../steps.js';
+
+/** Another attempt holds this key. */
+export interface Blocker {
+  readonly key: Uint8Array;
+  readonly holder: Holder;
+}
+
+/**
+ * Why a transaction had no effect in an attempt.
+ * - `conflict`: another attempt or a plain write was in the way.
+ * - `deferred`: it does not fit behind the earlier participants, and goes first next time.
+ * - `alone`: it would hold up the others, and gets attempts of its own.
+ * - `postponed`: it must wait for the work budget.
+ */
+export type Setback =
+  | { readonly kind: 'conflict'; readonly blockers: readonly Blocker[] }
+  | { readonly kind: 'deferred' | 'alone' | 'postponed' }
+  | { readonly kind: 'failed'; readonly error: KvError };
+
+/** The transaction may have committed, and must not be repeated. */
+export interface Unknown {
+  readonly kind: 'unknown';
+  readonly error: KvError;
+}
+
+export type AttemptResult<R> = { readonly kind: 'done'; readonly run: Run<R> } | Setback | Unknown;
+
+export const CONFLICT: Setback = { kind: 'conflict', blockers: [] };
+export const DEFERRED: Setback = { kind: 'deferred' };
+export const ALONE: Setback = { kind: 'alone' };
+
+export class Participant {
+  readonly job: Job<unknown>;
+  /** The hashes of the keys that it had on arrival. */
+  readonly hashes: readonly number[];
+  /** Set if it must claim its keys before the attempt. */
+  readonly claimant: Precedence | undefined;
+  readonly result: Promise<AttemptResult<unknown>>;
+  hasLeft = false;
+  /** The batches that it has waited for. */
+  waits = 0;
+  /** The locked values for which its reservation pays. */
+  lockedBytes = 0;
+  readonly #clock: Clock;
+  readonly #timer: Timer;
+  #resolve!: (result: AttemptResult<unknown>) => void;
+  #isBound = false;
+  #isOverdue = false;
+
+  constructor(job: Job<unknown>, hashes: readonly number[], claimant: Precedence | undefined, clock: Clock) {
+    this.claimant = claimant;
+    this.job = job;
+    this.hashes = hashes;
+    this.result = new Promise((resolve) => {
+      this.#resolve = resolve;
+    });
+    this.#clock = clock;
+    this.#timer = clock.setTimer(Math.max(0, job.deadline.remainingMs), () => {
+      this.#isOverdue = true;
+      this.#leaveIfOverdue();
+    });
+  }
+
+  /** Its run is about to commit, so it stays beyond its deadline. */
+  bind(): void {
+    this.#isBound = true;
+  }
+
+  unbind(): void {
+    this.#isBound = false;
+    this.#leaveIfOverdue();
+  }
+
+  /** Only the first call counts. */
+  leave(result: AttemptResult<unknown>): void {
+    if (this.hasLeft) return;
+    this.hasLeft = true;
+    if (!this.#isOverdue) this.#clock.clearTimer(this.#timer);
+    this.#resolve(result);
+  }
+
+  #leaveIfOverdue(): void {
+    if (this.#isOverdue && !this.#isBound) this.leave({ kind: 'failed', error: this.job.deadline.error });
+  }
+}
+
+export function isPresent({ hasLeft }: Participant): boolean {
+  return !hasLeft;
+}
