@@ -24,6 +24,8 @@ export const TRANSACTION_PLAYING: readonly Strategy[] = [
   playing('killed while locked', plots.killedWhileLocked, anyCluster),
   playing('wiped while locked', plots.wipedWhileLocked, spread),
   playing('moved while locked', plots.movedWhileLocked, () => ({ isChanging: true })),
+  playing('arbiter lost', plots.arbiterLost, anyCluster),
+  playing('sender cut off', plots.senderCutOff, anyCluster),
 ];
 
 export function transactionPlanOf(seed: number, given: GivenPlan = {}): Plan {

@@ -22,6 +22,9 @@ import type { World } from './world.js';
 const PHASE_STEPS = 14;
 /** Until a waiting request has given up on a silent coordinator. */
 const GIVEN_UP_MS = 1500;
+/** Calm steps from an offer to the reply. */
+const OFFER_STEPS = 8;
+const PARTICIPANTS_MAX = 3;
 
 interface Cast {
   readonly coordinator: string;
@@ -75,6 +78,12 @@ function updateOf(world: World, random: SeededRandom, { first, second }: Cast): 
   const name = world.newValue();
   const write = random.below(3) === 0 ? [] : [drawWrite(first, name, random)];
   return [...snapshotOf([first, second]), ...write, { kind: 'append', key: second, value: markOf(name) }];
+}
+
+/** Updates that start together at one node, and so tend to share an attempt. */
+function updatesAt(at: string, world: World, random: SeededRandom, cast: Cast): string[] {
+  const length = 1 + random.below(PARTICIPANTS_MAX);
+  return Array.from({ length }, () => transacting(at, updateOf(world, random, cast), random));
 }
 
 /**
@@ -145,7 +154,7 @@ function interrupted(point: string, interruption: Interruption, prelude: Plot = 
     return [
       ...calmed(world),
       ...prelude(world, random),
-      transacting(cast.coordinator, updateOf(world, random, cast), random),
+      ...updatesAt(cast.coordinator, world, random, cast),
       `until locked:${cast.second}`,
       random.below(2) === 0 ? `until reading:${cast.coordinator}` : `advance ${random.below(PHASE_STEPS)}`,
       `point ${point} locked:${cast.second}`,
@@ -158,27 +167,25 @@ function interrupted(point: string, interruption: Interruption, prelude: Plot = 
 }
 
 /** Others abort the transaction, and then its coordinator goes on as if nothing had happened. */
-export const stalledWhileLocked = interrupted('stalled-while-locked', ({ coordinator }) => [
-  [`stall ${coordinator}`],
-  [`wake ${coordinator}`],
-]);
+const stalled: Interruption = ({ coordinator }) => [[`stall ${coordinator}`], [`wake ${coordinator}`]];
 
 /** The coordinator's messages arrive late, or its replies do, so that it may time out on a step that took effect. */
-export const cutOffWhileLocked = interrupted(
-  'cut-off-while-locked',
-  ({ coordinator }, { members }, random) => {
-    const isOutbound = random.below(2) === 0;
-    const peers = members.map(({ name }) => name).filter((name) => name !== coordinator);
-    const links = peers.map((peer) => (isOutbound ? `${coordinator} ${peer}` : `${peer} ${coordinator}`));
-    const timeout = random.below(2) === 0 ? ['pass 2200'] : [];
-    return [links.map((link) => `hold ${link}`), [...timeout, ...links.map((link) => `release ${link}`)]];
-  },
-);
+const cutOff: Interruption = ({ coordinator }, { members }, random) => {
+  const isOutbound = random.below(2) === 0;
+  const peers = members.map(({ name }) => name).filter((name) => name !== coordinator);
+  const links = peers.map((peer) => (isOutbound ? `${coordinator} ${peer}` : `${peer} ${coordinator}`));
+  const timeout = random.below(2) === 0 ? ['pass 2200'] : [];
+  return [links.map((link) => `hold ${link}`), [...timeout, ...links.map((link) => `release ${link}`)]];
+};
 
-export const killedWhileLocked = interrupted('killed-while-locked', ({ coordinator }, _world, random) => [
+const killed: Interruption = ({ coordinator }, _world, random) => [
   [`crash ${coordinator} ${random.below(2) === 0 ? 'stored' : 'lost'}`],
   [`start ${coordinator}`],
-]);
+];
+
+export const stalledWhileLocked = interrupted('stalled-while-locked', stalled);
+export const cutOffWhileLocked = interrupted('cut-off-while-locked', cutOff);
+export const killedWhileLocked = interrupted('killed-while-locked', killed);
 
 /** A replica recovers intents and transaction records from its peers. */
 export const wipedWhileLocked = interrupted('wiped-while-locked', ({ second }, world, random) => {
@@ -196,3 +203,46 @@ export const movedWhileLocked = interrupted(
   },
   () => ['join z', 'until settling'],
 );
+
+/** After a conflict with the arbiter, a node forwards its transactions. The interruption comes at their offers or soon after. */
+function interruptedOffer(point: string, interruption: Interruption): Plot {
+  return (world, random) => {
+    const casts = castsOf(world);
+    const arbiter = casts.map(({ coordinator }) => coordinator).sort()[0];
+    const cast = pick(
+      casts.filter(({ coordinator }) => coordinator === arbiter),
+      random,
+    );
+    if (cast === undefined) return [];
+    const { coordinator, other } = cast;
+    const [begin, end] = interruption(cast, world, random);
+    return [
+      ...calmed(world),
+      transactStep(coordinator, 'multi', updateOf(world, random, cast)),
+      `until locked:${cast.second}`,
+      `until reading:${coordinator}`,
+      `stall ${coordinator}`,
+      transactStep(other, 'multi', updateOf(world, random, cast)),
+      `until forwarding-transaction:${other}:${coordinator}`,
+      `wake ${coordinator}`,
+      ...[other, coordinator].flatMap((at) => updatesAt(at, world, random, cast)),
+      `until offering:${coordinator}:${other}`,
+      `point ${point} offering:${coordinator}:${other}`,
+      `advance ${random.below(OFFER_STEPS)}`,
+      ...begin,
+      `pass ${GIVEN_UP_MS}`,
+      ...end,
+      'pass 20',
+    ];
+  };
+}
+
+export const arbiterLost = interruptedOffer('arbiter-lost', (cast, world, random) =>
+  pick([stalled, cutOff, killed], random)!(cast, world, random),
+);
+
+/** An offer, its acceptance or the reply is late, while the arbiter can still commit. */
+export const senderCutOff = interruptedOffer('sender-cut-off', ({ coordinator, other }, _world, random) => {
+  const link = pick([`${coordinator} ${other}`, `${other} ${coordinator}`], random);
+  return [[`hold ${link}`], [`release ${link}`]];
+});

@@ -13,8 +13,8 @@ import { ManyValues } from '../../src/gateway/redis/execution/many-values.js';
 import { Coordinator } from '../../src/replication/coordinator.js';
 import { Steps } from '../../src/transactions/steps.js';
 import { until } from '../process/program.js';
+import { transactionBug } from '../simulation/planted/explored-transaction-bugs.js';
 import { patch, undoAll } from '../simulation/planted/planted-bug.js';
-import { TRANSACTION_BUGS } from '../simulation/planted/transaction-bugs.js';
 import { closedWith } from '../support/embedded.js';
 import { checkSerializability, findSerializabilityProblem } from '../support/serializability.js';
 import { isWriting } from '../support/transaction-history.js';
@@ -26,9 +26,11 @@ import { createTransactionWorkloads } from './transaction-workloads.js';
 const BUGS = [
   { part: 'read-only transaction makes no second pass', isSlow: false },
   { part: 'does not lock the keys that it only reads', isSlow: false },
+  { part: 'hides the writes of earlier participants', isSlow: false },
+  { part: 'though the arbiter has reported its commit', isSlow: false },
   { part: 'evaluates expiry only as it locks', isSlow: true },
   { part: 'expired form drops the mark', isSlow: true },
-].map(({ part, isSlow }) => ({ ...TRANSACTION_BUGS.find(({ name }) => name.includes(part))!, isSlow }));
+].map(({ part, isSlow }) => ({ ...transactionBug(part), isSlow }));
 const SLOW_MS = 60;
 const INTERVAL_MS = 5;
 const COMMITS_MIN = 100;

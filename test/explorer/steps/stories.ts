@@ -1,8 +1,10 @@
 /** What only plots do: they wait until a node reaches a state, and say that they have come to their point. */
 
 import { CHANGES } from '../../../src/service/forwarded-batch.js';
+import { FORWARD, OFFER } from '../../../src/transactions/forwarding/rpcs.js';
 import { LENGTH_BYTES } from '../../../src/wire/frame.js';
 import { REPLICA_COMPARE, REPLICA_READ } from '../../../src/wire/message-type.js';
+import type { PeerRpc } from '../../../src/wire/peer-rpc.js';
 import { keySlot } from '../holdings.js';
 import type { World } from '../world.js';
 import { isWriteBack } from './course.js';
@@ -21,8 +23,9 @@ const CONDITIONS: Readonly<Record<string, (world: World, ...words: string[]) => 
   answered: (world, client) => world.clients.get(client!)!.isIdle,
   held: (world, library) => (world.libraries.byName.get(library!)?.proxy.attempts.length ?? 0) > 0,
   running: (world, library) => (world.libraries.byName.get(library!)?.proxy.running.size ?? 0) > 0,
-  forwarding: (world, from, to) =>
-    isOnItsWay(world, from!, to!, (frame) => frame?.[LENGTH_BYTES] === CHANGES.type),
+  forwarding: sending(CHANGES),
+  'forwarding-transaction': sending(FORWARD),
+  offering: sending(OFFER),
   repairing: (world, from, to) => isOnItsWay(world, from!, to!, isWriteBack),
   well: (world, node) => world.site(node!).isServing && world.site(node!).isWell,
   alone: (world, node, key) => world.holdings.owners(key!).join() === node,
@@ -37,6 +40,10 @@ const CONDITIONS: Readonly<Record<string, (world: World, ...words: string[]) => 
   settling: (world) => world.ownership.isSettling,
   settled: (world) => !world.ownership.isChanging,
 };
+
+function sending({ type }: PeerRpc): (world: World, from: string, to: string) => boolean {
+  return (world, from, to) => isOnItsWay(world, from, to, (frame) => frame?.[LENGTH_BYTES] === type);
+}
 
 function isOnItsWay(
   world: World,

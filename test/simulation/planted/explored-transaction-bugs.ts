@@ -1,15 +1,16 @@
-/** Bugs of `transaction-bugs.ts` that the explorer must catch as well, without a script. */
+/** Bugs of `transaction-bugs.ts` and `sharing-bugs.ts` that the explorer must catch as well, without a script. */
 import { explore, type GivenPlan, ORDER_ONLY } from '../../explorer/exploration.js';
 import { transactionPlanOf } from '../../explorer/transaction-plan.js';
 import { finder } from './finders.js';
 import type { PlantedBug } from './planted-bug.js';
+import { SHARING_BUGS } from './sharing-bugs.js';
 import { TRANSACTION_BUGS } from './transaction-bugs.js';
 
 /** A run that has one plot, and little besides. */
 export const ONE_PLOT: GivenPlan = { steps: 45, engine: 'level', weights: ORDER_ONLY };
 
 export function transactionBug(part: string): PlantedBug {
-  return TRANSACTION_BUGS.find(({ name }) => name.includes(part))!;
+  return [...TRANSACTION_BUGS, ...SHARING_BUGS].find(({ name }) => name.includes(part))!;
 }
 
 function inPlot(part: string, strategy: string): PlantedBug {
@@ -23,4 +24,7 @@ export const EXPLORED_TRANSACTION_BUGS: readonly PlantedBug[] = [
   inPlot('a transaction does not validate its locks', 'half locked'),
   inPlot('read-only transaction makes no second pass', 'half read'),
   inPlot('commits though its record is no longer pending', 'stalled while locked'),
+  inPlot('checks each WATCH only against the locked states', 'stalled while locked'),
+  inPlot('does not run its series again', 'sender cut off'),
+  inPlot('if the record of its offer is missing', 'sender cut off'),
 ];
