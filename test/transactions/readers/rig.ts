@@ -47,7 +47,11 @@ export async function leaveCommitted(cluster: Cluster, writes: Writes, expiryMs 
       return release.call(this, key, ...rest);
     },
   });
-  await cluster.until(transact(cluster, writes, expiryMs)).finally(undo);
+  // The reply does not wait for the releases.
+  await cluster
+    .until(transact(cluster, writes, expiryMs))
+    .then(() => cluster.run(50))
+    .finally(undo);
   return resume;
 }
 
