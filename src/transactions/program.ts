@@ -18,4 +18,7 @@ export type Envelope = Omit<TransactionRequest<Uint8Array>, 'run' | 'program'>;
  * Runs `{ ...envelope, run }` for the program's caller, where `run` returns the encoded result.
  * @throws KvError. After a definite one, the sender runs the transaction itself.
  */
-export type ProgramHost = (program: Uint8Array, envelope: Envelope) => Promise<TransactionOutcome<Uint8Array>>;
+export type ProgramHost = (
+  program: Uint8Array,
+  envelope: Envelope,
+) => Promise<TransactionOutcome<Uint8Array>>;

@@ -78,7 +78,7 @@ export function scriptRequest(
     throw new ReplyError(errorTextIn(result.reply));
   }
 
-  // Unlike an INCR, a script is not forwarded while nodes contend for its key, and it may wait behind long scripts.
+  // A script may wait behind long scripts, and for other nodes that contend for its keys.
   return { keys, isReadOnly, timeoutMs: REQUEST_TIMEOUT_MS_MAX, run };
 }
 
