@@ -83,6 +83,7 @@ export class Writer {
       const target = forwarder.targetOf(job, hashes);
       // A claim outlasts only the plain writes that were already in flight. It must not hold back others during a wait.
       if (target !== undefined || blockers?.length !== 0) claimant.end();
+      else claimant.stopRenewing();
       const forwarded = target && (await forwarder.run(job, hashes, target));
       if (forwarded !== undefined) return forwarded;
       if (blockers !== undefined) await this.#waitFor(blockers, job);

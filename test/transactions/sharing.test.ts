@@ -1,10 +1,12 @@
 /** Transactions that share an attempt: what they save, and that none can harm the others. */
+
 import t from 'tap';
 import { definite } from '../../src/base/errors.js';
 import { TRANSACTION_BYTES_MAX } from '../../src/base/limits.js';
 import { pairOf } from '../../src/ops/keys.js';
 import { pause } from '../../src/ports/pause.js';
 import { runConditional } from '../../src/service/conditional-transaction.js';
+import { Turns } from '../../src/transactions/contention/turns.js';
 import { PARTICIPANTS_MAX } from '../../src/transactions/sharing/batch.js';
 import { Steps } from '../../src/transactions/steps.js';
 import type { TransactionView } from '../../src/transactions/view.js';
@@ -180,4 +182,30 @@ t.test('a transaction on two keys that are each busy does not starve', async (t)
   t.equal((await cluster.until(count('busy0', 'busy1', { timeoutMs: 300 }))).isCommitted, true);
   isRunning = false;
   await cluster.until(Promise.all(streams));
+});
+
+t.test('a claim lapses while its transaction waits for a turn', async (t) => {
+  let losses = 0;
+  const { takeHere } = Turns.prototype;
+  t.teardown(
+    patch(Turns.prototype, {
+      async takeHere(...args) {
+        if (losses === 3) await pause(cluster.clock, 5000);
+        return takeHere.apply(this, args);
+      },
+    }),
+  );
+  t.teardown(
+    patch(Steps.prototype, {
+      async isLocked(...args) {
+        if (text(args[0]) !== 'claimed' || losses === 3) return isLocked.apply(this, args);
+        losses++;
+        return false;
+      },
+    }),
+  );
+  const loser = count('claimed', 'joint');
+  await cluster.eventually(() => losses === 3);
+  await t.resolves(cluster.until(b.write(bytes('claimed'), bytes('7'))));
+  t.strictSame((await together([loser])).results, [8]);
 });

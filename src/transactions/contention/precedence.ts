@@ -82,10 +82,16 @@ export class Precedence {
     );
   }
 
-  end(): void {
+  /** Lets the leases run out, unless {@link claim} is called again in time. */
+  stopRenewing(): void {
     if (this.#timer !== undefined) this.#contention.clock.clearTimer(this.#timer);
+    this.#timer = undefined;
+  }
+
+  end(): void {
+    this.stopRenewing();
     this.#turn?.release();
-    this.#turn = this.#timer = undefined;
+    this.#turn = undefined;
     this.#unclaim();
   }
 
