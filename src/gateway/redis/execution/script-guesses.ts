@@ -35,6 +35,7 @@ export function transactGuessing<R>(
   request: TransactionRequest<R>,
 ): Promise<TransactionOutcome<R>> {
   const startMs = host.clock.monotonicMs();
+  const { replyIndex } = store;
   let hasGuessed = false;
   const run = (view: TransactionView): R => {
     view.onGuess = () => {
@@ -46,6 +47,7 @@ export function transactGuessing<R>(
     if (!(hasGuessed && error instanceof KvError && error.definite && error.code === 'TOO_LARGE'))
       throw error;
     const endMs = startMs + ((request.timeoutMs ?? store.timeoutMs) || REQUEST_TIMEOUT_MS_MAX);
+    store.replyIndex = replyIndex;
     return store.transact({
       ...request,
       timeoutMs: Math.max(1, Math.ceil(endMs - host.clock.monotonicMs())),
