@@ -131,6 +131,11 @@ export class ServiceSession {
     this.#wantsVersions = caller.origin !== FROM_REDIS;
   }
 
+  /** The session's timeout, or else the cluster's default. */
+  get effectiveTimeoutMs(): number {
+    return this.timeoutMs || this.#coordinator.roundTrips.requestTimeoutMs;
+  }
+
   /** Reads a key's record. The key is copied. */
   get(given: KeyRef, r: number, timeoutMs: number, unguarded: Responder, token: number): void {
     const responder = this.#backend.guards.guard(unguarded, this.faults);

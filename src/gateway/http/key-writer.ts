@@ -4,7 +4,6 @@
  */
 
 import { definite } from '../../base/errors.js';
-import { REQUEST_TIMEOUT_MS_DEFAULT } from '../../base/limits.js';
 import { isCollection, type Value } from '../../collections/collection.js';
 import { evaluate } from '../../ops/evaluate.js';
 import { type Condition, pairOf } from '../../ops/keys.js';
@@ -104,7 +103,7 @@ export class KeyWriter {
     attempt: (condition: Condition, entry: VersionedEntry | undefined) => Promise<T | undefined>,
   ): Promise<T> {
     const { clock } = this.#context.host;
-    const deadlineMs = clock.monotonicMs() + (this.#store.timeoutMs || REQUEST_TIMEOUT_MS_DEFAULT);
+    const deadlineMs = clock.monotonicMs() + this.#store.effectiveTimeoutMs;
     do {
       const entry = await findEntry(this.#store, this.#key);
       if (!isSatisfied(precondition, entry?.version)) throw conditionFailed();
