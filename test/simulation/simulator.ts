@@ -111,7 +111,7 @@ class Simulation {
   readonly #endMs: number;
   #nemesis: Nemesis | undefined;
   #healedAt = 0;
-  /** Across regions, it grows by the time that the final transactions need in a healthy cluster. */
+  /** Across regions, it grows by the time that the final transactions take, up to their allowance. */
   #recoveryMs = RECOVERY_MS;
   #convergedMs: number | undefined;
 
@@ -221,11 +221,15 @@ class Simulation {
     const unresolved = await this.#awaitSweep();
     const settled = [await this.#settle('after the faults')];
     if (transactions !== undefined) {
-      this.#recoveryMs += transactions.finalRoundTrips * (this.#options.latencyMs ?? 0);
+      const startMs = this.#now;
+      const allowanceMs = transactions.finalRoundTrips * (this.#options.latencyMs ?? 0);
+      this.#recoveryMs = RECOVERY_MS + allowanceMs;
       await cluster.until(
         transactions.useEverywhere((problem) => this.#isTooLate(problem)),
         this.#recoveryMs * 4,
       );
+      // Unused time could hide a stuck key in the writes that follow.
+      this.#recoveryMs = RECOVERY_MS + Math.min(allowanceMs, Math.ceil(this.#now - startMs));
     }
     await this.#everywhere(all, (name, client, key) => this.#writeAgain(name, client, key));
     await watches?.awaitLatest('after the last writes', this.#now + QUIET_MS);
