@@ -3,6 +3,7 @@
  * stale. There is no timer, so an idle client sends nothing. A stale ring costs an extra hop but never a wrong result,
  * because any node can coordinate any key.
  */
+import { majority } from '../membership/config/cluster-config.js';
 import type { Clock } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
 import { RING } from '../wire/message-type.js';
@@ -46,8 +47,7 @@ export class RingWatch implements RingObserver {
     request.ignoresDistance = isBackground;
     this.#fetchedMs = this.#clock.monotonicMs();
     const reply = (await this.#dispatcher.run(request)) as RingReply;
-    this.#dispatcher.timeouts.adopt(reply.roundTripMs);
-    this.#pool.adopt(reply.config, reply.live, reply.roundTripMs > 0);
+    this.#adopt(reply);
     this.#dueMs = this.#clock.monotonicMs() + REFRESH_MS * (0.75 + this.#random.next() / 2);
     return reply;
   }
@@ -61,6 +61,14 @@ export class RingWatch implements RingObserver {
     if (this.#pool.config === undefined) return;
     this.#dueMs = Math.min(this.#dueMs, Math.max(nowMs, this.#fetchedMs + REFRESH_MS_MIN));
     if (inUse) this.onUse(nowMs);
+  }
+
+  #adopt({ config, live, roundTripMs: reportedMs }: RingReply): void {
+    const { timeouts } = this.#dispatcher;
+    // A node that is cut off no longer measures the distant members.
+    const isCutOff = live.length < majority(config.members.length);
+    const roundTripMs = isCutOff ? Math.max(reportedMs, timeouts.roundTripMs) : reportedMs;
+    if (this.#pool.adopt(config, live, roundTripMs > 0)) timeouts.adopt(roundTripMs);
   }
 
   #refresh(): void {

@@ -166,12 +166,15 @@ export class NodePool {
     return definite('PROTOCOL', message);
   }
 
-  /** Applies a ring reported by a node, unless a newer one is known or it is of another cluster. `live` lists member names. */
-  adopt(config: ClusterConfig, live: readonly string[], isDispersed: boolean): void {
+  /**
+   * Applies a ring reported by a node, unless a newer one is known or it is of another cluster. `live` lists member names.
+   * @returns whether it was applied.
+   */
+  adopt(config: ClusterConfig, live: readonly string[], isDispersed: boolean): boolean {
     const known = this.#config;
-    if (this.#isClosed || (known !== undefined && known.epoch > config.epoch)) return;
+    if (this.#isClosed || (known !== undefined && known.epoch > config.epoch)) return false;
     // A founder that lost its disk starts a cluster of one, and may then rejoin its original cluster.
-    if (known !== undefined && known.clusterId !== config.clusterId && known.members.length > 1) return;
+    if (known !== undefined && known.clusterId !== config.clusterId && known.members.length > 1) return false;
     if (known === undefined || known.epoch < config.epoch) this.#rebuild(config);
     this.#members.forEach((node, i) => {
       node.isLive = live.includes(config.members[i]!.name);
@@ -179,6 +182,7 @@ export class NodePool {
     });
     this.proximity.onRing(this.#members, isDispersed, this.#settings.io.clock.monotonicMs());
     this.#rank();
+    return true;
   }
 
   onRoundTrip(node: ClientNode): void {

@@ -8,6 +8,8 @@ const SILENCE_ROUND_TRIPS = 4;
 const PING_ROUND_TRIPS = 2;
 
 export class Timeouts {
+  /** The round trip between distant members; 0 on a LAN. */
+  roundTripMs = 0;
   /** The timeout of an operation that has none of its own. */
   requestMs: number;
   /** A node that sends nothing for this long while a request is waiting becomes suspect. It is pinged, and new writes avoid it. */
@@ -21,9 +23,20 @@ export class Timeouts {
     this.#isGiven = isTimeoutGiven;
   }
 
+  /** The default timeout of the nodes, whatever the client's own is. */
+  get clusterDefaultMs(): number {
+    return defaultTimeoutMs(this.roundTripMs);
+  }
+
+  /** The floor, or `count` round trips if that is more. */
+  waitMs(floorMs: number, count: number): number {
+    return Math.max(floorMs, count * this.roundTripMs);
+  }
+
   adopt(roundTripMs: number): void {
+    this.roundTripMs = roundTripMs;
     if (!this.#isGiven) this.requestMs = defaultTimeoutMs(roundTripMs);
-    this.silenceMs = Math.max(SILENCE_MS, SILENCE_ROUND_TRIPS * roundTripMs);
+    this.silenceMs = this.waitMs(SILENCE_MS, SILENCE_ROUND_TRIPS);
     this.pingMs = PING_ROUND_TRIPS * roundTripMs;
   }
 }
