@@ -168,6 +168,7 @@ export class KvClient extends CollectionClient {
       clock,
       random,
       expiryWarning,
+      timeouts: dispatcher.timeouts,
       send: (request) => dispatcher.run(request),
       readQuorum: () => this.#majorityIfNotDefault(),
     });

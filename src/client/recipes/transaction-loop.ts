@@ -9,7 +9,7 @@
  */
 
 import { definite, KvError } from '../../base/errors.js';
-import { REQUEST_TIMEOUT_MS_DEFAULT, REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Random } from '../../ports/random.js';
 import type { ExpiryWarning } from '../expiry-warning.js';
@@ -31,6 +31,7 @@ import { Pauses } from '../timing/pauses.js';
 import { showKey } from '../transport/errors.js';
 import type { Request } from '../transport/request.js';
 import { conflictDelayMs } from '../transport/retry.js';
+import type { Timeouts } from '../transport/timeouts.js';
 import { type Transaction, TransactionAttempt } from './transaction.js';
 
 const ATTEMPTS_DEFAULT = 100;
@@ -38,14 +39,19 @@ const ATTEMPTS_MAX = 1_000_000;
 const TIMEOUT_MS_DEFAULT = 30_000;
 const TIMEOUT_MS_MAX = 3_600_000;
 const CLAIM_AFTER_CONFLICTS = 3;
+/** Between distant members a failed commit takes seconds, so three would use up most of the timeout. */
+const DISTANT_CLAIM_AFTER_CONFLICTS = 1;
 /** A slower callback outlasts its claim, which would delay other writers in vain. */
 const CLAIMED_RUN_MS_MAX = 1000;
+const CLAIMED_RUN_ROUND_TRIPS = 8;
 const DRAIN_MS_MAX = 500;
+const DRAIN_ROUND_TRIPS = 4;
 
 export interface TransactionPorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly expiryWarning: ExpiryWarning;
+  readonly timeouts: Timeouts;
   readonly send: (request: Request) => Promise<unknown>;
   /** An R of at least a majority; undefined if the cluster's default is one. */
   readonly readQuorum: () => number | undefined;
@@ -112,7 +118,7 @@ class TransactionLoop<T> {
   }
 
   async run(): Promise<T> {
-    const { pauses, random } = this.#shared;
+    const { pauses, random, timeouts } = this.#shared;
     let run = await this.#attempt();
     let grant = this.#shared.isContended && run.keys.length > 0 ? await this.#reserve(run.keys) : undefined;
     // The rival that went first has probably changed what this run read.
@@ -123,8 +129,10 @@ class TransactionLoop<T> {
       const hasClaimFailed = grant?.claimed === true;
       grant = await this.#reserve(run.keys);
       // A claim does not stop the writes in flight, which take about as long as a commit.
-      if (hasClaimFailed && grant?.claimed)
-        await pauses.wait(random.next() * Math.min(this.#commitMs, DRAIN_MS_MAX, this.#leftMs), this.#signal);
+      if (hasClaimFailed && grant?.claimed) {
+        const drainMsMax = timeouts.waitMs(DRAIN_MS_MAX, DRAIN_ROUND_TRIPS);
+        await pauses.wait(random.next() * Math.min(this.#commitMs, drainMsMax, this.#leftMs), this.#signal);
+      }
       run = await this.#attempt();
     }
     if ('error' in run.outcome) throw run.outcome.error;
@@ -178,13 +186,17 @@ class TransactionLoop<T> {
    * transaction then goes on without one.
    */
   async #reserve(keys: readonly Uint8Array[]): Promise<Grant | undefined> {
+    const { timeouts } = this.#shared;
     const leftMsMin = this.#leftMs / 2;
-    const wantsClaim = this.#conflicts >= CLAIM_AFTER_CONFLICTS && this.#runMs < CLAIMED_RUN_MS_MAX;
+    const runMsMax = timeouts.waitMs(CLAIMED_RUN_MS_MAX, CLAIMED_RUN_ROUND_TRIPS);
+    const conflictsMin =
+      runMsMax > CLAIMED_RUN_MS_MAX ? DISTANT_CLAIM_AFTER_CONFLICTS : CLAIM_AFTER_CONFLICTS;
+    const wantsClaim = this.#conflicts >= conflictsMin && this.#runMs < runMsMax;
     for (let waited = false; ; waited = true) {
       this.#requireTime();
       let grant: Grant;
       try {
-        const limits = this.#limits(REQUEST_TIMEOUT_MS_DEFAULT);
+        const limits = this.#limits(timeouts.clusterDefaultMs);
         const request = reserveRequest({ keys, ageMs: this.#ageMs, wantsClaim }, limits);
         grant = (await this.#shared.send(request)) as Grant;
       } catch (error) {
@@ -215,7 +227,7 @@ class TransactionLoop<T> {
       const mayRepeat = this.#attempts < this.#attemptsMax && this.#leftMs > REQUEST_TIMEOUT_MS_MAX;
       if (!wasQueued || !mayRepeat) throw error;
     }
-    this.#commitMs = Math.min(2 * (this.#ageMs - sentAtMs), REQUEST_TIMEOUT_MS_DEFAULT);
+    this.#commitMs = Math.min(2 * (this.#ageMs - sentAtMs), this.#shared.timeouts.clusterDefaultMs);
     this.#conflicts++;
     this.#shared.isContended = true;
     return false;
