@@ -177,7 +177,8 @@ t.test('after a lost reply', async (t) => {
   });
   const client = await connected(cluster, 'lossy', { network });
   const withLoss = async (name: string, key: string, ...args: string[]) => {
-    // The first request opens the connection to the key's replica.
+    // Once its backoff has ended, a request opens the connection to the key's replica.
+    await cluster.run(5000);
     await see(client.exists(key));
     await cluster.run(1000);
     losesReply = true;

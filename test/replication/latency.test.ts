@@ -4,7 +4,7 @@ import { hedgeDelayMs, observeLatency } from '../../src/replication/coordinator/
 import type { ReplicaPeer } from '../../src/replication/peer.js';
 
 function peer(latencyMs: number): ReplicaPeer {
-  return { name: 'b', address: 'b:1', isSelf: false, isLive: true, latencyMs } as ReplicaPeer;
+  return { name: 'b', address: 'b:1', isSelf: false, isLive: true, latencyMs, roundTripMs: 0 } as ReplicaPeer;
 }
 
 t.test('the delay follows the latency, within bounds', async (t) => {
