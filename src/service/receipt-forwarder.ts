@@ -1,6 +1,8 @@
 /** Both ends of CHANGES from feature level 2 on. The sender acts as a client: it gives each batch a request id, and follows the same rules. */
-import { KvError } from '../base/errors.js';
+
+import { indefinite, KvError } from '../base/errors.js';
 import type { Random } from '../ports/random.js';
+import { endsWithin } from '../transactions/deadline.js';
 import type { Body } from '../wire/body.js';
 import type { RequestOf } from '../wire/peer-rpc.js';
 import type { RequestId } from '../wire/request-id.js';
@@ -35,7 +37,7 @@ export class ReceiptForwarder implements Forwarder {
       const request = clock && this.#issuer.open(batch.key, stampAbove(clock));
       let reply: Body | undefined;
       try {
-        reply = await this.#send(batch, request, timeoutMs);
+        reply = await this.#send(batch, request, timeoutMs, deadlineMs);
         if (reply?.refused !== true) return reply;
       } catch (error) {
         if (error instanceof KvError && error.definite) return undefined;
@@ -58,13 +60,20 @@ export class ReceiptForwarder implements Forwarder {
     { key, changes, wantsVersion }: Batch,
     open: OpenRequest | undefined,
     timeoutMs: number,
+    deadlineMs: number,
   ): Promise<Body> | undefined {
     const request = open && this.#issuer.attempt(open, false);
-    return forwardingTarget(this.#executor, key)?.call(
-      CHANGES,
-      { key, changes, wantsVersion, request },
-      timeoutMs,
-    );
+    const { clock, coordinator } = this.#executor;
+    const target = forwardingTarget(this.#executor, key);
+    const body = { key, changes, wantsVersion, request };
+    if (target === undefined || coordinator.roundTrips.farthestMs === 0)
+      return target?.call(CHANGES, body, timeoutMs);
+    // A distant target can be slow without having failed. A retry would compete with it, and may find no receipt.
+    const reply = target.call(CHANGES, body, Math.max(timeoutMs, deadlineMs - clock.monotonicMs()));
+    return endsWithin(clock, timeoutMs, reply).then((hasEnded) => {
+      if (hasEnded || !(target.isSuspect || target.replyTimes.isStalled)) return reply;
+      throw indefinite('TIMEOUT', `${target.name} did not respond in time`);
+    });
   }
 
   async onChanges(body: RequestOf<typeof CHANGES>): Promise<Body> {
