@@ -1,5 +1,7 @@
 /** Long Redis requests take turns, or are refused as a whole. */
+
 import t, { type Test } from 'tap';
+import { CHANGE } from '../../../src/wire/message-type.js';
 import { RespClient } from '../../support/resp-client.js';
 import { formCluster, pipeline, sendAll, takePayloads } from './pubsub-rig.js';
 
@@ -119,7 +121,11 @@ t.test('under scaled limits', async (t) => {
     );
     const native = cluster.client('a');
     await cluster.until(native.connect());
-    await cluster.until(Promise.all(times(32, (i) => native.append('w', `${i},`))));
+    // These return no value: a native request that waits for memory for its result may be overtaken.
+    const append = (i: number) => native.call(CHANGE, { op: 'append', value: Buffer.from(`${i},`) }, 'w');
+    await spread(t, 'native', async () =>
+      (await cluster.until(Promise.all(times(32, append)))).map(({ kind }) => kind),
+    );
     t.equal(await client.run('GETRANGE', 'w', '500064', '-1'), `"${times(32, (i) => `${i},`).join('')}"`);
   });
 
