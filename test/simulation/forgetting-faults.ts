@@ -19,10 +19,20 @@ function mayForget(stage: Stage, name: string): boolean {
   if (isAnyoneAlone || lost.size + off.size > 0 || cluster.names.some((each) => cluster.losses.has(each)))
     return false;
   return !stage.keys.some((key) => {
-    const owners = stage.owners(key);
-    const isOnly = owners.length === 1;
-    return owners.includes(name) && (isOnly || owners.some((owner) => isDamaged(stage, owner, key)));
+    const replicas = replicasOf(stage, key);
+    const isOnly = stage.owners(key).length === 1;
+    return replicas.includes(name) && (isOnly || replicas.some((each) => isDamaged(stage, each, key)));
   });
+}
+
+/** The key's first owners, and the nodes that it has moved to. */
+function replicasOf({ cluster, owners, holders }: Stage, key: string): readonly string[] {
+  const known = holders.get(key) ?? owners(key);
+  const replicas = cluster.names.filter(
+    (name) => known.includes(name) || cluster.storedBytes(name, key) !== undefined,
+  );
+  holders.set(key, replicas);
+  return replicas;
 }
 
 function isDamaged({ cluster, lost, off }: Stage, owner: string, key: string): boolean {
@@ -192,7 +202,7 @@ function bitFlip(stage: Stage): Struck | undefined {
   const owners = stage.owners(key);
   const name = owners[random.below(owners.length)];
   if (name === undefined || owners.length === 1) return undefined;
-  if (owners.some((owner) => isDamaged(stage, owner, key))) return undefined;
+  if (replicasOf(stage, key).some((each) => isDamaged(stage, each, key))) return undefined;
   const bytes = cluster.storedBytes(name, key);
   if (bytes === undefined) return undefined;
   const at = random.below(bytes.length);

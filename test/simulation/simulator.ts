@@ -302,6 +302,7 @@ class Simulation {
       keys: this.#keys.stored,
       isSynced: options.fsync === 'always',
       owners: (key) => this.#owners.get(key)!,
+      holders: new Map(),
       // A transaction record or the list may be on any node.
       isAnyoneAlone:
         options.replicas === 1 &&
