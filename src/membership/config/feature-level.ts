@@ -17,6 +17,8 @@ export const COLLECTIONS_LEVEL = 6;
 export const LASTING_MARKS_LEVEL = 7;
 /** Members forward contended transactions, and a transaction record may name its round. */
 export const FORWARDED_TRANSACTIONS_LEVEL = 7;
+/** Members store a key index, and list ranges of it. An older release would write past the index. */
+export const ORDERED_KEYS_LEVEL = 7;
 /** The highest level that this version supports. */
 export const FEATURE_LEVEL_MAX = LASTING_MARKS_LEVEL;
 /** The highest number that is valid as a level, in any version. */
