@@ -258,6 +258,7 @@ function loadFacts(status: ReportedStatus): Fact[] {
       `${text(storage.engine)}, fsync ${text(storage.fsync)}, ${text(storage.state)}, ${count(storage.cacheRecords)} cached records`,
     ],
     ...diskFacts(storage),
+    ...buildFacts(storage),
     [
       'requests',
       `${count(requests.reads)} reads, ${count(requests.writes)} writes, ${count(requests.failures)} failures, ${count(requests.inFlight)} in flight`,
@@ -287,6 +288,11 @@ function diskFacts(storage: ReportedPart<'storage'>): Fact[] {
     ['disk', `${bytes(diskBytes)}, ${live} % live; ${count(merges)} merges${merging}`],
     ['index', `${count(entries)} entries in ${bytes(indexBytes)} of memory`],
   ];
+}
+
+function buildFacts({ orderedKeys }: ReportedPart<'storage'>): Fact[] {
+  const percent = orderedKeys?.percent;
+  return isNumber(percent) ? [['listing', `building the ordered index, ${percent} % done`]] : [];
 }
 
 function quorum(value: number | undefined): string {

@@ -83,6 +83,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     promises,
     trees,
     dueIndex,
+    orderedKeys: storage.orderedKeys,
   };
   const legacy = new LegacyRetries(clock, !storage.isNew, (key, time, node) =>
     replica.acceptor.acceptanceStatusOf(key, time, node),

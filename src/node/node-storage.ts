@@ -13,8 +13,8 @@ import type { Parts } from '../replication/replica/local-parts.js';
 import type { RoundTrips } from '../replication/round-trips.js';
 import { horizonStep } from '../replication/tombstones/horizon.js';
 import { DueIndex } from '../storage/due-index.js';
-import { GroupCommitter } from '../storage/group-committer.js';
 import { ACCEPTED_KEY, CLOCK_KEY } from '../storage/keyspace.js';
+import { indexedCommitter } from '../storage/ordered/indexed-committer.js';
 import { RecordCache } from '../storage/record-cache.js';
 import { RecordStore } from '../storage/record-store.js';
 import { SlotWatermarks } from '../storage/slot-watermarks.js';
@@ -29,7 +29,15 @@ import { beginRun, slotsLost } from './startup/last-run.js';
 
 export interface NodeStorage
   extends Parts<
-    'committer' | 'hybridClock' | 'store' | 'gcWatermarks' | 'accepted' | 'promises' | 'trees' | 'dueIndex'
+    | 'committer'
+    | 'hybridClock'
+    | 'store'
+    | 'gcWatermarks'
+    | 'accepted'
+    | 'promises'
+    | 'trees'
+    | 'dueIndex'
+    | 'orderedKeys'
   > {
   readonly notes: StateStorage;
   readonly identity: Identity;
@@ -49,7 +57,15 @@ export async function openStorage(
 ): Promise<NodeStorage> {
   const { clock, random, engine, log, hasher } = ports;
   const { fsync } = options;
-  const committer = new GroupCommitter({ engine, clock, fsync, log, onStateChange });
+  const { committer, orderedKeys } = indexedCommitter({
+    engine,
+    clock,
+    fsync,
+    log,
+    onStateChange,
+    limits: options.orderedLimits,
+    batchOpsMax: options.batchOpsMax,
+  });
   const notes = metaStorage(engine, committer);
   const { forkCluster } = options;
   const original = forkCluster === '' ? undefined : configToFork(notes, forkCluster);
@@ -78,9 +94,13 @@ export async function openStorage(
     (bound) => committer.put(ACCEPTED_KEY, encodeU64(bound)),
   );
   const young = new YoungHashes(horizonStep(options.tombstoneGraceMs), accepted.time);
-  const trees = await openTrees(engine, committer, store, slotsLost(engine).length > 0, young);
+  const hasLoss = slotsLost(engine).length > 0;
+  const trees = await openTrees(engine, committer, store, hasLoss, young);
+  if (hasLoss) orderedKeys.onLoss();
+  await orderedKeys.load();
+  orderedKeys.onStorageOpen();
   const promises = new KeyPromises(clock, committer, roundTrips);
   await promises.load(engine, hasher);
-  const parts = { committer, notes, identity, isNew, hybridClock, cache, store };
+  const parts = { committer, notes, identity, isNew, hybridClock, cache, store, orderedKeys };
   return { ...parts, gcWatermarks, accepted, history, promises, trees, dueIndex: new DueIndex(trees) };
 }

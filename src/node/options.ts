@@ -2,6 +2,7 @@
 import type { ServerOptions } from '../options/table.js';
 import type { WorkLimits } from '../scheduling/work-budget.js';
 import type { WatchLimits } from '../service/watch/limits.js';
+import type { OrderedLimits } from '../storage/ordered/stored-values.js';
 
 /** The node gets these in other units, or resolved. */
 type Converted =
@@ -46,6 +47,10 @@ export interface NodeOptions extends Omit<ServerOptions, Converted> {
     | undefined;
   /** Tests lower these. */
   readonly workLimits?: Partial<WorkLimits> | undefined;
+  /** Tests lower these, so that a few keys fill many leaves of the ordered index. */
+  readonly orderedLimits?: OrderedLimits | undefined;
+  /** The maximum number of operations in a storage batch; 1000 by default. Tests lower it. */
+  readonly batchOpsMax?: number | undefined;
   /** The maximum number of client connections; 10,000 by default. Members have a reserve on top of it. */
   readonly clientsMax?: number;
   /** Whether the node listens on an address other than loopback, for the status; false by default. */

@@ -178,6 +178,7 @@ export class OwnMembership {
     }
     log.warn(REJOINING, { seed });
     await this.#background.recovery.leave();
+    parts.orderedKeys.disable();
     await parts.state.leave();
     parts.slots = undefined;
     const me = ownMember(this.#node.options, parts.state.identity, this.#node.address());

@@ -82,6 +82,7 @@ export function statusOf(input: StatusInput): NodeStatus {
       cacheRecords: parts.store.cachedRecords,
       corruptRecords: parts.store.corruptRecords,
       scrub: background.scrub.status(),
+      orderedKeys: parts.orderedKeys.status(),
       ...ports.engine.use,
     },
     ...(disk && { disk }),

@@ -17,6 +17,7 @@ const WEIGHTS = {
   hints: 16,
   move: 8,
   trees: 8,
+  index: 8,
   backup: 8,
   antiEntropy: 4,
   collection: 4,

@@ -26,6 +26,8 @@ export interface EngineReopenerOptions {
   readonly log: Log;
   /** Checks the content of the reopened engine. Returns an error message, or undefined if it is the expected store. */
   readonly contentProblem: () => string | undefined;
+  /** Reads from the expected store, before anything is written to it. */
+  readonly reload?: (() => Promise<void>) | undefined;
   /** Called when the engine works again. */
   readonly onReopen: () => void;
 }
@@ -68,7 +70,7 @@ export class EngineReopener {
   }
 
   async #try(): Promise<void> {
-    const { engine, clock, log, contentProblem, onReopen } = this.#options;
+    const { engine, clock, log, contentProblem, reload, onReopen } = this.#options;
     try {
       await engine.close();
       await engine.open();
@@ -76,6 +78,7 @@ export class EngineReopener {
       if (problem !== undefined && problem !== this.#lastProblem) log.error(problem);
       this.#lastProblem = problem;
       if (problem !== undefined) throw new Error(problem);
+      if (reload !== undefined) await reload();
       await this.#probe();
     } catch (error) {
       log.debug('the storage cannot be reopened yet', { error: messageOf(error) });

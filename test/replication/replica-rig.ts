@@ -15,6 +15,7 @@ import type { Slot } from '../../src/ring/slot.js';
 import { DueIndex } from '../../src/storage/due-index.js';
 import { GroupCommitter } from '../../src/storage/group-committer.js';
 import { engineKey } from '../../src/storage/keyspace.js';
+import { OrderedKeys } from '../../src/storage/ordered/ordered-keys.js';
 import { RecordCache } from '../../src/storage/record-cache.js';
 import { RecordStore } from '../../src/storage/record-store.js';
 import { SlotTrees } from '../../src/storage/slot-trees.js';
@@ -131,6 +132,7 @@ export async function replicaRig(
     trees,
     dueIndex,
     promises,
+    orderedKeys: new OrderedKeys({ clock, engine, committer, log }),
     legacyTable: new TransferableAttemptTable(clock, false),
     onCorrupt,
     onAbandoned: (key) => void abandonedKeys.push(new TextDecoder().decode(key.key())),

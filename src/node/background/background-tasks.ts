@@ -4,6 +4,7 @@
  */
 
 import { LevelUpgrade } from '../../membership/changes/level-upgrade.js';
+import { featureLevelOf, ORDERED_KEYS_LEVEL } from '../../membership/config/feature-level.js';
 import { COPY } from '../../replication/anti-entropy/exchange.js';
 import type { AntiEntropyHandlers } from '../../replication/anti-entropy/handlers.js';
 import type { AntiEntropy } from '../../replication/anti-entropy/schedule.js';
@@ -16,6 +17,7 @@ import { VersionAudit } from '../../replication/recovery/version-audit.js';
 import { fetchRange } from '../../replication/remote-range.js';
 import { TombstoneCollector } from '../../replication/tombstones/tombstone-collector.js';
 import { PubSub } from '../../service/pubsub/pubsub.js';
+import { IndexTask } from '../../storage/ordered/index-task.js';
 import type { NodeParts, NodePorts } from '../node-parts.js';
 import type { NodeOptions } from '../options.js';
 import { slotsLost } from '../startup/last-run.js';
@@ -88,6 +90,13 @@ export function createBackgroundTasks(
     fetchRange: (member, range) => fetchRange(parts, hasher, member, range),
   });
   const scrub = new RecordScrub({ ...parts, clock, log, audit });
+  const indexTask = new IndexTask({
+    ...parts,
+    engine,
+    log,
+    isLevelReached: () => featureLevelOf(parts.state.config) >= ORDERED_KEYS_LEVEL,
+    onUnreadable: (slots) => scrub.onUnreadable(slots),
+  });
   const collector = new TombstoneCollector({
     ...parts,
     clock,
@@ -134,6 +143,7 @@ export function createBackgroundTasks(
     tasks: [
       detection,
       parts.memory,
+      indexTask,
       antiEntropy,
       handlers,
       recovery,

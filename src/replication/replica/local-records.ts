@@ -1,10 +1,11 @@
 /**
  * The record access that the parts of a replica share. A lookup leaves the record in the store and its version here,
- * both valid until the next lookup. Storing a record also updates the Merkle trees, the due index and the accepted bound.
+ * both valid until the next lookup. Storing a record also updates the Merkle trees, the indexes and the accepted bound.
  */
 
 import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
+import { LIVE, REMOVED, TOMBSTONE } from '../../storage/ordered/changes.js';
 import { COMMITTED, CORRUPT, type FindState, MISSING, type RecordStore } from '../../storage/record-store.js';
 import { hasExpiry, isExpired, isTombstone, recordNode, recordTime } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
@@ -98,9 +99,22 @@ export class LocalRecords {
     const heldStart = this.heldTime === 0 ? -1 : store.start;
     trees.replace(key.hashHi, key.hashLo, store.bytes, heldStart, bytes, start, key.database);
     dueIndex.replace(key, store.bytes, heldStart, bytes, start);
+    const isDeleted = isTombstone(bytes, start);
+    const isStateNew = heldStart < 0 || isDeleted !== isTombstone(store.bytes, heldStart);
     const seq = store.put(key.hashHi, key.hashLo, key.bytes, key.start, key.length, record);
     if (seq === 0) trees.forget(slotOf(key.hashHi));
-    else this.listener?.onStored(key, recordTime(bytes, start), recordNode(bytes, start));
+    else {
+      if (isStateNew) this.#parts.orderedKeys.onChange(key, isDeleted ? TOMBSTONE : LIVE);
+      this.listener?.onStored(key, recordTime(bytes, start), recordNode(bytes, start));
+    }
+    return seq;
+  }
+
+  /** Queues the removal of a key's record. The caller updates the trees. @returns the same as {@link put}. */
+  remove(key: KeyRef): number {
+    const seq = this.#store.remove(key.hashHi, key.hashLo, key.bytes, key.start, key.length);
+    if (seq === 0) this.#parts.trees.forget(slotOf(key.hashHi));
+    else this.#parts.orderedKeys.onChange(key, REMOVED);
     return seq;
   }
 

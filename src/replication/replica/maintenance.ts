@@ -26,7 +26,7 @@ export class Maintenance {
    * @returns false if an outstanding promise prevents it.
    */
   restore(key: KeyRef, record: Uint8Array | undefined, isFromAll = false): boolean {
-    const { committer, promises, trees, store, recentRepairs, onAbandoned } = this.#parts;
+    const { committer, promises, trees, recentRepairs, onAbandoned } = this.#parts;
     if (committer.isFailed || this.#records.find(key) !== CORRUPT) return true;
     const { time, node } = record === undefined ? NO_VERSION : recordVersion(record, 0);
     // Once the promise is resolved, the other replicas hold a record above the ballot.
@@ -36,7 +36,7 @@ export class Maintenance {
     }
     // The corrupt record's contribution to the tree is unknown, so the tree cannot be updated in place.
     trees.forget(slotOf(key.hashHi));
-    if (record === undefined) store.remove(key.hashHi, key.hashLo, key.bytes, key.start, key.length);
+    if (record === undefined) this.#records.remove(key);
     else if (this.#records.put(key, new RecordRef().setWhole(record)) !== 0)
       recentRepairs.remember(key.hashHi, key.hashLo, time, node);
     return true;
@@ -58,8 +58,6 @@ export class Maintenance {
     const { store, trees, dueIndex } = this.#parts;
     trees.replace(key.hashHi, key.hashLo, store.bytes, store.start, store.bytes, -1, key.database);
     dueIndex.replace(key, store.bytes, store.start, store.bytes, -1);
-    const seq = store.remove(key.hashHi, key.hashLo, key.bytes, key.start, key.length);
-    if (seq === 0) trees.forget(slotOf(key.hashHi));
-    return seq;
+    return this.#records.remove(key);
   }
 }

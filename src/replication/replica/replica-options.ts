@@ -4,6 +4,7 @@ import type { Clock } from '../../ports/clock.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import type { DueIndex } from '../../storage/due-index.js';
 import type { GroupCommitter } from '../../storage/group-committer.js';
+import type { OrderedKeys } from '../../storage/ordered/ordered-keys.js';
 import type { RecordStore } from '../../storage/record-store.js';
 import type { SlotTrees } from '../../storage/slot-trees.js';
 import type { SlotWatermarks } from '../../storage/slot-watermarks.js';
@@ -30,6 +31,8 @@ export interface ReplicaParts {
   readonly trees: SlotTrees;
   /** Updated together with the trees. */
   readonly dueIndex: DueIndex;
+  /** Updated whenever a key is created, deleted or removed. */
+  readonly orderedKeys: OrderedKeys;
 }
 
 export interface ReplicaOptions extends ReplicaParts {

@@ -25,6 +25,7 @@ import { StopSignal } from '../../../src/scheduling/stop-signal.js';
 import { DueIndex } from '../../../src/storage/due-index.js';
 import { GroupCommitter } from '../../../src/storage/group-committer.js';
 import { engineKey, slotOfEngineKey } from '../../../src/storage/keyspace.js';
+import { OrderedKeys } from '../../../src/storage/ordered/ordered-keys.js';
 import { RecordCache } from '../../../src/storage/record-cache.js';
 import { RecordStore } from '../../../src/storage/record-store.js';
 import { SlotTrees } from '../../../src/storage/slot-trees.js';
@@ -100,6 +101,7 @@ export class Side implements ExchangePeer {
     const accepted = new AcceptedBound(0, () => {});
     const promises = new KeyPromises(clock, committer);
     this.replica = new Replica({
+      orderedKeys: new OrderedKeys({ clock, engine, committer, log }),
       space: new Space('a', { monotonicMs: () => 0 }, log),
       hasMajorityWithRoom: () => true,
       hasQuorumWithRoom: () => true,

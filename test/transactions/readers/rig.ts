@@ -59,7 +59,7 @@ export async function leaveCommitted(cluster: Cluster, writes: Writes, expiryMs 
 export function provisionalOn(cluster: Cluster, names = cluster.names): number {
   return names
     .flatMap((name) => [...cluster.disk(name).content])
-    .filter(([key, record]) => key.charCodeAt(0) < 0xff && isProvisional(record)).length;
+    .filter(([key, record]) => key.charCodeAt(0) < 0x10 && isProvisional(record)).length;
 }
 
 export function numbered(prefix: string, count: number, value: string): Writes {

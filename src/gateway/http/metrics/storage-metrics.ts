@@ -87,6 +87,18 @@ export const STORAGE_METRICS: readonly Metric[] = [
     read: ({ status }) => status.storage.indexBytes,
   },
   {
+    name: 'ordered_index_building',
+    type: 'gauge',
+    help: '1 while the node builds its ordered index, and takes no part in listings.',
+    read: ({ status }) => Number(status.storage.orderedKeys.state === 'building'),
+  },
+  {
+    name: 'ordered_index_bytes',
+    type: 'gauge',
+    help: 'Memory used by the ordered index.',
+    read: ({ status }) => status.storage.orderedKeys.memoryBytes,
+  },
+  {
     name: 'storage_merges_total',
     type: 'counter',
     help: 'Data files merged (compacted) to reclaim space.',

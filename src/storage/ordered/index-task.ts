@@ -1,0 +1,191 @@
+/**
+ * The background work of the ordered index: rewrite passes, and builds. A build deletes the previous index, starts the journal,
+ * adds the key of every record, and stores the head after a last pass. After a restart it begins again.
+ */
+import { definite, messageOf } from '../../base/errors.js';
+import { isSystemKey } from '../../base/system-keys.js';
+import type { Log } from '../../ports/log.js';
+import type { EngineEntry, EngineRange } from '../../ports/storage-engine.js';
+import { SLOT_COUNT } from '../../ring/slot.js';
+import type { Scheduler, Work } from '../../scheduling/scheduler.js';
+import { isTombstone } from '../../version/record.js';
+import { ChunkSize } from '../chunk-size.js';
+import { keyOfEngineKey, ORDERED_RANGE } from '../keyspace.js';
+import type { Space } from '../space.js';
+import { LIVE, TOMBSTONE } from './changes.js';
+import type { IndexBuild } from './index-build.js';
+import type { OrderedKeys } from './ordered-keys.js';
+import type { StoredIndex } from './stored-index.js';
+import { type IndexStorage, UnreadableIndex } from './stored-values.js';
+
+/** The delay before a build reads unreadable slots again. They may be repaired in the meantime. */
+const RETRY_MS = 5000;
+const PASS_STEPS_PER_TURN = 8;
+const PASS_BYTES_PER_TURN = 256 * 1024;
+
+export interface IndexTaskOptions extends IndexStorage {
+  readonly orderedKeys: OrderedKeys;
+  readonly scheduler: Scheduler;
+  readonly space: Pick<Space, 'shortage'>;
+  readonly log: Log;
+  /** Whether the stored configuration has the feature level of the index. */
+  readonly isLevelReached: () => boolean;
+  /** Checks a record, and starts its repair if it is corrupt. */
+  readonly isSound: (engineKey: Uint8Array, record: Uint8Array) => boolean;
+  /** Starts the repair of slots that have entries with unreadable keys. */
+  readonly onUnreadable: (slots: Iterable<number>) => void;
+}
+
+export class IndexTask {
+  readonly #options: IndexTaskOptions;
+  #running: Promise<void> | undefined;
+  /** What the running work belongs to. It ends when the node has dropped either. */
+  #index: StoredIndex | undefined;
+  #build: IndexBuild | undefined;
+  #retryAtMs = -Infinity;
+  #lastProblem: string | undefined;
+
+  constructor(options: IndexTaskOptions) {
+    this.#options = options;
+    options.orderedKeys.onWork = () => this.onTick();
+  }
+
+  onClusterChange(): void {
+    if (this.#options.isLevelReached()) this.#options.orderedKeys.enable();
+  }
+
+  onTick(): void {
+    if (this.#running !== undefined) return;
+    const { orderedKeys, committer, scheduler } = this.#options;
+    if (committer.isFailed || scheduler.isStopped) return;
+    if (!this.#canBuild() && orderedKeys.index?.isPassDue() !== true) return;
+    this.#index = orderedKeys.index;
+    this.#build = orderedKeys.build;
+    this.#running = this.#run()
+      .catch((error) => this.#onError(error))
+      .finally(() => {
+        this.#running = undefined;
+      });
+  }
+
+  /** The scheduler must have been stopped. */
+  async stop(): Promise<void> {
+    await this.#running;
+  }
+
+  #canBuild(): boolean {
+    const { orderedKeys, space, clock } = this.#options;
+    if (orderedKeys.build === undefined || clock.monotonicMs() < this.#retryAtMs) return false;
+    // Deleting the previous index frees space.
+    return orderedKeys.index === undefined || space.shortage !== 'disk';
+  }
+
+  async #run(): Promise<void> {
+    await this.#turn({});
+    if (this.#index?.isPassDue() === true) await this.#finishPass(this.#index.currentPass());
+    while (this.#isCurrent() && this.#canBuild()) await this.#advanceBuild(this.#build!);
+  }
+
+  async #advanceBuild(build: IndexBuild): Promise<void> {
+    const { orderedKeys, committer, log } = this.#options;
+    if (this.#index === undefined) {
+      log.info('building the ordered index');
+      await this.#forEach(ORDERED_RANGE, ([key]) => committer.delete(key));
+      this.#requireCurrent();
+      this.#index = orderedKeys.beginIndex();
+    } else if (build.slotsRead < SLOT_COUNT) await this.#fillSlots(build, this.#index);
+    else {
+      await this.#finishPass(this.#index.beginPass());
+      this.#requireCurrent();
+      orderedKeys.completeIndex();
+      log.info('the ordered index is complete');
+    }
+  }
+
+  async #fillSlots(build: IndexBuild, index: StoredIndex): Promise<void> {
+    let areRead = false;
+    try {
+      await this.#forEach(build.beginSlots(), ([engineKey, record]) => {
+        const key = keyOfEngineKey(engineKey);
+        if (isSystemKey(key) || build.hasChanged(key)) return;
+        // A corrupt record may have been live.
+        index.fill(
+          key,
+          isTombstone(record, 0) && this.#options.isSound(engineKey, record) ? TOMBSTONE : LIVE,
+        );
+      });
+      areRead = true;
+    } finally {
+      build.endSlots(areRead);
+    }
+  }
+
+  /** Reads a snapshot that includes all that is queued now. */
+  async #forEach(range: EngineRange, onEntry: (entry: EngineEntry) => void): Promise<void> {
+    const { engine, onUnreadable } = this.#options;
+    await this.#committed();
+    const size = new ChunkSize();
+    const iterator = engine.iterate(range);
+    try {
+      for (let hasMore = true; hasMore; ) {
+        const chunk = await iterator.next(size.records);
+        hasMore = chunk.length === size.records;
+        this.#requireCurrent();
+        for (const entry of chunk) onEntry(entry);
+        const bytes = chunk.reduce((sum, [key, value]) => sum + key.length + value.length, 0);
+        size.onRead(chunk.length, bytes);
+        await this.#turn({ read: chunk.length, bytes });
+        if (this.#index?.isPassDue() === true) await this.#finishPass(this.#index.currentPass());
+      }
+      if (!iterator.corruptSlots?.size) return;
+      onUnreadable(iterator.corruptSlots);
+      throw definite('STORAGE_FAILED', 'a stored key is unreadable');
+    } finally {
+      await iterator.close();
+    }
+  }
+
+  async #finishPass(isRunning: () => boolean): Promise<void> {
+    const index = this.#index!;
+    const { leaves, journal } = index;
+    while (isRunning()) {
+      this.#requireCurrent();
+      const [startBytes, first] = [leaves.workBytes, journal.first];
+      const hasRoom = () => leaves.workBytes - startBytes < PASS_BYTES_PER_TURN;
+      for (let steps = 0; steps < PASS_STEPS_PER_TURN && hasRoom() && isRunning(); steps++) index.stepPass();
+      // Deleting a journal entry costs about as much as reading a record.
+      await this.#turn({ read: journal.first - first, bytes: leaves.workBytes - startBytes });
+      // Rewritten leaves stay in memory until they commit.
+      await this.#committed();
+    }
+  }
+
+  #turn(work: Work): Promise<void> {
+    return this.#options.scheduler.turn('index', work);
+  }
+
+  async #committed(): Promise<void> {
+    await this.#options.committer.whenCommitted();
+    this.#requireCurrent();
+  }
+
+  #isCurrent(): boolean {
+    const { index, build } = this.#options.orderedKeys;
+    return index === this.#index && build === this.#build;
+  }
+
+  /** Must precede every write, with no `await` in between. */
+  #requireCurrent(): void {
+    if (!this.#isCurrent()) throw definite('CLOSED', 'the index has been discarded');
+  }
+
+  #onError(error: unknown): void {
+    const { orderedKeys, scheduler, clock, log } = this.#options;
+    if (!this.#isCurrent() || scheduler.isStopped) return;
+    if (error instanceof UnreadableIndex) return orderedKeys.onError(error);
+    const problem = messageOf(error);
+    if (problem !== this.#lastProblem) log.warn('cannot build the ordered index yet; retrying', { problem });
+    this.#lastProblem = problem;
+    this.#retryAtMs = clock.monotonicMs() + RETRY_MS;
+  }
+}

@@ -1,0 +1,180 @@
+/**
+ * The leaves of the ordered index, which together cover all positions. A change waits in memory at its leaf until that leaf is
+ * rewritten. A rewrite splits a leaf that has become too large, and joins a small one with its neighbour.
+ *
+ * Every method that reads a leaf can throw `UnreadableIndex`.
+ */
+import { latin1 } from '../../base/bytes.js';
+import { crc32 } from '../../base/crc32.js';
+import type { GroupCommitter } from '../group-committer.js';
+import { CHANGE_HEADER_BYTES, Changes, positionLengthAt } from './changes.js';
+import type { Journal } from './journal.js';
+import { joinContents, type LeafContent, LeafWriter, splitContent } from './leaf-content.js';
+import { type Leaf, LeafStore } from './leaf-store.js';
+import { MergedEntries } from './merged-entries.js';
+import type { IndexStorage } from './stored-values.js';
+
+const LEAF_BYTES = 16 * 1024;
+/**
+ * The least and the most that an entry counts towards the size of a leaf. The first bounds the time to search a leaf of short
+ * keys, and the second the number of leaves for long ones.
+ */
+const ENTRY_BYTES_MIN = 8;
+const ENTRY_BYTES_MAX = 512;
+/** About what the objects of a leaf, and those of its pending changes, take on the heap. */
+const LEAF_OBJECT_BYTES = 120;
+const PENDING_OBJECT_BYTES = 250;
+
+const entries = new MergedEntries();
+const writer = new LeafWriter();
+
+interface Piece {
+  readonly fence: string;
+  readonly content: LeafContent;
+}
+
+export class Leaves {
+  /** In key order. The first one's fence is empty. */
+  all: Leaf[] = [];
+  readonly leafBytes: number;
+  /** The entries of all stored contents. */
+  entryCount = 0;
+  memoryBytes = 0;
+  /** The size of all contents read or written so far, by which callers bound their steps. */
+  workBytes = 0;
+  readonly #committer: GroupCommitter;
+  readonly #store: LeafStore;
+  readonly #journal: Journal;
+
+  constructor(storage: IndexStorage, journal: Journal) {
+    this.leafBytes = storage.limits?.leafBytes ?? LEAF_BYTES;
+    this.#committer = storage.committer;
+    this.#store = new LeafStore(storage);
+    this.#journal = journal;
+  }
+
+  create(): void {
+    this.#replace(0, 0, [{ fence: '', content: writer.finish() }]);
+  }
+
+  async load(): Promise<void> {
+    this.all = await this.#store.load();
+    for (const leaf of this.all) this.#account(leaf, 1);
+  }
+
+  /** The index of the leaf that covers a position. */
+  indexOf(position: string): number {
+    const { all } = this;
+    let low = 0;
+    for (let high = all.length - 1; low < high; ) {
+      const middle = (low + high + 1) >>> 1;
+      if (all[middle]!.fence <= position) low = middle;
+      else high = middle - 1;
+    }
+    return low;
+  }
+
+  add(change: Uint8Array): void {
+    const index = this.#indexOfChange(change, 0);
+    if (this.#addPending(this.all[index]!, change, 0).length > this.leafBytes) this.rewrite(index);
+  }
+
+  /** Adds a change from the journal entry with this number, unless its leaf has it already. Writes nothing. */
+  replay(changes: Uint8Array, at: number, number: number): void {
+    const leaf = this.all[this.#indexOfChange(changes, at)]!;
+    if (number >= leaf.journalFrom) this.#addPending(leaf, changes, at);
+  }
+
+  /** The result is valid until the next call of any method. */
+  entriesOf(leaf: Leaf): MergedEntries {
+    const content = this.#store.read(leaf);
+    this.workBytes += Math.max(content.length, leaf.count * ENTRY_BYTES_MIN) + (leaf.pending?.length ?? 0);
+    return entries.open(content, leaf.pending);
+  }
+
+  /** Whether a leaf has pending changes, or is nearly empty, as after a join of two empty ones. */
+  needsRewrite(index: number): boolean {
+    const { pending, count } = this.all[index]!;
+    return pending !== undefined || this.#isTooSmall(count * ENTRY_BYTES_MAX);
+  }
+
+  /** Stores a leaf with its pending changes. This can change the indexes of all leaves from the one before it. */
+  rewrite(index: number): void {
+    const { all } = this;
+    const content = this.#contentOf(index);
+    if (!this.#isTooSmall(this.#sizeOf(content)))
+      this.#replace(index, 1, this.#split(all[index]!.fence, content));
+    else if (index === 0) this.#join(0, content, this.#contentOf(1));
+    else this.#join(index - 1, this.#contentOf(index - 1), content);
+  }
+
+  #indexOfChange(changes: Uint8Array, at: number): number {
+    return this.indexOf(latin1(changes, at + CHANGE_HEADER_BYTES, positionLengthAt(changes, at)));
+  }
+
+  #addPending(leaf: Leaf, changes: Uint8Array, at: number): Changes {
+    const before = pendingMemoryOf(leaf);
+    leaf.pending ??= new Changes();
+    leaf.pending.add(changes, at);
+    this.memoryBytes += pendingMemoryOf(leaf) - before;
+    return leaf.pending;
+  }
+
+  #contentOf(index: number): LeafContent {
+    for (const merged = this.entriesOf(this.all[index]!); merged.next(); ) writer.add(merged);
+    return writer.finish();
+  }
+
+  #sizeOf({ bytes, count }: LeafContent): number {
+    return Math.min(Math.max(bytes.length, count * ENTRY_BYTES_MIN), count * ENTRY_BYTES_MAX);
+  }
+
+  #isTooSmall(size: number): boolean {
+    return size < this.leafBytes / 4 && this.all.length > 1;
+  }
+
+  #join(index: number, left: LeafContent, right: LeafContent): void {
+    this.#replace(index, 2, this.#split(this.all[index]!.fence, joinContents(left, right)));
+  }
+
+  #split(fence: string, content: LeafContent): Piece[] {
+    if (content.count < 2 || this.#sizeOf(content) <= this.leafBytes) return [{ fence, content }];
+    const halves = splitContent(content);
+    return [...this.#split(fence, halves.left), ...this.#split(halves.fence, halves.right)];
+  }
+
+  /** The first piece keeps the id of the first leaf that it replaces, so the link to it stays valid. */
+  #replace(index: number, replacedCount: number, pieces: readonly Piece[]): void {
+    const store = this.#store;
+    const replaced = this.all.slice(index, index + replacedCount);
+    const leaves = pieces.map(
+      ({ fence, content }, i): Leaf => ({
+        id: replaced[i]?.id ?? store.takeId(),
+        fence,
+        crc: crc32(content.bytes),
+        count: content.count,
+        liveCount: content.liveCount,
+        journalFrom: this.#journal.next,
+        pending: undefined,
+      }),
+    );
+    this.all.splice(index, replacedCount, ...leaves);
+    for (const leaf of replaced) this.#account(leaf, -1);
+    for (const leaf of leaves) this.#account(leaf, 1);
+    for (const { content } of pieces) this.workBytes += content.bytes.length;
+    this.#committer.together(() => {
+      for (const [i, leaf] of leaves.entries())
+        store.write(leaf, pieces[i]!.content.bytes, this.all[index + i + 1]);
+      for (const leaf of replaced.slice(leaves.length)) store.delete(leaf);
+    });
+  }
+
+  #account(leaf: Leaf, sign: 1 | -1): void {
+    this.entryCount += sign * leaf.count;
+    this.memoryBytes += sign * (LEAF_OBJECT_BYTES + leaf.fence.length + pendingMemoryOf(leaf));
+  }
+}
+
+function pendingMemoryOf({ pending }: Leaf): number {
+  return pending === undefined ? 0 : PENDING_OBJECT_BYTES + pending.bytes.length;
+}

@@ -1,0 +1,175 @@
+/**
+ * A node's keys in order (`src/docs/storage.md`). This class decides whether the stored index can be trusted, and reports
+ * the changes of records to it. `index-task.ts` does the background work.
+ *
+ * States: off (below the feature level) → building → complete, and back to building after a loss.
+ */
+import { messageOf } from '../../base/errors.js';
+import type { KeyRange } from '../../base/key-range.js';
+import type { NodeStatus } from '../../base/node-status.js';
+import { isSystemKey } from '../../base/system-keys.js';
+import type { Log } from '../../ports/log.js';
+import type { KeyRef } from '../../ring/key-ref.js';
+import { SLOT_COUNT } from '../../ring/slot.js';
+import { ORDERED_HEAD_KEY, ORDERED_RANGE, slotRange } from '../keyspace.js';
+import type { KeyState } from './changes.js';
+import { IndexBuild } from './index-build.js';
+import { type IndexPage, RangeRead, type ReadOptions } from './range-read.js';
+import { StoredIndex } from './stored-index.js';
+import { type IndexStorage, isRangeEmpty, UnreadableIndex } from './stored-values.js';
+
+export interface OrderedKeysOptions extends IndexStorage {
+  readonly log: Log;
+}
+
+export class OrderedKeys {
+  /** The index that follows the records. Undefined until a build has deleted the previous one. */
+  index: StoredIndex | undefined;
+  build: IndexBuild | undefined;
+  /** Called when a build or a rewrite pass is due. */
+  onWork: () => void = () => {};
+  readonly #options: OrderedKeysOptions;
+  #isEnabled = false;
+  /** The store has neither keys nor the remains of an index, so it needs no build. */
+  #isBlank = false;
+  /** The engine may still have the head of a discarded index, because its deletion can fail. */
+  #isDiscarded = false;
+  #builds = 0;
+
+  constructor(options: OrderedKeysOptions) {
+    this.#options = options;
+  }
+
+  /** False below the feature level, during a build, and while storage has failed. */
+  isComplete(): boolean {
+    return this.index !== undefined && this.build === undefined && !this.#options.committer.isFailed;
+  }
+
+  /**
+   * Lists positions in the direction of the read, including queued changes. Its work is bounded, so a short or empty page
+   * need not be the last.
+   * @param ranges ascending and disjoint.
+   * @returns undefined if the index is not complete, or was just found unreadable.
+   */
+  read(ranges: readonly KeyRange[], options: ReadOptions): IndexPage | undefined {
+    if (!this.isComplete()) return undefined;
+    try {
+      return new RangeRead(this.index!.leaves, ranges, options).run();
+    } catch (error) {
+      this.onError(error);
+      return undefined;
+    }
+  }
+
+  /** The state of a key has changed. Its record or removal must be the last operation that was queued. */
+  onChange(key: KeyRef, state: KeyState): void {
+    if (isSystemKey(key.bytes, key.start, key.length)) return;
+    this.#isBlank = false;
+    const { index } = this;
+    if (index === undefined) return;
+    this.build?.onChange(key);
+    try {
+      index.record(key, state);
+      if (index.isPassDue()) this.onWork();
+    } catch (error) {
+      this.onError(error);
+    }
+  }
+
+  /** Reads the index from an engine that has just been opened. No record may be written until {@link onStorageOpen}. */
+  async load(): Promise<void> {
+    const { engine, log } = this.#options;
+    this.forgetMemory();
+    if (this.#isDiscarded) return;
+    try {
+      this.index = await StoredIndex.load(this.#options);
+      this.#isBlank =
+        this.index === undefined &&
+        (await isRangeEmpty(engine, { from: slotRange().from, to: ORDERED_RANGE.to }));
+    } catch (error) {
+      log.warn(UNREADABLE, { error: messageOf(error) });
+      this.#isDiscarded = true;
+    }
+  }
+
+  /** The committer accepts writes. */
+  onStorageOpen(): void {
+    if (this.#isDiscarded) this.#discard();
+    else this.#ensureIndex();
+  }
+
+  /** Storage may have lost committed writes, of records or of the index. Call it before {@link onStorageOpen}. */
+  onLoss(): void {
+    this.#isDiscarded = true;
+  }
+
+  /** Storage has failed, so memory may be ahead of the log. */
+  forgetMemory(): void {
+    this.index = undefined;
+    this.build = undefined;
+    this.#isBlank = false;
+  }
+
+  /** Call it only once the feature level guard is durable, because an older release would write past the index. */
+  enable(): void {
+    this.#isEnabled = true;
+    this.#ensureIndex();
+  }
+
+  /** Call it before the feature level guard is removed. */
+  disable(): void {
+    this.#isEnabled = false;
+    this.#discard();
+  }
+
+  /** Discards an unreadable index, and rethrows any other error. */
+  onError(error: unknown): void {
+    if (!(error instanceof UnreadableIndex)) throw error;
+    this.#options.log.warn(UNREADABLE, { error: error.message });
+    // A build finds the old entries with an iterator, which skips those whose key is corrupt.
+    this.#options.committer.delete(error.key);
+    this.#discard();
+  }
+
+  /** Starts an empty index. The engine must hold nothing of an earlier one. */
+  beginIndex(): StoredIndex {
+    this.#isDiscarded = false;
+    this.index = StoredIndex.create(this.#options);
+    return this.index;
+  }
+
+  /** Every key is in a leaf or in the journal. */
+  completeIndex(): void {
+    this.index!.markComplete();
+    this.build = undefined;
+  }
+
+  status(): NodeStatus['storage']['orderedKeys'] {
+    const { index, build } = this;
+    return {
+      state: this.isComplete() ? 'complete' : this.#isEnabled ? 'building' : 'off',
+      percent: build === undefined ? null : Math.floor((100 * build.slotsRead) / SLOT_COUNT),
+      builds: this.#builds,
+      memoryBytes: index?.leaves.memoryBytes ?? 0,
+    };
+  }
+
+  #discard(): void {
+    this.#isDiscarded = true;
+    this.#options.committer.delete(ORDERED_HEAD_KEY);
+    this.index = undefined;
+    this.build = undefined;
+    this.#ensureIndex();
+  }
+
+  #ensureIndex(): void {
+    if (!this.#isEnabled || this.#options.committer.isFailed) return;
+    if (this.index !== undefined || this.build !== undefined) return;
+    if (this.#isBlank) return this.beginIndex().markComplete();
+    this.build = new IndexBuild();
+    this.#builds++;
+    this.onWork();
+  }
+}
+
+const UNREADABLE = 'the ordered index is unreadable; rebuilding it from the records';

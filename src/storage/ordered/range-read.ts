@@ -1,0 +1,158 @@
+/** One bounded read of the ordered index. It visits each leaf once, however many of the ranges lie in it. */
+import { latin1, latin1Bytes } from '../../base/bytes.js';
+import { boundaryPast, type KeyRange } from '../../base/key-range.js';
+import { LIVE } from './changes.js';
+import type { Entry } from './leaf-content.js';
+import type { Leaf } from './leaf-store.js';
+import type { Leaves } from './leaves.js';
+import { Bound } from './merged-entries.js';
+
+export interface ReadOptions {
+  readonly isReverse: boolean;
+  /** Whether to list tombstones too. */
+  readonly tombstones: boolean;
+  /** At least 1. */
+  readonly limit: number;
+}
+
+export interface IndexPage {
+  readonly positions: string[];
+  /** Where the next read continues, which is always past this one's start. Undefined if the ranges are exhausted. */
+  readonly boundary: string | undefined;
+}
+
+/** A read ends after the work of this many full leaves, which takes a millisecond or two. */
+const LEAVES_MAX = 24;
+/** It also ends after skipping this many leaves, or with this many bytes of positions. */
+const SKIPPED_MAX = 8192;
+const PAGE_BYTES_MAX = 1024 * 1024;
+/** Each read of a leaf sorts its pending changes. Above this share of its size, a rewrite is cheaper. */
+const PENDING_SHARE = 1 / 4;
+
+export class RangeRead {
+  readonly #leaves: Leaves;
+  readonly #options: ReadOptions;
+  /** What is left of the ranges, with the next one last. */
+  readonly #ranges: KeyRange[];
+  readonly #positions: string[] = [];
+  #bytesLeft = PAGE_BYTES_MAX;
+  #skipsLeft = SKIPPED_MAX;
+
+  constructor(leaves: Leaves, ranges: readonly KeyRange[], options: ReadOptions) {
+    this.#leaves = leaves;
+    this.#options = options;
+    this.#ranges = ranges.filter(({ from, to }) => from < to);
+    if (!options.isReverse) this.#ranges.reverse();
+  }
+
+  run(): IndexPage {
+    const [leaves, positions] = [this.#leaves, this.#positions];
+    const { isReverse } = this.#options;
+    const workEnd = leaves.workBytes + LEAVES_MAX * leaves.leafBytes;
+    while (this.#ranges.length > 0) {
+      const range = this.#ranges.at(-1)!;
+      if (this.#isFull() || leaves.workBytes >= workEnd || this.#skipsLeft <= 0)
+        return { positions, boundary: isReverse ? range.to : range.from };
+      if (!this.#readLeaf(this.#nextLeaf(range)))
+        return { positions, boundary: boundaryPast(positions.at(-1)!, isReverse) };
+    }
+    return { positions, boundary: undefined };
+  }
+
+  #isFull(): boolean {
+    return this.#positions.length >= this.#options.limit || this.#bytesLeft <= 0;
+  }
+
+  /** The first leaf of the range that may have keys to list, or else the last one that was skipped. */
+  #nextLeaf({ from, to }: KeyRange): number {
+    const leaves = this.#leaves;
+    const low = leaves.indexOf(from);
+    let high = leaves.indexOf(to);
+    if (leaves.all[high]!.fence === to) high--;
+    const [first, last, step] = this.#options.isReverse ? [high, low, -1] : [low, high, 1];
+    let index = first;
+    while (index !== last && this.#isSkipped(leaves.all[index]!) && --this.#skipsLeft > 0) index += step;
+    return index;
+  }
+
+  #isSkipped({ liveCount, pending }: Leaf): boolean {
+    return !this.#options.tombstones && liveCount + (pending?.liveCount ?? 0) === 0;
+  }
+
+  /** Returns false if the page has no room for some of the leaf's keys. */
+  #readLeaf(index: number): boolean {
+    const leaves = this.#leaves;
+    const leaf = leaves.all[index]!;
+    const end = leaves.all[index + 1]?.fence;
+    const { isReverse } = this.#options;
+    const ranges = isReverse ? this.#takeFrom(leaf.fence) : this.#takeBelow(end);
+    if (this.#isSkipped(leaf)) return true;
+    const listedBefore = this.#positions.length;
+    const isDone = isReverse ? this.#listBackward(leaf, ranges) : this.#listForward(leaf, ranges);
+    const isCovered = ranges[0]!.from <= leaf.fence && end !== undefined && ranges[0]!.to >= end;
+    // Later reads skip a leaf without live keys once it is rewritten, as at the head of a queue.
+    const isDead = isCovered && this.#positions.length === listedBefore;
+    if ((leaf.pending?.length ?? 0) > (isDead ? 0 : leaves.leafBytes * PENDING_SHARE)) leaves.rewrite(index);
+    return isDone;
+  }
+
+  /** Consumes the ranges up to a position, and returns those that it touched in ascending order. */
+  #takeBelow(end: string | undefined): KeyRange[] {
+    const left = this.#ranges;
+    const taken = left.splice(end === undefined ? 0 : left.findLastIndex(({ from }) => from >= end) + 1);
+    const { to } = taken[0]!;
+    if (end !== undefined && to > end) left.push({ from: end, to });
+    return taken.reverse();
+  }
+
+  /** Like {@link #takeBelow}, in reverse. */
+  #takeFrom(start: string): KeyRange[] {
+    const left = this.#ranges;
+    const taken = left.splice(left.findLastIndex(({ to }) => to <= start) + 1);
+    const { from } = taken[0]!;
+    if (from < start) left.push({ from, to: start });
+    return taken;
+  }
+
+  #listForward(leaf: Leaf, ranges: readonly KeyRange[]): boolean {
+    return this.#visit(leaf, ranges, ({ key, start, length }) => {
+      if (this.#isFull()) return false;
+      this.#positions.push(latin1(key, start, length));
+      this.#bytesLeft -= length;
+      return true;
+    });
+  }
+
+  /** A leaf can be decoded only forward, so a first visit finds out which of its keys fit. */
+  #listBackward(leaf: Leaf, ranges: readonly KeyRange[]): boolean {
+    const positions = this.#positions;
+    const lengths: number[] = [];
+    this.#visit(leaf, ranges, ({ length }) => lengths.push(length) > 0);
+    let at = positions.length + lengths.length;
+    while (lengths.length > 0 && !this.#isFull()) {
+      this.#bytesLeft -= lengths.pop()!;
+      positions.push('');
+    }
+    this.#visit(leaf, ranges, ({ key, start, length }) => {
+      if (--at < positions.length) positions[at] = latin1(key, start, length);
+      return true;
+    });
+    return lengths.length === 0;
+  }
+
+  /** Passes the leaf's entries in the ranges to `onEntry`. Returns false as soon as that does. */
+  #visit(leaf: Leaf, ranges: readonly KeyRange[], onEntry: (entry: Entry) => boolean): boolean {
+    const { tombstones } = this.#options;
+    const entries = this.#leaves.entriesOf(leaf);
+    const bound = new Bound();
+    let hasEntry = entries.next();
+    for (const { from, to } of ranges) {
+      bound.set(latin1Bytes(from));
+      while (hasEntry && bound.compare(entries) < 0) hasEntry = entries.next();
+      bound.set(latin1Bytes(to));
+      for (; hasEntry && bound.compare(entries) < 0; hasEntry = entries.next())
+        if ((tombstones || entries.state === LIVE) && !onEntry(entries)) return false;
+    }
+    return true;
+  }
+}

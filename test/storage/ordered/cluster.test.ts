@@ -1,0 +1,91 @@
+/** The ordered index in the life of a node. */
+import t from 'tap';
+import { latin1 } from '../../../src/base/bytes.js';
+import { ORDERED_KEYS_LEVEL } from '../../../src/membership/config/feature-level.js';
+import { descriptorKey, leafKey, ORDERED_HEAD_KEY } from '../../../src/storage/keyspace.js';
+import { Cluster, type ClusterOptions } from '../../support/cluster.js';
+import { assertIndexed, statesOfRecords, TINY } from './rig.js';
+
+const KEYS = Array.from({ length: 60 }, (_, i) => `key-${i}`);
+const DELETED = 20;
+
+function statusOf(cluster: Cluster, name = 'a') {
+  return cluster.machine(name).node!.status().storage!.orderedKeys;
+}
+
+function completed(cluster: Cluster): Promise<void> {
+  return cluster.eventually(
+    () => statusOf(cluster).state === 'complete' && cluster.disk('a').has(ORDERED_HEAD_KEY),
+  );
+}
+
+async function filled({ options, ...rest }: ClusterOptions = {}): Promise<Cluster> {
+  const cluster = await Cluster.formed({
+    nodes: ['a'],
+    ...rest,
+    options: { orderedLimits: TINY, ...options },
+  });
+  const client = cluster.client('a');
+  await cluster.until(Promise.all(KEYS.map((key) => client.set(key, 'v'))));
+  await cluster.until(Promise.all(KEYS.slice(0, DELETED + 1).map((key) => client.delete(key))));
+  await cluster.until(client.set(KEYS[DELETED]!, 'again'));
+  await cluster.run(2000);
+  return cluster;
+}
+
+for (const storage of ['level', 'log'] as const) {
+  t.test(`${storage}: a new or crashed node needs no build, but one that lost power does`, async (t) => {
+    const cluster = await filled({ storage });
+    t.matchStrict(statusOf(cluster), { state: 'complete', builds: 0 });
+    await cluster.restart('a');
+    t.matchStrict(statusOf(cluster), { state: 'complete', builds: 0 });
+    cluster.losePower('a');
+    await cluster.restart('a');
+    await completed(cluster);
+    t.equal(statusOf(cluster).builds, 1);
+    await cluster.stop('a');
+    t.equal(await assertIndexed(cluster.disk('a').content), KEYS.length);
+  });
+}
+
+t.test(
+  'existing keys are indexed once the feature level rises, and again if the head was never stored',
+  async (t) => {
+    const cluster = await filled({ options: { featureLevelMax: ORDERED_KEYS_LEVEL - 1 } });
+    const machine = cluster.machine('a');
+    t.equal(statusOf(cluster).state, 'off');
+    t.notOk(machine.disk.has(leafKey(0)));
+    machine.options = { ...machine.options, featureLevelMax: ORDERED_KEYS_LEVEL };
+    for (let run = 0; run < 2; run++) {
+      cluster.crash('a');
+      machine.disk.content.delete(latin1(ORDERED_HEAD_KEY));
+      await cluster.restart('a');
+      await completed(cluster);
+      t.equal(await assertIndexed(machine.disk.content), KEYS.length);
+    }
+  },
+);
+
+t.test('the index follows a slot move, its purge and tombstone GC', async (t) => {
+  const cluster = await filled({ options: { replicas: 1 } });
+  cluster.add('b');
+  await cluster.until(cluster.start('b'));
+  const countOn = (name: string) => statesOfRecords(cluster.disk(name).content).size;
+  await cluster.eventually(() => countOn('a') + countOn('b') === KEYS.length - DELETED, 300_000);
+  for (const name of cluster.names) {
+    t.ok((await assertIndexed(cluster.disk(name).content)) > 0);
+    t.equal(statusOf(cluster, name).builds, 0);
+  }
+});
+
+t.test('a corrupt key of the index does not count as lost data in the log engine', async (t) => {
+  const cluster = await filled({ storage: 'log' });
+  await cluster.stop('a');
+  cluster.disk('a').corrupt(descriptorKey(1), -4);
+  await cluster.restart('a');
+  await completed(cluster);
+  t.equal(statusOf(cluster).builds, 1);
+  await cluster.stop('a');
+  await cluster.restart('a');
+  t.matchStrict(statusOf(cluster), { state: 'complete', builds: 0 });
+});

@@ -1,0 +1,220 @@
+import assert from 'node:assert/strict';
+import t from 'tap';
+import { latin1 } from '../../../src/base/bytes.js';
+import { SeededRandom } from '../../../src/base/seeded-random.js';
+import { descriptorKey, journalKey, leafKey, ORDERED_HEAD_KEY } from '../../../src/storage/keyspace.js';
+import { type KeyState, LIVE, REMOVED, TOMBSTONE } from '../../../src/storage/ordered/changes.js';
+import { FUZZ_SEED } from '../../support/seeds.js';
+import {
+  assertIndexed,
+  type Content,
+  EVERYTHING,
+  expectedOf,
+  FORWARD,
+  openRig,
+  type Rig,
+  type States,
+  TINY,
+} from './rig.js';
+
+const { SEED, SEEDS = 2 } = process.env;
+const FIRST_SEED = Number(SEED ?? FUZZ_SEED);
+
+/** Many of these are prefixes of each other. */
+function randomPosition(random: SeededRandom): string {
+  const parts = ['\x00', 'a', '\xff', 'b'.repeat(130)];
+  const key = Array.from({ length: 1 + random.below(3) }, () => parts[random.below(parts.length)]).join('');
+  return (random.below(4) === 0 ? '\x0f' : '\x00') + key;
+}
+
+function numbered(number: number): string {
+  return `\x00job:${String(number).padStart(6, '0')}`;
+}
+
+function assertRandomRead(rig: Rig, states: States, random: SeededRandom): void {
+  const bounds = Array.from({ length: 2 + 2 * random.below(4) }, () => randomPosition(random)).sort();
+  const ranges = bounds.flatMap((from, i) => (i % 2 === 0 ? [{ from, to: bounds[i + 1]! }] : []));
+  const options = {
+    isReverse: random.below(2) === 0,
+    tombstones: random.below(2) === 0,
+    limit: 1 + random.below(30),
+  };
+  assert.deepEqual(rig.list(options, ranges), expectedOf(states, options, ranges));
+}
+
+/** Collects what a crash would leave before each batch. */
+function crashPointsOf({ disk }: Rig): Content[] {
+  const contents: Content[] = [];
+  const write = disk.write.bind(disk);
+  disk.write = (...args) => {
+    contents.push(new Map(disk.content));
+    write(...args);
+  };
+  return contents;
+}
+
+async function filled(
+  count: number,
+  options: Parameters<typeof openRig>[0] = {},
+  positionAt = numbered,
+): Promise<Rig> {
+  const rig = await openRig(options);
+  rig.orderedKeys.enable();
+  for (let i = 0; i < count; i++) rig.set(positionAt(i));
+  await rig.run();
+  return rig;
+}
+
+for (let seed = FIRST_SEED; seed < FIRST_SEED + Number(SEEDS); seed++) {
+  t.test(
+    `SEED=${seed}: the index equals a sorted map, and the records after a crash at any batch`,
+    async (t) => {
+      const random = new SeededRandom(seed);
+      const states: States = new Map();
+      let content: Content = new Map();
+      let checked = 0;
+      // The first run builds the index while keys change, and the second shrinks it.
+      for (const [run, removedShare] of [0.1, 0.9, 0.2].entries()) {
+        const rig = await openRig({
+          content,
+          limits: { ...TINY, leafBytes: 64 << (2 * (seed % 2)) },
+          batchOpsMax: 1 + random.below(5),
+        });
+        const crashPoints = crashPointsOf(rig);
+        for (let step = 0; step < 150; step++) {
+          if (step === 50) rig.orderedKeys.enable();
+          const position = randomPosition(random);
+          states.set(position, random.next() < removedShare ? REMOVED : (random.below(2) as KeyState));
+          rig.set(position, states.get(position));
+          if (random.below(3) === 0) await rig.run(random.next() * 2);
+          if (run > 0 && random.below(4) === 0) assertRandomRead(rig, states, random);
+        }
+        await rig.run();
+        for (const point of crashPoints.filter((each) => run > 0 || each.has(latin1(ORDERED_HEAD_KEY)))) {
+          await assertIndexed(point);
+          checked++;
+        }
+        t.equal(rig.orderedKeys.status().builds, run === 0 ? 1 : 0);
+        content = rig.disk.content;
+      }
+      t.ok(checked > 60);
+    },
+  );
+}
+
+t.test('an empty store is complete as soon as it is enabled, and stores nothing before', async (t) => {
+  const rig = await openRig();
+  await rig.run();
+  t.equal(rig.disk.content.size, 0);
+  t.equal(rig.orderedKeys.read(EVERYTHING, FORWARD), undefined);
+  rig.orderedKeys.enable();
+  t.strictSame(rig.list(), []);
+  rig.orderedKeys.disable();
+  await rig.run();
+  t.notOk(rig.disk.has(ORDERED_HEAD_KEY));
+});
+
+t.test("a build keeps a key's change that is newer than its snapshot", async (t) => {
+  const rig = await openRig();
+  rig.set(numbered(1), TOMBSTONE);
+  const iterate = rig.engine.iterate.bind(rig.engine);
+  rig.engine.iterate = (range) => {
+    const iterator = iterate(range);
+    const next = async (count: number) => {
+      const entries = await iterator.next(count);
+      if (entries.length > 0) rig.set(numbered(1), LIVE);
+      return entries;
+    };
+    return { ...iterator, next };
+  };
+  rig.orderedKeys.enable();
+  await rig.run();
+  t.strictSame(rig.list(), [numbered(1)]);
+});
+
+t.test('a build waits for disk space, and for the repair of unreadable keys', async (t) => {
+  const rig = await openRig();
+  rig.set(numbered(1));
+  rig.space.report('disk', 'short');
+  rig.orderedKeys.enable();
+  await rig.run();
+  t.matchStrict(rig.orderedKeys.status(), { state: 'building', percent: 0 });
+  rig.space.report('disk', 'enough');
+  const corruptSlots = new Set([7]);
+  const iterate = rig.engine.iterate.bind(rig.engine);
+  rig.engine.iterate = (range) => ({ ...iterate(range), corruptSlots });
+  await rig.run(10_000);
+  t.notOk(rig.orderedKeys.isComplete());
+  corruptSlots.clear();
+  await rig.run();
+  t.strictSame(rig.list(), [numbered(1)]);
+});
+
+t.test('a corrupt or missing entry leads to a build, which leaves nothing of the old index', async (t) => {
+  const { disk } = await filled(100, { limits: { leafBytes: 64 }, batchOpsMax: 10 });
+  for (const key of [ORDERED_HEAD_KEY, descriptorKey(3), leafKey(3), journalKey(3)]) {
+    for (const isMissing of [false, true]) {
+      const content = new Map(disk.content);
+      if (isMissing) content.delete(latin1(key));
+      else content.set(latin1(key), disk.get(key)!.with(5, 0xee));
+      const rig = await openRig({ content });
+      rig.orderedKeys.enable();
+      t.equal(rig.orderedKeys.read(EVERYTHING, FORWARD), undefined);
+      await rig.run();
+      t.equal(await assertIndexed(rig.disk.content), 100);
+      t.equal(rig.disk.content.size, 100 + 3, 'the records, the head, a leaf and its descriptor');
+    }
+  }
+});
+
+t.test('after a storage failure the index is reloaded, and built only if writes were lost', async (t) => {
+  for (const hasLoss of [false, true]) {
+    const rig = await filled(50, { limits: TINY, batchOpsMax: 3 });
+    rig.disk.failure = 'no space left';
+    for (let i = 50; i < 80; i++) rig.set(numbered(i));
+    await rig.run(10);
+    t.notOk(rig.orderedKeys.isComplete());
+    if (hasLoss) rig.disk.damageLog();
+    rig.disk.failure = undefined;
+    await rig.run();
+    rig.set(numbered(99));
+    await rig.run();
+    t.equal(rig.list().length, await assertIndexed(rig.disk.content));
+    t.equal(rig.orderedKeys.status().builds, Number(hasLoss));
+  }
+});
+
+t.test('writes keep the journal short even if the background task never gets a turn', async (t) => {
+  const rig = await filled(0, { limits: { leafBytes: 1024, journalBytes: 2000 }, batchOpsMax: 1 });
+  rig.scheduler.stop();
+  for (let i = 0; i < 2000; i++) rig.set(numbered((i * 7919) % 500));
+  const { first, next } = rig.orderedKeys.index!.journal;
+  t.ok(next > 1900 && next - first < 200, `entries ${first} to ${next}`);
+});
+
+t.test("a queue's deleted head is read only once, and its leaves go with its tombstones", async (t) => {
+  const rig = await filled(3000, { limits: { leafBytes: 512 } }, (i) => numbered((i * 7919) % 3000));
+  const { leaves } = rig.orderedKeys.index!;
+  for (let i = 0; i < 2995; i++) rig.set(numbered(i), TOMBSTONE);
+  t.strictSame(rig.orderedKeys.read(EVERYTHING, FORWARD)!.positions, [], 'one read does bounded work');
+  t.equal(rig.list().length, 5);
+  const before = leaves.workBytes;
+  t.equal(rig.orderedKeys.read(EVERYTHING, FORWARD)!.positions.length, 5);
+  t.ok(leaves.workBytes - before < 4 * 512);
+  for (let i = 0; i < 2995; i++) rig.set(numbered(i), REMOVED);
+  rig.orderedKeys.index!.beginPass();
+  await rig.run();
+  t.ok(rig.disk.content.size < 15, `${rig.disk.content.size} entries`);
+});
+
+t.test('keys of 8 KiB are listed in pages of bounded size, with or without a common prefix', async (t) => {
+  for (const pad of ['padStart', 'padEnd'] as const) {
+    const positionAt = (i: number) => `\x00${String(1000 + i)[pad](8192, 'x')}`;
+    const rig = await filled(150, {}, positionAt);
+    const expected = Array.from({ length: 150 }, (_, i) => positionAt(i));
+    for (const isReverse of [false, true]) {
+      t.ok(rig.orderedKeys.read(EVERYTHING, { ...FORWARD, isReverse })!.positions.length <= 128);
+      assert.deepEqual(rig.list({ ...FORWARD, isReverse }), isReverse ? expected.toReversed() : expected);
+    }
+  }
+});
