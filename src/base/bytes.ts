@@ -180,3 +180,8 @@ export function encodeU64(value: number): Uint8Array {
   writeU64(viewOf(bytes), 0, value);
   return bytes;
 }
+
+/** In the order of their first occurrence. */
+export function distinctKeys(keys: readonly Uint8Array[]): Uint8Array[] {
+  return [...new Map(keys.map((key) => [latin1(key), key])).values()];
+}

@@ -4,6 +4,7 @@
  */
 import { DATABASES_FEATURE } from '../base/databases.js';
 import { declaredRpcs } from '../wire/peer-rpc.js';
+import { COMMAND_STEPS_FEATURE } from '../wire/transaction-messages.js';
 
 /** The node handles REPLICA_COMPARE. */
 export const COMPARES = 'compare';
@@ -18,5 +19,5 @@ export function linkFeatures(): string[] {
 
 /** Advertised to clients. */
 export function clientFeatures(): string[] {
-  return [...linkFeatures(), DATABASES_FEATURE];
+  return [...linkFeatures(), DATABASES_FEATURE, COMMAND_STEPS_FEATURE];
 }

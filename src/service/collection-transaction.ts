@@ -5,34 +5,55 @@ import { keyIndexesIn } from '../collections/key-positions.js';
 import { COLLECTION_COMMANDS } from '../ops/collections/all.js';
 import type { CollectionCommand } from '../ops/collections/command.js';
 import { requireArity, runCommand } from '../ops/collections/operations.js';
-import { type RunSettings, Workspace } from '../ops/collections/workspace.js';
+import { Workspace } from '../ops/collections/workspace.js';
 import type { TransactionRequest } from '../transactions/request.js';
 import * as s from '../wire/schema.js';
 import { type KeyAccess, READ, SEVERAL_KEYS_ACCESS } from './access/key-access.js';
+import { type Permission, permissionOfCommand } from './access/permission.js';
 import { RESP_VERSION } from './programs/encoding.js';
 import { loaderOf, malformedProgram } from './programs/host.js';
 
 export interface CollectionTransaction extends TransactionRequest<Uint8Array> {
   /** What the caller needs for each of `keys`, whatever they hold. */
   readonly access: readonly KeyAccess[];
+  readonly permission: Permission;
+  /** The input of its program. */
+  readonly input: CollectionInput;
 }
+
+type CollectionInput = s.Infer<typeof COLLECTION_PROGRAM.input>;
 
 export const COLLECTION_PROGRAM = {
   name: 'collection',
   input: s.map({
     command: s.string,
     args: s.array(s.bytes),
-    settings: s.map({ bytesMax: s.count, seed: s.count, protocol: RESP_VERSION, replyBytesMax: s.count }),
+    settings: s.map({
+      bytesMax: s.count,
+      seed: s.count,
+      protocol: RESP_VERSION,
+      replyBytesMax: s.optional(s.count),
+    }),
   }),
   result: s.bytes,
 };
 
-export const COLLECTION_LOADER = loaderOf(COLLECTION_PROGRAM, ({ command: name, args, settings }) => {
+export const COLLECTION_LOADER = loaderOf(
+  COLLECTION_PROGRAM,
+  (input) => loadCollectionTransaction(input).run,
+);
+
+/** @throws KvError */
+export function loadCollectionTransaction({
+  command: name,
+  args,
+  settings,
+}: CollectionInput): CollectionTransaction {
   const command = COLLECTION_COMMANDS.get(name);
   if (command?.keys === undefined) throw malformedProgram();
   requireArity(command, args.length);
-  return collectionTransaction(command, args, settings).run;
-});
+  return collectionTransaction(command, args, settings);
+}
 
 /**
  * The result of the transaction is the reply, in RESP.
@@ -41,7 +62,7 @@ export const COLLECTION_LOADER = loaderOf(COLLECTION_PROGRAM, ({ command: name, 
 export function collectionTransaction(
   command: CollectionCommand,
   args: readonly Uint8Array[],
-  settings: RunSettings & { readonly protocol: 2 | 3; readonly replyBytesMax?: number },
+  settings: CollectionInput['settings'],
 ): CollectionTransaction {
   const words = args.map((arg) => latin1(arg));
   const { keyAccess, firstKeyAccess = keyAccess } = SEVERAL_KEYS_ACCESS[command.keys!.use];
@@ -53,6 +74,8 @@ export function collectionTransaction(
   return {
     keys: [...accessOf.keys()].map(latin1Bytes),
     access: [...accessOf.values()],
+    permission: permissionOfCommand(command),
+    input: { command: command.name, args, settings },
     isReadOnly: command.access === 'read',
     run(view) {
       const load = (name: string) => {

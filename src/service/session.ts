@@ -477,7 +477,12 @@ export class ServiceSession {
       0,
       key.length,
     );
-    return problem ?? (isSplit ? this.#keyProblem(READ, key, 0, key.length) : undefined);
+    const second = permissions.secondPermissionOf(operation);
+    return (
+      problem ??
+      (second && this.access.commandProblem(second)) ??
+      (isSplit ? this.#keyProblem(READ, key, 0, key.length) : undefined)
+    );
   }
 
   #problemWith(

@@ -56,6 +56,7 @@ export class TransactionView {
   readonly #written = new Map<string, FoundKey>();
   readonly #undoLog: [key: string, before: FoundKey | undefined][] = [];
   readonly #results = { cover: (bytes: number) => this.charge(bytes) };
+  #isDryRun = false;
   #missingMin = MISSING_MIN;
   #copiedBytes = 0;
   #keptBytes = 0;
@@ -147,6 +148,18 @@ export class TransactionView {
     }
   }
 
+  /** Runs `work`, which may write even in a read-only transaction, and then undoes its writes. */
+  dryRun<T>(work: () => T): T {
+    const savepoint = this.savepoint();
+    this.#isDryRun = true;
+    try {
+      return work();
+    } finally {
+      this.#isDryRun = false;
+      this.rollBack(savepoint);
+    }
+  }
+
   #stateOf(name: string): FoundKey {
     spend(KEY_STEPS);
     const { states, isReadOnly } = this.#options;
@@ -173,7 +186,8 @@ export class TransactionView {
   }
 
   #requireWritable(): void {
-    if (this.#options.isReadOnly) throw definite('BAD_REQUEST', 'a read-only transaction cannot write');
+    if (this.#options.isReadOnly && !this.#isDryRun)
+      throw definite('BAD_REQUEST', 'a read-only transaction cannot write');
   }
 
   /** Counts bytes that the run has copied against its limit. @throws KvError */

@@ -39,4 +39,5 @@ t.test('each command on collections has its own feature level, also in a sequenc
   t.intercept(COLLECTION_COMMANDS.get('hdel')!, 'featureLevel', { value: 99 });
   const operations = ['hset', 'hdel'].map((command) => ({ op: 'changeCollection', command }));
   t.strictSame([...operations, { op: 'sequence', operations }].map(featureLevelFor), [6, 99, 99]);
+  t.equal(featureLevelFor({ ...operations[0], expiry: 1 }), 7, 'an older member would drop the expiry');
 });

@@ -5,17 +5,24 @@ import { REPLICAS_MAX } from '../../membership/config/cluster-config.js';
 import { COLLECTION_COMMANDS } from '../../ops/collections/all.js';
 import type { CollectionCommand } from '../../ops/collections/command.js';
 import { requireArity } from '../../ops/collections/operations.js';
+import { expiryField, requireInteger } from '../../ops/fields.js';
 import { permissionOfCommand } from '../../service/access/permission.js';
-import { COLLECTION_PROGRAM, collectionTransaction } from '../../service/collection-transaction.js';
+import {
+  COLLECTION_PROGRAM,
+  type CollectionTransaction,
+  collectionTransaction,
+} from '../../service/collection-transaction.js';
 import type { CommandOperation } from '../../service/collections.js';
 import { programOf } from '../../service/programs/encoding.js';
 import type { ServiceSession } from '../../service/session.js';
+import { authorizeStep } from '../../service/transaction-steps.js';
 import { arrayField, type Body, integerField, stringField } from '../../wire/body.js';
 import type { GatewayHost } from '../host.js';
 
 /** Leaves room in the frame for the other fields of the reply. */
 const REPLY_LIMIT = { replyBytesMax: FRAME_BYTES_MAX - 1024 };
 const RESP3 = 3;
+const SEED_MAX = 0xffffffff;
 const NAME_SHOWN_MAX = 64;
 
 export async function command(host: GatewayHost, store: ServiceSession, body: Body): Promise<Body> {
@@ -30,30 +37,38 @@ export async function command(host: GatewayHost, store: ServiceSession, body: Bo
     const operation = operationOf(host, definition, args.slice(1));
     return { reply: (await store.execute(args[0]!, operation, { r, timeoutMs })).result.reply };
   }
-  const settings = {
-    ...host.service.collections.settingsFor(definition),
-    protocol: RESP3,
-    ...REPLY_LIMIT,
-  } as const;
-  const { access, ...transaction } = collectionTransaction(definition, args, settings);
-  for (const [i, key] of transaction.keys.entries()) {
-    const problem = store.access.keyProblem(access[i]!, key);
-    if (problem !== undefined) throw problem;
-  }
-  const program = programOf(store, COLLECTION_PROGRAM, () => ({ command: definition.name, args, settings }));
+  const transaction = commandTransaction(host, body);
+  authorizeStep(store, { command: transaction });
+  const program = programOf(store, COLLECTION_PROGRAM, () => transaction.input);
   const outcome = await store.transact({ ...transaction, program, timeoutMs });
   if (!outcome.isCommitted) throw new Error('a transaction without watched keys was not committed');
   return { reply: outcome.result };
 }
 
 /** For a CHANGE or a step of TRANSACT, whose key is not among the arguments. @throws KvError */
-export function commandOperation(host: GatewayHost, body: Body): CommandOperation {
+export function commandOperation(host: GatewayHost, body: Body, nowMs: number): CommandOperation {
   const [definition, args] = commandIn(body);
-  if (definition.keys === undefined) return operationOf(host, definition, args);
-  throw definite(
-    'BAD_REQUEST',
-    `${definition.name.toUpperCase()} can have several keys, so send it as a COMMAND`,
-  );
+  if (definition.keys !== undefined)
+    throw definite(
+      'BAD_REQUEST',
+      `${definition.name.toUpperCase()} can have several keys, so send it as a COMMAND`,
+    );
+  const operation = operationOf(host, definition, args);
+  const seed = body.seed === undefined ? operation.seed : requireInteger(body, 'seed', 0, SEED_MAX);
+  const expiry = definition.access === 'read' ? undefined : expiryField(body, nowMs);
+  return { ...operation, seed, expiry };
+}
+
+/** For a command that can have several keys, which are among its arguments. @throws KvError */
+export function commandTransaction({ service }: GatewayHost, body: Body): CollectionTransaction {
+  const [definition, args] = commandIn(body);
+  requireArity(definition, args.length);
+  if (definition.keys === undefined) throw definite('BAD_REQUEST', 'a key must be bytes');
+  return collectionTransaction(definition, args, {
+    ...service.collections.settingsFor(definition),
+    protocol: RESP3,
+    ...REPLY_LIMIT,
+  });
 }
 
 function operationOf(

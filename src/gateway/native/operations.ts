@@ -14,7 +14,7 @@ const BETWEEN_NODES: ReadonlySet<unknown> = new Set(['sequence', 'readCollection
 /** @throws KvError */
 export function operationFrom(host: GatewayHost, body: Body, nowMs: number): Operation {
   if (BETWEEN_NODES.has(body.op)) throw unknownOperation(body);
-  if (body.op === 'command') return commandOperation(host, body);
+  if (body.op === 'command') return commandOperation(host, body, nowMs);
   const operation = parseOperation(body, nowMs);
   return operation.op === 'setCollection' ? host.service.collections.setOperation(operation) : operation;
 }

@@ -1,20 +1,19 @@
-/** The handler of TRANSACT, which runs a conditional transaction or reserves the keys for one. */
+/** The handler of TRANSACT, which runs a conditional transaction, previews its steps, or reserves its keys. */
 import { definite } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX, requireKey } from '../../base/limits.js';
+import { requireInteger } from '../../ops/fields.js';
 import { conditionField } from '../../ops/keys.js';
 import { areMaps } from '../../ops/sequence.js';
 import { WRITE } from '../../service/access/key-access.js';
 import type { ClientClaims } from '../../service/client-claims.js';
-import {
-  inStep,
-  type KeyCondition,
-  type KeyOperation,
-  requireStepCount,
-  runConditional,
-} from '../../service/conditional-transaction.js';
+import { type KeyCondition, runConditional } from '../../service/conditional-transaction.js';
 import type { ServiceSession } from '../../service/session.js';
+import { runPreview } from '../../service/transaction-preview.js';
+import { inStep, requireStepCount, type TransactionStep } from '../../service/transaction-steps.js';
 import { arrayField, type Body, integerField } from '../../wire/body.js';
+import { PREVIEW_REPLY } from '../../wire/transaction-messages.js';
 import type { GatewayHost } from '../host.js';
+import { commandTransaction } from './command.js';
 import { operationFrom } from './operations.js';
 
 export async function transact(
@@ -24,6 +23,7 @@ export async function transact(
   body: Body,
 ): Promise<Body> {
   if (body.reserve !== undefined) return reserve(host, store, claims, body);
+  if (body.preview !== undefined) return preview(host, store, body);
   const reservation = integerField(body, 'reservation', 0, Number.MAX_SAFE_INTEGER);
   return host.service.reservations.use(reservation, () => {
     const [conditions, operations] = [stepsIn(body, 'conditions'), stepsIn(body, 'operations')];
@@ -34,8 +34,20 @@ export async function transact(
       operations: operations.map((step, i) => inStep('operations', i, () => operationOf(host, step, nowMs))),
       hasClaim: body.claimed === true,
     };
-    return runConditional(store, transaction, integerField(body, 'budget', 0, REQUEST_TIMEOUT_MS_MAX) ?? 0);
+    return runConditional(store, transaction, timeoutOf(body));
   });
+}
+
+async function preview(host: GatewayHost, store: ServiceSession, body: Body): Promise<Body> {
+  const given = stepsIn(body, 'preview');
+  requireStepCount(given.length);
+  const nowMs = host.clock.wallMs();
+  const steps = given.map((step) => operationOf(host, step, nowMs));
+  return PREVIEW_REPLY.write(await runPreview(store, steps, timeoutOf(body))) as Body;
+}
+
+function timeoutOf(body: Body): number {
+  return integerField(body, 'budget', 0, REQUEST_TIMEOUT_MS_MAX) ?? 0;
 }
 
 /** A caller may reserve the keys that it may read or write. */
@@ -72,9 +84,13 @@ function conditionOf(step: Body): KeyCondition {
   throw definite('BAD_REQUEST', 'a condition needs either "if", or "value" as bytes');
 }
 
-function operationOf(host: GatewayHost, step: Body, nowMs: number): KeyOperation {
+function operationOf(host: GatewayHost, step: Body, nowMs: number): TransactionStep {
+  const replyCrc = step.replyCrc === undefined ? undefined : requireInteger(step, 'replyCrc', 0);
+  const fields = { isQuiet: step.quiet === true, replyCrc };
+  if (step.op === 'command' && step.key === undefined)
+    return { command: commandTransaction(host, step), ...fields };
   const operation = operationFrom(host, step, nowMs);
-  return { key: keyOf(step.key), operation };
+  return { key: keyOf(step.key), operation, ...fields };
 }
 
 function keyOf(key: unknown): Uint8Array {

@@ -9,7 +9,8 @@ import { VALUE_BYTES_MAX } from '../../base/limits.js';
 import { spend, spendOnCopy } from '../../base/work-meter.js';
 import { Collection } from '../../collections/collection.js';
 import { arrayField, integerField } from '../../wire/body.js';
-import { requireInteger } from '../fields.js';
+import { EXPIRE } from '../expiry.js';
+import { expiryField, requireInteger } from '../fields.js';
 import { SET, type SetArgs, setValue } from '../keys.js';
 import type { Done, OperationType } from '../operation-type.js';
 import { COLLECTION_COMMANDS } from './all.js';
@@ -26,6 +27,8 @@ export type CommandArgs = RunSettings & {
   readonly protocol: 2 | 3;
   /** A larger reply could not reach the client, so the command fails and changes nothing. */
   readonly replyBytesMax?: number | undefined;
+  /** A write also gives the key this expiry, as Unix time in ms, even if it changes no element. */
+  readonly expiry?: number | undefined;
 };
 
 /** `reply` is encoded in the requested version of RESP. Only a read has `exists`. */
@@ -34,6 +37,8 @@ export type CommandResult = { readonly reply: Uint8Array; readonly exists?: bool
 /** An operation does not know its key, and these commands only pass it to the workspace. */
 const THE_KEY = '';
 const ARGUMENT_STEPS = 12;
+/** Below this feature level, a member may ignore `expiry`. */
+const EXPIRY_LEVEL = 7;
 
 export const READ_COLLECTION = commandOperation('read');
 export const CHANGE_COLLECTION = commandOperation('write');
@@ -73,8 +78,12 @@ function wordOf(argument: Uint8Array): string {
 function commandOperation(access: 'read' | 'write'): OperationType<CommandArgs, CommandResult> {
   return {
     access,
-    featureLevel: ({ command }) => COLLECTION_COMMANDS.get(command)?.featureLevel ?? Number.POSITIVE_INFINITY,
-    parse(body) {
+    featureLevel: ({ command, expiry }) =>
+      Math.max(
+        COLLECTION_COMMANDS.get(command)?.featureLevel ?? Number.POSITIVE_INFINITY,
+        expiry === undefined ? 0 : EXPIRY_LEVEL,
+      ),
+    parse(body, nowMs) {
       const [command, args] = [COLLECTION_COMMANDS.get(body.command), arrayField(body, 'args')];
       const isValid =
         command !== undefined &&
@@ -90,9 +99,10 @@ function commandOperation(access: 'read' | 'write'): OperationType<CommandArgs, 
         replyBytesMax: integerField(body, 'replyBytesMax', 0, REPLY_BYTES_MAX),
         bytesMax: requireInteger(body, 'bytesMax', 0, VALUE_BYTES_MAX),
         seed: requireInteger(body, 'seed', 0),
+        expiry: expiryField(body, nowMs),
       };
     },
-    apply(operation, found) {
+    apply(operation, found, nowMs) {
       const keys = new Workspace(() => found, operation);
       spend(operation.args.length * ARGUMENT_STEPS);
       const args = [THE_KEY, ...operation.args.map(wordOf)];
@@ -102,8 +112,12 @@ function commandOperation(access: 'read' | 'write'): OperationType<CommandArgs, 
         keys,
         operation,
       );
-      const result = access === 'read' ? { reply, exists: found.value !== undefined } : { reply };
-      return { next: changes[0]?.[1], result };
+      if (access === 'read') return { result: { reply, exists: found.value !== undefined } };
+      const { expiry } = operation;
+      const changed = changes[0]?.[1];
+      const expiring =
+        expiry === undefined ? undefined : EXPIRE.apply({ expiry }, { ...found, ...changed }, nowMs).next;
+      return { next: expiring ?? changed, result: { reply } };
     },
   };
 }

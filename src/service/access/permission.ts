@@ -95,6 +95,13 @@ export function permissionOf(operation: Operation): Permission {
     : OF_OPERATION[operation.op];
 }
 
+/** A command that also sets the key's expiry needs the permission for that too. */
+export function secondPermissionOf(operation: Operation): Permission | undefined {
+  return operation.op === 'changeCollection' && operation.expiry !== undefined
+    ? OF_OPERATION.expire
+    : undefined;
+}
+
 /** Reading or replacing a whole value needs the permission of GET or SET, whatever its type. */
 export const OF_OPERATION: Readonly<
   Record<Exclude<OperationName, 'readCollection' | 'changeCollection'>, Permission>

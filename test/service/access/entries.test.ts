@@ -83,6 +83,7 @@ const NATIVE: Record<string, [need: Need, hasKey: boolean, ...sends: Send[]]> = 
     'more',
     true,
     transact({ operations: [{ key, op: 'set', value }] }),
+    transact({ preview: [{ key, op: 'set', value }] }),
     transact({ conditions: [{ key, if: 'absent' }], operations: [{ key, op: 'delete' }] }),
   ],
   'TRANSACT that only reads': [
@@ -91,6 +92,7 @@ const NATIVE: Record<string, [need: Need, hasKey: boolean, ...sends: Send[]]> = 
     transact({ conditions: [{ key, value }] }),
     transact({ operations: [{ key, op: 'get' }] }),
     transact({ reserve: [key] }),
+    transact({ preview: [{ op: 'command', command: 'sunion', args: [key] }] }),
   ],
   REPAIR: ['more', false, (client) => client.call(type.REPAIR, { slot: 0 })],
   RESTORE: ['more', true, (client) => client.call(type.RESTORE, { step: 'inspect' })],
