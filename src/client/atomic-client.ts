@@ -63,7 +63,7 @@ const strictDecoder = new TextDecoder('utf-8', { ignoreBOM: true, fatal: true })
  * reply. After an error that is not `definite` the operation may have taken effect, so calling it again could apply it
  * twice.
  */
-export class AtomicClient extends WatchClient {
+export abstract class AtomicClient extends WatchClient {
   readonly #dispatcher: Dispatcher;
   readonly #clock: Clock;
   readonly #random: Random;

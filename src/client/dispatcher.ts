@@ -17,7 +17,7 @@ import type { Random } from '../ports/random.js';
 import { type Body, frameBody } from '../wire/body.js';
 import type { Frame } from '../wire/frame.js';
 import { CHANGE, DONE, ERROR, RESULT, typeName } from '../wire/message-type.js';
-import { enterDatabase, noDatabasesError } from './requests/database.js';
+import { enterDatabase } from './requests/database.js';
 import { AbortWatch } from './timing/abort-watch.js';
 import { Alarm } from './timing/alarm.js';
 import type { ClientNode, NodeListener } from './transport/client-node.js';
@@ -26,6 +26,7 @@ import {
   closedError,
   loginError,
   lostError,
+  noFeatureError,
   noReceiptError,
   rejectWithCallerStack,
   replyError,
@@ -273,8 +274,8 @@ export class Dispatcher implements NodeListener {
   #dispatch(request: Request, nowMs: number): void {
     const connection = this.#pool.route(request, nowMs);
     if (connection === undefined) this.#park(request, nowMs);
-    else if (request.needsDatabases && !connection.hasDatabases)
-      this.#fail(request, noDatabasesError(request, connection.label));
+    else if (request.feature !== undefined && !connection.features.includes(request.feature.name))
+      this.#fail(request, noFeatureError(request, connection.label));
     else this.#send(request, connection, nowMs);
   }
 

@@ -28,7 +28,18 @@ export type { ClusterConfig, Member } from '../membership/config/cluster-config.
 export { formatVersion, type Version } from '../version/version.js';
 export type { Versioned } from './atomic-client.js';
 export { type KeyFailure, KvBatchError } from './batch.js';
-export type { CommandArguments, HashFields } from './collection-client.js';
+export type { Elements, ExpiryOptions } from './collections/arguments.js';
+export type { CommandArguments } from './collections/command-methods.js';
+export type { HashFields } from './collections/hash-methods.js';
+export type { ListDeleteOptions, ListEnd, ListEndOptions } from './collections/list-methods.js';
+export type {
+  MemberScores,
+  OrderOptions,
+  ScoreRange,
+  ScoreRangeOptions,
+  SortedSetAddOptions,
+} from './collections/sorted-set-commands.js';
+export type { ScoredMember } from './collections/sorted-set-methods.js';
 export type { KvClient } from './kv-client.js';
 export type {
   ConnectOptions,

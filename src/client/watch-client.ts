@@ -4,18 +4,27 @@ import { storedKey, storedLengthProblem } from '../base/databases.js';
 import { definite } from '../base/errors.js';
 import type { Clock } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
+import { CollectionMethods } from './collections/collection-methods.js';
 import { checkNames } from './options/option-names.js';
-import { flagOf, type PrefixWatchOptions, signalOf, type WatchOptions } from './options/options.js';
+import {
+  flagOf,
+  type OperationOptions,
+  type PrefixWatchOptions,
+  type ReadOptions,
+  signalOf,
+  type WatchOptions,
+} from './options/options.js';
 import { keyBytes } from './requests/operations.js';
 import { showKey } from './transport/errors.js';
 import { type Watch, type WatchSpec, WatchStream } from './watch/watch-stream.js';
 import { Watches } from './watch/watches.js';
 
-export class WatchClient {
+export abstract class WatchClient extends CollectionMethods<ReadOptions, OperationOptions> {
   protected readonly watches: Watches;
   readonly #db: number;
 
   protected constructor(clock: Clock, random: Random, db: number) {
+    super();
     this.#db = db;
     this.watches = new Watches(clock, random);
   }

@@ -120,7 +120,7 @@ t.test('mistakes fail definitely, and name the cause', async (t) => {
     [() => kv.command('RPUSH', 'k', 'a', new Date(0) as never), /^BAD_REQUEST: argument 3/],
     [() => kv.command('RPUSH', 'k', ['a'] as never), /^BAD_REQUEST: argument 2/],
     [() => kv.command('RPUSH', 'k', new Uint8Array(2 ** 24)), /^TOO_LARGE: the command/],
-    [() => kv.hashSet('k', { f: 'v' }, { ttlMs: 1 } as never), /^BAD_REQUEST: unknown option "ttlMs"/],
+    [() => kv.hashDelete('k', 'f', { ttlMs: 1 } as never), /^BAD_REQUEST: unknown option "ttlMs"/],
     [() => kv.hashSet('k', ['ab', 'cd'] as never), /^BAD_REQUEST: expected a field/],
     [() => kv.hashSet('k', { f: undefined } as never), /^BAD_REQUEST: argument 3/],
     [() => kv.hashGetMany('k', 'field'), /^BAD_REQUEST: expected an array/],
@@ -176,14 +176,19 @@ t.test('after a lost reply', async (t) => {
     },
   });
   const client = await connected(cluster, 'lossy', { network });
-  const withLoss = async (name: string, key: string, ...args: string[]) => {
+  const losing = async (key: string, call: () => Promise<unknown>) => {
     // Once its backoff has ended, a request opens the connection to the key's replica.
     await cluster.run(5000);
     await see(client.exists(key));
     await cluster.run(1000);
     losesReply = true;
-    return see(client.command(name, key, ...args));
+    return see(call());
   };
+  const withLoss = (name: string, key: string, ...args: string[]) =>
+    losing(key, () => client.command(name, key, ...args));
+  const expiring = () => client.hashSet('session', 'f', 'v', { ttlMs: 60_000 });
+  t.equal(await losing('session', expiring), 1, 'a write with an expiry runs once');
+  t.ok(Number.isFinite(await see(kv.ttl('session'))));
   t.equal(await withLoss('RPUSH', 'q', 'x'.repeat(2000), 'b', 'c', 'd'), 4, 'a write to one key runs once');
   t.equal(await withLoss('LLEN', 'q'), 4, 'a read is repeated');
   t.equal(await withLoss('RPOP', 'q'), 'd', 'a small reply is recovered');

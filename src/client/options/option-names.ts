@@ -123,9 +123,13 @@ const ALIASES: Readonly<Record<string, string>> = {
   limit: 'pageSize',
 };
 
-/** @throws KvError `BAD_REQUEST` that names the unknown option and suggests the likely intended one. */
-export function checkNames(options: object, operation: keyof typeof NAMES): void {
-  const names: Readonly<Record<string, true>> = NAMES[operation];
+/**
+ * @param own further options, which only the calling method takes.
+ * @throws KvError `BAD_REQUEST` that names the unknown option and suggests the likely intended one.
+ */
+export function checkNames(options: object, operation: keyof typeof NAMES, own?: readonly string[]): void {
+  let names: Readonly<Record<string, true>> = NAMES[operation];
+  if (own !== undefined) for (const name of own) names = { ...names, [name]: true };
   if (typeof options !== 'object' || options === null) {
     const example = Object.keys(names)[0];
     throw definite(
@@ -135,6 +139,7 @@ export function checkNames(options: object, operation: keyof typeof NAMES): void
   }
   const rejected = REJECTED[operation];
   for (const name in options) {
+    if (own?.includes(name)) continue;
     if (name === 'db' && operation !== 'connect' && Reflect.get(options, name) !== undefined)
       throw definite('BAD_REQUEST', 'db is an option of connect; use one client for each database');
     const isRejected = rejected?.includes(name) === true && Reflect.get(options, name) !== undefined;

@@ -15,8 +15,6 @@ import type { Random } from '../../ports/random.js';
 import type { ExpiryWarning } from '../expiry-warning.js';
 import { checkNames } from '../options/option-names.js';
 import { integerOr, signalOf, type TransactionOptions, timeoutOr } from '../options/options.js';
-import { getRequest } from '../requests/operations.js';
-import { readAnyEntry } from '../requests/replies.js';
 import {
   type Commit,
   type Committed,
@@ -25,14 +23,14 @@ import {
   type RequestLimits,
   reserveRequest,
 } from '../requests/transaction-requests.js';
-import type { AnyEntry } from '../requests/typed-value.js';
 import { AbortWatch } from '../timing/abort-watch.js';
 import { Pauses } from '../timing/pauses.js';
 import { showKey } from '../transport/errors.js';
-import type { Request } from '../transport/request.js';
 import { conflictDelayMs } from '../transport/retry.js';
 import type { Timeouts } from '../transport/timeouts.js';
-import { type Transaction, TransactionAttempt } from './transaction.js';
+import type { Transaction } from './transaction.js';
+import { TransactionAttempt } from './transaction-attempt.js';
+import { type ReadPorts, TransactionReads } from './transaction-reads.js';
 
 const ATTEMPTS_DEFAULT = 100;
 const ATTEMPTS_MAX = 1_000_000;
@@ -47,14 +45,11 @@ const CLAIMED_RUN_ROUND_TRIPS = 8;
 const DRAIN_MS_MAX = 500;
 const DRAIN_ROUND_TRIPS = 4;
 
-export interface TransactionPorts {
+export interface TransactionPorts extends ReadPorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly expiryWarning: ExpiryWarning;
   readonly timeouts: Timeouts;
-  readonly send: (request: Request) => Promise<unknown>;
-  /** An R of at least a majority; undefined if the cluster's default is one. */
-  readonly readQuorum: () => number | undefined;
 }
 
 type Callback<T> = (tx: Transaction) => T | Promise<T>;
@@ -71,6 +66,8 @@ interface Shared extends TransactionPorts {
 interface Run<T> extends Commit {
   readonly outcome: { readonly result: T } | { readonly error: unknown };
   readonly keys: readonly Uint8Array[];
+  /** A key that changed between two of its reads. */
+  readonly changed?: Uint8Array | undefined;
 }
 
 export class Transactions {
@@ -143,16 +140,21 @@ class TransactionLoop<T> {
   async #attempt(): Promise<Run<T>> {
     this.#requireTime();
     this.#attempts++;
-    const { clock, expiryWarning } = this.#shared;
-    const attempt = new TransactionAttempt({ clock, expiryWarning, read: (key) => this.#read(key) });
+    const { clock } = this.#shared;
+    const reads = new TransactionReads(this.#shared, () => this.#limits());
+    const attempt = new TransactionAttempt(this.#shared, reads);
     const startMs = clock.monotonicMs();
-    const outcome = await this.#outcomeOf(attempt);
+    const returned = await this.#outcomeOf(attempt);
     this.#runMs = clock.monotonicMs() - startMs;
     const commit = attempt.end();
-    if (outcome === undefined) throw this.#stoppedError();
-    if ('result' in outcome) return { ...commit, outcome };
-    if (attempt.isReadError(outcome.error)) throw outcome.error;
-    return { ...commit, operations: [], outcome };
+    if (returned === undefined) throw this.#stoppedError();
+    const outcome = 'result' in returned ? (attempt.failure ?? returned) : returned;
+    if ('error' in outcome && reads.hasFailedWith(outcome.error)) throw outcome.error;
+    const { changed } = reads;
+    // A run that cannot commit still sends its conditions, which also ends its reservation.
+    return 'result' in outcome && changed === undefined
+      ? { ...commit, outcome }
+      : { ...commit, operations: [], outcome, changed };
   }
 
   /** Undefined if the deadline or the signal came first: the callback may never return. */
@@ -172,13 +174,6 @@ class TransactionLoop<T> {
         (error: unknown) => end({ error }),
       );
     });
-  }
-
-  async #read(key: Uint8Array): Promise<AnyEntry | null> {
-    const { timeoutMs, signal } = this.#limits();
-    const request = getRequest(key, { r: this.#shared.readQuorum(), signal }, readAnyEntry, timeoutMs);
-    request.anyType = true;
-    return (await this.#shared.send(request)) as AnyEntry | null;
   }
 
   /**
@@ -211,7 +206,7 @@ class TransactionLoop<T> {
   }
 
   /** Returns false if the transaction should run again. */
-  async #commit(commit: Commit, grant: Grant | undefined): Promise<boolean> {
+  async #commit(commit: Run<T>, grant: Grant | undefined): Promise<boolean> {
     if (commit.conditions.length + commit.operations.length === 0) return true;
     // A commit that the deadline cuts short has an unknown outcome, which is worse than a timeout.
     this.#requireTime(this.#commitMs);
@@ -219,8 +214,9 @@ class TransactionLoop<T> {
     try {
       const request = commitRequest(commit, grant, this.#limits());
       const committed = (await this.#shared.send(request)) as Committed;
-      if (committed === true) return true;
-      this.#changed = committed.changed;
+      const { changed } = committed === true ? commit : committed;
+      if (changed === undefined) return true;
+      this.#changed = changed;
     } catch (error) {
       // On a slow cluster, a commit can spend all its time in the node's queue behind its rivals.
       const wasQueued = error instanceof KvError && error.definite && error.code === 'QUORUM_TIMEOUT';

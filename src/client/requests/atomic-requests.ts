@@ -206,7 +206,7 @@ function previousFields(wantsPrevious: boolean): Body {
   return wantsPrevious ? { get: true } : {};
 }
 
-function expiryFields(options: ExpireOptions | ReplaceOptions): Body | undefined {
+export function expiryFields(options: ExpireOptions | ReplaceOptions): Body | undefined {
   const expiry = expiryOf(options);
   if (expiry === 0) return undefined;
   return options.expiresAtMs === undefined ? { ttl: expiry } : { expiry };

@@ -10,9 +10,11 @@ import { keyIndexesIn } from '../../collections/key-positions.js';
 import { type Body, bytesField } from '../../wire/body.js';
 import { CHANGE, COMMAND } from '../../wire/message-type.js';
 import { type Reply, ReplyReader } from '../../wire/resp/reply-reader.js';
+import { COMMAND_STEPS_FEATURE } from '../../wire/transaction-messages.js';
 import { checkNames } from '../options/option-names.js';
 import { quorumOr, type ReadOptions } from '../options/options.js';
 import type { Request } from '../transport/request.js';
+import { expiryFields } from './atomic-requests.js';
 import { READ_COMMANDS, SEVERAL_KEYS } from './command-table.js';
 import { bodyRequest, isBytesLike, keyBytes } from './operations.js';
 import { readResult } from './replies.js';
@@ -20,29 +22,72 @@ import { readResult } from './replies.js';
 /** Numbers are sent as decimal text. */
 export type CommandArgument = BytesLike | number | bigint;
 
+/** A command as a method describes it. `args` are those after the name. */
+export interface GivenCommand {
+  readonly name: string;
+  readonly args: readonly CommandArgument[];
+  /** It names no element, so it is not sent, and its reply is {@link EMPTY_REPLY}. */
+  readonly isEmpty?: boolean;
+}
+
+export interface Command {
+  /** Lower case. */
+  readonly name: string;
+  readonly args: readonly Uint8Array[];
+  readonly keys: readonly Uint8Array[];
+  readonly isRead: boolean;
+  readonly isEmpty: boolean;
+  readonly options: ReadOptions;
+  /** The field `ttl` or `expiry`. */
+  readonly expiry: Body | undefined;
+}
+
+export const EMPTY_REPLY: Reply = { type: 'nil' };
+
+const EXPIRING_COMMANDS = {
+  name: COMMAND_STEPS_FEATURE,
+  lack: 'that cannot write elements and an expiry in one step',
+};
 /** A node decodes no more values in one body. */
 const ARGUMENTS_MAX = 1_000_000;
 /** An upper bound on the encoded size of an argument without its bytes, including the prefix of a database. */
 const ARGUMENT_OVERHEAD_BYTES = 14;
 const ONE_KEY = { last: 1 };
 
-/** Resolves with a {@link Reply}. @throws KvError `BAD_REQUEST` or `TOO_LARGE`. */
-export function commandRequest(
-  name: string,
-  given: readonly CommandArgument[],
-  { options, timeoutMs }: { readonly options: ReadOptions; readonly timeoutMs: number },
-): Request {
-  if (typeof name !== 'string' || !/^\w{1,64}$/.test(name))
+/** @throws KvError `BAD_REQUEST` or `TOO_LARGE`. */
+export function checkCommand(given: GivenCommand, options: object, ownOptions?: readonly string[]): Command {
+  if (typeof given.name !== 'string' || !/^\w{1,64}$/.test(given.name))
     throw definite(
       'BAD_REQUEST',
       `the name of a command must be one word, as in command('ZADD', key, 1, 'a')`,
     );
-  const command = name.toLowerCase();
-  const isRead = READ_COMMANDS.has(command);
-  checkNames(options, isRead ? 'get' : 'add');
-  const args = given.map(argumentBytes);
-  const bodyBytes = sizeOf(args);
-  const [key] = commandKeyIndexes(command, args).map((i) => keyBytes(args[i]!));
+  const name = given.name.toLowerCase();
+  const [isRead, isEmpty] = [READ_COMMANDS.has(name), given.isEmpty === true];
+  checkNames(options, isRead ? 'get' : 'add', ownOptions);
+  const expiry = ownOptions?.includes('ttlMs') ? expiryFields(options) : undefined;
+  if (expiry !== undefined && (isEmpty || isRead))
+    throw definite(
+      'BAD_REQUEST',
+      'a write with an expiry needs at least one element; use expire to set only the expiry',
+    );
+  if (given.args.length > ARGUMENTS_MAX) throw tooLarge(`${given.args.length} arguments`, ARGUMENTS_MAX);
+  const args = given.args.map(argumentBytes);
+  const keys = commandKeyIndexes(name, args).map((i) => keyBytes(args[i]!));
+  return { name, args, keys, isRead, isEmpty, options, expiry };
+}
+
+/** Undefined for a command that can have several keys, or that lacks its key. */
+export function onlyKeyOf({ name, keys }: Command): Uint8Array | undefined {
+  return SEVERAL_KEYS.has(name) ? undefined : keys[0];
+}
+
+/** Resolves with a {@link Reply}. @throws KvError `BAD_REQUEST` or `TOO_LARGE`. */
+export function commandRequest(checked: Command, timeoutMs: number): Request {
+  const { name: command, args, keys, isRead, options, expiry } = checked;
+  const [key] = keys;
+  const bodyBytes = sizeOfArguments(args);
+  // A node closes the connection at an oversized frame.
+  if (bodyBytes > VALUE_BYTES_MAX) throw tooLarge(`${bodyBytes} bytes`, VALUE_BYTES_MAX);
   const readReply = (body: Body | undefined) => replyIn(body, command);
   let request: Request;
   if (isRead || SEVERAL_KEYS.has(command) || key === undefined) {
@@ -55,9 +100,10 @@ export function commandRequest(
     );
     request.isReadOnly = isRead;
   } else {
-    const body = { op: 'command', command, args: args.slice(1) };
+    const body = { op: 'command', command, args: args.slice(1), ...expiry };
     request = bodyRequest({ type: CHANGE, key, body, readReply: readResult }, options, timeoutMs);
     request.parseResult = readReply;
+    request.feature = expiry && EXPIRING_COMMANDS;
   }
   request.bodyBytes = bodyBytes;
   return request;
@@ -71,7 +117,7 @@ export function commandKeyIndexes(command: string, args: readonly Uint8Array[]):
 function argumentBytes(given: CommandArgument, index: number): Uint8Array {
   if (isBytesLike(given)) return toBytes(given);
   if (typeof given === 'bigint' || (typeof given === 'number' && !Number.isNaN(given)))
-    return toBytes(String(given).replace('Infinity', 'inf'));
+    return toBytes(numberText(given));
   const kind = given === null || typeof given === 'number' ? String(given) : typeof given;
   throw definite(
     'BAD_REQUEST',
@@ -79,16 +125,21 @@ function argumentBytes(given: CommandArgument, index: number): Uint8Array {
   );
 }
 
-/** @throws KvError `TOO_LARGE`, because a node closes the connection at an oversized frame. */
-function sizeOf(args: readonly Uint8Array[]): number {
-  const bytes = args.reduce((sum, arg) => sum + arg.length + ARGUMENT_OVERHEAD_BYTES, 0);
-  if (bytes <= VALUE_BYTES_MAX && args.length <= ARGUMENTS_MAX) return bytes;
-  const limit = `the limits are ${ARGUMENTS_MAX} and ${VALUE_BYTES_MAX}, so split it`;
-  throw definite('TOO_LARGE', `the command has ${args.length} arguments of ${bytes} bytes; ${limit}`);
+export function numberText(value: number | bigint): string {
+  return String(value).replace('Infinity', 'inf');
+}
+
+/** An upper bound on their encoded size. */
+export function sizeOfArguments(args: readonly Uint8Array[]): number {
+  return args.reduce((sum, arg) => sum + arg.length + ARGUMENT_OVERHEAD_BYTES, 0);
+}
+
+function tooLarge(size: string, limit: number): Error {
+  return definite('TOO_LARGE', `the command has ${size}; the limit is ${limit}, so split it`);
 }
 
 /** Undefined if the reply is malformed. */
-function replyIn(body: Body | undefined, command: string): Reply | undefined {
+export function replyIn(body: Body | undefined, command: string): Reply | undefined {
   const bytes = body && bytesField(body, 'reply');
   let reply: Reply | undefined;
   try {

@@ -3,16 +3,16 @@
  * stored keys (`base/databases.ts`). A client of database 0 passes keys unchanged, so kvcli can give it stored keys.
  */
 
-import { databaseOf, storedKey, storedLengthProblem } from '../../base/databases.js';
-import { definite, type KvError } from '../../base/errors.js';
+import { DATABASES_FEATURE, databaseOf, storedKey, storedLengthProblem } from '../../base/databases.js';
+import type { KvError } from '../../base/errors.js';
 import type { Body } from '../../wire/body.js';
 import { CHANGE, COMMAND, DELETE, GET, OWNERS, SCAN, SET, TRANSACT } from '../../wire/message-type.js';
-import { showRequest } from '../transport/errors.js';
 import type { Request } from '../transport/request.js';
 import { commandKeyIndexes } from './command-request.js';
 import type { Step } from './transaction-requests.js';
 
 const NO_PREFIX = new Uint8Array(0);
+const DATABASES = { name: DATABASES_FEATURE, lack: 'that has only database 0' };
 
 /** Call once for each request. @returns the error for a key that does not fit the database. */
 export function enterDatabase(request: Request, db: number): KvError | undefined {
@@ -25,9 +25,9 @@ export function enterDatabase(request: Request, db: number): KvError | undefined
       request.key = storedKey(db, request.key);
       return noteKey(request, request.key);
     case TRANSACT:
-      return enterTransaction(request, db);
+      return enterBody(request, db, storedTransaction);
     case COMMAND:
-      return enterCommand(request, db);
+      return enterBody(request, db, storedCommand);
     case SCAN:
       return enterScan(request, db);
     default:
@@ -35,53 +35,52 @@ export function enterDatabase(request: Request, db: number): KvError | undefined
   }
 }
 
-export function noDatabasesError(request: Request, node: string): KvError {
-  const cause = 'this node runs a release that has only database 0; upgrade all nodes';
-  return definite('BAD_REQUEST', `${cause} [${showRequest(request)} at ${node}]`);
-}
-
 function noteKey(request: Request, key: Uint8Array): KvError | undefined {
   const db = databaseOf(key);
   if (db === 0) return undefined;
-  request.needsDatabases = true;
+  request.feature ??= DATABASES;
   return storedLengthProblem(db, key.length);
 }
 
-function enterTransaction(request: Request, db: number): KvError | undefined {
+type KeyMapper = (key: Uint8Array) => Uint8Array;
+
+function enterBody(
+  request: Request,
+  db: number,
+  storedBody: (body: Body, stored: KeyMapper) => Body,
+): KvError | undefined {
   let problem: KvError | undefined;
   const stored = (given: Uint8Array): Uint8Array => {
     const key = storedKey(db, given);
     problem ??= noteKey(request, key);
     return key;
   };
-  const steps = (list: unknown) =>
-    (list as readonly Step[]).map((step) => ({ ...step, key: stored(step.key) }));
-  const body: Body = request.body!;
   request.key = storedKey(db, request.key);
-  request.body =
-    body.reserve === undefined
-      ? { ...body, conditions: steps(body.conditions), operations: steps(body.operations) }
-      : { ...body, reserve: (body.reserve as readonly Uint8Array[]).map(stored) };
+  request.body = storedBody(request.body!, stored);
   return problem;
 }
 
-function enterCommand(request: Request, db: number): KvError | undefined {
-  let problem: KvError | undefined;
-  const body: Body = request.body!;
+function storedTransaction(body: Body, stored: KeyMapper): Body {
+  const steps = (list: unknown) =>
+    (list as readonly Step[]).map((step) =>
+      step.key === undefined ? storedCommand(step, stored) : { ...step, key: stored(step.key) },
+    );
+  if (body.reserve !== undefined)
+    return { ...body, reserve: (body.reserve as readonly Uint8Array[]).map(stored) };
+  if (body.preview !== undefined) return { ...body, preview: steps(body.preview) };
+  return { ...body, conditions: steps(body.conditions), operations: steps(body.operations) };
+}
+
+function storedCommand(body: Body, stored: KeyMapper): Body {
   const args = [...(body.args as readonly Uint8Array[])];
-  for (const i of commandKeyIndexes(body.command as string, args)) {
-    args[i] = storedKey(db, args[i]!);
-    problem ??= noteKey(request, args[i]);
-  }
-  request.key = storedKey(db, request.key);
-  request.body = { ...body, args };
-  return problem;
+  for (const i of commandKeyIndexes(body.command as string, args)) args[i] = stored(args[i]!);
+  return { ...body, args };
 }
 
 function enterScan(request: Request, db: number): undefined {
   const body: Body = request.body!;
   if (body.allDatabases === true) return;
   const prefix = storedKey(db, (body.prefix as Uint8Array | undefined) ?? NO_PREFIX);
-  request.needsDatabases = databaseOf(prefix) !== 0;
+  if (databaseOf(prefix) !== 0) request.feature ??= DATABASES;
   if (db !== 0) request.body = { ...body, prefix };
 }

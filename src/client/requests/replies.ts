@@ -66,6 +66,15 @@ export function readType(frame: Frame): ValueType | null | undefined {
   return valueOffset(frame, FLAG_NO_VALUE) < 0 ? undefined : VALUE_TYPES[frame.flags >> TYPE_SHIFT];
 }
 
+/** Like {@link readType}, with the version and the expiry. */
+export function readHeader(frame: Frame): AnyEntry | null | undefined {
+  const type = readType(frame);
+  if (type === null || type === undefined) return type;
+  const [version, expiryMs] = [versionAt(frame.view, frame.bodyStart), expiryOf(frame)];
+  if (version === undefined || expiryMs === undefined) return undefined;
+  return new AnyEntry(type, undefined, version, expiryMs || null);
+}
+
 /** For a GET with FLAG_NO_VALUE: whether the key exists. */
 export function readPresence(frame: Frame): boolean | undefined {
   if (frame.type === ABSENT) return false;

@@ -1,17 +1,26 @@
 /** Builds the TRANSACT requests behind `transaction`, and parses their replies. */
 
-import { toBytes } from '../../base/bytes.js';
+import { copyBytes, toBytes } from '../../base/bytes.js';
 import { DATABASE_PREFIX_BYTES } from '../../base/databases.js';
 import { definite } from '../../base/errors.js';
 import { FRAME_BYTES_MAX } from '../../base/limits.js';
 import { type Body, integerField } from '../../wire/body.js';
+import { VALUES_MAX } from '../../wire/body-shape.js';
 import type { Frame } from '../../wire/frame.js';
 import { TRANSACT } from '../../wire/message-type.js';
+import { parse } from '../../wire/schema.js';
+import { COMMAND_STEPS_FEATURE, PREVIEW_REPLY, type Preview } from '../../wire/transaction-messages.js';
 import { type ReplyReader, Request } from '../transport/request.js';
+import { type Command, commandKeyIndexes, onlyKeyOf, sizeOfArguments } from './command-request.js';
 import { readResult } from './replies.js';
 
-/** A condition or an operation, as it is sent. */
-export type Step = Body & { readonly key: Uint8Array; readonly value?: Uint8Array };
+/** A condition or an operation, as it is sent. A command that can have several keys has them in `args`, and no `key`. */
+export type Step = Body & {
+  readonly key?: Uint8Array;
+  readonly value?: Uint8Array;
+  readonly command?: string;
+  readonly args?: readonly Uint8Array[];
+};
 
 export interface Commit {
   readonly conditions: readonly Step[];
@@ -50,21 +59,61 @@ const RESERVATIONS_KEY = toBytes('reservations');
 /** An upper bound on the encoded size of a step without its user key and value, and of the fields around the steps. */
 const STEP_OVERHEAD_BYTES = 64 + DATABASE_PREFIX_BYTES;
 const FRAME_OVERHEAD_BYTES = 128;
+/** What a command's name and other fields add to that. */
+const COMMAND_OVERHEAD_BYTES = 96;
+/** An upper bound on the MessagePack values of a step without its arguments, and of the fields around the steps. */
+const STEP_VALUES = 20;
+const COMMANDS = { name: COMMAND_STEPS_FEATURE, lack: 'without collections in transactions' };
+
+/** Copies the command's bytes. @param seed makes it choose the same random elements in every preview and in the commit. */
+export function commandStep(command: Command, seed: number): Step {
+  const args = command.args.map((arg) => copyBytes(arg));
+  const step = { op: 'command', command: command.name, args };
+  return onlyKeyOf(command) === undefined
+    ? step
+    : { ...step, key: args[0]!, args: args.slice(1), seed, ...command.expiry };
+}
+
+export function keysOfStep({ key, command, args }: Step): Uint8Array[] {
+  return key === undefined ? commandKeyIndexes(command!, args!).map((i) => args![i]!) : [key];
+}
+
+/** Resolves with a {@link Preview}. @param keys the distinct keys of the steps. */
+export function previewRequest(
+  steps: readonly Step[],
+  keys: readonly Uint8Array[],
+  limits: RequestLimits,
+): Request {
+  const readReply = (frame: Frame): Preview | undefined => {
+    const preview = parse(PREVIEW_REPLY, readResult(frame));
+    if (preview?.versions.length !== keys.length) return undefined;
+    const missing = steps.length - preview.results.length;
+    return (preview.error === undefined ? missing === 0 : missing > 0) ? preview : undefined;
+  };
+  const request = transactRequest({ preview: steps }, steps, keys[0], readReply, limits);
+  request.isReadOnly = true;
+  request.feature = COMMANDS;
+  return request;
+}
 
 /** Resolves with {@link Committed}. A commit that writes has no request id, so only definite failures are retried. */
 export function commitRequest(commit: Commit, grant: Grant | undefined, limits: RequestLimits): Request {
   const { conditions, operations } = commit;
+  const steps = [...conditions, ...operations];
   const reservation = grant?.reservation;
   const readReply = (frame: Frame): Committed | undefined => {
     const { results, failed } = readResult(frame) ?? {};
     if (Array.isArray(results)) return true;
-    const changed = typeof failed === 'number' ? conditions[failed]?.key : undefined;
+    const step = typeof failed === 'number' ? steps[failed] : undefined;
+    const changed = step && keysOfStep(step)[0];
     return changed && { changed };
   };
-  const route = reservation === undefined ? (operations[0] ?? conditions[0])?.key : RESERVATIONS_KEY;
+  const first = operations[0] ?? conditions[0];
+  const route = reservation === undefined ? first && keysOfStep(first)[0] : RESERVATIONS_KEY;
   const body = { conditions, operations, reservation, claimed: grant?.claimed || undefined };
-  const request = transactRequest(body, [...conditions, ...operations], route, readReply, limits);
+  const request = transactRequest(body, steps, route, readReply, limits);
   request.isReadOnly = operations.length === 0;
+  if (operations.some(({ op }) => op === 'command')) request.feature = COMMANDS;
   return request;
 }
 
@@ -97,17 +146,25 @@ function transactRequest(
   readReply: ReplyReader<unknown>,
   { timeoutMs, signal }: RequestLimits,
 ): Request {
-  const bytes = steps.reduce(
-    (sum, { key, value }) => sum + key.length + (value?.length ?? 0) + STEP_OVERHEAD_BYTES,
-    FRAME_OVERHEAD_BYTES,
-  );
-  if (bytes > FRAME_BYTES_MAX) {
-    const limit = `a request is limited to ${FRAME_BYTES_MAX}, so split it`;
-    throw definite('TOO_LARGE', `the transaction needs ${bytes} bytes; ${limit}`);
+  let [bytes, values] = [FRAME_OVERHEAD_BYTES, STEP_VALUES];
+  for (const { key, value, args } of steps) {
+    bytes += (key?.length ?? 0) + (value?.length ?? 0) + STEP_OVERHEAD_BYTES;
+    if (args !== undefined) bytes += sizeOfArguments(args) + COMMAND_OVERHEAD_BYTES;
+    values += (args?.length ?? 0) + STEP_VALUES;
   }
+  requireAtMost(bytes, FRAME_BYTES_MAX, 'bytes');
+  requireAtMost(values, VALUES_MAX, 'arguments and fields');
   const request = new Request(TRANSACT, route, readReply, timeoutMs, signal);
   request.body = body;
   request.bodyBytes = bytes;
   request.ignoresDistance = route === RESERVATIONS_KEY;
   return request;
+}
+
+function requireAtMost(needed: number, max: number, unit: string): void {
+  if (needed > max)
+    throw definite(
+      'TOO_LARGE',
+      `the transaction needs ${needed} ${unit}; a request is limited to ${max}, so split it`,
+    );
 }

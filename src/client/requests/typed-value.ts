@@ -40,7 +40,7 @@ export class AnyEntry extends TypedValue {
   /** Expiry time in ms since 1970; null if the value does not expire. */
   readonly expiresAtMs: number | null;
 
-  constructor(type: ValueType, value: Value, version: Version, expiresAtMs: number | null) {
+  constructor(type: ValueType, value: Value | undefined, version: Version, expiresAtMs: number | null) {
     super(type, value);
     this.version = version;
     this.expiresAtMs = expiresAtMs;

@@ -73,6 +73,12 @@ export function parseError(body: Body | undefined): KvError | undefined {
   return new KvError(known, known === code ? message : `${code}: ${message}`, { definite: body.definite });
 }
 
+/** The node has not listed the request's `feature`. */
+export function noFeatureError(request: Request, node: string): KvError {
+  const cause = `this node runs a release ${request.feature!.lack}; upgrade all nodes`;
+  return definite('BAD_REQUEST', `${cause} [${showRequest(request)} at ${node}]`);
+}
+
 /** The connection closed after the request was sent. */
 export function lostError(request: Request, node: string, cause: KvError): KvError {
   const code = cause.code === 'PROTOCOL' ? 'PROTOCOL' : 'CONNECTION_LOST';

@@ -8,7 +8,6 @@
  * alone takes about 15 minutes to detect a dead machine.
  */
 
-import { DATABASES_FEATURE } from '../../base/databases.js';
 import { definite, type KvError } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import { SOFTWARE } from '../../base/software.js';
@@ -60,8 +59,8 @@ export class NodeConnection implements ConnectionHandler, FrameHandler {
   lastReceivedMs = 0;
   /** Undefined until the node reports that it accepts request ids. */
   nodeClock: NodeClock | undefined;
-  /** The node knows databases 1 to 15. */
-  hasDatabases = false;
+  /** From the node's WELCOME. */
+  features: readonly unknown[] = [];
   /** Whether the attempt is waiting for the lookup of the host name. */
   isLookingUp = false;
   #state: 'connecting' | 'handshake' | 'up' | 'closed' = 'connecting';
@@ -235,7 +234,7 @@ export class NodeConnection implements ConnectionHandler, FrameHandler {
     }
     const reading = parseClock(body!);
     this.nodeClock = reading && new NodeClock(reading, this.lastReceivedMs);
-    this.hasDatabases = arrayField(body!, 'features')?.includes(DATABASES_FEATURE) === true;
+    this.features = arrayField(body!, 'features') ?? [];
     this.label = `${welcome.node} (${this.address})`;
     this.#clearTimer();
     this.#state = 'up';

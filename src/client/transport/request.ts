@@ -33,6 +33,13 @@ export interface RequestSink {
   onFailed(request: Request, error: KvError): void;
 }
 
+export interface NodeFeature {
+  /** As listed in WELCOME. */
+  readonly name: string;
+  /** Completes "this node runs a release …". */
+  readonly lack: string;
+}
+
 /** The slot has not been computed yet, or the request has no key. */
 export const NO_SLOT = -1;
 
@@ -63,8 +70,8 @@ export class Request {
   bodyBytes = 0;
   /** TRANSACT, COMMAND: it writes nothing. */
   isReadOnly = false;
-  /** It names a key of databases 1 to 15, so it must not reach a node that predates them. */
-  needsDatabases = false;
+  /** The newest feature that it uses. It must not reach a node without it, which would misread it. */
+  feature: NodeFeature | undefined = undefined;
   /** It is routed in ring order, so that the requests of clients in all regions meet at one node. */
   ignoresDistance = false;
   /** If set, the request may be sent only to this node. */

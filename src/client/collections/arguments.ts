@@ -1,0 +1,85 @@
+/** Turns the arguments of the typed methods into commands. Each function throws a definite KvError for an invalid one. */
+import type { BytesLike } from '../../base/bytes.js';
+import { definite } from '../../base/errors.js';
+import { integerOr, type SetOptions } from '../options/options.js';
+import type { CommandArgument, GivenCommand } from '../requests/command-request.js';
+import { isBytesLike, keyBytes } from '../requests/operations.js';
+
+/** One element or several. A Uint8Array is one. */
+export type Elements = CommandArgument | Iterable<CommandArgument>;
+
+export type Pairs<Name, Value> = Readonly<Record<string, Value>> | Iterable<readonly [Name, Value]>;
+
+/** Sets the expiry of the whole key, in the same step as the write. With neither option, the key keeps its expiry. */
+export type ExpiryOptions = Pick<SetOptions, 'ttlMs' | 'expiresAtMs'>;
+
+export const EXPIRY = ['ttlMs', 'expiresAtMs'];
+
+export function on(name: string, key: BytesLike, ...args: CommandArgument[]): GivenCommand {
+  return { name, args: [keyBytes(key), ...args] };
+}
+
+/** @param items may be none, or too many to spread into a call. */
+export function onEach(
+  name: string,
+  key: BytesLike,
+  items: readonly CommandArgument[],
+  flags: readonly string[] = [],
+): GivenCommand {
+  return { name, args: [keyBytes(key), ...flags, ...items], isEmpty: items.length === 0 };
+}
+
+export function onKeys(name: string, keys: Iterable<BytesLike>): GivenCommand {
+  const args = listOf(keys).map(keyBytes);
+  return { name, args, isEmpty: args.length === 0 };
+}
+
+export function isElement(given: unknown): given is CommandArgument {
+  return isBytesLike(given) || typeof given === 'number' || typeof given === 'bigint';
+}
+
+export function oneOrMany(elements: Elements): CommandArgument[] {
+  return isElement(elements) ? [elements] : listOf(elements);
+}
+
+export function listOf<T>(items: Iterable<T>): T[] {
+  if (!isBytesLike(items) && Symbol.iterator in Object(items)) return [...items];
+  throw definite(
+    'BAD_REQUEST',
+    'expected an array, or another iterable that is not a string or a Uint8Array',
+  );
+}
+
+/** @param name with `value`, what the parts of a pair are called. */
+export function pairsOf<Name, Value>(
+  given: Pairs<Name, Value>,
+  name: string,
+  value: string,
+): (readonly [Name | string, Value])[] {
+  const isObject = typeof given === 'object' && given !== null;
+  const pairs = !isObject ? undefined : Symbol.iterator in given ? [...given] : Object.entries(given);
+  if (pairs?.every((pair) => Array.isArray(pair) && pair.length === 2)) return pairs;
+  throw definite(
+    'BAD_REQUEST',
+    `expected a ${name} and a ${value}, an object, a Map, or an array of [${name}, ${value}] pairs`,
+  );
+}
+
+/** Refuses text, which a command could take for one of its keywords. */
+export function numberOf(given: number, what: string): number {
+  if (typeof given === 'number' && !Number.isNaN(given)) return given;
+  throw definite(
+    'BAD_REQUEST',
+    `${what} must be a number, not ${typeof given === 'number' ? given : typeof given}`,
+  );
+}
+
+/** Refuses a negative count, which has another meaning in several commands. */
+export function countOf(given: number, what = 'count'): number {
+  return integerOr(numberOf(given, what), 0, 0, Number.MAX_SAFE_INTEGER, what);
+}
+
+export function choiceOf<T extends string>(given: T, choices: readonly T[], what: string): T {
+  if (choices.includes(given)) return given;
+  throw definite('BAD_REQUEST', `${what} must be one of ${choices.join(', ')}, not ${String(given)}`);
+}

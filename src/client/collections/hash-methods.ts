@@ -1,0 +1,164 @@
+/** The methods on hashes. */
+import type { BytesLike } from '../../base/bytes.js';
+import { incrementText, sumLike } from '../requests/atomic-requests.js';
+import { textReply } from '../requests/command-reply.js';
+import type { CommandArgument } from '../requests/command-request.js';
+import { isBytesLike } from '../requests/operations.js';
+import {
+  EXPIRY,
+  type ExpiryOptions,
+  listOf,
+  numberOf,
+  on,
+  onEach,
+  oneOrMany,
+  type Pairs,
+  pairsOf,
+} from './arguments.js';
+import { CommandMethods } from './command-methods.js';
+import { arrayOf, asBoolean, asBytes, asBytesPairs, asNumber, asRecord, asText, orNull } from './results.js';
+
+/** Fields and their values: an object, a Map, or an array of pairs. */
+export type HashFields = Pairs<BytesLike, CommandArgument>;
+
+export abstract class HashMethods<Read extends object, Write extends object> extends CommandMethods<Read> {
+  /** Reads a field of a hash as text; null if it is absent. */
+  hashGet(key: BytesLike, field: BytesLike, options?: Read): Promise<string | null> {
+    return this.call(() => on('hget', key, field), orNull(asText), options);
+  }
+
+  /** Like {@link hashGet}, but returns bytes. */
+  hashGetBuffer(key: BytesLike, field: BytesLike, options?: Read): Promise<Uint8Array | null> {
+    return this.call(() => on('hget', key, field), orNull(asBytes), options);
+  }
+
+  /** Reads fields of a hash as text, in one step and in the order of `fields`, with null for absent ones. */
+  hashGetMany(key: BytesLike, fields: Iterable<BytesLike>, options?: Read): Promise<(string | null)[]> {
+    return this.call(() => onEach('hmget', key, listOf(fields)), arrayOf(orNull(asText)), options);
+  }
+
+  /** Like {@link hashGetMany}, but returns bytes. */
+  hashGetManyBuffers(
+    key: BytesLike,
+    fields: Iterable<BytesLike>,
+    options?: Read,
+  ): Promise<(Uint8Array | null)[]> {
+    return this.call(() => onEach('hmget', key, listOf(fields)), arrayOf(orNull(asBytes)), options);
+  }
+
+  /** Reads a whole hash as text; `{}` if the key is absent. */
+  hashGetAll(key: BytesLike, options?: Read): Promise<Record<string, string>> {
+    return this.call(() => on('hgetall', key), asRecord, options);
+  }
+
+  /** Reads a whole hash as bytes. */
+  hashGetAllBuffers(key: BytesLike, options?: Read): Promise<[field: Uint8Array, value: Uint8Array][]> {
+    return this.call(() => on('hgetall', key), asBytesPairs, options);
+  }
+
+  /** The fields of a hash, sorted by their bytes. */
+  hashFields(key: BytesLike, options?: Read): Promise<string[]> {
+    return this.call(() => on('hkeys', key), arrayOf(asText), options);
+  }
+
+  /** Like {@link hashFields}, but returns bytes. */
+  hashFieldsBuffers(key: BytesLike, options?: Read): Promise<Uint8Array[]> {
+    return this.call(() => on('hkeys', key), arrayOf(asBytes), options);
+  }
+
+  /** The values of a hash, in the order of {@link hashFields}. */
+  hashValues(key: BytesLike, options?: Read): Promise<string[]> {
+    return this.call(() => on('hvals', key), arrayOf(asText), options);
+  }
+
+  /** Like {@link hashValues}, but returns bytes. */
+  hashValuesBuffers(key: BytesLike, options?: Read): Promise<Uint8Array[]> {
+    return this.call(() => on('hvals', key), arrayOf(asBytes), options);
+  }
+
+  /** Checks whether a hash has the field. */
+  hashExists(key: BytesLike, field: BytesLike, options?: Read): Promise<boolean> {
+    return this.call(() => on('hexists', key, field), asBoolean, options);
+  }
+
+  /** The number of fields of a hash. */
+  hashLength(key: BytesLike, options?: Read): Promise<number> {
+    return this.call(() => on('hlen', key), asNumber, options);
+  }
+
+  /**
+   * Sets one field of a hash or several, and optionally the key's expiry, in one step. Resolves with the number of fields
+   * that are new.
+   *
+   * `await kv.hashSet('session:7', { name: 'Ada', visits: 1 }, { ttlMs: 60_000 })`
+   */
+  hashSet(
+    key: BytesLike,
+    field: BytesLike,
+    value: CommandArgument,
+    options?: Write & ExpiryOptions,
+  ): Promise<number>;
+  hashSet(key: BytesLike, fields: HashFields, options?: Write & ExpiryOptions): Promise<number>;
+  hashSet(key: BytesLike, first: BytesLike | HashFields, ...rest: unknown[]): Promise<number> {
+    const fields: HashFields = isBytesLike(first) ? [[first, rest.shift() as CommandArgument]] : first;
+    const build = () => onEach('hset', key, pairsOf(fields, 'field', 'value').flat());
+    return this.call(build, asNumber, rest[0] as Write, EXPIRY);
+  }
+
+  /** Sets a field of a hash unless it exists, and resolves with whether it did. */
+  hashSetIfAbsent(
+    key: BytesLike,
+    field: BytesLike,
+    value: CommandArgument,
+    options?: Write,
+  ): Promise<boolean> {
+    return this.call(() => on('hsetnx', key, field, value), asBoolean, options);
+  }
+
+  /** Deletes one field of a hash, or several in one step. Resolves with the number that existed. */
+  hashDelete(key: BytesLike, fields: BytesLike | Iterable<BytesLike>, options?: Write): Promise<number> {
+    return this.call(() => onEach('hdel', key, oneOrMany(fields)), asNumber, options);
+  }
+
+  /** Adds to the integer in a field of a hash, as `increment` does to a key, and resolves with the sum. */
+  hashIncrement(
+    key: BytesLike,
+    field: BytesLike,
+    by?: number,
+    options?: Write & ExpiryOptions,
+  ): Promise<number>;
+  hashIncrement(
+    key: BytesLike,
+    field: BytesLike,
+    by: bigint,
+    options?: Write & ExpiryOptions,
+  ): Promise<bigint>;
+  hashIncrement(
+    key: BytesLike,
+    field: BytesLike,
+    by: number | bigint = 1,
+    options?: Write,
+  ): Promise<number | bigint> {
+    return this.call(
+      () => on('hincrby', key, field, incrementText(by)),
+      (reply) => sumLike(by, BigInt(textReply(reply) as number | bigint), key),
+      options,
+      EXPIRY,
+    );
+  }
+
+  /** Adds a finite number to the decimal in a field of a hash, and resolves with the sum. */
+  hashIncrementFloat(
+    key: BytesLike,
+    field: BytesLike,
+    by: number,
+    options?: Write & ExpiryOptions,
+  ): Promise<number> {
+    return this.call(
+      () => on('hincrbyfloat', key, field, numberOf(by, 'the increment')),
+      asNumber,
+      options,
+      EXPIRY,
+    );
+  }
+}

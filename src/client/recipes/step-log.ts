@@ -1,0 +1,92 @@
+/**
+ * The steps of a transaction that only a node can evaluate, in the order of their calls. To learn a step's result, the log
+ * has a node preview it after the earlier writes on which it depends. No collection is transferred.
+ */
+
+import { latin1 } from '../../base/bytes.js';
+import { definite } from '../../base/errors.js';
+import type { Body } from '../../wire/body.js';
+import { type Preview, replyCrcOf } from '../../wire/transaction-messages.js';
+import { keysOfStep, type Step } from '../requests/transaction-requests.js';
+import { showKey } from '../transport/errors.js';
+import { knownCode } from '../transport/retry.js';
+
+export interface LoggedStep {
+  readonly position: number;
+  readonly step: Step;
+  /** In Latin-1. */
+  readonly keys: readonly string[];
+  /** Of a write that was awaited. The same versions can give another reply, if an expiry from an earlier step has passed. */
+  replyCrc?: number | undefined;
+}
+
+type Results = ReadonlyMap<LoggedStep, Body>;
+
+export class StepLog {
+  readonly #preview: (steps: readonly Step[]) => Promise<Preview>;
+  readonly #writes = new Set<LoggedStep>();
+  #length = 0;
+  /** Steps that are awaited together share a preview. */
+  #next: { readonly wanted: Set<LoggedStep>; readonly results: Promise<Results> } | undefined;
+
+  constructor(preview: (steps: readonly Step[]) => Promise<Preview>) {
+    this.#preview = preview;
+  }
+
+  add(step: Step, access: 'read' | 'write'): LoggedStep {
+    const logged = { position: this.#length++, step, keys: keysOfStep(step).map((key) => latin1(key)) };
+    if (access === 'write') this.#writes.add(logged);
+    return logged;
+  }
+
+  /** For the commit. */
+  writes(): Step[] {
+    return [...this.#writes].map((logged) => ({ ...quietly(logged), replyCrc: logged.replyCrc }));
+  }
+
+  /** @throws KvError if any step of its preview fails. */
+  async resultOf(logged: LoggedStep): Promise<Body> {
+    this.#next ??= { wanted: new Set(), results: Promise.resolve().then(() => this.#previewNext()) };
+    this.#next.wanted.add(logged);
+    const result = (await this.#next.results).get(logged)!;
+    if (this.#writes.has(logged)) logged.replyCrc = replyCrcOf(result);
+    return result;
+  }
+
+  async #previewNext(): Promise<Results> {
+    const { wanted } = this.#next!;
+    this.#next = undefined;
+    const needed = this.#withDependencies(wanted);
+    const { results, error } = await this.#preview(
+      needed.map((each) => (wanted.has(each) ? each.step : quietly(each))),
+    );
+    if (error === undefined) return new Map(needed.map((each, i) => [each, results[i]!]));
+    throw definite(
+      knownCode(error[0]),
+      `${error[1]} [${showStep(needed[results.length]!.step)} in the transaction]`,
+    );
+  }
+
+  /** A step depends on the earlier writes that share a key with it, and so on. */
+  #withDependencies(wanted: ReadonlySet<LoggedStep>): LoggedStep[] {
+    const latestFirst = [...new Set([...this.#writes, ...wanted])].sort((a, b) => b.position - a.position);
+    const keys = new Set<string>();
+    const needed: LoggedStep[] = [];
+    for (const each of latestFirst) {
+      if (!wanted.has(each) && !each.keys.some((key) => keys.has(key))) continue;
+      needed.push(each);
+      for (const key of each.keys) keys.add(key);
+    }
+    return needed.reverse();
+  }
+}
+
+function quietly({ step }: LoggedStep): Step {
+  return { ...step, quiet: true };
+}
+
+function showStep(step: Step): string {
+  return [String(step.command ?? step.op).toUpperCase(), ...keysOfStep(step).slice(0, 1).map(showKey)].join(
+    ' ',
+  );
+}

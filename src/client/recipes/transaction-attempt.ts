@@ -1,0 +1,278 @@
+/**
+ * One run of a transaction's callback. The client buffers strings and deletes by key, and answers reads of them itself. Commands
+ * on collections go to a log, for a node to evaluate. A key's buffered write always comes after its steps in the log.
+ */
+
+import { type BytesLike, copyBytes, latin1 } from '../../base/bytes.js';
+import { definite, KvError } from '../../base/errors.js';
+import { TRANSACTION_KEYS_MAX } from '../../base/limits.js';
+import type { Clock } from '../../ports/clock.js';
+import type { Random } from '../../ports/random.js';
+import type { Body } from '../../wire/body.js';
+import type { Reply } from '../../wire/resp/reply-reader.js';
+import * as s from '../../wire/schema.js';
+import { DESCRIBE_RESULT, GET_RESULT } from '../../wire/transaction-messages.js';
+import { CollectionMethods } from '../collections/collection-methods.js';
+import type { Converter } from '../collections/results.js';
+import type { ExpiryWarning } from '../expiry-warning.js';
+import { checkNames } from '../options/option-names.js';
+import { expiryOf, flagOf, type TransactionSetOptions } from '../options/options.js';
+import { CONFLICTING_EXPIRY } from '../requests/atomic-requests.js';
+import { type Command, EMPTY_REPLY, replyIn } from '../requests/command-request.js';
+import { keyBytes, valueBytes } from '../requests/operations.js';
+import { type Commit, commandStep, type Step } from '../requests/transaction-requests.js';
+import type { AnyEntry } from '../requests/typed-value.js';
+import { showKey } from '../transport/errors.js';
+import { LazyPromise } from './lazy-promise.js';
+import { type LoggedStep, StepLog } from './step-log.js';
+import type { StepOptions, Transaction, TransactionEntry } from './transaction.js';
+import type { TransactionReads } from './transaction-reads.js';
+
+export interface AttemptPorts {
+  readonly clock: Clock;
+  readonly expiryWarning: ExpiryWarning;
+  readonly random: Random;
+}
+
+/** The expiry fields of a `set` operation. With none, the value does not expire. */
+type Expiry = { readonly ttl?: number; readonly expiry?: number; readonly keepExpiry?: true };
+
+/** A collection has no `value`. */
+type Found = Omit<TransactionEntry, 'value'> & { readonly type: string; readonly value?: Uint8Array };
+
+interface TouchedKey {
+  readonly key: Uint8Array;
+  reading?: Promise<AnyEntry | null>;
+  /** A step in the log may write it. */
+  isLogged?: true;
+  /** Null deletes the key. */
+  written?: { readonly value: Uint8Array; readonly expiry: Expiry } | null;
+}
+
+const NONE = {};
+const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
+
+export class TransactionAttempt extends CollectionMethods<StepOptions, StepOptions> implements Transaction {
+  /** The first command that failed. */
+  failure: { readonly error: unknown } | undefined;
+  readonly #ports: AttemptPorts;
+  /** By Latin-1 key. */
+  readonly #touched = new Map<string, TouchedKey>();
+  readonly #reads: TransactionReads;
+  readonly #log: StepLog;
+  #hasEnded = false;
+
+  constructor(ports: AttemptPorts, reads: TransactionReads) {
+    super();
+    this.#reads = reads;
+    this.#log = new StepLog((steps) => reads.preview(steps));
+    this.#ports = ports;
+  }
+
+  async get(key: BytesLike): Promise<string | null> {
+    const entry = await this.#string(key);
+    return entry && decoder.decode(entry.value);
+  }
+
+  async getBuffer(key: BytesLike): Promise<Uint8Array | null> {
+    const entry = await this.#string(key);
+    return entry && copyBytes(entry.value);
+  }
+
+  async getEntry(key: BytesLike): Promise<TransactionEntry | null> {
+    const entry = await this.#string(key);
+    return entry && { ...entry, value: copyBytes(entry.value) };
+  }
+
+  async getMany(keys: Iterable<BytesLike>): Promise<(string | null)[]> {
+    return Promise.all(this.#touchAll(keys).map((key) => this.get(key)));
+  }
+
+  async getManyBuffers(keys: Iterable<BytesLike>): Promise<(Uint8Array | null)[]> {
+    return Promise.all(this.#touchAll(keys).map((key) => this.getBuffer(key)));
+  }
+
+  async exists(key: BytesLike): Promise<boolean> {
+    return (await this.#entry(key)) !== null;
+  }
+
+  async ttl(key: BytesLike): Promise<number | null> {
+    const entry = await this.#entry(key);
+    return entry && Math.max(0, (entry.expiresAtMs ?? Number.POSITIVE_INFINITY) - this.#ports.clock.wallMs());
+  }
+
+  set(key: BytesLike, value: BytesLike, options: TransactionSetOptions = NONE): void {
+    const touched = this.#touch(key);
+    const expiry = expiryIn(options);
+    this.#ports.expiryWarning.check(options);
+    const earlier = touched.written;
+    touched.written = {
+      value: copyBytes(valueBytes(value, touched.key)),
+      // Only the last write of a key is sent, so it inherits the expiry to keep.
+      expiry: expiry.keepExpiry && earlier !== undefined ? (earlier?.expiry ?? NONE) : expiry,
+    };
+  }
+
+  delete(key: BytesLike): void {
+    this.#touch(key).written = null;
+  }
+
+  /** Ends the run. A read that is still pending cannot have influenced the callback, and is left out. */
+  end(): Commit & { readonly keys: readonly Uint8Array[] } {
+    this.#hasEnded = true;
+    const [conditions, operations, keys]: [Step[], Step[], Uint8Array[]] = [[], this.#log.writes(), []];
+    for (const touched of this.#touched.values()) {
+      const [condition, write] = [this.#reads.conditionOn(touched.key), bufferedWrite(touched)];
+      if (condition !== undefined) conditions.push(condition);
+      if (write !== undefined) operations.push(write);
+      if (condition !== undefined || write !== undefined || touched.isLogged) keys.push(touched.key);
+    }
+    return { conditions, operations, keys };
+  }
+
+  protected runCommand<T>(build: () => Command, convert: Converter<T>): Promise<T> {
+    // This rejection is not lazy, or a late write would be lost in silence.
+    if (this.#hasEnded) return Promise.reject(endedError());
+    try {
+      const fetchReply = this.#logCommand(build());
+      return new LazyPromise(() =>
+        fetchReply()
+          .then(convert)
+          .catch((error: unknown) => Promise.reject(this.#fail(error))),
+      );
+    } catch (error) {
+      this.#fail(error);
+      return new LazyPromise(() => Promise.reject(error));
+    }
+  }
+
+  #logCommand(command: Command): () => Promise<Reply> {
+    if (command.isEmpty) return async () => EMPTY_REPLY;
+    this.#ports.expiryWarning.check(command.options);
+    for (const key of command.keys) {
+      const touched = this.#touch(key);
+      const write = bufferedWrite(touched);
+      if (write !== undefined) this.#log.add(write, 'write');
+      if (write !== undefined || !command.isRead) touched.isLogged = true;
+      delete touched.written;
+    }
+    const logged = this.#log.add(
+      commandStep(command, this.#ports.random.u32()),
+      command.isRead ? 'read' : 'write',
+    );
+    return () => this.#resultOf(logged, (result) => replyIn(result, command.name));
+  }
+
+  /** Nothing will be written, so the error is definite. */
+  #fail(cause: unknown): unknown {
+    const error =
+      cause instanceof KvError && !cause.definite ? definite(cause.code, cause.message, cause) : cause;
+    this.failure ??= { error };
+    return error;
+  }
+
+  /** The commit would not validate a result that arrives after the end of the run. */
+  async #resultOf<T>(logged: LoggedStep, parse: (result: Body) => T | undefined): Promise<T> {
+    if (this.#hasEnded) throw endedError();
+    const result = parse(await this.#log.resultOf(logged));
+    if (this.#hasEnded) throw endedError();
+    if (result === undefined)
+      throw definite('PROTOCOL', 'the result of a step of the transaction is malformed');
+    return result;
+  }
+
+  /** The value is not copied. */
+  async #string(key: BytesLike): Promise<TransactionEntry | null> {
+    const entry = await this.#entry(key);
+    if (entry === null) return null;
+    const { type, value, version, expiresAtMs } = entry;
+    if (value !== undefined) return { value, version, expiresAtMs };
+    throw definite('WRONG_TYPE', `${showKey(keyBytes(key))} holds a ${type}, not a string`);
+  }
+
+  async #entry(key: BytesLike): Promise<Found | null> {
+    const touched = this.#touch(key);
+    const { written } = touched;
+    if (written === undefined) return this.#stored(touched);
+    if (written === null) return null;
+    const { ttl, expiry = null, keepExpiry } = written.expiry;
+    const nowMs = this.#ports.clock.wallMs();
+    if (expiry !== null && expiry <= nowMs) return null;
+    const kept = keepExpiry ? (await this.#stored(touched))?.expiresAtMs : undefined;
+    return {
+      type: 'string',
+      value: written.value,
+      version: null,
+      expiresAtMs: kept ?? (ttl === undefined ? expiry : nowMs + ttl),
+    };
+  }
+
+  /** The key's state before its buffered write. */
+  #stored(touched: TouchedKey): Promise<Found | null> {
+    if (touched.isLogged) return this.#afterLog(touched.key);
+    touched.reading ??= this.#reads.entry(touched.key).catch((error: unknown) => {
+      delete touched.reading;
+      throw error;
+    });
+    return touched.reading;
+  }
+
+  async #afterLog(key: Uint8Array): Promise<Found | null> {
+    // Both are logged at once, so that no write comes between them.
+    const [describe, get] = [
+      this.#log.add({ key, op: 'describe' }, 'read'),
+      this.#log.add({ key, op: 'get' }, 'read'),
+    ];
+    const { exists, type, expiry } = await this.#resultOf(describe, (result) =>
+      s.parse(DESCRIBE_RESULT, result),
+    );
+    if (!exists) return null;
+    const expiresAtMs = expiry || null;
+    if (type !== undefined) return { type, version: null, expiresAtMs };
+    const { entry, version } = await this.#resultOf(get, (result) => s.parse(GET_RESULT, result));
+    return entry && { type: 'string', value: entry.value, version, expiresAtMs };
+  }
+
+  /** Checks all keys before any is fetched. */
+  #touchAll(keys: Iterable<BytesLike>): Uint8Array[] {
+    if (this.#hasEnded) throw endedError();
+    if (typeof keys === 'string') throw definite('BAD_REQUEST', 'expected an array of keys, not one string');
+    return Array.from(keys, (key) => this.#touch(key).key);
+  }
+
+  #touch(key: BytesLike): TouchedKey {
+    if (this.#hasEnded) throw endedError();
+    const bytes = keyBytes(key);
+    const id = latin1(bytes);
+    const known = this.#touched.get(id);
+    if (known !== undefined) return known;
+    if (this.#touched.size === TRANSACTION_KEYS_MAX)
+      throw definite('TOO_LARGE', `a transaction may use at most ${TRANSACTION_KEYS_MAX} keys; split it`);
+    const touched = { key: copyBytes(bytes) };
+    this.#touched.set(id, touched);
+    return touched;
+  }
+}
+
+function bufferedWrite({ key, written }: TouchedKey): Step | undefined {
+  if (written === null) return { key, op: 'delete' };
+  return written && { key, op: 'set', value: written.value, ...written.expiry };
+}
+
+function expiryIn(options: TransactionSetOptions): Expiry {
+  checkNames(options, 'replace');
+  const time = expiryOf(options);
+  if (flagOf(options.keepExpiry, 'keepExpiry') === true) {
+    if (time !== 0) throw definite('BAD_REQUEST', CONFLICTING_EXPIRY);
+    return { keepExpiry: true };
+  }
+  if (time === 0) return NONE;
+  return options.expiresAtMs === undefined ? { ttl: time } : { expiry: time };
+}
+
+function endedError(): KvError {
+  return definite(
+    'BAD_REQUEST',
+    'the transaction has ended; use tx only in its callback, and await every read',
+  );
+}

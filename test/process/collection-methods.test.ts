@@ -1,0 +1,48 @@
+/** Every method on collections against real nodes, alone and in a transaction. */
+import t from 'tap';
+import { CollectionMethods } from '../../src/client/collections/collection-methods.js';
+import type { CollectionJson } from '../../src/client/index.js';
+import { CASES, type Case, INITIAL } from '../client/collection-cases.js';
+import { PATIENT, RealCluster } from '../support/real-cluster.js';
+import { until } from './program.js';
+
+function methodsOf(prototype: object): string[] {
+  if (prototype === Object.prototype) return [];
+  return [...Object.getOwnPropertyNames(prototype), ...methodsOf(Object.getPrototypeOf(prototype))];
+}
+
+t.test('every method has a case', async (t) => {
+  const called = CASES.map(({ call }) => /c\.(\w+)/.exec(String(call))![1]);
+  const names = methodsOf(CollectionMethods.prototype).filter(
+    (name) => !['constructor', 'call'].includes(name),
+  );
+  t.strictSame([...new Set(called)].sort(), names.sort());
+});
+
+t.test('each method has the same result and effect, however it runs', async (t) => {
+  const cluster = await RealCluster.start(t, 1);
+  // Another database shows that every key is mapped.
+  const kv = await cluster.client({ ...PATIENT, db: 2 });
+  const keys = Object.keys(INITIAL) as (keyof typeof INITIAL)[];
+  const reset = (some: typeof keys) =>
+    Promise.all(some.map((key) => kv.setCollection(key, INITIAL[key] as CollectionJson)));
+  const contentsOf = async (key: string) => ((await kv.getAny(key))?.contents as { value: unknown })?.value;
+  await until('the feature level allows collections', () => reset(keys));
+  const ways: Record<string, (each: Case) => Promise<unknown>> = {
+    alone: ({ call }) => call(kv),
+    awaited: ({ call }) => kv.transaction(call),
+    buffered: ({ call, result }) => kv.transaction((tx) => void call(tx)).then(() => result),
+  };
+  for (const each of CASES) {
+    const { call, result, changes } = each;
+    const expected = keys.map((key) => (key in changes ? changes[key] : INITIAL[key].value));
+    for (const [way, run] of Object.entries(ways)) {
+      t.strictSame(
+        [await run(each), await Promise.all(keys.map(contentsOf))],
+        [result, expected],
+        `${way}: ${call}`,
+      );
+      await reset(keys.filter((key) => key in changes));
+    }
+  }
+});
