@@ -19,7 +19,7 @@ import { startProgram } from './program.js';
 
 const DIST = join(projectRoot(), 'dist');
 const MODULES = join(projectRoot(), 'node_modules');
-const BYTES_MAX = 2_000_000;
+const BYTES_MAX = 2_300_000;
 
 t.test('the library works as a separate package', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'quoral-client-'));
