@@ -9,6 +9,7 @@
  * - `BAD_REQUEST`: the request is malformed or out of range. Retrying it fails again.
  * - `TOO_LARGE`: a key, value or frame exceeds its limit.
  * - `WRONG_TYPE`: the key holds another type of value than the operation needs, such as a hash for `get`.
+ * - `SCRIPT_FAILED`: a Lua script did not compile, exceeded a limit, or ended with an error, which keeps its earlier writes.
  * - `UNKNOWN_TYPE`: the node does not support this message type.
  * - `QUORUM_UNAVAILABLE`: fewer than R or W replicas are available. Indeterminate if the write was already sent to some.
  * - `QUORUM_TIMEOUT`: too few replicas responded before the deadline.
@@ -35,6 +36,7 @@ export type ErrorCode =
   | 'BAD_REQUEST'
   | 'TOO_LARGE'
   | 'WRONG_TYPE'
+  | 'SCRIPT_FAILED'
   | 'UNKNOWN_TYPE'
   | 'QUORUM_UNAVAILABLE'
   | 'QUORUM_TIMEOUT'

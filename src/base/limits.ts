@@ -4,6 +4,10 @@ import { definite, type KvError } from './errors.js';
 /** Longest key; the wire's u16 would allow more, but long keys are almost always a mistake. */
 export const KEY_BYTES_MAX = 8192;
 
+/** Every published message is matched against every pattern. */
+export const CHANNEL_BYTES_MAX = 1024;
+export const PATTERN_BYTES_MAX = 256;
+
 /** Largest frame, counted after its length field. Bounds every receive buffer. */
 export const FRAME_BYTES_MAX = 16 * 1024 * 1024;
 

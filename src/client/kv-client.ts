@@ -14,9 +14,9 @@ import { LOG_LEVEL, OWNERS, SCAN, STATUS } from '../wire/message-type.js';
 import { Flusher } from '../wire/outbox.js';
 import { beginBackup, type RunningBackup } from './backup.js';
 import { Batch } from './batch.js';
-import { CollectionClient } from './collection-client.js';
 import { Dispatcher } from './dispatcher.js';
 import { ExpiryWarning } from './expiry-warning.js';
+import { MessagingClient } from './messaging-client.js';
 import { checkNames } from './options/option-names.js';
 import {
   type ConnectOptions,
@@ -131,7 +131,7 @@ export async function openClient(
  * Reads and atomic operations are retried on other nodes after most failures, plain writes only after definite
  * failures. See the `retries` option.
  */
-export class KvClient extends CollectionClient {
+export class KvClient extends MessagingClient {
   readonly #ports: ClientPorts;
   readonly #settings: Settings;
   readonly #dispatcher: Dispatcher;
@@ -164,6 +164,7 @@ export class KvClient extends CollectionClient {
     this.#dispatcher.attach(this.#pool, this.#ringWatch);
     this.#ringWatch.attach(this.#dispatcher, this.#pool);
     this.watches.attach(this.#pool, this.#ringWatch);
+    this.subscriptions.attach(this.#pool, this.#ringWatch);
     this.#transactions = new Transactions({
       clock,
       random,
@@ -400,6 +401,7 @@ export class KvClient extends CollectionClient {
   close(): Promise<void> {
     for (const batch of this.#batches) batch.onCancelled('CLOSED');
     this.watches.close();
+    this.subscriptions.close();
     this.#closing ??= new Promise<void>((resolve) => this.#dispatcher.drain(resolve)).then(() => {
       this.#dispatcher.stop();
       this.#pool.close(definite('CLOSED', 'the client is closed'));

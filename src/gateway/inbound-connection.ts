@@ -28,7 +28,6 @@ import type { NativeHost } from './native/requests.js';
 import { NativeSession, type OtherFrames } from './native/session.js';
 import { ReadProgress, STUCK_CHECKS_MAX } from './read-progress.js';
 import { RedisSession } from './redis/connection/session.js';
-import type { RedisHost } from './redis/host.js';
 import type { StallGuard } from './stall-guard.js';
 
 const FRAME_FIRST_BYTE_MAX = 1;
@@ -41,7 +40,7 @@ const TOO_MANY_CLIENTS = 'max number of clients reached';
 
 export interface InboundOptions {
   readonly flusher: Flusher;
-  readonly host: NativeHost & RedisHost;
+  readonly host: NativeHost;
   readonly onOtherFrame: OtherFrames;
   readonly stallGuard: StallGuard;
   readonly scheduler: ClientScheduler;

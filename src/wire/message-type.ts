@@ -32,6 +32,10 @@ export const TRANSACT = 0x1d;
 export const WATCH = 0x1e;
 export const UNWATCH = 0x1f;
 export const COMMAND = 0x30;
+export const EVAL = 0x32;
+/** Publishes a message. PUBLISH is the peer RPC that forwards it. */
+export const POST = 0x33;
+export const SUBSCRIBE = 0x34;
 
 // Replies to clients. RESULT is also the reply to a peer RPC.
 export const VALUE = 0x20;
@@ -39,6 +43,7 @@ export const ABSENT = 0x21;
 export const DONE = 0x22;
 export const RESULT = 0x23;
 export const EVENT = 0x24;
+export const MESSAGE = 0x25;
 
 // Cluster configuration, between peers.
 /** FREEZE and RELEASE are obsolete. Version 0.1.0 used them, when nodes could join only an empty cluster. */
@@ -138,6 +143,10 @@ const NAMES: Record<number, string> = {
   [WATCH]: 'WATCH',
   [UNWATCH]: 'UNWATCH',
   [EVENT]: 'EVENT',
+  [EVAL]: 'EVAL',
+  [POST]: 'POST',
+  [SUBSCRIBE]: 'SUBSCRIBE',
+  [MESSAGE]: 'MESSAGE',
   [FORM]: 'FORM',
   [FREEZE]: 'FREEZE',
   [RELEASE]: 'RELEASE',

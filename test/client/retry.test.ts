@@ -7,6 +7,7 @@ const TABLE: Readonly<Record<ErrorCode, 'never' | 'elsewhere' | 'soon'>> = {
   BAD_REQUEST: 'never',
   TOO_LARGE: 'never',
   WRONG_TYPE: 'never',
+  SCRIPT_FAILED: 'never',
   UNKNOWN_TYPE: 'never',
   JOIN_REFUSED: 'never',
   AUTH_REQUIRED: 'never',

@@ -19,7 +19,7 @@ import { WriteRequest } from '../../src/replication/coordinator/write-request.js
 import { Replica } from '../../src/replication/replica/replica.js';
 import { ServiceSession } from '../../src/service/session.js';
 import { TransactionView } from '../../src/transactions/view.js';
-import { EVENT, RESULT, STATUS, WATCH } from '../../src/wire/message-type.js';
+import { EVAL, EVENT, MESSAGE, POST, RESULT, STATUS, SUBSCRIBE, WATCH } from '../../src/wire/message-type.js';
 import { Outbox } from '../../src/wire/outbox.js';
 import { ReplyWriter } from '../../src/wire/resp/reply-writer.js';
 import { Cluster } from '../support/cluster.js';
@@ -159,6 +159,20 @@ const NATIVE: readonly (readonly [where: string, ask: (client: FrameClient) => P
       'a watch event',
       (client) => client.call(WATCH, { key: Buffer.from('k') }),
       [Outbox, 'begin', (type) => type === EVENT],
+    ],
+    [
+      'a script',
+      (client) => client.call(EVAL, { source: Buffer.from('return'), keys: [], args: [] }),
+      [ServiceSession, 'transact'],
+    ],
+    [
+      'a published message',
+      async (client) => {
+        const channel = Buffer.from('c');
+        await client.call(SUBSCRIBE, { channels: [channel] });
+        return client.call(POST, { channel, payload: channel });
+      },
+      [Outbox, 'begin', (type) => type === MESSAGE],
     ],
   ];
 

@@ -69,6 +69,7 @@ import { writeError } from '../../src/wire/error-message.js';
 import * as type from '../../src/wire/message-type.js';
 import type { Outbox } from '../../src/wire/outbox.js';
 import { type Prover, transcriptBytes } from '../../src/wire/peer-login-messages.js';
+import { writeMessage } from '../../src/wire/pubsub-messages.js';
 import {
   writeApplied,
   writePing,
@@ -256,6 +257,10 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
     type.EVENT,
     stateBody({ key: KEY, value: text('Ada'), expiryMs: 0, version: { time: TIME, node: NODE } }, true),
   ),
+  EVAL: map(type.EVAL, { source: text('return'), keys: [], args: [] }),
+  POST: map(type.POST, { channel: text('news'), payload: text('Ada') }),
+  SUBSCRIBE: map(type.SUBSCRIBE, { patterns: [text('n*')] }),
+  MESSAGE: (outbox) => writeMessage(outbox, ID, { channel: text('news'), pattern: 1, payload: text('Ada') }),
   UNWATCH: (outbox) => void outbox.begin(type.UNWATCH, 0, ID, 0, 0),
   STATUS: map(type.STATUS, {}),
   'RESULT (to STATUS)': map(type.RESULT, { name: 'n1', address: '10.0.0.1:7400' }),

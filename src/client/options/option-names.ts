@@ -7,6 +7,7 @@
  *   overwrite an existing value. So is `db`, which only `connect` takes.
  */
 import { definite, type KvError } from '../../base/errors.js';
+import type { EvalOptions, SubscribeOptions } from './messaging-options.js';
 import type {
   ConnectOptions,
   ExpireOptions,
@@ -48,6 +49,8 @@ const SCAN: Names<ScanOptions> = {
 const WATCH: Names<WatchOptions> = { values: true, signal: true, onSynced: true };
 const LOG_LEVEL: Names<LogLevelOptions> = { ...OPERATION, level: true };
 const REPAIR: Names<RepairOptions> = { slot: true, signal: true };
+const SUBSCRIBE: Names<SubscribeOptions> = { onGap: true, bufferBytesMax: true, signal: true };
+const EVAL: Names<EvalOptions> = { keys: true, args: true, readOnly: true, ...OPERATION };
 const CONNECT: Names<ConnectOptions> = {
   timeoutMs: true,
   connectTimeoutMs: true,
@@ -78,6 +81,10 @@ const NAMES = {
   watchPrefix: { prefix: true, ...WATCH },
   logLevel: LOG_LEVEL,
   repair: REPAIR,
+  subscribe: SUBSCRIBE,
+  subscribeTopics: { channels: true, patterns: true, ...SUBSCRIBE },
+  eval: EVAL,
+  script: { readOnly: true },
   add: OPERATION,
   remove: OPERATION,
   ask: OPERATION,
@@ -91,7 +98,11 @@ const REJECTED: Partial<Record<keyof typeof NAMES, readonly string[]>> = {
   add: ['if', 'keepExpiry', 'ttlMs', 'expiresAtMs'],
   remove: ['if'],
   watch: ['prefix'],
-  transaction: ['if', 'keepExpiry', 'ttlMs', 'expiresAtMs'],
+  transaction: ['if', 'keepExpiry', 'ttlMs', 'expiresAtMs', 'readOnly'],
+  subscribe: ['channels', 'patterns', 'prefix'],
+  subscribeTopics: ['prefix'],
+  eval: ['if', 'keepExpiry', 'ttlMs', 'expiresAtMs'],
+  script: ['keys', 'args', 'timeoutMs', 'signal'],
 };
 
 /** The options of all operations. */
@@ -117,6 +128,9 @@ const ALIASES: Readonly<Record<string, string>> = {
   user: 'username',
   pass: 'password',
   ssl: 'tls',
+  arguments: 'args',
+  channel: 'channels',
+  pattern: 'patterns',
   database: 'db',
   match: 'prefix',
   count: 'pageSize',

@@ -1,4 +1,4 @@
-/** Converts the reply of a command on collections to JavaScript values. */
+/** Converts the reply of a command on collections, or of a script, to JavaScript values. */
 import type { Reply } from '../../wire/resp/reply-reader.js';
 
 /**
@@ -28,6 +28,8 @@ export function bufferReply(reply: Reply): CommandBufferReply {
 
 function numberOf(reply: Reply): number | bigint | null {
   if (reply.type === 'double') return Number(reply.text.replace('inf', 'Infinity'));
+  if (reply.type === 'boolean') return Number(reply.value);
+  if (reply.type === 'bigNumber') return BigInt(reply.text);
   if (reply.type !== 'integer') return null;
   return Number.isSafeInteger(Number(reply.value)) ? Number(reply.value) : reply.value;
 }

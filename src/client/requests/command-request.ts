@@ -85,9 +85,7 @@ export function onlyKeyOf({ name, keys }: Command): Uint8Array | undefined {
 export function commandRequest(checked: Command, timeoutMs: number): Request {
   const { name: command, args, keys, isRead, options, expiry } = checked;
   const [key] = keys;
-  const bodyBytes = sizeOfArguments(args);
-  // A node closes the connection at an oversized frame.
-  if (bodyBytes > VALUE_BYTES_MAX) throw tooLarge(`${bodyBytes} bytes`, VALUE_BYTES_MAX);
+  const bodyBytes = requestSizeOf(args);
   const readReply = (body: Body | undefined) => replyIn(body, command);
   let request: Request;
   if (isRead || SEVERAL_KEYS.has(command) || key === undefined) {
@@ -114,7 +112,7 @@ export function commandKeyIndexes(command: string, args: readonly Uint8Array[]):
   return keyIndexesIn(SEVERAL_KEYS.get(command) ?? ONE_KEY, args);
 }
 
-function argumentBytes(given: CommandArgument, index: number): Uint8Array {
+export function argumentBytes(given: CommandArgument, index: number): Uint8Array {
   if (isBytesLike(given)) return toBytes(given);
   if (typeof given === 'bigint' || (typeof given === 'number' && !Number.isNaN(given)))
     return toBytes(numberText(given));
@@ -132,6 +130,13 @@ export function numberText(value: number | bigint): string {
 /** An upper bound on their encoded size. */
 export function sizeOfArguments(args: readonly Uint8Array[]): number {
   return args.reduce((sum, arg) => sum + arg.length + ARGUMENT_OVERHEAD_BYTES, 0);
+}
+
+/** @throws KvError `TOO_LARGE`, because a node closes the connection at an oversized frame. */
+export function requestSizeOf(args: readonly Uint8Array[]): number {
+  const bodyBytes = sizeOfArguments(args);
+  if (bodyBytes > VALUE_BYTES_MAX) throw tooLarge(`${bodyBytes} bytes`, VALUE_BYTES_MAX);
+  return bodyBytes;
 }
 
 function tooLarge(size: string, limit: number): Error {

@@ -6,7 +6,7 @@
 import { DATABASES_FEATURE, databaseOf, storedKey, storedLengthProblem } from '../../base/databases.js';
 import type { KvError } from '../../base/errors.js';
 import type { Body } from '../../wire/body.js';
-import { CHANGE, COMMAND, DELETE, GET, OWNERS, SCAN, SET, TRANSACT } from '../../wire/message-type.js';
+import { CHANGE, COMMAND, DELETE, EVAL, GET, OWNERS, SCAN, SET, TRANSACT } from '../../wire/message-type.js';
 import type { Request } from '../transport/request.js';
 import { commandKeyIndexes } from './command-request.js';
 import type { Step } from './transaction-requests.js';
@@ -26,6 +26,11 @@ export function enterDatabase(request: Request, db: number): KvError | undefined
       return noteKey(request, request.key);
     case TRANSACT:
       return enterBody(request, db, storedTransaction);
+    case EVAL:
+      // A script sees user keys, and builds others from them. The request's key only routes it.
+      request.body = { ...request.body, db };
+      if (request.key.length > 0) request.key = storedKey(db, request.key);
+      return undefined;
     case COMMAND:
       return enterBody(request, db, storedCommand);
     case SCAN:

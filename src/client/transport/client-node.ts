@@ -132,6 +132,11 @@ export class ClientNode implements RouteNode {
     return this.#up[0];
   }
 
+  /** Whether the connection responds, and still takes new requests. */
+  isReadyOn(connection: NodeConnection): boolean {
+    return !connection.isSuspect && this.#up.includes(connection);
+  }
+
   /** For a request that names this node, such as for its status while it joins. */
   pinnedConnection(): NodeConnection | undefined {
     return this.connection() ?? this.#outsider;

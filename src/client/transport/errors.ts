@@ -2,7 +2,7 @@
 import { showStoredKey } from '../../base/databases.js';
 import { definite, indefinite, KvError, messageOf } from '../../base/errors.js';
 import { type Body, stringField } from '../../wire/body.js';
-import { CHANGE, COMMAND, RING, TRANSACT, typeName } from '../../wire/message-type.js';
+import { CHANGE, COMMAND, EVAL, POST, RING, TRANSACT, typeName } from '../../wire/message-type.js';
 import type { Request } from './request.js';
 import { knownCode } from './retry.js';
 
@@ -39,6 +39,7 @@ function showText(text: string, isTruncated: boolean): string {
 export function showRequest(request: Request): string {
   if (request.type === TRANSACT) return 'the transaction';
   if (request.type === RING) return 'cluster discovery';
+  if (request.type === POST) return `PUBLISH ${showUserKey(request.body!.channel as Uint8Array)}`;
   const { command, op } = request.body ?? {};
   const hasName = request.type === CHANGE || request.type === COMMAND;
   const name = hasName ? String(command ?? op).toUpperCase() : typeName(request.type);
@@ -58,6 +59,8 @@ export function replyError(body: Body | undefined, request: Request, node: strin
 /** What a node lacks, if its error shows that it is older than this library. */
 function missingFeature({ type, body }: Request, { code, message }: KvError): string | undefined {
   if (type === TRANSACT && code === 'UNKNOWN_TYPE') return 'transactions';
+  if (type === EVAL && code === 'UNKNOWN_TYPE') return 'scripts for this library';
+  if (type === POST && code === 'UNKNOWN_TYPE') return 'pub/sub for this library';
   const isUnknown = code === 'UNKNOWN_TYPE' || message.startsWith('unknown atomic operation');
   const isOnCollection = body?.command !== undefined || body?.op === 'setCollection';
   return isUnknown && isOnCollection ? 'hashes, sets, sorted sets and lists' : undefined;
@@ -145,7 +148,7 @@ function hadNoEffect(request: Request): boolean {
 function indeterminateSuffix(request: Request): string {
   if (request.isRead) return '';
   // Reading the key cannot reveal whether an atomic operation, such as one increment among many, was applied.
-  const canBeRead = request.key.length > 0 && ![CHANGE, TRANSACT, COMMAND].includes(request.type);
+  const canBeRead = request.key.length > 0 && ![CHANGE, TRANSACT, COMMAND, EVAL].includes(request.type);
   return `; it may have taken effect${canBeRead ? ': read the key to find out' : ''}`;
 }
 

@@ -12,7 +12,7 @@ import type { Address } from '../../ports/network.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { buildRing, type Ring } from '../../ring/ring.js';
 import { slotOf } from '../../ring/slot.js';
-import { CHANGE } from '../../wire/message-type.js';
+import { CHANGE, POST } from '../../wire/message-type.js';
 import { ClientNode, type NodeListener, type NodeSettings } from './client-node.js';
 import type { NodeConnection, Welcome } from './node-connection.js';
 import { Proximity } from './proximity.js';
@@ -56,6 +56,8 @@ export class NodePool {
   #roundRobin = 0;
   /** The same among equally near nodes. */
   #turn = 0;
+  /** Published messages keep their order by staying on one connection. */
+  #publishing: NodeConnection | undefined;
   #isClosed = false;
 
   constructor(seeds: readonly Address[], hasher: KeyHasher, settings: PoolSettings, listener: NodeListener) {
@@ -85,6 +87,19 @@ export class NodePool {
   /** The connection for `request`; undefined if no eligible node is connected. */
   route(request: Request, nowMs: number): NodeConnection | undefined {
     if (request.pinned !== undefined) return request.pinned.pinnedConnection();
+    if (request.type !== POST) return this.#bestConnection(request, nowMs);
+    const last = this.#publishing;
+    if (
+      last === undefined ||
+      last.inFlight === 0 ||
+      last.node === request.avoid ||
+      !last.node.isReadyOn(last)
+    )
+      this.#publishing = this.#bestConnection(request, nowMs);
+    return this.#publishing;
+  }
+
+  #bestConnection(request: Request, nowMs: number): NodeConnection | undefined {
     const owners = this.#ownersOf(request);
     const node = this.#choose(request, owners);
     const { avoid } = request;

@@ -1,7 +1,7 @@
 /** Writes a request's frame into a connection's outbox. */
 import { type Body, writeBody } from '../../wire/body.js';
 import { writeDelete, writeGet, writeSet } from '../../wire/client-messages.js';
-import { CHANGE, COMMAND, DELETE, FLAG_FALLBACK, GET, SET, TRANSACT } from '../../wire/message-type.js';
+import { CHANGE, COMMAND, DELETE, EVAL, FLAG_FALLBACK, GET, SET, TRANSACT } from '../../wire/message-type.js';
 import type { Outbox } from '../../wire/outbox.js';
 import { isFallback } from './legacy-id.js';
 import type { Request } from './request.js';
@@ -48,6 +48,7 @@ export function writeRequest(outbox: Outbox, request: Request, leftMs: number, i
       );
       break;
     case COMMAND:
+    case EVAL:
     case TRANSACT: {
       // The request's key only routes it.
       const budget = Math.ceil(budgetMs * TRANSACT_BUDGET_SHARE);

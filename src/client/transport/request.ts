@@ -10,7 +10,17 @@
 import type { KvError } from '../../base/errors.js';
 import type { Body } from '../../wire/body.js';
 import type { Frame } from '../../wire/frame.js';
-import { CHANGE, CHANGE_CLUSTER, COMMAND, DELETE, RESTORE, SET, TRANSACT } from '../../wire/message-type.js';
+import {
+  CHANGE,
+  CHANGE_CLUSTER,
+  COMMAND,
+  DELETE,
+  EVAL,
+  POST,
+  RESTORE,
+  SET,
+  TRANSACT,
+} from '../../wire/message-type.js';
 import type { OpenRequest } from '../../wire/request-issuer.js';
 import type { ClientNode } from './client-node.js';
 import type { LegacyId } from './legacy-id.js';
@@ -44,7 +54,17 @@ export interface NodeFeature {
 export const NO_SLOT = -1;
 
 const NO_BYTES = new Uint8Array(0);
-const WRITES: readonly number[] = [SET, DELETE, CHANGE, CHANGE_CLUSTER, RESTORE, TRANSACT, COMMAND];
+const WRITES: readonly number[] = [
+  SET,
+  DELETE,
+  CHANGE,
+  CHANGE_CLUSTER,
+  RESTORE,
+  TRANSACT,
+  COMMAND,
+  EVAL,
+  POST,
+];
 
 export class Request {
   // Arguments.
@@ -68,7 +88,7 @@ export class Request {
   body: Body | undefined = undefined;
   /** TRANSACT and commands: the size of the body, which counts towards the in-flight byte limit. */
   bodyBytes = 0;
-  /** TRANSACT, COMMAND: it writes nothing. */
+  /** TRANSACT, COMMAND, EVAL: it writes nothing. */
   isReadOnly = false;
   /** The newest feature that it uses. It must not reach a node without it, which would misread it. */
   feature: NodeFeature | undefined = undefined;

@@ -19,6 +19,7 @@ const RETRY_CLASS: Readonly<Record<ErrorCode, RetryClass>> = {
   BAD_REQUEST: 'never',
   TOO_LARGE: 'never',
   WRONG_TYPE: 'never',
+  SCRIPT_FAILED: 'never',
   UNKNOWN_TYPE: 'never',
   JOIN_REFUSED: 'never',
   AUTH_REQUIRED: 'never',

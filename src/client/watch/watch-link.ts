@@ -1,6 +1,6 @@
 /**
- * The connection that carries a client's watches to one node. It is separate from those for requests, so a long listing
- * never delays a reply. A link is used once: after any failure its watches continue on a new one.
+ * The connection that carries a client's watches, or its subscriptions, to one node. It is separate from those for requests,
+ * so a long listing never delays a reply. A link is used once: after any failure its watches continue on a new one.
  *
  * A watch may be silent for days, so the link pings its node to notice a dead machine.
  */
@@ -8,20 +8,20 @@ import { definite, KvError } from '../../base/errors.js';
 import type { Address } from '../../ports/network.js';
 import { frameBody, writeBody } from '../../wire/body.js';
 import type { Frame } from '../../wire/frame.js';
-import { ERROR, EVENT, PING, typeName, UNWATCH, WATCH } from '../../wire/message-type.js';
+import { ERROR, PING, typeName, UNWATCH } from '../../wire/message-type.js';
 import type { ClientNode, NodeListener } from '../transport/client-node.js';
 import { noClusterError, parseError } from '../transport/errors.js';
 import type { NodeConnection, Welcome } from '../transport/node-connection.js';
 import type { NodePool } from '../transport/node-pool.js';
-import type { WatchStream } from './watch-stream.js';
+import type { Stream } from './stream.js';
 
 /** A node that is silent for this many ticks is given up. Unlike elapsed time, ticks stop while the client stalls. */
 const SILENT_TICKS_MAX = 3;
 
 export interface LinkListener {
   /** The node has refused or ended one watch. */
-  onWatchFailed(link: WatchLink, stream: WatchStream, error: KvError): void;
-  onLinkFailed(link: WatchLink, streams: readonly WatchStream[], error: KvError): void;
+  onWatchFailed(link: WatchLink, stream: Stream, error: KvError): void;
+  onLinkFailed(link: WatchLink, streams: readonly Stream[], error: KvError): void;
 }
 
 export class WatchLink implements NodeListener {
@@ -29,8 +29,8 @@ export class WatchLink implements NodeListener {
   readonly #node: ClientNode;
   readonly #pool: NodePool;
   readonly #listener: LinkListener;
-  readonly #streams = new Map<number, WatchStream>();
-  readonly #ids = new Map<WatchStream, number>();
+  readonly #streams = new Map<number, Stream>();
+  readonly #ids = new Map<Stream, number>();
   #lastId = 0;
   #heardMs = 0;
   #silentTicks = 0;
@@ -47,11 +47,11 @@ export class WatchLink implements NodeListener {
     return this.#streams.size === 0;
   }
 
-  get streams(): WatchStream[] {
+  get streams(): Stream[] {
     return [...this.#ids.keys()];
   }
 
-  add(stream: WatchStream): void {
+  add(stream: Stream): void {
     do this.#lastId = (this.#lastId % 0xffffffff) + 1;
     while (this.#streams.has(this.#lastId));
     this.#streams.set(this.#lastId, stream);
@@ -59,11 +59,11 @@ export class WatchLink implements NodeListener {
     this.#sendWatch(stream, stream.open());
   }
 
-  grant(stream: WatchStream, credit: number): void {
+  grant(stream: Stream, credit: number): void {
     this.#sendWatch(stream, { credit });
   }
 
-  remove(stream: WatchStream): void {
+  remove(stream: Stream): void {
     const id = this.#ids.get(stream);
     if (id === undefined) return;
     this.#ids.delete(stream);
@@ -98,9 +98,8 @@ export class WatchLink implements NodeListener {
   onReply(connection: NodeConnection, frame: Frame): void {
     const stream = this.#streams.get(frame.id);
     if (stream === undefined) return;
-    const body = frameBody(frame);
-    if (frame.type === EVENT && body !== undefined && stream.onEvent(body, frame.bodyLength)) return;
-    const error = frame.type === ERROR ? parseError(body) : undefined;
+    if (frame.type !== ERROR && stream.onFrame(frame)) return;
+    const error = frame.type === ERROR ? parseError(frameBody(frame)) : undefined;
     if (error === undefined) {
       const message = `${connection.label} sent a malformed or unexpected ${typeName(frame.type)}`;
       return connection.fail(definite('PROTOCOL', message));
@@ -108,7 +107,9 @@ export class WatchLink implements NodeListener {
     // The user was deleted or disabled. It may be back, but only for a new login.
     if (error.code === 'AUTH_REQUIRED') return connection.fail(error);
     const isTooOld = error.code === 'UNKNOWN_TYPE';
-    const cause = isTooOld ? 'this node runs a release without watches; upgrade all nodes' : error.message;
+    const cause = isTooOld
+      ? `this node runs a release without ${stream.feature}; upgrade all nodes`
+      : error.message;
     const message = `${cause} [${stream.spec.label} at ${connection.label}]`;
     this.#ids.delete(stream);
     this.#streams.delete(frame.id);
@@ -124,8 +125,8 @@ export class WatchLink implements NodeListener {
   }
 
   /** Sends nothing until the connection is up. */
-  #sendWatch(stream: WatchStream, body: object): void {
+  #sendWatch(stream: Stream, body: object): void {
     const [id, connection] = [this.#ids.get(stream), this.#node.connection()];
-    if (id !== undefined && connection !== undefined) writeBody(connection.outbox, WATCH, id, body);
+    if (id !== undefined && connection !== undefined) writeBody(connection.outbox, stream.type, id, body);
   }
 }

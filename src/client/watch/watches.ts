@@ -4,7 +4,7 @@
  *
  * A watch that has never had a complete listing gives up once it has failed on every node. An established one retries
  * through any outage, and gives up only after repeated refusals, such as by another cluster at its nodes' addresses.
- * Without watches there is no timer and no link.
+ * Without watches there is no timer and no link. A second instance does the same for subscriptions.
  */
 import { definite, type KvError } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
@@ -16,8 +16,8 @@ import { Alarm } from '../timing/alarm.js';
 import type { ClientNode } from '../transport/client-node.js';
 import type { NodePool } from '../transport/node-pool.js';
 import { isPermanent, isRefusal, reconnectDelayMs } from '../transport/retry.js';
+import type { Stream, StreamTransport } from './stream.js';
 import { type LinkListener, WatchLink } from './watch-link.js';
-import type { WatchStream, WatchTransport } from './watch-stream.js';
 
 const TICK_MS = 1000;
 /** Attempts beyond one per node, for errors that pass. */
@@ -26,21 +26,21 @@ const EXTRA_ATTEMPTS = 2;
 const AWAY_MS_FIRST = 10_000;
 const AWAY_MS_MAX = 300_000;
 
-export class Watches implements WatchTransport, LinkListener {
+export class Watches implements StreamTransport, LinkListener {
   readonly #clock: Clock;
   readonly #random: Random;
   #pool!: NodePool;
   #ring!: RingObserver;
-  readonly #streams = new Set<WatchStream>();
+  readonly #streams = new Set<Stream>();
   /** Watches between two attempts. They retry together, so an outage costs one connection attempt per round. */
-  readonly #waiting = new Set<WatchStream>();
+  readonly #waiting = new Set<Stream>();
   readonly #links = new Map<Address, WatchLink>();
   /** The link that takes new watches. */
   #current: WatchLink | undefined;
   readonly #failedAtMs = new Map<Address, number>();
   readonly #retry: Alarm;
   readonly #tick: Alarm;
-  readonly #aborts = new AbortWatch<WatchStream>(abort);
+  readonly #aborts = new AbortWatch<Stream>(abort);
   #awayMs = AWAY_MS_FIRST;
   #isClosed = false;
 
@@ -57,7 +57,7 @@ export class Watches implements WatchTransport, LinkListener {
     this.#ring = ring;
   }
 
-  start(stream: WatchStream): void {
+  start(stream: Stream): void {
     const { signal, label } = stream.spec;
     if (signal?.aborted) return abort(stream);
     if (this.#isClosed)
@@ -67,11 +67,11 @@ export class Watches implements WatchTransport, LinkListener {
     this.#link().add(stream);
   }
 
-  grant(stream: WatchStream, credit: number): void {
+  grant(stream: Stream, credit: number): void {
     for (const link of this.#links.values()) link.grant(stream, credit);
   }
 
-  stop(stream: WatchStream): void {
+  stop(stream: Stream): void {
     const { signal } = stream.spec;
     if (signal !== undefined) this.#aborts.remove(signal, stream);
     this.#streams.delete(stream);
@@ -88,24 +88,24 @@ export class Watches implements WatchTransport, LinkListener {
     this.#tick.cancel();
   }
 
-  onWatchFailed(link: WatchLink, stream: WatchStream, error: KvError): void {
+  onWatchFailed(link: WatchLink, stream: Stream, error: KvError): void {
     if (isPermanent(error)) return stream.end(error);
     this.#avoid(link);
     this.#retryLater(stream, error);
   }
 
-  onLinkFailed(link: WatchLink, streams: readonly WatchStream[], error: KvError): void {
+  onLinkFailed(link: WatchLink, streams: readonly Stream[], error: KvError): void {
     this.#drop(link);
     this.#avoid(link);
     for (const stream of streams) this.#retryLater(stream, error);
   }
 
-  #retryLater(stream: WatchStream, error: KvError): void {
+  #retryLater(stream: Stream, error: KvError): void {
     stream.failures++;
     if (isRefusal(error)) stream.refusals++;
     // A member has accepted the watch, and will serve it once it has a quorum again.
     else if (error.code === 'QUORUM_UNAVAILABLE') stream.refusals = 0;
-    const attempts = stream.hasSynced ? stream.refusals : stream.failures;
+    const attempts = stream.wasEstablished ? stream.refusals : stream.failures;
     if (attempts >= this.#pool.nodes.length + EXTRA_ATTEMPTS)
       return stream.end(definite(error.code, error.message, error.cause));
     const nowMs = this.#clock.monotonicMs();
@@ -185,6 +185,6 @@ export class Watches implements WatchTransport, LinkListener {
   }
 }
 
-function abort(stream: WatchStream): void {
+function abort(stream: Stream): void {
   stream.end(definite('ABORTED', `${stream.spec.label} was aborted`, stream.spec.signal?.reason));
 }

@@ -21,9 +21,11 @@ import {
   CHANGE,
   CHANGE_CLUSTER,
   COMMAND,
+  EVAL,
   FLAG_FALLBACK,
   LOG_LEVEL,
   OWNERS,
+  POST,
   REPAIR,
   RESTORE,
   RING,
@@ -33,12 +35,14 @@ import {
   typeName,
 } from '../../wire/message-type.js';
 import { parseRequestId } from '../../wire/request-id.js';
-import type { GatewayHost } from '../host.js';
+import type { RedisHost } from '../redis/host.js';
 import { command } from './command.js';
+import { evaluate } from './eval.js';
 import { operationFrom } from './operations.js';
+import { publish } from './publish.js';
 import { transact } from './transact.js';
 
-export interface NativeHost extends GatewayHost {
+export interface NativeHost extends RedisHost {
   /**
    * Parses the `id` that released clients send, and returns it with the timeout that it allows.
    * @throws KvError
@@ -83,6 +87,8 @@ const SCAN_LIMIT_MAX = 10_000;
 export const NATIVE_REQUESTS: ReadonlyMap<number, (request: NativeRequest) => Promise<Body>> = new Map([
   [CHANGE, change],
   [TRANSACT, async ({ host, store, claims, frame }) => transact(host, store, claims, bodyOf(frame))],
+  [EVAL, async ({ host, store, frame }) => evaluate(host, store, bodyOf(frame))],
+  [POST, async ({ host, store, frame }) => publish(host, store, bodyOf(frame))],
   [COMMAND, async ({ host, store, frame }) => command(host, store, bodyOf(frame))],
   [SCAN, scan],
   [BACKUP, backup],

@@ -45,12 +45,14 @@ import {
   PONG,
   RESULT,
   SET,
+  SUBSCRIBE,
   typeName,
   UNWATCH,
   WATCH,
 } from '../../wire/message-type.js';
 import { ConnectionMemory } from '../connection-memory.js';
 import { NATIVE_REQUESTS, type NativeHost } from './requests.js';
+import { NativeSubscriptions } from './subscriptions.js';
 import { NativeWatches } from './watches.js';
 
 const IN_FLIGHT_MAX = 4096;
@@ -75,8 +77,8 @@ export class NativeSession implements FrameConsumer, Responder {
   readonly #claims: ClientClaims;
   readonly #onOtherFrame: OtherFrames;
   readonly #key = new KeyRef();
-  /** Created by the first WATCH. */
-  #watches: NativeWatches | undefined;
+  /** The first WATCH or SUBSCRIBE decides, because the memory budget treats their events differently. */
+  #streams: NativeWatches | NativeSubscriptions | undefined;
   #inFlight = 0;
   #isPaused = false;
   #isRecheckScheduled = false;
@@ -94,6 +96,7 @@ export class NativeSession implements FrameConsumer, Responder {
     this.#claims = host.service.openClaims(this.#store);
     const { connection, outbox } = channel;
     const disconnect = (): void => {
+      if (this.#streams instanceof NativeSubscriptions) host.service.pubsub.counters.slowSubscribers++;
       outbox.close();
       connection.destroy();
     };
@@ -122,7 +125,7 @@ export class NativeSession implements FrameConsumer, Responder {
   /** For graceful shutdown: rejects new requests, and closes with an error frame once those in flight are answered. */
   finish(): void {
     this.#isShuttingDown = true;
-    this.#watches?.closeAll();
+    this.#streams?.closeAll();
     this.#endIfDone();
   }
 
@@ -156,18 +159,29 @@ export class NativeSession implements FrameConsumer, Responder {
         return this.#onDelete(frame);
       case PING:
         if (this.#refuseWithoutLogin(frame)) return;
+        if (this.#streams instanceof NativeSubscriptions) this.#streams.review();
         this.channel.outbox.begin(PONG, 0, frame.id, 0, 0);
         return;
       case WATCH:
-        if (this.#refuseWithoutLogin(frame)) return;
-        this.#watches ??= new NativeWatches(this.channel, this.#store, this.#clock, this.memory);
-        return this.#watches.onWatch(frame);
+      case SUBSCRIBE:
+        return this.#onStreamRequest(frame);
       case UNWATCH:
-        if (!this.#refuseWithoutLogin(frame)) this.#watches?.close(frame.id);
+        if (!this.#refuseWithoutLogin(frame)) this.#streams?.close(frame.id);
         return;
       default:
         this.#onRequest(frame);
     }
+  }
+
+  #onStreamRequest(frame: Frame): void {
+    if (this.#refuseWithoutLogin(frame)) return;
+    const isWatch = frame.type === WATCH;
+    this.#streams ??= isWatch
+      ? new NativeWatches(this.channel, this.#store, this.#clock, this.memory)
+      : new NativeSubscriptions(this.#host, this.channel.outbox, this.#store, this.memory);
+    if (isWatch && this.#streams instanceof NativeWatches) this.#streams.onWatch(frame);
+    else if (!isWatch && this.#streams instanceof NativeSubscriptions) this.#streams.onSubscribe(frame);
+    else this.refuse(frame, 'BAD_REQUEST', 'watches and subscriptions need separate connections');
   }
 
   #onRequest(frame: Frame): void {
@@ -249,7 +263,7 @@ export class NativeSession implements FrameConsumer, Responder {
   onDrain(): void {
     this.memory.measureSent();
     this.#resumeIfIdle();
-    this.#watches?.onDrain();
+    if (this.#streams instanceof NativeWatches) this.#streams.onDrain();
   }
 
   /** The client has half-closed the connection. It is closed once all requests are answered. */
@@ -262,7 +276,7 @@ export class NativeSession implements FrameConsumer, Responder {
     // Requests in flight continue, and the outbox drops their responses. Reads that wait for memory are dropped.
     this.memory.close();
     this.#claims.close();
-    this.#watches?.closeAll();
+    this.#streams?.closeAll();
   }
 
   // Responder callbacks, called by the service.
@@ -390,7 +404,7 @@ export class NativeSession implements FrameConsumer, Responder {
     // This is the final frame. The client may resend any unanswered request to another node.
     if (this.#isShuttingDown && this.#inFlight === 0) return this.channel.refuse(0, stoppingError());
     if (!this.#hasEnded || this.#isPaused || this.#inFlight > 0) return;
-    this.#watches?.closeAll();
+    this.#streams?.closeAll();
     this.channel.outbox.flush();
     this.channel.connection.end();
   }

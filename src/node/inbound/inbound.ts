@@ -7,7 +7,6 @@ import { InboundConnection } from '../../gateway/inbound-connection.js';
 import type { NativeHost } from '../../gateway/native/requests.js';
 import { Clients } from '../../gateway/redis/clients/clients.js';
 import { Failover } from '../../gateway/redis/clients/failover.js';
-import type { RedisHost } from '../../gateway/redis/host.js';
 import type { Scripts } from '../../gateway/redis/scripts/scripts.js';
 import { LatencyMonitor } from '../../gateway/redis/statistics/latency-monitor.js';
 import { Statistics } from '../../gateway/redis/statistics/statistics.js';
@@ -43,7 +42,7 @@ export class Inbound {
   readonly #membershipFrames: MembershipFrames;
   readonly #failover: Failover;
   /** The node's interface to the gateways of all protocols. */
-  readonly host: NativeHost & RedisHost & HttpHost;
+  readonly host: NativeHost & HttpHost;
 
   constructor(options: InboundOptions) {
     this.#options = options;
@@ -139,7 +138,7 @@ export class Inbound {
     for (const connection of this.#connections) connection.destroy();
   }
 
-  #gatewayHost(service: Service): NativeHost & RedisHost & HttpHost {
+  #gatewayHost(service: Service): NativeHost & HttpHost {
     const { options, ports, parts, address } = this.#options;
     const { clock, random, log, hasher, usage } = ports;
     const { name, software, fsync, storage, cacheBytes } = options;

@@ -4,13 +4,14 @@ import { latin1 } from '../../base/bytes.js';
 import { userKey } from '../../base/databases.js';
 import { definite, type KvError } from '../../base/errors.js';
 import type { Log, LogFields } from '../../ports/log.js';
+import type { TopicKind } from '../pubsub/topics.js';
 import type { Authenticator } from './authenticator.js';
 import { type KeyAccess, READ, WRITE } from './key-access.js';
 import { type KeyDenial, keyDenial } from './key-denial.js';
 import { type Permission, SELECT } from './permission.js';
 import { ANONYMOUS, type Caller, OBSERVER, type Principal } from './principal.js';
 
-/** Of a denied key, in the denial log. */
+/** Of a denied key or channel, in the denial log. */
 const KEY_BYTES_LOGGED = 128;
 
 export class CallerAccess {
@@ -104,6 +105,13 @@ export class CallerAccess {
     return this.loginProblem() ?? this.#deny('key', '*', `to ${access === READ ? 'read' : 'write'} all keys`);
   }
 
+  /** The error for a caller that may not use the channel or pattern. The denial is recorded. */
+  topicProblem(kind: TopicKind, name: string): KvError | undefined {
+    if (this.principal.grants?.allowsTopic(kind, name) === true) return undefined;
+    const shown = name.slice(0, KEY_BYTES_LOGGED);
+    return this.loginProblem() ?? this.#deny('channel', shown, `to use the ${kind} ${JSON.stringify(shown)}`);
+  }
+
   /** Whether a listing may show the stored key to this caller. */
   maySee(key: Uint8Array): boolean {
     return this.mayAccess(READ, key);
@@ -136,7 +144,7 @@ export class CallerAccess {
     return this.#deny('command', name, `to run the '${name}' command`);
   }
 
-  #deny(reason: 'command' | 'key', object: string, what: string): KvError {
+  #deny(reason: 'command' | 'key' | 'channel', object: string, what: string): KvError {
     this.recordDenial(reason, object);
     return definite('PERMISSION_DENIED', `the user ${this.principal.name} has no permission ${what}`);
   }

@@ -48,6 +48,9 @@ export const DEL = permission('del', 'keyspace', 'write', 'slow');
 export const SCAN = permission('scan', 'keyspace', 'read', 'slow');
 /** Every use of databases 1 to 15 needs it. */
 export const SELECT = permission('select', 'fast', 'connection');
+export const PUBLISH = permission('publish', 'pubsub', 'fast');
+export const SUBSCRIBE = permission('subscribe', 'pubsub', 'slow');
+export const PSUBSCRIBE = permission('psubscribe', 'pubsub', 'slow');
 export const COUNT_KEYS = permission('dbsize', 'keyspace', 'read', 'fast');
 /** Everything that describes the node or the cluster without changing it, including metrics. */
 export const STATUS = permission('quoral|status', 'read', 'slow');

@@ -32,8 +32,9 @@ export class Announcer {
     return this.#acknowledged;
   }
 
-  onLinkUp(link: Link): void {
-    void this.#send(
+  /** Resolves like {@link onChange}. */
+  onLinkUp(link: Link): Promise<unknown> {
+    return this.#send(
       [link],
       this.#interestsIn((kind) => this.#local.of(kind).keys()),
     );

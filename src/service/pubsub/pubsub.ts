@@ -66,6 +66,10 @@ export class PubSub {
   ];
   /** Totals since the start. Gateways count `slowSubscribers`. */
   readonly counters = newCounters(PUBSUB_COUNTERS);
+  /** Counts the connections to peers. A peer's messages from before its connection are lost. */
+  linksOpened = 0;
+  /** Resolves when those peers know this node's subscriptions. */
+  linksInformed: Promise<unknown> = Promise.resolve();
   readonly #options: PubSubOptions;
   readonly #local = new TopicTable<Set<Subscriber>>();
   readonly #subscriptions = { ...byKind(() => 0) };
@@ -188,7 +192,9 @@ export class PubSub {
   }
 
   onLinkUp(link: Link): void {
-    this.#announcer.onLinkUp(link);
+    const informed = this.#announcer.onLinkUp(link);
+    this.linksOpened++;
+    this.linksInformed = this.linksInformed.then(() => informed);
   }
 
   onLinkDown(link: Link): void {

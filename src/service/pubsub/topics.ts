@@ -2,17 +2,20 @@
 import { latin1Bytes } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
 import { Glob } from '../../base/glob.js';
+import { CHANNEL_BYTES_MAX, PATTERN_BYTES_MAX } from '../../base/limits.js';
 
 /** `shard` is the separate namespace of SPUBLISH, which no pattern matches. The index of a kind is its number on the wire. */
 export const TOPIC_KINDS = ['channel', 'pattern', 'shard'] as const;
 export type TopicKind = (typeof TOPIC_KINDS)[number];
 export type ChannelKind = Exclude<TopicKind, 'pattern'>;
 
-/** Every message is matched against every pattern. */
+/** Redis's hard limit for a subscriber. The node's memory budget bounds the total. */
+export const SUBSCRIBER_BYTES_MAX = 32 * 1024 * 1024;
+
 export const NAME_BYTES_MAX: Readonly<Record<TopicKind, number>> = {
-  channel: 1024,
-  pattern: 256,
-  shard: 1024,
+  channel: CHANNEL_BYTES_MAX,
+  pattern: PATTERN_BYTES_MAX,
+  shard: CHANNEL_BYTES_MAX,
 };
 
 /** Its bytes never change, so all receivers share them. */

@@ -1,8 +1,8 @@
 /** Pub/sub across nodes: routing, order, and what happens when a peer, a link or a subscriber fails. */
 import t from 'tap';
-import { SUBSCRIBER_BYTES_MAX } from '../../../src/gateway/redis/clients/subscriptions.js';
 import { TRANSACTIONS_LEVEL } from '../../../src/membership/config/feature-level.js';
 import { PUBLISH } from '../../../src/service/pubsub/rpcs.js';
+import { SUBSCRIBER_BYTES_MAX } from '../../../src/service/pubsub/topics.js';
 import { Cluster } from '../../support/cluster.js';
 import { RespClient } from '../../support/resp-client.js';
 import { formCluster, pipeline, pubsubOf, sendAll, subscriber, takePayloads } from './pubsub-rig.js';

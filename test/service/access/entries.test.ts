@@ -18,7 +18,7 @@ const rig = await AccessRig.formed({ nodes: ['a'] });
 const { cluster } = rig;
 await rig.setUser('reader', `on >r ${READ_ONLY}`);
 await rig.setUser('nobody', 'on >n');
-await rig.setUser('outsider', 'on >o +@all ~other');
+await rig.setUser('outsider', 'on >o +@all ~other resetchannels');
 const USERS = { nobody: 'n', reader: 'r', outsider: 'o', default: PASSWORD };
 type UserName = keyof typeof USERS;
 const isAllowed = (user: UserName, need: Need, hasKey: boolean): boolean =>
@@ -93,6 +93,19 @@ const NATIVE: Record<string, [need: Need, hasKey: boolean, ...sends: Send[]]> = 
     transact({ operations: [{ key, op: 'get' }] }),
     transact({ reserve: [key] }),
     transact({ preview: [{ op: 'command', command: 'sunion', args: [key] }] }),
+  ],
+  EVAL: [
+    'more',
+    true,
+    (client) =>
+      client.call(type.EVAL, { source: Buffer.from("redis.call('DEL', 'k')"), keys: [key], args: [] }),
+  ],
+  POST: ['more', true, (client) => client.call(type.POST, { channel: key, payload: value })],
+  SUBSCRIBE: [
+    'more',
+    true,
+    (client) => client.call(type.SUBSCRIBE, { channels: [key] }),
+    (client) => client.call(type.SUBSCRIBE, { patterns: [key] }),
   ],
   REPAIR: ['more', false, (client) => client.call(type.REPAIR, { slot: 0 })],
   RESTORE: ['more', true, (client) => client.call(type.RESTORE, { step: 'inspect' })],

@@ -227,7 +227,7 @@ function rejectSubscription([name = NO_BODY]: CommandArgs): void {
   if (command !== undefined && changesSubscriptions(command))
     throw definite(
       'BAD_REQUEST',
-      `${command.name.toUpperCase()} is not supported over HTTP; subscribe with a Redis client`,
+      `${command.name.toUpperCase()} is not supported over HTTP; subscribe with a Redis client or the library`,
     );
 }
 

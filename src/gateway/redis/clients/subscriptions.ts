@@ -11,7 +11,14 @@ import type { Connection } from '../../../ports/network.js';
 import type { Grants } from '../../../service/access/grants.js';
 import type { FaultBoundary } from '../../../service/fault-boundary.js';
 import type { Subscriber } from '../../../service/pubsub/pubsub.js';
-import { byKind, type Message, sizeOf, TOPIC_KINDS, type TopicKind } from '../../../service/pubsub/topics.js';
+import {
+  byKind,
+  type Message,
+  SUBSCRIBER_BYTES_MAX,
+  sizeOf,
+  TOPIC_KINDS,
+  type TopicKind,
+} from '../../../service/pubsub/topics.js';
 import type { ServiceSession } from '../../../service/session.js';
 import type { Outbox } from '../../../wire/outbox.js';
 import { ReplyWriter } from '../../../wire/resp/reply-writer.js';
@@ -20,8 +27,6 @@ import type { GatewayHost } from '../../host.js';
 import { isSentinelTopic, patternsOfEvent } from '../sentinel-topics.js';
 import { messageHeader } from './message-encoding.js';
 
-/** Redis's hard limit for a subscriber. The node's memory budget bounds the total. */
-export const SUBSCRIBER_BYTES_MAX = 32 * 1024 * 1024;
 const LINE_END = latin1Bytes('\r\n');
 
 const ALLOWED_IN_RESP2 = /^([ps]?(un)?subscribe|ping|quit|reset)$/;

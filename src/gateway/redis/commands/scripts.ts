@@ -20,7 +20,6 @@ const SCRIPT_INDEX = 1;
 const COUNT_INDEX = 2;
 const FIRST_KEY_INDEX = 3;
 const SHA_LENGTH = 40;
-const MAY_WRITE = 'ERR Can not execute a script with write flag using *_ro command.';
 
 export const SCRIPT_COMMANDS: readonly Command[] = [
   evalCommand('eval', 'Runs a Lua script atomically.', 'script', false),
@@ -128,9 +127,7 @@ function parseArguments(args: RequestArguments, isReadOnly: boolean): ScriptArgu
 
 /** @throws ReplyError */
 function runner(session: Session, script: Script, parsed: ScriptArguments): Prepared {
-  const hasNoWrites = script.flags?.has('no-writes');
-  if (parsed.isReadOnly && hasNoWrites === false) throw new ReplyError(MAY_WRITE);
-  const request = scriptRequest(session, script, hasNoWrites ? { ...parsed, isReadOnly: true } : parsed);
+  const request = scriptRequest(session, script, parsed);
   const writableKeys = request.isReadOnly ? undefined : request.keys;
   return Object.assign((context: CommandContext) => context.transact(request), { writableKeys });
 }

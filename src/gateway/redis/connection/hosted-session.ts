@@ -1,8 +1,9 @@
-/** Stands in for a connection of another node, while this node runs its commands as a program. */
+/** Stands in for a Redis connection, while this node runs another node's commands as a program, or a native client's script. */
 
 import { definite } from '../../../base/errors.js';
 import type { Connection } from '../../../ports/network.js';
 import type { Caller } from '../../../service/access/principal.js';
+import type { FaultBoundary } from '../../../service/fault-boundary.js';
 import { type Loader, loaderOf, malformedProgram } from '../../../service/programs/host.js';
 import { Flusher } from '../../../wire/outbox.js';
 import { RequestArguments } from '../../../wire/resp/request-parser.js';
@@ -65,7 +66,7 @@ async function prepared(
   return { ...command, begin };
 }
 
-class HostedSession extends Client implements Session {
+export class HostedSession extends Client implements Session {
   readonly host: RedisHost;
   readonly id = 0;
   readonly pendingBytes = 0;
@@ -77,8 +78,8 @@ class HostedSession extends Client implements Session {
   readonly multiKeyMode = 'atomic';
   runStatistics: RunStatistics | undefined;
 
-  constructor(host: RedisHost, flusher: Flusher, caller: Caller) {
-    super(NO_CONNECTION, flusher, host, caller);
+  constructor(host: RedisHost, flusher: Flusher, caller: Caller, faults?: FaultBoundary) {
+    super(NO_CONNECTION, flusher, host, caller, faults);
     this.host = host;
   }
 

@@ -50,7 +50,7 @@ export function listProgram(session: Session, list: CommandList): Program<Counte
 
 /** For a command that is a transaction of its own. @param args not used after the call. */
 export function commandProgram(
-  { session, command, database }: CommandContext,
+  { session, command, database }: Pick<CommandContext, 'session' | 'command' | 'database'>,
   args: RequestArguments,
 ): Program<Counted<Reply>> | undefined {
   if (bytesOf(args) > PROGRAM_BYTES_MAX) return undefined;

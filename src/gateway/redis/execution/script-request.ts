@@ -17,6 +17,7 @@ import { writeValue } from './script-values.js';
 const FRUITLESS_CALLS_MAX = 100;
 /** The cost of preparing the interpreter for a run. */
 const RUN_STEPS = 1000;
+const MAY_WRITE = 'ERR Can not execute a script with write flag using *_ro command.';
 const NO_STEPS_LEFT: RunResult = {
   outcome: 'stopped',
   reply: {
@@ -32,11 +33,15 @@ export interface ScriptArguments {
   readonly isReadOnly: boolean;
 }
 
+/** @throws ReplyError if the call is read-only, but the script's flags allow writes. */
 export function scriptRequest(
   session: Session,
   script: Script,
-  { keys, argv, isReadOnly }: ScriptArguments,
+  { keys, argv, isReadOnly: isReadOnlyCall }: ScriptArguments,
 ): ViewRequest<Reply> {
+  const hasNoWrites = script.flags?.has('no-writes');
+  if (isReadOnlyCall && hasNoWrites === false) throw new ReplyError(MAY_WRITE);
+  const isReadOnly = isReadOnlyCall || hasNoWrites === true;
   const { random, scripts } = session.host;
   const { engine } = scripts;
   const seed = random.u32();

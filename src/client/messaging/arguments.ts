@@ -1,0 +1,18 @@
+/** Validates the arguments of pub/sub and scripts. */
+import { type BytesLike, toBytes } from '../../base/bytes.js';
+import { definite } from '../../base/errors.js';
+import { isBytesLike } from '../requests/operations.js';
+
+/** A node closes the connection at an oversized frame, so the client checks sizes too. @throws KvError */
+export function boundedBytes(given: BytesLike, noun: string, bytesMax: number): Uint8Array {
+  if (!isBytesLike(given)) throw definite('BAD_REQUEST', `${noun} must be a string or a Uint8Array`);
+  const bytes = toBytes(given);
+  if (bytes.length <= bytesMax) return bytes;
+  throw definite('TOO_LARGE', `${noun} may have at most ${bytesMax} bytes, got ${bytes.length}`);
+}
+
+/** The holes of a sparse array become undefined, so that they are validated too. @throws KvError */
+export function listOf<T>(given: readonly T[] | undefined, name: string): T[] {
+  if (given === undefined || Array.isArray(given)) return [...(given ?? [])];
+  throw definite('BAD_REQUEST', `${name} must be an array`);
+}

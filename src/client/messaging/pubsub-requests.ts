@@ -1,0 +1,76 @@
+/** Builds the requests of `publish` and `subscribe`. */
+import { type BytesLike, copyBytes } from '../../base/bytes.js';
+import { definite } from '../../base/errors.js';
+import { CHANNEL_BYTES_MAX, PATTERN_BYTES_MAX, VALUE_BYTES_MAX } from '../../base/limits.js';
+import { integerField } from '../../wire/body.js';
+import type { Frame } from '../../wire/frame.js';
+import { POST } from '../../wire/message-type.js';
+import { SUBSCRIPTION_TOPICS_MAX } from '../../wire/pubsub-messages.js';
+import type { SubscribeOptions, Topics } from '../options/messaging-options.js';
+import { checkNames } from '../options/option-names.js';
+import { type OperationOptions, signalOf } from '../options/options.js';
+import { bodyRequest, isBytesLike } from '../requests/operations.js';
+import { readResult } from '../requests/replies.js';
+import { showKey } from '../transport/errors.js';
+import type { Request } from '../transport/request.js';
+import { boundedBytes, listOf } from './arguments.js';
+import type { SubscriptionSpec } from './subscription.js';
+
+const BUFFER_BYTES_DEFAULT = 32 * 1024 * 1024;
+
+/** A channel, several channels, or channels and patterns. */
+export type SubscribeTarget = BytesLike | readonly BytesLike[] | (Topics & SubscribeOptions);
+
+/** @throws KvError `BAD_REQUEST` or `TOO_LARGE`. */
+export function publishRequest(
+  channel: BytesLike,
+  message: BytesLike,
+  { options, timeoutMs }: { readonly options: OperationOptions; readonly timeoutMs: number },
+): Request {
+  checkNames(options, 'add');
+  const body = {
+    channel: channelBytes(channel),
+    payload: boundedBytes(message, 'a message', VALUE_BYTES_MAX),
+  };
+  const request = bodyRequest({ type: POST, body, readReply: readReceivers }, options, timeoutMs);
+  request.bodyBytes = body.channel.length + body.payload.length;
+  return request;
+}
+
+/** @throws KvError `BAD_REQUEST` or `TOO_LARGE`. */
+export function subscriptionSpec(target: SubscribeTarget, given: SubscribeOptions): SubscriptionSpec {
+  checkNames(given, 'subscribe');
+  const options = { ...topicsOf(target), ...given };
+  const { onGap, bufferBytesMax = BUFFER_BYTES_DEFAULT } = options;
+  if (onGap !== undefined && typeof onGap !== 'function')
+    throw definite('BAD_REQUEST', 'onGap must be a function');
+  if (!Number.isSafeInteger(bufferBytesMax) || bufferBytesMax < 1)
+    throw definite('BAD_REQUEST', 'bufferBytesMax must be a positive integer');
+  const channels = listOf(options.channels, 'channels').map((name) => copyBytes(channelBytes(name)));
+  const patterns = listOf(options.patterns, 'patterns').map((name) =>
+    copyBytes(boundedBytes(name, 'a pattern', PATTERN_BYTES_MAX)),
+  );
+  const count = channels.length + patterns.length;
+  if (count === 0 || count > SUBSCRIPTION_TOPICS_MAX)
+    throw definite(
+      'BAD_REQUEST',
+      `subscribe takes 1 to ${SUBSCRIPTION_TOPICS_MAX} channels and patterns, not ${count}`,
+    );
+  const label = `SUBSCRIBE ${showKey(channels[0] ?? patterns[0]!)}${count > 1 ? ` and ${count - 1} more` : ''}`;
+  return { label, channels, patterns, onGap, bufferBytesMax, signal: signalOf(options) };
+}
+
+function topicsOf(target: SubscribeTarget): Topics & SubscribeOptions {
+  if (isBytesLike(target)) return { channels: [target] };
+  if (Array.isArray(target)) return { channels: target };
+  checkNames(target, 'subscribeTopics');
+  return target as Topics;
+}
+
+function channelBytes(name: BytesLike): Uint8Array {
+  return boundedBytes(name, 'a channel name', CHANNEL_BYTES_MAX);
+}
+
+function readReceivers(frame: Frame): number | undefined {
+  return integerField(readResult(frame) ?? {}, 'receivers', 0, Number.MAX_SAFE_INTEGER);
+}

@@ -1,0 +1,109 @@
+/** A Lua script. Its first run sends the source, and learns the SHA-1 from the node. Later runs send only that. */
+import { type BytesLike, copyBytes } from '../../base/bytes.js';
+import { definite, KvError, messageOf } from '../../base/errors.js';
+import { VALUE_BYTES_MAX } from '../../base/limits.js';
+import type { Clock } from '../../ports/clock.js';
+import { bytesField, stringField } from '../../wire/body.js';
+import type { Frame } from '../../wire/frame.js';
+import { EVAL } from '../../wire/message-type.js';
+import { REPLY_LIMITS, type Reply, ReplyReader } from '../../wire/resp/reply-reader.js';
+import type { Dispatcher } from '../dispatcher.js';
+import type { EvalOptions, ScriptOptions } from '../options/messaging-options.js';
+import { checkNames } from '../options/option-names.js';
+import { flagOf } from '../options/options.js';
+import { bufferReply, type CommandBufferReply, textReply } from '../requests/command-reply.js';
+import { argumentBytes, requestSizeOf } from '../requests/command-request.js';
+import { bodyRequest, keyBytes } from '../requests/operations.js';
+import { readResult } from '../requests/replies.js';
+import type { Request } from '../transport/request.js';
+import { boundedBytes, listOf } from './arguments.js';
+
+/** What a script returns, converted as in Redis: a number loses its fraction, `true` is 1, and `false` and `nil` are null. */
+export type ScriptReply = string | number | bigint | null | ScriptReply[] | { [field: string]: ScriptReply };
+
+export interface ScriptPorts {
+  readonly dispatcher: Dispatcher;
+  readonly clock: Clock;
+}
+
+interface Evaluated {
+  readonly reply: Uint8Array;
+  readonly sha: string | undefined;
+}
+
+/** A script may nest deeper, and return a longer status, than any command. */
+const LIMITS = { ...REPLY_LIMITS, depthMax: 256, lineBytesMax: VALUE_BYTES_MAX };
+
+/** `T` is the type that the caller expects of the reply. It is not checked. */
+export class Script<T = ScriptReply> {
+  readonly #source: Uint8Array;
+  readonly #isReadOnly: boolean;
+  readonly #ports: ScriptPorts;
+  #sha: string | undefined;
+
+  constructor(source: BytesLike, options: ScriptOptions, ports: ScriptPorts) {
+    checkNames(options, 'script');
+    this.#source = copyBytes(boundedBytes(source, 'a script', VALUE_BYTES_MAX));
+    this.#isReadOnly = flagOf(options.readOnly, 'readOnly') === true;
+    this.#ports = ports;
+  }
+
+  /** Like the client's `eval`. */
+  async run(options: EvalOptions = {}): Promise<T> {
+    return textReply(await this.#evaluate(options)) as T;
+  }
+
+  /** Like the client's `evalBuffer`. */
+  async runBuffer(options: EvalOptions = {}): Promise<CommandBufferReply> {
+    return bufferReply(await this.#evaluate(options));
+  }
+
+  async #evaluate(options: EvalOptions): Promise<Reply> {
+    const { dispatcher, clock } = this.#ports;
+    if (Array.isArray(options))
+      throw definite('BAD_REQUEST', 'pass keys and arguments as { keys: […], args: […] }');
+    checkNames(options, 'eval');
+    const call = { ...options, keys: listOf(options.keys, 'keys'), args: listOf(options.args, 'args') };
+    const request = this.#request(call, this.#sha);
+    let result = (await dispatcher.run(request)) as Evaluated | 'missing';
+    if (result === 'missing') {
+      const timeoutMs = Math.max(1, Math.floor(request.deadlineMs - clock.monotonicMs()));
+      result = (await dispatcher.run(this.#request({ ...call, timeoutMs }, undefined))) as Evaluated;
+    }
+    this.#sha ??= result.sha;
+    return parseReply(result.reply, request.isReadOnly);
+  }
+
+  #request(call: EvalOptions, sha: string | undefined): Request {
+    const [keys, args] = [call.keys!.map(keyBytes), call.args!.map(argumentBytes)];
+    const readOnly = flagOf(call.readOnly, 'readOnly') ?? this.#isReadOnly;
+    const body = { ...(sha === undefined ? { source: this.#source } : { sha }), keys, args, readOnly };
+    const readReply = (frame: Frame) => readEvaluated(frame, sha !== undefined);
+    const fields = { type: EVAL, ...(keys[0] && { key: keys[0] }), body, readReply };
+    const request = bodyRequest(fields, call, this.#ports.dispatcher.timeouts.requestMs);
+    request.isReadOnly = readOnly;
+    request.bodyBytes = requestSizeOf([this.#source, ...keys, ...args]);
+    return request;
+  }
+}
+
+function readEvaluated(frame: Frame, mayBeMissing: boolean): Evaluated | 'missing' | undefined {
+  const body = readResult(frame) ?? {};
+  if (mayBeMissing && body.missing === true) return 'missing';
+  const reply = bytesField(body, 'reply');
+  return reply && { reply, sha: stringField(body, 'sha') };
+}
+
+/** A script can produce an invalid reply, such as `{ big_number = 'x' }`. That must not fail the connection's other requests. */
+function parseReply(bytes: Uint8Array, isReadOnly: boolean): Reply {
+  let problem = 'it is incomplete';
+  try {
+    const [reply] = new ReplyReader(LIMITS).read(bytes);
+    if (reply !== undefined) return reply;
+  } catch (error) {
+    problem = messageOf(error);
+  }
+  throw new KvError('SCRIPT_FAILED', `the script has run, but its reply is invalid: ${problem}`, {
+    definite: isReadOnly,
+  });
+}

@@ -1,0 +1,140 @@
+/**
+ * The handler of EVAL. The script runs in a Redis session without a connection, on the native connection's account.
+ *
+ * The store's errors never pass through a Redis reply. A script can return any error text after it has written, and a
+ * client that took the text for a transient error would run the script twice.
+ */
+import { latin1Bytes } from '../../base/bytes.js';
+import { storedKey } from '../../base/databases.js';
+import { definite, KvError } from '../../base/errors.js';
+import { REQUEST_TIMEOUT_MS_MAX, requireKey, VALUE_BYTES_MAX } from '../../base/limits.js';
+import { FROM_REDIS } from '../../base/origin.js';
+import { READ, READ_WRITE } from '../../service/access/key-access.js';
+import { DATABASE } from '../../service/programs/encoding.js';
+import type { ServiceSession } from '../../service/session.js';
+import type { Body } from '../../wire/body.js';
+import { Flusher } from '../../wire/outbox.js';
+import { HeldBytes } from '../../wire/resp/held-bytes.js';
+import { ReplyWriter } from '../../wire/resp/reply-writer.js';
+import { RequestArguments } from '../../wire/resp/request-parser.js';
+import * as s from '../../wire/schema.js';
+import { HostedSession } from '../redis/connection/hosted-session.js';
+import { ReplyError } from '../redis/errors.js';
+import type { RunnableCommand, Session } from '../redis/execution/command-context.js';
+import { commandProgram } from '../redis/execution/list-program.js';
+import { transactCounted } from '../redis/execution/operation-runner.js';
+import { scriptRequest } from '../redis/execution/script-request.js';
+import type { RedisHost } from '../redis/host.js';
+import { errorReply, type Reply } from '../redis/replies.js';
+import { NO_SCRIPT } from '../redis/scripts/scripts.js';
+
+const REQUEST = s.map({
+  source: s.optional(s.bytes),
+  sha: s.optional(s.where(s.string, (sha) => /^[0-9a-f]{40}$/.test(sha))),
+  keys: s.array(s.bytes),
+  args: s.array(s.bytes),
+  readOnly: s.optional(s.boolean),
+  db: s.optional(DATABASE),
+  budget: s.optional(s.integer(0, REQUEST_TIMEOUT_MS_MAX)),
+});
+type EvalRequest = s.Infer<typeof REQUEST>;
+
+/** The estimated memory of a decoded key or argument, besides its bytes. */
+const ARGUMENT_BYTES = 128;
+const ERROR_BYTES_MAX = 1024;
+const ERROR_MARK = '-'.charCodeAt(0);
+const decoder = new TextDecoder();
+
+export async function evaluate(host: RedisHost, store: ServiceSession, body: Body): Promise<Body> {
+  const request = s.parse(REQUEST, body);
+  if (request === undefined || (request.source === undefined) === (request.sha === undefined))
+    throw definite(
+      'BAD_REQUEST',
+      'malformed EVAL request: it takes either source or sha, and keys and args as bytes',
+    );
+  const session = openSession(host, store, request.db ?? 0);
+  const heldBytes = (request.keys.length + request.args.length) * ARGUMENT_BYTES;
+  store.account.addRunning(heldBytes);
+  try {
+    return await run(session, request);
+  } catch (error) {
+    if (!(error instanceof ReplyError)) throw error;
+    if (error.message === NO_SCRIPT) return { missing: true };
+    throw scriptError(encode(errorReply(error.message)), true);
+  } finally {
+    store.account.addRunning(-heldBytes);
+  }
+}
+
+function openSession(host: RedisHost, store: ServiceSession, database: number): Session {
+  store.requireDatabase(database);
+  const { principal, address } = store.access;
+  const session = new HostedSession(
+    host,
+    new Flusher(host.clock),
+    { principal, address, origin: FROM_REDIS },
+    store.faults,
+  );
+  session.protocol = 3;
+  session.store.account = store.account;
+  session.store.database = database;
+  return session;
+}
+
+/** @throws ReplyError if the script is missing, does not compile or is stopped. It has then written nothing. */
+async function run(session: Session, request: EvalRequest): Promise<Body> {
+  const { source, sha, keys, args: argv, readOnly = false, budget = 0 } = request;
+  const {
+    host: { scripts },
+    store: { database },
+  } = session;
+  const words = redisWords(request);
+  const command = session.commands.resolve(words, 0)!;
+  authorize(session.store, command, request);
+  const script = await (source === undefined ? scripts.fromSha(sha!) : scripts.fromSource(source));
+  const transaction = scriptRequest(session, script, { keys, argv, isReadOnly: readOnly });
+  const isReadOnly = transaction.isReadOnly === true;
+  const program = isReadOnly ? undefined : commandProgram({ session, command, database }, words);
+  const reply = encode((await transactCounted(session, { ...transaction, program, timeoutMs: budget }))!);
+  if (reply[0] === ERROR_MARK) throw scriptError(reply, isReadOnly);
+  if (reply.length <= VALUE_BYTES_MAX) return { reply, sha: sha === undefined ? script.sha : undefined };
+  const message = `the script has run, but its reply is over the limit of ${VALUE_BYTES_MAX} bytes`;
+  throw new KvError('TOO_LARGE', message, { definite: isReadOnly });
+}
+
+/** The equivalent Redis request, which is what another node runs if the keys are contended. */
+function redisWords({ source, sha, keys, args, readOnly }: EvalRequest): RequestArguments {
+  const name = `${source === undefined ? 'evalsha' : 'eval'}${readOnly ? '_ro' : ''}`;
+  return RequestArguments.of([
+    latin1Bytes(name),
+    source ?? latin1Bytes(sha!),
+    latin1Bytes(String(keys.length)),
+    ...keys,
+    ...args,
+  ]);
+}
+
+function authorize(
+  { access, database }: ServiceSession,
+  command: RunnableCommand,
+  { keys, readOnly }: EvalRequest,
+): void {
+  let denial = access.commandProblem(command.permission);
+  for (const key of keys)
+    denial ??= access.keyProblem(readOnly ? READ : READ_WRITE, storedKey(database, requireKey(key)));
+  if (denial !== undefined) throw denial;
+}
+
+function encode(reply: Reply): Uint8Array {
+  const held = new HeldBytes();
+  const writer = new ReplyWriter(held);
+  writer.protocol = 3;
+  reply(writer);
+  return held.take(0);
+}
+
+function scriptError(reply: Uint8Array, isDefinite: boolean): KvError {
+  return new KvError('SCRIPT_FAILED', decoder.decode(reply.subarray(1, ERROR_BYTES_MAX)).trimEnd(), {
+    definite: isDefinite,
+  });
+}
