@@ -109,7 +109,7 @@ export function composeService(context: ServiceContext) {
     watches.onTick();
     service.authenticator.onTick();
   };
-  return { service, monitor, watches, counts, scan, forwarding, startedMs, onTick };
+  return { service, monitor, watches, counts, scan, reads, forwarding, startedMs, onTick };
 }
 
 function routingOf({ options, ports, parts, address }: ServiceContext): ClientRouting {

@@ -2,6 +2,7 @@
 
 import type { PeerLink } from '../links/peer-link.js';
 import { clockAdvanceHandler } from '../service/cluster/clock-advance.js';
+import type { ClusterReads } from '../service/cluster/cluster-reads.js';
 import type { KeyCounts } from '../service/cluster/key-counts.js';
 import type { ReplicaScan } from '../service/cluster/replica-scan.js';
 import type { Forwarding } from '../service/forwarding.js';
@@ -24,6 +25,7 @@ export interface PeerRpcTargets
     >,
     BackgroundTasks {
   readonly counts: KeyCounts;
+  readonly reads: ClusterReads;
   readonly scan: ReplicaScan;
   readonly forwarding: Forwarding;
   readonly scripts: SharedScripts;
@@ -47,6 +49,7 @@ export function peerRpcHandlers(targets: PeerRpcTargets): PeerRpcHandlers {
     targets.levelUpgrade,
     targets.moving,
     targets.pubsub,
+    targets.reads,
     targets.recovery,
     targets.scan,
     targets.scripts,

@@ -11,7 +11,7 @@ import { databaseOf, storedKey, storedLengthProblem } from '../base/databases.js
 import { assert, type KvError } from '../base/errors.js';
 import { FROM_NODE, FROM_REDIS, type Origin } from '../base/origin.js';
 import { featureProblem, requireMembership } from '../membership/availability.js';
-import { COLLECTIONS_LEVEL } from '../membership/config/feature-level.js';
+import { COLLECTIONS_LEVEL, ORDERED_KEYS_LEVEL } from '../membership/config/feature-level.js';
 import type { FoundKey } from '../ops/key-view.js';
 import { encodedBytesMax } from '../ops/sequence.js';
 import { accessOf, type Operation, type ResultOf } from '../ops/table.js';
@@ -46,6 +46,14 @@ import type { Monitor } from './cluster/monitor.js';
 import type { Executed, RetryIdentity } from './executor.js';
 import { FaultBoundary } from './fault-boundary.js';
 import type { Forwarding } from './forwarding.js';
+import {
+  type ListPage,
+  type ListPagesRequest,
+  type ListRange,
+  type ListRequest,
+  rangeOf,
+} from './listing/request.js';
+import { listPage, listPages, mayReadRange } from './listing/session-listing.js';
 import type { ResponderGuards } from './responder-guards.js';
 import { type RestoreBackend, RestoreSteps } from './restore/restore-steps.js';
 import type { PageMemory } from './scan/page-memory.js';
@@ -62,7 +70,7 @@ export interface Backend extends RestoreBackend {
   readonly forwarding: Forwarding;
   readonly transactions: Pick<Transactions, 'run' | 'readTogether' | 'claims' | 'newPrecedence'>;
   readonly watches: Pick<Watches, 'open'>;
-  readonly clusterReads: Pick<ClusterReads, 'scan' | 'owners'>;
+  readonly clusterReads: Pick<ClusterReads, 'scan' | 'list' | 'owners'>;
   readonly keyCounts: Pick<KeyCounts, 'count' | 'countDatabases'>;
   readonly recentVersionTime: () => number;
   readonly monitor: Monitor;
@@ -358,6 +366,23 @@ export class ServiceSession {
       return engineKey(slotOf(this.#backend.executor.keyRef(key).hashHi), key);
     };
     return scanPages({ scan: (request) => this.scan(request), cursorAt }, options);
+  }
+
+  /** One page of a range, in key order. The caller must be allowed to read all of the range. */
+  async list(request: ListRequest): Promise<ListPage> {
+    this.#require(permissions.SCAN);
+    return await listPage(this, this.#backend, request);
+  }
+
+  /** The pages of {@link list}, one after another. */
+  listPages(request: ListPagesRequest): AsyncGenerator<ListPage, undefined> {
+    return listPages(this, request);
+  }
+
+  /** Whether the cluster has ordered keys, and the caller may read all of the range. */
+  mayList(range: ListRange): boolean {
+    const { featureLevel } = this.#coordinator.placement;
+    return featureLevel >= ORDERED_KEYS_LEVEL && mayReadRange(this.access, rangeOf(range, this.database));
   }
 
   /** The error if the caller may not use the database, or older nodes may still be members. */

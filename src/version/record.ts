@@ -214,6 +214,25 @@ export function typedHeaderOf(record: Uint8Array): Uint8Array {
   return holdsCollection(record) ? Uint8Array.of(...header, record[valueStart(record)]!) : header;
 }
 
+/** The size of a record's *summary*: the record without its receipts and value, except for the byte with a collection's type. */
+export function summaryBytes(bytes: Uint8Array, start: number): number {
+  return versionsEnd(bytes, start) - start + (holdsCollection(bytes, start) ? 1 : 0);
+}
+
+/** Whether the first `length` bytes of a record, which include its header, are enough for {@link copySummary}. */
+export function coversSummary(bytes: Uint8Array, start: number, length: number): boolean {
+  const end = holdsCollection(bytes, start) ? valueStart(bytes, start) + 1 : versionsEnd(bytes, start);
+  return end <= start + length;
+}
+
+/** Unlike {@link typedHeaderOf}, the copy has the version that clients see. */
+export function copySummary(target: Uint8Array, at: number, bytes: Uint8Array, start: number): void {
+  const length = versionsEnd(bytes, start) - start;
+  copyRange(target, at, bytes, start, length);
+  target[at + FLAGS_OFFSET]! &= ~FLAG_RECEIPTS;
+  if (holdsCollection(bytes, start)) target[at + length] = bytes[valueStart(bytes, start)]!;
+}
+
 /** Copies the header as clients receive it: without the CRC and the collection flag, and with any kept version, to `target` at `at`. */
 export function copyClientHeader(target: Uint8Array, at: number, bytes: Uint8Array, start: number): void {
   copyRange(target, at, bytes, start + RECORD_CRC_BYTES, headerBytes(bytes, start) - RECORD_CRC_BYTES);

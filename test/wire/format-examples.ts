@@ -33,6 +33,8 @@ import {
   BACKUP_RESUME,
 } from '../../src/replication/backup/rpcs.js';
 import { HINT, HINTS_OFFER } from '../../src/replication/hints/rpcs.js';
+import { REPLICA_LIST } from '../../src/replication/listing/rpc.js';
+import { RunWriter } from '../../src/replication/listing/run.js';
 import { REMEMBER } from '../../src/replication/recovery/log-history.js';
 import { BARRIER } from '../../src/replication/recovery/recovery-reports.js';
 import { REPLICA_SCAN } from '../../src/replication/replica/scan-rpc.js';
@@ -435,6 +437,15 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
     writeReplicaCompare(outbox, ID, CLOCK, EPOCH, named);
   },
   COMPARED: (outbox) => markSame(outbox, beginCompared(outbox, ID, CLOCK, 1), 0),
+  REPLICA_LIST: map(REPLICA_LIST.type, {
+    epoch: 3,
+    ranges: [[Buffer.from('\0user:'), Buffer.from('\0user;')]],
+    isReverse: false,
+    limit: 10,
+    values: true,
+    tombstones: false,
+  }),
+  'RESULT (to REPLICA_LIST)': map(type.RESULT, listedRun()),
   REPLICA_SCAN: map(REPLICA_SCAN.type, RANGE),
   'RESULT (to REPLICA_SCAN)': map(type.RESULT, { entries: [[POSITION, RECORD]], upTo: null, voteless: [] }),
   TREE_DIGEST: map(TREE_DIGEST.type, { epoch: EPOCH, slots: SLOTS, digest: TREES.digest([SLOT]) }),
@@ -475,3 +486,9 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
   'STALE (barred)': (outbox) => writeStale(outbox, ID, CLOCK, TIME, NODE, type.FLAG_BARRED),
   UNSURE: (outbox) => writeUnsure(outbox, ID, CLOCK),
 };
+
+function listedRun() {
+  const writer = new RunWriter(true);
+  writer.add('\0user:7', 0x267, { bytes: RECORD, start: 0, length: RECORD.length });
+  return writer.finish(undefined, []);
+}

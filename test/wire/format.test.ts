@@ -119,6 +119,7 @@ const GIVEN_OUT: Readonly<Record<string, number>> = {
   REPLICA_SCAN: 0x52,
   REPLICA_PROMISE: 0x53,
   REPLICA_COMPARE: 0x54,
+  REPLICA_LIST: 0x56,
   READ_SAME: 0x58,
   READ_VERSION: 0x59,
   READ_RECORD: 0x5a,

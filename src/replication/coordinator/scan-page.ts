@@ -397,7 +397,7 @@ function isSkipped({ isHidden }: ScanPageRequest, engineKey: Uint8Array, record:
   return isSystemKey(key) || isHidden?.(key) === true;
 }
 
-function corruptKeyError(key: Uint8Array, isPermanent: boolean): KvError {
+export function corruptKeyError(key: Uint8Array, isPermanent: boolean): KvError {
   const what = `cannot scan past ${formatKey(key)}: its record is corrupt`;
   const why = isPermanent
     ? 'on too many replicas; write the key again, or see "kvcli repair --key"'

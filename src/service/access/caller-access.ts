@@ -99,6 +99,13 @@ export class CallerAccess {
     return this.#deny('key', latin1(userKey(key).subarray(0, KEY_BYTES_LOGGED)), `to ${verb} this key`);
   }
 
+  /** Records the denial of a listing whose user keys share this prefix, and returns its error. */
+  denyRange(prefix: string): KvError {
+    const what =
+      'to read every key in this range; list a prefix that one of its key patterns grants, or use a scan';
+    return this.#deny('key', `${prefix.slice(0, KEY_BYTES_LOGGED)}*`, what);
+  }
+
   /** The error for a caller that lacks this access to some key. The denial is recorded. */
   allKeysProblem(access: KeyAccess): KvError | undefined {
     if (this.principal.grants?.allowsAllKeys(access) === true) return undefined;

@@ -1,10 +1,11 @@
-/** Cluster-wide queries for all client protocols: pages of a scan, and the replicas of a key. */
+/** Cluster-wide queries for all client protocols: pages of a scan or listing, and the replicas of a key. */
 
 import { definite, type KvError } from '../../base/errors.js';
 import { type JoinWait, waitingLine } from '../../base/join-waits.js';
+import type { KeyRange } from '../../base/key-range.js';
 import { copyValue, withoutContents } from '../../collections/collection.js';
 import { holdersOf } from '../../membership/config/cluster-config.js';
-import type { KeyState } from '../../ops/key-view.js';
+import type { FoundKey } from '../../ops/key-view.js';
 import { pause } from '../../ports/pause.js';
 import {
   type ScanContext,
@@ -15,6 +16,11 @@ import {
   type VersionPage,
 } from '../../replication/coordinator/scan-page.js';
 import type { ScanMember } from '../../replication/coordinator/scan-plan.js';
+import { obstacleOf } from '../../replication/listing/errors.js';
+import { type ListedVersions, Listings, type RangeRequest } from '../../replication/listing/listings.js';
+import type { RangePage } from '../../replication/listing/page.js';
+import { type PackedRun, REPLICA_LIST, type RunRequest } from '../../replication/listing/rpc.js';
+import { RunReader } from '../../replication/listing/run-reader.js';
 import { hasSelf, type RemotePeer, type ReplicaPeer } from '../../replication/peer.js';
 import { fetchRange } from '../../replication/remote-range.js';
 import type { ScanRangeRequest, ScanRangeResult } from '../../replication/replica/scan-range.js';
@@ -23,6 +29,7 @@ import { SLOT_COUNT, slotOf } from '../../ring/slot.js';
 import { slotOfEngineKey } from '../../storage/keyspace.js';
 import type { Body } from '../../wire/body.js';
 import { httpField } from '../../wire/http-field.js';
+import { handle } from '../../wire/peer-rpc.js';
 import type { ClusterParts, ClusterPorts } from './parts.js';
 import type { ReplicaScan } from './replica-scan.js';
 
@@ -30,6 +37,8 @@ import type { ReplicaScan } from './replica-scan.js';
 const RETRY_MS = 30;
 const MOVING_MS_MAX = 3000;
 const MOVING_ROUND_TRIPS = 20;
+/** How long a listing waits for key indexes. That is enough for those of a new cluster. */
+const INDEXING_MS_MAX = 1000;
 /** The minimum time between warnings about skipped keys. */
 const WARNING_PAUSE_MS = 60_000;
 /** The size of a slot is estimated from this many records, if they are within this many slots. */
@@ -37,6 +46,8 @@ const SAMPLE_RECORDS = 256;
 const SAMPLE_SLOTS_MAX = 256;
 
 export class ClusterReads {
+  readonly handlers = [handle(REPLICA_LIST, (request) => this.#ownRun(request))];
+  readonly #listings: Listings;
   readonly #parts: ClusterParts;
   readonly #ports: ClusterPorts;
   readonly #own: ReplicaScan;
@@ -49,6 +60,13 @@ export class ClusterReads {
     this.#httpAddress = httpAddress;
     this.#parts = parts;
     this.#ports = ports;
+    this.#listings = new Listings({
+      clock: ports.clock,
+      coordinator: parts.coordinator,
+      generationOf: ({ name }) => parts.peers.generation(name),
+      ownRun: (request) => this.#ownRun(request),
+      read: (key, hasValues) => this.#readKey(key, hasValues),
+    });
   }
 
   /** Looks up a member by name, including this node. */
@@ -75,10 +93,28 @@ export class ClusterReads {
     );
   }
 
-  async #retryWhileMoving<T>(scan: () => Promise<T>): Promise<T> {
+  /** @throws KvError, for which `isIndexUnavailable` may hold. */
+  async list(request: RangeRequest): Promise<RangePage> {
+    const page = await this.#retryWhileMoving(() => this.#listings.page(request), INDEXING_MS_MAX);
+    if (page.unreadable.length > 0) this.#warn(page.unreadable.length);
+    return page;
+  }
+
+  /** {@link scanVersions} in key order. @throws KvError, for which `isIndexUnavailable` may hold. */
+  listVersions(ranges: readonly KeyRange[]): Promise<ListedVersions> {
+    return this.#retryWhileMoving(() => this.#listings.versions(ranges));
+  }
+
+  #ownRun(request: RunRequest): Promise<PackedRun> {
+    return this.#parts.memory.pace(new RunReader(this.#parts, this.#ports.hasher, request).read());
+  }
+
+  /** @param indexingMs how long to retry while key indexes are incomplete. */
+  async #retryWhileMoving<T>(scan: () => Promise<T>, indexingMs = 0): Promise<T> {
     const { clock } = this.#ports;
     const { roundTrips } = this.#parts.coordinator;
-    const deadlineMs = clock.monotonicMs() + roundTrips.waitMs(MOVING_MS_MAX, MOVING_ROUND_TRIPS);
+    const startMs = clock.monotonicMs();
+    const movingMs = roundTrips.waitMs(MOVING_MS_MAX, MOVING_ROUND_TRIPS);
     for (;;) {
       const { placement } = this.#parts.coordinator;
       try {
@@ -87,7 +123,13 @@ export class ClusterReads {
         // Errors during a move are transient: the configuration is still spreading, or new owners are catching up.
         const { state, coordinator } = this.#parts;
         const isMoving = state.config?.move !== undefined || placement !== coordinator.placement;
-        if (!isMoving || clock.monotonicMs() > deadlineMs) throw error;
+        const waitsMs = {
+          level: 0,
+          index: indexingMs,
+          configuration: movingMs,
+          other: isMoving ? movingMs : 0,
+        };
+        if (clock.monotonicMs() - startMs >= waitsMs[obstacleOf(error) ?? 'other']) throw error;
         await pause(clock, RETRY_MS);
       }
     }
@@ -113,15 +155,16 @@ export class ClusterReads {
       members: holders.map(({ name }) => this.peer(name)),
       recordsPerSlot: this.recordsPerSlot(request.cursor),
       ask: (member, range) => this.fetchRange(member, range),
-      resolveIntent: (key) => this.#readLocked(key, request.values),
+      resolveIntent: (key) => this.#readKey(key, request.values),
     };
   }
 
   /** An ordinary read, which waits for the key's transaction. It asks a majority, because fewer may all lack the intent. */
-  #readLocked(key: Uint8Array, hasValues: boolean): Promise<KeyState> {
-    return this.#parts.transactions.read(key, ({ value, expiryMs }) => ({
+  #readKey(key: Uint8Array, hasValues: boolean): Promise<FoundKey> {
+    return this.#parts.transactions.read(key, ({ value, expiryMs, version }) => ({
       value: value && (hasValues ? copyValue(value) : withoutContents(value)),
       expiryMs,
+      version,
     }));
   }
 

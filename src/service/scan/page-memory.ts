@@ -1,4 +1,4 @@
-/** Reserves memory for the pages of scans with values. A page's size is known only once it is in memory, so recent pages predict it. */
+/** Reserves memory for the pages of scans and listings with values. A page's size is known only once it is in memory, so recent pages predict it. */
 
 import type { ScanPage } from '../../replication/coordinator/scan-page.js';
 import type { Payer } from '../../scheduling/memory/account.js';
@@ -8,7 +8,7 @@ export class PageMemory {
   /** It rises at once, and halves with each smaller page. */
   #expectedBytes = Number.POSITIVE_INFINITY;
 
-  scan(payer: Payer, readPage: () => Promise<ScanPage>): Promise<ScanPage> {
+  scan<Page extends ScanPage>(payer: Payer, readPage: () => Promise<Page>): Promise<Page> {
     const { loadWindowBytes } = payer.account.arbiter.ledger;
     const expected = Math.min(loadWindowBytes, Math.max(loadWindowBytes >> 4, this.#expectedBytes));
     return new ResultMemory(payer).run(async (memory) => {

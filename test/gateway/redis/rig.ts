@@ -245,7 +245,7 @@ export class Rig {
       }),
       readiness: () => [],
       advanceClocks: async () => [],
-      clusterReads: { scan: (request) => this.scan(request), owners: async () => ({}) },
+      clusterReads: { scan: (request) => this.scan(request), list: {} as never, owners: async () => ({}) },
       keyCounts: {
         count: () => this.countKeys(),
         countDatabases: async () => new Map([[0, await this.countKeys()]]),

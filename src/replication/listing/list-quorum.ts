@@ -1,0 +1,102 @@
+/**
+ * Which members a page needs under one placement. Any range can have keys in every slot, so each page needs a quorum of all slots.
+ * Slots with the same owners are checked once, and the usual page, which follows the cached plan, checks none.
+ */
+import { nearestFirst } from '../../base/distance.js';
+import { majority, quorumOf } from '../../membership/config/cluster-config.js';
+import { SLOT_COUNT } from '../../ring/slot.js';
+import type { Placement, ReplicaPeer } from '../peer.js';
+import type { Run } from './run.js';
+
+export type Runs = ReadonlyMap<ReplicaPeer, Run>;
+type ListPlacement = Pick<Placement, 'owners' | 'readQuorum'>;
+
+export interface ListPlan {
+  /** A quorum of every slot; empty if too few members are live. */
+  readonly first: readonly ReplicaPeer[];
+  /** The other live owners. */
+  readonly spare: readonly ReplicaPeer[];
+}
+
+export class ListQuorum {
+  readonly placement: ListPlacement;
+  /** The owners of any slot. Each node starts with itself, so that they prefer different peers. */
+  readonly members: readonly ReplicaPeer[];
+  /** One slot for each distinct set of owners. */
+  readonly #samples: readonly number[];
+  #ranked: readonly ReplicaPeer[] = [];
+  #plan: ListPlan = { first: [], spare: [] };
+
+  constructor(placement: ListPlacement) {
+    const samples = new Map<string, number>();
+    for (let slot = SLOT_COUNT - 1; slot >= 0; slot--) {
+      const names = placement.owners(slot).map(({ name }) => name);
+      samples.set(names.sort().join(' '), slot);
+    }
+    this.placement = placement;
+    this.#samples = [...samples.values()];
+    const members = [...new Set(this.#samples.flatMap((slot) => placement.owners(slot)))];
+    const own = members.findIndex(({ isSelf }) => isSelf);
+    this.members = [...members.slice(own), ...members.slice(0, own)];
+  }
+
+  /** A majority, or the default R if that is higher: with a low W, only R is sure to meet every write. */
+  needed(slot: number): number {
+    const replicas = this.placement.owners(slot).length;
+    return Math.max(majority(replicas), quorumOf(this.placement.readQuorum, replicas));
+  }
+
+  /** A member also has records of slots that it is still copying, or no longer owns. */
+  hasVote(member: ReplicaPeer, run: Run, slot: number): boolean {
+    return !run.nonVoting.has(slot) && this.placement.owners(slot).includes(member);
+  }
+
+  votesOn(slot: number, runs: Runs): number {
+    let votes = 0;
+    for (const owner of this.placement.owners(slot)) {
+      const run = runs.get(owner);
+      if (run !== undefined && this.hasVote(owner, run, slot)) votes++;
+    }
+    return votes;
+  }
+
+  /** A slot of which these runs are no quorum, if there is one. */
+  uncoveredSlot(runs: Runs): number | undefined {
+    const isUncovered = (slot: number): boolean => this.votesOn(slot, runs) < this.needed(slot);
+    for (const { nonVoting } of runs.values())
+      for (const slot of nonVoting) if (isUncovered(slot)) return slot;
+    const { first } = this.#plan;
+    const isPlanned = first.length > 0 && first.every((member) => runs.has(member));
+    return isPlanned ? undefined : this.#samples.find(isUncovered);
+  }
+
+  plan(): ListPlan {
+    const live = nearestFirst(this.members.filter(({ isLive }) => isLive));
+    const ranked = live.some(isDoubtful) ? live.sort((a, b) => +isDoubtful(a) - +isDoubtful(b)) : live;
+    if (ranked.length !== this.#ranked.length || ranked.some((member, i) => member !== this.#ranked[i])) {
+      this.#ranked = ranked;
+      this.#plan = this.#choose(ranked);
+    }
+    return this.#plan;
+  }
+
+  /** Leaves out every member that it can, the worst first. */
+  #choose(ranked: readonly ReplicaPeer[]): ListPlan {
+    const chosen = new Set(ranked);
+    const isCovered = (slot: number): boolean =>
+      this.placement.owners(slot).filter((owner) => chosen.has(owner)).length >= this.needed(slot);
+    if (!this.#samples.every(isCovered)) return { first: [], spare: ranked };
+    for (const member of ranked.toReversed()) {
+      chosen.delete(member);
+      if (!this.#samples.every(isCovered)) chosen.add(member);
+    }
+    return {
+      first: ranked.filter((member) => chosen.has(member)),
+      spare: ranked.filter((member) => !chosen.has(member)),
+    };
+  }
+}
+
+function isDoubtful(member: ReplicaPeer): boolean {
+  return !member.isSelf && (member.isSuspect || member.replyTimes.isStalled);
+}

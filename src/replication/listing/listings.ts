@@ -1,0 +1,175 @@
+/** The coordinator's side of a listing: one attempt at a page of the cluster's keys, in key order (`src/docs/ordered-keys.md`). */
+import { definite, requireKvError } from '../../base/errors.js';
+import { boundaryPast, type KeyRange, rangesPast, storedKeyAt } from '../../base/key-range.js';
+import { featureProblem, requireMembership } from '../../membership/availability.js';
+import { ORDERED_KEYS_LEVEL } from '../../membership/config/feature-level.js';
+import type { FoundKey } from '../../ops/key-view.js';
+import { recordVersion } from '../../version/record.js';
+import { malformedResult } from '../../wire/peer-rpc.js';
+import { formatKey } from '../coordinator/request.js';
+import { corruptKeyError, type VersionPage } from '../coordinator/scan-page.js';
+import type { Coordinator } from '../coordinator.js';
+import type { RemotePeer, ReplicaPeer } from '../peer.js';
+import { ListingError } from './errors.js';
+import { ListQuorum } from './list-quorum.js';
+import { type KeyVotes, Merge } from './merge.js';
+import { buildPage, type RangePage, type ReadResult } from './page.js';
+import { type PackedRun, REPLICA_LIST, RUN_KEYS_MAX, type RunRequest } from './rpc.js';
+import { type Run, unpackRun } from './run.js';
+import { RunCollector, type RunSource } from './run-collector.js';
+
+const TIMEOUT_MS = 5000;
+/** In a large cluster the runs are shorter, so that together they have about this many keys at most. */
+const MERGED_KEYS_MAX = 4 * RUN_KEYS_MAX;
+/** If the runs yield no key, the next ones are this much longer. A small limit would otherwise pass dead keys one by one. */
+const RUN_GROWTH = 32;
+
+export interface RangeRequest {
+  /** Ascending, disjoint, and each not empty. */
+  readonly ranges: readonly KeyRange[];
+  readonly isReverse: boolean;
+  readonly limit: number;
+  readonly values: boolean;
+  /** The caller reports unreadable keys to its user. Otherwise such a key fails the page. */
+  readonly takesUnreadable: boolean;
+}
+
+export interface ListedVersions extends Pick<VersionPage, 'keys'> {
+  /** Undefined after the last page. */
+  readonly boundary: string | undefined;
+}
+
+export interface ListingsOptions extends Omit<RunSource, 'fetch'> {
+  readonly coordinator: Pick<Coordinator, 'placement' | 'work'>;
+  readonly ownRun: (request: RunRequest) => Promise<PackedRun>;
+  /** A linearizable read of a stored key. The page keeps the value. */
+  readonly read: (key: Uint8Array, hasValues: boolean) => Promise<FoundKey>;
+}
+
+type Query = Omit<RunRequest, 'epoch'>;
+
+export class Listings {
+  readonly #options: ListingsOptions;
+  readonly #source: RunSource;
+  #quorum: ListQuorum | undefined;
+
+  constructor(options: ListingsOptions) {
+    this.#options = options;
+    this.#source = { ...options, fetch: (member, request) => this.#fetch(member, request) };
+  }
+
+  /** @throws KvError if a slot lacks a quorum, or the state of a key in the page cannot be determined. */
+  async page(request: RangeRequest): Promise<RangePage> {
+    const { isReverse, limit, values } = request;
+    const read = (key: KeyVotes) => this.#read(key, request);
+    let { ranges } = request;
+    for (let wanted = limit; ; wanted *= RUN_GROWTH) {
+      const { keys, boundary } = await this.merge({
+        ranges,
+        isReverse,
+        limit: wanted,
+        values,
+        tombstones: false,
+      });
+      const nowMs = this.#options.clock.wallMs();
+      const page = await buildPage(keys, boundary, { limit, isReverse, nowMs, read });
+      if (page.boundary === undefined) return page;
+      ranges = rangesPast(ranges, page.boundary, isReverse);
+      if (ranges.length === 0) return { ...page, boundary: undefined };
+      if (page.entries.length + page.unreadable.length > 0 || wanted >= RUN_KEYS_MAX) return page;
+    }
+  }
+
+  /** A page for watches, which read the keys themselves. */
+  async versions(ranges: readonly KeyRange[]): Promise<ListedVersions> {
+    const merged = await this.merge({
+      ranges,
+      isReverse: false,
+      limit: RUN_KEYS_MAX,
+      values: false,
+      tombstones: true,
+    });
+    const keys = merged.keys
+      .filter((key) => !key.isCommittedTombstone())
+      .map(({ position, newest, isCorrupt }) => ({
+        key: storedKeyAt(position),
+        version: isCorrupt ? undefined : recordVersion(newest!.bytes, newest!.start),
+      }));
+    return { keys, boundary: merged.boundary };
+  }
+
+  /** Collects runs from a quorum of every slot, under one epoch. */
+  async merge(query: Query): Promise<{ keys: KeyVotes[]; boundary: string | undefined }> {
+    const { coordinator } = this.#options;
+    const { placement } = coordinator;
+    const quorum = this.#currentQuorum();
+    if (query.ranges.length === 0) return { keys: [], boundary: undefined };
+    const limit = Math.min(query.limit, RUN_KEYS_MAX, Math.ceil(MERGED_KEYS_MAX / quorum.members.length));
+    const runs = await new RunCollector(this.#source, quorum, {
+      epoch: placement.epoch,
+      ...query,
+      limit,
+    }).collect();
+    if (coordinator.placement !== placement)
+      throw new ListingError(
+        'QUORUM_UNAVAILABLE',
+        'the cluster changed during the listing; try again',
+        'configuration',
+      );
+    const merge = new Merge(quorum, runs, query.isReverse);
+    const keys = await coordinator.work.inSlices({ next: () => ({ done: true, value: merge.keys() }) });
+    return { keys, boundary: merge.boundary() };
+  }
+
+  #currentQuorum(): ListQuorum {
+    const { placement } = this.#options.coordinator;
+    requireMembership(placement);
+    const problem = featureProblem('ordered listings', ORDERED_KEYS_LEVEL, placement);
+    if (problem !== undefined) throw new ListingError(problem.code, problem.message, 'level');
+    if (this.#quorum?.placement !== placement) this.#quorum = new ListQuorum(placement);
+    return this.#quorum;
+  }
+
+  async #fetch(member: ReplicaPeer, request: RunRequest): Promise<Run> {
+    const packed = member.isSelf
+      ? this.#options.ownRun(request)
+      : (member as RemotePeer).call(REPLICA_LIST, request, TIMEOUT_MS);
+    const run = unpackRun(await packed, request);
+    if (run === undefined) throw malformedResult(REPLICA_LIST, member.name);
+    return run;
+  }
+
+  async #read(votes: KeyVotes, { values, takesUnreadable }: RangeRequest): Promise<ReadResult> {
+    const key = storedKeyAt(votes.position);
+    try {
+      return await this.#options.read(key, values);
+    } catch (error) {
+      const { code, message } = requireKvError(error);
+      if (!votes.isCorrupt || !(await this.#isUnreadable(votes)))
+        throw definite(code, `cannot list past ${formatKey(key)}: ${message}`);
+      if (!takesUnreadable) throw corruptKeyError(key, true);
+      return 'unreadable';
+    }
+  }
+
+  /** Whether so many owners report the key as corrupt that the others are no quorum. The page has not asked them all. */
+  async #isUnreadable({ position, slot }: KeyVotes): Promise<boolean> {
+    const { placement } = this.#options.coordinator;
+    const quorum = this.#currentQuorum();
+    const ranges = [{ from: position, to: boundaryPast(position, false) }];
+    const request = {
+      epoch: placement.epoch,
+      ranges,
+      isReverse: false,
+      limit: 1,
+      values: false,
+      tombstones: true,
+    };
+    const owners = placement.owners(slot);
+    const runs = await Promise.allSettled(
+      owners.filter(({ isLive }) => isLive).map((owner) => this.#fetch(owner, request)),
+    );
+    const corrupt = runs.filter((run) => run.status === 'fulfilled' && run.value.entries[0]?.length === 0);
+    return owners.length - corrupt.length < quorum.needed(slot);
+  }
+}
