@@ -41,9 +41,11 @@ export type {
 } from './collections/sorted-set-commands.js';
 export type { ScoredMember } from './collections/sorted-set-methods.js';
 export type { KvClient } from './kv-client.js';
+export type { ListEntry, Listing } from './list.js';
 export type { SubscribeTarget } from './messaging/pubsub-requests.js';
 export type { Script, ScriptReply } from './messaging/script.js';
 export type { ChannelMessage, Subscription } from './messaging/subscription.js';
+export type { CountOptions, ListOptions } from './options/list-options.js';
 export type {
   EvalOptions,
   GapReason,

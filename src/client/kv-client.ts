@@ -16,7 +16,9 @@ import { beginBackup, type RunningBackup } from './backup.js';
 import { Batch } from './batch.js';
 import { Dispatcher } from './dispatcher.js';
 import { ExpiryWarning } from './expiry-warning.js';
+import { countKeys, type Listing, listKeys } from './list.js';
 import { MessagingClient } from './messaging-client.js';
+import type { CountOptions, ListOptions } from './options/list-options.js';
 import { checkNames } from './options/option-names.js';
 import {
   type ConnectOptions,
@@ -306,6 +308,21 @@ export class KvClient extends MessagingClient {
    */
   scan(options: ScanOptions = NONE): AsyncGenerator<ScanEntry, void, undefined> {
     return scanPages((cursor) => this.#scanPage(options, cursor), options);
+  }
+
+  /**
+   * Iterates over the keys with a prefix or in a range, in byte order, at a cost that follows the result. A key that exists
+   * throughout is returned exactly once. A listing is no snapshot.
+   *
+   * `await kv.list({ prefix: 'job:', reverse: true, limit: 10 }).toArray()`
+   */
+  list(options: ListOptions = NONE): Listing {
+    return listKeys((fields) => this.#run(() => this.#bodyRequest(fields, options)), options);
+  }
+
+  /** Counts the keys that {@link list} would return, in time proportional to their number. */
+  count(options: CountOptions = NONE): Promise<number> {
+    return countKeys((fields) => this.#run(() => this.#bodyRequest(fields, options)), options);
   }
 
   /** Fetches the cluster configuration and the live members from any node, and updates the client's routing. */

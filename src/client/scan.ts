@@ -44,8 +44,8 @@ export class ScanEntry extends TypedValue {
   }
 }
 
-export interface ScanPage {
-  readonly entries: readonly ScanEntry[];
+export interface ScanPage<E = ScanEntry> {
+  readonly entries: readonly E[];
   /** The start of the next page; null after the last page. */
   readonly cursor: Uint8Array | null;
   /** Keys that cannot be read because their records are corrupt on too many replicas. */
@@ -57,17 +57,18 @@ export interface ScanPage {
  * @throws KvError `QUORUM_UNAVAILABLE` after the last entry if any keys were unreadable, so that none is skipped
  *   silently; `WRONG_TYPE` at the first collection that the caller would take for a key without a value.
  */
-export async function* scanPages(
-  fetchPage: (cursor: Uint8Array | undefined) => Promise<ScanPage>,
-  options: ScanOptions,
-): AsyncGenerator<ScanEntry, void, undefined> {
+export async function* scanPages<E extends ScanEntry>(
+  fetchPage: (cursor: Uint8Array | undefined) => Promise<ScanPage<E>>,
+  options: Pick<ScanOptions, 'anyType' | 'retryPage'>,
+  method: 'scan' | 'list' = 'scan',
+): AsyncGenerator<E, void, undefined> {
   // Malformed options are reported by the first fetch.
   const retryPage = options?.retryPage;
   if (retryPage !== undefined && typeof retryPage !== 'function')
     throw definite('BAD_REQUEST', 'retryPage must be a function');
   const anyType = flagOf(options?.anyType, 'anyType') === true;
   // Retries start only when the caller needs the page, so none outlives an abandoned scan.
-  const withRetries = async (first: Promise<ScanPage>, cursor: Uint8Array | undefined) => {
+  const withRetries = async (first: Promise<ScanPage<E>>, cursor: Uint8Array | undefined) => {
     for (let attempts = 1; ; attempts += 1) {
       try {
         return await (attempts === 1 ? first : fetchPage(cursor));
@@ -82,27 +83,27 @@ export async function* scanPages(
     const next = fetchPage(page.cursor);
     // Avoids an unhandled rejection if the caller stops iterating before the page is awaited.
     next.catch(() => {});
-    yield* anyType ? page.entries : untilCollection(page.entries);
+    yield* anyType ? page.entries : untilCollection(page.entries, method);
     page = await withRetries(next, page.cursor);
     unreadable.push(...page.unreadable);
   }
-  yield* anyType ? page.entries : untilCollection(page.entries);
-  if (unreadable.length > 0) throw unreadableError(unreadable);
+  yield* anyType ? page.entries : untilCollection(page.entries, method);
+  if (unreadable.length > 0) throw unreadableError(unreadable, method);
 }
 
-function* untilCollection(entries: readonly ScanEntry[]): Generator<ScanEntry> {
+function* untilCollection<E extends ScanEntry>(entries: readonly E[], method: string): Generator<E> {
   for (const entry of entries) {
     if (entry.collection !== undefined) {
-      const advice = 'scan with { anyType: true } to read collections too';
+      const advice = `${method} with { anyType: true } to read collections too`;
       throw definite('WRONG_TYPE', `${showKey(entry.key)} holds a ${entry.type}, not a string; ${advice}`);
     }
     yield entry;
   }
 }
 
-function unreadableError(keys: readonly Uint8Array[]): KvError {
+function unreadableError(keys: readonly Uint8Array[], method: string): KvError {
   const others = keys.length === 1 ? '' : ` and ${keys.length - 1} others`;
-  const message = `the scan skipped ${showKey(keys[0]!)}${others}, corrupt on too many replicas`;
+  const message = `the ${method} skipped ${showKey(keys[0]!)}${others}, corrupt on too many replicas`;
   return definite('QUORUM_UNAVAILABLE', `${message}; overwrite the key, or see "kvcli repair --key"`);
 }
 

@@ -32,6 +32,7 @@ export const TRANSACT = 0x1d;
 export const WATCH = 0x1e;
 export const UNWATCH = 0x1f;
 export const COMMAND = 0x30;
+export const LIST = 0x31;
 export const EVAL = 0x32;
 /** Publishes a message. PUBLISH is the peer RPC that forwards it. */
 export const POST = 0x33;
@@ -125,6 +126,7 @@ const NAMES: Record<number, string> = {
   [SET]: 'SET',
   [DELETE]: 'DELETE',
   [SCAN]: 'SCAN',
+  [LIST]: 'LIST',
   [STATUS]: 'STATUS',
   [RING]: 'RING',
   [OWNERS]: 'OWNERS',

@@ -253,6 +253,7 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
   DELETE: (outbox) => writeDelete(outbox, ID, KEY, 0, 2000),
   SCAN: map(type.SCAN, SCAN),
   'RESULT (to SCAN)': map(type.RESULT, SCAN_RESULT),
+  LIST: map(type.LIST, { prefix: text('user:'), limit: 2, returns: 'keys' }),
   WATCH: map(type.WATCH, { prefix: text('user:'), credit: 65536 }),
   'EVENT (a reset)': map(type.EVENT, { kind: 'reset' }),
   'EVENT (a state)': map(

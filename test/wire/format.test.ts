@@ -49,6 +49,7 @@ const GIVEN_OUT: Readonly<Record<string, number>> = {
   SET: 0x11,
   DELETE: 0x12,
   SCAN: 0x13,
+  LIST: 0x31,
   STATUS: 0x14,
   RING: 0x15,
   OWNERS: 0x16,

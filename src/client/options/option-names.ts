@@ -7,6 +7,7 @@
  *   overwrite an existing value. So is `db`, which only `connect` takes.
  */
 import { definite, type KvError } from '../../base/errors.js';
+import type { CountOptions, ListOptions } from './list-options.js';
 import type { EvalOptions, SubscribeOptions } from './messaging-options.js';
 import type {
   ConnectOptions,
@@ -46,6 +47,17 @@ const SCAN: Names<ScanOptions> = {
   retryPage: true,
   allDatabases: true,
 };
+const COUNT: Names<CountOptions> = { prefix: true, from: true, to: true, ...OPERATION };
+const LIST: Names<ListOptions> = {
+  ...COUNT,
+  after: true,
+  reverse: true,
+  limit: true,
+  values: true,
+  anyType: true,
+  pageSize: true,
+  retryPage: true,
+};
 const WATCH: Names<WatchOptions> = { values: true, signal: true, onSynced: true };
 const LOG_LEVEL: Names<LogLevelOptions> = { ...OPERATION, level: true };
 const REPAIR: Names<RepairOptions> = { slot: true, signal: true };
@@ -77,6 +89,8 @@ const NAMES = {
   lock: LOCK,
   transaction: TRANSACTION,
   scan: SCAN,
+  list: LIST,
+  count: COUNT,
   watch: WATCH,
   watchPrefix: { prefix: true, ...WATCH },
   logLevel: LOG_LEVEL,
@@ -97,6 +111,8 @@ const REJECTED: Partial<Record<keyof typeof NAMES, readonly string[]>> = {
   replace: ['if'],
   add: ['if', 'keepExpiry', 'ttlMs', 'expiresAtMs'],
   remove: ['if'],
+  list: ['allDatabases'],
+  count: ['allDatabases'],
   watch: ['prefix'],
   transaction: ['if', 'keepExpiry', 'ttlMs', 'expiresAtMs', 'readOnly'],
   subscribe: ['channels', 'patterns', 'prefix'],
@@ -105,8 +121,10 @@ const REJECTED: Partial<Record<keyof typeof NAMES, readonly string[]>> = {
   script: ['keys', 'args', 'timeoutMs', 'signal'],
 };
 
-/** The options of all operations. */
-const KNOWN: ReadonlySet<string> = new Set(Object.values(NAMES).flatMap((names) => Object.keys(names)));
+/** The options that other operations ignore. A listing's own are left out: a `scan` that ignored `to` would return too much. */
+const KNOWN: ReadonlySet<string> = new Set(
+  Object.values(NAMES).flatMap((names) => (names === LIST || names === COUNT ? [] : Object.keys(names))),
+);
 
 /** Option names from other client libraries, mapped to ours for suggestions. */
 const ALIASES: Readonly<Record<string, string>> = {
@@ -135,6 +153,11 @@ const ALIASES: Readonly<Record<string, string>> = {
   match: 'prefix',
   count: 'pageSize',
   limit: 'pageSize',
+  start: 'from',
+  gte: 'from',
+  end: 'to',
+  lt: 'to',
+  startafter: 'after',
 };
 
 /**
@@ -157,7 +180,7 @@ export function checkNames(options: object, operation: keyof typeof NAMES, own?:
     if (name === 'db' && operation !== 'connect' && Reflect.get(options, name) !== undefined)
       throw definite('BAD_REQUEST', 'db is an option of connect; use one client for each database');
     const isRejected = rejected?.includes(name) === true && Reflect.get(options, name) !== undefined;
-    if (isRejected || !KNOWN.has(name)) throw unknownOption(name, names);
+    if (isRejected || !(KNOWN.has(name) || Object.hasOwn(names, name))) throw unknownOption(name, names);
   }
 }
 

@@ -6,7 +6,19 @@
 import { DATABASES_FEATURE, databaseOf, storedKey, storedLengthProblem } from '../../base/databases.js';
 import type { KvError } from '../../base/errors.js';
 import type { Body } from '../../wire/body.js';
-import { CHANGE, COMMAND, DELETE, EVAL, GET, OWNERS, SCAN, SET, TRANSACT } from '../../wire/message-type.js';
+import type { ListBody } from '../../wire/list-messages.js';
+import {
+  CHANGE,
+  COMMAND,
+  DELETE,
+  EVAL,
+  GET,
+  LIST,
+  OWNERS,
+  SCAN,
+  SET,
+  TRANSACT,
+} from '../../wire/message-type.js';
 import type { Request } from '../transport/request.js';
 import { commandKeyIndexes } from './command-request.js';
 import type { Step } from './transaction-requests.js';
@@ -35,6 +47,8 @@ export function enterDatabase(request: Request, db: number): KvError | undefined
       return enterBody(request, db, storedCommand);
     case SCAN:
       return enterScan(request, db);
+    case LIST:
+      return enterList(request, db);
     default:
       return undefined;
   }
@@ -80,6 +94,14 @@ function storedCommand(body: Body, stored: KeyMapper): Body {
   const args = [...(body.args as readonly Uint8Array[])];
   for (const i of commandKeyIndexes(body.command as string, args)) args[i] = stored(args[i]!);
   return { ...body, args };
+}
+
+/** Every node that knows LIST has databases. */
+function enterList(request: Request, db: number): undefined {
+  if (db === 0) return;
+  const { prefix = NO_PREFIX, from, to } = request.body as ListBody;
+  const stored = (bound: Uint8Array | undefined) => bound && storedKey(db, bound);
+  request.body = { ...request.body, prefix: stored(prefix), from: stored(from), to: stored(to) };
 }
 
 function enterScan(request: Request, db: number): undefined {

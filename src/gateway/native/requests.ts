@@ -23,6 +23,7 @@ import {
   COMMAND,
   EVAL,
   FLAG_FALLBACK,
+  LIST,
   LOG_LEVEL,
   OWNERS,
   POST,
@@ -38,6 +39,7 @@ import { parseRequestId } from '../../wire/request-id.js';
 import type { RedisHost } from '../redis/host.js';
 import { command } from './command.js';
 import { evaluate } from './eval.js';
+import { list } from './list.js';
 import { operationFrom } from './operations.js';
 import { publish } from './publish.js';
 import { transact } from './transact.js';
@@ -91,6 +93,7 @@ export const NATIVE_REQUESTS: ReadonlyMap<number, (request: NativeRequest) => Pr
   [POST, async ({ host, store, frame }) => publish(host, store, bodyOf(frame))],
   [COMMAND, async ({ host, store, frame }) => command(host, store, bodyOf(frame))],
   [SCAN, scan],
+  [LIST, async ({ store, frame }) => list(store, bodyOf(frame))],
   [BACKUP, backup],
   [OWNERS, ({ store, frame }) => store.owners(copyBytes(frame.key()))],
   [RING, ring],

@@ -1,0 +1,100 @@
+/** Ordered listings and counts. Each page is a request of its own, whose cursor any node accepts. */
+import { type BytesLike, copyBytes } from '../base/bytes.js';
+import { boundsPast } from '../base/key-bounds.js';
+import { decodeValue, VALUE_TYPES } from '../collections/collection.js';
+import type { Version } from '../version/version.js';
+import type { Frame } from '../wire/frame.js';
+import { LIST_LIMIT_MAX, LIST_REPLY, type ListBody, type ListItem } from '../wire/list-messages.js';
+import { LIST } from '../wire/message-type.js';
+import { parse } from '../wire/schema.js';
+import type { CountOptions, ListOptions } from './options/list-options.js';
+import { checkNames } from './options/option-names.js';
+import { flagOf, integerOr, pageSizeOr } from './options/options.js';
+import { type BodyRequestFields, keyBytes } from './requests/operations.js';
+import { readResult } from './requests/replies.js';
+import { ScanEntry, type ScanPage, scanPages } from './scan.js';
+
+/** An entry returned by `list`. */
+export class ListEntry extends ScanEntry {
+  /** The version of the write that stored the value, as `compareAndSet` takes it. */
+  readonly version: Version;
+
+  constructor([key, expiryMs, bytes, typeCode, time, node]: ListItem) {
+    const type = VALUE_TYPES[typeCode]!;
+    super(key, bytes === null ? undefined : decodeValue(bytes, type !== 'string'), expiryMs || null, type);
+    this.version = { time, node };
+  }
+}
+
+/** The result of `list`. Each iteration reads the range anew. */
+export interface Listing extends AsyncIterable<ListEntry> {
+  toArray(): Promise<ListEntry[]>;
+}
+
+interface ListPage extends ScanPage<ListEntry> {
+  readonly count: number;
+}
+
+type Send = (request: BodyRequestFields) => Promise<ListPage>;
+
+export function listKeys(send: Send, options: ListOptions): Listing {
+  return {
+    [Symbol.asyncIterator]: () => listEntries(send, options),
+    async toArray() {
+      const entries: ListEntry[] = [];
+      for await (const entry of listEntries(send, options)) entries.push(entry);
+      return entries;
+    },
+  };
+}
+
+export async function countKeys(send: Send, options: CountOptions): Promise<number> {
+  checkNames(options, 'count');
+  const range = rangeOf(options);
+  let count = 0;
+  for (let cursor: Uint8Array | null | undefined; cursor !== null; ) {
+    const page: ListPage = await send(
+      pageRequest({ ...range, cursor, limit: LIST_LIMIT_MAX, returns: 'count' }),
+    );
+    count += page.count;
+    cursor = page.cursor;
+  }
+  return count;
+}
+
+async function* listEntries(send: Send, options: ListOptions): AsyncGenerator<ListEntry, void, undefined> {
+  checkNames(options, 'list');
+  const reverse = flagOf(options.reverse, 'reverse');
+  const range = boundsPast(rangeOf(options), boundOf(options.after), reverse === true);
+  const returns = flagOf(options.values, 'values') ? 'values' : 'keys';
+  const pageSize = pageSizeOr(options.pageSize);
+  let left = integerOr(options.limit, Number.POSITIVE_INFINITY, 1, Number.MAX_SAFE_INTEGER, 'limit');
+  const fetchPage = async (cursor: Uint8Array | undefined): Promise<ListPage> => {
+    const page = await send(
+      pageRequest({ ...range, cursor, reverse, limit: Math.min(left, pageSize), returns }),
+    );
+    left -= page.entries.length;
+    return left > 0 ? page : { ...page, cursor: null };
+  };
+  yield* scanPages(fetchPage, options, 'list');
+}
+
+function rangeOf({ prefix, from, to }: CountOptions): Pick<ListBody, 'prefix' | 'from' | 'to'> {
+  return { prefix: boundOf(prefix), from: boundOf(from), to: boundOf(to) };
+}
+
+function boundOf(key: BytesLike | undefined): Uint8Array | undefined {
+  return key === undefined ? undefined : copyBytes(keyBytes(key));
+}
+
+function pageRequest(body: ListBody): BodyRequestFields {
+  return { type: LIST, body, readReply: (frame) => readPage(frame, body.returns === 'values') };
+}
+
+function readPage(frame: Frame, hasValues: boolean): ListPage | undefined {
+  const reply = parse(LIST_REPLY, readResult(frame));
+  if (reply === undefined || (hasValues && reply.entries.some(([, , value]) => value === null)))
+    return undefined;
+  const { entries, count, cursor, unreadable = [] } = reply;
+  return { entries: entries.map((item) => new ListEntry(item)), count, cursor, unreadable };
+}
