@@ -21,6 +21,8 @@ export const EXAMPLES: readonly Example[] = [
   { line: 'GET /v1/kv/a%2Fb', status: 200, answer: /^value$/ },
   { line: 'GET /v1/kv/?keyBase64=YS9i', status: 200, answer: /^value$/ },
   { line: 'GET /v1/kv?prefix=a/', status: 200, answer: /^{"key":"a\/b"}\n{"end":true}\n$/ },
+  { line: 'GET /v1/keys?prefix=a&delimiter=/', status: 200, answer: /^{"folder":"a\/"}\n{"end":true}\n$/ },
+  { line: 'GET /v1/keys/count?prefix=a/', status: 200, answer: /^{"count":1}\n$/ },
   { line: 'DELETE /v1/kv/a/b', status: 204, answer: /^$/ },
   { line: 'GET /v1/kv/a/b', status: 404, answer: /"KEY_ABSENT"/ },
   { line: 'POST /v1/kv/n/incr?by=6', status: 200, answer: /^6$/ },

@@ -14,6 +14,7 @@ import { HOT_KEYS_ROUTE } from './hot-keys.js';
 import { KV_ROUTES } from './kv.js';
 import { LISTING_ROUTE } from './listing.js';
 import { METRICS_ROUTE } from './metrics.js';
+import { ORDERED_KEYS_ROUTES } from './ordered-keys.js';
 import { OVERVIEW_ROUTES } from './overview.js';
 import { REDIS_ROUTES } from './redis.js';
 import { SHORT_ROUTES } from './short.js';
@@ -34,6 +35,7 @@ const OPENAPI_ROUTE: Route = {
 export const ROUTES: readonly Route[] = [
   ...KV_ROUTES,
   LISTING_ROUTE,
+  ...ORDERED_KEYS_ROUTES,
   WATCH_ROUTE,
   BATCH_ROUTE,
   TRANSACTION_ROUTE,
