@@ -2,6 +2,7 @@
 import { test } from 'tap';
 import { bytesOfDraft, convertDraft, draftOf } from '../../cli/console/views/keys/draft.js';
 import { escapeKey, parseKey, valueSegments } from '../../cli/console/views/keys/escapes.js';
+import { crumbsOf, nameWithin } from '../../cli/console/views/keys/folders.js';
 import {
   emptyPage,
   type KeyPage,
@@ -136,6 +137,22 @@ test('a TTL is kept, removed or replaced', async (t) => {
   t.strictSame(expiryQueryOf({ mode: 'after', duration: '1.5 m' }, 2e12).value, { ttl: '90000ms' });
   for (const duration of ['', '0', '-1s', '1 0s', 'soon'])
     t.matchStrict(expiryQueryOf({ mode: 'after', duration }, undefined).problem, /duration/);
+});
+
+test('breadcrumbs and names keep delimiters, empty segments and odd bytes', async (t) => {
+  const bytes = (text: string) => parseKey(text).value!;
+  t.strictSame(crumbsOf(bytes('é//\\xff:rest')), [
+    { name: 'é/', prefix: 'é/' },
+    { name: '/', prefix: 'é//' },
+    { name: '\\xff:', prefix: 'é//\\xff:' },
+  ]);
+  for (const [prefix, key, name] of [
+    ['a', 'ab', 'ab'],
+    ['a/b', 'a/bc:', 'bc:'],
+    ['a/', 'a/', 'a/'],
+    ['a:', 'a: b', '\\x20b'],
+  ] as const)
+    t.equal(nameWithin(bytes(prefix), bytes(key)), name);
 });
 
 test('a search stops at a full page, at the end, or when its work is used up', async (t) => {

@@ -52,10 +52,45 @@ await consoleTest(t, 'reading keys', { count: 1, isSecure: true }, async (t, rig
     for (const [key, name = key] of [...cases, [Uint8Array.of(0xfe, 0x5c), '\\xfe\\\\'] as const]) {
       await put(rig, key, `of ${String(name)}`);
       await keys.search(String(name));
-      await keys.link(String(name)).click();
+      await keys.link(String(name).replace('a/', '')).click();
       await keys.isOpen(String(name));
       t.equal(await keys.value(), `of ${String(name)}`);
     }
+  });
+
+  await t.test('folders open, breadcrumbs lead back, and the order, start and count apply', async (t) => {
+    const deep = 'a-folder-with-a-name-that-is-much-too-long-for-a-narrow-window/';
+    for (const name of ['', '/x', `${deep}eu:west:1`, 'db:1', 'db:2', 'é'])
+      await put(rig, `srv/${name}`, 'x');
+    await page.goto(page.url().replace(/\?.*/, ''));
+    await keys.link('srv/').click();
+    await keys.shows('3 folders, 2 keys');
+    t.strictSame(await keys.listed(), ['srv/', '/', deep, 'db:', 'é']);
+    await keys.button('Count').click();
+    await keys.shows('6 keys in all');
+    await rig.screenshot(page, 'keys-folders');
+    for (const name of [deep, 'eu:', 'west:']) await keys.link(name).click();
+    await keys.link('1').waitFor();
+    await rig.check(t, page);
+    await rig.screenshot(page, 'keys-deep');
+    await keys.link('srv/').click();
+    await keys.shows('3 folders, 2 keys');
+    await keys.button('Ascending').click();
+    await keys.button('Descending').waitFor();
+    await keys.field('After key').fill('srv/db:');
+    await keys.button('Search').click();
+    await keys.shows('2 folders, 1 key');
+    t.strictSame(await keys.listed(), [deep, '/', 'srv/']);
+  });
+
+  await t.test('while the index is unavailable, the list is a scan', async (t) => {
+    const json = { code: 'QUORUM_UNAVAILABLE', detail: 'too few indexes are complete', definite: true };
+    await page.route(/\/v1\/keys\?/, (route) => route.fulfill({ status: 503, json }), { times: 1 });
+    await page.goto(page.url().replace(/\?.*/, '?prefix=srv/d'));
+    await keys.shows('Page 1: 2 keys');
+    t.strictSame((await keys.listed()).sort(), ['srv/db:1', 'srv/db:2']);
+    await keys.button('Search').click();
+    await keys.link('db:').waitFor();
   });
 
   await t.test('a large value is cut short, and downloaded whole', async (t) => {
@@ -112,7 +147,11 @@ await consoleTest(t, 'reading keys', { count: 1, isSecure: true }, async (t, rig
       }
       t.strictSame(await ann.listed(), ['app:1']);
 
-      await ann.link('app:1').click();
+      await ann.search('app:');
+      await ann.link('1').click();
+      await ann.isOpen('app:1');
+      await ann.search('ap');
+      await ann.shows('Sorting is unavailable');
       await ann.shows('The user ann may not write values');
       for (const name of ['New key', 'Edit', 'Change TTL', 'Delete'])
         t.ok(await ann.button(name).isDisabled(), name);

@@ -1,8 +1,8 @@
-/** The keys with a prefix, one page at a time. */
+/** The keys and folders with a prefix, one page at a time. */
 
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { DATABASE_COUNT } from '../../../../src/base/databases.js';
-import { formatShare, plural } from '../../format.js';
+import { formatShare } from '../../format.js';
 import { useDenial, useIdentity } from '../../session/session.js';
 import { useStore } from '../../store.js';
 import { Button } from '../../ui/button.js';
@@ -13,38 +13,53 @@ import { Empty, ErrorNotice, ErrorState, Loading, Notice, NotPermitted } from '.
 import { type Column, Table } from '../../ui/table.js';
 import { escapeKey, parseEscaped } from './escapes.js';
 import { TimeLeft } from './expiry.js';
+import { FolderBar, FolderLink } from './folder-bar.js';
+import { describeRows, nameWithin } from './folders.js';
 import { KeyLink } from './key-name.js';
 import { isComplete, type ListedKey, searchedShare } from './key-search.js';
 import { goTo, usePlace, withKey } from './place.js';
 import type { Listing } from './use-listing.js';
 
-const COLUMNS: readonly Column<ListedKey>[] = [
-  { header: 'Key', cell: ({ key }) => <KeyLink bytes={key} /> },
-  { header: 'Type', cell: ({ type = 'string' }) => <span class="muted">{type}</span> },
-  {
-    header: 'Expires',
-    isNumeric: true,
-    cell: ({ expiresAtMs }) => (
-      <span class="muted">
-        {expiresAtMs === undefined ? 'never' : <TimeLeft expiresAtMs={expiresAtMs} />}
-      </span>
-    ),
-  },
-];
+/** @param prefix rows are named within its folder. */
+function columnsOf(prefix: Uint8Array): readonly Column<ListedKey>[] {
+  return [
+    {
+      header: 'Key',
+      cell: ({ key, isFolder }) => {
+        const Link = isFolder ? FolderLink : KeyLink;
+        return <Link bytes={key} label={nameWithin(prefix, key)} />;
+      },
+    },
+    {
+      header: 'Type',
+      cell: ({ type = 'string', isFolder }) => <span class="muted">{isFolder ? 'folder' : type}</span>,
+    },
+    {
+      header: 'Expires',
+      isNumeric: true,
+      cell: ({ expiresAtMs, isFolder }) =>
+        !isFolder && (
+          <span class="muted">
+            {expiresAtMs === undefined ? 'never' : <TimeLeft expiresAtMs={expiresAtMs} />}
+          </span>
+        ),
+    },
+  ];
+}
 
 /** @param listing undefined if the prefix is invalid, or the user may not list keys. */
 export function KeyBrowser({ listing }: { listing: Listing | undefined }) {
   const denial = useDenial('scan');
   const { user, allKeys } = useIdentity();
   return (
-    <Card title="Stored keys" note="Whole cluster, in hash order" actions={<DatabaseChoice />} isFlush>
+    <Card title="Stored keys" note="Whole cluster" actions={<DatabaseChoice />} isFlush>
       {denial === undefined ? (
         <div class="keys-strip stack">
-          <PrefixForm onRepeat={() => listing?.restart()} />
+          <SearchForm onRepeat={() => listing?.restart()} />
           {!allKeys.read && (
             <Notice>
-              The user {user} may read only some keys, and sees no others. A search is faster with a prefix of
-              those keys.
+              The user {user} may read only some keys, and sees no others. With a prefix of those keys, the
+              list is sorted, and faster.
             </Notice>
           )}
         </div>
@@ -73,52 +88,59 @@ function DatabaseChoice() {
   );
 }
 
-function PrefixForm({ onRepeat }: { onRepeat: () => void }) {
+function SearchForm({ onRepeat }: { onRepeat: () => void }) {
   const place = usePlace();
-  const [text, setText] = useState(place.prefix);
-  useLayoutEffect(() => setText(place.prefix), [place.prefix]);
+  const [prefix, setPrefix] = useState(place.prefix);
+  const [after, setAfter] = useState(place.after);
+  useLayoutEffect(() => {
+    setPrefix(place.prefix);
+    setAfter(place.after);
+  }, [place.prefix, place.after]);
+  const isApplied = prefix === place.prefix && after === place.after;
   const onSubmit = (event: Event) => {
     event.preventDefault();
-    if (text === place.prefix) onRepeat();
-    else goTo({ ...place, prefix: text });
+    if (isApplied) onRepeat();
+    else goTo({ ...place, prefix, after });
   };
-  const error = text === place.prefix ? parseEscaped(text).problem : undefined;
+  const errorOf = (text: string) => (isApplied ? parseEscaped(text).problem : undefined);
   return (
-    <form class="keys-form" onSubmit={onSubmit}>
+    <form class="keys-form keys-search" onSubmit={onSubmit}>
       <TextField
         label="Prefix"
         class="mono"
         placeholder="All keys"
-        value={text}
-        onValue={setText}
-        error={error}
+        value={prefix}
+        onValue={setPrefix}
+        error={errorOf(prefix)}
       />
+      <TextField label="After key" class="mono" value={after} onValue={setAfter} error={errorOf(after)} />
       <Button type="submit">Search</Button>
     </form>
   );
 }
 
 function Pages({ listing }: { listing: Listing }) {
-  const { index, isSearching, error } = useStore(listing.state);
-  const { page } = listing;
+  const { index, isSorted, isSearching, error } = useStore(listing.state);
+  const { page, query } = listing;
   const { key: openKey } = usePlace();
   const isPaused = !isSearching && !isComplete(page);
-  const share = searchedShare(page);
+  const share = isSorted ? 0 : searchedShare(page);
   const hasNext = isComplete(page) && !page.isEnd;
   const fill = () => void listing.fill();
-  if (error !== undefined && share === 0 && page.keys.length === 0)
+  if (error !== undefined && page.cursor === undefined && page.keys.length === 0)
     return <ErrorState title="Could not list the keys" error={error} onRetry={fill} />;
   return (
     <>
+      <FolderBar prefix={query.prefix} isSorted={isSorted} />
       <div class="keys-table keys-page">
         <Table
           // A new element starts scrolled to the top.
           key={index}
           label="Keys"
-          columns={COLUMNS}
+          columns={columnsOf(isSorted ? query.prefix : new Uint8Array(0))}
           rows={page.keys}
           rowKey={({ key }) => key.join()}
-          isSelected={({ key }) => escapeKey(key) === openKey}
+          isSelected={({ key, isFolder }) => !isFolder && escapeKey(key) === openKey}
           empty={isSearching ? <Loading label="Searching" /> : <NoKeys listing={listing} index={index} />}
         />
       </div>
@@ -126,11 +148,15 @@ function Pages({ listing }: { listing: Listing }) {
         {error !== undefined && <ErrorNotice error={error} />}
         {!isComplete(page) && (isPaused || share > 0) && (
           <div class="keys-form keys-paused">
-            <Progress
-              label="Part of the store searched"
-              value={share}
-              detail={`Searched ${formatShare(share)} of the store.`}
-            />
+            {isSorted ? (
+              <p class="muted small">This page is incomplete.</p>
+            ) : (
+              <Progress
+                label="Part of the store searched"
+                value={share}
+                detail={`Searched ${formatShare(share)} of the store.`}
+              />
+            )}
             <Button isBusy={isSearching} onClick={fill}>
               Continue search
             </Button>
@@ -138,7 +164,7 @@ function Pages({ listing }: { listing: Listing }) {
         )}
         <div class="row">
           <p class="muted small keys-grow" role="status">
-            Page {index + 1}: {plural(page.keys.length, 'key')}
+            Page {index + 1}: {describeRows(page.keys)}
             {page.isEnd && ', end of the list'}
           </p>
           <Button
@@ -163,15 +189,15 @@ function Pages({ listing }: { listing: Listing }) {
   );
 }
 
-function NoKeys({ listing: { page, prefix }, index }: { listing: Listing; index: number }) {
+function NoKeys({ listing: { page, query }, index }: { listing: Listing; index: number }) {
   if (!page.isEnd)
     return (
       <Empty title="No match so far">
         The search has paused, so that it does not read the whole store unasked.
       </Empty>
     );
-  if (index > 0) return <Empty title="No more keys" />;
-  if (prefix.length > 0)
+  if (index > 0 || query.after.length > 0) return <Empty title="No more keys" />;
+  if (query.prefix.length > 0)
     return <Empty title="No key has this prefix">A prefix is case-sensitive, and has no wildcards.</Empty>;
   return <Empty title="No keys yet">Keys appear here once a client has written them.</Empty>;
 }

@@ -12,14 +12,17 @@ export function KeyName({ name }: { name: string }) {
   );
 }
 
-/** @param db for a key in a list of several databases. */
-export function KeyLink({ bytes, db }: { bytes: Uint8Array; db?: number }) {
+/**
+ * @param db for a key in a list of several databases.
+ * @param label replaces the whole name.
+ */
+export function KeyLink({ bytes, db, label }: { bytes: Uint8Array; db?: number; label?: string }) {
   const place = usePlace();
   const name = escapeKey(bytes);
   return (
     <a class="key-link" href={hrefTo(withKey({ ...place, db: db ?? place.db }, name))} title={name}>
       {db ? <span class="muted">db {db}: </span> : null}
-      <KeyName name={name} />
+      <KeyName name={label ?? name} />
     </a>
   );
 }

@@ -5,7 +5,8 @@ import { hasCode, unreachableError } from '../../api/api-error.js';
 import { request, requestJson } from '../../api/client.js';
 import { toBase64 } from '../../format.js';
 import { hexByte } from './escapes.js';
-import type { KeyPage } from './key-search.js';
+import { DELIMITERS } from './folders.js';
+import type { KeyPage, ListedKey } from './key-search.js';
 import { currentDatabase } from './place.js';
 import type { ExpiryQuery } from './ttl-choice.js';
 
@@ -22,13 +23,23 @@ export interface Entry {
 export interface KeyFields {
   /** Only in reports on all databases, and absent for database 0. */
   readonly db?: number;
-  readonly key?: string;
-  readonly keyBase64?: string;
+  readonly key?: string | undefined;
+  readonly keyBase64?: string | undefined;
 }
 
-interface Listing {
-  readonly entries: readonly (KeyFields & { readonly type?: string; readonly expiresAt?: number })[];
-  readonly cursor?: string;
+interface Row extends KeyFields {
+  readonly folder?: string;
+  readonly folderBase64?: string;
+  readonly type?: string;
+  readonly expiresAt?: number;
+}
+
+/** What to list. A scan uses only the prefix. */
+export interface KeyQuery {
+  readonly prefix: Uint8Array;
+  /** Empty for none. */
+  readonly after: Uint8Array;
+  readonly isReverse: boolean;
 }
 
 const PATH = 'v1/kv/';
@@ -39,25 +50,39 @@ export function keyOf({ key, keyBase64 = '' }: KeyFields): Uint8Array {
   return Uint8Array.from(atob(keyBase64), (unit) => unit.charCodeAt(0));
 }
 
+/** One page of keys and folders in key order, or else of a scan. */
 export async function listKeys(
-  prefix: Uint8Array,
-  query: { cursor: string | undefined; limit: number },
+  { prefix, after, isReverse }: KeyQuery,
+  { isSorted, ...page }: { isSorted: boolean; cursor: string | undefined; limit: number },
   signal: AbortSignal,
 ): Promise<KeyPage> {
-  // URLSearchParams cannot encode invalid UTF-8.
-  const path = `v1/kv?prefix=${Array.from(prefix, (byte) => `%${hexByte(byte)}`).join('')}`;
-  const headers = { Accept: 'application/json' };
-  const { entries, cursor } = await requestJson<Listing>(path, {
-    query: { ...query, ...databaseQuery() },
-    headers,
-    signal,
-  });
-  const keys = entries.map((entry) => ({
-    key: keyOf(entry),
-    type: entry.type,
-    expiresAtMs: entry.expiresAt,
-  }));
-  return { keys, cursor, isEnd: cursor === undefined };
+  const start = after.length === 0 ? '' : `&after=${percentEncode(after)}`;
+  const path = isSorted ? `v1/keys?delimiter=${DELIMITERS}&reverse=${isReverse}${start}&` : 'v1/kv?';
+  const { entries, cursor } = await requestJson<{ entries: Row[]; cursor?: string }>(
+    `${path}prefix=${percentEncode(prefix)}`,
+    {
+      query: { ...page, ...databaseQuery() },
+      headers: { Accept: 'application/json' },
+      signal,
+    },
+  );
+  return { keys: entries.map(listedKey), cursor, isEnd: cursor === undefined };
+}
+
+export async function countKeys(prefix: Uint8Array, signal: AbortSignal): Promise<number> {
+  const path = `v1/keys/count?prefix=${percentEncode(prefix)}`;
+  return (await requestJson<{ count: number }>(path, { query: databaseQuery(), signal })).count;
+}
+
+function listedKey({ folder, folderBase64, type, expiresAt, ...name }: Row): ListedKey {
+  const isFolder = (folder ?? folderBase64) !== undefined;
+  const key = keyOf(isFolder ? { key: folder, keyBase64: folderBase64 } : name);
+  return { key, isFolder, type, expiresAtMs: expiresAt };
+}
+
+/** URLSearchParams cannot encode invalid UTF-8. */
+function percentEncode(bytes: Uint8Array): string {
+  return Array.from(bytes, (byte) => `%${hexByte(byte)}`).join('');
 }
 
 /** Null if the key does not exist. */

@@ -1,11 +1,13 @@
 /**
- * Fills a page of a listing. Keys are stored in hash order, so a search for a rare prefix may have to read the whole
+ * Fills a page of a listing. A scan reads keys in hash order, so for a rare prefix it may have to read the whole
  * store. Each search therefore stops after a bounded amount of work, and the user decides whether it continues.
  */
 import { SLOT_COUNT } from '../../../../src/ring/slot.js';
 
 export interface ListedKey {
   readonly key: Uint8Array;
+  /** The row stands for all keys that start with `key`. */
+  readonly isFolder?: boolean;
   /** Undefined stands for `string`. */
   readonly type?: string | undefined;
   readonly expiresAtMs: number | undefined;
@@ -22,6 +24,8 @@ export interface SearchWorld {
   /** One request, whose work the node bounds. */
   readonly list: (cursor: string | undefined, limit: number) => Promise<KeyPage>;
   readonly nowMs: () => number;
+  /** A sorted page costs little, so it is filled even over a slow link. */
+  readonly isSorted?: boolean;
 }
 
 export const PAGE_KEYS = 50;
@@ -37,7 +41,10 @@ export function isComplete({ keys, isEnd }: KeyPage): boolean {
 }
 
 /** Yields the page after each request, so that an error loses no progress. */
-export async function* search(start: KeyPage, { list, nowMs }: SearchWorld): AsyncGenerator<KeyPage> {
+export async function* search(
+  start: KeyPage,
+  { list, nowMs, isSorted }: SearchWorld,
+): AsyncGenerator<KeyPage> {
   const untilMs = nowMs() + SEARCH_MS_MAX;
   let page = start;
   for (let i = 0; i < SEARCH_REQUESTS_MAX && !isComplete(page); i++) {
@@ -46,11 +53,11 @@ export async function* search(start: KeyPage, { list, nowMs }: SearchWorld): Asy
     const known = new Set(page.keys.map(({ key }) => key.join()));
     page = { ...part, keys: [...page.keys, ...part.keys.filter(({ key }) => !known.has(key.join()))] };
     yield page;
-    if (nowMs() >= untilMs) return;
+    if (!isSorted && nowMs() >= untilMs) return;
   }
 }
 
-/** The part of the store that lies before the end of the page, from 0 to 1. A cursor starts with its slot. */
+/** The part of the store that lies before the end of the page, from 0 to 1. A scan's cursor starts with its slot. */
 export function searchedShare({ cursor, isEnd }: KeyPage): number {
   if (cursor === undefined) return isEnd ? 1 : 0;
   const slot = atob(cursor.slice(0, 3).replaceAll('-', '+').replaceAll('_', '/'));

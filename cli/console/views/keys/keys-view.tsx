@@ -8,7 +8,7 @@ import { Card } from '../../ui/card.js';
 import { TextField } from '../../ui/field.js';
 import { Notice, NotPermitted } from '../../ui/states.js';
 import { Tabs } from '../../ui/tabs.js';
-import { escapeKey, parseEscaped, parseKey } from './escapes.js';
+import { escapeKey, parseKey } from './escapes.js';
 import { KeyBrowser } from './key-browser.js';
 import { KeyEditor } from './key-editor.js';
 import { ESCAPES_HINT } from './key-name.js';
@@ -28,10 +28,7 @@ export function KeysView() {
   const place = usePlace();
   const { tab, key, isNew } = place;
   const mayList = useDenial('scan') === undefined;
-  const listing = useListing(
-    place.db,
-    tab === 'browse' && mayList ? parseEscaped(place.prefix).value : undefined,
-  );
+  const listing = useListing(place, tab === 'browse' && mayList);
   const isOpen = isNew || key !== '';
   const [list, side] = [useRef<HTMLDivElement>(null), useRef<HTMLDivElement>(null)];
   const focusSide = () => side.current?.focus();

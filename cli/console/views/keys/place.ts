@@ -8,6 +8,9 @@ export interface Place {
   readonly tab: Tab;
   readonly db: number;
   readonly prefix: string;
+  /** The key after which a sorted list starts. Empty for none. */
+  readonly after: string;
+  readonly isReverse: boolean;
   /** Empty if no key is open. */
   readonly key: string;
   /** The form for a new key is open instead. */
@@ -21,6 +24,8 @@ export function usePlace(): Place {
     tab: tab === 'hot' || tab === 'slow' ? tab : 'browse',
     db: currentDatabase(params),
     prefix: params.get('prefix') ?? '',
+    after: params.get('after') ?? '',
+    isReverse: params.has('reverse'),
     key: params.get('key') ?? '',
     isNew: params.has('new'),
   };
@@ -36,6 +41,11 @@ export function withKey(place: Place, key: string): Place {
   return { ...place, key, isNew: false };
 }
 
+/** The same place, at the start of another list. */
+export function withPrefix(place: Place, prefix: string): Place {
+  return { ...place, prefix, after: '' };
+}
+
 export function hrefTo(place: Place): string {
   return hrefOf('keys', paramsOf(place));
 }
@@ -44,11 +54,13 @@ export function goTo(place: Place): void {
   navigate('keys', paramsOf(place));
 }
 
-function paramsOf({ tab, db, prefix, key, isNew }: Place) {
+function paramsOf({ tab, db, prefix, after, isReverse, key, isNew }: Place) {
   return {
     tab: tab === 'browse' ? '' : tab,
     db: db === 0 ? '' : String(db),
     prefix,
+    after,
+    reverse: isReverse ? '1' : '',
     key,
     new: isNew ? '1' : '',
   };

@@ -1,26 +1,39 @@
 /** The pages of a listing that the user has seen, and the search that fills the current one. */
 import { useEffect, useMemo } from 'preact/hooks';
 import { equalBytes, hasPrefix } from '../../../../src/base/bytes.js';
+import { hasCode } from '../../api/api-error.js';
+import { useIdentity } from '../../session/session.js';
 import { Store } from '../../store.js';
-import { type Entry, listKeys } from './key-requests.js';
+import { parseEscaped } from './escapes.js';
+import { type Entry, type KeyQuery, listKeys } from './key-requests.js';
 import { emptyPage, type KeyPage, search } from './key-search.js';
+import type { Place } from './place.js';
 
 interface ListingState {
   readonly pages: readonly KeyPage[];
   readonly index: number;
+  /** False for a scan, which has no order and no folders. */
+  readonly isSorted: boolean;
   readonly isSearching: boolean;
   readonly error: unknown;
 }
 
-const START: ListingState = { pages: [emptyPage()], index: 0, isSearching: true, error: undefined };
+const START = { pages: [emptyPage()], index: 0, isSearching: true, error: undefined };
+
+/** A scan may still work: the user may read only a part of the range, a node is too old, or indexes are being built. */
+const SORTING_REFUSALS = ['PERMISSION_DENIED', 'BAD_REQUEST', 'UNKNOWN_ROUTE', 'QUORUM_UNAVAILABLE'];
 
 export class Listing {
-  readonly state = new Store(START);
-  readonly prefix: Uint8Array;
+  readonly state: Store<ListingState>;
+  readonly query: KeyQuery;
+  readonly #maySort: boolean;
   #search: AbortController | undefined;
 
-  constructor(prefix: Uint8Array) {
-    this.prefix = prefix;
+  constructor(query: KeyQuery, readsAllKeys: boolean) {
+    this.query = query;
+    // A request that is certain to be refused would only add to the node's log of denials.
+    this.#maySort = readsAllKeys || query.prefix.length > 0;
+    this.state = new Store<ListingState>({ ...START, isSorted: this.#maySort });
   }
 
   get page(): KeyPage {
@@ -31,8 +44,8 @@ export class Listing {
     return index < this.state.value.pages.length;
   }
 
-  restart(): void {
-    this.state.set(START);
+  restart(isSorted = this.#maySort): void {
+    this.state.set({ ...START, isSorted });
     void this.fill();
   }
 
@@ -51,16 +64,19 @@ export class Listing {
     this.#search = new AbortController();
     const { signal } = this.#search;
     this.#update({ isSearching: true, error: undefined });
+    const { isSorted } = this.state.value;
     const list = (cursor: string | undefined, limit: number) =>
-      listKeys(this.prefix, { cursor, limit }, signal);
+      listKeys(this.query, { isSorted, cursor, limit }, signal);
     try {
-      for await (const page of search(this.page, { list, nowMs: () => performance.now() })) {
+      for await (const page of search(this.page, { list, isSorted, nowMs: () => performance.now() })) {
         signal.throwIfAborted();
         this.#update({ pages: this.state.value.pages.with(this.state.value.index, page) });
       }
       this.#update({ isSearching: false });
     } catch (error) {
-      if (!signal.aborted) this.#update({ isSearching: false, error });
+      if (signal.aborted) return;
+      if (isSorted && hasCode(error, ...SORTING_REFUSALS)) this.restart(false);
+      else this.#update({ isSearching: false, error });
     }
   }
 
@@ -74,16 +90,20 @@ export class Listing {
     const listed = entry === null ? [] : [{ key, type: entry.type, expiresAtMs: entry.expiresAtMs }];
     const pages = this.state.value.pages.map((page) => ({
       ...page,
-      keys: page.keys.flatMap((each) => (equalBytes(each.key, key) ? listed : [each])),
+      keys: page.keys.flatMap((each) => (!each.isFolder && equalBytes(each.key, key) ? listed : [each])),
     }));
     this.#update({ pages });
   }
 
-  /** Shows a key that the user has created at the top of the current page. */
+  /** Shows a key that the user has created. A sorted page is read again; a scan's page gets the key at its top. */
   add(key: Uint8Array): void {
-    if (!hasPrefix(key, this.prefix)) return;
+    if (!hasPrefix(key, this.query.prefix)) return;
     this.note(key, null);
-    const { pages, index } = this.state.value;
+    const { pages, index, isSorted } = this.state.value;
+    if (isSorted) {
+      this.#update({ pages: [...pages.slice(0, index), emptyPage(pages[index - 1]?.cursor)] });
+      return void this.fill();
+    }
     const keys = [{ key, expiresAtMs: undefined }, ...this.page.keys];
     this.#update({ pages: pages.with(index, { ...this.page, keys }) });
   }
@@ -93,9 +113,14 @@ export class Listing {
   }
 }
 
-/** @param prefix undefined while nothing is to be listed. */
-export function useListing(db: number, prefix: Uint8Array | undefined): Listing | undefined {
-  const listing = useMemo(() => prefix && new Listing(prefix), [db, prefix?.join()]);
+/** Undefined unless the list is shown, and its prefix and start key are valid. */
+export function useListing(place: Place, isShown: boolean): Listing | undefined {
+  const { db, isReverse } = place;
+  const readsAllKeys = useIdentity().allKeys.read;
+  const listing = useMemo(() => {
+    const [prefix, after] = [parseEscaped(place.prefix).value, parseEscaped(place.after).value];
+    return isShown && prefix && after ? new Listing({ prefix, after, isReverse }, readsAllKeys) : undefined;
+  }, [isShown, db, place.prefix, place.after, isReverse, readsAllKeys]);
   useEffect(() => {
     void listing?.fill();
     return () => listing?.stop();
