@@ -6,8 +6,10 @@ import type { RunningBackup } from '../src/client/backup.js';
 import type {
   ChangePlan,
   ClusterChange,
+  CountOptions,
   Entry,
   ImaginedJoin,
+  ListOptions,
   Member,
   ReadOptions,
   RepairOptions,
@@ -92,6 +94,8 @@ export interface CliClient {
   /** Returns whether the key had a TTL. */
   persist(key: Uint8Array, options?: RequestOptions): Promise<boolean>;
   scan(options?: ScanOptions): AsyncIterable<ScanEntry>;
+  list(options?: ListOptions): AsyncIterable<ScanEntry>;
+  count(options?: CountOptions): Promise<number>;
   watch(target: Uint8Array | { prefix: Uint8Array }, options?: WatchOptions): AsyncIterable<WatchEvent>;
   ring(): RingInfo | Promise<RingInfo>;
   /** The status of the node with this name or address; by default, of any node. Pass it to `readStatus`. */

@@ -1,13 +1,8 @@
 /** `kvcli scan [PREFIX]`: streams the keys that start with the prefix, in slot order. */
 
-import { plural } from '../../src/base/quantity.js';
-import type { ScanEntry } from '../client.js';
-import { writeJson, writeLine } from '../output/output.js';
-import { DONE, type ExitCode, FAILED, readOptions, type Session } from '../session.js';
-import { decodeArgument, showBytes } from '../text/byte-encoding.js';
-import { shellWord } from '../text/shell-word.js';
-import { showCollection, showValue } from '../text/typed-value.js';
-import { entryJson } from './arguments.js';
+import { type ExitCode, readOptions, type Session } from '../session.js';
+import { decodeArgument } from '../text/byte-encoding.js';
+import { PAGE_SIZE_MAX, printKeys } from './print-keys.js';
 
 export interface ScanCommandOptions {
   readonly values: boolean;
@@ -15,14 +10,12 @@ export interface ScanCommandOptions {
   readonly limit: number | undefined;
 }
 
-const PAGE_SIZE_MAX = 1000;
-
 export async function scan(
   session: Session,
   prefix: string | undefined,
   options: ScanCommandOptions,
 ): Promise<ExitCode> {
-  const { output, settings, signal } = session;
+  const { settings } = session;
   const limit = options.limit ?? Number.POSITIVE_INFINITY;
   const client = await session.client();
   const entries = client.scan({
@@ -32,38 +25,5 @@ export async function scan(
     anyType: true,
     pageSize: Math.min(limit, PAGE_SIZE_MAX),
   });
-  let shown = 0;
-  for await (const entry of entries) {
-    if (signal.aborted) return FAILED;
-    if (settings.json) await writeJson(output, entryJson(entry.key, entry));
-    else await writeLine(output, entryLine(session, entry));
-    shown += 1;
-    if (shown >= limit) break;
-  }
-  if (shown === 0 && prefix !== undefined && /[*?[]/.test(prefix)) {
-    output.note(`kvcli: scan takes a prefix; for a pattern, use: kvcli redis KEYS ${shellWord(prefix)}`);
-  }
-  if (output.isTerminal && !settings.json) output.note(output.errorColour.dim(`(${plural(shown, 'key')})`));
-  return DONE;
-}
-
-/** The key, or the key and value separated by a tab. On a terminal the value is truncated to fit the line. */
-function entryLine({ output, settings }: Session, entry: ScanEntry): string {
-  const { key, value, collection } = entry;
-  const name = showBytes(key, settings.keys);
-  if (value === undefined && collection === undefined) return name;
-  if (!output.isTerminal) return `${name}\t${showValue(entry, settings.values)}`;
-  const room = Math.max(20, output.columns - name.length - 3);
-  const text =
-    collection === undefined
-      ? showBytes(truncate(value!, room * 4), settings.values)
-      : showCollection(collection);
-  return `${name}  ${text.length > room ? `${text.slice(0, room - 1)}${output.colour.dim('…')}` : text}`;
-}
-
-/** Truncates to at most `bytesMax` bytes without splitting a UTF-8 character. */
-function truncate(value: Uint8Array, bytesMax: number): Uint8Array {
-  let end = Math.min(value.length, bytesMax);
-  while (end < value.length && end > 0 && (value[end]! & 0xc0) === 0x80) end -= 1;
-  return value.subarray(0, end);
+  return printKeys(session, entries, { command: 'scan', prefix, limit });
 }

@@ -2,6 +2,7 @@
 import { argument, type Command, integerParser, Option } from '../command-line.js';
 import { compareAndDelete, compareAndSet } from '../commands/atomic.js';
 import { get, set, showType, ttl } from '../commands/data.js';
+import { type ListCommandOptions, list } from '../commands/list.js';
 import { exists, getMany, remove, setMany } from '../commands/multi-key.js';
 import { scan } from '../commands/scan.js';
 import { type WatchCommandOptions, watch } from '../commands/watch.js';
@@ -70,6 +71,26 @@ export function addDataCommands(program: Command, action: ActionMaker): void {
     .command('ttl <key>')
     .description('show when a key expires')
     .action(action('reads', (session, [key]) => ttl(session, key!)));
+  program
+    .command('list [prefix]')
+    .description('list the keys with a prefix or in a range, in key order')
+    .option('--from <key>', 'the lower bound, inclusive')
+    .option('--to <key>', 'the upper bound, exclusive')
+    .option('--after <key>', 'continue a listing that ended with this key')
+    .option('--reverse', 'list in descending order')
+    .option('--values', 'also print the values')
+    .option('--limit <n>', 'stop after this many keys', integerParser(1, Number.MAX_SAFE_INTEGER))
+    .addOption(
+      new Option('--count', 'print only the number of keys').conflicts([
+        'after',
+        'reverse',
+        'values',
+        'limit',
+      ]),
+    )
+    .action(
+      action<ListCommandOptions>('reads', (session, [prefix], options) => list(session, prefix, options)),
+    );
   program
     .command('scan [prefix]')
     .description('list the keys that start with a prefix, unsorted')

@@ -227,6 +227,19 @@ export class FakeClient implements CliClient {
     }
   }
 
+  /** Of the bounds, it applies only the prefix. */
+  async *list(options: ScanOptions = {}): AsyncGenerator<ScanEntry> {
+    const entries: ScanEntry[] = [];
+    for await (const entry of this.scan(options)) entries.push(entry);
+    yield* entries.sort((a, b) => Buffer.compare(a.key, b.key));
+  }
+
+  async count(options: ScanOptions = {}): Promise<number> {
+    let count = 0;
+    for await (const _ of this.list(options)) count++;
+    return count;
+  }
+
   async ring(): Promise<RingInfo> {
     if (this.ringInfo === undefined) throw definite('CONNECT_FAILED', 'no node');
     return this.ringInfo;
