@@ -47,7 +47,7 @@ export function composeService(context: ServiceContext) {
   const placement = () => coordinator.placement;
   const startedMs = clock.monotonicMs();
   const counts = new KeyCounts(parts, hasher);
-  const scan = new ReplicaScan(parts, background.scrub, background.watchLinks.index);
+  const scan = new ReplicaScan(parts, background.scrub);
   const executor = new Executor(clock, hasher, coordinator, log);
   const forwarding = new Forwarding(
     executor,
@@ -61,7 +61,7 @@ export function composeService(context: ServiceContext) {
     clock,
     transactions,
     subscriptions: background.watchLinks.subscriptions,
-    scan: (prefixes, cursor) => reads.scanVersions(prefixes, cursor),
+    reads,
     placement,
     work: coordinator.work,
     limits: options.watchLimits,

@@ -41,10 +41,8 @@ export interface NodeOptions extends Omit<ServerOptions, Converted> {
    * oldest, and replies UNSURE to superseded writes that are no newer than those.
    */
   readonly rememberedMax?: number;
-  /** Tests lower these. `queueBytesMax` limits the notifications that a replica keeps for one member, and `indexBytesMax` its prefix index. */
-  readonly watchLimits?:
-    | Partial<WatchLimits & { readonly queueBytesMax: number; readonly indexBytesMax: number }>
-    | undefined;
+  /** Tests lower these. `queueBytesMax` limits the notifications that a replica keeps for one member. */
+  readonly watchLimits?: Partial<WatchLimits & { readonly queueBytesMax: number }> | undefined;
   /** Tests lower these. */
   readonly workLimits?: Partial<WorkLimits> | undefined;
   /** Tests lower these, so that a few keys fill many leaves of the ordered index. */

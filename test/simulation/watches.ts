@@ -8,7 +8,6 @@ import { asKvError } from '../../src/base/errors.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import type { QuoralNode } from '../../src/node/node.js';
 import type { NodeOptions } from '../../src/node/options.js';
-import { SLOT_COUNT } from '../../src/ring/slot.js';
 import type { WatchEvent } from '../../src/service/watch/events.js';
 import { formatVersion, NO_VERSION } from '../../src/version/version.js';
 import { covers, type Pattern, sessionAt, valueText, WatchRecorder } from '../support/watch-recorder.js';
@@ -26,10 +25,10 @@ const DELIVERY_MS = 1000;
 const READ_MS_MAX = 5000;
 const RETRYABLE: ReadonlySet<string> = new Set(['BUSY', 'NOT_A_MEMBER', 'QUORUM_UNAVAILABLE']);
 
-/** In every third run, notifications and the prefix index overflow, values are evicted and paused watchers are reset. */
+/** In every third run, notifications overflow, values are evicted and paused watchers are reset. */
 export function watchLimitsOf({ seed, watch }: SimulationOptions): NodeOptions['watchLimits'] {
   return watch && seed % 3 === 0
-    ? { queueBytesMax: 600, valueBytesMax: 1000, deletesMax: 1, unreadMax: 4, indexBytesMax: 10 * SLOT_COUNT }
+    ? { queueBytesMax: 600, valueBytesMax: 1000, deletesMax: 1, unreadMax: 4 }
     : undefined;
 }
 

@@ -3,7 +3,6 @@
 import type { PeerLink } from '../../links/peer-link.js';
 import type { WatchMember } from '../../replication/watch/channel.js';
 import { Notifier } from '../../replication/watch/notifier.js';
-import { PrefixIndex } from '../../replication/watch/prefix-index.js';
 import { Subscriptions } from '../../replication/watch/subscriptions.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { callLocally } from '../../wire/peer-rpc.js';
@@ -13,18 +12,15 @@ import type { BackgroundTask } from './background-task.js';
 
 /** Several times the tick at which a replica answers an idle poll. */
 const TIMEOUT_MS = 3000;
-/** The prefix index takes at most this much of the node's memory limit. */
-const INDEX_MEMORY_SHARE = 1 / 16;
 
 export class WatchLinks implements BackgroundTask {
   readonly notifier: Notifier;
-  readonly index: PrefixIndex;
   readonly subscriptions: Subscriptions;
   readonly #connections = new WeakMap<PeerLink, WatchMember>();
 
-  constructor(parts: NodeParts, hasher: KeyHasher, { watchLimits, memoryLimitBytes }: NodeOptions) {
-    const { queueBytesMax, indexBytesMax } = watchLimits ?? {};
-    const { clock, store, coordinator, peers } = parts;
+  constructor(parts: NodeParts, hasher: KeyHasher, { watchLimits }: NodeOptions) {
+    const { queueBytesMax } = watchLimits ?? {};
+    const { coordinator, peers } = parts;
     const { name } = parts.self;
     const notifier = new Notifier({ ...parts, epoch: () => parts.state.epoch, queueBytesMax });
     const self: WatchMember = {
@@ -33,8 +29,6 @@ export class WatchLinks implements BackgroundTask {
       call: (rpc, request) => callLocally(notifier.handlers, name, rpc, request),
     };
     this.notifier = notifier;
-    const bytesMax = indexBytesMax ?? (memoryLimitBytes ? memoryLimitBytes * INDEX_MEMORY_SHARE : undefined);
-    this.index = new PrefixIndex({ clock, store, notifier, bytesMax });
     this.subscriptions = new Subscriptions({
       hasher,
       placement: () => coordinator.placement,
@@ -44,7 +38,6 @@ export class WatchLinks implements BackgroundTask {
 
   onTick(nowMs: number): void {
     this.notifier.onTick(nowMs);
-    this.index.onTick(nowMs);
     this.subscriptions.onTick();
   }
 

@@ -41,6 +41,7 @@ import {
 import { compareVersions, type Version } from '../../version/version.js';
 import {
   EXAMINED_MAX,
+  isFiltered,
   type ScanRangeEntry,
   type ScanRangeRequest,
   type ScanRangeResult,
@@ -186,9 +187,8 @@ async function collectRuns(
   from: Uint8Array,
 ): Promise<Runs> {
   const { prefix, watched, limit, values, r, finishesSlot = false } = request;
-  const examined = prefix.length > 0 ? EXAMINED_MAX : limit;
-  // With its prefix index, a replica can cover all slots in one run.
-  const slots = watched === undefined ? Math.ceil(examined / context.recordsPerSlot) : SLOT_COUNT;
+  const examined = isFiltered(request) ? EXAMINED_MAX : limit;
+  const slots = Math.ceil(examined / context.recordsPerSlot);
   // A page that starts inside a slot may find nothing more in it.
   const expected = from.length > SLOT_BYTES ? slots + 1 : slots;
   const plan = planScan(context.placement, slotOfEngineKey(from), expected, r);

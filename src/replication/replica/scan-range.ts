@@ -1,6 +1,6 @@
 /** The replica's side of a scan: a bounded run of its records, ordered by slot and key. */
 
-import { compareBytes, copyBytes, hasPrefix } from '../../base/bytes.js';
+import { compareBytes, copyBytes, hasPrefix, latin1 } from '../../base/bytes.js';
 import { hasUserPrefix } from '../../base/databases.js';
 import { definite } from '../../base/errors.js';
 import type { EngineIterator } from '../../ports/storage-engine.js';
@@ -10,6 +10,7 @@ import { after, SLOT_BYTES, slotOfEngineKey, slotRange } from '../../storage/key
 import type { RecordStore } from '../../storage/record-store.js';
 import { typedHeaderOf } from '../../version/record.js';
 import type { ReplyOf, RequestOf } from '../../wire/peer-rpc.js';
+import { TargetIndex } from '../watch/target-index.js';
 import type { ReplicaOptions } from './replica-options.js';
 import { type REPLICA_SCAN, RUN_RECORDS_MAX } from './scan-rpc.js';
 
@@ -56,11 +57,28 @@ export function votelessSlots(parts: Pick<ReplicaOptions, 'unsynced' | 'incoming
   return [...parts.unsynced.slots(), ...parts.incoming.slots(), ...parts.promises.slotsWithNonVotingKeys];
 }
 
+/** Whether a run may examine more records than it returns. */
+export function isFiltered({ prefix, watched }: Pick<ScanRangeRequest, 'prefix' | 'watched'>): boolean {
+  return prefix.length > 0 || watched !== undefined;
+}
+
+type KeyFilter = (engineKey: Uint8Array) => boolean;
+
+function filterOf({ prefix, inAnyDatabase, watched }: ScanRangeRequest): KeyFilter {
+  const matches = inAnyDatabase === true ? hasUserPrefix : hasPrefix;
+  if (watched === undefined) return (key) => matches(key, prefix, SLOT_BYTES);
+  const targets = new TargetIndex<string>();
+  for (const text of new Set(watched.map((each) => latin1(each))))
+    targets.add({ text, isPrefix: true }, text);
+  return (key) => targets.covering(key, SLOT_BYTES, key.length - SLOT_BYTES).length > 0;
+}
+
 class Run {
   readonly entries: ScanRangeEntry[] = [];
   readonly damaged: Uint8Array[] = [];
   readonly #request: ScanRangeRequest;
   readonly #isIntact: RecordCheck;
+  readonly #isWanted: KeyFilter;
   #bytes = 0;
   #examined = 0;
   #examinedBytes = 0;
@@ -72,15 +90,16 @@ class Run {
   constructor(request: ScanRangeRequest, isIntact: RecordCheck) {
     this.#request = request;
     this.#isIntact = isIntact;
+    this.#isWanted = filterOf(request);
   }
 
   /** Returns the end of the run; see {@link ScanRangeResult.upTo}. */
   async read(iterator: EngineIterator): Promise<Uint8Array | null> {
-    const { limit, prefix, finishesSlot, to } = this.#request;
+    const { limit, finishesSlot, to } = this.#request;
     const size = new ChunkSize();
     for (;;) {
       // Without `finishesSlot`, one record beyond the limit shows whether there is a next page.
-      const missing = prefix.length > 0 || this.#isFull() ? limit : limit - this.#found();
+      const missing = isFiltered(this.#request) || this.#isFull() ? limit : limit - this.#found();
       let count = Math.min(size.records, finishesSlot === true ? missing : missing + 1);
       if (finishesSlot === true && this.#isFull()) count = Math.min(count, iterator.buffered ?? count);
       if (count === 0) return this.#slot + 1 < SLOT_COUNT ? slotRange(this.#slot as Slot).to : null;
@@ -124,8 +143,7 @@ class Run {
     this.#examined++;
     this.#examinedBytes += record.length;
     this.#slot = slotOfEngineKey(key);
-    const matches = request.inAnyDatabase === true ? hasUserPrefix : hasPrefix;
-    if (!matches(key, request.prefix, SLOT_BYTES)) return undefined;
+    if (!this.#isWanted(key)) return undefined;
     if (!this.#isIntact(key, record)) {
       // End the run before the corrupt record, or fail if it is the first.
       if (!request.takesDamaged) return requireProgress(request, key);
@@ -139,7 +157,7 @@ class Run {
     if (this.#bytes > request.bytesMax && this.entries.length > 0) return key;
     // The engine returns views of shared buffers, which would keep the omitted values and records in memory.
     if (!request.values) this.entries.push([copyBytes(key), returned]);
-    else if (request.prefix.length > 0) this.entries.push([copyBytes(key), copyBytes(record)]);
+    else if (isFiltered(request)) this.entries.push([copyBytes(key), copyBytes(record)]);
     else this.entries.push([key, record]);
     return undefined;
   }

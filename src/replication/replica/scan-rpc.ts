@@ -35,7 +35,7 @@ export const REPLICA_SCAN = peerRpc('REPLICA_SCAN', 0x52, {
     prefix: s.fallback(s.bytes, new Uint8Array(0)),
     /** The prefix applies to the user keys of all databases. Older nodes ignore it, and have only database 0. */
     inAnyDatabase: s.flag,
-    /** Only keys under these watched prefixes are needed, and the replica may index them. Older nodes ignore it. */
+    /** Only keys under these watched prefixes are needed. Older nodes ignore it. */
     watched: s.optional(s.array(s.bytes, LISTED_PREFIXES_MAX)),
     /** The maximum number of records, and their approximate maximum size. */
     limit: s.integer(1, RUN_RECORDS_MAX),

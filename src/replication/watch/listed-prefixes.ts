@@ -1,5 +1,6 @@
-/** The prefixes that a listing names in REPLICA_SCAN. Every page carries them, so their number and size are bounded. */
+/** The prefixes that watches list together. Every page carries them, so their number and size are bounded. */
 import { latin1Bytes } from '../../base/bytes.js';
+import { type KeyRange, positionOf, prefixRange } from '../../base/key-range.js';
 import { LISTED_PREFIXES_MAX } from '../replica/scan-rpc.js';
 import { commonLength, type Target } from './target-index.js';
 
@@ -28,7 +29,15 @@ export function inPasses<T extends { readonly target: Target }>(listings: readon
   return passes;
 }
 
-/** @param texts the one or more prefixes of a pass. */
+/** The prefixes of a pass as ascending, disjoint ranges, for REPLICA_LIST. */
+export function listedRanges(texts: readonly string[]): KeyRange[] {
+  const ranges: KeyRange[] = [];
+  for (const position of texts.map((text) => positionOf(latin1Bytes(text))).sort())
+    if (position >= (ranges.at(-1)?.to ?? '')) ranges.push(prefixRange(position));
+  return ranges;
+}
+
+/** The one or more prefixes of a pass, for REPLICA_SCAN. */
 export function listedPrefixes(texts: readonly string[]): ListedPrefixes {
   return {
     prefix: latin1Bytes(texts.reduce((common, text) => common.slice(0, commonLength(common, text)))),

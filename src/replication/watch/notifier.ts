@@ -152,16 +152,6 @@ export class Notifier implements StoreListener {
     }
   }
 
-  /** Whether any member has subscribed to a prefix. */
-  get hasPrefixes(): boolean {
-    return [...this.#subscriptions.values()].some(({ prefixes }) => prefixes.size > 0);
-  }
-
-  /** The prefixes of all members, with duplicates. */
-  prefixes(): string[] {
-    return [...this.#subscriptions.values()].flatMap(({ prefixes }) => [...prefixes]);
-  }
-
   drop(member: string): void {
     const subscription = this.#subscriptions.get(member);
     if (subscription === undefined) return;

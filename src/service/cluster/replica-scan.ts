@@ -5,12 +5,11 @@ import type { RecordScrub } from '../../replication/recovery/record-scrub.js';
 import {
   type ScanRangeRequest,
   type ScanRangeResult,
+  scanRange,
   slotsInRun,
   votelessSlots,
 } from '../../replication/replica/scan-range.js';
 import { REPLICA_SCAN } from '../../replication/replica/scan-rpc.js';
-import { scanIndexed } from '../../replication/watch/indexed-scan.js';
-import type { PrefixIndex } from '../../replication/watch/prefix-index.js';
 import { SLOT_BYTES } from '../../storage/keyspace.js';
 import { epochMismatch, requireEpoch } from '../../wire/epoch.js';
 import { handle, malformedRequest, type RequestOf } from '../../wire/peer-rpc.js';
@@ -20,12 +19,10 @@ export class ReplicaScan {
   readonly handlers = [handle(REPLICA_SCAN, (request) => this.onScan(request))];
   readonly #parts: ClusterParts;
   readonly #scrub: RecordScrub;
-  readonly #index: PrefixIndex;
 
-  constructor(parts: ClusterParts, scrub: RecordScrub, index: PrefixIndex) {
+  constructor(parts: ClusterParts, scrub: RecordScrub) {
     this.#parts = parts;
     this.#scrub = scrub;
-    this.#index = index;
   }
 
   /**
@@ -33,12 +30,12 @@ export class ReplicaScan {
    *   purged.
    */
   async range(request: ScanRangeRequest): Promise<ScanRangeResult> {
-    const { backupViews, coordinator } = this.#parts;
+    const { backupViews, coordinator, store, isSound } = this.#parts;
     if (request.backup !== undefined) return backupViews.read(request.backup, request);
     const { placement } = coordinator;
     // Sample before reading: a slot that starts voting during the read may have been read while it was incomplete.
     const nonVoting = votelessSlots(this.#parts);
-    const result = await scanIndexed(this.#parts, this.#index, request);
+    const result = await scanRange(store, request, isSound);
     const unreadable = result.voteless ?? [];
     this.#scrub.onUnreadable(unreadable);
     if (coordinator.placement !== placement) throw epochMismatch(coordinator.placement.epoch);

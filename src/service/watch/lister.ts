@@ -1,14 +1,22 @@
 /**
- * Lists the keys under watched prefixes. A replica that has no prefix index yet examines its whole store. The prefixes
- * that are waiting therefore share passes, and the node runs one pass at a time.
+ * Lists the keys under watched prefixes. While the ordered keys are unavailable, that takes a scan of the whole store. The
+ * prefixes that are waiting therefore share passes, and the node runs one pass at a time.
  */
 import { latin1 } from '../../base/bytes.js';
 import { asKvError, type KvError } from '../../base/errors.js';
+import { type KeyRange, rangesPast } from '../../base/key-range.js';
 import type { Clock } from '../../ports/clock.js';
 import type { VersionPage } from '../../replication/coordinator/scan-page.js';
-import { inPasses, type ListedPrefixes, listedPrefixes } from '../../replication/watch/listed-prefixes.js';
+import { isIndexUnavailable } from '../../replication/listing/errors.js';
+import {
+  inPasses,
+  type ListedPrefixes,
+  listedPrefixes,
+  listedRanges,
+} from '../../replication/watch/listed-prefixes.js';
 import { type Target, TargetIndex } from '../../replication/watch/target-index.js';
 import type { Version } from '../../version/version.js';
+import type { ClusterReads } from '../cluster/cluster-reads.js';
 import { FAILING_MS_MAX } from './limits.js';
 
 export interface Listing {
@@ -24,8 +32,13 @@ export interface Listing {
 
 export interface ListerOptions {
   readonly clock: Clock;
-  readonly scan: (prefixes: ListedPrefixes, cursor: Uint8Array | undefined) => Promise<VersionPage>;
+  readonly reads: Pick<ClusterReads, 'listVersions' | 'scanVersions'>;
   readonly nextTick: () => Promise<void>;
+}
+
+interface Page extends Pick<VersionPage, 'keys'> {
+  /** Undefined after the last page. */
+  readonly readNext: (() => Promise<Page>) | undefined;
 }
 
 export class Lister {
@@ -60,14 +73,14 @@ export class Lister {
   }
 
   async #pass(listings: readonly Listing[]): Promise<KvError | undefined> {
-    const { clock, scan, nextTick } = this.#options;
+    const { clock, nextTick } = this.#options;
     const index = new TargetIndex<Listing>();
     for (const listing of listings) index.add(listing.target, listing);
-    const prefixes = listedPrefixes(listings.map(({ target }) => target.text));
-    let cursor: Uint8Array | undefined;
+    const texts = listings.map(({ target }) => target.text);
+    let readNext = () => this.#list(listedRanges(texts), texts);
     let failingSinceMs: number | undefined;
     while (listings.some(({ isWanted }) => isWanted())) {
-      const page = await scan(prefixes, cursor).catch(asKvError);
+      const page = await readNext().catch(asKvError);
       if (page instanceof Error) {
         failingSinceMs ??= clock.monotonicMs();
         if (clock.monotonicMs() - failingSinceMs > FAILING_MS_MAX) return page;
@@ -77,11 +90,28 @@ export class Lister {
       const reads = page.keys.flatMap(({ key, version }) =>
         index.covering(key).flatMap(({ onKey }) => onKey(latin1(key), version) ?? []),
       );
-      if (page.cursor === undefined) break;
-      [cursor, failingSinceMs] = [page.cursor, undefined];
+      if (page.readNext === undefined) break;
+      [readNext, failingSinceMs] = [page.readNext, undefined];
       // The reads pace the pass, but one locked key must not hold it up.
       if (reads.length > 0) await Promise.race([Promise.all(reads), nextTick()]);
     }
     return undefined;
+  }
+
+  async #list(ranges: readonly KeyRange[], texts: readonly string[]): Promise<Page> {
+    try {
+      const { keys, boundary } = await this.#options.reads.listVersions(ranges);
+      const rest = boundary === undefined ? [] : rangesPast(ranges, boundary, false);
+      return { keys, readNext: rest.length === 0 ? undefined : () => this.#list(rest, texts) };
+    } catch (error) {
+      if (!isIndexUnavailable(error)) throw error;
+      // The pass starts over. A key that is listed twice costs at most another read.
+      return this.#scan(listedPrefixes(texts), undefined);
+    }
+  }
+
+  async #scan(prefixes: ListedPrefixes, from: Uint8Array | undefined): Promise<Page> {
+    const { keys, cursor } = await this.#options.reads.scanVersions(prefixes, from);
+    return { keys, readNext: cursor && (() => this.#scan(prefixes, cursor)) };
   }
 }

@@ -23,7 +23,7 @@ import { ValueCache } from './value-cache.js';
 import { Watcher } from './watcher.js';
 
 export interface WatchesOptions
-  extends Pick<ListerOptions, 'clock' | 'scan'>,
+  extends Pick<ListerOptions, 'clock' | 'reads'>,
     Pick<FeedContext, 'transactions'> {
   readonly subscriptions: Pick<Subscriptions, 'add' | 'delete' | 'reportGap' | 'flush'>;
   readonly placement: () => Pick<Placement, 'epoch' | 'featureLevel'>;
@@ -44,7 +44,7 @@ export class Watches {
   #isClosed = false;
 
   constructor(options: WatchesOptions) {
-    const { clock, scan, transactions, subscriptions } = options;
+    const { clock, reads, transactions, subscriptions } = options;
     const limits = { ...WATCH_LIMITS, ...options.limits };
     const nextTick = (): Promise<void> => new Promise((resolve) => this.#tickWaiters.push(resolve));
     this.#options = options;
@@ -56,7 +56,7 @@ export class Watches {
       subscriptions,
       nextTick,
       turns: new ReadTurns(() => clock.monotonicMs()),
-      lister: new Lister({ clock, scan, nextTick }),
+      lister: new Lister({ clock, reads, nextTick }),
       expiries: new Expiries(clock),
       values: new ValueCache(limits.valueBytesMax),
       onClosed: ({ target }) => {

@@ -2,6 +2,8 @@
 import t from 'tap';
 import { latin1Bytes } from '../../../src/base/bytes.js';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
+import { LISTED_PREFIXES_MAX } from '../../../src/replication/replica/scan-rpc.js';
+import { inPasses } from '../../../src/replication/watch/listed-prefixes.js';
 import { WATCH_POLL, WATCH_TARGETS } from '../../../src/replication/watch/rpcs.js';
 import { type Target, TargetIndex, targetId } from '../../../src/replication/watch/target-index.js';
 import { Expiries } from '../../../src/service/watch/expiries.js';
@@ -59,4 +61,21 @@ t.test('malformed peer messages are refused', async (t) => {
   for (const stored of [undefined, [[key, -1, 0]], [[new Uint8Array(0), 1, 0]]])
     t.throws(() => readResult(WATCH_POLL, { stored }, 'b'), { code: 'PROTOCOL' });
   t.throws(() => readRequest(WATCH_POLL, { subscription: 0 }), { code: 'BAD_REQUEST' });
+});
+
+t.test('a pass has a bounded number and size of prefixes', async (t) => {
+  for (const [count, length, sizes] of [
+    [0, 4, []],
+    [LISTED_PREFIXES_MAX, 4, [LISTED_PREFIXES_MAX]],
+    [LISTED_PREFIXES_MAX + 1, 4, [LISTED_PREFIXES_MAX, 1]],
+    [70, 8192, [32, 32, 6]],
+  ] as const) {
+    const listings = Array.from({ length: count }, (_, i) => ({
+      target: { text: `${i}`.padEnd(length), isPrefix: true },
+    }));
+    t.strictSame(
+      inPasses(listings).map((pass) => pass.length),
+      sizes,
+    );
+  }
 });

@@ -4,7 +4,7 @@ import { latin1, latin1Bytes } from '../../../src/base/bytes.js';
 import { storedKey } from '../../../src/base/databases.js';
 import { COLLECTIONS_LEVEL } from '../../../src/membership/config/feature-level.js';
 import type { NodeOptions } from '../../../src/node/options.js';
-import { PrefixIndex } from '../../../src/replication/watch/prefix-index.js';
+import { ClusterReads } from '../../../src/service/cluster/cluster-reads.js';
 import { Lister } from '../../../src/service/watch/lister.js';
 import { lateCommit } from '../../simulation/late-commit.js';
 import { joinAfterOverflow, joinBeforeNotification } from '../../simulation/late-join.js';
@@ -312,13 +312,11 @@ t.test('a further watcher of a prefix does not list a key that expired in a cloc
   t.strictSame((await watch('k*', 'a', false)).take(), ['reset', 'synced']);
 });
 
-t.test('replicas scan their store once, for all nodes and prefixes, and across lost links', async (t) => {
+t.test('prefix watches scan no slots, for any node or prefix, or after lost links', async (t) => {
   const { cluster, watch, set } = await rig();
   await set('k:old', 'v');
   const recorder = await watch('k:*');
-  for (const node of ['b', 'c']) (await watch('k:*', node)).watch.close();
-  const builds = t.capture(PrefixIndex.prototype, 'beginBuild', PrefixIndex.prototype.beginBuild);
-  await cluster.run(70_000);
+  const scans = t.capture(ClusterReads.prototype, 'scanVersions', ClusterReads.prototype.scanVersions);
   cluster.isolate('a');
   for (const peer of ['b', 'c']) cluster.network.reset('a', peer);
   await set('k:new', 'v');
@@ -333,7 +331,7 @@ t.test('replicas scan their store once, for all nodes and prefixes, and across l
     others.flatMap(({ view }) => [...view.keys()]),
     ['user:1500:name'],
   );
-  t.equal(builds().length, 0);
+  t.equal(scans().length, 0);
 });
 
 t.test('watches are refused below their feature level', async (t) => {

@@ -1,6 +1,5 @@
 /** Rules that make a watch show the latest state. */
 import { Notifier } from '../../../src/replication/watch/notifier.js';
-import { PrefixIndex } from '../../../src/replication/watch/prefix-index.js';
 import { Subscriptions } from '../../../src/replication/watch/subscriptions.js';
 import { Feed } from '../../../src/service/watch/feed.js';
 import { KeyReads } from '../../../src/service/watch/key-reads.js';
@@ -103,18 +102,10 @@ const notifiedKeysUnread: PlantedBug = {
   plant: () => patch(KeyReads.prototype, { keys: () => [] }),
 };
 
-const indexNotUpdated: PlantedBug = {
-  name: 'the index of a watched prefix misses the keys that are written after its build',
-  run: simulated({ ...WATCHING, faults: ['isolate'], faultEveryMs: 500, thinkMs: 100 }),
-  violation: OUTDATED_WATCH,
-  plant: () => patch(PrefixIndex.prototype, { onPut() {} }),
-};
-
 export const WATCH_BUGS: readonly PlantedBug[] = [
   notificationLost,
   gapIgnored,
   lostChannelIgnored,
   flushSkipped,
   notifiedKeysUnread,
-  indexNotUpdated,
 ];
