@@ -1,5 +1,5 @@
 /**
- * `kvcli export [FILE|-]`: writes every record as a JSON line or a table row, in slot order. An export is a scan, not a
+ * `kvcli export [FILE|-]`: writes every record as a JSON line or a table row, in any order. An export is a scan, not a
  * snapshot: it may or may not include concurrent writes. The file appears only once it is complete.
  */
 import { pipeline } from 'node:stream/promises';

@@ -1,4 +1,4 @@
-/** `kvcli scan [PREFIX]`: streams the keys that start with the prefix, in slot order. */
+/** `kvcli scan [PREFIX]`: streams the keys that start with the prefix, in any order. */
 
 import { type ExitCode, readOptions, type Session } from '../session.js';
 import { decodeArgument } from '../text/byte-encoding.js';

@@ -301,7 +301,7 @@ export class KvClient extends MessagingClient {
   }
 
   /**
-   * Iterates over all keys, or those with a prefix, in slot order (not sorted by key). A key that exists throughout the
+   * Iterates over all keys, or those with a prefix, in no particular order. A key that exists throughout the
    * scan is returned at least once. A key written during the scan may or may not be returned.
    *
    * `for await (const { keyText, value } of kv.scan({ prefix: 'user:', values: true })) …`

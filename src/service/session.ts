@@ -15,17 +15,14 @@ import { COLLECTIONS_LEVEL, ORDERED_KEYS_LEVEL } from '../membership/config/feat
 import type { FoundKey } from '../ops/key-view.js';
 import { encodedBytesMax } from '../ops/sequence.js';
 import { accessOf, type Operation, type ResultOf } from '../ops/table.js';
-import type { Log } from '../ports/log.js';
 import type { HotKeyView } from '../replication/coordinator/hot-keys.js';
-import type { ScanPage, ScanPageRequest } from '../replication/coordinator/scan-page.js';
+import type { ScanPage } from '../replication/coordinator/scan-page.js';
 import type { Coordinator } from '../replication/coordinator.js';
 import type { Responder } from '../replication/peer.js';
 import { PromiseResponder } from '../replication/promise-responder.js';
 import type { KeyRef } from '../ring/key-ref.js';
-import { slotOf } from '../ring/slot.js';
 import type { MemoryAccount } from '../scheduling/memory/account.js';
 import { ResultMemory } from '../scheduling/memory/result-memory.js';
-import { engineKey } from '../storage/keyspace.js';
 import type { Claims } from '../transactions/contention/claims.js';
 import type { TransactionOutcome, TransactionRequest } from '../transactions/request.js';
 import type { Transactions } from '../transactions/transactions.js';
@@ -58,6 +55,7 @@ import type { ResponderGuards } from './responder-guards.js';
 import { type RestoreBackend, RestoreSteps } from './restore/restore-steps.js';
 import type { PageMemory } from './scan/page-memory.js';
 import { type Page, type ScanOptions, scanPages } from './scan/pages.js';
+import type { ScanRequest } from './scan/scan-order.js';
 import { scanVisible, withUserKeys } from './scan/visible-scan.js';
 import type { SlowEntry, SlowLog } from './slow-log.js';
 import type { Watch, WatchOptions, WatchSink, WatchTarget } from './watch/events.js';
@@ -70,7 +68,7 @@ export interface Backend extends RestoreBackend {
   readonly forwarding: Forwarding;
   readonly transactions: Pick<Transactions, 'run' | 'readTogether' | 'claims' | 'newPrecedence'>;
   readonly watches: Pick<Watches, 'open'>;
-  readonly clusterReads: Pick<ClusterReads, 'scan' | 'list' | 'owners'>;
+  readonly clusterReads: Pick<ClusterReads, 'scan' | 'list' | 'recordsPerSlot' | 'owners'>;
   readonly keyCounts: Pick<KeyCounts, 'count' | 'countDatabases'>;
   readonly recentVersionTime: () => number;
   readonly monitor: Monitor;
@@ -80,7 +78,6 @@ export interface Backend extends RestoreBackend {
   readonly slowLog: SlowLog;
   readonly pages: PageMemory;
   readonly guards: ResponderGuards;
-  readonly log: Log;
 }
 
 export interface ExecuteOptions {
@@ -340,32 +337,19 @@ export class ServiceSession {
   }
 
   /** One page of the keys that the caller may read. With `inAnyDatabase` it has the stored keys of all databases. */
-  async scan(request: ScanPageRequest): Promise<ScanPage> {
+  async scan(request: ScanRequest): Promise<ScanPage> {
     this.#require(permissions.SCAN);
-    const { clusterReads, executor } = this.#backend;
     const database = request.inAnyDatabase === true ? 0 : this.database;
     const prefix = storedKey(database, request.prefix);
     this.requireDatabase(databaseOf(prefix));
-    const scanPage = () =>
-      scanVisible(
-        { ...request, prefix },
-        {
-          scan: (each) => clusterReads.scan(each),
-          access: this.access,
-          slotOf: (key) => slotOf(executor.keyRef(key).hashHi),
-        },
-      );
+    const scanPage = () => scanVisible({ ...request, prefix }, this.#backend, this.access);
     const page = await (request.values ? this.#backend.pages.scan(this, scanPage) : scanPage());
     return database === 0 ? page : withUserKeys(page);
   }
 
   /** The pages of {@link scan}, one after another. */
   scanPages(options: ScanOptions): AsyncGenerator<Page, undefined> {
-    const cursorAt = (given: Uint8Array): Uint8Array => {
-      const key = options.inAnyDatabase === true ? given : storedKey(this.database, given);
-      return engineKey(slotOf(this.#backend.executor.keyRef(key).hashHi), key);
-    };
-    return scanPages({ scan: (request) => this.scan(request), cursorAt }, options);
+    return scanPages(this, options);
   }
 
   /** One page of a range, in key order. The caller must be allowed to read all of the range. */

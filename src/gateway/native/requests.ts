@@ -11,7 +11,7 @@ import { REPLICAS_MAX } from '../../membership/config/cluster-config.js';
 import { type OperationName, unknownOperation } from '../../ops/table.js';
 import type { ClientClaims } from '../../service/client-claims.js';
 import { type RetryIdentity, replyOf } from '../../service/executor.js';
-import { hasCursorLength } from '../../service/scan/cursor.js';
+import { isCursor } from '../../service/scan/cursor.js';
 import type { ScanPageEntry } from '../../service/scan/pages.js';
 import type { ServiceSession } from '../../service/session.js';
 import { type Body, bytesField, frameBody, integerField, mapField, stringField } from '../../wire/body.js';
@@ -164,7 +164,7 @@ async function backup({ store, frame }: NativeRequest): Promise<Body> {
 
 function cursorOf(body: Body): Uint8Array | undefined {
   const cursor = bytesField(body, 'cursor');
-  if (cursor !== undefined && !hasCursorLength(cursor)) throw definite('BAD_REQUEST', 'invalid cursor');
+  if (cursor !== undefined && !isCursor(cursor)) throw definite('BAD_REQUEST', 'invalid cursor');
   return cursor;
 }
 

@@ -46,6 +46,14 @@ export function planScan(placement: ScanPlacement, first: number, slots: number,
   return { members, endSlot: slot };
 }
 
+/** Whether a scan asks more replicas than both a majority and the default R. */
+export function exceedsDefaultQuorum(placement: ScanPlacement, r: number): boolean {
+  const owners = placement.owners(0).length;
+  return (
+    wantedOf(placement, owners, r) > Math.max(quorumOf(0, owners), quorumOf(placement.readQuorum, owners))
+  );
+}
+
 /** R, but at least enough to include a replica of every write that a majority, or the default W, has acknowledged. */
 function wantedOf({ readQuorum, writeQuorum }: ScanPlacement, owners: number, r: number): number {
   const overlap = owners - quorumOf(writeQuorum, owners) + 1;

@@ -94,8 +94,8 @@ export class ClusterReads {
   }
 
   /** @throws KvError, for which `isIndexUnavailable` may hold. */
-  async list(request: RangeRequest): Promise<RangePage> {
-    const page = await this.#retryWhileMoving(() => this.#listings.page(request), INDEXING_MS_MAX);
+  async list(request: RangeRequest, { indexingMs = INDEXING_MS_MAX } = {}): Promise<RangePage> {
+    const page = await this.#retryWhileMoving(() => this.#listings.page(request), indexingMs);
     if (page.unreadable.length > 0) this.#warn(page.unreadable.length);
     return page;
   }

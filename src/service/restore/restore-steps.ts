@@ -19,17 +19,14 @@ import type { CallerAccess } from '../access/caller-access.js';
 import { WRITE } from '../access/key-access.js';
 import { RESTORE, SET_USER } from '../access/permission.js';
 import { UserAdmin } from '../access/user-admin.js';
-import type { ClusterReads } from '../cluster/cluster-reads.js';
 import type { Collections } from '../collections.js';
-import type { Executor } from '../executor.js';
-import { hasCursorLength } from '../scan/cursor.js';
+import { isCursor } from '../scan/cursor.js';
+import { type ScanBackend, scanInAnyOrder } from '../scan/scan-order.js';
 import { type FoundMarker, type Marker, parseMarker, readMarker, replaceMarker } from './marker.js';
 import { writeRecords } from './record-writer.js';
 
-export interface RestoreBackend {
+export interface RestoreBackend extends ScanBackend {
   readonly collections: Collections;
-  readonly executor: Executor;
-  readonly clusterReads: Pick<ClusterReads, 'scan'>;
   readonly advanceClocks: (time: number) => Promise<string[]>;
   readonly authenticator: Authenticator;
 }
@@ -91,9 +88,12 @@ export class RestoreSteps {
   async #probe(body: Body): Promise<Body> {
     const [prefix, cursor] = [bytesField(body, 'prefix'), bytesField(body, 'cursor')];
     if (prefix === undefined || prefix.length > KEY_BYTES_MAX) throw malformed('prefix');
-    if (cursor !== undefined && !hasCursorLength(cursor)) throw malformed('cursor');
+    if (cursor !== undefined && !isCursor(cursor)) throw malformed('cursor');
     const request = { prefix, cursor, limit: PROBE_KEYS, values: false, r: 0, takesUnreadable: true };
-    const page = await this.#backend.clusterReads.scan(request);
+    const page = await scanInAnyOrder(request, this.#backend, {
+      mayList: () => true,
+      scanSlots: (each) => this.#backend.clusterReads.scan(each),
+    });
     const keys = [...page.entries.map(({ key }) => key), ...page.unreadable];
     // Without a prefix, a restore covers all databases.
     const isCovered = (key: Uint8Array) =>

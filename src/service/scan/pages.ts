@@ -1,31 +1,30 @@
 /** Iterates over the pages of a scan. Gateways pass cursors on, but never build one or look inside it. */
-import type { ScanPage, ScanPageRequest } from '../../replication/coordinator/scan-page.js';
+import type { ScanPage } from '../../replication/coordinator/scan-page.js';
 import type { Slot } from '../../ring/slot.js';
 import { slotOfEngineKey } from '../../storage/keyspace.js';
-import { slotCursor } from './cursor.js';
+import { decodeCursor, slotCursor } from './cursor.js';
+import type { ScanRequest } from './scan-order.js';
 
 export type { ScanPageEntry } from '../../replication/coordinator/scan-page.js';
 
 /** A smaller page is not worth a round trip, since most of the scanned records may be tombstones. */
 const PAGE_KEYS_MIN = 64;
 
-export interface ScanOptions extends Omit<ScanPageRequest, 'cursor' | 'isHidden'> {
-  /** A cursor, or the slot to start at. By default, the first slot. */
+export interface ScanOptions extends Omit<ScanRequest, 'cursor' | 'isHidden'> {
+  /** A cursor, or the slot at which to start a scan in slot order. */
   readonly from?: Uint8Array | number | undefined;
   /** The exact limit on the entries of all pages together. */
   readonly keysMax?: number;
 }
 
 export interface Page extends ScanPage {
-  /** The slot of `cursor`. All earlier slots are complete. */
+  /** The slot of `cursor`. All earlier slots are complete. Undefined at the end, and in key order. */
   readonly nextSlot: Slot | undefined;
 }
 
 export interface PageSource {
   /** Checks the caller's access each time, because it may change during a scan. */
-  readonly scan: (request: ScanPageRequest) => Promise<ScanPage>;
-  /** The cursor that resumes at a key of a page. */
-  readonly cursorAt: (key: Uint8Array) => Uint8Array;
+  scan(request: ScanRequest): Promise<ScanPage>;
 }
 
 /** Yields at least one page, and reads each only on demand. */
@@ -37,11 +36,10 @@ export async function* scanPages(
   let left = keysMax;
   do {
     const limit = Math.max(PAGE_KEYS_MIN, Math.min(left, request.limit));
-    const page = await source.scan({ ...request, cursor, limit });
-    // Merging the results of diverged replicas can yield more keys than requested.
-    const [entries, surplus] = [page.entries.slice(0, left), page.entries[left]];
-    cursor = surplus === undefined ? page.cursor : source.cursorAt(surplus.key);
-    left -= entries.length;
-    yield { ...page, entries, cursor, nextSlot: cursor && slotOfEngineKey(cursor) };
+    const page = await source.scan({ ...request, cursor, limit, keysMax: left });
+    cursor = page.cursor;
+    left -= page.entries.length;
+    const slots = cursor && decodeCursor(cursor)?.slots;
+    yield { ...page, nextSlot: slots && slotOfEngineKey(slots) };
   } while (cursor !== undefined && left > 0);
 }

@@ -1,29 +1,47 @@
 /**
  * A scan that shows a caller only the keys that it may see.
  *
- * Filtering the entries is not enough, because a cursor contains a key too. So a page ends either just after a visible
- * key or at the start of a slot. A prefix that hidden keys may have is applied here and not on the replicas, because the
- * end of the page would tell whether any key has it.
+ * Filtering the entries is not enough, because a cursor contains a key too. So key order is only for a caller who may
+ * read the whole prefix. In slot order, a page ends either just after a visible key or at the start of a slot. A prefix that
+ * hidden keys may have is applied here and not on the replicas, because the end of the page would tell whether any key has it.
  */
 
 import { compareBytes } from '../../base/bytes.js';
 import { databaseOf, hasUserPrefix, isUnderPrefix, storedKey, userKey } from '../../base/databases.js';
 import type { ScanPage, ScanPageRequest } from '../../replication/coordinator/scan-page.js';
-import type { Slot } from '../../ring/slot.js';
+import { type Slot, slotOf } from '../../ring/slot.js';
 import { engineKey, slotOfEngineKey } from '../../storage/keyspace.js';
 import type { CallerAccess } from '../access/caller-access.js';
 import { READ } from '../access/key-access.js';
 import { SELECT } from '../access/permission.js';
+import { mayReadRange } from '../listing/session-listing.js';
 import { slotCursor } from './cursor.js';
+import { type ScanBackend, type ScanRequest, scanInAnyOrder } from './scan-order.js';
 
-export interface VisibleScan {
+interface VisibleScan {
   readonly scan: (request: ScanPageRequest) => Promise<ScanPage>;
   readonly access: CallerAccess;
   readonly slotOf: (key: Uint8Array) => Slot;
 }
 
 /** A page of the stored keys that the request covers: those in the database of its prefix, or with `inAnyDatabase` in all. */
-export async function scanVisible(request: ScanPageRequest, parts: VisibleScan): Promise<ScanPage> {
+export function scanVisible(
+  request: ScanRequest,
+  backend: ScanBackend,
+  access: CallerAccess,
+): Promise<ScanPage> {
+  const parts: VisibleScan = {
+    scan: (each) => backend.clusterReads.scan(each),
+    access,
+    slotOf: (key) => slotOf(backend.executor.keyRef(key).hashHi),
+  };
+  return scanInAnyOrder(request, backend, {
+    mayList: (range) => mayReadRange(access, range),
+    scanSlots: (each) => scanVisibleSlots(each, parts),
+  });
+}
+
+async function scanVisibleSlots(request: ScanPageRequest, parts: VisibleScan): Promise<ScanPage> {
   const { access } = parts;
   const { prefix, inAnyDatabase = false } = request;
   const database = databaseOf(prefix);

@@ -3,6 +3,7 @@
  * are in a map, and a read answers at once.
  */
 
+import { definite } from '../../../src/base/errors.js';
 import { COLLECTION_BYTES_MAX_DEFAULT } from '../../../src/base/limits.js';
 import { FROM_REDIS } from '../../../src/base/origin.js';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
@@ -245,7 +246,12 @@ export class Rig {
       }),
       readiness: () => [],
       advanceClocks: async () => [],
-      clusterReads: { scan: (request) => this.scan(request), list: {} as never, owners: async () => ({}) },
+      clusterReads: {
+        scan: (request) => this.scan(request),
+        list: () => Promise.reject(definite('SYNCING', 'not in this test')),
+        recordsPerSlot: () => 0,
+        owners: async () => ({}),
+      },
       keyCounts: {
         count: () => this.countKeys(),
         countDatabases: async () => new Map([[0, await this.countKeys()]]),

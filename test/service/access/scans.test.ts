@@ -1,7 +1,7 @@
 /** What the errors and cursors of a scan reveal of the keys that its caller may not read. */
 
 import t from 'tap';
-import { latin1, toBytes } from '../../../src/base/bytes.js';
+import { latin1, latin1Bytes, toBytes } from '../../../src/base/bytes.js';
 import { storedKey } from '../../../src/base/databases.js';
 import type { ScanPageRequest } from '../../../src/replication/coordinator/scan-page.js';
 import type { ServiceSession } from '../../../src/service/session.js';
@@ -17,10 +17,10 @@ async function rigWith(keys: readonly string[], rules: string, nodes = ['a']) {
 /** The keys and the cursor of each page. */
 async function pagesOf(rig: AccessRig, session: ServiceSession, request: Partial<ScanPageRequest> = {}) {
   const pages = [];
-  let cursor: Uint8Array | undefined;
+  let { cursor } = request;
   do {
     const page = await rig.cluster.until(
-      session.scan({ cursor, prefix: toBytes(''), limit: 1, values: false, r: 0, ...request }),
+      session.scan({ prefix: toBytes(''), limit: 1, values: false, r: 0, ...request, cursor }),
     );
     cursor = page.cursor;
     pages.push({ keys: page.entries.map(({ key }) => latin1(key)), cursor: cursor && latin1(cursor) });
@@ -68,4 +68,15 @@ t.test('a corrupt key fails only the scans that may list it', async (t) => {
   await cluster.linked();
   t.strictSame(await pagesOf(rig, session, { limit: 100 }), [{ keys: ['shop:1'], cursor: undefined }]);
   await t.rejects(pagesOf(rig, rig.root('c'), { limit: 100 }), /cannot scan past .*token:7a/);
+});
+
+t.test('a scan in key order hides the keys that its user has lost meanwhile', async (t) => {
+  const rig = await rigWith(['shop:1', 'shop:2', 'shop:3-hidden', 'shop:4'], '~shop:*');
+  const [session, prefix] = [await rig.logIn('app', ''), toBytes('shop:')];
+  const [first] = await pagesOf(rig, session, { prefix });
+  t.strictSame(first!.keys, ['shop:1']);
+  await rig.setUser('app', 'resetkeys ~shop:?');
+  const pages = await pagesOf(rig, session, { prefix, cursor: latin1Bytes(first!.cursor!) });
+  t.strictSame(pages.flatMap(({ keys }) => keys).sort(), ['shop:2', 'shop:4']);
+  t.notOk(JSON.stringify(pages).includes('hidden'));
 });

@@ -41,7 +41,7 @@ export const LISTING_ROUTE: Route = {
   path: '/v1/kv',
   summary: 'Lists keys, one JSON object per line. The last line has an end marker or a cursor.',
   parameters: [DB, PREFIX, VALUES, LIMIT, CURSOR, R],
-  responses: { 200: 'The keys, in slot order.' },
+  responses: { 200: 'The keys, in any order.' },
   produces: [LINES_TYPE, JSON_TYPE],
   result: pageSchema(),
   run: list,

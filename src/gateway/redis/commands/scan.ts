@@ -3,6 +3,7 @@
  *
  * SCAN returns whole slots, so a key that exists throughout the scan appears in exactly one reply, regardless of
  * concurrent writes. A very large slot is split by key hash. It is read again for each part, so there are few parts.
+ * A numeric cursor cannot hold a key, so SCAN uses key order only for a prefix whose keys fit in one reply.
  */
 
 import { storedKey } from '../../../base/databases.js';
@@ -111,9 +112,10 @@ function parseScan(args: RequestArguments): ScanRequest | string {
 
 async function scan(context: CommandContext, request: ScanRequest): Promise<Reply> {
   const { from, count, pattern, type } = request;
-  const part = isPastEnd(from)
-    ? { keys: [], next: 0 }
-    : await readPart(context, from, count, prefixOf(pattern), type);
+  const prefix = prefixOf(pattern);
+  const whole = from === 0 && prefix.length > 0 ? await readPrefix(context, prefix, type) : undefined;
+  const part =
+    whole ?? (isPastEnd(from) ? { keys: [], next: 0 } : await readPart(context, from, count, prefix, type));
   const glob = pattern === undefined ? undefined : new Glob(pattern);
   const keys =
     glob === undefined
@@ -135,6 +137,21 @@ interface Part {
 interface Found {
   readonly key: Uint8Array;
   readonly position: number;
+}
+
+/** All keys with the prefix; undefined if they exceed the page limit, or finding them takes a scan of further slots. */
+async function readPrefix(
+  context: CommandContext,
+  prefix: Uint8Array,
+  type?: string,
+): Promise<Part | undefined> {
+  const pages: Uint8Array[][] = [];
+  for await (const page of keyPages(context, { prefix })) {
+    pages.push(keysOf(page, type));
+    if (page.nextSlot !== undefined || (page.cursor !== undefined && pages.length === PAGES_MAX))
+      return undefined;
+  }
+  return { keys: pages.flat(), next: 0 };
 }
 
 /** Reads whole slots from `from` until it has `count` keys or reaches the page limit. The last slot may be split. */
@@ -231,7 +248,7 @@ export async function* eachPage(
   context: CommandContext,
   options: Partial<ScanOptions> = {},
 ): AsyncGenerator<Uint8Array[]> {
-  for await (const page of keyPages(context, options)) yield keysOf(page);
+  for await (const page of keyPages(context, { prefersKeyOrder: true, ...options })) yield keysOf(page);
 }
 
 async function randomKey(context: CommandContext): Promise<Reply> {
