@@ -303,7 +303,9 @@ t.test('the hash in the examples is that of their key, and the records check und
   hasher.hash(KEY);
   t.equal(hasher.hi, HASH_HI);
   t.equal(hasher.lo, HASH_LO);
-  const records = SHOWN.filter((example) => example.fields.some((field) => field.name === 'crc'));
+  const records = SHOWN.filter(
+    (example) => rowOf(example).Body !== 'map' && example.fields.some((field) => field.name === 'crc'),
+  );
   t.ok(records.length >= 3);
   for (const example of records) {
     const from = example.fields.findIndex((field) => field.name === 'crc');

@@ -84,8 +84,11 @@ export class RunReader {
   *#begin(): Generator<void, void> {
     const { orderedKeys, committer } = this.#parts;
     if (committer.isFailed) throw storageFailed();
+    const leafBytes = () => orderedKeys.index?.leaves.workBytes ?? 0;
+    const bytesBefore = leafBytes();
     const found = orderedKeys.read(this.#request.ranges, this.#request);
     if (found === undefined) throw definite('SYNCING', 'its key index is being built; try again later');
+    spendOnScan(leafBytes() - bytesBefore);
     this.#positions = found.positions;
     this.#boundary = found.boundary;
     this.dependOnQueue();

@@ -6,11 +6,12 @@ import { latin1Bytes } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
 import { type KeyRange, storedKeyAt } from '../../base/key-range.js';
 import { typeOf } from '../../collections/collection.js';
+import type { RangeRequest } from '../../replication/listing/listings.js';
 import type { RangeEntry, RangePage } from '../../replication/listing/page.js';
+import type { Payer } from '../../scheduling/memory/account.js';
 import type { CallerAccess } from '../access/caller-access.js';
 import { READ } from '../access/key-access.js';
 import { SELECT } from '../access/permission.js';
-import type { Backend, ServiceSession } from '../session.js';
 import {
   type ListEntry,
   type ListPage,
@@ -23,8 +24,20 @@ import {
 
 const NO_VALUE = new Uint8Array(0);
 
+interface ListingSession extends Payer {
+  readonly access: CallerAccess;
+  readonly database: number;
+  requireDatabase(database: number): void;
+  list(request: ListRequest): Promise<ListPage>;
+}
+
+interface Backend {
+  readonly clusterReads: { list(request: RangeRequest): Promise<RangePage> };
+  readonly pages: { scan(payer: Payer, readPage: () => Promise<ListPage>): Promise<ListPage> };
+}
+
 /** @throws KvError, also synchronously. */
-export function listPage(session: ServiceSession, backend: Backend, request: ListRequest): Promise<ListPage> {
+export function listPage(session: ListingSession, backend: Backend, request: ListRequest): Promise<ListPage> {
   const { access, database } = session;
   const { limit, returns, isReverse = false, takesUnreadable = false } = request;
   if (!Number.isInteger(limit) || limit < 1)
@@ -40,7 +53,7 @@ export function listPage(session: ServiceSession, backend: Backend, request: Lis
 
 /** Yields at least one page, and reads each only on demand. */
 export async function* listPages(
-  session: Pick<ServiceSession, 'list'>,
+  session: Pick<ListingSession, 'list'>,
   { keysMax = Number.POSITIVE_INFINITY, cursor, ...request }: ListPagesRequest,
 ): AsyncGenerator<ListPage, undefined> {
   let left = keysMax;
