@@ -14,7 +14,7 @@ import {
 } from '../version/record.js';
 import { NO_VERSION, type Version } from '../version/version.js';
 
-/** The current or next contents of a key. Only `transactions/` sets the inherited fields. */
+/** The current or next contents of a key. Only `transactions/` and `leases.ts` set the inherited fields. */
 export interface KeyState extends TransactionFields {
   /** Undefined: the key is absent. A value that was read is a view, valid only during the operation. */
   readonly value: Value | undefined;
@@ -101,16 +101,18 @@ export class KeyView {
     this.#next = next;
   }
 
-  /** @param state undefined leaves the key as it is. */
+  /** @param state undefined leaves the key as it is. The kept version {@link UNKNOWN_VERSION} stands for that of this write. */
   write(state: KeyState | undefined): void {
     if (state === undefined) return;
-    const { keptVersion, isProvisional } = state;
+    const { isProvisional } = state;
+    const keepsOwnVersion = state.keptVersion === UNKNOWN_VERSION;
+    const keptVersion = keepsOwnVersion ? this.#next : state.keptVersion;
     // An intent holds the key's mark in its value.
     const mark = state.mark ?? (isProvisional === true ? undefined : this.found.mark);
     this.found =
       keptVersion === undefined
         ? { value: state.value, expiryMs: state.expiryMs, version: this.#next, isProvisional, mark }
-        : { ...state, version: keptVersion };
+        : { ...state, version: keptVersion, keptVersion, mark: keepsOwnVersion ? mark : state.mark };
     this.changed = this.found;
   }
 }

@@ -13,6 +13,7 @@ import { CHANGE_COLLECTION, READ_COLLECTION, SET_COLLECTION } from './collection
 import { EXPIRE, PERSIST } from './expiry.js';
 import { type FoundKey, requireString } from './key-view.js';
 import { type AnyType, DELETE, DESCRIBE, type Entry, entryOf, GET, SET } from './keys.js';
+import { RENEW, SET_LEASED } from './leases.js';
 import type { OperationType, Outcome, StringOperation } from './operation-type.js';
 import { type SequenceArgs, type SequenceResult, sequenceOf } from './sequence.js';
 import { ADD, APPEND, GET_RANGE, INCREMENT, OVERWRITE } from './strings.js';
@@ -29,6 +30,8 @@ const TABLE = {
   delete: DELETE,
   expire: EXPIRE,
   persist: PERSIST,
+  setLeased: SET_LEASED,
+  renew: RENEW,
   increment: onString(INCREMENT),
   add: onString(ADD),
   append: onString(APPEND),

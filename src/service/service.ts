@@ -1,8 +1,9 @@
 /** The only way from a gateway to the store. It opens sessions, and signals when gateways must apply backpressure. */
 
 import type { Origin } from '../base/origin.js';
+import { requireFeature } from '../membership/availability.js';
 import { majority, quorumOf } from '../membership/config/cluster-config.js';
-import { RECEIPTS_LEVEL } from '../membership/config/feature-level.js';
+import { LEASES_LEVEL, RECEIPTS_LEVEL } from '../membership/config/feature-level.js';
 import type { MemoryBudget } from '../scheduling/memory/budget.js';
 import type { WorkBudget } from '../scheduling/work-budget.js';
 import type { Body } from '../wire/body.js';
@@ -123,6 +124,15 @@ export class Service {
     if (quorum <= executor.coordinator.placement.owners(0).length) return undefined;
     const { replicas } = monitor.status();
     return replicas !== undefined && quorum > replicas ? replicas : undefined;
+  }
+
+  /** @throws KvError if older nodes may still be members. */
+  requireLeases(): void {
+    requireFeature(
+      'leases, elections and self-renewing locks',
+      LEASES_LEVEL,
+      this.#backend.executor.coordinator.placement,
+    );
   }
 
   /** The `clock` field from which native clients choose stamps; empty while the node accepts no request ids. */

@@ -151,10 +151,10 @@ export class Snapshot {
   /** Reads one key. @returns whether its earlier state still holds. */
   async #refresh(i: number, watch: Watch | undefined): Promise<boolean> {
     const key = this.#keys[i]!;
-    let reading = await this.#read(key, watch);
+    let reading = await this.#read(i, watch);
     if (isHolder(reading)) {
       await this.#deadline.wait(this.#parts.resolver.clear(key, reading));
-      reading = await this.#read(key, watch);
+      reading = await this.#read(i, watch);
     }
     if (reading === 'same') return true;
     if (watch !== undefined || isHolder(reading)) this.#changed.add(key);
@@ -162,16 +162,18 @@ export class Snapshot {
     return false;
   }
 
-  #read(key: Uint8Array, watch: Watch | undefined): Promise<Reading> {
+  #read(i: number, watch: Watch | undefined): Promise<Reading> {
     return readWatched(
       this.#parts.registers,
-      key,
+      this.#keys[i]!,
       watch,
       { account: this.#memory?.reads },
       (found): Reading => {
         const holder = holderOf(found);
         if (holder !== undefined) return holder;
-        return watch !== undefined && isUnchanged(found, watch) ? 'same' : copyOf(found);
+        // A lease's renewal keeps the version. The earlier expiry may have passed by the snapshot's instant.
+        const isRenewed = found.expiryMs !== this.#states[i]?.expiryMs;
+        return watch !== undefined && isUnchanged(found, watch) && !isRenewed ? 'same' : copyOf(found);
       },
     );
   }

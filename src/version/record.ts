@@ -65,7 +65,7 @@ export interface TransactionFields {
   readonly isProvisional?: boolean | undefined;
   /** Identifies the last transaction that wrote the key. Atomic operations keep it, and a plain write clears it. */
   readonly mark?: Version | undefined;
-  /** The version that clients see, if a transaction locked the key and left it unchanged. */
+  /** The version that clients see, if the key is leased, or a transaction locked it and left it unchanged. */
   readonly keptVersion?: Version | undefined;
 }
 

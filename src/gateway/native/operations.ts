@@ -1,5 +1,6 @@
 /** The operations that a native client may send in a CHANGE or a TRANSACT. */
 
+import { isLeaseOperation } from '../../ops/leases.js';
 import { type Operation, parseOperation, unknownOperation } from '../../ops/table.js';
 import type { Body } from '../../wire/body.js';
 import type { GatewayHost } from '../host.js';
@@ -15,6 +16,7 @@ const BETWEEN_NODES: ReadonlySet<unknown> = new Set(['sequence', 'readCollection
 export function operationFrom(host: GatewayHost, body: Body, nowMs: number): Operation {
   if (BETWEEN_NODES.has(body.op)) throw unknownOperation(body);
   if (body.op === 'command') return commandOperation(host, body, nowMs);
+  if (isLeaseOperation(body)) host.service.requireLeases();
   const operation = parseOperation(body, nowMs);
   return operation.op === 'setCollection' ? host.service.collections.setOperation(operation) : operation;
 }

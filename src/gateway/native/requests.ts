@@ -79,6 +79,8 @@ const CHANGE_OPERATIONS: ReadonlySet<unknown> = new Set<OperationName | 'command
   'overwrite',
   'expire',
   'persist',
+  'setLeased',
+  'renew',
 ]);
 /** Results up to this size are stored for deduplicating retries. */
 const RESULT_BYTES_MAX = 1024;
@@ -140,7 +142,7 @@ async function change({ host, store, frame, arrivedMs }: NativeRequest): Promise
     : request && { request, mayRedirect, answerBytesMax: RESULT_BYTES_MAX };
   const options = {
     timeoutMs: legacy?.timeoutMs ?? requestedTimeoutMs,
-    wantsVersion: operation.op === 'set' || operation.op === 'setCollection',
+    wantsVersion: operation.op === 'set' || operation.op === 'setCollection' || operation.op === 'setLeased',
     identity,
   };
   try {

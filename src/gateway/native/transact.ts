@@ -3,7 +3,9 @@ import { definite } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX, requireKey } from '../../base/limits.js';
 import { requireInteger } from '../../ops/fields.js';
 import { conditionField } from '../../ops/keys.js';
+import { isLeaseOperation } from '../../ops/leases.js';
 import { areMaps } from '../../ops/sequence.js';
+import { unknownOperation } from '../../ops/table.js';
 import { WRITE } from '../../service/access/key-access.js';
 import type { ClientClaims } from '../../service/client-claims.js';
 import { type KeyCondition, runConditional } from '../../service/conditional-transaction.js';
@@ -85,6 +87,7 @@ function conditionOf(step: Body): KeyCondition {
 }
 
 function operationOf(host: GatewayHost, step: Body, nowMs: number): TransactionStep {
+  if (isLeaseOperation(step)) throw unknownOperation(step);
   const replyCrc = step.replyCrc === undefined ? undefined : requireInteger(step, 'replyCrc', 0);
   const fields = { isQuiet: step.quiet === true, replyCrc };
   if (step.op === 'command' && step.key === undefined)

@@ -19,6 +19,8 @@ export const LASTING_MARKS_LEVEL = 7;
 export const FORWARDED_TRANSACTIONS_LEVEL = 7;
 /** Members store a key index, and list ranges of it. An older release would write past the index. */
 export const ORDERED_KEYS_LEVEL = 7;
+/** A renewal may postpone a key's expiry under the same kept version. Older snapshots and watches would miss that. */
+export const LEASES_LEVEL = 7;
 /** The highest level that this version supports. */
 export const FEATURE_LEVEL_MAX = LASTING_MARKS_LEVEL;
 /** The highest number that is valid as a level, in any version. */

@@ -16,6 +16,8 @@ const BLIND_WRITES: ReadonlySet<OperationName> = new Set([
   'delete',
   'expire',
   'persist',
+  'setLeased',
+  'renew',
   'append',
   'overwrite',
   'setCollection',

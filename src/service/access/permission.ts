@@ -113,6 +113,8 @@ export const OF_OPERATION: Readonly<
   describe: GET,
   set: SET,
   setCollection: SET,
+  setLeased: SET,
+  renew: SET,
   delete: DEL,
   expire: permission('pexpireat', 'keyspace', 'write', 'fast'),
   persist: permission('persist', 'keyspace', 'write', 'fast'),

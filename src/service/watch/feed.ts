@@ -150,6 +150,8 @@ export class Feed implements TargetListener, KeyReader, WatchSource {
       values.delete(entry);
       this.#publish(entry, state);
     } else if (state.outline === undefined) return;
+    // A lease's renewal changes only the expiry, and is no event.
+    entry.expiryMs = state.expiryMs;
     if (state.value !== undefined) values.set(entry, state.value);
     expiries.set(entry, this.#onExpired);
     const reachedSeq = this.#deliver();
@@ -163,13 +165,12 @@ export class Feed implements TargetListener, KeyReader, WatchSource {
     return !this.target.isPrefix && (entry.seq === 0 || isAbove(version, entry.highest));
   }
 
-  #publish(entry: Entry, { version, expiryMs, outline, valueBytes }: ReadState): void {
+  #publish(entry: Entry, { version, outline, valueBytes }: ReadState): void {
     const isNewer = isAbove(version, entry.highest);
     // A value can go back only if the cluster has lost data. The tombstone of an absent key may have been collected.
     if (!isNewer && outline !== undefined) this.log.invalidate();
     if (isNewer || outline !== undefined) entry.highest = version;
     entry.version = isNewer || outline !== undefined ? version : NO_VERSION;
-    entry.expiryMs = expiryMs;
     entry.outline = outline;
     entry.valueBytes = valueBytes;
     this.log.append(entry);

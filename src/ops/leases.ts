@@ -1,0 +1,51 @@
+/**
+ * Operations on leased keys (`src/docs/leases.md`). The owner id of such a key is its kept version: whatever leaves the
+ * contents alone copies it, and every write drops it.
+ */
+import { definite } from '../base/errors.js';
+import type { Body } from '../wire/body.js';
+import { expiryField, valueField } from './fields.js';
+import { UNKNOWN_VERSION } from './key-view.js';
+import { conditionField, holds, isVersionPair, type SetArgs, setValue, type VersionPair } from './keys.js';
+import type { Done, Exists, OperationType } from './operation-type.js';
+
+/** A `set` whose version outlasts rewrites of the record. */
+export const SET_LEASED: OperationType<SetArgs, Done> = {
+  access: 'write',
+  featureLevel: 7,
+  parse: (body, nowMs) => ({
+    value: valueField(body),
+    expiry: requireExpiry(body, nowMs),
+    if: conditionField(body),
+  }),
+  apply(args, found, nowMs) {
+    const { next, result } = setValue(args.value, args, found, nowMs);
+    return { next: next?.value === undefined ? next : { ...next, keptVersion: UNKNOWN_VERSION }, result };
+  },
+};
+
+/** Postpones the expiry of one version, and keeps that version. A renewal that arrives late never undoes a newer one. */
+export const RENEW: OperationType<{ readonly if: VersionPair; readonly expiry: number }, Done & Exists> = {
+  access: 'write',
+  featureLevel: 7,
+  parse(body, nowMs) {
+    if (!isVersionPair(body.if)) throw definite('BAD_REQUEST', 'renew needs a version as its "if" condition');
+    return { if: body.if, expiry: requireExpiry(body, nowMs) };
+  },
+  apply({ if: version, expiry }, found) {
+    const result = { done: holds(version, found), exists: found.value !== undefined };
+    if (!result.done || found.expiryMs === 0 || found.expiryMs >= expiry) return { result };
+    return { next: { ...found, expiryMs: expiry, keptVersion: found.version }, result };
+  },
+};
+
+/** These run only as atomic operations of their own, because a transaction's writes get new versions. */
+export function isLeaseOperation({ op }: Body): boolean {
+  return op === 'setLeased' || op === 'renew';
+}
+
+function requireExpiry(body: Body, nowMs: number): number {
+  const expiry = expiryField(body, nowMs);
+  if (expiry === undefined) throw definite('BAD_REQUEST', 'a leased key needs a ttl or an expiry');
+  return expiry;
+}
