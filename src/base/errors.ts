@@ -28,7 +28,8 @@
  * - `AUTH_FAILED`: the user name, password or cluster secret is wrong.
  * - `PERMISSION_DENIED`: the user may not run this command, or may not access this key.
  * - `CONNECTION_LOST`, `CONNECT_FAILED`, `TIMEOUT`, `ABORTED`, `CLOSED`: raised by the client library.
- * - `CONFLICT`: raised by the client library if every attempt of a transaction conflicted with other writes.
+ * - `CONFLICT`: raised by the client library if every attempt of a transaction conflicted with other writes, or a
+ *   leased key was lost.
  * - `PROTOCOL`: the other side violated the protocol.
  * - `INTERNAL`: a bug in Quoral. Please report it.
  */

@@ -9,6 +9,11 @@ import type { Random } from '../ports/random.js';
 import type { Version } from '../version/version.js';
 import type { Dispatcher } from './dispatcher.js';
 import type { ExpiryWarning } from './expiry-warning.js';
+import { Election } from './leases/election.js';
+import { Lease } from './leases/lease.js';
+import type { LeasePorts } from './leases/ports.js';
+import { acquireRenewingLock, type RenewingLock } from './leases/renewing-lock.js';
+import type { LeaseOptions, RenewingLockOptions } from './options/lease-options.js';
 import { checkNames } from './options/option-names.js';
 import {
   type ExpireOptions,
@@ -21,7 +26,7 @@ import {
   signalOf,
   timeoutOr,
 } from './options/options.js';
-import { acquireLock, type Lock } from './recipes/lock.js';
+import { acquireLock, type Lock, type LockPorts } from './recipes/lock.js';
 import type { NewExpiry, Updated } from './recipes/pending-update.js';
 import { Updates } from './recipes/updates.js';
 import {
@@ -37,7 +42,9 @@ import {
   readPrevious,
   readStored,
   removeRequest,
+  renewRequest,
   replaceRequest,
+  setLeasedRequest,
   sumLike,
 } from './requests/atomic-requests.js';
 import { getRequest, keyBytes } from './requests/operations.js';
@@ -65,11 +72,10 @@ const strictDecoder = new TextDecoder('utf-8', { ignoreBOM: true, fatal: true })
  */
 export abstract class AtomicClient extends WatchClient {
   readonly #dispatcher: Dispatcher;
-  readonly #clock: Clock;
-  readonly #random: Random;
-  readonly #pauses: Pauses;
+  readonly #lockPorts: LockPorts & LeasePorts;
   readonly #updates: Updates;
   readonly #expiryWarning: ExpiryWarning;
+  #isClosed = false;
 
   protected constructor(
     dispatcher: Dispatcher,
@@ -81,13 +87,24 @@ export abstract class AtomicClient extends WatchClient {
     super(clock, random, settings.db);
     this.#expiryWarning = expiryWarning;
     this.#dispatcher = dispatcher;
-    this.#clock = clock;
-    this.#random = random;
-    this.#pauses = new Pauses(clock);
+    const pauses = new Pauses(clock);
+    this.#lockPorts = {
+      client: this,
+      clock,
+      random,
+      pauses,
+      closeListeners: new Set(),
+      isClosed: () => this.#isClosed,
+      entryOf: (key: BytesLike, options: ReadOptions) => this.#entry(key, options),
+      setLeased: (key, value, condition, options) =>
+        this.runRequest(() => setLeasedRequest(this.targetOf(key, options), value, condition)),
+      renew: (key, version, options) =>
+        this.runRequest(() => renewRequest(this.targetOf(key, options), version)),
+    };
     this.#updates = new Updates({
       clock,
       random,
-      pauses: this.#pauses,
+      pauses,
       read: (key, timeoutMs) => this.#entry(key, { timeoutMs }),
       store: (key, version, next, timeoutMs) => this.#store(key, version, next, timeoutMs),
     });
@@ -244,6 +261,11 @@ export abstract class AtomicClient extends WatchClient {
   }
 
   /**
+   * Acquires a lock that renews itself until it is released, and whose `signal` aborts if it may be lost. Resolves with
+   * null if another holder still has it after `waitMs`.
+   */
+  lock(key: BytesLike, options: RenewingLockOptions): Promise<RenewingLock | null>;
+  /**
    * Acquires a lock: a key that expires after `ttlMs` unless it is extended or released. Resolves with null if another
    * holder still has it after `waitMs`. A waiter watches the key, and tries again when the lock is released or expires.
    *
@@ -253,10 +275,36 @@ export abstract class AtomicClient extends WatchClient {
    *
    * @throws KvError. If the error is not `definite`, the lock may have been acquired; it then expires after `ttlMs`.
    */
-  async lock(key: BytesLike, options: LockOptions): Promise<Lock | null> {
-    const entryOf = (of: BytesLike, how: OperationOptions) => this.#entry(of, how);
-    const [clock, random, pauses] = [this.#clock, this.#random, this.#pauses];
-    return acquireLock(key, options, { client: this, entryOf, clock, random, pauses });
+  lock(key: BytesLike, options: LockOptions): Promise<Lock | null>;
+  async lock(
+    key: BytesLike,
+    options: LockOptions | RenewingLockOptions,
+  ): Promise<Lock | RenewingLock | null> {
+    checkNames(options, 'lock');
+    flagOf(options.renew, 'renew');
+    const ports = this.#lockPorts;
+    return options.renew === true
+      ? acquireRenewingLock(key, options, ports)
+      : acquireLock(key, options, ports);
+  }
+
+  /**
+   * Creates a lease. The keys that are set through it are renewed until it is closed, and expire within `ttlMs` if this
+   * process dies: `await using lease = await kv.lease({ ttlMs: 5000 })`.
+   */
+  async lease(options: LeaseOptions = NONE): Promise<Lease> {
+    return new Lease(options, this.#lockPorts);
+  }
+
+  /** Returns a candidate or observer of the election whose key is `name`. @throws KvError `BAD_REQUEST` */
+  election(name: BytesLike, options: LeaseOptions = NONE): Election {
+    return new Election(name, options, this.#lockPorts);
+  }
+
+  /** Aborts the signals of all leases, leaders and self-renewing locks, and leaves their keys to expire. */
+  protected stopRenewals(): void {
+    this.#isClosed = true;
+    for (const listener of this.#lockPorts.closeListeners) listener();
   }
 
   async #store(

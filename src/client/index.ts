@@ -41,10 +41,14 @@ export type {
 } from './collections/sorted-set-commands.js';
 export type { ScoredMember } from './collections/sorted-set-methods.js';
 export type { KvClient } from './kv-client.js';
+export type { Election, Leader } from './leases/election.js';
+export type { Lease } from './leases/lease.js';
+export type { RenewingLock } from './leases/renewing-lock.js';
 export type { ListEntry, Listing } from './list.js';
 export type { SubscribeTarget } from './messaging/pubsub-requests.js';
 export type { Script, ScriptReply } from './messaging/script.js';
 export type { ChannelMessage, Subscription } from './messaging/subscription.js';
+export type { LeaseOptions, RenewingLockOptions } from './options/lease-options.js';
 export type { CountOptions, ListOptions } from './options/list-options.js';
 export type {
   EvalOptions,

@@ -412,10 +412,11 @@ export class KvClient extends MessagingClient {
   }
 
   /**
-   * Ends all watches, rejects new operations with `CLOSED`, waits for pending operations to complete or time out, and
+   * Ends all watches and renewals, rejects new operations with `CLOSED`, waits for pending operations to complete or time out, and
    * closes all connections. Idempotent; never rejects.
    */
   close(): Promise<void> {
+    this.stopRenewals();
     for (const batch of this.#batches) batch.onCancelled('CLOSED');
     this.watches.close();
     this.subscriptions.close();

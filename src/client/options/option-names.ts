@@ -7,6 +7,7 @@
  *   overwrite an existing value. So is `db`, which only `connect` takes.
  */
 import { definite, type KvError } from '../../base/errors.js';
+import type { LeaseOptions } from './lease-options.js';
 import type { CountOptions, ListOptions } from './list-options.js';
 import type { EvalOptions, SubscribeOptions } from './messaging-options.js';
 import type {
@@ -36,7 +37,8 @@ const SET: Names<SetOptions> = { ...WRITE, ttlMs: true, expiresAtMs: true };
 const REPLACE: Names<ReplaceOptions> = { ...OPERATION, ttlMs: true, expiresAtMs: true, keepExpiry: true };
 const SET_COLLECTION: Names<SetCollectionOptions> = { ...REPLACE, if: true };
 const EXPIRE: Names<ExpireOptions> = { ttlMs: true, expiresAtMs: true, if: true, ...OPERATION };
-const LOCK: Names<LockOptions> = { ttlMs: true, waitMs: true, ...OPERATION };
+const LOCK: Names<LockOptions> = { ttlMs: true, waitMs: true, renew: true, ...OPERATION };
+const LEASE: Names<LeaseOptions> = { ttlMs: true, timeoutMs: true };
 const TRANSACTION: Names<TransactionOptions> = { attempts: true, ...OPERATION };
 const SCAN: Names<ScanOptions> = {
   ...READ,
@@ -87,6 +89,8 @@ const NAMES = {
   setCollection: SET_COLLECTION,
   expire: EXPIRE,
   lock: LOCK,
+  lease: LEASE,
+  campaign: OPERATION,
   transaction: TRANSACTION,
   scan: SCAN,
   list: LIST,
@@ -113,6 +117,8 @@ const REJECTED: Partial<Record<keyof typeof NAMES, readonly string[]>> = {
   remove: ['if'],
   list: ['allDatabases'],
   count: ['allDatabases'],
+  lease: ['expiresAtMs', 'signal', 'waitMs', 'renew'],
+  campaign: ['ttlMs', 'expiresAtMs', 'waitMs'],
   watch: ['prefix'],
   transaction: ['if', 'keepExpiry', 'ttlMs', 'expiresAtMs', 'readOnly'],
   subscribe: ['channels', 'patterns', 'prefix'],

@@ -128,6 +128,8 @@ export interface LockOptions extends OperationOptions {
   readonly ttlMs: number;
   /** How long to wait in ms if the lock is held. Default: 0. */
   readonly waitMs?: number | undefined;
+  /** True gives a lock that renews itself; see `RenewingLockOptions`. */
+  readonly renew?: false | undefined;
 }
 
 /** Options of `transaction`. */

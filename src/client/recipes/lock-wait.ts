@@ -1,11 +1,13 @@
 /**
- * The pauses between the attempts to acquire a held lock. While a watch shows the lock as held, the waiter sends nothing.
+ * The attempts to acquire a held lock. While a watch shows the lock as held, the waiter sends nothing.
  * At all other times it polls: before the first event, after it has lost a race, and where watches are unavailable.
  */
 
 import type { Clock } from '../../ports/clock.js';
+import type { Random } from '../../ports/random.js';
 import type { WatchOptions } from '../options/options.js';
 import type { Pauses } from '../timing/pauses.js';
+import { retryDelayMs } from '../transport/retry.js';
 import type { Watch } from '../watch/watch-stream.js';
 
 /** A waiter makes an attempt this often even if it has seen no release, in case its watch is between nodes. */
@@ -15,9 +17,40 @@ export interface LockWaitPorts {
   readonly client: { watch(key: Uint8Array, options: WatchOptions): Watch };
   readonly clock: Clock;
   readonly pauses: Pauses;
+  readonly random: Random;
 }
 
-export class LockWait {
+export interface WaitLimits {
+  readonly waitMs: number;
+  /** Cuts a pause short. The next attempt must report the abort. */
+  readonly signal: AbortSignal | undefined;
+}
+
+/** Repeats `attempt` whenever the key may be free. Resolves with its first result, or with null after `waitMs`. */
+export async function untilAcquired<T>(
+  key: Uint8Array,
+  { waitMs, signal }: WaitLimits,
+  ports: LockWaitPorts,
+  attempt: () => Promise<T | null>,
+): Promise<T | null> {
+  const { clock, random } = ports;
+  const deadlineMs = clock.monotonicMs() + waitMs;
+  let wait: LockWait | undefined;
+  try {
+    for (let attempts = 1; ; attempts++) {
+      const acquired = await attempt();
+      if (acquired !== null) return acquired;
+      const pauseMs = retryDelayMs(attempts, random);
+      if (clock.monotonicMs() + pauseMs > deadlineMs) return null;
+      wait ??= new LockWait(key, signal, ports);
+      await wait.untilFree(pauseMs, deadlineMs);
+    }
+  } finally {
+    wait?.close();
+  }
+}
+
+class LockWait {
   readonly #watch: Watch;
   readonly #clock: Clock;
   readonly #pauses: Pauses;

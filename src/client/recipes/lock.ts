@@ -10,7 +10,6 @@ import { type BytesLike, copyBytes, equalBytes, toBytes } from '../../base/bytes
 import { definite, KvError } from '../../base/errors.js';
 import type { Random } from '../../ports/random.js';
 import type { Version } from '../../version/version.js';
-import { checkNames } from '../options/option-names.js';
 import {
   expiryOf,
   type LockOptions,
@@ -20,8 +19,7 @@ import {
 } from '../options/options.js';
 import { keyBytes } from '../requests/operations.js';
 import type { Entry } from '../requests/replies.js';
-import { retryDelayMs } from '../transport/retry.js';
-import { LockWait, type LockWaitPorts } from './lock-wait.js';
+import { type LockWaitPorts, untilAcquired } from './lock-wait.js';
 
 /** The client functions that locks use. */
 export interface LockPorts extends LockWaitPorts {
@@ -34,7 +32,6 @@ export interface LockPorts extends LockWaitPorts {
     ): Promise<unknown>;
   };
   readonly entryOf: (key: BytesLike, options: OperationOptions) => Promise<Entry | null>;
-  readonly random: Random;
 }
 
 const ENDED = Number.NEGATIVE_INFINITY;
@@ -140,29 +137,22 @@ export async function acquireLock(
   options: LockOptions,
   ports: LockPorts,
 ): Promise<Lock | null> {
-  checkNames(options, 'lock');
   const key = copyBytes(keyBytes(givenKey));
   const { clock, random } = ports;
   const ttlMs = expiryOf({ ttlMs: options.ttlMs });
   if (ttlMs === 0) throw definite('BAD_REQUEST', 'lock requires ttlMs, the time until the lock expires');
-  const deadlineMs = clock.monotonicMs() + waitOr(options.waitMs);
-  const holder = toBytes([0, 0, 0, 0].map(() => random.u32().toString(16).padStart(8, '0')).join(''));
-  let wait: LockWait | undefined;
-  try {
-    for (let attempt = 1; ; attempt++) {
-      const startMs = clock.monotonicMs();
-      const version = await tryOnce(key, holder, options, ports);
-      const endsAtMs = startMs + ttlMs;
-      if (version !== null && clock.monotonicMs() < endsAtMs)
-        return new Lock(key, holder, { token: version.time, endsAtMs }, options, ports);
-      const pauseMs = retryDelayMs(attempt, random);
-      if (clock.monotonicMs() + pauseMs > deadlineMs) return null;
-      wait ??= new LockWait(key, options.signal, ports);
-      await wait.untilFree(pauseMs, deadlineMs);
-    }
-  } finally {
-    wait?.close();
-  }
+  const limits = { waitMs: waitOr(options.waitMs), signal: options.signal };
+  const holder = newHolderId(random);
+  return untilAcquired(key, limits, ports, async () => {
+    const endsAtMs = clock.monotonicMs() + ttlMs;
+    const version = await tryOnce(key, holder, options, ports);
+    if (version === null || clock.monotonicMs() >= endsAtMs) return null;
+    return new Lock(key, holder, { token: version.time, endsAtMs }, options, ports);
+  });
+}
+
+export function newHolderId(random: Random): Uint8Array {
+  return toBytes([0, 0, 0, 0].map(() => random.u32().toString(16).padStart(8, '0')).join(''));
 }
 
 async function tryOnce(

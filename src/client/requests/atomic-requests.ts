@@ -22,6 +22,9 @@ import { readResult } from './replies.js';
 /** The precondition of a write or delete: none, key absent, key present, or key at a given version. */
 export type Condition = 'always' | 'absent' | 'present' | Version;
 
+/** What a renewal found. */
+export type Renewal = 'renewed' | 'replaced' | 'absent';
+
 export const CONFLICTING_EXPIRY = 'specify keepExpiry or an expiry, not both';
 
 const INT64_MAX = 2n ** 63n - 1n;
@@ -70,6 +73,22 @@ export function setCollectionRequest(
     { op: 'setCollection', ...storeFields(target, encoded, condition) },
     readStored,
   );
+}
+
+export function setLeasedRequest(
+  target: AtomicTarget & { readonly options: ReplaceOptions },
+  value: BytesLike,
+  condition: Condition,
+): Request {
+  return atomicRequest(target, { op: 'setLeased', ...storeFields(target, value, condition) }, readStored);
+}
+
+export function renewRequest(
+  target: AtomicTarget & { readonly options: ReplaceOptions },
+  version: Version,
+): Request {
+  const fields = { op: 'renew', ...conditionFields(version), ...expiryFields(target.options) };
+  return atomicRequest(target, fields, readRenewal);
 }
 
 function storeFields(
@@ -170,6 +189,11 @@ export function readPrevious(body: Body): Uint8Array | null | undefined {
 function readSum(body: Body): string | undefined {
   const value = stringField(body, 'value');
   return value !== undefined && /^-?\d{1,19}$/.test(value) ? value : undefined;
+}
+
+function readRenewal({ done, exists }: Body): Renewal | undefined {
+  if (typeof done !== 'boolean' || typeof exists !== 'boolean') return undefined;
+  return done ? 'renewed' : exists ? 'replaced' : 'absent';
 }
 
 function readLength(body: Body): number | undefined {

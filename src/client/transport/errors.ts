@@ -63,6 +63,7 @@ function missingFeature({ type, body }: Request, { code, message }: KvError): st
   if (type === EVAL && code === 'UNKNOWN_TYPE') return 'scripts for this library';
   if (type === POST && code === 'UNKNOWN_TYPE') return 'pub/sub for this library';
   const isUnknown = code === 'UNKNOWN_TYPE' || message.startsWith('unknown atomic operation');
+  if (isUnknown && body?.op === 'setLeased') return 'leases, elections and self-renewing locks';
   const isOnCollection = body?.command !== undefined || body?.op === 'setCollection';
   return isUnknown && isOnCollection ? 'hashes, sets, sorted sets and lists' : undefined;
 }

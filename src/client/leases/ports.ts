@@ -1,0 +1,24 @@
+/** What leases, elections and self-renewing locks use of their client. */
+import type { BytesLike } from '../../base/bytes.js';
+import type { Version } from '../../version/version.js';
+import type { OperationOptions, ReadOptions, ReplaceOptions } from '../options/options.js';
+import type { LockWaitPorts } from '../recipes/lock-wait.js';
+import type { Condition, Renewal } from '../requests/atomic-requests.js';
+import type { Entry } from '../requests/replies.js';
+
+export interface LeasePorts extends LockWaitPorts {
+  readonly client: LockWaitPorts['client'] & {
+    compareAndDelete(key: Uint8Array, version: Version, options: OperationOptions): Promise<boolean>;
+  };
+  /** The client calls these functions when it closes. */
+  readonly closeListeners: Set<() => void>;
+  isClosed(): boolean;
+  entryOf(key: BytesLike, options: ReadOptions): Promise<Entry | null>;
+  setLeased(
+    key: Uint8Array,
+    value: BytesLike,
+    condition: Condition,
+    options: ReplaceOptions,
+  ): Promise<Version | null>;
+  renew(key: Uint8Array, version: Version, options: ReplaceOptions): Promise<Renewal>;
+}
