@@ -12,6 +12,8 @@ import type {
   ListOptions,
   Member,
   ReadOptions,
+  RenewingLock,
+  RenewingLockOptions,
   RepairOptions,
   ScanOptions,
   SetOptions,
@@ -97,6 +99,8 @@ export interface CliClient {
   list(options?: ListOptions): AsyncIterable<ScanEntry>;
   count(options?: CountOptions): Promise<number>;
   watch(target: Uint8Array | { prefix: Uint8Array }, options?: WatchOptions): AsyncIterable<WatchEvent>;
+  /** Returns null if the lock is still held after `waitMs`. */
+  lock(key: Uint8Array, options: RenewingLockOptions): Promise<RenewingLock | null>;
   ring(): RingInfo | Promise<RingInfo>;
   /** The status of the node with this name or address; by default, of any node. Pass it to `readStatus`. */
   status(node?: string, options?: RequestOptions): Promise<unknown>;

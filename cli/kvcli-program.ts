@@ -12,6 +12,7 @@ import { addCompletionCommand } from './program/completion-command.js';
 import { addDataCommands } from './program/data-commands.js';
 import { addDeployCommand } from './program/deploy-command.js';
 import { addGlobalOptions } from './program/global-options.js';
+import { addLockCommand } from './program/lock-command.js';
 import { addRedisCommand } from './program/redis-command.js';
 import { addRestoreCommand } from './program/restore-command.js';
 import { addSecretCommand } from './program/secret-command.js';
@@ -48,6 +49,7 @@ export function buildProgram(options: ProgramOptions): Command {
   const action = actionMaker(options.run);
   addDataCommands(program, action);
   addAtomicCommands(program, action);
+  if (options.mode === 'shell') addLockCommand(program, action);
   addBackupCommand(program, action);
   addTransferCommands(program, action);
   addRestoreCommand(program, action);

@@ -9,8 +9,8 @@ import type { CliClient, RequestOptions, RingMember } from './client.js';
 import type { Output } from './output/output.js';
 import type { ByteEncoding } from './text/byte-encoding.js';
 
-/** 0: success. 1: key not found or condition not met. 2: error. */
-export type ExitCode = 0 | 1 | 2;
+/** 0: success. 1: key not found or condition not met. 2: error. `lock` passes on any code of its command. */
+export type ExitCode = number;
 export const DONE: ExitCode = 0;
 export const ABSENT: ExitCode = 1;
 export const FAILED: ExitCode = 2;

@@ -20,6 +20,8 @@ const KNOWN = [...KVD_VARIABLES, ...KVCLI_VARIABLES];
 /** Families of variables that are set on purpose. */
 const FAMILIES: readonly RegExp[] = [
   /^QUORAL_TLS$/,
+  // Set by `kvcli lock` for its command.
+  /^QUORAL_LOCK_TOKEN$/,
   // The test suite.
   /^QUORAL_(TESTS|COSTS|PLANTED|SCREENSHOTS|CLIENT_TOOLS|CLIENTS_AGAINST|(DIFFERENTIAL|FUZZ)_\w+|(\w+_)?(SEEDS?|KILLS))$/,
   // Kubernetes, for each service whose name starts with "quoral". It also sets NAME_PORT to a URL.

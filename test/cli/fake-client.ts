@@ -201,6 +201,11 @@ export class FakeClient implements CliClient {
     });
   }
 
+  /** Always held, because a lock would start a real command. */
+  async lock(): Promise<null> {
+    return null;
+  }
+
   persist(key: Uint8Array, options: RequestOptions = {}): Promise<boolean> {
     return this.#change('persist', key, options, (entry) => {
       if (entry !== null) this.put(key, entry.collection ?? entry.value!);

@@ -1,0 +1,25 @@
+/** Defines `lock`. */
+import { argument, type Command } from '../command-line.js';
+import { type LockCommandOptions, runLocked } from '../commands/lock.js';
+import { parseDurationMs } from '../text/duration.js';
+import type { ActionMaker } from './action.js';
+
+const EPILOGUE = `
+The command gets the fencing token in $QUORAL_LOCK_TOKEN, and the signals that kvcli receives. kvcli exits with the
+command's code, with 1 if the lock stays held, or with 2 if it is lost.
+
+Example:
+  kvcli lock nightly --no-wait -- ./report.sh --full`;
+
+export function addLockCommand(program: Command, action: ActionMaker): void {
+  const time = (what: string) => argument((text: string) => parseDurationMs(text, 's', what));
+  program
+    .command('lock <name> <command...>')
+    .usage('[options] <name> -- <command...>')
+    .description('run a command under a lock, and stop it if the lock is lost')
+    .option('--ttl <time>', 'how long the lock outlasts its last renewal (default: 10s)', time('The TTL'))
+    .option('--wait <time>', 'how long to wait for the lock (default: without limit)', time('The wait'))
+    .option('--no-wait', 'exit at once if the lock is held')
+    .addHelpText('after', EPILOGUE)
+    .action(action<LockCommandOptions>('reads', runLocked));
+}
