@@ -16,6 +16,7 @@ import { projectRoot } from '../support/project-root.js';
 import { runLibraryPage } from './library-page.js';
 import { freePorts, HOST } from './ports.js';
 import { startProgram } from './program.js';
+import { writeRecipes } from './recipes-page.js';
 
 const DIST = join(projectRoot(), 'dist');
 const MODULES = join(projectRoot(), 'node_modules');
@@ -90,4 +91,21 @@ t.test('the library works as a separate package', async (t) => {
   const ran = spawnSync(process.execPath, ['using.js'], { cwd: folder, encoding: 'utf8', timeout: 60_000 });
   t.strictSame([ran.status, ran.stdout], [0, 'true\nfalse\n']);
   t.matchStrict(ran.stderr, /QuoralWarning: expiresAtMs is 1900000000/);
+
+  writeRecipes(folder, 'quoral-client');
+  t.equal(
+    compile('recipes.ts', {
+      types: ['node'],
+      lib: ['ES2022', 'ESNext.Disposable'],
+      skipLibCheck: true,
+      noEmit: false,
+    }),
+    '',
+  );
+  const recipes = spawnSync(process.execPath, ['recipes.js', address], {
+    cwd: folder,
+    encoding: 'utf8',
+    timeout: 60_000,
+  });
+  t.strictSame([recipes.status, recipes.stdout, recipes.stderr], [0, 'done\n', '']);
 });
