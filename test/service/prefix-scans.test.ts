@@ -12,6 +12,7 @@ import { RecordStore } from '../../src/storage/record-store.js';
 import { connected } from '../client/on-cluster.js';
 import { HttpRig } from '../gateway/http/rig.js';
 import { Cluster, type ClusterOptions } from '../support/cluster.js';
+import { IS_LONG, inLong } from '../support/long.js';
 import { RespClient } from '../support/resp-client.js';
 import { sessionAt, WatchRecorder } from '../support/watch-recorder.js';
 
@@ -193,7 +194,7 @@ t.test('a scan leaves key order after its allowance of keys, and refuses a malfo
 });
 
 t.test('operations of several pages', async (t) => {
-  const [keys, many] = [keysOf('p:', 1500), keysOf('pp', 7000)];
+  const [keys, many] = [keysOf('p:', 1500), keysOf('pp', inLong(7000, 1000))];
   const cluster = await filled([...keys, ...many, 'z'], { nodes: ['a'] });
   const redis = await RespClient.connect(cluster, 'a');
   const meter = meterReads(t);
@@ -223,8 +224,8 @@ t.test('operations of several pages', async (t) => {
   t.strictSame(await scan('p:*'), { isSplit: false, keys: keys.join() });
   t.strictSame(
     await scan('p*'),
-    { isSplit: true, keys: [...keys, ...many].join() },
-    'too many for one reply',
+    { isSplit: IS_LONG, keys: [...keys, ...many].join() },
+    'over 8,000 keys take several replies',
   );
   t.strictSame(await watch(), [1500, 11, 1]);
   failAfterOnePage();
