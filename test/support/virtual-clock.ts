@@ -45,6 +45,7 @@ export class VirtualClock implements Clock {
   }
 
   setTimer(delayMs: number, callback: () => void): Timer {
+    assert(!Number.isNaN(delayMs), 'the delay of a timer is a number');
     const pending = { timer: this.#nextTimer++, dueMs: this.#monotonicMs + Math.max(0, delayMs), callback };
     this.#timers.set(pending.timer, pending);
     this.#push(pending);

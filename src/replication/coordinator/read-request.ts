@@ -197,7 +197,8 @@ export class ReadRequest extends Request {
     if (nowMs < this.#hedgeAtMs) return;
     this.#hedgeAtMs = Number.POSITIVE_INFINITY;
     for (let i = 0; i < this.#state.length; i++) {
-      if (this.#state[i] === PENDING) observeLatency(this.owners[i]!, nowMs - this.#sentAtMs[i]!);
+      const peer = this.owners[i]!;
+      if (this.#state[i] === PENDING && !peer.isSelf) observeLatency(peer, nowMs - this.#sentAtMs[i]!);
     }
     const next = this.#nextToAsk();
     if (next < 0) return;

@@ -37,6 +37,16 @@ for (const nodes of ['abc', 'abcde'])
     t.notOk(isIndexUnavailable(error));
   });
 
+t.test('a read that waited for the local disk leaves the hedge delay of listings valid', async (t) => {
+  const { cluster, keys } = await filled();
+  const client = cluster.client('a');
+  cluster.disk('a').writeMs = [300, 300];
+  await cluster.until(client.set(KEYS[0]!, 'new'));
+  await cluster.until(client.get(KEYS[0]!, { quorum: 3 }));
+  // The virtual clock refuses an invalid delay.
+  t.strictSame(await keys(), KEYS);
+});
+
 t.test('a replica that missed writes and deletes does not change the result', async (t) => {
   const { cluster, write } = await filled();
   cluster.crash('c');
