@@ -4,6 +4,7 @@ import { findViolation, type Operation } from '../support/linearizability.js';
 import { withExpiryWindows } from '../support/transaction-history.js';
 import { findBackupProblems } from './checkers/backups.js';
 import { findGrowth } from './checkers/growth.js';
+import { findPageProblems, findTooFewListings } from './checkers/listings.js';
 import { findLostWrites } from './checkers/lost-writes.js';
 import { findReplicaDifferences } from './checkers/replicas.js';
 import { findScanProblems } from './checkers/scans.js';
@@ -18,7 +19,7 @@ import {
 import { findSetbacks } from './checkers/version-order.js';
 import { findDisorder, findUncommitted, findUnserializableWatches } from './checkers/watches.js';
 import { findStaleReads } from './checkers/weak-reads.js';
-import type { Checker, Settled } from './finished-run.js';
+import type { Checker, FinishedRun, Settled } from './finished-run.js';
 import { GROUPS } from './transactions/groups.js';
 
 const linearizability: Checker = {
@@ -79,13 +80,23 @@ const stayAway: Checker = {
 const scans: Checker = {
   name: 'scans',
   check(run) {
-    const histories = new Map<string, readonly Operation[]>([
-      ...run.histories,
-      ...historiesByKey(run.transactions),
-    ]);
+    const histories = allHistories(run);
     return run.scans.flatMap((scan) => findScanProblems(scan, histories, run.damagedSince));
   },
 };
+
+const listings: Checker = {
+  name: 'listings',
+  check(run) {
+    const histories = allHistories(run);
+    return [
+      ...run.pages.flatMap((page) => findPageProblems(page, histories)),
+      ...findTooFewListings(run.pages, run.listingsMin),
+    ];
+  },
+};
+
+const indexes: Checker = { name: 'indexes', check: ({ wrongIndexes }) => [...wrongIndexes] };
 
 const backups: Checker = {
   name: 'backups',
@@ -149,6 +160,8 @@ export const ALL_CHECKERS: readonly Checker[] = [
   lostWrites,
   stayAway,
   scans,
+  listings,
+  indexes,
   backups,
   serializability,
   intents,
@@ -159,6 +172,10 @@ export const ALL_CHECKERS: readonly Checker[] = [
   growth,
   leftovers,
 ];
+
+function allHistories({ histories, transactions }: FinishedRun): Map<string, readonly Operation[]> {
+  return new Map<string, readonly Operation[]>([...histories, ...historiesByKey(transactions)]);
+}
 
 /** What each key's replicas hold; keys that they disagree on are for {@link replicas}. */
 function finalValues({ stored, owners }: Settled): Map<string, string> {

@@ -16,6 +16,7 @@ export const USAGE = `npm run sim -- [options]
   --virtual-seconds 60    how long clients work and faults strike
   --transactions          with clients that run multi-key transactions, for 30 virtual seconds by default
   --watch                 with watchers of keys and prefixes, and clients of a list
+  --ordered               with listings in key order, and tiny ordered indexes
   --latency 300ms         in three regions, with unequal round trips up to this, and jitter
   --scenario NAME         a scenario of scenarios/, with --seed; 'all' for all of them
   --explore [--runs 10000] explorations of the order of messages; with --seed 42 that one, with --minutes 10 for so long
@@ -62,6 +63,7 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
       'virtual-seconds': { type: 'string' },
       transactions: { type: 'boolean', default: false },
       watch: { type: 'boolean', default: false },
+      ordered: { type: 'boolean', default: false },
       latency: { type: 'string' },
       scenario: { type: 'string' },
       explore: { type: 'boolean', default: false },
@@ -85,6 +87,7 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
     ...(values.faults === undefined ? {} : { faults: faultsOf(values.faults) }),
     ...(values.transactions ? { transactions: true } : {}),
     ...(values.watch ? { watch: true } : {}),
+    ...(values.ordered ? { ordered: true } : {}),
     ...(values.latency === undefined ? {} : { latencyMs: parseLatencyMs(values.latency) }),
   };
   const { scenario, explore, name, list, messages } = values;
@@ -98,11 +101,12 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
 
 /** The shortest command that repeats a run. */
 export function commandOf(seed: number, given: GivenOptions): string {
-  const { nodes, clients, engine, faults, virtualSeconds, transactions, watch, latencyMs } = given;
+  const { nodes, clients, engine, faults, virtualSeconds, transactions, watch, ordered, latencyMs } = given;
   const parts = [
     `npm run sim -- --seed ${seed}`,
     ...(transactions ? ['--transactions'] : []),
     ...(watch ? ['--watch'] : []),
+    ...(ordered ? ['--ordered'] : []),
     ...(latencyMs === undefined ? [] : [`--latency ${latencyMs}ms`]),
     ...(nodes === undefined ? [] : [`--nodes ${nodes}`]),
     ...(clients === undefined ? [] : [`--clients ${clients}`]),

@@ -5,6 +5,7 @@
 
 import type { TakenBackup } from './checkers/backups.js';
 import type { Growth } from './checkers/growth.js';
+import type { ListedPage } from './checkers/listings.js';
 import type { StoredRecords } from './checkers/replicas.js';
 import type { Scan } from './checkers/scans.js';
 import type { Glimpse, RecordedTransaction } from './checkers/transactions.js';
@@ -56,6 +57,11 @@ export interface FinishedRun extends Circumstances {
   readonly unresolved: readonly string[];
   /** Scans that ran to their end. */
   readonly scans: readonly Scan[];
+  /** The pages of all listings, and how many listings must have been completed. */
+  readonly pages: readonly ListedPage[];
+  readonly listingsMin: number;
+  /** Ordered indexes that differed from their records or stayed incomplete, a sentence each. */
+  readonly wrongIndexes: readonly string[];
   /** Backups that were read completely. */
   readonly backups: readonly TakenBackup[];
   readonly watches: readonly RecordedWatch[];

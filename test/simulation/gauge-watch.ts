@@ -7,6 +7,7 @@ import type { GaugeSample, Gauges, Growth } from './checkers/growth.js';
 import type { History } from './history.js';
 import type { Keys } from './keys.js';
 import { LIST_CLIENTS } from './list-client.js';
+import { LISTING_CLIENTS } from './listings/workload.js';
 import type { SimulationOptions } from './options.js';
 import { GROUPS } from './transactions/groups.js';
 import { TRANSACTION_CLIENTS } from './transactions/workload.js';
@@ -82,6 +83,7 @@ export function limitsOf(options: SimulationOptions, keys: Keys, history: Histor
   const clients =
     options.clients +
     (options.transactions ? TRANSACTION_CLIENTS : 0) +
+    (options.ordered ? LISTING_CLIENTS : 0) +
     (options.watch ? WATCHERS + LIST_CLIENTS : 0);
   const perKey = keys.stored.length;
   // A client gives up and asks again, elsewhere or there, while a node that stalls has not seen what it asked first.

@@ -3,6 +3,7 @@ import { majority } from '../../src/membership/config/cluster-config.js';
 import { NO_VERSION, type Version } from '../../src/version/version.js';
 import type { Answer } from '../support/frame-client.js';
 import type { Operation } from '../support/linearizability.js';
+import type { ListedPage } from './checkers/listings.js';
 import type { Scan } from './checkers/scans.js';
 import type { Glimpse, RecordedTransaction } from './checkers/transactions.js';
 import type { Sighting } from './checkers/version-order.js';
@@ -22,6 +23,7 @@ export class History {
   /** Of all of them those whose version is known, and that have ended. */
   readonly sightings = new Map<string, Sighting[]>();
   readonly scans: Scan[] = [];
+  readonly pages: ListedPage[] = [];
   /** All operations on the keys that transactions use. Those keys are in none of the maps above. */
   readonly transactions: RecordedTransaction[] = [];
   readonly glimpses: Glimpse[] = [];

@@ -2,6 +2,8 @@
 import type { SimulationOptions } from './options.js';
 import { GROUPS } from './transactions/groups.js';
 
+const QUEUE_KEYS = 24;
+
 export interface Keys {
   /** Used by all clients. */
   readonly hot: readonly string[];
@@ -15,6 +17,8 @@ export interface Keys {
   readonly large: readonly string[];
   /** Appended to, among other things. */
   readonly growing: readonly string[];
+  /** Created and deleted in key order. */
+  readonly queue: readonly string[];
   /** All of the above: the keys of the ordinary clients. */
   readonly all: readonly string[];
   /** The keys of the transaction clients. */
@@ -31,7 +35,19 @@ export function keysOf(options: SimulationOptions): Keys {
   const still = names('still', options.stillKeys);
   const large = names('large', options.largeKeys);
   const growing = names('growing', options.growingKeys);
-  const all = [...hot, ...cold, ...brief, ...still, ...large, ...growing];
+  const queue = names('queue', options.ordered ? QUEUE_KEYS : 0).sort();
+  const all = [...hot, ...cold, ...brief, ...still, ...large, ...growing, ...queue];
   const transactional = options.transactions ? GROUPS.flatMap(({ keys }) => keys) : [];
-  return { hot, cold, brief, still, large, growing, all, transactional, stored: [...all, ...transactional] };
+  return {
+    hot,
+    cold,
+    brief,
+    still,
+    large,
+    growing,
+    queue,
+    all,
+    transactional,
+    stored: [...all, ...transactional],
+  };
 }

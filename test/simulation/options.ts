@@ -67,6 +67,10 @@ export interface SimulationOptions {
   readonly transactions?: true;
   /** Adds the watchers of `watches.ts` and the clients of `list-client.ts`. It is never drawn. */
   readonly watch?: true;
+  /** Adds the clients and faults of `listings/`, and makes the ordered index tiny. It is never drawn. */
+  readonly ordered?: true;
+  /** With `ordered`: the cluster starts below the feature level of the index, and is upgraded under load. */
+  readonly upgrade?: boolean;
   /** Spreads the machines over three regions, with round trips of up to this long between them. It is never drawn. */
   readonly latencyMs?: number;
 }
@@ -175,6 +179,8 @@ export function drawOptions(seed: number, given: GivenOptions = {}): SimulationO
     ...drawn,
     ...(isContended ? CONTENDED : {}),
     ...(given.transactions ? TRANSACTIONAL : {}),
+    // The checker of transactions expects the lasting marks of the same level.
+    ...(given.ordered ? { upgrade: seed % 4 === 0 && !given.transactions } : {}),
     ...(given.latencyMs === undefined ? {} : acrossRegions(drawn)),
     ...(known as GivenOptions),
   };

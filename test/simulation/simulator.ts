@@ -25,6 +25,9 @@ import { GaugeWatch, limitsOf } from './gauge-watch.js';
 import { History } from './history.js';
 import { type Keys, keysOf } from './keys.js';
 import { LIST_CLIENTS, LIST_KEY, ListClient } from './list-client.js';
+import { flipIndexBits, upgradeNodes } from './listings/index-faults.js';
+import { IndexWatch } from './listings/index-watch.js';
+import { FINAL_QUERIES, ListingWorkload, orderedOptionsOf } from './listings/workload.js';
 import { Operator } from './operator.js';
 import { drawOptions, type GivenOptions, replicasMax, type SimulationOptions } from './options.js';
 import { findProvisional, provisionalKeys } from './transactions/at-rest.js';
@@ -79,6 +82,7 @@ const RETRY_MS = 200;
 const PREPARING_TRIES_MAX = 100;
 const CLIENT_TIMEOUT_MS = 120_000;
 const CLOCK_FAULTS = ['skew', 'drift', 'jump'];
+const CORRUPTING_FAULTS = ['bit-flip', 'damaged-log', 'lost-disk-beside-damage'];
 /** Faults after which every replica still has what it had. Any other may make one forget. */
 const KEEPING: ReadonlySet<string> = new Set([
   ...['slow-link', 'reset', 'torn', 'one-way', 'cut', 'halves', 'ring', 'bridge', 'isolate', 'swizzle'],
@@ -108,6 +112,9 @@ class Simulation {
   readonly #divergent: string[] = [];
   readonly #values = new Values();
   readonly #configs = new ConfigWatch();
+  readonly #indexes: IndexWatch;
+  /** The nodes in whose ordered index a bit was flipped. */
+  readonly #flipped = new Set<string>();
   readonly #endMs: number;
   #nemesis: Nemesis | undefined;
   #healedAt = 0;
@@ -135,6 +142,7 @@ class Simulation {
         requestsMax,
         rememberedMax,
         watchLimits: watchLimitsOf(options),
+        ...orderedOptionsOf(options),
       },
       delayMs,
       onLog: (node, level, message, fields) => {
@@ -153,6 +161,12 @@ class Simulation {
       const watch = new MessageWatch(this.#transcript);
       network.onWrite = (socket, bytes) => watch.onWrite(socket, bytes);
     }
+    this.#indexes = new IndexWatch(
+      this.#cluster,
+      this.#keys.stored,
+      (name) =>
+        this.#flipped.has(name) || CORRUPTING_FAULTS.some((fault) => this.#nemesis!.struck.has(fault)),
+    );
     this.#endMs = options.virtualSeconds * 1000;
   }
 
@@ -207,9 +221,10 @@ class Simulation {
     const watches = this.#options.watch ? new WatchWorkload(context) : undefined;
     const length = watches === undefined ? 0 : LIST_CLIENTS;
     const lists = Array.from({ length }, (_, i) => new ListClient(i, context, this.#values));
+    const listings = this.#options.ordered ? new ListingWorkload(context, this.#values) : undefined;
     await this.#trouble(
       context,
-      [backups, transactions, watches, ...lists].filter((each) => each !== undefined),
+      [backups, transactions, watches, listings, ...lists].filter((each) => each !== undefined),
     );
     await watches?.awaitLatest('after the faults', this.#healedAt + RECOVERY_MS);
     const all = this.#keys.all;
@@ -234,9 +249,12 @@ class Simulation {
     await this.#everywhere(all, (name, client, key) => this.#writeAgain(name, client, key));
     await watches?.awaitLatest('after the last writes', this.#now + QUIET_MS);
     watches?.close();
+    if (listings !== undefined)
+      this.#unrecovered.push(...(await cluster.until(listings.listEverywhere(this.#now + RECOVERY_MS))));
     await cluster.run(QUIET_MS);
     settled.push(await this.#settle('in the end'));
     await cluster.run(CALM_MS);
+    const wrongIndexes = await this.#indexes.finish();
     if (lists.length > 0) await this.#awaitEqualList();
     const growth = watch.finish(limitsOf(this.#options, this.#keys, this.#history));
     const isSound = this.#keys.stored.every((key) =>
@@ -257,6 +275,9 @@ class Simulation {
       glimpses: this.#history.glimpses,
       unresolved: [...unresolved, ...(transactions === undefined ? [] : findProvisional(cluster))],
       scans: this.#history.scans,
+      pages: this.#history.pages,
+      listingsMin: listings === undefined ? 0 : FINAL_QUERIES.length * cluster.names.length,
+      wrongIndexes,
       backups: backups.taken,
       watches: watches?.recorded ?? [],
       outdatedWatches: watches?.problems ?? [],
@@ -328,10 +349,24 @@ class Simulation {
     });
     const timeoutMs = context.endMs + CLIENT_TIMEOUT_MS;
     await cluster.until(
-      Promise.all([...clients, operator, admin, ...others].map((each) => each.run())),
+      Promise.all([
+        ...[...clients, operator, admin, ...others].map((each) => each.run()),
+        ...(options.ordered ? this.#stressIndexes(stage, context.endMs) : []),
+      ]),
       timeoutMs,
     );
     this.#unrecovered.push(...operator.unanswered, ...(await cluster.until(admin.restore(), timeoutMs)));
+  }
+
+  #stressIndexes(stage: Stage, endMs: number): Promise<void>[] {
+    const { upgrade, faults } = this.#options;
+    return [
+      this.#indexes.runUntil(endMs),
+      ...(upgrade ? [upgradeNodes(stage, this.#endMs / 2)] : []),
+      ...(faults.includes('bit-flip')
+        ? [flipIndexBits(stage, endMs, (name) => this.#flipped.add(name))]
+        : []),
+    ];
   }
 
   #protocolOf(client: number): Protocol {

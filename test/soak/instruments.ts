@@ -106,6 +106,11 @@ export const INSTRUMENTS: readonly Instrument[] = [
   simulator('simulator-transactions', '--transactions'),
   simulator('simulator-transactions-all-faults', '--transactions', '--faults', 'all'),
   { ...simulator('simulator-watch', '--watch'), seedFile: 'watch' },
+  { ...simulator('simulator-ordered', '--ordered', '--faults', 'all'), seedFile: 'ordered' },
+  {
+    ...simulator('simulator-ordered-transactions', '--ordered', '--transactions', '--watch'),
+    seedFile: 'ordered',
+  },
   { ...simulator('simulator-regions', ...REGIONS), seedFile: 'regions' },
   {
     ...simulator('simulator-regions-transactions', '--transactions', '--watch', ...REGIONS),

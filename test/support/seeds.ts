@@ -7,6 +7,7 @@ export type SeedFile =
   | 'simulator'
   | 'transactions'
   | 'watch'
+  | 'ordered'
   | 'regions'
   | 'explorer'
   | 'explorer-transactions'

@@ -9,6 +9,8 @@ export interface Scan {
   readonly keys: readonly string[];
 }
 
+type Period = Pick<Scan, 'startedAt' | 'endedAt'>;
+
 /**
  * @param histories all that was done to each key, unknown outcomes as open operations.
  * @param damagedSince from when on a record of a key may be damaged. A Redis client is then given the name of a key of which too few replicas can
@@ -38,7 +40,7 @@ export function findScanProblems(
 }
 
 /** A value was in place before the scan began, and nothing that can take it away can have come after. */
-function livedThroughout(history: readonly Operation[], { startedAt, endedAt }: Scan): boolean {
+export function livedThroughout(history: readonly Operation[], { startedAt, endedAt }: Period): boolean {
   // An append leaves the expiry as it is.
   const mayAppendsExpire = history.some(({ mayExpire }) => mayExpire === true);
   const isLasting = ({ kind, value, mayExpire }: Operation): boolean =>
@@ -52,7 +54,7 @@ function livedThroughout(history: readonly Operation[], { startedAt, endedAt }: 
 }
 
 /** A value was written before the scan ended, and it is not certain that all such were gone when it began. */
-function canHaveLived(history: readonly Operation[], { startedAt, endedAt }: Scan): boolean {
+export function canHaveLived(history: readonly Operation[], { startedAt, endedAt }: Period): boolean {
   const absent = lastBefore(
     history.filter(({ value }) => value === ''),
     startedAt,

@@ -1,0 +1,52 @@
+/** Reads the ordered index from a disk as a start would, without writing or letting time pass. */
+import { isDeepStrictEqual } from 'node:util';
+import { latin1 } from '../../../src/base/bytes.js';
+import { LIVE } from '../../../src/storage/ordered/changes.js';
+import { StoredIndex } from '../../../src/storage/ordered/stored-index.js';
+import { type IndexStorage, UnreadableIndex } from '../../../src/storage/ordered/stored-values.js';
+import type { VirtualDisk } from '../../support/virtual-disk.js';
+import type { IndexedState } from '../checkers/indexes.js';
+
+export class DiskIndex {
+  /** What has been read from the disk. */
+  readonly entries: [key: Uint8Array, value: Uint8Array | undefined][] = [];
+  readonly #disk: VirtualDisk;
+
+  constructor(disk: VirtualDisk) {
+    this.#disk = disk;
+  }
+
+  /** @returns the states by user key, or undefined if the disk has no complete index. */
+  async read(): Promise<Map<string, IndexedState> | UnreadableIndex | undefined> {
+    const getSync = (key: Uint8Array) => {
+      const value = this.#disk.get(key);
+      this.entries.push([key, value]);
+      return value;
+    };
+    const engine = { getSync, getMany: async (keys: readonly Uint8Array[]) => keys.map(getSync) };
+    const clock = { defer: (callback: () => void) => callback() };
+    try {
+      const index = await StoredIndex.load({ engine, clock } as IndexStorage);
+      return index && statesOf(index);
+    } catch (error) {
+      if (error instanceof UnreadableIndex) return error;
+      throw error;
+    }
+  }
+
+  /** False if the node has written to the index since the read began. */
+  isCurrent(): boolean {
+    return this.entries.every(([key, value]) => isDeepStrictEqual(this.#disk.get(key), value));
+  }
+}
+
+function statesOf({ leaves }: StoredIndex): Map<string, IndexedState> {
+  const states = new Map<string, IndexedState>();
+  for (const leaf of leaves.all)
+    for (const entry = leaves.entriesOf(leaf); entry.next(); )
+      states.set(
+        latin1(entry.key, entry.start + 1, entry.length - 1),
+        entry.state === LIVE ? 'live' : 'deleted',
+      );
+  return states;
+}

@@ -1,0 +1,25 @@
+/** Runs of the simulator with listings, with the seeds of `ordered.txt`; the short form has only the first. */
+import t from 'tap';
+import { inLong } from '../support/long.js';
+import { fixedSeeds } from '../support/seeds.js';
+import { FAULT_NAMES } from './faults.js';
+import type { GivenOptions } from './options.js';
+import { failureText } from './report.js';
+import { simulate } from './simulator.js';
+
+const LISTINGS_MIN = 10;
+
+for (const seed of fixedSeeds('ordered').slice(0, inLong(undefined, 1)))
+  t.test(`listings, seed ${seed}`, async (t) => {
+    const given: GivenOptions = {
+      ordered: true,
+      nodes: 4,
+      faults: FAULT_NAMES,
+      virtualSeconds: 12,
+      ...(seed % 2 === 1 && { transactions: true }),
+    };
+    const result = await simulate(seed, given);
+    if (!result.ok) t.fail(failureText(result, given));
+    const completed = result.outcomes.get('listing ok') ?? 0;
+    t.ok(completed >= LISTINGS_MIN, `${completed} listings were completed during the faults`);
+  });
