@@ -13,9 +13,13 @@ import {
   conditionalPutRequest,
   hasRevision,
   hasSucceeded,
+  type KeyValue,
   PUT,
+  prefixRequest,
   putRequest,
   RANGE,
+  rangeCount,
+  rangeEntries,
   rangeRequest,
   rangeValue,
   roleOf,
@@ -52,6 +56,15 @@ export class EtcdClient implements LoadClient {
 
   async getBuffer(key: Uint8Array): Promise<Uint8Array | null> {
     return rangeValue(await this.#call(RANGE, rangeRequest(key), READ_ATTEMPTS_MAX));
+  }
+
+  async list(prefix: string, values: boolean): Promise<KeyValue[]> {
+    const request = prefixRequest(prefix, values ? undefined : 'keysOnly');
+    return rangeEntries(await this.#call(RANGE, request, READ_ATTEMPTS_MAX));
+  }
+
+  async count(prefix: string): Promise<number> {
+    return rangeCount(await this.#call(RANGE, prefixRequest(prefix, 'countOnly'), READ_ATTEMPTS_MAX));
   }
 
   async set(key: Uint8Array, value: Uint8Array): Promise<void> {

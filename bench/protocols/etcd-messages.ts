@@ -1,5 +1,6 @@
 /** The calls of etcd's v3 API that the benchmark uses, in Protocol Buffers. Field numbers are from etcd's `rpc.proto`. */
-import { equalBytes } from '../../src/base/bytes.js';
+import { equalBytes, latin1Bytes } from '../../src/base/bytes.js';
+import { prefixRange } from '../../src/base/key-range.js';
 
 export const RANGE = '/etcdserverpb.KV/Range';
 export const PUT = '/etcdserverpb.KV/Put';
@@ -21,18 +22,35 @@ const VARINT = 0;
 const LENGTH_DELIMITED = 2;
 
 const REQUEST = { key: 1, value: 2 } as const;
-const RESPONSE = { header: 1, kvs: 2, leader: 4 } as const;
+const RANGE_REQUEST = { end: 2, keysOnly: 8, countOnly: 9 } as const;
+const RESPONSE = { header: 1, kvs: 2, count: 4, leader: 4 } as const;
 const TXN_REQUEST = { compare: 1, success: 2 } as const;
 const COMPARE = { target: 2, key: 3, modRevision: 6 } as const;
 const TARGET_MOD_REVISION = 2;
 const REQUEST_OP = { put: 2 } as const;
 const TXN_RESPONSE = { succeeded: 2 } as const;
 const HEADER = { memberId: 2, revision: 3 } as const;
-const KEY_VALUE = { modRevision: 3, value: 5 } as const;
+const KEY_VALUE = { key: 1, modRevision: 3, value: 5 } as const;
+
+export interface KeyValue {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array | undefined;
+}
 
 /** A linearizable read of one key: `serializable` keeps its default, false. */
 export function rangeRequest(key: Uint8Array): Uint8Array {
   return Buffer.concat([fieldPrefix(REQUEST.key, key.length), key]);
+}
+
+/** A linearizable read of the keys with an ASCII prefix. */
+export function prefixRequest(prefix: string, flag?: 'keysOnly' | 'countOnly'): Uint8Array {
+  const end = latin1Bytes(prefixRange(prefix).to);
+  return Buffer.concat([
+    rangeRequest(latin1Bytes(prefix)),
+    fieldPrefix(RANGE_REQUEST.end, end.length),
+    end,
+    Uint8Array.from(flag === undefined ? [] : [(RANGE_REQUEST[flag] << 3) | VARINT, 1]),
+  ]);
 }
 
 export function putRequest(key: Uint8Array, value: Uint8Array): Uint8Array {
@@ -82,6 +100,20 @@ export function rangeValue(response: Uint8Array): Uint8Array | null {
   const pair = field(response, RESPONSE.kvs);
   // Protocol Buffers omit an empty value.
   return pair === undefined ? null : (field(pair, KEY_VALUE.value) ?? new Uint8Array(0));
+}
+
+export function rangeEntries(response: Uint8Array): KeyValue[] {
+  const entries: KeyValue[] = [];
+  for (let rest = response; ; ) {
+    const pair = field(rest, RESPONSE.kvs);
+    if (pair === undefined) return entries;
+    entries.push({ key: field(pair, KEY_VALUE.key)!, value: field(pair, KEY_VALUE.value) });
+    rest = rest.subarray(pair.byteOffset + pair.length - rest.byteOffset);
+  }
+}
+
+export function rangeCount(response: Uint8Array): number {
+  return field(response, RESPONSE.count)?.reduceRight((count, byte) => count * 0x80 + (byte & 0x7f), 0) ?? 0;
 }
 
 /** Whether a PutResponse carries the revision that the write created. */

@@ -19,6 +19,7 @@ export const PAGE_COMMANDS: Readonly<Record<string, string>> = {
   'redis-txn': `compare redis --only incr,limiter,txn-2,txn-10 ${TURNS}`,
   transactions: 'transactions',
   regions: 'regions',
+  listing: 'listing',
   tls: `compare tls ${TURNS}`,
   collections: 'collections --duration 0.5',
   watch: 'watch',
@@ -31,7 +32,7 @@ export const allSuite = defineSuite({
   summary: 'every figure of bench/README.md',
   about: `
 Runs the commands below one after another, and prints each report as soon as it is ready. A command that
-fails does not stop the others. On two cores, scale takes about 25 minutes, and the rest 11.
+fails does not stop the others. On two cores, scale takes about 25 minutes, and the rest 16.
 Requires redis-server and etcd on the PATH.`,
   epilogue: ['', 'Commands:', ...Object.entries(PAGE_COMMANDS).map(([name, line]) => helpLine(name, line))],
   options: {

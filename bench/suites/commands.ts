@@ -9,6 +9,7 @@ import { faultsSuite } from './faults/suite.js';
 import { healingSuite } from './healing/suite.js';
 import { heavySuite } from './heavy/suite.js';
 import { httpSuite } from './http.js';
+import { listingSuite } from './listing/suite.js';
 import { movingSuite } from './moving/suite.js';
 import { overloadSuite } from './overload/suite.js';
 import { regionsSuite } from './regions/suite.js';
@@ -28,6 +29,7 @@ const SUITES = [
   scaleSuite,
   transactionsSuite,
   regionsSuite,
+  listingSuite,
   collectionsSuite,
   heavySuite,
   watchSuite,

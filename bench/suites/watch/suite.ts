@@ -1,13 +1,11 @@
 /** `npm run bench -- watch` */
 import type { KvClient } from '../../../src/client/index.js';
-import { openClient } from '../../../src/client/kv-client.js';
-import { systemRandom } from '../../../src/os/system-random.js';
-import { loadKeyHasher } from '../../../src/ring/hash.js';
 import { decimal, integer } from '../../harness/options.js';
 import { DATA, FSYNC, nodeCount, VALUE_SIZE } from '../../harness/shared-options.js';
 import { defineSuite } from '../../harness/suite.js';
 import type { Column } from '../../harness/table.js';
 import { duration, grouped, table } from '../../harness/table.js';
+import { openLibrary } from '../../protocols/library.js';
 import type { ScenarioResult } from './scenario.js';
 import { runScenario } from './scenario.js';
 
@@ -46,15 +44,12 @@ first with all watchers on one key, then with one key per watcher.`,
 
   async run(settings, host) {
     const { nodes, fsync, watchers, clients: count, sharedRate, rate, durationS, valueBytes } = settings;
-    const { clock, network, say } = host.shell;
+    const { clock, say } = host.shell;
     say(`starting ${nodes} nodes, fsync ${fsync}`);
     const { addresses } = await host.startCluster(settings);
     const opened: KvClient[] = [];
     // A client watches through the node to which it is already connected.
-    for (let i = 0; i <= count; i++) {
-      const ports = { clock, network, random: systemRandom(), hasher: await loadKeyHasher() };
-      opened.push(host.closing(await openClient(ports, addresses[i % nodes]!, { timeoutMs: 10_000 })));
-    }
+    for (let i = 0; i <= count; i++) opened.push(await openLibrary(addresses[i % nodes]!, 10_000, host));
     const common = { watchers, durationMs: durationS * 1000, valueBytes };
     const scenarios: ScenarioResult[] = [];
     for (const scenario of [

@@ -1,0 +1,12 @@
+/** Opens Quoral's client library on the benchmark's clock and network. */
+import { type KvClient, openClient } from '../../src/client/kv-client.js';
+import { systemRandom } from '../../src/os/system-random.js';
+import type { Address } from '../../src/ports/network.js';
+import { loadKeyHasher } from '../../src/ring/hash.js';
+import type { Host } from '../harness/host.js';
+
+export async function openLibrary(address: Address, timeoutMs: number, host: Host): Promise<KvClient> {
+  const { clock, network } = host.shell;
+  const ports = { clock, network, random: systemRandom(), hasher: await loadKeyHasher() };
+  return host.closing(await openClient(ports, address, { timeoutMs }));
+}

@@ -1,0 +1,154 @@
+/** `npm run bench -- listing` */
+import { randomUUID } from 'node:crypto';
+import type { Clock } from '../../../src/ports/clock.js';
+import type { Host } from '../../harness/host.js';
+import { decimal, integer, type Values } from '../../harness/options.js';
+import { DATA, KVD, selection } from '../../harness/shared-options.js';
+import { growthPer, median } from '../../harness/statistics.js';
+import { defineSuite } from '../../harness/suite.js';
+import { duration, grouped, shown, table } from '../../harness/table.js';
+import { ETCD } from '../../servers/etcd-group.js';
+import { preciseGroupCpuUs } from '../../servers/process-cpu.js';
+import { programVersion } from '../../servers/server-process.js';
+import { QUERIES, runQuery, scatteredKey } from './queries.js';
+import { STORES, type Store } from './stores.js';
+
+const ROUNDS = 5;
+const KEYS_PER_TURN = 10_000;
+
+const OPTIONS = {
+  Load: {
+    keys: integer('keys', 3_000_000, [10_000, 50_000_000], 'the larger size; the smaller is a tenth of it'),
+    durationS: decimal('duration SECONDS', 0.5, [0.01, 60], 'measured time per turn'),
+  },
+  Servers: {
+    stores: selection('LIST', 'store', Object.keys(STORES), 'run only these stores: quoral,etcd'),
+    kvd: { ...KVD, help: 'instead, compare the creation of keys with this dist/cli/kvd.js' },
+    dataParent: DATA,
+  },
+};
+
+export const listingSuite = defineSuite({
+  name: 'listing',
+  summary: 'listing by prefix at two sizes, beside etcd',
+  about: `
+Lists random prefixes, one request at a time, on three Quoral nodes and on three etcd members in turns.
+An error or a wrong result ends the run. Takes about five minutes, most of them to write the keys.
+Requires etcd on the PATH, except with --only quoral or --kvd.`,
+  options: OPTIONS,
+
+  async run(values, host) {
+    if (values.kvd !== undefined) return { creations: await compareCreation(values, host) };
+    const etcdVersion = values.stores.includes('etcd') ? programVersion(ETCD) : null;
+    return { etcdVersion, listings: await compareListings(values, host) };
+  },
+
+  report: ({ creations, listings }) =>
+    creations !== undefined
+      ? table(creations, [
+          ['CPU per new key', ({ kind }) => kind],
+          ['this build', ({ cpuUs }) => shown(cpuUs[0]!, duration)],
+          ['other build', ({ cpuUs }) => shown(cpuUs[1]!, duration)],
+        ])
+      : table(listings, [
+          [`Medians of ${ROUNDS} turns`, ({ title }) => title],
+          ['among', ({ keys }) => grouped(keys)],
+          ['store', ({ store }) => store],
+          ['latency', ({ latencyUs }) => shown(latencyUs, duration)],
+          ['CPU of all servers', ({ cpuUs }) => shown(cpuUs, duration)],
+        ]),
+});
+
+async function compareListings(values: Values<typeof OPTIONS>, host: Host) {
+  const chosen = Object.entries(STORES).filter(([name]) => values.stores.includes(name));
+  const stores: Store[] = [];
+  for (const [, start] of chosen) stores.push(await start(values, host));
+  const rows = [];
+  let created = 0;
+  for (const keys of [Math.round(values.keys / 10), values.keys]) {
+    await createKeys(stores, keys - created, (i) => scatteredKey(i, created, keys), host);
+    created = keys;
+    for (const query of QUERIES) {
+      const turns = stores.map((): Turn[] => []);
+      for (let round = 0; round <= ROUNDS; round++)
+        for (const [i, store] of stores.entries()) {
+          const turn = await repeat(
+            () => runQuery(store, query, keys),
+            store,
+            values.durationS,
+            host.shell.clock,
+          );
+          // The first round warms up.
+          if (round > 0) turns[i]!.push(turn);
+        }
+      for (const [i, [store]] of chosen.entries()) {
+        const medianOf = (figure: keyof Turn) => median(turns[i]!.map((turn) => turn[figure]));
+        rows.push({
+          title: query.title,
+          keys,
+          store,
+          latencyUs: medianOf('latencyUs'),
+          cpuUs: medianOf('cpuUs'),
+        });
+      }
+    }
+  }
+  return rows;
+}
+
+/** The times include the background work of the whole load, such as rewriting the index and merging. */
+async function compareCreation({ keys, kvd, dataParent }: Values<typeof OPTIONS>, host: Host) {
+  const kinds = { short: (i: number) => scatteredKey(i, 0, keys), random: () => `session:${randomUUID()}` };
+  const rows = [];
+  for (const [kind, keyAt] of Object.entries(kinds)) {
+    const cpuUs = await host.scoped(async () => {
+      const stores = [
+        await STORES.quoral({ dataParent }, host),
+        await STORES.quoral({ dataParent, kvd }, host),
+      ];
+      const beforeUs = stores.map(({ pids }) => preciseGroupCpuUs(pids));
+      await createKeys(stores, keys, keyAt, host);
+      return stores.map(({ pids }, i) => growthPer(beforeUs[i], preciseGroupCpuUs(pids), keys));
+    });
+    rows.push({ kind, cpuUs });
+  }
+  return rows;
+}
+
+async function createKeys(
+  stores: readonly Store[],
+  count: number,
+  keyAt: (index: number) => string,
+  host: Host,
+): Promise<void> {
+  host.shell.say(`writing ${grouped(count)} keys`);
+  for (let at = 0; at < count; at += KEYS_PER_TURN) {
+    const keys = Array.from({ length: Math.min(KEYS_PER_TURN, count - at) }, (_, i) => keyAt(at + i));
+    for (const store of stores) await store.create(keys);
+  }
+}
+
+interface Turn {
+  readonly latencyUs: number | null;
+  readonly cpuUs: number | null;
+}
+
+async function repeat(
+  operation: () => Promise<void>,
+  { pids }: Store,
+  durationS: number,
+  clock: Clock,
+): Promise<Turn> {
+  const latenciesUs: number[] = [];
+  const beforeUs = preciseGroupCpuUs(pids);
+  const endMs = clock.monotonicMs() + durationS * 1000;
+  do {
+    const startMs = clock.monotonicMs();
+    await operation();
+    latenciesUs.push((clock.monotonicMs() - startMs) * 1000);
+  } while (clock.monotonicMs() < endMs);
+  return {
+    latencyUs: median(latenciesUs),
+    cpuUs: growthPer(beforeUs, preciseGroupCpuUs(pids), latenciesUs.length),
+  };
+}
