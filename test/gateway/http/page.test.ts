@@ -8,12 +8,17 @@ import { readPage } from '../../docs/pages.js';
 const APPENDIX = [...SHORT_ROUTES, ...COMPATIBILITY_ROUTES];
 const LISTS = { routes: ROUTES.filter((route) => !APPENDIX.includes(route)), 'short routes': APPENDIX };
 
+/** An alias shares the row of the route before it. */
 function tableOf(routes: typeof ROUTES): string {
-  const rows = routes.map(({ method, path, parameters, summary }) => {
+  const rows: { lines: string[]; query: string; summary: string }[] = [];
+  for (const { method, path, parameters, summary } of routes) {
     const names = parameters.filter((each) => each.in === 'query').map(({ name }) => `\`${name}\``);
-    return `| \`${method} ${path}\` | ${names.join(' ')} | ${summary} |`;
-  });
-  return ['| Route | Parameters | Description |', '|---|---|---|', ...rows].join('\n');
+    const [line, query, last] = [`\`${method} ${path}\``, names.join(' '), rows.at(-1)];
+    if (last?.query === query && [last.summary, 'Same as `POST`.'].includes(summary)) last.lines.push(line);
+    else rows.push({ lines: [line], query, summary });
+  }
+  const body = rows.map(({ lines, query, summary }) => `| ${lines.join(', ')} | ${query} | ${summary} |`);
+  return ['| Route | Parameters | Description |', '|---|---|---|', ...body].join('\n');
 }
 
 for (const [name, routes] of Object.entries(LISTS)) {
