@@ -13,6 +13,16 @@ export interface SourceText {
 
 type Kind = 'code' | 'comment' | 'literal';
 
+/** A comment, or the inside of a literal. */
+interface Span {
+  readonly kind: Kind;
+  readonly start: number;
+  end: number;
+}
+
+/** Code in which nothing else can begin or end. */
+const PLAIN_RUN = /[^/"'`{}<]*/y;
+
 /** A slash begins a regular expression after these, and a division after anything else. */
 const BEFORE_REGEX =
   /(?:^|[(,=:[!&|?{};+\-*%<>~^]|\b(?:return|typeof|case|in|of|delete|void|throw|new|else|do|await|yield))$/;
@@ -21,10 +31,18 @@ const BEFORE_REGEX =
 const JSX_START = /^<(?:>|[A-Za-z][\w.]*(?![\w.]|,| extends ))/;
 
 export function readSource(path: string, raw: string): SourceText {
-  const kinds = new Scanner(raw, path.endsWith('.tsx')).scan();
-  const keep = (wanted: readonly Kind[]) =>
-    [...kinds].map((kind, i) => (raw[i] === '\n' || wanted.includes(kind) ? raw[i] : ' ')).join('');
-  return { path, raw, code: keep(['code', 'literal']), bare: keep(['code']) };
+  const spans = new Scanner(raw, path.endsWith('.tsx')).scan();
+  const comments = spans.filter(({ kind }) => kind === 'comment');
+  return { path, raw, code: blanked(raw, comments), bare: blanked(raw, spans) };
+}
+
+function blanked(text: string, spans: readonly Span[]): string {
+  let result = '';
+  for (const { start, end } of spans) {
+    result += text.slice(result.length, start);
+    result += text.slice(start, end).replace(/[^\n]+/g, (line) => ' '.repeat(line.length));
+  }
+  return result + text.slice(result.length);
 }
 
 /** The line of an offset, from 1. */
@@ -32,26 +50,24 @@ export function lineAt(text: string, offset: number): number {
   return text.slice(0, offset).split('\n').length;
 }
 
-/** Says of every character what it belongs to. Quotes and slashes that enclose a literal count as code. */
+/** Finds what is not code. Quotes and slashes that enclose a literal count as code. */
 class Scanner {
   readonly #text: string;
   readonly #hasJsx: boolean;
-  readonly #kinds: Kind[] = [];
+  readonly #spans: Span[] = [];
   /** Depths of braces at which a template goes on. */
   readonly #templates: number[] = [];
   #depth = 0;
   #at = 0;
-  /** The last code on the way here, to tell a regular expression from a division. */
-  #before = '';
 
   constructor(text: string, hasJsx: boolean) {
     this.#hasJsx = hasJsx;
     this.#text = text;
   }
 
-  scan(): readonly Kind[] {
+  scan(): readonly Span[] {
     while (this.#at < this.#text.length) this.#step();
-    return this.#kinds;
+    return this.#spans;
   }
 
   #step(): void {
@@ -62,13 +78,13 @@ class Scanner {
     else if (char === '"' || char === "'") this.#quoted(char);
     else if (char === '`') this.#template();
     else if (char === '}' && this.#templates.at(-1) === this.#depth) this.#resumeTemplate();
-    else if (char === '/' && BEFORE_REGEX.test(this.#before.trimEnd())) this.#regex();
+    else if (char === '/' && BEFORE_REGEX.test(this.#before().trimEnd())) this.#regex();
     else if (char === '<' && this.#isAtElement()) this.#element();
     else this.#plain(char);
   }
 
   #isAtElement(): boolean {
-    if (!this.#hasJsx || this.#before.endsWith('<') || !BEFORE_REGEX.test(this.#before.trimEnd()))
+    if (!this.#hasJsx || this.#before().endsWith('<') || !BEFORE_REGEX.test(this.#before().trimEnd()))
       return false;
     return JSX_START.test(this.#text.slice(this.#at, this.#at + 80));
   }
@@ -110,20 +126,37 @@ class Scanner {
     if (char === '{') this.#depth++;
     if (char === '}') this.#depth--;
     this.#take('code');
+    // JSX text may follow a closing brace.
+    if (char === '}') return;
+    PLAIN_RUN.lastIndex = this.#at;
+    PLAIN_RUN.test(this.#text);
+    this.#at = PLAIN_RUN.lastIndex;
   }
 
-  #take(kind: Kind): void {
-    const char = this.#text[this.#at++]!;
-    this.#kinds.push(kind);
-    // Runs of white space count once, or deep indentation would hide the code before it.
-    if (kind === 'code' && !(/\s/.test(char) && this.#before.endsWith(' ')))
-      this.#before = (this.#before + char.replace(/\s/, ' ')).slice(-20);
+  #take(kind: Kind, length = 1): void {
+    const start = this.#at;
+    this.#at += length;
+    if (kind === 'code') return;
+    const last = this.#spans.at(-1);
+    if (last?.kind === kind && last.end === start) last.end = this.#at;
+    else this.#spans.push({ kind, start, end: this.#at });
+  }
+
+  /** The last code on the way here, to tell a regular expression from a division. */
+  #before(): string {
+    let code = '';
+    for (let at = this.#at, span = this.#spans.length - 1; at > 0 && code.length < 20; ) {
+      if (this.#spans[span]?.end === at) at = this.#spans[span--]!.start;
+      // Runs of white space count once, or deep indentation would hide the code before it.
+      else code = (this.#text[--at] + code).replace(/^\s+/, ' ');
+    }
+    return code;
   }
 
   #until(end: string, kind: Kind): void {
     const found = this.#text.indexOf(end, this.#at + 2);
     const stop = found < 0 ? this.#text.length : found + (end === '\n' ? 0 : end.length);
-    while (this.#at < stop) this.#take(kind);
+    this.#take(kind, stop - this.#at);
   }
 
   #quoted(quote: string): void {

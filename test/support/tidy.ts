@@ -105,10 +105,10 @@ const HTML_SINKS: Banned = {
 
 /** What no file may hold. */
 const HABITS: readonly Banned[] = [
-  { pattern: /^\s*export\s+default\b/gm, message: 'a default export' },
+  { pattern: /^[ \t]*export\s+default\b/gm, message: 'a default export' },
   { pattern: /\bexport\s*\{[^}]*\bas\s+default\b/g, message: 'a default export' },
   { pattern: /(?<![.\w$'"#])any\b(?!\s*[(:?.=])/g, message: 'the type any' },
-  { pattern: /^\s*(?:export\s+)?(?:declare\s+)?(?:const\s+)?enum\s+\w/gm, message: 'an enum' },
+  { pattern: /^[ \t]*(?:export\s+)?(?:declare\s+)?(?:const\s+)?enum\s+\w/gm, message: 'an enum' },
 ];
 
 /** Spelled in parts, so that this file does not hold them. */
