@@ -1,16 +1,20 @@
-/** Bugs of `transaction-bugs.ts` and `sharing-bugs.ts` that the explorer must catch as well, without a script. */
+/** Bugs of `transaction-…-bugs.ts` and `sharing-bugs.ts` that the explorer must catch as well, without a script. */
 import { explore, type GivenPlan, ORDER_ONLY } from '../../explorer/exploration.js';
 import { transactionPlanOf } from '../../explorer/transaction-plan.js';
 import { finder } from './finders.js';
 import type { PlantedBug } from './planted-bug.js';
 import { SHARING_BUGS } from './sharing-bugs.js';
-import { TRANSACTION_BUGS } from './transaction-bugs.js';
+import { CLEANUP_BUGS } from './transaction-cleanup-bugs.js';
+import { COMMIT_BUGS } from './transaction-commit-bugs.js';
+import { LOCK_BUGS } from './transaction-lock-bugs.js';
+import { READ_BUGS } from './transaction-read-bugs.js';
 
 /** A run that has one plot, and little besides. */
 export const ONE_PLOT: GivenPlan = { steps: 45, engine: 'level', weights: ORDER_ONLY };
 
 export function transactionBug(part: string): PlantedBug {
-  return [...TRANSACTION_BUGS, ...SHARING_BUGS].find(({ name }) => name.includes(part))!;
+  const bugs = [...LOCK_BUGS, ...COMMIT_BUGS, ...READ_BUGS, ...CLEANUP_BUGS, ...SHARING_BUGS];
+  return bugs.find(({ name }) => name.includes(part))!;
 }
 
 function inPlot(part: string, strategy: string): PlantedBug {

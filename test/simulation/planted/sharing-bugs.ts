@@ -10,7 +10,7 @@ import { simulateLossyForwarding } from '../transactions/lossy-forwarding.js';
 import { finder, simulated } from './finders.js';
 import type { HeldStep, Interleaving } from './interleaving.js';
 import { type PlantedBug, patch, undoAll } from './planted-bug.js';
-import { append, appendBoth, bug, get, SMALL_RUN, set } from './transaction-bugs.js';
+import { append, appendBoth, bug, get, SMALL_RUN, set } from './transaction-scripts.js';
 import { NOT_SERIALIZABLE } from './violations.js';
 
 const { confirm, commit, announce } = Attempt.prototype;

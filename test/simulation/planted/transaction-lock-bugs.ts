@@ -1,0 +1,173 @@
+/** Rules for locking and validating the keys of a transaction. */
+
+import { ABSENT, type KeyState } from '../../../src/ops/key-view.js';
+import { Coordinator } from '../../../src/replication/coordinator.js';
+import { Job } from '../../../src/transactions/job.js';
+import { Locks } from '../../../src/transactions/sharing/locks.js';
+import { copyOf } from '../../../src/transactions/snapshot.js';
+import { Steps } from '../../../src/transactions/steps.js';
+import { NO_VERSION } from '../../../src/version/version.js';
+import type { Step } from '../transactions/port.js';
+import { simulated } from './finders.js';
+import type { Interleaving } from './interleaving.js';
+import { type PlantedBug, patch, undoAll } from './planted-bug.js';
+import { append, appendBoth, bug, commitWithoutRelease, get, SMALL_RUN, set } from './transaction-scripts.js';
+import { NOT_SERIALIZABLE } from './violations.js';
+
+const { lock } = Steps.prototype;
+const { acquire, expire, validate } = Locks.prototype;
+
+/** The keys that the participants will write, from runs on absent keys. */
+function writesAhead({ batch }: Locks): Set<string> {
+  const states = { size: 0, get: () => ({ ...ABSENT, version: NO_VERSION }) };
+  const runs = batch.participants().map(({ job }) => job.runAt(states, 0, 0));
+  return new Set(runs.flatMap((run) => (typeof run === 'string' ? [] : [...run.writes.keys()])));
+}
+
+/** Validates only the keys that `isValidated` chooses. */
+function validating(isValidated: (isWritten: boolean) => boolean): () => void {
+  return patch(Locks.prototype, {
+    async validate() {
+      const writes = writesAhead(this);
+      const skipped = [...this.states].filter(([name]) => !isValidated(writes.has(name)));
+      for (const [name] of skipped) this.states.delete(name);
+      const isValid = await validate.call(this);
+      for (const [name, state] of skipped) this.states.set(name, state);
+      return isValid;
+    },
+  });
+}
+
+/** Plain writes replace the intent on `x`, and then change `y` before the transaction locks it. */
+async function writesBetweenLocks(run: Interleaving, ...steps: Step[]): Promise<void> {
+  const lockY = run.hold('lock', 'y');
+  await run.start('a', ...steps);
+  await run.start('b', set('x', 'v2'));
+  await run.start('b', set('y', 'v3'));
+  await lockY.proceed();
+}
+
+const noValidation = bug(
+  'a transaction does not validate its locks',
+  NOT_SERIALIZABLE,
+  (run) => writesBetweenLocks(run, get('x'), append('y', 'v1')),
+  () => validating(() => false),
+);
+
+const overwritesNotValidated = bug(
+  'a transaction does not validate the keys that it overwrites',
+  NOT_SERIALIZABLE,
+  (run) => writesBetweenLocks(run, set('x', 'v1'), set('y', 'v1')),
+  () => validating((isWritten) => !isWritten),
+);
+
+const readsNotLocked = bug(
+  'a transaction does not lock the keys that it only reads',
+  NOT_SERIALIZABLE,
+  async (run) => {
+    const lockY = run.hold('lock', 'y');
+    await run.start('a', get('x'), append('y', 'v1'));
+    await run.start('b', get('y'), append('x', 'v2'));
+    await lockY.proceed();
+  },
+  () =>
+    undoAll(
+      validating((isWritten) => isWritten),
+      patch(Locks.prototype, {
+        async acquire() {
+          const writes = writesAhead(this);
+          for (const [name, key] of this.batch.keys)
+            if (!writes.has(name) && !this.states.has(name))
+              this.states.set(name, await this.steps.registers.read(key, copyOf, { waitsForIntents: true }));
+          return acquire.call(this);
+        },
+      }),
+    ),
+);
+
+const lockRepeated = bug(
+  'a transaction repeats a Lock whose outcome is unknown',
+  NOT_SERIALIZABLE,
+  async (run) => {
+    const [lockX, lockY] = [run.hold('lock', 'x'), run.hold('lock', 'y')];
+    await run.start('a', ...appendBoth('v1'));
+    await lockX.timeOut();
+    await run.start('b', set('x', 'v2'));
+    await run.start('b', set('y', 'v3'));
+    await lockX.takeEffect();
+    await lockY.proceed();
+  },
+  () =>
+    patch(Steps.prototype, {
+      lock(...args) {
+        return lock.apply(this, args).catch(() => lock.apply(this, args));
+      },
+    }),
+);
+
+/** `x` expires after a transaction has locked it. Then `y` is written, before the transaction locks that. */
+async function expiryBetweenLocks(run: Interleaving): Promise<void> {
+  await run.start('a', set('x', 'v1', 150));
+  const lockY = run.hold('lock', 'y');
+  await run.start('a', get('x'), get('y'), append('y', 'v2'));
+  await run.start('b', set('y', 'v3'));
+  await lockY.proceed();
+}
+
+const expiryPerLock = bug(
+  'a transaction evaluates expiry only as it locks each key',
+  NOT_SERIALIZABLE,
+  expiryBetweenLocks,
+  () => patch(Locks.prototype, { expire() {} }),
+);
+
+const expiryNotCommitted = bug(
+  'a transaction does not commit an expiry that it has seen',
+  NOT_SERIALIZABLE,
+  (run) => {
+    run.cluster.skew('c', -60_000);
+    return expiryBetweenLocks(run);
+  },
+  () =>
+    patch(Locks.prototype, {
+      expire(nowMs) {
+        expire.call(this, nowMs);
+        this.expired.clear();
+      },
+    }),
+);
+
+const rewriteDropsFlag = bug(
+  'an internal rewrite turns the intent of a transaction into a value',
+  NOT_SERIALIZABLE,
+  async (run) => {
+    const releaseY = await commitWithoutRelease(run, 'v1');
+    await run.rewrite('y');
+    await releaseY.proceed();
+  },
+  () =>
+    patch(Coordinator.prototype, {
+      rewrite(key) {
+        const apply = ({ value, expiryMs }: KeyState): KeyState => ({ value, expiryMs });
+        this.executeAtomic(key, { seesIntents: true, apply, onDone() {}, onError() {} }, 0);
+      },
+    }),
+);
+
+const watchIgnored: PlantedBug = {
+  name: 'a transaction locks a key without checking its WATCH',
+  run: simulated({ ...SMALL_RUN, delayMs: [1, 10] }),
+  violation: NOT_SERIALIZABLE,
+  plant: () => patch(Job.prototype, { hasWatchChanged: () => false }),
+};
+
+export const LOCK_BUGS: readonly PlantedBug[] = [
+  noValidation,
+  overwritesNotValidated,
+  readsNotLocked,
+  lockRepeated,
+  expiryPerLock,
+  expiryNotCommitted,
+  rewriteDropsFlag,
+  watchIgnored,
+];

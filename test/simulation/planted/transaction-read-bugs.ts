@@ -1,0 +1,153 @@
+/** Rules that keep readers and backups from seeing part of a transaction. */
+
+import { latin1 } from '../../../src/base/bytes.js';
+import { encodeValue } from '../../../src/collections/collection.js';
+import { ManyValues } from '../../../src/gateway/redis/execution/many-values.js';
+import { LASTING_MARKS_LEVEL } from '../../../src/membership/config/feature-level.js';
+import { KeyView } from '../../../src/ops/key-view.js';
+import { BlockedRequests } from '../../../src/replication/coordinator/blocked-requests.js';
+import { BackupIntents } from '../../../src/service/cluster/backup-intents.js';
+import { decodeIntent } from '../../../src/transactions/intent.js';
+import { Registers } from '../../../src/transactions/registers.js';
+import { Snapshot } from '../../../src/transactions/snapshot.js';
+import { decodeTransactionRecord } from '../../../src/transactions/transaction-record.js';
+import { encodeRecord, recordValue } from '../../../src/version/record.js';
+import { decodeRecord } from '../../support/decoded-record.js';
+import type { Interleaving } from './interleaving.js';
+import { type PlantedBug, patch } from './planted-bug.js';
+import {
+  append,
+  appendBoth,
+  bug,
+  commitWithoutRelease,
+  get,
+  set,
+  withLiveSteps,
+} from './transaction-scripts.js';
+import { FRACTURED_READ, NOT_SERIALIZABLE } from './violations.js';
+
+const { pass } = Snapshot.prototype;
+const { write } = KeyView.prototype;
+const { onRead } = ManyValues.prototype;
+
+/** A transaction commits after a reader has read `x`, and before it reads `y`. */
+async function commitBetweenReads(run: Interleaving, startReader: () => Promise<void>): Promise<void> {
+  const readY = run.hold('get', 'y');
+  await startReader();
+  await run.start('a', ...appendBoth('v9'));
+  await readY.proceed();
+}
+
+const noReread = bug(
+  'a reader answers from the intent and the transaction record, and does not read the key again',
+  NOT_SERIALIZABLE,
+  async (run) => {
+    const releaseY = await commitWithoutRelease(run, 'v1');
+    const lookUp = run.hold('readRecord');
+    await run.start('b', get('y'));
+    await releaseY.proceed();
+    await lookUp.proceed();
+  },
+  () =>
+    withLiveSteps((live) =>
+      patch(BlockedRequests.prototype, {
+        async addRead(key, { bytes, start, length }, _r, _deadlineMs, responder, token) {
+          const name = latin1(key.key());
+          const { id, previous } = decodeIntent(Uint8Array.from(recordValue(bytes, start, length)));
+          const writes = (await live().readRecord(id))?.writes;
+          const { value } = writes?.get(name) ?? previous;
+          const fields = { time: 1, node: 1, expiryMs: 0, tombstone: value === undefined };
+          const record = encodeRecord({ ...fields, value: encodeValue(value ?? new Uint8Array(0)) }, 0);
+          responder.onRead(token, record, 0, record.length);
+        },
+      }),
+    ),
+);
+
+const singlePass = bug(
+  'a read-only transaction makes no second pass over its keys',
+  NOT_SERIALIZABLE,
+  (run) => commitBetweenReads(run, () => run.start('b', get('x'), get('y'))),
+  () =>
+    patch(Snapshot.prototype, {
+      async pass(watchOf) {
+        await pass.call(this, watchOf);
+        return true;
+      },
+    }),
+);
+
+const mgetSinglePass = bug(
+  'MGET makes no second pass after it has seen the mark of a transaction',
+  FRACTURED_READ,
+  (run) => commitBetweenReads(run, () => run.startMget('b')),
+  () =>
+    patch(ManyValues.prototype, {
+      onRead(token, bytes, start, length) {
+        if (length === 0) return onRead.call(this, token, bytes, start, length);
+        const { version, tombstone, expiryMs, value } = decodeRecord(bytes.slice(start, start + length));
+        const unmarked = encodeRecord({ ...version, tombstone, expiryMs, value }, 0);
+        onRead.call(this, token, unmarked, 0, unmarked.length);
+      },
+    }),
+);
+
+const markDropped = bug(
+  'an atomic operation drops the mark of a transaction',
+  FRACTURED_READ,
+  async (run) => {
+    const readY = run.hold('get', 'y');
+    await run.startMget('b');
+    await run.start('a', ...appendBoth('v1'));
+    await run.start('a', append('y', 'v2'));
+    await readY.proceed();
+  },
+  () =>
+    patch(KeyView.prototype, {
+      write(state) {
+        if (state !== undefined) this.found = { ...this.found, mark: undefined };
+        write.call(this, state);
+      },
+    }),
+);
+
+const expiryDropsMark = bug(
+  'the expired form drops the mark of a transaction',
+  NOT_SERIALIZABLE,
+  async (run) => {
+    await run.start('a', set('x', 'v1'));
+    await run.start('a', set('y', 'v2'));
+    const readY = run.hold('get', 'y');
+    await run.startMget('b', true);
+    await run.start('a', set('x', 'v3'), set('y', 'v3', 50));
+    await readY.proceed();
+  },
+  () => patch(Registers.prototype, { featureLevel: LASTING_MARKS_LEVEL - 1 }),
+);
+
+const backupAsksCluster = bug(
+  'a backup resolves an intent from the live transaction record, not from its cut',
+  /^backup at .* violation: /,
+  async (run) => {
+    const releaseY = await commitWithoutRelease(run, 'v1');
+    const readBackup = await run.cutBackup('b');
+    await releaseY.proceed();
+    await readBackup();
+  },
+  () =>
+    withLiveSteps((live) =>
+      patch(BackupIntents.prototype, {
+        recordAt: (key) =>
+          live().registers.read(key, ({ value }) => value && decodeTransactionRecord(encodeValue(value))),
+      }),
+    ),
+);
+
+export const READ_BUGS: readonly PlantedBug[] = [
+  noReread,
+  singlePass,
+  mgetSinglePass,
+  markDropped,
+  expiryDropsMark,
+  backupAsksCluster,
+];
