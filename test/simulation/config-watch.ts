@@ -1,16 +1,32 @@
 /** Sees every configuration that some node has taken over: of one epoch there may only be one. */
 import { isDeepStrictEqual } from 'node:util';
+import { type ClusterConfig, parseConfig } from '../../src/membership/config/cluster-config.js';
+import { SlotOwners } from '../../src/membership/config/slot-owners.js';
+import { loadKeyHasher } from '../../src/ring/hash.js';
 import { CLUSTER_KEY } from '../../src/storage/keyspace.js';
 import { type Body, decodeBody, mapField } from '../../src/wire/body.js';
 import type { Cluster } from '../support/cluster.js';
 
+const hasher = await loadKeyHasher();
+
 export class ConfigWatch {
   readonly #seen = new Map<string, { readonly config: Body; readonly by: string }>();
   readonly #problems: string[] = [];
+  #newest: ClusterConfig | undefined;
+  #owners: SlotOwners | undefined;
 
   /** What two nodes hold differently of one epoch, a sentence each. */
   get problems(): readonly string[] {
     return this.#problems;
+  }
+
+  /** A slot's owners in the newest configuration, with the previous or next ones until its move is final. */
+  replicasOf(slot: number): string[] {
+    const config = this.#newest!;
+    if (this.#owners?.epoch !== config.epoch) this.#owners = new SlotOwners(config, hasher);
+    const owners = this.#owners;
+    const indexes = new Set([...owners.owners(slot), ...(owners.previous(slot) ?? owners.incoming(slot))]);
+    return [...indexes].map((index) => config.members[index]!.name);
   }
 
   /** A node says that it has taken over a configuration: it stands on its disk by then. */
@@ -18,6 +34,7 @@ export class ConfigWatch {
     const stored = cluster.disk(node).get(CLUSTER_KEY);
     const config = mapField(decodeBody(stored ?? new Uint8Array()) ?? {}, 'config');
     if (config === undefined) return;
+    if (Number(config.epoch) > (this.#newest?.epoch ?? 0)) this.#newest = parseConfig(config) ?? this.#newest;
     const epoch = `${String(config.clusterId)} ${String(config.epoch)}`;
     const before = this.#seen.get(epoch);
     if (before === undefined) this.#seen.set(epoch, { config, by: node });

@@ -12,8 +12,8 @@ export interface Stage {
   readonly isSynced: boolean;
   /** In the beginning: data may have moved since. */
   readonly owners: (key: string) => readonly string[];
-  /** By key, the nodes that a fault has found a record on. A lost disk no longer shows that its node is a replica. */
-  readonly holders: Map<string, readonly string[]>;
+  /** The current owners, and during a move also those that the key comes from or goes to. */
+  readonly replicas: (key: string) => readonly string[];
   /** Whether any node may be the only replica of any key by now. */
   readonly isAnyoneAlone: boolean;
   /** Nodes that are about to lose what they have stored, or the end of it; see {@link Cluster.losses} for afterwards. */

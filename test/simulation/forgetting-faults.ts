@@ -19,24 +19,15 @@ function mayForget(stage: Stage, name: string): boolean {
   if (isAnyoneAlone || lost.size + off.size > 0 || cluster.names.some((each) => cluster.losses.has(each)))
     return false;
   return !stage.keys.some((key) => {
-    const replicas = replicasOf(stage, key);
     const isOnly = stage.owners(key).length === 1;
-    return replicas.includes(name) && (isOnly || replicas.some((each) => isDamaged(stage, each, key)));
+    return stage.replicas(key).includes(name) && (isOnly || hasDamagedReplica(stage, key));
   });
 }
 
-/** The key's first owners, and the nodes that it has moved to. */
-function replicasOf({ cluster, owners, holders }: Stage, key: string): readonly string[] {
-  const known = holders.get(key) ?? owners(key);
-  const replicas = cluster.names.filter(
-    (name) => known.includes(name) || cluster.storedBytes(name, key) !== undefined,
+function hasDamagedReplica({ cluster, replicas, lost, off }: Stage, key: string): boolean {
+  return replicas(key).some(
+    (name) => lost.has(name) || off.has(name) || cluster.losses.has(name) || !cluster.isSound(name, key),
   );
-  holders.set(key, replicas);
-  return replicas;
-}
-
-function isDamaged({ cluster, lost, off }: Stage, owner: string, key: string): boolean {
-  return lost.has(owner) || off.has(owner) || cluster.losses.has(owner) || !cluster.isSound(owner, key);
 }
 
 /** Starts a node, and again if its disk or something else does not let it. */
@@ -148,7 +139,7 @@ function lostDiskBesideDamage(stage: Stage): Struck | undefined {
   const [damaged, name, third] = stage.owners(key);
   const byte = random.below(20);
   if (!key.startsWith('still') || damaged === undefined || name === undefined) return undefined;
-  if (third === undefined) return undefined;
+  if (third === undefined || hasDamagedReplica(stage, key)) return undefined;
   const held = new Set(stage.owners(key).map((owner) => cluster.storedBytes(owner, key)?.toString()));
   if (held.size !== 1 || !cluster.isRunning(name) || !mayForget(stage, name)) return undefined;
   cluster.disk(damaged).corrupt(cluster.engineKey(key), byte);
@@ -202,7 +193,7 @@ function bitFlip(stage: Stage): Struck | undefined {
   const owners = stage.owners(key);
   const name = owners[random.below(owners.length)];
   if (name === undefined || owners.length === 1) return undefined;
-  if (replicasOf(stage, key).some((each) => isDamaged(stage, each, key))) return undefined;
+  if (hasDamagedReplica(stage, key)) return undefined;
   const bytes = cluster.storedBytes(name, key);
   if (bytes === undefined) return undefined;
   const at = random.below(bytes.length);

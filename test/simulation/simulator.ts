@@ -5,6 +5,7 @@
  */
 
 import { SeededRandom } from '../../src/base/seeded-random.js';
+import { slotOfEngineKey } from '../../src/storage/keyspace.js';
 import { NO_VERSION } from '../../src/version/version.js';
 import { OWNERS } from '../../src/wire/message-type.js';
 import { Cluster } from '../support/cluster.js';
@@ -323,7 +324,7 @@ class Simulation {
       keys: this.#keys.stored,
       isSynced: options.fsync === 'always',
       owners: (key) => this.#owners.get(key)!,
-      holders: new Map(),
+      replicas: (key) => this.#configs.replicasOf(slotOfEngineKey(cluster.engineKey(key))),
       // A transaction record or the list may be on any node.
       isAnyoneAlone:
         options.replicas === 1 &&
