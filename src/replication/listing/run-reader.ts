@@ -40,6 +40,7 @@ export class RunReader {
   readonly #commits: Promise<boolean>[] = [];
   #positions: readonly string[] = [];
   #boundary: string | undefined;
+  #incompleteSlots: readonly Slot[] = [];
   /** Indexes into the positions: the next to look up, and the first that no load has covered. */
   #next = 0;
   #loadedEnd = 0;
@@ -65,7 +66,9 @@ export class RunReader {
     for (const commit of this.#commits) if (!(await commit)) throw storageFailed();
     // Meanwhile, slots may have been purged after a move, lost, or recovered.
     this.requireEpoch();
-    return this.#writer.finish(this.#boundary, [...new Set([...before, ...this.nonVotingSlots()])]);
+    return this.#writer.finish(this.#boundary, [
+      ...new Set([...before, ...this.#incompleteSlots, ...this.nonVotingSlots()]),
+    ]);
   }
 
   requireEpoch(): void {
@@ -91,6 +94,7 @@ export class RunReader {
     spendOnScan(leafBytes() - bytesBefore);
     this.#positions = found.positions;
     this.#boundary = found.boundary;
+    this.#incompleteSlots = orderedKeys.incompleteSlots();
     this.dependOnQueue();
     yield* this.#addRecords();
   }

@@ -6,7 +6,7 @@ import { definite, messageOf } from '../../base/errors.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import type { Log } from '../../ports/log.js';
 import type { EngineEntry, EngineRange } from '../../ports/storage-engine.js';
-import { SLOT_COUNT } from '../../ring/slot.js';
+import type { Slot } from '../../ring/slot.js';
 import type { Scheduler, Work } from '../../scheduling/scheduler.js';
 import { isTombstone } from '../../version/record.js';
 import { ChunkSize } from '../chunk-size.js';
@@ -93,7 +93,7 @@ export class IndexTask {
       await this.#forEach(ORDERED_RANGE, ([key]) => committer.delete(key));
       this.#requireCurrent();
       this.#index = orderedKeys.beginIndex();
-    } else if (build.slotsRead < SLOT_COUNT) await this.#fillSlots(build, this.#index);
+    } else if (!build.hasReadAll || build.incompleteSlots.size > 0) await this.#fillSlots(build, this.#index);
     else {
       await this.#finishPass(this.#index.beginPass());
       this.#requireCurrent();
@@ -103,9 +103,9 @@ export class IndexTask {
   }
 
   async #fillSlots(build: IndexBuild, index: StoredIndex): Promise<void> {
-    let areRead = false;
+    let incomplete: Slot[] | undefined;
     try {
-      await this.#forEach(build.beginSlots(), ([engineKey, record]) => {
+      incomplete = await this.#forEach(build.beginSlots(), ([engineKey, record]) => {
         const key = keyOfEngineKey(engineKey);
         if (isSystemKey(key) || build.hasChanged(key)) return;
         // A corrupt record may have been live.
@@ -114,18 +114,19 @@ export class IndexTask {
           isTombstone(record, 0) && this.#options.isSound(engineKey, record) ? TOMBSTONE : LIVE,
         );
       });
-      areRead = true;
     } finally {
-      build.endSlots(areRead);
+      build.endSlots(incomplete);
     }
+    if (incomplete.length === 0) return;
+    this.#options.onUnreadable(incomplete);
+    if (build.hasReadAll) throw definite('STORAGE_FAILED', 'a stored key is unreadable');
   }
 
-  /** Reads a snapshot that includes all that is queued now. */
-  async #forEach(range: EngineRange, onEntry: (entry: EngineEntry) => void): Promise<void> {
-    const { engine, onUnreadable } = this.#options;
+  /** Reads a snapshot that includes all that is queued now. @returns the slots with unreadable keys. */
+  async #forEach(range: EngineRange, onEntry: (entry: EngineEntry) => void): Promise<Slot[]> {
     await this.#committed();
     const size = new ChunkSize();
-    const iterator = engine.iterate(range);
+    const iterator = this.#options.engine.iterate(range);
     try {
       for (let hasMore = true; hasMore; ) {
         const chunk = await iterator.next(size.records);
@@ -137,9 +138,7 @@ export class IndexTask {
         await this.#turn({ read: chunk.length, bytes });
         if (this.#index?.isPassDue() === true) await this.#finishPass(this.#index.currentPass());
       }
-      if (!iterator.corruptSlots?.size) return;
-      onUnreadable(iterator.corruptSlots);
-      throw definite('STORAGE_FAILED', 'a stored key is unreadable');
+      return [...(iterator.corruptSlots ?? [])] as Slot[];
     } finally {
       await iterator.close();
     }

@@ -43,7 +43,7 @@ export class Journal implements BatchTrailer {
     for (;;) {
       const chunk = await values.readFrom(this.next);
       if (chunk.every((value) => value === undefined)) return;
-      if (chunk[0] === undefined) throw new UnreadableIndex(journalKey(this.next));
+      if (chunk[0] === undefined) throw new UnreadableIndex([journalKey(this.next)]);
       for (const value of chunk) {
         if (value === undefined) break;
         for (let at = CRC_BYTES; at < value.length; at += changeBytesAt(value, at))

@@ -54,7 +54,7 @@ export class LeafStore implements CommitListener {
         }
       }
       const found = unlinked.get(id);
-      if (found === undefined) throw new UnreadableIndex(descriptorKey(id));
+      if (found === undefined) throw new UnreadableIndex([descriptorKey(id)]);
       unlinked.delete(id);
       leaves.push(found.leaf);
       id = found.nextId;
@@ -77,9 +77,9 @@ export class LeafStore implements CommitListener {
     try {
       content = this.#storage.engine.getSync(key);
     } catch (error) {
-      throw new UnreadableIndex(key, error);
+      throw new UnreadableIndex([key], error);
     }
-    if (content === undefined || crc32(content) !== crc) throw new UnreadableIndex(key);
+    if (content === undefined || crc32(content) !== crc) throw new UnreadableIndex([key]);
     return content;
   }
 

@@ -10,7 +10,7 @@ import type { NodeStatus } from '../../base/node-status.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import type { Log } from '../../ports/log.js';
 import type { KeyRef } from '../../ring/key-ref.js';
-import { SLOT_COUNT } from '../../ring/slot.js';
+import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { ORDERED_HEAD_KEY, ORDERED_RANGE, slotRange } from '../keyspace.js';
 import type { KeyState } from './changes.js';
 import { IndexBuild } from './index-build.js';
@@ -34,6 +34,8 @@ export class OrderedKeys {
   #isBlank = false;
   /** The engine may still have the head of a discarded index, because its deletion can fail. */
   #isDiscarded = false;
+  /** Entries to delete with the index. A build finds the others with an iterator, which skips those whose key is corrupt. */
+  #unreadable: readonly Uint8Array[] = [];
   #builds = 0;
 
   constructor(options: OrderedKeysOptions) {
@@ -42,17 +44,27 @@ export class OrderedKeys {
 
   /** False below the feature level, during a build, and while storage has failed. */
   isComplete(): boolean {
-    return this.index !== undefined && this.build === undefined && !this.#options.committer.isFailed;
+    return this.isReadable() && this.build === undefined;
+  }
+
+  /** Whether the index has all keys, except in {@link incompleteSlots}. */
+  isReadable(): boolean {
+    return this.index !== undefined && this.build?.hasReadAll !== false && !this.#options.committer.isFailed;
+  }
+
+  /** The slots of which {@link read} may omit keys. No peer may be left to repair them, so the others do not wait. */
+  incompleteSlots(): Slot[] {
+    return [...(this.build?.incompleteSlots ?? [])];
   }
 
   /**
    * Lists positions in the direction of the read, including queued changes. Its work is bounded, so a short or empty page
    * need not be the last.
    * @param ranges ascending and disjoint.
-   * @returns undefined if the index is not complete, or was just found unreadable.
+   * @returns undefined unless {@link isReadable}, or if the index was just found corrupt.
    */
   read(ranges: readonly KeyRange[], options: ReadOptions): IndexPage | undefined {
-    if (!this.isComplete()) return undefined;
+    if (!this.isReadable()) return undefined;
     try {
       return new RangeRead(this.index!.leaves, ranges, options).run();
     } catch (error) {
@@ -88,6 +100,7 @@ export class OrderedKeys {
         (await isRangeEmpty(engine, { from: slotRange().from, to: ORDERED_RANGE.to }));
     } catch (error) {
       log.warn(UNREADABLE, { error: messageOf(error) });
+      if (error instanceof UnreadableIndex) this.#unreadable = error.keys;
       this.#isDiscarded = true;
     }
   }
@@ -126,8 +139,7 @@ export class OrderedKeys {
   onError(error: unknown): void {
     if (!(error instanceof UnreadableIndex)) throw error;
     this.#options.log.warn(UNREADABLE, { error: error.message });
-    // A build finds the old entries with an iterator, which skips those whose key is corrupt.
-    this.#options.committer.delete(error.key);
+    this.#unreadable = error.keys;
     this.#discard();
   }
 
@@ -156,7 +168,8 @@ export class OrderedKeys {
 
   #discard(): void {
     this.#isDiscarded = true;
-    this.#options.committer.delete(ORDERED_HEAD_KEY);
+    for (const key of [ORDERED_HEAD_KEY, ...this.#unreadable]) this.#options.committer.delete(key);
+    this.#unreadable = [];
     this.index = undefined;
     this.build = undefined;
     this.#ensureIndex();

@@ -10,7 +10,7 @@ import { ORDERED_HEAD_KEY } from '../keyspace.js';
 import { changeBytesAt, encodeChange, type KeyState } from './changes.js';
 import { Journal } from './journal.js';
 import { Leaves } from './leaves.js';
-import { CRC_BYTES, type IndexStorage, verified, withChecksum } from './stored-values.js';
+import { CRC_BYTES, type IndexStorage, isCorrupt, UnreadableIndex, withChecksum } from './stored-values.js';
 
 /** The journal's limit. It trades memory for the number of times that a leaf is rewritten. */
 const JOURNAL_BYTES_PER_KEY = 6;
@@ -60,7 +60,8 @@ export class StoredIndex {
   static async load(storage: IndexStorage): Promise<StoredIndex | undefined> {
     const head = storage.engine.getSync(ORDERED_HEAD_KEY);
     if (head === undefined) return undefined;
-    const index = new StoredIndex(storage, u64At(verified(ORDERED_HEAD_KEY, head), CRC_BYTES));
+    if (isCorrupt(ORDERED_HEAD_KEY, head)) throw new UnreadableIndex([ORDERED_HEAD_KEY]);
+    const index = new StoredIndex(storage, u64At(head, CRC_BYTES));
     index.#isComplete = true;
     await index.leaves.load();
     await index.journal.load((changes, at, number) => index.leaves.replay(changes, at, number));

@@ -21,11 +21,11 @@ export interface IndexStorage {
 }
 
 export class UnreadableIndex extends Error {
-  readonly key: Uint8Array;
+  readonly keys: readonly Uint8Array[];
 
-  constructor(key: Uint8Array, cause?: unknown) {
-    super(`the entry ${Buffer.from(key).toString('hex')} is missing or corrupt`, { cause });
-    this.key = key;
+  constructor(keys: readonly Uint8Array[], cause?: unknown) {
+    super(`the entry ${Buffer.from(keys[0]!).toString('hex')} is missing or corrupt`, { cause });
+    this.keys = keys;
   }
 }
 
@@ -37,15 +37,10 @@ export function withChecksum(key: Uint8Array, value: Uint8Array): Uint8Array {
   return value;
 }
 
-/** @throws UnreadableIndex unless the value comes from {@link withChecksum}. */
-export function verified(key: Uint8Array, value: Uint8Array | undefined): Uint8Array {
-  if (
-    value === undefined ||
-    value.length <= CRC_BYTES ||
-    u32At(value, 0) !== crc32(value, crc32(key), CRC_BYTES)
-  )
-    throw new UnreadableIndex(key);
-  return value;
+/** Whether a value is present, but does not come from {@link withChecksum}. */
+export function isCorrupt(key: Uint8Array, value: Uint8Array | undefined): boolean {
+  if (value === undefined) return false;
+  return value.length <= CRC_BYTES || u32At(value, 0) !== crc32(value, crc32(key), CRC_BYTES);
 }
 
 /** Reads the values of consecutively numbered keys in chunks, and yields to the event loop between them. */
@@ -69,7 +64,9 @@ export class NumberedValues {
       keys.length,
       values.reduce((bytes, value) => bytes + (value?.length ?? 0), 0),
     );
-    return values.map((value, i) => value && verified(keys[i]!, value));
+    const corrupt = keys.filter((key, i) => isCorrupt(key, values[i]));
+    if (corrupt.length > 0) throw new UnreadableIndex(corrupt);
+    return values;
   }
 }
 

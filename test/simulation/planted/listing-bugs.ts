@@ -105,7 +105,7 @@ const votesDuringBuild: PlantedBug = {
   violation: /^the listing misses k/,
   plant: () =>
     patch(OrderedKeys.prototype, {
-      isComplete() {
+      isReadable() {
         return this.index !== undefined;
       },
     }),

@@ -2,7 +2,8 @@
 import t from 'tap';
 import { latin1 } from '../../../src/base/bytes.js';
 import { ORDERED_KEYS_LEVEL } from '../../../src/membership/config/feature-level.js';
-import { descriptorKey, leafKey, ORDERED_HEAD_KEY } from '../../../src/storage/keyspace.js';
+import { descriptorKey, firstBytes, leafKey, ORDERED_HEAD_KEY } from '../../../src/storage/keyspace.js';
+import { listerOn } from '../../replication/listing/rig.js';
 import { Cluster, type ClusterOptions } from '../../support/cluster.js';
 import { assertIndexed, statesOfRecords, TINY } from './rig.js';
 
@@ -88,4 +89,53 @@ t.test('a corrupt key of the index does not count as lost data in the log engine
   await cluster.stop('a');
   await cluster.restart('a');
   t.matchStrict(statusOf(cluster), { state: 'complete', builds: 0 });
+});
+
+t.test('corrupt keys that the next index does not overwrite cause only one build', async (t) => {
+  const cluster = await filled({ storage: 'log' });
+  await cluster.stop('a');
+  const machine = cluster.machine('a');
+  for (const id of [1, 2]) machine.disk.corrupt(descriptorKey(id), -4);
+  machine.options = { ...machine.options, orderedLimits: {} };
+  for (const builds of [1, 0]) {
+    await cluster.restart('a');
+    await completed(cluster);
+    t.equal(statusOf(cluster).builds, builds);
+    await cluster.stop('a');
+  }
+});
+
+t.test('an unreadable key that is never repaired costs a build only the vote on its slot', async (t) => {
+  const cluster = await filled({ nodes: ['a', 'b', 'c'], storage: 'level' });
+  const unreadable = new Map([
+    ['a', 7],
+    ['b', 8],
+  ]);
+  for (const name of unreadable.keys()) {
+    const disk = cluster.disk(name);
+    const engineOf = disk.engine.bind(disk);
+    disk.engine = (...args) => {
+      const engine = engineOf(...args);
+      const iterate = engine.iterate.bind(engine);
+      engine.iterate = (range) => {
+        const slot = unreadable.get(name) ?? -1;
+        const isInRange = firstBytes(range.from) <= slot && slot < firstBytes(range.to!);
+        return { ...iterate(range), corruptSlots: new Set(isInRange ? [slot] : []) };
+      };
+      return engine;
+    };
+    await cluster.stop(name);
+    disk.content.delete(latin1(ORDERED_HEAD_KEY));
+    await cluster.restart(name);
+  }
+  await cluster.run(3000);
+  const { keys } = listerOn(cluster);
+  const live = KEYS.slice(DELETED).sort();
+  t.strictSame(await keys(), live);
+  t.notOk(cluster.disk('a').has(ORDERED_HEAD_KEY), 'a restart would forget the slot');
+  cluster.crash('c');
+  await t.rejects(keys(), { code: 'QUORUM_UNAVAILABLE' });
+  unreadable.clear();
+  await cluster.eventually(() => ['a', 'b'].every((name) => statusOf(cluster, name).state === 'complete'));
+  t.strictSame(await keys(), live);
 });
