@@ -18,6 +18,8 @@ if (mayHoldSecret(args)) process.title = 'kvcli';
 const output = new StreamOutput(standardOutput(), process.stderr, process.env);
 const interrupt = new AbortController();
 process.on('SIGINT', () => {
+  // While `lock` runs a command, its own listener passes the signal on.
+  if (process.listenerCount('SIGINT') > 1) return;
   // The first SIGINT cancels the command gracefully; the second exits immediately.
   if (interrupt.signal.aborted) process.exit(130);
   interrupt.abort();

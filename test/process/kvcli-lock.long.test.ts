@@ -42,6 +42,16 @@ await t.test('signals reach the command, and the lock is released after it', asy
   }
 });
 
+await t.test('a command may handle any number of interrupts', async (t) => {
+  const counting = `let n = 0; process.on('SIGINT', () => (++n < 3 ? console.log(n) : process.exit(7))); console.log(n); process.stdin.resume()`;
+  const program = lock(t, 'interrupted', '--', process.execPath, '-e', counting);
+  for (const count of [/^0$/m, /^1$/m, /^2$/m]) {
+    await program.says(count);
+    program.kill('SIGINT');
+  }
+  t.strictSame([(await program.ended()).code, await kv.exists('interrupted')], [7, false]);
+});
+
 await t.test('a command that cannot be started releases the lock', async (t) => {
   const program = lock(t, 'missing', '--', `${cluster.directory}/missing`);
   t.strictSame([(await program.ended()).code, await kv.exists('missing')], [127, false]);
