@@ -5,7 +5,7 @@ import { codeBlocks, readPage } from '../docs/pages.js';
 
 const PROGRAM = `
 import { deepStrictEqual as same, ok } from 'node:assert';
-import { once } from 'node:events';
+import { EventEmitter, on, once } from 'node:events';
 import { connect } from 'quoral';
 import { followInstances, instances, register } from './recipe-0.js';
 import { lead, saveSchedule } from './recipe-1.js';
@@ -14,12 +14,18 @@ import { logIn, logOut, userOf } from './recipe-3.js';
 
 await using kv = await connect(process.argv[2]!, { timeoutMs: 10_000 });
 
-const urls = followInstances(kv);
+function follow() {
+  const lists = new EventEmitter();
+  void followInstances(kv, (urls) => lists.emit('list', ...urls.sort()));
+  return on(lists, 'list');
+}
+const urls = follow();
+same((await urls.next()).value, []);
 await register(kv, 'b', 'http://b', async () => {
   same((await urls.next()).value, ['http://b']);
   await register(kv, 'a', 'http://a', async () => {
     same(await instances(kv), ['http://a', 'http://b']);
-    same((await urls.next()).value, ['http://b', 'http://a']);
+    for (const each of [urls, follow()]) same((await each.next()).value, ['http://a', 'http://b']);
   });
   same((await urls.next()).value, ['http://b']);
 });
@@ -28,11 +34,12 @@ same(await instances(kv), []);
 const tokens: number[] = [];
 await lead(kv, 'a', async (token, signal) => {
   ok(await saveSchedule(kv, token, 'term ' + tokens.push(token)));
-  if (tokens.length === 1) await Promise.all([once(signal, 'abort'), kv.delete('scheduler/leader')]);
-  signal.throwIfAborted();
+  if (tokens.length < 3) await Promise.all([once(signal, 'abort'), kv.delete('scheduler/leader')]);
+  // Work that has lost its term may throw or return.
+  if (tokens.length === 1) signal.throwIfAborted();
 });
 same(await saveSchedule(kv, tokens[0]!, 'stale'), false);
-same(await kv.getMany(['scheduler/schedule', 'scheduler/leader']), ['term 2', null]);
+same(await kv.getMany(['scheduler/schedule', 'scheduler/leader']), ['term 3', null]);
 
 const configs = configurations(kv);
 same((await configs.next()).value, { rateLimit: 100 });
