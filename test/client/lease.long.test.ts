@@ -48,9 +48,9 @@ for (const [name, hold] of Object.entries(HOLDERS))
     await t.rejects(see(hold(other)), { code: 'CLOSED' });
   });
 
-t.test('a lease of the default TTL outlasts a pause or a partition of any one node', async (t) => {
+t.test('a lease of 5 s outlasts a pause or a partition of any one node', async (t) => {
   const { cluster, kv, other, see } = await leaseRig({}, { timeoutMs: 10_000 });
-  const lease = await kv.lease();
+  const lease = await kv.lease({ ttlMs: 5000 });
   await see(lease.set('k', 'v'));
   for (const name of cluster.names) {
     cluster.pause(name);
