@@ -80,10 +80,10 @@ async function readByKey({ request, progress, backend, view }: Step): Promise<Sc
     return undefined;
   const whole = rangesOf(request);
   if (!whole.every(view.mayList)) return undefined;
-  const { values, limit, keysMax = limit, takesUnreadable = false } = request;
+  const { values, limit, keysMax = limit } = request;
   const ranges = rangesPast(whole, progress.boundary, false);
-  const query = { ranges, isReverse: false, limit: Math.min(limit, keysMax), values, takesUnreadable };
-  // A slot scan needs less: no index, only R replicas, and no write-back, which a full disk refuses.
+  const query = { ranges, isReverse: false, limit: Math.min(limit, keysMax), values, takesUnreadable: false };
+  // A slot scan needs less: no index, only R intact records of a key, and no write-back, which a full disk refuses.
   const page = await backend.clusterReads.list(query, { indexingMs: 0 }).catch((error) => {
     backend.log.debug('a scan continues in slot order', { code: requireKvError(error).code });
     return undefined;
