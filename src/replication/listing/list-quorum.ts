@@ -60,9 +60,13 @@ export class ListQuorum {
     return votes;
   }
 
-  /** A slot of which these runs are no quorum, if there is one. */
-  uncoveredSlot(runs: Runs): number | undefined {
-    const isUncovered = (slot: number): boolean => this.votesOn(slot, runs) < this.needed(slot);
+  hasMajority(runs: Runs): boolean {
+    return this.uncoveredSlot(runs, (slot) => majority(this.placement.owners(slot).length)) === undefined;
+  }
+
+  /** A slot of which these runs are no quorum, if there is one. @param needed may only lower the quorum. */
+  uncoveredSlot(runs: Runs, needed = (slot: number) => this.needed(slot)): number | undefined {
+    const isUncovered = (slot: number): boolean => this.votesOn(slot, runs) < needed(slot);
     for (const { nonVoting } of runs.values())
       for (const slot of nonVoting) if (isUncovered(slot)) return slot;
     const { first } = this.#plan;

@@ -46,7 +46,7 @@ export interface ListingsOptions extends Omit<RunSource, 'fetch'> {
   readonly read: (key: Uint8Array, hasValues: boolean) => Promise<FoundKey>;
 }
 
-type Query = Omit<RunRequest, 'epoch'>;
+type Query = Omit<RunRequest, 'epoch'> & { readonly acceptsMajority?: boolean };
 
 export class Listings {
   readonly #options: ListingsOptions;
@@ -80,7 +80,7 @@ export class Listings {
     }
   }
 
-  /** A page for watches, which read the keys themselves. */
+  /** A page for watches, which read the keys themselves. They outlast the loss of a minority, whatever R is. */
   async versions(ranges: readonly KeyRange[]): Promise<ListedVersions> {
     const merged = await this.merge({
       ranges,
@@ -88,6 +88,7 @@ export class Listings {
       limit: RUN_KEYS_MAX,
       values: false,
       tombstones: true,
+      acceptsMajority: true,
     });
     const keys = merged.keys
       .filter((key) => !key.isCommittedTombstone())
@@ -99,17 +100,17 @@ export class Listings {
   }
 
   /** Collects runs from a quorum of every slot, under one epoch. */
-  async merge(query: Query): Promise<{ keys: KeyVotes[]; boundary: string | undefined }> {
+  async merge({
+    acceptsMajority = false,
+    ...query
+  }: Query): Promise<{ keys: KeyVotes[]; boundary: string | undefined }> {
     const { coordinator } = this.#options;
     const { placement } = coordinator;
     const quorum = this.#currentQuorum();
     if (query.ranges.length === 0) return { keys: [], boundary: undefined };
     const limit = Math.min(query.limit, RUN_KEYS_MAX, Math.ceil(MERGED_KEYS_MAX / quorum.members.length));
-    const runs = await new RunCollector(this.#source, quorum, {
-      epoch: placement.epoch,
-      ...query,
-      limit,
-    }).collect();
+    const request = { epoch: placement.epoch, ...query, limit };
+    const runs = await new RunCollector(this.#source, quorum, request, acceptsMajority).collect();
     if (coordinator.placement !== placement)
       throw new ListingError(
         'QUORUM_UNAVAILABLE',

@@ -25,6 +25,7 @@ export class RunCollector {
   readonly #source: RunSource;
   readonly #quorum: ListQuorum;
   readonly #request: RunRequest;
+  readonly #acceptsMajority: boolean;
   readonly #runs = new Map<ReplicaPeer, Run>();
   readonly #generations = new Map<ReplicaPeer, number>();
   readonly #failures: { readonly name: string; readonly error: KvError }[] = [];
@@ -34,10 +35,12 @@ export class RunCollector {
   /** Undefined once the collection has ended. */
   #caller: { resolve(runs: Runs): void; reject(error: unknown): void } | undefined;
 
-  constructor(source: RunSource, quorum: ListQuorum, request: RunRequest) {
+  /** @param acceptsMajority a majority suffices if a higher R cannot be reached. */
+  constructor(source: RunSource, quorum: ListQuorum, request: RunRequest, acceptsMajority: boolean) {
     this.#source = source;
     this.#quorum = quorum;
     this.#request = request;
+    this.#acceptsMajority = acceptsMajority;
   }
 
   /** @throws KvError `QUORUM_UNAVAILABLE` */
@@ -92,7 +95,11 @@ export class RunCollector {
     const slot = this.#quorum.uncoveredSlot(this.#runs);
     if (slot === undefined) return this.#end().resolve(this.#runs);
     this.#askSpare();
-    if (this.#pending === 0) this.#end().reject(this.#noQuorum(slot));
+    if (this.#pending > 0) return;
+    // After an obstacle, a retry or a slot scan can still reach R replicas.
+    if (this.#acceptsMajority && this.#obstacle() === undefined && this.#quorum.hasMajority(this.#runs))
+      this.#end().resolve(this.#runs);
+    else this.#end().reject(this.#noQuorum(slot));
   }
 
   /** A member that has restarted may have lost what it listed, so a later run of another must not complete a majority with it. */
