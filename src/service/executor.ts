@@ -5,6 +5,7 @@
 
 import { copyBytes, latin1 } from '../base/bytes.js';
 import { definite, type ErrorCode, KvError, messageOf, stackOf } from '../base/errors.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
 import type { Origin } from '../base/origin.js';
 import { evaluate } from '../ops/evaluate.js';
 import type { FoundKey, KeyState } from '../ops/key-view.js';
@@ -24,6 +25,7 @@ import { type Body, decodeBody, encodeBody } from '../wire/body.js';
 import { clockField, type RequestId } from '../wire/request-id.js';
 import { PacedReads } from './paced-reads.js';
 import { ReadGroups } from './read-groups.js';
+import { OrderedWrite, type WriteOrder } from './write-order.js';
 
 export interface Executed<Result = Body> {
   readonly result: Result;
@@ -51,6 +53,7 @@ export interface Execution extends Partial<Payer> {
   /** The version must be that of exactly this write, so no later operation shares its record. */
   readonly wantsVersion?: boolean | undefined;
   readonly identity?: RetryIdentity | undefined;
+  readonly order?: WriteOrder | undefined;
 }
 
 /** Takes over a write that lost to another coordinator before it had any effect. Undefined leaves it with this node. */
@@ -123,15 +126,25 @@ export class Executor {
     execution: Execution,
     reroute?: Reroute,
   ): Promise<Executed<ResultOf<O>>> {
-    const { account, replyIndex = 0, timeoutMs, identity } = execution;
+    const { account, replyIndex = 0, timeoutMs, identity, order } = execution;
     // A wait would falsify the age in a legacy id, and a retry's failure would be stored in its receipt.
     const mustNotWait = identity?.legacyId !== undefined || identity?.request?.isRetry === true;
-    if (account === undefined || mustNotWait || hasSmallResult(operation))
+    const isSmall = hasSmallResult(operation);
+    if (account === undefined || mustNotWait || (isSmall && order?.isIdle !== false))
       return this.#write(key, operation, execution, reroute);
     const copy = copyBytes(key);
-    return new ResultMemory({ account, replyIndex }, { isWrite: true, timeoutMs }).run((memory) =>
-      this.#write(copy, operation, execution, reroute, memory),
-    );
+    const memory = new ResultMemory({ account, replyIndex }, { isWrite: true, timeoutMs });
+    if (order === undefined)
+      return memory.run(() => this.#write(copy, operation, execution, reroute, memory));
+    const place = new OrderedWrite(order, copy, !isSmall);
+    const deadlineMs = this.clock.monotonicMs() + (timeoutMs || REQUEST_TIMEOUT_MS_MAX);
+    const start = (): Promise<Executed> =>
+      this.#write<Operation>(copy, operation, execution, reroute, memory, { place, startLater });
+    const startLater = () => memory.waitBehind(place.wait(), deadlineMs).then(start);
+    const written = memory.run(() => (place.isBlocked ? startLater() : start()));
+    const end = () => place.end();
+    written.then(end, end);
+    return written as Promise<Executed<ResultOf<O>>>;
   }
 
   #write<O extends Operation>(
@@ -140,6 +153,7 @@ export class Executor {
     execution: Execution,
     reroute: Reroute | undefined,
     memory?: ResultMemory,
+    ordering?: Ordering,
   ): Promise<Executed<ResultOf<O>>> {
     return new Promise<Executed>((resolve, reject) => {
       const step = new AtomicStep(operation, execution, {
@@ -147,6 +161,7 @@ export class Executor {
         log: this.#log,
         reroute,
         memory,
+        ordering,
         resolve,
         reject,
       });
@@ -181,11 +196,20 @@ function hasSmallResult({ op, get }: Operation): boolean {
   return op === 'increment' || (get !== true && (op === 'set' || op === 'delete' || op === 'expire'));
 }
 
+interface Ordering {
+  readonly place: OrderedWrite;
+  readonly startLater: () => Promise<Executed>;
+}
+
+/** No client sees this error. */
+const BLOCKED = definite('BUSY', 'an earlier write to the key is waiting for memory');
+
 interface StepCallbacks {
   readonly meter: RequestMeter;
   readonly log: Log | undefined;
   readonly reroute: Reroute | undefined;
   readonly memory: ResultMemory | undefined;
+  readonly ordering: Ordering | undefined;
   readonly resolve: (executed: Executed | Promise<Executed>) => void;
   readonly reject: (error: KvError) => void;
 }
@@ -213,11 +237,15 @@ class AtomicStep implements AtomicOperation {
   }
 
   apply(found: FoundKey, nowMs: number): KeyState | undefined {
+    const { memory, ordering } = this.#callbacks;
     try {
-      const { next, result } = evaluate(this.#operation, found, nowMs, this.#callbacks.memory);
+      if (ordering?.place.isBlocked) throw BLOCKED;
+      ordering?.place.leaveLine();
+      const { next, result } = evaluate(this.#operation, found, nowMs, memory);
       this.#result = result;
       return next;
     } catch (error) {
+      if (error === BLOCKED || memory?.mayRetry(error)) ordering?.place.joinLine();
       if (error instanceof KvError) throw error;
       // An operation is pure, so its bug has changed nothing, and the rest of the batch can go on.
       const fields = { op: this.#operation.op, error: messageOf(error), stack: stackOf(error) };
@@ -253,6 +281,7 @@ class AtomicStep implements AtomicOperation {
   }
 
   onError(code: ErrorCode, message: string, isDefinite: boolean): void {
+    if (message === BLOCKED.message) return this.#callbacks.resolve(this.#callbacks.ordering!.startLater());
     const error = new KvError(code, message, { definite: isDefinite });
     this.#count(error);
     this.#callbacks.reject(error);

@@ -60,6 +60,7 @@ import { scanVisible, withUserKeys } from './scan/visible-scan.js';
 import type { SlowEntry, SlowLog } from './slow-log.js';
 import type { Watch, WatchOptions, WatchSink, WatchTarget } from './watch/events.js';
 import type { Watches } from './watch/watches.js';
+import type { WriteOrder } from './write-order.js';
 
 export type { Responder } from '../replication/peer.js';
 export { PromiseResponder };
@@ -113,6 +114,8 @@ export class ServiceSession {
   account: MemoryAccount;
   /** For a caller whose replies have an order: the place of the request that it makes next. */
   replyIndex = 0;
+  /** For a caller that has several writes to a key in flight. */
+  writeOrder: WriteOrder | undefined;
   readonly #backend: Backend;
   readonly #coordinator: Coordinator;
   readonly #claims: Claims;
@@ -276,9 +279,9 @@ export class ServiceSession {
     const key = storedKey(this.database, given);
     const problem = this.#operationProblem(key, operation);
     if (problem !== undefined) return Promise.reject(problem);
-    const { origin, account, replyIndex } = this;
+    const { origin, account, replyIndex, writeOrder: order } = this;
     const { r = this.r, timeoutMs = this.timeoutMs, wantsVersion, identity } = options;
-    const execution = { origin, account, replyIndex, timeoutMs, wantsVersion, identity };
+    const execution = { origin, account, replyIndex, timeoutMs, wantsVersion, identity, order };
     const { executor, forwarding } = this.#backend;
     if (accessOf(operation) === 'read') return executor.read(key, operation, r, execution);
     const claims = this.#claims;

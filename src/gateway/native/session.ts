@@ -18,6 +18,7 @@ import { DEFAULT_PRINCIPAL } from '../../service/access/principal.js';
 import type { ClientClaims } from '../../service/client-claims.js';
 import type { FaultBoundary } from '../../service/fault-boundary.js';
 import type { Responder, ServiceSession } from '../../service/session.js';
+import { WriteOrder } from '../../service/write-order.js';
 import { holdsCollection, isAbsent, valueStart } from '../../version/record.js';
 import { type Body, writeBody } from '../../wire/body.js';
 import {
@@ -107,6 +108,7 @@ export class NativeSession implements FrameConsumer, Responder {
       unsentBytesMax: UNREAD_BYTES_MAX,
     });
     this.#store.account = this.memory.account;
+    this.#store.writeOrder = new WriteOrder();
     this.#clock = faults.guardClock(host.clock);
     // The outbox may end in half a frame.
     faults.addCleanup(() => channel.onClose());

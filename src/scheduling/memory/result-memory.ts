@@ -6,6 +6,7 @@
 import { definite, KvError } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import { clientGoneError, MemoryAccount, type Payer } from './account.js';
+import { overdueError } from './budget.js';
 import { UNRESERVED_BYTES_MAX } from './ledger.js';
 
 export interface ResultOptions {
@@ -107,6 +108,15 @@ export class ResultMemory {
     );
     this.#reservedBytes = bytes;
     this.timeoutMs = Math.min(this.timeoutMs, Math.max(1, deadlineMs - account.arbiter.nowMs()));
+  }
+
+  /** Waits, without a reservation, for an earlier request that lacks memory. @throws KvError, definite. */
+  async waitBehind(earlier: Promise<void>, deadlineMs: number): Promise<void> {
+    this.#free();
+    await earlier;
+    const leftMs = deadlineMs - this.#account.arbiter.nowMs();
+    if (leftMs <= 0) throw overdueError();
+    this.timeoutMs = Math.min(this.timeoutMs, leftMs);
   }
 
   end(): void {

@@ -1,7 +1,6 @@
 /** Long Redis requests take turns, or are refused as a whole. */
 
 import t, { type Test } from 'tap';
-import { CHANGE } from '../../../src/wire/message-type.js';
 import { RespClient } from '../../support/resp-client.js';
 import { formCluster, pipeline, sendAll, takePayloads } from './pubsub-rig.js';
 
@@ -121,8 +120,7 @@ t.test('under scaled limits', async (t) => {
     );
     const native = cluster.client('a');
     await cluster.until(native.connect());
-    // These return no value: a native request that waits for memory for its result may be overtaken.
-    const append = (i: number) => native.call(CHANGE, { op: 'append', value: Buffer.from(`${i},`) }, 'w');
+    const append = (i: number) => native.append('w', `${i},`);
     await spread(t, 'native', async () =>
       (await cluster.until(Promise.all(times(32, append)))).map(({ kind }) => kind),
     );
