@@ -12,10 +12,10 @@ t.test('pub/sub and scripts work with Redis clients, and continue after kill −
   // It subscribes through the only node to which it is connected.
   const kv = await connect(cluster.addresses[0]!, PATIENT);
   t.teardown(() => kv.close());
-  const { seen } = await listen(kv, { channels: ['news'], patterns: ['count:*'] });
+  const { seen, subscription } = await listen(kv, { channels: ['news'], patterns: ['count:*'] });
   const redis = (...words: string[]) =>
-    startProgram(t, 'kvcli', ['-h', cluster.addresses[1]!, 'redis', ...words]);
-  await redis('PUBLISH', 'news', 'from Redis').ended();
+    startProgram(t, 'kvcli', ['-h', cluster.addresses[1]!, '--timeout', '10s', 'redis', ...words]);
+  t.matchStrict(await redis('PUBLISH', 'news', 'from Redis').ended(), { code: 0 });
   const subscriber = redis('SUBSCRIBE', 'news');
   await subscriber.says(/news/);
   t.equal(await kv.publish('news', 'from the library'), 2);
@@ -23,7 +23,7 @@ t.test('pub/sub and scripts work with Redis clients, and continue after kill −
   const count = kv.script("local n = redis.call('INCR', KEYS[1]) redis.call('PUBLISH', KEYS[1], n) return n");
   const keys = ['count:a'];
   t.equal(await count.run({ keys }), 1);
-  await until('the messages', () => seen.length === 3);
+  await until('the messages', () => seen.length >= 3);
   t.strictSame(seen.splice(0), ['news=from Redis', 'news=from the library', 'count:*>count:a=1']);
 
   await cluster.kill('n1');
@@ -33,8 +33,15 @@ t.test('pub/sub and scripts work with Redis clients, and continue after kill −
   t.equal(await count.runBuffer({ keys }), 2);
   t.strictSame(await kv.evalBuffer(read, { keys }), Uint8Array.of(0x32));
   t.equal(await kv.publish('news', 'after'), 2);
-  await until('the later messages', () => seen.length === 3);
+  await until('the later messages', () => seen.length >= 3);
   t.strictSame(seen, ['reconnected', 'count:*>count:a=2', 'news=after']);
+
+  const second = await kv.subscribe('count:a');
+  t.equal(await kv.publish('count:a', ''), 2);
+  subscription.close();
+  await second[Symbol.asyncDispose]();
+  await until('both have unsubscribed', async () => (await kv.publish('count:a', '')) === 0);
+  t.strictSame([seen.at(-1), (await second.next()).done], ['ended', true]);
 });
 
 await testWithRelease(
