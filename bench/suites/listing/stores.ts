@@ -5,7 +5,7 @@ import { openLibrary } from '../../protocols/library.js';
 import type { ClusterOptions } from '../../servers/cluster.js';
 import { ETCD, leaderOf, startEtcd } from '../../servers/etcd-group.js';
 
-const TIMEOUT_MS = 60_000;
+const TIMEOUT_MS = 10_000;
 /** By default, etcd allows 128 operations in a transaction. */
 const ETCD_PUTS = 100;
 export const VALUE = Buffer.alloc(100, 'v');

@@ -14,6 +14,8 @@ import { QUERIES, runQuery, scatteredKey } from './queries.js';
 import { STORES, type Store } from './stores.js';
 
 const ROUNDS = 5;
+/** The first requests after the load share the servers with its background work, and with the compiler. */
+const WARM_UP_TURNS = 20;
 const KEYS_PER_TURN = 10_000;
 
 const OPTIONS = {
@@ -33,7 +35,7 @@ export const listingSuite = defineSuite({
   summary: 'listing by prefix at two sizes, beside etcd',
   about: `
 Lists random prefixes, one request at a time, on three Quoral nodes and on three etcd members in turns.
-An error or a wrong result ends the run. Takes about five minutes, most of them to write the keys.
+An error or a wrong result ends the run. Takes about seven minutes, most of them to write the keys.
 Requires etcd on the PATH, except with --only quoral or --kvd.`,
   options: OPTIONS,
 
@@ -68,6 +70,13 @@ async function compareListings(values: Values<typeof OPTIONS>, host: Host) {
   for (const keys of [Math.round(values.keys / 10), values.keys]) {
     await createKeys(stores, keys - created, (i) => scatteredKey(i, created, keys), host);
     created = keys;
+    for (const store of stores)
+      await repeat(
+        () => runQuery(store, QUERIES[0], keys),
+        store,
+        WARM_UP_TURNS * values.durationS,
+        host.shell.clock,
+      );
     for (const query of QUERIES) {
       const turns = stores.map((): Turn[] => []);
       for (let round = 0; round <= ROUNDS; round++)
