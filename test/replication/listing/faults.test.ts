@@ -124,7 +124,7 @@ t.test('listings stay complete while a node joins', async (t) => {
 
 t.test('a listing waits briefly for incomplete indexes', async (t) => {
   const { cluster, keys } = await filled();
-  const undo = patch(OrderedKeys.prototype, { isComplete: () => false });
+  const undo = patch(OrderedKeys.prototype, { isReadable: () => false });
   t.ok(isIndexUnavailable(await keys().catch((error) => error)));
   cluster.clock.setTimer(300, undo);
   t.strictSame(await keys(), KEYS);
