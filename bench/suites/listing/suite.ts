@@ -1,6 +1,8 @@
 /** `npm run bench -- listing` */
+
 import { randomUUID } from 'node:crypto';
 import type { Clock } from '../../../src/ports/clock.js';
+import { pause } from '../../../src/ports/pause.js';
 import type { Host } from '../../harness/host.js';
 import { decimal, integer, type Values } from '../../harness/options.js';
 import { DATA, KVD, selection } from '../../harness/shared-options.js';
@@ -14,8 +16,11 @@ import { QUERIES, runQuery, scatteredKey } from './queries.js';
 import { STORES, type Store } from './stores.js';
 
 const ROUNDS = 5;
-/** The first requests after the load share the servers with its background work, and with the compiler. */
+/** The nodes compile their code during the first listings. */
 const WARM_UP_TURNS = 20;
+const IDLE_CHECK_MS = 100;
+const IDLE_CHECKS_MAX = 1200;
+const IDLE_CORES = 0.3;
 const KEYS_PER_TURN = 10_000;
 
 const OPTIONS = {
@@ -81,6 +86,7 @@ async function compareListings(values: Values<typeof OPTIONS>, host: Host) {
       const turns = stores.map((): Turn[] => []);
       for (let round = 0; round <= ROUNDS; round++)
         for (const [i, store] of stores.entries()) {
+          await untilIdle(stores, host);
           const turn = await repeat(
             () => runQuery(store, query, keys),
             store,
@@ -135,6 +141,17 @@ async function createKeys(
     const keys = Array.from({ length: Math.min(KEYS_PER_TURN, count - at) }, (_, i) => keyAt(at + i));
     for (const store of stores) await store.create(keys);
   }
+}
+
+/** Otherwise a turn would measure the scrub, which starts after five minutes, or etcd's garbage collector. */
+async function untilIdle(stores: readonly Store[], { shell }: Host): Promise<void> {
+  const pids = stores.flatMap((store) => store.pids);
+  for (let check = 0; check < IDLE_CHECKS_MAX; check++) {
+    const beforeUs = preciseGroupCpuUs(pids);
+    await pause(shell.clock, IDLE_CHECK_MS);
+    if ((growthPer(beforeUs, preciseGroupCpuUs(pids), IDLE_CHECK_MS * 1000) ?? 0) < IDLE_CORES) return;
+  }
+  shell.say('the servers are still busy; measuring anyway');
 }
 
 interface Turn {
