@@ -68,7 +68,7 @@ export class MemoryMonitor {
   readonly #options: MemoryMonitorOptions;
   readonly #budgetBytes: number;
   #shares = MEMORY;
-  /** The most data that the node has held in a shortage, since its use was last below the usual `resume` share. */
+  /** The most data that the node has held in a shortage. Collecting the tombstones can cause another, so it is kept. */
   #shortDataBytes = 0;
   #isLow = false;
   #warnAtMs = 0;
@@ -141,7 +141,6 @@ export class MemoryMonitor {
   #chooseShares(isShort: boolean, otherBytes: number): void {
     if (!this.#exceeds(MEMORY.resume, otherBytes)) {
       this.#shares = MEMORY;
-      this.#shortDataBytes = 0;
       return;
     }
     const { trees, dueIndex } = this.#options;

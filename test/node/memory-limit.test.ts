@@ -73,6 +73,16 @@ t.test('memory that stays resident after deletes does not refuse keys forever', 
   t.equal(await use(89), 'full, cache 2', 'the data is back');
 });
 
+t.test('a shortage that returns after the deletes also ends', async (t) => {
+  const { redis, use } = await limitedNode();
+  await redis.run('SET', 'k', 'v');
+  t.equal(await use(89), 'full, cache 2');
+  await redis.run('DEL', 'k');
+  t.equal(await use(75, 120_000), 'low, cache 2');
+  t.equal(await use(96), 'full, cache 2');
+  t.equal(await use(89), 'low, cache 2');
+});
+
 t.test('a full node collects garbage before it serves a page of a scan or backup', async (t) => {
   const { cluster, redis, memory, use } = await limitedNode();
   await redis.run('SET', 'k', 'v');
