@@ -2,8 +2,10 @@
  * The content of a leaf: sorted positions, each stored as its difference from the one before (front coding). No function
  * here looks at a shared prefix again for each entry, so the work follows the stored size even if keys are long.
  */
+
 import { copyRange, latin1 } from '../../base/bytes.js';
 import { type KeyState, LIVE, POSITION_BYTES_MAX, withRoom } from './changes.js';
+import { copyContent } from './leaf-memory.js';
 
 export interface LeafContent {
   readonly bytes: Uint8Array;
@@ -83,7 +85,11 @@ export class LeafWriter {
 
   /** Returns the entries added so far, and starts anew. */
   finish(): LeafContent {
-    const content = { bytes: this.#bytes.slice(0, this.#at), count: this.#count, liveCount: this.#liveCount };
+    const content = {
+      bytes: copyContent(this.#bytes.subarray(0, this.#at)),
+      count: this.#count,
+      liveCount: this.#liveCount,
+    };
     this.#at = this.#count = this.#liveCount = this.#lastLength = 0;
     return content;
   }

@@ -2,11 +2,13 @@
  * Reads and writes leaves. Each has two entries in the engine: its content, and a small descriptor, which is all that a start
  * reads. The descriptors form a linked list in key order, so a start needs no sort, and notices a missing one.
  */
+
 import { latin1, latin1Bytes, setU32At, u32At, u64At, viewOf, writeU64 } from '../../base/bytes.js';
 import { crc32 } from '../../base/crc32.js';
 import type { CommitListener } from '../group-committer.js';
 import { descriptorKey, leafKey } from '../keyspace.js';
 import type { Changes } from './changes.js';
+import { recycleContent } from './leaf-memory.js';
 import { type IndexStorage, NumberedValues, UnreadableIndex, withChecksum } from './stored-values.js';
 
 export interface Leaf {
@@ -29,6 +31,8 @@ export const FIRST_LEAF_ID = 0;
 const AT = { next: 4, crc: 8, count: 12, liveCount: 16, journalFrom: 20, fence: 28 };
 
 export class LeafStore implements CommitListener {
+  /** The size of the contents that wait for their commit. */
+  queuedBytes = 0;
   readonly #storage: IndexStorage;
   /** The engine does not return a content before its batch has committed. */
   readonly #queued = new Map<number, { readonly content: Uint8Array; readonly seq: number }>();
@@ -68,14 +72,19 @@ export class LeafStore implements CommitListener {
     return this.#freeIds.pop() ?? this.#nextId++;
   }
 
-  /** @throws UnreadableIndex */
+  /** The result is valid until the engine's next call. @throws UnreadableIndex */
   read({ id, crc }: Leaf): Uint8Array {
     const queued = this.#queued.get(id);
     if (queued !== undefined) return queued.content;
     const key = leafKey(id);
     let content: Uint8Array | undefined;
     try {
-      content = this.#storage.engine.getSync(key);
+      const { engine } = this.#storage;
+      const lent = engine.borrow?.(key, true);
+      content =
+        typeof lent === 'object'
+          ? lent.bytes.subarray(lent.start, lent.start + lent.length)
+          : engine.getSync(key);
     } catch (error) {
       throw new UnreadableIndex([key], error);
     }
@@ -83,11 +92,14 @@ export class LeafStore implements CommitListener {
     return content;
   }
 
+  /** Takes ownership of the content. */
   write(leaf: Leaf, content: Uint8Array, next: Leaf | undefined): void {
     const { committer } = this.#storage;
     const key = descriptorKey(leaf.id);
     committer.put(key, withChecksum(key, encodeDescriptor(leaf, next?.id ?? FIRST_LEAF_ID)));
     const seq = committer.put(leafKey(leaf.id), content);
+    this.#unqueue(leaf.id);
+    this.queuedBytes += content.length;
     this.#queued.set(leaf.id, { content, seq });
     if (seq !== 0) committer.wait(seq, this, leaf.id, seq);
   }
@@ -99,7 +111,15 @@ export class LeafStore implements CommitListener {
   }
 
   onCommit(id: number, seq: number): void {
-    if (this.#queued.get(id)?.seq === seq) this.#queued.delete(id);
+    if (this.#queued.get(id)?.seq === seq) this.#unqueue(id);
+  }
+
+  #unqueue(id: number): void {
+    const queued = this.#queued.get(id);
+    if (queued === undefined) return;
+    this.#queued.delete(id);
+    this.queuedBytes -= queued.content.length;
+    recycleContent(queued.content);
   }
 }
 

@@ -62,6 +62,10 @@ export class Leaves {
     for (const leaf of this.all) this.#account(leaf, 1);
   }
 
+  queuedBytes(): number {
+    return this.#store.queuedBytes;
+  }
+
   /** The index of the leaf that covers a position. */
   indexOf(position: string): number {
     const { all } = this;

@@ -20,6 +20,9 @@ const OVERDUE = 1.25;
 /** They take one step for each such share of a leaf's size that they journal, but only a few for one long key. */
 const STEP_LEAF_SHARE = 1 / 16;
 const STEPS_PER_CHANGE_MAX = 2;
+/** While this much of leaves awaits its commit, the journal absorbs a burst, which takes less memory than more rewrites. */
+const QUEUED_BYTES_MAX = 384 * 1024;
+const BURST_BYTES = 4 * 1024 * 1024;
 /** What one step does at most, if it rewrites no leaf. */
 const STEP_SKIPPED_LEAVES = 4096;
 const STEP_DELETIONS = 128;
@@ -78,7 +81,8 @@ export class StoredIndex {
     const change = encodeChange(key.bytes, key.start, key.length, state);
     this.journal.add(change);
     this.leaves.add(change);
-    if (this.#journalBytes() <= OVERDUE * this.#journalLimit()) return;
+    const burstBytes = this.leaves.queuedBytes() > QUEUED_BYTES_MAX ? BURST_BYTES : 0;
+    if (this.#journalBytes() <= OVERDUE * this.#journalLimit() + burstBytes) return;
     const steps = changeBytesAt(change, 0) / (this.leaves.leafBytes * STEP_LEAF_SHARE);
     this.#owedSteps += Math.min(steps, STEPS_PER_CHANGE_MAX);
     for (; this.#owedSteps >= 1; this.#owedSteps--) this.stepPass();
