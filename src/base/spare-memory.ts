@@ -37,6 +37,11 @@ export function recycleMemory(memory: Uint8Array): void {
   spareBytes += memory.length;
 }
 
+/** Leaves the pooled arrays to the garbage collector. */
+export function dropSpareMemory(): void {
+  spare.length = spareBytes = 0;
+}
+
 /** A copy that may share a small buffer with others, and keeps all of it alive. Use it only for the duration of a request. */
 export function transientCopy(bytes: Uint8Array): Uint8Array {
   const { length } = bytes;

@@ -1,6 +1,8 @@
 /** The memory of this process, from the kernel and V8. */
+
 import { Session } from 'node:inspector';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { dropSpareMemory } from '../base/spare-memory.js';
 import type { ProcessMemory } from '../ports/usage.js';
 import { readText } from './text-file.js';
 
@@ -37,6 +39,7 @@ function usedBytes(): number {
  * process, and opens no port.
  */
 function shrinkHeap(): Promise<void> {
+  dropSpareMemory();
   return new Promise<void>((resolve) => {
     if (session === undefined) {
       session = new Session();
