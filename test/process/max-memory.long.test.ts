@@ -47,7 +47,8 @@ t.test('a node that is loaded past its memory limit', { timeout: 600_000 }, asyn
     await Promise.all(keysOf(batch).map((key) => client.delete(key)));
   const isEmpty = async () => ((await cluster.status('n1')).tombstones as { waiting: number }).waiting === 0;
   await until('the tombstones are collected', isEmpty, 120_000);
-  await until('memory is free again', async () => (await memory()).state === 'ok', 120_000);
+  // The state may remain `low`, depending on how much of the freed memory malloc keeps.
+  await until('the shortage ends', async () => (await memory()).state !== 'full', 120_000);
   t.ok(peakBytes < LIMIT_BYTES, `used at most ${peakBytes} bytes while deleting and collecting`);
   t.strictSame(await load(0), [], 'new keys are stored again');
 });
