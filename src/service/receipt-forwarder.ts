@@ -79,7 +79,10 @@ export class ReceiptForwarder implements Forwarder {
   async onChanges(body: RequestOf<typeof CHANGES>): Promise<Body> {
     const { request } = body;
     try {
-      return await executeBatch(this.#executor, bounded(batchOf(body)), request && identityOf(request));
+      const batch = bounded(batchOf(body));
+      // This node may see no conflict itself, and its own plain writes would then erase the batches' receipts.
+      this.#executor.coordinator.noteContention(this.#executor.keyRef(batch.key));
+      return await executeBatch(this.#executor, batch, request && identityOf(request));
     } catch (error) {
       return this.#executor.refusalOf(error);
     }

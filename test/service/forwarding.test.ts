@@ -52,6 +52,7 @@ async function node(
   let held: KeyState = { value: undefined, expiryMs: 0 };
   const place = { call: callOver((_type, body) => better!(body)) } as unknown as RemotePeer;
   const coordinator = {
+    noteContention() {},
     hasContendedKeys: better !== undefined,
     forwardingTargetOf: () => place,
     roundTrips: new RoundTrips(),
