@@ -16,13 +16,13 @@ import { messageOf } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import type { NodeStatus } from '../../base/node-status.js';
 import { crashOnAssertion } from '../../ports/fatal-assertion.js';
-import type { Slot } from '../../ring/slot.js';
+import { ALL_SLOTS, type Slot } from '../../ring/slot.js';
 import { ShortageBackoff } from '../../scheduling/shortage-backoff.js';
 import { UNSYNCED_KEY } from '../../storage/keyspace.js';
 import type { Space } from '../../storage/space.js';
 import { requireEpochReached } from '../../wire/epoch.js';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
-import type { RemotePeer } from '../peer.js';
+import { hasSelf, isReplicaOf, type Placement, type RemotePeer } from '../peer.js';
 import { promisesToTransfer } from '../replica/acceptor/promise-transfer.js';
 import type { Parts } from '../replica/local-parts.js';
 import type { Replica } from '../replica/replica.js';
@@ -59,6 +59,7 @@ export class ReplicaRecovery {
   #notBeforeMs = 0;
   /** The id of the cluster whose recovery state is loaded. */
   #loadedFor: string | undefined;
+  #placement: Placement | undefined;
   /** Counts losses during this run, so that a round can detect one that happened while it ran. */
   #losses = 0;
   #isBusy = false;
@@ -77,9 +78,15 @@ export class ReplicaRecovery {
   /** Loads the recovery state. Must run before the node votes on anything. */
   onClusterChange(): void {
     const { clusterId } = this.#options.state.config!;
-    const { engine, name, slotsLost } = this.#options;
+    const { engine, name, slotsLost, coordinator } = this.#options;
+    const before = this.#placement;
+    this.#placement = coordinator.placement;
     // The cluster id changes when a bootstrap node that lost its data rejoins its original cluster.
-    if (this.#loadedFor === clusterId) return;
+    if (this.#loadedFor === clusterId) {
+      const forgotten = forgottenSlots(before!, coordinator.placement);
+      if (forgotten.length > 0) this.#onLoss('everything', forgotten);
+      return;
+    }
     this.#loadedFor = clusterId;
     const lost = slotsLost();
     const hasLostTail = lost.length > 0;
@@ -270,4 +277,15 @@ export class ReplicaRecovery {
       promises: promisesToTransfer(promises, slots),
     };
   }
+}
+
+/**
+ * The slots that this node gains by a move that has already ended. A move waits for its new owners, so the node has lost
+ * the part of its log that held the move, and did not know then that it owned these slots.
+ */
+function forgottenSlots(before: Placement, now: Placement): Slot[] {
+  if (before.epoch === 0) return [];
+  return ALL_SLOTS.filter(
+    (slot) => hasSelf(now.previousOwners(slot) ?? now.owners(slot)) && !isReplicaOf(before, slot),
+  );
 }
