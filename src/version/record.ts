@@ -50,9 +50,12 @@ const FLAG_MARK = 8;
 const FLAG_KEPT_VERSION = 0x40;
 /** The value is a collection, whose first byte is its type (`collections/FORMAT.md`). Written from feature level 6 on. */
 const FLAG_COLLECTION = 0x10;
+/** The record ends with the root of a paged collection, as its value or within an intent. Written from feature level 7 on. */
+const FLAG_ROOT = 0x80;
 /** The flags of the optional sections between the header and the value. */
 const FLAGS_OF_SECTIONS = FLAG_MARK | FLAG_KEPT_VERSION | FLAG_RECEIPTS;
-const FLAGS_KNOWN = FLAG_TOMBSTONE | FLAG_EXPIRY | FLAG_PROVISIONAL | FLAG_COLLECTION | FLAGS_OF_SECTIONS;
+const FLAGS_KNOWN =
+  FLAG_TOMBSTONE | FLAG_EXPIRY | FLAG_PROVISIONAL | FLAG_COLLECTION | FLAG_ROOT | FLAGS_OF_SECTIONS;
 const RECEIPTS_LENGTH_BYTES = 2;
 /** In the node of a mark. No issued version has it. */
 const LASTING_BIT = EXPIRED_BIT;
@@ -63,6 +66,8 @@ const NO_BYTES = new Uint8Array(0);
 export interface TransactionFields {
   /** The value is an intent or, under a system key, a transaction record. It has no expiry. */
   readonly isProvisional?: boolean | undefined;
+  /** The intent ends with the root of the previous value. */
+  readonly endsWithRoot?: boolean | undefined;
   /** Identifies the last transaction that wrote the key. Atomic operations keep it, and a plain write clears it. */
   readonly mark?: Version | undefined;
   /** The version that clients see, if the key is leased, or a transaction locked it and left it unchanged. */
@@ -140,6 +145,17 @@ export function isProvisional(bytes: Uint8Array, start = 0): boolean {
 
 export function holdsCollection(bytes: Uint8Array, start = 0): boolean {
   return (bytes[start + FLAGS_OFFSET]! & FLAG_COLLECTION) !== 0;
+}
+
+export function holdsRoot(bytes: Uint8Array, start = 0): boolean {
+  return (bytes[start + FLAGS_OFFSET]! & FLAG_ROOT) !== 0;
+}
+
+/** A view of the root in a whole record. A root ends with its own length. */
+export function recordRoot(bytes: Uint8Array, start = 0, length = bytes.length): Uint8Array | undefined {
+  if (!holdsRoot(bytes, start)) return undefined;
+  const end = start + length;
+  return bytes.subarray(Math.max(start, end - u32At(bytes, end - 4)), end);
 }
 
 /** Whether any of the {@link TransactionFields} is set. */
@@ -236,7 +252,7 @@ export function copySummary(target: Uint8Array, at: number, bytes: Uint8Array, s
 /** Copies the header as clients receive it: without the CRC and the collection flag, and with any kept version, to `target` at `at`. */
 export function copyClientHeader(target: Uint8Array, at: number, bytes: Uint8Array, start: number): void {
   copyRange(target, at, bytes, start + RECORD_CRC_BYTES, headerBytes(bytes, start) - RECORD_CRC_BYTES);
-  target[at + FLAGS_OFFSET - RECORD_CRC_BYTES]! &= ~(FLAGS_OF_SECTIONS | FLAG_COLLECTION);
+  target[at + FLAGS_OFFSET - RECORD_CRC_BYTES]! &= ~(FLAGS_OF_SECTIONS | FLAG_COLLECTION | FLAG_ROOT);
   const kept = recordKeptVersion(bytes, start);
   if (kept !== undefined) writeVersion(viewOf(target), at, kept);
 }
@@ -257,6 +273,7 @@ export function isRecordShape(bytes: Uint8Array, start = 0, length = bytes.lengt
   if (isProvisional(bytes, start) && (isTombstone(bytes, start) || hasExpiry(bytes, start))) return false;
   if (holdsCollection(bytes, start) && (isTombstone(bytes, start) || isProvisional(bytes, start)))
     return false;
+  if (holdsRoot(bytes, start) && !holdsCollection(bytes, start) && !isProvisional(bytes, start)) return false;
   const time = recordTime(bytes, start);
   return time !== 0 && time <= VERSION_TIME_MAX && recordExpiryMs(bytes, start) <= EXPIRY_MS_MAX;
 }
@@ -313,9 +330,10 @@ function writeTransactionFields(
   bytes: Uint8Array,
   view: DataView,
   start: number,
-  { isProvisional, mark, keptVersion }: TransactionFields,
+  { isProvisional, endsWithRoot, mark, keptVersion }: TransactionFields,
 ): void {
   if (isProvisional === true) bytes[start + FLAGS_OFFSET]! |= FLAG_PROVISIONAL;
+  if (endsWithRoot === true) bytes[start + FLAGS_OFFSET]! |= FLAG_ROOT;
   if (mark !== undefined) {
     writeVersion(view, versionsEnd(bytes, start), mark);
     bytes[start + FLAGS_OFFSET]! |= FLAG_MARK;
@@ -327,8 +345,8 @@ function writeTransactionFields(
 }
 
 /** Call it after {@link writeHeader}. */
-export function flagAsCollection({ bytes, start }: ByteSlice): void {
-  bytes[start + FLAGS_OFFSET]! |= FLAG_COLLECTION;
+export function flagAsCollection({ bytes, start }: ByteSlice, isPaged = false): void {
+  bytes[start + FLAGS_OFFSET]! |= isPaged ? FLAG_COLLECTION | FLAG_ROOT : FLAG_COLLECTION;
 }
 
 /** Gives an otherwise complete record its version and its CRC. */

@@ -21,6 +21,8 @@ export const FORWARDED_TRANSACTIONS_LEVEL = 7;
 export const ORDERED_KEYS_LEVEL = 7;
 /** A renewal may postpone a key's expiry under the same kept version. Older snapshots and watches would miss that. */
 export const LEASES_LEVEL = 7;
+/** A record may hold the root of a collection whose pages are stored beside it. */
+export const PAGES_LEVEL = 7;
 /** The highest level that this version supports. */
 export const FEATURE_LEVEL_MAX = LASTING_MARKS_LEVEL;
 /** The highest number that is valid as a level, in any version. */

@@ -1,0 +1,48 @@
+/** How a paged collection reaches its pages (`src/docs/pages.md`). */
+
+/** A `u64` serial and a `u32` CRC of the page, seeded with the low half of the key's hash, as a Latin-1 string. */
+export type PageName = string;
+export const PAGE_NAME_BYTES = 12;
+
+/** A parent's reference to a page. */
+export interface PageRef {
+  readonly name: PageName;
+  /** The size of this page alone, so that a reader can reserve memory before it loads the page. */
+  readonly length: number;
+  /** 0 for a leaf. */
+  readonly height: number;
+}
+
+/** The bytes never change, so anyone may keep them. */
+export interface NamedPage {
+  readonly name: PageName;
+  readonly bytes: Uint8Array;
+}
+
+/** The pages of one key, as one node sees them. */
+export interface PageSource {
+  /** The stored key, in Latin-1. A page belongs to one key. */
+  readonly keyId: string;
+  /** The size at which pages split. A collection stays flat up to four times as much. */
+  readonly pageBytes: number;
+  /** False below the feature level that has pages. */
+  readonly mayPage: boolean;
+  /** The verified page, or undefined if it must be loaded first. */
+  get(ref: PageRef): Uint8Array | undefined;
+  /** Names a new page. */
+  nameOf(bytes: Uint8Array): PageName;
+}
+
+/**
+ * Voids an evaluation that needs pages which are not in memory. Its caller loads them and evaluates again. This is no
+ * `KvError`, so it is never stored in a receipt or sent to a client.
+ */
+export class PagesMissing {
+  readonly source: PageSource;
+  readonly refs: readonly PageRef[];
+
+  constructor(source: PageSource, refs: readonly PageRef[]) {
+    this.source = source;
+    this.refs = refs;
+  }
+}
