@@ -2,6 +2,7 @@
 import './async-dispose.js';
 import type { BytesLike } from '../base/bytes.js';
 import { definite, KvError } from '../base/errors.js';
+import type { CollectionType } from '../collections/collection.js';
 import type { ChangePlan } from '../membership/changes/change-plan.js';
 import { effectiveReadQuorum, effectiveReplicas, majority } from '../membership/config/cluster-config.js';
 import type { Clock } from '../ports/clock.js';
@@ -37,6 +38,7 @@ import {
   type TransactionOptions,
   type WriteOptions,
 } from './options/options.js';
+import { type CollectionParts, type Parts, PartTransfers, type WritePartsOptions } from './parts.js';
 import type { Transaction } from './recipes/transaction.js';
 import { Transactions } from './recipes/transaction-loop.js';
 import {
@@ -141,6 +143,7 @@ export class KvClient extends MessagingClient {
   readonly #ringWatch: RingWatch;
   readonly #expiryWarning: ExpiryWarning;
   readonly #transactions: Transactions;
+  readonly #transfers: PartTransfers;
   /** Running `setMany` batches, which may be blocked on their sources. */
   readonly #batches = new Set<Batch>();
   readonly #aborts = new AbortWatch<Batch>((batch) => batch.onCancelled('ABORTED'));
@@ -167,6 +170,7 @@ export class KvClient extends MessagingClient {
     this.#ringWatch.attach(this.#dispatcher, this.#pool);
     this.watches.attach(this.#pool, this.#ringWatch);
     this.subscriptions.attach(this.#pool, this.#ringWatch);
+    this.#transfers = new PartTransfers(dispatcher, clock);
     this.#transactions = new Transactions({
       clock,
       random,
@@ -400,6 +404,27 @@ export class KvClient extends MessagingClient {
     return beginBackup(this.#dispatcher);
   }
 
+  /**
+   * Opens one version of a collection of any size; undefined if the key is absent. The caller must close it. `timeoutMs`
+   * applies to each request. For kvcli. Not for applications: it may change between releases.
+   */
+  readParts(key: BytesLike, options: OperationOptions = NONE): Promise<CollectionParts | undefined> {
+    return this.#transfers.read(key, options);
+  }
+
+  /**
+   * Like `setCollection`, for any size. The parts must be sorted, section after section. `timeoutMs` applies to each
+   * request. For kvcli. Not for applications: it may change between releases.
+   */
+  writeParts(
+    key: BytesLike,
+    type: CollectionType,
+    parts: Parts,
+    options: WritePartsOptions = NONE,
+  ): Promise<Version | null> {
+    return this.#transfers.write(key, type, parts, options);
+  }
+
   /** Returns the replicas of a key in preference order. */
   owners(key: BytesLike, options: OperationOptions = NONE): Promise<OwnersView> {
     return this.#run(() => {
@@ -418,6 +443,7 @@ export class KvClient extends MessagingClient {
   close(): Promise<void> {
     this.stopRenewals();
     for (const batch of this.#batches) batch.onCancelled('CLOSED');
+    this.#transfers.close();
     this.watches.close();
     this.subscriptions.close();
     this.#closing ??= new Promise<void>((resolve) => this.#dispatcher.drain(resolve)).then(() => {

@@ -37,6 +37,7 @@ export const EVAL = 0x32;
 /** Publishes a message. PUBLISH is the peer RPC that forwards it. */
 export const POST = 0x33;
 export const SUBSCRIBE = 0x34;
+export const PARTS = 0x35;
 
 // Replies to clients. RESULT is also the reply to a peer RPC.
 export const VALUE = 0x20;
@@ -148,6 +149,7 @@ const NAMES: Record<number, string> = {
   [EVAL]: 'EVAL',
   [POST]: 'POST',
   [SUBSCRIBE]: 'SUBSCRIBE',
+  [PARTS]: 'PARTS',
   [MESSAGE]: 'MESSAGE',
   [FORM]: 'FORM',
   [FREEZE]: 'FREEZE',

@@ -60,19 +60,21 @@ export function setCollectionRequest(
   target: AtomicTarget & { readonly options: SetCollectionOptions },
   encoded: Uint8Array,
 ): Request {
-  checkNames(target.options, 'setCollection');
-  const given = target.options.if;
+  const fields = collectionOptionFields(target.options);
+  const value = valueBytes(encoded, keyBytes(target.key));
+  return atomicRequest(target, { op: 'setCollection', value, ...fields }, readStored);
+}
+
+export function collectionOptionFields(options: SetCollectionOptions): Body {
+  checkNames(options, 'setCollection');
+  const given = options.if;
   if (typeof given === 'string' && given !== 'absent' && given !== 'present')
     throw definite(
       'BAD_REQUEST',
       `if must be "absent", "present" or a version, not ${JSON.stringify(given)}`,
     );
   const condition = given === undefined ? 'always' : typeof given === 'string' ? given : conditionOf(given);
-  return atomicRequest(
-    target,
-    { op: 'setCollection', ...storeFields(target, encoded, condition) },
-    readStored,
-  );
+  return optionFields(options, condition);
 }
 
 export function setLeasedRequest(
@@ -96,11 +98,15 @@ function storeFields(
   value: BytesLike,
   condition: Condition,
 ): Body {
+  return { value: valueBytes(value, keyBytes(key)), ...optionFields(options, condition) };
+}
+
+function optionFields(options: ReplaceOptions, condition: Condition): Body {
   const keepExpiry = flagOf(options.keepExpiry, 'keepExpiry');
   const expiry = expiryFields(options);
   if (keepExpiry === true && expiry !== undefined) throw definite('BAD_REQUEST', CONFLICTING_EXPIRY);
   const kept = keepExpiry === true ? { keepExpiry } : {};
-  return { value: valueBytes(value, keyBytes(key)), ...conditionFields(condition), ...expiry, ...kept };
+  return { ...conditionFields(condition), ...expiry, ...kept };
 }
 
 export function removeRequest(

@@ -15,6 +15,7 @@ import {
   GET,
   LIST,
   OWNERS,
+  PARTS,
   SCAN,
   SET,
   TRANSACT,
@@ -34,8 +35,10 @@ export function enterDatabase(request: Request, db: number): KvError | undefined
     case DELETE:
     case CHANGE:
     case OWNERS:
-      request.key = storedKey(db, request.key);
-      return noteKey(request, request.key);
+      return enterKey(request, db);
+    case PARTS:
+      // Only the first step of a transfer has a key.
+      return request.pinned === undefined ? enterKey(request, db) : undefined;
     case TRANSACT:
       return enterBody(request, db, storedTransaction);
     case EVAL:
@@ -52,6 +55,11 @@ export function enterDatabase(request: Request, db: number): KvError | undefined
     default:
       return undefined;
   }
+}
+
+function enterKey(request: Request, db: number): KvError | undefined {
+  request.key = storedKey(db, request.key);
+  return noteKey(request, request.key);
 }
 
 function noteKey(request: Request, key: Uint8Array): KvError | undefined {

@@ -2,7 +2,17 @@
 import { showStoredKey } from '../../base/databases.js';
 import { definite, indefinite, KvError, messageOf } from '../../base/errors.js';
 import { type Body, stringField } from '../../wire/body.js';
-import { CHANGE, COMMAND, EVAL, LIST, POST, RING, TRANSACT, typeName } from '../../wire/message-type.js';
+import {
+  CHANGE,
+  COMMAND,
+  EVAL,
+  LIST,
+  PARTS,
+  POST,
+  RING,
+  TRANSACT,
+  typeName,
+} from '../../wire/message-type.js';
 import type { Request } from './request.js';
 import { knownCode } from './retry.js';
 
@@ -58,6 +68,7 @@ export function replyError(body: Body | undefined, request: Request, node: strin
 
 /** What a node lacks, if its error shows that it is older than this library. */
 function missingFeature({ type, body }: Request, { code, message }: KvError): string | undefined {
+  if (type === PARTS && code === 'UNKNOWN_TYPE') return 'large collections';
   if (type === LIST && code === 'UNKNOWN_TYPE') return 'ordered listings';
   if (type === TRANSACT && code === 'UNKNOWN_TYPE') return 'transactions';
   if (type === EVAL && code === 'UNKNOWN_TYPE') return 'scripts for this library';

@@ -16,6 +16,7 @@ import {
   COMMAND,
   DELETE,
   EVAL,
+  PARTS,
   POST,
   RESTORE,
   SET,
@@ -64,6 +65,7 @@ const WRITES: readonly number[] = [
   COMMAND,
   EVAL,
   POST,
+  PARTS,
 ];
 
 export class Request {
@@ -88,7 +90,7 @@ export class Request {
   body: Body | undefined = undefined;
   /** TRANSACT and commands: the size of the body, which counts towards the in-flight byte limit. */
   bodyBytes = 0;
-  /** TRANSACT, COMMAND, EVAL: it writes nothing. */
+  /** TRANSACT, COMMAND, EVAL, PARTS: it writes nothing. */
   isReadOnly = false;
   /** The newest feature that it uses. It must not reach a node without it, which would misread it. */
   feature: NodeFeature | undefined = undefined;

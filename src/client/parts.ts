@@ -1,0 +1,185 @@
+/**
+ * Downloads and uploads collections of any size, part by part (`collections/parts.ts`). The state of a transfer is on the
+ * node that began it, so all its requests go there, and it fails if that node does.
+ */
+import type { BytesLike } from '../base/bytes.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
+import type { CollectionType } from '../collections/collection.js';
+import type { Clock, Timer } from '../ports/clock.js';
+import type { Version } from '../version/version.js';
+import { PARTS } from '../wire/message-type.js';
+import {
+  COMMIT_REPLY,
+  CREATE_REPLY,
+  OPEN_REPLY,
+  type PartsBody,
+  READ_REPLY,
+  type RestorePosition,
+  SEAL_REPLY,
+  TRANSFER_LEASE_MS,
+} from '../wire/parts-messages.js';
+import { empty, parse, type Schema } from '../wire/schema.js';
+import type { Dispatcher } from './dispatcher.js';
+import { checkNames } from './options/option-names.js';
+import type { OperationOptions, SetCollectionOptions } from './options/options.js';
+import { collectionOptionFields } from './requests/atomic-requests.js';
+import { bodyRequest, keyBytes } from './requests/operations.js';
+import { readResult } from './requests/replies.js';
+import type { ClientNode } from './transport/client-node.js';
+import type { Request } from './transport/request.js';
+
+/** One version of a collection, which later writes do not change. */
+export interface CollectionParts {
+  readonly type: CollectionType;
+  /** The number of elements. */
+  readonly size: number;
+  /** The size that counts towards the limit on a collection. */
+  readonly bytes: number;
+  readonly version: Version;
+  /** Milliseconds since 1970; null if the key does not expire. */
+  readonly expiresAt: number | null;
+  /** Sections count from 0, and may be read repeatedly and in any order. */
+  parts(section: number): AsyncIterable<Uint8Array>;
+  /** Releases the version. Never rejects. */
+  close(): Promise<void>;
+}
+
+export type Parts = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+
+export interface WritePartsOptions extends SetCollectionOptions {
+  /** Makes the upload a write of `kvcli restore`. */
+  readonly restore?: RestorePosition;
+}
+
+interface Transfer {
+  readonly id: string;
+  readonly node: ClientNode;
+  readonly options: OperationOptions;
+}
+
+const KEEP_INTERVAL_MS = TRANSFER_LEASE_MS / 4;
+const NOTICE = { timeoutMs: 2000 };
+
+export class PartTransfers {
+  readonly #dispatcher: Dispatcher;
+  readonly #clock: Clock;
+  readonly #renewals = new Map<Transfer, Timer>();
+  #isClosed = false;
+
+  constructor(dispatcher: Dispatcher, clock: Clock) {
+    this.#dispatcher = dispatcher;
+    this.#clock = clock;
+  }
+
+  async read(key: BytesLike, options: OperationOptions): Promise<CollectionParts | undefined> {
+    checkNames(options, 'ask');
+    const [{ found }, node] = await this.#send({ step: 'open' }, OPEN_REPLY, { key: keyBytes(key), options });
+    if (found === null) return undefined;
+    const { type, size, bytes, version, expiry } = found;
+    const transfer = { id: found.transfer, node, options };
+    this.#keep(transfer);
+    return {
+      type,
+      size,
+      bytes,
+      version: { time: version[0], node: version[1] },
+      expiresAt: expiry || null,
+      parts: (section) => this.#parts(transfer, section),
+      close: () => this.#end(transfer),
+    };
+  }
+
+  async write(
+    key: BytesLike,
+    type: CollectionType,
+    parts: Parts,
+    { restore, ...options }: WritePartsOptions,
+  ): Promise<Version | null> {
+    const fields = collectionOptionFields(options);
+    const target = { key: keyBytes(key), options };
+    const [{ transfer: id }, node] = await this.#send(
+      { step: 'create', type, restore },
+      CREATE_REPLY,
+      target,
+    );
+    const transfer = { id, node, options };
+    this.#keep(transfer);
+    try {
+      let index = 0;
+      for await (const part of parts)
+        await this.#send({ step: 'add', transfer: id, index: index++, part }, empty, transfer);
+      for (let sealed = false; !sealed; )
+        [{ sealed }] = await this.#send({ step: 'seal', transfer: id }, SEAL_REPLY, transfer);
+      const [{ version }] = await this.#send(
+        { step: 'commit', transfer: id, options: fields },
+        COMMIT_REPLY,
+        transfer,
+      );
+      return version && { time: version[0], node: version[1] };
+    } finally {
+      await this.#end(transfer);
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const transfer of this.#renewals.keys()) void this.#end(transfer);
+  }
+
+  async *#parts(transfer: Transfer, section: number): AsyncGenerator<Uint8Array> {
+    for (let rank = 0; ; ) {
+      const [{ part, next }] = await this.#send(
+        { step: 'read', transfer: transfer.id, section, rank },
+        READ_REPLY,
+        transfer,
+      );
+      if (part !== undefined) yield part;
+      if (next === null) return;
+      rank = next;
+    }
+  }
+
+  /** The caller may take any time between two parts. */
+  #keep(transfer: Transfer): void {
+    if (this.#isClosed) return;
+    const timer = this.#clock.setTimer(KEEP_INTERVAL_MS, () => {
+      void this.#notify('keep', transfer);
+      this.#keep(transfer);
+    });
+    this.#renewals.set(transfer, timer);
+  }
+
+  async #end(transfer: Transfer): Promise<void> {
+    const timer = this.#renewals.get(transfer);
+    if (timer === undefined) return;
+    this.#clock.clearTimer(timer);
+    this.#renewals.delete(transfer);
+    await this.#notify('close', transfer);
+  }
+
+  /** If notices are lost, the lease ends, and the next step reports that. */
+  #notify(step: 'keep' | 'close', { id, node }: Transfer): Promise<unknown> {
+    return this.#send({ step, transfer: id }, empty, { node, options: NOTICE }).catch(() => {});
+  }
+
+  /** Resolves with the reply and the node that sent it. */
+  #send<T>(
+    body: PartsBody,
+    schema: Schema<T>,
+    { key, node, options }: { key?: Uint8Array; node?: ClientNode; options: OperationOptions },
+  ): Promise<[T, ClientNode]> {
+    const readReply: Request['readReply'] = (frame) => {
+      const reply = parse(schema, readResult(frame));
+      return reply && [reply, request.connection!.node];
+    };
+    const request: Request = bodyRequest(
+      { type: PARTS, ...(key && { key }), body, readReply },
+      options,
+      REQUEST_TIMEOUT_MS_MAX,
+    );
+    request.pinned = node;
+    request.isReadOnly = body.step !== 'commit';
+    if (body.step === 'add') request.bodyBytes = body.part.length;
+    return this.#dispatcher.run(request) as Promise<[T, ClientNode]>;
+  }
+}
