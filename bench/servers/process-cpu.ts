@@ -1,4 +1,4 @@
-/** Reads CPU time from `/proc`, because a paused node returns no status and a killed one loses its counters. */
+/** Reads CPU time and output from `/proc`, because a paused node returns no status and a killed one loses its counters. */
 import { readdirSync, readFileSync } from 'node:fs';
 
 /** USER_HZ is 100, whatever the kernel's own tick rate. */
@@ -60,6 +60,17 @@ export function preciseGroupCpuUs(pids: readonly number[]): number | undefined {
     sum += (threadsCpuUs(pid) || ticks.own * US_PER_TICK) + ticks.exitedChildren * US_PER_TICK;
   }
   return sum;
+}
+
+/** The bytes that these processes have written to files and sockets; undefined if the kernel does not count them. */
+export function groupWrittenBytes(pids: readonly number[]): number | undefined {
+  try {
+    const bytesOf = (pid: number) =>
+      Number(/^wchar: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'latin1'))![1]);
+    return pids.reduce((sum, pid) => sum + bytesOf(pid), 0);
+  } catch {
+    return undefined;
+  }
 }
 
 /** 0 without scheduler statistics. The first field of `schedstat` is the time on a CPU, in nanoseconds. */

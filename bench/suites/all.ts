@@ -21,7 +21,7 @@ export const PAGE_COMMANDS: Readonly<Record<string, string>> = {
   regions: 'regions',
   listing: 'listing',
   tls: `compare tls ${TURNS}`,
-  collections: 'collections --duration 0.5',
+  collections: 'collections --nodes 5 --duration 0.5 --sustain 30',
   watch: 'watch',
   heavy: 'heavy',
   scale: 'scale --minutes 5',
@@ -32,7 +32,7 @@ export const allSuite = defineSuite({
   summary: 'every figure of bench/README.md',
   about: `
 Runs the commands below one after another, and prints each report as soon as it is ready. A command that
-fails does not stop the others. On two cores, scale takes about 25 minutes, and the rest 16.
+fails does not stop the others. On two cores, scale takes about 25 minutes, and the rest 20.
 Requires redis-server and etcd on the PATH.`,
   epilogue: ['', 'Commands:', ...Object.entries(PAGE_COMMANDS).map(([name, line]) => helpLine(name, line))],
   options: {

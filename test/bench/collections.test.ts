@@ -10,30 +10,52 @@ t.test('a node gives the replies that each workload expects', async (t) => {
   const client = await RespClient.connect(cluster, 'a');
   await cluster.eventually(async () => (await client.run('SADD', 'probe', 'x')) === ':1');
   const size = 3;
-  for (const { type, add, element, read, write } of WORKLOADS) {
+  for (const { type, add, element, read, otherReads, write } of WORKLOADS) {
     await client.run(add, type, ...[0, 1, 2].flatMap(element));
     const writes = Array.from({ length: 10 }, (_, turn) => write(type, turn % size, turn, size));
-    for (const { args, expected } of [read(type, 2), ...writes])
-      t.equal((await client.run(...args)).replace(/^:|"/g, ''), expected, args.join(' '));
+    for (const { args, expected } of [
+      read(type, 2),
+      ...otherReads.map((other) => other(type, 1, size)),
+      ...writes,
+    ])
+      t.equal(
+        (await client.run(...args)).replace(/^:|["[\]]/g, '').replace(/,? /g, ','),
+        expected,
+        args.join(' '),
+      );
   }
 });
 
-t.test('the report has a row for the write and the read of each collection', async (t) => {
-  const costs = (us: number) => ({
-    sequential: { latencyUs: us, cpuUs: 2 * us },
-    pipelined: { latencyUs: 3 * us, cpuUs: null },
+t.test('the report relates the largest size to the smallest', async (t) => {
+  const cost = (us: number) => ({ latencyUs: us, cpuUs: 2 * us, writtenBytes: null });
+  const costs = (command: string, us: number) => ({ command, sequential: cost(us), pipelined: cost(3 * us) });
+  const hash = (elements: number, us: number) => ({
+    type: 'hash' as const,
+    elements,
+    bytes: 34 * elements,
+    read: costs('HGET', 100),
+    otherReads: [],
+    write: costs('HSET', us),
   });
   const text = reportOf(collectionsSuite, {
-    collections: [{ type: 'hash', elements: 1000, bytes: 34_000, write: costs(1000), read: costs(100) }],
-    appends: { ...costs(5000), transaction: { latencyUs: 60_000, cpuUs: 700 } },
+    collections: [hash(10, 1000), hash(1000, 1500)],
+    nonReplica: [],
+    redis: [hash(10, 200), hash(1000, 200)],
+    hashLoads: [{ store: 'Quoral', load: 'fill', perSecond: 30_000, ...cost(1000) }],
+    appends: { ...costs('APPEND', 5000), transaction: cost(60_000) },
   });
-  t.matchStrict(text, /\nwrite .*\nhash +1,000 +34,000 +1\.00 ms +2\.00 ms +3\.00 ms +unknown\n/);
-  t.matchStrict(text, /\npoint read .*\nhash +1,000 +34,000 +0\.100 ms /);
-  t.matchStrict(text, /\n100 pipelined +15\.00 ms .*\n100 in MULTI +60\.00 ms +0\.700 ms\n/);
+  t.matchStrict(
+    text,
+    /\nQuoral through a replica: latency +10 +1,000 +ratio\nHGET .* 1\.0\nHSET +1\.00 ms +1\.50 ms +1\.5\n/,
+  );
+  t.matchStrict(text, /\nRedis: latency .*\n.*\nHSET +0\.200 ms /);
+  t.notMatch(text, /non-replica/);
+  t.matchStrict(text, /\nQuoral: fill +30,000 /);
+  t.matchStrict(text, /\n100 pipelined +15\.00 ms .*\n100 in MULTI +60\.00 ms /);
 });
 
 t.test('invalid sizes are refused', async (t) => {
-  for (const sizes of ['', '0', '10,x', '1.5', '1000000'])
+  for (const sizes of ['', '0', '10,x', '1.5', '5000001'])
     t.throws(() => valuesOf(collectionsSuite, ['--sizes', sizes]), {
       code: 'BAD_REQUEST',
       message: /--sizes/,
