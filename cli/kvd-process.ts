@@ -24,7 +24,17 @@ const FLUSH_TIMEOUT_MS = 500;
 
 /** Loaded lazily: neither `--help` nor the parent process of `kvd dev` needs the storage engines. */
 const serve: Serve = async (options) =>
-  (await import('../src/server/index.js')).serve({ ...options, consoleFolder: CONSOLE_FOLDER });
+  (await import('../src/server/index.js')).serve({
+    ...options,
+    consoleFolder: CONSOLE_FOLDER,
+    pageBytes: testPageBytes(),
+  });
+
+/** Tests shrink the pages, so that a few elements make a deep tree. */
+function testPageBytes(): number | undefined {
+  const bytes = Number(process.env.QUORAL_TEST_PAGE_BYTES);
+  return Number.isInteger(bytes) && bytes >= 16 && bytes <= 2048 ? bytes : undefined;
+}
 
 function queries(access: Access): DevQueries {
   const open = async (addresses: readonly string[]) => {

@@ -23,7 +23,7 @@ const FAMILIES: readonly RegExp[] = [
   // Set by `kvcli lock` for its command.
   /^QUORAL_LOCK_TOKEN$/,
   // The test suite.
-  /^QUORAL_(TESTS|COSTS|PLANTED|SCREENSHOTS|CLIENT_TOOLS|CLIENTS_AGAINST|(DIFFERENTIAL|FUZZ)_\w+|(\w+_)?(SEEDS?|KILLS))$/,
+  /^QUORAL_(TESTS|TEST_PAGE_BYTES|COSTS|PLANTED|SCREENSHOTS|CLIENT_TOOLS|CLIENTS_AGAINST|(DIFFERENTIAL|FUZZ)_\w+|(\w+_)?(SEEDS?|KILLS))$/,
   // Kubernetes, for each service whose name starts with "quoral". It also sets NAME_PORT to a URL.
   /_SERVICE_(HOST|PORT)(_|$)|_PORT_\d+_(TCP|UDP|SCTP)(_|$)/,
 ];

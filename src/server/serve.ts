@@ -34,7 +34,8 @@ import { openTls } from './open-tls.js';
 import { type HttpSettings, httpAddressOf, serveHttp } from './serve-http.js';
 
 /** The user's options, and what only the calling program knows about its installation. */
-export type ServeOptions = ServerOptions & Pick<HttpSettings, 'consoleFolder'>;
+export type ServeOptions = ServerOptions &
+  Pick<HttpSettings, 'consoleFolder'> & { readonly pageBytes?: number | undefined };
 
 export interface RunningServer {
   readonly name: string;
