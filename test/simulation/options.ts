@@ -135,6 +135,11 @@ export function replicasMax({ replicas, changeEveryMs }: SimulationOptions): num
   return changeEveryMs === 0 ? replicas : replicas + REPLICAS_ADDED_MAX;
 }
 
+/** The longest round trip between two healthy nodes. */
+export function roundTripMs({ delayMs, latencyMs }: SimulationOptions): number {
+  return latencyMs ?? 2 * delayMs[1];
+}
+
 /** The options of a seed. Draws come in a fixed order, given or not. */
 export function drawOptions(seed: number, given: GivenOptions = {}): SimulationOptions {
   const random = new SeededRandom(seed ^ 0x51d);

@@ -30,7 +30,13 @@ import { flipIndexBits, upgradeNodes } from './listings/index-faults.js';
 import { IndexWatch } from './listings/index-watch.js';
 import { FINAL_QUERIES, ListingWorkload, orderedOptionsOf } from './listings/workload.js';
 import { Operator } from './operator.js';
-import { drawOptions, type GivenOptions, replicasMax, type SimulationOptions } from './options.js';
+import {
+  drawOptions,
+  type GivenOptions,
+  replicasMax,
+  roundTripMs,
+  type SimulationOptions,
+} from './options.js';
 import { findProvisional, provisionalKeys } from './transactions/at-rest.js';
 import { TransactionWorkload } from './transactions/workload.js';
 import { type LineSink, MessageWatch, Transcript } from './transcript.js';
@@ -119,7 +125,7 @@ class Simulation {
   readonly #endMs: number;
   #nemesis: Nemesis | undefined;
   #healedAt = 0;
-  /** Across regions, it grows by the time that the final transactions take, up to their allowance. */
+  /** It grows by the time that the final transactions take, up to their allowance. */
   #recoveryMs = RECOVERY_MS;
   #convergedMs: number | undefined;
 
@@ -238,7 +244,7 @@ class Simulation {
     const settled = [await this.#settle('after the faults')];
     if (transactions !== undefined) {
       const startMs = this.#now;
-      const allowanceMs = transactions.finalRoundTrips * (this.#options.latencyMs ?? 0);
+      const allowanceMs = transactions.finalRoundTrips * roundTripMs(this.#options);
       this.#recoveryMs = RECOVERY_MS + allowanceMs;
       await cluster.until(
         transactions.useEverywhere((problem) => this.#isTooLate(problem)),
