@@ -1,93 +1,176 @@
 /**
- * A hash, set, sorted set or list, as an immutable value. `FORMAT.md` describes its encoding:
+ * A hash, set, sorted set or list, as an immutable value. It is *flat*, with all its entries in one encoding, or *paged*: a tree
+ * whose root refers to separately stored pages. `FORMAT.md` describes both.
  *
- *     u8 type · section …        section: u32 page count · (u8 entries · u32 bytes) … · page …
- *
- * A collection converts between its encoding and its sections only on demand. Reading a field decodes the directory and
- * one page, and a series of edits is encoded once, at the end.
+ * A collection is decoded only on demand, and a series of edits is encoded once, at the end.
  */
-import { setU32At, u32At } from '../base/bytes.js';
+import { assert, definite, requireKvError } from '../base/errors.js';
+import { TRANSACTION_BYTES_MAX, VALUE_BYTES_MAX } from '../base/limits.js';
 import { spend } from '../base/work-meter.js';
-import type { Section } from './entries.js';
-import { malformed, PAGE_ENTRIES_MAX, type Page, StoredPage, type Width } from './page.js';
+import { Entries, type Section } from './entries.js';
+import {
+  directoryBytes,
+  flatLength,
+  flatLengthMax,
+  readSections,
+  runOfSection,
+  sectionOfRun,
+  writeSections,
+} from './flat.js';
+import type { SectionEditor } from './section-editor.js';
+import { plain } from './strings.js';
+import type { NamedPage, PageSource } from './tree/page-source.js';
+import { isTreeEncoding, lengthOfTree } from './tree/root.js';
+import { Tree } from './tree/tree.js';
+import type { TreeEntries } from './tree/tree-entries.js';
+import {
+  type CollectionType,
+  collectionTypeOf,
+  shapesOf,
+  VALUE_TYPES,
+  type ValueType,
+  WIDTHS,
+} from './types.js';
 
-/** As Redis's TYPE names them. The index is the type's code in the encoding. */
-export const VALUE_TYPES = ['string', 'hash', 'set', 'zset', 'list'] as const;
-export type ValueType = (typeof VALUE_TYPES)[number];
-export type CollectionType = Exclude<ValueType, 'string'>;
+export { type CollectionType, VALUE_TYPES, type ValueType, WIDTHS };
 
 /** What a key holds. Both kinds have a `length` in bytes. */
 export type Value = Uint8Array | Collection;
 
-/** The width of the entries in each section. `editors.ts` gives their meaning. */
-export const WIDTHS: Readonly<Record<CollectionType, readonly Width[]>> = {
-  hash: [2],
-  set: [1],
-  zset: [2, 1],
-  list: [1],
-};
-
-const TYPE_BYTES = 1;
-const PAGE_COUNT_BYTES = 4;
-const DIRECTORY_ENTRY_BYTES = 5;
+/** A larger collection becomes a tree. It becomes flat again only at half the size, so that it does not alternate. */
+const FLAT_PAGES_MAX = 4;
+const NO_PAGES: readonly NamedPage[] = [];
 
 export class Collection {
-  /** The size of the encoding. */
+  /** The size of the flat encoding. For a tree, a close upper bound. */
   readonly length: number;
+  readonly isPaged: boolean;
   readonly #code: number;
   #encoded: Uint8Array | undefined;
   #sections: readonly Section[] | undefined;
+  #decodedTree: Tree | undefined;
 
-  private constructor(code: number, length: number) {
+  private constructor(code: number, length: number, isPaged: boolean) {
     this.#code = code;
     this.length = length;
+    this.isPaged = isPaged;
   }
 
-  /** Refers to `bytes`, and checks nothing yet. Use `parseCollection` for bytes from a client. */
+  /**
+   * Refers to `bytes`, and checks nothing yet. Use `parseCollection` for bytes from a client.
+   * @param bytes the result of {@link encode}, {@link recordValue} or {@link pack}. A tree must be bound before it is read.
+   */
   static decode(bytes: Uint8Array): Collection {
-    const collection = new Collection(bytes[0] ?? 0, bytes.length);
+    const isPaged = isTreeEncoding(bytes);
+    const collection = new Collection(bytes[0] ?? 0, isPaged ? lengthOfTree(bytes) : bytes.length, isPaged);
     collection.#encoded = bytes;
     return collection;
   }
 
   static of(type: CollectionType, sections: readonly Section[]): Collection {
-    let length = TYPE_BYTES;
-    for (const { pages, bytes } of sections)
-      length += PAGE_COUNT_BYTES + pages.length * DIRECTORY_ENTRY_BYTES + bytes;
-    const collection = new Collection(VALUE_TYPES.indexOf(type), length);
+    const collection = new Collection(VALUE_TYPES.indexOf(type), flatLength(sections), false);
     collection.#sections = sections;
     return collection;
   }
 
   /** @throws KvError if the encoding is malformed, as do all members below. */
   get type(): CollectionType {
-    const type = VALUE_TYPES[this.#code];
-    if (type === undefined || type === 'string') throw malformed(`unknown type ${this.#code}`);
-    return type;
+    return collectionTypeOf(this.#code);
   }
 
   /** The number of elements. */
   get size(): number {
-    return this.sections[0]!.count;
+    return (this.isPaged ? this.#tree().tops : this.sections)[0]!.count;
   }
 
+  /** Those of a flat collection. */
   get sections(): readonly Section[] {
-    this.#sections ??= readSections(this.#encoded!, WIDTHS[this.type]);
+    if (this.#sections === undefined) {
+      assert(!this.isPaged, 'only a flat collection has flat sections');
+      this.#sections = readSections(this.#encoded!, WIDTHS[this.type]);
+      for (const { pages } of this.#sections) spend(directoryBytes(pages.length));
+    }
     return this.#sections;
   }
 
-  /** The caller must not change the result. */
+  /** After {@link store}: the pages that the decoded root lacked, children first. They include those that came packed. */
+  get freshPages(): readonly NamedPage[] {
+    return this.isPaged ? this.#tree().freshPages : NO_PAGES;
+  }
+
+  /** About how many bytes a write of this value must send. */
+  get freshBytes(): number {
+    return this.isPaged ? this.#tree().freshBytes : this.length;
+  }
+
+  open(section: number): SectionEditor {
+    if (this.isPaged) return this.#tree().open(section);
+    return new Entries(this.sections[section]!, WIDTHS[this.type][section]!);
+  }
+
+  /** The current contents of the editors that {@link open} has returned, one for each section. @throws PagesMissing */
+  withEdits(editors: readonly SectionEditor[]): Collection {
+    if (!this.isPaged)
+      return Collection.of(
+        this.type,
+        (editors as Entries[]).map((entries) => entries.seal()),
+      );
+    const tree = this.#tree().withTops((editors as TreeEntries[]).map((entries) => entries.seal()));
+    const edited = this.#withTree(tree, flatLengthMax(tree.tops));
+    return 2 * edited.length <= FLAT_PAGES_MAX * (tree.source?.pageBytes ?? 0) ? edited.#flatten() : edited;
+  }
+
+  /** The same contents, with pages read from `source`. */
+  bind(source: PageSource): Collection {
+    return this.isPaged && this.#tree().source !== source ? this.#withTree(this.#tree().bind(source)) : this;
+  }
+
+  /**
+   * The value to write under the key of `source`. Keys share no pages, so the tree of another key is copied.
+   * @throws PagesMissing, or KvError `TOO_LARGE`
+   */
+  adopt(source: PageSource): Collection {
+    if (!this.isPaged || this.#tree().belongsTo(source)) return this;
+    return this.#flattenWithin(TRANSACTION_BYTES_MAX, 'renamed, copied or moved');
+  }
+
+  /** The form to write: a large collection is a tree, and all its pages have names. It reads no page, and never throws. */
+  store(source: PageSource): Collection {
+    if (!this.isPaged && (this.length <= FLAT_PAGES_MAX * source.pageBytes || !source.mayPage)) return this;
+    try {
+      const tree = this.isPaged ? this.#tree().bind(source).store() : this.#buildTree(source);
+      return tree === this.#decodedTree ? this : this.#withTree(tree, lengthOfTree(tree.root));
+    } catch (error) {
+      // A malformed value stays as it is, and fails its readers.
+      requireKvError(error);
+      return this;
+    }
+  }
+
+  /** After {@link store} or {@link decode}: the root, or the flat encoding. */
+  recordValue(): Uint8Array {
+    return this.isPaged ? this.#tree().root : this.encode();
+  }
+
+  /** {@link recordValue} together with {@link freshPages}. */
+  pack(): Uint8Array {
+    return this.isPaged ? this.#tree().pack() : this.encode();
+  }
+
+  /** The flat encoding, which the caller must not change. @throws for a tree, PagesMissing or KvError `TOO_LARGE` */
   encode(): Uint8Array {
+    if (this.isPaged) return this.#flattenWithin(VALUE_BYTES_MAX, 'read at once').encode();
     if (this.#encoded === undefined) {
       const target = Buffer.allocUnsafe(this.length);
       writeSections(target, this.#code, this.sections);
-      this.#encoded = new Uint8Array(target.buffer, target.byteOffset, this.length);
+      this.#encoded = plain(target);
     }
     return this.#encoded;
   }
 
-  /** Writes the encoding to `target`, without an intermediate copy. */
+  /** Writes a flat collection to `target`, without an intermediate copy. */
   encodeTo(target: Uint8Array, at: number): void {
+    assert(!this.isPaged, 'only a flat collection is encoded in place');
     if (this.#encoded !== undefined) target.set(this.#encoded, at);
     else
       writeSections(
@@ -96,6 +179,51 @@ export class Collection {
         this.sections,
       );
   }
+
+  /** It does not refer to the bytes that were decoded. A tree keeps its source and shares its pages. */
+  copy(): Collection {
+    return this.isPaged ? this.#withTree(this.#tree()) : Collection.decode(new Uint8Array(this.encode()));
+  }
+
+  #tree(): Tree {
+    this.#decodedTree ??= Tree.decode(this.#encoded!, shapesOf(this.type));
+    return this.#decodedTree;
+  }
+
+  #withTree(tree: Tree, length = this.length): Collection {
+    const collection = new Collection(this.#code, length, true);
+    collection.#decodedTree = tree;
+    return collection;
+  }
+
+  /** Bypasses {@link sections}, which could exhaust the work meter. */
+  #buildTree(source: PageSource): Tree {
+    const sections = this.#sections ?? readSections(this.#encoded!, WIDTHS[this.type]);
+    return Tree.build({ code: this.#code, shapes: shapesOf(this.type), source }, sections.map(runOfSection));
+  }
+
+  #flatten(): Collection {
+    const sections = WIDTHS[this.type].map((width, i) => sectionOfRun(this.#tree().open(i).run(), width));
+    return Collection.of(this.type, sections);
+  }
+
+  #flattenWithin(bytesMax: number, action: string): Collection {
+    const entryBytes = this.#tree().tops.reduce((sum, { bytes }) => sum + bytes, 0);
+    const flat = entryBytes < bytesMax ? this.#flatten() : undefined;
+    if (flat !== undefined && flat.length <= bytesMax) return flat;
+    throw definite(
+      'TOO_LARGE',
+      `the ${this.type} has ${this.length} bytes, and at most ${bytesMax} can be ${action}`,
+    );
+  }
+}
+
+export function isPaged(value: Value | undefined): value is Collection & { readonly isPaged: true } {
+  return isCollection(value) && value.isPaged;
+}
+
+export function bindValue<V extends Value | undefined>(value: V, source: PageSource): V | Collection {
+  return isCollection(value) ? value.bind(source) : value;
 }
 
 export function isCollection(value: Value | undefined): value is Collection {
@@ -116,9 +244,9 @@ export function decodeValue(bytes: Uint8Array, holdsCollection: boolean): Value 
   return holdsCollection ? Collection.decode(bytes) : bytes;
 }
 
-/** A value that shares no memory with the original. */
+/** A value that stays valid when the original's bytes are reused. */
 export function copyValue(value: Value): Value {
-  return decodeValue(new Uint8Array(encodeValue(value)), isCollection(value));
+  return isCollection(value) ? value.copy() : new Uint8Array(value);
 }
 
 /** A stand-in of which only the type may be read. */
@@ -126,45 +254,4 @@ export function withoutContents(value: Value): Value {
   return isCollection(value)
     ? Collection.decode(Uint8Array.of(VALUE_TYPES.indexOf(value.type)))
     : new Uint8Array(0);
-}
-
-function readSections(bytes: Uint8Array, widths: readonly Width[]): Section[] {
-  let at = TYPE_BYTES;
-  const sections = widths.map((width): Section => {
-    let entryAt = at + PAGE_COUNT_BYTES;
-    const first = entryAt + u32At(bytes, at) * DIRECTORY_ENTRY_BYTES;
-    if (entryAt > bytes.length || first > bytes.length) throw malformed('a directory is incomplete');
-    spend(first - entryAt);
-    const pages: Page[] = [];
-    let count = 0;
-    for (at = first; entryAt < first; entryAt += DIRECTORY_ENTRY_BYTES) {
-      const entries = bytes[entryAt]!;
-      const size = u32At(bytes, entryAt + 1);
-      if (entries === 0 || entries > PAGE_ENTRIES_MAX || size < entries * width || at + size > bytes.length)
-        throw malformed('a directory entry is out of range');
-      pages.push(new StoredPage(bytes, at, size, entries, width));
-      count += entries;
-      at += size;
-    }
-    return { pages, count, bytes: at - first };
-  });
-  if (at !== bytes.length) throw malformed('bytes follow the last page');
-  return sections;
-}
-
-function writeSections(target: Buffer, code: number, sections: readonly Section[]): void {
-  target[0] = code;
-  let at = TYPE_BYTES;
-  for (const { pages } of sections) {
-    setU32At(target, at, pages.length);
-    let entryAt = at + PAGE_COUNT_BYTES;
-    at = entryAt + pages.length * DIRECTORY_ENTRY_BYTES;
-    for (const page of pages) {
-      target[entryAt] = page.count;
-      setU32At(target, entryAt + 1, page.bytes);
-      page.writeTo(target, at);
-      entryAt += DIRECTORY_ENTRY_BYTES;
-      at += page.bytes;
-    }
-  }
 }

@@ -3,21 +3,29 @@
  * or empty. All strings are Latin-1, one character per byte.
  */
 import { Collection, type CollectionType, WIDTHS } from './collection.js';
-import { EMPTY_SECTION, Entries } from './entries.js';
+import { EMPTY_SECTION } from './entries.js';
 import { SCORE_BYTES, scoreIn, scoreKey } from './score-key.js';
+import type { SectionEditor } from './section-editor.js';
 
 /** Sorts after every string of bytes. */
 export const AFTER_ALL = '\u0100';
 
 export abstract class Editor {
   readonly type: CollectionType;
-  protected readonly entries: Entries;
-  protected readonly sections: readonly Entries[];
+  protected readonly entries: SectionEditor;
+  protected readonly sections: readonly SectionEditor[];
+  readonly #from: Collection;
 
   /** @param from must have this type. */
   constructor(type: CollectionType, from: Collection | undefined) {
     this.type = type;
-    this.sections = WIDTHS[type].map((width, i) => new Entries(from?.sections[i] ?? EMPTY_SECTION, width));
+    this.#from =
+      from ??
+      Collection.of(
+        type,
+        WIDTHS[type].map(() => EMPTY_SECTION),
+      );
+    this.sections = WIDTHS[type].map((_, i) => this.#from.open(i));
     this.entries = this.sections[0]!;
   }
 
@@ -36,8 +44,7 @@ export abstract class Editor {
 
   /** The current contents; undefined if there are none, because an empty collection is never stored. */
   seal(): Collection | undefined {
-    const sections = this.sections.map((entries) => entries.seal());
-    return this.size === 0 ? undefined : Collection.of(this.type, sections);
+    return this.size === 0 ? undefined : this.#from.withEdits(this.sections);
   }
 }
 
@@ -123,7 +130,7 @@ export type Scored = readonly [member: string, score: number];
 
 /** Two sorted sections: entries of a member and its score key, and entries of the score key followed by the member. */
 export class SortedSetEditor extends Editor {
-  readonly #byScore: Entries;
+  readonly #byScore: SectionEditor;
 
   constructor(from?: Collection) {
     super('zset', from);

@@ -1,12 +1,13 @@
 /**
- * Reads and edits one section of a collection: a sequence of entries, by rank or, if it is sorted, by their first string.
+ * Reads and edits one section of a flat collection: a sequence of entries, by rank or, if it is sorted, by their first string.
  *
  * Edits are copy-on-write, page by page. The section that an editor starts from never changes, so a failed command
  * needs no undo, and a batch of commands shares all the pages that it does not touch.
  */
 
 import { COPIED_BYTES_PER_STEP, spend, spendOnScan } from '../base/work-meter.js';
-import { DraftPage, isOversized, PAGE_BYTES_MAX, PAGE_ENTRIES_MAX, type Page, type Width } from './page.js';
+import { DraftPage, isOversized, PAGE_BYTES_MAX, PAGE_ENTRIES_MAX, type Page } from './page.js';
+import { requireEntrySize, type SectionEditor, type Width } from './section-editor.js';
 
 /** Immutable. No page is empty. */
 export interface Section {
@@ -35,9 +36,8 @@ const STEPS_PER_COPIED_PAGE = 2;
 const DECODED_BYTES_MAX = 1024 * 1024;
 const NOTHING: readonly string[] = [];
 
-export class Entries {
+export class Entries implements SectionEditor {
   count: number;
-  /** The encoded size of the pages. */
   bytes: number;
   readonly #width: Width;
   #pages: readonly Page[];
@@ -52,7 +52,6 @@ export class Entries {
     this.#width = width;
   }
 
-  /** Whether it has been edited since it was created or sealed. */
   get isChanged(): boolean {
     return this.#ownPages !== undefined;
   }
@@ -65,9 +64,14 @@ export class Entries {
     return { pages: this.#pages, count: this.count, bytes: this.bytes };
   }
 
+  // All pages are in memory.
+
+  prefetch(): void {}
+
+  prefetchRanks(): void {}
+
   // By rank.
 
-  /** The strings of the entries with ranks in [from, to), in one array. */
   slice(from = 0, to = this.count): string[] {
     const strings: string[] = [];
     let left = (Math.min(to, this.count) - from) * this.#width;
@@ -81,7 +85,17 @@ export class Entries {
     return strings;
   }
 
-  /** @param entry the strings of one entry. */
+  endWithin(from: number, bytesMax: number): number {
+    const [first, index] = this.#locate(from);
+    let end = from - index;
+    for (let at = first, left = bytesMax; at < this.#pages.length; at++) {
+      left -= this.#pages[at]!.bytes;
+      if (left < 0 && at > first) break;
+      end += this.#pages[at]!.count;
+    }
+    return end;
+  }
+
   insertAt(rank: number, entry: readonly string[]): void {
     this.#splice(this.#locate(rank), 0, entry);
   }
@@ -90,7 +104,6 @@ export class Entries {
     this.#splice(this.#locate(rank), 1, entry);
   }
 
-  /** Removes the entries with ranks in [from, to). Pages that lie within the range are not decoded. */
   removeRange(from: number, to: number): void {
     for (let left = Math.min(to, this.count) - from; left > 0; ) {
       const [at, index] = this.#locate(from);
@@ -103,14 +116,12 @@ export class Entries {
 
   // By the first string, in a sorted section.
 
-  /** The last string of the entry with this key; undefined if there is none. */
   get(key: string): string | undefined {
     const position = this.#search(key);
     if (!this.#holds(position, key)) return undefined;
     return this.#pages[position[0]]!.strings()[(position[1] + 1) * this.#width - 1];
   }
 
-  /** Adds the entry, or replaces the one with its key. @returns whether it was added. */
   put(entry: readonly string[]): boolean {
     const position = this.#search(entry[0]!);
     const isNew = !this.#holds(position, entry[0]!);
@@ -118,7 +129,6 @@ export class Entries {
     return isNew;
   }
 
-  /** @returns whether there was such an entry. */
   delete(key: string): boolean {
     const position = this.#search(key);
     const isFound = this.#holds(position, key);
@@ -126,7 +136,6 @@ export class Entries {
     return isFound;
   }
 
-  /** The number of entries whose key is below this one. */
   countBelow(key: string): number {
     const [at, index] = this.#search(key);
     let rank = index;
@@ -178,6 +187,7 @@ export class Entries {
 
   #splice([at, index]: Position, removed: number, added: readonly string[]): void {
     spend(EDIT_STEPS);
+    requireEntrySize(added);
     const page = this.#draftAt(at);
     const { count, bytes } = page;
     page.splice(index, removed, added);

@@ -1,28 +1,19 @@
 /**
- * A page: up to {@link PAGE_ENTRIES_MAX} consecutive entries of a collection, and the unit in which it is decoded. Its
+ * A page: up to {@link PAGE_ENTRIES_MAX} consecutive entries of a flat collection, and the unit in which it is decoded. Its
  * encoding is a run of strings, each `varint length · bytes`.
  *
  * A decoded string has one character per byte (Latin-1). Such strings compare in byte order, and work as map keys.
  */
 import { latin1 } from '../base/bytes.js';
-import { definite, type KvError } from '../base/errors.js';
 import { COPIED_BYTES_PER_STEP, spend } from '../base/work-meter.js';
+import type { Width } from './section-editor.js';
+import { bytesOf, lengthAt, malformed, type Target, varintBytes, writeStrings } from './strings.js';
 
 export const PAGE_ENTRIES_MAX = 128;
 /** A larger page is split, unless it has only one entry. */
 export const PAGE_BYTES_MAX = 8192;
 
-/** The number of strings in an entry. */
-export type Width = 1 | 2;
-
-/** The varint of the largest value has four bytes. */
-const LENGTH_SHIFT_MAX = 21;
-/** Shorter strings are copied faster by a loop. */
-const LOOP_BYTES_MAX = 32;
 const DECODE_STEPS = 4;
-
-/** A Buffer. The client's declarations include this file, and must compile without Node's types. */
-type PageTarget = Uint8Array & { write(text: string, at: number, encoding: 'latin1'): number };
 
 export interface Page {
   readonly count: number;
@@ -34,7 +25,7 @@ export interface Page {
   peek(): readonly string[];
   /** The first string, without decoding the others. */
   first(): string;
-  writeTo(target: PageTarget, at: number): void;
+  writeTo(target: Target, at: number): void;
 }
 
 /** A page within a stored value. It is decoded on demand, and copied as it is. */
@@ -68,7 +59,7 @@ export class StoredPage implements Page {
     const strings = new Array<string>(this.count * this.#width);
     let at = 0;
     for (let i = 0; i < strings.length; i++) {
-      const length = this.#lengthAt(at);
+      const length = lengthAt(this.#source, this.#start + at, this.#start + this.bytes);
       at += varintBytes(length) + length;
       strings[i] = text.slice(at - length, at);
     }
@@ -78,27 +69,14 @@ export class StoredPage implements Page {
 
   first(): string {
     if (this.#first === undefined) {
-      const length = this.#lengthAt(0);
+      const length = lengthAt(this.#source, this.#start, this.#start + this.bytes);
       this.#first = latin1(this.#source, this.#start + varintBytes(length), length);
     }
     return this.#first;
   }
 
-  writeTo(target: PageTarget, at: number): void {
+  writeTo(target: Target, at: number): void {
     target.set(this.#source.subarray(this.#start, this.#start + this.bytes), at);
-  }
-
-  /** Accepts only the shortest varint, of a string that ends within the page. */
-  #lengthAt(offset: number): number {
-    let length = 0;
-    for (let at = offset, shift = 0; at < this.bytes && shift <= LENGTH_SHIFT_MAX; shift += 7) {
-      const byte = this.#source[this.#start + at++]!;
-      length |= (byte & 0x7f) << shift;
-      if (byte >= 0x80) continue;
-      if (at - offset === varintBytes(length) && at + length <= this.bytes) return length;
-      break;
-    }
-    throw malformed('an entry has an invalid length');
   }
 }
 
@@ -140,32 +118,11 @@ export class DraftPage implements Page {
     this.bytes += bytesOf(added) - bytesOf(old);
   }
 
-  writeTo(target: PageTarget, start: number): void {
-    let at = start;
-    for (const text of this.#strings) {
-      let rest = text.length;
-      for (; rest >= 0x80; rest >>>= 7) target[at++] = (rest & 0x7f) | 0x80;
-      target[at++] = rest;
-      if (text.length > LOOP_BYTES_MAX) at += target.write(text, at, 'latin1');
-      else for (let i = 0; i < text.length; i++) target[at++] = text.charCodeAt(i);
-    }
+  writeTo(target: Target, start: number): void {
+    writeStrings(target, start, this.#strings);
   }
 }
 
 export function isOversized({ count, bytes }: Page): boolean {
   return count > PAGE_ENTRIES_MAX || (bytes > PAGE_BYTES_MAX && count > 1);
-}
-
-export function malformed(problem: string): KvError {
-  return definite('BAD_REQUEST', `malformed collection: ${problem}`);
-}
-
-function bytesOf(strings: readonly string[]): number {
-  let bytes = 0;
-  for (const { length } of strings) bytes += varintBytes(length) + length;
-  return bytes;
-}
-
-function varintBytes(n: number): number {
-  return n < 2 ** 7 ? 1 : n < 2 ** 14 ? 2 : n < 2 ** 21 ? 3 : 4;
 }

@@ -1,12 +1,14 @@
 /** Validates the encoding of a collection that comes from outside the cluster, as in an import or a restore. */
 import { Collection, WIDTHS } from './collection.js';
 import { Entries, isFragmented } from './entries.js';
-import { isOversized, malformed } from './page.js';
-import { scoreIn, scoreKey } from './score-key.js';
+import { isOversized } from './page.js';
+import { isScoreKey } from './score-key.js';
+import { malformed } from './strings.js';
 
 /** The result refers to `bytes`. @throws KvError `BAD_REQUEST` */
 export function parseCollection(bytes: Uint8Array): Collection {
   const collection = Collection.decode(bytes);
+  if (collection.isPaged) throw malformed('a directory is incomplete');
   const { type, size, sections } = collection;
   if (size === 0) throw malformed('it is empty');
   if (sections.some(isFragmented)) throw malformed('it has too many pages');
@@ -26,8 +28,7 @@ function requireSameMembers(byMember: readonly string[], byScore: Entries): void
   if (byMember.length !== 2 * byScore.count) throw malformed('its two sections differ');
   for (let at = 0; at < byMember.length; at += 2) {
     const key = byMember[at + 1]!;
-    const score = scoreIn(key);
-    if (Number.isNaN(score) || scoreKey(score) !== key) throw malformed('a score is invalid');
+    if (!isScoreKey(key)) throw malformed('a score is invalid');
     if (byScore.get(key + byMember[at]!) === undefined) throw malformed('its two sections differ');
   }
 }

@@ -20,6 +20,11 @@ export function scoreIn(key: string): number {
   return view.getFloat64(0);
 }
 
+export function isScoreKey(key: string): boolean {
+  const score = scoreIn(key);
+  return !Number.isNaN(score) && scoreKey(score) === key;
+}
+
 function invert(isNegative: boolean): void {
   if (isNegative) for (let i = 0; i < SCORE_BYTES; i++) bytes[i]! ^= 0xff;
   else bytes[0]! ^= SIGN;

@@ -1,0 +1,60 @@
+/** What the editors need from one section of a collection, whether it is flat or a tree. */
+import { definite } from '../base/errors.js';
+import { VALUE_BYTES_MAX } from '../base/limits.js';
+import { bytesOf } from './strings.js';
+
+/** The number of strings in an entry. */
+export type Width = 1 | 2;
+
+/** Its first string is its key. */
+export type Entry = readonly string[];
+
+export interface SectionShape {
+  readonly width: Width;
+  readonly isSorted: boolean;
+}
+
+/**
+ * Edits are copy-on-write, so the section that an editor starts from never changes. Any method may throw a `KvError`, or on a
+ * tree `PagesMissing`. The editor must then be discarded.
+ */
+export interface SectionEditor {
+  readonly count: number;
+  /** The encoded size of the entries. */
+  readonly bytes: number;
+  /** Whether it has been edited since it was created or sealed. */
+  readonly isChanged: boolean;
+
+  /** The strings of the entries with ranks in [from, to), in one array. */
+  slice(from?: number, to?: number): string[];
+  /** The rank after the whole pages that fit in `bytesMax`, from the one with rank `from` on. That page always counts. */
+  endWithin(from: number, bytesMax: number): number;
+  /** Removes the entries with ranks in [from, to). Pages that lie within the range are not read. */
+  removeRange(from: number, to: number): void;
+  /** Reports the missing pages of all these entries at once, so that a loop over them is not repeated for each. */
+  prefetchRanks(ranks: readonly number[]): void;
+
+  // In an unsorted section.
+
+  insertAt(rank: number, entry: Entry): void;
+  replaceAt(rank: number, entry: Entry): void;
+
+  // In a sorted section.
+
+  /** The last string of the entry with this key; undefined if there is none. */
+  get(key: string): string | undefined;
+  /** Adds the entry, or replaces the one with its key. @returns whether it was added. */
+  put(entry: Entry): boolean;
+  /** @returns whether there was such an entry. */
+  delete(key: string): boolean;
+  /** The number of entries whose key is below this one. */
+  countBelow(key: string): number;
+  /** Like {@link prefetchRanks}. */
+  prefetch(keys: readonly string[]): void;
+}
+
+/** An entry is never split, and its page must fit in a frame. @throws KvError `TOO_LARGE` */
+export function requireEntrySize(entry: Entry): void {
+  if (bytesOf(entry) > VALUE_BYTES_MAX)
+    throw definite('TOO_LARGE', `an element of a collection may have at most ${VALUE_BYTES_MAX} bytes`);
+}

@@ -1,0 +1,91 @@
+/** Builds a tree from parts that come from outside the cluster, and validates them. Its memory is logarithmic in their size. */
+import { spend, spendOnScan } from '../../base/work-meter.js';
+import { flatLengthMax } from '../flat.js';
+import { decodePart, PART_HEADER_BYTES } from '../parts.js';
+import { isScoreKey } from '../score-key.js';
+import { requireEntrySize, type SectionShape } from '../section-editor.js';
+import { malformed } from '../strings.js';
+import { type CollectionType, shapesOf, VALUE_TYPES } from '../types.js';
+import { Appender } from './appender.js';
+import { MultisetHash } from './multiset-hash.js';
+import type { NamedPage, PageSource } from './page-source.js';
+import { encodeRoot } from './root.js';
+
+interface OpenSection extends SectionShape {
+  readonly appender: Appender;
+  /** Only for a sorted set: of each score key followed by its member. */
+  readonly hash: MultisetHash;
+  count: number;
+  bytes: number;
+  lastKey?: string;
+}
+
+const STEPS_PER_STRING = 20;
+
+export class TreeBuilder {
+  readonly #type: CollectionType;
+  readonly #sections: readonly OpenSection[];
+  readonly #finished: NamedPage[] = [];
+  #section = 0;
+
+  /** @param seed a random u32, which the sender of the parts must not know. */
+  constructor(type: CollectionType, source: PageSource, seed: number) {
+    this.#type = type;
+    this.#sections = shapesOf(type).map((shape) => ({
+      ...shape,
+      appender: new Appender(shape, source, (page) => this.#finished.push(page)),
+      hash: new MultisetHash(seed),
+      count: 0,
+      bytes: 0,
+    }));
+  }
+
+  /** The `length` of the collection so far. */
+  get length(): number {
+    return flatLengthMax(this.#sections);
+  }
+
+  /**
+   * It pays for its work first, so it can be repeated after the meter is exhausted. After any other error, discard the builder.
+   * @returns the pages that the part completes.
+   * @throws KvError
+   */
+  add(part: Uint8Array): NamedPage[] {
+    const { type, section: index, strings } = decodePart(part);
+    if (type !== this.#type) throw malformed(`a part of a ${type} is among those of a ${this.#type}`);
+    if (index < this.#section) throw malformed('its sections are out of order');
+    spend(strings.length * STEPS_PER_STRING);
+    spendOnScan(part.length);
+    this.#section = index;
+    const section = this.#sections[index]!;
+    for (let at = 0; at < strings.length; at += section.width)
+      this.#check(section, strings.slice(at, at + section.width));
+    section.count += strings.length / section.width;
+    section.bytes += part.length - PART_HEADER_BYTES;
+    section.appender.add(part.subarray(PART_HEADER_BYTES));
+    return this.#finished.splice(0);
+  }
+
+  /** @returns the remaining pages, and the root. @throws KvError `BAD_REQUEST` */
+  finish(): { pages: NamedPage[]; root: Uint8Array } {
+    const [first, second] = this.#sections;
+    if (first!.count === 0) throw malformed('it is empty');
+    if (this.#type === 'zset' && (first!.count !== second!.count || !first!.hash.equals(second!.hash)))
+      throw malformed('its two sections differ');
+    const tops = this.#sections.map(({ appender }) => appender.finish());
+    return { pages: this.#finished.splice(0), root: encodeRoot(VALUE_TYPES.indexOf(this.#type), tops) };
+  }
+
+  #check(section: OpenSection, entry: readonly string[]): void {
+    requireEntrySize(entry);
+    if (!section.isSorted) return;
+    const key = entry[0]!;
+    if (section.lastKey !== undefined && section.lastKey >= key)
+      throw malformed('its entries are not sorted');
+    section.lastKey = key;
+    if (this.#type !== 'zset') return;
+    const score = entry[1];
+    if (score !== undefined && !isScoreKey(score)) throw malformed('a score is invalid');
+    section.hash.add((score ?? '') + key);
+  }
+}

@@ -1,0 +1,98 @@
+/** Opens the pages that one command reads in one section. It bounds their size, and collects those that are missing. */
+import { assert, definite } from '../../base/errors.js';
+import { spend } from '../../base/work-meter.js';
+import type { Width } from '../section-editor.js';
+import { malformed } from '../strings.js';
+import { Inner } from './inner.js';
+import { Leaf } from './leaf.js';
+import type { Node } from './node.js';
+import { type PageName, type PageRef, type PageSource, PagesMissing } from './page-source.js';
+
+/** The most bytes of leaves. They all stay in memory until the command ends. */
+const READ_BYTES_MAX = 32 * 1024 * 1024;
+const OPEN_STEPS = 100;
+const STEPS_PER_ITEM = 2;
+
+export type PagesByName = ReadonlyMap<PageName, Uint8Array>;
+
+export class NodeReader {
+  readonly #source: PageSource | undefined;
+  readonly #fresh: PagesByName;
+  readonly #width: Width;
+  /** Null for a missing page. Most edits in a batch meet only drafts, and need no map. */
+  #opened: Map<PageName, Node | null> | undefined;
+  readonly #missing: PageRef[] = [];
+  #leafBytes = 0;
+
+  /** @param fresh pages that `source` may not have yet. */
+  constructor(source: PageSource | undefined, fresh: PagesByName, width: Width) {
+    this.#source = source;
+    this.#fresh = fresh;
+    this.#width = width;
+  }
+
+  get source(): PageSource {
+    assert(this.#source !== undefined, 'a tree is bound to a source before its pages are used');
+    return this.#source;
+  }
+
+  /** Undefined if the page is missing, and then the caller must end with {@link requireAll}. @throws KvError */
+  child(parent: Inner, index: number): Node | undefined {
+    const name = parent.pageAt(index);
+    if (typeof name !== 'string') return name;
+    this.#opened ??= new Map();
+    const known = this.#opened.get(name);
+    if (known !== undefined) return known ?? undefined;
+    const ref = refAt(parent, index, name);
+    if (ref.height === 0) this.#leafBytes += ref.length;
+    requireReadable(this.#leafBytes);
+    const node = this.#open(ref, parent.countAt(index));
+    if (node === undefined) this.#missing.push(ref);
+    this.#opened.set(name, node ?? null);
+    return node;
+  }
+
+  /** For work that is not worth a load. */
+  childIfPresent(parent: Inner, index: number): Node | undefined {
+    const name = parent.pageAt(index);
+    if (typeof name !== 'string') return name;
+    return this.#opened?.get(name) ?? this.#open(refAt(parent, index, name), parent.countAt(index));
+  }
+
+  /** @throws PagesMissing with every page that {@link child} has lacked. */
+  requireAll(): void {
+    if (this.#missing.length === 0) return;
+    this.#opened = undefined;
+    this.#leafBytes = 0;
+    throw new PagesMissing(this.source, this.#missing.splice(0));
+  }
+
+  #open(ref: PageRef, count: number): Node | undefined {
+    spend(OPEN_STEPS);
+    const page = this.#fresh.get(ref.name) ?? this.source.get(ref);
+    if (page === undefined) return undefined;
+    const node = decodeNode(page, this.#width, ref.name);
+    if (node.height !== ref.height || node.count !== count || count === 0)
+      throw malformed('a page differs from its reference');
+    spend(node.size * STEPS_PER_ITEM);
+    return node;
+  }
+}
+
+/** @throws KvError if the page is malformed. */
+export function decodeNode(page: Uint8Array, width: Width, name?: PageName): Node {
+  return page[0] === 0 ? Leaf.decode(page, width, name) : Inner.decode(page);
+}
+
+/** @throws KvError `TOO_LARGE` */
+export function requireReadable(bytes: number): void {
+  if (bytes > READ_BYTES_MAX)
+    throw definite(
+      'TOO_LARGE',
+      `the command reads more than ${READ_BYTES_MAX} bytes of a collection; use fewer elements, or a scan`,
+    );
+}
+
+function refAt(parent: Inner, index: number, name: PageName): PageRef {
+  return { name, length: parent.lengthAt(index), height: parent.height - 1 };
+}

@@ -1,0 +1,39 @@
+/** What storage and replication need to know about trees: the names of pages, and which pages refer to which. */
+import { latin1, setU32At } from '../../base/bytes.js';
+import { crc32 } from '../../base/crc32.js';
+import { Inner } from './inner.js';
+import { PAGE_NAME_BYTES, type PageName, type PageRef } from './page-source.js';
+import { topPages } from './root.js';
+
+const CRC_AT = 8;
+const nameBytes = new Uint8Array(PAGE_NAME_BYTES);
+
+/** The pages to which a root refers directly. @throws KvError if it is malformed. */
+export function rootRefs(root: Uint8Array): PageRef[] {
+  return ([] as PageRef[]).concat(...topPages(root).map(childRefs));
+}
+
+/** A leaf has none. @throws KvError if the page is malformed. */
+export function childRefs(page: Uint8Array): PageRef[] {
+  return page[0] === 0 ? [] : Inner.decode(page).refs();
+}
+
+/** The total size of the pages below a root. @throws KvError if it is malformed. */
+export function treeBytes(root: Uint8Array): number {
+  return topPages(root).reduce((sum, page) => sum + (page[0] === 0 ? 0 : Inner.decode(page).bytesBelow), 0);
+}
+
+/** @param hashLo the low half of the key's hash. */
+export function pageName(serialHi: number, serialLo: number, bytes: Uint8Array, hashLo: number): PageName {
+  setU32At(nameBytes, 0, serialHi);
+  setU32At(nameBytes, 4, serialLo);
+  setU32At(nameBytes, CRC_AT, crc32(bytes, hashLo >>> 0));
+  return latin1(nameBytes);
+}
+
+/** Whether the bytes have the CRC in the name. */
+export function checkPage(name: PageName, bytes: Uint8Array, hashLo: number): boolean {
+  let crc = 0;
+  for (let i = CRC_AT; i < PAGE_NAME_BYTES; i++) crc = (crc << 8) | name.charCodeAt(i);
+  return name.length === PAGE_NAME_BYTES && crc === (crc32(bytes, hashLo >>> 0) | 0);
+}

@@ -1,0 +1,160 @@
+/** Finds entries in a tree, by key or by rank. A search that returns undefined has left a missing page with its reader. */
+import { SCANNED_BYTES_PER_STEP, spend } from '../../base/work-meter.js';
+import { Inner } from './inner.js';
+import type { Leaf } from './leaf.js';
+import type { Node } from './node.js';
+import { type NodeReader, requireReadable } from './node-reader.js';
+import { SEPARATOR_BYTES_MAX } from './shape.js';
+
+/** A position in a node, linked to the node's own position. In a leaf, the index may equal the size. */
+export interface Path<N extends Node = Node> {
+  readonly node: N;
+  readonly index: number;
+  readonly parent: Path<Inner> | undefined;
+}
+
+/** A node, and the rank of its first entry. */
+interface Placed<N extends Node> {
+  readonly node: N;
+  readonly start: number;
+}
+
+const LEVEL_STEPS = 15;
+
+/** The position of the entry with this key, or where it belongs. */
+export function pathToKey(reader: NodeReader, top: Node, key: string): Path<Leaf> | undefined {
+  spend((top.height + 1) * LEVEL_STEPS + key.length / SCANNED_BYTES_PER_STEP);
+  let parent: Path<Inner> | undefined;
+  let node: Node | undefined = top;
+  while (node instanceof Inner) {
+    const index = childIndexOf(reader, node, key);
+    if (index === undefined) return undefined;
+    parent = { node, index, parent };
+    node = reader.child(node, index);
+  }
+  const leaf = node as Leaf | undefined;
+  return leaf && { node: leaf, index: leaf.search(key), parent };
+}
+
+/**
+ * @param rank from 0 to the number of entries.
+ * @param wholeMax the path ends above the leaves, at a child that begins with this rank, if that has at most so many entries.
+ */
+export function pathToRank(reader: NodeReader, top: Node, rank: number, wholeMax = 0): Path | undefined {
+  spend((top.height + 1) * LEVEL_STEPS);
+  let parent: Path<Inner> | undefined;
+  let node: Node | undefined = top;
+  let offset = rank;
+  while (node instanceof Inner) {
+    const { index, start } = childWithRank(node, offset);
+    offset -= start;
+    parent = { node, index, parent };
+    if (offset === 0 && wholeMax > 0 && node.countAt(index) <= wholeMax) return parent;
+    node = reader.child(node, index);
+  }
+  return node && { node, index: offset, parent };
+}
+
+export function rankOf(path: Path<Leaf>): number {
+  let rank = path.index;
+  for (let at = path.parent; at !== undefined; at = at.parent) {
+    spend(at.index);
+    for (let i = 0; i < at.index; i++) rank += at.node.countAt(i);
+  }
+  return rank;
+}
+
+/** The size of the entries in all leaves before that of the path. */
+export function bytesBefore(path: Path): number {
+  let bytes = 0;
+  for (let at = path.parent; at !== undefined; at = at.parent)
+    for (let i = 0; i < at.index; i++) bytes += at.node.bytesAt(i);
+  return bytes;
+}
+
+/** The number of entries in the first leaves that have at most `bytesMax` together. It reads no leaf. */
+export function countWithin(reader: NodeReader, top: Node, bytesMax: number): number | undefined {
+  if (top.bytes <= bytesMax) return top.count;
+  let [count, left] = [0, bytesMax];
+  let node: Node | undefined = top;
+  while (node instanceof Inner) {
+    let index = 0;
+    for (; index < node.size - 1 && node.bytesAt(index) <= left; index++) {
+      left -= node.bytesAt(index);
+      count += node.countAt(index);
+    }
+    if (node.height === 1) break;
+    node = reader.child(node, index);
+  }
+  return node && count;
+}
+
+/**
+ * The leaves with the ranks in [from, to).
+ * @throws PagesMissing for a whole level at a time, or KvError `TOO_LARGE` as soon as a level shows that there are too many.
+ */
+export function leavesIn(reader: NodeReader, top: Node, from: number, to: number): Placed<Leaf>[] {
+  let level: Placed<Node>[] = [{ node: top, start: 0 }];
+  for (let height = top.height; height > 0; height--) {
+    const below: Placed<Node>[] = [];
+    let coveredBytes = 0;
+    for (const { node, start: nodeStart } of level as Placed<Inner>[]) {
+      spend(LEVEL_STEPS);
+      const first = childWithRank(node, Math.max(0, from - nodeStart));
+      for (let i = first.index, start = nodeStart + first.start; i < node.size && start < to; i++) {
+        const end = start + node.countAt(i);
+        if (start >= from && end <= to) coveredBytes += node.bytesAt(i);
+        requireReadable(coveredBytes);
+        const child = reader.child(node, i);
+        if (child !== undefined) below.push({ node: child, start });
+        start = end;
+      }
+    }
+    reader.requireAll();
+    level = below;
+  }
+  return level as Placed<Leaf>[];
+}
+
+/** Counts from the nearer end, so that both ends of a list are found at once. */
+function childWithRank(node: Inner, rank: number): { index: number; start: number } {
+  let index = 0;
+  let start = 0;
+  if (2 * rank < node.count) {
+    for (let end = node.countAt(0); end <= rank; end += node.countAt(++index)) start = end;
+  } else {
+    index = node.size - 1;
+    for (start = node.count - node.countAt(index); start > rank; ) start -= node.countAt(--index);
+  }
+  return { index, start };
+}
+
+function childIndexOf(reader: NodeReader, node: Inner, key: string): number | undefined {
+  let index = 0;
+  for (let last = node.size - 1; index < last; ) {
+    const middle = (index + last + 1) >>> 1;
+    const order = isUndecided(node, middle, key)
+      ? compareFirstKey(reader, node, middle, key)
+      : node.compare(middle, key);
+    if (order === undefined) return undefined;
+    if (order <= 0) index = middle;
+    else last = middle - 1;
+  }
+  return index;
+}
+
+/** Whether the key begins with a separator that may have been cut off. */
+function isUndecided(node: Inner, index: number, key: string): boolean {
+  return (
+    key.length >= SEPARATOR_BYTES_MAX &&
+    node.separatorLengthAt(index) === SEPARATOR_BYTES_MAX &&
+    key.startsWith(node.separatorAt(index))
+  );
+}
+
+function compareFirstKey(reader: NodeReader, parent: Inner, index: number, key: string): number | undefined {
+  spend(parent.height * LEVEL_STEPS + key.length / SCANNED_BYTES_PER_STEP);
+  let node = reader.child(parent, index);
+  while (node instanceof Inner) node = reader.child(node, 0);
+  return node?.compare(0, key);
+}

@@ -1,0 +1,242 @@
+/**
+ * Reads and edits one section of a paged collection: a copy-on-write B+tree whose references count their entries.
+ *
+ * An edit needs only the pages on its path. It merges a small node with a sibling only if that is in memory, so that a command
+ * can name all its pages in advance. Readers rely on no minimum fill.
+ */
+import { spend, spendOnCopy, spendOnScan } from '../../base/work-meter.js';
+import { type Entry, requireEntrySize, type SectionEditor, type SectionShape } from '../section-editor.js';
+import { Inner } from './inner.js';
+import { Leaf } from './leaf.js';
+import type { Node } from './node.js';
+import type { NodeReader } from './node-reader.js';
+import { bytesBefore, countWithin, leavesIn, type Path, pathToKey, pathToRank, rankOf } from './search.js';
+import { type Edge, merge, type SplitRule, shouldMerge, split, topLengthMax } from './shape.js';
+
+const STEPS_PER_STRING = 6;
+const LEVEL_STEPS = 10;
+/** To encode, name and send a page that has not been edited before. */
+const NEW_PAGE_STEPS = 400;
+
+export class TreeEntries implements SectionEditor {
+  readonly #reader: NodeReader;
+  readonly #shape: SectionShape;
+  #top: Node;
+  /** Marks the nodes that this editor has copied since it was sealed. */
+  #owner: object | undefined;
+
+  constructor(top: Node, shape: SectionShape, reader: NodeReader) {
+    this.#top = top;
+    this.#shape = shape;
+    this.#reader = reader;
+  }
+
+  get count(): number {
+    return this.#top.count;
+  }
+
+  get bytes(): number {
+    return this.#top.bytes;
+  }
+
+  get isChanged(): boolean {
+    return this.#owner !== undefined;
+  }
+
+  /** The top node. Later edits do not affect it. */
+  seal(): Node {
+    this.#owner = undefined;
+    return this.#top;
+  }
+
+  /** The encoding of all entries. */
+  run(): Uint8Array {
+    spend(this.count * this.#shape.width);
+    spendOnCopy(this.bytes);
+    const leaves = leavesIn(this.#reader, this.#top, 0, this.count);
+    const run = Buffer.allocUnsafe(leaves.reduce((bytes, { node }) => bytes + node.bytes, 0));
+    let at = 0;
+    for (const { node } of leaves) at = node.writeItems(run, at);
+    return run;
+  }
+
+  // By rank.
+
+  slice(from = 0, to = this.count): string[] {
+    const end = Math.min(to, this.count);
+    const strings: string[] = [];
+    if (from >= end) return strings;
+    spend((end - from) * this.#shape.width * STEPS_PER_STRING);
+    for (const { node, start } of leavesIn(this.#reader, this.#top, from, end)) {
+      const first = Math.max(0, from - start);
+      const last = Math.min(node.size, end - start);
+      spendOnScan((node.bytes * (last - first)) / node.size);
+      node.collect(first, last, strings);
+    }
+    return strings;
+  }
+
+  endWithin(from: number, bytesMax: number): number {
+    const path = this.#locate(from);
+    const bytes = bytesBefore(path) + Math.max(bytesMax, path.node.bytes);
+    return this.#require(countWithin(this.#reader, this.#top, bytes));
+  }
+
+  insertAt(rank: number, entry: Entry): void {
+    this.#splice(this.#locate(rank), 0, entry);
+  }
+
+  replaceAt(rank: number, entry: Entry): void {
+    this.#splice(this.#locate(rank), 1, entry);
+  }
+
+  removeRange(from: number, to: number): void {
+    let left = Math.min(to, this.count) - from;
+    if (left > 1) this.prefetchRanks([from, to].filter((rank) => rank > 0 && rank < this.count));
+    while (left > 0) {
+      const path = this.#locate(from, left);
+      const before = this.count;
+      this.#splice(path, itemsWithin(path, left));
+      left -= before - this.count;
+    }
+  }
+
+  prefetchRanks(ranks: readonly number[]): void {
+    for (const rank of ranks) pathToRank(this.#reader, this.#top, rank);
+    this.#reader.requireAll();
+  }
+
+  // By key.
+
+  get(key: string): string | undefined {
+    const path = this.#search(key);
+    if (!holds(path, key)) return undefined;
+    spendOnCopy(path.node.bytes / path.node.size);
+    return path.node.lastStringAt(path.index);
+  }
+
+  put(entry: Entry): boolean {
+    const path = this.#search(entry[0]!);
+    const isNew = !holds(path, entry[0]!);
+    if (isNew || this.#shape.width > 1) this.#splice(path, isNew ? 0 : 1, entry);
+    return isNew;
+  }
+
+  delete(key: string): boolean {
+    const path = this.#search(key);
+    const isFound = holds(path, key);
+    if (isFound) this.#splice(path, 1);
+    return isFound;
+  }
+
+  countBelow(key: string): number {
+    return rankOf(this.#search(key));
+  }
+
+  prefetch(keys: readonly string[]): void {
+    for (const key of keys) pathToKey(this.#reader, this.#top, key);
+    this.#reader.requireAll();
+  }
+
+  #locate(rank: number, wholeMax = 0): Path {
+    return this.#require(pathToRank(this.#reader, this.#top, rank, wholeMax));
+  }
+
+  #search(key: string): Path<Leaf> {
+    return this.#require(pathToKey(this.#reader, this.#top, key));
+  }
+
+  #require<T>(found: T | undefined): T {
+    this.#reader.requireAll();
+    return found!;
+  }
+
+  /** Edits the node at the end of the path, and then each of its ancestors. */
+  #splice(path: Path, removed: number, added?: Entry): void {
+    if (added !== undefined) requireEntrySize(added);
+    const { pageBytes } = this.#reader.source;
+    const rule = {
+      pageBytes,
+      isSorted: this.#shape.isSorted,
+      edge: removed === 0 ? edgeOf(path) : undefined,
+    };
+    let node = this.#own(path.node);
+    let lengthBefore = node.length;
+    node.splice(path.index, removed, added === undefined ? [] : [added]);
+    for (let at = path.parent; at !== undefined; at = at.parent) {
+      const hasShrunk = node.length < lengthBefore && node.size > 0;
+      const parent = this.#own(at.node);
+      lengthBefore = parent.length;
+      if (!hasShrunk || !this.#mergeWithSibling(parent, at.index, node, rule))
+        parent.splice(at.index, 1, split(node, parent.separatorAt(at.index), rule));
+      node = parent;
+    }
+    this.#top = node.size === 0 ? new Leaf(this.#shape.width) : this.#fitTop(node, rule);
+  }
+
+  /** @param node the edited child at `index`. @returns whether it has replaced that child and a sibling. */
+  #mergeWithSibling(parent: Inner, index: number, node: Node, rule: SplitRule): boolean {
+    for (let other = index === 0 ? 1 : index - 1; other <= index + 1 && other < parent.size; other += 2) {
+      if (!shouldMerge(node, parent.lengthAt(other), rule.pageBytes)) continue;
+      const sibling = this.#reader.childIfPresent(parent, other);
+      if (sibling === undefined) continue;
+      const [first, left, right] = other < index ? [other, this.#own(sibling), node] : [index, node, sibling];
+      spend(right.size * this.#shape.width * STEPS_PER_STRING);
+      merge(left, parent.separatorAt(first + 1), right);
+      parent.splice(first, 2, split(left, parent.separatorAt(first), rule));
+      return true;
+    }
+    return false;
+  }
+
+  /** Adds levels while the top is too large for the root, and removes those that are no longer needed. */
+  #fitTop(node: Node, rule: SplitRule): Node {
+    let top = node;
+    while (top.length > topLengthMax(top.height, rule.pageBytes)) {
+      const parent = this.#own(new Inner(top.height + 1));
+      parent.splice(0, 0, split(top, '', rule));
+      top = parent;
+    }
+    while (
+      top instanceof Inner &&
+      top.size === 1 &&
+      top.lengthAt(0) <= topLengthMax(top.height - 1, rule.pageBytes)
+    ) {
+      const child = this.#reader.childIfPresent(top, 0);
+      if (child === undefined) break;
+      top = child;
+    }
+    return top;
+  }
+
+  #own<N extends Node>(node: N): N {
+    spend(LEVEL_STEPS);
+    this.#owner ??= {};
+    if (node.owner === this.#owner) return node;
+    // This is more than the copy takes, so that the work limit also bounds the nodes in a transaction's undo log.
+    spend(node.size + (node.owner === undefined ? NEW_PAGE_STEPS : 0));
+    return node.copy(this.#owner);
+  }
+}
+
+function holds({ node, index }: Path<Leaf>, key: string): boolean {
+  return index < node.size && node.compare(index, key) === 0;
+}
+
+/** How many items from the path's position on have at most `countMax` entries together. */
+function itemsWithin({ node, index }: Path, countMax: number): number {
+  if (!(node instanceof Inner)) return Math.min(countMax, node.size - index);
+  let end = index;
+  for (let left = countMax; end < node.size && node.countAt(end) <= left; end++) left -= node.countAt(end);
+  return end - index;
+}
+
+function edgeOf(path: Path): Edge {
+  let isFirst = path.index === 0;
+  let isLast = path.index === path.node.size;
+  for (let at = path.parent; at !== undefined; at = at.parent) {
+    isFirst &&= at.index === 0;
+    isLast &&= at.index === at.node.size - 1;
+  }
+  return isLast ? 'last' : isFirst ? 'first' : undefined;
+}

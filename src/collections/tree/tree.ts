@@ -1,0 +1,162 @@
+/**
+ * The contents of a paged collection, as an immutable value: a top node for each section. A tree is *edited*, with drafts below
+ * its tops, or *stored*, with an encoded root. Its *fresh* pages have names, but its source may not have them yet.
+ */
+import { assert } from '../../base/errors.js';
+import type { SectionShape } from '../section-editor.js';
+import { malformed, plain } from '../strings.js';
+import { Appender } from './appender.js';
+import { Inner } from './inner.js';
+import type { Node } from './node.js';
+import { decodeNode, NodeReader, type PagesByName } from './node-reader.js';
+import type { NamedPage, PageName, PageSource } from './page-source.js';
+import { encodeRoot, isPacked, PACKED_PAGE_BYTES, pack, rootLength, topPages, unpack } from './root.js';
+import { TreeEntries } from './tree-entries.js';
+
+interface Context {
+  /** That of the collection's type. */
+  readonly code: number;
+  readonly shapes: readonly SectionShape[];
+  readonly source: PageSource | undefined;
+}
+
+interface Fresh {
+  readonly pages: PagesByName;
+  readonly bytes: number;
+}
+
+const NO_FRESH: Fresh = { pages: new Map(), bytes: 0 };
+
+export class Tree {
+  readonly #context: Context;
+  readonly #fresh: Fresh;
+  readonly #root: Uint8Array | undefined;
+  #tops: readonly Node[] | undefined;
+
+  private constructor(context: Context, fresh: Fresh, root: Uint8Array | undefined, tops?: readonly Node[]) {
+    this.#context = context;
+    this.#fresh = fresh;
+    this.#root = root;
+    this.#tops = tops;
+  }
+
+  /** Copies what it keeps of `bytes`, a root or a packed tree. */
+  static decode(bytes: Uint8Array, shapes: readonly SectionShape[]): Tree {
+    const context = { code: bytes[0]!, shapes, source: undefined };
+    if (!isPacked(bytes)) return new Tree(context, NO_FRESH, plain(Buffer.from(bytes)));
+    const { root, pages } = unpack(bytes);
+    return new Tree(context, freshOf(pages), root);
+  }
+
+  /** @param runs the encoded entries of each section. */
+  static build(context: Context & { readonly source: PageSource }, runs: readonly Uint8Array[]): Tree {
+    const pages = new Map<PageName, Uint8Array>();
+    const tops = context.shapes.map((shape, i) => {
+      const appender = new Appender(shape, context.source, ({ name, bytes }) => pages.set(name, bytes));
+      appender.add(runs[i]!);
+      return appender.finish();
+    });
+    return new Tree(context, freshOf(pages), encodeRoot(context.code, tops));
+  }
+
+  get source(): PageSource | undefined {
+    return this.#context.source;
+  }
+
+  /** @throws KvError if the root is malformed. */
+  get tops(): readonly Node[] {
+    if (this.#tops === undefined) {
+      const { shapes } = this.#context;
+      const pages = topPages(this.root);
+      if (pages.length !== shapes.length) throw malformed('a root has the wrong number of sections');
+      this.#tops = pages.map((page, i) => decodeNode(page, shapes[i]!.width));
+    }
+    return this.#tops;
+  }
+
+  get root(): Uint8Array {
+    assert(this.#root !== undefined, 'an edited tree is stored before it is written');
+    return this.#root;
+  }
+
+  get freshPages(): NamedPage[] {
+    assert(this.#root !== undefined, 'an edited tree is stored before its pages are sent');
+    const pages: NamedPage[] = [];
+    for (const [name, bytes] of this.#fresh.pages) pages.push({ name, bytes });
+    return pages;
+  }
+
+  /** That of an edited tree still includes the fresh pages that its edits have replaced. */
+  get freshBytes(): number {
+    const own =
+      this.#root?.length ?? this.tops.reduce((sum, top) => sum + top.draftBytesBelow, rootLength(this.tops));
+    return own + this.#fresh.bytes;
+  }
+
+  /** An unbound tree belongs to the key that it is used with. */
+  belongsTo(source: PageSource): boolean {
+    return this.source === undefined || this.source.keyId === source.keyId;
+  }
+
+  bind(source: PageSource): Tree {
+    if (source === this.source) return this;
+    assert(this.belongsTo(source), 'the tree of another key is adopted first');
+    const { code, shapes } = this.#context;
+    return new Tree({ code, shapes, source }, this.#fresh, this.#root, this.#tops);
+  }
+
+  open(section: number): TreeEntries {
+    const shape = this.#context.shapes[section]!;
+    return new TreeEntries(
+      this.tops[section]!,
+      shape,
+      new NodeReader(this.source, this.#fresh.pages, shape.width),
+    );
+  }
+
+  withTops(tops: readonly Node[]): Tree {
+    return new Tree(this.#context, this.#fresh, undefined, tops);
+  }
+
+  /** Encodes and names the drafts of a bound tree. */
+  store(): Tree {
+    if (this.#root !== undefined) return this;
+    const pages = new Map<PageName, Uint8Array>();
+    const tops = this.tops.map((top) => this.#storeBelow(top, pages));
+    return new Tree(this.#context, freshOf(pages), encodeRoot(this.#context.code, tops));
+  }
+
+  pack(): Uint8Array {
+    return this.#fresh.bytes === 0 ? this.root : pack(this.root, this.#fresh.pages);
+  }
+
+  /** Adds the drafts and fresh pages below the node to `pages`. @returns the node without drafts. */
+  #storeBelow(node: Node, pages: Map<PageName, Uint8Array>): Node {
+    if (!(node instanceof Inner)) return node;
+    if (this.#fresh.bytes > 0) this.#keepFreshBelow(node, pages);
+    return node.withoutDrafts((draft) => {
+      const page = this.#storeBelow(draft, pages).encode();
+      const name = this.source!.nameOf(page);
+      pages.set(name, page);
+      return name;
+    });
+  }
+
+  /** An older page cannot refer to a fresh one, so it need not be read. */
+  #keepFreshBelow(node: Inner, pages: Map<PageName, Uint8Array>): void {
+    for (let i = 0; i < node.size; i++) {
+      const name = node.pageAt(i);
+      if (typeof name !== 'string') continue;
+      const page = this.#fresh.pages.get(name);
+      if (page === undefined) continue;
+      if (node.height > 1) this.#keepFreshBelow(Inner.decode(page), pages);
+      pages.set(name, page);
+    }
+  }
+}
+
+function freshOf(pages: PagesByName): Fresh {
+  let bytes = 0;
+  for (const page of pages.values()) bytes += PACKED_PAGE_BYTES + page.length;
+  return { pages, bytes };
+}
