@@ -75,6 +75,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
   const held = {
     committer,
     store,
+    pages: storage.pages,
     space,
     unsynced,
     incoming,

@@ -15,6 +15,7 @@ import { horizonStep } from '../replication/tombstones/horizon.js';
 import { DueIndex } from '../storage/due-index.js';
 import { ACCEPTED_KEY, CLOCK_KEY } from '../storage/keyspace.js';
 import { indexedCommitter } from '../storage/ordered/indexed-committer.js';
+import { PageStore } from '../storage/pages/page-store.js';
 import { RecordCache } from '../storage/record-cache.js';
 import { RecordStore } from '../storage/record-store.js';
 import { SlotWatermarks } from '../storage/slot-watermarks.js';
@@ -32,6 +33,7 @@ export interface NodeStorage
     | 'committer'
     | 'hybridClock'
     | 'store'
+    | 'pages'
     | 'gcWatermarks'
     | 'accepted'
     | 'promises'
@@ -89,6 +91,7 @@ export async function openStorage(
   });
   const cache = new RecordCache({ bytes: options.cacheBytes });
   const store = new RecordStore({ clock, engine, committer, cache, log });
+  const pages = new PageStore({ clock, engine, committer, cache });
   const accepted = new AcceptedBound(
     readBound(engine.getSync(ACCEPTED_KEY) ?? engine.getSync(CLOCK_KEY)),
     (bound) => committer.put(ACCEPTED_KEY, encodeU64(bound)),
@@ -101,6 +104,6 @@ export async function openStorage(
   orderedKeys.onStorageOpen();
   const promises = new KeyPromises(clock, committer, roundTrips);
   await promises.load(engine, hasher);
-  const parts = { committer, notes, identity, isNew, hybridClock, cache, store, orderedKeys };
+  const parts = { committer, notes, identity, isNew, hybridClock, cache, store, pages, orderedKeys };
   return { ...parts, gcWatermarks, accepted, history, promises, trees, dueIndex: new DueIndex(trees) };
 }

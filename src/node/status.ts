@@ -83,6 +83,7 @@ export function statusOf(input: StatusInput): NodeStatus {
       corruptRecords: parts.store.corruptRecords,
       scrub: background.scrub.status(),
       orderedKeys: parts.orderedKeys.status(),
+      pages: parts.pages.status(),
       ...ports.engine.use,
     },
     ...(disk && { disk }),

@@ -8,7 +8,16 @@
 import { definite } from '../base/errors.js';
 import type { EngineEntry, EngineIterator, EngineRange, StorageEngine } from '../ports/storage-engine.js';
 import { isSlot, SLOT_COUNT, type Slot } from '../ring/slot.js';
-import { after, firstBytes, hintRange, slotRange, TAKEOVER_KEY, TAKEOVER_SOURCE_KEY } from './keyspace.js';
+import {
+  after,
+  firstBytes,
+  hintRange,
+  pageRange,
+  slotOfPageKey,
+  slotRange,
+  TAKEOVER_KEY,
+  TAKEOVER_SOURCE_KEY,
+} from './keyspace.js';
 
 /** Entries per read. A corrupt partition is read one entry at a time. */
 const CHUNK = 1024;
@@ -55,8 +64,8 @@ export async function migrateEngine(options: MigrationOptions): Promise<void> {
 }
 
 /**
- * Reads the old store one partition at a time: each slot, then the hints, then the metadata. A LevelDB iterator
- * continues past an unreadable block, returning older values where it has them, and reports the error only at the end
+ * Reads the old store one partition at a time: each slot's records, each slot's pages, the hints, and the metadata.
+ * A LevelDB iterator continues past an unreadable block, returning older values where it has them, and reports the error only at the end
  * of its range. So each partition gets its own iterator, and an unfinished partition is read again from its start.
  */
 class Source {
@@ -107,7 +116,7 @@ class Source {
     if (this.#part === METADATA)
       throw definite('STORAGE_FAILED', "the node's metadata is unreadable: replace this node", error);
     // Lost hints need no report, because anti-entropy finds the same differences.
-    if (isSlot(this.#part)) await this.#onUnreadable(this.#part);
+    if (this.#part < HINTS) await this.#onUnreadable((this.#part % SLOT_COUNT) as Slot);
     this.#isCorrupt = true;
   }
 
@@ -118,18 +127,22 @@ class Source {
 }
 
 /** The partitions that follow the slots. */
-const HINTS = SLOT_COUNT;
-const METADATA = SLOT_COUNT + 1;
-const PARTS = SLOT_COUNT + 2;
+const PAGES = SLOT_COUNT;
+const HINTS = PAGES + SLOT_COUNT;
+const METADATA = HINTS + 1;
+const PARTS = METADATA + 1;
 
 function rangeOf(part: number): EngineRange {
   if (isSlot(part)) return slotRange(part);
+  if (part < HINTS) return pageRange((part - PAGES) as Slot);
   return part === HINTS ? hintRange() : { from: hintRange().to };
 }
 
 function partOf(key: Uint8Array): number {
   const first = firstBytes(key);
   if (isSlot(first)) return first;
+  const pageSlot = slotOfPageKey(key);
+  if (pageSlot !== undefined) return PAGES + pageSlot;
   return first < firstBytes(hintRange().to) ? HINTS : METADATA;
 }
 

@@ -1,10 +1,10 @@
 /**
- * Makes LevelDB give back the space of deleted records while the disk is full. LevelDB compacts only as writes arrive,
+ * Makes LevelDB give back the space of deleted records and pages while the disk is full. LevelDB compacts only as writes arrive,
  * and a full node refuses them. One sweep compacts the slots a few at a time, so that closing the store never waits long.
  */
 import type { DiskRoom } from '../ports/storage-engine.js';
 import { SLOT_COUNT, type Slot } from '../ring/slot.js';
-import { slotRange } from './keyspace.js';
+import { pageRange, slotRange } from './keyspace.js';
 
 const SLOTS_PER_STEP = 64;
 const PAUSE_MS = 10_000;
@@ -33,12 +33,13 @@ export class LevelCompactor {
       this.hasChanges = false;
       this.#nextSlot = 0;
     }
-    const { from } = slotRange(this.#nextSlot as Slot);
+    const [first, last] = [this.#nextSlot as Slot, (this.#nextSlot + SLOTS_PER_STEP - 1) as Slot];
     this.#nextSlot += SLOTS_PER_STEP;
     this.#pausedUntilMs = nowMs + PAUSE_MS;
     this.#isBusy = true;
     // LevelDB reports a failed compaction to the next write.
-    void this.#compact(from, slotRange((this.#nextSlot - 1) as Slot).to)
+    void this.#compact(slotRange(first).from, slotRange(last).to)
+      .then(() => this.#compact(pageRange(first).from, pageRange(last).to))
       .catch(() => {})
       .finally(() => {
         this.#isBusy = false;

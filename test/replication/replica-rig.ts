@@ -16,6 +16,7 @@ import { DueIndex } from '../../src/storage/due-index.js';
 import { GroupCommitter } from '../../src/storage/group-committer.js';
 import { engineKey } from '../../src/storage/keyspace.js';
 import { OrderedKeys } from '../../src/storage/ordered/ordered-keys.js';
+import { PageStore } from '../../src/storage/pages/page-store.js';
 import { RecordCache } from '../../src/storage/record-cache.js';
 import { RecordStore } from '../../src/storage/record-store.js';
 import { SlotTrees } from '../../src/storage/slot-trees.js';
@@ -103,11 +104,13 @@ export async function replicaRig(
     onStateChange: (state) => {
       if (state !== 'failed') return;
       store.forgetMemory();
+      pages.forgetMemory();
       replica.onStorageFailed();
     },
   });
   const cache = new RecordCache({ bytes: options.cacheBytes ?? 65536 });
   const store: RecordStore = new RecordStore({ clock, engine, committer, cache, log });
+  const pages: PageStore = new PageStore({ clock, engine, committer, cache });
   const corruptKeys: string[] = [];
   const onCorrupt = (key: KeyRef): void => void corruptKeys.push(new TextDecoder().decode(key.key()));
   const abandonedKeys: string[] = [];
@@ -123,6 +126,7 @@ export async function replicaRig(
     hasQuorumWithRoom: () => true,
     clock,
     store,
+    pages,
     committer,
     recentRepairs: writtenBack,
     unsynced,

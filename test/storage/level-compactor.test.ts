@@ -51,7 +51,7 @@ t.test('a sweep needs a full disk with room for a compaction, and changes since 
     return steps;
   };
   t.strictSame([await stepsWith(400 * MIB), await stepsWith(MIB)], [0, 0]);
-  t.strictSame([await stepsWith(200 * MIB), await stepsWith(200 * MIB)], [64, 0]);
+  t.strictSame([await stepsWith(200 * MIB), await stepsWith(200 * MIB)], [128, 0]);
   compactor.hasChanges = true;
-  t.equal(await stepsWith(200 * MIB), 64);
+  t.equal(await stepsWith(200 * MIB), 128);
 });

@@ -18,6 +18,8 @@ import { fetchRange } from '../../replication/remote-range.js';
 import { TombstoneCollector } from '../../replication/tombstones/tombstone-collector.js';
 import { PubSub } from '../../service/pubsub/pubsub.js';
 import { IndexTask } from '../../storage/ordered/index-task.js';
+import { PageListing } from '../../storage/pages/page-listing.js';
+import { PageSweeper } from '../../storage/pages/page-sweeper.js';
 import type { NodeParts, NodePorts } from '../node-parts.js';
 import type { NodeOptions } from '../options.js';
 import { slotsLost } from '../startup/last-run.js';
@@ -144,6 +146,8 @@ export function createBackgroundTasks(
       detection,
       parts.memory,
       indexTask,
+      new PageListing({ ...parts, log, engine, hasher }),
+      new PageSweeper(parts),
       antiEntropy,
       handlers,
       recovery,

@@ -5,6 +5,7 @@ import type { KeyRef } from '../../ring/key-ref.js';
 import type { DueIndex } from '../../storage/due-index.js';
 import type { GroupCommitter } from '../../storage/group-committer.js';
 import type { OrderedKeys } from '../../storage/ordered/ordered-keys.js';
+import type { PageStore } from '../../storage/pages/page-store.js';
 import type { RecordStore } from '../../storage/record-store.js';
 import type { SlotTrees } from '../../storage/slot-trees.js';
 import type { SlotWatermarks } from '../../storage/slot-watermarks.js';
@@ -18,6 +19,7 @@ import type { RecentRepairs } from './recent-repairs.js';
 export interface ReplicaParts {
   readonly clock: Clock;
   readonly store: RecordStore;
+  readonly pages: PageStore;
   readonly committer: GroupCommitter;
   readonly space: Space;
   readonly promises: KeyPromises;

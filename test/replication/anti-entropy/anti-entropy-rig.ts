@@ -26,6 +26,7 @@ import { DueIndex } from '../../../src/storage/due-index.js';
 import { GroupCommitter } from '../../../src/storage/group-committer.js';
 import { engineKey, slotOfEngineKey } from '../../../src/storage/keyspace.js';
 import { OrderedKeys } from '../../../src/storage/ordered/ordered-keys.js';
+import { PageStore } from '../../../src/storage/pages/page-store.js';
 import { RecordCache } from '../../../src/storage/record-cache.js';
 import { RecordStore } from '../../../src/storage/record-store.js';
 import { SlotTrees } from '../../../src/storage/slot-trees.js';
@@ -88,14 +89,17 @@ export class Side implements ExchangePeer {
       onStateChange: (state) => {
         if (state !== 'failed') return;
         this.store.forgetMemory();
+        pages.forgetMemory();
         this.replica.onStorageFailed();
       },
     });
     const { committer, trees } = this;
-    this.store = new RecordStore({ clock, engine, committer, cache: new RecordCache({ bytes: 65536 }), log });
+    const cache = new RecordCache({ bytes: 65536 });
+    this.store = new RecordStore({ clock, engine, committer, cache, log });
+    const pages: PageStore = new PageStore({ clock, engine, committer, cache });
     const onCorrupt = (key: KeyRef): void => void this.corrupt.push(textOf(key.key()));
     this.gcWatermarks = new SlotWatermarks(committer);
-    const parts = { clock, store: this.store, committer, trees, gcWatermarks: this.gcWatermarks };
+    const parts = { clock, store: this.store, pages, committer, trees, gcWatermarks: this.gcWatermarks };
     const writtenBack = new RecentRepairs(clock, false);
     const votes = { unsynced: new NonVotingSlots(), incoming: new NonVotingSlots() };
     const accepted = new AcceptedBound(0, () => {});

@@ -99,6 +99,36 @@ export const STORAGE_METRICS: readonly Metric[] = [
     read: ({ status }) => status.storage.orderedKeys.memoryBytes,
   },
   {
+    name: 'pages_written_total',
+    type: 'counter',
+    help: 'Pages of large collections stored.',
+    read: ({ status }) => status.storage.pages.written,
+  },
+  {
+    name: 'pages_freed_total',
+    type: 'counter',
+    help: 'Pages deleted because no collection needs them any more.',
+    read: ({ status }) => status.storage.pages.freed,
+  },
+  {
+    name: 'pages_damaged_total',
+    type: 'counter',
+    help: 'Reads that found a damaged page.',
+    read: ({ status }) => status.storage.pages.damaged,
+  },
+  {
+    name: 'pages_unswept_keys',
+    type: 'gauge',
+    help: 'Large collections that may have pages to free.',
+    read: ({ status }) => status.storage.pages.unsweptKeys,
+  },
+  {
+    name: 'page_cache_bytes',
+    type: 'gauge',
+    help: 'Memory used by the page cache.',
+    read: ({ status }) => status.storage.pages.cacheBytes,
+  },
+  {
     name: 'storage_merges_total',
     type: 'counter',
     help: 'Data files merged (compacted) to reclaim space.',

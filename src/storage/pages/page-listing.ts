@@ -1,0 +1,101 @@
+/**
+ * Finds the pages that no ledger knows: after a start or a storage failure, below an unreadable page, and once a day.
+ * It only adds their names to the ledgers, and leaves the decision to the sweep.
+ */
+import { messageOf } from '../../base/errors.js';
+import type { Clock } from '../../ports/clock.js';
+import type { Log } from '../../ports/log.js';
+import type { StorageEngine } from '../../ports/storage-engine.js';
+import type { KeyHasher } from '../../ring/hash.js';
+import { KeyRef } from '../../ring/key-ref.js';
+import type { Slot } from '../../ring/slot.js';
+import type { Scheduler } from '../../scheduling/scheduler.js';
+import type { GroupCommitter } from '../group-committer.js';
+import { pageRange, parsePageKey } from '../keyspace.js';
+import { TYPICAL_PAGE_BYTES } from './ledger.js';
+import type { PageStore } from './page-store.js';
+
+const PASS_MS = 24 * 3_600_000;
+/** Names per step. */
+const CHUNK = 128;
+/** Once a tick's slots have added this many ledgers, the sweeper gets time to retire them. */
+const LEDGERS_PER_TICK = 256;
+
+export interface PageListingOptions {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly engine: StorageEngine;
+  readonly hasher: KeyHasher;
+  readonly committer: GroupCommitter;
+  readonly scheduler: Scheduler;
+  readonly pages: PageStore;
+}
+
+export class PageListing {
+  readonly #options: PageListingOptions;
+  readonly #key = new KeyRef();
+  #nextPassMs: number;
+  #running: Promise<void> | undefined;
+  #isStopped = false;
+
+  constructor(options: PageListingOptions) {
+    this.#options = options;
+    this.#nextPassMs = options.clock.monotonicMs() + PASS_MS;
+  }
+
+  onTick(nowMs: number): void {
+    const { pages, log } = this.#options;
+    if (nowMs >= this.#nextPassMs) {
+      this.#nextPassMs = nowMs + PASS_MS;
+      pages.slots.requestAllListings();
+    }
+    if (this.#running !== undefined || pages.slots.unlistedCount === 0) return;
+    this.#running = this.#listSome()
+      .catch((error) => log.debug("could not list a slot's pages", { error: messageOf(error) }))
+      .finally(() => {
+        this.#running = undefined;
+      });
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await this.#running;
+  }
+
+  get #canList(): boolean {
+    return !this.#isStopped && !this.#options.committer.isFailed;
+  }
+
+  async #listSome(): Promise<void> {
+    const { pages } = this.#options;
+    const { slots, ledgers } = pages;
+    const ledgersMax = ledgers.size + LEDGERS_PER_TICK;
+    while (this.#canList && !pages.isAllHeld && slots.unlistedCount > 0 && ledgers.size < ledgersMax)
+      await slots.listNext((slot) => this.#list(slot));
+  }
+
+  async #list(slot: Slot): Promise<void> {
+    const { engine, scheduler } = this.#options;
+    const iterator = engine.iterate({ ...pageRange(slot), isKeysOnly: true });
+    try {
+      for (let count = CHUNK; count === CHUNK; ) {
+        const entries = await iterator.next(CHUNK);
+        count = entries.length;
+        await scheduler.turn('scrub', { read: count + 1, bytes: count * TYPICAL_PAGE_BYTES });
+        if (!this.#canList) return;
+        for (const [engineKey] of entries) this.#add(engineKey);
+      }
+    } finally {
+      await iterator.close();
+    }
+  }
+
+  #add(engineKey: Uint8Array): void {
+    const { hasher, pages } = this.#options;
+    const page = parsePageKey(engineKey);
+    if (page === undefined) return;
+    hasher.hash(page.key);
+    this.#key.set(page.key, 0, page.key.length, hasher.hi, hasher.lo);
+    pages.ledgers.changing(this.#key).onPage(page.name, TYPICAL_PAGE_BYTES);
+  }
+}

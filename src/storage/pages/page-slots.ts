@@ -1,0 +1,68 @@
+/** Which slots have ever had pages, and which of them may have pages that no ledger knows. */
+import type { StorageEngine } from '../../ports/storage-engine.js';
+import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../../ring/slot.js';
+import type { GroupCommitter } from '../group-committer.js';
+import { PAGE_SLOTS_KEY } from '../keyspace.js';
+
+export class PageSlots {
+  readonly #committer: GroupCommitter;
+  readonly #bits = new Uint8Array(SLOT_COUNT / 8);
+  #isStored = true;
+  readonly #unlisted = new Set<Slot>();
+  #listing = 0;
+
+  constructor(engine: StorageEngine, committer: GroupCommitter) {
+    this.#committer = committer;
+    try {
+      const stored = engine.getSync(PAGE_SLOTS_KEY);
+      if (stored === undefined) return;
+      this.#bits.set(stored);
+    } catch {
+      this.#bits.fill(0xff);
+      this.#isStored = false;
+    }
+    this.requestAllListings();
+  }
+
+  /** Includes the slot that is being listed. */
+  get unlistedCount(): number {
+    return this.#unlisted.size + this.#listing;
+  }
+
+  has(slot: Slot): boolean {
+    return (this.#bits[slot >>> 3]! & (1 << (slot & 7))) !== 0;
+  }
+
+  /** Call this before queueing a page, so that no crash keeps the page without the bit. */
+  add(slot: Slot): void {
+    if (this.#isStored && this.has(slot)) return;
+    this.#bits[slot >>> 3]! |= 1 << (slot & 7);
+    this.#isStored = this.#committer.put(PAGE_SLOTS_KEY, this.#bits) !== 0;
+  }
+
+  requestListing(slot: Slot): void {
+    if (this.has(slot)) this.#unlisted.add(slot);
+  }
+
+  requestAllListings(): void {
+    for (const slot of ALL_SLOTS) this.requestListing(slot);
+  }
+
+  /** Passes the oldest requested slot to `list`. A request that arrives meanwhile causes another listing. */
+  async listNext(list: (slot: Slot) => Promise<void>): Promise<void> {
+    const [slot] = this.#unlisted;
+    if (slot === undefined) return;
+    this.#unlisted.delete(slot);
+    this.#listing++;
+    try {
+      await list(slot);
+    } finally {
+      this.#listing--;
+    }
+  }
+
+  onStorageFailed(): void {
+    this.#isStored = false;
+    this.requestAllListings();
+  }
+}
