@@ -5,6 +5,7 @@
 
 import { asKvError, definite, type KvError } from '../base/errors.js';
 import { KEY_BYTES_MAX } from '../base/limits.js';
+import { checkPage } from '../collections/tree/refs.js';
 import { crashOnAssertion } from '../ports/fatal-assertion.js';
 import { Reply } from '../replication/reply.js';
 import { KeyRef } from '../ring/key-ref.js';
@@ -29,6 +30,7 @@ import {
   READ_VERSION,
   REPLICA_APPLY,
   REPLICA_COMPARE,
+  REPLICA_PAGES,
   REPLICA_PROMISE,
   REPLICA_READ,
   RESULT,
@@ -36,6 +38,7 @@ import {
   typeName,
   UNSURE,
 } from '../wire/message-type.js';
+import { readReplicaPages } from '../wire/page-messages.js';
 import { type RpcHandler, readRequest } from '../wire/peer-rpc.js';
 import {
   missedReplicas,
@@ -80,6 +83,8 @@ export function dispatchPeerFrame(link: PeerLink, context: LinkContext, frame: F
       return onReplicaApply(link, context, frame);
     case REPLICA_PROMISE:
       return onReplicaPromise(link, context, frame);
+    case REPLICA_PAGES:
+      return onReplicaPages(link, context, frame);
     case READ_SAME:
     case READ_VERSION:
     case READ_RECORD:
@@ -151,6 +156,18 @@ function onReplicaApply(link: PeerLink, context: LinkContext, frame: Frame): voi
   const repair = (frame.flags & FLAG_REPAIR) !== 0;
   recordRef.set(frame.bytes, frame.view, start, length);
   context.replica.apply(keyRef, recordRef, repair, link.client!, frame.id);
+}
+
+/** A page that was corrupted in transit is dropped. The replica fetches it when its record arrives. */
+function onReplicaPages(link: PeerLink, { hasher, replica, coordinator }: LinkContext, frame: Frame): void {
+  const pages = readReplicaPages(frame);
+  if (pages === undefined || frame.keyLength === 0 || frame.keyLength > KEY_BYTES_MAX)
+    return refuseMalformed(link, frame);
+  hasher.hashRange(frame.bytes, frame.keyStart, frame.keyLength);
+  keyRef.set(frame.bytes, frame.keyStart, frame.keyLength, hasher.hi, hasher.lo);
+  const intact = pages.filter(({ name, bytes }) => checkPage(name, bytes, keyRef.hashLo));
+  coordinator.counters.damagedRecords += pages.length - intact.length;
+  replica.storePages(keyRef, intact);
 }
 
 function onReplicaPromise(link: PeerLink, context: LinkContext, frame: Frame): void {

@@ -436,6 +436,7 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
       watermarks: supportsReceipts,
       replacedVersions: this.#features.includes(READS_REPLACED),
     });
+    this.client.peer = this;
     this.#context.log.info('peer connected', { peer: this.name, address: this.address });
     this.#roundTrip.onConnected();
     this.#measureRoundTrip();

@@ -20,8 +20,11 @@ import { hasQuorumWithRoom, noMajorityRoomError } from '../replication/coordinat
 import { Coordinator } from '../replication/coordinator.js';
 import { Hints } from '../replication/hints/hints.js';
 import { requireCopies, requireVotes } from '../replication/moving/removal-checks.js';
+import { PageFetcher } from '../replication/pages/fetcher.js';
+import type { Placement } from '../replication/peer.js';
 import { CorruptRecovery } from '../replication/recovery/corrupt-recovery.js';
 import { HeldVersions } from '../replication/replica/held-versions.js';
+import { IncompleteKeys } from '../replication/replica/incomplete-keys.js';
 import { NonVotingSlots } from '../replication/replica/non-voting-slots.js';
 import { RecentRepairs } from '../replication/replica/recent-repairs.js';
 import { recordCheck } from '../replication/replica/record-check.js';
@@ -39,6 +42,7 @@ import { Transactions } from '../transactions/transactions.js';
 import { versionNode } from '../version/version.js';
 import type { Flusher } from '../wire/outbox.js';
 import type { BackgroundTasks } from './background/background-tasks.js';
+import { composePageCopies } from './compose-pages.js';
 import type { NodeParts, NodePorts } from './node-parts.js';
 import { openStorage } from './node-storage.js';
 import type { NodeOptions } from './options.js';
@@ -79,6 +83,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     space,
     unsynced,
     incoming,
+    incomplete: new IncompleteKeys(),
     gcWatermarks,
     accepted,
     promises,
@@ -106,6 +111,8 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
   const self = new SelfPeer(options.name, options.listen, replica);
   const hints = new Hints(new HintStore({ engine, committer, hasher, hintsMax: options.hintsMax }));
   const limitBytes = options.memoryLimitBytes ?? 0;
+  const placement = (): Placement => coordinator.placement;
+  const fetcher = new PageFetcher({ ...held, clock, roundTrips, placement });
   const coordinator: Coordinator = new Coordinator({
     clock,
     random,
@@ -185,6 +192,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
   const handshake = new Handshake({ state, support: ownSupport(options) });
   return {
     ...parts,
+    ...composePageCopies({ ...parts, fetcher, placement, peer: (member) => peers.get(member) }),
     backupViews: new BackupViews({
       ...parts,
       log,

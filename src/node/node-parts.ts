@@ -1,4 +1,5 @@
 /** The interfaces of a node's components and of its environment. `compose.ts` builds the components. */
+
 import type { LegacyRetries } from '../legacy-retries/legacy-retries.js';
 import type { Handshake } from '../links/handshake.js';
 import type { LinkContext } from '../links/link-context.js';
@@ -19,6 +20,7 @@ import type { HeldVersions } from '../replication/replica/held-versions.js';
 import type { ClusterParts, ClusterPorts } from '../service/cluster/parts.js';
 import type { DiskWatch } from '../storage/disk-watch.js';
 import type { MemoryMonitor } from '../storage/memory-monitor.js';
+import type { PageCopyParts } from './compose-pages.js';
 
 /** The environment of a node: real in `kvd`, virtual in the simulator. */
 export interface NodePorts extends ClusterPorts {
@@ -41,7 +43,7 @@ export interface NodePorts extends ClusterPorts {
 }
 
 /** The parts of a started node. */
-export interface NodeParts extends ClusterParts {
+export interface NodeParts extends ClusterParts, PageCopyParts {
   readonly clock: CheckedClock;
   readonly memory: MemoryMonitor;
   readonly diskWatch: DiskWatch;

@@ -48,6 +48,7 @@ export function peerRpcHandlers(targets: PeerRpcTargets): PeerRpcHandlers {
     targets.legacy,
     targets.levelUpgrade,
     targets.moving,
+    targets.pageTasks.server,
     targets.pubsub,
     targets.reads,
     targets.recovery,

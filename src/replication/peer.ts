@@ -117,6 +117,11 @@ export function isReplicaOf(placement: Placement, slot: number): boolean {
   return hasSelf(placement.owners(slot)) || hasSelf(placement.previousOwners(slot) ?? []);
 }
 
+/** Whether this node stores a slot's data: as a replica, or because the slot is moving here. */
+export function keepsSlot(placement: Placement, slot: number): boolean {
+  return isReplicaOf(placement, slot) || hasSelf(placement.incomingOwners(slot));
+}
+
 export function hasSelf(replicas: readonly ReplicaPeer[]): boolean {
   return replicas.some(({ isSelf }) => isSelf);
 }

@@ -2,6 +2,7 @@
 
 import { copyBytes, latin1 } from '../base/bytes.js';
 import { databaseOf } from '../base/databases.js';
+import type { KeyHasher } from './hash.js';
 
 /** The bits of a hash's upper half that {@link keyNumber} keeps. */
 export const KEY_NUMBER_HI_MASK = 0x1fffff;
@@ -63,4 +64,12 @@ export class KeyRef {
   key(): Uint8Array {
     return this.bytes.subarray(this.start, this.start + this.length);
   }
+}
+
+/** A new reference to a whole key. The bytes are not copied. */
+export function hashedKey(hasher: KeyHasher, key: Uint8Array): KeyRef {
+  const ref = new KeyRef();
+  hasher.hash(key);
+  ref.set(key, 0, key.length, hasher.hi, hasher.lo);
+  return ref;
 }

@@ -20,7 +20,7 @@ import type { KeyHasher } from '../ring/hash.js';
 import { KeyRef } from '../ring/key-ref.js';
 import { SLOT_COUNT, type Slot } from '../ring/slot.js';
 import type { Scheduler } from '../scheduling/scheduler.js';
-import { checkRecord, isProvisional } from '../version/record.js';
+import { checkRecord, holdsRoot, isProvisional } from '../version/record.js';
 import { ChunkSize } from './chunk-size.js';
 import type { GroupCommitter } from './group-committer.js';
 import { SLOT_BYTES, slotOfEngineKey, slotRange } from './keyspace.js';
@@ -41,6 +41,8 @@ export interface TreeBuilderOptions {
   readonly hasher: KeyHasher;
   /** Called for each corrupt record, to start its repair. */
   readonly onCorrupt: (engineKey: Uint8Array, record: Uint8Array) => void;
+  /** Called for each record that holds the root of a paged collection. */
+  readonly onRoot?: (slot: Slot) => void;
   readonly log: Log;
 }
 
@@ -153,6 +155,7 @@ export class TreeBuilder {
     const slot = slotOfEngineKey(engineKey);
     // Also in a slot that gets no tree, which may last for as long as one of its records is corrupt.
     if (isProvisional(record)) this.#addProvisional(engineKey);
+    if (holdsRoot(record)) this.#options.onRoot?.(slot);
     if (!trees.isBuilding(slot)) return;
     const keyLength = engineKey.length - SLOT_BYTES;
     hasher.hashRange(engineKey, SLOT_BYTES, keyLength);

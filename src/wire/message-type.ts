@@ -58,6 +58,7 @@ export const REPLICA_READ = 0x50;
 export const REPLICA_APPLY = 0x51;
 export const REPLICA_PROMISE = 0x53;
 export const REPLICA_COMPARE = 0x54;
+export const REPLICA_PAGES = 0x4f;
 export const READ_SAME = 0x58;
 export const READ_VERSION = 0x59;
 export const READ_RECORD = 0x5a;
@@ -158,6 +159,7 @@ const NAMES: Record<number, string> = {
   [REPLICA_APPLY]: 'REPLICA_APPLY',
   [REPLICA_PROMISE]: 'REPLICA_PROMISE',
   [REPLICA_COMPARE]: 'REPLICA_COMPARE',
+  [REPLICA_PAGES]: 'REPLICA_PAGES',
   [READ_SAME]: 'READ_SAME',
   [READ_VERSION]: 'READ_VERSION',
   [READ_RECORD]: 'READ_RECORD',

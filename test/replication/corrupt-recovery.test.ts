@@ -42,8 +42,10 @@ function rig(): Rig {
     },
   };
   const maintenance: Pick<Replica['maintenance'], 'restore'> = {
-    restore: (key: KeyRef, record) =>
-      restored.push([new TextDecoder().decode(key.key()), record?.length]) > 0,
+    restore: (key: KeyRef, record) => {
+      restored.push([new TextDecoder().decode(key.key()), record?.length]);
+      return 'done';
+    },
   };
   recovery.attach(coordinator as Coordinator, { maintenance } as Replica);
   return { clock, log, recovery, settled, asked, sources, restored };

@@ -90,6 +90,7 @@ function receiver(): {
   const scheduler = new Scheduler(clock, () => 0);
   const options = {
     credit,
+    pagedRecords: { apply: () => Promise.reject(new Error('no record here has pages')) },
     replica: replica as unknown as Replica,
     scheduler,
     hybridClock,

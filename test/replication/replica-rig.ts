@@ -5,6 +5,7 @@ import { TransferableAttemptTable } from '../../src/legacy-retries/legacy-retrie
 import type { StorageEngine } from '../../src/ports/storage-engine.js';
 import { AcceptedBound } from '../../src/replication/replica/accepted-bound.js';
 import { KeyPromises } from '../../src/replication/replica/acceptor/key-promises.js';
+import { IncompleteKeys } from '../../src/replication/replica/incomplete-keys.js';
 import { NonVotingSlots } from '../../src/replication/replica/non-voting-slots.js';
 import { RecentRepairs } from '../../src/replication/replica/recent-repairs.js';
 import { Replica } from '../../src/replication/replica/replica.js';
@@ -122,6 +123,7 @@ export async function replicaRig(
   const promises = new KeyPromises(clock, committer);
   const replica: Replica = new Replica({
     space: new Space('a', { monotonicMs: () => 0 }, log),
+    incomplete: new IncompleteKeys(),
     hasMajorityWithRoom: () => true,
     hasQuorumWithRoom: () => true,
     clock,

@@ -1,7 +1,9 @@
 /** Builds the initiator and responder sides of anti-entropy from the node's components. */
+
 import { AntiEntropyHandlers } from '../../replication/anti-entropy/handlers.js';
 import { RecordApplier } from '../../replication/anti-entropy/record-applier.js';
 import { AntiEntropy } from '../../replication/anti-entropy/schedule.js';
+import type { Slot } from '../../ring/slot.js';
 import { TreeBuilder } from '../../storage/tree-builder.js';
 import type { NodeParts, NodePorts } from '../node-parts.js';
 
@@ -13,12 +15,13 @@ export interface AntiEntropyParts {
 
 export function antiEntropyOf(parts: NodeParts, { clock, random, log, hasher }: NodePorts): AntiEntropyParts {
   const { store, committer, trees, replica, hybridClock, coordinator, isSound, state, peers, hints } = parts;
-  const { scheduler, unsynced, space } = parts;
-  const applier = new RecordApplier({ scheduler, hasher, hybridClock, replica });
+  const { scheduler, unsynced, space, pages, pagedRecords } = parts;
+  const applier = new RecordApplier({ scheduler, hasher, hybridClock, replica, pagedRecords });
   const epoch = (): number => state.epoch;
   const ports = { store, committer, trees, hasher, isSound, applier, scheduler, space, epoch };
   const { provisional } = parts.dueIndex;
-  const builder = new TreeBuilder({ ...parts, provisional, clock, hasher, onCorrupt: isSound, log });
+  const onRoot = (slot: Slot): void => pages.slots.add(slot);
+  const builder = new TreeBuilder({ ...parts, provisional, clock, hasher, onCorrupt: isSound, onRoot, log });
   const antiEntropy = new AntiEntropy({
     clock,
     random,

@@ -16,7 +16,9 @@ import { ReplicaRecovery } from '../../replication/recovery/replica-recovery.js'
 import { VersionAudit } from '../../replication/recovery/version-audit.js';
 import { fetchRange } from '../../replication/remote-range.js';
 import { TombstoneCollector } from '../../replication/tombstones/tombstone-collector.js';
+import { hashedKey } from '../../ring/key-ref.js';
 import { PubSub } from '../../service/pubsub/pubsub.js';
+import { keyOfEngineKey } from '../../storage/keyspace.js';
 import { IndexTask } from '../../storage/ordered/index-task.js';
 import { PageListing } from '../../storage/pages/page-listing.js';
 import { PageSweeper } from '../../storage/pages/page-sweeper.js';
@@ -32,6 +34,7 @@ import type { BackgroundTask } from './background-task.js';
 import { FailureDetection } from './failure-detection.js';
 import { hintedHandoff } from './hinted-handoff.js';
 import { MemberSearch } from './member-search.js';
+import { type PageTasks, pageTasksOf } from './page-tasks.js';
 import { RollbackDetection } from './rollback-detection.js';
 import { SlotMoves } from './slot-moves.js';
 import { TransactionSweeper } from './transaction-sweeper.js';
@@ -43,6 +46,7 @@ export interface BackgroundTasks {
   readonly antiEntropyHandlers: AntiEntropyHandlers;
   readonly recovery: ReplicaRecovery;
   readonly rollbackDetection: RollbackDetection;
+  readonly pageTasks: PageTasks;
   readonly scrub: RecordScrub;
   readonly collector: TombstoneCollector;
   readonly hintReceiver: HintReceiver;
@@ -72,8 +76,10 @@ export function createBackgroundTasks(
   const { name, tombstoneGraceMs: graceMs, autoRemoveAfterMs: afterMs = 0 } = options;
   const { peers } = parts;
   const { antiEntropy, handlers } = antiEntropyOf(parts, ports);
+  const pageTasks = pageTasksOf(parts, ports, antiEntropy);
+  const { verifier, treeRepair } = pageTasks;
   const pull: PullSlots = async (peer, slots, deadUpTo) =>
-    (await antiEntropy.exchange(peer, slots, { ...COPY, task: 'rebuild', deadUpTo })).completed;
+    (await verifier.exchange(peer, slots, { ...COPY, task: 'rebuild', deadUpTo })).completed;
   const recovery = new ReplicaRecovery({
     ...parts,
     name,
@@ -91,7 +97,13 @@ export function createBackgroundTasks(
     hasher,
     fetchRange: (member, range) => fetchRange(parts, hasher, member, range),
   });
-  const scrub = new RecordScrub({ ...parts, clock, log, audit });
+  const scrub = new RecordScrub({
+    ...parts,
+    clock,
+    log,
+    audit,
+    verifyTree: (engineKey) => treeRepair.verify(hashedKey(hasher, keyOfEngineKey(engineKey)), 'scrub'),
+  });
   const indexTask = new IndexTask({
     ...parts,
     engine,
@@ -117,7 +129,7 @@ export function createBackgroundTasks(
     links: () => peers.links(),
     placement: () => parts.coordinator.placement,
   });
-  const moving = new SlotMoves(parts, ports, name, antiEntropy);
+  const moving = new SlotMoves(parts, ports, name, verifier);
   const levelUpgrade = new LevelUpgrade({
     ...parts,
     log,
@@ -133,6 +145,7 @@ export function createBackgroundTasks(
     antiEntropyHandlers: handlers,
     recovery,
     rollbackDetection,
+    pageTasks,
     scrub,
     collector,
     hintReceiver: handoff.receiver,
@@ -152,6 +165,7 @@ export function createBackgroundTasks(
       handlers,
       recovery,
       rollbackDetection,
+      pageTasks,
       scrub,
       collector,
       handoff,

@@ -30,7 +30,7 @@ export function hintedHandoff(parts: NodeParts, ports: NodePorts): HintedHandoff
     isClosed: committer.isFailed,
     queuedOperations: committer.queuedOperations,
   }));
-  const receiver = new HintReceiver({ credit, replica, scheduler, hybridClock, hasher, epoch });
+  const receiver = new HintReceiver({ ...parts, credit, hasher, epoch });
   return {
     receiver,
     start: () => drainer.start(),

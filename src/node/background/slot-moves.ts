@@ -13,9 +13,9 @@ import { SlotOwners } from '../../membership/config/slot-owners.js';
 import { MOVE_PROGRESS } from '../../membership/rpcs.js';
 import { COPY } from '../../replication/anti-entropy/exchange.js';
 import type { ExchangeTask } from '../../replication/anti-entropy/exchange-task.js';
-import type { AntiEntropy } from '../../replication/anti-entropy/schedule.js';
 import { SlotIntake } from '../../replication/moving/slot-intake.js';
 import { SlotPurge } from '../../replication/moving/slot-purge.js';
+import type { SlotVerifier } from '../../replication/recovery/slot-verifier.js';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
 import type { NodeParts, NodePorts } from '../node-parts.js';
 import type { BackgroundTask } from './background-task.js';
@@ -27,7 +27,7 @@ export class SlotMoves implements BackgroundTask {
   readonly #rebalancing: Rebalancing;
   readonly #parts: NodeParts;
 
-  constructor(parts: NodeParts, ports: NodePorts, name: string, antiEntropy: AntiEntropy) {
+  constructor(parts: NodeParts, ports: NodePorts, name: string, verifier: SlotVerifier) {
     const { clock, log, engine, hasher } = ports;
     const { peers } = parts;
     this.#parts = parts;
@@ -38,9 +38,9 @@ export class SlotMoves implements BackgroundTask {
       hasher,
       peers: () => peers.links(),
       pull: (peer, slots, deadUpTo = new Map()) =>
-        antiEntropy.exchange(peer, slots, { ...COPY, task: this.#task(), deadUpTo }),
+        verifier.exchange(peer, slots, { ...COPY, task: this.#task(), deadUpTo }),
       compare: async (peer, slots) =>
-        (await antiEntropy.exchange(peer, slots, { direction: 'pull', task: this.#task(), equalOnly: true }))
+        (await verifier.exchange(peer, slots, { direction: 'pull', task: this.#task(), equalOnly: true }))
           .completed,
     });
     this.#purge = new SlotPurge({ ...parts, log, hasher });

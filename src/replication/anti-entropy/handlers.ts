@@ -41,7 +41,7 @@ export class AntiEntropyHandlers {
     handle(TREE_LEAVES, (request) => this.onLeaves(request)),
     handle(TREE_KEYS, (request) => this.onKeys(request)),
     handle(RECORDS, (request) => this.onRecords(request)),
-    handle(RECORDS_PUSH, (request) => this.onPush(request)),
+    handle(RECORDS_PUSH, (request, { name }) => this.onPush(name, request)),
   ];
   readonly #options: AntiEntropyHandlersOptions;
   readonly #listings: OpenListings;
@@ -146,13 +146,16 @@ export class AntiEntropyHandlers {
   }
 
   /** RECORDS_PUSH: applies records. Returns one byte per record: 1 if it, or a newer version, is in the log. */
-  async onPush(request: RequestOf<typeof RECORDS_PUSH>): Promise<ReplyOf<typeof RECORDS_PUSH>> {
+  async onPush(
+    sender: string,
+    request: RequestOf<typeof RECORDS_PUSH>,
+  ): Promise<ReplyOf<typeof RECORDS_PUSH>> {
     requireEpochReached(request, this.#options.epoch());
     const { task, records } = request;
     const { applier } = this.#options;
     if (!records.every((each) => applier.isValid(each))) throw malformedRequest(RECORDS_PUSH);
     this.#checkStorage();
-    const outcomes = await applier.apply(records, task);
+    const outcomes = await applier.apply(records, { task, sender, isPushed: true });
     return { logged: Uint8Array.from(outcomes, (isInLog) => (isInLog ? 1 : 0)) };
   }
 

@@ -5,8 +5,9 @@
 
 import { KeyRef } from '../../ring/key-ref.js';
 import { keyOfEngineKey } from '../../storage/keyspace.js';
-import { isRecordShape, recordTime } from '../../version/record.js';
+import { holdsRoot, isRecordShape, recordTime } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
+import type { Delivery, PagedRecord, PagedRecords } from '../pages/paged-records.js';
 import type { Parts } from '../replica/local-parts.js';
 import { Outcomes } from '../replica/outcomes.js';
 import { hasArrivedIntact } from '../replica/record-check.js';
@@ -14,7 +15,9 @@ import type { ExchangeTask } from './exchange-task.js';
 import { STEP_BYTES } from './limits.js';
 import type { KeyedRecord, KeyVersion } from './packed.js';
 
-export type RecordApplierOptions = Parts<'scheduler' | 'hasher' | 'hybridClock' | 'replica'>;
+export interface RecordApplierOptions extends Parts<'scheduler' | 'hasher' | 'hybridClock' | 'replica'> {
+  readonly pagedRecords: Pick<PagedRecords, 'apply'>;
+}
 
 const STEP_RECORDS = 128;
 
@@ -36,15 +39,17 @@ export class RecordApplier {
    * Applies records that have passed {@link isValid}.
    * @returns for each record, whether it or a newer version is in the log.
    */
-  async apply(records: readonly KeyedRecord[], task: ExchangeTask): Promise<boolean[]> {
+  async apply(records: readonly KeyedRecord[], delivery: Delivery): Promise<boolean[]> {
+    const paged: PagedRecord[] = [];
     const client = new Outcomes(records.length);
     for (let at = 0; at < records.length; ) {
       let [end, bytes] = [at, 0];
       while (end < records.length && end - at < STEP_RECORDS && bytes < STEP_BYTES)
         bytes += records[end++]!.record.length;
-      await this.#options.scheduler.turn(task, { written: end - at, bytes });
-      for (; at < end; at++) this.#applyOne(records[at]!, client, at);
+      await this.#options.scheduler.turn(delivery.task, { written: end - at, bytes });
+      for (; at < end; at++) this.#applyOne(records[at]!, client, at, paged);
     }
+    if (paged.length > 0) await this.#options.pagedRecords.apply(paged, client, delivery);
     return client.all;
   }
 
@@ -58,12 +63,14 @@ export class RecordApplier {
     }
   }
 
-  #applyOne({ engineKey, record }: KeyedRecord, client: Outcomes, id: number): void {
+  /** @param paged receives the record instead, if it needs pages. */
+  #applyOne({ engineKey, record }: KeyedRecord, client: Outcomes, id: number, paged: PagedRecord[]): void {
     const { hybridClock, replica } = this.#options;
     this.#record.setWhole(record);
     this.#setKey(keyOfEngineKey(engineKey));
     hybridClock.observe(recordTime(this.#record.bytes));
-    replica.apply(this.#key, this.#record, true, client, id, true);
+    if (holdsRoot(record)) paged.push({ key: this.#key.copy(), record, index: id });
+    else replica.apply(this.#key, this.#record, true, client, id, true);
   }
 
   #setKey(key: Uint8Array): void {

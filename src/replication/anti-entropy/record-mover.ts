@@ -80,7 +80,11 @@ export class RecordMover {
     const valid = records.filter((each) =>
       this.#require(each, each.record.length > 0 && applier.isValid(each)),
     );
-    const outcomes = await applier.apply(valid, this.#rpc.task);
+    const { task, peer } = this.#rpc;
+    const onStored = (bytes: number): void => {
+      this.#rpc.bytesMoved += bytes;
+    };
+    const outcomes = await applier.apply(valid, { task, sender: peer.name, isPushed: false, onStored });
     for (const [i, each] of valid.entries()) if (this.#require(each, outcomes[i]!)) this.fetched++;
   }
 

@@ -9,10 +9,11 @@ import { KEY_BYTES_MAX } from '../../base/limits.js';
 import { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
 import { keyOfEngineKey, SLOT_BYTES, slotOfEngineKey } from '../../storage/keyspace.js';
-import { checkRecord, isRecordShape } from '../../version/record.js';
+import { checkRecord, holdsRoot, isRecordShape } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
 import { requireEpochReached } from '../../wire/epoch.js';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
+import type { PagedRecord, PagedRecords } from '../pages/paged-records.js';
 import type { Parts } from '../replica/local-parts.js';
 import { Outcomes } from '../replica/outcomes.js';
 import type { HintCredit } from './hint-credit.js';
@@ -23,6 +24,7 @@ export const HINT_KEPT = 0;
 export const HINT_DONE = 1;
 
 export interface HintReceiverOptions extends Parts<'replica' | 'scheduler' | 'hybridClock' | 'hasher'> {
+  readonly pagedRecords: Pick<PagedRecords, 'apply'>;
   readonly credit: HintCredit;
   readonly epoch: () => number;
 }
@@ -52,7 +54,7 @@ export class HintReceiver {
     if (!this.#options.credit.use(holder, records.length)) {
       throw definite('BUSY', 'hints exceed the granted credit; request more credit');
     }
-    const { credit, scheduler, hybridClock } = this.#options;
+    const { credit, scheduler, hybridClock, pagedRecords } = this.#options;
     try {
       await scheduler.turn('hints', { written: records.length, bytes: recordBytes(records) });
     } finally {
@@ -60,12 +62,16 @@ export class HintReceiver {
     }
     hybridClock.observe(clock);
     const outcomes = new Outcomes(records.length);
-    for (let i = 0; i < records.length; i++) this.#apply(records[i], outcomes, i);
+    const paged: PagedRecord[] = [];
+    for (let i = 0; i < records.length; i++) this.#apply(records[i], outcomes, i, paged);
+    if (paged.length > 0)
+      await pagedRecords.apply(paged, outcomes, { task: 'hints', sender: holder, isPushed: true });
     const isInLog = await outcomes.all;
     return { answers: Uint8Array.from(isInLog, (isDone) => (isDone ? HINT_DONE : HINT_KEPT)) };
   }
 
-  #apply(entry: HintEntry, outcomes: Outcomes, index: number): void {
+  /** @param paged receives the record instead, if it needs pages. */
+  #apply(entry: HintEntry, outcomes: Outcomes, index: number, paged: PagedRecord[]): void {
     const { hasher, replica } = this.#options;
     if (entry === undefined) return outcomes.setOutcome(index, false);
     const [position, record] = entry;
@@ -79,7 +85,8 @@ export class HintReceiver {
     if (!hasValidSlot || !isRecordShape(ref.bytes, 0, record.length) || !checkRecord(record, lo))
       return outcomes.setOutcome(index, false);
     this.#key.set(key, 0, key.length, hi, lo);
-    replica.apply(this.#key, ref, true, outcomes, index);
+    if (holdsRoot(record)) paged.push({ key: this.#key.copy(), record, index });
+    else replica.apply(this.#key, ref, true, outcomes, index);
   }
 }
 

@@ -126,13 +126,14 @@ export class CorruptRecovery implements Responder {
     const id = this.#byToken.get(token);
     const fetched = this.#take(token);
     if (id === undefined || fetched === undefined) return;
-    const isDone = this.#replica!.maintenance.restore(
+    const outcome = this.#replica!.maintenance.restore(
       fetched.key,
       length === 0 ? undefined : copyBytes(bytes.subarray(start, start + length)),
       fetched.from === 'all',
     );
-    if (isDone) this.#pending.delete(id);
-    else this.#fetch(id, { ...fetched, from: 'all' });
+    if (outcome === 'done') this.#pending.delete(id);
+    else if (outcome === 'blocked') this.#fetch(id, { ...fetched, from: 'all' });
+    else this.#retryLater(id);
   }
 
   onWritten(): void {
@@ -144,7 +145,11 @@ export class CorruptRecovery implements Responder {
     const fetched = this.#take(token);
     if (id === undefined || fetched === undefined) return;
     if (fetched.from === 'enough') this.#fetch(id, { ...fetched, from: 'all' });
-    else this.#pending.set(id, { dueMs: this.#clock.monotonicMs() + RETRY_MS, retryAtMs: 0 });
+    else this.#retryLater(id);
+  }
+
+  #retryLater(id: string): void {
+    this.#pending.set(id, { dueMs: this.#clock.monotonicMs() + RETRY_MS, retryAtMs: 0 });
   }
 
   #fetch(id: string, fetched: Fetched): void {

@@ -1,17 +1,19 @@
 /**
- * The scrubber: reads all local records once a day, so that corruption in cold data is found while the other replicas
+ * The scrubber: reads all local records and pages once a day, so that corruption in cold data is found while the other replicas
  * still have good copies. It has the lowest weight in the scheduler.
  *
  * A record that fails its checksum is repaired by `corrupt-recovery.ts`. If even the key is unreadable, the slot's
  * Merkle tree is rebuilt from the remaining records. It then differs from the peers' trees, and anti-entropy restores
  * the missing keys.
  */
+
 import { messageOf } from '../../base/errors.js';
 import type { NodeStatus } from '../../base/node-status.js';
 import { KeyRef } from '../../ring/key-ref.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { ChunkSize } from '../../storage/chunk-size.js';
 import { slotRange } from '../../storage/keyspace.js';
+import { holdsRoot } from '../../version/record.js';
 import type { Parts } from '../replica/local-parts.js';
 import type { VersionAudit } from './version-audit.js';
 
@@ -19,6 +21,8 @@ export interface RecordScrubOptions
   extends Parts<'clock' | 'log' | 'scheduler' | 'store' | 'committer' | 'trees' | 'replica' | 'isSound'> {
   /** Receives the valid records. */
   readonly audit: VersionAudit;
+  /** Reads and repairs the pages of a record. */
+  readonly verifyTree: (engineKey: Uint8Array) => Promise<unknown>;
 }
 
 /** The delay of the first pass, so that it does not compete with the catch-up and load that follow a start. */
@@ -98,7 +102,7 @@ export class RecordScrub {
   }
 
   async #read(slot: Slot): Promise<void> {
-    const { scheduler, store, isSound, audit } = this.#options;
+    const { scheduler, store, isSound, audit, verifyTree } = this.#options;
     const { from, to } = slotRange(slot);
     const iterator = store.iterate(from, to);
     try {
@@ -114,6 +118,7 @@ export class RecordScrub {
         this.#records += chunk.length;
         this.#chunk.onRead(chunk.length, bytes);
         await scheduler.turn('scrub', { read: chunk.length + (await audit.compare(valid)), bytes });
+        for (const [engineKey, record] of valid) if (holdsRoot(record)) await verifyTree(engineKey);
       }
       this.onUnreadable(iterator.corruptSlots ?? []);
     } finally {

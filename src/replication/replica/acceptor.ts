@@ -7,13 +7,14 @@
 import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
 import { CORRUPT } from '../../storage/record-store.js';
-import { isTombstone, recordNode, recordTime, recordVersion } from '../../version/record.js';
+import { holdsRoot, isTombstone, recordNode, recordTime, recordVersion } from '../../version/record.js';
 import type { RecordBytes, RecordRef } from '../../version/record-ref.js';
 import { COUNTER_LIMIT, chainNode, isInChain, isSameChain, type Version } from '../../version/version.js';
 import { type Prepare, WaitingPrepares } from './acceptor/waiting-prepares.js';
 import type { GrowthGate } from './growth-gate.js';
 import type { LocalRecords } from './local-records.js';
 import { lacksVote } from './non-voting-slots.js';
+import type { PageGate } from './page-gate.js';
 import type { ReplicaClient } from './replica-client.js';
 import type { ReplicaOptions } from './replica-options.js';
 import type { Replier } from './replier.js';
@@ -24,6 +25,11 @@ export type AcceptanceStatus = 'taken' | 'never' | 'unsure';
 /** A record competes with a ballot that is less than this many round trips later. */
 const COMPETING_ROUND_TRIPS = 3;
 
+interface Gates {
+  readonly growth: GrowthGate;
+  readonly pages: PageGate;
+}
+
 export class Acceptor {
   /**
    * The size of the held record, if the last call of {@link promise} granted a promise. The reply itself waits for a
@@ -33,13 +39,13 @@ export class Acceptor {
   readonly #parts: ReplicaOptions;
   readonly #records: LocalRecords;
   readonly #replier: Replier;
-  readonly #gate: GrowthGate;
+  readonly #gates: Gates;
   readonly #waiting: WaitingPrepares;
   readonly #mustWait = ({ key, ballot }: Prepare): boolean =>
     this.#parts.promises.rivalOf(key.hashHi, key.hashLo, ballot.time, ballot.node) !== undefined;
 
-  constructor(parts: ReplicaOptions, records: LocalRecords, replier: Replier, gate: GrowthGate) {
-    this.#gate = gate;
+  constructor(parts: ReplicaOptions, records: LocalRecords, replier: Replier, gates: Gates) {
+    this.#gates = gates;
     this.#parts = parts;
     this.#records = records;
     this.#replier = replier;
@@ -73,8 +79,10 @@ export class Acceptor {
     // An inherited promise does not prevent this: only an atomic operation can resolve it.
     if (lacksVote(hashHi, unsynced, incoming)) return replier.refuse(client, id, 'nonVoting');
     const isShort = base !== undefined && this.#parts.space.shortage !== undefined;
-    if (isShort && !this.#gate.admits(key, base, 'write-back')) return replier.refuseGrowth(client, id);
-    const state = records.find(key);
+    if (isShort && !this.#gates.growth.admits(key, base, 'write-back'))
+      return replier.refuseGrowth(client, id);
+    const isPaged = base !== undefined && holdsRoot(base.bytes, base.start);
+    const state = isPaged ? records.findWhole(key) : records.find(key);
     if (state === CORRUPT) return replier.refuseCorrupt(key, client, id);
     if (this.#competesWithHeld(ballotTime, ballotNode)) this.#parts.onContention?.(key);
     const higher = promises.blockerOf(hashHi, hashLo, ballotTime, ballotNode);
@@ -98,6 +106,7 @@ export class Acceptor {
     if (ballotTime <= watermark) return client.onReply(id, replier.reply.named('stale', watermark, 0));
     if (records.compareToHeld(ballotTime, ballotNode) <= 0)
       return replier.whenDurable(state, client, id, replier.stale());
+    if (isPaged && this.#lacksPages(key, base, client)) return replier.refuse(client, id, 'lacksPages');
     const held = { time: records.heldTime, node: records.heldNode };
     if (base !== undefined && !this.#storeBase(key, ballotTime, ballotNode, base))
       return replier.refuse(client, id, 'collected');
@@ -129,6 +138,13 @@ export class Acceptor {
     const { heldTime, heldNode } = this.#records;
     if (windowMs === 0 || ballotTime - heldTime >= windowMs * COUNTER_LIMIT) return false;
     return !isSameChain(ballotNode, isInChain(heldNode) ? heldNode : (chainNode(heldNode) ?? 0));
+  }
+
+  #lacksPages(key: KeyRef, base: RecordRef, { peer }: ReplicaClient): boolean {
+    const { time, node } = recordVersion(base.bytes, base.start);
+    return (
+      this.#records.compareToHeld(time, node) > 0 && !this.#gates.pages.admits(key, base, 'write-back', peer)
+    );
   }
 
   #replyBlocked({ rival, client, id }: Prepare): void {

@@ -2,12 +2,22 @@
  * Decides which records a replica still stores while it is short of disk or memory (`storage/space.ts`). A refusal
  * denies nothing, so the quorum protocols treat it like a replica that is down, and anti-entropy repairs it later.
  */
+
 import { isSystemKey } from '../../base/system-keys.js';
+import { lengthOfTree } from '../../collections/tree/root.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
 import { CORRUPT, MISSING } from '../../storage/record-store.js';
-import { isProvisional, isTombstone, recordNode, recordTime, recordValue } from '../../version/record.js';
-import type { RecordRef } from '../../version/record-ref.js';
+import {
+  holdsRoot,
+  isProvisional,
+  isTombstone,
+  recordNode,
+  recordRoot,
+  recordTime,
+  recordValue,
+} from '../../version/record.js';
+import type { RecordBytes, RecordRef } from '../../version/record-ref.js';
 import type { LocalRecords } from './local-records.js';
 import type { ReplicaOptions } from './replica-options.js';
 
@@ -61,17 +71,24 @@ export class GrowthGate {
     return this.#records.compareToHeld(recordTime(bytes, start), recordNode(bytes, start)) <= 0;
   }
 
-  /** Memory grows with each key. The disk also grows with a value; a merge reclaims the one that it replaces. */
-  #grows(key: KeyRef, { bytes, start, length }: RecordRef): boolean {
+  /** Memory grows with each key and page. The disk also grows with a value; a merge reclaims the one that it replaces. */
+  #grows(key: KeyRef, record: RecordRef): boolean {
     const { space, store } = this.#parts;
-    if (space.shortage === 'memory') return this.#records.find(key) === MISSING;
+    const isTree = holdsRoot(record.bytes, record.start) && !isProvisional(record.bytes, record.start);
+    if (space.shortage === 'memory' && !isTree) return this.#records.find(key) === MISSING;
     const state = this.#records.findWhole(key);
     if (state === MISSING || state === CORRUPT) return state === MISSING;
     if (isTombstone(store.bytes, store.start)) return true;
     // The transaction was admitted when it locked the key.
     if (isProvisional(store.bytes, store.start)) return false;
-    return (
-      recordValue(bytes, start, length).length > recordValue(store.bytes, store.start, store.length).length
-    );
+    return valueBytes(record) > valueBytes(store);
   }
+}
+
+/** A root counts as the collection that it stands for, as it does for the coordinator. */
+function valueBytes({ bytes, start, length }: RecordBytes): number {
+  const root = recordRoot(bytes, start, length);
+  return (
+    recordValue(bytes, start, length).length + (root === undefined ? 0 : lengthOfTree(root) - root.length)
+  );
 }

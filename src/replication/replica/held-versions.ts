@@ -9,7 +9,9 @@ import type { RecordBytes } from '../../version/record-ref.js';
 import type { Parts } from './local-parts.js';
 import { lacksVote } from './non-voting-slots.js';
 
-export type HeldVersionsOptions = Parts<'committer' | 'store' | 'promises' | 'unsynced' | 'incoming'>;
+export type HeldVersionsOptions = Parts<
+  'committer' | 'store' | 'promises' | 'unsynced' | 'incoming' | 'incomplete'
+>;
 
 export class HeldVersions {
   readonly #options: HeldVersionsOptions;
@@ -47,10 +49,11 @@ export class HeldVersions {
 
   /** Whether this replica counts towards a quorum for keys with this hash. */
   canVote(hashHi: number, hashLo: number): boolean {
-    const { committer, promises, unsynced, incoming } = this.#options;
+    const { committer, promises, unsynced, incoming, incomplete } = this.#options;
     return (
       !committer.isFailed &&
       !lacksVote(hashHi, unsynced, incoming) &&
+      !incomplete.mayHave(hashHi) &&
       !promises.isNonVotingKey(hashHi, hashLo)
     );
   }

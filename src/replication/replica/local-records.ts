@@ -3,11 +3,20 @@
  * both valid until the next lookup. Storing a record also updates the Merkle trees, the indexes and the accepted bound.
  */
 
+import { assert } from '../../base/errors.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
 import { LIVE, REMOVED, TOMBSTONE } from '../../storage/ordered/changes.js';
 import { COMMITTED, CORRUPT, type FindState, MISSING, type RecordStore } from '../../storage/record-store.js';
-import { hasExpiry, isExpired, isTombstone, recordNode, recordTime } from '../../version/record.js';
+import {
+  hasExpiry,
+  holdsRoot,
+  isExpired,
+  isTombstone,
+  recordNode,
+  recordRoot,
+  recordTime,
+} from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
 import { compareVersions, EXPIRED_BIT } from '../../version/version.js';
 import { CorruptKeys } from './corrupt-keys.js';
@@ -26,6 +35,10 @@ export class LocalRecords {
   heldNode = 0;
   /** Set only while a member watches keys here. */
   listener: StoreListener | undefined;
+  /** The record whose tree the page gate has just found complete. */
+  completeRecord: RecordRef | undefined;
+  /** Of the record that the last lookup found. */
+  #mayHavePages = false;
   readonly #parts: ReplicaOptions;
   readonly #store: RecordStore;
 
@@ -37,19 +50,33 @@ export class LocalRecords {
 
   /** Finds the version and flags. The value may be left out. */
   find(key: KeyRef): FindState {
-    return this.noteFound(this.#store.findVersion(key.hashHi, key.hashLo, key.bytes, key.start, key.length));
+    return this.noteFound(
+      key,
+      this.#store.findVersion(key.hashHi, key.hashLo, key.bytes, key.start, key.length),
+    );
   }
 
   findWhole(key: KeyRef): FindState {
-    return this.noteFound(this.#store.find(key.hashHi, key.hashLo, key.bytes, key.start, key.length));
+    return this.noteFound(key, this.#store.find(key.hashHi, key.hashLo, key.bytes, key.start, key.length));
   }
 
-  /** Notes the version that a lookup in the store has just found. */
-  noteFound(state: FindState): FindState {
+  /** Like {@link find}, for a caller that needs no pages. */
+  findEvenIfIncomplete(key: KeyRef): FindState {
+    return this.#note(this.#store.findVersion(key.hashHi, key.hashLo, key.bytes, key.start, key.length));
+  }
+
+  /** Notes the version that a lookup in the store has just found. A record with an incomplete tree counts as corrupt. */
+  noteFound(key: KeyRef, state: FindState): FindState {
+    const { incomplete } = this.#parts;
+    return this.#note(incomplete.size > 0 && incomplete.has(key) ? CORRUPT : state);
+  }
+
+  #note(state: FindState): FindState {
     const { bytes, start } = this.#store;
     const isHeld = state !== MISSING && state !== CORRUPT;
     this.heldTime = isHeld ? recordTime(bytes, start) : 0;
     this.heldNode = isHeld ? recordNode(bytes, start) : 0;
+    this.#mayHavePages = isHeld ? holdsRoot(bytes, start) : state === CORRUPT;
     return state;
   }
 
@@ -92,6 +119,7 @@ export class LocalRecords {
     const { bytes, start } = record;
     const { accepted, trees, dueIndex } = this.#parts;
     const store = this.#store;
+    if (this.#mayHavePages || holdsRoot(bytes, start)) this.#replaceTree(key, record);
     accepted.raise(recordTime(bytes, start));
     if (this.corruptKeys.size > 0) this.corruptKeys.delete(key);
     this.#parts.onStored?.(key);
@@ -110,12 +138,21 @@ export class LocalRecords {
     return seq;
   }
 
-  /** Queues the removal of a key's record. The caller updates the trees. @returns the same as {@link put}. */
+  /** Queues the removal of the record just found. The caller updates the trees. @returns the same as {@link put}. */
   remove(key: KeyRef): number {
+    if (this.#mayHavePages) this.#replaceTree(key, undefined);
     const seq = this.#store.remove(key.hashHi, key.hashLo, key.bytes, key.start, key.length);
     if (seq === 0) this.#parts.trees.forget(slotOf(key.hashHi));
     else this.#parts.orderedKeys.onChange(key, REMOVED);
     return seq;
+  }
+
+  #replaceTree(key: KeyRef, record: RecordRef | undefined): void {
+    const root = record && recordRoot(record.bytes, record.start, record.length);
+    assert(root === undefined || record === this.completeRecord, 'a root is stored only after all its pages');
+    this.completeRecord = undefined;
+    this.#parts.incomplete.delete(key);
+    this.#parts.pages.onRecord(key, root);
   }
 
   /** The record on disk fails its checksum. Rewrites it from the cache if possible, and otherwise starts recovery from the peers. */

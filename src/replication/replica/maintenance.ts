@@ -3,17 +3,20 @@
 import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
 import { COMMITTED, CORRUPT } from '../../storage/record-store.js';
-import { isTombstone, recordVersion } from '../../version/record.js';
+import { holdsRoot, isTombstone, recordVersion } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
 import { NO_VERSION } from '../../version/version.js';
 import type { LocalRecords } from './local-records.js';
+import type { PageGate } from './page-gate.js';
 import type { ReplicaOptions } from './replica-options.js';
 
 export class Maintenance {
   readonly #parts: ReplicaOptions;
   readonly #records: LocalRecords;
+  readonly #pageGate: PageGate;
 
-  constructor(parts: ReplicaOptions, records: LocalRecords) {
+  constructor(parts: ReplicaOptions, records: LocalRecords, pageGate: PageGate) {
+    this.#pageGate = pageGate;
     this.#parts = parts;
     this.#records = records;
   }
@@ -23,23 +26,34 @@ export class Maintenance {
    * @param record undefined if they hold nothing.
    * @param isFromAll it is the newest record of all other replicas, read after every operation that this replica had promised has
    *   ended. Those promises can have no other outcome.
-   * @returns false if an outstanding promise prevents it.
+   * @returns `blocked` if an outstanding promise prevents it, and `copying` if the record's pages must arrive first.
    */
-  restore(key: KeyRef, record: Uint8Array | undefined, isFromAll = false): boolean {
+  restore(key: KeyRef, record: Uint8Array | undefined, isFromAll = false): 'done' | 'blocked' | 'copying' {
     const { committer, promises, trees, recentRepairs, onAbandoned } = this.#parts;
-    if (committer.isFailed || this.#records.find(key) !== CORRUPT) return true;
+    if (committer.isFailed || this.#records.find(key) !== CORRUPT) return 'done';
     const { time, node } = record === undefined ? NO_VERSION : recordVersion(record, 0);
     // Once the promise is resolved, the other replicas hold a record above the ballot.
     if (!isFromAll && promises.isBelowOutstanding(key, 0, 0, time, node)) {
       onAbandoned(key);
-      return false;
+      return 'blocked';
     }
+    const ref = record && new RecordRef().setWhole(record);
+    if (ref !== undefined && holdsRoot(ref.bytes) && !this.#pageGate.admits(key, ref, 'write-back'))
+      return 'copying';
     // The corrupt record's contribution to the tree is unknown, so the tree cannot be updated in place.
     trees.forget(slotOf(key.hashHi));
-    if (record === undefined) this.#records.remove(key);
-    else if (this.#records.put(key, new RecordRef().setWhole(record)) !== 0)
-      recentRepairs.remember(key.hashHi, key.hashLo, time, node);
-    return true;
+    if (ref === undefined) this.#records.remove(key);
+    else if (this.#records.put(key, ref) !== 0) recentRepairs.remember(key.hashHi, key.hashLo, time, node);
+    return 'done';
+  }
+
+  /** The held tree is complete, so a record that counted as corrupt for its pages votes again. */
+  onTreeRepaired(key: KeyRef): void {
+    const { incomplete, onStored } = this.#parts;
+    if (!incomplete.has(key)) return;
+    incomplete.delete(key);
+    this.#records.corruptKeys.delete(key);
+    onStored?.(key);
   }
 
   /**
@@ -54,7 +68,11 @@ export class Maintenance {
 
   /** Removes a record if it still has this version. The caller knows that it was deleted, or belongs to other replicas. */
   dropDead(key: KeyRef, time: number, node: number): number {
-    if (this.#records.find(key) !== COMMITTED || this.#records.compareToHeld(time, node) !== 0) return 0;
+    if (
+      this.#records.findEvenIfIncomplete(key) !== COMMITTED ||
+      this.#records.compareToHeld(time, node) !== 0
+    )
+      return 0;
     const { store, trees, dueIndex } = this.#parts;
     trees.replace(key.hashHi, key.hashLo, store.bytes, store.start, store.bytes, -1, key.database);
     dueIndex.replace(key, store.bytes, store.start, store.bytes, -1);

@@ -1,10 +1,14 @@
 /** The receiver of a replica's replies: a peer link, which encodes them as frames, or this node's own coordinator. */
+
 import type { CommitListener } from '../../storage/group-committer.js';
+import type { ReplicaPeer } from '../peer.js';
 import { Reply } from '../reply.js';
 
 export abstract class ReplicaClient implements CommitListener {
   /** No client request waits for the replies, as with hints and anti-entropy. */
   readonly isBackground: boolean = false;
+  /** The other node that sends the requests, and may have the pages of their records. */
+  peer: ReplicaPeer | undefined;
   readonly #reply = new Reply();
 
   /** False once the request has ended or its connection has closed, so that no record need be loaded for it. */

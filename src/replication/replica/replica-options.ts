@@ -13,6 +13,7 @@ import type { Space } from '../../storage/space.js';
 import type { LegacyTable } from '../legacy-hooks.js';
 import type { AcceptedBound } from './accepted-bound.js';
 import type { KeyPromises } from './acceptor/key-promises.js';
+import type { IncompleteKeys } from './incomplete-keys.js';
 import type { NonVotingSlots } from './non-voting-slots.js';
 import type { RecentRepairs } from './recent-repairs.js';
 
@@ -27,6 +28,7 @@ export interface ReplicaParts {
   readonly unsynced: NonVotingSlots;
   /** Slots that the replica is taking over from their previous owners. */
   readonly incoming: NonVotingSlots;
+  readonly incomplete: IncompleteKeys;
   readonly gcWatermarks: SlotWatermarks;
   readonly accepted: AcceptedBound;
   /** The Merkle trees, updated with every record that is queued. */

@@ -27,18 +27,21 @@
  * A replica is *non-voting* on a slot (a hash range of keys) while it recovers lost data or takes the slot over. It
  * then refuses reads, and stores writes but replies `unsure`. It refuses everything while its storage has failed, and
  * every request for a corrupt record except a write that is certainly newer (`corrupt-keys.ts`). While it is short
- * of disk or memory, it refuses records that would make it grow (`growth-gate.ts`).
+ * of disk or memory, it refuses records that would make it grow (`growth-gate.ts`). It also refuses a record whose
+ * pages it lacks (`page-gate.ts`).
  *
  * The methods do not return replies. They call `client.onReply(id, reply)` exactly once, synchronously or after a
  * commit. To avoid allocation, one lookup result (`#records`, `#incoming`) and one reply object are reused for all
  * requests.
  */
+
 import { unreachable } from '../../base/errors.js';
+import type { NamedPage } from '../../collections/tree/page-source.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
 import { COLD, CORRUPT, type FindState, MISSING } from '../../storage/record-store.js';
 import type { Space } from '../../storage/space.js';
-import { isTombstone } from '../../version/record.js';
+import { holdsRoot, isTombstone } from '../../version/record.js';
 import type { RecordRef } from '../../version/record-ref.js';
 import { EXPIRED_BIT } from '../../version/version.js';
 import { FLAG_FOR_WRITE, FLAG_VERSION_ONLY, FLAG_WITHOUT_VOTE } from '../../wire/message-type.js';
@@ -46,10 +49,11 @@ import type { LegacyTable } from '../legacy-hooks.js';
 import { type AcceptVerdict, decideAccept } from './accept-rule.js';
 import { Acceptor } from './acceptor.js';
 import { ColdReads } from './cold-reads.js';
-import { GrowthGate } from './growth-gate.js';
+import { GrowthGate, type RecordSource } from './growth-gate.js';
 import { IncomingRecord } from './incoming-record.js';
 import { LocalRecords, type StoreListener } from './local-records.js';
 import { Maintenance } from './maintenance.js';
+import { PageGate } from './page-gate.js';
 import type { ReplicaClient } from './replica-client.js';
 import type { ReplicaOptions } from './replica-options.js';
 import { Replier } from './replier.js';
@@ -57,6 +61,7 @@ import { Replier } from './replier.js';
 export class Replica {
   readonly acceptor: Acceptor;
   readonly maintenance: Maintenance;
+  readonly pageGate: PageGate;
   readonly legacyTable: LegacyTable;
   readonly space: Space;
   /** Reads and writes since the node started, not counting repairs. */
@@ -75,9 +80,13 @@ export class Replica {
     this.#incoming = new IncomingRecord(parts, this.#records);
     this.#coldReads = new ColdReads(parts.clock, parts.store);
     this.#gate = new GrowthGate(parts, this.#records);
+    this.pageGate = new PageGate(parts, this.#records, this.#gate);
     this.space = parts.space;
-    this.acceptor = new Acceptor(parts, this.#records, this.#replier, this.#gate);
-    this.maintenance = new Maintenance(parts, this.#records);
+    this.acceptor = new Acceptor(parts, this.#records, this.#replier, {
+      growth: this.#gate,
+      pages: this.pageGate,
+    });
+    this.maintenance = new Maintenance(parts, this.#records, this.pageGate);
     this.legacyTable = parts.legacyTable;
   }
 
@@ -124,7 +133,7 @@ export class Replica {
       versionOnly,
     );
     if (state === COLD) this.#readCold(key, haveTime, haveNode, flags, client, id);
-    else this.#replyToRead(this.#records.noteFound(state), key, haveTime, haveNode, flags, client, id);
+    else this.#replyToRead(this.#records.noteFound(key, state), key, haveTime, haveNode, flags, client, id);
   }
 
   /**
@@ -186,12 +195,26 @@ export class Replica {
     if (!isRepair) this.requests++;
     if (!this.isServing) return this.#replier.refuse(client, id, 'failed');
     const hasRoom =
-      this.space.shortage === undefined ||
-      this.#gate.admits(key, record, client.isBackground ? 'background' : isRepair ? 'write-back' : 'write');
+      this.space.shortage === undefined || this.#gate.admits(key, record, sourceOf(client, isRepair));
+    const isPaged = holdsRoot(record.bytes, record.start);
+    // The page gate reads the whole held record. If that is corrupt, the accept rule must know.
+    if (isPaged) this.#records.findWhole(key);
     const verdict = decideAccept(this.#incoming.load(key, record, isRepair, isExchange));
     if (verdict !== 'store') this.#replyWithoutStoring(verdict, key, client, id);
-    else if (hasRoom) this.#store(key, record, client, id);
-    else this.#replier.refuseGrowth(client, id);
+    else if (!hasRoom) {
+      this.pageGate.dropStaged(key);
+      this.#replier.refuseGrowth(client, id);
+    } else if (!isPaged || this.pageGate.admits(key, record, sourceOf(client, isRepair), client.peer))
+      this.#store(key, record, client, id);
+    else this.#replier.refuse(client, id, 'lacksPages');
+  }
+
+  /**
+   * Takes verified pages, ahead of the record that refers to them.
+   * @returns whether they are queued for the log; not if the node is short of space, or the slot belongs to others.
+   */
+  storePages(key: KeyRef, pages: readonly NamedPage[]): boolean {
+    return this.pageGate.store(key, pages);
   }
 
   /** About the size of the key's record; 0 if that is unknown. */
@@ -316,4 +339,8 @@ export class Replica {
     this.#parts.trees.forgetAll();
     this.#parts.dueIndex.forgetAll();
   }
+}
+
+function sourceOf(client: ReplicaClient, isRepair: boolean): RecordSource {
+  return client.isBackground ? 'background' : isRepair ? 'write-back' : 'write';
 }

@@ -23,6 +23,7 @@ const REFUSALS = {
     'SYNCING',
     'this replica is still catching up on the slot of this key, after a slot move or data loss',
   ],
+  lacksPages: ['SYNCING', 'this replica is still copying the pages of this collection'],
   readsFull: ['BUSY', 'this replica has too many large reads waiting for its disk'],
   promisesFull: ['BUSY', 'this replica has too many atomic operations in flight'],
 } as const satisfies Record<string, readonly [ErrorCode, string]>;

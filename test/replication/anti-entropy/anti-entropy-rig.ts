@@ -14,6 +14,7 @@ import { AntiEntropyHandlers } from '../../../src/replication/anti-entropy/handl
 import { RecordApplier } from '../../../src/replication/anti-entropy/record-applier.js';
 import { AcceptedBound } from '../../../src/replication/replica/accepted-bound.js';
 import { KeyPromises } from '../../../src/replication/replica/acceptor/key-promises.js';
+import { IncompleteKeys } from '../../../src/replication/replica/incomplete-keys.js';
 import { NonVotingSlots } from '../../../src/replication/replica/non-voting-slots.js';
 import { RecentRepairs } from '../../../src/replication/replica/recent-repairs.js';
 import { Replica } from '../../../src/replication/replica/replica.js';
@@ -107,6 +108,7 @@ export class Side implements ExchangePeer {
     this.replica = new Replica({
       orderedKeys: new OrderedKeys({ clock, engine, committer, log }),
       space: new Space('a', { monotonicMs: () => 0 }, log),
+      incomplete: new IncompleteKeys(),
       hasMajorityWithRoom: () => true,
       hasQuorumWithRoom: () => true,
       dueIndex: new DueIndex(this.trees),
@@ -128,7 +130,13 @@ export class Side implements ExchangePeer {
     this.#countReads();
     const scheduler = new Scheduler(clock, () => this.load * clock.monotonicMs());
     this.scheduler = scheduler;
-    const applier = new RecordApplier({ scheduler, hasher, hybridClock, replica: this.replica });
+    const applier = new RecordApplier({
+      scheduler,
+      hasher,
+      hybridClock,
+      replica: this.replica,
+      pagedRecords: { apply: () => Promise.reject(new Error('no record here has pages')) },
+    });
     const isSound = (key: Uint8Array): boolean => {
       this.replica.onCorruptFound(refOf(textOf(key.subarray(2))));
       return false;

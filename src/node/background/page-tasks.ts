@@ -1,0 +1,39 @@
+/** The background task for pages on a replica: serves them to peers, copies missing ones, and repairs lost ones. */
+import type { AntiEntropy } from '../../replication/anti-entropy/schedule.js';
+import { PageServer } from '../../replication/pages/page-server.js';
+import { TreeRepair } from '../../replication/pages/tree-repair.js';
+import { SlotVerifier } from '../../replication/recovery/slot-verifier.js';
+import type { NodeParts, NodePorts } from '../node-parts.js';
+import type { BackgroundTask } from './background-task.js';
+
+export interface PageTasks extends BackgroundTask {
+  readonly server: PageServer;
+  readonly treeRepair: TreeRepair;
+  readonly verifier: SlotVerifier;
+}
+
+export function pageTasksOf(
+  parts: NodeParts,
+  { log, hasher }: NodePorts,
+  antiEntropy: AntiEntropy,
+): PageTasks {
+  const { pages, completion, coordinator } = parts;
+  const treeRepair = new TreeRepair({ ...parts, log, placement: () => coordinator.placement });
+  const server = new PageServer({
+    ...parts,
+    hasher,
+    onDoubted: (key, root) => treeRepair.onDoubted(key, root),
+  });
+  pages.onDamaged = (key, ref) => treeRepair.onDamaged(key, ref);
+  return {
+    server,
+    treeRepair,
+    verifier: new SlotVerifier({ ...parts, hasher, treeRepair, antiEntropy }),
+    onTick: (nowMs) => {
+      for (const task of [server, completion, treeRepair]) task.onTick(nowMs);
+    },
+    stop: async () => {
+      await Promise.all([completion.stop(), treeRepair.stop()]);
+    },
+  };
+}

@@ -1,0 +1,228 @@
+/**
+ * Copies the pages that a replica lacks of a tree, so that the page gate admits its record (`replica/page-gate.ts`). It
+ * never stores a record.
+ *
+ * A hot key gets new roots faster than a paced copy could follow. Their new pages arrive with them, so each is only
+ * compared with its predecessor, and the newest is complete as soon as the first one is.
+ */
+import { copyBytes, equalBytes } from '../../base/bytes.js';
+import { requireKvError } from '../../base/errors.js';
+import { FRAME_BYTES_MAX } from '../../base/limits.js';
+import { rootRefs } from '../../collections/tree/refs.js';
+import type { KeyRef } from '../../ring/key-ref.js';
+import { slotOf } from '../../ring/slot.js';
+import type { TaskName } from '../../scheduling/scheduler.js';
+import { keepsSlot, type Placement, type ReplicaPeer } from '../peer.js';
+import type { Parts } from '../replica/local-parts.js';
+import { CHECKED_PAGES_MAX, type TreeCopies } from '../replica/page-gate.js';
+import { hasAddedPages } from '../replica/tree-difference.js';
+import type { PageFetcher } from './fetcher.js';
+import { KeyCopies } from './key-copies.js';
+import { PAGES_PIN, PIN_MS } from './rpcs.js';
+import { PageLost, type TreeCopier, type WalkResult } from './tree-copier.js';
+
+/** Beyond these, a copy fails at once. Its sender tries again. */
+const KEYS_MAX = 4096;
+const JOBS_MAX = 512;
+const KEY_JOBS_MAX = 16;
+const REFUSED_JOBS_MAX = 64;
+/** What a key may store on an exhausted node: the pages of one write, such as the release of an intent. */
+const OVERDRAFT_BYTES = FRAME_BYTES_MAX;
+
+export interface TreeCompletionOptions
+  extends Parts<'clock' | 'pages' | 'committer' | 'replica' | 'space' | 'unsynced' | 'incomplete'> {
+  readonly fetcher: PageFetcher;
+  readonly copier: TreeCopier;
+  readonly placement: () => Placement;
+}
+
+export interface CopyOptions {
+  /** `rebuild` by default. */
+  readonly task?: TaskName;
+  /** Asked before each step. By default, the copy ends when the node is short of space. */
+  readonly isWanted?: () => boolean;
+  readonly onStored?: ((bytes: number) => void) | undefined;
+}
+
+interface Job extends CopyOptions {
+  readonly root: Uint8Array;
+  readonly from: ReplicaPeer | undefined;
+}
+
+export class TreeCompletion implements TreeCopies {
+  readonly #options: TreeCompletionOptions;
+  readonly #keys = new Map<string, KeyCopies>();
+  #jobs = 0;
+  #refusedJobs = 0;
+
+  constructor(options: TreeCompletionOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Copies what is missing, from `from` or the key's replicas.
+   * @returns a release, until which the tree stays complete; undefined if the copy failed.
+   */
+  async complete(
+    key: KeyRef,
+    given: Uint8Array,
+    from?: ReplicaPeer,
+    options: CopyOptions = {},
+  ): Promise<(() => void) | undefined> {
+    const copies = this.#open(key, given);
+    if (copies === undefined) return undefined;
+    const { root, release } = copies.pin(copyBytes(given));
+    const { generation } = copies;
+    const isCopied = copies.isComplete(root) || (await this.#enqueue(copies, { ...options, root, from }));
+    const tree = isCopied && generation === copies.generation ? copies.pin(root, true) : undefined;
+    release();
+    return tree?.release;
+  }
+
+  keeps({ hashHi }: KeyRef): boolean {
+    return keepsSlot(this.#options.placement(), slotOf(hashHi));
+  }
+
+  vouchesFor(key: KeyRef, root: Uint8Array): boolean {
+    const copies = this.#keys.size === 0 ? undefined : this.#keys.get(key.id());
+    if (copies === undefined) return false;
+    const { copied } = copies;
+    if (copies.isComplete(root)) {
+      // A newer copy stays, for the next write.
+      if (copied !== undefined && !equalBytes(copied, root)) return true;
+    } else if (copied === undefined || !this.#extends(key, root, copied)) return false;
+    // The record protects the tree from now on.
+    copies.expire(Infinity);
+    return true;
+  }
+
+  onRefused(key: KeyRef, given: Uint8Array, from: ReplicaPeer | undefined, isWanted: () => boolean): void {
+    const copies = this.#open(key, given);
+    if (copies === undefined) return;
+    const root = copyBytes(given);
+    const { successor } = copies;
+    if (successor === undefined && this.#refusedJobs < REFUSED_JOBS_MAX)
+      void this.#catchUp(copies, { root, from, isWanted });
+    else if (successor !== undefined && this.#extends(key, root, successor.root)) {
+      copies.successor = copies.pin(root);
+      successor.release();
+    } else copies.keep('refused', root);
+  }
+
+  /** A page of the key is lost, and the trees copied so far may share it. */
+  doubt(key: KeyRef): void {
+    this.#keys.get(key.id())?.doubt();
+  }
+
+  onTick(nowMs: number): void {
+    for (const [id, copies] of this.#keys) {
+      copies.expire(nowMs);
+      if (copies.isIdle) this.#keys.delete(id);
+      if (nowMs < copies.renewAtMs) continue;
+      copies.renewAtMs = nowMs + PIN_MS / 4;
+      for (const root of copies.jobs.keys()) this.#pinOnPeers(copies.key, root, false);
+    }
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all([...this.#keys.values()].flatMap(({ jobs }) => [...jobs.values()]));
+  }
+
+  #open(key: KeyRef, root: Uint8Array): KeyCopies | undefined {
+    if (!isWellFormed(root)) return undefined;
+    const id = key.id();
+    if (!this.#keys.has(id)) {
+      if (this.#keys.size >= KEYS_MAX)
+        for (const [other, { isIdle }] of this.#keys) if (isIdle) this.#keys.delete(other);
+      if (this.#keys.size < KEYS_MAX) this.#keys.set(id, new KeyCopies(this.#options, key.copy()));
+    }
+    return this.#keys.get(id);
+  }
+
+  #extends(key: KeyRef, root: Uint8Array, base: Uint8Array): boolean {
+    return hasAddedPages(this.#options.pages, key, { root, base, pagesMax: CHECKED_PAGES_MAX });
+  }
+
+  async #catchUp(copies: KeyCopies, job: Job): Promise<void> {
+    const { generation } = copies;
+    copies.successor = copies.pin(job.root);
+    this.#refusedJobs++;
+    const release = await this.complete(copies.key, job.root, job.from, job);
+    this.#refusedJobs--;
+    const { successor } = copies;
+    copies.successor = undefined;
+    if (release !== undefined && generation === copies.generation) copies.keep('copied', successor.root);
+    successor.release();
+    release?.();
+  }
+
+  #enqueue(copies: KeyCopies, job: Job): Promise<boolean> | false {
+    const { jobs } = copies;
+    for (const [root, result] of jobs) if (equalBytes(root, job.root)) return result;
+    if (this.#jobs >= JOBS_MAX || jobs.size >= KEY_JOBS_MAX) return false;
+    const result = Promise.all(jobs.values())
+      .then(() => this.#run(copies, job))
+      .finally(() => {
+        jobs.delete(job.root);
+        this.#jobs--;
+      });
+    jobs.set(job.root, result);
+    this.#jobs++;
+    // Most copies end before the next tick, well within the time that the peers keep a replaced tree.
+    copies.renewAtMs = 0;
+    return result;
+  }
+
+  async #run(copies: KeyCopies, job: Job): Promise<boolean> {
+    const { key, generation } = copies;
+    let storedBytes = 0;
+    const result = await this.#walk(copies, job, (bytes) => {
+      storedBytes += bytes;
+      if (this.#options.space.isExhausted) copies.overdrawnBytes += bytes;
+      job.onStored?.(bytes);
+    });
+    const isComplete = result === 'complete' && generation === copies.generation;
+    if (isComplete) copies.keep('copied', job.root);
+    else copies.onFailed(job.root, storedBytes);
+    if (result instanceof PageLost) this.#pinOnPeers(key, job.root, true);
+    return isComplete;
+  }
+
+  async #walk(copies: KeyCopies, job: Job, onStored: (bytes: number) => void): Promise<WalkResult> {
+    const { copier, incomplete, space } = this.#options;
+    const { root, from, task = 'rebuild', isWanted = () => space.shortage === undefined } = job;
+    const { key } = copies;
+    const bases = [copies.copied, this.#trustedRoot(key)].filter((base) => base !== undefined);
+    const pins = bases.map((base) => copies.pin(base));
+    const mayContinue = (): boolean =>
+      this.keeps(key) && !(space.isExhausted && copies.overdrawnBytes > OVERDRAFT_BYTES) && isWanted();
+    const verifies = incomplete.has(key);
+    const result = await copier.copy({ key, root, bases, from, task, verifies, mayContinue, onStored });
+    for (const { release } of pins) release();
+    return result;
+  }
+
+  /** The held root, unless its tree may have lost pages. */
+  #trustedRoot(key: KeyRef): Uint8Array | undefined {
+    const { replica, incomplete, unsynced } = this.#options;
+    if (!replica.isServing || incomplete.has(key) || unsynced.has(slotOf(key.hashHi))) return undefined;
+    const root = replica.pageGate.heldRoot(key);
+    return root && copyBytes(root);
+  }
+
+  /** A lost request can only make the copy fail. */
+  #pinOnPeers(key: KeyRef, root: Uint8Array, doubted: boolean): void {
+    for (const peer of this.#options.fetcher.sources(key))
+      peer.call(PAGES_PIN, { key: key.key(), root, doubted }, PIN_MS).catch(requireKvError);
+  }
+}
+
+function isWellFormed(root: Uint8Array): boolean {
+  try {
+    rootRefs(root);
+    return true;
+  } catch (error) {
+    requireKvError(error);
+    return false;
+  }
+}

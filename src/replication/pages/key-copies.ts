@@ -1,0 +1,105 @@
+/** The trees of one key that this replica has copied or is copying, and that no stored record protects. All are pinned. */
+import { equalBytes } from '../../base/bytes.js';
+import type { KeyRef } from '../../ring/key-ref.js';
+import type { Parts } from '../replica/local-parts.js';
+
+/** How long a tree stays pinned for a sender that will try again. */
+export const KEPT_MS = 15_000;
+
+export interface PinnedTree {
+  readonly root: Uint8Array;
+  /** May be called more than once. */
+  readonly release: () => void;
+}
+
+/**
+ * - `copied`: the last tree that was completed.
+ * - `partial`: the unfinished copy that got furthest, whose pages the next one need not fetch.
+ * - `retried`: the last unfinished copy that added to those.
+ * - `refused`: the last refused tree, with the pages that came with it and its predecessors.
+ */
+type KeptKind = 'copied' | 'partial' | 'retried' | 'refused';
+
+export class KeyCopies {
+  readonly key: KeyRef;
+  /** The copies that run or wait, with their results. They run one at a time, so that none fetches what another does. */
+  readonly jobs = new Map<Uint8Array, Promise<boolean>>();
+  /** Set while a refused tree is copied: the newest tree that will be complete when that one is. */
+  successor: PinnedTree | undefined;
+  /** The bytes that the `partial` copy has stored. */
+  partialBytes = 0;
+  /** The bytes that copies have stored although the node's space is exhausted. */
+  overdrawnBytes = 0;
+  /** When to renew the pins on the peers (monotonic). */
+  renewAtMs = 0;
+  /** Counts the times that pages were found to be lost, which voids every proof of completeness. */
+  #doubts = 0;
+  readonly #parts: Parts<'clock' | 'pages' | 'committer'>;
+  /** With the {@link generation} in which each was complete. */
+  readonly #pins = new Map<PinnedTree, number | undefined>();
+  readonly #kept = new Map<KeptKind, { readonly tree: PinnedTree; readonly untilMs: number }>();
+
+  constructor(parts: Parts<'clock' | 'pages' | 'committer'>, key: KeyRef) {
+    this.#parts = parts;
+    this.key = key;
+  }
+
+  get isIdle(): boolean {
+    return this.#pins.size === 0 && this.jobs.size === 0;
+  }
+
+  /** Changes whenever stored pages may have been lost. */
+  get generation(): number {
+    return this.#doubts + this.#parts.committer.failures;
+  }
+
+  /** The root of the `copied` tree, if it is still complete. */
+  get copied(): Uint8Array | undefined {
+    const tree = this.#kept.get('copied')?.tree;
+    return tree !== undefined && this.#pins.get(tree) === this.generation ? tree.root : undefined;
+  }
+
+  doubt(): void {
+    this.#doubts++;
+  }
+
+  /** @param root must not change afterwards. */
+  pin(root: Uint8Array, isComplete = false): PinnedTree {
+    const unpin = this.#parts.pages.pin(this.key, root);
+    const tree: PinnedTree = { root, release: () => void (this.#pins.delete(tree) && unpin()) };
+    this.#pins.set(tree, isComplete ? this.generation : undefined);
+    return tree;
+  }
+
+  isComplete(root: Uint8Array): boolean {
+    for (const [tree, generation] of this.#pins)
+      if (generation === this.generation && equalBytes(tree.root, root)) return true;
+    return false;
+  }
+
+  /** Replaces the kept tree of this kind. */
+  keep(kind: KeptKind, root: Uint8Array): void {
+    const tree = this.pin(root, kind === 'copied');
+    this.#kept.get(kind)?.tree.release();
+    this.#kept.set(kind, { tree, untilMs: this.#parts.clock.monotonicMs() + KEPT_MS });
+  }
+
+  /** Releases the kept trees that end by this time. A running copy may need them all. */
+  expire(nowMs: number): void {
+    if (this.jobs.size > 0) return;
+    for (const [kind, { tree, untilMs }] of this.#kept) {
+      if (untilMs > nowMs) continue;
+      this.#kept.delete(kind);
+      tree.release();
+      if (kind === 'partial') this.partialBytes = 0;
+    }
+  }
+
+  /** Notes a failed copy that has stored this many bytes. Earlier progress is kept for longer unless this was more. */
+  onFailed(root: Uint8Array, bytes: number): void {
+    const earlier = this.partialBytes > bytes ? this.#kept.get('partial')?.tree.root : undefined;
+    this.partialBytes = Math.max(this.partialBytes, bytes);
+    this.keep('partial', earlier ?? root);
+    if (earlier !== undefined && bytes > 0) this.keep('retried', root);
+  }
+}

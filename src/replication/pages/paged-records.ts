@@ -1,0 +1,79 @@
+/** Applies the records with roots that hints and exchanges deliver, each after copying its pages. */
+import { within } from '../../ports/pause.js';
+import type { KeyRef } from '../../ring/key-ref.js';
+import { slotOf } from '../../ring/slot.js';
+import type { TaskName } from '../../scheduling/scheduler.js';
+import { recordRoot } from '../../version/record.js';
+import { RecordRef } from '../../version/record-ref.js';
+import type { Placement, ReplicaPeer } from '../peer.js';
+import type { Parts } from '../replica/local-parts.js';
+import type { Outcomes } from '../replica/outcomes.js';
+import { inLanes } from './batches.js';
+import type { TreeCompletion } from './completion.js';
+
+const LANES = 16;
+/** Well within the timeout of the sender's RPC. */
+const SENDER_WAIT_MS = 4000;
+
+export interface PagedRecordsOptions extends Parts<'clock' | 'replica'> {
+  readonly completion: TreeCompletion;
+  readonly placement: () => Placement;
+  readonly peer: (name: string) => ReplicaPeer | undefined;
+}
+
+export interface PagedRecord {
+  readonly key: KeyRef;
+  readonly record: Uint8Array;
+  /** Its place among the outcomes. */
+  readonly index: number;
+}
+
+export interface Delivery {
+  readonly task: TaskName;
+  /** The name of the member that holds the records. */
+  readonly sender: string;
+  /** The sender waits for a reply. A long copy then continues without its record, which the sender delivers again. */
+  readonly isPushed: boolean;
+  /** Called with the size of each copied page. */
+  readonly onStored?: (bytes: number) => void;
+}
+
+export class PagedRecords {
+  readonly #options: PagedRecordsOptions;
+
+  constructor(options: PagedRecordsOptions) {
+    this.#options = options;
+  }
+
+  /** Every record gets an outcome. */
+  async apply(records: readonly PagedRecord[], outcomes: Outcomes, delivery: Delivery): Promise<void> {
+    const { clock, replica, placement } = this.#options;
+    const before = placement();
+    const waiting = new Set(records);
+    const all = inLanes(LANES, records, async (each) => {
+      if (!waiting.has(each)) return;
+      const { key, index } = each;
+      const record = new RecordRef().setWhole(each.record);
+      const release = await this.#complete(key, record, delivery);
+      // A record from before a cutover may predate a delete whose tombstone this node will never see.
+      const slot = slotOf(key.hashHi);
+      if (placement().since(slot) === before.since(slot) && waiting.delete(each))
+        replica.apply(key, record, true, outcomes, index, delivery.task !== 'hints');
+      release?.();
+    });
+    await (delivery.isPushed ? within(clock, SENDER_WAIT_MS, all) : all);
+    for (const { index } of waiting) outcomes.setOutcome(index, false);
+    waiting.clear();
+  }
+
+  async #complete(
+    key: KeyRef,
+    record: RecordRef,
+    { task, sender, onStored }: Delivery,
+  ): Promise<(() => void) | undefined> {
+    const { replica, completion, peer } = this.#options;
+    const isWanted = replica.pageGate.demandFor(key, record, 'background');
+    if (!isWanted()) return undefined;
+    return completion.complete(key, recordRoot(record.bytes)!, peer(sender), { task, isWanted, onStored });
+  }
+}

@@ -1,0 +1,106 @@
+/**
+ * Lets a record with a root into the log only after all its pages (`src/docs/pages.md`). The check compares the tree
+ * with one that is known to be complete, so it costs as much as the write has changed.
+ *
+ * A refusal starts a copy of the missing pages, but the record itself is dropped. Its proposer may conclude that it is
+ * stored nowhere and run the batch again, so storing it later could apply the batch twice.
+ */
+import { copyBytes } from '../../base/bytes.js';
+import type { NamedPage } from '../../collections/tree/page-source.js';
+import type { KeyRef } from '../../ring/key-ref.js';
+import { CORRUPT, MISSING } from '../../storage/record-store.js';
+import { recordNode, recordRoot, recordTime } from '../../version/record.js';
+import { RecordRef } from '../../version/record-ref.js';
+import type { ReplicaPeer } from '../peer.js';
+import type { GrowthGate, RecordSource } from './growth-gate.js';
+import type { LocalRecords } from './local-records.js';
+import type { ReplicaOptions } from './replica-options.js';
+import { StagedPages } from './staged-pages.js';
+import { hasAddedPages } from './tree-difference.js';
+
+/** Enough for the pages of any one batch. A larger difference is checked in the background. */
+export const CHECKED_PAGES_MAX = 4096;
+
+/** The component that copies missing pages (`pages/completion.ts`). The arguments are valid only during a call. */
+export interface TreeCopies {
+  /** Whether the node owns the key's slot, has just owned it or is about to. */
+  keeps(key: KeyRef): boolean;
+  /** Whether the tree is complete, given a finished copy. */
+  vouchesFor(key: KeyRef, root: Uint8Array): boolean;
+  /** @param isWanted whether the replica would still store the record. */
+  onRefused(key: KeyRef, root: Uint8Array, from: ReplicaPeer | undefined, isWanted: () => boolean): void;
+}
+
+export class PageGate {
+  copies: TreeCopies | undefined;
+  readonly #parts: ReplicaOptions;
+  readonly #records: LocalRecords;
+  readonly #growth: GrowthGate;
+  readonly #staged = new StagedPages();
+
+  constructor(parts: ReplicaOptions, records: LocalRecords, growth: GrowthGate) {
+    this.#parts = parts;
+    this.#records = records;
+    this.#growth = growth;
+  }
+
+  /** @returns whether the pages are queued for the log. */
+  store(key: KeyRef, pages: readonly NamedPage[]): boolean {
+    if (this.copies?.keeps(key) === false) return false;
+    if (this.#parts.space.shortage !== undefined) {
+      this.#staged.add(key.id(), pages);
+      return false;
+    }
+    if (!this.#staged.isEmpty) this.#staged.clear();
+    return this.#put(key, pages);
+  }
+
+  /** The growth gate has refused a record of this key. */
+  dropStaged(key: KeyRef): void {
+    if (!this.#staged.isEmpty) this.#staged.take(key.id());
+  }
+
+  /** Whether a record with a root may be stored in this synchronous step. It looks the key up. */
+  admits(key: KeyRef, record: RecordRef, source: RecordSource, from?: ReplicaPeer): boolean {
+    const root = recordRoot(record.bytes, record.start, record.length)!;
+    if (!this.#staged.isEmpty) this.#put(key, this.#staged.take(key.id()));
+    if (this.copies?.vouchesFor(key, root) === true || this.#extendsHeld(key, root)) {
+      this.#records.completeRecord = record;
+      return true;
+    }
+    // Background tasks have tried to copy the pages already.
+    if (source !== 'background') this.copies?.onRefused(key, root, from, this.demandFor(key, record, source));
+    return false;
+  }
+
+  /** A test of whether the record is still newer than the held one, and there is room for it. */
+  demandFor(given: KeyRef, { bytes, start, length }: RecordRef, source: RecordSource): () => boolean {
+    const key = given.copy();
+    const record = new RecordRef().setWhole(copyBytes(bytes.subarray(start, start + length)));
+    return () => {
+      if (this.#parts.committer.isFailed) return false;
+      this.#records.find(key);
+      if (this.#records.compareToHeld(recordTime(record.bytes), recordNode(record.bytes)) <= 0) return false;
+      return this.#parts.space.shortage === undefined || this.#growth.admits(key, record, source);
+    };
+  }
+
+  /** The root of the held record, even if its tree is incomplete. Valid until the next lookup. */
+  heldRoot({ hashHi, hashLo, bytes, start, length }: KeyRef): Uint8Array | undefined {
+    const { store } = this.#parts;
+    const state = store.find(hashHi, hashLo, bytes, start, length);
+    return state === MISSING || state === CORRUPT
+      ? undefined
+      : recordRoot(store.bytes, store.start, store.length);
+  }
+
+  #extendsHeld(key: KeyRef, root: Uint8Array): boolean {
+    const { pages, incomplete } = this.#parts;
+    if (incomplete.has(key)) return false;
+    return hasAddedPages(pages, key, { root, base: this.heldRoot(key), pagesMax: CHECKED_PAGES_MAX });
+  }
+
+  #put(key: KeyRef, pages: readonly NamedPage[]): boolean {
+    return pages.every((page) => this.#parts.pages.put(key, page) !== 0);
+  }
+}
