@@ -19,13 +19,15 @@ import type { PageStore } from './page-store.js';
 export const GRACE_MS = 3000;
 /** The pause after a sweep has met an unreadable record or page. */
 const RETRY_MS = 5000;
-/** Beyond this many ledgers, the oldest wait neither for their debt nor for the whole grace period. */
+/** Beyond this many ledgers, the oldest wait neither for their debt, nor for the whole grace period, nor for requests. */
 const LEDGERS_MAX = 8192;
 const CROWDED_GRACE_MS = 250;
 
 /** In the units of `key-sweep.ts`. Each page written between two steps pays for more work than it causes. */
 const STEP_BUDGET = 1024;
 const BUDGET_PER_PAGE = 32;
+/** Each page may belong to another key, whose record and inner pages are no longer cached. */
+const CROWDED_BUDGET_PER_PAGE = 4 * BLOCKING_READ_COST;
 const STEP_BUDGET_MAX = 16 * STEP_BUDGET;
 const RECORD_COST = 4;
 /** Once this many pages have been written while work waits, the sweeper no longer gives way to requests. */
@@ -109,11 +111,13 @@ export class PageSweeper implements SweepContext {
     const { stored } = this.pages;
     const writtenAtStart = stored.written;
     for (let written = writtenAtStart; this.#hasWork(); ) {
-      const budget = Math.min(STEP_BUDGET + (stored.written - written) * BUDGET_PER_PAGE, STEP_BUDGET_MAX);
+      const isCrowded = this.#isCrowded;
+      const earned = (stored.written - written) * (isCrowded ? CROWDED_BUDGET_PER_PAGE : BUDGET_PER_PAGE);
+      const budget = Math.min(STEP_BUDGET + earned, STEP_BUDGET_MAX);
       written = stored.written;
       this.budget = budget;
       while (this.budget > 0 && this.#hasWork()) this.#work();
-      await this.#pause(budget - this.budget, written - writtenAtStart > LAG_PAGES_MAX);
+      await this.#pause(budget - this.budget, isCrowded || written - writtenAtStart > LAG_PAGES_MAX);
     }
   }
 
@@ -126,6 +130,10 @@ export class PageSweeper implements SweepContext {
     this.#forgetAfterFailure();
   }
 
+  get #isCrowded(): boolean {
+    return this.#due.length + this.#cuts.size > LEDGERS_MAX;
+  }
+
   #hasWork(): boolean {
     const { clock, committer, scheduler } = this.#options;
     if (this.#isStopped || scheduler.isStopped || committer.failures !== this.#failures) return false;
@@ -133,7 +141,7 @@ export class PageSweeper implements SweepContext {
     if (this.#due.length > 0) return true;
     const cut = this.#cuts.oldest?.value;
     if (cut === undefined || cut.seq > committer.committedSeq) return false;
-    return clock.monotonicMs() >= cut.atMs + (this.#cuts.size > LEDGERS_MAX ? CROWDED_GRACE_MS : GRACE_MS);
+    return clock.monotonicMs() >= cut.atMs + (this.#isCrowded ? CROWDED_GRACE_MS : GRACE_MS);
   }
 
   #work(): void {
