@@ -208,6 +208,33 @@ function iterators(test: Define): void {
     t.ok(found.every(([key, value]) => compareBytes(key, value) === 0));
   });
 
+  test('a keys-only iterator returns each key of its snapshot once', async (t, engine) => {
+    const keys = Array.from({ length: 600 }, (_, i) => Uint8Array.of(0x10, i % 3, i >>> 8, i));
+    await write(
+      engine,
+      keys.map((key) => [key, key]),
+    );
+    const iterator = engine.iterate({
+      from: Uint8Array.of(0x10, 0),
+      to: Uint8Array.of(0x10, 2),
+      isKeysOnly: true,
+    });
+    const found = await iterator.next(50);
+    await write(
+      engine,
+      keys.map((key) => [key, undefined]),
+    );
+    found.push(...(await iterator.next(1000)));
+    await iterator.close();
+    t.strictSame(
+      found.map(([key]) => hex(key)).sort(),
+      keys
+        .filter((key) => key[1]! < 2)
+        .map(hex)
+        .sort(),
+    );
+  });
+
   test('a range includes its start and not its end', async (t, engine) => {
     await write(
       engine,

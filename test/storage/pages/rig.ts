@@ -1,0 +1,209 @@
+/** A page store with its background tasks on a virtual clock, and hashes with tiny pages to store in it. */
+import { latin1Bytes, wholeOf } from '../../../src/base/bytes.js';
+import { SeededRandom } from '../../../src/base/seeded-random.js';
+import { Collection } from '../../../src/collections/collection.js';
+import { HashEditor } from '../../../src/collections/editors.js';
+import type { NamedPage, PageName, PageRef, PageSource } from '../../../src/collections/tree/page-source.js';
+import { childRefs, pageName, rootRefs } from '../../../src/collections/tree/refs.js';
+import type { StorageEngine } from '../../../src/ports/storage-engine.js';
+import { loadKeyHasher } from '../../../src/ring/hash.js';
+import { KeyRef } from '../../../src/ring/key-ref.js';
+import { slotOf } from '../../../src/ring/slot.js';
+import { Scheduler } from '../../../src/scheduling/scheduler.js';
+import { GroupCommitter } from '../../../src/storage/group-committer.js';
+import { pageKey, pageRange, parsePageKey } from '../../../src/storage/keyspace.js';
+import { PageListing } from '../../../src/storage/pages/page-listing.js';
+import { PageStore } from '../../../src/storage/pages/page-store.js';
+import { PageSweeper } from '../../../src/storage/pages/page-sweeper.js';
+import { RecordCache } from '../../../src/storage/record-cache.js';
+import { RecordStore } from '../../../src/storage/record-store.js';
+import { encodeRecord, flagAsCollection, sealRecord } from '../../../src/version/record.js';
+import { VirtualClock } from '../../support/virtual-clock.js';
+import { VirtualDisk } from '../../support/virtual-disk.js';
+import { RecordedLog } from '../fixtures/recorded-log.js';
+
+const hasher = await loadKeyHasher();
+const TICK_MS = 250;
+
+export function keyOf(id: string): KeyRef {
+  const [key, bytes] = [new KeyRef(), latin1Bytes(id)];
+  hasher.hash(bytes);
+  key.set(bytes, 0, bytes.length, hasher.hi, hasher.lo);
+  return key;
+}
+
+/** Keeps every page of every version of one key. */
+class Source implements PageSource {
+  readonly pageBytes = 64;
+  readonly mayPage = true;
+  readonly keyId: string;
+  readonly key: KeyRef;
+  readonly #pages = new Map<PageName, Uint8Array>();
+
+  constructor(keyId: string) {
+    this.keyId = keyId;
+    this.key = keyOf(keyId);
+  }
+
+  get({ name }: PageRef): Uint8Array {
+    return this.#pages.get(name)!;
+  }
+
+  nameOf(bytes: Uint8Array): PageName {
+    const name = pageName(1, this.#pages.size, bytes, this.key.hashLo);
+    this.#pages.set(name, bytes);
+    return name;
+  }
+}
+
+/** One version of a hash. */
+export class Tree {
+  readonly #source: Source;
+  readonly key: KeyRef;
+  readonly root: Uint8Array;
+  /** Parents first. */
+  readonly pages: (PageRef & NamedPage)[] = [];
+
+  static of(keyId: string, size = 60): Tree {
+    return new Tree(new Source(keyId), undefined, [...Array(size).keys()]);
+  }
+
+  private constructor(source: Source, from: Collection | undefined, fields: readonly number[]) {
+    const editor = new HashEditor(from);
+    for (const field of fields) editor.set(`f${field}`, `${Number(editor.get(`f${field}`) ?? 1e15) + 1}`);
+    this.#source = source;
+    this.key = source.key;
+    this.root = editor.seal()!.store(source).recordValue();
+    const refs = rootRefs(this.root);
+    for (const ref of refs) {
+      this.pages.push({ name: ref.name, length: ref.length, height: ref.height, bytes: source.get(ref) });
+      if (ref.height > 0) refs.push(...childRefs(source.get(ref)));
+    }
+  }
+
+  changed(...fields: number[]): Tree {
+    return new Tree(this.#source, Collection.decode(this.root).bind(this.#source), fields);
+  }
+
+  engineKeyOf({ name }: PageRef): Uint8Array {
+    return pageKey(slotOf(this.key.hashHi), this.key.key(), name);
+  }
+}
+
+export class Rig {
+  readonly clock: VirtualClock;
+  readonly engine: StorageEngine;
+  readonly cache: RecordCache;
+  readonly committer: GroupCommitter;
+  readonly store: RecordStore;
+  readonly pages: PageStore;
+  readonly sweeper: PageSweeper;
+  readonly space: { shortage: 'disk' | undefined } = { shortage: undefined };
+  readonly damaged: PageName[] = [];
+  /** Makes the scheduler see a flood of requests. */
+  isBusy = false;
+  readonly #listing: PageListing;
+
+  static async open(disk: Pick<VirtualDisk, 'engine'> = newDisk(), cacheBytes = 0): Promise<Rig> {
+    const clock = new VirtualClock();
+    const engine = disk.engine(clock);
+    await drive(clock, engine.open());
+    return new Rig(clock, engine, cacheBytes);
+  }
+
+  /** @param engine open. */
+  constructor(clock: VirtualClock, engine: StorageEngine, cacheBytes = 0) {
+    const log = new RecordedLog();
+    this.clock = clock;
+    this.engine = engine;
+    this.cache = new RecordCache({ bytes: cacheBytes });
+    const onStateChange = (state: string): void => {
+      if (state === 'failed') for (const part of [this.store, this.pages]) part.forgetMemory();
+    };
+    this.committer = new GroupCommitter({ engine, clock, log, fsync: 'never', onStateChange });
+    const parts = {
+      clock,
+      engine,
+      log,
+      hasher,
+      cache: this.cache,
+      committer: this.committer,
+      space: this.space,
+    };
+    this.store = new RecordStore(parts);
+    this.pages = new PageStore(parts);
+    this.pages.onDamaged = (_, { name }) => this.damaged.push(name);
+    const scheduler = new Scheduler(clock, () => (this.isBusy ? 100 * clock.monotonicMs() : 0));
+    this.sweeper = new PageSweeper({ ...parts, scheduler, store: this.store, pages: this.pages });
+    this.#listing = new PageListing({ ...parts, scheduler, pages: this.pages });
+  }
+
+  /** Stores the missing pages and then the record, as a replica does. */
+  write(tree: Tree): Tree {
+    const { key, root } = tree;
+    for (const page of tree.pages) if (!this.pages.has(key, page.name)) this.pages.put(key, page);
+    const record = encodeRecord({ time: 1, node: 2, tombstone: false, expiryMs: 0, value: root }, key.hashLo);
+    flagAsCollection(wholeOf(record), true);
+    sealRecord(record, key.hashLo);
+    this.store.put(key.hashHi, key.hashLo, key.bytes, 0, key.length, wholeOf(record));
+    this.pages.onRecord(key, root);
+    return tree;
+  }
+
+  remove({ key }: Tree): void {
+    this.store.remove(key.hashHi, key.hashLo, key.bytes, 0, key.length);
+    this.pages.onRecord(key, undefined);
+  }
+
+  finish<T>(promise: Promise<T>): Promise<T> {
+    return drive(this.clock, promise);
+  }
+
+  commit(): Promise<boolean> {
+    return this.finish(this.committer.whenCommitted());
+  }
+
+  /** The default is enough for two sweeps of a small tree. */
+  async run(ms = 8000): Promise<void> {
+    for (let passed = 0; passed < ms; passed += TICK_MS) {
+      for (const task of [this.#listing, this.sweeper]) task.onTick(this.clock.monotonicMs());
+      await this.clock.advanceAsync(TICK_MS);
+    }
+  }
+
+  /** Runs until no garbage is left. Nothing may be pinned or held. */
+  async sweepAll(): Promise<void> {
+    while (this.pages.ledgers.size + this.pages.slots.unlistedCount > 0) {
+      await this.commit();
+      await this.run(1000);
+    }
+  }
+
+  /** Compares the pages in the engine with those of the trees. */
+  async compare(...trees: Pick<Tree, 'pages'>[]): Promise<typeof EXACT> {
+    await this.commit();
+    const iterator = this.engine.iterate(pageRange());
+    const entries = await this.finish(iterator.next(1e6));
+    await iterator.close();
+    const missing = new Set(trees.flatMap(({ pages }) => pages.map(({ name }) => name)));
+    const leaked = entries.filter(([key]) => !missing.delete(parsePageKey(key)!.name));
+    return { missing: missing.size, leaked: leaked.length };
+  }
+}
+
+export const EXACT = { missing: 0, leaked: 0 };
+
+export function newDisk(): VirtualDisk {
+  return new VirtualDisk(new SeededRandom(1));
+}
+
+/** Runs both the virtual clock and the real event loop, which LevelDB needs. */
+async function drive<T>(clock: VirtualClock, promise: Promise<T>): Promise<T> {
+  let isDone = false;
+  void Promise.allSettled([promise]).then(() => (isDone = true));
+  do {
+    await clock.advanceAsync(1);
+    await new Promise(setImmediate);
+  } while (!isDone);
+  return promise;
+}

@@ -1,0 +1,200 @@
+/** What the sweep frees, what it keeps, and when it runs. */
+import t from 'tap';
+import { SeededRandom } from '../../../src/base/seeded-random.js';
+import { slotOf } from '../../../src/ring/slot.js';
+import { engineKey } from '../../../src/storage/keyspace.js';
+import { KeySweep } from '../../../src/storage/pages/key-sweep.js';
+import { GRACE_MS } from '../../../src/storage/pages/page-sweeper.js';
+import { FUZZ_SEED } from '../../support/seeds.js';
+import { EXACT, newDisk, Rig, Tree } from './rig.js';
+
+/** A rig with one tree and no ledger. */
+async function settled(size?: number) {
+  const rig = await Rig.open();
+  const tree = rig.write(Tree.of('a', size));
+  await rig.sweepAll();
+  return { rig, tree };
+}
+
+t.test('replaced pages are freed after the grace period, without a listing', async (t) => {
+  const { rig, tree } = await settled();
+  const listings = t.capture(rig.engine as Pick<Rig['engine'], 'iterate'>, 'iterate', rig.engine.iterate);
+  const newest = rig.write(rig.write(tree.changed(1)).changed(1, 40));
+  await rig.run(GRACE_MS);
+  t.equal(rig.pages.status().freed, 0);
+  await rig.run();
+  t.equal(listings().length, 0);
+  t.strictSame(await rig.compare(newest), EXACT);
+  t.equal(rig.pages.status().unsweptKeys, 0);
+});
+
+t.test('a small debt of a large tree waits, unless space is short', async (t) => {
+  const { rig, tree } = await settled(2000);
+  const isCut = async () => {
+    await rig.run(250);
+    return [...rig.pages.ledgers.all()][0]!.isSweeping;
+  };
+  rig.write(tree.changed(1));
+  t.notOk(await isCut());
+  rig.space.shortage = 'disk';
+  t.ok(await isCut());
+});
+
+t.test('a hold that begins after the cut keeps everything until its release', async (t) => {
+  const { rig, tree } = await settled();
+  rig.remove(tree);
+  await rig.run(1000);
+  const [release, releaseOther] = [rig.pages.hold(tree.key), rig.pages.hold(tree.key)];
+  releaseOther();
+  releaseOther();
+  await rig.run();
+  t.strictSame(await rig.compare(tree), EXACT);
+  release();
+  await rig.run();
+  t.strictSame(await rig.compare(), EXACT);
+});
+
+t.test('a pin keeps only its tree, and causes no further sweep until its release', async (t) => {
+  const { rig, tree } = await settled();
+  const release = rig.pages.pin(tree.key, tree.root);
+  rig.remove(rig.write(tree.changed(1)));
+  await rig.run();
+  t.strictSame(await rig.compare(tree), EXACT);
+  const { lookUps } = rig.store;
+  await rig.run();
+  t.equal(rig.store.lookUps, lookUps);
+  release();
+  await rig.run();
+  t.strictSame(await rig.compare(), EXACT);
+});
+
+t.test('a snapshot keeps the trees of the held batch, but not later ones', async (t) => {
+  const { rig, tree } = await settled();
+  const queued = rig.write(Tree.of('b'));
+  const [held, release] = [rig.committer.hold(), rig.pages.pinSnapshot()];
+  const joined = rig.write(queued.changed(1));
+  rig.clock.runDeferred();
+  rig.remove(joined);
+  await rig.finish(held);
+  rig.committer.resume();
+  rig.write(tree.changed(1));
+  await rig.commit();
+  rig.remove(tree);
+  await rig.run();
+  t.strictSame(await rig.compare(tree, joined), EXACT);
+  release();
+  await rig.run();
+  t.strictSame(await rig.compare(), EXACT);
+});
+
+const recordKey = ({ key }: Tree) => engineKey(slotOf(key.hashHi), key.key());
+const DAMAGE: Record<string, (rig: Rig, tree: Tree) => unknown> = {
+  'a corrupt record': (rig, tree) => rig.committer.put(recordKey(tree), new Uint8Array(20)),
+  'a corrupt inner page': (rig, tree) =>
+    rig.committer.put(tree.engineKeyOf(tree.pages[0]!), new Uint8Array(1)),
+  'a lost inner page': (rig, tree) => rig.committer.delete(tree.engineKeyOf(tree.pages[0]!)),
+};
+for (const [name, damage] of Object.entries(DAMAGE)) {
+  t.test(`${name} stops the sweep until it is repaired, and leaks nothing if it is deleted`, async (t) => {
+    const { rig, tree: old } = await settled();
+    const tree = rig.write(old.changed(1, 20, 40));
+    await rig.run(1000);
+    damage(rig, tree);
+    rig.store.forgetMemory();
+    await rig.run(12_000);
+    t.equal(rig.pages.status().freed, 0);
+    rig.pages.put(tree.key, tree.pages[0]!);
+    rig.write(tree);
+    await rig.sweepAll();
+    t.strictSame(await rig.compare(tree), EXACT);
+
+    damage(rig, tree);
+    await rig.commit();
+    rig.remove(tree);
+    await rig.sweepAll();
+    t.strictSame(await rig.compare(), EXACT);
+  });
+}
+
+t.test('the daily listing finds a page that no ledger knows', async (t) => {
+  const { rig, tree } = await settled();
+  for (const page of tree.changed(1).pages) rig.committer.put(tree.engineKeyOf(page), page.bytes);
+  await rig.clock.advanceAsync(24 * 3_600_000);
+  await rig.run();
+  t.strictSame(await rig.compare(tree), EXACT);
+});
+
+t.test('on a busy node, garbage is bounded by the writes of two grace periods', async (t) => {
+  const { rig, tree: first } = await settled();
+  rig.isBusy = true;
+  const TICKS = 80;
+  let [tree, storedMax] = [first, 0];
+  for (let tick = 0; tick < TICKS; tick++) {
+    for (let i = 0; i < 10; i++) tree = rig.write(tree.changed(i, 20 + i, 40 + i));
+    await rig.run(250);
+    storedMax = Math.max(storedMax, rig.pages.stored.written - rig.pages.stored.freed);
+  }
+  const writtenPerMs = rig.pages.stored.written / (TICKS * 250);
+  t.ok(storedMax < writtenPerMs * (2 * GRACE_MS + 1500), `${storedMax} pages`);
+});
+
+t.test('forks, pins and repeated puts between any two steps lose no page and leak none', async (t) => {
+  for (let seed = FUZZ_SEED; seed < FUZZ_SEED + 12; seed++) {
+    const random = new SeededRandom(seed);
+    const pick = <T>(list: readonly T[]): T => list[random.below(list.length)]!;
+    const rig = await Rig.open(newDisk(), pick([0, 65_536]));
+    const { pages, sweeper } = rig;
+    let current = rig.write(Tree.of('a', 40));
+    const { key } = current;
+    const versions = [current];
+    let resent: Tree['pages'] = [];
+    /** A pinned tree, of which the first `count` pages have been found or stored. */
+    let copy = { tree: current, count: 0, release: pages.pin(key, current.root) };
+    const fork = () => {
+      versions.push(pick(versions).changed(random.below(40)));
+      return versions.at(-1)!;
+    };
+    const actions = [
+      () => (current = rig.write(pick(versions))),
+      () => {
+        resent.push(pick(pick(versions).pages));
+        pages.put(key, resent.at(-1)!);
+      },
+      () => {
+        for (const page of copy.tree.pages.slice(copy.count, copy.count + 8))
+          if (!pages.has(key, page.name)) pages.put(key, page);
+        copy.count += 8;
+      },
+      () => {
+        if (copy.count < copy.tree.pages.length) return;
+        const tree = fork();
+        copy.release();
+        copy = { tree, count: 0, release: pages.pin(key, tree.root) };
+      },
+      () => rig.clock.advance(0.2),
+    ];
+    let lost = 0;
+    for (let round = 0; round < 10; round++) {
+      for (let i = 0; i < 6; i++) current = rig.write(fork());
+      const ledger = pages.ledgers.changing(key);
+      ledger.cut();
+      ledger.isSweeping = true;
+      resent = [];
+      const sweep = new KeySweep(sweeper, ledger, current.root);
+      while (ledger.isSweeping) {
+        actions[random.below(actions.length + 2)]?.();
+        sweeper.budget = pick([6, 8, 10, 140]);
+        ledger.isSweeping = sweep.step() === 'paused';
+        const needed = [...current.pages, ...copy.tree.pages.slice(0, copy.count), ...resent];
+        lost += needed.filter(({ name }) => !pages.has(key, name)).length;
+      }
+    }
+    copy.release();
+    await rig.run();
+    t.strictSame(
+      { lost, ...(await rig.compare(current)) },
+      { lost: 0, ...EXACT },
+      `QUORAL_FUZZ_SEED=${seed}`,
+    );
+  }
+});
