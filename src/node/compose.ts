@@ -21,6 +21,7 @@ import { Coordinator } from '../replication/coordinator.js';
 import { Hints } from '../replication/hints/hints.js';
 import { requireCopies, requireVotes } from '../replication/moving/removal-checks.js';
 import { PageFetcher } from '../replication/pages/fetcher.js';
+import { PageLoader } from '../replication/pages/page-loader.js';
 import type { Placement } from '../replication/peer.js';
 import { CorruptRecovery } from '../replication/recovery/corrupt-recovery.js';
 import { HeldVersions } from '../replication/replica/held-versions.js';
@@ -113,6 +114,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
   const limitBytes = options.memoryLimitBytes ?? 0;
   const placement = (): Placement => coordinator.placement;
   const fetcher = new PageFetcher({ ...held, clock, roundTrips, placement });
+  const budget = new MemoryBudget(clock, log, options.clientMemoryBytes ?? clientMemoryLimit(limitBytes));
   const coordinator: Coordinator = new Coordinator({
     clock,
     random,
@@ -121,7 +123,15 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     heldVersions,
     flusher,
     hints,
-    memory: new MemoryBudget(clock, log, options.clientMemoryBytes ?? clientMemoryLimit(limitBytes)),
+    memory: budget,
+    pages: new PageLoader({
+      ...ports,
+      memory: budget,
+      store: storage.pages,
+      fetcher,
+      placement,
+      pageBytes: options.pageBytes,
+    }),
     self,
     versionNode: versionNode(hasher.hash32(options.name)),
     placement: EMPTY_PLACEMENT,

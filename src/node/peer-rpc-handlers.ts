@@ -6,6 +6,7 @@ import type { ClusterReads } from '../service/cluster/cluster-reads.js';
 import type { KeyCounts } from '../service/cluster/key-counts.js';
 import type { ReplicaScan } from '../service/cluster/replica-scan.js';
 import type { Forwarding } from '../service/forwarding.js';
+import { pagePrefetchHandler } from '../service/page-prefetch.js';
 import type { SharedScripts } from '../service/scripts/shared-scripts.js';
 import type { RpcHandler } from '../wire/peer-rpc.js';
 import type { BackgroundTasks } from './background/background-tasks.js';
@@ -18,9 +19,11 @@ export interface PeerRpcTargets
       | 'agreement'
       | 'backupViews'
       | 'clock'
+      | 'coordinator'
       | 'handshake'
       | 'hybridClock'
       | 'legacy'
+      | 'replica'
       | 'transactions'
     >,
     BackgroundTasks {
@@ -57,6 +60,10 @@ export function peerRpcHandlers(targets: PeerRpcTargets): PeerRpcHandlers {
     targets.transactions,
     targets.watchLinks.notifier,
   ];
-  const handlers = [...components.flatMap((component) => component.handlers), clockAdvanceHandler(targets)];
+  const handlers = [
+    ...components.flatMap((component) => component.handlers),
+    clockAdvanceHandler(targets),
+    pagePrefetchHandler(targets),
+  ];
   return new Map(handlers.map((handler) => [handler.rpc.type, handler]));
 }

@@ -1,8 +1,9 @@
 /** The state of a key as operations see it, and a view that applies several operations in order. */
 import { wrongType } from '../base/errors.js';
-import { isCollection, type Value } from '../collections/collection.js';
+import { isCollection, isPaged, type Value } from '../collections/collection.js';
 import {
   hasTransactionFields,
+  holdsRoot,
   isProvisional,
   isTombstone,
   recordExpiryMs,
@@ -53,6 +54,13 @@ export function copiedBytesOf(state: KeyState | undefined): number {
   return isCollection(state?.value) ? 0 : (state?.value?.length ?? 0);
 }
 
+const FRESH_BYTES_MAX = 1024 * 1024;
+
+/** Whether a write has so many new pages to send that further operations should wait for the next. */
+export function fillsProposal(state: KeyState | undefined): boolean {
+  return isPaged(state?.value) && state.value.freshBytes >= FRESH_BYTES_MAX;
+}
+
 export const ABSENT: KeyState = { value: undefined, expiryMs: 0 };
 
 /** A placeholder for a version that has not been assigned yet. No condition matches it. */
@@ -78,6 +86,7 @@ export function foundIn(
     ...found,
     version: keptVersion ?? version,
     isProvisional: isProvisional(bytes, start),
+    ...(isProvisional(bytes, start) && holdsRoot(bytes, start) && { endsWithRoot: true }),
     mark: recordMark(bytes, start),
     keptVersion,
   };
@@ -113,6 +122,7 @@ export class KeyView {
       keptVersion === undefined
         ? { value: state.value, expiryMs: state.expiryMs, version: this.#next, isProvisional, mark }
         : { ...state, version: keptVersion, keptVersion, mark: keepsOwnVersion ? mark : state.mark };
+    if (state.endsWithRoot === true) this.found = { ...this.found, endsWithRoot: true };
     this.changed = this.found;
   }
 }

@@ -1,8 +1,9 @@
 /** Several operations on one key as a single atomic operation: a Redis transaction, a pipeline's batch, or forwarded writes. */
 import { definite, KvError } from '../base/errors.js';
 import { currentMeter } from '../base/work-meter.js';
+import { PagesMissing } from '../collections/tree/page-source.js';
 import { arrayField, type Body, integerField } from '../wire/body.js';
-import { copiedBytesOf, type FoundKey, KeyView } from './key-view.js';
+import { copiedBytesOf, type FoundKey, fillsProposal, KeyView } from './key-view.js';
 import { hasVersion, isVersionPair, type VersionPair } from './keys.js';
 import type { OperationType, Outcome } from './operation-type.js';
 
@@ -35,12 +36,15 @@ export type SequenceResult = { readonly answers: readonly Body[] | null };
 export function sequenceOf(
   run: (body: Body, found: FoundKey, nowMs: number) => Outcome<Body>,
 ): OperationType<SequenceArgs, SequenceResult> {
-  const attempt: typeof run = (body, found, nowMs) => {
+  const attempt = (body: Body, found: FoundKey, nowMs: number, missing: PagesMissing[]): Outcome<Body> => {
     try {
       return run(body, found, nowMs);
     } catch (error) {
-      if (!(error instanceof KvError)) throw error;
-      return { result: { code: error.code, message: error.message } };
+      if (error instanceof KvError) return { result: { code: error.code, message: error.message } };
+      if (!(error instanceof PagesMissing)) throw error;
+      // The run is void, but goes on, so that one load serves all operations.
+      missing.push(error);
+      return { result: {} };
     }
   };
   return {
@@ -62,12 +66,14 @@ export function sequenceOf(
         return { result: { answers: null } };
       const view = new KeyView(found);
       const answers: Body[] = [];
+      const missing: PagesMissing[] = [];
       let [answerBytes, copiedBytes] = [0, 0];
       const meter = currentMeter();
       for (const operation of operations) {
-        const { next, result } = attempt(operation, view.found, nowMs);
+        const { next, result } = attempt(operation, view.found, nowMs, missing);
+        const mayEndEarly = answerBytesMax !== undefined || missing.length > 0;
         if (meter?.isExhausted === true) {
-          if (answerBytesMax === undefined || meter.allowance.kind !== 'whole') meter.exhaust();
+          if (!mayEndEarly || meter.allowance.kind !== 'whole') meter.exhaust();
           // The earlier operations count. This one fails only if it also exceeds the limit alone.
           meter.isExhausted = false;
           break;
@@ -75,13 +81,14 @@ export function sequenceOf(
         answerBytes += encodedBytesMax(result);
         copiedBytes += copiedBytesOf(next);
         const isTooMuch = answerBytes + copiedBytes > SEQUENCE_BYTES_MAX;
-        if (answerBytesMax !== undefined && (isTooMuch || answerBytes > answerBytesMax)) break;
+        if (mayEndEarly && (isTooMuch || answerBytes > (answerBytesMax ?? SEQUENCE_BYTES_MAX))) break;
         if (isTooMuch) throw definite('TOO_LARGE', TOO_MUCH_COPIED);
         view.write(next);
         answers.push(result);
-        if (answerBytesMax !== undefined && meter !== undefined && meter.steps >= meter.allowance.batchSteps)
-          break;
+        if (answerBytesMax !== undefined && fillsProposal(next)) break;
+        if (mayEndEarly && meter !== undefined && meter.steps >= meter.allowance.batchSteps) break;
       }
+      if (missing.length > 0) throw PagesMissing.merge(missing);
       return { next: view.changed, result: { answers } };
     },
   };

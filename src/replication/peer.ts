@@ -122,6 +122,10 @@ export function keepsSlot(placement: Placement, slot: number): boolean {
   return isReplicaOf(placement, slot) || hasSelf(placement.incomingOwners(slot));
 }
 
+export function isResponsive({ isLive, isSuspect, replyTimes }: ReplicaPeer): boolean {
+  return isLive && !isSuspect && !replyTimes.isStalled;
+}
+
 export function hasSelf(replicas: readonly ReplicaPeer[]): boolean {
   return replicas.some(({ isSelf }) => isSelf);
 }

@@ -3,10 +3,11 @@
  * writes as atomic operations.
  */
 
-import { copyBytes, latin1 } from '../base/bytes.js';
+import { copyBytes, latin1, latin1Bytes } from '../base/bytes.js';
 import { definite, type ErrorCode, KvError, messageOf, stackOf } from '../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
 import type { Origin } from '../base/origin.js';
+import { PagesMissing } from '../collections/tree/page-source.js';
 import { evaluate } from '../ops/evaluate.js';
 import type { FoundKey, KeyState } from '../ops/key-view.js';
 import type { Operation, ResultOf } from '../ops/table.js';
@@ -87,7 +88,7 @@ export class Executor {
     this.clock = clock;
     this.coordinator = coordinator;
     this.#hasher = hasher;
-    this.reads = new PacedReads(clock, coordinator.work, coordinator.memory);
+    this.reads = new PacedReads(clock, coordinator);
     this.#readGroups = new ReadGroups((key, r, timeoutMs, responder) =>
       coordinator.get(this.keyRef(key), r, timeoutMs, responder, 0),
     );
@@ -108,14 +109,24 @@ export class Executor {
     { origin, timeoutMs, account = this.coordinator.memory.nodeAccount, replyIndex = 0 }: Execution,
   ): Promise<Executed<ResultOf<O>>> {
     const reader = { origin, account, replyIndex };
-    if (operation.op !== 'readCollection')
-      return this.reads.applyToRead(key, operation, reader, (responder) =>
-        this.coordinator.get(this.keyRef(key), r, timeoutMs, responder, 0),
-      );
-    return new Promise((resolve, reject) => {
-      const name = latin1(key);
-      const onFound = (found: FoundKey) => resolve(this.reads.apply(name, operation, found, reader));
-      this.#readGroups.add(key, { origin, account, replyIndex, r, timeoutMs, onFound, onError: reject });
+    const name = latin1(key);
+    let borrowed: Uint8Array | undefined = key;
+    return this.reads.applyToRead(name, operation, reader, (read) => {
+      const bytes = borrowed ?? latin1Bytes(name);
+      borrowed = undefined;
+      if (operation.op !== 'readCollection')
+        return this.coordinator.get(this.keyRef(bytes), r, timeoutMs, read, 0);
+      read.prefetch();
+      const onFound = (found: FoundKey) => read.onFound(found);
+      this.#readGroups.add(bytes, {
+        origin,
+        account,
+        replyIndex,
+        r,
+        timeoutMs,
+        onFound,
+        onError: read.call.reject,
+      });
     });
   }
 
@@ -246,7 +257,7 @@ class AtomicStep implements AtomicOperation {
       return next;
     } catch (error) {
       if (error === BLOCKED || memory?.mayRetry(error)) ordering?.place.joinLine();
-      if (error instanceof KvError) throw error;
+      if (error instanceof KvError || error instanceof PagesMissing) throw error;
       // An operation is pure, so its bug has changed nothing, and the rest of the batch can go on.
       const fields = { op: this.#operation.op, error: messageOf(error), stack: stackOf(error) };
       this.#callbacks.log?.error('an operation failed with an internal error', fields);

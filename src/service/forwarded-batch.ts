@@ -3,7 +3,8 @@ import { indefinite, KvError } from '../base/errors.js';
 import { requireKey } from '../base/limits.js';
 import { FROM_NODE } from '../base/origin.js';
 import { areMaps } from '../ops/sequence.js';
-import type { RemotePeer } from '../replication/peer.js';
+import { hasSelf, isResponsive, type RemotePeer } from '../replication/peer.js';
+import { slotOf } from '../ring/slot.js';
 import type { Body } from '../wire/body.js';
 import { peerRpc, type RequestOf } from '../wire/peer-rpc.js';
 import { requestIdSchema } from '../wire/request-id.js';
@@ -58,6 +59,15 @@ export interface Forwarder {
 export function forwardingTarget(executor: Executor, key: Uint8Array): RemotePeer | undefined {
   const { coordinator } = executor;
   return coordinator.hasContendedKeys ? coordinator.forwardingTargetOf(executor.keyRef(key)) : undefined;
+}
+
+/** The same for a key whose pages this node would have to fetch. */
+export function treeTarget(executor: Executor, key: Uint8Array): RemotePeer | undefined {
+  const { pages, placement } = executor.coordinator;
+  const ref = executor.keyRef(key);
+  if (!pages.remoteTrees.has(ref)) return undefined;
+  const owners = placement.owners(slotOf(ref.hashHi));
+  return hasSelf(owners) ? undefined : (owners.find(isResponsive) as RemotePeer | undefined);
 }
 
 /** How long the sender waits for a reply at most, and how long the receiver tries. */

@@ -19,6 +19,7 @@ import {
   type Forwarder,
   forwardingTarget,
   forwardTimeoutMs,
+  treeTarget,
 } from './forwarded-batch.js';
 
 interface Waiting {
@@ -100,8 +101,9 @@ export class Forwarding {
     execution: Execution,
     deadlineMs: number,
   ): Promise<Executed> | undefined {
-    if (forwardingTarget(this.#executor, key) === undefined || this.#unanswered.size >= WAITING_MAX)
-      return undefined;
+    const hasTarget =
+      forwardingTarget(this.#executor, key) !== undefined || this.#lacksPages(key, whole, execution);
+    if (!hasTarget || this.#unanswered.size >= WAITING_MAX) return undefined;
     if (deadlineMs - this.#executor.clock.monotonicMs() < TIME_LEFT_MS_MIN) return undefined;
     const operation = partToForward(whole, this.#featureLevel());
     if (featureLevelFor(operation) > this.#featureLevel() || encodedBytesMax(operation) > OPERATION_BYTES_MAX)
@@ -117,6 +119,21 @@ export class Forwarding {
       if (queue !== undefined) queue.push(waiting);
       else void this.#drain(name, copyBytes(key), [waiting]);
     });
+  }
+
+  /**
+   * A single command would fetch its pages level by level, so a replica runs it sooner. A sequence fetches them for all
+   * its commands together. Writes with an `order` stay, because a local one could overtake a forwarded one.
+   */
+  #lacksPages(key: Uint8Array, { op }: Operation, { order }: Execution): boolean {
+    if (op !== 'changeCollection' || order !== undefined) return false;
+    const executor = this.#executor;
+    const { remoteTrees } = executor.coordinator.pages;
+    return (
+      !remoteTrees.isEmpty &&
+      remoteTrees.onRequest(executor.keyRef(key), 'write') &&
+      treeTarget(executor, key) !== undefined
+    );
   }
 
   async #drain(name: string, key: Uint8Array, queue: Waiting[]): Promise<void> {

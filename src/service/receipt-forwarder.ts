@@ -17,6 +17,7 @@ import {
   type Forwarder,
   forwardingTarget,
   retryBatch,
+  treeTarget,
 } from './forwarded-batch.js';
 
 /** Room for the map around the answers. */
@@ -64,7 +65,7 @@ export class ReceiptForwarder implements Forwarder {
   ): Promise<Body> | undefined {
     const request = open && this.#issuer.attempt(open, false);
     const { clock, coordinator } = this.#executor;
-    const target = forwardingTarget(this.#executor, key);
+    const target = forwardingTarget(this.#executor, key) ?? treeTarget(this.#executor, key);
     const body = { key, changes, wantsVersion, request };
     if (target === undefined || coordinator.roundTrips.farthestMs === 0)
       return target?.call(CHANGES, body, timeoutMs);

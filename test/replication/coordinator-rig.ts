@@ -4,6 +4,7 @@ import { SeededRandom } from '../../src/base/seeded-random.js';
 import { FEATURE_LEVEL_MAX } from '../../src/membership/config/feature-level.js';
 import { Coordinator } from '../../src/replication/coordinator.js';
 import type { Hints } from '../../src/replication/hints/hints.js';
+import type { PageLoader } from '../../src/replication/pages/page-loader.js';
 import type { Placement, ReplicaPeer } from '../../src/replication/peer.js';
 import type { HeldVersions } from '../../src/replication/replica/held-versions.js';
 import type { Replica } from '../../src/replication/replica/replica.js';
@@ -65,6 +66,7 @@ export function coordinating(replicas: number, isCatchingUp = false): Coordinato
     replica: replica as Replica,
     heldVersions: {} as HeldVersions,
     flusher,
+    pages: {} as PageLoader,
     hints: { keep() {} } as unknown as Hints,
     memory: new MemoryBudget(clock, new RecordedLog()),
     self: peer('self'),

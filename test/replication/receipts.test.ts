@@ -6,7 +6,7 @@ import { wholeOf } from '../../src/base/bytes.js';
 import { definite } from '../../src/base/errors.js';
 import { encodeValue } from '../../src/collections/collection.js';
 import { foundIn, requireString } from '../../src/ops/key-view.js';
-import { AtomicBatch } from '../../src/replication/atomic/batch.js';
+import { AtomicBatch, VoidRun } from '../../src/replication/atomic/batch.js';
 import type { AtomicOperation } from '../../src/replication/atomic/operation.js';
 import {
   decodeReceipts,
@@ -73,8 +73,9 @@ class Register {
       receipts,
       next,
       nowMs: this.nowMs,
+      pages: { bind: (each) => each },
     });
-    if (state !== undefined) {
+    if (state !== undefined && !(state instanceof VoidRun)) {
       receipts.evict(this.nowMs);
       this.record = new OwnRecord();
       this.record.buildFrom(state, receipts.encode());

@@ -33,6 +33,8 @@ export interface PageSource {
   nameOf(bytes: Uint8Array): PageName;
 }
 
+const MERGED_BYTES_MAX = 4 * 1024 * 1024;
+
 /**
  * Voids an evaluation that needs pages which are not in memory. Its caller loads them and evaluates again. This is no
  * `KvError`, so it is never stored in a receipt or sent to a client.
@@ -44,5 +46,19 @@ export class PagesMissing {
   constructor(source: PageSource, refs: readonly PageRef[]) {
     this.source = source;
     this.refs = refs;
+  }
+
+  /** The pages of the first evaluation, and those of the others on its key while the total stays moderate. */
+  static merge(all: readonly PagesMissing[]): PagesMissing {
+    const { source } = all[0]!;
+    const refs = new Map<PageName, PageRef>();
+    let bytes = 0;
+    for (const missing of all) {
+      if (missing.source !== source) continue;
+      for (const { name, length } of missing.refs) if (!refs.has(name)) bytes += length;
+      if (refs.size > 0 && bytes > MERGED_BYTES_MAX) break;
+      for (const ref of missing.refs) refs.set(ref.name, ref);
+    }
+    return new PagesMissing(source, [...refs.values()]);
   }
 }

@@ -6,7 +6,15 @@
 import { copyBytes } from '../../base/bytes.js';
 import { assert, type ErrorCode, KvError } from '../../base/errors.js';
 import { FROM_NODE } from '../../base/origin.js';
-import { type FoundKey, type KeyState, KeyView, provisionalBytes } from '../../ops/key-view.js';
+import { isPaged } from '../../collections/collection.js';
+import { PagesMissing } from '../../collections/tree/page-source.js';
+import {
+  type FoundKey,
+  fillsProposal,
+  type KeyState,
+  KeyView,
+  provisionalBytes,
+} from '../../ops/key-view.js';
 import { POSTPONED, type Ticket, type WorkBudget } from '../../scheduling/work-budget.js';
 import type { Version } from '../../version/version.js';
 import { decodeBody, encodeBody } from '../../wire/body.js';
@@ -26,7 +34,7 @@ export interface WaitingOperation {
 export interface BatchOwner {
   readonly work: WorkBudget;
   readonly ticket: Ticket;
-  /** The operation did not run, because the work budget had no room. The owner now answers it. */
+  /** The operation did not run, because the work budget or the batch had no room. The owner now answers it. */
   onPostponed(waiting: WaitingOperation): void;
   /** The batch has learned the size of the record that it reads or writes. */
   onResize(bytes: number): void;
@@ -49,6 +57,23 @@ export interface Step {
   readonly nowMs: number;
   /** The error for a change that the replicas have no room for. Absent while none of them is short of space. */
   readonly noRoom?: ((before: KeyState, after: KeyState) => KvError | undefined) | undefined;
+  readonly pages: StepPages;
+}
+
+export interface StepPages {
+  /** The same state. If it holds a paged collection, that reads the pages of the batch. @throws KvError if it cannot be stored. */
+  bind<State extends KeyState>(state: State): State;
+}
+
+/** A run that lacked pages. Its step is spoiled, because it has added receipts. */
+export class VoidRun {
+  /** The first operation that lacked pages. The later ones ran without its effect, only to find theirs. */
+  readonly operation: AtomicOperation;
+  readonly missing: PagesMissing[] = [];
+
+  constructor(operation: AtomicOperation) {
+    this.operation = operation;
+  }
 }
 
 /** How an operation is answered in place of `onDone`. */
@@ -92,7 +117,7 @@ export class AtomicBatch implements Responder {
    * Applies the operations in order. No reply is sent before the base, or the record written from it, is committed.
    * @returns the state to write; undefined if neither the value nor the receipts have changed.
    */
-  run(step: Step): KeyState | undefined {
+  run(step: Step): KeyState | VoidRun | undefined {
     if (this.#hasRunOn(step)) return undefined;
     const { counters, trialSteps } = this.owner.work;
     const before = counters.steps;
@@ -113,10 +138,11 @@ export class AtomicBatch implements Responder {
     return found.value !== undefined && found.expiryMs === 0 && found.isProvisional !== true;
   }
 
-  #runAll(step: Step): KeyState | undefined {
+  #runAll(step: Step): KeyState | VoidRun | undefined {
     this.#otherReplies = undefined;
     let isCut = false;
-    const view = new KeyView(step.found, step.next);
+    let voided: VoidRun | undefined;
+    const view = new KeyView(step.pages.bind(step.found), step.next);
     let intent: { readonly found: FoundKey; readonly copy: Uint8Array } | undefined;
     for (const waiting of this.#waiting) {
       const { operation } = waiting;
@@ -129,25 +155,39 @@ export class AtomicBatch implements Responder {
         this.#replyOtherwise(operation, () => this.owner.onIntent(waiting, copy));
         continue;
       }
+      isCut ||= mustEndBefore(operation, view.changed);
       const result = isCut ? POSTPONED : attempt(operation, found, step, this.owner);
       if (result === POSTPONED) {
         isCut = true;
         this.#replyOtherwise(operation, () => this.owner.onPostponed(waiting));
         continue;
       }
-      const isFailure = result instanceof KvError;
-      if (isFailure)
-        this.#replyOtherwise(operation, () => operation.onError(result.code, result.message, true));
-      else view.write(result);
-      if (request === undefined || !this.needsReceipt(request, !isFailure && result !== undefined)) continue;
-      step.receipts!.add(
-        request,
-        receiptOf(operation, isFailure ? result : undefined, view.found.keptVersion ?? step.next),
-        step.nowMs,
-      );
-      view.changed ??= view.found;
+      if (result instanceof PagesMissing) {
+        voided ??= new VoidRun(operation);
+        voided.missing.push(result);
+      } else this.#record(operation, result, view, step);
     }
-    return view.changed;
+    return voided ?? view.changed;
+  }
+
+  #record(
+    operation: AtomicOperation,
+    result: KeyState | KvError | undefined,
+    view: KeyView,
+    step: Step,
+  ): void {
+    const { request } = operation;
+    const isFailure = result instanceof KvError;
+    if (isFailure)
+      this.#replyOtherwise(operation, () => operation.onError(result.code, result.message, true));
+    else view.write(result);
+    if (request === undefined || !this.needsReceipt(request, !isFailure && result !== undefined)) return;
+    step.receipts!.add(
+      request,
+      receiptOf(operation, isFailure ? result : undefined, view.found.keptVersion ?? step.next),
+      step.nowMs,
+    );
+    view.changed ??= view.found;
   }
 
   /** A retry leaves a receipt even if it changes nothing: its first attempt may still arrive, and must not run then. */
@@ -233,19 +273,25 @@ export class AtomicBatch implements Responder {
   }
 }
 
+/** An intent holds only a root, so it must not replace a tree whose pages are yet to be sent. */
+function mustEndBefore({ seesIntents }: AtomicOperation, changed: KeyState | undefined): boolean {
+  return seesIntents === true ? isPaged(changed?.value) : fillsProposal(changed);
+}
+
 function attempt(
   operation: AtomicOperation,
   found: FoundKey,
   step: Step,
   { work, ticket }: BatchOwner,
-): KeyState | KvError | typeof POSTPONED | undefined {
+): KeyState | KvError | PagesMissing | typeof POSTPONED | undefined {
   try {
     const apply = () => operation.apply(found, step.nowMs);
     const state = operation.isPaced === true ? work.attempt(ticket, apply) : apply();
-    if (state === POSTPONED || state === undefined || operation.skipsRoomCheck === true) return state;
-    return step.noRoom?.(found, state) ?? state;
+    if (state === POSTPONED || state === undefined) return state;
+    const refusal = operation.skipsRoomCheck === true ? undefined : step.noRoom?.(found, state);
+    return refusal ?? step.pages.bind(state);
   } catch (error) {
-    if (error instanceof KvError) return error;
+    if (error instanceof KvError || error instanceof PagesMissing) return error;
     throw error;
   }
 }

@@ -43,6 +43,7 @@ export interface AtomicOperation {
    * Returns the key's new state, or undefined to leave it unchanged. Called again if an attempt definitely did not take
    * effect.
    * @throws KvError to fail this operation alone and leave the key unchanged.
+   * @throws PagesMissing to run again once the pages are loaded.
    */
   apply(found: FoundKey, nowMs: number): KeyState | undefined;
   /**

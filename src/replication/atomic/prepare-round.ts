@@ -20,7 +20,13 @@ import {
   PENDING,
   REFUSED,
 } from '../coordinator/replica-states.js';
-import { isIntact, type Request, type RequestContext, resetArray } from '../coordinator/request.js';
+import {
+  awaitsPages,
+  isIntact,
+  type Request,
+  type RequestContext,
+  resetArray,
+} from '../coordinator/request.js';
 import type { LegacyCheck } from '../legacy-hooks.js';
 import type { Reply } from '../reply.js';
 import { COMPUTE, type PromiseDecision, PromiseQuorum } from './promise-quorum.js';
@@ -41,6 +47,8 @@ export class PrepareRound {
   #isReleased = false;
   /** A replica holds or has promised another version that is in the way. */
   #hasConflict = false;
+  /** A bit for each replica that had to copy the pages of the base. */
+  #copying = 0;
 
   /** @param onSize called with the size of the key's record, as soon as it is known. */
   constructor(
@@ -122,7 +130,10 @@ export class PrepareRound {
         this.#objections.raise(reply);
         break;
       case 'refused':
-        if (this.#request.isTransient(reply.code)) this.#states[replica] = DEFERRED;
+        if (this.quorum.sentBase.time !== 0 && awaitsPages(reply.code, this.base)) {
+          this.#copying |= 1 << replica;
+          this.#states[replica] = DEFERRED;
+        } else if (this.#request.isTransient(reply.code)) this.#states[replica] = DEFERRED;
         else this.#onRefusal(replica, reply.code, reply.message);
         break;
       case 'lost':
@@ -173,13 +184,15 @@ export class PrepareRound {
     return this.#request.owners.filter(({ isLive }, i) => isLive && this.#states[i] !== REFUSED).length;
   }
 
-  /** After a conflict, a new ballot gets a majority sooner than a stalled replica would complete this one. */
+  /** After a conflict, a new ballot gets a majority sooner than a stalled or copying replica would complete this one. */
   #countStalled(): number {
     let stalled = 0;
     for (const [i, { replyTimes }] of this.#request.owners.entries()) {
+      const isCopying = (this.#copying & (1 << i)) !== 0;
+      if (isCopying && this.#states[i] === DEFERRED) stalled++;
       if (this.#states[i] !== PENDING) continue;
       replyTimes.onAsked();
-      if (replyTimes.isStalled) stalled++;
+      if (isCopying || replyTimes.isStalled) stalled++;
     }
     return stalled;
   }
@@ -223,6 +236,7 @@ export class PrepareRound {
     const { owners } = this.#request;
     this.#context.renew(this.#request);
     this.#hasConflict = false;
+    this.#copying = 0;
     this.quorum.restart(owners.length, sentBase);
     resetArray(this.#states, owners.length, IDLE);
     let self = -1;

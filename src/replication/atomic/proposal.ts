@@ -3,19 +3,27 @@
  * nothing. Reused with the pooled proposer.
  */
 import { assert } from '../../base/errors.js';
+import { VALUE_BYTES_MAX } from '../../base/limits.js';
+import { type Collection, isCollection } from '../../collections/collection.js';
+import type { NamedPage } from '../../collections/tree/page-source.js';
 import { majority } from '../../membership/config/cluster-config.js';
 import { RECEIPTS_LEVEL, TRANSACTIONS_LEVEL } from '../../membership/config/feature-level.js';
+import { requireCollectionSize } from '../../ops/collections/workspace.js';
 import { type FoundKey, foundIn, type KeyState } from '../../ops/key-view.js';
+import { Ticket } from '../../scheduling/work-budget.js';
 import type { RecordBytes } from '../../version/record-ref.js';
 import { compareVersions, NO_VERSION, type Version } from '../../version/version.js';
+import { CarriedPages } from '../coordinator/carried-pages.js';
 import type { OwnRecord } from '../coordinator/own-record.js';
 import type { Request, RequestContext } from '../coordinator/request.js';
 import { growthOf, hasShortage, noRoomError } from '../coordinator/room.js';
-import type { AtomicBatch, Step } from './batch.js';
+import { hasSelf } from '../peer.js';
+import type { AtomicBatch, Step, StepPages } from './batch.js';
+import { BatchPages } from './batch-pages.js';
 import type { FastPath, FastPathBase } from './fast-path.js';
 import { ReceiptTable } from './receipts/receipt-table.js';
 
-export class Proposal {
+export class Proposal implements StepPages {
   /** The version that clients see once the proposal is committed. */
   contentVersion: Version = NO_VERSION;
   /** Whether the proposed state allows the next batch to take the fast path. */
@@ -23,6 +31,7 @@ export class Proposal {
   #ballot: Version = NO_VERSION;
   /** The base, if this node committed it. */
   #ownBase: FastPathBase | undefined;
+  #pages: BatchPages | undefined;
   readonly #request: Request;
   readonly #context: RequestContext;
   readonly #fastPath: FastPath;
@@ -43,7 +52,32 @@ export class Proposal {
     const hasReceipts = placement.featureLevel >= RECEIPTS_LEVEL;
     const receipts = hasReceipts ? ReceiptTable.of(record, base, watermark) : undefined;
     const noRoom = hasShortage(this.#request.owners) ? this.#noRoom : undefined;
-    return { found: foundIn(record, base, watermark), base, receipts, next, nowMs: clock.wallMs(), noRoom };
+    const found = foundIn(record, base, watermark);
+    return { found, base, receipts, next, nowMs: clock.wallMs(), noRoom, pages: this };
+  }
+
+  bind<State extends KeyState>(state: State): State {
+    const { value } = state;
+    if (!isCollection(value)) return state;
+    if (!value.isPaged) {
+      // A forwarded operation has the size limit of its sender, which may have reached the feature level first.
+      if (value.length > VALUE_BYTES_MAX && !this.#context.pages.mayPage)
+        requireCollectionSize(value.length, VALUE_BYTES_MAX);
+      return state;
+    }
+    const bound = value.bind(this.pages().source);
+    return bound === value ? state : { ...state, value: bound };
+  }
+
+  /** Opened on demand, so that strings and small collections pay nothing. */
+  pages(): BatchPages {
+    this.#pages ??= new BatchPages(this.#context, this.#request.key);
+    return this.#pages;
+  }
+
+  close(): void {
+    this.#pages?.close();
+    this.#pages = undefined;
   }
 
   /** The base's state, to be written again. A snapshot that saw its own rewrite as a change would never finish. */
@@ -53,17 +87,41 @@ export class Proposal {
     return mayKeepVersion && batch.exposesFoundVersion ? { ...found, keptVersion: found.version } : found;
   }
 
-  /** Fills `record`, and uses up the key's fast-path base. */
-  build(record: OwnRecord, state: KeyState, { base, next, receipts, nowMs }: Step): void {
+  /** Fills `record`, and uses up the key's fast-path base. @returns the pages that must precede the record. */
+  build(record: OwnRecord, state: KeyState, { base, next, receipts, nowMs }: Step): CarriedPages | undefined {
     const { key } = this.#request;
     assert(compareVersions(next.time, next.node, base.time, base.node) > 0, 'a proposal is above its base');
     receipts?.evict(nowMs);
-    record.buildFrom(state, receipts?.encode());
+    const tree = isCollection(state.value) ? this.#treeOf(state.value) : undefined;
+    record.buildFrom(tree === undefined ? state : { ...state, value: tree }, receipts?.encode());
     record.sealAs(next.time, next.node, key.hashLo);
     this.#ballot = next;
     this.contentVersion = state.keptVersion ?? next;
     this.allowsFastPath = this.#fastPath.allows(state);
     this.#ownBase = this.#fastPath.consume(key, base);
+    return tree && this.#carry(tree.freshPages);
+  }
+
+  /** The paged form to write; undefined if the collection stays flat. */
+  #treeOf(value: Collection): Collection | undefined {
+    const { pages, work } = this.#context;
+    if (!value.isPaged) {
+      if (value.length <= pages.pageBytes || !pages.mayPage) return undefined;
+      // A full replica refuses a conversion, but must let the collection shrink.
+      if (value.length <= VALUE_BYTES_MAX && hasShortage(this.#request.owners)) return undefined;
+    }
+    let stored = value;
+    work.runAndCharge(new Ticket('write'), () => {
+      stored = value.store(this.pages().source);
+    });
+    return stored.isPaged ? stored : undefined;
+  }
+
+  #carry(fresh: readonly NamedPage[]): CarriedPages | undefined {
+    const { key, owners } = this.#request;
+    // The next batch starts from these pages, and a replica that has lost them asks for them here.
+    if (!hasSelf(owners)) for (const page of fresh) this.#context.pages.remember(key, page);
+    return fresh.length === 0 ? undefined : new CarriedPages(this.#context, fresh);
   }
 
   /** Makes the committed proposal the key's fast-path base, if its state allows that. */

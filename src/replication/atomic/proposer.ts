@@ -23,7 +23,7 @@
  * it afterwards. If a proposal is neither committed nor dead, the batch fails with an *indeterminate* error: it may have
  * taken effect.
  *
- * The main path comes first below; then lost attempts ({@link Attempts}), slot moves ({@link decideCrossing}) and timeouts.
+ * The main path comes first below; then void runs (`batch-pages.ts`), lost attempts ({@link Attempts}), slot moves ({@link decideCrossing}) and timeouts.
  * The batch deduplicates requests by the record's receipts, and a {@link LegacyCheck} those of older clients.
  */
 import type { ErrorCode } from '../../base/errors.js';
@@ -39,7 +39,8 @@ import type { LegacyCheck } from '../legacy-hooks.js';
 import { isMoving } from '../peer.js';
 import type { Reply } from '../reply.js';
 import { Attempts } from './attempts.js';
-import type { AtomicBatch, Step } from './batch.js';
+import { type AtomicBatch, type Step, VoidRun } from './batch.js';
+import type { LoadOutcome } from './batch-pages.js';
 import { decideCrossing } from './crossing.js';
 import type { FastPath } from './fast-path.js';
 import { PrepareRound } from './prepare-round.js';
@@ -77,6 +78,8 @@ export class Proposer extends Request {
   #committedAtMs: number | undefined;
   /** Undefined unless the batch has operations with legacy ids. */
   #legacy: LegacyCheck | undefined;
+  /** The run whose pages are being loaded. The phase and its promises stand meanwhile. */
+  #loading: VoidRun | undefined;
   readonly #onLegacyReply = () => {
     if (this.isActive && this.#phase === 'prepare') this.proceed();
   };
@@ -114,6 +117,7 @@ export class Proposer extends Request {
   }
 
   protected override step(): void {
+    if (this.#loading !== undefined) return;
     if (this.context.clock.monotonicMs() < this.#attempts.backoffUntilMs) return;
     if (this.#phase === 'new') this.#begin();
     else if (this.#phase === 'prepare') this.#afterPrepare();
@@ -162,6 +166,7 @@ export class Proposer extends Request {
     this.#attempts.onBase(base);
     const step = this.#proposal.stepOn(prepare.base, base, prepare.ballot, watermark);
     let changed = this.#batch.run(step);
+    if (changed instanceof VoidRun) return this.#load(changed, base);
     if (changed === undefined && !prepare.canReplyFromBase)
       changed = this.#proposal.rewritten(step.found, this.#batch);
     if (changed !== undefined) return this.#propose(changed, step, 'prepare');
@@ -172,7 +177,7 @@ export class Proposer extends Request {
   /**
    * Proposes without a prepare round. Like a one-phase write, this requires that every replica can report whether it
    * accepted the proposal.
-   * @returns false if nothing was sent.
+   * @returns false if the batch needs a prepare round.
    */
   #tryFastPath(): boolean {
     // Read repair could spread the record to replicas that never saw the batch's legacy ids.
@@ -190,14 +195,19 @@ export class Proposer extends Request {
     if (!fastPath.allows(step.found)) return false;
     const changed = this.#batch.run(step);
     if (changed === undefined) return false;
-    this.#propose(changed, step, 'none');
+    if (changed instanceof VoidRun) {
+      // Nothing was sent, so the repetition may take the fast path too.
+      this.#attempts.count = 0;
+      this.#load(changed, base.version);
+    } else this.#propose(changed, step, 'none');
     return true;
   }
 
   #propose(state: KeyState, step: Step, firstRound: FirstRound): void {
     const { context } = this;
-    this.#proposal.build(this.#accept.record, state, step);
-    this.#trackSize(this.#accept.record.length);
+    const pages = this.#proposal.build(this.#accept.record, state, step);
+    this.#accept.pages = pages;
+    this.#trackSize(this.#accept.record.length + (pages?.bytes ?? 0));
     this.#legacy?.beforePropose();
     this.#prepare.close();
     context.renew(this);
@@ -226,6 +236,34 @@ export class Proposer extends Request {
     meter.operations.atomic.quorumWaits.record(clock.monotonicMs() - this.startMs);
     this.#batch.succeed(version, isFast);
     this.finish();
+  }
+
+  // Void runs.
+
+  #load(run: VoidRun, base: Version): void {
+    this.#loading = run;
+    void this.#proposal
+      .pages()
+      .load(run, base)
+      .then((outcome) =>
+        // Outside the promise, so that an exception ends the node as in any other step.
+        this.context.clock.defer(() => this.#onLoaded(run, outcome)),
+      );
+  }
+
+  #onLoaded(run: VoidRun, outcome: LoadOutcome): void {
+    if (this.#loading !== run) return;
+    this.#loading = undefined;
+    if (outcome === 'prepare') {
+      if (this.#phase === 'prepare') this.#prepare.release();
+      this.#prepare.close();
+      // The fast path would find the same base.
+      this.#attempts.count ||= 1;
+      this.#phase = 'new';
+    } else if (outcome !== 'run' && this.#batch.remove(run.operation))
+      run.operation.onError(outcome.code, outcome.message, this.#isDefinite());
+    if (this.#batch.isEmpty) this.#abandon();
+    else this.proceed();
   }
 
   // Lost attempts.
@@ -362,6 +400,8 @@ export class Proposer extends Request {
   protected override finish(): void {
     this.#accept.close();
     this.#accept.record.release();
+    this.#accept.pages = this.#loading = undefined;
+    this.#proposal.close();
     this.#prepare.close();
     this.#prepare.base.release();
     this.#legacy?.close();

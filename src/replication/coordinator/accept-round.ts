@@ -14,11 +14,12 @@ import { isInChain } from '../../version/version.js';
 import { writeReplicaApply } from '../../wire/replica-messages.js';
 import type { ReplicaPeer } from '../peer.js';
 import type { Reply } from '../reply.js';
+import type { CarriedPages } from './carried-pages.js';
 import type { Objections } from './objections.js';
 import { OwnRecord } from './own-record.js';
 import { ReplacedRecord } from './replaced-record.js';
 import { BLOCKED, DECLINED, DEFERRED, GRANTED, IDLE, PASSED, PENDING } from './replica-states.js';
-import { type Request, type RequestContext, resetArray } from './request.js';
+import { awaitsPages, type Request, type RequestContext, resetArray } from './request.js';
 import { UNKNOWN, WAIT, type WriteDecision, WriteQuorum } from './write-quorum.js';
 
 /** How long the previous replicas have to reply after the key's replica set changes. */
@@ -47,6 +48,8 @@ export class AcceptRound {
   readonly quorum = new WriteQuorum();
   /** The request builds and seals it before {@link start}. */
   readonly record = new OwnRecord();
+  /** The new pages of a record that holds a root. */
+  pages: CarriedPages | undefined;
   readonly replaced = new ReplacedRecord();
   readonly #request: Request;
   readonly #context: RequestContext;
@@ -127,7 +130,7 @@ export class AcceptRound {
         else quorum.unsure++;
         break;
       case 'refused':
-        if (this.#request.isTransient(reply.code)) break;
+        if (this.#isTemporary(reply)) break;
         // A hint would only be refused too. Anti-entropy repairs the replica once it has room.
         if (reply.code !== 'NO_SPACE') this.#failed |= 1 << replica;
         this.#objections.refuse(reply.code, reply.message);
@@ -260,7 +263,7 @@ export class AcceptRound {
 
   /** After a move, a new replica replies UNSURE until it can vote, which will be soon. */
   #isTemporary({ kind, code }: Reply): boolean {
-    if (kind === 'refused') return this.#request.isTransient(code);
+    if (kind === 'refused') return this.#request.isTransient(code) || awaitsPages(code, this.record);
     return kind === 'unsure' && this.quorum.needsVotes && this.#request.isCatchingUp;
   }
 
@@ -306,6 +309,7 @@ export class AcceptRound {
     const request = this.#request;
     const { key, id } = request;
     const peer = request.owners[replica]!;
+    this.pages?.sendTo(peer, key);
     if (peer.isSelf) this.#context.replica.apply(key, this.record, false, this.#context.localClient, id);
     else {
       const prefix = request.messagePrefix();

@@ -55,6 +55,11 @@ export class OwnRecord extends RecordRef {
     const { value, expiryMs } = state;
     if (!isCollection(value))
       return this.build(value, 0, value?.length ?? 0, value === undefined ? 0 : expiryMs, receipts, state);
+    if (value.isPaged) {
+      const root = value.recordValue();
+      this.build(root, 0, root.length, expiryMs, receipts, state);
+      return flagAsCollection(this, true);
+    }
     this.reserve(recordBytes(value.length, expiryMs, receipts, state));
     value.encodeTo(this.bytes, writeHeader(this, false, expiryMs, receipts, state));
     flagAsCollection(this);

@@ -26,7 +26,7 @@ import { ReadMemory } from './large-reads.js';
 import { hedgeDelayMs, isBetterToAsk, observeLatency, observeNonVoting } from './latency.js';
 import { OwnRecord } from './own-record.js';
 import { FETCH, RESPOND, ReadQuorum, WAIT, WRITE_BACK } from './read-quorum.js';
-import { isIntact, Request, resetArray } from './request.js';
+import { awaitsPages, isIntact, Request, resetArray } from './request.js';
 import type { OperationCounts } from './request-meter.js';
 
 // The state of each replica.
@@ -155,7 +155,9 @@ export class ReadRequest extends Request {
         return this.#onFailed(
           replica,
           `${reply.code}: ${reply.message}`,
-          reply.code === 'BUSY' || this.isTransient(reply.code),
+          reply.code === 'BUSY' ||
+            this.isTransient(reply.code) ||
+            (this.#state[replica] === REPAIRING && awaitsPages(reply.code, this.#record)),
         );
       case 'lost':
         return this.#onFailed(replica, 'connection lost');

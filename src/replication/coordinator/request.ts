@@ -16,12 +16,14 @@ import type { Clock } from '../../ports/clock.js';
 import type { Random } from '../../ports/random.js';
 import { KeyRef } from '../../ring/key-ref.js';
 import { type Slot, slotOf } from '../../ring/slot.js';
+import type { WorkBudget } from '../../scheduling/work-budget.js';
 import type { HybridClock } from '../../version/hybrid-clock.js';
-import { checkRecord } from '../../version/record.js';
+import { checkRecord, holdsRoot } from '../../version/record.js';
 import type { RecordRef } from '../../version/record-ref.js';
 import { COUNTER_LIMIT } from '../../version/version.js';
 import type { ReplicaPrefix } from '../../wire/replica-messages.js';
 import type { Hints } from '../hints/hints.js';
+import type { PageLoader } from '../pages/page-loader.js';
 import type { Placement, ReplicaPeer, Responder } from '../peer.js';
 import type { Replica } from '../replica/replica.js';
 import type { ReplicaClient } from '../replica/replica-client.js';
@@ -40,6 +42,8 @@ export interface RequestContext {
   readonly hybridClock: HybridClock;
   readonly replica: Replica;
   readonly hints: Hints;
+  readonly pages: PageLoader;
+  readonly work: WorkBudget;
   readonly roundTrips: RoundTrips;
   /** Keys on which this node repeatedly conflicts with other nodes' atomic operations. They are forwarded to one node. */
   readonly contended: ContendedKeys;
@@ -300,6 +304,11 @@ export abstract class Request implements InFlight {
   protected keyText(): string {
     return formatKey(this.key.key());
   }
+}
+
+/** Whether a replica has refused this record because it must first copy pages, which makes the refusal transient. */
+export function awaitsPages(code: ErrorCode, sent: RecordRef): boolean {
+  return code === 'SYNCING' && holdsRoot(sent.bytes, sent.start);
 }
 
 /** Whether a record from another node passes its checksum. */

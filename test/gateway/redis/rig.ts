@@ -22,6 +22,7 @@ import type { Log, LogLevel } from '../../../src/ports/log.js';
 import type { Connection } from '../../../src/ports/network.js';
 import { RequestMeter } from '../../../src/replication/coordinator/request-meter.js';
 import type { Coordinator } from '../../../src/replication/coordinator.js';
+import { RemoteTrees } from '../../../src/replication/pages/remote-trees.js';
 import type { Responder } from '../../../src/replication/peer.js';
 import { RoundTrips } from '../../../src/replication/round-trips.js';
 import { KeyHasher } from '../../../src/ring/hash.js';
@@ -269,6 +270,7 @@ export class Rig {
       placement: { epoch: 1, featureLevel: 1 },
       work: new WorkBudget(this.clock),
       memory: new MemoryBudget(this.clock, this.log, 128 * 1024 * 1024),
+      pages: { remoteTrees: new RemoteTrees() },
       isFull: false,
       isOverloaded: false,
       roundTrips: new RoundTrips(),

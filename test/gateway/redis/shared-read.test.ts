@@ -24,6 +24,7 @@ for (const [turnSteps, expected] of [
         { origin: FROM_FRAME, account: memory.nodeAccount },
         { work, memory },
         { onFault: (error) => void t.error(error) },
+        { holdKey: () => () => t.fail('a string is read once') },
       );
       let answers = 0;
       const responder: Responder = {

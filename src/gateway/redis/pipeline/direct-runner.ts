@@ -1,5 +1,6 @@
 /** Runs a pipeline's command alone. GET and SET use the store's callbacks instead of an operation, and so allocate nothing. */
 
+import { latin1 } from '../../../base/bytes.js';
 import { storedKey } from '../../../base/databases.js';
 import type { ErrorCode } from '../../../base/errors.js';
 import type { Origin } from '../../../base/origin.js';
@@ -16,6 +17,8 @@ import type { Role } from './pipeline-rule.js';
 
 export interface OrderedExchange extends Exchange {
   readonly role: Role;
+  /** The earlier read whose result it shares. */
+  readonly leader: OrderedExchange | undefined;
   readonly invocation: CommandContext;
   /** Performs the single store access of a command whose role is `read`. */
   readInOrder(responder: Responder): void;
@@ -61,9 +64,10 @@ export class DirectRunner extends OperationRunner implements Responder {
   ): Promise<Executed<ResultOf<O>>> {
     if (this.#entry.role !== 'read') return super.execute(key, operation);
     const { reads } = this.#entry.invocation.host.service;
-    return reads.applyToRead(storedKey(this.#store.database, key), operation, this, (responder) =>
-      this.#entry.readInOrder(responder),
-    );
+    return reads.applyToRead(latin1(storedKey(this.#store.database, key)), operation, this, (read) => {
+      if (this.#entry.leader === undefined) read.prefetch();
+      this.#entry.readInOrder(read);
+    });
   }
 
   onRead(_token: number, bytes: Uint8Array, start: number, length: number): void {

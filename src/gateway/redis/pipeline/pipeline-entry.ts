@@ -7,9 +7,9 @@ import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import type { RunnableCommand, Session } from '../execution/command-context.js';
 import { Invocation } from '../execution/invocation.js';
 import { DirectRunner, type OrderedExchange } from './direct-runner.js';
-import type { OrderedStep } from './pipeline-order.js';
+import type { OrderedStep, PipelineOrder } from './pipeline-order.js';
 import type { Role } from './pipeline-rule.js';
-import { SharedRead } from './shared-read.js';
+import { type ReadLeader, SharedRead } from './shared-read.js';
 import type { StrictReads } from './strict-reads.js';
 import type { UnknownOutcome } from './unknown-outcomes.js';
 
@@ -26,13 +26,14 @@ export interface BatchMember {
 }
 
 export interface EntryOwner {
+  readonly order: PipelineOrder<PipelineEntry>;
   readonly strictReads: StrictReads;
   beginReply(entry: PipelineEntry): ReplyWriter;
   endReply(entry: PipelineEntry, hasFailed: boolean): void;
   onUnknownOutcome(entry: PipelineEntry, sendError: () => void): void;
 }
 
-export class PipelineEntry implements OrderedStep, OrderedExchange {
+export class PipelineEntry implements OrderedStep, OrderedExchange, ReadLeader {
   readonly invocation: Invocation;
   readonly key = new KeyRef();
   command: RunnableCommand | undefined;
@@ -66,13 +67,15 @@ export class PipelineEntry implements OrderedStep, OrderedExchange {
   readonly #session: Session;
   readonly #owner: EntryOwner;
   readonly #read: SharedRead;
+  /** The last command that shares its read. */
+  #lastSharer: PipelineEntry | undefined;
   /** A copy of the key, which outlives `begin`. */
   #keyCopy = new Uint8Array(SLOW_LOG_KEY_BYTES_MAX);
 
   constructor(session: Session, owner: EntryOwner) {
     this.#session = session;
     this.#owner = owner;
-    this.#read = new SharedRead(session.store, session.host.service, session.faults);
+    this.#read = new SharedRead(session.store, session.host.service, session.faults, this);
     this.invocation = new Invocation(session, this, new DirectRunner(session, this));
   }
 
@@ -115,9 +118,20 @@ export class PipelineEntry implements OrderedStep, OrderedExchange {
 
   readInOrder(responder: Responder): void {
     const { store, pipelineMode } = this.#session;
-    if (this.leader !== undefined) this.leader.#read.share(responder);
-    else if (pipelineMode === 'strict') this.#owner.strictReads.add(this.key, responder);
+    this.#lastSharer = undefined;
+    if (this.leader !== undefined) {
+      this.leader.#read.share(responder);
+      this.leader.#lastSharer = this;
+    } else if (pipelineMode === 'strict') this.#owner.strictReads.add(this.key, responder);
     else store.get(this.key, store.r, 0, this.#read.start(responder), 0);
+  }
+
+  holdKey(): (responder: Responder) => void {
+    const { store } = this.#session;
+    if (this.#lastSharer !== undefined) this.#owner.order.handOver(this, this.#lastSharer);
+    this.retainKey();
+    const key = this.key.copy();
+    return (responder) => store.get(key, store.r, 0, responder, 0);
   }
 
   beginReply(): ReplyWriter {

@@ -126,6 +126,16 @@ export class PipelineOrder<S extends OrderedStep> {
     this.#runLength = 0;
   }
 
+  /** Gives the place of a read, which is the first of its chain, to a step that shares it. */
+  handOver(leader: S, sharer: S): void {
+    const { keyIndex, laterOnKey } = leader;
+    if (keyIndex >= 0) this.#setLast(keyIndex, sharer);
+    if (laterOnKey !== undefined) laterOnKey.earlierOnKey = sharer;
+    sharer.laterOnKey = laterOnKey;
+    leader.laterOnKey = undefined;
+    leader.keyIndex = -1;
+  }
+
   onEnd(step: S): void {
     this.#count(step, -1);
     const { keyIndex: index, earlierOnKey, laterOnKey } = step;

@@ -10,16 +10,30 @@ import type { FaultBoundary } from '../../../service/fault-boundary.js';
 import type { Service } from '../../../service/service.js';
 import type { ServiceSession } from '../../../service/session.js';
 import { PromiseResponder, type Responder } from '../../../service/session.js';
+import { holdsRoot } from '../../../version/record.js';
+import { answerInOrder } from './tree-reads.js';
 
 /** Replies that are larger together are written within the work and memory budgets. */
 const SMALL_BYTES_MAX = 128 * 1024;
+
+/** The command that starts a shared read. */
+export interface ReadLeader {
+  /**
+   * Keeps later commands off the key until all that share the read have ended.
+   * @returns a function that reads the key again.
+   */
+  holdKey(): (responder: Responder) => void;
+}
 
 /** Reusable: any responder may start the next read on it from within its callback. */
 export class SharedRead implements Responder {
   readonly origin: Origin;
   readonly account: MemoryAccount;
+  /** Set for a repeated read, which later requests have overtaken. */
+  replyIndex: number | undefined;
   readonly #budgets: Pick<Service, 'work' | 'memory'>;
   readonly #faults: Pick<FaultBoundary, 'onFault'>;
+  readonly #leader: ReadLeader;
   #first: Responder | undefined;
   #others: Responder[] | undefined;
 
@@ -27,7 +41,9 @@ export class SharedRead implements Responder {
     { origin, account }: Pick<ServiceSession, 'origin' | 'account'>,
     budgets: Pick<Service, 'work' | 'memory'>,
     faults: Pick<FaultBoundary, 'onFault'>,
+    leader: ReadLeader,
   ) {
+    this.#leader = leader;
     this.#faults = faults;
     this.origin = origin;
     this.account = account;
@@ -51,6 +67,7 @@ export class SharedRead implements Responder {
   }
 
   onRead(token: number, bytes: Uint8Array, start: number, length: number): void {
+    if (length > 0 && holdsRoot(bytes, start)) return this.#onRoot(bytes.subarray(start, start + length));
     if (this.#others === undefined) {
       const first = this.#first!;
       this.#first = undefined;
@@ -67,6 +84,21 @@ export class SharedRead implements Responder {
 
   onError(token: number, code: ErrorCode, message: string, definite: boolean): void {
     for (const responder of this.#takeAll()) responder.onError(token, code, message, definite);
+  }
+
+  #onRoot(record: Uint8Array): void {
+    const readAgain = this.#leader.holdKey();
+    answerInOrder(this.#takeAll(), record)
+      .then(([first, ...others]) => {
+        if (first === undefined) return;
+        // This object may serve another command by now.
+        const again = new SharedRead(this, this.#budgets, this.#faults, { holdKey: () => readAgain });
+        again.replyIndex = first.replyIndex;
+        again.start(first);
+        for (const responder of others) again.share(responder);
+        readAgain(again);
+      })
+      .catch(this.#faults.onFault);
   }
 
   #answerInSlices(waiting: readonly Responder[], token: number, record: Uint8Array): void {

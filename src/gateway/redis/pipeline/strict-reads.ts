@@ -4,6 +4,7 @@
  * A round reads all waiting keys at once. A key whose version is the same as in an earlier round had that version when this round
  * began, so the reads of such keys can all take effect at that instant. The first key that has changed, or was not read before, takes
  * effect when this round read it, which is later. The reads behind it wait for the next round, so each round answers at least one.
+ * A read whose pages are gone also waits for the next round, with those behind it.
  */
 
 import { copyBytes, latin1 } from '../../../base/bytes.js';
@@ -13,6 +14,7 @@ import { KeyRef } from '../../../ring/key-ref.js';
 import { UNRESERVED_BYTES_MAX } from '../../../scheduling/memory/ledger.js';
 import { PromiseResponder, type Responder, type ServiceSession } from '../../../service/session.js';
 import { recordNode, recordTime } from '../../../version/record.js';
+import { offerRecord, runAhead } from './tree-reads.js';
 
 /**
  * A key without a record has no version. It also has none after a write, a delete and the collection of the tombstone, but that takes
@@ -78,7 +80,7 @@ export class StrictReads {
       const reads = this.#waiting.splice(0, alone < 0 ? window : Math.min(window, Math.max(1, alone)));
       const startMs = this.#clock.monotonicMs();
       const results = await this.#readAll(reads);
-      const { rest, isCutShort } = this.#answer(reads, results, startMs);
+      const { rest, isCutShort } = await this.#answer(reads, results, startMs);
       this.#waiting.unshift(...rest);
       window = isCutShort ? Math.max(WINDOW_MIN, 2 * (reads.length - rest.length)) : 2 * window;
     }
@@ -111,11 +113,12 @@ export class StrictReads {
   }
 
   /** @returns the reads that need another round, and whether that is because a key changed or the node was busy. */
-  #answer(reads: readonly Read[], results: ReadonlyMap<string, Uint8Array | KvError>, startMs: number) {
+  async #answer(reads: readonly Read[], results: ReadonlyMap<string, Uint8Array | KvError>, startMs: number) {
     const nowMs = this.#clock.monotonicMs();
     const rest: Read[] = [];
     let changedKey: string | undefined;
     let isCutShort = false;
+    let hasWaited = false;
     for (const read of reads) {
       const result = results.get(read.name)!;
       if (result instanceof KvError) {
@@ -132,15 +135,25 @@ export class StrictReads {
         isCutShort ||= read.record !== undefined;
       }
       // Reads of the changed key that directly follow each other take effect at one instant.
-      if (rest.length === 0 && (changedKey === undefined || changedKey === read.name))
-        read.responder.onRead(0, result, 0, result.length);
-      else {
-        read.record = result;
-        read.readMs = startMs;
-        rest.push(read);
+      if (rest.length === 0 && (changedKey === undefined || changedKey === read.name)) {
+        const answered = offerRecord(read.responder, result);
+        if (answered === undefined) continue;
+        if (!hasWaited) runAheadAll(reads.slice(reads.indexOf(read) + 1), results);
+        hasWaited = true;
+        if (await answered) continue;
       }
+      read.record = result;
+      read.readMs = startMs;
+      rest.push(read);
     }
     return { rest, isCutShort };
+  }
+}
+
+function runAheadAll(reads: readonly Read[], results: ReadonlyMap<string, Uint8Array | KvError>): void {
+  for (const { name, responder } of reads) {
+    const result = results.get(name);
+    if (result instanceof Uint8Array) runAhead(responder, result);
   }
 }
 

@@ -1,0 +1,128 @@
+/** Supplies the requests of a node with pages: from its cache, its disk, or the key's replicas. It also names new pages. */
+import type { NamedPage, PageName, PageRef } from '../../collections/tree/page-source.js';
+import { pageName } from '../../collections/tree/refs.js';
+import { PAGES_LEVEL } from '../../membership/config/feature-level.js';
+import type { Clock } from '../../ports/clock.js';
+import type { Random } from '../../ports/random.js';
+import type { KeyHasher } from '../../ring/hash.js';
+import { hashedKey, type KeyRef } from '../../ring/key-ref.js';
+import { slotOf } from '../../ring/slot.js';
+import type { MemoryBudget } from '../../scheduling/memory/budget.js';
+import type { PageStore } from '../../storage/pages/page-store.js';
+import { hasSelf, isReplicaOf, type Placement } from '../peer.js';
+import { BATCH_PAGES_MAX } from './batches.js';
+import type { PageFetcher } from './fetcher.js';
+import { PageScope, type PageSupply } from './page-scope.js';
+import { RemoteTrees } from './remote-trees.js';
+import { ScopeMemory } from './scope-memory.js';
+
+const PAGE_BYTES_DEFAULT = 2048;
+
+export interface PageLoaderOptions {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly hasher: KeyHasher;
+  readonly memory: MemoryBudget;
+  readonly store: Pick<PageStore, 'get' | 'load' | 'remember'>;
+  readonly fetcher: Pick<PageFetcher, 'fetch'>;
+  readonly placement: () => Placement;
+  readonly pageBytes: number | undefined;
+}
+
+interface MergedLoad {
+  readonly refs: Map<PageName, PageRef>;
+  readonly pages: Promise<ReadonlyMap<PageName, Uint8Array>>;
+}
+
+export class PageLoader implements PageSupply {
+  readonly pageBytes: number;
+  readonly memory: ScopeMemory;
+  readonly remoteTrees = new RemoteTrees();
+  readonly #options: PageLoaderOptions;
+  /** The loads that start in the next microtask, by key. Requests that arrive together share one. */
+  readonly #starting = new Map<string, MergedLoad>();
+  #serial: { hi: number; lo: number } | undefined;
+
+  constructor(options: PageLoaderOptions) {
+    this.pageBytes = options.pageBytes ?? PAGE_BYTES_DEFAULT;
+    this.memory = new ScopeMemory(options.clock, options.memory);
+    this.#options = options;
+  }
+
+  get mayPage(): boolean {
+    return this.#options.placement().featureLevel >= PAGES_LEVEL;
+  }
+
+  /** Other requests may wait for the scope's memory, so close it before waiting for a client or for a reservation. */
+  open(): PageScope {
+    return new PageScope(this);
+  }
+
+  async using<T>(use: (scope: PageScope) => Promise<T>): Promise<T> {
+    const scope = this.open();
+    try {
+      return await use(scope);
+    } finally {
+      scope.close();
+    }
+  }
+
+  /** Caches a verified page. */
+  remember(key: KeyRef, page: NamedPage): void {
+    this.#options.store.remember(key, page);
+  }
+
+  keyRef(key: Uint8Array): KeyRef {
+    return hashedKey(this.#options.hasher, key);
+  }
+
+  get(key: KeyRef, ref: PageRef): Uint8Array | undefined {
+    return this.#options.store.get(key, ref);
+  }
+
+  load(key: KeyRef, refs: readonly PageRef[]): MergedLoad['pages'] {
+    const id = key.id();
+    let load = this.#starting.get(id);
+    if (load === undefined || load.refs.size + refs.length > BATCH_PAGES_MAX) {
+      const merged = new Map<PageName, PageRef>();
+      const pages = Promise.resolve().then(() => {
+        this.#starting.delete(id);
+        return this.#load(key, [...merged.values()]);
+      });
+      load = { refs: merged, pages };
+      this.#starting.set(id, load);
+    }
+    for (const ref of refs) load.refs.set(ref.name, ref);
+    return load.pages;
+  }
+
+  /** Serials count from a random start, so that no two processes issue the same. */
+  nameOf({ hashLo }: KeyRef, bytes: Uint8Array): PageName {
+    const { random } = this.#options;
+    this.#serial ??= { hi: random.u32(), lo: random.u32() };
+    const serial = this.#serial;
+    serial.lo = (serial.lo + 1) >>> 0;
+    if (serial.lo === 0) serial.hi = (serial.hi + 1) >>> 0;
+    return pageName(serial.hi, serial.lo, bytes, hashLo);
+  }
+
+  async #load(key: KeyRef, refs: readonly PageRef[]): Promise<ReadonlyMap<PageName, Uint8Array>> {
+    const { store, fetcher, placement } = this.#options;
+    const slot = slotOf(key.hashHi);
+    const pages = new Map<PageName, Uint8Array>();
+    const local = isReplicaOf(placement(), slot)
+      ? await store.load(key, refs)
+      : refs.map((ref) => store.get(key, ref));
+    for (const [i, bytes] of local.entries()) if (bytes !== undefined) pages.set(refs[i]!.name, bytes);
+    const absent = refs.filter(({ name }) => !pages.has(name));
+    if (absent.length === 0) return pages;
+    if (!hasSelf(placement().owners(slot))) this.remoteTrees.onFetched(key);
+    for (const [i, bytes] of (await fetcher.fetch(key, absent)).entries()) {
+      if (bytes === undefined) continue;
+      const { name } = absent[i]!;
+      pages.set(name, bytes);
+      store.remember(key, { name, bytes });
+    }
+    return pages;
+  }
+}

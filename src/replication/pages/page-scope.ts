@@ -1,0 +1,134 @@
+/** The pages of one request. It keeps them whatever the cache evicts, so each repetition of a void run gets further. */
+import { assert, KvError } from '../../base/errors.js';
+import {
+  type PageName,
+  type PageRef,
+  type PageSource,
+  PagesMissing,
+} from '../../collections/tree/page-source.js';
+import { KeyRef } from '../../ring/key-ref.js';
+import { batchesOf, bytesOfPages, inLanes } from './batches.js';
+import type { Holding, ScopeMemory } from './scope-memory.js';
+
+/** Batches of one load that are in flight together. */
+const LANES = 4;
+
+/** No reachable node has a page, usually because its root was replaced long ago. Read the record again, and start over. */
+export class PagesGone extends KvError {
+  constructor() {
+    super('QUORUM_UNAVAILABLE', 'no reachable replica has all pages of the collection; try again', {
+      definite: true,
+    });
+  }
+}
+
+/** The loader, as its scopes see it. */
+export interface PageSupply extends Pick<PageSource, 'pageBytes' | 'mayPage'> {
+  readonly memory: ScopeMemory;
+  /** The result refers to `key`. */
+  keyRef(key: Uint8Array): KeyRef;
+  get(key: KeyRef, ref: PageRef): Uint8Array | undefined;
+  /** The result lacks the pages that no node could supply. */
+  load(key: KeyRef, refs: readonly PageRef[]): Promise<ReadonlyMap<PageName, Uint8Array>>;
+  nameOf(key: KeyRef, bytes: Uint8Array): PageName;
+}
+
+export class PageScope {
+  readonly #supply: PageSupply;
+  readonly #holding: Holding = { bytes: 0, smallBytes: 0, isReleased: false };
+  readonly #sources = new Map<string, ScopedSource>();
+
+  constructor(supply: PageSupply) {
+    this.#supply = supply;
+  }
+
+  /** @param given the stored key; it is copied. */
+  source(given: Uint8Array | KeyRef): PageSource {
+    const key = given instanceof KeyRef ? given : this.#supply.keyRef(given);
+    const id = key.id();
+    let source = this.#sources.get(id);
+    if (source === undefined) {
+      source = new ScopedSource(this.#supply, this.#holding, key.copy(), id);
+      this.#sources.set(id, source);
+    }
+    return source;
+  }
+
+  /** Loads from the local disk, and then from peers. @throws KvError, definite: {@link PagesGone}, `BUSY` or `TOO_LARGE`. */
+  load({ source, refs }: PagesMissing): Promise<void> {
+    assert(source instanceof ScopedSource, 'a request reads pages through a scope');
+    return source.load(refs);
+  }
+
+  /** Repeats an evaluation until it has its pages. The first is synchronous. @throws what it or {@link load} throws. */
+  async run<T>(evaluate: () => T | Promise<T>): Promise<T> {
+    for (;;) {
+      try {
+        return await evaluate();
+      } catch (error) {
+        if (!(error instanceof PagesMissing)) throw error;
+        await this.load(error);
+      }
+    }
+  }
+
+  /** Loads in flight, and later ones, fail. */
+  close(): void {
+    for (const source of this.#sources.values()) source.pages.clear();
+    this.#supply.memory.release(this.#holding);
+  }
+}
+
+class ScopedSource implements PageSource {
+  readonly keyId: string;
+  readonly pages = new Map<PageName, Uint8Array>();
+  readonly #supply: PageSupply;
+  readonly #holding: Holding;
+  readonly #key: KeyRef;
+
+  constructor(supply: PageSupply, holding: Holding, key: KeyRef, keyId: string) {
+    this.keyId = keyId;
+    this.#supply = supply;
+    this.#holding = holding;
+    this.#key = key;
+  }
+
+  get pageBytes(): number {
+    return this.#supply.pageBytes;
+  }
+
+  get mayPage(): boolean {
+    return this.#supply.mayPage;
+  }
+
+  get(ref: PageRef): Uint8Array | undefined {
+    const kept = this.pages.get(ref.name);
+    if (kept !== undefined) return kept;
+    const bytes = this.#supply.get(this.#key, ref);
+    if (bytes !== undefined && this.#supply.memory.tryReserve(this.#holding, bytes.length))
+      this.pages.set(ref.name, bytes);
+    return bytes;
+  }
+
+  nameOf(bytes: Uint8Array): PageName {
+    return this.#supply.nameOf(this.#key, bytes);
+  }
+
+  async load(refs: readonly PageRef[]): Promise<void> {
+    const wanted = [...new Map(refs.map((ref) => [ref.name, ref])).values()].filter(
+      ({ name }) => !this.pages.has(name),
+    );
+    if (wanted.length === 0) return;
+    await this.#supply.memory.reserve(this.#holding, bytesOfPages(wanted));
+    await inLanes(LANES, batchesOf(wanted), (batch) => this.#loadBatch(batch));
+  }
+
+  async #loadBatch(refs: readonly PageRef[]): Promise<void> {
+    const loaded = this.#holding.isReleased ? undefined : await this.#supply.load(this.#key, refs);
+    for (const { name } of refs) {
+      const bytes = loaded?.get(name);
+      if (bytes === undefined || this.#holding.isReleased) throw new PagesGone();
+      this.pages.set(name, bytes);
+    }
+  }
+}

@@ -1,0 +1,76 @@
+/** A speculative evaluation of a read on a paged collection. It gives up on anything but a small read, and never fails. */
+import { definite, KvError } from '../base/errors.js';
+import { bindValue } from '../collections/collection.js';
+import { type PageName, type PageSource, PagesMissing } from '../collections/tree/page-source.js';
+import { evaluate, type ResultBudget } from '../ops/evaluate.js';
+import type { FoundKey } from '../ops/key-view.js';
+import type { Operation } from '../ops/table.js';
+import type { Coordinator } from '../replication/coordinator.js';
+import { UNRESERVED_BYTES_MAX } from '../scheduling/memory/ledger.js';
+import { POSTPONED, Ticket } from '../scheduling/work-budget.js';
+import type { Body } from '../wire/body.js';
+
+const PAGE_BYTES_MAX = 64 * 1024;
+/** No client sees this error. */
+const NOT_SMALL = definite('TOO_LARGE', 'the read is too large to run ahead');
+
+const UNRESERVED: ResultBudget = {
+  cover(bytes) {
+    if (bytes > UNRESERVED_BYTES_MAX) throw NOT_SMALL;
+  },
+};
+
+export interface Probe {
+  readonly key: Uint8Array;
+  readonly operation: Operation;
+  /** It has a value, whose bytes must not change. */
+  readonly found: FoundKey;
+  readonly nowMs: number;
+}
+
+/**
+ * @param touched receives the pages that the operation has asked for.
+ * @returns undefined if the operation is not small, or has failed.
+ */
+export function probe(
+  { pages, work }: Pick<Coordinator, 'pages' | 'work'>,
+  { key, operation, found, nowMs }: Probe,
+  touched = new Map<PageName, Uint8Array | undefined>(),
+): Promise<Body | undefined> {
+  return pages.using(async (scope) => {
+    const source = scope.source(key);
+    const bound = { ...found, value: bindValue(found.value!, observed(source, touched)) };
+    try {
+      return await scope.run(() => {
+        try {
+          const outcome = work.attempt(new Ticket('read'), () =>
+            evaluate(operation, bound, nowMs, UNRESERVED),
+          );
+          return outcome === POSTPONED ? undefined : outcome.result;
+        } catch (error) {
+          throw error instanceof PagesMissing ? new PagesMissing(source, error.refs) : error;
+        }
+      });
+    } catch (error) {
+      if (error instanceof KvError) return undefined;
+      throw error;
+    }
+  });
+}
+
+function observed(source: PageSource, touched: Map<PageName, Uint8Array | undefined>): PageSource {
+  let bytes = 0;
+  return {
+    keyId: source.keyId,
+    pageBytes: source.pageBytes,
+    mayPage: source.mayPage,
+    nameOf: (page) => source.nameOf(page),
+    get(ref) {
+      if (!touched.has(ref.name)) bytes += ref.length;
+      if (bytes > PAGE_BYTES_MAX) throw NOT_SMALL;
+      const page = source.get(ref);
+      touched.set(ref.name, page);
+      return page;
+    },
+  };
+}
