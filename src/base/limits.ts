@@ -14,8 +14,12 @@ export const FRAME_BYTES_MAX = 16 * 1024 * 1024;
 /** Largest value: a frame minus room for its header, key and record fields. */
 export const VALUE_BYTES_MAX = FRAME_BYTES_MAX - 64 * 1024;
 
-/** The default limit on the encoded size of a hash, set, sorted set or list. */
-export const COLLECTION_BYTES_MAX_DEFAULT = 8 * 1024 * 1024;
+/** The default limit on the encoded size of a hash, set, sorted set or list, and the highest that can be set. */
+export const COLLECTION_BYTES_MAX_DEFAULT = 512 * 1024 * 1024;
+export const COLLECTION_BYTES_MAX = 1024 * 1024 * 1024;
+
+/** The default limit in a cluster without pages, where a collection is one record. */
+export const FLAT_COLLECTION_BYTES_MAX_DEFAULT = 8 * 1024 * 1024;
 
 /** Timeout of a request that specifies none. */
 export const REQUEST_TIMEOUT_MS_DEFAULT = 2000;

@@ -42,14 +42,45 @@ export abstract class Editor {
     return this.entries.isChanged;
   }
 
+  get isPaged(): boolean {
+    return this.#from.isPaged;
+  }
+
+  /** Call it before a loop over the elements with these ranks, so that their missing pages are loaded together. */
+  prefetchRanks(ranks: readonly number[]): void {
+    // The last section gives the ranks of a sorted set.
+    if (ranks.length > 1) this.sections.at(-1)!.prefetchRanks(ranks);
+  }
+
   /** The current contents; undefined if there are none, because an empty collection is never stored. */
   seal(): Collection | undefined {
     return this.size === 0 ? undefined : this.#from.withEdits(this.sections);
   }
 }
 
+/** A type whose first section is sorted by *name*: a field or a member. */
+export abstract class NamedEditor extends Editor {
+  has(name: string): boolean {
+    return this.entries.get(name) !== undefined;
+  }
+
+  /** Like {@link prefetchRanks}. */
+  prefetch(names: readonly string[]): void {
+    if (names.length > 1) this.entries.prefetch(names);
+  }
+
+  countNamesBelow(name: string): number {
+    return this.entries.countBelow(name);
+  }
+
+  /** The rank, by name, at which the elements from rank `from` on reach about `bytesMax`. It is above `from`. */
+  endWithin(from: number, bytesMax: number): number {
+    return this.entries.endWithin(from, bytesMax);
+  }
+}
+
 /** Entries of a field and its value, sorted by field. */
-export class HashEditor extends Editor {
+export class HashEditor extends NamedEditor {
   constructor(from?: Collection) {
     super('hash', from);
   }
@@ -77,13 +108,9 @@ export class HashEditor extends Editor {
 }
 
 /** Sorted members. */
-export class SetEditor extends Editor {
+export class SetEditor extends NamedEditor {
   constructor(from?: Collection) {
     super('set', from);
-  }
-
-  has(member: string): boolean {
-    return this.entries.get(member) !== undefined;
   }
 
   /** @returns whether the member is new. */
@@ -129,7 +156,7 @@ export class ListEditor extends Editor {
 export type Scored = readonly [member: string, score: number];
 
 /** Two sorted sections: entries of a member and its score key, and entries of the score key followed by the member. */
-export class SortedSetEditor extends Editor {
+export class SortedSetEditor extends NamedEditor {
   readonly #byScore: SectionEditor;
 
   constructor(from?: Collection) {
@@ -142,19 +169,30 @@ export class SortedSetEditor extends Editor {
     return key === undefined ? undefined : scoreIn(key);
   }
 
-  has(member: string): boolean {
-    return this.entries.get(member) !== undefined;
+  /** Those with ranks in [from, to), in byte order. */
+  members(from?: number, to?: number): string[] {
+    return this.entries.slice(from, to).filter((_, i) => i % 2 === 0);
   }
 
-  /** In byte order. */
-  members(): string[] {
-    return this.entries.slice().filter((_, i) => i % 2 === 0);
+  /** {@link members}, and their scores. */
+  byMember(from?: number, to?: number): Scored[] {
+    const strings = this.entries.slice(from, to);
+    return Array.from({ length: strings.length / 2 }, (_, i) => [
+      strings[2 * i]!,
+      scoreIn(strings[2 * i + 1]!),
+    ]);
   }
 
-  /** The members in byte order, and their scores. */
-  byMember(): Scored[] {
-    const strings = this.entries.slice();
-    return Array.from({ length: this.size }, (_, i) => [strings[2 * i]!, scoreIn(strings[2 * i + 1]!)]);
+  /** {@link prefetch} for members that will be deleted, or given the scores in `next`. */
+  prefetchEdits(members: readonly string[], next: readonly Scored[] = []): void {
+    if (!this.isPaged || members.length < 2) return;
+    this.entries.prefetch(members);
+    const keys = next.map(([member, score]) => scoreKey(score) + member);
+    for (const member of members) {
+      const key = this.entries.get(member);
+      if (key !== undefined) keys.push(key + member);
+    }
+    this.#byScore.prefetch(keys);
   }
 
   rankOf(member: string): number | undefined {
@@ -181,19 +219,24 @@ export class SortedSetEditor extends Editor {
     return this.#byScore.slice(from, to).map((key) => [key.slice(SCORE_BYTES), scoreIn(key)]);
   }
 
+  /** It reads the members that it removes or those that it keeps, whichever are fewer. */
   removeRange(from: number, to: number): void {
-    for (const [member] of this.range(from, to)) this.entries.delete(member);
-    this.#byScore.removeRange(from, to);
+    if (2 * (Math.min(to, this.size) - from) <= this.size) {
+      const members = this.#byScore.slice(from, to).map((key) => key.slice(SCORE_BYTES));
+      this.prefetch(members);
+      for (const member of members) this.entries.delete(member);
+      this.#byScore.removeRange(from, to);
+    } else {
+      this.#byScore.removeRange(from, to);
+      this.entries.removeRange(0, this.size);
+      for (const key of this.#byScore.slice())
+        this.entries.put([key.slice(SCORE_BYTES), key.slice(0, SCORE_BYTES)]);
+    }
   }
 
   /** The number of members that sort before this score and member. */
   countBelow(score: number, member: string): number {
     return this.#byScore.countBelow(scoreKey(score) + member);
-  }
-
-  /** The number of members that sort before this one, whatever their scores. */
-  countMembersBelow(member: string): number {
-    return this.entries.countBelow(member);
   }
 }
 

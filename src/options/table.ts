@@ -5,7 +5,7 @@
  * The entries' types and comments are published with `quoral/server`. The server bundle imports only types from here.
  */
 
-import { COLLECTION_BYTES_MAX_DEFAULT, VALUE_BYTES_MAX } from '../base/limits.js';
+import { COLLECTION_BYTES_MAX, COLLECTION_BYTES_MAX_DEFAULT } from '../base/limits.js';
 import { REPLICAS_MAX, WEIGHT_MAX } from '../membership/config/cluster-config.js';
 import { FOUNDERS_MAX } from '../membership/startup/founders.js';
 import { LOG_LEVELS } from '../ports/log.js';
@@ -221,8 +221,8 @@ const TABLE = {
     fallback: 'auto',
     help: "memory limit, such as 2GiB; near it, new keys are refused. auto: the container's limit; off: none",
   }),
-  /** The largest encoded size of a hash, set, sorted set or list: bytes, or a size such as `'1MiB'`. 8 MiB by default. */
-  maxCollectionSize: option(size(COLLECTION_BYTES_MIN, VALUE_BYTES_MAX, '512KiB or 12MiB'), {
+  /** The largest encoded size of a hash, set, sorted set or list: bytes, or a size such as `'1MiB'`. 512 MiB by default. */
+  maxCollectionSize: option(size(COLLECTION_BYTES_MIN, COLLECTION_BYTES_MAX, '512KiB or 12MiB'), {
     fallback: COLLECTION_BYTES_MAX_DEFAULT,
     help: 'largest size of a hash, set, sorted set or list, such as 1MiB',
   }),

@@ -89,7 +89,7 @@ export function orZero({ placeholder, allowed, parse }: ValueType<number>): Valu
 
 /** Bytes, or a number with a unit. */
 export function size(min: number, max: number, examples: string): ValueType<number, number | string> {
-  const allowed = `a size from ${min / 1024}KiB to ${max / 1024}KiB, such as ${examples}`;
+  const allowed = `a size from ${min / 1024}KiB to ${max / 2 ** 30}GiB, such as ${examples}`;
   return { placeholder: 'size', allowed, parse: (given) => integerOf(bytesOf(wordOf(given)), min, max) };
 }
 

@@ -1,14 +1,16 @@
 /** Builds the operations on collections for all gateways, with this node's size limit and only at their feature level. */
 
+import { FLAT_COLLECTION_BYTES_MAX_DEFAULT, VALUE_BYTES_MAX } from '../base/limits.js';
 import { parseCollection } from '../collections/parse.js';
 import { type Availability, requireFeature } from '../membership/availability.js';
-import { COLLECTIONS_LEVEL } from '../membership/config/feature-level.js';
+import { COLLECTIONS_LEVEL, PAGES_LEVEL } from '../membership/config/feature-level.js';
 import type { CollectionCommand } from '../ops/collections/command.js';
 import { requireArity } from '../ops/collections/operations.js';
-import { type RunSettings, requireCollectionSize } from '../ops/collections/workspace.js';
+import { type RunSettings, requireWholeSize } from '../ops/collections/workspace.js';
 import type { SetArgs } from '../ops/keys.js';
 import type { Operation } from '../ops/table.js';
 import type { Random } from '../ports/random.js';
+import { ScanHandles } from './scan-handles.js';
 
 export type CommandOperation = Extract<Operation, { readonly op: 'readCollection' | 'changeCollection' }>;
 
@@ -19,12 +21,19 @@ export interface CollectionsOptions {
 }
 
 export class Collections {
-  readonly bytesMax: number;
+  readonly scanHandles: ScanHandles;
   readonly #options: CollectionsOptions;
 
   constructor(options: CollectionsOptions) {
-    this.bytesMax = options.bytesMax;
+    this.scanHandles = new ScanHandles(options.random);
     this.#options = options;
+  }
+
+  /** Until the cluster has pages, a limit that no record could hold gives way to the default of older nodes. */
+  get bytesMax(): number {
+    const { bytesMax, placement } = this.#options;
+    const isUsable = bytesMax <= VALUE_BYTES_MAX || placement().featureLevel >= PAGES_LEVEL;
+    return isUsable ? bytesMax : FLAT_COLLECTION_BYTES_MAX_DEFAULT;
   }
 
   /** Whether the cluster's feature level allows collections. */
@@ -55,7 +64,7 @@ export class Collections {
 
   /** Stores a whole collection that a client has encoded. @throws KvError if it is malformed or too large. */
   setOperation(args: SetArgs): Extract<Operation, { readonly op: 'setCollection' }> {
-    requireCollectionSize(args.value.length, this.bytesMax);
+    requireWholeSize(args.value.length, this.bytesMax);
     this.requireStorable(args.value);
     return { ...args, op: 'setCollection' };
   }

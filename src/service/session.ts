@@ -99,6 +99,7 @@ export interface Written extends Version {
 export class ServiceSession {
   readonly origin: Origin;
   readonly access: CallerAccess;
+  readonly forwarded: Caller['forwarded'];
   /** Receives what the caller's responders and watch sinks throw. */
   readonly faults: FaultBoundary;
   /** The defaults of the methods that return promises; 0 leaves the choice to the cluster. */
@@ -130,6 +131,7 @@ export class ServiceSession {
   constructor(backend: Backend, caller: Caller, faults = new FaultBoundary(backend.log, caller.address)) {
     this.faults = faults;
     this.origin = caller.forwarded === undefined ? caller.origin : FROM_NODE;
+    this.forwarded = caller.forwarded;
     this.access = new CallerAccess(caller, backend.authenticator, backend.log);
     this.#backend = backend;
     this.#coordinator = backend.executor.coordinator;

@@ -49,7 +49,7 @@ test('defaults', async (t) => {
     tlsOptional: false,
     cacheMb: 64,
     maxMemory: 'auto',
-    maxCollectionSize: 8 * 2 ** 20,
+    maxCollectionSize: 512 * 2 ** 20,
     logLevel: 'info',
   });
 });
@@ -105,7 +105,7 @@ const samples: Record<OptionKey, { typed: [string, string, unknown]; parsed: [un
     tlsOptional: { typed: ['true', 'false', true], parsed: [true, false, true] },
     cacheMb: { typed: ['0', '1', 2], parsed: [0, 1, 2] },
     maxMemory: { typed: ['1.5GiB', 'off', 200_000_000], parsed: [1.5 * 2 ** 30, 0, 200_000_000] },
-    maxCollectionSize: { typed: ['16320KiB', '1.5MB', 1024], parsed: [16_320 * 1024, 1_500_000, 1024] },
+    maxCollectionSize: { typed: ['1GiB', '1.5MB', 1024], parsed: [2 ** 30, 1_500_000, 1024] },
     logLevel: { typed: ['debug', 'warn', 'error'], parsed: ['debug', 'warn', 'error'] },
   };
 
@@ -163,9 +163,9 @@ test('--max-memory takes sizes as people type them, and refuses those too small 
   }
 });
 
-test('--max-collection-size refuses a size that a record cannot hold, or that lacks its unit', async (t) => {
-  for (const maxCollectionSize of ['16MiB', '16711681', '8', 'off', '1MB/s']) {
-    const message = `--max-collection-size is "${maxCollectionSize}", but must be a size from 1KiB to 16320KiB, such as 512KiB or 12MiB`;
+test('--max-collection-size refuses a size that is too large, or that lacks its unit', async (t) => {
+  for (const maxCollectionSize of ['2GiB', '1073741825', '8', 'off', '1MB/s']) {
+    const message = `--max-collection-size is "${maxCollectionSize}", but must be a size from 1KiB to 1GiB, such as 512KiB or 12MiB`;
     t.throws(() => resolve({ commandLine: { maxCollectionSize } }), { message });
   }
 });

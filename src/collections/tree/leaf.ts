@@ -55,10 +55,10 @@ export class Leaf extends Node<Entry> {
     return typeof slot === 'number' ? stringAt(this.data, slot, lengthMax) : slot[0]!.slice(0, lengthMax);
   }
 
-  lastStringAt(index: number): string {
+  /** The second string of an entry. */
+  valueAt(index: number): string {
     const slot = this.slots[index]!;
-    if (typeof slot !== 'number') return slot[this.#width - 1]!;
-    return stringAt(this.data, this.#width === 1 ? slot : stringEnd(this.data, slot));
+    return typeof slot === 'number' ? stringAt(this.data, stringEnd(this.data, slot)) : slot[1]!;
   }
 
   /** Appends the strings of the entries in [from, to) to `strings`. */

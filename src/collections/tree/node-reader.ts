@@ -1,6 +1,6 @@
 /** Opens the pages that one command reads in one section. It bounds their size, and collects those that are missing. */
 import { assert, definite } from '../../base/errors.js';
-import { spend } from '../../base/work-meter.js';
+import { spend, spendOnScan } from '../../base/work-meter.js';
 import type { Width } from '../section-editor.js';
 import { malformed } from '../strings.js';
 import { Inner } from './inner.js';
@@ -23,6 +23,7 @@ export class NodeReader {
   #opened: Map<PageName, Node | null> | undefined;
   readonly #missing: PageRef[] = [];
   #leafBytes = 0;
+  #decodedBytes = 0;
 
   /** @param fresh pages that `source` may not have yet. */
   constructor(source: PageSource | undefined, fresh: PagesByName, width: Width) {
@@ -57,6 +58,13 @@ export class NodeReader {
     const name = parent.pageAt(index);
     if (typeof name !== 'string') return name;
     return this.#opened?.get(name) ?? this.#open(refAt(parent, index, name), parent.countAt(index));
+  }
+
+  /** Pays for strings. HMGET could copy one element without end, whereas a pop decodes each at most twice. @throws KvError */
+  onDecoded(bytes: number): void {
+    spendOnScan(bytes);
+    this.#decodedBytes += bytes;
+    requireReadable(this.#decodedBytes / 2);
   }
 
   /** @throws PagesMissing with every page that {@link child} has lacked. */

@@ -23,7 +23,7 @@ export interface SplitRule {
   readonly edge: Edge;
 }
 
-/** The shortest prefix of `right` that is above `left`. Both are cut off at {@link SEPARATOR_BYTES_MAX}. */
+/** The shortest prefix of `right` that is above `left`. If they were cut off to the same string, it is that string. */
 export function separatorBetween(left: string, right: string): string {
   let common = 0;
   while (common < left.length && left.charCodeAt(common) === right.charCodeAt(common)) common++;

@@ -4,7 +4,7 @@
  * An edit needs only the pages on its path. It merges a small node with a sibling only if that is in memory, so that a command
  * can name all its pages in advance. Readers rely on no minimum fill.
  */
-import { spend, spendOnCopy, spendOnScan } from '../../base/work-meter.js';
+import { spend, spendOnCopy } from '../../base/work-meter.js';
 import { type Entry, requireEntrySize, type SectionEditor, type SectionShape } from '../section-editor.js';
 import { Inner } from './inner.js';
 import { Leaf } from './leaf.js';
@@ -70,7 +70,7 @@ export class TreeEntries implements SectionEditor {
     for (const { node, start } of leavesIn(this.#reader, this.#top, from, end)) {
       const first = Math.max(0, from - start);
       const last = Math.min(node.size, end - start);
-      spendOnScan((node.bytes * (last - first)) / node.size);
+      this.#reader.onDecoded((node.bytes * (last - first)) / node.size);
       node.collect(first, last, strings);
     }
     return strings;
@@ -92,7 +92,7 @@ export class TreeEntries implements SectionEditor {
 
   removeRange(from: number, to: number): void {
     let left = Math.min(to, this.count) - from;
-    if (left > 1) this.prefetchRanks([from, to].filter((rank) => rank > 0 && rank < this.count));
+    if (left > 1) this.prefetchRanks([from, to - 1].filter((rank) => rank > 0 && rank < this.count - 1));
     while (left > 0) {
       const path = this.#locate(from, left);
       const before = this.count;
@@ -111,8 +111,10 @@ export class TreeEntries implements SectionEditor {
   get(key: string): string | undefined {
     const path = this.#search(key);
     if (!holds(path, key)) return undefined;
-    spendOnCopy(path.node.bytes / path.node.size);
-    return path.node.lastStringAt(path.index);
+    if (this.#shape.width === 1) return key;
+    const value = path.node.valueAt(path.index);
+    this.#reader.onDecoded(value.length);
+    return value;
   }
 
   put(entry: Entry): boolean {

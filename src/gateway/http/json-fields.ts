@@ -10,7 +10,7 @@ import {
   type Value,
 } from '../../collections/collection.js';
 import { collectionFromJson, encodedBytesMin } from '../../collections/json.js';
-import { requireCollectionSize } from '../../ops/collections/workspace.js';
+import { requireWholeSize } from '../../ops/collections/workspace.js';
 import { parseTimestampMs, parseTtlMs } from './expiry.js';
 
 export type Fields = Readonly<Record<string, unknown>>;
@@ -81,7 +81,7 @@ export function collectionIn(
   if ((value === undefined) === (valueBase64 === undefined))
     throw invalid('specify either "value" or "valueBase64"');
   const [contents, isBase64] = [value ?? valueBase64, value === undefined];
-  requireCollectionSize(encodedBytesMin(type, contents, isBase64), bytesMax, true);
+  requireWholeSize(encodedBytesMin(type, contents, isBase64), bytesMax, true);
   return collectionFromJson(type, contents, isBase64);
 }
 

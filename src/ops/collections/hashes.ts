@@ -5,7 +5,7 @@ import { badArgument, wrongArity } from './arguments.js';
 import { inGroup } from './command.js';
 import { mapReply, OK, pairsReply, type Reply } from './reply.js';
 import { parseSample, sample } from './sampling.js';
-import { SCAN_SYNTAX, scanAll } from './scanning.js';
+import { SCAN_SYNTAX, scan } from './scanning.js';
 import type { Workspace } from './workspace.js';
 
 export const HASH_COMMANDS = inGroup('hash', [
@@ -68,6 +68,7 @@ export const HASH_COMMANDS = inGroup('hash', [
     summary: 'Returns the values of several fields.',
     run: ([key, ...fields], keys) => {
       const hash = keys.open(key!, 'hash');
+      hash.prefetch(fields);
       return fields.map((field) => hash.get(field));
     },
   },
@@ -146,6 +147,7 @@ export const HASH_COMMANDS = inGroup('hash', [
     summary: 'Deletes fields. Returns how many existed.',
     run: ([key, ...fields], keys) => {
       const hash = keys.open(key!, 'hash');
+      hash.prefetch(fields);
       return fields.filter((field) => hash.delete(field)).length;
     },
   },
@@ -186,12 +188,12 @@ export const HASH_COMMANDS = inGroup('hash', [
     featureLevel: 6,
     access: 'read',
     since: '2.8.0',
-    summary: 'Returns all matching fields and their values, in one call.',
+    summary: 'Iterates over the matching fields and their values.',
     run: ([key, ...args], keys) =>
-      scanAll(
+      scan(
         args,
         () => keys.open(key!, 'hash'),
-        (hash) => hash.pairs(),
+        (hash, ranks) => hash.pairs(ranks?.[0], ranks?.[1]),
       ),
   },
 ]);
@@ -199,6 +201,7 @@ export const HASH_COMMANDS = inGroup('hash', [
 function setFields(name: string, args: readonly string[], keys: Workspace): number {
   if (args.length % 2 === 0) throw wrongArity(name);
   const hash = keys.open(args[0]!, 'hash');
+  if (args.length > 3) hash.prefetch(args.filter((_, i) => i % 2 === 1));
   let added = 0;
   for (let i = 1; i < args.length; i += 2) if (hash.set(args[i]!, args[i + 1]!)) added++;
   return added;
@@ -234,7 +237,7 @@ function randomFields([key, ...args]: readonly string[], keys: Workspace): Reply
   const options = args.length === 0 ? undefined : parseSample(args, 'WITHVALUES');
   const hash = keys.open(key!, 'hash');
   const pairs = sample(
-    { size: hash.size, slice: (from, to) => hash.pairs(from, to) },
+    { editor: hash, slice: (from, to) => hash.pairs(from, to) },
     options?.count ?? 1,
     keys.random,
   );

@@ -12,6 +12,7 @@ import {
   syntaxError,
   wrongArity,
 } from './arguments.js';
+import { growingChunks } from './chunks.js';
 import { inGroup } from './command.js';
 import { NIL_ARRAY, OK, type Reply } from './reply.js';
 import type { Workspace } from './workspace.js';
@@ -274,7 +275,7 @@ function insert([key, where, pivot, element]: readonly string[], keys: Workspace
   return list.size;
 }
 
-/** With more matches, rebuilding the list is cheaper than finding the page of each. */
+/** With more matches, rebuilding a flat list is cheaper than finding the page of each. */
 const SINGLE_REMOVALS_MAX = 256;
 
 function remove([key, countText, element]: readonly string[], keys: Workspace): Reply {
@@ -285,9 +286,9 @@ function remove([key, countText, element]: readonly string[], keys: Workspace): 
     countMax: Math.abs(count),
     lengthMax: 0,
   });
-  if (indexes.length <= SINGLE_REMOVALS_MAX) {
-    for (const at of count < 0 ? indexes : indexes.reverse()) list.removeRange(at, at + 1);
-  } else {
+  if (list.isPaged || indexes.length <= SINGLE_REMOVALS_MAX)
+    removeEach(list, count < 0 ? indexes : indexes.reverse());
+  else {
     const removed = new Uint8Array(list.size);
     for (const at of indexes) removed[at] = 1;
     const kept = list.elements().filter((_, at) => removed[at] === 0);
@@ -295,6 +296,15 @@ function remove([key, countText, element]: readonly string[], keys: Workspace): 
     push(list, 'RIGHT', kept);
   }
   return indexes.length;
+}
+
+/** Removes adjacent elements together. @param indexes in descending order. */
+function removeEach(list: ListEditor, indexes: readonly number[]): void {
+  for (let i = 0; i < indexes.length; i++) {
+    const end = indexes[i]! + 1;
+    while (indexes[i + 1] === indexes[i]! - 1) i++;
+    list.removeRange(indexes[i]!, end);
+  }
 }
 
 function trim([key, start, stop]: readonly string[], keys: Workspace): Reply {
@@ -335,17 +345,13 @@ interface Search {
   readonly lengthMax: number;
 }
 
-/** Decodes the list in growing parts, so that a match near the end from which it starts costs little. */
 function indexesOf(list: ListEditor, element: string, { isFromTail, countMax, lengthMax }: Search): number[] {
   const indexes: number[] = [];
   const { size } = list;
-  const length = Math.min(size, lengthMax || size);
-  for (let done = 0; done < length; ) {
-    const end = Math.min(length, 2 * done + 64);
+  for (const [done, end] of growingChunks(list, Math.min(size, lengthMax || size))) {
     const part = isFromTail ? list.elements(size - end, size - done).reverse() : list.elements(done, end);
     for (let i = part.indexOf(element); i >= 0; i = part.indexOf(element, i + 1))
       if (indexes.push(isFromTail ? size - 1 - done - i : done + i) === countMax) return indexes;
-    done = end;
   }
   return indexes;
 }

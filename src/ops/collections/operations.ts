@@ -5,10 +5,10 @@
 
 import { latin1 } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
-import { VALUE_BYTES_MAX } from '../../base/limits.js';
+import { COLLECTION_BYTES_MAX } from '../../base/limits.js';
 import { spend, spendOnCopy } from '../../base/work-meter.js';
 import { Collection } from '../../collections/collection.js';
-import { arrayField, integerField } from '../../wire/body.js';
+import { arrayField, type Body, integerField } from '../../wire/body.js';
 import { EXPIRE } from '../expiry.js';
 import { expiryField, requireInteger } from '../fields.js';
 import { SET, type SetArgs, setValue } from '../keys.js';
@@ -17,6 +17,7 @@ import { COLLECTION_COMMANDS } from './all.js';
 import { wrongArity } from './arguments.js';
 import type { CollectionCommand } from './command.js';
 import { encodeReply, REPLY_BYTES_MAX } from './reply.js';
+import { isTextualCursor, SCAN_SYNTAX } from './scanning.js';
 import { type RunSettings, Workspace } from './workspace.js';
 
 export type CommandArgs = RunSettings & {
@@ -37,8 +38,8 @@ export type CommandResult = { readonly reply: Uint8Array; readonly exists?: bool
 /** An operation does not know its key, and these commands only pass it to the workspace. */
 const THE_KEY = '';
 const ARGUMENT_STEPS = 12;
-/** Below this feature level, a member may ignore `expiry`. */
-const EXPIRY_LEVEL = 7;
+/** Below this feature level, a member may ignore `expiry`, and refuse a textual cursor. */
+const EXTENSIONS_LEVEL = 7;
 
 export const READ_COLLECTION = commandOperation('read');
 export const CHANGE_COLLECTION = commandOperation('write');
@@ -75,14 +76,19 @@ function wordOf(argument: Uint8Array): string {
   return latin1(argument);
 }
 
+function levelOf({ command: name, args, expiry }: Body): number {
+  const command = COLLECTION_COMMANDS.get(name);
+  if (command === undefined) return Number.POSITIVE_INFINITY;
+  const isExtended =
+    expiry !== undefined ||
+    (command.syntax === SCAN_SYNTAX && Array.isArray(args) && isTextualCursor(args[0]));
+  return Math.max(command.featureLevel, isExtended ? EXTENSIONS_LEVEL : 0);
+}
+
 function commandOperation(access: 'read' | 'write'): OperationType<CommandArgs, CommandResult> {
   return {
     access,
-    featureLevel: ({ command, expiry }) =>
-      Math.max(
-        COLLECTION_COMMANDS.get(command)?.featureLevel ?? Number.POSITIVE_INFINITY,
-        expiry === undefined ? 0 : EXPIRY_LEVEL,
-      ),
+    featureLevel: levelOf,
     parse(body, nowMs) {
       const [command, args] = [COLLECTION_COMMANDS.get(body.command), arrayField(body, 'args')];
       const isValid =
@@ -97,7 +103,7 @@ function commandOperation(access: 'read' | 'write'): OperationType<CommandArgs, 
         args,
         protocol: body.protocol === 2 ? 2 : 3,
         replyBytesMax: integerField(body, 'replyBytesMax', 0, REPLY_BYTES_MAX),
-        bytesMax: requireInteger(body, 'bytesMax', 0, VALUE_BYTES_MAX),
+        bytesMax: requireInteger(body, 'bytesMax', 0, COLLECTION_BYTES_MAX),
         seed: requireInteger(body, 'seed', 0),
         expiry: expiryField(body, nowMs),
       };

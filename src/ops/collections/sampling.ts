@@ -2,29 +2,34 @@
 import { definite } from '../../base/errors.js';
 import type { SeededRandom } from '../../base/seeded-random.js';
 import { spend } from '../../base/work-meter.js';
+import type { Editor } from '../../collections/editors.js';
 import { badArgument, keyword, negatable, syntaxError } from './arguments.js';
 
 /** The most elements that a negative count may ask for. */
 const REPEATS_MAX = 1_000_000;
-/** For more elements, decoding the whole collection once is cheaper than finding each. */
+/** For more elements, decoding a whole flat collection once is cheaper than finding each. */
 const LOOKUPS_MAX = 32;
 const RANK_STEPS = 25;
 
 export interface Population<T> {
-  readonly size: number;
+  readonly editor: Editor;
   /** The elements with ranks in [from, to). */
   slice(from: number, to: number): T[];
 }
 
 /** Up to `count` distinct elements or, if it is negative, exactly −`count` that may repeat. */
-export function sample<T>({ size, slice }: Population<T>, count: number, random: SeededRandom): T[] {
+export function sample<T>({ editor, slice }: Population<T>, count: number, random: SeededRandom): T[] {
+  const { size } = editor;
   if (size === 0 || count >= size) return slice(0, size);
   if (count < -REPEATS_MAX)
     throw definite('TOO_LARGE', `value is out of range, the count must be at least -${REPEATS_MAX}`);
   spend(Math.abs(count) * RANK_STEPS);
   const ranks =
     count < 0 ? Array.from({ length: -count }, () => random.below(size)) : distinctRanks(size, count, random);
-  if (ranks.length <= LOOKUPS_MAX) return ranks.map((rank) => slice(rank, rank + 1)[0]!);
+  if (ranks.length <= LOOKUPS_MAX || (editor.isPaged && 2 * ranks.length <= size)) {
+    editor.prefetchRanks(ranks);
+    return ranks.map((rank) => slice(rank, rank + 1)[0]!);
+  }
   const all = slice(0, size);
   return ranks.map((rank) => all[rank]!);
 }

@@ -1,53 +1,96 @@
 /**
- * HSCAN, SSCAN and ZSCAN. Each call reads the whole record, so one call returns all matches and the cursor 0, as Redis
- * does for a small collection.
+ * HSCAN, SSCAN and ZSCAN. A *textual* cursor is `@` and, in base64url, a lower bound of the names that remain. It is exact under
+ * any edits, and any node can continue it.
+ *
+ * A numeric cursor starts from the beginning, and returns everything at once unless the collection is very large. The Redis
+ * gateway translates the textual cursors of such a scan to numbers and back (`service/scan-handles.ts`).
  */
 import { definite } from '../../base/errors.js';
 import { Glob } from '../../base/glob.js';
+import { FLAT_COLLECTION_BYTES_MAX_DEFAULT } from '../../base/limits.js';
 import { spend } from '../../base/work-meter.js';
-import type { Editor } from '../../collections/editors.js';
-import { badArgument, integer, keyword, syntaxError } from './arguments.js';
+import type { NamedEditor } from '../../collections/editors.js';
+import { separatorBetween } from '../../collections/tree/shape.js';
+import { badArgument, integer, keyword, type Ranks, syntaxError } from './arguments.js';
 import type { Reply } from './reply.js';
 
 export const SCAN_SYNTAX = 'key cursor [MATCH pattern] [COUNT count]';
 
+const TEXTUAL = '@';
+const LAST_CURSOR = '0';
+const COUNT_DEFAULT = 10;
+/** A page ends before its COUNT at about this size. */
+const PAGE_BYTES_MAX = 1024 * 1024;
 const PATTERN_BYTES_MAX = 8192;
 const ELEMENT_STEPS = 20;
+
+/** The strings of its reply. The first is its name, to which the pattern applies. */
+type Element = readonly string[];
+/** Returns the elements with these ranks by name, or all of them in any order. */
+type Read<T> = (editor: T, ranks?: Ranks) => Element[];
 
 /**
  * The steps are in the order in which Redis reports their errors. It ignores the options if the key is absent.
  * @param args the cursor and the options.
- * @param read returns each element as the strings of its reply. The pattern applies to the first.
  */
-export function scanAll<T extends Editor>(
-  args: readonly string[],
-  open: () => T,
-  read: (editor: T) => readonly (readonly string[])[],
-): Reply {
-  if (!isCursor(args[0]!)) throw badArgument('invalid cursor');
+export function scan<T extends NamedEditor>(args: readonly string[], open: () => T, read: Read<T>): Reply {
+  const bound = boundOf(args[0]!);
   const editor = open();
-  const glob = editor.size === 0 ? undefined : parseOptions(args);
-  const elements = read(editor);
+  if (editor.size === 0) return [LAST_CURSOR, []];
+  const { glob, count } = parseOptions(args);
+  // Clients of earlier releases may rely on one call for what those could store.
+  const isWhole =
+    bound === undefined && (!editor.isPaged || editor.bytes <= FLAT_COLLECTION_BYTES_MAX_DEFAULT);
+  const [cursor, elements] = isWhole
+    ? [LAST_CURSOR, read(editor)]
+    : readPage(editor, read, { bound: bound ?? '', count });
   spend(elements.length * ELEMENT_STEPS);
   const matches = glob && elements.filter(([name]) => glob.matches(Buffer.from(name!, 'latin1')));
-  return ['0', (matches ?? elements).flat()];
+  return [cursor, (matches ?? elements).flat()];
+}
+
+export function isTextualCursor(cursor: Uint8Array | undefined): boolean {
+  return cursor?.[0] === TEXTUAL.charCodeAt(0);
+}
+
+function readPage<T extends NamedEditor>(
+  editor: T,
+  read: Read<T>,
+  { bound, count }: { readonly bound: string; readonly count: number },
+): [cursor: string, elements: Element[]] {
+  const from = editor.countNamesBelow(bound);
+  const to = Math.min(from + count, editor.endWithin(from, PAGE_BYTES_MAX));
+  const elements = read(editor, [from, to + 1]);
+  if (to >= editor.size) return [LAST_CURSOR, elements];
+  const next = elements.pop()![0]!;
+  const nextBound = separatorBetween(elements.at(-1)![0]!, next);
+  return [TEXTUAL + Buffer.from(nextBound, 'latin1').toString('base64url'), elements];
+}
+
+/** Undefined for a numeric cursor. */
+function boundOf(cursor: string): string | undefined {
+  if (isNumeric(cursor)) return undefined;
+  const bound = Buffer.from(cursor.slice(1), 'base64url');
+  if (cursor !== TEXTUAL + bound.toString('base64url')) throw badArgument('invalid cursor');
+  return bound.toString('latin1');
 }
 
 /** As C's `strtoul` reads it. */
-function isCursor(text: string): boolean {
+function isNumeric(text: string): boolean {
   const digits = /^[+-]?(\d{1,20})$/.exec(text)?.[1];
   return text === '' || (digits !== undefined && BigInt(digits) < 2n ** 64n);
 }
 
-function parseOptions(args: readonly string[]): Glob | undefined {
-  let pattern = '*';
+function parseOptions(args: readonly string[]): { glob: Glob | undefined; count: number } {
+  let [pattern, count] = ['*', COUNT_DEFAULT];
   for (let i = 1; i < args.length; i += 2) {
     const [option, value] = [keyword(args[i]), args[i + 1]];
     if (value === undefined) throw syntaxError();
     if (option === 'MATCH') pattern = value;
-    else if (option !== 'COUNT' || integer(value) < 1) throw syntaxError();
+    else if (option === 'COUNT' && integer(value) >= 1) count = integer(value);
+    else throw syntaxError();
   }
   if (pattern.length > PATTERN_BYTES_MAX)
     throw definite('TOO_LARGE', `a pattern may have at most ${PATTERN_BYTES_MAX} bytes`);
-  return pattern === '*' ? undefined : new Glob(Buffer.from(pattern, 'latin1'));
+  return { glob: pattern === '*' ? undefined : new Glob(Buffer.from(pattern, 'latin1')), count };
 }

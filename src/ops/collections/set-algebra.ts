@@ -5,9 +5,10 @@
 
 import { spend, spendOnScan } from '../../base/work-meter.js';
 import type { SetEditor } from '../../collections/editors.js';
+import { growingChunks } from './chunks.js';
 
 /** A set or a sorted set. */
-export type Members = Pick<SetEditor, 'size' | 'bytes' | 'has' | 'members'>;
+export type Members = Pick<SetEditor, 'size' | 'bytes' | 'has' | 'members' | 'prefetch'>;
 
 /** To hold and sort a decoded element. With it, the work limit also bounds the memory for combining many large sets. */
 const ELEMENT_STEPS = 20;
@@ -19,8 +20,20 @@ export function spendOnElements(count: number, bytes: number): void {
 }
 
 export function intersection(sets: readonly Members[]): string[] {
-  const [smallest, ...others] = [...new Set(sets)].sort((a, b) => a.size - b.size);
-  return others.reduce((rest, set) => filter(rest, (member) => set.has(member)), read(smallest!));
+  const [smallest, ...others] = smallestFirst(sets);
+  return others.reduce((rest, set) => filter(rest, set, true), read(smallest!));
+}
+
+/** It stops reading at the limit. */
+export function intersectionSize(sets: readonly Members[], limit: number): number {
+  const [smallest, ...others] = smallestFirst(sets);
+  if (limit >= smallest!.size) return intersection(sets).length;
+  let count = 0;
+  for (const ranks of growingChunks(smallest!)) {
+    count += others.reduce((rest, set) => filter(rest, set, true), smallest!.members(...ranks)).length;
+    if (count >= limit) return limit;
+  }
+  return count;
 }
 
 export function union(sets: readonly Members[]): string[] {
@@ -39,7 +52,11 @@ export function difference([first, ...others]: readonly Members[]): string[] {
   });
   return distinct
     .filter(({ size }) => size >= first!.size)
-    .reduce((rest, set) => filter(rest, (member) => !set.has(member)), candidates);
+    .reduce((rest, set) => filter(rest, set, false), candidates);
+}
+
+function smallestFirst(sets: readonly Members[]): Members[] {
+  return [...new Set(sets)].sort((a, b) => a.size - b.size);
 }
 
 function read(set: Members): string[] {
@@ -47,10 +64,12 @@ function read(set: Members): string[] {
   return set.members();
 }
 
-function filter(members: readonly string[], isKept: (member: string) => boolean): string[] {
+/** Keeps the members that the set has, or those that it lacks. */
+function filter(members: readonly string[], set: Members, isInSet: boolean): string[] {
   spendOnElements(
     members.length,
     members.reduce((bytes, { length }) => bytes + length, 0),
   );
-  return members.filter(isKept);
+  set.prefetch(members);
+  return members.filter((member) => set.has(member) === isInSet);
 }

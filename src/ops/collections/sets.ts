@@ -13,8 +13,8 @@ import {
 import { inGroup } from './command.js';
 import { type Reply, setReply } from './reply.js';
 import { sample } from './sampling.js';
-import { SCAN_SYNTAX, scanAll } from './scanning.js';
-import { difference, intersection, union } from './set-algebra.js';
+import { SCAN_SYNTAX, scan } from './scanning.js';
+import { difference, intersection, intersectionSize, union } from './set-algebra.js';
 import type { Workspace } from './workspace.js';
 
 export const SET_COMMANDS = inGroup('set', [
@@ -29,6 +29,7 @@ export const SET_COMMANDS = inGroup('set', [
     summary: 'Adds members to a set. Returns how many are new.',
     run: ([key, ...members], keys) => {
       const set = keys.open(key!, 'set');
+      set.prefetch(members);
       return members.filter((member) => set.add(member)).length;
     },
   },
@@ -42,6 +43,7 @@ export const SET_COMMANDS = inGroup('set', [
     summary: 'Removes members. Returns how many existed.',
     run: ([key, ...members], keys) => {
       const set = keys.open(key!, 'set');
+      set.prefetch(members);
       return members.filter((member) => set.delete(member)).length;
     },
   },
@@ -75,6 +77,7 @@ export const SET_COMMANDS = inGroup('set', [
     summary: 'Returns 1 or 0 for each member.',
     run: ([key, ...members], keys) => {
       const set = keys.open(key!, 'set');
+      set.prefetch(members);
       return members.map((member) => Number(set.has(member)));
     },
   },
@@ -112,12 +115,12 @@ export const SET_COMMANDS = inGroup('set', [
     featureLevel: 6,
     access: 'read',
     since: '2.8.0',
-    summary: 'Returns all matching members, in one call.',
+    summary: 'Iterates over the matching members.',
     run: ([key, ...args], keys) =>
-      scanAll(
+      scan(
         args,
         () => keys.open(key!, 'set'),
-        (set) => set.members().map((member) => [member]),
+        (set, ranks) => set.members(ranks?.[0], ranks?.[1]).map((member) => [member]),
       ),
   },
   {
@@ -221,7 +224,7 @@ function randomMembers([key, count, extra]: readonly string[], keys: Workspace):
 
 function choose(key: string, count: number, keys: Workspace): string[] {
   const set = keys.open(key, 'set');
-  return sample({ size: set.size, slice: (from, to) => set.members(from, to) }, count, keys.random);
+  return sample({ editor: set, slice: (from, to) => set.members(from, to) }, count, keys.random);
 }
 
 function move([source, destination, member]: readonly string[], keys: Workspace): Reply {
@@ -242,7 +245,7 @@ function countIntersection(args: readonly string[], keys: Workspace): Reply {
     if (keyword(args[i]) !== 'LIMIT' || i + 1 === args.length) throw syntaxError();
     limit = cardinalityLimit(args[i + 1]!);
   }
-  return Math.min(limit, intersection(openAll(args.slice(1, end), keys)).length);
+  return intersectionSize(openAll(args.slice(1, end), keys), limit);
 }
 
 function openAll(names: readonly string[], keys: Workspace): SetEditor[] {

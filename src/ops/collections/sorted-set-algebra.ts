@@ -5,7 +5,7 @@ import { badArgument, cardinalityLimit, integer, keyword, syntaxError } from './
 import { inGroup } from './command.js';
 import type { Reply } from './reply.js';
 import { membersReply, score } from './scores.js';
-import { intersection as commonMembers, difference as ownMembers, spendOnElements } from './set-algebra.js';
+import { intersectionSize, difference as ownMembers, spendOnElements } from './set-algebra.js';
 import { storeMembers } from './sorted-set-ranges.js';
 import type { Workspace } from './workspace.js';
 
@@ -106,7 +106,7 @@ export const SORTED_SET_ALGEBRA_COMMANDS = inGroup('sorted-set', [
     summary: 'Returns the number of members that all sorted sets have.',
     run: (args, keys) => {
       const request = parse('zintercard', args, ['LIMIT'], keys);
-      return Math.min(request.limit, commonMembers(setsOf(request)).length);
+      return intersectionSize(setsOf(request), request.limit);
     },
   },
 ]);
@@ -198,6 +198,7 @@ function intersection({ sources, aggregate }: Request): Scored[] {
   const [smallest, ...others] = smallestFirst(sources);
   let members = weighted(smallest!);
   for (const { set, weight } of others) {
+    if (set.isPaged) set.prefetch(members.map(([member]) => member));
     members = members.filter((entry) => {
       spendOnElements(1, entry[0].length);
       const value = scoreIn(set, entry[0]);

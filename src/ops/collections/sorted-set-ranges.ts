@@ -224,5 +224,5 @@ function memberBound(text: string, isUpper: boolean): (set: SortedSetEditor) => 
   if (text[0] !== '(' && text[0] !== '[') throw badArgument('min or max not valid string range item');
   // No string sorts between a member and the member followed by a zero byte.
   const bound = (text[0] === '(') === isUpper ? text.slice(1) : `${text.slice(1)}\0`;
-  return (set) => set.countMembersBelow(bound);
+  return (set) => set.countNamesBelow(bound);
 }

@@ -6,7 +6,7 @@ import { badArgument, keyword, parseMultiPop, popCount, syntaxError } from './ar
 import { type ArgumentAt, inGroup } from './command.js';
 import { doubleReply, NIL_ARRAY, type Reply } from './reply.js';
 import { parseSample, sample } from './sampling.js';
-import { SCAN_SYNTAX, scanAll } from './scanning.js';
+import { SCAN_SYNTAX, scan } from './scanning.js';
 import { membersReply, score, scoredPair } from './scores.js';
 import type { Workspace } from './workspace.js';
 
@@ -46,6 +46,7 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
     summary: 'Removes members. Returns how many existed.',
     run: ([key, ...members], keys) => {
       const set = keys.open(key!, 'zset');
+      set.prefetchEdits(members);
       return members.filter((member) => set.delete(member)).length;
     },
   },
@@ -79,6 +80,7 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
     summary: 'Returns the scores of several members.',
     run: ([key, ...members], keys) => {
       const set = keys.open(key!, 'zset');
+      set.prefetch(members);
       return members.map((member) => doubleReply(set.scoreOf(member)));
     },
   },
@@ -151,12 +153,17 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
     featureLevel: 6,
     access: 'read',
     since: '2.8.0',
-    summary: 'Returns all matching members and their scores, in one call.',
+    summary: 'Iterates over the matching members and their scores.',
     run: ([key, ...args], keys) =>
-      scanAll(
+      scan(
         args,
         () => keys.open(key!, 'zset'),
-        (set) => set.range().map(([member, value]) => [member, doubleText(value)]),
+        // A page goes by member, because a member whose score changes must not be missed.
+        (set, ranks) =>
+          (ranks === undefined ? set.range() : set.byMember(...ranks)).map(([member, value]) => [
+            member,
+            doubleText(value),
+          ]),
       ),
   },
 ]);
@@ -164,6 +171,10 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
 function add(args: readonly string[], implied: readonly string[], keys: Workspace): Reply {
   const { options, members } = parseAdd(args, implied);
   const set = keys.open(args[0]!, 'zset');
+  set.prefetchEdits(
+    members.map(([member]) => member),
+    members,
+  );
   let counted = 0;
   let stored: number | undefined;
   for (const [member, given] of members) {
@@ -239,7 +250,7 @@ function randomMembers([key, ...args]: readonly string[], keys: Workspace): Repl
   const options = args.length === 0 ? undefined : parseSample(args, 'WITHSCORES');
   const set = keys.open(key!, 'zset');
   const members = sample(
-    { size: set.size, slice: (from, to) => set.range(from, to) },
+    { editor: set, slice: (from, to) => set.range(from, to) },
     options?.count ?? 1,
     keys.random,
   );

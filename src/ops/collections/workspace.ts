@@ -1,5 +1,6 @@
 /** The keys of one run of a command. The command edits their collections, and the caller stores the changes if it succeeds. */
 import { definite, wrongType } from '../../base/errors.js';
+import { VALUE_BYTES_MAX } from '../../base/limits.js';
 import { SeededRandom } from '../../base/seeded-random.js';
 import { type CollectionType, isCollection, typeOf, type ValueType } from '../../collections/collection.js';
 import { EDITORS, type Editor, type EditorOf } from '../../collections/editors.js';
@@ -79,6 +80,16 @@ export class Workspace {
     }
     return changes;
   }
+}
+
+/** For a collection that one request stores whole. @throws KvError `TOO_LARGE` */
+export function requireWholeSize(bytes: number, bytesMax: number, isLowerBound = false): void {
+  requireCollectionSize(bytes, bytesMax, isLowerBound);
+  if (bytes > VALUE_BYTES_MAX)
+    throw definite(
+      'TOO_LARGE',
+      `one request can store a collection of at most ${VALUE_BYTES_MAX} bytes; add the rest with commands`,
+    );
 }
 
 /** @throws KvError `TOO_LARGE` */

@@ -142,7 +142,7 @@ export class CallerAccess {
 
   /** Adds an entry to the denial log. */
   recordDenial(reason: 'command' | 'key' | 'channel', object: string): void {
-    if (this.#forwarded !== undefined) this.#forwarded.wasDenied = true;
+    if (this.#forwarded !== undefined) this.#forwarded.needsSender = true;
     else
       this.#authenticator.denials.add({ reason, object, user: this.principal.name, address: this.address });
   }

@@ -17,8 +17,8 @@ export interface Caller {
   readonly origin: Origin;
   /** The client's `host:port`. */
   readonly address: string;
-  /** Set for a client of another node. A denial is then noted here, and not in this node's log. */
-  readonly forwarded?: { wasDenied: boolean };
+  /** Set for a client of another node. A run that needs that node's denial log or scan handles says so, and is repeated there. */
+  readonly forwarded?: { needsSender: boolean };
 }
 
 /** The user of the password file. It always has every permission. */

@@ -44,7 +44,7 @@ export function programHost(service: Service, loaders: readonly Loader[]): Progr
     const program = bytes.length <= PROGRAM_BYTES_MAX ? s.parse(PROGRAM, decodeBody(bytes)) : undefined;
     const loader = loaders.find(({ name }) => name === program?.kind);
     if (program === undefined || loader === undefined) throw malformedProgram();
-    const forwarded = { wasDenied: false };
+    const forwarded = { needsSender: false };
     const principal = { name: program.user, grants: new Grants(program.rules) };
     const caller = { principal, origin: program.origin, address: SENDER.remote, forwarded };
     const store = service.open(caller);
@@ -54,8 +54,7 @@ export function programHost(service: Service, loaders: readonly Loader[]): Progr
       const loaded = await loader.load(program.input, caller).catch(refuse);
       const run = (view: TransactionView): Uint8Array => {
         const result = view.inDatabase(program.database, () => resultOf(loaded, view));
-        // The sender's own run puts the denial in its ACL log.
-        if (forwarded.wasDenied) throw definite('PERMISSION_DENIED', 'the program was denied an access');
+        if (forwarded.needsSender) throw definite('PERMISSION_DENIED', 'only its sender may run the program');
         return view.isVoid ? NO_RESULT : encodeResult(result, view);
       };
       return await store.transact({ ...envelope, run });

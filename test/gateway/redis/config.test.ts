@@ -22,7 +22,7 @@ t.test('parameters reflect the settings of the node', async (t) => {
     save: '',
     appendonly: 'yes',
     appendfsync: 'everysec',
-    'max-collection-size': '8388608',
+    'max-collection-size': '536870912',
     requirepass: '',
     'slowlog-log-slower-than': '10000',
     'slowlog-max-len': '128',

@@ -4,11 +4,13 @@
  */
 import { COLLECTION_COMMANDS } from '../../../ops/collections/all.js';
 import type { CollectionCommand } from '../../../ops/collections/command.js';
+import { isTextualCursor, SCAN_SYNTAX } from '../../../ops/collections/scanning.js';
 import { keyAccessOfCommand, SEVERAL_KEYS_ACCESS } from '../../../service/access/key-access.js';
 import { collectionTransaction } from '../../../service/collection-transaction.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import type { CommandFlag } from '../catalog/command.js';
 import type { Command, CommandContext } from '../execution/command-context.js';
+import { scanWithHandles } from './scan-cursors.js';
 
 const READS = ['RO', 'access'];
 const POPS = ['RW', 'access', 'delete'];
@@ -32,7 +34,8 @@ function commandOf(definition: CollectionCommand): Command {
     ...{ name, syntax, group, since, summary, ...access },
     flags: flagsOf(definition),
     keyFlags: KEY_FLAGS[keys?.use ?? definition.access],
-    complexity: `O(N) where N is the size of the ${keys === undefined ? 'collection' : 'collections'}`,
+    complexity:
+      'O(M log N) where M is the number of elements read or changed, and N the size of a collection',
     needsView: keys !== undefined,
     begin: (context, args) => (keys === undefined ? runOnKey : runOnKeys)(definition, context, args),
   };
@@ -57,7 +60,8 @@ function flagsOf({ access, grows, isFast, keys }: CollectionCommand): CommandFla
 function runOnKey(definition: CollectionCommand, context: CommandContext, args: RequestArguments): void {
   const copies = Array.from({ length: args.count - 2 }, (_, i) => args.copy(2 + i));
   const operation = context.host.service.collections.commandOperation(definition, copies, context.protocol);
-  context.execute(operation, (writer, { reply }) => writer.raw(reply));
+  if (definition.syntax === SCAN_SYNTAX && !isTextualCursor(copies[0])) scanWithHandles(context, operation);
+  else context.execute(operation, (writer, { reply }) => writer.raw(reply));
 }
 
 function runOnKeys(definition: CollectionCommand, context: CommandContext, args: RequestArguments): void {

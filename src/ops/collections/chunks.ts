@@ -1,0 +1,19 @@
+/** Divides a search that may end early, so that an early end costs little, and a late one needs few rounds of loading. */
+import type { Editor } from '../../collections/editors.js';
+import type { Ranks } from './arguments.js';
+
+const FIRST_BYTES = 256;
+const CHUNK_BYTES_MAX = 4 * 1024 * 1024;
+
+/** Consecutive ranges that cover the first `length` ranks. Their sizes assume elements of average length. */
+export function* growingChunks(
+  { size, bytes }: Pick<Editor, 'size' | 'bytes'>,
+  length = size,
+): Generator<Ranks> {
+  for (let from = 0, chunkBytes = FIRST_BYTES; from < length; ) {
+    const to = Math.min(length, from + Math.ceil((chunkBytes * size) / bytes));
+    yield [from, to];
+    from = to;
+    chunkBytes = Math.min(8 * chunkBytes, CHUNK_BYTES_MAX);
+  }
+}

@@ -1,0 +1,53 @@
+/** Runs commands on collections without a node, with a shelf of pages for each key. */
+import { latin1 } from '../../src/base/bytes.js';
+import { requireKvError } from '../../src/base/errors.js';
+import type { Collection } from '../../src/collections/collection.js';
+import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.js';
+import { requireArity, runCommand } from '../../src/ops/collections/operations.js';
+import { Workspace } from '../../src/ops/collections/workspace.js';
+import { loading, PageShelf } from './page-shelf.js';
+
+export class CommandRunner {
+  readonly values = new Map<string, Collection | undefined>();
+  readonly #shelves = new Map<string, PageShelf>();
+  readonly #pageBytes: number;
+
+  constructor(pageBytes: number) {
+    this.#pageBytes = pageBytes;
+  }
+
+  shelfOf(key: string): PageShelf {
+    if (!this.#shelves.has(key)) this.#shelves.set(key, new PageShelf(this.#pageBytes, key));
+    return this.#shelves.get(key)!;
+  }
+
+  /** @returns the reply in RESP2, or the code and message of an error. */
+  run([name, ...args]: readonly string[]): string {
+    const command = COLLECTION_COMMANDS.get(name!)!;
+    const load = (key: string) => ({ value: this.values.get(key), expiryMs: 0 });
+    try {
+      requireArity(command, args.length);
+      const { reply, changes } = loading(() =>
+        runCommand(command, args, new Workspace(load, { bytesMax: 2 ** 30, seed: 1 }), { protocol: 2 }),
+      );
+      for (const [key, { value }] of changes) this.values.set(key, value as Collection | undefined);
+      return latin1(reply);
+    } catch (error) {
+      const { code, message } = requireKvError(error);
+      return `${code}: ${message}`;
+    }
+  }
+
+  /** The bulk strings of a reply, if they have no line breaks. */
+  strings(words: readonly string[]): string[] {
+    return [...this.run(words).matchAll(/\$\d+\r\n(.*)\r\n/g)].map((match) => match[1]!);
+  }
+
+  /** Writes all keys, and empties the caches. */
+  flush(): void {
+    for (const [key, value] of this.values) {
+      this.values.set(key, value && this.shelfOf(key).write(value));
+      this.shelfOf(key).cool();
+    }
+  }
+}
