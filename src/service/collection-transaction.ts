@@ -77,18 +77,19 @@ export function collectionTransaction(
     permission: permissionOfCommand(command),
     input: { command: command.name, args, settings },
     isReadOnly: command.access === 'read',
-    run(view) {
-      const load = (name: string) => {
-        const access = accessOf.get(name);
-        if (access === undefined) throw definite('BAD_REQUEST', 'syntax error');
-        return (access & READ) === 0 ? view.readForWrite(latin1Bytes(name)) : view.read(latin1Bytes(name));
-      };
-      const keys = new Workspace(load, settings);
-      const { reply, changes } = runCommand(command, words, keys, settings);
-      view.charge(reply.length);
-      view.keepResult(reply.length);
-      for (const [name, state] of changes) view.write(latin1Bytes(name), state);
-      return reply;
-    },
+    run: (view) =>
+      view.command(() => {
+        const load = (name: string) => {
+          const access = accessOf.get(name);
+          if (access === undefined) throw definite('BAD_REQUEST', 'syntax error');
+          return (access & READ) === 0 ? view.readForWrite(latin1Bytes(name)) : view.read(latin1Bytes(name));
+        };
+        const keys = new Workspace(load, settings);
+        const { reply, changes } = runCommand(command, words, keys, settings);
+        view.charge(reply.length);
+        view.keepResult(reply.length);
+        for (const [name, state] of changes) view.write(latin1Bytes(name), state);
+        return reply;
+      }),
   };
 }

@@ -3,12 +3,13 @@
  *
  *     id · u8 kind · u64 expiry · version · mark · u64 watermark · u16 length · coordinator · value
  *
- * The kind is 0 for an absent key, 1 for a string and 2 for a collection.
+ * The kind is 0 for an absent key, 1 for a string and 2 for a collection. Of a paged collection, the value is the root, which
+ * keeps its pages on the replicas.
  */
 
 import { copyBytes, toBytes, u64At, viewOf, writeU64 } from '../base/bytes.js';
 import { definite } from '../base/errors.js';
-import { decodeValue, encodeValue, isCollection } from '../collections/collection.js';
+import { decodeValue, isCollection, isPaged } from '../collections/collection.js';
 import { type FoundKey, type KeyState, provisionalBytes } from '../ops/key-view.js';
 import { versionAt, writeVersion } from '../version/record.js';
 import { NO_VERSION, VERSION_BYTES } from '../version/version.js';
@@ -38,7 +39,8 @@ export interface Intent {
 /** The state that locks a key. */
 export function encodeIntent({ id, coordinator, previous }: Intent): KeyState {
   const name = toBytes(coordinator);
-  const value = new Uint8Array(NAME_AT + name.length + (previous.value?.length ?? 0));
+  const held = isCollection(previous.value) ? previous.value.recordValue() : previous.value;
+  const value = new Uint8Array(NAME_AT + name.length + (held?.length ?? 0));
   const view = viewOf(value);
   value.set(id);
   value[KIND_AT] = previous.value === undefined ? 0 : isCollection(previous.value) ? 2 : 1;
@@ -48,8 +50,8 @@ export function encodeIntent({ id, coordinator, previous }: Intent): KeyState {
   writeU64(view, WATERMARK_AT, previous.watermark ?? 0);
   view.setUint16(NAME_LENGTH_AT, name.length);
   value.set(name, NAME_AT);
-  if (previous.value !== undefined) value.set(encodeValue(previous.value), NAME_AT + name.length);
-  return { value, expiryMs: 0, isProvisional: true };
+  if (held !== undefined) value.set(held, NAME_AT + name.length);
+  return { value, expiryMs: 0, isProvisional: true, endsWithRoot: isPaged(previous.value) };
 }
 
 /** The previous value is a view into `bytes`. @throws KvError `STORAGE_FAILED` if they are no intent. */

@@ -1,13 +1,18 @@
 /** One transaction across all its attempts: its keys, which can grow, and the runs of its function. */
 
 import { latin1, latin1Bytes } from '../base/bytes.js';
-import { definite } from '../base/errors.js';
+import { definite, requireKvError } from '../base/errors.js';
+import { PagesMissing } from '../collections/tree/page-source.js';
 import type { FoundKey } from '../ops/key-view.js';
 import { isUnchanged, type Watch } from '../ops/sequence.js';
+import type { PageLoader } from '../replication/pages/page-loader.js';
+import { PagesGone } from '../replication/pages/page-scope.js';
 import type { RoundTrips } from '../replication/round-trips.js';
 import type { ResultMemory } from '../scheduling/memory/result-memory.js';
 import { POSTPONED, Ticket, type WorkBudget } from '../scheduling/work-budget.js';
 import type { Deadline } from './deadline.js';
+import { RunPages } from './pages/run-pages.js';
+import { heldBytesOf } from './pages/sizes.js';
 import type { Program } from './program.js';
 import type { Sender, TransactionOutcome, TransactionRequest } from './request.js';
 import { RunClock } from './run-clock.js';
@@ -27,7 +32,20 @@ export const WATCH_CHANGED: Run<never> = { writes: NOTHING_WRITTEN, outcome: () 
 
 const NOTHING_WATCHED: ReadonlyMap<string, Watch> = new Map();
 
+/** How often a transaction starts over because the pages of a root that it had read were gone. */
+const RESTARTS_MAX = 4;
+/** Enough for one path in a large tree. */
+const PREFETCH_LOADS_MAX = 4;
+
+export interface RunInput {
+  readonly states: ViewStates;
+  readonly nowMs: number;
+  /** The part of the states for which this transaction pays. */
+  readonly stateBytes: number;
+}
+
 export interface JobParts {
+  readonly pages: PageLoader;
   readonly work: WorkBudget;
   readonly roundTrips: RoundTrips;
 }
@@ -52,6 +70,7 @@ export class Job<R> {
   readonly timeoutMs: number;
   readonly memory: ResultMemory | undefined;
   readonly sender: Sender | undefined;
+  readonly pages: RunPages;
   /** Undefined if the transaction must run on this node. */
   program: Program<R> | undefined;
   readonly #request: TransactionRequest<R>;
@@ -67,6 +86,9 @@ export class Job<R> {
   isAlone = false;
   /** Its last run took the work of a whole event-loop turn. */
   isHeavy = false;
+  /** Its last run was void for lack of pages. Call {@link loadPages}, and repeat it on the same states. */
+  lacksPages = false;
+  #restarts = 0;
   #isPostponed = false;
   readonly #clock: RunClock;
   readonly #work: WorkBudget;
@@ -77,13 +99,14 @@ export class Job<R> {
     request: TransactionRequest<R>,
     { access, memory }: JobCaller,
     deadline: Deadline,
-    { work, roundTrips }: JobParts,
+    { work, roundTrips, pages }: JobParts,
   ) {
     this.number = number;
     this.sender = request.sender;
     this.program = request.sender === undefined ? request.program : undefined;
     this.#clock = new RunClock(roundTrips);
     this.memory = memory;
+    this.pages = new RunPages(pages);
     this.#work = work;
     this.#request = request;
     this.#access = access;
@@ -112,36 +135,23 @@ export class Job<R> {
     let stateBytes = 0;
     // A write to one key runs on the proposer's record, which its whole batch shares.
     if (states.size > 1 || this.isReadOnly)
-      for (const { value } of states.values()) stateBytes += value?.length ?? 0;
+      for (const { value } of states.values()) stateBytes += heldBytesOf(value);
     const keyCount = this.keys.size;
-    const run = this.runAt(states, this.#clock.next(wallMs), stateBytes);
-    if (this.keys.size > keyCount) this.#clock.keep();
+    const run = this.runAt({ states, nowMs: this.#clock.next(wallMs), stateBytes });
+    if (!this.lacksPages) this.pages.release();
+    if (this.keys.size > keyCount || this.lacksPages) this.#clock.keep();
     return typeof run === 'string' || run.isVoid === true ? undefined : run;
   }
 
-  /**
-   * Never throws. Without a run, call {@link beforeRerun}; a brief pause lasts until an event-loop turn has room.
-   * @param stateBytes the part of the states for which this transaction pays.
-   */
-  runAt(states: ViewStates, nowMs: number, stateBytes: number): Run<R> | 'brief pause' | 'postponed' {
-    const onKept = (bytes: number) => this.memory?.cover(stateBytes + bytes);
-    const view = new TransactionView({
-      states,
-      nowMs,
-      access: this.#access,
-      isReadOnly: this.isReadOnly,
-      onKept,
-    });
-    let run: Run<R> | undefined;
-    try {
-      const result = this.#work.attempt(this.#ticket, () => this.#request.run(view));
-      if (result !== POSTPONED) run = { writes: view.writes, outcome: () => ({ isCommitted: true, result }) };
-    } catch (error) {
-      run = failedRun(error);
-    }
+  /** Never throws. After a pause or a postponement, call {@link beforeRerun}; a brief pause lasts until an event-loop turn has room. */
+  runAt(input: RunInput): Run<R> | 'lacks pages' | 'brief pause' | 'postponed' {
+    const { view, run } = this.#evaluate(this.#ticket, input);
     this.isHeavy = this.#ticket.steps > this.#work.limits.turnSteps;
+    this.lacksPages = view.lacksPages;
+    this.#isPostponed = run === undefined && !this.lacksPages;
+    // Made-up results may have caused whatever else has happened to the run.
+    if (this.lacksPages) return 'lacks pages';
     if (view.limitError !== undefined) return failedRun(view.limitError);
-    this.#isPostponed = run === undefined;
     this.#add(view.missing);
     if (run === undefined) return this.#ticket.state === 'short' ? 'brief pause' : 'postponed';
     if (!view.isVoid) return run;
@@ -158,6 +168,56 @@ export class Job<R> {
       this.#work.cancel(this.#ticket);
       throw definite('BUSY', 'this node is busy with other long requests; try again after a pause');
     });
+  }
+
+  /** @returns false if the pages are gone, so that the keys must be read again. @throws KvError, definite. */
+  async loadPages(): Promise<boolean> {
+    this.lacksPages = false;
+    try {
+      this.deadline.check();
+      await this.deadline.wait(this.pages.load());
+      return true;
+    } catch (error) {
+      if (error instanceof PagesGone && this.#restarts++ < RESTARTS_MAX) return false;
+      throw error;
+    }
+  }
+
+  /** Brings the pages that a run on similar states will need into the node's cache. That run reports any failure. */
+  async prefetch(input: RunInput): Promise<void> {
+    try {
+      for (let loads = 0; loads < PREFETCH_LOADS_MAX; loads++) {
+        if (!this.#evaluate(new Ticket('transaction'), input).view.lacksPages) return;
+        await this.deadline.wait(this.pages.load());
+      }
+    } catch (error) {
+      requireKvError(error);
+    } finally {
+      this.pages.release();
+    }
+  }
+
+  /** There is no run if it was postponed. */
+  #evaluate(ticket: Ticket, { states, nowMs, stateBytes }: RunInput) {
+    this.pages.onRun();
+    const onKept = (bytes: number) => this.memory?.cover(stateBytes + bytes);
+    const view = new TransactionView({
+      states,
+      nowMs,
+      pages: this.pages,
+      access: this.#access,
+      isReadOnly: this.isReadOnly,
+      onKept,
+    });
+    let run: Run<R> | undefined;
+    try {
+      const result = this.#work.attempt(ticket, () => this.#request.run(view));
+      if (result !== POSTPONED) run = { writes: view.writes, outcome: () => ({ isCommitted: true, result }) };
+    } catch (error) {
+      if (error instanceof PagesMissing) this.pages.onMissing(error);
+      run = failedRun(error);
+    }
+    return { view, run };
   }
 
   #add(names: Iterable<string>): void {

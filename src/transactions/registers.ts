@@ -6,6 +6,7 @@
 import { latin1Bytes } from '../base/bytes.js';
 import { KvError } from '../base/errors.js';
 import { FROM_NODE } from '../base/origin.js';
+import type { Collection } from '../collections/collection.js';
 import { type FoundKey, foundByRead, type KeyState } from '../ops/key-view.js';
 import type { Outcome } from '../ops/operation-type.js';
 import { AT_LEAST_MAJORITY } from '../replication/coordinator/blocked-requests.js';
@@ -51,6 +52,16 @@ export class Registers {
     this.#hasher.hash(key);
     this.#key.set(key, 0, key.length, this.#hasher.hi, this.#hasher.lo);
     return this.#key;
+  }
+
+  /** Names the new pages of a key's collection. */
+  namePages(key: Uint8Array, tree: Collection): Collection {
+    const scope = this.#coordinator.pages.open();
+    try {
+      return tree.store(scope.source(key));
+    } finally {
+      scope.close();
+    }
   }
 
   /** @throws KvError `NO_SPACE` if the replicas have no room for these writes. Both maps are by key in Latin-1. */

@@ -14,6 +14,7 @@ import type { Contention } from './contention/contention.js';
 import { Precedence } from './contention/precedence.js';
 import type { Deadline } from './deadline.js';
 import { hasExpired } from './expiry.js';
+import { heldBytesOf } from './pages/sizes.js';
 import type { Registers, StepOptions } from './registers.js';
 import type { Resolver } from './resolver.js';
 import { type Holder, holderOf } from './steps.js';
@@ -179,7 +180,7 @@ export class Snapshot {
   }
 
   #keep(i: number, state: FoundKey | undefined): void {
-    this.#bytes += (state?.value?.length ?? 0) - (this.#states[i]?.value?.length ?? 0);
+    this.#bytes += heldBytesOf(state?.value) - heldBytesOf(this.#states[i]?.value);
     if (this.#bytes > SEQUENCE_BYTES_MAX) throw definite('TOO_LARGE', TOO_MUCH_COPIED);
     this.#memory?.cover(this.#bytes);
     this.#states[i] = state;

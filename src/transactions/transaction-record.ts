@@ -3,6 +3,8 @@
  * keyspace, under the transaction's lane.
  *
  *     id · u8 state · [MessagePack { writes: [[key, value or nil, expiry, [true for a collection]], …], [round] }, if committed]
+ *
+ * The value of a paged collection is packed: its root, and every page that the root in its intent lacks.
  */
 
 import { copyBytes, equalBytes, hasPrefix, latin1, latin1Bytes } from '../base/bytes.js';
@@ -46,7 +48,7 @@ export function isRecordKey(key: Uint8Array): boolean {
 export function encodeTransactionRecord({ id, state, writes, round }: TransactionRecord): KeyState {
   const list = [...writes].map(([key, { value, expiryMs }]) =>
     isCollection(value)
-      ? [latin1Bytes(key), value.encode(), expiryMs, true]
+      ? [latin1Bytes(key), value.pack(), expiryMs, true]
       : [latin1Bytes(key), value ?? null, expiryMs],
   );
   const body = state === 'committed' ? encodeBody({ writes: list, ...roundField(round) }) : NO_BYTES;

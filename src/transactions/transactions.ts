@@ -31,6 +31,7 @@ import { Receiver } from './forwarding/receiver.js';
 import { decodeIntent } from './intent.js';
 import { Job, type JobCaller, type Run, WATCH_CHANGED } from './job.js';
 import { Lanes } from './lanes.js';
+import { heldBytesOf } from './pages/sizes.js';
 import type { ProgramHost } from './program.js';
 import { Registers } from './registers.js';
 import type { TransactionOutcome, TransactionRequest } from './request.js';
@@ -59,6 +60,8 @@ const STILL_LOCKED = 'timed out waiting for a transaction that has locked the ke
 const NEEDS_LEVEL = `a transaction that writes several keys needs cluster feature level ${TRANSACTIONS_LEVEL}; kvcli status shows which nodes hold it back`;
 /** A blocked request takes a turn at its second intent, or its first on a contended key, and claims the key from its third on. */
 const TURN_AT_INTENT = 2;
+/** After this many loads, a transaction on one key locks it. Each write by another node would bring new pages to load. */
+const LOCK_AFTER_LOADS = 2;
 
 export class Transactions {
   readonly counters = newCounters(TRANSACTION_COUNTERS);
@@ -246,7 +249,13 @@ export class Transactions {
     );
     if (areUnchanged.includes(false)) return WATCH_CHANGED;
     const byName = new Map(names.map((name, i) => [name, states[i]!]));
-    const run = job.run(byName, wallMs);
+    let run: Run<R> | undefined;
+    try {
+      do run = job.run(byName, wallMs);
+      while (job.lacksPages && (await job.loadPages()));
+    } finally {
+      job.pages.release();
+    }
     if (run !== undefined && job.room === 'refused') registers.requireRoom(byName, run.writes);
     return run;
   }
@@ -257,7 +266,7 @@ export class Transactions {
     if (keys.length === 0) return timed([]);
     if (keys.length === 1) {
       const copy = (found: FoundKey): TimedStates => {
-        job.memory?.cover(found.value?.length ?? 0);
+        job.memory?.cover(heldBytesOf(found.value));
         return timed([copyOf(found)]);
       };
       const options = { waitsForIntents: true, timeoutMs: job.timeoutMs, account: job.memory?.reads };
@@ -280,9 +289,9 @@ export class Transactions {
           job.timeoutMs || this.#coordinator.roundTrips.requestTimeoutMs,
         );
     }
-    if (this.#writer.attracts(job)) return this.#write(job);
+    if (job.pages.loads >= LOCK_AFTER_LOADS || this.#writer.attracts(job)) return this.#write(job);
     const watch = job.watched.get(name);
-    return registers.update<Run<R> | undefined>(
+    const updating = registers.update<Run<R> | undefined>(
       key,
       (found, nowMs) => {
         if (watch !== undefined && !isUnchanged(found, watch)) return { result: WATCH_CHANGED };
@@ -291,6 +300,13 @@ export class Transactions {
       },
       { waitsForIntents: true, timeoutMs: job.timeoutMs, wantsFoundVersion: job.returnsVersions },
     );
+    try {
+      const run = await updating;
+      if (run === undefined && job.lacksPages) await job.loadPages();
+      return run;
+    } finally {
+      job.pages.release();
+    }
   }
 }
 

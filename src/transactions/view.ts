@@ -5,12 +5,16 @@ import { storedKey } from '../base/databases.js';
 import { definite, type KvError, requireKvError } from '../base/errors.js';
 import { TRANSACTION_KEYS_MAX } from '../base/limits.js';
 import { currentMeter, spend, spendOnCopy } from '../base/work-meter.js';
+import { isPaged } from '../collections/collection.js';
+import { PagesMissing } from '../collections/tree/page-source.js';
 import { evaluate } from '../ops/evaluate.js';
 import { requireValueSize } from '../ops/fields.js';
 import { ABSENT, copiedBytesOf, type FoundKey, type KeyState, UNKNOWN_VERSION } from '../ops/key-view.js';
 import { SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED } from '../ops/sequence.js';
 import { accessOf, type Operation, type ResultOf } from '../ops/table.js';
 import { NO_VERSION } from '../version/version.js';
+import type { RunPages } from './pages/run-pages.js';
+import { writtenBytesOf } from './pages/sizes.js';
 
 /** The caller's access. Each method takes a stored key, and throws a KvError if the key is invalid or the access is denied. */
 export interface ViewAccess {
@@ -25,6 +29,7 @@ export type ViewWrites = ReadonlyMap<string, FoundKey>;
 
 export interface ViewOptions {
   readonly states: ViewStates;
+  readonly pages: RunPages;
   readonly nowMs: number;
   readonly access: ViewAccess;
   readonly isReadOnly: boolean;
@@ -44,7 +49,7 @@ export class TransactionView {
   readonly nowMs: number;
   /** The first keys that the run touched and the view lacks, in Latin-1. */
   readonly missing = new Set<string>();
-  /** How often the run has touched a key that the view lacks. */
+  /** How often the run has touched a key or a page that the view lacks. */
   misses = 0;
   /** Set if a void run may guess what such keys hold. The run calls it when it does. */
   onGuess: (() => void) | undefined;
@@ -55,8 +60,11 @@ export class TransactionView {
   readonly #options: ViewOptions;
   readonly #written = new Map<string, FoundKey>();
   readonly #undoLog: [key: string, before: FoundKey | undefined][] = [];
+  /** The keys in the undo log since the last savepoint. Their later states need no entry, and can be freed. */
+  readonly #logged = new Set<string>();
   readonly #results = { cover: (bytes: number) => this.charge(bytes) };
   #isDryRun = false;
+  #hidesPaged = false;
   #missingMin = MISSING_MIN;
   #copiedBytes = 0;
   #keptBytes = 0;
@@ -67,9 +75,18 @@ export class TransactionView {
     this.nowMs = options.nowMs;
   }
 
-  /** The run does not count: it touched an undeclared key, which read as absent. */
+  /** The run does not count: it touched an undeclared key or a cold page, and the key read as absent. */
   get isVoid(): boolean {
-    return this.missing.size > 0;
+    return this.discovered > 0;
+  }
+
+  get lacksPages(): boolean {
+    return this.#options.pages.missingCount > 0;
+  }
+
+  /** The number of keys and pages that the run has added for the next one. */
+  get discovered(): number {
+    return this.missing.size + this.#options.pages.missingCount;
   }
 
   get hasExceededLimit(): boolean {
@@ -86,10 +103,29 @@ export class TransactionView {
     this.#options.access.requireOperation(stored, operation);
     if (accessOf(operation) === 'write') this.#requireWritable();
     const name = latin1(stored);
-    const found = this.#stateOf(name);
-    const { next, result } = evaluate(operation, found, this.nowMs, this.#results);
-    if (next !== undefined) this.#write(name, next);
-    return result;
+    return this.command(() => {
+      const { next, result } = evaluate(operation, this.#stateOf(name), this.nowMs, this.#results);
+      if (next !== undefined) this.#write(name, next);
+      return result;
+    });
+  }
+
+  /**
+   * Runs one command, which reads before it writes. If it lacks a page, the run is void, but goes on to find the pages of later
+   * commands: this one writes nothing, and gets the result that it would have if paged collections were absent.
+   */
+  command<T>(work: () => T): T {
+    try {
+      return work();
+    } catch (error) {
+      if (!(error instanceof PagesMissing)) throw error;
+      this.#options.pages.onMissing(error);
+      this.misses++;
+      this.#hidesPaged = true;
+      return work();
+    } finally {
+      this.#hidesPaged = false;
+    }
   }
 
   /** The key's state, including the writes of this run. Its value is valid only during the run. @throws KvError */
@@ -113,11 +149,15 @@ export class TransactionView {
     const stored = storedKey(this.database, key);
     this.#options.access.requireWrite(stored);
     this.#requireWritable();
-    requireValueSize(state.value?.length ?? 0);
+    const { value, expiryMs } = state;
+    if (!isPaged(value)) requireValueSize(value?.length ?? 0);
     const name = latin1(stored);
     // A key that is only overwritten must be locked too.
     this.#stateOf(name);
-    this.#write(name, state);
+    this.#write(
+      name,
+      isPaged(value) ? { value: value.adopt(this.#options.pages.sourceOf(name)), expiryMs } : state,
+    );
   }
 
   /** Runs `work` on the keys of a database, and then returns to the current one. */
@@ -137,11 +177,13 @@ export class TransactionView {
   }
 
   savepoint(): number {
+    if (this.#logged.size > 0) this.#logged.clear();
     return this.#undoLog.length;
   }
 
   /** Undoes the writes since the savepoint. */
   rollBack(savepoint: number): void {
+    this.#logged.clear();
     for (const [name, before] of this.#undoLog.splice(savepoint).reverse()) {
       if (before === undefined) this.#written.delete(name);
       else this.#written.set(name, before);
@@ -164,25 +206,42 @@ export class TransactionView {
     spend(KEY_STEPS);
     const { states, isReadOnly } = this.#options;
     const state = this.#written.get(name) ?? states.get(name);
-    if (state !== undefined) return state;
+    if (state !== undefined) return this.#bound(name, state);
+    this.misses++;
+    // After a made-up result, the run may name keys that no real one uses.
+    if (this.lacksPages) return UNREAD;
     const room = isReadOnly ? Number.POSITIVE_INFINITY : TRANSACTION_KEYS_MAX - states.size;
     if (room <= 0) this.#exceed(TOO_MANY_KEYS);
     // Only the first missing key is certainly needed: the run may touch the others because that one read as absent.
     if (this.missing.size < Math.min(room, Math.max(this.#missingMin, states.size))) this.missing.add(name);
-    this.misses++;
     return UNREAD;
   }
 
+  #bound(name: string, state: FoundKey): FoundKey {
+    const { value } = state;
+    if (!isPaged(value)) return state;
+    return this.#hidesPaged ? UNREAD : { ...state, value: value.bind(this.#options.pages.sourceOf(name)) };
+  }
+
   #write(name: string, state: KeyState): void {
+    if (this.#hidesPaged) return;
     const { value, expiryMs } = state;
+    const before = this.#written.get(name);
     this.charge(copiedBytesOf(state));
-    this.keep(copiedBytesOf(state) - copiedBytesOf(this.#written.get(name)));
-    this.#undoLog.push([name, this.#written.get(name)]);
+    this.keep(this.#ownBytesOf(name, state) - this.#ownBytesOf(name, before));
+    if (!this.#logged.has(name)) this.#undoLog.push([name, before]);
+    this.#logged.add(name);
     this.#written.set(name, {
       value,
       expiryMs: value === undefined ? 0 : expiryMs,
       version: UNKNOWN_VERSION,
     });
+  }
+
+  /** Earlier transactions of a shared attempt have paid for their own new pages. */
+  #ownBytesOf(name: string, state: KeyState | undefined): number {
+    if (!isPaged(state?.value)) return copiedBytesOf(state);
+    return Math.max(0, state.value.freshBytes - writtenBytesOf(this.#options.states.get(name)?.value));
   }
 
   #requireWritable(): void {

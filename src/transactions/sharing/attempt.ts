@@ -46,6 +46,7 @@ export class Attempt {
     let series: Series | undefined;
     try {
       series = await this.prepare();
+      series?.namePages();
     } catch (error) {
       return { kind: 'failed', error: asKvError(error) };
     }

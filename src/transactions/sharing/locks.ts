@@ -1,4 +1,5 @@
 /** The keys of one attempt. A key that cannot be locked, or loses its intent, stops only the participants that use it. */
+
 import { asKvError, definite } from '../../base/errors.js';
 import { forEachKey, PARALLEL } from '../../base/key-window.js';
 import { TRANSACTION_KEYS_MAX } from '../../base/limits.js';
@@ -9,6 +10,7 @@ import type { RoundTrips } from '../../replication/round-trips.js';
 import { endsWithin } from '../deadline.js';
 import { EXPIRED, hasExpired } from '../expiry.js';
 import type { Job } from '../job.js';
+import { heldBytesOf } from '../pages/sizes.js';
 import type { Holder, Steps } from '../steps.js';
 import type { Writes } from '../transaction-record.js';
 import type { Batch } from './batch.js';
@@ -141,7 +143,7 @@ export class Locks {
   #onLocked(name: string, previous: FoundKey, payer: Participant): void {
     // A straggler's lock comes after the serialization point.
     if (this.#lost.has(name)) return;
-    const bytes = previous.value?.length ?? 0;
+    const bytes = heldBytesOf(previous.value);
     if (this.#bytes + bytes > SEQUENCE_BYTES_MAX) {
       const error = definite('TOO_LARGE', TOO_MUCH_COPIED);
       return this.#lose(name, this.batch.isShared ? ALONE : { kind: 'failed', error });

@@ -1,13 +1,21 @@
 /** Runs an attempt's participants one after another on its locked states. Each sees the writes of those before it. */
+import { latin1Bytes } from '../../base/bytes.js';
 import { asKvError, definite } from '../../base/errors.js';
 import { TRANSACTION_BYTES_MAX } from '../../base/limits.js';
+import { isPaged } from '../../collections/collection.js';
 import type { FoundKey, KeyState } from '../../ops/key-view.js';
-import { failedRun, type Job, type Run, WATCH_CHANGED } from '../job.js';
+import { failedRun, type Job, type Run, type RunInput, WATCH_CHANGED } from '../job.js';
+import { writtenBytesOf } from '../pages/sizes.js';
 import type { ViewStates, ViewWrites } from '../view.js';
 import type { Locks } from './locks.js';
-import { ALONE, DEFERRED, type Participant } from './participant.js';
+import { ALONE, CONFLICT, DEFERRED, isPresent, type Participant } from './participant.js';
 
 const TOO_MUCH_WRITTEN = `a transaction on several keys may write at most ${TRANSACTION_BYTES_MAX} bytes of keys and values; split it`;
+
+/** Once this many participants have had to load pages, the others load theirs together. */
+const PREFETCH_AFTER = 2;
+/** A transaction that needs more loads would hold up the others. */
+const SHARED_LOADS_MAX = 16;
 
 export class Series {
   /** In order. They count only together. */
@@ -38,11 +46,26 @@ export class Series {
   }
 
   async runAll(participants: readonly Participant[]): Promise<void> {
-    for (const participant of participants)
+    let coldRuns = 0;
+    for (const [i, participant] of participants.entries()) {
+      const { job } = participant;
+      const { loads } = job.pages;
       while (!participant.hasLeft && !this.#tryRun(participant))
-        await participant.job
-          .beforeRerun()
-          .catch((error) => participant.leave({ kind: 'failed', error: asKvError(error) }));
+        await (job.lacksPages ? this.#loadPages(participant) : job.beforeRerun()).catch((error) =>
+          participant.leave({ kind: 'failed', error: asKvError(error) }),
+        );
+      job.pages.release();
+      if (job.pages.loads > loads && ++coldRuns === PREFETCH_AFTER)
+        await this.#prefetch(participants.slice(i + 1));
+    }
+  }
+
+  /** Call it before the commit, so that the record and the releases have the same pages. */
+  namePages(): void {
+    const { registers } = this.locks.steps;
+    for (const [name, state] of this.writes)
+      if (isPaged(state.value))
+        this.writes.set(name, { ...state, value: registers.namePages(latin1Bytes(name), state.value) });
   }
 
   /** The states at the next position. */
@@ -60,14 +83,29 @@ export class Series {
     return returnsVersions && [...keys.keys()].some((name) => this.writes.get(name)?.value !== undefined);
   }
 
-  /** @returns false if the run must wait for the next event-loop turn. */
+  #inputOf({ job, lockedBytes }: Participant): RunInput {
+    return { states: this.statesFor(job), nowMs: this.#nowMs, stateBytes: lockedBytes };
+  }
+
+  async #loadPages(participant: Participant): Promise<void> {
+    const { job } = participant;
+    if (this.locks.batch.isShared && job.pages.loads >= SHARED_LOADS_MAX) participant.leave(ALONE);
+    // An intent keeps its pages, so a plain write has probably replaced it.
+    else if (!(await job.loadPages())) participant.leave(CONFLICT);
+  }
+
+  #prefetch(participants: readonly Participant[]): Promise<unknown> {
+    return Promise.all(participants.filter(isPresent).map((each) => each.job.prefetch(this.#inputOf(each))));
+  }
+
+  /** @returns false if the run must wait for pages, or for the next event-loop turn. */
   #tryRun(participant: Participant): boolean {
     const { job } = participant;
     if (this.hasWatchChanged(job)) this.runs.set(participant, WATCH_CHANGED);
     else if (this.lacksVersions(job)) participant.leave(DEFERRED);
     else {
-      const run = job.runAt(this.statesFor(job), this.#nowMs, participant.lockedBytes);
-      if (run === 'brief pause') return false;
+      const run = job.runAt(this.#inputOf(participant));
+      if (run === 'brief pause' || run === 'lacks pages') return false;
       if (run === 'postponed') participant.leave({ kind: 'postponed' });
       else if (run.isVoid) this.#onVoid(participant, run);
       else this.#onRun(participant, run);
@@ -91,8 +129,14 @@ export class Series {
     let bytes = 0;
     for (const [name, state] of run.writes) bytes += bytesOf(name, state);
     const { keys, isAlone } = participant.job;
+    // The size of a paged collection includes the new pages of earlier participants.
+    if (
+      bytes > TRANSACTION_BYTES_MAX &&
+      [...run.writes.keys()].some((name) => isPaged(this.writes.get(name)?.value))
+    )
+      participant.leave(DEFERRED);
     // On its own, a transaction on one key needs no record.
-    if (bytes > TRANSACTION_BYTES_MAX && keys.size === 1 && !isAlone) participant.leave(ALONE);
+    else if (bytes > TRANSACTION_BYTES_MAX && keys.size === 1 && !isAlone) participant.leave(ALONE);
     else if (bytes > TRANSACTION_BYTES_MAX)
       this.runs.set(participant, failedRun(definite('TOO_LARGE', TOO_MUCH_WRITTEN)));
     else if (this.#bytesWith(run.writes) > TRANSACTION_BYTES_MAX) participant.leave(DEFERRED);
@@ -115,5 +159,5 @@ export class Series {
 }
 
 function bytesOf(name: string, state: KeyState | undefined): number {
-  return state === undefined ? 0 : name.length + (state.value?.length ?? 0);
+  return state === undefined ? 0 : name.length + writtenBytesOf(state.value);
 }

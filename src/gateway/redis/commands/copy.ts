@@ -130,15 +130,17 @@ function copyKey(
   source: Uint8Array,
   { key, database, replaces }: Destination,
 ): boolean {
-  const { value, expiryMs } = view.read(source);
-  if (value === undefined) return false;
-  return view.inDatabase(database, () => {
-    if (!replaces && view.readForWrite(key).value !== undefined) return false;
-    view.write(key, { value: copyValue(value), expiryMs });
-    if (isCollection(value)) {
-      spendOnCopy(value.length);
-      view.charge(value.length);
-    }
-    return true;
+  return view.command(() => {
+    const { value, expiryMs } = view.read(source);
+    if (value === undefined) return false;
+    return view.inDatabase(database, () => {
+      if (!replaces && view.readForWrite(key).value !== undefined) return false;
+      view.write(key, { value: copyValue(value), expiryMs });
+      if (isCollection(value)) {
+        spendOnCopy(value.length);
+        view.charge(value.length);
+      }
+      return true;
+    });
   });
 }

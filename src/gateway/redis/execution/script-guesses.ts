@@ -4,6 +4,8 @@
  * A key that the view lacks reads as absent, which ends a script such as `n = n + redis.call('GET', k)` at each new key. Once that has
  * happened a few times, such a call instead gets a *guess*: the true reply to a similar, earlier call, which has the form that the script
  * expects. The call has made the run void by then, so a guess decides only which keys the next run has.
+ *
+ * The same holds for a call that lacks a page of a collection.
  */
 import { latin1 } from '../../../base/bytes.js';
 import { KvError } from '../../../base/errors.js';
@@ -63,7 +65,7 @@ export class ScriptGuesses {
   #fruitfulCalls = 0;
 
   begin(view: TransactionView): Discovery {
-    return new Discovery(view, view.onGuess !== undefined && this.#earlyEnds >= this.#earlyEndsMin);
+    return new Discovery(view, this.#earlyEnds >= this.#earlyEndsMin);
   }
 
   end({ fruitfulCalls, isGuessing, didLastCallMiss }: Discovery, outcome: RunResult['outcome']): void {
@@ -77,9 +79,9 @@ export class ScriptGuesses {
   }
 }
 
-/** Follows the calls of one run. A call *misses* if it touches a key that the view lacks. */
+/** Follows the calls of one run. A call *misses* if it touches a key or a page that the view lacks. */
 class Discovery {
-  /** The calls that have added a key for the next run. */
+  /** The calls that have added a key or a page for the next run. */
   fruitfulCalls = 0;
   /** The calls since the last of those, once a call has missed. */
   fruitlessCalls = 0;
@@ -90,7 +92,7 @@ class Discovery {
   /** Those of the scripts before this one on the view. */
   readonly #earlierMisses: number;
   #misses: number;
-  #missingKeys: number;
+  #discovered: number;
   #trueReplies = 0;
   #guesses = 0;
 
@@ -99,7 +101,7 @@ class Discovery {
     this.#samples = isGuessing ? new Map() : undefined;
     this.#earlierMisses = view.misses;
     this.#misses = view.misses;
-    this.#missingKeys = view.missing.size;
+    this.#discovered = view.discovered;
   }
 
   get isGuessing(): boolean {
@@ -121,21 +123,24 @@ class Discovery {
   }
 
   #count(): void {
-    const { misses, missing } = this.#view;
-    if (missing.size > this.#missingKeys) {
+    const { misses, discovered } = this.#view;
+    if (discovered > this.#discovered) {
       this.fruitfulCalls++;
       this.fruitlessCalls = 0;
     } else if (misses > this.#earlierMisses) this.fruitlessCalls++;
     this.didLastCallMiss = misses > this.#misses;
     this.#misses = misses;
-    this.#missingKeys = missing.size;
+    this.#discovered = discovered;
   }
 
   #guess(samples: ReadonlyMap<string, ScriptValue>, words: readonly Uint8Array[]): ScriptValue | undefined {
+    const { lacksPages, onGuess } = this.#view;
+    // A run that lacks pages adds no more keys, so a wrong guess leaves nothing behind.
+    if (!lacksPages && onGuess === undefined) return undefined;
     if (++this.#guesses > Math.max(GUESSES_MIN, this.#trueReplies)) return undefined;
     const pattern = patternsOf(words).find((each) => samples.has(each));
     if (pattern === undefined) return undefined;
-    this.#view.onGuess!();
+    if (!lacksPages) onGuess!();
     return samples.get(pattern);
   }
 }

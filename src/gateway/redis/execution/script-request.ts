@@ -13,7 +13,7 @@ import { ScriptCalls } from './script-calls.js';
 import { ScriptGuesses } from './script-guesses.js';
 import { writeValue } from './script-values.js';
 
-/** A void run is useful only for the keys that it discovers, so it ends after this many calls without a new one. */
+/** A void run is useful only for the keys and pages that it discovers, so it ends after this many calls without a new one. */
 const FRUITLESS_CALLS_MAX = 100;
 /** The cost of preparing the interpreter for a run. */
 const RUN_STEPS = 1000;
