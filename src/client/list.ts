@@ -1,7 +1,7 @@
 /** Ordered listings and counts. Each page is a request of its own, whose cursor any node accepts. */
 import { type BytesLike, copyBytes } from '../base/bytes.js';
 import { boundsPast } from '../base/key-bounds.js';
-import { decodeValue, VALUE_TYPES } from '../collections/collection.js';
+import { VALUE_TYPES } from '../collections/collection.js';
 import type { Version } from '../version/version.js';
 import type { Frame } from '../wire/frame.js';
 import { LIST_LIMIT_MAX, LIST_REPLY, type ListBody, type ListItem } from '../wire/list-messages.js';
@@ -12,16 +12,16 @@ import { checkNames } from './options/option-names.js';
 import { flagOf, integerOr, pageSizeOr } from './options/options.js';
 import { type BodyRequestFields, keyBytes } from './requests/operations.js';
 import { readResult } from './requests/replies.js';
-import { ScanEntry, type ScanPage, scanPages } from './scan.js';
+import { listedValue, ScanEntry, type ScanPage, scanPages } from './scan.js';
 
 /** An entry returned by `list`. */
 export class ListEntry extends ScanEntry {
   /** The version of the write that stored the value, as `compareAndSet` takes it. */
   readonly version: Version;
 
-  constructor([key, expiryMs, bytes, typeCode, time, node]: ListItem) {
+  constructor([key, expiryMs, bytes, typeCode, time, node]: ListItem, hasValue: boolean) {
     const type = VALUE_TYPES[typeCode]!;
-    super(key, bytes === null ? undefined : decodeValue(bytes, type !== 'string'), expiryMs || null, type);
+    super(key, hasValue ? listedValue(bytes, type) : undefined, expiryMs || null, type);
     this.version = { time, node };
   }
 }
@@ -93,8 +93,11 @@ function pageRequest(body: ListBody): BodyRequestFields {
 
 function readPage(frame: Frame, hasValues: boolean): ListPage | undefined {
   const reply = parse(LIST_REPLY, readResult(frame));
-  if (reply === undefined || (hasValues && reply.entries.some(([, , value]) => value === null)))
+  if (
+    reply === undefined ||
+    (hasValues && reply.entries.some(([, , value, typeCode]) => value === null && typeCode === 0))
+  )
     return undefined;
   const { entries, count, cursor, unreadable = [] } = reply;
-  return { entries: entries.map((item) => new ListEntry(item)), count, cursor, unreadable };
+  return { entries: entries.map((item) => new ListEntry(item, hasValues)), count, cursor, unreadable };
 }

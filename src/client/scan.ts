@@ -18,16 +18,19 @@ export class ScanEntry extends TypedValue {
   readonly key: Uint8Array;
   /** Expiry time in ms since 1970; null if the value does not expire. */
   readonly expiresAtMs: number | null;
+  /** Set in place of `collection` if that exceeds 16 MiB. Read it with ranges or scans. */
+  declare readonly isTooLarge?: true;
   readonly #db: number;
 
-  /** @param key a stored key. */
+  /** @param key a stored key. @param value null if it is too large. */
   constructor(
     key: Uint8Array,
-    value: Value | undefined,
+    value: Value | null | undefined,
     expiresAtMs: number | null,
     type: ValueType = 'string',
   ) {
-    super(type, value);
+    super(type, value ?? undefined);
+    if (value === null) this.isTooLarge = true;
     this.key = userKey(key);
     this.#db = databaseOf(key);
     this.expiresAtMs = expiresAtMs;
@@ -93,7 +96,7 @@ export async function* scanPages<E extends ScanEntry>(
 
 function* untilCollection<E extends ScanEntry>(entries: readonly E[], method: string): Generator<E> {
   for (const entry of entries) {
-    if (entry.collection !== undefined) {
+    if (entry.collection !== undefined || entry.isTooLarge) {
       const advice = `${method} with { anyType: true } to read collections too`;
       throw definite('WRONG_TYPE', `${showKey(entry.key)} holds a ${entry.type}, not a string; ${advice}`);
     }
@@ -107,7 +110,7 @@ function unreadableError(keys: readonly Uint8Array[], method: string): KvError {
   return definite('QUORUM_UNAVAILABLE', `${message}; overwrite the key, or see "kvcli repair --key"`);
 }
 
-/** Parses a page. If `hasValues` is set, every entry must include a value. */
+/** Parses a page. If `hasValues` is set, every string must include a value. */
 export function readPage(frame: Frame, hasValues: boolean): ScanPage | undefined {
   const body = readResult(frame);
   const items = body === undefined ? undefined : arrayField(body, 'entries');
@@ -136,6 +139,7 @@ export function scanBody(fields: {
     values,
     r: r === 0 ? undefined : r,
     takesUnreadable: true,
+    ...(values && { takesTooLarge: true }),
     anyType: true,
     ...(fields.allDatabases === true && { allDatabases: true }),
   };
@@ -148,11 +152,17 @@ function parseEntries(items: readonly unknown[], hasValues: boolean): ScanEntry[
     const [key, expiryMs, bytes, name = 'string'] = item as unknown[];
     const type = VALUE_TYPES.find((each) => each === name);
     if (!(key instanceof Uint8Array) || !isExpiry(expiryMs) || type === undefined) return undefined;
-    if (hasValues && !(bytes instanceof Uint8Array)) return undefined;
-    const value = hasValues ? decodeValue(bytes as Uint8Array, type !== 'string') : undefined;
+    const isTooLarge = bytes === null && type !== 'string';
+    if (hasValues && !isTooLarge && !(bytes instanceof Uint8Array)) return undefined;
+    const value = hasValues ? listedValue(bytes as Uint8Array | null, type) : undefined;
     entries.push(new ScanEntry(key, value, expiryMs === 0 ? null : expiryMs, type));
   }
   return entries;
+}
+
+/** Null stands for a collection that is too large. */
+export function listedValue(bytes: Uint8Array | null, type: ValueType): Value | null {
+  return bytes && decodeValue(bytes, type !== 'string');
 }
 
 function isExpiry(value: unknown): value is number {

@@ -64,6 +64,7 @@ export function composeService(context: ServiceContext) {
     reads,
     placement,
     work: coordinator.work,
+    pages: coordinator.pages,
     limits: options.watchLimits,
   });
   const monitor = new Monitor({

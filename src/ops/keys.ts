@@ -3,7 +3,13 @@
 import { copyBytes } from '../base/bytes.js';
 import { definite, wrongType } from '../base/errors.js';
 import { spendOnCopy } from '../base/work-meter.js';
-import { type CollectionType, isCollection, type Value } from '../collections/collection.js';
+import {
+  type CollectionType,
+  encodeValue,
+  isCollection,
+  type Value,
+  withoutContents,
+} from '../collections/collection.js';
 import type { Version } from '../version/version.js';
 import type { Body } from '../wire/body.js';
 import { expiryField, valueField } from './fields.js';
@@ -23,7 +29,11 @@ export type Entry = {
   readonly isCollection?: true;
 };
 
-export type AnyType = { readonly anyType?: boolean | undefined };
+export type AnyType = {
+  readonly anyType?: boolean | undefined;
+  /** Of a collection with more bytes, the entry has only the type. */
+  readonly contentsMax?: number;
+};
 
 export type SetArgs = {
   readonly value: Uint8Array;
@@ -91,9 +101,14 @@ export const DELETE: OperationType<{ readonly if?: Condition | undefined }, Done
 };
 
 /** A copy of the key's value; null if it is absent. @throws KvError `WRONG_TYPE` */
-export function entryOf({ value, expiryMs }: FoundKey, { anyType }: AnyType): Entry | null {
+export function entryOf(
+  { value, expiryMs }: FoundKey,
+  { anyType, contentsMax = Number.POSITIVE_INFINITY }: AnyType,
+): Entry | null {
   if (value === undefined) return null;
   if (isCollection(value) && anyType !== true) throw wrongType();
+  if (isCollection(value) && value.length > contentsMax)
+    return { value: encodeValue(withoutContents(value)), expiry: expiryMs, isCollection: true };
   spendOnCopy(value.length);
   if (!isCollection(value)) return { value: copyBytes(value), expiry: expiryMs };
   return { value: copyBytes(value.encode()), expiry: expiryMs, isCollection: true };

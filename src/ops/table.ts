@@ -81,6 +81,7 @@ export function parseOperation(body: Body, nowMs: number): Operation {
     op: body.op,
     get: body.get === true || undefined,
     anyType: body.anyType === true || undefined,
+    ...(typeof body.contentsMax === 'number' && { contentsMax: body.contentsMax }),
     ...type.parse(body, nowMs),
   } as Operation;
 }

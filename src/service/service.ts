@@ -19,7 +19,7 @@ import type { PubSub } from './pubsub/pubsub.js';
 import { Reservations } from './reservations.js';
 import { ResponderGuards } from './responder-guards.js';
 import { RuntimeConfig } from './runtime-config.js';
-import { PageMemory } from './scan/page-memory.js';
+import { PageValues } from './scan/page-values.js';
 import { type Backend, ServiceSession } from './session.js';
 import { SlowLog } from './slow-log.js';
 
@@ -49,7 +49,7 @@ export class Service {
     this.#backend = {
       ...options,
       slowLog: this.slowLog,
-      pages: new PageMemory(),
+      pages: new PageValues(options.executor.coordinator),
       guards: new ResponderGuards(),
     };
     this.authenticator = options.authenticator;

@@ -53,7 +53,7 @@ import {
 import { listPage, listPages, mayReadRange } from './listing/session-listing.js';
 import type { ResponderGuards } from './responder-guards.js';
 import { type RestoreBackend, RestoreSteps } from './restore/restore-steps.js';
-import type { PageMemory } from './scan/page-memory.js';
+import type { PageValues } from './scan/page-values.js';
 import { type Page, type ScanOptions, scanPages } from './scan/pages.js';
 import type { ScanRequest } from './scan/scan-order.js';
 import { scanVisible, withUserKeys } from './scan/visible-scan.js';
@@ -77,7 +77,7 @@ export interface Backend extends RestoreBackend {
   readonly backups: BackupSteps;
   readonly hotKeys: { top(count: number): HotKeyView };
   readonly slowLog: SlowLog;
-  readonly pages: PageMemory;
+  readonly pages: PageValues;
   readonly guards: ResponderGuards;
 }
 
@@ -243,7 +243,7 @@ export class ServiceSession {
       value: copyBytes(value),
       expiry: expiryMs || undefined,
       get: wantsVersion,
-      anyType: wantsVersion || undefined,
+      ...(wantsVersion && { anyType: true, contentsMax: 0 }),
     };
     const execution = { origin: this.origin, timeoutMs, wantsVersion };
     this.#backend.forwarding.write(copyBytes(key.key()), operation, execution).then(

@@ -1,4 +1,5 @@
 /** The body of an EVENT, which a node sends for a client's WATCH. See FORMAT.md for the fields. */
+
 import { EXPIRY_MS_MAX } from '../base/limits.js';
 import {
   decodeValue,
@@ -8,6 +9,7 @@ import {
   type Value,
   type ValueType,
 } from '../collections/collection.js';
+import { lacksContents } from '../collections/omitted.js';
 import { VERSION_TIME_MAX, type Version } from '../version/version.js';
 import { type Body, bytesField, integerField } from './body.js';
 
@@ -21,6 +23,8 @@ export interface WatchedState {
   readonly type: ValueType | undefined;
   /** Undefined if the key is absent, or the watch omits values. */
   readonly value: Value | undefined;
+  /** The value is omitted, because it does not fit in a frame. */
+  readonly isTooLarge?: true;
   /** 0 for none. */
   readonly expiryMs: number;
   /** An absent key may have time 0. */
@@ -31,6 +35,7 @@ export function stateBody(
   { key, value, expiryMs, version }: Omit<WatchedState, 'type'>,
   hasValues: boolean,
 ): Body {
+  const isTooLarge = hasValues && lacksContents(value);
   return {
     kind: 'state',
     key,
@@ -38,7 +43,8 @@ export function stateBody(
     node: version.node,
     type: value && typeOf(value),
     expiry: value === undefined || expiryMs === 0 ? undefined : expiryMs,
-    value: hasValues ? value && encodeValue(value) : undefined,
+    value: hasValues && !isTooLarge ? value && encodeValue(value) : undefined,
+    ...(isTooLarge && { isTooLarge }),
   };
 }
 
@@ -52,5 +58,12 @@ export function parseState(body: Body): WatchedState | undefined {
   const bytes = bytesField(body, 'value');
   const expiryMs = integerField(body, 'expiry', 0, EXPIRY_MS_MAX) ?? 0;
   const value = type && bytes && decodeValue(bytes, type !== 'string');
-  return { key, type, value, expiryMs, version: { time, node } };
+  return {
+    key,
+    type,
+    value,
+    expiryMs,
+    version: { time, node },
+    ...(body.isTooLarge === true && { isTooLarge: true }),
+  };
 }

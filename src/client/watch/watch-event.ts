@@ -16,16 +16,19 @@ export class WatchEvent {
   readonly value: Uint8Array | null | undefined;
   /** A hash, set, sorted set or list in its stored form. See {@link contents}. */
   declare readonly collection?: Collection;
+  /** Set in place of `collection` if that exceeds 16 MiB. Read it with ranges or scans. */
+  declare readonly isTooLarge?: true;
   /** Increases with each event of the key. Null for an absent key if the version of its delete is unknown. */
   readonly version: Version | null;
   /** Expiry time in ms since 1970; null if the value does not expire. */
   readonly expiresAtMs: number | null;
 
-  constructor({ key, type, value, version, expiryMs }: WatchedState) {
+  constructor({ key, type, value, isTooLarge, version, expiryMs }: WatchedState) {
     this.key = userKey(key);
     this.type = type ?? null;
     if (isCollection(value)) this.collection = value;
     else this.value = type === undefined ? null : value;
+    if (isTooLarge) this.isTooLarge = true;
     this.version = version.time === 0 ? null : version;
     this.expiresAtMs = expiryMs === 0 ? null : expiryMs;
   }

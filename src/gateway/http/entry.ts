@@ -2,7 +2,7 @@
 
 import { jsonBytes } from '../../base/text-bytes.js';
 import { decodeValue, type Value } from '../../collections/collection.js';
-import type { Entry } from '../../ops/keys.js';
+import type { AnyType, Entry } from '../../ops/keys.js';
 import type { ServiceSession } from '../../service/session.js';
 import type { Version } from '../../version/version.js';
 import { versionText } from '../../version/version-text.js';
@@ -20,8 +20,12 @@ export interface VersionedEntry {
 }
 
 /** Undefined if the key is absent. @throws KvError */
-export async function findEntry(store: ServiceSession, key: Uint8Array): Promise<VersionedEntry | undefined> {
-  const { result, version } = await store.execute(key, GET_ANY);
+export async function findEntry(
+  store: ServiceSession,
+  key: Uint8Array,
+  limit?: Pick<AnyType, 'contentsMax'>,
+): Promise<VersionedEntry | undefined> {
+  const { result, version } = await store.execute(key, { ...GET_ANY, ...limit });
   return result.entry === null
     ? undefined
     : { value: valueInEntry(result.entry), expiry: result.entry.expiry, version };

@@ -2,10 +2,12 @@
  * JSON text in short pieces. The JSON of a value can be six times its size, and a collection takes far more as an object, so large ones are
  * never converted at once. An empty piece is a point at which the conversion may pause.
  */
+
 import { textOf, toBase64 } from '../../base/text-bytes.js';
 import { spendOnScan } from '../../base/work-meter.js';
-import { isCollection, type Value } from '../../collections/collection.js';
+import { isCollection, typeOf, type Value } from '../../collections/collection.js';
 import { collectionJsonPieces, valueJson } from '../../collections/json.js';
+import { lacksContents } from '../../collections/omitted.js';
 
 export type JsonObject = Readonly<Record<string, unknown>>;
 
@@ -25,6 +27,7 @@ class LargeValue {
 
 /** Like `valueJson`, but only {@link objectPieces} can serialize an object with these fields. */
 export function valueFields(value: Value): JsonObject {
+  if (lacksContents(value)) return { type: typeOf(value), isTooLarge: true };
   return isLarge(value) ? { value: new LargeValue(value) } : valueJson(value);
 }
 

@@ -105,7 +105,7 @@ export class KeyWriter {
     const { clock } = this.#context.host;
     const deadlineMs = clock.monotonicMs() + this.#store.effectiveTimeoutMs;
     do {
-      const entry = await findEntry(this.#store, this.#key);
+      const entry = await findEntry(this.#store, this.#key, { contentsMax: 0 });
       if (!isSatisfied(precondition, entry?.version)) throw conditionFailed();
       const result = await attempt(entry === undefined ? 'absent' : pairOf(entry.version), entry);
       if (result !== undefined) return result;

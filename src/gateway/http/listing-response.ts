@@ -36,7 +36,13 @@ export interface ListingSource<R extends Row> {
 export function pageSchema(more: Readonly<Record<string, Schema>> = {}): Schema {
   return fields({
     entries: listOf(
-      fields({ ...bytesFields('key'), ...TYPED_VALUE, 'expiresAt?': { type: 'integer' }, ...more }),
+      fields({
+        ...bytesFields('key'),
+        ...TYPED_VALUE,
+        'isTooLarge?': { type: 'boolean' },
+        'expiresAt?': { type: 'integer' },
+        ...more,
+      }),
     ),
     'cursor?': TEXT,
     'end?': { type: 'boolean' },

@@ -1,6 +1,8 @@
 /** LIST: one page of a range, in key order. */
+
 import { definite } from '../../base/errors.js';
 import { encodeValue, VALUE_TYPES } from '../../collections/collection.js';
+import { lacksContents } from '../../collections/omitted.js';
 import type { ServiceSession } from '../../service/session.js';
 import type { Body } from '../../wire/body.js';
 import { LIST_BODY, type ListReply } from '../../wire/list-messages.js';
@@ -16,7 +18,7 @@ export async function list(store: ServiceSession, body: Body): Promise<ListReply
     entries: page.entries.map(({ key, expiryMs, value, type, version }) => [
       key,
       expiryMs,
-      returns === 'values' ? encodeValue(value) : null,
+      returns === 'values' && !lacksContents(value) ? encodeValue(value) : null,
       VALUE_TYPES.indexOf(type),
       version.time,
       version.node,

@@ -7,6 +7,7 @@ import { copyBytes } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
 import { KEY_BYTES_MAX, REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import { encodeValue } from '../../collections/collection.js';
+import { lacksContents } from '../../collections/omitted.js';
 import { REPLICAS_MAX } from '../../membership/config/cluster-config.js';
 import { type OperationName, unknownOperation } from '../../ops/table.js';
 import type { ClientClaims } from '../../service/client-claims.js';
@@ -192,18 +193,26 @@ async function scan({ store, frame }: NativeRequest): Promise<Body> {
     inAnyDatabase: body.allDatabases === true,
   };
   const page = await store.scan(request);
-  const entries = page.entries.map((entry) => scanItem(entry, values, body.anyType === true));
+  const entries = page.entries.map((entry) => scanItem(entry, values, body));
   const unreadable = page.unreadable.length === 0 ? {} : { unreadable: page.unreadable };
   return { cursor: page.cursor ?? null, entries, ...unreadable };
 }
 
-/** @throws KvError `WRONG_TYPE` if the client would take a collection for a string. */
+/** @throws KvError if the client would take a collection for a string, or cannot report one that is too large. */
 function scanItem(
   { key, expiryMs, type, value }: ScanPageEntry,
   hasValues: boolean,
-  anyType: boolean,
+  { anyType, takesTooLarge }: Body,
 ): unknown[] {
-  if (type !== 'string' && anyType) return [key, expiryMs, hasValues ? encodeValue(value) : null, type];
+  if (anyType === true && lacksContents(value)) {
+    if (takesTooLarge === true) return [key, expiryMs, null, type];
+    throw definite(
+      'TOO_LARGE',
+      `the scan found a ${type} that is too large for one reply; upgrade the client, or scan without values`,
+    );
+  }
+  if (type !== 'string' && anyType === true)
+    return [key, expiryMs, hasValues ? encodeValue(value) : null, type];
   if (!hasValues) return [key, expiryMs];
   if (type === 'string') return [key, expiryMs, value];
   throw definite('WRONG_TYPE', `the scan found a ${type}, whose value is not a string`);

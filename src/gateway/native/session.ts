@@ -52,6 +52,7 @@ import {
   WATCH,
 } from '../../wire/message-type.js';
 import { ConnectionMemory } from '../connection-memory.js';
+import { getAnyType } from './any-type-get.js';
 import { NATIVE_REQUESTS, type NativeHost } from './requests.js';
 import { NativeSubscriptions } from './subscriptions.js';
 import { NativeWatches } from './watches.js';
@@ -338,7 +339,10 @@ export class NativeSession implements FrameConsumer, Responder {
     const flags = frame.flags & (FLAG_NO_VALUE | FLAG_ANY_TYPE);
     const token = flags === 0 ? frame.id : frame.id + flags * TOKEN_FLAGS_UNIT;
     this.#inFlight++;
-    this.#store.get(this.#key, readQuorumField(frame), readTimeoutField(frame), this, token);
+    const r = readQuorumField(frame);
+    const timeoutMs = readTimeoutField(frame);
+    if (flags === FLAG_ANY_TYPE) getAnyType(this.#store, { key: this.#key, r, timeoutMs, token }, this);
+    else this.#store.get(this.#key, r, timeoutMs, this, token);
   }
 
   #onSet(frame: Frame): void {

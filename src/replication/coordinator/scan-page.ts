@@ -76,7 +76,7 @@ export interface ScanPageEntry {
   /** Milliseconds since 1970, 0 for none. */
   readonly expiryMs: number;
   readonly type: ValueType;
-  /** Empty unless the request has `values`. */
+  /** Empty unless the request has `values`. A paged collection is only its root, until a session loads it. */
   readonly value: Value;
 }
 

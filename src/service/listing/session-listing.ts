@@ -33,7 +33,9 @@ interface ListingSession extends Payer {
 
 interface Backend {
   readonly clusterReads: { list(request: RangeRequest): Promise<RangePage> };
-  readonly pages: { scan(payer: Payer, readPage: () => Promise<ListPage>): Promise<ListPage> };
+  readonly pages: {
+    scan(payer: Payer, readPage: () => Promise<ListPage>, database: number): Promise<ListPage>;
+  };
 }
 
 /** @throws KvError, also synchronously. */
@@ -48,7 +50,7 @@ export function listPage(session: ListingSession, backend: Backend, request: Lis
   const values = returns === 'values';
   const query = { ranges: remainderOf(range, request), isReverse, limit, values, takesUnreadable };
   const read = () => backend.clusterReads.list(query).then((page) => pageOf(page, returns, database));
-  return values ? backend.pages.scan(session, read) : read();
+  return values ? backend.pages.scan(session, read, database) : read();
 }
 
 /** Yields at least one page, and reads each only on demand. */

@@ -10,7 +10,7 @@ export type WatchTarget = { readonly key: Uint8Array } | { readonly prefix: Uint
 export interface StateEvent {
   readonly kind: 'state';
   readonly key: Uint8Array;
-  /** Undefined if the key is absent, deleted or expired. Without the option `values`, an empty value of the key's type. */
+  /** Undefined if the key is absent, deleted or expired. Without the option `values`, or if it is too large, an empty value of the key's type. */
   readonly value: Value | undefined;
   /** Milliseconds since 1970, or 0 for none. */
   readonly expiryMs: number;

@@ -5,10 +5,12 @@
  * A *round* reads the whole target again. One follows every gap in the subscriptions. A new watcher waits for a
  * round, or for a *catch-up*, which brings a prefix without a gap up to date from its notifications alone.
  */
+
 import { latin1Bytes } from '../../base/bytes.js';
 import { definite, type KvError } from '../../base/errors.js';
 import {
   copyValue,
+  isPaged,
   typeOf,
   type Value,
   type ValueType,
@@ -19,6 +21,7 @@ import type { Subscriptions, TargetListener } from '../../replication/watch/subs
 import type { Target } from '../../replication/watch/target-index.js';
 import type { Transactions } from '../../transactions/transactions.js';
 import { isAbove, NO_VERSION, type Version } from '../../version/version.js';
+import { flatten, sentBytesOf, type WholeValueParts } from '../whole-values.js';
 import type { Expiries } from './expiries.js';
 import { type KeyReader, KeyReads, type ReadState, type ReadTurns } from './key-reads.js';
 import { FAILING_MS_MAX, FEED_BYTES, type WatchLimits } from './limits.js';
@@ -28,7 +31,7 @@ import type { ValueCache } from './value-cache.js';
 import type { Watcher, WatchSource } from './watcher.js';
 
 /** What the feeds of a node share. */
-export interface FeedContext {
+export interface FeedContext extends WholeValueParts {
   readonly limits: WatchLimits;
   readonly transactions: Pick<Transactions, 'read'>;
   readonly subscriptions: Pick<Subscriptions, 'flush'>;
@@ -129,8 +132,12 @@ export class Feed implements TargetListener, KeyReader, WatchSource {
     return true;
   }
 
-  read(key: string): Promise<ReadState> {
-    return this.#context.transactions.read(latin1Bytes(key), (found) => this.#copyOf(found));
+  async read(key: string): Promise<ReadState> {
+    const stored = latin1Bytes(key);
+    const state = await this.#context.transactions.read(stored, (found) => this.#copyOf(found));
+    return isPaged(state.value)
+      ? { ...state, value: await flatten(this.#context, stored, state.value) }
+      : state;
   }
 
   #copyOf({ version, expiryMs, value }: FoundKey): ReadState {
@@ -139,7 +146,7 @@ export class Feed implements TargetListener, KeyReader, WatchSource {
       expiryMs,
       outline: value && outlineOf(value),
       value: value && this.#valueWatchers > 0 ? copyValue(value) : undefined,
-      valueBytes: value?.length ?? 0,
+      valueBytes: value === undefined ? 0 : sentBytesOf(value),
     };
   }
 

@@ -24,7 +24,7 @@ import { Watcher } from './watcher.js';
 
 export interface WatchesOptions
   extends Pick<ListerOptions, 'clock' | 'reads'>,
-    Pick<FeedContext, 'transactions'> {
+    Pick<FeedContext, 'transactions' | 'pages'> {
   readonly subscriptions: Pick<Subscriptions, 'add' | 'delete' | 'reportGap' | 'flush'>;
   readonly placement: () => Pick<Placement, 'epoch' | 'featureLevel'>;
   readonly work: WorkBudget;
@@ -44,14 +44,16 @@ export class Watches {
   #isClosed = false;
 
   constructor(options: WatchesOptions) {
-    const { clock, reads, transactions, subscriptions } = options;
+    const { clock, reads, transactions, subscriptions, pages, work } = options;
     const limits = { ...WATCH_LIMITS, ...options.limits };
     const nextTick = (): Promise<void> => new Promise((resolve) => this.#tickWaiters.push(resolve));
     this.#options = options;
     this.#clock = clock;
-    this.#pace = new EventPace(options.work);
+    this.#pace = new EventPace(work);
     this.#context = {
       limits,
+      pages,
+      work,
       transactions,
       subscriptions,
       nextTick,

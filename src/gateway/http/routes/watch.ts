@@ -5,14 +5,13 @@ import { definite } from '../../../base/errors.js';
 import { KEY_BYTES_MAX, requireKey } from '../../../base/limits.js';
 import { jsonBytes } from '../../../base/text-bytes.js';
 import { typeOf } from '../../../collections/collection.js';
-import { valueJson } from '../../../collections/json.js';
 import type { HttpResponse } from '../../../ports/http.js';
 import type { StateEvent, WatchEvent, WatchTarget } from '../../../service/watch/events.js';
 import { compareVersions, NO_VERSION } from '../../../version/version.js';
 import { parseVersionText, versionText } from '../../../version/version-text.js';
 import type { HttpContext } from '../context.js';
 import { eventHead, eventOf, eventResponse } from '../event-stream.js';
-import { isLarge } from '../json-pieces.js';
+import { isLarge, valueFields } from '../json-pieces.js';
 import { EVENTS_TYPE } from '../negotiation.js';
 import { DB, flag, type Parameter } from '../parameter.js';
 import type { Route } from '../route.js';
@@ -104,6 +103,7 @@ function stateEvent(
     const head = `${eventHead('state', id)}${JSON.stringify(before).slice(0, -1)},`;
     return { head, value, tail: `,${JSON.stringify(after).slice(1)}\n\n` };
   }
-  const fields = value === undefined ? { value: null } : values ? valueJson(value) : { type: typeOf(value) };
+  const fields =
+    value === undefined ? { value: null } : values ? valueFields(value) : { type: typeOf(value) };
   return eventOf('state', { ...before, ...fields, ...after }, id);
 }

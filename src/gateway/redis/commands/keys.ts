@@ -14,7 +14,7 @@ import type { Command, CommandContext } from '../execution/command-context.js';
 import { writeAll } from '../execution/key-writes.js';
 import { OK, type Reply } from '../replies.js';
 import { containerCommand, helpCommand } from './container.js';
-import { encodingOf } from './object-encoding.js';
+import { COMPACT_BYTES_MAX, encodingOf } from './object-encoding.js';
 import { eachPage } from './scan.js';
 
 const NO_SWAP =
@@ -68,7 +68,8 @@ export const KEY_COMMANDS: readonly Command[] = [
         syntax: 'key',
         flags: ['readonly'],
         summary: 'Returns the encoding that Redis would use, such as embstr or listpack. Quoral has its own.',
-        begin: (context) => context.execute({ op: 'get', anyType: true }, replyEncoding),
+        begin: (context) =>
+          context.execute({ op: 'get', anyType: true, contentsMax: COMPACT_BYTES_MAX }, replyEncoding),
       },
       helpCommand('object', '6.2.0', [
         ['ENCODING <key>', 'Return the encoding that Redis would use, such as embstr or listpack.'],

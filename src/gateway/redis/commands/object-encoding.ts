@@ -1,6 +1,8 @@
 /** The name that OBJECT ENCODING of Redis 7.0 gives a new value with these contents, under its default configuration. */
+
 import { isCollection, type Value } from '../../../collections/collection.js';
 import { HashEditor, SetEditor, SortedSetEditor } from '../../../collections/editors.js';
+import { lacksContents } from '../../../collections/omitted.js';
 import { parseInt64 } from '../../../ops/fields.js';
 import { parseInteger } from '../arguments.js';
 
@@ -8,6 +10,8 @@ const EMBEDDED_BYTES_MAX = 44;
 const LISTPACK_ELEMENT_BYTES_MAX = 64;
 /** The most elements that a compact encoding holds. */
 const COMPACT_MAX = { hash: 512, set: 512, zset: 128 };
+/** No larger collection has a compact encoding, so its type is enough. */
+export const COMPACT_BYTES_MAX = 128 * 1024;
 
 export function encodingOf(value: Value): string {
   if (!isCollection(value)) {
@@ -15,7 +19,7 @@ export function encodingOf(value: Value): string {
     return parseInteger(value, 0, value.length) === undefined ? 'embstr' : 'int';
   }
   if (value.type === 'list') return 'quicklist';
-  const isSmall = value.size <= COMPACT_MAX[value.type];
+  const isSmall = !lacksContents(value) && value.size <= COMPACT_MAX[value.type];
   switch (value.type) {
     case 'hash':
       return isSmall && areShort(new HashEditor(value).pairs().flat()) ? 'listpack' : 'hashtable';

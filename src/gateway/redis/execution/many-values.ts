@@ -128,7 +128,7 @@ export class ManyValues implements Responder {
   async #readOnlyKey(resultOf: Execute): Promise<void> {
     const key = this.#args.view(1);
     if (this.#wantsValues) {
-      const { entry } = await resultOf(key, { op: 'get', anyType: true });
+      const { entry } = await resultOf(key, { op: 'get', anyType: true, contentsMax: 0 });
       this.#hold([entry?.isCollection === true ? undefined : entry?.value]);
     } else this.#hold([(await resultOf(key, { op: 'describe' })).exists ? EMPTY : undefined]);
   }

@@ -1,0 +1,49 @@
+/** A GET of a value of any type. Most records go to the client as they are, but that of a paged collection has only its root. */
+import { copyBytes, wholeOf } from '../../base/bytes.js';
+import { requireKvError } from '../../base/errors.js';
+import type { Entry } from '../../ops/keys.js';
+import type { KeyRef } from '../../ring/key-ref.js';
+import type { Responder, ServiceSession } from '../../service/session.js';
+import { encodeRecord, flagAsCollection, holdsRoot } from '../../version/record.js';
+import type { Version } from '../../version/version.js';
+
+const NO_RECORD = new Uint8Array(0);
+
+/** Like `store.get`, but the responder never receives a root. */
+export function getAnyType(
+  store: ServiceSession,
+  { key, r, timeoutMs, token }: { key: KeyRef; r: number; timeoutMs: number; token: number },
+  responder: Responder,
+): void {
+  const copy = copyBytes(key.key());
+  const readWhole = () =>
+    store.execute(copy, { op: 'get', anyType: true }, { r, timeoutMs }).then(
+      ({ result, version }) => {
+        const record = result.entry === null ? NO_RECORD : flatRecord(result.entry, version);
+        responder.onRead(token, record, 0, record.length);
+      },
+      (error: unknown) => {
+        const { code, message, definite } = requireKvError(error);
+        responder.onError(token, code, message, definite);
+      },
+    );
+  const first: Responder = {
+    origin: responder.origin,
+    onRead(_token, bytes, start, length) {
+      if (length > 0 && holdsRoot(bytes, start))
+        Promise.resolve().then(readWhole).catch(store.faults.onFault);
+      else responder.onRead(token, bytes, start, length);
+    },
+    onWritten() {},
+    onError: (...error) => responder.onError(...error),
+    onElapsed: (...elapsed) => responder.onElapsed?.(...elapsed),
+  };
+  store.get(key, r, timeoutMs, first, token);
+}
+
+/** Clients receive no CRC, so the record needs no valid one. */
+function flatRecord({ value, expiry, isCollection }: Entry, version: Version): Uint8Array {
+  const record = encodeRecord({ ...version, tombstone: false, expiryMs: expiry, value }, 0);
+  if (isCollection) flagAsCollection(wholeOf(record));
+  return record;
+}

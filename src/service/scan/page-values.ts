@@ -1,0 +1,54 @@
+/**
+ * Reads the pages of scans and listings with values: reserves their memory, and loads their paged collections. A page's size is known
+ * only once it has been read, so recent pages predict it.
+ */
+
+import { storedKey } from '../../base/databases.js';
+import { allOf } from '../../base/key-window.js';
+import { isPaged } from '../../collections/collection.js';
+import type { ScanPage, ScanPageEntry } from '../../replication/coordinator/scan-page.js';
+import { PagesGone } from '../../replication/pages/page-scope.js';
+import type { Payer } from '../../scheduling/memory/account.js';
+import { ResultMemory } from '../../scheduling/memory/result-memory.js';
+import { flatten, sentBytesOf, type WholeValueParts } from '../whole-values.js';
+
+/** A page is read again if one of its collections was replaced and freed meanwhile. */
+const READS_MAX = 3;
+
+export class PageValues {
+  readonly #parts: WholeValueParts;
+  /** It rises at once, and halves with each smaller page. */
+  #expectedBytes = Number.POSITIVE_INFINITY;
+
+  constructor(parts: WholeValueParts) {
+    this.#parts = parts;
+  }
+
+  /** @param database that of the page's keys; 0 if they are stored keys. */
+  scan<Page extends ScanPage>(payer: Payer, readPage: () => Promise<Page>, database = 0): Promise<Page> {
+    const { loadWindowBytes } = payer.account.arbiter.ledger;
+    const expected = Math.min(loadWindowBytes, Math.max(loadWindowBytes >> 4, this.#expectedBytes));
+    return new ResultMemory(payer).run(async (memory) => {
+      memory.cover(expected);
+      for (let reads = 1; ; reads++) {
+        const page = await readPage();
+        const bytes = page.entries.reduce((sum, { key, value }) => sum + key.length + sentBytesOf(value), 0);
+        this.#expectedBytes = Math.max(bytes, expected >> 1);
+        memory.cover(bytes);
+        if (!page.entries.some(({ value }) => isPaged(value))) return page;
+        try {
+          return { ...page, entries: await allOf(page.entries, (entry) => this.#whole(entry, database)) };
+        } catch (error) {
+          if (!(error instanceof PagesGone) || reads === READS_MAX) throw error;
+        }
+      }
+    });
+  }
+
+  async #whole(entry: ScanPageEntry, database: number): Promise<ScanPageEntry> {
+    const { key, value } = entry;
+    return isPaged(value)
+      ? { ...entry, value: await flatten(this.#parts, storedKey(database, key), value) }
+      : entry;
+  }
+}
