@@ -96,12 +96,19 @@ export class Inner extends Node<Child> {
   }
 
   /** Those of a node without drafts. */
-  refs(): PageRef[] {
-    return this.slots.map((_, i) => ({
-      name: this.pageAt(i) as PageName,
-      length: this.lengthAt(i),
-      height: this.height - 1,
-    }));
+  refs(from = 0, to = this.size): PageRef[] {
+    const refs: PageRef[] = [];
+    for (let i = from; i < to; i++)
+      refs.push({ name: this.pageAt(i) as PageName, length: this.lengthAt(i), height: this.height - 1 });
+    return refs;
+  }
+
+  /** Whether two items of decoded nodes refer to the same page. */
+  sharesChild(index: number, other: Inner, otherIndex: number): boolean {
+    const at = stringEnd(this.data, this.slots[index] as number);
+    const otherAt = stringEnd(other.data, other.slots[otherIndex] as number);
+    for (let i = 0; i < PAGE_NAME_BYTES; i++) if (this.data[at + i] !== other.data[otherAt + i]) return false;
+    return true;
   }
 
   /** A copy that can be encoded, because `store` has named its drafts. */

@@ -18,6 +18,25 @@ export function childRefs(page: Uint8Array): PageRef[] {
   return page[0] === 0 ? [] : Inner.decode(page).refs();
 }
 
+/**
+ * The children of two pages, without those that both have at their start or end. That leaves one each after most writes,
+ * and saves building the other names. @throws KvError if a page is malformed.
+ */
+export function differingRefs(
+  page: Uint8Array | undefined,
+  other: Uint8Array | undefined,
+): [PageRef[], PageRef[]] {
+  const [a, b] = [page, other].map((bytes) =>
+    bytes === undefined || bytes[0] === 0 ? undefined : Inner.decode(bytes),
+  );
+  if (a === undefined || b === undefined) return [a?.refs() ?? [], b?.refs() ?? []];
+  const size = Math.min(a.size, b.size);
+  let [head, tail] = [0, 0];
+  while (head < size && a.sharesChild(head, b, head)) head++;
+  while (head + tail < size && a.sharesChild(a.size - 1 - tail, b, b.size - 1 - tail)) tail++;
+  return [a.refs(head, a.size - tail), b.refs(head, b.size - tail)];
+}
+
 /** The total size of the pages below a root. @throws KvError if it is malformed. */
 export function treeBytes(root: Uint8Array): number {
   return topPages(root).reduce((sum, page) => sum + (page[0] === 0 ? 0 : Inner.decode(page).bytesBelow), 0);

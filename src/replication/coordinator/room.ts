@@ -2,8 +2,10 @@
  * Decides from the shortages that replicas advertise whether a write can reach its quorum. The coordinator refuses it
  * before sending anything, which makes NO_SPACE definite. `replica/growth-gate.ts` is the replicas' side.
  */
+
 import { definite, type KvError } from '../../base/errors.js';
 import { isSystemKey } from '../../base/system-keys.js';
+import { isPaged } from '../../collections/collection.js';
 import { majority, quorumOf } from '../../membership/config/cluster-config.js';
 import type { KeyState } from '../../ops/key-view.js';
 import type { KeyRef } from '../../ring/key-ref.js';
@@ -11,7 +13,7 @@ import { slotOf } from '../../ring/slot.js';
 import { noSpaceMessage } from '../../storage/space.js';
 import type { Placement, ReplicaPeer } from '../peer.js';
 
-/** What a write adds: a key, which takes memory and disk, or only bytes on disk. */
+/** What a write adds: a key or pages, which take memory and disk, or only bytes on disk. */
 export type Growth = 'key' | 'bytes';
 
 export function hasShortage(owners: readonly ReplicaPeer[]): boolean {
@@ -26,7 +28,8 @@ export function hasShortage(owners: readonly ReplicaPeer[]): boolean {
 export function growthOf(before: KeyState, after: KeyState): Growth | undefined {
   if (after.value === undefined || before.isProvisional === true) return undefined;
   if (before.value === undefined) return 'key';
-  return after.value.length > before.value.length ? 'bytes' : undefined;
+  if (after.value.length <= before.value.length) return undefined;
+  return isPaged(after.value) ? 'key' : 'bytes';
 }
 
 /** The error for a write that fewer than `needed` live replicas have room for. The cluster's own records always pass. */

@@ -14,7 +14,7 @@ import { slotOf } from '../../ring/slot.js';
 import type { TaskName } from '../../scheduling/scheduler.js';
 import { keepsSlot, type Placement, type ReplicaPeer } from '../peer.js';
 import type { Parts } from '../replica/local-parts.js';
-import { CHECKED_PAGES_MAX, type TreeCopies } from '../replica/page-gate.js';
+import type { TreeCopies } from '../replica/page-gate.js';
 import { hasAddedPages } from '../replica/tree-difference.js';
 import type { PageFetcher } from './fetcher.js';
 import { KeyCopies } from './key-copies.js';
@@ -26,6 +26,8 @@ const KEYS_MAX = 4096;
 const JOBS_MAX = 512;
 const KEY_JOBS_MAX = 16;
 const REFUSED_JOBS_MAX = 64;
+/** During a catch-up the held tree is probably far behind, so the comparison with it ends early. */
+const LAGGING_PAGES_MAX = 256;
 /** What a key may store on an exhausted node: the pages of one write, such as the release of an intent. */
 const OVERDRAFT_BYTES = FRAME_BYTES_MAX;
 
@@ -83,17 +85,20 @@ export class TreeCompletion implements TreeCopies {
     return keepsSlot(this.#options.placement(), slotOf(hashHi));
   }
 
-  vouchesFor(key: KeyRef, root: Uint8Array): boolean {
+  admits(key: KeyRef, root: Uint8Array, extendsHeld: (pagesMax?: number) => boolean): boolean {
     const copies = this.#keys.size === 0 ? undefined : this.#keys.get(key.id());
-    if (copies === undefined) return false;
-    const { copied } = copies;
+    if (copies === undefined) return extendsHeld();
+    const { copied, successor } = copies;
     if (copies.isComplete(root)) {
-      // A newer copy stays, for the next write.
-      if (copied !== undefined && !equalBytes(copied, root)) return true;
-    } else if (copied === undefined || !this.#extends(key, root, copied)) return false;
-    // The record protects the tree from now on.
-    copies.expire(Infinity);
-    return true;
+      // Another copy may be newer, and stays for the next write.
+      if (copied === undefined || equalBytes(copied, root)) copies.onStored();
+      return true;
+    }
+    const isComplete =
+      extendsHeld(successor === undefined ? undefined : LAGGING_PAGES_MAX) ||
+      (copied !== undefined && this.#extends(key, root, copied));
+    if (isComplete) copies.onStored();
+    return isComplete;
   }
 
   onRefused(key: KeyRef, given: Uint8Array, from: ReplicaPeer | undefined, isWanted: () => boolean): void {
@@ -101,9 +106,9 @@ export class TreeCompletion implements TreeCopies {
     if (copies === undefined) return;
     const root = copyBytes(given);
     const { successor } = copies;
-    if (successor === undefined && this.#refusedJobs < REFUSED_JOBS_MAX)
-      void this.#catchUp(copies, { root, from, isWanted });
-    else if (successor !== undefined && this.#extends(key, root, successor.root)) {
+    if (successor === undefined) {
+      if (this.#refusedJobs < REFUSED_JOBS_MAX) void this.#catchUp(copies, { root, from, isWanted });
+    } else if (this.#extends(key, root, successor.root)) {
       copies.successor = copies.pin(root);
       successor.release();
     } else copies.keep('refused', root);
@@ -140,7 +145,7 @@ export class TreeCompletion implements TreeCopies {
   }
 
   #extends(key: KeyRef, root: Uint8Array, base: Uint8Array): boolean {
-    return hasAddedPages(this.#options.pages, key, { root, base, pagesMax: CHECKED_PAGES_MAX });
+    return hasAddedPages(this.#options.pages, key, { root, base });
   }
 
   async #catchUp(copies: KeyCopies, job: Job): Promise<void> {

@@ -27,7 +27,7 @@ export class KeyCopies {
   /** Set while a refused tree is copied: the newest tree that will be complete when that one is. */
   successor: PinnedTree | undefined;
   /** The bytes that the `partial` copy has stored. */
-  partialBytes = 0;
+  #partialBytes = 0;
   /** The bytes that copies have stored although the node's space is exhausted. */
   overdrawnBytes = 0;
   /** When to renew the pins on the peers (monotonic). */
@@ -91,14 +91,21 @@ export class KeyCopies {
       if (untilMs > nowMs) continue;
       this.#kept.delete(kind);
       tree.release();
-      if (kind === 'partial') this.partialBytes = 0;
+      if (kind === 'partial') this.#partialBytes = 0;
     }
+  }
+
+  /** A stored record protects its tree from now on, and is the base of later copies. */
+  onStored(): void {
+    this.#kept.get('copied')?.tree.release();
+    this.expire(Infinity);
   }
 
   /** Notes a failed copy that has stored this many bytes. Earlier progress is kept for longer unless this was more. */
   onFailed(root: Uint8Array, bytes: number): void {
-    const earlier = this.partialBytes > bytes ? this.#kept.get('partial')?.tree.root : undefined;
-    this.partialBytes = Math.max(this.partialBytes, bytes);
+    const earlier = this.#partialBytes > bytes ? this.#kept.get('partial')?.tree.root : undefined;
+    this.#partialBytes = Math.max(this.#partialBytes, bytes);
+    if (this.#partialBytes === 0) return;
     this.keep('partial', earlier ?? root);
     if (earlier !== undefined && bytes > 0) this.keep('retried', root);
   }

@@ -15,7 +15,7 @@ const LANES = 16;
 /** Well within the timeout of the sender's RPC. */
 const SENDER_WAIT_MS = 4000;
 
-export interface PagedRecordsOptions extends Parts<'clock' | 'replica'> {
+export interface PagedRecordsOptions extends Parts<'clock' | 'replica' | 'committer'> {
   readonly completion: TreeCompletion;
   readonly placement: () => Placement;
   readonly peer: (name: string) => ReplicaPeer | undefined;
@@ -47,17 +47,18 @@ export class PagedRecords {
 
   /** Every record gets an outcome. */
   async apply(records: readonly PagedRecord[], outcomes: Outcomes, delivery: Delivery): Promise<void> {
-    const { clock, replica, placement } = this.#options;
-    const before = placement();
+    const { clock, replica, committer, placement } = this.#options;
+    const [before, { failures }] = [placement(), committer];
+    // A cutover or a loss lowers the GC watermark, so a record from before it could resurrect a deleted key.
+    const isCurrent = (slot: number): boolean =>
+      placement().since(slot) === before.since(slot) && committer.failures === failures;
     const waiting = new Set(records);
     const all = inLanes(LANES, records, async (each) => {
       if (!waiting.has(each)) return;
       const { key, index } = each;
       const record = new RecordRef().setWhole(each.record);
       const release = await this.#complete(key, record, delivery);
-      // A record from before a cutover may predate a delete whose tombstone this node will never see.
-      const slot = slotOf(key.hashHi);
-      if (placement().since(slot) === before.since(slot) && waiting.delete(each))
+      if (isCurrent(slotOf(key.hashHi)) && waiting.delete(each))
         replica.apply(key, record, true, outcomes, index, delivery.task !== 'hints');
       release?.();
     });

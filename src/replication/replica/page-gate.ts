@@ -18,15 +18,12 @@ import type { ReplicaOptions } from './replica-options.js';
 import { StagedPages } from './staged-pages.js';
 import { hasAddedPages } from './tree-difference.js';
 
-/** Enough for the pages of any one batch. A larger difference is checked in the background. */
-export const CHECKED_PAGES_MAX = 4096;
-
 /** The component that copies missing pages (`pages/completion.ts`). The arguments are valid only during a call. */
 export interface TreeCopies {
   /** Whether the node owns the key's slot, has just owned it or is about to. */
   keeps(key: KeyRef): boolean;
-  /** Whether the tree is complete, given a finished copy. */
-  vouchesFor(key: KeyRef, root: Uint8Array): boolean;
+  /** Whether the tree is complete, given a finished copy or the held tree. If so, its record is stored next. */
+  admits(key: KeyRef, root: Uint8Array, extendsHeld: (pagesMax?: number) => boolean): boolean;
   /** @param isWanted whether the replica would still store the record. */
   onRefused(key: KeyRef, root: Uint8Array, from: ReplicaPeer | undefined, isWanted: () => boolean): void;
 }
@@ -64,7 +61,10 @@ export class PageGate {
   admits(key: KeyRef, record: RecordRef, source: RecordSource, from?: ReplicaPeer): boolean {
     const root = recordRoot(record.bytes, record.start, record.length)!;
     if (!this.#staged.isEmpty) this.#put(key, this.#staged.take(key.id()));
-    if (this.copies?.vouchesFor(key, root) === true || this.#extendsHeld(key, root)) {
+    const { pages, incomplete } = this.#parts;
+    const extendsHeld = (pagesMax?: number): boolean =>
+      !incomplete.has(key) && hasAddedPages(pages, key, { root, base: this.heldRoot(key), pagesMax });
+    if (this.copies?.admits(key, root, extendsHeld) ?? extendsHeld()) {
       this.#records.completeRecord = record;
       return true;
     }
@@ -92,12 +92,6 @@ export class PageGate {
     return state === MISSING || state === CORRUPT
       ? undefined
       : recordRoot(store.bytes, store.start, store.length);
-  }
-
-  #extendsHeld(key: KeyRef, root: Uint8Array): boolean {
-    const { pages, incomplete } = this.#parts;
-    if (incomplete.has(key)) return false;
-    return hasAddedPages(pages, key, { root, base: this.heldRoot(key), pagesMax: CHECKED_PAGES_MAX });
   }
 
   #put(key: KeyRef, pages: readonly NamedPage[]): boolean {

@@ -2,9 +2,11 @@
  * Finds the pages that a tree does not share with its *bases*, level by level from the top. A page never changes, so
  * the same name means the same subtree.
  */
+
 import { requireKvError } from '../../base/errors.js';
 import type { PageRef } from '../../collections/tree/page-source.js';
-import { childRefs, rootRefs } from '../../collections/tree/refs.js';
+import { differingRefs, rootRefs } from '../../collections/tree/refs.js';
+import { topPages } from '../../collections/tree/root.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import type { PageStore } from '../../storage/pages/page-store.js';
 
@@ -39,51 +41,48 @@ export function differenceAt(
   tree: Frontier,
   bases: Frontier,
 ): { readonly added: readonly PageRef[]; readonly dropped: readonly PageRef[] } {
-  const [ours, theirs] = [tree.at(height), bases.at(height)];
-  let [start, ourEnd, theirEnd] = [0, ours.length, theirs.length];
-  // Most writes change one run of a level, so few names need hashing.
-  while (start < ourEnd && start < theirEnd && ours[start]!.name === theirs[start]!.name) start++;
-  for (
-    ;
-    start < ourEnd && start < theirEnd && ours[ourEnd - 1]!.name === theirs[theirEnd - 1]!.name;
-    theirEnd--
-  )
-    ourEnd--;
-  const dropped = new Map(theirs.slice(start, theirEnd).map((ref) => [ref.name, ref]));
-  const added = ours.slice(start, ourEnd).filter(({ name }) => !dropped.delete(name));
+  const dropped = new Map(bases.at(height).map((ref) => [ref.name, ref]));
+  const added = tree.at(height).filter(({ name }) => !dropped.delete(name));
   return { added, dropped: [...dropped.values()] };
 }
 
 /** Reading a base only saves lookups, so it stops at this many pages of a level beyond those that the tree adds. */
 export const SPARE_BASE_PAGES = 64;
 
-export interface Extension {
+/** Enough for the pages of any one batch. A larger difference is checked in the background. */
+const ADDED_PAGES_MAX = 4096;
+
+interface Extension {
   readonly root: Uint8Array;
   readonly base: Uint8Array | undefined;
-  /** The most added pages to look up. */
-  readonly pagesMax: number;
+  readonly pagesMax?: number | undefined;
 }
 
 /** Whether every page that a tree adds to its base is stored. Also false if that cannot be shown without waiting. */
 export function hasAddedPages(
   pages: Pick<PageStore, 'has' | 'get'>,
   key: KeyRef,
-  { root, base, pagesMax }: Extension,
+  { root, base, pagesMax = ADDED_PAGES_MAX }: Extension,
 ): boolean {
-  const expand = (frontier: Frontier, ref: PageRef): boolean => {
-    const page = pages.get(key, ref);
-    if (page !== undefined) frontier.add(childRefs(page));
-    return page !== undefined;
+  const [tree, bases] = [new Frontier([]), new Frontier([])];
+  const read = (refs: readonly PageRef[]) => refs.map((ref) => pages.get(key, ref));
+  const expand = (ours: (Uint8Array | undefined)[], theirs: (Uint8Array | undefined)[]): void => {
+    for (let i = 0; i < ours.length || i < theirs.length; i++) {
+      const [added, dropped] = differingRefs(ours[i], theirs[i]);
+      tree.add(added);
+      bases.add(dropped);
+    }
   };
   try {
-    const [tree, bases] = [new Frontier([root]), new Frontier(base === undefined ? [] : [base])];
+    expand(topPages(root), base === undefined ? [] : topPages(base));
     for (let left = pagesMax, height = Math.max(tree.height, bases.height); height >= 0; height--) {
       const { added, dropped } = differenceAt(height, tree, bases);
       left -= added.length;
       if (left < 0 || !added.every(({ name }) => pages.has(key, name))) return false;
       if (height === 0) break;
-      if (!added.every((ref) => expand(tree, ref))) return false;
-      for (const ref of dropped.slice(0, added.length + SPARE_BASE_PAGES)) expand(bases, ref);
+      const parents = read(added);
+      if (parents.includes(undefined)) return false;
+      expand(parents, read(dropped.slice(0, added.length + SPARE_BASE_PAGES)));
     }
     return true;
   } catch (error) {
