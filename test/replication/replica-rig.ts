@@ -64,6 +64,8 @@ export interface ReplicaRig {
   readonly disk: VirtualDisk;
   readonly engine: StorageEngine;
   readonly cache: RecordCache;
+  readonly pages: PageStore;
+  readonly incomplete: IncompleteKeys;
   readonly store: RecordStore;
   readonly committer: GroupCommitter;
   readonly replica: Replica;
@@ -115,6 +117,7 @@ export async function replicaRig(
   const corruptKeys: string[] = [];
   const onCorrupt = (key: KeyRef): void => void corruptKeys.push(new TextDecoder().decode(key.key()));
   const abandonedKeys: string[] = [];
+  const incomplete = new IncompleteKeys();
   const unsynced = new NonVotingSlots();
   const incoming = new NonVotingSlots();
   const gcWatermarks = new SlotWatermarks(committer);
@@ -123,7 +126,7 @@ export async function replicaRig(
   const promises = new KeyPromises(clock, committer);
   const replica: Replica = new Replica({
     space: new Space('a', { monotonicMs: () => 0 }, log),
-    incomplete: new IncompleteKeys(),
+    incomplete,
     hasMajorityWithRoom: () => true,
     hasQuorumWithRoom: () => true,
     clock,
@@ -149,6 +152,8 @@ export async function replicaRig(
     disk,
     engine,
     cache,
+    pages,
+    incomplete,
     store,
     committer,
     replica,

@@ -1,3 +1,4 @@
+import { pageName } from '../../src/collections/tree/refs.js';
 import { CALL_FATE, CALL_NOTE } from '../../src/legacy-retries/rpcs.js';
 import {
   CONFIG_ACCEPT,
@@ -35,6 +36,7 @@ import {
 import { HINT, HINTS_OFFER } from '../../src/replication/hints/rpcs.js';
 import { REPLICA_LIST } from '../../src/replication/listing/rpc.js';
 import { RunWriter } from '../../src/replication/listing/run.js';
+import { PAGES_FETCH, PAGES_PIN } from '../../src/replication/pages/rpcs.js';
 import { REMEMBER } from '../../src/replication/recovery/log-history.js';
 import { BARRIER } from '../../src/replication/recovery/recovery-reports.js';
 import { REPLICA_SCAN } from '../../src/replication/replica/scan-rpc.js';
@@ -70,6 +72,7 @@ import {
 import { writeError } from '../../src/wire/error-message.js';
 import * as type from '../../src/wire/message-type.js';
 import type { Outbox } from '../../src/wire/outbox.js';
+import { writeReplicaPages } from '../../src/wire/page-messages.js';
 import { type Prover, transcriptBytes } from '../../src/wire/peer-login-messages.js';
 import { writeMessage } from '../../src/wire/pubsub-messages.js';
 import {
@@ -428,6 +431,12 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
     ),
   'REPLICA_PROMISE (given up)': (outbox) =>
     writePromiseRelease(outbox, PREFIX, KEY, KEY.length, ATOMIC_BALLOT),
+  REPLICA_PAGES: (outbox) => {
+    const bytes = Buffer.of(0, 1, 0x61);
+    writeReplicaPages(outbox, { key: () => KEY }, [{ name: pageName(0, 9, bytes, HASH_LO), bytes }]);
+  },
+  PAGES_FETCH: map(PAGES_FETCH.type, { key: Buffer.from('k'), refs: [[Buffer.alloc(12), 3, 0]] }),
+  PAGES_PIN: map(PAGES_PIN.type, { key: Buffer.from('k'), root: Buffer.of(1) }),
   REPLICA_COMPARE: (outbox) => {
     const named = new VersionList();
     named.count = 1;
