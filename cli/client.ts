@@ -9,6 +9,7 @@ import type {
   CountOptions,
   Entry,
   ImaginedJoin,
+  KvClient,
   ListOptions,
   Member,
   ReadOptions,
@@ -114,6 +115,7 @@ export interface CliClient {
   planChange(change: ClusterChange | ImaginedJoin, options?: RequestOptions): Promise<ChangePlan>;
   /** Sends one step of a restore to a replica of `near`, or to any node. */
   restoreStep(body: Body, options: { near?: Uint8Array | undefined; signal?: AbortSignal }): Promise<Body>;
+  readonly writeParts: KvClient['writeParts'];
   storeLimits(): Promise<StoreLimits>;
   /** Makes one attempt to begin a backup. */
   beginBackup(): Promise<RunningBackup>;

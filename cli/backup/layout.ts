@@ -1,12 +1,14 @@
 /** The fixed-size parts of a backup file, its limits, and what its header and trailer hold. See `FORMAT.md`. */
 import { isSystemKey } from '../../src/base/system-keys.js';
-import { type BackupRecord, isPlainRecord } from '../../src/wire/backup-records.js';
+import type { BackupRecord } from '../../src/wire/backup-records.js';
 
 export const MAGIC = Buffer.from('\x89QUORAL-BAK\r\n\n', 'latin1');
 /** Holds only strings of database 0. Every release reads it. */
 export const STRINGS_VERSION = 1;
 /** May also hold collections and keys of other databases. */
 export const ANY_TYPE_VERSION = 2;
+/** May also hold the parts of large collections. */
+export const PARTS_VERSION = 3;
 
 export const CIPHER_NONE = 0;
 export const CIPHER_AES_256_GCM = 1;
@@ -52,7 +54,7 @@ export interface BackupHeader extends BackupOrigin {
 export interface BackupTotals {
   /** All records, including those of system keys. */
   records: number;
-  /** The records that are not of system keys. */
+  /** The records that are not of system keys. The parts of a collection count once. */
   keys: number;
   /** The size of the packed records, before compression. */
   recordBytes: number;
@@ -64,13 +66,8 @@ export interface RecordBlock {
   readonly records: readonly BackupRecord[];
 }
 
-/** Whether a file of this format version may hold the block. */
-export function fitsVersion({ records }: RecordBlock, formatVersion: number): boolean {
-  return formatVersion !== STRINGS_VERSION || records.every(isPlainRecord);
-}
-
 export function addToTotals(totals: BackupTotals, { packed, records }: RecordBlock): void {
   totals.records += records.length;
   totals.recordBytes += packed.length;
-  for (const { key } of records) if (!isSystemKey(key)) totals.keys += 1;
+  for (const { key, part } of records) if (!isSystemKey(key) && part?.isFirst !== false) totals.keys += 1;
 }

@@ -2,17 +2,18 @@
  * Reads and checks a backup file (`FORMAT.md`) as a stream, holding one block at a time. Every problem with the file is
  * a `UsageError` that names the file and the cause.
  */
+
 import { crc32 } from '../../src/base/crc32.js';
 import { formatCount } from '../../src/base/quantity.js';
 import { unpackRecords } from '../../src/wire/backup-records.js';
 import { fileError } from '../system-error.js';
 import { openSource, type Source } from '../transfer/files.js';
 import { UsageError } from '../usage-error.js';
+import { BlockRules } from './block-rules.js';
 import { ByteReader } from './byte-reader.js';
 import { decompress } from './compression.js';
 import { BlockCipher, deriveKey } from './encryption.js';
 import {
-  ANY_TYPE_VERSION,
   addToTotals,
   type BackupHeader,
   type BackupTotals,
@@ -20,11 +21,11 @@ import {
   CHECKSUM_BYTES,
   CIPHER_AES_256_GCM,
   CIPHER_NONE,
-  fitsVersion,
   HEADER_BLOCK,
   ID_BYTES,
   MAGIC,
   PARAMETER_BYTES,
+  PARTS_VERSION,
   PAYLOAD_BYTES_MAX,
   RECORDS_BLOCK,
   type RecordBlock,
@@ -130,12 +131,13 @@ class BackupReader implements OpenBackup {
   }
 
   async *blocks(): AsyncGenerator<RecordBlock> {
+    const rules = new BlockRules(this.header.formatVersion);
     for (;;) {
       const { type, content } = await this.#readBlock();
-      if (type === TRAILER_BLOCK) return await this.#checkEnd(content);
+      if (type === TRAILER_BLOCK && rules.mayEnd) return await this.#checkEnd(content);
       if (type !== RECORDS_BLOCK) throw this.#damaged('is of an unexpected type');
       const block = this.#parsed(() => ({ packed: content, records: unpackRecords(content) }));
-      if (!fitsVersion(block, this.header.formatVersion)) throw this.#damaged('is malformed');
+      if (rules.add(block) !== undefined) throw this.#damaged('is malformed');
       addToTotals(this.totals, block);
       yield block;
     }
@@ -152,9 +154,9 @@ class BackupReader implements OpenBackup {
       throw this.#refused(describeOtherFile(Buffer.concat([start, await this.#read(EXAMINED_BYTES)])));
     await this.#readChecksumOf(start);
     const version = start.readUInt16BE(VERSION_AT);
-    if (version === STRINGS_VERSION || version === ANY_TYPE_VERSION) return version;
+    if (version >= STRINGS_VERSION && version <= PARTS_VERSION) return version;
     throw this.#refused(
-      `has format version ${version}, but this kvcli reads up to version ${ANY_TYPE_VERSION}; use a newer kvcli`,
+      `has format version ${version}, but this kvcli reads up to version ${PARTS_VERSION}; use a newer kvcli`,
     );
   }
 

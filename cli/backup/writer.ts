@@ -1,7 +1,9 @@
 /** Writes a backup file (`FORMAT.md`) as a stream, holding one block at a time. */
+
 import { crc32 } from '../../src/base/crc32.js';
 import { systemCrypto } from '../../src/os/system-crypto.js';
 import { unpackRecords } from '../../src/wire/backup-records.js';
+import { BlockRules } from './block-rules.js';
 import { compress } from './compression.js';
 import { BlockCipher, deriveKey } from './encryption.js';
 import {
@@ -15,11 +17,11 @@ import {
   CIPHER_AES_256_GCM,
   CIPHER_NONE,
   CONTENT_BYTES_MAX,
-  fitsVersion,
   HEADER_BLOCK,
   ID_BYTES,
   KEY_CHECK_BYTES,
   MAGIC,
+  PARTS_VERSION,
   RECORDS_BLOCK,
   SALT_BYTES,
   STRINGS_VERSION,
@@ -38,6 +40,7 @@ export class BackupWriter {
   readonly #write: Write;
   readonly #parameters: Buffer;
   readonly #cipher: BlockCipher | undefined;
+  readonly #rules: BlockRules;
   #checksum = 0;
 
   private constructor(
@@ -52,6 +55,7 @@ export class BackupWriter {
     const cipher = Uint8Array.of(isEncrypted ? CIPHER_AES_256_GCM : CIPHER_NONE);
     this.header = { ...origin, id: id.toString('hex'), isEncrypted };
     this.#write = write;
+    this.#rules = new BlockRules(origin.formatVersion);
     this.#parameters = Buffer.concat([cipher, id, salt, derived?.keyCheck ?? Buffer.alloc(KEY_CHECK_BYTES)]);
     this.#cipher = derived && new BlockCipher(derived.fileKey, this.#parameters);
   }
@@ -59,11 +63,12 @@ export class BackupWriter {
   /** Writes the preamble and the header. With a `key`, the file is encrypted. */
   static async start(
     write: Write,
-    from: BackupOrigin & { readonly anyType?: boolean },
+    from: BackupOrigin & { readonly anyType?: boolean; readonly parts?: boolean },
     key?: string,
   ): Promise<BackupWriter> {
     const origin = { clusterId: from.clusterId, takenAtMs: from.takenAtMs, versionTime: from.versionTime };
-    const formatVersion = from.anyType === true ? ANY_TYPE_VERSION : STRINGS_VERSION;
+    const formatVersion =
+      from.parts === true ? PARTS_VERSION : from.anyType === true ? ANY_TYPE_VERSION : STRINGS_VERSION;
     const writer = new BackupWriter(write, { ...origin, formatVersion }, key);
     await writer.#writeChecked(Buffer.concat([MAGIC, Uint8Array.of(0, formatVersion)]), writer.#parameters);
     await writer.#writeBlock(HEADER_BLOCK, Buffer.from(JSON.stringify(origin)));
@@ -79,15 +84,16 @@ export class BackupWriter {
     if (packed.length > CONTENT_BYTES_MAX)
       throw new RangeError(`${packed.length} bytes do not fit in a block`);
     const block = { packed, records: unpackRecords(packed) };
-    if (!fitsVersion(block, this.header.formatVersion))
-      throw new RangeError('a backup of strings cannot hold a collection or a key of another database');
+    const problem = this.#rules.add(block);
+    if (problem !== undefined) throw new RangeError(problem);
     addToTotals(this.totals, block);
     await this.#writeBlock(RECORDS_BLOCK, packed);
   }
 
   /** Writes the trailer. A file without it is refused as truncated. */
-  finish(): Promise<void> {
-    return this.#writeBlock(TRAILER_BLOCK, Buffer.from(JSON.stringify(this.totals)));
+  async finish(): Promise<void> {
+    if (!this.#rules.mayEnd) throw new RangeError('a collection lacks its last part');
+    await this.#writeBlock(TRAILER_BLOCK, Buffer.from(JSON.stringify(this.totals)));
   }
 
   async #writeBlock(type: number, content: Uint8Array): Promise<void> {

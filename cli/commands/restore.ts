@@ -6,8 +6,10 @@ import { storedKey } from '../../src/base/databases.js';
 import { formatDuration } from '../../src/base/duration.js';
 import { KvError } from '../../src/base/errors.js';
 import { formatCount, plural } from '../../src/base/quantity.js';
+import { PAGES_LEVEL } from '../../src/membership/config/feature-level.js';
 import { isPlainRecord } from '../../src/wire/backup-records.js';
 import { readKeyFile } from '../backup/encryption.js';
+import type { BackupHeader, RecordBlock } from '../backup/layout.js';
 import { openBackup, verifyBackup } from '../backup/reader.js';
 import { errorLine, viewError } from '../output/error-view.js';
 import { writeJson, writeLine } from '../output/output.js';
@@ -42,12 +44,17 @@ export async function restoreBackup(
   const key = await readKeyFile(options.keyFile);
   const source = await BackupSource.open(session, path);
   try {
-    const { id, isPlain } = await verify(session, source, { key, prefix }, options);
+    const { header, isPlain, hasParts } = await verify(session, source, { key, prefix }, options);
     const client = await session.client();
     if (!isPlain && !(await client.storeLimits()).anyType) throw levelError('the backup');
-    const backup = await openBackup(source, key);
-    const { header } = backup;
-    if (header.id !== id) throw new UsageError(`${source.name} changed while it was read; try again`);
+    if (hasParts && (await client.storeLimits()).parts !== true)
+      throw new UsageError(
+        `the backup has large collections, which need cluster feature level ${PAGES_LEVEL}`,
+        {
+          advice: 'upgrade all nodes; "kvcli status" shows which nodes hold the level back',
+        },
+      );
+    const blocks = new VerifiedBlocks(source, key, header.id);
     const { clock, signal } = session;
     let progress: Progress | undefined;
     const run: RestoreRun = new RestoreRun({
@@ -62,21 +69,51 @@ export async function restoreBackup(
       versionTime: Math.max(options.resetTokens ? 0 : header.versionTime, options.minToken ?? 0),
       concurrency: options.concurrency,
       retryForMs: options.retryFor,
-      onProgress: () => progress?.update(backup.doneBytes, run.stored),
+      onProgress: () => progress?.update(blocks.doneBytes, run.stored),
     });
     const startedMs = clock.monotonicMs();
     const { earlier, unreached } = await run.begin();
     progress = progressOf(session, 'restore', source, options);
-    const stopped = await run.restore(backup.blocks()).then(
+    const stopped = await run.restore(blocks).then(
       () => undefined,
       (error: unknown) => stopReason(error, options),
     );
     progress.stop();
     const elapsedMs = Math.round(clock.monotonicMs() - startedMs);
-    await report(session, run, { backup: id, resumed: earlier === 'same', unreached, elapsedMs, stopped });
+    await report(session, run, {
+      backup: header.id,
+      resumed: earlier === 'same',
+      unreached,
+      elapsedMs,
+      stopped,
+    });
     return stopped === undefined ? DONE : FAILED;
   } finally {
     await source.close();
+  }
+}
+
+/** The blocks of the file that was verified. Each iteration starts at the first. */
+class VerifiedBlocks {
+  doneBytes = 0;
+  readonly #source: BackupSource;
+  readonly #key: string | undefined;
+  readonly #id: string;
+
+  constructor(source: BackupSource, key: string | undefined, id: string) {
+    this.#source = source;
+    this.#key = key;
+    this.#id = id;
+  }
+
+  async *[Symbol.asyncIterator](): AsyncGenerator<RecordBlock> {
+    const backup = await openBackup(this.#source, this.#key);
+    if (backup.header.id !== this.#id)
+      throw new UsageError(`${this.#source.name} changed while it was read; try again`);
+    for await (const block of backup.blocks()) {
+      this.doneBytes = Math.max(this.doneBytes, backup.doneBytes);
+      yield block;
+    }
   }
 }
 
@@ -97,16 +134,17 @@ async function verify(
   source: BackupSource,
   { key, prefix }: { key: string | undefined; prefix: Uint8Array },
   options: RestoreOptions,
-): Promise<{ id: string; isPlain: boolean }> {
-  let isPlain = true;
+): Promise<{ header: BackupHeader; isPlain: boolean; hasParts: boolean }> {
+  let [isPlain, hasParts] = [true, false];
   const progress = progressOf(session, 'verify', source, options);
   try {
     const { header } = await verifyBackup(source, key, ({ doneBytes, totals }, { records }) => {
       if (session.signal.aborted) throw new UsageError('interrupted before anything was restored');
       isPlain &&= records.every((record) => isPlainRecord(record) || !hasPrefix(record.key, prefix));
+      hasParts ||= records.some((record) => record.part !== undefined && hasPrefix(record.key, prefix));
       progress.update(doneBytes, totals.keys);
     });
-    return { id: header.id, isPlain };
+    return { header, isPlain, hasParts };
   } finally {
     progress.stop();
   }

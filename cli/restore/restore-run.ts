@@ -1,5 +1,5 @@
 /**
- * One run of a restore. It sends the blocks of a backup in parts, several at a time, and records in the restore marker
+ * One run of a restore. It sends the blocks of a backup in batches, several at a time, and records in the restore marker
  * how many blocks from the start are complete. A later run repeats only the blocks after those.
  *
  * Nodes refuse writes for a block that the marker counts as complete, and writes of an earlier run. A run that may have
@@ -18,6 +18,7 @@ import { RESTORE_SETTLE_MS } from '../../src/wire/restore-timing.js';
 import { pause } from '../session.js';
 import { InFlight } from '../transfer/in-flight.js';
 import { type Begun, beginRestore, type RestorePlan } from './begin.js';
+import { BlockCursor, type Blocks } from './block-cursor.js';
 import { type SenderOptions, StepSender } from './step-sender.js';
 
 export interface RunOptions extends SenderOptions, RestorePlan {
@@ -31,11 +32,9 @@ export interface RunOptions extends SenderOptions, RestorePlan {
 /** The names of the backup's users, by what became of them. */
 export type UserOutcomes = Readonly<Record<'restored' | 'kept' | 'skipped', readonly string[]>>;
 
-type Blocks = AsyncIterable<{ readonly records: readonly BackupRecord[] }>;
-
-/** A part is small, because a node that is overloaded stores only its beginning, and the rest is sent again. */
-const PART_RECORDS_MAX = 2048;
-const PART_BYTES_MAX = 256 * 1024;
+/** A batch is small, because a node that is overloaded stores only its beginning, and the rest is sent again. */
+const BATCH_RECORDS_MAX = 2048;
+const BATCH_BYTES_MAX = 256 * 1024;
 const BYTES_IN_FLIGHT_MAX = 32 * 1024 * 1024;
 
 export class RestoreRun {
@@ -52,10 +51,10 @@ export class RestoreRun {
   /** Ends all requests at the first failure. */
   readonly #abort = new AbortController();
   readonly #signal: AbortSignal;
-  /** The number of unfinished parts of each block that has any, in the order of the blocks. */
-  readonly #openParts = new Map<number, number>();
-  #parts = 0;
-  /** The blocks whose parts have all been started. */
+  /** The number of unfinished batches of each block that has any, in the order of the blocks. */
+  readonly #openBatches = new Map<number, number>();
+  #batches = 0;
+  /** The blocks whose batches have all been started. */
   #startedBlocks = 0;
   #savedBlocks = 0;
   #saving: Promise<void> | undefined;
@@ -118,21 +117,37 @@ export class RestoreRun {
 
   async #sendAll(blocks: Blocks): Promise<void> {
     const resumeAt = this.#savedBlocks;
-    for await (const { records } of blocks) {
-      if (this.#signal.aborted) throw definite('ABORTED', 'interrupted');
+    const cursor = new BlockCursor(blocks, this.#signal);
+    for (;;) {
       const block = this.#startedBlocks;
+      const records = await cursor.recordsAt(block);
+      if (records === undefined) return;
       const wanted = this.#select(records);
       if (block < resumeAt) this.alreadyRestored += wanted.length;
-      else for (const part of partsOf(wanted)) await this.#start(block, part);
-      this.#startedBlocks++;
+      else if (wanted[0]?.part !== undefined) await this.#upload(cursor, wanted[0]);
+      else for (const batch of batchesOf(wanted)) await this.#start(block, batch);
+      this.#startedBlocks = cursor.index + 1;
       this.#options.onProgress();
     }
+  }
+
+  /** The blocks of a collection become complete together, so no run resumes among them. */
+  async #upload(cursor: BlockCursor, first: BackupRecord): Promise<void> {
+    const { run, onProgress } = this.#options;
+    const block = cursor.index;
+    if (await this.#sender.upload(first, { run, block }, () => cursor.partsFrom(block, onProgress)))
+      this.stored++;
+    else this.expired++;
+    this.#startedBlocks = cursor.index + 1;
+    this.#saveIfAdvanced();
   }
 
   /** Sets the users aside. Other system keys, such as a restore marker, describe the old cluster and are dropped. */
   #select(records: readonly BackupRecord[]): BackupRecord[] {
     const { prefix, withUsers } = this.#options;
-    return records.filter(({ key, value }) => {
+    return records.filter(({ key, value, part }) => {
+      // The first part stands for its collection.
+      if (part?.isFirst === false) return false;
       if (!isSystemKey(key)) return prefix.length === 0 || isUnderPrefix(key, prefix);
       if (withUsers && prefix.length === 0 && equalBytes(key, USERS_KEY))
         this.#usersRecord = copyBytes(encodeValue(value));
@@ -140,13 +155,13 @@ export class RestoreRun {
     });
   }
 
-  async #start(block: number, { records, bytes }: Part): Promise<void> {
+  async #start(block: number, { records, bytes }: Batch): Promise<void> {
     await this.#inFlight.room(bytes);
-    this.#openParts.set(block, (this.#openParts.get(block) ?? 0) + 1);
-    // Parts have no keys in common, so each gets a name of its own and none waits for another.
-    this.#inFlight.start(Buffer.from(String(this.#parts++)), bytes, () =>
+    this.#openBatches.set(block, (this.#openBatches.get(block) ?? 0) + 1);
+    // Batches have no keys in common, so each gets a name of its own and none waits for another.
+    this.#inFlight.start(Buffer.from(String(this.#batches++)), bytes, () =>
       this.#write(block, records).then(
-        () => this.#onPartDone(block),
+        () => this.#onBatchDone(block),
         (error: unknown) => this.#fail(error),
       ),
     );
@@ -167,10 +182,14 @@ export class RestoreRun {
     }
   }
 
-  #onPartDone(block: number): void {
-    const open = this.#openParts.get(block)! - 1;
-    if (open > 0) this.#openParts.set(block, open);
-    else this.#openParts.delete(block);
+  #onBatchDone(block: number): void {
+    const open = this.#openBatches.get(block)! - 1;
+    if (open > 0) this.#openBatches.set(block, open);
+    else this.#openBatches.delete(block);
+    this.#saveIfAdvanced();
+  }
+
+  #saveIfAdvanced(): void {
     if (this.#saving !== undefined || this.#completeBlocks <= this.#savedBlocks) return;
     this.#saving = this.#saveProgress()
       .catch((error: unknown) => this.#fail(error))
@@ -180,7 +199,7 @@ export class RestoreRun {
   }
 
   get #completeBlocks(): number {
-    return Math.min(this.#startedBlocks, ...this.#openParts.keys());
+    return Math.min(this.#startedBlocks, ...this.#openBatches.keys());
   }
 
   async #saveProgress(): Promise<void> {
@@ -196,17 +215,17 @@ export class RestoreRun {
   }
 }
 
-interface Part {
+interface Batch {
   readonly records: readonly BackupRecord[];
   readonly bytes: number;
 }
 
-/** A record above the size limit is a part by itself. */
-function* partsOf(records: readonly BackupRecord[]): Generator<Part> {
+/** A record above the size limit is a batch by itself. */
+function* batchesOf(records: readonly BackupRecord[]): Generator<Batch> {
   let [from, bytes] = [0, 0];
   for (let i = 0; i < records.length; i++) {
     const size = records[i]!.key.length + records[i]!.value.length;
-    if (i > from && (i - from === PART_RECORDS_MAX || bytes + size > PART_BYTES_MAX)) {
+    if (i > from && (i - from === BATCH_RECORDS_MAX || bytes + size > BATCH_BYTES_MAX)) {
       yield { records: records.slice(from, i), bytes };
       [from, bytes] = [i, 0];
     }

@@ -1,13 +1,19 @@
 /** Sends the steps of a restore, and repeats each until it succeeds or a deadline passes. Every step is safe to repeat. */
+
 import { type ErrorCode, KvError } from '../../src/base/errors.js';
+import type { Parts } from '../../src/client/parts.js';
+import { encodeValue } from '../../src/collections/collection.js';
+import { decodePart } from '../../src/collections/parts.js';
 import type { Clock } from '../../src/ports/clock.js';
+import type { BackupRecord } from '../../src/wire/backup-records.js';
 import type { Body } from '../../src/wire/body.js';
+import type { RestorePosition } from '../../src/wire/parts-messages.js';
 import type { CliClient } from '../client.js';
 import { pause } from '../session.js';
 import { backoffMs, isTransient } from '../transfer/retry.js';
 
 export interface SenderOptions {
-  readonly client: Pick<CliClient, 'restoreStep'>;
+  readonly client: Pick<CliClient, 'restoreStep' | 'writeParts'>;
   readonly clock: Clock;
   readonly signal: AbortSignal;
   /** How long one step may keep failing. */
@@ -37,12 +43,34 @@ export class StepSender {
    * @param keys each attempt goes to a replica of the next of them, so that a node in trouble is not asked every time.
    * @throws KvError
    */
-  async send(body: Body, keys: readonly { readonly key: Uint8Array }[] = []): Promise<Body> {
-    const { client, clock, signal, retryForMs } = this.#options;
+  send(body: Body, keys: readonly { readonly key: Uint8Array }[] = []): Promise<Body> {
+    const { client, signal } = this.#options;
+    return this.#repeat((attempt) =>
+      client.restoreStep(body, { near: keys[(attempt - 1) % keys.length]?.key, signal }),
+    );
+  }
+
+  /**
+   * Uploads the collection whose first part this is. Resolves with false if it has expired.
+   * @param parts is called again for each attempt.
+   */
+  async upload(
+    { key, value, expiryMs }: BackupRecord,
+    restore: RestorePosition,
+    parts: () => Parts,
+  ): Promise<boolean> {
+    const { client, signal } = this.#options;
+    const { type } = decodePart(encodeValue(value));
+    const options = { restore, signal, ...(expiryMs !== 0 && { expiresAtMs: expiryMs }) };
+    return (await this.#repeat(() => client.writeParts(key, type, parts(), options))) !== null;
+  }
+
+  async #repeat<T>(send: (attempt: number) => Promise<T>): Promise<T> {
+    const { clock, signal, retryForMs } = this.#options;
     let deadlineMs: number | undefined;
     for (let attempt = 1; ; attempt++) {
       try {
-        return await client.restoreStep(body, { near: keys[(attempt - 1) % keys.length]?.key, signal });
+        return await send(attempt);
       } catch (error) {
         if (!(error instanceof KvError)) throw error;
         if (!error.definite) this.hasDoubt = true;

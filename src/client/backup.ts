@@ -24,6 +24,8 @@ export interface BackupCut {
   readonly pauseMs: number;
   /** Set if the pages may hold collections and keys of databases other than 0. */
   readonly anyType?: true;
+  /** Set if the pages may hold the parts of large collections. */
+  readonly parts?: true;
 }
 
 export interface BackupPage {
@@ -47,11 +49,16 @@ export interface RunningBackup {
 
 /** Begins a backup on any node. It cannot be aborted, because only the reply has the id that releases it. */
 export function beginBackup(dispatcher: Dispatcher): Promise<RunningBackup> {
-  const request: Request = backupRequest({ op: 'begin', anyType: true }, BEGIN_MS_MAX, undefined, (reply) => {
-    const [id, cut] = [stringField(reply, 'backup'), parseCut(reply)];
-    if (id === undefined || cut === undefined) return undefined;
-    return runningBackup(dispatcher, request.connection!.node, id, cut);
-  });
+  const request: Request = backupRequest(
+    { op: 'begin', anyType: true, parts: true },
+    BEGIN_MS_MAX,
+    undefined,
+    (reply) => {
+      const [id, cut] = [stringField(reply, 'backup'), parseCut(reply)];
+      if (id === undefined || cut === undefined) return undefined;
+      return runningBackup(dispatcher, request.connection!.node, id, cut);
+    },
+  );
   request.isSingleAttempt = true;
   return dispatcher.run(request) as Promise<RunningBackup>;
 }
@@ -107,7 +114,14 @@ function parseCut(reply: Body): BackupCut | undefined {
   const versionTime = integerField(reply, 'versionTime', 0, VERSION_TIME_MAX);
   if (clusterId === undefined || takenAtMs === undefined || versionTime === undefined) return undefined;
   if (typeof pauseMs !== 'number') return undefined;
-  return { clusterId, takenAtMs, versionTime, pauseMs, ...(reply.anyType === true && { anyType: true }) };
+  return {
+    clusterId,
+    takenAtMs,
+    versionTime,
+    pauseMs,
+    ...(reply.anyType === true && { anyType: true }),
+    ...(reply.parts === true && { parts: true }),
+  };
 }
 
 function parsePage(reply: Body): BackupPage | undefined {

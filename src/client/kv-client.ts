@@ -408,7 +408,7 @@ export class KvClient extends MessagingClient {
    * Opens one version of a collection of any size; undefined if the key is absent. The caller must close it. `timeoutMs`
    * applies to each request. For kvcli. Not for applications: it may change between releases.
    */
-  readParts(key: BytesLike, options: OperationOptions = NONE): Promise<CollectionParts | undefined> {
+  readParts(key: BytesLike, options: ReadOptions = NONE): Promise<CollectionParts | undefined> {
     return this.#transfers.read(key, options);
   }
 

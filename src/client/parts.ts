@@ -21,7 +21,12 @@ import {
 import { empty, parse, type Schema } from '../wire/schema.js';
 import type { Dispatcher } from './dispatcher.js';
 import { checkNames } from './options/option-names.js';
-import type { OperationOptions, SetCollectionOptions } from './options/options.js';
+import {
+  type OperationOptions,
+  quorumOr,
+  type ReadOptions,
+  type SetCollectionOptions,
+} from './options/options.js';
 import { collectionOptionFields } from './requests/atomic-requests.js';
 import { bodyRequest, keyBytes } from './requests/operations.js';
 import { readResult } from './requests/replies.js';
@@ -71,9 +76,13 @@ export class PartTransfers {
     this.#clock = clock;
   }
 
-  async read(key: BytesLike, options: OperationOptions): Promise<CollectionParts | undefined> {
-    checkNames(options, 'ask');
-    const [{ found }, node] = await this.#send({ step: 'open' }, OPEN_REPLY, { key: keyBytes(key), options });
+  async read(key: BytesLike, options: ReadOptions): Promise<CollectionParts | undefined> {
+    checkNames(options, 'get');
+    const r = quorumOr(options.r, 'r');
+    const [{ found }, node] = await this.#send({ step: 'open', r }, OPEN_REPLY, {
+      key: keyBytes(key),
+      options,
+    });
     if (found === null) return undefined;
     const { type, size, bytes, version, expiry } = found;
     const transfer = { id: found.transfer, node, options };

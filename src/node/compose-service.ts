@@ -4,6 +4,7 @@ import { Histogram } from '../base/histogram.js';
 import { COLLECTION_BYTES_MAX_DEFAULT } from '../base/limits.js';
 import { NO_REACH } from '../membership/reach.js';
 import { NO_CREDENTIALS } from '../ports/credentials.js';
+import { TreeLeases } from '../replication/transfers/tree-leases.js';
 import { Authenticator } from '../service/access/authenticator.js';
 import { Admin } from '../service/cluster/admin.js';
 import { Backups } from '../service/cluster/backups.js';
@@ -21,6 +22,7 @@ import { Executor } from '../service/executor.js';
 import { Forwarding } from '../service/forwarding.js';
 import { ReceiptForwarder } from '../service/receipt-forwarder.js';
 import { Service } from '../service/service.js';
+import { TransferTable } from '../service/transfers/transfer-table.js';
 import { Watches } from '../service/watch/watches.js';
 import type { BackgroundTasks } from './background/background-tasks.js';
 import type { NodeContext } from './compose.js';
@@ -57,6 +59,8 @@ export function composeService(context: ServiceContext) {
   const repairs = new Repairs(parts, background.antiEntropy, name, clock);
   const reads = new ClusterReads(parts, ports, scan, options.httpAddress ?? '');
   const backups = new Backups(parts, ports, reads);
+  const treeLeases = new TreeLeases({ ...parts, hasher }, name);
+  const transfers = new TransferTable({ ...parts, random, leases: treeLeases });
   const watches = new Watches({
     clock,
     transactions,
@@ -89,6 +93,7 @@ export function composeService(context: ServiceContext) {
     log,
     transactions,
     backups,
+    transfers,
     watches,
     monitor,
     authenticator: new Authenticator({ executor, crypto, log, credentials, isOptional }),
@@ -106,11 +111,13 @@ export function composeService(context: ServiceContext) {
   const onTick = (nowMs: number, ownLagMs: number): void => {
     monitor.meters.lags.record(Math.max(0, ownLagMs));
     backups.onTick(nowMs);
+    transfers.onTick(nowMs);
+    treeLeases.onTick(nowMs);
     monitor.overviews.onTick();
     watches.onTick();
     service.authenticator.onTick();
   };
-  return { service, monitor, watches, counts, scan, reads, forwarding, startedMs, onTick };
+  return { service, monitor, watches, counts, scan, reads, forwarding, treeLeases, startedMs, onTick };
 }
 
 function routingOf({ options, ports, parts, address }: ServiceContext): ClientRouting {

@@ -202,6 +202,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
   const handshake = new Handshake({ state, support: ownSupport(options) });
   return {
     ...parts,
+    fetcher,
     ...composePageCopies({ ...parts, fetcher, placement, peer: (member) => peers.get(member) }),
     backupViews: new BackupViews({
       ...parts,

@@ -1,6 +1,7 @@
 /** The dispatch table of peer RPCs, collected from the components that serve them. */
 
 import type { PeerLink } from '../links/peer-link.js';
+import type { TreeLeases } from '../replication/transfers/tree-leases.js';
 import { clockAdvanceHandler } from '../service/cluster/clock-advance.js';
 import type { ClusterReads } from '../service/cluster/cluster-reads.js';
 import type { KeyCounts } from '../service/cluster/key-counts.js';
@@ -32,6 +33,7 @@ export interface PeerRpcTargets
   readonly scan: ReplicaScan;
   readonly forwarding: Forwarding;
   readonly scripts: SharedScripts;
+  readonly treeLeases: TreeLeases;
 }
 
 export type PeerRpcHandlers = ReadonlyMap<number, RpcHandler<PeerLink>>;
@@ -58,6 +60,7 @@ export function peerRpcHandlers(targets: PeerRpcTargets): PeerRpcHandlers {
     targets.scan,
     targets.scripts,
     targets.transactions,
+    targets.treeLeases,
     targets.watchLinks.notifier,
   ];
   const handlers = [

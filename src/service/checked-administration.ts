@@ -43,11 +43,11 @@ export function checkedBackups(backups: BackupSteps, access: CallerAccess): Back
   const problem = access.commandProblem(permissions.BACKUP) ?? access.allKeysProblem(READ);
   if (problem !== undefined) throw problem;
   return {
-    begin: (takesAnyType) => {
+    begin: (takes) => {
       access.audit(permissions.BACKUP.name, {});
-      return backups.begin(takesAnyType);
+      return backups.begin(takes);
     },
-    page: (id, cursor) => backups.page(id, cursor),
+    page: (id, payer, cursor) => backups.page(id, payer, cursor),
     keep: (id) => backups.keep(id),
     end: (id, isComplete) => backups.end(id, isComplete),
   };

@@ -31,14 +31,18 @@ export class Collections {
 
   /** Until the cluster has pages, a limit that no record could hold gives way to the default of older nodes. */
   get bytesMax(): number {
-    const { bytesMax, placement } = this.#options;
-    const isUsable = bytesMax <= VALUE_BYTES_MAX || placement().featureLevel >= PAGES_LEVEL;
+    const { bytesMax } = this.#options;
+    const isUsable = bytesMax <= VALUE_BYTES_MAX || this.mayPage;
     return isUsable ? bytesMax : FLAT_COLLECTION_BYTES_MAX_DEFAULT;
   }
 
   /** Whether the cluster's feature level allows collections. */
   get isEnabled(): boolean {
     return this.#options.placement().featureLevel >= COLLECTIONS_LEVEL;
+  }
+
+  get mayPage(): boolean {
+    return this.#options.placement().featureLevel >= PAGES_LEVEL;
   }
 
   /** For one run of a command. @throws KvError if it writes, and older nodes may still be members. */

@@ -52,12 +52,13 @@ import {
 } from './listing/request.js';
 import { listPage, listPages, mayReadRange } from './listing/session-listing.js';
 import type { ResponderGuards } from './responder-guards.js';
-import { type RestoreBackend, RestoreSteps } from './restore/restore-steps.js';
+import { RestoreSteps } from './restore/restore-steps.js';
 import type { PageValues } from './scan/page-values.js';
 import { type Page, type ScanOptions, scanPages } from './scan/pages.js';
 import type { ScanRequest } from './scan/scan-order.js';
 import { scanVisible, withUserKeys } from './scan/visible-scan.js';
 import type { SlowEntry, SlowLog } from './slow-log.js';
+import { type TransferBackend, TransferSteps } from './transfers/transfer-steps.js';
 import type { Watch, WatchOptions, WatchSink, WatchTarget } from './watch/events.js';
 import type { Watches } from './watch/watches.js';
 import type { WriteOrder } from './write-order.js';
@@ -65,7 +66,7 @@ import type { WriteOrder } from './write-order.js';
 export type { Responder } from '../replication/peer.js';
 export { PromiseResponder };
 
-export interface Backend extends RestoreBackend {
+export interface Backend extends TransferBackend {
   readonly forwarding: Forwarding;
   readonly transactions: Pick<Transactions, 'run' | 'readTogether' | 'claims' | 'newPrecedence'>;
   readonly watches: Pick<Watches, 'open'>;
@@ -472,6 +473,11 @@ export class ServiceSession {
   /** One step of a restore. Resolves with the reply to RESTORE. */
   restore(body: Body): Promise<Body> {
     return new RestoreSteps(this.#backend, this.access).run(body);
+  }
+
+  /** One step of a download or upload in parts, on a stored key. Resolves with the reply to PARTS. */
+  transfer(key: Uint8Array, body: Body): Promise<Body> {
+    return new TransferSteps(this.#backend, this).run(key, body);
   }
 
   /** For the ACL commands, which the Redis gateway has authorized. */

@@ -4,28 +4,35 @@
  *
  *     (u16 key length · u32 value length · u64 expiry · key · value) …
  *
- * The highest bit of the value's length is set for a collection.
+ * The highest bit of the value's length is set for a collection. The next marks a part of a collection, and the two
+ * after that its first and its last part.
  */
 
 import { u32At, u64At, writeU64 } from '../base/bytes.js';
 import { databaseOf } from '../base/databases.js';
 import { definite } from '../base/errors.js';
 import { EXPIRY_MS_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../base/limits.js';
-import { decodeValue, encodeValue, isCollection, type Value } from '../collections/collection.js';
+import { decodeValue, encodeValue, isCollection, isPaged, type Value } from '../collections/collection.js';
 
 export interface BackupRecord {
   readonly key: Uint8Array;
   /** Milliseconds since 1970, or 0 for none. */
   readonly expiryMs: number;
   readonly value: Value;
+  /** Set if the value is the bytes of one part of a large collection (`collections/parts.ts`). */
+  readonly part?: { readonly isFirst: boolean; readonly isLast: boolean };
 }
 
 const HEADER_BYTES = 14;
-const COLLECTION_BIT = 2 ** 31;
+const FLAGS_UNIT = 2 ** 28;
+const COLLECTION = 8;
+const PART = 4;
+const FIRST = 2;
+const LAST = 1;
 
 /** Whether the record is a string of database 0, which is all that releases before feature level 6 know. */
-export function isPlainRecord({ key, value }: Pick<BackupRecord, 'key' | 'value'>): boolean {
-  return !isCollection(value) && databaseOf(key) === 0;
+export function isPlainRecord({ key, value, part }: Omit<BackupRecord, 'expiryMs'>): boolean {
+  return !isCollection(value) && part === undefined && databaseOf(key) === 0;
 }
 
 export function packRecords(records: readonly BackupRecord[]): Uint8Array {
@@ -34,9 +41,10 @@ export function packRecords(records: readonly BackupRecord[]): Uint8Array {
   const bytes = new Uint8Array(size);
   const view = new DataView(bytes.buffer);
   let at = 0;
-  for (const { key, expiryMs, value } of records) {
+  for (const record of records) {
+    const { key, expiryMs, value } = record;
     view.setUint16(at, key.length);
-    view.setUint32(at + 2, value.length + (isCollection(value) ? COLLECTION_BIT : 0));
+    view.setUint32(at + 2, value.length + flagsOf(record) * FLAGS_UNIT);
     writeU64(view, at + 6, expiryMs);
     bytes.set(key, at + HEADER_BYTES);
     bytes.set(encodeValue(value), at + HEADER_BYTES + key.length);
@@ -56,19 +64,31 @@ export function unpackRecords(bytes: Uint8Array): BackupRecord[] {
     if (keyAt > bytes.length) throw malformed(at);
     const keyLength = (bytes[at]! << 8) | bytes[at + 1]!;
     const [lengthField, expiryMs] = [u32At(bytes, at + 2), u64At(bytes, at + 6)];
-    const valueLength = lengthField % COLLECTION_BIT;
+    const [flags, valueLength] = [Math.floor(lengthField / FLAGS_UNIT), lengthField % FLAGS_UNIT];
     const end = keyAt + keyLength + valueLength;
     if (keyLength === 0 || keyLength > KEY_BYTES_MAX || valueLength > VALUE_BYTES_MAX) throw malformed(at);
     if (expiryMs > EXPIRY_MS_MAX || end > bytes.length) throw malformed(at);
     const key = bytes.subarray(keyAt, keyAt + keyLength);
-    records.push({
-      key,
-      expiryMs,
-      value: decodeValue(bytes.subarray(keyAt + keyLength, end), lengthField >= COLLECTION_BIT),
-    });
+    const value = bytes.subarray(keyAt + keyLength, end);
+    if (flags === 0 || flags === COLLECTION)
+      records.push({ key, expiryMs, value: decodeValue(value, flags !== 0) });
+    else if ((flags & (COLLECTION | PART)) !== PART || valueLength === 0) throw malformed(at);
+    else
+      records.push({
+        key,
+        expiryMs,
+        value,
+        part: { isFirst: (flags & FIRST) !== 0, isLast: (flags & LAST) !== 0 },
+      });
+    if (isPaged(records.at(-1)!.value)) throw malformed(at);
     at = end;
   }
   return records;
+}
+
+function flagsOf({ value, part }: BackupRecord): number {
+  if (part === undefined) return isCollection(value) ? COLLECTION : 0;
+  return PART | (part.isFirst ? FIRST : 0) | (part.isLast ? LAST : 0);
 }
 
 function malformed(at: number): Error {

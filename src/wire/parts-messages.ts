@@ -5,12 +5,14 @@ import * as s from './schema.js';
 /** A node drops a transfer after this long without a request. */
 export const TRANSFER_LEASE_MS = 30_000;
 
+const RUN_LENGTH_MAX = 128;
+
 const transfer = s.string;
 const type = s.oneOf(...(Object.keys(WIDTHS) as CollectionType[]));
-const restore = s.map({ run: s.string, block: s.count });
+const restore = s.map({ run: s.where(s.string, ({ length }) => length <= RUN_LENGTH_MAX), block: s.count });
 
 export const PARTS_BODY = s.steps({
-  open: {},
+  open: { r: s.optional(s.count) },
   read: { transfer, section: s.count, rank: s.count },
   create: { type, restore: s.optional(restore) },
   add: { transfer, index: s.count, part: s.bytes },

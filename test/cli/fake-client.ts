@@ -60,6 +60,7 @@ export class FakeClient implements CliClient {
   readonly changes: ClusterChange[] = [];
   /** Called before each answer to `status`. */
   onStatus: (address: string) => void = () => {};
+  writeParts = () => Promise.reject(definite('UNKNOWN_TYPE', 'unknown type 0x35'));
   /** Tests of backups replace it. */
   beginBackup = (): Promise<RunningBackup> => Promise.reject(definite('UNKNOWN_TYPE', 'unknown type 0x1b'));
   storeLimits = async () => ({ anyType: true, collectionBytesMax: undefined, nowMs: undefined });

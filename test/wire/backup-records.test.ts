@@ -16,6 +16,16 @@ t.test('the layout is fixed', async (t) => {
   t.equal(Buffer.from(packed).toString('hex'), '00010000000200000000000001026b0102');
 });
 
+t.test('the flags of a record are fixed, and other combinations are refused', async (t) => {
+  const packed = packRecords([{ key: Uint8Array.of(1), expiryMs: 0, value: Uint8Array.of(2) }]);
+  for (let flags = 0; flags < 16; flags++) {
+    const bytes = packed.with(2, flags << 4);
+    if (flags > 8 || (flags > 0 && flags < 4)) t.throws(() => unpackRecords(bytes), { code: 'BAD_REQUEST' });
+    else t.strictSame(packRecords(unpackRecords(bytes)), bytes);
+  }
+  t.strictSame(unpackRecords(packed.with(2, 0x60))[0]!.part, { isFirst: true, isLast: false });
+});
+
 t.test('unpacking reverses packing', async (t) => {
   const text = (list: unknown) => JSON.stringify(list);
   t.doesNotThrow(() =>

@@ -41,6 +41,7 @@ import { REMEMBER } from '../../src/replication/recovery/log-history.js';
 import { BARRIER } from '../../src/replication/recovery/recovery-reports.js';
 import { REPLICA_SCAN } from '../../src/replication/replica/scan-rpc.js';
 import { COLLECT, COLLECT_PROMISE, EXPIRE_SLOTS } from '../../src/replication/tombstones/rpcs.js';
+import { TREE_LEASE } from '../../src/replication/transfers/tree-leases.js';
 import { WATCH_POLL, WATCH_TARGETS } from '../../src/replication/watch/rpcs.js';
 import type { Slot } from '../../src/ring/slot.js';
 import { ADVANCE_CLOCK } from '../../src/service/cluster/clock-advance.js';
@@ -369,6 +370,8 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
   COLLECT: map(COLLECT.type, { epoch: EPOCH, slots: [615], horizon: HORIZON, digests: [DIGEST] }),
   'RESULT (to COLLECT)': map(type.RESULT, { count: 1 }),
   BACKUP: map(type.BACKUP, { op: 'page', backup: 'c4e1', cursor: Uint8Array.of(2, 0x67) }),
+  PARTS: (outbox) => writeBody(outbox, type.PARTS, ID, { step: 'open' }, KEY),
+  TREE_LEASE: map(TREE_LEASE.type, { step: 'release', lease: 'c4e1' }),
   BACKUP_HOLD: map(BACKUP_HOLD.type, { backup: 'c4e1', epoch: EPOCH }),
   BACKUP_RESUME: map(BACKUP_RESUME.type, { backup: 'c4e1' }),
   BACKUP_KEEP: map(BACKUP_KEEP.type, { backup: 'c4e1' }),

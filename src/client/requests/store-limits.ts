@@ -11,6 +11,8 @@ import { readResult } from './replies.js';
 export interface StoreLimits {
   /** Whether the cluster's feature level allows collections and databases other than 0. */
   readonly anyType: boolean;
+  /** Set if it allows uploads in parts. */
+  readonly parts?: true;
   readonly collectionBytesMax: number | undefined;
   /** The node's clock, in ms since 1970. */
   readonly nowMs: number | undefined;
@@ -30,6 +32,7 @@ function readLimits(frame: Frame): StoreLimits | undefined {
   const limits = mapField(reply, 'limits') ?? {};
   return {
     anyType: limits.anyType === true,
+    ...(limits.parts === true && { parts: true }),
     collectionBytesMax: integerField(limits, 'collectionBytesMax', 1, Number.MAX_SAFE_INTEGER),
     nowMs: integerField(limits, 'nowMs', 0, Number.MAX_SAFE_INTEGER),
   };

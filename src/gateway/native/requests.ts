@@ -11,6 +11,7 @@ import { lacksContents } from '../../collections/omitted.js';
 import { REPLICAS_MAX } from '../../membership/config/cluster-config.js';
 import { type OperationName, unknownOperation } from '../../ops/table.js';
 import type { ClientClaims } from '../../service/client-claims.js';
+import { isPartCursor } from '../../service/cluster/backup-trees.js';
 import { type RetryIdentity, replyOf } from '../../service/executor.js';
 import { isCursor } from '../../service/scan/cursor.js';
 import type { ScanPageEntry } from '../../service/scan/pages.js';
@@ -27,6 +28,7 @@ import {
   LIST,
   LOG_LEVEL,
   OWNERS,
+  PARTS,
   POST,
   REPAIR,
   RESTORE,
@@ -98,6 +100,7 @@ export const NATIVE_REQUESTS: ReadonlyMap<number, (request: NativeRequest) => Pr
   [SCAN, scan],
   [LIST, async ({ store, frame }) => list(store, bodyOf(frame))],
   [BACKUP, backup],
+  [PARTS, async ({ store, frame }) => store.transfer(copyBytes(frame.key()), bodyOf(frame))],
   [OWNERS, ({ store, frame }) => store.owners(copyBytes(frame.key()))],
   [RING, ring],
   [STATUS, status],
@@ -118,8 +121,8 @@ async function ring({ host, store, frame }: NativeRequest): Promise<Body> {
   const wantsLimits = frameBody(frame)?.limits === true;
   const reply = await store.ring();
   if (!wantsLimits) return reply;
-  const { isEnabled: anyType, bytesMax: collectionBytesMax } = host.service.collections;
-  return { ...reply, limits: { anyType, collectionBytesMax, nowMs: Math.floor(host.clock.wallMs()) } };
+  const { isEnabled: anyType, mayPage: parts, bytesMax: collectionBytesMax } = host.service.collections;
+  return { ...reply, limits: { anyType, parts, collectionBytesMax, nowMs: Math.floor(host.clock.wallMs()) } };
 }
 
 async function status({ store, frame }: NativeRequest): Promise<Body> {
@@ -158,16 +161,21 @@ async function change({ host, store, frame, arrivedMs }: NativeRequest): Promise
 async function backup({ store, frame }: NativeRequest): Promise<Body> {
   const [backups, body] = [store.backups(), bodyOf(frame)];
   const id = stringField(body, 'backup') ?? '';
-  if (body.op === 'begin') return backups.begin(body.anyType === true);
-  if (body.op === 'page') return backups.page(id, cursorOf(body));
+  if (body.op === 'begin')
+    return backups.begin({ anyType: body.anyType === true, parts: body.parts === true });
+  if (body.op === 'page') return backups.page(id, store, cursorOf(body, isBackupCursor));
   if (body.op === 'keep') return backups.keep(id);
   if (body.op === 'end') return backups.end(id, body.isComplete === true);
   throw definite('BAD_REQUEST', 'op must be begin, page, keep or end');
 }
 
-function cursorOf(body: Body): Uint8Array | undefined {
+function isBackupCursor(cursor: Uint8Array): boolean {
+  return isPartCursor(cursor) || isCursor(cursor);
+}
+
+function cursorOf(body: Body, isValid = isCursor): Uint8Array | undefined {
   const cursor = bytesField(body, 'cursor');
-  if (cursor !== undefined && !isCursor(cursor)) throw definite('BAD_REQUEST', 'invalid cursor');
+  if (cursor !== undefined && !isValid(cursor)) throw definite('BAD_REQUEST', 'invalid cursor');
   return cursor;
 }
 

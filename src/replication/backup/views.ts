@@ -5,10 +5,12 @@
  * The hold is in the group committer, which every change passes. No reply depends on an uncommitted record, so a
  * replica that holds its commits neither changes its storage nor acknowledges anything new.
  */
+
 import { definite, messageOf, stoppingError } from '../../base/errors.js';
 import type { NodeStatus } from '../../base/node-status.js';
 import type { Timer } from '../../ports/clock.js';
 import { SLOT_BYTES } from '../../storage/keyspace.js';
+import type { PageStore } from '../../storage/pages/page-store.js';
 import type { Resource } from '../../storage/space.js';
 import { SystemSnapshot } from '../../storage/system-snapshot.js';
 import { epochMismatch, requireEpoch } from '../../wire/epoch.js';
@@ -39,6 +41,7 @@ interface Hold {
 
 interface Lease {
   readonly view: View;
+  readonly trees: ReturnType<PageStore['pinSnapshot']>;
   /** The committer's failure count at the hold. Reopening the engine invalidates its snapshots. */
   readonly failures: number;
   /** What the node was already short of at the hold. */
@@ -81,6 +84,7 @@ export class BackupViews {
     const hold = { id, epoch, timer: clock.setTimer(this.#holdMs(), () => this.#release(id)) };
     this.#hold = hold;
     const system = new SystemSnapshot(store, committer.newestSeq);
+    const trees = this.#options.pages.pinSnapshot();
     try {
       if (!(await committer.hold())) throw definite('STORAGE_FAILED', 'its storage has failed');
       if (this.#hold !== hold) throw definite('BUSY', 'its disk did not commit the queued writes in time');
@@ -88,6 +92,7 @@ export class BackupViews {
       const view = new View(store.iterate(new Uint8Array(SLOT_BYTES)), system, voteless);
       this.#leases.set(id, {
         view,
+        trees,
         failures,
         shortages: RESOURCES.filter((resource) => space.levelOf(resource) !== 'enough'),
         writtenBytes: committer.writtenBytes,
@@ -96,6 +101,7 @@ export class BackupViews {
       return { voteless };
     } catch (error) {
       system.close();
+      trees.release();
       this.#release(id);
       throw error;
     }
@@ -158,12 +164,13 @@ export class BackupViews {
    * A view keeps old data from being freed, and the clients' writes matter more than one backup. A view that retains
    * little stays however full the node is, because releasing it would make no room.
    */
-  #mustFree({ view, shortages, writtenBytes }: Lease, resource: Resource): boolean {
+  #mustFree({ view, trees, shortages, writtenBytes }: Lease, resource: Resource): boolean {
     const { space, committer } = this.#options;
     const level = space.levelOf(resource);
     if (level === 'enough' || (level === 'short' && shortages.includes(resource))) return false;
     const retainedBytes = view.retained[resource] ?? committer.writtenBytes - writtenBytes;
-    return retainedBytes > RETAINED_BYTES_MAX[resource] / this.#leases.size;
+    const pinnedBytes = resource === 'disk' ? trees.bytes : 0;
+    return retainedBytes + pinnedBytes > RETAINED_BYTES_MAX[resource] / this.#leases.size;
   }
 
   #leaseOf(id: string): Lease | undefined {
@@ -199,6 +206,7 @@ export class BackupViews {
       .catch((error: unknown) =>
         this.#options.log.warn('cannot close the view of a backup', { error: messageOf(error) }),
       );
+    this.#leases.get(id)?.trees.release();
     this.#leases.delete(id);
   }
 }

@@ -9,8 +9,11 @@ export function bytesOfPages(refs: readonly PageRef[]): number {
 }
 
 /** Splits the references in order. A page above `bytesMax` is a batch of its own. */
-export function batchesOf(refs: readonly PageRef[], bytesMax = BATCH_BYTES_MAX): PageRef[][] {
-  const batches: PageRef[][] = [];
+export function batchesOf<Ref extends Pick<PageRef, 'length'>>(
+  refs: readonly Ref[],
+  bytesMax = BATCH_BYTES_MAX,
+): Ref[][] {
+  const batches: Ref[][] = [];
   let bytes = Infinity;
   for (const ref of refs) {
     if (bytes + ref.length > bytesMax || batches.at(-1)!.length === BATCH_PAGES_MAX) {

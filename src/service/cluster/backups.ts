@@ -5,7 +5,7 @@
 
 import { compareBytes } from '../../base/bytes.js';
 import { asKvError, definite } from '../../base/errors.js';
-import { COLLECTIONS_LEVEL } from '../../membership/config/feature-level.js';
+import { COLLECTIONS_LEVEL, PAGES_LEVEL } from '../../membership/config/feature-level.js';
 import { randomId } from '../../ports/random-id.js';
 import { type BackupMembers, type Cut, CutAttempt } from '../../replication/backup/cut.js';
 import { CLIENT_LEASE_MS, VIEW_RENEWAL_MS } from '../../replication/backup/limits.js';
@@ -14,11 +14,13 @@ import { scanPage } from '../../replication/coordinator/scan-page.js';
 import type { ScanMember, ScanPlacement } from '../../replication/coordinator/scan-plan.js';
 import type { Placement } from '../../replication/peer.js';
 import { SLOT_COUNT } from '../../ring/slot.js';
+import type { Payer } from '../../scheduling/memory/account.js';
 import { SLOT_BYTES, slotOfEngineKey } from '../../storage/keyspace.js';
 import { isPlainRecord, packRecords } from '../../wire/backup-records.js';
 import type { Body } from '../../wire/body.js';
 import { callLocally, type PeerRpc } from '../../wire/peer-rpc.js';
 import { BackupIntents, type CutViews } from './backup-intents.js';
+import { BackupTrees, isPartCursor, type RecordsPage, scanPositionOf } from './backup-trees.js';
 import { type ClusterReads, notAMember } from './cluster-reads.js';
 import type { ClusterParts, ClusterPorts } from './parts.js';
 
@@ -33,11 +35,12 @@ interface Backup {
   readonly cut: Cut;
   readonly views: CutViews;
   readonly intents: BackupIntents;
+  readonly trees: BackupTrees;
   /** Whether the client's file can hold collections and keys of databases other than 0. */
   readonly anyType: boolean;
   /** The members that still have a view. */
   readonly members: Map<string, ScanMember>;
-  /** The start of the latest page requested. */
+  /** The position in the views of the latest page requested. */
   cursor: Uint8Array;
   hasServedAll: boolean;
   requestedAtMs: number;
@@ -59,15 +62,16 @@ export class Backups implements BackupMembers {
     this.#reads = reads;
   }
 
-  /** @param takesAnyType whether the client can store collections and keys of databases other than 0. */
-  async begin(takesAnyType: boolean): Promise<Body> {
+  /** @param takes whether the client can store collections and keys of databases other than 0, and the parts of collections. */
+  async begin(takes: { readonly anyType: boolean; readonly parts: boolean }): Promise<Body> {
     const { state, coordinator, clock } = this.#parts;
     const { placement } = coordinator;
     if (state.config === undefined || placement.epoch === 0) throw notAMember();
     const { clusterId } = state.config;
     const id = randomId(this.#ports.random);
     const cut = await new CutAttempt(id, placement, this, clock, coordinator.roundTrips).run();
-    const anyType = takesAnyType && coordinator.placement.featureLevel >= COLLECTIONS_LEVEL;
+    const anyType = takes.anyType && coordinator.placement.featureLevel >= COLLECTIONS_LEVEL;
+    const parts = anyType && takes.parts && coordinator.placement.featureLevel >= PAGES_LEVEL;
     const members: Map<string, ScanMember> = new Map(
       cut.names.map((name) => [name, this.#scanMember(name, () => members.has(name))] as const),
     );
@@ -90,6 +94,7 @@ export class Backups implements BackupMembers {
       members,
       views,
       intents: new BackupIntents(views, this.#ports.hasher),
+      trees: new BackupTrees({ context: this.#parts, placement: views.placement, takesParts: parts }),
       cursor,
       hasServedAll: false,
       ...times,
@@ -100,14 +105,41 @@ export class Backups implements BackupMembers {
       views: cut.names.join(','),
       pauseMs: Math.ceil(pauseMs),
     });
-    return { backup: id, clusterId, takenAtMs, versionTime, pauseMs, ...(anyType && { anyType }) };
+    return {
+      backup: id,
+      clusterId,
+      takenAtMs,
+      versionTime,
+      pauseMs,
+      ...(anyType && { anyType }),
+      ...(parts && { parts }),
+    };
   }
 
-  async page(id: string, cursor: Uint8Array = new Uint8Array(SLOT_BYTES)): Promise<Body> {
+  async page(id: string, payer: Payer, cursor: Uint8Array = new Uint8Array(SLOT_BYTES)): Promise<Body> {
     const backup = this.#use(id);
-    if (compareBytes(cursor, backup.cursor) < 0 || slotOfEngineKey(cursor) >= SLOT_COUNT)
+    const [isPart, position] = [isPartCursor(cursor), scanPositionOf(cursor)];
+    const isValid = isPart ? backup.trees.hasPart(cursor) : slotOfEngineKey(cursor) < SLOT_COUNT;
+    if (!isValid || compareBytes(position, backup.cursor) < 0)
       throw definite('BAD_REQUEST', 'invalid cursor: only the latest page of a backup can be repeated');
-    backup.cursor = cursor;
+    backup.cursor = position;
+    const page = await (isPart ? this.#part(backup, cursor, payer) : this.#scan(backup, cursor, payer));
+    backup.hasServedAll ||= page.cursor === undefined;
+    return {
+      records: packRecords(page.records),
+      count: page.records.length,
+      cursor: page.cursor ?? null,
+      progress: page.cursor === undefined ? 1 : slotOfEngineKey(scanPositionOf(page.cursor)) / SLOT_COUNT,
+    };
+  }
+
+  async #part({ trees }: Backup, cursor: Uint8Array, payer: Payer): Promise<RecordsPage> {
+    const page = await trees.partAt(cursor, payer);
+    await this.#parts.scheduler.turn('backup', { bytes: page.records[0]!.value.length });
+    return page;
+  }
+
+  async #scan(backup: Backup, cursor: Uint8Array, payer: Payer): Promise<RecordsPage> {
     const request = {
       cursor,
       prefix: NO_PREFIX,
@@ -128,13 +160,10 @@ export class Backups implements BackupMembers {
         'BAD_REQUEST',
         'this kvcli is too old to back up hashes, sets, sorted sets, lists and databases other than 0; upgrade kvcli',
       );
-    backup.hasServedAll ||= page.cursor === undefined;
-    return {
-      records: packRecords(page.entries),
-      count: page.entries.length,
-      cursor: page.cursor ?? null,
-      progress: page.cursor === undefined ? 1 : slotOfEngineKey(page.cursor) / SLOT_COUNT,
-    };
+    // An attempt that the client gave up on must not replace the collection whose parts it is reading.
+    if (compareBytes(cursor, backup.cursor) < 0)
+      throw definite('BUSY', 'a later page of this backup has already been requested');
+    return backup.trees.recordsOf(page, payer);
   }
 
   /** Keeps a backup alive while its client requests no pages. */

@@ -1,4 +1,5 @@
 /** The components of a node that the cluster-wide services use. */
+
 import type { JoinWait } from '../../base/join-waits.js';
 import type { Peers } from '../../links/peers.js';
 import type { SelfPeer } from '../../links/self-peer.js';
@@ -10,6 +11,7 @@ import type { Log } from '../../ports/log.js';
 import type { Random } from '../../ports/random.js';
 import type { BackupViews } from '../../replication/backup/views.js';
 import type { Coordinator } from '../../replication/coordinator.js';
+import type { PageFetcher } from '../../replication/pages/fetcher.js';
 import type { LocalParts } from '../../replication/replica/local-parts.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import type { MemoryMonitor } from '../../storage/memory-monitor.js';
@@ -29,6 +31,7 @@ export interface ClusterParts extends LocalParts {
   /** Requests a member's status on a connection of its own. */
   readonly statusAt: (address: string, name: string, request?: Body) => Promise<Body>;
   readonly backupViews: BackupViews;
+  readonly fetcher: PageFetcher;
   readonly memory: MemoryMonitor;
   readonly coordinator: Coordinator;
   readonly transactions: Transactions;

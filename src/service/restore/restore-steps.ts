@@ -6,14 +6,17 @@
 import { databaseOf, isUnderPrefix, storedLengthProblem } from '../../base/databases.js';
 import { definite, type KvError } from '../../base/errors.js';
 import { KEY_BYTES_MAX } from '../../base/limits.js';
+import { FROM_FRAME } from '../../base/origin.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import { isCollection } from '../../collections/collection.js';
 import { membershipProblem, requireFeature } from '../../membership/availability.js';
 import { COLLECTIONS_LEVEL, SYSTEM_KEYSPACE_LEVEL } from '../../membership/config/feature-level.js';
-import { isVersionPair, pairOf } from '../../ops/keys.js';
+import { isVersionPair, pairOf, type SetArgs } from '../../ops/keys.js';
+import type { Version } from '../../version/version.js';
 import { unpackRecords } from '../../wire/backup-records.js';
 import { type Body, bytesField, integerField, stringField } from '../../wire/body.js';
-import { RESTORE_LEASE_MS } from '../../wire/restore-timing.js';
+import type { RestorePosition } from '../../wire/parts-messages.js';
+import { RESTORE_LEASE_MS, RESTORE_WRITE_MS } from '../../wire/restore-timing.js';
 import type { Authenticator } from '../access/authenticator.js';
 import type { CallerAccess } from '../access/caller-access.js';
 import { WRITE } from '../access/key-access.js';
@@ -45,8 +48,7 @@ export class RestoreSteps {
 
   /** Checks the caller's access, and runs the step that the request names. @throws KvError */
   async run(body: Body): Promise<Body> {
-    const problem =
-      this.#access.commandProblem(RESTORE) ?? this.#access.allKeysProblem(WRITE) ?? this.#levelProblem();
+    const problem = this.accessProblem() ?? this.#levelProblem();
     if (problem !== undefined) throw problem;
     switch (body.step) {
       case 'inspect':
@@ -68,6 +70,24 @@ export class RestoreSteps {
       default:
         throw malformed('step');
     }
+  }
+
+  accessProblem(): KvError | undefined {
+    return this.#access.commandProblem(RESTORE) ?? this.#access.allKeysProblem(WRITE);
+  }
+
+  /** Stores the root of an uploaded collection under the rules of `write`. Resolves with null if it has expired. */
+  async install(
+    key: Uint8Array,
+    { value, expiry = 0 }: SetArgs,
+    position: RestorePosition,
+  ): Promise<Version | null> {
+    const { executor } = this.#backend;
+    const leaseEndMs = await this.#writeLease(position, position.block);
+    if (executor.clock.monotonicMs() >= leaseEndMs) throw tooSlow();
+    if (expiry !== 0 && expiry <= executor.clock.wallMs()) return null;
+    const execution = { origin: FROM_FRAME, timeoutMs: RESTORE_WRITE_MS } as const;
+    return (await executor.write(key, { op: 'setCollection', value, expiry }, execution)).version;
   }
 
   /** Older versions would show the marker to clients. */
@@ -131,6 +151,7 @@ export class RestoreSteps {
     const { executor } = this.#backend;
     const block = countOf(body, 'block');
     const records = unpackRecords(bytesOf(body, 'records'));
+    if (records.some(({ part }) => part !== undefined)) throw malformed('records');
     if (records.some(({ key }) => isSystemKey(key)))
       throw definite('BAD_REQUEST', 'a key in the system keyspace cannot be restored as a record');
     if (records.some(({ key }) => databaseOf(key) !== 0))
@@ -141,12 +162,17 @@ export class RestoreSteps {
       // The size limit does not apply: the backup may come from a cluster with a higher one.
       if (isCollection(value)) this.#backend.collections.requireStorable(value.encode());
     }
-    const leaseEndMs = executor.clock.monotonicMs() + RESTORE_LEASE_MS;
+    const counts = await writeRecords(executor, records, await this.#writeLease(body, block));
+    if (counts.done > 0 || records.length === 0) return counts;
+    throw tooSlow();
+  }
+
+  /** Resolves with the monotonic time until which writes of this block may start. */
+  async #writeLease(body: Body, block: number): Promise<number> {
+    const leaseEndMs = this.#backend.executor.clock.monotonicMs() + RESTORE_LEASE_MS;
     const { marker } = await this.#ownMarker(body);
     if (block < marker.blocks) throw definite('BAD_REQUEST', `block ${block} is already restored`);
-    const counts = await writeRecords(executor, records, leaseEndMs);
-    if (counts.done > 0 || records.length === 0) return counts;
-    throw definite('BUSY', 'this node was too slow to start the writes; try again');
+    return leaseEndMs;
   }
 
   async #progress(body: Body): Promise<Body> {
@@ -206,6 +232,10 @@ function bytesOf(body: Body, name: string): Uint8Array {
   const bytes = bytesField(body, name);
   if (bytes === undefined) throw malformed(name);
   return bytes;
+}
+
+function tooSlow(): KvError {
+  return definite('BUSY', 'this node was too slow to start the writes; try again');
 }
 
 function malformed(field: string): KvError {

@@ -117,14 +117,19 @@ export class PageStore {
   }
 
   /**
-   * Keeps the trees of all records as of the newest batch, until the returned function is called. Call it together with
+   * Keeps the trees of all records as of the newest batch, until the result is released. Call it together with
    * {@link GroupCommitter.hold}.
    */
-  pinSnapshot(): () => void {
+  pinSnapshot(): Pick<SnapshotPins, 'bytes' | 'release'> {
     const snapshot = new SnapshotPins(this.ledgers, this.#options.committer);
     this.#snapshots.add(snapshot);
-    return () => {
-      if (this.#snapshots.delete(snapshot)) snapshot.release();
+    return {
+      get bytes() {
+        return snapshot.bytes;
+      },
+      release: () => {
+        if (this.#snapshots.delete(snapshot)) snapshot.release();
+      },
     };
   }
 

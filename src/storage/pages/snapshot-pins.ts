@@ -2,6 +2,7 @@
  * Keeps the trees of a backup's view. A record that has not changed keeps its own tree, so only the first change of each key
  * needs a pin. The pages that a busy key writes and replaces during the backup are freed as usual.
  */
+import { treeBytes } from '../../collections/tree/refs.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import type { GroupCommitter } from '../group-committer.js';
 import type { Ledgers } from './ledgers.js';
@@ -10,6 +11,8 @@ import type { Ledgers } from './ledgers.js';
 const KEYS_MAX = 16_384;
 
 export class SnapshotPins {
+  /** The size of the pinned trees, including the pages that current records share. */
+  bytes = 0;
   readonly #ledgers: Ledgers;
   /** By key id; undefined if the key has no tree in the snapshot. */
   readonly #releases = new Map<string, (() => void) | undefined>();
@@ -47,6 +50,7 @@ export class SnapshotPins {
 
   #pin(key: KeyRef): void {
     const root = this.#ledgers.committedRoot(key);
+    if (root instanceof Uint8Array) this.bytes += treeBytes(root);
     if (root !== undefined)
       this.#releases.set(key.id(), this.#ledgers.keep(key, root === 'unreadable' ? 'all' : root));
   }

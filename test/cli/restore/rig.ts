@@ -76,7 +76,7 @@ export function restore(
   }
   const running = async () => {
     const begun = await run.begin();
-    await run.restore(source());
+    await run.restore({ [Symbol.asyncIterator]: source });
     return { run, begun };
   };
   return cluster.until(running(), 300_000);

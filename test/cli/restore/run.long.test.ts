@@ -33,6 +33,7 @@ async function* breaking(cluster: Cluster, count: number) {
 /** A client that shows each step to `onStep` first, which may throw. */
 function watched(client: KvClient, onStep: (body: Body) => void): RunOptions['client'] {
   return {
+    writeParts: client.writeParts.bind(client),
     async restoreStep(body, options) {
       onStep(body);
       return client.restoreStep(body, options);

@@ -226,6 +226,7 @@ export class Rig {
         recentVersionTime: () => 0,
       }),
       backups: {} as never,
+      transfers: {} as never,
       pubsub: new PubSub({
         work: executor.coordinator.work,
         clock: this.clock,

@@ -116,6 +116,14 @@ const NATIVE: Record<string, [need: Need, hasKey: boolean, ...sends: Send[]]> = 
     (client) => client.call(type.LOG_LEVEL, { level: 'info' }),
     (client) => client.call(type.LOG_LEVEL, {}),
   ],
+  PARTS: ['read', true, (client) => client.call(type.PARTS, { step: 'open' }, 'absent')],
+  'PARTS of an upload': [
+    'more',
+    true,
+    (client) => client.call(type.PARTS, { step: 'create', type: 'set' }, 'k'),
+    (client) =>
+      client.call(type.PARTS, { step: 'create', type: 'set', restore: { run: 'r', block: 0 } }, 'k'),
+  ],
   BACKUP: ['more', true, (client) => client.call(type.BACKUP, { op: 'begin' })],
   CHANGE_CLUSTER: ['more', false, (client) => client.call(type.CHANGE_CLUSTER, { change: 'resume' })],
 };

@@ -71,7 +71,7 @@ t.test('a pin keeps only its tree, and causes no further sweep until its release
 t.test('a snapshot keeps the trees of the held batch, but not later ones', async (t) => {
   const { rig, tree } = await settled();
   const queued = rig.write(Tree.of('b'));
-  const [held, release] = [rig.committer.hold(), rig.pages.pinSnapshot()];
+  const [held, { release }] = [rig.committer.hold(), rig.pages.pinSnapshot()];
   const joined = rig.write(queued.changed(1));
   rig.clock.runDeferred();
   rig.remove(joined);

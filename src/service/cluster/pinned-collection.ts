@@ -1,0 +1,115 @@
+/**
+ * Reads a collection whose pages certain members have pinned, for a download or a backup. Unlike an ordinary read, it asks
+ * those members even after the slot has moved, and leaves this node's page cache alone.
+ */
+
+import { definite } from '../../base/errors.js';
+import { type Collection, WIDTHS } from '../../collections/collection.js';
+import { readPart } from '../../collections/parts.js';
+import {
+  type PageName,
+  type PageRef,
+  type PageSource,
+  PagesMissing,
+} from '../../collections/tree/page-source.js';
+import { formatKey } from '../../replication/coordinator/request.js';
+import type { PageLoader } from '../../replication/pages/page-loader.js';
+import type { KeyRef } from '../../ring/key-ref.js';
+import type { Payer } from '../../scheduling/memory/account.js';
+import { ResultMemory } from '../../scheduling/memory/result-memory.js';
+import type { ClusterParts } from './parts.js';
+
+export type PinnedContext = Pick<ClusterParts, 'coordinator' | 'fetcher' | 'pages' | 'peers' | 'self'>;
+
+/** 256 KiB with pages of the default size. */
+const PAGES_PER_PART = 128;
+
+export class PinnedCollection {
+  readonly collection: Collection;
+  readonly #context: PinnedContext;
+  readonly #key: KeyRef;
+  readonly #members: readonly string[];
+
+  constructor(context: PinnedContext, key: KeyRef, collection: Collection, members: readonly string[]) {
+    this.collection = collection;
+    this.#context = context;
+    this.#key = key;
+    this.#members = members;
+  }
+
+  /** The number of entries in each section. */
+  get counts(): number[] {
+    return WIDTHS[this.collection.type].map((_, section) => this.collection.open(section).count);
+  }
+
+  /** `next` is the rank of the following part, or null at the end of the section. @throws KvError */
+  async part(
+    section: number,
+    rank: number,
+    payer: Payer,
+  ): Promise<{ part: Uint8Array; next: number | null }> {
+    const entries = this.counts[section] ?? 0;
+    if (rank >= entries)
+      throw definite('BAD_REQUEST', `the collection has no entry ${rank} in section ${section}`);
+    const bytesMax = PAGES_PER_PART * this.#context.coordinator.pages.pageBytes;
+    const { part, count } = await new ResultMemory(payer).run(async (memory) => {
+      const read = await this.#evaluate((bound) => readPart(bound, section, rank, bytesMax), memory);
+      memory.cover(read.part.length);
+      return read;
+    });
+    return { part, next: rank + count < entries ? rank + count : null };
+  }
+
+  /** The flat encoding. The caller reserves the memory. @throws KvError */
+  encode(): Promise<Uint8Array> {
+    return this.#evaluate((bound) => bound.encode());
+  }
+
+  async #evaluate<T>(read: (bound: Collection) => T, memory?: ResultMemory): Promise<T> {
+    const loaded = new Map<PageName, Uint8Array>();
+    const bound = this.collection.bind(sourceOf(this.#context.coordinator.pages, this.#key, loaded));
+    for (let bytes = 0; ; ) {
+      try {
+        return await this.#context.coordinator.work.run(() => read(bound));
+      } catch (error) {
+        if (!(error instanceof PagesMissing)) throw error;
+        for (const { length } of error.refs) bytes += length;
+        // The result is about as large as its pages.
+        memory?.cover(2 * bytes);
+        await this.#load(error.refs, loaded);
+      }
+    }
+  }
+
+  async #load(refs: readonly PageRef[], loaded: Map<PageName, Uint8Array>): Promise<void> {
+    const { pages, fetcher, peers, self } = this.#context;
+    let missing = refs;
+    const keep = (found: readonly (Uint8Array | undefined)[]): void => {
+      for (const [i, bytes] of found.entries()) if (bytes !== undefined) loaded.set(missing[i]!.name, bytes);
+      missing = missing.filter(({ name }) => !loaded.has(name));
+    };
+    if (this.#members.includes(self.name)) keep(await pages.verify(this.#key, missing));
+    for (const name of this.#members) {
+      const peer = peers.get(name);
+      if (missing.length > 0 && peer?.isLive === true) keep(await fetcher.fetch(this.#key, missing, peer));
+    }
+    if (missing.length === 0) return;
+    const cause = 'the replicas that kept this version are down, or have restarted';
+    throw definite('QUORUM_UNAVAILABLE', `cannot read a part of ${formatKey(this.#key.key())}: ${cause}`);
+  }
+}
+
+/** A source that has only the given pages. */
+export function sourceOf(
+  loader: PageLoader,
+  key: KeyRef,
+  pages?: ReadonlyMap<PageName, Uint8Array>,
+): PageSource {
+  return {
+    keyId: key.id(),
+    pageBytes: loader.pageBytes,
+    mayPage: true,
+    get: ({ name }) => pages?.get(name),
+    nameOf: (bytes) => loader.nameOf(key, bytes),
+  };
+}

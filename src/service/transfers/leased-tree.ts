@@ -1,0 +1,161 @@
+/** The leases that one transfer has on the replicas of its key (`replication/transfers/tree-leases.ts`). */
+
+import { asKvError, definite, type KvError } from '../../base/errors.js';
+import type { NamedPage } from '../../collections/tree/page-source.js';
+import { majority } from '../../membership/config/cluster-config.js';
+import { crashOnAssertion } from '../../ports/fatal-assertion.js';
+import { pause, within } from '../../ports/pause.js';
+import { batchesOf } from '../../replication/pages/batches.js';
+import { holders, type ReplicaPeer } from '../../replication/peer.js';
+import { type LeaseRequest, TREE_LEASE, type TreeLeases } from '../../replication/transfers/tree-leases.js';
+import type { KeyRef } from '../../ring/key-ref.js';
+import { slotOf } from '../../ring/slot.js';
+import type { ClusterParts } from '../cluster/parts.js';
+
+export interface LeaseContext extends Pick<ClusterParts, 'clock' | 'coordinator' | 'peers' | 'self'> {
+  readonly leases: TreeLeases;
+}
+
+const CALL_TIMEOUT_MS = 5000;
+/** How long a step waits for the other replicas once a majority has replied. They fetch what they miss. */
+const SPARE_WAIT_MS = 500;
+/** A step keeps trying for this long, to outlast a cutover or a reconnection. */
+const RETRY_MS = 3000;
+const RETRY_PAUSE_MS = 200;
+const MESSAGE_BYTES_MAX = 1024 * 1024;
+
+export class LeasedTree {
+  /** The members that were asked for a lease. They keep the pages even if the slot moves. */
+  readonly members = new Set<string>();
+  readonly #context: LeaseContext;
+  readonly #slot: number;
+  readonly #subject: { readonly lease: string; readonly key: Uint8Array };
+  /** A member with a step in flight is sent no other, so a slow one cannot fill its link. */
+  readonly #busy = new Set<string>();
+  #renewal: LeaseRequest;
+  #isReleased = false;
+
+  constructor(context: LeaseContext, id: string, key: KeyRef) {
+    this.#context = context;
+    this.#slot = slotOf(key.hashHi);
+    this.#subject = { lease: id, key: key.key() };
+    this.#renewal = { step: 'put', ...this.#subject, pages: [] };
+  }
+
+  /** Waits for no reply: a read finds out whether a pin came too late. */
+  pin(root: Uint8Array): void {
+    for (const { name } of holders(this.#context.coordinator.placement, this.#slot)) this.members.add(name);
+    this.#renewal = { step: 'pin', ...this.#subject, root };
+    this.renew();
+  }
+
+  /** Stores the pages on at least a majority. @throws KvError */
+  async put(all: readonly NamedPage[]): Promise<void> {
+    const sized = all.map((page) => ({ ...page, length: page.bytes.length }));
+    for (const pages of batchesOf(sized, MESSAGE_BYTES_MAX))
+      await this.#askMajority({ step: 'put', ...this.#subject, pages });
+  }
+
+  /** Resolves with whether a majority has the whole tree by now. @throws KvError */
+  complete(root: Uint8Array): Promise<boolean> {
+    return this.#askMajority({ step: 'complete', ...this.#subject, root });
+  }
+
+  renew(): void {
+    if (!this.#isReleased) this.#notify(this.#renewal);
+  }
+
+  release(): void {
+    this.#isReleased = true;
+    this.#notify({ step: 'release', lease: this.#subject.lease });
+  }
+
+  /** A member that misses this gets the next renewal, or ends the lease by itself. */
+  #notify(request: LeaseRequest): void {
+    for (const name of this.members) void this.#call(name, request);
+  }
+
+  async #askMajority(request: LeaseRequest): Promise<boolean> {
+    const { clock, coordinator } = this.#context;
+    const deadlineMs = clock.monotonicMs() + RETRY_MS;
+    const replies: Replies = new Map();
+    for (;;) {
+      if (this.#isReleased) throw lostTransfer();
+      const owners = coordinator.placement.owners(this.#slot);
+      await this.#ask(owners, request, replies);
+      if (hasMajority(owners, replies, isAnswer))
+        return hasMajority(owners, replies, (reply) => reply === true);
+      const error = failureOf(owners, replies);
+      if (error.code === 'NO_SPACE' || clock.monotonicMs() >= deadlineMs) throw error;
+      await pause(clock, RETRY_PAUSE_MS);
+    }
+  }
+
+  async #ask(owners: readonly ReplicaPeer[], request: LeaseRequest, replies: Replies): Promise<void> {
+    const asked = owners.filter(
+      ({ name, isLive }) => isLive && !this.#busy.has(name) && !isAnswer(replies.get(name)),
+    );
+    let onMajority!: () => void;
+    const enough = new Promise<void>((resolve) => {
+      onMajority = resolve;
+    });
+    const calls = asked.map(async ({ name }) => {
+      this.members.add(name);
+      this.#busy.add(name);
+      replies.set(name, await this.#call(name, request));
+      this.#busy.delete(name);
+      if (hasMajority(owners, replies, isAnswer)) onMajority();
+    });
+    const all = Promise.all(calls);
+    await Promise.race([all, enough]);
+    await within(this.#context.clock, SPARE_WAIT_MS, all);
+  }
+
+  async #call(name: string, request: LeaseRequest): Promise<Reply> {
+    const { clock, self, peers, leases } = this.#context;
+    try {
+      if (name !== self.name) return (await peers.call(name, TREE_LEASE, request, CALL_TIMEOUT_MS)).done;
+      return await within(clock, CALL_TIMEOUT_MS, leases.onRequest(request));
+    } catch (error) {
+      crashOnAssertion(clock, error);
+      return asKvError(error);
+    }
+  }
+}
+
+export function lostTransfer(): KvError {
+  return definite(
+    'CONFLICT',
+    'this node no longer has the transfer: it has restarted, or the transfer took too long; start over',
+  );
+}
+
+/** Whether the step is done, its error, or undefined without a reply. */
+type Reply = boolean | KvError | undefined;
+type Replies = Map<string, Reply>;
+
+function isAnswer(reply: Reply): reply is boolean {
+  return typeof reply === 'boolean';
+}
+
+function hasMajority(
+  owners: readonly ReplicaPeer[],
+  replies: Replies,
+  counts: (reply: Reply) => boolean,
+): boolean {
+  return owners.filter(({ name }) => counts(replies.get(name))).length >= majority(owners.length);
+}
+
+function failureOf(owners: readonly ReplicaPeer[], replies: Replies): KvError {
+  const problems: string[] = [];
+  for (const { name } of owners) {
+    const reply = replies.get(name);
+    if (isAnswer(reply)) continue;
+    if (reply?.code === 'NO_SPACE') return definite('NO_SPACE', reply.message);
+    problems.push(`${name}: ${reply?.message ?? 'it is down or slow'}`);
+  }
+  return definite(
+    'QUORUM_UNAVAILABLE',
+    `an upload needs a majority of the key's replicas (${problems.join('; ')})`,
+  );
+}

@@ -1,0 +1,156 @@
+/** The steps of a PARTS request (`wire/CLIENTS.md`). Each checks the caller's access again, because it may have been revoked. */
+import { databaseOf, storedLengthProblem } from '../../base/databases.js';
+import { definite } from '../../base/errors.js';
+import { COLLECTION_BYTES_MAX, REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
+import { isSystemKey } from '../../base/system-keys.js';
+import { copyValue, isCollection } from '../../collections/collection.js';
+import { TreeBuilder } from '../../collections/tree/builder.js';
+import { requireFeature } from '../../membership/availability.js';
+import { PAGES_LEVEL } from '../../membership/config/feature-level.js';
+import { type FoundKey, foundByRead } from '../../ops/key-view.js';
+import { pairOf, SET } from '../../ops/keys.js';
+import { PromiseResponder } from '../../replication/promise-responder.js';
+import type { Version } from '../../version/version.js';
+import type { Body } from '../../wire/body.js';
+import { PARTS_BODY, type PartsBody, type RestorePosition } from '../../wire/parts-messages.js';
+import { parse } from '../../wire/schema.js';
+import { READ, WRITE } from '../access/key-access.js';
+import * as permissions from '../access/permission.js';
+import { PinnedCollection, sourceOf } from '../cluster/pinned-collection.js';
+import { type RestoreBackend, RestoreSteps } from '../restore/restore-steps.js';
+import type { ServiceSession } from '../session.js';
+import type { Transfer, TransferTable } from './transfer-table.js';
+import { Upload } from './upload.js';
+
+export interface TransferBackend extends RestoreBackend {
+  readonly transfers: TransferTable;
+}
+
+type Step<Name> = Extract<PartsBody, { step: Name }>;
+
+/** A larger part may have a huge entry, which the builder keeps. */
+const UNCOUNTED_PART_BYTES_MAX = 512 * 1024;
+/** The client should get the node's own timeout error, which may be definite. */
+const COMMIT_MS = REQUEST_TIMEOUT_MS_MAX / 2;
+
+export class TransferSteps {
+  readonly #backend: TransferBackend;
+  readonly #table: TransferTable;
+  readonly #session: ServiceSession;
+  readonly #restores: RestoreSteps;
+
+  constructor(backend: TransferBackend, session: ServiceSession) {
+    this.#backend = backend;
+    this.#table = backend.transfers;
+    this.#session = session;
+    this.#restores = new RestoreSteps(backend, session.access);
+  }
+
+  /** @param key the stored key, for the steps that begin a transfer. @throws KvError */
+  async run(key: Uint8Array, body: Body): Promise<Body> {
+    const request = parse(PARTS_BODY, body);
+    if (request === undefined) throw definite('BAD_REQUEST', 'malformed PARTS request');
+    if (request.step === 'open') return this.#open(key, request);
+    if (request.step === 'create') return this.#create(key, request);
+    const transfer = this.#table.use(request.transfer, this.#session.access);
+    if (request.step === 'close') {
+      this.#table.end(transfer);
+      return {};
+    }
+    const { download, upload } = transfer;
+    this.#authorize(transfer.key.key(), upload !== undefined, transfer.restore);
+    if (request.step === 'keep') return {};
+    if (request.step === 'read' && download !== undefined) return this.#read(download, request);
+    if (request.step !== 'read' && upload !== undefined) return this.#write(transfer, upload, request);
+    throw definite('BAD_REQUEST', `this transfer has no step "${request.step}"`);
+  }
+
+  async #open(key: Uint8Array, { r = 0 }: Step<'open'>): Promise<Body> {
+    this.#authorize(key, false);
+    const transfer = this.#begin(key);
+    try {
+      const { value, version, expiryMs: expiry } = await this.#find(transfer, r);
+      if (value === undefined) return { found: null };
+      if (!isCollection(value)) throw definite('WRONG_TYPE', 'the key holds a string, not a collection');
+      const { type, size, length: bytes } = value;
+      const { id, tree } = transfer;
+      this.#table.keepUpTo(transfer, value.recordValue().length);
+      if (value.isPaged) tree.pin(value.recordValue());
+      transfer.download = new PinnedCollection(this.#table.context, transfer.key, value, [...tree.members]);
+      return { found: { transfer: id, type, size, bytes, version: pairOf(version), expiry } };
+    } finally {
+      if (transfer.download === undefined) this.#table.end(transfer);
+    }
+  }
+
+  #find({ key }: Transfer, r: number): Promise<FoundKey> {
+    return new Promise((resolve, reject) => {
+      const responder = new PromiseResponder(this.#session.origin, reject);
+      responder.onRead = (_token, bytes, start, length) => {
+        const found = foundByRead(bytes, start, length);
+        resolve(isCollection(found.value) ? { ...found, value: copyValue(found.value) } : found);
+      };
+      this.#session.get(key, r, 0, responder, 0);
+    });
+  }
+
+  async #read(download: PinnedCollection, { section, rank }: Step<'read'>): Promise<Body> {
+    return download.counts[section] === 0 ? { next: null } : download.part(section, rank, this.#session);
+  }
+
+  #create(key: Uint8Array, { type, restore }: Step<'create'>): Body {
+    const { coordinator, random } = this.#table.context;
+    this.#authorize(key, true, restore);
+    requireFeature('uploads of large collections', PAGES_LEVEL, coordinator.placement);
+    const transfer = this.#begin(key);
+    transfer.restore = restore;
+    transfer.upload = new Upload({
+      builder: new TreeBuilder(type, sourceOf(coordinator.pages, transfer.key), random.u32()),
+      tree: transfer.tree,
+      work: coordinator.work,
+      // A backup may come from a cluster with a higher limit.
+      bytesMax: restore === undefined ? this.#backend.collections.bytesMax : COLLECTION_BYTES_MAX,
+    });
+    return { transfer: transfer.id };
+  }
+
+  async #write(transfer: Transfer, upload: Upload, request: Step<'add' | 'seal' | 'commit'>): Promise<Body> {
+    if (request.step === 'seal') return { sealed: await upload.seal() };
+    if (request.step === 'commit') {
+      const version = await upload.commit((root) => this.#install(transfer, root, request.options));
+      return { version: version && pairOf(version) };
+    }
+    if (request.part.length > UNCOUNTED_PART_BYTES_MAX) this.#table.keepUpTo(transfer, request.part.length);
+    await upload.add(request.index, request.part);
+    return {};
+  }
+
+  async #install({ key, restore }: Transfer, root: Uint8Array, options: Body): Promise<Version | null> {
+    const args = SET.parse({ ...options, value: root }, this.#backend.executor.clock.wallMs());
+    if (restore !== undefined) return this.#restores.install(key.key(), args, restore);
+    const execution = { wantsVersion: true, timeoutMs: COMMIT_MS };
+    const { result, version } = await this.#session.execute(
+      key.key(),
+      { ...args, op: 'setCollection' },
+      execution,
+    );
+    return result.done ? version : null;
+  }
+
+  #begin(key: Uint8Array): Transfer {
+    return this.#table.begin(this.#session.access, this.#backend.executor.keyRef(key).copy());
+  }
+
+  #authorize(key: Uint8Array, isUpload: boolean, restore?: RestorePosition): void {
+    const { access } = this.#session;
+    const denial =
+      restore !== undefined
+        ? this.#restores.accessProblem()
+        : (access.commandProblem(isUpload ? permissions.SET : permissions.GET) ??
+          access.keyProblem(isUpload ? WRITE : READ, key));
+    const problem = denial ?? storedLengthProblem(databaseOf(key), key.length);
+    if (problem !== undefined) throw problem;
+    if (isSystemKey(key))
+      throw definite('BAD_REQUEST', 'a key in the system keyspace cannot hold a collection');
+  }
+}
