@@ -10,8 +10,9 @@ import {
   type Value,
   withoutContents,
 } from '../collections/collection.js';
+import { sliceOf } from '../collections/slice.js';
 import type { Version } from '../version/version.js';
-import type { Body } from '../wire/body.js';
+import { type Body, integerField } from '../wire/body.js';
 import { expiryField, valueField } from './fields.js';
 import { ABSENT, type FoundKey } from './key-view.js';
 import type { Done, Exists, NoArgs, OperationType, Outcome } from './operation-type.js';
@@ -43,11 +44,29 @@ export type SetArgs = {
   readonly if?: Condition | undefined;
 };
 
-export const GET: OperationType<AnyType, Exists & { readonly entry: Entry | null }> = {
+/** With `limit`, the entry of a collection has only a slice of its elements. */
+export type SliceArgs = { readonly offset?: number | undefined; readonly limit?: number | undefined };
+
+/** `size` comes with a slice, and counts the elements of the whole collection. */
+export const GET: OperationType<
+  AnyType & SliceArgs,
+  Exists & { readonly entry: Entry | null; readonly size?: number }
+> = {
   access: 'read',
   featureLevel: 2,
-  parse: () => ({}),
-  apply: (args, found) => ({ result: { exists: found.value !== undefined, entry: entryOf(found, args) } }),
+  parse(body) {
+    const limit = integerField(body, 'limit', 1, Number.MAX_SAFE_INTEGER);
+    return limit === undefined
+      ? {}
+      : { limit, offset: integerField(body, 'offset', 0, Number.MAX_SAFE_INTEGER) };
+  },
+  apply(args, found) {
+    const { value, expiryMs } = found;
+    if (args.limit === undefined || !isCollection(value))
+      return { result: { exists: value !== undefined, entry: entryOf(found, args) } };
+    const slice = { value: sliceOf(value, args.offset ?? 0, args.limit), expiryMs, version: found.version };
+    return { result: { exists: true, entry: entryOf(slice, args), size: value.size } };
+  },
 };
 
 /** Returns a key's existence, length in bytes and expiry, and the type of a collection, without its value. */

@@ -2,7 +2,7 @@
 
 import { jsonBytes } from '../../base/text-bytes.js';
 import { decodeValue, type Value } from '../../collections/collection.js';
-import type { AnyType, Entry } from '../../ops/keys.js';
+import type { AnyType, Entry, SliceArgs } from '../../ops/keys.js';
 import type { ServiceSession } from '../../service/session.js';
 import type { Version } from '../../version/version.js';
 import { versionText } from '../../version/version-text.js';
@@ -17,23 +17,29 @@ export interface VersionedEntry {
   /** Milliseconds since 1970; 0 for none. */
   readonly expiry: number;
   readonly version: Version;
+  /** If the value is a slice, the size of the whole collection. */
+  readonly size?: number | undefined;
 }
 
 /** Undefined if the key is absent. @throws KvError */
 export async function findEntry(
   store: ServiceSession,
   key: Uint8Array,
-  limit?: Pick<AnyType, 'contentsMax'>,
+  limit?: Pick<AnyType, 'contentsMax'> & SliceArgs,
 ): Promise<VersionedEntry | undefined> {
   const { result, version } = await store.execute(key, { ...GET_ANY, ...limit });
   return result.entry === null
     ? undefined
-    : { value: valueInEntry(result.entry), expiry: result.entry.expiry, version };
+    : { value: valueInEntry(result.entry), expiry: result.entry.expiry, version, size: result.size };
 }
 
 /** @throws HttpError when the key is absent; KvError. */
-export async function readEntry(store: ServiceSession, key: Uint8Array): Promise<VersionedEntry> {
-  const entry = await findEntry(store, key);
+export async function readEntry(
+  store: ServiceSession,
+  key: Uint8Array,
+  slice?: SliceArgs,
+): Promise<VersionedEntry> {
+  const entry = await findEntry(store, key, slice);
   if (entry === undefined) throw new HttpError(404, 'KEY_ABSENT', 'key not found');
   return entry;
 }

@@ -43,6 +43,30 @@ t.test('GET returns a collection as JSON with its type, and PUT accepts that res
   t.equal((await rig.ask('GET /v1/kv/h', { headers: { 'if-none-match': etag } })).status, 304);
 });
 
+t.test('offset and limit select elements through any node, and are ignored for a string', async (t) => {
+  const rig = await HttpRig.formed({ nodes: ['a', 'b', 'c', 'd'], options: { pageBytes: 64 } });
+  const scores = Object.fromEntries(Array.from({ length: 50 }, (_, i) => [`m${i}`, 49 - i]));
+  const long = ['a'.repeat(70_000), 'b'];
+  await rig.ask('PUT /v1/kv/z?type=zset', { body: JSON.stringify({ value: scores }) });
+  await rig.ask('PUT /v1/kv/l?type=list', { body: JSON.stringify({ value: long }) });
+  await rig.ask('PUT /v1/kv/h?type=hash', { body: '{"value":{"a":"1","b":"2"}}' });
+  await rig.ask('PUT /v1/kv/s', { body: '{"value":"text"}' });
+  const rows = [
+    ['z?offset=3&limit=2', { m46: 3, m45: 4 }, '50'],
+    ['z?offset=49', { m0: 49 }, '50'],
+    ['z?offset=50', {}, '50'],
+    ['h?limit=1', { a: '1' }, '2'],
+    ['l?offset=0', long.slice(0, 1), '2'],
+    ['s?offset=1&limit=1', 'text', undefined],
+  ] as const;
+  for (const node of ['a', 'b', 'c', 'd'])
+    for (const [target, value, total] of rows) {
+      const { headers, text } = await rig.askNode(node, `GET /v1/kv/${target}`);
+      t.strictSame([JSON.parse(text).value, headers['Quoral-Elements']], [value, total], target);
+    }
+  t.equal((await rig.ask('GET /v1/kv/z?offset=-1')).status, 400);
+});
+
 t.test('a body without a requested type stays text, whatever it looks like', async (t) => {
   const body = JSON.stringify(HASH);
   await rig.ask('PUT /v1/kv/text', { headers: { 'content-type': 'application/json' }, body });

@@ -1,9 +1,11 @@
 /** `/v1/kv/{key}`: operations on one key. The request or response body is the raw value, or the JSON of a collection. */
 
+import { latin1 } from '../../../base/bytes.js';
 import { definite } from '../../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../../base/limits.js';
 import { spend } from '../../../base/work-meter.js';
 import { isCollection, type Value, type ValueType } from '../../../collections/collection.js';
+import type { SliceArgs } from '../../../ops/keys.js';
 import type { HttpResponse } from '../../../ports/http.js';
 import { timeToWallMs } from '../../../version/version.js';
 import { CONDITIONAL_READ, CONDITIONAL_WRITE, conditionalResponse } from '../condition.js';
@@ -23,6 +25,8 @@ import {
   DB,
   EXPIRES_AT,
   KEY_BASE64,
+  LIMIT,
+  type Parameter,
   R,
   TIMEOUT,
   TTL_HEADER,
@@ -47,6 +51,21 @@ const ENTRY = fields({
   'expiresAt?': { type: 'integer' },
 });
 
+const OFFSET: Parameter<number | undefined> = {
+  name: 'offset',
+  in: 'query',
+  description: 'number of elements of a collection to skip; Quoral-Elements reports the total',
+  allowed: 'a whole number',
+  schema: { type: 'integer', minimum: 0 },
+  fallback: undefined,
+  parse: (bytes) => (latin1(bytes) === '0' ? 0 : LIMIT.parse(bytes)),
+};
+const ELEMENTS_LIMIT: Parameter<number | undefined> = {
+  ...LIMIT,
+  description: 'maximum number of elements of a collection to return',
+  fallback: undefined,
+};
+
 const keyOf = (context: HttpContext): Uint8Array => context.key();
 
 export const KV_ROUTES: readonly Route[] = [
@@ -54,7 +73,7 @@ export const KV_ROUTES: readonly Route[] = [
     method: 'GET',
     path: PATH,
     summary: 'Returns the value of a key as raw bytes, or as JSON with `Accept: application/json`.',
-    parameters: [DB, R, TIMEOUT, REDIRECT, KEY_BASE64],
+    parameters: [DB, R, TIMEOUT, OFFSET, ELEMENTS_LIMIT, REDIRECT, KEY_BASE64],
     responses: {
       200: 'The value. A hash, set, sorted set or list is always JSON, and Quoral-Type names its type.',
       ...CONDITIONAL_READ,
@@ -119,19 +138,21 @@ export const KV_ROUTES: readonly Route[] = [
 
 async function get(context: HttpContext): Promise<HttpResponse> {
   const key = context.key();
-  const entry = await readEntry(context.store(context.quorum(R), 0), key);
-  const { version, value, expiry: expiryMs } = entry;
-  const typeHeader = isCollection(value) ? { [TYPE_HEADER.name]: value.type } : {};
+  const entry = await readEntry(context.store(context.quorum(R), 0), key, requestedSlice(context));
+  const { version, value, size, expiry: expiryMs } = entry;
+  const collectionHeaders = isCollection(value)
+    ? { [TYPE_HEADER.name]: value.type, ...(size !== undefined && { 'Quoral-Elements': String(size) }) }
+    : {};
   if (prefers(JSON_TYPE, BYTES_TYPE, context.header('accept'))) {
     const response = await objectResponse(context, entryJson(key, entry));
     return conditionalResponse(context, version, {
       ...response,
-      headers: { ...response.headers, ...typeHeader },
+      headers: { ...response.headers, ...collectionHeaders },
     });
   }
   const headers: Record<string, string> = {
     'Content-Type': isCollection(value) ? JSON_TYPE : BYTES_TYPE,
-    ...typeHeader,
+    ...collectionHeaders,
     'Last-Modified': new Date(timeToWallMs(version.time)).toUTCString(),
     // Caches must revalidate. Without this header, they would guess a freshness lifetime.
     'Cache-Control': 'no-cache',
@@ -171,6 +192,11 @@ function expiryOf(context: HttpContext): number {
     throw definite('BAD_REQUEST', 'specify only one of ttl, expires_at and Quoral-TTL');
   const [ttlMs, headerTtlMs, expiresAtMs] = given as [number, number, number];
   return expiryMsOf(context.host.clock, ttlMs + headerTtlMs, expiresAtMs);
+}
+
+function requestedSlice(context: HttpContext): SliceArgs | undefined {
+  const [offset, limit] = [context.param(OFFSET), context.param(ELEMENTS_LIMIT)];
+  return (offset ?? limit) === undefined ? undefined : { offset, limit: limit ?? Number.MAX_SAFE_INTEGER };
 }
 
 function requestedType(context: HttpContext): ValueType {
